@@ -33,13 +33,17 @@ func (b *Broker) createTopic(ctx context.Context) error {
 // would cost more than having them.
 func (b *Broker) awaitLeaders(ctx context.Context, partitions int64) error {
 	var has, leaderless int64
+	var looks countdown
 	err := b.cluster.Await(ctx, func(broker *client.Client) (bool, error) {
 		c, err := broker.DescribeCluster(ctx)
 		if err != nil {
 			return false, err
 		}
 		has, leaderless = c.Partitions, c.Leaderless
-		return has == partitions && leaderless == 0, nil
+		if has == partitions && leaderless == 0 {
+			return true, nil
+		}
+		return false, pause(ctx, looks.next(time.Now(), partitions-has+leaderless))
 	})
 	if errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 		return fmt.Errorf("%s of %s are led when --patience is over", humanize.Comma(max(has-leaderless, 0)), terminal.Plural(partitions, "partition"))
@@ -81,13 +85,13 @@ func (b *Broker) deleteTopic(ctx context.Context, others int) error {
 	if err := broker.DeleteTopic(ctx, measuredTopic); err != nil && !errors.Is(err, client.ErrOutcomeUnknown) {
 		return err
 	}
-	const interval = 50 * time.Millisecond
+	var looks countdown
 	for {
 		left, err := b.replicas()
 		if err != nil || left <= others {
 			return err
 		}
-		if pause(ctx, interval) != nil {
+		if pause(ctx, looks.next(time.Now(), int64(left-others))) != nil {
 			return fmt.Errorf("%s of the deleted topic are on the disk when --patience is over", terminal.Plural(int64(left-others), "replica"))
 		}
 	}
