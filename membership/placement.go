@@ -74,7 +74,7 @@ type placed struct {
 }
 
 func newLayout(sites []Site, partitions []Assignment) *layout {
-	l := &layout{}
+	l := &layout{placed: make([]placed, 0, len(partitions))}
 	known := slices.SortedFunc(slices.Values(sites), func(a, b Site) int { return cmp.Compare(a.Node, b.Node) })
 	for _, s := range slices.CompactFunc(known, func(a, b Site) bool { return a.Node == b.Node }) {
 		if !s.Draining {

@@ -11,7 +11,7 @@ import (
 // cancel takes back moves whose target is away, drains, or has no room, where all brokers that had the partition before are here: it is
 // assigned to those again. Such a move may never end. Meanwhile it is not known here which replicas vote, so nothing else may be decided for
 // the partition, not even that it leaves a broker that drains.
-func (p Planner) cancel(in *Input) []Step {
+func (p *Planner) cancel(in *Input) []Step {
 	var all []Step
 	for _, at := range in.State.Partitions() {
 		a, _ := in.State.Assignment(at)
@@ -29,7 +29,7 @@ func (p Planner) cancel(in *Input) []Step {
 }
 
 // whyCancel is the reason not to wait for a move that makes these replicas; "" where there is none.
-func (p Planner) whyCancel(in *Input, fresh []partitions.Placed) string {
+func (p *Planner) whyCancel(in *Input, fresh []partitions.Placed) string {
 	for _, r := range fresh {
 		switch node := in.State.Nodes[r.Node]; {
 		case in.gone(r.Node, p.CancelAfter):

@@ -6,5 +6,5 @@
 //
 // Start reading at planner.go, where Planner.Next lists the steps by urgency. input.go is what the planner knows, and places new topics. cancel.go
 // takes moves back. drain_moves.go finds targets while brokers are away. disk_full.go and level.go hold conditions that must last before they count.
-// preview.go shows the plan to operators.
+// basis.go spares the work while nothing changes. preview.go shows the plan to operators.
 package planner

@@ -102,7 +102,7 @@ type LevelRise struct {
 }
 
 // raise lifts the cluster's feature level to what every broker knows.
-func (p Planner) raise(in *Input) []Step {
+func (p *Planner) raise(in *Input) []Step {
 	if to := in.LevelRise.To; to > in.State.Level && in.LevelRise.For >= p.RaiseAfter && len(in.behind(to)) == 0 {
 		return []Step{{catalog.Raise{Level: to}, fmt.Sprintf("every broker knows feature level %d: %s", to, catalog.Brings(to))}}
 	}

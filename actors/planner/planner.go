@@ -17,6 +17,8 @@ type Planner struct {
 	CancelAfter  time.Duration // how long a broker may be away, or its disk full, before moves to it are taken back
 	ReplaceAfter time.Duration // how long a broker may be away before its replicas are made anew elsewhere
 	RaiseAfter   time.Duration // how long every broker must have known a feature level before the cluster is at it
+
+	settled basis // on which there was last nothing to assign
 }
 
 // Step is a command for the catalog, and the reason for it as a sentence for operators.
@@ -30,13 +32,26 @@ type Step struct {
 //
 // Brokers are enlisted first, then the feature level rises, then moves that may never end are taken back. Repair comes before growth, and
 // growth before balance. At most Moves partitions move at one time.
-func (p Planner) Next(in *Input) []Step {
+func (p *Planner) Next(in *Input) []Step {
 	if enlist := p.enlist(in); len(enlist) > 0 {
 		return enlist // placement needs to know them
 	}
 	if raise := p.raise(in); len(raise) > 0 {
 		return raise
 	}
+	now := p.basisOf(in)
+	if now.equal(p.settled) {
+		return nil
+	}
+	steps := p.assign(in)
+	if len(steps) == 0 && now.equal(p.basisOf(in)) { // a link may have begun or ended meanwhile
+		p.settled = now
+	}
+	return steps
+}
+
+// assign returns the next changes to where partitions live. It looks at all of them.
+func (p *Planner) assign(in *Input) []Step {
 	if cancelled := p.cancel(in); len(cancelled) > 0 {
 		return cancelled
 	}
@@ -65,7 +80,7 @@ func onTheMove(s *catalog.State) (n int) {
 
 // enlist puts brokers into the catalog that are new there, or whose rack or known feature levels have changed. A broker that does not know
 // the cluster's level is left out: it could not follow the catalog.
-func (p Planner) enlist(in *Input) []Step {
+func (p *Planner) enlist(in *Input) []Step {
 	var all []Step
 	for _, m := range in.View.Members() {
 		if !in.here(m.Node) || in.TooOld(m) {
@@ -83,7 +98,7 @@ func (p Planner) enlist(in *Input) []Step {
 }
 
 // repair replaces replicas whose log is lost, where they are a minority: the others can decide that.
-func (p Planner) repair(in *Input) []Step {
+func (p *Planner) repair(in *Input) []Step {
 	if len(in.Lost) == 0 {
 		return nil
 	}
@@ -112,7 +127,7 @@ func (p Planner) repair(in *Input) []Step {
 // rearrange compares where replicas are with where they belong, and returns what differs: first the moves away from brokers that are gone
 // or drain, then the partitions that get more replicas, then the moves for balance. Those are held back while a broker is away: it may
 // come back.
-func (p Planner) rearrange(in *Input) (moves, held []Step) {
+func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 	dead := p.dead(in)
 	sites := in.sites(func(n id.Node) bool { return !slices.Contains(dead, n) })
 	present := in.sites(in.here)
@@ -162,12 +177,12 @@ func (p Planner) rearrange(in *Input) (moves, held []Step) {
 }
 
 // reachable tells whether every broker that is to get a replica is here.
-func (p Planner) reachable(in *Input, from, to []id.Node) bool {
+func (p *Planner) reachable(in *Input, from, to []id.Node) bool {
 	return !slices.ContainsFunc(to, func(n id.Node) bool { return !slices.Contains(from, n) && !in.here(n) })
 }
 
 // leaves returns a node that a partition has to leave; 0 if there is none.
-func (p Planner) leaves(in *Input, from, dead []id.Node) id.Node {
+func (p *Planner) leaves(in *Input, from, dead []id.Node) id.Node {
 	for _, n := range from {
 		if node := in.State.Nodes[n]; slices.Contains(dead, n) || node != nil && node.State == catalog.Draining {
 			return n
@@ -202,7 +217,7 @@ func (in *Input) expendable(a catalog.Assignment, dead []id.Replica) bool {
 // dead lists the nodes whose replicas are to be made anew elsewhere. It lists none while more than a third of the cluster is away, for
 // however short: then the network is at fault, or this broker, and copying everything would make it worse. The first that went are not
 // given up either until it is known which others went.
-func (p Planner) dead(in *Input) []id.Node {
+func (p *Planner) dead(in *Input) []id.Node {
 	var all []id.Node
 	total, away := 0, 0
 	for _, n := range in.State.NodeIDs() {
@@ -226,7 +241,7 @@ func (p Planner) dead(in *Input) []id.Node {
 // wanted is how many replicas a partition should have among so many brokers: what its topic's settings choose, otherwise as many as the
 // cluster is large enough for, and never fewer than it has. The broker's own topics have no such setting. They get fewer again when brokers
 // are drained, so that the cluster can shrink, but not when brokers have died.
-func (p Planner) wanted(in *Input, at id.Partition, have, brokers int) int {
+func (p *Planner) wanted(in *Input, at id.Partition, have, brokers int) int {
 	if at == catalog.Partition() {
 		return voters(brokers)
 	}

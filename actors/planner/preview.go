@@ -8,7 +8,7 @@ import (
 )
 
 // Preview shows all that the planner would do, not only what it does next.
-func (p Planner) Preview(in *Input) partitions.MovePlan {
+func (p *Planner) Preview(in *Input) partitions.MovePlan {
 	var all partitions.MovePlan
 	for _, at := range in.State.Partitions() {
 		a, _ := in.State.Assignment(at)
