@@ -181,7 +181,7 @@ func (c *cluster) request(ctx context.Context, p purpose, address string, m, int
 		return err
 	}
 	answered := make(chan error, 1)
-	asked := conn.sendTraced(c.settings.traceOf(ctx), m, into, func(err error) { answered <- err })
+	asked := conn.sendTraced(c.settings.traceOf(ctx), nil, m, into, func(err error) { answered <- err })
 	select {
 	case err := <-answered:
 		if elsewhere(err) {

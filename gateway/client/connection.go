@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,7 +33,7 @@ type connection struct {
 	wake chan struct{} // capacity 1: there is something to write, or the connection has ended
 
 	mu    sync.Mutex
-	queue []*call          // to be written, in order
+	queue sendQueue
 	calls map[uint64]*call // unanswered requests, those in queue included; nil after the end
 	why   error            // the reason of the end
 }
@@ -46,6 +45,7 @@ type call struct {
 	into        protocol.Message
 	done        func(error)
 	stage       stage
+	place       queuePlace
 	since       time.Time // when the writer began with it
 	answered    bool      // while it was being written; the writer then calls done with result
 	result      error
@@ -174,11 +174,11 @@ func (c *connection) version(a protocol.API) uint16 {
 // was filled, a *protocol.Error if the broker refused, and otherwise wraps errNotSent or errLost. The memory that m refers to must not change until
 // done is called.
 func (c *connection) send(m protocol.Message, into protocol.Message, done func(error)) *call {
-	return c.sendTraced("", m, into, done)
+	return c.sendTraced("", nil, m, into, done)
 }
 
-// sendTraced is send for a request of a trace; "" means none.
-func (c *connection) sendTraced(traceparent string, m protocol.Message, into protocol.Message, done func(error)) *call {
+// sendTraced is send for a request of a trace; "" means none. earlier is the request with the partition's batch before this one, or nil: see sendQueue.
+func (c *connection) sendTraced(traceparent string, earlier *call, m protocol.Message, into protocol.Message, done func(error)) *call {
 	asked := &call{correlation: c.next.Add(1), into: into, done: done}
 	asked.frame = protocol.EncodeTracedRequest(c.version(m.API()), asked.correlation, m, traceparent)
 	c.mu.Lock()
@@ -189,7 +189,10 @@ func (c *connection) sendTraced(traceparent string, m protocol.Message, into pro
 		return asked
 	}
 	c.calls[asked.correlation] = asked
-	c.queue = append(c.queue, asked)
+	if earlier != nil && c.calls[earlier.correlation] != earlier {
+		earlier = nil // answered, or of another connection
+	}
+	c.queue.push(asked, earlier)
 	c.mu.Unlock()
 	c.nudge()
 	return asked
@@ -210,7 +213,7 @@ func (c *connection) withdraw(asked *call) bool {
 		return false
 	}
 	delete(c.calls, asked.correlation)
-	c.queue = slices.DeleteFunc(c.queue, func(other *call) bool { return other == asked })
+	c.queue.remove(asked)
 	return true
 }
 
@@ -241,12 +244,9 @@ func (c *connection) write() {
 func (c *connection) nextToWrite() (asked *call, over bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.calls == nil || len(c.queue) == 0 {
+	if asked = c.queue.pop(); asked == nil {
 		return nil, c.calls == nil
 	}
-	asked = c.queue[0]
-	c.queue[0] = nil
-	c.queue = c.queue[1:]
 	asked.stage, asked.since = writing, time.Now()
 	return asked, false
 }
@@ -372,7 +372,8 @@ func (c *connection) end(why error) {
 	c.mu.Lock()
 	calls := c.calls
 	if calls != nil {
-		c.calls, c.queue, c.why = nil, nil, why
+		c.calls, c.why = nil, why
+		c.queue.clear()
 	}
 	c.mu.Unlock()
 	_ = c.socket.Close()

@@ -170,11 +170,15 @@ func (f *inflight) send(b *producerBatch) {
 	}
 	f.attempts++
 	b.attempt, b.alone, b.answered = f.attempts, len(f.sent) == 0, false
+	var earlier *call
+	if !b.alone {
+		earlier = f.sent[len(f.sent)-1].asked
+	}
 	f.sent = append(f.sent, b)
 	attempt, into := b.attempt, new(protocol.ProduceResponse)
 	request := &protocol.ProduceRequest{Topic: f.producer.topic, TopicID: f.producer.topicID, Acks: f.producer.client.settings.acks,
 		Partitions: []protocol.ProducePartition{{Partition: f.producer.number, Batch: b.bytes, ExpectEnd: protocol.NoOffset}}}
-	b.asked = f.connection.sendTraced(b.trace, request, into, func(err error) {
+	b.asked = f.connection.sendTraced(b.trace, earlier, request, into, func(err error) {
 		a := answer{attempt: attempt, err: err, base: NoOffset}
 		switch {
 		case err != nil:
