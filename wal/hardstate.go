@@ -160,8 +160,11 @@ func parseSlot(b []byte) (s Slot, ok bool, err error) {
 }
 
 // NewSlots returns the bytes of a hard state file that says s in every slot.
-func NewSlots(s Slot) []byte {
-	b := make([]byte, HardStateBytes)
+func NewSlots(s Slot) []byte { return fillSlots(make([]byte, HardStateBytes), s) }
+
+// fillSlots is NewSlots into a buffer of HardStateBytes.
+func fillSlots(b []byte, s Slot) []byte {
+	clear(b)
 	for place := range slotCount {
 		s.AppendTo(b[:place*slotBlock])
 	}

@@ -99,7 +99,9 @@ func worst(found ...*partitions.Damage) (w *partitions.Damage) {
 // readState reads what is known beside the segments. The damage it returns leaves something to read from.
 func (o *opening) readState() (*partitions.Damage, error) {
 	var damage *partitions.Damage
-	b, err := os.ReadFile(filepath.Join(o.directory, hardStateName))
+	buffer := slotsBuffers.Get().(*slotsBuffer)
+	defer slotsBuffers.Put(buffer)
+	b, err := buffer.read(o.directory)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
@@ -387,7 +389,9 @@ func (o *opening) renewSlots(next Slot) error {
 // and after an fsync that failed in an earlier process its page may be marked clean there. So it is first made durable in the scratch
 // place: then the write into another place can be torn, and so can the next one into this.
 func (o *opening) rewriteSlots(next Slot) error {
-	b, err := os.ReadFile(filepath.Join(o.directory, hardStateName))
+	buffer := slotsBuffers.Get().(*slotsBuffer)
+	defer slotsBuffers.Put(buffer)
+	b, err := buffer.read(o.directory)
 	if err != nil {
 		return err
 	}

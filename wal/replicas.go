@@ -85,7 +85,9 @@ func (d *Directory) build(n *newborn, r id.Replica, birth *partitions.Checkpoint
 			return err
 		}
 	}
-	if err := begin(hardStateName, NewSlots(slot)); err != nil {
+	buffer := slotsBuffers.Get().(*slotsBuffer)
+	defer slotsBuffers.Put(buffer)
+	if err := begin(hardStateName, fillSlots(buffer[:], slot)); err != nil {
 		return err
 	}
 	return beginSegment(filepath.Join(making, segmentName(slot.Durable+1)))

@@ -1,8 +1,11 @@
 package wal
 
 import (
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
+	"sync"
 )
 
 // slots is a hard state file: see hardstate.go for its bytes.
@@ -15,6 +18,26 @@ type slots struct {
 	kept, noted Slot
 	place       int
 	buffer      [slotBytes]byte
+}
+
+// slotsBuffer holds a hard state file for a moment. Without the pool these would be half of the garbage of thousands of logs that begin or open, and
+// clients feel its collection.
+type slotsBuffer [HardStateBytes]byte
+
+var slotsBuffers = sync.Pool{New: func() any { return new(slotsBuffer) }}
+
+// read returns the hard state file of a directory, or as much of it as there is.
+func (b *slotsBuffer) read(directory string) ([]byte, error) {
+	f, err := os.Open(filepath.Join(directory, hardStateName))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	n, err := f.ReadAt(b[:], 0)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return b[:n], err
 }
 
 // createSlots writes a hard state file that says s in all its slots, in place of whatever was there: a failed fsync in an
