@@ -23,6 +23,7 @@ func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
 	fitMemory(c)
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	go keepMemory(ctx) // before partitions open: they need the headroom, too
 	b := &service{config: c.Config, named: c.Named, log: newLog(problems, c.Log), memory: memory, began: time.Now(), nonce: rand.Uint64(), stop: stop}
 	err := b.open(ctx)
 	if err == nil {

@@ -170,7 +170,6 @@ func (b *service) run(ctx context.Context) error {
 	if err := b.exportSpans(); err != nil {
 		return err
 	}
-	go keepMemory(ctx)
 	served := make(chan error, 2)
 	go func() { served <- b.server.ServeAt(b.admits(b.listener, b.config.Gateway.Address)) }()
 	b.serveKafka(served)
