@@ -23,7 +23,9 @@ type Options struct {
 	// AwakeLogs tells how many logs may hold files open now, each two; above it those that were written to longest ago rest.
 	// nil: any number may.
 	AwakeLogs func() int
-	// Displaced is told of each log that rests for that reason; nil: nobody is.
+	// AwakeBytes is how large their last segments may be together; above it some rest, and begin their next segment early. 0: any size.
+	AwakeBytes int64
+	// Displaced is told of each log that rests for one of these reasons; nil: nobody is.
 	Displaced func()
 	// Random draws the node id when the directory is new. It is needed only then.
 	Random *rand.Rand
@@ -103,7 +105,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 		return nil, err
 	}
 	d := &Directory{
-		path: path, options: options, spare: spare{path: filepath.Join(path, spareName)}, awake: newAwakeLogs(options.AwakeLogs, options.Displaced),
+		path: path, options: options, spare: spare{path: filepath.Join(path, spareName)}, awake: newAwakeLogs(&options),
 		open: make(map[id.Replica]bool), making: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), doubts: make(map[id.Replica]doubt),
 	}
 	var err error

@@ -107,7 +107,7 @@
 // frame.go draws the bytes, repair.go decides between tear and damage; both are pure, and simulation's disk uses them. log.go writes, group_sync.go
 // makes durable what many write, births.go what many begin with, and open.go repairs. truncate.go cuts the end off, drop_front.go what was
 // deleted, and install.go replaces it all by a snapshot. fill.go puts back what was damaged, as segment_repair.go decides. release_memory.go lets
-// go of memory and files, and awake.go bounds how many logs hold files. reader.go reads, scrub.go verifies what nobody reads, spare.go has room for
+// go of memory and files, and awake.go bounds what all logs hold of both. reader.go reads, scrub.go verifies what nobody reads, spare.go has room for
 // a full disk, owner.go leaves files to their owner.
 //
 // The offline_*.go files work on logs at rest: offline_inspect.go looks at them, offline_loss.go tells what their damage costs, offline_repair.go repairs

@@ -31,6 +31,7 @@ type Log struct {
 	writing sync.Mutex
 	awake   *awakeLogs
 	place   *list.Element // in awake, and guarded by it; nil while the log rests
+	held    int64         // bytes of the last segment in memory; likewise, and 0 while it rests
 
 	// The writer's. tail and slots are nil where the log is damaged: it can only be read. tail is nil while it rests.
 	tail        tail
@@ -100,7 +101,8 @@ func (l *Log) Append(writes []partitions.Write) error {
 	if err := l.writable(); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(writes, needsFiles) {
+	awake := slices.ContainsFunc(writes, needsFiles)
+	if awake {
 		l.awake.enter(l)
 	}
 	b := bufferPool.Get().(*buffers)
@@ -142,7 +144,13 @@ func (l *Log) Append(writes []partitions.Write) error {
 			}
 		}
 	}
-	return l.flush(b)
+	if err := l.flush(b); err != nil {
+		return err
+	}
+	if awake {
+		l.awake.holds(l, l.segments[len(l.segments)-1].size)
+	}
+	return nil
 }
 
 // needsFiles tells that a write is more than a hard state.

@@ -19,7 +19,7 @@ type Metrics struct {
 	Gateway *GatewayMeter
 	// Kafka is given to the gateway for the clients that speak Kafka's protocol, which Gateway counts, too.
 	Kafka *ClientsMeter
-	// Displaced counts the logs that had to rest because others needed their files.
+	// Displaced counts the logs that had to rest because others needed their files or memory.
 	Displaced prometheus.Counter
 	// CertificateEnds is set to the end of an operator's certificate for clients.
 	CertificateEnds prometheus.Gauge
@@ -35,7 +35,7 @@ type Metrics struct {
 func New(version string, series int) *Metrics {
 	m := &Metrics{registry: prometheus.NewRegistry(), Actors: newActorsMeter(), Gateway: newGatewayMeter(), Kafka: newClientsMeter("kafka_", "of Kafka's clients: ")}
 	m.Peers = newPeersMeter(m.node.Load)
-	m.Displaced = counter("troupe_wal_displaced_logs_total", "times that a log closed its files because others needed some: if it grows steadily, raise the limit of open files")
+	m.Displaced = counter("troupe_wal_displaced_logs_total", "times that a log closed its files because others needed files or memory: if it grows steadily, raise the limit of open files, or give the broker more memory")
 	m.CertificateEnds = prometheus.NewGauge(prometheus.GaugeOpts{Name: "troupe_gateway_certificate_end_timestamp_seconds",
 		Help: "when the operator's certificate for clients ends, in Unix time; 0: the broker makes its own, and renews it"})
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
