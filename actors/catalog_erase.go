@@ -68,9 +68,13 @@ func (c *catalogActor) replicaErased(replica id.Replica, err error) {
 	c.forgetErased()
 }
 
-// forgetErased tells the catalog what is erased.
+// forgetErased tells the catalog what is erased. While more replicas wait for their removal it collects them, because each command has every broker
+// go through all that are doomed.
 func (c *catalogActor) forgetErased() {
 	if c.forgetting || len(c.erased) == 0 || c.halting != nil || c.broken != nil {
+		return
+	}
+	if len(c.erased) < forgetAtOnce && c.removals.exhausted() {
 		return
 	}
 	c.forgetting = true

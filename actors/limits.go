@@ -24,19 +24,21 @@ type Limits struct {
 	Openings int // default 16: with more the topics beside them wait longer, and all of them are open no sooner
 	// OpeningsBeside is the same while somebody writes, who would wait for the disk behind them.
 	OpeningsBeside int // default 4, and never more than Openings
-	// OpeningsATick is how many open in a tick while somebody writes, who would wait for the processors behind them.
-	OpeningsATick int // default 32: 640 a second
+	// OpeningsASecond is how many open in a second while somebody writes, who would wait for the processors behind them.
+	OpeningsASecond int // default 640
 	// Births is how many partitions have their logs made at one time. They share the fsyncs of that, so the next ones begin when all of
 	// them are done.
 	Births int // default 64
-	// BirthsATick is how many that are in a tick while somebody writes: together they keep two processors busy for 3 ms.
-	BirthsATick int // default 16: 320 a second
+	// BirthsASecond is how many are made in a second while somebody writes.
+	BirthsASecond int // default 320
 	// Removals is how many partitions have their bytes deleted at one time.
 	Removals int // default 2
-	// RemovalsATick is how many that are in a tick while somebody writes, who would wait for the disk behind them.
-	RemovalsATick int // default 16: 320 a second
+	// RemovalsASecond is how many are deleted in a second while somebody writes, who would wait for the disk behind them.
+	RemovalsASecond int // default 320
 	// OpeningTicks is how long a partition that opened holds requests until it has a leader; then ErrNotReady.
 	OpeningTicks int // default 60: 3 s
+	// CacheBytes is how much of their newest entries all replicas together keep in memory for fetches. It is looked at with each tick.
+	CacheBytes int64 // default 64 MiB
 	// RestAfter is how long nobody writes to a log before it lets go of its memory.
 	RestAfter time.Duration // default 15 s
 	// ScrubBytes is how much of old segments is read in a second to verify its checksums; 0, the default: none.
@@ -110,12 +112,13 @@ var DefaultLimits = Limits{
 	RestartDelayMost: 10 * time.Second,
 	Openings:         16,
 	OpeningsBeside:   4,
-	OpeningsATick:    32,
+	OpeningsASecond:  640,
 	Births:           64,
-	BirthsATick:      16,
+	BirthsASecond:    320,
 	Removals:         2,
-	RemovalsATick:    16,
+	RemovalsASecond:  320,
 	OpeningTicks:     60,
+	CacheBytes:       64 << 20,
 	RestAfter:        15 * time.Second,
 	ScrubEvery:       24 * time.Hour,
 	ScrubPatience:    time.Minute,

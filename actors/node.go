@@ -110,9 +110,9 @@ func NewNode(o Options) (*Node, error) {
 		incarnation: o.Incarnation, leaders: newLeaders(), space: &diskSpace{reserve: partitions.Reserve{Bytes: o.DiskReserve}}, check: o.Check, watch: o.Watch,
 		newest: &n.routing.fold,
 	}
-	n.shared.openings = newSlots(n.shared.limits.Openings, n.shared.send)
-	n.shared.births = newWaves(n.shared.limits.Births, n.shared.send)
-	n.shared.removals = newSlots(n.shared.limits.Removals, n.shared.send)
+	n.shared.openings = newSlots(n.shared.limits.Openings, o.Seams.Clock, n.shared.send)
+	n.shared.births = newWaves(n.shared.limits.Births, o.Seams.Clock, n.shared.send)
+	n.shared.removals = newSlots(n.shared.limits.Removals, o.Seams.Clock, n.shared.send)
 	n.shared.diskMonitor = o.System.NewLocalPID(o.Name + "/disk-monitor")
 	n.pid = o.System.NewLocalPID(o.Name)
 	n.shared.catchUp = newCatchUpQuota(n.shared.limits.CatchUpBytes)
@@ -304,7 +304,7 @@ func (r *root) Receive(c actor.Context) {
 	defer r.rescue("node", func(error) {})
 	switch m := c.Message().(type) {
 	case *actor.Started:
-		r.spawn(c, &ticker{shared: r.shared, routing: r.routing, status: newStatusBroadcast(r)}, "ticker")
+		r.spawn(c, &ticker{shared: r.shared, caches: tailCaches{shared: r.shared}, routing: r.routing, status: newStatusBroadcast(r)}, "ticker")
 		r.spawn(c, r.catalogActor, "catalog")
 		r.spawn(c, &diskMonitor{shared: r.shared, routing: r.routing}, "disk-monitor")
 		for _, p := range r.peers.order() { // links may exist before the node starts

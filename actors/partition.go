@@ -159,6 +159,10 @@ func (p *partition) Receive(c actor.Context) {
 			p.tellDiskFull()
 		}
 		p.spaceReturned()
+	case dropCache:
+		if p.running() {
+			p.life.replica.DropCache()
+		}
 	case retain, surveyed:
 		p.retain(m)
 	case hurry:
@@ -308,6 +312,7 @@ func (p *partition) fail(err error) {
 	p.failure, p.phase = err, phaseEnding
 	p.slots.release(p.replica)
 	p.ticking.Store(false)
+	p.cached.Store(0)
 	p.leads.Store(0)
 	p.leaders.doubt(p.partition, p.shared.node)
 	p.alone.Store(true)

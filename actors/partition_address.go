@@ -19,12 +19,14 @@ type address struct {
 	queue      requestQueue[request]
 	requests   atomic.Uint64 // the last request number
 	ticking    atomic.Bool   // the replica needs ticks
+	cached     atomic.Int64  // bytes that the replica can let go of
 	retains    atomic.Bool   // the topic bounds the age or size of what is kept
 	ages       atomic.Bool   // the topic bounds the age, or the partition has groups, which age, too
 	leads      atomic.Uint64 // the term in which the replica leads and serves; 0: it does not
 	alone      atomic.Bool   // the replica has not heard from a leader for silentTicks
 	opens      atomic.Int64  // monotonic time at which it began to open, for the first time since the broker's start; 0: it has opened, or shown why not
 	unled      atomic.Int64  // monotonic time since which the replica knows no leader; 0: it knows one, or does not run
+	announced  id.Term       // what other brokers were last told of leads; only the ticker uses it
 	route      *route
 	inbox      requestQueue[peerMessage] // messages from replicas on other brokers
 	inboxBytes atomic.Int64              // bytes in inbox

@@ -203,6 +203,7 @@ func (p *partition) finishTurn() {
 	if idle := p.life.replica.Idle() && p.coordination.idle(); p.ticking.Load() == idle {
 		p.ticking.Store(!idle)
 	}
+	p.cached.Store(int64(p.life.replica.CachedBytes()))
 	if p.check {
 		p.life.replica.Check()
 	}

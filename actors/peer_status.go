@@ -17,7 +17,6 @@ type statusBroadcast struct {
 	*shared
 	routing      *routingTable
 	members      membership.Feed
-	announced    map[id.Partition]id.Term
 	findProblems func() []string // returns the present problems
 	problems     []string        // that were sent last
 	greeted      map[id.Node]bool
@@ -31,7 +30,7 @@ const healthEvery = 10
 
 func newStatusBroadcast(r *root) *statusBroadcast {
 	return &statusBroadcast{
-		shared: r.shared, routing: r.routing, members: r.members, announced: map[id.Partition]id.Term{}, findProblems: r.problems,
+		shared: r.shared, routing: r.routing, members: r.members, findProblems: r.problems,
 		greeted: map[id.Node]bool{}, here: map[id.Node]bool{}, catalog: r.catalog,
 	}
 }
@@ -46,17 +45,14 @@ func (h *statusBroadcast) tick() {
 	whole := h.ticks%h.limits.LeadersEvery == 0
 	var changed []led
 	order := h.routing.published.Load().order()
-	if len(h.announced) > len(order) {
-		clear(h.announced) // partitions have left; sending all others once more does no harm
-	}
 	now := h.seams.Clock.Now().Elapsed
 	for _, a := range order {
 		term := id.Term(a.leads.Load())
 		if term == 0 && !a.leaderless(now) {
 			continue // another broker leads it, or soon will, and announces that itself
 		}
-		if h.announced[a.partition] != term {
-			h.announced[a.partition] = term
+		if a.announced != term {
+			a.announced = term
 			changed = append(changed, led{a.partition, term})
 		}
 	}

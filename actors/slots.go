@@ -2,6 +2,7 @@ package actors
 
 import (
 	"sync"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -26,15 +27,18 @@ const (
 //
 // Invariants: free and the requests that have a slot are always as many as most; a request is in known from request to release.
 type slots struct {
-	send func(to *actor.PID, message any)
+	clock Clock
+	send  func(to *actor.PID, message any)
 
 	mu    sync.Mutex
 	most  int
 	free  int // below zero while more have slots than there are now
 	known map[id.Replica]*slotRequest
-	// quota is how many may be given away before the next tick, but to partitions that clients wait for; below zero: any number.
-	quota int
-	waves bool // slots are given away only while all are free
+	// interval is the time from one grant to the next, but for partitions that clients wait for; 0: none.
+	interval time.Duration
+	due      time.Duration // of the next grant, by the monotonic clock
+	timed    bool          // a timer will call grant
+	waves    bool          // slots are given away only while all are free
 	// waiting may hold a candidate that has left, has a slot, or waits in a more urgent queue since: next passes over it.
 	waiting [urgencies][]*slotRequest
 }
@@ -53,22 +57,26 @@ type slotGranted struct {
 	by *slots
 }
 
-func newSlots(most int, send func(to *actor.PID, message any)) *slots {
-	return &slots{send: send, most: most, free: most, quota: -1, known: map[id.Replica]*slotRequest{}}
+func newSlots(most int, clock Clock, send func(to *actor.PID, message any)) *slots {
+	return &slots{clock: clock, send: send, most: most, free: most, known: map[id.Replica]*slotRequest{}}
 }
 
 // newWaves makes slots that are given away all at once, for what costs the disk less when it is done together.
-func newWaves(most int, send func(to *actor.PID, message any)) *slots {
-	p := newSlots(most, send)
+func newWaves(most int, clock Clock, send func(to *actor.PID, message any)) *slots {
+	p := newSlots(most, clock, send)
 	p.waves = true
 	return p
 }
 
-// tick begins the next tick, with a new quota.
-func (p *slots) tick(quota int) {
+// pace spreads so many grants evenly over each second; 0: each is made as soon as a slot is free. The same number in bursts would take all
+// processors for milliseconds, and the writes that come meanwhile would wait for that long.
+func (p *slots) pace(aSecond int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.quota = quota
+	p.interval = 0
+	if aSecond > 0 {
+		p.interval = time.Second / time.Duration(aSecond)
+	}
 	p.grant()
 }
 
@@ -103,7 +111,7 @@ func (p *slots) prioritize(replica id.Replica, u urgency) {
 	if c := p.known[replica]; c != nil && !c.granted && u < c.urgency {
 		c.urgency = u
 		p.waiting[u] = append(p.waiting[u], c)
-		p.grant() // the quota is not for those that clients wait for
+		p.grant() // one that clients wait for is not paced
 	}
 }
 
@@ -154,19 +162,40 @@ func (p *slots) grant() {
 		return
 	}
 	for u := range p.waiting {
-		for p.free > 0 && (p.quota != 0 || urgency(u) == urgentClients) && len(p.waiting[u]) > 0 {
-			c := p.waiting[u][0]
+		for p.free > 0 && len(p.waiting[u]) > 0 {
+			if c := p.waiting[u][0]; p.known[c.replica] == c && !c.granted && c.urgency == urgency(u) {
+				if c.urgency != urgentClients && !p.takeDue() {
+					return
+				}
+				c.granted = true
+				p.free--
+				p.send(c.pid, slotGranted{by: p})
+			}
 			p.waiting[u][0] = nil
 			p.waiting[u] = p.waiting[u][1:]
-			if p.known[c.replica] != c || c.granted || c.urgency != urgency(u) {
-				continue
-			}
-			c.granted = true
-			p.free--
-			if p.quota > 0 {
-				p.quota--
-			}
-			p.send(c.pid, slotGranted{by: p})
 		}
 	}
+}
+
+// takeDue counts a grant if one is due, and otherwise has grant called when it is. Grants that were missed within the last tick are made up for: so a
+// slow disk gets larger waves, which share their fsyncs, and keeps the rate.
+func (p *slots) takeDue() bool {
+	if p.interval == 0 {
+		return true
+	}
+	now := p.clock.Now().Elapsed
+	if p.due <= now {
+		p.due = max(p.due, now-tickTime) + p.interval
+		return true
+	}
+	if !p.timed {
+		p.timed = true
+		p.clock.After(p.due-now, func() {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.timed = false
+			p.grant()
+		})
+	}
+	return false
 }

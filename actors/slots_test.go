@@ -13,7 +13,7 @@ import (
 // TestPlacesGoToTheMostUrgent: who is asked for overtakes, and each place is given back once.
 func TestPlacesGoToTheMostUrgent(t *testing.T) {
 	var given []string
-	p := newSlots(1, func(to *actor.PID, _ any) { given = append(given, to.Id) })
+	p := newSlots(1, nil, func(to *actor.PID, _ any) { given = append(given, to.Id) })
 	names := []string{"0", "first", "second", "peers ask", "client asks", "leaves"}
 	for r := 1; r < len(names); r++ {
 		p.request(id.Replica(r), actor.NewPID("", names[r]), urgentNone)
@@ -38,7 +38,7 @@ func TestPlacesGoToTheMostUrgent(t *testing.T) {
 // TestFewerPlaces: who has a place keeps it when there are fewer, and nobody else gets one before that many are given back.
 func TestFewerPlaces(t *testing.T) {
 	given := 0
-	p := newSlots(3, func(*actor.PID, any) { given++ })
+	p := newSlots(3, nil, func(*actor.PID, any) { given++ })
 	for r := range id.Replica(8) {
 		p.request(r, actor.NewPID("", "one"), urgentNone)
 	}
@@ -175,8 +175,8 @@ func TestStopDoesNotWaitForRemovals(t *testing.T) {
 	if err := w.boot(nil); err != nil {
 		t.Fatal(err)
 	}
-	if most >= eraseAtOnce {
-		t.Errorf("%d removals waited on the pool behind one, want fewer than %d in all", most, eraseAtOnce)
+	if most > eraseAtOnce { // the other removals, and the catalog's write of those before
+		t.Errorf("%d jobs waited on the pool behind a removal, want at most %d", most, eraseAtOnce)
 	}
 	for r, p := range w.disk.Held() {
 		if p.Topic == topic.ID {
@@ -199,15 +199,20 @@ func TestFewAreRemovedBesideWriters(t *testing.T) {
 	write()
 	w.pass(tickTime)
 	w.node.Router().DeleteTopic(many.ID, func(error) {})
+	w.run()
+	version, each := w.node.Router().Catalog().Version, DefaultLimits.RemovalsASecond/int(time.Second/tickTime)
 	for range 3 {
 		write()
 		before := len(w.disk.removed)
 		w.pass(tickTime)
-		if n := len(w.disk.removed) - before; n == 0 || n > DefaultLimits.RemovalsATick {
-			t.Errorf("%d partitions removed in a tick, want 1 to %d", n, DefaultLimits.RemovalsATick)
+		if n := len(w.disk.removed) - before; n != each {
+			t.Errorf("%d partitions removed in a tick, want %d", n, each)
 		}
 	}
 	w.pass(time.Minute)
+	if s := w.node.Router().Catalog(); len(s.Doomed) > 0 || s.Version-version > 3 {
+		t.Errorf("%d replicas are still doomed after %d commands, want none after at most 3", len(s.Doomed), s.Version-version)
+	}
 	if n := len(w.disk.removed); n != partitions {
 		t.Errorf("%d partitions removed in the end, want %d", n, partitions)
 	}
@@ -228,10 +233,11 @@ func TestReadyWithoutQuorum(t *testing.T) {
 	}
 }
 
-// TestBirthsComeInWaves: those that wait begin together when all before them are done, and beside a writer not before the next tick.
+// TestBirthsComeInWaves: those that wait begin together when all before them are done, and beside a writer not before they are due.
 func TestBirthsComeInWaves(t *testing.T) {
 	given := 0
-	p := newWaves(3, func(*actor.PID, any) { given++ })
+	w := newWorld(t)
+	p := newWaves(3, w, func(*actor.PID, any) { given++ })
 	has := func(when string, want int) {
 		t.Helper()
 		if given != want {
@@ -249,13 +255,13 @@ func TestBirthsComeInWaves(t *testing.T) {
 	has("while one is left", 4)
 	p.release(3)
 	has("after the last", 7)
-	p.tick(1)
+	p.pace(1)
 	for r := range id.Replica(3) {
 		p.release(4 + r)
 	}
 	has("beside a writer", 8)
 	p.release(7)
-	has("in the same tick", 8)
+	has("in the same second", 8)
 	p.prioritize(8, urgentClients)
 	p.request(20, actor.NewPID("", "asked for"), urgentClients)
 	has("when a client waits", 9)
@@ -264,6 +270,31 @@ func TestBirthsComeInWaves(t *testing.T) {
 	p.release(20)
 	p.request(21, actor.NewPID("", "late"), urgentNone)
 	has("as long as nobody asks", 10)
-	p.tick(1)
-	has("with the next tick", 11)
+	w.pass(time.Second)
+	has("a second later", 11)
+}
+
+// TestPacedWavesAreAsSmallAsTheDiskAllows: a quick disk gets one partition at a time, a slow one as many as keep the rate.
+func TestPacedWavesAreAsSmallAsTheDiskAllows(t *testing.T) {
+	for _, c := range []struct {
+		takes time.Duration // a wave
+		size  int
+	}{{5 * time.Millisecond, 1}, {40 * time.Millisecond, 8}, {time.Second, 11}} {
+		w := newWorld(t)
+		var given, done id.Replica
+		p := newWaves(64, w, func(*actor.PID, any) { given++ })
+		p.pace(200)
+		for r := range id.Replica(200) {
+			p.request(r, actor.NewPID("", "one"), urgentNone)
+		}
+		for wave := range 10 {
+			if size := int(given - done); wave > 1 && size != c.size {
+				t.Errorf("waves take %v: wave %d has %d partitions, want %d", c.takes, wave, size, c.size)
+			}
+			w.pass(c.takes)
+			for end := given; done < end; done++ {
+				p.release(done)
+			}
+		}
+	}
 }

@@ -17,11 +17,12 @@ func IsTick(message any) bool {
 }
 
 // ticker is the actor behind every replica's ticks: one timer for the whole broker. A partition whose replica is idle
-// costs a look at one word.
+// costs a look at a few words.
 type ticker struct {
 	*shared
 	routing       *routingTable
 	status        *statusBroadcast
+	caches        tailCaches
 	cancel        func()
 	sinceRetained int // ticks since partitions were last told to look at what they keep
 }
@@ -50,19 +51,21 @@ func (t *ticker) tick() {
 	}
 	if t.catchUp.somebodyWrites() {
 		t.openings.resize(t.limits.OpeningsBeside)
-		t.openings.tick(t.limits.OpeningsATick)
-		t.births.tick(t.limits.BirthsATick)
-		t.removals.tick(t.limits.RemovalsATick)
+		t.openings.pace(t.limits.OpeningsASecond)
+		t.births.pace(t.limits.BirthsASecond)
+		t.removals.pace(t.limits.RemovalsASecond)
 	} else {
 		t.openings.resize(t.limits.Openings)
-		t.openings.tick(-1)
-		t.births.tick(-1)
-		t.removals.tick(-1)
+		t.openings.pace(0)
+		t.births.pace(0)
+		t.removals.pace(0)
 	}
 	if t.sinceRetained = (t.sinceRetained + 1) % t.limits.RetainEvery; t.sinceRetained == 0 {
 		t.compareClocks()
 	}
-	for _, a := range t.routing.published.Load().order() {
+	all, cached := t.routing.published.Load().order(), int64(0)
+	for _, a := range all {
+		cached += a.cached.Load()
 		if a.ticking.Load() {
 			t.send(a.pid, tick{})
 		}
@@ -70,6 +73,7 @@ func (t *ticker) tick() {
 			t.send(a.pid, retain{})
 		}
 	}
+	t.caches.shrink(all, cached)
 	t.status.tick()
 	for _, p := range t.peers.order() {
 		if p.busy.Load() {

@@ -44,7 +44,7 @@ func (w *testWorld) Now() partitions.Moment {
 func (w *testWorld) in(d time.Duration) time.Duration { return w.Now().Elapsed + d }
 
 func (w *testWorld) After(d time.Duration, f func()) func() {
-	t := &testTimer{at: w.now + id.Timestamp(d.Milliseconds()), f: f}
+	t := &testTimer{at: w.now + id.Timestamp((d + time.Millisecond - 1).Milliseconds()), f: f} // never early
 	w.timers = append(w.timers, t)
 	return func() { t.f = nil }
 }

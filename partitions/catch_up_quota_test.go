@@ -1,6 +1,7 @@
 package partitions_test
 
 import (
+	"slices"
 	"testing"
 
 	"troupe/partitions"
@@ -125,4 +126,23 @@ func TestALeaderTellsWhoIsBehind(t *testing.T) {
 	if got := g.members[laggard].replica.Followers(); got != nil {
 		t.Errorf("a follower has followers: %+v", got)
 	}
+}
+
+// A follower whose last entry is still on its way is not called behind because the leader has dropped its cache just then. It gets the entry from the log.
+func TestDroppedCacheMakesNoFollowerBehind(t *testing.T) {
+	g, leader, laggard, pace := newLaggard(t, 1)
+	r := g.members[leader].replica
+	for drops, want := range []bool{false, false, true} {
+		behind := slices.ContainsFunc(r.Followers(), func(f partitions.PeerStatus) bool { return f.State == partitions.StateBehind })
+		if behind != want || (r.CachedBytes() == 0) != (drops > 0) {
+			t.Errorf("after %d drops: behind is %v, with %d bytes cached", drops, behind, r.CachedBytes())
+		}
+		r.DropCache()
+	}
+	pace.left = 1 << 30
+	g.tick(2 * partitions.HeartbeatTicks)
+	if got, want := g.last(laggard), g.last(leader); got != want {
+		t.Errorf("it is at entry %d of %d in the end", got, want)
+	}
+	g.compare()
 }

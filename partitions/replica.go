@@ -245,13 +245,20 @@ func (r *Replica) Configure(s Settings) {
 	r.options.Settings = s
 }
 
-// Rest lets go of the memory that only the fetches of newly written records need: nobody has written for a while. They are
-// answered from the log until somebody writes again.
-//
-// The log has closed the segment that was written to: what was deleted in there can leave now.
-func (r *Replica) Rest() {
-	r.log.tail.rest(r.applied.index)
+// CachedBytes is how much memory DropCache lets go of.
+func (r *Replica) CachedBytes() int { return r.log.tail.cached + cap(r.leading.data) }
+
+// DropCache lets go of the memory that only makes the next requests quicker. Fetches of what was written until now are answered from the log.
+func (r *Replica) DropCache() {
+	r.log.tail.dropApplied()
 	r.leading.data = nil
+}
+
+// Rest drops the cache, because nobody has written for a while. The log has closed the segment that was written to: what was deleted in there can
+// leave now.
+func (r *Replica) Rest() {
+	r.DropCache()
+	r.log.tail.recent = r.log.tail.first
 	r.trimming.start = 0
 	r.considerTrim()
 }

@@ -224,7 +224,7 @@ func (r *Replica) Followers() []PeerStatus {
 
 // sending returns how a follower's entries are sent. A new leader does not know its followers yet, and does not call them behind.
 func (r *Replica) sending(p tracker.Progress) string {
-	if next := id.Index(p.Match) + 1; p.State != tracker.StateSnapshot && next > 1 && next <= r.log.last && next < r.log.tail.first {
+	if next := id.Index(p.Match) + 1; p.State != tracker.StateSnapshot && next > 1 && next <= r.log.last && next < r.log.tail.recent {
 		return StateBehind
 	}
 	return peerStates[p.State]

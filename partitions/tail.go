@@ -16,11 +16,15 @@ import (
 // Invariants: the indices of items are consecutive from first; evicted items lie at or below the applied index; bytes is
 // the sum of the payloads; offsets rise along items.
 type tail struct {
-	first id.Index // of items[0]; the next index when there are none
-	items []tailItem
-	bytes int
-	limit int
-	next  id.Offset // the offset after the last item; noOffset before the first batch
+	first   id.Index // of items[0]; the next index when there are none
+	items   []tailItem
+	bytes   int
+	applied int // number of items in front that are applied
+	cached  int // their bytes
+	limit   int
+	next    id.Offset // the offset after the last item; noOffset before the first batch
+	// recent is where the tail would begin without its last dropApplied; never above first. A follower that lacks older entries is behind.
+	recent id.Index
 }
 
 // noOffset stands for the unknown offset of entries before the first batch that the tail has seen.
@@ -35,7 +39,7 @@ type tailItem struct {
 }
 
 func newTail(first id.Index, limit int) tail {
-	return tail{first: first, limit: limit, next: noOffset}
+	return tail{first: first, recent: first, limit: limit, next: noOffset}
 }
 
 // push appends the entry after the last.
@@ -89,24 +93,30 @@ func (t *tail) changed() id.Index {
 // evict drops the oldest applied entries above the limit. It always keeps the last one, so that a reader at the end is served from memory, however
 // large the batches are.
 func (t *tail) evict(applied id.Index) {
+	for ; t.applied < len(t.items) && t.first+id.Index(t.applied) <= applied; t.applied++ {
+		t.cached += len(t.items[t.applied].payload)
+	}
 	drop := 0
-	for t.bytes > t.limit && drop < len(t.items)-1 && t.first+id.Index(drop) <= applied {
+	for t.bytes > t.limit && drop < min(t.applied, len(t.items)-1) {
 		t.bytes -= len(t.items[drop].payload)
+		t.cached -= len(t.items[drop].payload)
 		t.items[drop] = tailItem{}
 		drop++
 	}
 	t.items = t.items[drop:]
-	t.first += id.Index(drop)
+	t.applied -= drop
+	if t.first += id.Index(drop); drop > 0 {
+		t.recent = t.first
+	}
 }
 
-// rest drops all applied entries.
-func (t *tail) rest(applied id.Index) {
-	drop := min(len(t.items), int(applied+1-min(t.first, applied+1)))
-	for _, item := range t.items[:drop] {
-		t.bytes -= len(item.payload)
-	}
-	t.items = append([]tailItem(nil), t.items[drop:]...)
-	t.first += id.Index(drop)
+// dropApplied drops all applied entries.
+func (t *tail) dropApplied() {
+	t.recent = t.first
+	t.items = append([]tailItem(nil), t.items[t.applied:]...)
+	t.first += id.Index(t.applied)
+	t.bytes -= t.cached
+	t.applied, t.cached = 0, 0
 }
 
 // raftEntries returns the entries from lo to below hi, at least one, as many as fit into maxSize.
@@ -159,7 +169,7 @@ func (t *tail) batches(from, until id.Offset, maxBytes int) (out [][]byte, ok bo
 }
 
 func (t *tail) check() {
-	size, next := 0, noOffset
+	size, cached, next := 0, 0, noOffset
 	for i, item := range t.items {
 		if got, want := id.Index(item.raft.GetIndex()), t.first+id.Index(i); got != want {
 			panic(&InvariantError{"the tail's indices are consecutive", got, want})
@@ -168,6 +178,12 @@ func (t *tail) check() {
 			panic(&InvariantError{"the tail's offsets rise", item.base, next})
 		}
 		size, next = size+len(item.payload), item.next
+		if i < t.applied {
+			cached = size
+		}
+	}
+	if cached != t.cached {
+		panic(&InvariantError{"the tail counts its applied bytes", t.cached, cached})
 	}
 	if size != t.bytes {
 		panic(&InvariantError{"the tail counts its bytes", t.bytes, size})

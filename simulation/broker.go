@@ -163,7 +163,7 @@ func (b *Broker) begin() error {
 		Limits: actors.Limits{
 			Openings: 2, OpeningsBeside: 1, Births: 2, Removals: 1, // so that partitions wait for each other
 			RestAfter: w.options.RestAfter, CancelAfter: w.options.ReplaceAfter / 2, ReplaceAfter: w.options.ReplaceAfter,
-			RoomAfter: time.Second, RaiseAfter: raiseAfter,
+			RoomAfter: time.Second, RaiseAfter: raiseAfter, CacheBytes: 2 * int64(w.options.Tail),
 			ScrubBytes: w.options.ScrubBytes, ScrubEvery: time.Second, CatchUpBytes: w.options.CatchUpBytes,
 		},
 		Replicas: partitions.Limits{TailBytes: w.options.Tail, CheckpointBytes: w.options.Checkpoint},
