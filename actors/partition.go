@@ -71,8 +71,9 @@ type partition struct {
 	observe    func(fold partitions.Fold) // called before answers, whenever the fold may have changed; may be nil
 
 	self     *actor.PID
-	storage  *actor.PID
-	slots    *slots // where this life gets a slot to open in: openings, or births
+	context  actor.Context // of this actor
+	storage  *actor.PID    // nil until the first life opens or closes
+	slots    *slots        // where this life gets a slot to open in: openings, or births
 	phase    phase
 	instance uint64 // number of the newest life
 	life     *life
@@ -134,8 +135,7 @@ func (p *partition) Receive(c actor.Context) {
 	defer p.rescue(p.name, p.fail)
 	switch m := c.Message().(type) {
 	case *actor.Started:
-		p.self = c.Self()
-		p.storage = p.spawn(c, &storage{shared: p.shared, spec: p.spec, name: "storage of " + p.name}, "storage")
+		p.self, p.context = c.Self(), c
 		p.open()
 		p.takeRequests() // their wake was sent before the actor ran, and is lost
 	case *actor.Stopped:
@@ -206,9 +206,18 @@ func (p *partition) open() {
 	}
 }
 
+// startStorage starts the storage child, unless it runs. That waits until it is needed, because thousands of partitions may start at one time, and
+// open one after the other.
+func (p *partition) startStorage() {
+	if p.storage == nil {
+		p.storage = p.spawn(p.context, &storage{shared: p.shared, spec: p.spec, name: "storage of " + p.name}, "storage")
+	}
+}
+
 // begin asks the storage child to open the log.
 func (p *partition) begin() {
 	p.phase = phaseOpening
+	p.startStorage()
 	p.send(p.storage, openOrder{instance: p.instance, damage: p.damage, again: p.tries > 0})
 }
 
@@ -351,6 +360,7 @@ func (p *partition) refusal() error {
 func (p *partition) close() {
 	if p.phase == phaseEnding && p.jobs == 0 {
 		p.phase = phaseClosing
+		p.startStorage()
 		p.send(p.storage, closeOrder{instance: p.instance, discard: p.leaving() && p.removes})
 	}
 }

@@ -89,6 +89,9 @@ func (s *scrubber) next() {
 	s.cancel = s.later(s.limits.ScrubPatience, s.self, scrubbed{turn: s.turn})
 }
 
+// scrubPauseLeast follows also a log that had nothing to read. Going through thousands without a pause keeps all processors busy.
+const scrubPauseLeast = time.Millisecond
+
 // took waits for as long as what was read may take, and goes on.
 func (s *scrubber) took(m scrubbed) {
 	if m.turn != s.turn {
@@ -99,12 +102,8 @@ func (s *scrubber) took(m scrubbed) {
 	if s.from = m.next; m.next == 0 {
 		s.left = s.left[1:]
 	}
-	if m.bytes == 0 {
-		s.next()
-		return
-	}
 	pause := time.Duration(m.bytes) * time.Second / time.Duration(s.limits.ScrubBytes)
-	s.cancel = s.later(pause, s.self, scrubStep{turn: s.turn})
+	s.cancel = s.later(max(pause, scrubPauseLeast), s.self, scrubStep{turn: s.turn})
 }
 
 // scrub has the pool verify a segment of the living replica's log, for the scrubber. Logs that do not serve are not looked at:

@@ -114,7 +114,7 @@ func TestScrubberOutlivesPartitions(t *testing.T) {
 		logs = append(logs, w.memory(topic, 0))
 	}
 	w.holding = true // the disk hangs
-	w.pass(w.node.shared.limits.RestAfter + 3*w.node.shared.limits.ScrubPatience)
+	w.pass(w.node.shared.limits.RestAfter + 3*(w.node.shared.limits.ScrubPatience+scrubPauseLeast))
 	w.holding = false
 	w.run()
 	for _, m := range logs {
@@ -160,5 +160,20 @@ func TestNoScrubberUnlessAsked(t *testing.T) {
 	w.pass(time.Hour)
 	if m := w.memory(topic, 0); len(m.scrubs) > 0 {
 		t.Errorf("%v", m.scrubs)
+	}
+}
+
+// TestScrubberPausesBetweenEmptyLogs, of which a broker may have thousands.
+func TestScrubberPausesBetweenEmptyLogs(t *testing.T) {
+	w, _ := scrubbing(t)
+	topic := w.create("empty", 2)
+	first, second := w.memory(topic, 0), w.memory(topic, 1)
+	for i := 0; i < 60_000 && len(first.scrubs) == 0; i++ {
+		w.pass(scrubPauseLeast)
+	}
+	before := len(second.scrubs)
+	w.pass(scrubPauseLeast)
+	if after := len(second.scrubs); before != 0 || after != 1 {
+		t.Errorf("the second log was asked %d times together with the first, and %d after a pause; want 0 and 1", before, after)
 	}
 }
