@@ -66,3 +66,19 @@ func TestPlannerDecidesTheSameWithoutItsMemory(t *testing.T) {
 		}
 	}
 }
+
+// A link that comes back is enough of a change: fewer than a third are away then, and the dead broker is replaced.
+func TestPlannerSeesThatFewerAreAway(t *testing.T) {
+	w := newPaperCluster(t, 1, 2, 3, 4, 5)
+	w.settle()
+	w.create("t", 20, nil)
+	w.settle()
+	w.goes(5)
+	w.now += 120_000
+	w.goes(4)
+	before := w.planner.Next(w.input())
+	delete(w.away, 4)
+	if after := w.planner.Next(w.input()); len(before) > 0 || len(after) == 0 {
+		t.Errorf("%d steps while two are away and %d while one is, want none and some", len(before), len(after))
+	}
+}
