@@ -30,13 +30,17 @@ const (
 	RecordTimes id.Level = 2
 	// Access has the catalog know users, and rules of who may do what.
 	Access id.Level = 3
+	// KafkaParity stores all of Kafka's topic settings, cluster-wide defaults and group settings,
+	// and brings the formats and rules that Kafka's clients need to behave as they do with Kafka.
+	KafkaParity id.Level = 4
 )
 
 // levels says in a few words what each level brings.
 var levels = [...]string{
-	FirstLevel: "what the first release knows",
-	NodeLevels: "the catalog remembers which feature level each broker knows; Kafka's clients can be told of each broker; partitions can be added to topics, topics can bound what they keep, new ones refuse records dated far ahead, and brokers coordinate consumer groups",
-	Access:     "clients can be held to logins and rules: the catalog knows users, and who may do what",
+	FirstLevel:  "what the first release knows",
+	NodeLevels:  "the catalog remembers which feature level each broker knows; Kafka's clients can be told of each broker; partitions can be added to topics, topics can bound what they keep, new ones refuse records dated far ahead, and brokers coordinate consumer groups",
+	Access:      "clients can be held to logins and rules: the catalog knows users, and who may do what",
+	KafkaParity: "all of Kafka's topic settings, cluster-wide defaults, group settings, batches above 4 MiB, several Kafka listeners, topic names that begin with two underscores, and online migration of consumer groups",
 }
 
 // NewestLevel is the highest one that this program knows.
