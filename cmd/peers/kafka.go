@@ -31,7 +31,7 @@ func (k *kafka) name() string {
 const kafkaClient = "Kafka's tools"
 
 // kafkaVersion is the release of Kafka that is measured.
-const kafkaVersion = "4.1.1"
+const kafkaVersion = "4.4.0"
 
 // fetchTime bounds the fetching of the jars.
 const fetchTime = 4 * time.Minute
