@@ -205,23 +205,16 @@ func (s *Session) topic(r *kmsg.MetadataRequest, t *catalog.Topic, view View) km
 	return told
 }
 
-// route tells who leads a partition. Where nobody has told of a leader, or clients cannot be told of it yet, the first living replica is a guess:
-// clients hold on to the newest epoch that they were told, so that a guess has none.
+// route describes the leader and the replicas of a partition.
 func (s *Session) route(p id.Partition, a catalog.Assignment, view View) kmsg.MetadataResponseTopicPartition {
 	told := kmsg.NewMetadataResponseTopicPartition()
-	told.Partition, told.Leader, told.LeaderEpoch = p.Number, -1, -1
+	told.Partition = p.Number
 	leader, term := s.terms.Broker.Leader(p)
-	if number := view.number(leader); leader != 0 && number >= 0 {
-		told.Leader, told.LeaderEpoch = number, int32(term)
-	}
+	told.Leader, told.LeaderEpoch = view.leader(p, a.Replicas, leader, term)
 	for _, r := range a.Replicas {
 		number := view.number(r.Node)
-		alive := slices.ContainsFunc(view.Nodes, func(n partitions.NodeView) bool { return n.Node == r.Node && n.Alive })
-		if told.Leader < 0 && alive {
-			told.Leader = number
-		}
 		told.Replicas = add(told.Replicas, number)
-		if alive {
+		if view.alive(r.Node) {
 			told.ISR = add(told.ISR, number)
 		}
 	}

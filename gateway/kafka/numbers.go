@@ -53,6 +53,45 @@ func (v View) number(n id.Node) int32 {
 	return -1
 }
 
+// listed reports whether a node is among the brokers that clients are given an address for.
+func (v View) listed(n id.Node) bool {
+	number := v.number(n)
+	return n != 0 && slices.ContainsFunc(v.Brokers, func(b Broker) bool { return b.Number == number })
+}
+
+// alive reports whether gossip sees a node as alive.
+func (v View) alive(n id.Node) bool {
+	return slices.ContainsFunc(v.Nodes, func(seen partitions.NodeView) bool { return seen.Node == n && seen.Alive })
+}
+
+// leader returns the broker that clients should use for a partition, and the leader epoch. node and
+// term are the last known leader. The result is a listed broker or -1: some clients never recover
+// from a leader that has no address.
+//
+// If the leader is dead or unknown, a live replica is a guess. A guess has no epoch, because
+// clients ignore metadata that is older than the newest epoch they have seen.
+func (v View) leader(p id.Partition, replicas []partitions.Placed, node id.Node, term id.Term) (number, epoch int32) {
+	switch {
+	case v.listed(node):
+		return v.number(node), int32(term)
+	case v.alive(node):
+		return v.proxy(p, replicas), int32(term)
+	case slices.ContainsFunc(replicas, func(r partitions.Placed) bool { return v.alive(r.Node) }):
+		return v.proxy(p, replicas), anyEpoch
+	}
+	return -1, anyEpoch
+}
+
+// proxy picks a listed broker to forward the requests for a partition, a replica if possible.
+func (v View) proxy(p id.Partition, replicas []partitions.Placed) int32 {
+	for _, r := range replicas {
+		if v.listed(r.Node) {
+			return v.number(r.Node)
+		}
+	}
+	return v.Brokers[int(p.Number)%len(v.Brokers)].Number
+}
+
 // node returns the node that clients know by a number; false: there is none. A number that stands for every node is this one's.
 func (v View) node(number int32) (id.Node, bool) {
 	if v.numbers == nil {

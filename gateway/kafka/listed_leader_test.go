@@ -1,0 +1,51 @@
+package kafka
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/exchange"
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// fixedView is Numbers that always returns the same view.
+type fixedView View
+
+func (v fixedView) Look(exchange.Broker) View { return View(v) }
+
+func TestMetadataNamesOnlyListedLeaders(t *testing.T) {
+	const replica, other, self id.Node = 1, 2, 3 // the topic's only replica is on node 1
+	numbers := map[id.Node]int32{replica: 10, other: 20, self: 30}
+	for name, c := range map[string]struct {
+		leader        id.Node
+		alive, listed []id.Node // in addition to self
+		want, epoch   int32
+	}{
+		"listed leader":                {other, []id.Node{replica, other}, []id.Node{replica, other}, 20, 7},
+		"dead leader, live replica":    {other, []id.Node{replica}, []id.Node{replica}, 10, -1},
+		"dead leader, no live replica": {replica, []id.Node{other}, []id.Node{other}, -1, -1},
+		"unknown leader":               {0, []id.Node{replica}, []id.Node{replica}, 10, -1},
+		"live leader without address":  {other, []id.Node{replica, other}, []id.Node{replica}, 10, 7},
+		"no replica has an address":    {replica, []id.Node{replica}, nil, 30, 7},
+	} {
+		view := fixedView{ClusterView: partitions.ClusterView{Cluster: 1, Self: self}, numbers: numbers}
+		for _, n := range append(c.alive, self) {
+			view.Nodes = append(view.Nodes, partitions.NodeView{Node: n, Alive: true})
+		}
+		for _, n := range append(c.listed, self) {
+			view.Brokers = append(view.Brokers, Broker{Number: numbers[n], Host: "h", Port: int32(n)})
+		}
+		s, shared, frames := converse(&led{scripted: newScripted(t, nil), node: c.leader, term: 7})
+		s.numbers = view
+		req := kmsg.NewPtrMetadataRequest()
+		req.Version = 12
+		give(t, s, shared, req)
+		got := read[*kmsg.MetadataResponse](t, req, (*frames)[0]).Topics[0].Partitions[0]
+		if got.Leader != c.want || got.LeaderEpoch != c.epoch || (got.ErrorCode == codeLeaderNotAvailable) != (c.want < 0) {
+			t.Errorf("%s: leader %d, epoch %d, error %d; want leader %d, epoch %d",
+				name, got.Leader, got.LeaderEpoch, got.ErrorCode, c.want, c.epoch)
+		}
+	}
+}
