@@ -25,7 +25,7 @@ func (s *Session) describeCluster(c call, _ *protocol.DescribeClusterRequest, _ 
 func DescribeCluster(b Broker) *protocol.DescribeClusterResponse {
 	state, view := b.Catalog(), b.Cluster()
 	answer := &protocol.DescribeClusterResponse{Cluster: view.Cluster, Self: view.Self, Catalog: state.Version,
-		Level: int64(state.Level), NextLevel: int64(view.NextLevel), Behind: view.Behind}
+		Level: int64(state.Level), NextLevel: int64(view.NextLevel), Behind: view.Behind, Notices: notices(state)}
 	if view.Epoch != 0 {
 		answer.Epoch = view.Epoch.String()
 	}

@@ -55,7 +55,7 @@ var apis = []struct {
 	{APIHello, "Hello", 1, func() Message { return new(HelloRequest) }, func() Message { return new(HelloResponse) }},
 	{APIPing, "Ping", 1, func() Message { return new(PingRequest) }, func() Message { return new(PingResponse) }},
 	{APIMetadata, "Metadata", 2, func() Message { return new(MetadataRequest) }, func() Message { return new(MetadataResponse) }},
-	{APIDescribeCluster, "DescribeCluster", 5, func() Message { return new(DescribeClusterRequest) }, func() Message { return new(DescribeClusterResponse) }},
+	{APIDescribeCluster, "DescribeCluster", 6, func() Message { return new(DescribeClusterRequest) }, func() Message { return new(DescribeClusterResponse) }},
 	{APIDrainNode, "DrainNode", 1, func() Message { return new(DrainNodeRequest) }, func() Message { return new(DrainNodeResponse) }},
 	{APIDismissNode, "DismissNode", 1, func() Message { return new(DismissNodeRequest) }, func() Message { return new(DismissNodeResponse) }},
 	{APIPlanMoves, "PlanMoves", 1, func() Message { return new(PlanMovesRequest) }, func() Message { return new(PlanMovesResponse) }},

@@ -24,6 +24,8 @@ type DescribeClusterResponse struct {
 	// Behind are the brokers because of which the cluster is not at NextLevel, as words for people; without any it follows by itself.
 	Behind []string
 	Nodes  []ClusterNode
+	// Notices are advice for the operator. Unlike problems, they do not make the cluster unhealthy.
+	Notices []string
 }
 
 // ClusterNode is one broker.
@@ -57,7 +59,7 @@ func (m *DescribeClusterRequest) encode(w *writer) { w.fields(0) }
 func (m *DescribeClusterRequest) decode(r *reader) { r.fields(func(string) bool { return false }) }
 
 func (m *DescribeClusterResponse) encode(w *writer) {
-	w.fields(12)
+	w.fields(13)
 	w.putStr("cluster", m.Cluster.String())
 	w.putStr("epoch", m.Epoch)
 	w.putNode("self", m.Self)
@@ -69,6 +71,7 @@ func (m *DescribeClusterResponse) encode(w *writer) {
 	w.putInt("level", m.Level)
 	w.putInt("next_level", m.NextLevel)
 	w.putStrings("behind", m.Behind)
+	w.putStrings("notices", m.Notices)
 	w.putList("nodes", len(m.Nodes))
 	for _, n := range m.Nodes {
 		w.fields(13)
@@ -114,6 +117,8 @@ func (m *DescribeClusterResponse) decode(r *reader) {
 			m.NextLevel = r.int(0, math.MaxUint16)
 		case "behind":
 			m.Behind = r.strings(maxAnswers)
+		case "notices":
+			m.Notices = r.strings(maxAnswers)
 		case "nodes":
 			m.Nodes = listOf[ClusterNode](r, maxAnswers)
 		default:

@@ -73,6 +73,7 @@ func samples() []sample {
 		{"DescribeClusterRequest", &DescribeClusterRequest{}},
 		{"DescribeClusterResponse", &DescribeClusterResponse{Cluster: cluster, Epoch: "1-0000000734", Self: node, Catalog: 12, Topics: 3, Partitions: 18, Leaderless: 2, CatalogLeader: node,
 			Level: 1, NextLevel: 2, Behind: []string{"broker 0000000000000003, which is away"},
+			Notices: []string{"Kafka clients see one broker"},
 			Nodes: []ClusterNode{{Node: node, Gateway: "127.0.0.1:9642", Version: "1.0", Alive: true, Problems: []string{"t1/0 is quarantined"},
 				State: "draining", Rack: "north", Replicas: 7, Leaders: 2, AgeMillis: 1500, Number: 4, Kafka: "127.0.0.1:9092", Peer: "127.0.0.1:9643"}}}},
 		{"PlanMovesRequest", &PlanMovesRequest{}},

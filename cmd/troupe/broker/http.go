@@ -213,7 +213,7 @@ func (s *httpServer) ready(w http.ResponseWriter, _ *http.Request) {
 func (s *httpServer) cluster(w http.ResponseWriter, _ *http.Request) {
 	node := s.node.Load()
 	if node == nil {
-		answer(w, http.StatusServiceUnavailable, health.Cluster{FeatureLevel: health.FeatureLevel{Behind: []string{}}, Nodes: []health.Node{}, Problems: []string{cmp.Or(s.expected(), openingData)}})
+		answer(w, http.StatusServiceUnavailable, health.Cluster{FeatureLevel: health.FeatureLevel{Behind: []string{}}, Nodes: []health.Node{}, Notices: []string{}, Problems: []string{cmp.Or(s.expected(), openingData)}})
 		return
 	}
 	h, status := health.Assess(gateway.DescribeCluster(node.Router())), http.StatusOK

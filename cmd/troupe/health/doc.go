@@ -2,7 +2,7 @@
 // this judgement, so that they never disagree.
 //
 // What holds:
-//   - A cluster is healthy exactly when its list of problems is empty.
+//   - A cluster is healthy exactly when its list of problems is empty. Notices do not count.
 //   - Each problem names its cause and the next step, and stands there once, however many brokers complain of it.
 //   - It is a pure function of the broker's answer.
 //

@@ -27,6 +27,7 @@ type Cluster struct {
 	FeatureLevel
 	Nodes    []Node   `json:"nodes"`
 	Problems []string `json:"problems"`
+	Notices  []string `json:"notices"` // advice that does not affect Healthy
 
 	down int // of Brokers
 }
@@ -96,6 +97,7 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 	h := Cluster{
 		Cluster: cluster.Cluster.String(), Epoch: cluster.Epoch, Asked: cluster.Self.String(), Topics: cluster.Topics, Partitions: cluster.Partitions,
 		Leaderless: cluster.Leaderless, FeatureLevel: featureLevelOf(cluster), Nodes: []Node{}, Problems: []string{},
+		Notices: append([]string{}, cluster.Notices...),
 	}
 	var all []id.Node
 	others, heard := false, false
@@ -229,6 +231,9 @@ func (h Cluster) Print(out io.Writer, most int) error {
 	if err == nil && !h.Healthy {
 		fmt.Fprintf(out, "\n%s\n", strings.Join(h.Problems[:min(len(h.Problems), most)], "\n"))
 		err = terminal.WriteRest(out, len(h.Problems), most, "problem")
+	}
+	if err == nil && len(h.Notices) > 0 {
+		_, err = fmt.Fprintf(out, "\nnotice: %s\n", strings.Join(h.Notices, "\nnotice: "))
 	}
 	return err
 }
