@@ -17,7 +17,7 @@ import (
 //	+------+--------+------+-------+------------------------------------------------------+
 //	1 produce   base | append time | bounds | duplicate u8 | result
 //	2 fetch     bounds | skip | verified u8 | count u32, count × { length u32, batch }
-//	3 offsets   offset | time | bounds | verified u8
+//	3 offsets   offset | time | bounds | verified u8 | epoch, from feature level 4 on and unless it is 0
 //	4 delete    bounds
 //	5 describe  frame_status.go
 //	6 fold      length u32, a snapshot of the catalog's state
@@ -136,15 +136,23 @@ func (r *frameReader) fetched() (partitions.FetchAnswer, error) {
 }
 
 func (q peerRequest) listed(a partitions.OffsetAnswer) []byte {
-	b := q.answerFrame(a.Err, 2*8+boundsBytes+1)
+	b := q.answerFrame(a.Err, 3*8+boundsBytes+1)
 	b = appendNumbers(b, int64(a.Offset), int64(a.Time))
-	return appendBool(appendBounds(b, a.LogStart, a.HighWatermark, a.Term), a.Verified)
+	b = appendBool(appendBounds(b, a.LogStart, a.HighWatermark, a.Term), a.Verified)
+	if a.Epoch != 0 && q.level >= catalog.KafkaParity {
+		b = appendNumbers(b, int64(a.Epoch))
+	}
+	return b
 }
 
 func (r *frameReader) listed() (partitions.OffsetAnswer, error) {
 	a := partitions.OffsetAnswer{Err: r.error(), Offset: id.Offset(r.u64()), Time: id.Timestamp(r.u64())}
 	r.bounds(&a.LogStart, &a.HighWatermark, &a.Term)
 	a.Verified = r.bool()
+	if len(r.rest) > 0 {
+		a.Epoch = id.Term(r.u64())
+		r.short = r.short || a.Epoch == 0
+	}
 	return a, r.end("listed")
 }
 

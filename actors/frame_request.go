@@ -17,7 +17,7 @@ import (
 //	+------+--------+-----------+------+-----------------------------------------------------+
 //	1 produce   acks u8 | expected end u64 | batch: length u32, bytes
 //	2 fetch     offset u64 | most bytes u32 | wait u32: milliseconds
-//	3 offsets   at u8 | time u64
+//	3 offsets   at u8 | time u64 | epoch u64, only where at is 4 (feature level 4)
 //	4 delete    before u64
 //	5 describe
 //	6 fold      (the catalog's partition) the whole state
@@ -120,16 +120,23 @@ func (r *frameReader) fetch(now time.Duration) (partitions.Fetch, error) {
 }
 
 func (q *offsetsRequest) what() byte           { return askOffsets }
-func (q *offsetsRequest) size() int            { return 1 + 8 }
+func (q *offsetsRequest) size() int            { return 1 + 8 + 8 }
 func (q *offsetsRequest) until() time.Duration { return 0 }
 
 func (q *offsetsRequest) appendTo(b []byte, _ time.Duration) []byte {
-	return binary.LittleEndian.AppendUint64(append(b, byte(q.At)), uint64(q.Time))
+	b = binary.LittleEndian.AppendUint64(append(b, byte(q.At)), uint64(q.Time))
+	if q.At == partitions.OffsetEpochEnd {
+		b = binary.LittleEndian.AppendUint64(b, uint64(q.Epoch))
+	}
+	return b
 }
 
 func (r *frameReader) listOffsets() (partitions.ListOffsets, error) {
 	q := partitions.ListOffsets{At: partitions.OffsetAt(r.u8()), Time: id.Timestamp(r.u64())}
-	if q.At < partitions.OffsetEarliest || q.At > partitions.OffsetAtTime {
+	if q.At == partitions.OffsetEpochEnd {
+		q.Epoch = id.Term(r.u64())
+	}
+	if q.At < partitions.OffsetEarliest || q.At > partitions.OffsetEpochEnd {
 		return q, fmt.Errorf("offset %d: %w", q.At, partitions.ErrMalformed)
 	}
 	return q, r.end("list offsets")

@@ -87,6 +87,8 @@ func sampleFrames(t testing.TB) []namedFrame {
 		setNumber(frame, 0x31)
 		all = append(all, namedFrame{fmt.Sprintf("request %d", q.what()), frame})
 	}
+	epochEnd := requestFrame(3, p, &offsetsRequest{ListOffsets: partitions.ListOffsets{At: partitions.OffsetEpochEnd, Epoch: 7}}, 0)
+	setNumber(epochEnd, 0x31)
 	q := peerRequest{incarnation: 3, number: 0x31}
 	ask := func(what byte) peerRequest { q.what = what; return q }
 	newest := func(what byte) peerRequest { q.what, q.level = what, catalog.NewestLevel; return q }
@@ -109,7 +111,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 2", ask(askFetch).fetched(partitions.FetchAnswer{Batches: [][]byte{[]byte("one"), []byte("two")}, LogStart: 1, HighWatermark: 2, Term: 3})},
 		namedFrame{"answer 2 in a gap", ask(askFetch).fetched(partitions.FetchAnswer{Skip: 4, LogStart: 1, HighWatermark: 4, Term: 3})},
 		namedFrame{"answer 2 from quarantine", ask(askFetch).fetched(partitions.FetchAnswer{Err: fmt.Errorf("%w: %w", partitions.ErrDamaged, bounds), Verified: true})},
-		namedFrame{"answer 3", ask(askOffsets).listed(partitions.OffsetAnswer{Offset: 1, Time: -1, LogStart: 2, HighWatermark: 3, Term: 4})},
+		namedFrame{"answer 3", ask(askOffsets).listed(partitions.OffsetAnswer{Offset: 1, Time: -1, LogStart: 2, HighWatermark: 3, Term: 4, Epoch: 3})},
 		namedFrame{"answer 4", ask(askDelete).deleted(partitions.DeleteAnswer{LogStart: 1, HighWatermark: 2, Term: 3})},
 		namedFrame{"answer 5", ask(askDescribe).described(status)},
 		namedFrame{"answer 5 refused", ask(askDescribe).refused(partitions.ErrNotReady)},
@@ -122,6 +124,8 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 8 refused", ask(askDigest).refused(partitions.ErrDamaged)},
 		namedFrame{"answer 9", newest(askCoordinate).coordinated(&groups.Left{Errors: []error{groups.ErrUnknownMember}}, groups.ErrRebalancing)},
 		namedFrame{"answer 9 refused", ask(askCoordinate).refused(elsewhere)},
+		namedFrame{"request 3 for an epoch", epochEnd},
+		namedFrame{"answer 3 with an epoch", newest(askOffsets).listed(partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
 	)
 }
 
@@ -248,6 +252,9 @@ func answerAgain(r frameReader) ([]byte, error) {
 		return q.fetched(a), err
 	case askOffsets:
 		a, err := r.listed()
+		if a.Epoch != 0 {
+			q.level = catalog.KafkaParity
+		}
 		return q.listed(a), err
 	case askDelete:
 		a, err := r.deleted()
@@ -288,6 +295,9 @@ func TestFramesTravelWhole(t *testing.T) {
 		}
 		whole := slices.Contains([]string{"messages", "leaders", "lost", "piece"}, f.name) // these may end early, and say so by their sums
 		for cut := range f.bytes {
+			if f.name == "answer 3 with an epoch" && cut == len(f.bytes)-8 {
+				continue // the form without an epoch
+			}
 			if got, err := again(f.bytes[:cut]); !whole && !errors.Is(err, partitions.ErrMalformed) {
 				t.Errorf("%s cut to %d of %d bytes: %v, %x", f.name, cut, len(f.bytes), err, got)
 			}

@@ -124,6 +124,9 @@ func (p *partition) work(message any) {
 		if m.instance == p.instance {
 			p.jobs--
 			m.answer.Err = p.answerDamage(m.answer.Err)
+			if m.answer.Found() && p.phase == phaseServing {
+				m.answer.Epoch = p.life.replica.EpochAt(m.answer.Offset)
+			}
 			p.answerOffsets(m.answer)
 			p.close()
 		}

@@ -69,6 +69,9 @@ func (r *Replica) apply(entries []*pb.Entry) {
 		if e.Index != r.applied.index+1 {
 			panic(&InvariantError{"entries are applied one after the other", e.Index, r.applied.index + 1})
 		}
+		if e.Term != r.applied.term {
+			r.noteEpoch(e.Term, r.applied.next)
+		}
 		r.applied.index, r.applied.term = e.Index, e.Term
 		r.applied.clock = max(r.applied.clock, e.AppendTime)
 		switch e.Type {

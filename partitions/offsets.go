@@ -24,10 +24,14 @@ func (r *Replica) ListOffsets(l ListOffsets) {
 		r.answerOffsets(l, 0, err)
 		return
 	}
+	if l.At == OffsetEpochEnd && l.Epoch < r.term {
+		r.answerEpochEnd(l)
+		return
+	}
 	switch l.At {
 	case OffsetEarliest:
 		r.answerOffsets(l, r.applied.logStart, nil)
-	case OffsetLatest:
+	case OffsetLatest, OffsetEpochEnd:
 		r.latest = append(r.latest, latest{list: l})
 		r.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, uint64(l.Request)))
 		r.drain()
@@ -36,7 +40,7 @@ func (r *Replica) ListOffsets(l ListOffsets) {
 			Time: l.Time, From: r.applied.logStart, Until: r.applied.next, Answer: r.offsetAnswer(l, r.applied.next, nil),
 		})
 	default:
-		panic(&InvariantError{"the offset asked for is one of three", l.At, OffsetAtTime})
+		panic(&InvariantError{"the offset asked for is one of four", l.At, OffsetEpochEnd})
 	}
 }
 
@@ -72,7 +76,15 @@ func (r *Replica) abandonLatest(err error) {
 }
 
 func (r *Replica) answerOffsets(l ListOffsets, at id.Offset, err error) {
-	r.outbox.Offsets = append(r.outbox.Offsets, r.offsetAnswer(l, at, err))
+	a := r.offsetAnswer(l, at, err)
+	switch {
+	case err != nil:
+	case at == r.applied.next:
+		a.Epoch = r.term
+	default:
+		a.Epoch = r.EpochAt(at)
+	}
+	r.outbox.Offsets = append(r.outbox.Offsets, a)
 }
 
 func (r *Replica) offsetAnswer(l ListOffsets, at id.Offset, err error) OffsetAnswer {

@@ -71,6 +71,7 @@ type Replica struct {
 	latest  []latest
 
 	checkpoint      checkpointing
+	epochs          epochStarts
 	trimming        trimming
 	retaining       retaining
 	peers           peers

@@ -81,6 +81,7 @@ type ListOffsets struct {
 	Request Request
 	At      OffsetAt
 	Time    id.Timestamp // for OffsetAtTime
+	Epoch   id.Term      // for OffsetEpochEnd
 }
 
 // OffsetAt says which offset is asked for.
@@ -91,6 +92,9 @@ const (
 	OffsetEarliest OffsetAt = 1 // the log start
 	OffsetLatest   OffsetAt = 2 // the high watermark, confirmed with a quorum (ReadIndex)
 	OffsetAtTime   OffsetAt = 3 // the first record at or after a time, and when none is that young the high watermark
+	// OffsetEpochEnd is where the first term above ListOffsets.Epoch begins, but at least the log
+	// start. If there is no such term it is OffsetLatest. It needs feature level 4.
+	OffsetEpochEnd OffsetAt = 4
 )
 
 // OffsetAnswer answers ListOffsets. Found tells whether a search by time found a record; where it did not, Offset is the high watermark
@@ -107,6 +111,9 @@ type OffsetAnswer struct {
 	LogStart      id.Offset
 	HighWatermark id.Offset
 	Term          id.Term
+	// Epoch is the term of the record at Offset, or for OffsetEpochEnd the newest term that is not
+	// above the requested one. It is 0 if unknown, as from another broker below feature level 4.
+	Epoch id.Term
 }
 
 // Found tells whether a search by time found a record. Other questions find none. The time asked for is never negative.

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -78,7 +79,7 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, as
 		if question.At == partitions.OffsetAtTime && !a.Found() {
 			return // no record is that young
 		}
-		told.Offset, told.Timestamp, told.LeaderEpoch = int64(a.Offset), int64(a.Time), int32(a.Term)
+		told.Offset, told.Timestamp, told.LeaderEpoch = int64(a.Offset), int64(a.Time), int32(cmp.Or(a.Epoch, a.Term))
 	})
 }
 

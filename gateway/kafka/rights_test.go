@@ -30,6 +30,7 @@ var takes = map[string][]string{
 	"IncrementalAlterConfigs": {"alter-configs topic"}, "DescribeLogDirs": {"describe cluster"},
 	"AlterPartitionReassignments": {"alter cluster"}, "ListPartitionReassignments": {"describe cluster"},
 	"DescribeAcls": {"describe cluster"}, "CreateAcls": {"alter cluster"}, "DeleteAcls": {"alter cluster"}, "DescribeClientQuotas": {"describe-configs cluster"},
+	"OffsetForLeaderEpoch":         {"describe topic", "cluster-action cluster"},
 	"DescribeUserScramCredentials": {"describe cluster"}, "AlterUserScramCredentials": {"alter cluster"},
 }
 

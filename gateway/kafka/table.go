@@ -84,6 +84,9 @@ var apis = named([]api{
 	{key: 22, name: "InitProducerId", least: 0, most: 4, flexible: 2, serve: by((*Session).initProducerID), needs: access.Needs{Cluster: catalog.OperationIdempotentWrite, OrSomeTopic: catalog.OperationWrite}, shape: []field{
 		text, fixed(4), fixed(10).from(3),
 	}},
+	{key: 23, name: "OffsetForLeaderEpoch", least: 0, most: 4, flexible: 4, serve: by((*Session).offsetForLeaderEpoch), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
+		fixed(4).from(3), list(text, list(fixed(4), fixed(4).from(2), fixed(4))),
+	}},
 	{key: 29, name: "DescribeAcls", least: 1, most: 3, flexible: 2, serve: by((*Session).describeACLs), needs: access.Needs{Cluster: catalog.OperationDescribe}, shape: []field{
 		fixed(1), text, fixed(1), text, text, fixed(2),
 	}},

@@ -39,6 +39,8 @@ func (c *call) allowed(r kmsg.Request, state *catalog.State) bool {
 		return allowedAll(r.Topics, func(t *kmsg.FetchRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
 	case *kmsg.ListOffsetsRequest:
 		return allowedAll(r.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
+	case *kmsg.OffsetForLeaderEpochRequest:
+		return allowedAll(r.Topics, func(t *kmsg.OffsetForLeaderEpochRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
 	case *kmsg.CreateTopicsRequest:
 		return allowedAll(r.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
 	case *kmsg.OffsetCommitRequest:

@@ -175,6 +175,7 @@ func Hole(from, until id.Offset) []byte {
 	b := make([]byte, HeaderSize)
 	binary.BigEndian.PutUint64(b, uint64(from))
 	binary.BigEndian.PutUint32(b[atLength:], HeaderSize-atTerm)
+	binary.BigEndian.PutUint32(b[atTerm:], math.MaxUint32) // -1: no leader epoch
 	b[atMagic] = magic
 	binary.BigEndian.PutUint32(b[atLastOffsetDelta:], uint32(min(until-from-1, math.MaxInt32)))
 	for at := atFirstTimestamp; at < atRecords; at++ {

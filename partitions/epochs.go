@@ -1,0 +1,118 @@
+package partitions
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"sort"
+
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// epochStarts maps terms to the offsets at which they begin: the partition's next offset when the
+// term's first entry was applied. Kafka calls a term a leader epoch.
+//
+// It is a cache and is not stored. A term is added when its first entry is applied, or, if that was
+// before the newest checkpoint, when a request first needs it. Only committed entries are looked
+// at, so a value never changes.
+type epochStarts map[id.Term]id.Offset
+
+// epochScanBytes is how much payload one read takes while looking for a term's first record.
+const epochScanBytes = 4 << 10
+
+// noteEpoch records where a term begins, and forgets the terms that have left the log.
+func (r *Replica) noteEpoch(term id.Term, start id.Offset) {
+	if r.epochs == nil {
+		r.epochs = epochStarts{}
+	}
+	maps.DeleteFunc(r.epochs, func(t id.Term, _ id.Offset) bool { return t < r.log.base.Term })
+	r.epochs[term] = start
+}
+
+// epochStart returns the offset at which log.terms[run] begins, but at least the log start. The
+// replica must be a ready leader, so that every term in its log has begun to be applied.
+func (r *Replica) epochStart(run int) (id.Offset, error) {
+	if run == 0 {
+		return r.applied.logStart, nil // it begins at or before the log's first entry
+	}
+	terms, start := r.log.terms, r.applied.next
+	// A term without records begins where the next one does.
+	end := run
+	for ; end < len(terms); end++ {
+		at, found := r.epochs[terms[end].Term]
+		if !found && end+1 < len(terms) {
+			var err error
+			if at, found, err = firstOffset(r.log.disk, terms[end].Index, terms[end+1].Index); err != nil {
+				return 0, fmt.Errorf("looking for the start of term %d: %w", terms[end].Term, err)
+			}
+		}
+		if found {
+			start = at
+			break
+		}
+	}
+	for _, t := range terms[run:min(end+1, len(terms))] {
+		r.epochs[t.Term] = start
+	}
+	return max(start, r.applied.logStart), nil
+}
+
+// firstOffset returns the first offset that the entries from lo to below hi use, if they use any.
+func firstOffset(log Log, lo, hi id.Index) (at id.Offset, found bool, err error) {
+	for lo < hi {
+		entries, err := log.Entries(lo, hi, epochScanBytes)
+		if err != nil {
+			return 0, false, err
+		}
+		for _, e := range entries {
+			switch e.Type {
+			case EntryBatch:
+				h, err := batch.ParseHeader(e.Payload)
+				return h.BaseOffset, err == nil, err
+			case EntryGap:
+				g, err := ParseGap(e.Payload)
+				return g.First, err == nil, err
+			}
+		}
+		lo += id.Index(len(entries))
+	}
+	return 0, false, nil
+}
+
+// answerEpochEnd answers OffsetEpochEnd for a term before the leader's own. Those have ended for
+// good, so no quorum needs to confirm the answer.
+func (r *Replica) answerEpochEnd(l ListOffsets) {
+	terms := r.log.terms
+	next := sort.Search(len(terms), func(i int) bool { return terms[i].Term > l.Epoch })
+	end, err := r.epochStart(next)
+	if err != nil && !errors.Is(err, ErrDamaged) { // the segment is being trimmed, for example
+		err = fmt.Errorf("%w: %v", ErrNotReady, err)
+	}
+	a := r.offsetAnswer(l, end, err)
+	if a.Epoch = l.Epoch; next > 0 {
+		a.Epoch = terms[next-1].Term
+	}
+	r.outbox.Offsets = append(r.outbox.Offsets, a)
+}
+
+// EpochAt returns the term in which the record at an offset was appended, or the leader's own term
+// for the high watermark. It returns 0 if the replica is not a ready leader or cannot read its log.
+func (r *Replica) EpochAt(at id.Offset) id.Term {
+	if r.serving() != nil {
+		return 0
+	}
+	terms, failed := r.log.terms, false
+	next := sort.Search(len(terms), func(i int) bool {
+		start, err := r.epochStart(i)
+		failed = failed || err != nil
+		return start > at
+	})
+	switch {
+	case failed:
+		return 0
+	case len(terms) == 0: // every entry has been trimmed
+		return r.term
+	}
+	return terms[max(next, 1)-1].Term
+}
