@@ -13,6 +13,7 @@ import (
 
 	"troupe/cmd/troupe/rules"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/access"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
@@ -51,7 +52,8 @@ func aclPutCommand(s *session, deny bool) *cobra.Command {
 	}
 	if deny {
 		command.Use, command.Short = "deny USER RIGHTS RESOURCE...", "Keep a user from something, whatever else allows it"
-		command.Long = "Keeps a user from something. A denial beats every permission." + "\n" + aclWords
+		command.Long = "Keeps a user from something. A denial beats every permission. One for '*' or ANONYMOUS also applies to\n" +
+			"clients without a login, even before the first user exists." + "\n" + aclWords
 		command.Example = "  troupe acl deny '*' delete 'topic:*'"
 	}
 	command.Args, command.ValidArgsFunction = userAndRights, s.aclArguments
@@ -100,7 +102,7 @@ func typedRules(arguments []string, host string) ([]client.Rule, error) {
 // warnOfNobody tells that a rule's user is not there: a name may have been misspelt.
 func (s *session) warnOfNobody(ctx context.Context, broker *client.Client, name string) error {
 	users, err := broker.ListUsers(ctx)
-	if err == nil && name != "*" && !isUser(users, name) {
+	if err == nil && name != "*" && name != access.Anonymous && !isUser(users, name) {
 		fmt.Fprintf(s.Problems, "there is no user %s with a password; this counts for one to come, and for a certificate of that name\n", name)
 	}
 	return err

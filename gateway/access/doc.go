@@ -3,6 +3,8 @@
 // What holds:
 //   - A Policy is what one listener demands of its clients. An Identity is the user of one connection. Neither has a socket, a goroutine or a clock.
 //   - What no rule allows is denied, and a denial beats every permission. Rules are Kafka's ACLs, with its numbers.
+//   - Where no login is required, a client without one may do everything that no rule denies. No rule
+//     applies to the operator, who can therefore always remove one.
 //   - A login is valid as long as the catalog has the very user that logged in. Each request checks this by comparing one pointer.
 //   - Neither the bytes nor the duration of a failed login tell whether the user exists.
 //   - No error and no log line contains a password, a proof or a key.

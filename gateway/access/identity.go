@@ -28,11 +28,12 @@ type login struct {
 
 // standing is what a connection may do by one state of the catalog.
 type standing struct {
-	of       *catalog.Security
-	user     *login
-	admitted bool // the connection may send requests
-	all      bool // the connection may do everything
-	rules    []*rules
+	of        *catalog.Security
+	user      *login
+	admitted  bool // the connection may send requests
+	all       bool // the connection may do everything
+	anonymous bool // the connection is admitted without a login
+	rules     []*rules
 }
 
 // standing returns what the connection may do by state s.
@@ -44,8 +45,9 @@ func (i *Identity) standing(s *catalog.Security) *standing {
 	now := &standing{of: s, user: user}
 	switch known := s.Users.At(user.name); {
 	case user.name == "":
-		now.admitted = i.policy.anonymous(s)
-		now.all = now.admitted
+		if i.policy.anonymous(s) {
+			now.admitAnonymous(i.policy.rules(s), i.peer.Host)
+		}
 	case user.name == catalog.Operator:
 		now.admitted, now.all = true, true
 	case user.certified || known != nil && known.Since == user.since:

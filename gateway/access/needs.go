@@ -44,6 +44,10 @@ func (d *Denied) Error() string {
 	switch {
 	case d.Gone:
 		return fmt.Sprintf("user %q was deleted since this client logged in; `troupe user create` makes users", d.User)
+	case d.User == "" && d.Forbidden:
+		return fmt.Sprintf("a rule denies clients without a login the right to %v on %s; `troupe acl list` shows it, and "+
+			"`troupe --secret-file FILE acl remove` removes it (a broker that was given no secret has the file "+
+			"`secret` in its data directory)", d.Operation, of)
 	case d.SomeTopic != 0: // the smaller right, which is nearly always what the client needs
 		return fmt.Sprintf("user %q has no topic to %v to; `troupe acl list %s` shows its rules, and an administrator gives the right with `troupe acl allow %s %v topic:NAME`",
 			d.User, d.SomeTopic, shellWord(d.User), shellWord(d.User), d.SomeTopic)
@@ -74,7 +78,7 @@ func (*Denied) Unwrap() error { return ErrNotAuthorized }
 // Check returns *Denied if the client may not send a kind of request at all. It does not look at what the request names.
 func (i *Identity) Check(s *catalog.Security, n Needs) error {
 	switch {
-	case i.standing(s).all, n.Anyone, n.Cluster == 0 && (n.Topic != 0 || n.Group != 0):
+	case i.standing(s).all, n.Anyone, n.Cluster == 0 && (n.Topic != 0 || n.Group != 0 || i.standing(s).anonymous):
 		return nil
 	case n.Cluster != 0 && i.MayCluster(s, n.Cluster), n.OrSomeTopic != 0 && i.MaySome(s, n.OrSomeTopic, catalog.ResourceTopic):
 		return nil
@@ -103,7 +107,7 @@ func (i *Identity) check(s *catalog.Security, op, cluster catalog.Operation, of 
 	if op == 0 && cluster != 0 {
 		return nil // a right on the cluster covers everything in it
 	}
-	if i.May(s, op, of, name) || orCluster && i.MayCluster(s, op) {
+	if i.May(s, op, of, name) || orCluster && i.MayOrCluster(s, op, of, name) {
 		return nil
 	}
 	return i.denied(s, op, of, name)

@@ -19,7 +19,8 @@ type Peer struct {
 
 // Policy is what one listener demands of its clients. Its fields do not change after its first use.
 type Policy struct {
-	// Open demands no login. Clients that log in all the same are held to the rules.
+	// Open requires no login. Only deny rules apply to clients without one; all rules apply to
+	// clients that log in.
 	Open bool
 	// Loopback is Open while the cluster has no users.
 	Loopback bool
@@ -80,7 +81,7 @@ func (p *Policy) key() []byte {
 	return p.Key
 }
 
-// anonymous tells whether clients may do everything without a login.
+// anonymous reports whether clients are admitted without a login.
 func (p *Policy) anonymous(s *catalog.Security) bool {
 	return p.Open || p.Loopback && s.Users.Len() == 0
 }

@@ -30,7 +30,10 @@ func (s CatalogView) Lists(name string) bool {
 
 // ListsGroup is Lists for a group.
 func (s CatalogView) ListsGroup(name string) bool {
-	return s.Identity.May(s.Security, s.Needs.Group, catalog.ResourceGroup, name) || s.Needs.OrCluster && s.Identity.MayCluster(s.Security, s.Needs.Group)
+	if s.Needs.OrCluster {
+		return s.Identity.MayOrCluster(s.Security, s.Needs.Group, catalog.ResourceGroup, name)
+	}
+	return s.Identity.May(s.Security, s.Needs.Group, catalog.ResourceGroup, name)
 }
 
 // Knows tells whether the catalog has what a request names, and the client the right to it. If not, both may have been created through another broker

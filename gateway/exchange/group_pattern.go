@@ -36,7 +36,7 @@ func (p *GroupPattern) Subscribe(q *groups.Beat, seen CatalogView, names []strin
 // narrow returns what a heartbeat's pattern comes to: itself, or names where the client may not read all that it describes. The group's
 // coordinator knows no rights: it would give the member partitions that are refused to it, and that nobody else reads then.
 func (p *GroupPattern) narrow(seen CatalogView, pattern string) (kept string, topics []id.Topic) {
-	if pattern == "" || seen.Identity.User() == "" { // where nobody has to log in, everybody may read everything
+	if pattern == "" || seen.Identity.Unrestricted(seen.Security) {
 		return pattern, nil
 	}
 	if p.pattern != pattern || p.version != seen.Version {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"log/slog"
@@ -44,6 +45,7 @@ type Console struct {
 	scans   chan struct{} // one for each search
 	pace    *pace         // of all searches
 	logins  logins
+	open    *access.Policy // evaluates the rules for requests without a login
 }
 
 // Bounds of what all browsers together can make the broker do at a time. What is more is asked to come back.
@@ -67,7 +69,7 @@ func New(o Options) *Console {
 	return &Console{
 		options: o, limits: limits, shared: exchange.NewShared(limits, 2),
 		pages: make(chan struct{}, mostPages), streams: make(chan struct{}, mostStreams), scans: make(chan struct{}, mostScans), pace: newPace(o.Written),
-		logins: logins{all: map[string]*login{}},
+		logins: logins{all: map[string]*login{}}, open: &access.Policy{Open: true},
 	}
 }
 
@@ -75,7 +77,7 @@ func New(o Options) *Console {
 func (c *Console) Private(next http.Handler) http.Handler {
 	return Guard(c.options.Hosts, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b := c.options.Broker()
-		if b == nil || c.options.Open || b.Catalog().Security.Users.Len() == 0 {
+		if b == nil || c.public(b.Catalog().Security, r) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -87,11 +89,17 @@ func (c *Console) Private(next http.Handler) http.Handler {
 		case identity == nil:
 			challenge(w)
 		case !identity.MayCluster(b.Catalog().Security, catalog.OperationDescribe):
-			http.Error(w, "403: user "+strconv.Quote(identity.User())+" has no right to describe the cluster", http.StatusForbidden)
+			http.Error(w, "403: user "+strconv.Quote(cmp.Or(identity.User(), access.Anonymous))+" has no right to describe the cluster", http.StatusForbidden)
 		default:
 			next.ServeHTTP(w, r)
 		}
 	}))
+}
+
+// public reports whether a request may describe the cluster without a login: none is required, and
+// no rule denies it.
+func (c *Console) public(s *catalog.Security, r *http.Request) bool {
+	return (c.options.Open || s.Users.Len() == 0) && c.open.Begin(c.peer(r)).MayCluster(s, catalog.OperationDescribe)
 }
 
 // Wanted tells whether whoever asks for the first page is a browser: programs are told in plain text what there is.

@@ -1,0 +1,35 @@
+package access
+
+import "troupe/partitions/catalog"
+
+// Anonymous is the user name that rules use for clients without a login, as in Kafka.
+const Anonymous = "ANONYMOUS"
+
+// allowAll is the implicit rule of a listener that requires no login. Deny rules override it.
+var allowAll = func() *rules {
+	r := new(rules)
+	for i := range r.kinds {
+		r.kinds[i].all.allow = everyOperation
+	}
+	return r
+}()
+
+// admitAnonymous grants a client without a login everything that no rule denies to Anonymous or to
+// all users.
+func (s *standing) admitAnonymous(x *index, host string) {
+	s.admitted, s.anonymous = true, true
+	if matching := x.about(Anonymous, host); len(matching) > 0 {
+		s.rules = append(matching, allowAll)
+	} else {
+		s.all = true
+	}
+}
+
+// Unrestricted reports whether no rule can deny the client anything.
+func (i *Identity) Unrestricted(s *catalog.Security) bool { return i.standing(s).all }
+
+// MayOrCluster is like May, but also accepts the same right on the cluster. For a client without a
+// login it does not: its right on the cluster is implicit and must not override a deny rule.
+func (i *Identity) MayOrCluster(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) bool {
+	return i.May(s, op, of, name) || !i.standing(s).anonymous && i.MayCluster(s, op)
+}
