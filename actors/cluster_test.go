@@ -21,6 +21,7 @@ type testCluster struct {
 	// lose is asked for every frame, if set: true loses it silently. hold: it waits until the test lets it go.
 	lose, hold func(from, to id.Node, frame []byte) bool
 	held       []func()
+	queued     map[[2]id.Node]int // bytes in the send queues of slow links
 	delay      time.Duration
 	late       bool // gossip has not found out who is down
 	frames     int
@@ -101,6 +102,9 @@ func (l *testLife) Send(to id.Node, frame []byte) bool {
 	}
 	return true
 }
+
+// Queued implements QueuedPeers.
+func (l *testLife) Queued(to id.Node) int { return l.cluster.queued[[2]id.Node{l.id, to}] }
 
 // View implements membership.Feed: everybody knows who is up.
 func (c *testCluster) View() *membership.View {

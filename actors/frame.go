@@ -8,8 +8,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// MaxFrameBytes is the size of the largest frame between two brokers: the largest batch there is, and what goes with it.
-const MaxFrameBytes = 4<<20 + 64<<10
+// MaxFrameBytes is the size of the largest frame that a link between two brokers carries: a batch
+// of 4 MiB and what goes with it. Larger frames are sent in chunks.
+const MaxFrameBytes = 4<<20 + frameOverheadBytes
+
+// frameOverheadBytes is more than any frame adds to the one batch that it carries.
+const frameOverheadBytes = 64 << 10
 
 // frameVersion is the layout written and read here. Another one is partitions.ErrNewer.
 const frameVersion = 1
@@ -30,6 +34,7 @@ const frameVersion = 1
 //	8 health     peer_health.go
 //	9 full       nothing: the disk of the sender is full, as its next health tells for people
 //	10 clock     peer_clocks.go; from feature level 2 on
+//	11 large     peer_large_request.go; from feature level 4 on
 //
 //	partition    topic u64 | number u32
 const (
@@ -43,6 +48,8 @@ const (
 	frameHealth   = 8
 	frameFull     = 9
 	frameClock    = 10
+
+	frameLargeRequest = 11
 
 	frameHeader    = 2
 	partitionBytes = 8 + 4

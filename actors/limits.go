@@ -67,8 +67,8 @@ type Limits struct {
 	JoinWait time.Duration // default 30 min
 	// Groups are those of the coordinators of consumer groups.
 	Groups groups.Limits
-	// ChunkedBytes is the largest state of a partition that travels between brokers; ChunkedATick is how much of it leaves
-	// with each tick.
+	// ChunkedBytes bounds the snapshots and large batches that are queued for one other broker, and so
+	// the largest snapshot. ChunkedATick is how much of a snapshot leaves with each tick.
 	ChunkedBytes int // default 256 MiB
 	ChunkedATick int // default 2 MiB: 40 MiB/s
 	// CatchUpBytes are read in a second, in all, for followers that have fallen behind, while somebody writes: or four times as

@@ -2,6 +2,7 @@ package actors
 
 import (
 	"troupe/partitions"
+	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -52,8 +53,8 @@ func (a *address) receive(m peerMessage) {
 	}
 }
 
-// inboxBytesMost wait for one replica at most, or one message. A leader has 16 MiB on its way to a follower, or a snapshot.
-const inboxBytesMost = 64 << 20
+// inboxBytesMost wait for one replica at most, or one message. A leader has 16 MiB and one batch on its way to a follower, or a snapshot.
+const inboxBytesMost = 64<<20 + batch.MaxBytes
 
 // unreachable tells a partition that a message for a replica on another broker was certainly not sent. problem says why, where that is news
 // for operators.

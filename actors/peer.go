@@ -49,9 +49,14 @@ type outgoing interface {
 	deliver(c *peerSender)
 }
 
+// queueCharge returns what something counts against Limits.PeerBytes. A chunked frame counts as one
+// frame, or a single large batch would make the queue drop heartbeats; Limits.ChunkedBytes bounds
+// such frames once the sender has taken them.
+func queueCharge(what outgoing) int64 { return min(what.weight(), MaxFrameBytes) }
+
 // post queues something that may be lost. False: it is lost, because too much waits.
 func (p *peer) post(what outgoing) bool {
-	w := what.weight()
+	w := queueCharge(what)
 	if held := p.held.Add(w); held > max(p.shared.limits.PeerBytes, w) || p.queue.push(what) != nil {
 		p.held.Add(-w)
 		return false
@@ -61,7 +66,7 @@ func (p *peer) post(what outgoing) bool {
 
 // pass queues what must not be lost for lack of room: it ends something that was let in before, or takes next to nothing. False: the broker stops.
 func (p *peer) pass(what outgoing) bool {
-	w := what.weight()
+	w := queueCharge(what)
 	p.held.Add(w)
 	if p.queue.pushAlways(what) != nil {
 		p.held.Add(-w)
@@ -171,6 +176,12 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		return n.deliver(from, frame)
 	case frameRequest:
 		return n.serve(from, body)
+	case frameLargeRequest:
+		request, err := body.largeRequest()
+		if err != nil {
+			return err
+		}
+		return n.serve(from, request)
 	case frameAnswer:
 		q, err := body.answered()
 		if err == nil {

@@ -18,7 +18,7 @@ type forward struct {
 	ticks     uint64 // that it waits for its answer; once it is sent, the tick at which it is given up
 }
 
-// prepare makes the forward of a request, unless it is larger than a frame.
+// prepare makes the forward of a request, unless it is too large for the other broker.
 func (p *peer) prepare(partition id.Partition, q forwarded) (*forward, error) {
 	now := p.shared.seams.Clock.Now().Elapsed
 	f := &forward{partition: partition, request: q, frame: requestFrame(p.shared.incarnation, partition, q, now)}
@@ -30,8 +30,8 @@ func (p *peer) prepare(partition id.Partition, q forwarded) (*forward, error) {
 		wait += p.shared.limits.ForwardWait
 	}
 	f.ticks = uint64((wait + tickTime - 1) / tickTime)
-	if len(f.frame) > MaxFrameBytes {
-		return nil, fmt.Errorf("%v: a request of %d bytes, broker %v takes %d: %w", partition, len(f.frame), p.node, MaxFrameBytes,
+	if limit := p.shared.maxRequestBytes(); len(f.frame) > limit {
+		return nil, fmt.Errorf("%v: a request of %d bytes, broker %v takes %d: %w", partition, len(f.frame), p.node, limit,
 			partitions.ErrBatchTooLarge)
 	}
 	return f, nil
@@ -56,22 +56,55 @@ func (p *peer) ask(f *forward) {
 
 func (f *forward) weight() int64 { return int64(f.request.size() + requestHeader) }
 
+// stream returns the request's stream: a batch must not pass an earlier one for its partition.
+func (f *forward) stream() stream {
+	if f.request.what() != askProduce {
+		return stream{}
+	}
+	return stream{partition: f.partition}
+}
+
 func (f *forward) deliver(c *peerSender) {
 	if len(c.asked) >= c.limits.Forwards {
 		f.request.refuse(fmt.Errorf("%v: %d requests wait for broker %v: %w", f.partition, len(c.asked), c.peer.node,
 			partitions.ErrThrottled))
 		return
 	}
-	c.number++
-	f.number = c.number
+	switch earlier := c.chunked.last(f.stream()); {
+	case len(f.frame) > MaxFrameBytes:
+		c.sendLargeRequest(f)
+	case earlier == nil:
+		f.send(c)
+	case !c.sendBehind(earlier, f):
+		c.refuseQueued(f)
+	}
+}
+
+func (f *forward) send(c *peerSender) {
 	frame := f.frame
 	f.frame = nil
-	setNumber(frame, f.number)
+	setNumber(frame, c.assignNumber(f))
 	if !c.sendFrame(frame) {
-		c.leaders.doubt(f.partition, c.peer.node)
-		c.safely(func() { f.request.refuse(c.unlinked(f)) })
+		f.abandon(c)
 		return
 	}
+	c.await(f)
+}
+
+func (f *forward) abandon(c *peerSender) {
+	c.leaders.doubt(f.partition, c.peer.node)
+	c.safely(func() { f.request.refuse(c.unlinked(f)) })
+}
+
+// assignNumber gives a request the next number, and returns it.
+func (c *peerSender) assignNumber(f *forward) uint64 {
+	c.number++
+	f.number = c.number
+	return f.number
+}
+
+// await starts the wait for the response to a request that was sent.
+func (c *peerSender) await(f *forward) {
 	f.ticks += c.ticks
 	if len(c.asked) == 0 || f.ticks < c.nextExpiry {
 		c.nextExpiry = f.ticks
@@ -129,7 +162,7 @@ type linkEnded struct{}
 func (*linkEnded) weight() int64 { return 0 }
 
 func (*linkEnded) deliver(c *peerSender) {
-	c.dropChunked()
+	c.dropChunked(everyFrame)
 	c.refuseAsked(func(*forward) bool { return true }, fmt.Errorf("the link to broker %v has ended", c.peer.node))
 }
 
@@ -144,10 +177,25 @@ func (c *peerSender) hurrySuperseded() {
 		return
 	}
 	c.leaderNews = news
+	c.dropSuperseded()
 	for _, f := range c.asked { // any order
 		if node, _ := c.leaders.leader(f.partition); node != 0 && node != c.peer.node {
 			f.ticks = min(f.ticks, c.ticks+supersededTicks)
 			c.nextExpiry = min(c.nextExpiry, f.ticks)
+		}
+	}
+}
+
+// extendReads restarts the timeout of reads while a large response arrives: theirs may be that one
+// or queued behind it. On a slow link a large batch could otherwise never be fetched.
+func (c *peerSender) extendReads() {
+	if !c.chunks.answering.Swap(false) {
+		return
+	}
+	until := c.ticks + uint64(c.limits.ReadWait/tickTime)
+	for _, f := range c.asked { // any order
+		if what := f.request.what(); what == askFetch || what == askEntries {
+			f.ticks = max(f.ticks, until)
 		}
 	}
 }
@@ -190,5 +238,6 @@ func (c *peerSender) refuseAll() {
 	}
 	c.taken, c.at = nil, 0
 	c.sendMerged()
+	c.dropChunked(everyFrame)
 	c.refuseAsked(func(*forward) bool { return true }, errStopped)
 }

@@ -3,6 +3,7 @@ package actors
 import (
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
@@ -65,7 +66,7 @@ func (c *peerSender) serve() {
 	for c.at < len(c.taken) {
 		what := c.taken[c.at]
 		what.deliver(c)
-		c.held.Add(-what.weight())
+		c.held.Add(-queueCharge(what))
 		c.at++
 	}
 	clear(c.taken)
@@ -82,7 +83,7 @@ func (c *peerSender) skip(err error) {
 		return
 	}
 	what := c.taken[c.at]
-	c.held.Add(-what.weight())
+	c.held.Add(-queueCharge(what))
 	c.at++
 	if f, ok := what.(*forward); ok && c.asked[f.number] != f {
 		c.safely(func() { f.request.refuse(f.lost(err)) })
@@ -104,6 +105,7 @@ func (c *peerSender) tick() {
 	c.sendMerged()
 	c.sendChunks()
 	c.sendLateReplies()
+	c.extendReads()
 	c.hurrySuperseded()
 	c.expire()
 	c.noteBusy()
@@ -111,7 +113,12 @@ func (c *peerSender) tick() {
 
 // sendFrame gives a frame to the link. It returns false if the frame was certainly not sent.
 func (c *peerSender) sendFrame(frame []byte) bool {
-	return c.seams.Peers != nil && c.seams.Peers.Send(c.peer.node, frame)
+	n := len(frame)
+	if c.seams.Peers == nil || !c.seams.Peers.Send(c.peer.node, frame) {
+		return false
+	}
+	c.chunked.sentSince += n
+	return true
 }
 
 // mergeBytes is the size up to which messages are put into one frame. A larger message has a frame of its own.
@@ -125,12 +132,32 @@ type replicaMessage struct {
 
 func (l *replicaMessage) weight() int64 { return int64(l.size()) }
 
-func (l *replicaMessage) deliver(c *peerSender) {
-	size := frameHeader + l.size()
-	if size > MaxFrameBytes {
-		c.sendChunked(l)
-		return
+// stream returns the message's stream. An append that passed an earlier one would be rejected, and
+// make raft send the earlier one again.
+func (l *replicaMessage) stream() stream {
+	if l.message.Kind() != partitions.KindAppend {
+		return stream{}
 	}
+	return stream{l.partition, l.message.To}
+}
+
+func (l *replicaMessage) deliver(c *peerSender) {
+	switch earlier := c.chunked.last(l.stream()); {
+	case frameHeader+l.size() > MaxFrameBytes:
+		c.sendLargeMessage(l)
+	case earlier == nil:
+		l.send(c)
+	case !c.sendBehind(earlier, l):
+		l.abandon(c)
+	}
+}
+
+func (l *replicaMessage) abandon(c *peerSender) {
+	c.send(l.address.pid, unreachable{replica: l.message.To})
+}
+
+func (l *replicaMessage) send(c *peerSender) {
+	size := frameHeader + l.size()
 	if c.merged != nil && len(c.merged)+size > mergeBytes {
 		c.sendMerged()
 	}
@@ -175,9 +202,8 @@ func (s encodedFrame) deliver(c *peerSender) {
 	switch {
 	case len(s) <= MaxFrameBytes:
 		c.sendFrame(s)
-	case len(s)+c.chunked.bytes() <= c.limits.ChunkedBytes:
-		c.chunked.add(s, messageSource{})
-		c.sendChunks()
+	default:
+		c.sendChunked(&chunkedFrame{size: len(s), frame: s, paced: true})
 	}
 }
 
@@ -188,7 +214,7 @@ type reply struct{ encodedFrame }
 func (r reply) deliver(c *peerSender) {
 	switch {
 	case len(r.encodedFrame) > MaxFrameBytes:
-		r.encodedFrame.deliver(c)
+		c.sendLargeReply(r.encodedFrame)
 	case !c.sendFrame(r.encodedFrame) && len(c.lateReplies) < mostLateReplies:
 		c.lateReplies = append(c.lateReplies, lateReply{r.encodedFrame, lateReplyTicks})
 	}

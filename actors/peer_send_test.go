@@ -71,16 +71,17 @@ func TestLargeMessages(t *testing.T) {
 		return false
 	}
 	before := far.strays(p)
-	large := stray(t, 9<<20)
+	large, other := stray(t, 9<<20), stray(t, 8<<20)
 	near.post(far, p, large)
-	near.post(far, p, large)
+	near.post(far, p, large) // dropped: it repeats one that is still queued
+	near.post(far, p, other)
 	for range 4 {
 		if a := far.produce(p, "meanwhile"); a.Err != nil {
 			t.Fatal(a.Err)
 		}
 	}
 	c.pass(time.Second)
-	if got := far.strays(p) - before; got != 2 || pieces != 20 {
+	if got := far.strays(p) - before; got != 2 || pieces != 19 {
 		t.Errorf("%d of 2 arrived, in %d pieces", got, pieces)
 	}
 	c.lose = func(_, _ id.Node, frame []byte) bool { // one of the pieces
@@ -91,7 +92,7 @@ func TestLargeMessages(t *testing.T) {
 		return false
 	}
 	near.post(far, p, large)
-	near.post(far, p, large)
+	near.post(far, p, other)
 	c.pass(time.Second)
 	if got := far.strays(p) - before; got != 3 {
 		t.Errorf("%d arrived, want 2 as before and 1 of 2", got)

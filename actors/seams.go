@@ -64,6 +64,14 @@ type Peers interface {
 	Send(to id.Node, frame []byte) bool
 }
 
+// QueuedPeers is implemented by Peers whose links have a send queue. Large frames are then sent no
+// faster than a link drains.
+type QueuedPeers interface {
+	Peers
+	// Queued returns about how many bytes wait to be sent to a node.
+	Queued(to id.Node) int
+}
+
 // Disk creates, opens and removes replicas' logs. Its register survives the logs: an id that was once started and whose log
 // is gone is amnesia, never a new beginning.
 type Disk interface {

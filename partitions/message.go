@@ -68,6 +68,12 @@ func (m Message) Kind() Kind {
 // Term is the sender's term.
 func (m Message) Term() id.Term { return id.Term(m.raft.GetTerm()) }
 
+// Repeats reports whether both messages are appends of the same entries, by one leader to one follower.
+func (m Message) Repeats(earlier Message) bool {
+	return m.Kind() == KindAppend && earlier.Kind() == KindAppend && m.To == earlier.To && m.Term() == earlier.Term() &&
+		m.raft.GetIndex() == earlier.raft.GetIndex() && len(m.raft.Entries) == len(earlier.raft.Entries)
+}
+
 // Urgent tells that somebody waits for the message: unlike a heartbeat without a request to confirm, it must not wait for
 // others to travel with.
 func (m Message) Urgent() bool {

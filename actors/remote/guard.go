@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// MaxFrame is the largest frame a link carries: the largest batch, and what goes around it.
+	// MaxFrame is the largest frame a link carries: a batch of 4 MiB, and what goes around it.
 	MaxFrame = 4<<20 + 64<<10
 	// mergedFrames is how many frames travel as one message of gRPC at most. Together they stay below messageBytes.
 	mergedFrames = 16

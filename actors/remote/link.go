@@ -155,6 +155,22 @@ func (l *Link) Send(to id.Node, frame []byte) bool {
 	return p.send(frame)
 }
 
+// Queued returns how much of PeerBytes is taken by the frames that wait to be sent to a node.
+func (l *Link) Queued(to id.Node) int {
+	l.mu.RLock()
+	p := l.peers[to]
+	l.mu.RUnlock()
+	if p == nil {
+		return 0
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.dialed == nil {
+		return 0
+	}
+	return p.dialed.bytes
+}
+
 // renew tells the peer of a node, if there is one, that the node has come in.
 func (l *Link) renew(life Identity) {
 	l.mu.RLock()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"troupe/actors"
 	"troupe/actors/remote"
 	"troupe/cmd/troupe/metrics"
 	"troupe/cmd/troupe/terminal"
@@ -28,6 +29,16 @@ func (l *links) Send(to id.Node, frame []byte) bool {
 	sent := link != nil && link.Send(to, frame)
 	l.meter.Sent(bytes, sent)
 	return sent
+}
+
+var _ actors.QueuedPeers = (*links)(nil)
+
+// Queued implements actors.QueuedPeers.
+func (l *links) Queued(to id.Node) int {
+	if link := l.link.Load(); link != nil {
+		return link.Queued(to)
+	}
+	return 0
 }
 
 // address is where it listens; "" before it is open.
