@@ -16,6 +16,7 @@ import (
 //	| life | number | partition | what | body                                                |   u64, u64, -, u8
 //	+------+--------+-----------+------+-----------------------------------------------------+
 //	1 produce   acks u8 | expected end u64 | batch: length u32, bytes
+//	            then, optionally and from feature level 4: stream u64 | number u64 | after u64
 //	2 fetch     offset u64 | most bytes u32 | wait u32: milliseconds
 //	3 offsets   at u8 | time u64 | epoch u64, only where at is 4 (feature level 4)
 //	4 delete    before u64
@@ -80,18 +81,28 @@ func (r *frameReader) question() (peerRequest, error) {
 }
 
 func (q *produceRequest) what() byte           { return askProduce }
-func (q *produceRequest) size() int            { return 1 + 8 + 4 + len(q.Batch) }
+func (q *produceRequest) size() int            { return 1 + 8 + 4 + len(q.Batch) + 3*8 }
 func (q *produceRequest) until() time.Duration { return 0 }
 
 func (q *produceRequest) appendTo(b []byte, _ time.Duration) []byte {
 	b = binary.LittleEndian.AppendUint64(append(b, byte(q.Acks)), uint64(q.ExpectEnd))
-	return appendBytes(b, q.Batch)
+	b = appendBytes(b, q.Batch)
+	if l := q.Link; l.Stream.Number != 0 {
+		b = appendNumbers(b, int64(l.Stream.Number), int64(l.Number), int64(l.After))
+	}
+	return b
 }
 
 func (r *frameReader) produce() (partitions.Produce, error) {
 	q := partitions.Produce{Acks: partitions.Acks(r.u8()), ExpectEnd: id.Offset(r.u64()), Batch: r.bytes()}
 	if q.Acks < partitions.AcksQuorum || q.Acks > partitions.AcksLeader {
 		return q, fmt.Errorf("acks %d: %w", q.Acks, partitions.ErrMalformed)
+	}
+	if len(r.rest) > 0 {
+		q.Link = partitions.Link{Stream: partitions.StreamID{Number: r.u64()}, Number: r.u64(), After: r.u64()}
+		if q.Link.Stream.Number == 0 || q.Link.Number == 0 {
+			return q, r.malformed("produce")
+		}
 	}
 	return q, r.end("produce")
 }

@@ -96,6 +96,7 @@ func (n *Node) serve(from *peer, r frameReader) error {
 			return err
 		}
 		p.Request = a.next()
+		p.Link.Stream.Node, p.Link.Stream.Incarnation = from.node, q.incarnation
 		a.ask(&produceRequest{Produce: p, done: func(a partitions.ProduceAnswer) { from.reply(q, q.produced(a)) }})
 	case askFetch:
 		return n.serveFetch(from, q, a, r)

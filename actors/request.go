@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -44,6 +45,18 @@ func (q *produceRequest) renumber(n partitions.Request) { q.Request = n }
 func (q *produceRequest) hand(r *partitions.Replica, now partitions.Moment) {
 	q.taken = now.Elapsed
 	r.Produce(q.Produce, now)
+}
+
+// unlink prepares the request for a broker that may not know partitions.Link. It returns false if
+// nothing else keeps the batch from overtaking its predecessor, which must then be answered first.
+func (q *produceRequest) unlink() bool {
+	if q.Link.After != 0 {
+		if h, err := batch.ParseHeader(q.Batch); err != nil || !h.Idempotent() {
+			return false
+		}
+	}
+	q.Link = partitions.Link{}
+	return true
 }
 
 // lost says that the outcome is unknown, because the batch may yet be committed. It drops whatever else why unwraps to.

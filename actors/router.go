@@ -3,6 +3,7 @@ package actors
 import (
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"troupe/actors/planner"
 	"troupe/membership"
@@ -21,6 +22,7 @@ type Router struct {
 	down    func() (down, of int)
 	members membership.Feed
 	groups  groupsTopic
+	streams atomic.Uint64 // the last number that NewStream returned
 }
 
 // Catalog returns the newest state by which this broker routes. It is immutable.
@@ -34,6 +36,12 @@ func (r *Router) Down() (down, of int) { return r.down() }
 
 // Now reads the broker's clocks.
 func (r *Router) Now() partitions.Moment { return r.shared.seams.Clock.Now() }
+
+// After calls f once after d, on any goroutine. f must not block.
+func (r *Router) After(d time.Duration, f func()) { r.shared.seams.Clock.After(d, f) }
+
+// NewStream returns a number for partitions.StreamID that it has not returned before.
+func (r *Router) NewStream() uint64 { return r.streams.Add(1) }
 
 // CreateTopic proposes a topic. Without placements, its partitions go to the brokers with the most room, as seen from here. CreateTopic sets At. It
 // completes when this broker routes to the partitions, each of those here has opened or shows a problem in its status, and all have leaders or have

@@ -58,6 +58,10 @@ func (w *routedRequest) send(q forwarded) {
 		w.askAt(func() { _ = a.queue.pushAlways(giveUp{of: n}) }, func() { a.ask(q) })
 		return
 	}
+	if produce, ok := q.(*produceRequest); ok && r.shared.level() < catalog.KafkaParity && !produce.unlink() {
+		q.refuse(partitions.ErrPredecessor)
+		return
+	}
 	p := r.shared.peers.to(target)
 	f, err := p.prepare(w.partition, q)
 	if err != nil {

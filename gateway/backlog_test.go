@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -157,7 +158,7 @@ func TestBacklogKeepsOrder(t *testing.T) {
 		c.must(n)
 	}
 	c.produced("a", 0, batchOf(t, "after", 1, testStart))
-	if c.session.backlog.Occupied() || b.refreshes != 1 {
+	if !c.session.backlog.TryBegin(exchange.Ordering{After: exchange.AllEffects}) || b.refreshes != 1 {
 		t.Errorf("afterwards: %d refreshes", b.refreshes)
 	}
 }

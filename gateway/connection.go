@@ -61,7 +61,7 @@ func (c *connection) begin() {
 	client.TellCertificate(s.broker.Now().Elapsed)
 	session := c.port.language.Begin(exchange.Terms{
 		Broker: exchange.Audited(s.broker, client), Limits: s.limits, Shared: s.shared, Client: c.address, Identity: client,
-		Send: c.queue, Run: func(f func()) { go f() }, Began: func() time.Time { return c.began },
+		Send: c.queue, HangUp: c.hangUp, Run: func(f func()) { go f() }, Began: func() time.Time { return c.began },
 	})
 	c.mu.Lock()
 	c.session, c.client = session, client
@@ -320,6 +320,13 @@ func (c *connection) drain() {
 	session := c.session
 	c.mu.Unlock()
 	session.Close()
+}
+
+// hangUp implements exchange.Terms.HangUp. The reader closes the session.
+func (c *connection) hangUp(reason error) {
+	c.server.log.Debug("closing a client's connection", "client", c.conn.RemoteAddr().String(), "error", reason)
+	c.change(func() { c.draining = true })
+	_ = c.conn.SetReadDeadline(time.Now()) // wakes the reader
 }
 
 // cut ends the connection at once, without answers.

@@ -37,6 +37,8 @@ type fakeBroker struct {
 	refreshes int
 	described atomic.Int32 // calls of Cluster
 
+	streams atomic.Uint64
+
 	holding bool
 	held    []func()
 	calls   []string // every call to a partition, in order
@@ -129,6 +131,16 @@ func (b *fakeBroker) Now() partitions.Moment {
 	defer b.mu.Unlock()
 	return b.now
 }
+
+// After lets the time pass at once, or when the broker is released.
+func (b *fakeBroker) After(d time.Duration, f func()) {
+	b.complete(func() {
+		b.advance(int(d.Milliseconds()))
+		f()
+	})
+}
+
+func (b *fakeBroker) NewStream() uint64 { return b.streams.Add(1) }
 
 // complete runs completions now, or keeps them while the broker holds. It is called without the lock.
 func (b *fakeBroker) complete(completions ...func()) {

@@ -3,6 +3,7 @@ package gateway
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
@@ -29,6 +30,10 @@ var produceAPI = api{
 		func(p *protocol.ProducedPartition) *protocol.Error { return p.Err }),
 }
 
+// busyWait is how long a batch waits for a busy partition before it is refused with THROTTLED. It is
+// well below the time that clients wait for a response.
+const busyWait = 10 * time.Second
+
 // produce checks each batch and hands it to its partition's leader. Each partition succeeds or fails on its own. The answer is sent when all are
 // known.
 func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.CatalogView) {
@@ -41,6 +46,7 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 	all := exchange.NewGatherParts(len(r.Partitions), func(last exchange.Part) {
 		c.send(&answer{call: c, message: told, last: last, brief: len(r.Partitions) <= exchange.BriefParts})
 	})
+	deadline := s.broker.Now().Elapsed + busyWait
 	for i := range r.Partitions {
 		wanted, produced := &r.Partitions[i], &told.Partitions[i]
 		*produced = protocol.ProducedPartition{
@@ -53,9 +59,7 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 			all.DonePart(exchange.Part{Topic: r.Topic, Number: wanted.Partition})
 			continue
 		}
-		s.broker.Produce(id.Partition{Topic: topic.ID, Number: wanted.Partition}, partitions.Produce{
-			Batch: checked, Acks: partitions.Acks(r.Acks), ExpectEnd: wanted.ExpectEnd,
-		}, func(a partitions.ProduceAnswer) {
+		done := func(a partitions.ProduceAnswer) {
 			if a.Err != nil {
 				produced.Err = s.refuseBatch(r.Topic, wanted.Partition, a.Err)
 				if errors.Is(a.Err, partitions.ErrOffsetMismatch) { // the client must know which term's leader said so: it may have been deposed
@@ -66,6 +70,10 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 				produced.LogStart, produced.HighWatermark = a.LogStart, a.HighWatermark
 			}
 			all.DonePart(exchange.Part{Topic: r.Topic, Number: wanted.Partition, Taken: a.Taken})
+		}
+		s.pipeline.Append(exchange.Append{
+			Partition: id.Partition{Topic: topic.ID, Number: wanted.Partition}, Deadline: deadline, Done: done,
+			Produce: partitions.Produce{Batch: checked, Acks: partitions.Acks(r.Acks), ExpectEnd: wanted.ExpectEnd},
 		})
 	}
 }

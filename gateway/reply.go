@@ -45,8 +45,9 @@ func (a *answer) encode() (protocol.Frame, []protocol.Code) {
 type call struct {
 	session     *Session
 	correlation uint64
-	api         protocol.API // 0 if the request could not be read
-	row         *api         // nil for an unknown API
+	api         protocol.API     // 0 if the request could not be read
+	effects     exchange.Effects // what the backlog counts the request as until it is answered
+	row         *api             // nil for an unknown API
 	arrived     time.Time
 	reserved    int
 	late        time.Duration // how long the reply is held back
@@ -70,6 +71,7 @@ func (c call) send(a *answer) {
 		r.API = c.api.String()
 	}
 	c.session.send(r)
+	c.session.backlog.Finish(c.effects)
 }
 
 // Describe implements exchange.Describer.

@@ -41,7 +41,8 @@ type Session struct {
 	fetches int                   // counts fetches, so that each begins with another partition
 	pattern exchange.GroupPattern // of the group's member that uses this connection
 
-	backlog *exchange.Backlog
+	backlog  *exchange.Backlog
+	pipeline *exchange.Pipeline
 }
 
 // NewSession begins a conversation without a login. Zero limits take their defaults. It calls send once for every frame received, on any goroutine,
@@ -60,6 +61,7 @@ func newSession(t exchange.Terms) *Session {
 	return &Session{
 		apis: apis, broker: t.Broker, limits: t.Limits, shared: t.Shared, send: t.Send, run: t.Run, began: t.Began, address: t.Client, identity: t.Identity,
 		parking: exchange.NewParking(t.Shared, t.Limits), backlog: exchange.NewBacklog(t.Broker, t.Run),
+		pipeline: exchange.NewPipeline(t.Broker),
 	}
 }
 
@@ -191,7 +193,7 @@ func (s *Session) dispatch(c *call, request protocol.Message, state *catalog.Sta
 	if bytes > 0 && !c.expect(bytes) {
 		return
 	}
-	if seen := s.view(*c, state, nil); !s.waits(*c, bytes, request, seen) {
+	if seen := s.view(*c, state, nil); !s.waits(c, bytes, request, seen) {
 		s.carryOut(*c, request, seen)
 	}
 }
@@ -244,6 +246,7 @@ func (s *Session) ping(c call, _ *protocol.PingRequest, _ exchange.CatalogView) 
 // Close ends every wait. Parked requests are answered with what there is, those that wait for the catalog from its known state. Later requests do not
 // wait. It may be called at any time, more than once.
 func (s *Session) Close() {
+	s.pipeline.Close()
 	s.backlog.Close()
 	s.coordination.Close()
 	s.parking.Close()

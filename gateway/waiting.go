@@ -7,18 +7,27 @@ import (
 )
 
 // waits puts a request into the backlog if it must wait; false: it may be carried out. bytes are reserved for its response.
-func (s *Session) waits(c call, bytes int, request protocol.Message, seen exchange.CatalogView) bool {
+func (s *Session) waits(c *call, bytes int, request protocol.Message, seen exchange.CatalogView) bool {
 	if beforeLogin(request.API()) {
 		return false // they have nothing to do with topics, and only Receive may greet
 	}
-	if !s.backlog.Occupied() && s.knows(c, request, seen) {
+	known := s.knows(*c, request, seen)
+	ordering := orderingOf(request, known)
+	c.effects = ordering.Is
+	if known && s.backlog.TryBegin(ordering) {
 		return false
 	}
+	s.queue(*c, bytes, request, ordering)
+	return true
+}
+
+// queue adds a request to the backlog.
+func (s *Session) queue(c call, bytes int, request protocol.Message, ordering exchange.Ordering) {
 	s.backlog.Add(exchange.Waiting{
+		Ordering: ordering,
 		Knows:    func(state *catalog.State) bool { return s.knows(c, request, s.view(c, state, nil)) },
 		CarryOut: func(state *catalog.State, doubt error) { s.resume(c, bytes, request, s.view(c, state, doubt)) },
 	})
-	return true
 }
 
 // resume carries out a request that has waited. What its response takes may be more than it was when the request came; the

@@ -24,6 +24,7 @@ type leading struct {
 	proposals []proposal
 	bytes     int
 	producers map[id.Producer]*inFlight
+	streams   streamTable
 	undrained bool // raft was given proposals, and has not been asked since what they lead to
 	// data is what raft was last given, to be written over by the next batch: raft has a copy of its own.
 	data []byte
@@ -61,6 +62,9 @@ func (r *Replica) Produce(p Produce, now Moment) {
 	h, err := r.admit(p)
 	if err == nil {
 		err = r.propose(p, h, now)
+	}
+	if err == nil || err == errAttached {
+		r.leading.streams.accept(p.Link, now.Elapsed)
 	}
 	switch {
 	case err == errAttached:
@@ -111,6 +115,9 @@ func (r *Replica) serving() error {
 
 // propose appends an admitted batch, unless it is a duplicate or not what the producer expects.
 func (r *Replica) propose(p Produce, h batch.Header, now Moment) error {
+	if !r.leading.streams.follows(p.Link) {
+		return ErrPredecessor
+	}
 	if h.Idempotent() {
 		v, err := r.producer(h.Producer).checkSequence(h)
 		if err != nil {

@@ -32,6 +32,7 @@ type Produce struct {
 	Batch     []byte
 	Acks      Acks
 	ExpectEnd id.Offset // append only if the partition ends here; NoExpectation otherwise
+	Link      Link      // the zero value links the batch to no other
 }
 
 // ProduceAnswer is the outcome of a Produce.

@@ -3,7 +3,6 @@ package exchange
 import (
 	"fmt"
 	"sync"
-	"sync/atomic"
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -11,21 +10,25 @@ import (
 
 // Backlog holds back requests of a conversation that name something that this broker's catalog does not have, or that its client has no right to.
 // They wait until the catalog is known to be as new as the cluster's was when they came. Later requests wait behind them, so that nothing overtakes
-// them. Mostly the backlog is empty.
+// them. It also holds back a request until the earlier ones that its Ordering names have finished.
+// Mostly the backlog is empty.
 //
 // Invariants: while it is occupied, one goroutine at a time carries out the waiting requests in order, in proceed. If there is none, the first
-// request in the queue waits for a refresh of the catalog. Only the goroutine that takes requests makes it occupied.
+// request in the queue waits for a refresh of the catalog, or blocked is set. Only the goroutine that takes requests makes it occupied.
 type Backlog struct {
-	broker   Broker
-	run      func(func()) // runs work that would hold up a completion of the broker
-	occupied atomic.Bool  // written under mu, read without it
+	broker Broker
+	run    func(func()) // runs work that would hold up a completion of the broker
 
-	mu      sync.Mutex
-	closed  bool // requests no longer wait
-	queue   []waiting
-	asked   int // number of the last refresh
-	awaited int // number of the refresh that the first request waits for; 0: none
-	covered int // how many requests came before that refresh was asked for
+	mu       sync.Mutex
+	occupied bool
+	closed   bool // requests no longer wait for the catalog
+	queue    []waiting
+	asked    int // number of the last refresh
+	awaited  int // number of the refresh that the first request waits for; 0: none
+	covered  int // how many requests came before that refresh was asked for
+
+	unfinished unfinished
+	blocked    bool // the first request waits for unfinished ones
 }
 
 // NewBacklog returns an empty backlog.
@@ -33,6 +36,7 @@ func NewBacklog(broker Broker, run func(func())) *Backlog { return &Backlog{brok
 
 // Waiting is a request that may have to wait.
 type Waiting struct {
+	Ordering Ordering
 	// Knows tells whether a state of the catalog has all that the request names, and the rights for it.
 	Knows func(*catalog.State) bool
 	// CarryOut carries the request out. doubt is the reason why state may be older than the request; nil if it is not, or has all that the request
@@ -47,13 +51,40 @@ type waiting struct {
 	doubt error // the error of that refresh
 }
 
-// Occupied tells whether every new request has to wait.
-func (b *Backlog) Occupied() bool { return b.occupied.Load() }
+// TryBegin reports whether a request may be carried out at once. If not, the caller must Add it.
+// Either way, Finish must be called when the request has taken effect.
+func (b *Backlog) TryBegin(o Ordering) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.occupied || b.unfinished.has(o.After) {
+		return false
+	}
+	b.unfinished.add(o.Is, 1)
+	return true
+}
+
+// Finish lets the requests go on that wait for one with this Ordering.Is.
+func (b *Backlog) Finish(is Effects) {
+	if is == 0 {
+		return
+	}
+	b.mu.Lock()
+	b.unfinished.add(is, -1)
+	due := b.blocked && !b.unfinished.has(b.queue[0].Ordering.After)
+	if due {
+		b.blocked = false
+	}
+	b.mu.Unlock()
+	if due {
+		b.run(b.proceed)
+	}
+}
 
 // Add makes a request wait, if it must. It may be carried out before Add returns.
 func (b *Backlog) Add(w Waiting) {
 	b.mu.Lock()
-	first := !b.occupied.Swap(true)
+	first := !b.occupied
+	b.occupied = true
 	b.queue = append(b.queue, waiting{Waiting: w})
 	b.mu.Unlock()
 	if first {
@@ -67,11 +98,15 @@ func (b *Backlog) proceed() {
 		b.mu.Lock()
 		if len(b.queue) == 0 {
 			b.queue = nil
-			b.occupied.Store(false)
+			b.occupied = false
 			b.mu.Unlock()
 			return
 		}
 		w, state := b.queue[0], b.broker.Catalog()
+		if b.blocked = b.unfinished.has(w.Ordering.After); b.blocked {
+			b.mu.Unlock()
+			return
+		}
 		if !w.sure && !w.Knows(state) {
 			if number, asks := b.await(); asks {
 				b.mu.Unlock()
@@ -82,6 +117,7 @@ func (b *Backlog) proceed() {
 		}
 		b.queue[0] = waiting{}
 		b.queue = b.queue[1:]
+		b.unfinished.add(w.Ordering.Is, 1)
 		b.mu.Unlock()
 		w.CarryOut(state, w.doubt)
 	}
@@ -126,7 +162,7 @@ func (b *Backlog) refreshed(number int, err error) {
 	}
 }
 
-// Close ends all waits. The requests are carried out with the catalog as it is known, and later ones do not wait. It may be called at any time, more
+// Close ends all waits for the catalog. The requests are carried out with the catalog as it is known, and later ones do not wait. It may be called at any time, more
 // than once.
 func (b *Backlog) Close() {
 	b.mu.Lock()

@@ -1,6 +1,8 @@
 package exchange
 
 import (
+	"time"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -24,6 +26,10 @@ type Broker interface {
 	Down() (down, of int)
 	// Now returns the broker's clocks: Time is the wall clock, and Fetch.Until is compared with Elapsed.
 	Now() partitions.Moment
+	// After calls f once after d, on any goroutine. f must not block.
+	After(d time.Duration, f func())
+	// NewStream returns a number for partitions.StreamID that it has not returned before.
+	NewStream() uint64
 
 	// CreateTopic, AddPartitions, AlterTopic, DeleteTopic and InitProducer propose a change of the catalog. They complete when this broker's Catalog
 	// shows it. Errors are sentinels of packages catalog and partitions, wrapped.

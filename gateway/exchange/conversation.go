@@ -29,6 +29,10 @@ type Terms struct {
 	Send func(Reply)
 	// Run runs work that would hold up a completion of the broker.
 	Run func(func())
+	// HangUp stops reading requests, and closes the connection once those that were read have their
+	// replies. It may be called on any goroutine and does not block. If it is nil, the connection
+	// ends with the next request.
+	HangUp func(reason error)
 	// Began returns, while Take runs, when the first byte of its frame came. It may be nil.
 	Began func() time.Time
 }

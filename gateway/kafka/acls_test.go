@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -22,6 +23,7 @@ func newAdministered(t *testing.T, level id.Level) *administered {
 }
 
 func (b *administered) Refresh(done func(error)) { done(nil) }
+func (b *administered) Now() partitions.Moment   { return partitions.Moment{} }
 
 func (b *administered) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 	r := b.fold.Apply(b.next, catalog.Batch(c, 1)).(catalog.Result)

@@ -29,6 +29,7 @@ type call struct {
 	brief       bool                  // see exchange.Reply
 	last        exchange.Part         // the partition that answered last, where that is known
 	ends        error                 // what the connection ends with after this; only Take and what it calls touch it
+	effects     exchange.Effects      // what the backlog counts the request as until it is answered
 	waited      bool                  // Take has returned, perhaps, before the request is carried out
 
 	mu     sync.Mutex
@@ -75,13 +76,14 @@ func (c *call) header() []byte {
 // for handlers that Take has called and that have not returned yet.
 func (c *call) hangUp(err error) {
 	c.endWith(err)
+	c.turn.last = true
 	c.silence()
 }
 
-// endWith has the connection end after this request; where that has waited, when the next one comes.
+// endWith has the connection end after this request.
 func (c *call) endWith(err error) {
 	if c.waited {
-		c.session.ended.Store(&err)
+		c.session.end(err)
 		return
 	}
 	c.ends = err
@@ -97,6 +99,7 @@ func (c *call) send(frame func() protocol.Frame) {
 		r.API = c.api.told
 	}
 	c.session.order.ready(&c.turn, r)
+	c.session.backlog.Finish(c.effects)
 }
 
 // encode makes the frame, and tells which errors are in it.

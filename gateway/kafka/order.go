@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
 )
 
 // order lets replies leave in the order in which their requests came: clients match each with the oldest request that has none.
@@ -12,13 +13,17 @@ type order struct {
 
 	mu    sync.Mutex
 	turns []*turn // of requests whose reply has not left, in the order they came
+	muted bool    // a response was omitted, so the client would match later ones with the wrong requests
 }
 
 // turn is a request's place in the order.
 type turn struct {
 	reply exchange.Reply
 	ready bool
+	last  bool // the request gets no response although its client expects one
 }
+
+func noResponse() (protocol.Frame, []protocol.Code) { return nil, nil }
 
 // next gives the request that comes now its place.
 func (o *order) next(t *turn) {
@@ -34,7 +39,11 @@ func (o *order) ready(t *turn, r exchange.Reply) {
 	t.reply, t.ready = r, true
 	n := 0
 	for ; n < len(o.turns) && o.turns[n].ready; n++ {
-		o.send(o.turns[n].reply)
+		reply := o.turns[n].reply
+		if o.muted = o.muted || o.turns[n].last; o.muted {
+			reply.Encode = noResponse
+		}
+		o.send(reply)
 	}
 	rest := copy(o.turns, o.turns[n:])
 	clear(o.turns[rest:]) // what was sent is not to be kept alive

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,18 +17,29 @@ import (
 // do not advertise the older ones too: they are, and each of their record sets is refused.
 const batchVersion = 3
 
+const (
+	// leaderWait is how long a batch waits for its partition to elect a leader. It is short because
+	// this broker may be the one that is cut off, and the client can try another.
+	leaderWait = 3 * time.Second
+	// minUnacknowledgedWait is the least time that a batch with acks=0 waits, for room or for a
+	// leader. Its client never retries, and Kafka ignores the timeout of such a request.
+	minUnacknowledgedWait = 30 * time.Second
+)
+
 // produced is a Produce on its way to its answer.
 type produced struct {
 	*call
-	request *kmsg.ProduceRequest
-	answer  *kmsg.ProduceResponse
-	seen    exchange.CatalogView
-	parts   int              // partitions of the request
-	all     *exchange.Gather // of the partitions
+	request  *kmsg.ProduceRequest
+	answer   *kmsg.ProduceResponse
+	seen     exchange.CatalogView
+	parts    int              // partitions of the request
+	deadline time.Duration    // monotonic time until which its batches wait for busy partitions
+	all      *exchange.Gather // of the partitions
 }
 
 // produce checks every batch and hands it to its partition's leader. Partitions succeed and fail one by one; the answer leaves when the last
 // is known. With acks=0 there is none: like Kafka's brokers, this one then closes the connection over a batch that it does not take.
+// A busy partition makes its batches wait: see exchange.Pipeline.
 func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 	seen := c.view(nil)
 	answer := &kmsg.ProduceResponse{Version: r.Version, Topics: make([]kmsg.ProduceResponseTopic, len(r.Topics))}
@@ -38,6 +50,11 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 		n += len(asked.Partitions)
 	}
 	p := &produced{call: c, request: r, answer: answer, seen: seen, parts: n}
+	timeout := requestTimeout(r.TimeoutMillis)
+	if r.Acks == 0 {
+		timeout = max(timeout, minUnacknowledgedWait)
+	}
+	p.deadline = s.terms.Broker.Now().Elapsed + timeout
 	p.all = exchange.NewGatherParts(n, p.end)
 	for i := range r.Topics {
 		asked, told := &r.Topics[i], &answer.Topics[i]
@@ -75,21 +92,40 @@ func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRe
 		p.refuse(told, code, err)
 		return
 	}
-	acks := partitions.Acks(p.request.Acks)
-	if header.Idempotent() {
-		acks = partitions.AcksQuorum // or a new leader could miss a sequence that the producer counts on
-	}
-	p.session.terms.Broker.Produce(id.Partition{Topic: topic.ID, Number: asked.Partition}, partitions.Produce{
-		Batch: asked.Records, Acks: acks, ExpectEnd: partitions.NoExpectation,
-	}, func(a partitions.ProduceAnswer) {
+	next := p.batch(id.Partition{Topic: topic.ID, Number: asked.Partition}, asked.Records, header)
+	fence := next.Fence
+	next.Done = func(a partitions.ProduceAnswer) {
 		told.LogStartOffset = int64(a.LogStart)
 		if a.Err != nil {
+			if p.request.Acks == 0 || fence && exchange.Retriable(a.Err) {
+				p.session.end(a.Err)
+			}
 			p.refuse(told, p.code(a.Err), a.Err)
 			return
 		}
 		told.BaseOffset, told.LogAppendTime = int64(a.Base), int64(a.AppendTime)
 		p.all.DonePart(exchange.Part{Topic: string(topic.Name), Number: asked.Partition, Taken: a.Taken})
-	})
+	}
+	p.session.pipeline.Append(next)
+}
+
+// batch returns how a batch of the request is appended.
+func (p *produced) batch(partition id.Partition, records []byte, header batch.Header) exchange.Append {
+	a := exchange.Append{
+		Partition: partition, Deadline: p.deadline, LeaderWait: leaderWait,
+		Produce: partitions.Produce{Batch: records, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation},
+		// Sequence numbers keep later batches out, but only once the partition has a first one.
+		Fence: !header.Idempotent() || header.FirstSequence == 0,
+	}
+	switch {
+	case p.request.Acks == 0:
+		// It waits for a quorum too, so that its loss in a change of leader closes the connection.
+		a.Detached, a.LeaderWait = true, maxRequestWait
+	case p.request.Acks == 1 && !header.Idempotent():
+		// An idempotent batch needs a quorum, or a new leader could miss its sequence.
+		a.Produce.Acks = partitions.AcksLeader
+	}
+	return a
 }
 
 // refuse tells why a batch was not appended.

@@ -29,15 +29,17 @@ func (Language) NeedsTLS() protocol.Frame { return nil }
 
 // Session is one client's conversation in Kafka's language.
 type Session struct {
-	terms   exchange.Terms
-	apis    []api // the table: handlers cannot name it, since it names them
-	numbers Numbers
-	creates bool // see Language.CreatesTopics
-	parking *exchange.Parking
-	waits   exchange.Waits
-	order   order
-	backlog *exchange.Backlog
-	ended   atomic.Pointer[error] // what the connection ends with when another request comes; nil: it goes on
+	terms    exchange.Terms
+	apis     []api // the table: handlers cannot name it, since it names them
+	numbers  Numbers
+	creates  bool // see Language.CreatesTopics
+	parking  *exchange.Parking
+	waits    exchange.Waits
+	order    order
+	backlog  *exchange.Backlog
+	pipeline *exchange.Pipeline
+	closed   atomic.Bool
+	ended    atomic.Pointer[error] // what the connection ends with when another request comes; nil: it goes on
 
 	// Only whoever carries out requests touches it: see exchange.Backlog.
 	fetches    int // counts fetches, so that each begins at another partition
@@ -52,7 +54,7 @@ type Session struct {
 func NewSession(t exchange.Terms, l Language) *Session {
 	return &Session{
 		terms: t, apis: apis, numbers: l.Numbers, creates: l.CreatesTopics, parking: exchange.NewParking(t.Shared, t.Limits), order: order{send: t.Send},
-		backlog: exchange.NewBacklog(t.Broker, t.Run),
+		backlog: exchange.NewBacklog(t.Broker, t.Run), pipeline: exchange.NewPipeline(t.Broker),
 	}
 }
 
@@ -167,8 +169,19 @@ func (s *Session) TimedOut(_ string, _ time.Duration, arrived time.Time) {
 	s.hush(arrived)
 }
 
-// Close gives up the waits of fetches, those for other members of groups, and those for the catalog.
+// end closes the connection once the requests that were read have their responses. It may be called
+// on any goroutine.
+func (s *Session) end(reason error) {
+	if s.ended.CompareAndSwap(nil, &reason) && s.terms.HangUp != nil {
+		s.terms.HangUp(reason)
+	}
+}
+
+// Close gives up the waits of fetches, those for other members of groups, those for the catalog, and
+// those for busy partitions. Batches with acks=0 keep waiting: their client counts them as sent.
 func (s *Session) Close() {
+	s.closed.Store(true)
+	s.pipeline.Close()
 	s.backlog.Close()
 	s.parking.Close()
 	s.waits.Close()

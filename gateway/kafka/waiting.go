@@ -9,18 +9,32 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// mustWait tells whether a request has to wait: the client has no right to it as far as this broker knows, which may have been given through another
-// broker a moment ago; or one that came before does.
+// mustWait reports whether a request has to wait: for earlier ones on its connection, for the
+// catalog's leader, or for a newer catalog, because a right or a topic may have been created through
+// another broker a moment ago. If it returns false, the request has begun.
 func (s *Session) mustWait(c *call, r kmsg.Request) bool {
-	return !c.api.beforeLogin() && (s.backlog.Occupied() || !c.allowed(r, s.terms.Broker.Catalog()))
+	if c.api.beforeLogin() {
+		return false
+	}
+	ordering := c.api.ordering()
+	c.effects = ordering.Is
+	return c.api.needsController() || !c.allowed(r, s.terms.Broker.Catalog()) || !s.backlog.TryBegin(ordering)
 }
 
 // wait has a request carried out when its turn has come, and the catalog is as new as the cluster's was or gives the right.
 func (s *Session) wait(c *call, r kmsg.Request, carryOut func()) {
 	c.waited = true
 	s.backlog.Add(exchange.Waiting{
-		Knows:    func(state *catalog.State) bool { return c.allowed(r, state) },
-		CarryOut: func(*catalog.State, error) { carryOut() },
+		Ordering: c.api.ordering(),
+		// awaitController refreshes the catalog in any case.
+		Knows: func(state *catalog.State) bool { return c.api.needsController() || c.allowed(r, state) },
+		CarryOut: func(*catalog.State, error) {
+			if c.api.needsController() {
+				s.awaitController(s.terms.Broker.Now().Elapsed+controllerWait(r), carryOut)
+				return
+			}
+			carryOut()
+		},
 	})
 }
 
@@ -34,7 +48,12 @@ func (c *call) allowed(r kmsg.Request, state *catalog.State) bool {
 	group := func(name string) bool { return seen.Identity.CheckGroup(seen.Security, seen.Needs, name) == nil }
 	switch r := r.(type) {
 	case *kmsg.ProduceRequest:
-		return allowedAll(r.Topics, func(t *kmsg.ProduceRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
+		// A batch that an outdated catalog refused would be overtaken by the next one.
+		return allowedAll(r.Topics, func(t *kmsg.ProduceRequestTopic) bool {
+			return seen.CheckTopic(t.Topic) == nil && allowedAll(t.Partitions, func(p *kmsg.ProduceRequestTopicPartition) bool {
+				return seen.Knows(t.Topic, 0, p.Partition)
+			})
+		})
 	case *kmsg.FetchRequest:
 		return allowedAll(r.Topics, func(t *kmsg.FetchRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
 	case *kmsg.ListOffsetsRequest:
