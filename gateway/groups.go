@@ -157,6 +157,9 @@ func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exc
 	coordinate(s, c, r.Group, q, func(a *groups.Fetched) {
 		known := make(map[id.Partition]groups.Commit, len(a.Offsets))
 		for _, o := range a.Offsets {
+			if o.Offset < 0 {
+				continue // Kafka's clients commit a negative offset to clear the position
+			}
 			known[o.Partition] = o
 			if t := s.broker.Catalog().Topics.At(o.Partition.Topic); q.All && t != nil && seen.Lists(string(t.Name)) {
 				answer.Offsets = append(answer.Offsets, s.groupOffset(string(t.Name), t.ID, o.Partition.Number, nil))

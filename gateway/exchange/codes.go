@@ -67,7 +67,6 @@ var Codes = []struct {
 	{catalog.ErrTooManyRules, protocol.CodeTooManyRules},
 
 	{groups.ErrInvalidGroup, protocol.CodeInvalidGroup},
-	{groups.ErrUnknownGroup, protocol.CodeUnknownGroup},
 	{groups.ErrGroupInUse, protocol.CodeGroupInUse},
 	{groups.ErrGroupFull, protocol.CodeGroupFull},
 	{groups.ErrTooManyGroups, protocol.CodeTooManyGroups},
@@ -77,6 +76,7 @@ var Codes = []struct {
 	{groups.ErrStaleEpoch, protocol.CodeStaleMember},
 	{groups.ErrHeartbeatDue, protocol.CodeStaleMember},
 	{groups.ErrRebalancing, protocol.CodeStaleMember},
+	{groups.ErrUnknownGroup, protocol.CodeUnknownGroup}, // after ErrStaleEpoch: a commit to a deleted group is both
 	{groups.ErrInstanceInUse, protocol.CodeInstanceInUse},
 	{groups.ErrFencedInstance, protocol.CodeInstanceInUse},
 	{groups.ErrInvalidSession, protocol.CodeInvalidSession},

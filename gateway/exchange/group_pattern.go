@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 
@@ -12,6 +13,9 @@ import (
 // GroupPattern remembers which topics a member's pattern means, for as long as the catalog is the same: heartbeats come every few seconds, and
 // there may be thousands of topics.
 type GroupPattern struct {
+	// Operation is what the client must be allowed to do to a matching topic. The default is Read.
+	Operation catalog.Operation
+
 	pattern string
 	version id.Offset // of the catalog
 	topics  []id.Topic
@@ -44,11 +48,11 @@ func (p *GroupPattern) narrow(seen CatalogView, pattern string) (kept string, to
 		if err != nil {
 			return pattern, nil // the coordinator refuses it
 		}
-		*p = GroupPattern{pattern: pattern, version: seen.Version, all: true}
+		*p = GroupPattern{Operation: p.Operation, pattern: pattern, version: seen.Version, all: true}
 		for name, topic := range seen.ByName.All() {
 			switch {
 			case topic < catalog.FirstUserTopic || !whole.MatchString(string(name)):
-			case seen.Identity.May(seen.Security, catalog.OperationRead, catalog.ResourceTopic, string(name)):
+			case seen.Identity.May(seen.Security, cmp.Or(p.Operation, catalog.OperationRead), catalog.ResourceTopic, string(name)):
 				p.topics = append(p.topics, name)
 			default:
 				p.all = false

@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"regexp"
@@ -35,29 +37,39 @@ var assignors = []struct{ theirs, ours string }{{"", ""}, {"uniform", groups.Ass
 // consumerGroupHeartbeat has a member enter a group, or tells it what it is to read.
 func (s *Session) consumerGroupHeartbeat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) {
 	answer, state := r.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse), s.terms.Broker.Catalog()
+	refuse := func(code int16, message string) {
+		answer.ErrorCode, answer.ErrorMessage = code, &message
+		c.reply(answer)
+	}
+	if err := cmp.Or(c.checkGroup(r.Group), checkSubscription(c.view(nil), r)); err != nil {
+		refuse(c.groupCode(err), err.Error())
+		return
+	}
+	if r.Version == 0 && r.MemberID == "" && r.MemberEpoch == 0 {
+		r.MemberID = rand.Text() // from version 1 on, the client generates its id
+	}
 	if r.MemberEpoch == epochLeaves {
 		ask(c, r.Group, &groups.Leave{Group: r.Group, Members: []groups.Leaving{{Member: r.MemberID}}}, func(a *groups.Left) {
 			if a.Err == nil && len(a.Errors) > 0 {
 				a.Err = a.Errors[0]
 			}
-			if answer.ErrorCode = c.heartbeatCode(a.Err); a.Err == nil {
-				answer.MemberID, answer.MemberEpoch = &r.MemberID, epochLeaves
+			if a.Err != nil {
+				refuse(c.heartbeatCode(a.Err), a.Err.Error())
+				return
 			}
+			answer.MemberID, answer.MemberEpoch = &r.MemberID, epochLeaves
 			c.reply(answer)
 		})
 		return
 	}
 	q, code, why := s.beat(c, r)
 	if code != codeNone {
-		answer.ErrorCode, answer.ErrorMessage = code, &why
-		c.reply(answer)
+		refuse(code, why)
 		return
 	}
 	ask(c, r.Group, q, func(a *groups.Beaten) {
-		if answer.ErrorCode = c.heartbeatCode(a.Err); a.Err != nil {
-			text := a.Err.Error()
-			answer.ErrorMessage = &text
-			c.reply(answer)
+		if a.Err != nil {
+			refuse(c.heartbeatCode(a.Err), a.Err.Error())
 			return
 		}
 		answer.MemberID, answer.MemberEpoch, answer.HeartbeatIntervalMillis = &r.MemberID, a.Epoch, a.Every
@@ -93,7 +105,9 @@ func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *group
 	if _, err := regexp.Compile(orEmpty(r.SubscribedTopicRegex)); err != nil {
 		return nil, codeInvalidPattern, err.Error()
 	}
-	s.subscribe(q, r, seen)
+	if !s.subscribe(q, r, seen) {
+		return nil, codeCoordinatorNotAvailable, "this connection has not seen the member's topic names: send all fields"
+	}
 	for _, t := range r.Topics {
 		if topic, ours := topicOf(seen.Cluster, t.TopicID); ours {
 			for _, number := range t.Partitions {
@@ -119,8 +133,12 @@ func (c *call) heartbeatCode(err error) int16 {
 		return codeFencedEpoch
 	case errors.Is(err, groups.ErrInstanceInUse):
 		return codeInstanceInUse
+	case errors.Is(err, groups.ErrInvalidGroup):
+		return codeInvalidRequest
+	case errors.Is(err, groups.ErrOtherProtocol): // there is no consumer group of that name
+		return codeUnknownGroup
 	}
-	return c.memberCode(err)
+	return c.groupCode(err)
 }
 
 // numbersOf are partitions of one topic.
@@ -154,7 +172,10 @@ func (s *Session) consumerGroupDescribe(c *call, r *kmsg.ConsumerGroupDescribeRe
 			if a.Err == nil && a.Group.Kind != groups.Heartbeat {
 				a.Err = groups.ErrUnknownGroup
 			}
-			if told.ErrorCode = c.groupCode(a.Err); a.Err != nil {
+			if a.Err == nil && !s.mayDescribeTopics(&a.Group, state) {
+				told.ErrorCode = deniedCodes[catalog.ResourceTopic]
+				told.ErrorMessage = new("the group reads topics that this user may not describe")
+			} else if told.ErrorCode = c.groupCode(a.Err); a.Err != nil {
 				text := a.Err.Error()
 				told.ErrorMessage = &text
 			} else {
@@ -166,6 +187,20 @@ func (s *Session) consumerGroupDescribe(c *call, r *kmsg.ConsumerGroupDescribeRe
 			all.Done()
 		})
 	}
+}
+
+// mayDescribeTopics reports whether the client may describe every topic assigned in a group.
+func (s *Session) mayDescribeTopics(g *groups.Group, state *catalog.State) bool {
+	for i := range g.Members {
+		for _, t := range byTopic(slices.Concat(g.Members[i].Owned, g.Members[i].Target)) {
+			topic := state.Topics.At(t.id)
+			if topic != nil &&
+				!s.terms.Identity.May(state.Security, catalog.OperationDescribe, catalog.ResourceTopic, string(topic.Name)) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // consumerStates are what Kafka calls the states of such a group.
@@ -185,6 +220,9 @@ func (c *call) describeConsumers(told *kmsg.ConsumerGroupDescribeResponseGroup, 
 		return
 	}
 	told.State, told.Epoch, told.AssignmentEpoch, told.AssignorName = consumerStates[a.State], a.Group.Epoch, a.Group.Epoch, "uniform"
+	if a.Group.Assignor() == groups.AssignRange {
+		told.AssignorName = "range"
+	}
 	for i := range a.Group.Members {
 		m := &a.Group.Members[i]
 		one := kmsg.ConsumerGroupDescribeResponseGroupMember{

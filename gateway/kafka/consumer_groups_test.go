@@ -58,7 +58,11 @@ func TestConsumerGroupHeartbeat(t *testing.T) {
 	if a := beat(func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.ServerAssignor = &other }); a.ErrorCode != codeUnsupportedAssignor {
 		t.Errorf("%+v", a)
 	}
-	for err, code := range map[error]int16{groups.ErrFencedMember: codeFencedEpoch, groups.ErrInstanceInUse: codeInstanceInUse, groups.ErrFencedInstance: codeFencedInstance} {
+	for err, code := range map[error]int16{
+		groups.ErrFencedMember: codeFencedEpoch, groups.ErrInstanceInUse: codeInstanceInUse, groups.ErrFencedInstance: codeFencedInstance,
+		groups.ErrUnknownMember: codeUnknownMember, groups.ErrUnknownGroup: codeUnknownGroup, groups.ErrOtherProtocol: codeUnknownGroup,
+		groups.ErrInvalidGroup: codeInvalidRequest,
+	} {
 		answer = (&groups.Beat{}).Refuse(err)
 		if a := beat(func(*kmsg.ConsumerGroupHeartbeatRequest) {}); a.ErrorCode != code || a.ErrorMessage == nil {
 			t.Errorf("%v: %+v", err, a)

@@ -16,15 +16,26 @@ func (s *Session) offsetCommit(c *call, r *kmsg.OffsetCommitRequest) {
 	seen, answer := c.view(nil), r.ResponseKind().(*kmsg.OffsetCommitResponse)
 	answer.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
 	q := &groups.CommitOffsets{Group: r.Group, Member: r.MemberID, Instance: orEmpty(r.InstanceID), Epoch: r.Generation}
-	var codes []*int16 // where what became of each of q.Offsets is told
-	metadata := 0      // bytes
+	denied := c.checkGroup(r.Group) // comes before any error of a topic
+	var codes []*int16              // where what became of each of q.Offsets is told
+	metadata := 0                   // bytes
 	for i := range r.Topics {
 		asked, told := &r.Topics[i], &answer.Topics[i]
 		told.Topic, told.Partitions = asked.Topic, make([]kmsg.OffsetCommitResponseTopicPartition, len(asked.Partitions))
+		told.TopicID = asked.TopicID
+		name, known := offsetsTopic(seen, r.Version, asked.Topic, asked.TopicID)
 		for j := range asked.Partitions {
 			p := &asked.Partitions[j]
 			told.Partitions[j].Partition = p.Partition
-			topic, err := seen.ResolvePartition(asked.Topic, 0, p.Partition)
+			if denied != nil {
+				told.Partitions[j].ErrorCode = c.groupCode(denied)
+				continue
+			}
+			if !known {
+				told.Partitions[j].ErrorCode = codeUnknownTopicID
+				continue
+			}
+			topic, err := seen.ResolvePartition(name, 0, p.Partition)
 			if err != nil {
 				told.Partitions[j].ErrorCode = c.partitionCode(err)
 				continue
@@ -51,11 +62,40 @@ func (s *Session) offsetCommit(c *call, r *kmsg.OffsetCommitRequest) {
 	}
 }
 
+// The versions of OffsetCommit and OffsetFetch that changed their meaning.
+const (
+	groupNotFoundVersion  = 9  // a commit to a missing group gets GROUP_ID_NOT_FOUND
+	offsetsTopicIDVersion = 10 // topics are identified by id
+)
+
+// offsetsTopic returns the name of a topic in OffsetCommit or OffsetFetch. known is false for an id
+// that no topic has.
+func offsetsTopic(seen exchange.CatalogView, version int16, name string, uuid [16]byte) (_ string, known bool) {
+	if version < offsetsTopicIDVersion {
+		return name, true
+	}
+	if t := find(seen.State, nil, uuid); t != nil {
+		return string(t.Name), true
+	}
+	return "", false
+}
+
+// allowedCommits reports whether the client may commit to all known topics of a request.
+func allowedCommits(seen exchange.CatalogView, r *kmsg.OffsetCommitRequest) bool {
+	return allowedAll(r.Topics, func(t *kmsg.OffsetCommitRequestTopic) bool {
+		name, known := offsetsTopic(seen, r.Version, t.Topic, t.TopicID)
+		return !known || seen.CheckTopic(name) == nil
+	})
+}
+
 // tell puts what became of each partition where its code goes.
 func (c *call) tell(codes []*int16, a *groups.Committed) {
-	whole := c.memberCode(a.Err)
-	if whole == codeGroupFull {
+	whole := c.groupCode(a.Err)
+	switch {
+	case whole == codeGroupFull:
 		whole = codeCommitTooLarge
+	case whole == codeUnknownGroup && c.version < groupNotFoundVersion:
+		whole = codeIllegalGeneration
 	}
 	for i, code := range codes {
 		if *code = whole; i < len(a.Errors) && a.Err == nil {
@@ -133,13 +173,14 @@ func (s *Session) offsetFetch(c *call, r *kmsg.OffsetFetchRequest) {
 func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, asked *kmsg.OffsetFetchRequestGroup, told *kmsg.OffsetFetchResponseGroup, done func()) {
 	refuse := func(code int16) {
 		if told.ErrorCode = code; c.version < groupErrorVersion {
-			told.Topics = wantedCommits(seen, asked.Topics, nil)
+			told.Topics = wantedCommits(seen, c.version, asked.Topics, nil)
 		}
 		done()
 	}
 	q := &groups.FetchOffsets{Group: asked.Group, All: asked.Topics == nil}
 	for _, t := range asked.Topics {
-		topic, err := seen.Resolve(t.Topic, 0)
+		name, _ := offsetsTopic(seen, c.version, t.Topic, t.TopicID)
+		topic, err := seen.Resolve(name, 0)
 		if err != nil && seen.Doubt != nil {
 			refuse(c.groupCode(err))
 			return
@@ -157,7 +198,7 @@ func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, asked *kmsg.O
 		}
 		code := c.groupCode(a.Err)
 		switch {
-		case code != codeNone && code != codeUnknownGroup:
+		case code != codeNone && code != codeUnknownGroup && code != codeInvalidGroup:
 			refuse(code)
 			return
 		case !c.hold.Try(bytes):
@@ -166,29 +207,33 @@ func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, asked *kmsg.O
 		case q.All:
 			told.Topics = everyCommit(seen, a.Offsets)
 		default:
-			told.Topics = wantedCommits(seen, asked.Topics, a.Offsets)
+			told.Topics = wantedCommits(seen, c.version, asked.Topics, a.Offsets)
 		}
 		done()
 	})
 }
 
 // wantedCommits lists what was asked for, in its order: offset -1 where there is no commit.
-func wantedCommits(seen exchange.CatalogView, asked []kmsg.OffsetFetchRequestGroupTopic, commits []groups.Commit) []kmsg.OffsetFetchResponseGroupTopic {
+func wantedCommits(seen exchange.CatalogView, version int16, asked []kmsg.OffsetFetchRequestGroupTopic, commits []groups.Commit) []kmsg.OffsetFetchResponseGroupTopic {
 	found := make(map[id.Partition]*groups.Commit, len(commits))
 	for i := range commits {
 		found[commits[i].Partition] = &commits[i]
 	}
 	topics := make([]kmsg.OffsetFetchResponseGroupTopic, len(asked))
 	for i, t := range asked {
-		topics[i].Topic = t.Topic
+		topics[i].Topic, topics[i].TopicID = t.Topic, t.TopicID
+		name, resolved := offsetsTopic(seen, version, t.Topic, t.TopicID)
 		var topic id.TopicID // 0, which none has, where there is no such topic
-		if known := seen.Topic(id.Topic(t.Topic)); known != nil {
+		if known := seen.Topic(id.Topic(name)); known != nil {
 			topic = known.ID
 		}
-		denied, _ := deniedCode(seen.CheckTopic(t.Topic))
+		code, _ := deniedCode(seen.CheckTopic(name))
+		if !resolved {
+			code = codeUnknownTopicID
+		}
 		for _, number := range t.Partitions {
 			told := tellCommit(number, found[id.Partition{Topic: topic, Number: number}])
-			told.ErrorCode = denied
+			told.ErrorCode = code
 			topics[i].Partitions = append(topics[i].Partitions, told)
 		}
 	}
@@ -205,7 +250,7 @@ func everyCommit(seen exchange.CatalogView, commits []groups.Commit) (topics []k
 			continue
 		}
 		if len(topics) == 0 || p.Topic != last {
-			topics = append(topics, kmsg.OffsetFetchResponseGroupTopic{Topic: string(topic.Name)})
+			topics = append(topics, kmsg.OffsetFetchResponseGroupTopic{Topic: string(topic.Name), TopicID: uuidOf(seen.Cluster, topic.ID)})
 		}
 		last = p.Topic
 		told := &topics[len(topics)-1]

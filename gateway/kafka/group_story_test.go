@@ -172,6 +172,8 @@ func (c *client) commit(offset int64) int16 {
 	r := kmsg.NewPtrOffsetCommitRequest()
 	r.Group, r.MemberID, r.Generation = "g", c.member, c.epoch
 	r.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "ab", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: 1, Offset: offset}}}}
+	state := c.s.terms.Broker.Catalog()
+	r.Topics[0].TopicID = uuidOf(state.Cluster, state.Topic("ab").ID)
 	c.send(r)
 	return receive[*kmsg.OffsetCommitResponse](c).Topics[0].Partitions[0].ErrorCode
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -18,6 +19,9 @@ var groupStates = map[groups.State]string{
 }
 
 const unknownGroupState = "Dead"
+
+// describeNotFoundVersion is the first version of DescribeGroups in which a missing group is an error.
+const describeNotFoundVersion = 6
 
 // consumerType is what Kafka calls members that divide topics among them.
 const consumerType = "consumer"
@@ -69,6 +73,9 @@ func (s *Session) listGroups(c *call, r *kmsg.ListGroupsRequest) {
 // lists tells whether the groups of a partition are listed here. Where its leader is not known they are: better twice than not at all.
 func (s *Session) lists(number int32, view View) bool {
 	leader, _ := s.terms.Broker.Leader(id.Partition{Topic: groups.TopicID, Number: number})
+	if leader != 0 && !view.listed(leader) {
+		return view.proxy(id.Partition{Number: number}, nil) == view.number(view.Self)
+	}
 	return leader == 0 || view.number(leader) == view.number(view.Self)
 }
 
@@ -136,8 +143,14 @@ func (s *Session) describeGroups(c *call, r *kmsg.DescribeGroupsRequest) {
 
 func (c *call) describeGroup(told *kmsg.DescribeGroupsResponseGroup, a *groups.Described, state *catalog.State) {
 	code, g, protocol := c.groupCode(a.Err), &a.Group, ""
-	if code == codeUnknownGroup {
-		told.State = unknownGroupState
+	if code == codeUnknownGroup || code == codeInvalidGroup {
+		told.State, code = unknownGroupState, codeUnknownGroup
+		if c.version < describeNotFoundVersion {
+			return
+		}
+	}
+	if code != codeNone {
+		told.ErrorCode, told.ErrorMessage, told.AuthorizedOperations = code, new(a.Err.Error()), math.MinInt32
 		return
 	}
 	if a.State == groups.Stable { // before, members may go by another one
@@ -147,10 +160,8 @@ func (c *call) describeGroup(told *kmsg.DescribeGroupsResponseGroup, a *groups.D
 	for i := range g.Members {
 		bytes += memberBytes + len(metadataOf(&g.Members[i], protocol)) + len(g.Members[i].Assignment)
 	}
-	if code == codeNone && !c.hold.Try(bytes) {
-		code = codeCoordinatorNotAvailable // it may be tried again soon
-	}
-	if told.ErrorCode = code; code != codeNone {
+	if !c.hold.Try(bytes) {
+		told.ErrorCode = codeCoordinatorNotAvailable // it may be tried again soon
 		return
 	}
 	told.State, told.ProtocolType, told.Protocol = groupStates[a.State], typeOf(g.Kind, g.Type), protocol
@@ -210,7 +221,13 @@ func (s *Session) deleteGroups(c *call, r *kmsg.DeleteGroupsRequest) {
 	for i, name := range r.Groups {
 		answer.Groups[i].Group = name
 		ask(c, name, &groups.Delete{Group: name}, func(a *groups.Done) {
-			answer.Groups[i].ErrorCode = c.groupCode(a.Err)
+			result := &answer.Groups[i]
+			if result.ErrorCode = c.groupCode(a.Err); a.Err != nil {
+				result.ErrorMessage = new(a.Err.Error())
+			}
+			if result.ErrorCode == codeInvalidGroup {
+				result.ErrorCode = codeUnknownGroup
+			}
 			all.Done()
 		})
 	}

@@ -73,5 +73,6 @@ func (s *Session) topicOperations(name string) int32 {
 }
 
 func (s *Session) groupOperations(name string) int32 {
-	return s.operations(catalog.ResourceGroup, name, catalog.OperationRead, catalog.OperationDelete, catalog.OperationDescribe)
+	return s.operations(catalog.ResourceGroup, name, catalog.OperationRead, catalog.OperationDelete, catalog.OperationDescribe,
+		catalog.OperationDescribeConfigs, catalog.OperationAlterConfigs)
 }

@@ -23,7 +23,7 @@ var takes = map[string][]string{
 	"OffsetCommit": {"read group, read topic"}, "OffsetFetch": {"describe group, describe topic"}, "FindCoordinator": {"describe group"},
 	"JoinGroup": {"read group"}, "Heartbeat": {"read group"}, "LeaveGroup": {"read group"}, "SyncGroup": {"read group"},
 	"DescribeGroups": {"describe group"}, "ListGroups": {"describe group", "describe cluster"}, "DeleteGroups": {"delete group"},
-	"OffsetDelete": {"delete group, read topic"}, "ConsumerGroupHeartbeat": {"read group"}, "ConsumerGroupDescribe": {"describe group"},
+	"OffsetDelete": {"delete group, read topic"}, "ConsumerGroupHeartbeat": {"read group, describe topic"}, "ConsumerGroupDescribe": {"describe group"},
 	"SaslHandshake": {""}, "SaslAuthenticate": {""}, "ApiVersions": {""}, "DescribeCluster": {""},
 	"CreateTopics": {"create topic", "create cluster"}, "DeleteTopics": {"delete topic"}, "DeleteRecords": {"delete topic"}, "CreatePartitions": {"alter topic"},
 	"InitProducerId": {"write topic", "idempotent-write cluster"}, "DescribeConfigs": {"describe-configs topic"}, "AlterConfigs": {"alter-configs topic"},
@@ -70,6 +70,8 @@ func single(a *api) kmsg.Request {
 		r.Resources[0].ResourceType = kmsg.ConfigResourceTypeTopic
 	case *kmsg.IncrementalAlterConfigsRequest:
 		r.Resources[0].ResourceType = kmsg.ConfigResourceTypeTopic
+	case *kmsg.OffsetCommitRequest, *kmsg.OffsetFetchRequest:
+		r.SetVersion(offsetsTopicIDVersion - 1) // see TestOffsetsByTopicIDNeedACLs
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		r.ServerAssignor = nil
 	case *kmsg.ListGroupsRequest:

@@ -38,14 +38,14 @@ var apis = named([]api{
 	{key: 3, name: "Metadata", least: 0, most: 12, flexible: 9, serve: by((*Session).metadata), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
 		list(fixed(16).from(10), text), fixed(1).from(4), fixed(1).from(8).until(10), fixed(1).from(8),
 	}},
-	{key: 8, name: "OffsetCommit", least: 2, most: 9, flexible: 8, serve: by((*Session).offsetCommit), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}, shape: []field{
-		text, fixed(4), text, text.from(7), fixed(8).until(4), list(text, list(fixed(12), fixed(4).from(6), text)),
+	{key: 8, name: "OffsetCommit", least: 2, most: 10, flexible: 8, serve: by((*Session).offsetCommit), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}, shape: []field{
+		text, fixed(4), text, text.from(7), fixed(8).until(4), list(text.until(9), fixed(16).from(10), list(fixed(12), fixed(4).from(6), text)),
 	}},
-	{key: 9, name: "OffsetFetch", least: 1, most: 9, flexible: 6, serve: by((*Session).offsetFetch), needs: access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe}, shape: []field{
+	{key: 9, name: "OffsetFetch", least: 1, most: 10, flexible: 6, serve: by((*Session).offsetFetch), needs: access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe}, shape: []field{
 		text.until(7), list(text, values(fixed(4))).until(7),
-		list(text, text.from(9), fixed(4).from(9), list(text, values(fixed(4)))).from(8), fixed(1).from(7),
+		list(text, text.from(9), fixed(4).from(9), list(text.until(9), fixed(16).from(10), values(fixed(4)))).from(8), fixed(1).from(7),
 	}},
-	{key: 10, name: "FindCoordinator", least: 0, most: 5, flexible: 3, serve: by((*Session).findCoordinator), needs: access.Needs{Group: catalog.OperationDescribe}, shape: []field{
+	{key: 10, name: "FindCoordinator", least: 0, most: 6, flexible: 3, serve: by((*Session).findCoordinator), needs: access.Needs{Group: catalog.OperationDescribe}, shape: []field{
 		text.until(3), fixed(1).from(1), values(text).from(4),
 	}},
 	{key: 11, name: "JoinGroup", least: 0, most: 9, flexible: 6, serve: by((*Session).joinGroup), needs: access.Needs{Group: catalog.OperationRead}, shape: []field{
@@ -60,7 +60,7 @@ var apis = named([]api{
 	{key: 14, name: "SyncGroup", least: 0, most: 5, flexible: 4, serve: by((*Session).syncGroup), needs: access.Needs{Group: catalog.OperationRead}, shape: []field{
 		text, fixed(4), text, text.from(3), text.from(5), text.from(5), list(text, blob),
 	}},
-	{key: 15, name: "DescribeGroups", least: 0, most: 5, flexible: 5, serve: by((*Session).describeGroups), needs: access.Needs{Group: catalog.OperationDescribe}, shape: []field{
+	{key: 15, name: "DescribeGroups", least: 0, most: 6, flexible: 5, serve: by((*Session).describeGroups), needs: access.Needs{Group: catalog.OperationDescribe}, shape: []field{
 		values(text), fixed(1).from(3),
 	}},
 	{key: 16, name: "ListGroups", least: 0, most: 5, flexible: 3, serve: by((*Session).listGroups), needs: access.Needs{Group: catalog.OperationDescribe, OrCluster: true}, shape: []field{
@@ -111,7 +111,7 @@ var apis = named([]api{
 	{key: 37, name: "CreatePartitions", least: 0, most: 3, flexible: 2, serve: by((*Session).createPartitions), needs: access.Needs{Topic: catalog.OperationAlter}, shape: []field{
 		list(text, fixed(4), list(values(fixed(4)))), fixed(5),
 	}},
-	{key: 42, name: "DeleteGroups", least: 0, most: 2, flexible: 2, serve: by((*Session).deleteGroups), needs: access.Needs{Group: catalog.OperationDelete}, shape: []field{
+	{key: 42, name: "DeleteGroups", least: 0, most: 3, flexible: 2, serve: by((*Session).deleteGroups), needs: access.Needs{Group: catalog.OperationDelete}, shape: []field{
 		values(text),
 	}},
 	{key: 44, name: "IncrementalAlterConfigs", least: 0, most: 1, flexible: 1, serve: by((*Session).incrementalAlterConfigs), needs: access.Needs{Topic: catalog.OperationAlterConfigs}, shape: []field{
@@ -138,7 +138,7 @@ var apis = named([]api{
 	{key: 60, name: "DescribeCluster", least: 0, most: 1, flexible: 0, serve: by((*Session).describeCluster), needs: access.Needs{Anyone: true}, shape: []field{
 		fixed(1), fixed(1).from(1),
 	}},
-	{key: 68, name: "ConsumerGroupHeartbeat", least: 1, most: 1, flexible: 0, serve: by((*Session).consumerGroupHeartbeat), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe}, shape: []field{
+	{key: 68, name: "ConsumerGroupHeartbeat", least: 0, most: 1, flexible: 0, serve: by((*Session).consumerGroupHeartbeat), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe}, shape: []field{
 		text, text, fixed(4), text, text, fixed(4), values(text), text.from(1), text, list(fixed(16), values(fixed(4))),
 	}},
 	{key: 69, name: "ConsumerGroupDescribe", least: 0, most: 1, flexible: 0, serve: by((*Session).consumerGroupDescribe), needs: access.Needs{Group: catalog.OperationDescribe}, shape: []field{

@@ -4,11 +4,12 @@ import (
 	"fmt"
 	"slices"
 
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
 // mayBeat tells whether a Beat comes from a member of the group, or from one who can be.
-func (c *Coordinator) mayBeat(g *attended, r *revision, q *Beat) error {
+func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 	m, holder := r.member(q.Member), r.instance(q.Instance)
 	switch {
 	case len(r.now.Members) > 0 && r.now.Kind != Heartbeat || g.classic.joining:
@@ -16,7 +17,15 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *Beat) error {
 	case holder != nil && holder != m && q.Epoch > 0:
 		return fmt.Errorf("instance %q: %w", q.Instance, ErrFencedInstance)
 	case holder != nil && holder != m && c.present(g.members[holder.ID]):
+		if a := g.members[holder.ID]; q.incremental && a != nil && a.reader.inherited {
+			// ErrInstanceInUse is fatal to Kafka's consumers, and the holder may be gone.
+			return fmt.Errorf("instance %q: waiting for a heartbeat of its holder: %w", q.Instance, partitions.ErrNotReady)
+		}
 		return fmt.Errorf("instance %q: %w", q.Instance, ErrInstanceInUse)
+	case m == nil && q.incremental && q.Epoch != 0 && c.fold.Group(q.Group) == nil:
+		return unknownGroup(q.Group)
+	case m == nil && q.incremental && q.Epoch != 0:
+		return ErrUnknownMember
 	case m == nil && q.Epoch > 0:
 		return ErrFencedMember
 	case m != nil && q.Epoch > m.Epoch:
@@ -24,10 +33,10 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *Beat) error {
 	case m != nil && m.Instance != q.Instance:
 		return fmt.Errorf("its instance is %q, not %q: %w", m.Instance, q.Instance, ErrInvalidRequest)
 	}
-	if err := c.limits.beat(q); err != nil {
+	if err := c.limits.beat(&q.Beat); err != nil {
 		return err
 	}
-	return c.roomForReader(r, m, q)
+	return c.roomForReader(r, m, &q.Beat)
 }
 
 // present tells whether an instance's place is taken by a living client: it has not hung up, and was heard of not long ago.

@@ -130,8 +130,11 @@ func (l *Limits) valid(q *ClassicJoin) error {
 	if err := l.words(q.Member, q.Instance, q.Client, q.Host, q.Type); err != nil {
 		return err
 	}
-	if q.Type == "" || len(q.Protocols) == 0 || q.Rebalance < 0 {
-		return fmt.Errorf("a join of type %q with %d protocols and a rebalance timeout of %d ms: %w", q.Type, len(q.Protocols), q.Rebalance, ErrInvalidRequest)
+	if q.Type == "" || len(q.Protocols) == 0 {
+		return fmt.Errorf("a join of type %q with %d protocols: %w", q.Type, len(q.Protocols), ErrOtherProtocol)
+	}
+	if q.Rebalance < 0 {
+		return fmt.Errorf("a rebalance timeout of %d ms: %w", q.Rebalance, ErrInvalidRequest)
 	}
 	names := map[string]bool{}
 	for _, p := range q.Protocols {

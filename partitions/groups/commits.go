@@ -1,10 +1,12 @@
 package groups
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -102,6 +104,9 @@ func (c *Coordinator) commitOffsets(x *asked, q *CommitOffsets) {
 		return
 	}
 	k := &commit{Group: q.Group, Member: q.Member, Epoch: q.Epoch, Offsets: make([]Commit, 0, len(q.Offsets))}
+	if q.Epoch < 0 && g.Member(q.Member) == nil {
+		k.Member = "" // a consumer that assigns its own partitions may send an id without having joined
+	}
 	errs := make([]error, len(q.Offsets))
 	refused := 0
 	for i, o := range q.Offsets {
@@ -119,16 +124,24 @@ func (c *Coordinator) commitOffsets(x *asked, q *CommitOffsets) {
 		c.refuse(x, err)
 		return
 	}
-	c.propose(k, func(err error) { c.answer(x, &Committed{Outcome{err}, errs}) })
+	c.propose(k, func(err error) {
+		if errors.Is(err, ErrStaleEpoch) && c.fold.Group(q.Group) == nil && c.atLevel(catalog.KafkaParity) {
+			err = fmt.Errorf("%w: %w", err, ErrUnknownGroup)
+		}
+		c.answer(x, &Committed{Outcome{err}, errs})
+	})
 }
+
+// atLevel reports whether the cluster is known to be at a feature level.
+func (c *Coordinator) atLevel(level id.Level) bool { return c.topics != nil && c.topics.Level >= level }
 
 // committable returns an error if nobody could commit this.
 func (c *Coordinator) committable(o *Commit) error {
 	switch {
 	case len(o.Metadata) > c.limits.MetadataBytes:
 		return fmt.Errorf("metadata of %d bytes, allowed are %d: %w", len(o.Metadata), c.limits.MetadataBytes, ErrMetadataTooLong)
-	case o.Offset < 0:
-		return fmt.Errorf("offset %d: %w", o.Offset, ErrInvalidRequest)
+	case o.Offset < 0 && !c.atLevel(catalog.KafkaParity): // older brokers would pass it to native clients
+		return fmt.Errorf("negative offset %d needs feature level %d: %w", o.Offset, catalog.KafkaParity, ErrInvalidRequest)
 	case !c.exists(o.Partition):
 		return fmt.Errorf("%v: %w", o.Partition, partitions.ErrUnknownTopic)
 	}

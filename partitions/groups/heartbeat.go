@@ -2,7 +2,6 @@ package groups
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"troupe/partitions"
@@ -11,7 +10,7 @@ import (
 // heartbeat is what only the coordinator knows of a heartbeat group.
 type heartbeat struct {
 	// beats have news, and wait for the next change, which takes in all that have come by then.
-	beats []*asked
+	beats []*report
 	// divide says that the partitions must be divided anew.
 	divide bool
 	// again runs after a change could not be written. Until it ends, only news from members cause another attempt.
@@ -31,6 +30,11 @@ type reader struct {
 	leaves bool
 	// away says that the client has gone. Its instance may come back under another id.
 	away bool
+	// inherited is set until the member's first heartbeat in this term. It may have announced to an
+	// earlier coordinator that it is going away.
+	inherited bool
+	// named is the highest epoch in the member's heartbeats since it last joined.
+	named int32
 }
 
 // hastens is the interval of heartbeats for a member that waits for others to give partitions up.
@@ -40,60 +44,28 @@ const hastens = 500 * time.Millisecond
 const retryAfter = time.Second
 
 // beat handles the heartbeat of a member, or of a client that wants to be one.
-func (c *Coordinator) beat(x *asked, q *Beat) {
-	m := c.fold.Group(q.Group).Member(q.Member)
-	c.complete(q, m)
-	g := c.attended(q.Group)
+func (c *Coordinator) beat(x *asked, request *Beat) {
+	m, g := c.fold.Group(request.Group).Member(request.Member), c.attended(request.Group)
+	q := c.newReport(x, request, m)
 	if m != nil && g.members[m.ID] != nil {
 		a := g.members[m.ID]
-		a.reader.away = q.Epoch == EpochAway
+		a.reader.away, a.reader.inherited = q.Epoch == EpochAway, false
 		if c.heard(a); a.reader.away {
 			c.answer(x, &Beaten{Member: m.ID, Epoch: q.Epoch})
 			return
 		}
-		if m.Instance == q.Instance && q.Epoch <= m.Epoch && !m.news(q) {
-			c.await(g, a, x, q)
+		if q.stale = q.Epoch > 0 && q.Epoch < a.reader.named; !q.stale && q.Epoch <= m.Epoch {
+			a.reader.named = q.Epoch
+		}
+		// The change in flight may free partitions because the member has not heard of them.
+		waits := q.incremental && g.changing && q.Epoch != m.Epoch
+		if !waits && m.Instance == q.Instance && q.Epoch <= m.Epoch && !m.news(q) {
+			c.await(g, a, x, &q.Beat)
 			return
 		}
 	}
-	g.heartbeat.beats = append(g.heartbeat.beats, x)
+	g.heartbeat.beats = append(g.heartbeat.beats, q)
 	c.proceed(g)
-}
-
-// complete fills in what a Beat leaves out, and sorts its topics.
-func (c *Coordinator) complete(q *Beat, m *Member) {
-	if m != nil {
-		q.fill(m)
-	}
-	if q.Session == 0 {
-		q.Session = int32(c.limits.Session.Milliseconds())
-	}
-	if q.Rebalance == 0 {
-		q.Rebalance = q.Session
-	}
-	if !slices.IsSorted(q.Topics) {
-		q.Topics = slices.Sorted(slices.Values(q.Topics))
-	}
-}
-
-// fill fills in what has not changed since the member's last Beat. What it reads may be all that it owns.
-func (q *Beat) fill(m *Member) {
-	if q.Same&SameTopics != 0 {
-		q.Topics = m.Topics
-	}
-	if q.Same&SamePattern != 0 {
-		q.Pattern = m.Pattern
-	}
-	if q.Same&SameAssignor != 0 {
-		q.Assignor = m.Assignor
-	}
-	if q.Same&SameRebalance != 0 {
-		q.Rebalance = m.Rebalance
-	}
-	if q.Same&SameOwned != 0 {
-		q.Owned = m.Owned
-	}
-	q.Same = 0
 }
 
 // revises tells whether a heartbeat group needs a change.
@@ -108,18 +80,18 @@ func (c *Coordinator) revise(g *attended) {
 	if r.now == nil {
 		r.now = &Group{Name: g.name}
 	}
-	var heard []*asked
-	for _, x := range h.beats {
-		q := x.request.(*Beat)
-		if c.open[x.number] != x {
+	var heard []*report
+	for _, q := range h.beats {
+		if c.open[q.x.number] != q.x {
 			continue // the client has hung up
 		}
+		q.fill(r.member(q.Member))
 		if err := c.mayBeat(g, r, q); err != nil {
-			c.refuse(x, fmt.Errorf("group %q, member %q: %w", q.Group, q.Member, err))
+			c.refuse(q.x, fmt.Errorf("group %q, member %q: %w", q.Group, q.Member, err))
 			continue
 		}
 		h.divide = r.hear(q) || h.divide
-		heard = append(heard, x)
+		heard = append(heard, q)
 	}
 	h.beats = nil
 	if len(heard) == 0 && (r.now.Kind != Heartbeat || len(r.now.Members) == 0) {
@@ -127,6 +99,7 @@ func (c *Coordinator) revise(g *attended) {
 	}
 	if c.topics != nil && (h.divide || r.now.Left) && !behind(r.now.Members, c.topics) {
 		r.divide(c.topics)
+		r.releaseUnseen(heard)
 		h.divide = false
 	}
 	k := r.change()
@@ -143,8 +116,8 @@ func (c *Coordinator) revise(g *attended) {
 			return
 		}
 		c.mark(g, k.Gone, false)
-		for _, x := range heard {
-			c.refuse(x, err)
+		for _, q := range heard {
+			c.refuse(q.x, err)
 		}
 		h.divide = h.divide || r.divided
 		h.again.call = func() { c.proceed(g) }
@@ -177,15 +150,14 @@ func (c *Coordinator) revised(g *attended, k *change) {
 }
 
 // awaitAll makes members wait for news after their own were applied.
-func (c *Coordinator) awaitAll(g *attended, heard []*asked) {
-	for _, x := range heard {
-		q := x.request.(*Beat)
+func (c *Coordinator) awaitAll(g *attended, heard []*report) {
+	for _, q := range heard {
 		a := g.members[q.Member]
 		if a == nil {
-			c.refuse(x, ErrFencedMember)
+			c.refuse(q.x, ErrFencedMember)
 			continue
 		}
-		c.await(g, a, x, q)
+		c.await(g, a, q.x, &q.Beat)
 	}
 }
 
@@ -284,7 +256,9 @@ func (c *Coordinator) limitLosing(g *attended, a *attendee, m *Member) {
 // resumeHeartbeat continues a group that another coordinator has led. Topics may have changed meanwhile.
 func (c *Coordinator) resumeHeartbeat(g *attended, now *Group) {
 	for i := range now.Members {
-		c.limitLosing(g, g.members[now.Members[i].ID], &now.Members[i])
+		a := g.members[now.Members[i].ID]
+		a.reader.inherited = true
+		c.limitLosing(g, a, &now.Members[i])
 	}
 	g.heartbeat.divide = true
 	c.proceed(g)

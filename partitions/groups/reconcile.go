@@ -18,7 +18,7 @@ import (
 //   - The partition enters the new reader's Owned, and the new reader is told.
 //
 // Member.Epoch rises exactly when the member's partitions change. So a Beat that was sent earlier, or arrives twice, names an older epoch and gives
-// up nothing.
+// up nothing. Kafka's consumers do not repeat what they read, and need other rules: see givesUp.
 
 // revision is the next state of a heartbeat group in the making. It does not change the group itself.
 type revision struct {
@@ -78,7 +78,7 @@ func (r *revision) members() []*Member {
 
 // hear applies a Beat, and returns whether the partitions must be divided anew. A new member with the instance name of another takes over its
 // partitions.
-func (r *revision) hear(q *Beat) (divide bool) {
+func (r *revision) hear(q *report) (divide bool) {
 	m := r.member(q.Member)
 	switch {
 	case m == nil:
@@ -87,6 +87,7 @@ func (r *revision) hear(q *Beat) (divide bool) {
 		if divide = old == nil; !divide {
 			divide = !m.wantsSame(old)
 			m.Owned, m.Target = old.reads(), old.Target
+			m.Since = since(nil, m.Owned, r.now.Epoch+1)
 			r.gone = append(r.gone, old.ID)
 		}
 		r.put[m.ID] = m
@@ -95,11 +96,26 @@ func (r *revision) hear(q *Beat) (divide bool) {
 		return false
 	default:
 		m, wants := r.edit(m), q.member()
-		wants.Epoch, wants.Owned, wants.Target = m.Epoch, without(m.Owned, m.givesUp(q)), m.Target
+		m.disown(m.givesUp(q))
+		wants.Epoch, wants.Owned, wants.Since, wants.Target = m.Epoch, m.Owned, m.Since, m.Target
 		divide = !wants.wantsSame(m)
 		*m = *wants
 	}
 	return divide
+}
+
+// releaseUnseen frees the partitions that divide has just revoked from incremental members that
+// have not heard of them. The responses will not mention them, so no later report would either.
+func (r *revision) releaseUnseen(heard []*report) {
+	for _, q := range heard {
+		m, old := r.member(q.Member), r.now.Member(q.Member)
+		if !q.incremental || old != nil && q.Epoch == old.Epoch {
+			continue
+		}
+		if unseen := m.givesUp(q); len(unseen) > 0 {
+			r.edit(m).disown(unseen)
+		}
+	}
 }
 
 // member returns the member that a Beat describes.
@@ -116,17 +132,9 @@ func (m *Member) wantsSame(as *Member) bool {
 }
 
 // news tells whether a Beat says anything that the group does not know yet.
-func (m *Member) news(q *Beat) bool {
+func (m *Member) news(q *report) bool {
 	return m.Client != q.Client || m.Host != q.Host || m.Session != q.Session || m.Rebalance != q.Rebalance ||
 		!m.readsSame(q.Topics, q.Pattern) || m.Assignor != q.Assignor || len(m.givesUp(q)) > 0
-}
-
-// givesUp returns the partitions that the member had to give up and, by this Beat, no longer reads.
-func (m *Member) givesUp(q *Beat) []id.Partition {
-	if q.Epoch != m.Epoch {
-		return nil
-	}
-	return without(m.losing(), q.Owned)
 }
 
 // reads returns the partitions that the member may read.

@@ -53,7 +53,7 @@ type (
 	Beat struct {
 		Group, Member, Instance, Client, Host string // Member is drawn by the client
 		Epoch                                 int32
-		Session, Rebalance                    int32 // milliseconds
+		Session, Rebalance                    int32 // milliseconds; Kafka's consumers have no Session: see report
 		Topics                                []id.Topic
 		Pattern, Assignor                     string
 		Owned                                 []id.Partition // that the member reads at the moment
@@ -65,8 +65,8 @@ type (
 		Group   string
 		Members []Leaving
 	}
-	// CommitOffsets remembers how far a group has come: Committed. Without Member, and with Epoch -1, it is a tool's, and the group must have no
-	// members.
+	// CommitOffsets remembers how far a group has come: Committed. With a negative Epoch it is not a member's, and the group must have no
+	// members. Kafka's clients may commit negative offsets.
 	CommitOffsets struct {
 		Group, Member, Instance string
 		Epoch                   int32

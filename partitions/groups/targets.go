@@ -100,6 +100,9 @@ func wholeName(pattern string) (*regexp.Regexp, error) {
 	return regexp.Compile("^(?:" + pattern + ")$")
 }
 
+// Assignor returns the assignor that divides the partitions of a heartbeat group.
+func (g *Group) Assignor() string { return assignor((&revision{now: g}).members()) }
+
 // assignor returns how most members would have partitions divided. Of equals the first one here wins.
 func assignor(members []*Member) string {
 	votes := map[string]int{}

@@ -1,0 +1,89 @@
+package groups
+
+import (
+	"slices"
+
+	"troupe/partitions/id"
+)
+
+// report is what a member of a heartbeat group says about itself, with the omitted fields filled
+// in. It is a copy, because the request may still be redirected to another coordinator.
+type report struct {
+	Beat
+	// x is the request to answer.
+	x *asked
+	// incremental is set for Kafka's consumers, which leave the session timeout to the coordinator.
+	// They have one heartbeat in flight, omit unchanged fields, and send all fields after an error.
+	// They list their partitions only once, after they have applied a changed assignment.
+	incremental bool
+	// stale is set if the member has since named a higher epoch, so the request was delayed.
+	stale bool
+}
+
+// newReport returns the report of a heartbeat. m is the member, or nil if it is not in the group.
+func (c *Coordinator) newReport(x *asked, q *Beat, m *Member) *report {
+	r := &report{Beat: *q, x: x, incremental: q.Session == 0}
+	if r.incremental {
+		r.Session = int32(c.limits.Session.Milliseconds())
+	}
+	if !slices.IsSorted(r.Topics) {
+		r.Topics = slices.Sorted(slices.Values(r.Topics))
+	}
+	r.fill(m)
+	return r
+}
+
+// fill takes the omitted fields from m, which may be nil. It is called again for a report that had
+// to wait, because the member may have changed. Owned stays omitted: see givesUp.
+func (q *report) fill(m *Member) {
+	if m != nil {
+		if q.Same&SameTopics != 0 {
+			q.Topics = m.Topics
+		}
+		if q.Same&SamePattern != 0 {
+			q.Pattern = m.Pattern
+		}
+		if q.Same&SameAssignor != 0 {
+			q.Assignor = m.Assignor
+		}
+		if q.Same&SameRebalance != 0 {
+			q.Rebalance = m.Rebalance
+		}
+		if q.incremental && q.Instance == "" {
+			q.Instance = m.Instance
+		}
+	}
+	if q.Rebalance == 0 {
+		q.Rebalance = q.Session
+	}
+}
+
+// givesUp returns the partitions that the member has to give up and, by this report, does not read.
+//
+// A member that lists its partitions in every heartbeat is believed only at its newest epoch, so
+// delayed and duplicated requests free nothing.
+//
+// An incremental member never repeats its list, and never mentions a partition that was granted
+// and revoked between two of its heartbeats. So its list counts at any epoch. Without a list, it
+// gives up the partitions that were granted after the epoch that it names: it has not heard of them.
+func (m *Member) givesUp(q *report) []id.Partition {
+	switch {
+	case q.stale, !q.incremental && q.Epoch != m.Epoch:
+		return nil
+	case q.Same&SameOwned == 0:
+		return without(m.losing(), q.Owned)
+	}
+	var unseen []id.Partition
+	for _, p := range m.losing() {
+		if i, _ := m.owns(p); m.Since[i] > q.Epoch {
+			unseen = append(unseen, p)
+		}
+	}
+	return unseen
+}
+
+// disown removes partitions from Owned and Since. It replaces both slices, which may be shared.
+func (m *Member) disown(partitions []id.Partition) {
+	kept := without(m.Owned, partitions)
+	m.Owned, m.Since = kept, since(m, kept, 0)
+}

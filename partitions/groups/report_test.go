@@ -1,0 +1,162 @@
+package groups
+
+import (
+	"testing"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+const sameAll = SameTopics | SamePattern | SameAssignor | SameRebalance | SameOwned
+
+// joinBeat returns the first heartbeat of a Kafka consumer of topic t.
+func joinBeat(member string) *Beat {
+	return &Beat{Group: "g", Member: member, Rebalance: 300_000, Topics: []id.Topic{"t"}}
+}
+
+// emptyBeat returns a heartbeat that omits every field.
+func emptyBeat(member string, epoch int32) *Beat {
+	return &Beat{Group: "g", Member: member, Epoch: epoch, Same: sameAll}
+}
+
+// ackBeat returns a heartbeat that lists only the member's partitions.
+func ackBeat(member string, epoch int32, numbers ...int32) *Beat {
+	return &Beat{Group: "g", Member: member, Epoch: epoch, Owned: parts(numbers...), Same: sameAll &^ SameOwned}
+}
+
+func (h *host) leave(member string) {
+	h.t.Helper()
+	if a := ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: member}}}); a.Err != nil || a.Errors != nil {
+		h.t.Fatalf("%s leaves: %+v", member, a)
+	}
+}
+
+// atNewestLevel returns a catalog at the newest feature level: see topicsNamed.
+func atNewestLevel(topics ...string) *catalog.State {
+	s := *topicsNamed(topics...)
+	s.Level = catalog.NewestLevel
+	return &s
+}
+
+// sharedGroup returns a group in which a reads partition 0 at epoch 2, and b partition 1 at epoch 3.
+func sharedGroup(t *testing.T) *host {
+	h := newHeartbeatHost(t, Limits{}, "t:2")
+	h.told(h.send(joinBeat("a")), 1, 0, 1)
+	h.told(h.send(joinBeat("b")), 2)
+	h.told(h.send(emptyBeat("a", 1)), 2, 0)
+	h.told(h.send(ackBeat("a", 2, 0)), 2, 0)
+	h.told(h.send(emptyBeat("b", 2)), 3, 1)
+	return h
+}
+
+func TestOmittedFieldsAreUnchanged(t *testing.T) {
+	h := newHeartbeatHost(t, Limits{}, "t:1", "u:1")
+	q := joinBeat("a")
+	q.Instance, q.Pattern, q.Assignor = "one", "u", AssignRange
+	epoch := ask[*Beaten](h, q).Epoch
+	before := h.fold.Snapshot()
+	short := emptyBeat("a", epoch)
+	if a := ask[*Beaten](h, short); a.Err != nil || len(a.Partitions) != 2 || string(h.fold.Snapshot()) != string(before) {
+		t.Errorf("%+v, the group: %+v", a, h.fold.Group("g"))
+	}
+	if short.Same != sameAll || short.Session != 0 {
+		t.Errorf("the request was changed, and cannot be redirected: %+v", short)
+	}
+}
+
+func TestUnseenPartitionIsFreed(t *testing.T) {
+	for _, failover := range []bool{false, true} {
+		h := sharedGroup(t)
+		h.leave("b") // a is granted partition 1, and loses it to c before its next heartbeat
+		h.told(h.send(joinBeat("c")), 5)
+		if failover {
+			h.failOver()
+		}
+		h.told(h.send(emptyBeat("a", 2)), 5, 0)
+		h.told(h.send(emptyBeat("c", 5)), 6, 1)
+	}
+}
+
+func TestSeenPartitionIsKeptUntilAcknowledged(t *testing.T) {
+	h := sharedGroup(t)
+	h.leave("b")
+	h.told(h.send(emptyBeat("a", 2)), 4, 0, 1)
+	h.told(h.send(emptyBeat("a", 4)), 4, 0, 1)
+	h.told(h.send(joinBeat("c")), 5)
+	h.told(h.send(ackBeat("a", 2, 0)), 5, 0) // a delayed request
+	h.told(h.send(emptyBeat("a", 4)), 5, 0)
+	h.told(h.send(emptyBeat("a", 5)), 5, 0)
+	h.told(h.send(emptyBeat("c", 5)), 5)
+
+	h.leave("c") // a regains the partition and loses it again while its acknowledgement is in flight
+	h.told(h.send(joinBeat("d")), 7)
+	h.told(h.send(ackBeat("a", 5, 0)), 7, 0)
+	h.told(h.send(emptyBeat("d", 7)), 8, 1)
+}
+
+// The heartbeat and the join that revokes the unseen partition are written in one change.
+func TestUnseenPartitionIsFreedInTheSameChange(t *testing.T) {
+	h := sharedGroup(t)
+	h.paused = true
+	h.send(&Leave{Group: "g", Members: []Leaving{{Member: "b"}}})
+	h.conclude()
+	h.run()
+	h.conclude() // partition 1 goes to a
+	idle := joinBeat("idle")
+	idle.Topics = nil
+	h.send(idle)
+	a, c := h.send(emptyBeat("a", 2)), h.send(joinBeat("c"))
+	h.paused = false
+	h.run()
+	h.told(a, 6, 0)
+	h.told(c, 6, 1)
+}
+
+func TestInstanceReturnsAfterFailover(t *testing.T) {
+	h := newHeartbeatHost(t, Limits{}, "t:1")
+	static := func(member string) *Beat {
+		q := joinBeat(member)
+		q.Instance = "one"
+		return q
+	}
+	h.told(h.send(static("a")), 1, 0)
+	expect(t, "a second client", ask[*Beaten](h, static("b")).Err, ErrInstanceInUse)
+	h.told(h.send(emptyBeat("a", EpochAway)), EpochAway)
+	h.failOver()
+	expect(t, "the new coordinator", ask[*Beaten](h, static("b")).Err, partitions.ErrNotReady)
+	h.pass(10 * time.Second)
+	h.told(h.send(static("b")), 2, 0)
+}
+
+func TestHeartbeatsOfNonMembers(t *testing.T) {
+	h := newHeartbeatHost(t, Limits{}, "t:1")
+	expect(t, "no group", ask[*Beaten](h, emptyBeat("a", 1)).Err, ErrUnknownGroup)
+	h.told(h.send(joinBeat("a")), 1, 0)
+	expect(t, "no member", ask[*Beaten](h, emptyBeat("b", 1)).Err, ErrUnknownMember)
+	expect(t, "a later epoch", ask[*Beaten](h, emptyBeat("a", 2)).Err, ErrFencedMember)
+}
+
+func TestCommitWithoutJoining(t *testing.T) {
+	h := newHost(t, Limits{})
+	h.c.Know(atNewestLevel("t:1"))
+	commit := func(epoch int32, offset id.Offset) error {
+		a := ask[*Committed](h, &CommitOffsets{
+			Group: "g", Member: "assigned", Epoch: epoch, Offsets: []Commit{{Partition: parts(0)[0], Offset: offset}},
+		})
+		if a.Errors != nil {
+			t.Errorf("offset %d: %v", offset, a.Errors)
+		}
+		return a.Err
+	}
+	expect(t, "with an epoch", commit(1, 7), ErrUnknownGroup)
+	for _, offset := range []id.Offset{7, -2} {
+		expect(t, "without an epoch", commit(-1, offset), nil)
+		if got := h.committed("g", parts(0)[0]); got != offset {
+			t.Errorf("committed %d, stored %d", offset, got)
+		}
+	}
+	h.told(h.send(joinBeat("a")), 1, 0)
+	expect(t, "to a group with members", commit(-1, 7), ErrUnknownMember)
+}
