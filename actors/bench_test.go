@@ -145,7 +145,7 @@ func (nullLog) FindTime(id.Timestamp, id.Offset, id.Offset) (id.Offset, id.Times
 }
 func (nullLog) Holes() ([]partitions.Hole, error)       { return nil, nil }
 func (nullLog) Fill([]partitions.Entry) error           { return nil }
-func (nullLog) StartWithin(int64) (id.Offset, error)    { return 0, nil }
+func (nullLog) StartKeeping(int64) (id.Offset, error)   { return 0, nil }
 func (nullLog) Size() partitions.LogSize                { return partitions.LogSize{} }
 func (nullLog) Close() error                            { return nil }
 func (nullLog) Discard() error                          { return nil }

@@ -69,7 +69,7 @@ func (c *catalogActor) hostTopic(was, now *catalog.Topic) (unwanted []id.Replica
 	if now == nil {
 		now = &catalog.Topic{}
 	}
-	altered := !maps.Equal(was.Settings, now.Settings)
+	altered := !maps.Equal(was.Settings, now.Settings) || !maps.Equal(was.Inherited, now.Inherited)
 	for n, a := range now.Partitions {
 		if n < len(was.Partitions) && !altered && sameReplicas(was.Partitions[n], a) {
 			continue

@@ -352,10 +352,10 @@ func (l *memoryLog) FindTime(t id.Timestamp, from, until id.Offset) (id.Offset, 
 	return 0, 0, false, nil
 }
 
-func (l *memoryLog) StartWithin(bytes int64) (id.Offset, error) {
+func (l *memoryLog) StartKeeping(bytes int64) (id.Offset, error) {
 	defer l.use()()
 	start := id.Offset(0)
-	for left, i := l.bytes(), 0; left > bytes && i < len(l.entries)-1; i++ {
+	for left, i := l.bytes(), 0; i < len(l.entries)-1 && left-int64(len(l.entries[i].Payload)) >= bytes; i++ {
 		left -= int64(len(l.entries[i].Payload))
 		if h, err := batch.ParseHeader(l.entries[i].Payload); l.entries[i].Type == partitions.EntryBatch && err == nil {
 			start = h.NextOffset()

@@ -257,7 +257,7 @@ func (p *partition) opened(m opened) {
 // configureReplica passes on the settings and the assignment.
 func (p *partition) configureReplica() {
 	p.retains.Store(p.settings.Retention != partitions.Retention{})
-	p.ages.Store(p.settings.Retention.Millis > 0 || p.coordination.groups != nil)
+	p.ages.Store(p.settings.Retention.ByAge || p.coordination.groups != nil)
 	p.life.replica.Configure(p.settings)
 	p.life.replica.Assign(p.assignment)
 }

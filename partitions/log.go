@@ -97,12 +97,13 @@ type Log interface {
 	ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error)
 
 	// FindTime returns the base offset and largest timestamp of the first batch above from and below until whose largest
-	// timestamp is at or after t; from itself where that batch begins below it. found is false when there is none.
+	// timestamp is at or after t; from itself where that batch begins below it. found is false when there is none. A batch without
+	// timestamps counts by its RetentionTime.
 	FindTime(t id.Timestamp, from, until id.Offset) (at id.Offset, stamp id.Timestamp, found bool, err error)
 
-	// StartWithin returns the lowest offset from which on the log takes at most so many bytes, counted in whole segments: the offset behind
-	// what lies in those before. The segment that is written to is never among them. 0: all of it takes no more.
-	StartWithin(bytes int64) (id.Offset, error)
+	// StartKeeping returns the highest offset at a segment boundary from which on the log's batches take at least the given
+	// number of bytes, not counting their frames, or 0 if there is none. The segment that is written to is always kept.
+	StartKeeping(bytes int64) (id.Offset, error)
 
 	// Holes reads the whole log and lists, in order, the entries at or below the known commit index that are not there or do
 	// not verify. It returns ErrDamaged where more is damaged than that, and for a log that has forgotten (DamageAmnesia):

@@ -173,8 +173,8 @@ func (l *memoryLog) FindTime(t id.Timestamp, from, until id.Offset) (id.Offset, 
 	return 0, 0, false, nil
 }
 
-// StartWithin counts one byte for each entry.
-func (l *memoryLog) StartWithin(bytes int64) (next id.Offset, err error) {
+// StartKeeping counts one byte for each entry.
+func (l *memoryLog) StartKeeping(bytes int64) (next id.Offset, err error) {
 	for _, e := range l.entries[:max(0, len(l.entries)-int(max(bytes, 1)))] {
 		if h, err := batch.ParseHeader(e.Payload); e.Type == partitions.EntryBatch && err == nil {
 			next = h.NextOffset()

@@ -241,7 +241,7 @@ func (r *Replica) Fold() Fold { return r.fold }
 // Configure replaces the topic's settings; batches proposed from now on follow them.
 func (r *Replica) Configure(s Settings) {
 	if s.Retention != r.options.Settings.Retention {
-		r.retaining.due = 0
+		r.retaining.reset()
 	}
 	r.options.Settings = s
 }

@@ -117,8 +117,9 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 	case "configure":
 		s.set.AppendTime = d.HasArg("append-time")
 		d.MaybeScanArgs(t, "max", &s.set.MaxBatchBytes)
-		d.MaybeScanArgs(t, "age", &s.set.Retention.Millis)
-		d.MaybeScanArgs(t, "bytes", &s.set.Retention.Bytes)
+		k := &s.set.Retention
+		k.ByAge = d.MaybeScanArgs(t, "age", &k.Millis) || k.ByAge
+		k.BySize = d.MaybeScanArgs(t, "bytes", &k.Bytes) || k.BySize
 		s.replica.Configure(s.set)
 	case "retain":
 		s.replica.Retain(s.now, !d.HasArg("disagree"))

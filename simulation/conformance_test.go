@@ -88,8 +88,8 @@ func conform(t *testing.T, s *scribe, real, twin actors.Disk) {
 			}
 			return []any{base, stamp, err == nil}
 		})
-		same(t, "StartWithin", logs, func(l partitions.Log) any {
-			next, err := l.StartWithin(int64(most))
+		same(t, "StartKeeping", logs, func(l partitions.Log) any {
+			next, err := l.StartKeeping(int64(most))
 			return []any{next, err == nil}
 		})
 		same(t, "Scrub", logs, func(l partitions.Log) any {

@@ -13,7 +13,7 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name:    "retention deletes what is half as old",
-		changes: []change{{"partitions/retention.go", "oldest: clock - id.Timestamp(kept.Millis)", "oldest: clock - id.Timestamp(kept.Millis/2)"}},
+		changes: []change{{"partitions/retention.go", "clock-id.Timestamp(kept.Millis)", "clock-id.Timestamp(kept.Millis/2)"}},
 		found:   []string{"deleted-young"},
 	},
 	{

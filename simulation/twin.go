@@ -158,7 +158,7 @@ func placed(segment id.Index, at, size int64, e *partitions.Entry) twinEntry {
 	place := twinEntry{segment: segment, at: at, size: size}
 	if e.Type == partitions.EntryBatch {
 		if h, err := batch.ParseHeader(e.Payload); err == nil {
-			place.base, place.next, place.newest, place.batch = h.BaseOffset, h.NextOffset(), h.MaxTimestamp, true
+			place.base, place.next, place.newest, place.batch = h.BaseOffset, h.NextOffset(), partitions.RetentionTime(&h, e.AppendTime), true
 		}
 	}
 	return place

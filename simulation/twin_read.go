@@ -143,14 +143,18 @@ func (t *Twin) batchFrom(i int) int {
 	return i
 }
 
-// StartWithin implements partitions.Log.
-func (t *Twin) StartWithin(bytes int64) (next id.Offset, err error) {
+// StartKeeping implements partitions.Log.
+func (t *Twin) StartKeeping(bytes int64) (next id.Offset, err error) {
 	if t.closed {
 		return 0, partitions.ErrClosed
 	}
 	first := len(t.segments) - 1
-	for left := bytes - t.segments[first].size; first > 0 && left >= t.segments[first-1].size; first-- {
-		left -= t.segments[first-1].size
+	for next := t.first + id.Index(len(t.entries)); first > 0; first-- {
+		s := t.segments[first]
+		if bytes -= wal.MinBatchBytes(s.size, int64(next-s.first)); bytes <= 0 {
+			break
+		}
+		next = s.first
 	}
 	for i, e := range t.entries {
 		if t.first+id.Index(i) < t.segments[first].first && e.batch && !e.lost {

@@ -320,36 +320,29 @@ func TestReadersBesideDropFront(t *testing.T) {
 	stop()
 }
 
-// TestStartWithin compares with the sizes of the files.
-func TestStartWithin(t *testing.T) {
-	b, l, s := longLog(t, Options{SegmentBytes: 2000})
-	sizes := make([]int64, len(l.segments))
-	for i, segment := range l.segments {
-		sizes[i] = segment.size
+// TestStartKeeping compares with the sizes of the batches: at least the given number of bytes stay,
+// and not much more.
+func TestStartKeeping(t *testing.T) {
+	const segmentBytes = 2000
+	b, l, s := longLog(t, Options{SegmentBytes: segmentBytes})
+	keptFrom := func(start id.Offset) (bytes int64) {
+		for _, e := range s.entries {
+			if span, ok := batchSpan(&e); ok && span.base >= start {
+				bytes += int64(len(e.Payload))
+			}
+		}
+		return bytes
 	}
 	for _, again := range []func(){func() {}, func() { b.restart(); l = b.open() }} {
 		again()
-		for first := range l.segments {
-			var left int64
-			for _, size := range sizes[first:] {
-				left += size
-			}
-			want := id.Offset(0) // behind the last batch in front of the segment
-			for _, e := range s.entries {
-				if span, ok := batchSpan(&e); ok && e.Index < l.segments[first].first {
-					want = span.next
-				}
-			}
-			at, err := l.StartWithin(left)
-			if err != nil || at != want {
-				t.Errorf("%d bytes: from offset %d, %v; want %d", left, at, err, want)
-			}
-			if more, err := l.StartWithin(left - 1); err != nil || first+1 < len(sizes) && more < want {
-				t.Errorf("%d bytes: from offset %d, %v; %d bytes begin at %d", left-1, more, err, left, want)
+		for bytes := int64(0); bytes < keptFrom(0)+segmentBytes; bytes += 97 {
+			at, err := l.StartKeeping(bytes)
+			if kept := keptFrom(at); err != nil || kept < bytes && at > 0 || kept > bytes*5/4+3*segmentBytes {
+				t.Fatalf("to keep %d bytes the log starts at %d, which keeps %d; %v", bytes, at, kept, err)
 			}
 		}
 	}
-	if at, err := l.StartWithin(1); err != nil || at >= s.offset {
+	if at, err := l.StartKeeping(1); err != nil || at >= s.offset {
 		t.Errorf("one byte: from offset %d of %d, %v; what is written to stays", at, s.offset, err)
 	}
 }

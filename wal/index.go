@@ -62,7 +62,7 @@ func batchSpan(e *partitions.Entry) (s span, ok bool) {
 	if err != nil {
 		return span{}, false // only possible if it was written so: the frame's checksum verified
 	}
-	return span{base: h.BaseOffset, next: h.NextOffset(), newest: h.MaxTimestamp}, true
+	return span{base: h.BaseOffset, next: h.NextOffset(), newest: partitions.RetentionTime(&h, e.AppendTime)}, true
 }
 
 // add notes a batch. Batches are added in the order of the segment.

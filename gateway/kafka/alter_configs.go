@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -11,174 +12,191 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// What IncrementalAlterConfigs does to a setting. There are no lists here to append to or to subtract from.
-const (
-	operationSet    = kmsg.IncrementalAlterConfigOpSet
-	operationDelete = kmsg.IncrementalAlterConfigOpDelete
-)
-
-// alteration is what one resource's settings are to become.
+// alteration is what a request asks of one resource.
 type alteration struct {
-	of    kmsg.ConfigResourceType
+	of      kmsg.ConfigResourceType
+	name    string
+	edits   []edit
+	replace bool // settings that edits does not name return to their defaults
+}
+
+// edit is one operation on one setting.
+type edit struct {
 	name  string
-	set   map[string]string
-	unset []string
-	whole bool  // what is not named follows its default again
-	err   error // of how it was asked for
+	op    kmsg.IncrementalAlterConfigOp
+	value *string
 }
 
-// choose sets a setting.
-func (a *alteration) choose(name string, value *string) {
-	switch {
-	case a.names(name):
-		a.err = errTwice(name)
-	case value == nil:
-		a.err = fmt.Errorf("setting %s has no value: %w", name, errInvalidRequest)
-	default:
-		a.set[name] = *value
-	}
-}
-
-// reset has a setting follow its default again.
-func (a *alteration) reset(name string) {
-	if a.names(name) {
-		a.err = errTwice(name)
-		return
-	}
-	a.unset = append(a.unset, name)
-}
-
-func (a *alteration) names(name string) bool {
-	_, set := a.set[name]
-	return set || slices.Contains(a.unset, name)
-}
-
-// alterConfigs replaces the settings of topics: what is not named follows its default again.
+// alterConfigs replaces the settings of resources.
 func (s *Session) alterConfigs(c *call, r *kmsg.AlterConfigsRequest) {
-	answer, wanted := r.ResponseKind().(*kmsg.AlterConfigsResponse), make([]alteration, len(r.Resources))
-	answer.Resources = make([]kmsg.AlterConfigsResponseResource, len(r.Resources))
+	resp, wanted := r.ResponseKind().(*kmsg.AlterConfigsResponse), make([]alteration, len(r.Resources))
+	resp.Resources = make([]kmsg.AlterConfigsResponseResource, len(r.Resources))
 	for i := range r.Resources {
-		asked := &r.Resources[i]
-		wanted[i] = alteration{of: asked.ResourceType, name: asked.ResourceName, set: map[string]string{}, whole: true}
-		for _, one := range asked.Configs {
-			wanted[i].choose(one.Name, one.Value)
+		req := &r.Resources[i]
+		wanted[i] = alteration{of: req.ResourceType, name: req.ResourceName, replace: true}
+		for _, one := range req.Configs {
+			wanted[i].edits = append(wanted[i].edits, edit{one.Name, kmsg.IncrementalAlterConfigOpSet, one.Value})
 		}
-		answer.Resources[i].ResourceType, answer.Resources[i].ResourceName = asked.ResourceType, asked.ResourceName
+		resp.Resources[i].ResourceType, resp.Resources[i].ResourceName = req.ResourceType, req.ResourceName
 	}
 	s.alter(c, wanted, r.ValidateOnly, func(i int, err error) {
-		answer.Resources[i].ErrorCode, answer.Resources[i].ErrorMessage = c.refusal(err)
-	}, func() { c.reply(answer) })
+		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = c.refusal(err)
+	}, func() { c.reply(resp) })
 }
 
-// incrementalAlterConfigs changes single settings of topics.
+// incrementalAlterConfigs changes single settings of resources.
 func (s *Session) incrementalAlterConfigs(c *call, r *kmsg.IncrementalAlterConfigsRequest) {
-	answer, wanted := r.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse), make([]alteration, len(r.Resources))
-	answer.Resources = make([]kmsg.IncrementalAlterConfigsResponseResource, len(r.Resources))
+	resp, wanted := r.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse), make([]alteration, len(r.Resources))
+	resp.Resources = make([]kmsg.IncrementalAlterConfigsResponseResource, len(r.Resources))
 	for i := range r.Resources {
-		asked := &r.Resources[i]
-		a := alteration{of: asked.ResourceType, name: asked.ResourceName, set: map[string]string{}}
-		for _, one := range asked.Configs {
-			switch one.Op {
-			case operationSet:
-				a.choose(one.Name, one.Value)
-			case operationDelete:
-				a.reset(one.Name)
-			default:
-				a.err = fmt.Errorf("setting %s is no list, which could be appended to or subtracted from: %w", one.Name, catalog.ErrInvalidSetting)
-			}
+		req := &r.Resources[i]
+		wanted[i] = alteration{of: req.ResourceType, name: req.ResourceName}
+		for _, one := range req.Configs {
+			wanted[i].edits = append(wanted[i].edits, edit{one.Name, one.Op, one.Value})
 		}
-		wanted[i] = a
-		answer.Resources[i].ResourceType, answer.Resources[i].ResourceName = asked.ResourceType, asked.ResourceName
+		resp.Resources[i].ResourceType, resp.Resources[i].ResourceName = req.ResourceType, req.ResourceName
 	}
 	s.alter(c, wanted, r.ValidateOnly, func(i int, err error) {
-		answer.Resources[i].ErrorCode, answer.Resources[i].ErrorMessage = c.refusal(err)
-	}, func() { c.reply(answer) })
+		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = c.refusal(err)
+	}, func() { c.reply(resp) })
 }
 
-// alter alters topics one beside another; each succeeds or fails by itself, which tell is told before then is called.
-func (s *Session) alter(c *call, wanted []alteration, validateOnly bool, tell func(int, error), then func()) {
-	c.see(func(seen exchange.CatalogView) bool {
-		return !slices.ContainsFunc(wanted, func(a alteration) bool {
-			return a.of == kmsg.ConfigResourceTypeTopic && lacks(seen, &a.name, [16]byte{})
-		})
-	}, func(seen exchange.CatalogView) {
+// alter alters resources concurrently. Each succeeds or fails by itself and is passed to report;
+// then is called after the last. The commands depend on the stored settings, which another broker
+// may just have changed, so the catalog is always refreshed first.
+func (s *Session) alter(c *call, wanted []alteration, validateOnly bool, report func(int, error), then func()) {
+	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
 		all := exchange.NewGather(len(wanted), then)
-		for i := range wanted {
-			done := func(_ *catalog.Topic, err error) {
-				tell(i, err)
+		for i, a := range wanted {
+			done := func(err error) {
+				report(i, err)
 				all.Done()
 			}
-			command, err := wanted[i].command(seen)
-			if err != nil || validateOnly || len(command.Set)+len(command.Unset) == 0 {
-				done(nil, err)
-				continue
+			if a.of == kmsg.ConfigResourceTypeTopic {
+				s.alterTopic(seen, a, validateOnly, done)
+			} else {
+				s.alterScoped(seen, a, validateOnly, done)
 			}
-			s.terms.Broker.AlterTopic(command, done)
 		}
 	})
 }
 
-// command is what a Kafka client's wish means here. It names nothing where everything is so already.
-func (a alteration) command(seen exchange.CatalogView) (catalog.AlterTopic, error) {
-	switch {
-	case a.err != nil:
-		return catalog.AlterTopic{}, a.err
-	case a.of == kmsg.ConfigResourceTypeBroker && len(a.set) == 0: // kafka-reassign-partitions takes bounds away that it has not set
-		return catalog.AlterTopic{}, nil
-	case a.of != kmsg.ConfigResourceTypeTopic:
-		return catalog.AlterTopic{}, fmt.Errorf("only topics have settings that can be altered here; a broker has its own in its file and on its command line: %w", errInvalidRequest)
-	}
+// alterTopic changes the settings of one topic.
+func (s *Session) alterTopic(seen exchange.CatalogView, a alteration, validateOnly bool, done func(error)) {
 	t, err := seen.ResolveWritable(a.name, 0)
+	if err == nil {
+		err = seen.Doubt
+	}
 	if err != nil {
-		return catalog.AlterTopic{}, err
+		done(err)
+		return
 	}
-	command, replicas := catalog.AlterTopic{Topic: t.ID, Set: map[string]string{}}, len(t.Partitions[0].Replicas)
-	keeps := cleanupOf(t.Settings)
-	for _, name := range a.resets(t) {
-		if keeps.reset(name); !cleans(name) {
-			command.Unset = append(command.Unset, name)
-		}
+	command, err := a.topicCommand(t, seen.State)
+	if err != nil || validateOnly || len(command.Set)+len(command.Unset) == 0 {
+		done(err)
+		return
 	}
-	for name, value := range a.set { // any order: into another map
-		if cleans(name) {
-			if err := keeps.choose(name, value); err != nil {
-				return command, err
-			}
-			continue
-		}
-		holds, err := satisfies(name, value, replicas)
-		if err != nil {
+	s.terms.Broker.AlterTopic(command, func(_ *catalog.Topic, err error) { done(err) })
+}
+
+// topicCommand returns a validated command. It names no setting if nothing is to be done.
+func (a alteration) topicCommand(t *catalog.Topic, state *catalog.State) (command catalog.AlterTopic, err error) {
+	own := t.KafkaSettings()
+	command.Topic = t.ID
+	if command.Set, command.Unset, err = a.changes(t.Values(), own); err != nil {
+		return command, err
+	}
+	if state.Level < catalog.KafkaParity || t.LegacyPolicy && !a.choosesPolicy(command, own) {
+		if err := keepLegacyPolicy(&command, t, state); err != nil {
 			return command, err
 		}
-		if !holds {
-			command.Set[name] = value
-		}
 	}
-	keeps.alter(t, &command)
 	if len(command.Set)+len(command.Unset) > 0 {
-		err = command.Validate()
+		err = command.Check(state)
 	}
 	return command, err
 }
 
-// throttled are the settings that kafka-reassign-partitions deletes of every topic that it has moved. No topic has them.
-var throttled = []string{"follower.replication.throttled.replicas", "leader.replication.throttled.replicas"}
+// alterScoped changes the settings of a group, a broker or the cluster.
+func (s *Session) alterScoped(seen exchange.CatalogView, a alteration, validateOnly bool, done func(error)) {
+	command, err := a.scopedCommand(seen)
+	if err != nil || validateOnly || len(command.Set)+len(command.Unset) == 0 {
+		done(err)
+		return
+	}
+	done(fmt.Errorf("the settings of %v cannot be changed through this port: %w", command, errInvalidRequest))
+}
 
-// resets lists the settings that are to follow their defaults again, in any order: a command sorts them.
-func (a alteration) resets(t *catalog.Topic) (names []string) {
-	held := satisfied(len(t.Partitions[0].Replicas))
-	for _, name := range a.unset {
-		if held[name] == "" && !slices.Contains(throttled, name) {
-			names = append(names, name)
+// scopedCommand returns a validated command. It names no setting if nothing is to be done.
+func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.AlterSettings, err error) {
+	command.Name = a.name
+	if command.Scope, err = authorizeScope(seen, catalog.OperationAlterConfigs, a.of, a.name); err != nil {
+		return command, err
+	}
+	if seen.Doubt != nil {
+		return command, seen.Doubt
+	}
+	own := seen.Stored(command.Scope, a.name)
+	if command.Set, command.Unset, err = a.changes(seen.ScopedValues(command.Scope, a.name), own); err != nil {
+		return command, err
+	}
+	if len(command.Set)+len(command.Unset) > 0 {
+		err = command.Check(seen.State)
+	}
+	return command, err
+}
+
+// changes resolves the edits against the resource's current values and the settings that are set
+// on it. As in Kafka, deleting a setting that is not set, or does not exist, does nothing.
+func (a alteration) changes(current []catalog.Value, own map[string]string) (set map[string]string, unset []string, err error) {
+	set, named := map[string]string{}, map[string]bool{}
+	for _, e := range a.edits {
+		switch {
+		case named[e.name]:
+			return nil, nil, errTwice(e.name)
+		case e.op == kmsg.IncrementalAlterConfigOpDelete:
+			if _, ok := own[e.name]; ok {
+				unset = append(unset, e.name)
+			}
+		case e.value == nil:
+			return nil, nil, fmt.Errorf("setting %s has no value: %w", e.name, errInvalidRequest)
+		case e.op == kmsg.IncrementalAlterConfigOpSet:
+			set[e.name] = *e.value
+		default:
+			if set[e.name], err = e.applyToList(current); err != nil {
+				return nil, nil, err
+			}
+		}
+		named[e.name] = true
+	}
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		if a.replace && !named[name] {
+			unset = append(unset, name)
 		}
 	}
-	if !a.whole {
-		return names
+	return set, unset, nil
+}
+
+// applyToList appends to, or subtracts from, the value that a list has now.
+func (e edit) applyToList(current []catalog.Value) (string, error) {
+	if e.op != kmsg.IncrementalAlterConfigOpAppend && e.op != kmsg.IncrementalAlterConfigOpSubtract {
+		return "", fmt.Errorf("unknown operation %d on %s: %w", e.op, e.name, catalog.ErrInvalidSetting)
 	}
-	for _, name := range append(slices.Collect(maps.Keys(t.Settings)), cleanupPolicy) {
-		if _, stays := a.set[name]; !stays && name != replicasSetting { // clients are not told of that one, and cannot name it
-			names = append(names, name)
+	i := slices.IndexFunc(current, func(v catalog.Value) bool { return v.Name == e.name })
+	if i < 0 || current[i].Type != catalog.TypeList {
+		return "", fmt.Errorf("cannot append to or subtract from %s: it is not a list: %w", e.name, catalog.ErrInvalidSetting)
+	}
+	if len(*e.value) > catalog.MaxValueBytes {
+		return *e.value, nil // refused as too long when it is validated
+	}
+	items := catalog.SplitList(current[i].Value)
+	for _, item := range catalog.SplitList(*e.value) {
+		switch at := slices.Index(items, item); {
+		case e.op == kmsg.IncrementalAlterConfigOpAppend && at < 0:
+			items = append(items, item)
+		case e.op == kmsg.IncrementalAlterConfigOpSubtract && at >= 0:
+			items = slices.Delete(items, at, at+1)
 		}
 	}
-	return names
+	return strings.Join(items, ","), nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -13,14 +12,15 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
-// configsBytes bounds what the settings of one topic or broker take in an answer, explanations included.
+// configsBytes bounds the size of one resource in a response, without the values set on a topic.
 const configsBytes = 16 << 10
 
-// describeConfigs tells the settings of topics, and of the broker that answers.
+// describeConfigs returns the settings of topics, groups, brokers and the cluster.
 func (s *Session) describeConfigs(c *call, r *kmsg.DescribeConfigsRequest) {
-	if bytes := configsBytes * len(r.Resources); !c.expect(bytes) {
+	if bytes := describedBytes(r, s.terms.Broker.Catalog()); !c.expect(bytes) {
 		c.hangUp(fmt.Errorf("%w: DescribeConfigs takes %d bytes", errNoRoom, bytes))
 		return
 	}
@@ -29,150 +29,208 @@ func (s *Session) describeConfigs(c *call, r *kmsg.DescribeConfigsRequest) {
 			return one.ResourceType == kmsg.ConfigResourceTypeTopic && lacks(seen, &one.ResourceName, [16]byte{})
 		})
 	}, func(seen exchange.CatalogView) {
-		answer := r.ResponseKind().(*kmsg.DescribeConfigsResponse)
+		resp := r.ResponseKind().(*kmsg.DescribeConfigsResponse)
 		for i := range r.Resources {
-			asked, told := &r.Resources[i], kmsg.NewDescribeConfigsResponseResource()
-			told.ResourceType, told.ResourceName = asked.ResourceType, asked.ResourceName
-			all, err := s.configs(seen, asked.ResourceType, asked.ResourceName)
-			told.ErrorCode, told.ErrorMessage = c.refusal(err)
+			req, resource := &r.Resources[i], kmsg.NewDescribeConfigsResponseResource()
+			resource.ResourceType, resource.ResourceName = req.ResourceType, req.ResourceName
+			all, err := s.configs(seen, req.ResourceType, req.ResourceName)
+			resource.ErrorCode, resource.ErrorMessage = c.refusal(err)
 			for _, one := range all {
-				if len(asked.ConfigNames) == 0 || slices.Contains(asked.ConfigNames, one.name) {
-					told.Configs = append(told.Configs, one.tell(r))
+				if len(req.ConfigNames) == 0 || slices.Contains(req.ConfigNames, one.Name) {
+					resource.Configs = append(resource.Configs, one.describe(r))
 				}
 			}
-			answer.Resources = append(answer.Resources, told)
+			resp.Resources = append(resp.Resources, resource)
 		}
-		c.reply(answer)
+		c.reply(resp)
 	})
 }
 
+// describedBytes bounds the size of the response.
+func describedBytes(r *kmsg.DescribeConfigsRequest, state *catalog.State) int {
+	bytes := configsBytes * len(r.Resources)
+	for i := range r.Resources {
+		if t := state.Topic(id.Topic(r.Resources[i].ResourceName)); t != nil {
+			for _, value := range t.Settings {
+				bytes += 2 * len(value) // also as a synonym
+			}
+		}
+	}
+	return bytes
+}
+
+// synonym is one of the places that a setting can have its value from.
+type synonym = kmsg.DescribeConfigsResponseResourceConfigConfigSynonym
+
 // config is a setting as Kafka's clients see it.
 type config struct {
-	name, value, about string
-	kind               kmsg.ConfigType
-	source             kmsg.ConfigSource
-	standard           string // the default; "": it follows something
-	fixed              bool   // it cannot be altered through this protocol
+	catalog.Setting
+	// sources lists the values that exist for the setting. The first applies; there is always one.
+	sources  []synonym
+	readOnly bool
 }
 
-// tell describes the setting as far as was asked.
-func (o config) tell(r *kmsg.DescribeConfigsRequest) kmsg.DescribeConfigsResponseResourceConfig {
-	told := kmsg.NewDescribeConfigsResponseResourceConfig()
-	told.Name, told.Value, told.ReadOnly, told.Source, told.ConfigType = o.name, &o.value, o.fixed, o.source, o.kind
-	told.IsDefault = o.source == kmsg.ConfigSourceDefaultConfig
+// from appends a source of the setting's value.
+func (o *config) from(source kmsg.ConfigSource, name, value string) {
+	o.sources = append(o.sources, synonym{Name: name, Value: &value, Source: source})
+}
+
+// fromStored appends a source if stored has a value under the given name.
+func (o *config) fromStored(source kmsg.ConfigSource, name string, stored map[string]string) {
+	if value, ok := stored[name]; ok {
+		o.from(source, name, value)
+	}
+}
+
+var configTypes = [...]kmsg.ConfigType{
+	catalog.TypeLong: kmsg.ConfigTypeLong, catalog.TypeInt: kmsg.ConfigTypeInt, catalog.TypeDouble: kmsg.ConfigTypeDouble,
+	catalog.TypeBoolean: kmsg.ConfigTypeBoolean, catalog.TypeString: kmsg.ConfigTypeString, catalog.TypeList: kmsg.ConfigTypeList,
+}
+
+// describe returns the setting in as much detail as the request asks for.
+func (o *config) describe(r *kmsg.DescribeConfigsRequest) kmsg.DescribeConfigsResponseResourceConfig {
+	d := kmsg.NewDescribeConfigsResponseResourceConfig()
+	d.Name, d.Value, d.Source = o.Name, o.sources[0].Value, o.sources[0].Source
+	d.ReadOnly, d.ConfigType, d.IsDefault = o.readOnly, configTypes[o.Type], d.Source == kmsg.ConfigSourceDefaultConfig
 	if r.IncludeDocumentation {
-		told.Documentation = &o.about
+		d.Documentation = &o.Description
 	}
-	if !r.IncludeSynonyms {
-		return told
+	if r.IncludeSynonyms {
+		d.ConfigSynonyms = o.sources
 	}
-	told.ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Name: o.name, Value: &o.value, Source: o.source}}
-	if !told.IsDefault && o.standard != "" {
-		told.ConfigSynonyms = append(told.ConfigSynonyms,
-			kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: o.name, Value: &o.standard, Source: kmsg.ConfigSourceDefaultConfig})
-	}
-	return told
+	return d
 }
 
-// created describes the setting of a topic that was just made.
-func (o config) created() kmsg.CreateTopicsResponseTopicConfig {
-	told := kmsg.NewCreateTopicsResponseTopicConfig()
-	told.Name, told.Value, told.Source = o.name, &o.value, int8(o.source)
-	return told
+// created describes the setting of a topic that was just created.
+func (o *config) created() kmsg.CreateTopicsResponseTopicConfig {
+	d := kmsg.NewCreateTopicsResponseTopicConfig()
+	d.Name, d.Value, d.Source = o.Name, o.sources[0].Value, int8(o.sources[0].Source)
+	return d
 }
 
 // configs lists the settings of a resource by name.
 func (s *Session) configs(seen exchange.CatalogView, of kmsg.ConfigResourceType, name string) ([]config, error) {
-	switch of {
-	case kmsg.ConfigResourceTypeTopic:
-		t, err := seen.Resolve(name, 0)
-		switch {
-		case errors.Is(err, access.ErrNotAuthorized):
-			return nil, err
-		case wrongName(name):
-			return nil, fmt.Errorf("no topic can be called %q: %w", name, catalog.ErrInvalidName)
-		case err != nil:
+	if of == kmsg.ConfigResourceTypeTopic {
+		t, err := resolveConfigured(name, seen.Resolve)
+		if err != nil {
 			return nil, err
 		}
 		return topicConfigs(t), nil
-	case kmsg.ConfigResourceTypeBroker:
-		if err := seen.Identity.Check(seen.Security, access.Needs{Cluster: catalog.OperationDescribeConfigs}); err != nil {
-			return nil, err
-		}
-		return s.brokerConfigs(name)
 	}
-	return nil, fmt.Errorf("only topics and brokers have settings here, and nothing of type %v: %w", of, errInvalidRequest)
+	scope, err := authorizeScope(seen, catalog.OperationDescribeConfigs, of, name)
+	switch {
+	case err != nil:
+		return nil, err
+	case scope == catalog.ScopeGroup:
+		return groupConfigs(seen.State, name), nil
+	case scope == catalog.ScopeCluster:
+		return clusterConfigs(seen.State), nil
+	}
+	return s.brokerConfigs(seen.State, name)
 }
 
-// replicasSetting is not told as a setting: Kafka has none of that name, and refuses it where tools copy the settings of a topic there.
+// resolveConfigured finds the topic that a config request names.
+func resolveConfigured(name string, resolve func(string, id.TopicID) (*catalog.Topic, error)) (*catalog.Topic, error) {
+	t, err := resolve(name, 0)
+	if err != nil && !errors.Is(err, access.ErrNotAuthorized) && wrongName(name) {
+		err = fmt.Errorf("no topic can be called %q: %w", name, catalog.ErrInvalidName)
+	}
+	return t, err
+}
+
+// authorizeScope returns the scope of a resource other than a topic, if the client may perform the
+// operation on it. A broker without a name stands for the cluster.
+func authorizeScope(seen exchange.CatalogView, op catalog.Operation, of kmsg.ConfigResourceType, name string) (catalog.Scope, error) {
+	switch of {
+	case kmsg.ConfigResourceTypeBroker:
+		scope := catalog.ScopeBroker
+		if name == "" {
+			scope = catalog.ScopeCluster
+		}
+		return scope, seen.Identity.Check(seen.Security, access.Needs{Cluster: op})
+	case kmsg.ConfigResourceTypeGroupConfig:
+		err := seen.Identity.CheckGroup(seen.Security, access.Needs{Group: op}, name)
+		if err == nil && name == "" {
+			err = fmt.Errorf("a group needs a name: %w", errInvalidRequest)
+		}
+		return catalog.ScopeGroup, err
+	}
+	return 0, fmt.Errorf("resources of type %v have no settings here, only topics, groups and brokers do: %w", of, errInvalidRequest)
+}
+
+// replicasSetting is not described: Kafka has no setting of that name, and would refuse it from a
+// tool that copies a topic's settings there.
 const replicasSetting = "replicas"
 
-// topicConfigs lists the settings of a topic, those included that hold for every topic.
-func topicConfigs(t *catalog.Topic) []config {
-	keeps := cleanupOf(t.Settings)
-	all := []config{{name: cleanupPolicy, value: keeps.policy, about: "`compact` keeps every record: nothing is compacted yet", standard: policyDelete,
-		kind: kindOf(cleanupPolicy), source: sourceOf(keeps.policy != policyDelete)}}
+// topicConfigs lists the settings of a topic.
+func topicConfigs(t *catalog.Topic) (all []config) {
+	own := t.KafkaSettings()
 	for _, v := range t.Values() {
 		if v.Name == replicasSetting {
 			continue
 		}
-		if v.Name == retentionBytes && keeps.bytes == "" {
-			v.Value, v.Chosen = v.Default, false
+		o := config{Setting: v.Setting}
+		o.fromStored(kmsg.ConfigSourceDynamicTopicConfig, v.Name, own)
+		if value, ok := t.Inherited[v.Name]; ok {
+			o.from(kmsg.ConfigSourceDynamicDefaultBrokerConfig, v.Synonym, value)
 		}
-		all = append(all, config{name: v.Name, value: v.Value, about: v.Description + ": " + v.Range, standard: v.Default,
-			kind: kindOf(v.Name), source: sourceOf(v.Chosen)})
+		o.from(kmsg.ConfigSourceDefaultConfig, cmp.Or(v.Synonym, v.Name), v.Default)
+		all = append(all, o)
 	}
-	held := satisfied(len(t.Partitions[0].Replicas))
-	for _, name := range slices.Sorted(maps.Keys(held)) {
-		if !slices.ContainsFunc(all, func(o config) bool { return o.name == name }) {
-			all = append(all, config{name: name, value: held[name], about: "the same for every topic of so many replicas", standard: held[name],
-				kind: kindOf(name), source: kmsg.ConfigSourceDefaultConfig, fixed: true})
-		}
-	}
-	slices.SortFunc(all, func(a, b config) int { return cmp.Compare(a.name, b.name) })
 	return all
 }
 
-// sourceOf tells where a topic's setting has its value from.
-func sourceOf(chosen bool) kmsg.ConfigSource {
-	if chosen {
-		return kmsg.ConfigSourceDynamicTopicConfig
+// groupConfigs lists the settings of a group, which need not exist.
+func groupConfigs(state *catalog.State, group string) (all []config) {
+	for _, setting := range catalog.ScopeGroup.Settings() {
+		o := config{Setting: setting}
+		o.fromStored(kmsg.ConfigSourceGroupConfig, o.Name, state.GroupSettings.At(group))
+		o.from(kmsg.ConfigSourceDefaultConfig, o.Name, o.Default)
+		all = append(all, o)
 	}
-	return kmsg.ConfigSourceDefaultConfig
+	return all
 }
 
-// kindOf returns the type that Kafka gives to the value of a topic's setting.
-func kindOf(name string) kmsg.ConfigType {
-	switch name {
-	case cleanupPolicy:
-		return kmsg.ConfigTypeList
-	case "compression.type", "message.timestamp.type":
-		return kmsg.ConfigTypeString
-	case "unclean.leader.election.enable":
-		return kmsg.ConfigTypeBoolean
-	case "max.message.bytes", "min.insync.replicas", "replicas", "segment.bytes":
-		return kmsg.ConfigTypeInt
+// clusterConfigs lists the cluster-wide settings. As in Kafka, only those that are set are listed.
+func clusterConfigs(state *catalog.State) (all []config) {
+	for _, setting := range catalog.ScopeCluster.Settings() {
+		o := config{Setting: setting}
+		if o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, o.Name, state.ClusterSettings); o.sources != nil {
+			all = append(all, o)
+		}
 	}
-	return kmsg.ConfigTypeLong
+	return all
 }
 
-// brokerConfigs lists what clients look up of a broker, by the names that Kafka has for it. Each broker knows its own only, and no
-// name asks for what is set for all of them at once, which nothing is.
-func (s *Session) brokerConfigs(name string) ([]config, error) {
-	if name == "" {
-		return nil, nil
-	}
-	view := s.numbers.Look(s.terms.Broker)
-	if own := strconv.Itoa(int(view.number(view.Self))); name != own {
+// brokerConfigs lists the settings of the broker that answers, by Kafka's names.
+func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config, _ error) {
+	if own := s.ownNumber(); name != own {
 		return nil, fmt.Errorf("broker %s was asked for the settings of broker %q: %w", own, name, errInvalidRequest)
 	}
-	set := func(name, value, about string, kind kmsg.ConfigType) config {
-		return config{name: name, value: value, about: about, kind: kind, source: kmsg.ConfigSourceStaticBrokerConfig, fixed: true}
+	for _, setting := range catalog.ScopeCluster.Settings() {
+		o := config{Setting: setting}
+		if o.Name == catalog.DefaultReplicationFactor {
+			o.Default = strconv.Itoa(catalog.ReplicasUnset(s.brokers()))
+		}
+		o.fromStored(kmsg.ConfigSourceDynamicBrokerConfig, o.Name, state.BrokerSettings.At(name))
+		o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, o.Name, state.ClusterSettings)
+		o.from(kmsg.ConfigSourceDefaultConfig, o.Name, o.Default)
+		all = append(all, o)
 	}
-	return []config{
-		set("auto.create.topics.enable", strconv.FormatBool(s.creates), "kafka.create_topics of `troupe config show`", kmsg.ConfigTypeBoolean),
-		set("log.retention.ms", kafkaRetention, "how long topics keep records that Kafka's clients make, unless they say otherwise", kmsg.ConfigTypeLong),
-		set("message.max.bytes", strconv.Itoa(s.terms.Limits.BatchBytes), "gateway.batch_bytes of `troupe config show`", kmsg.ConfigTypeInt),
-		set("num.partitions", "1", "partitions of a topic whose creator says no number", kmsg.ConfigTypeInt),
-	}, nil
+	static := func(name, value, description string, kind catalog.SettingType) {
+		o := config{Setting: catalog.Setting{Name: name, Type: kind, Description: description}, readOnly: true}
+		o.from(kmsg.ConfigSourceStaticBrokerConfig, name, value)
+		all = append(all, o)
+	}
+	static("auto.create.topics.enable", strconv.FormatBool(s.creates), "kafka.create_topics of `troupe config show`", catalog.TypeBoolean)
+	static("broker.id", name, "the number by which Kafka's clients know this broker", catalog.TypeInt)
+	static("node.id", name, "the same as broker.id", catalog.TypeInt)
+	slices.SortFunc(all, func(a, b config) int { return cmp.Compare(a.Name, b.Name) })
+	return all, nil
+}
+
+// ownNumber returns the name that this broker has in config requests.
+func (s *Session) ownNumber() string {
+	view := s.numbers.Look(s.terms.Broker)
+	return strconv.Itoa(int(view.number(view.Self)))
 }

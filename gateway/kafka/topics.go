@@ -3,7 +3,6 @@ package kafka
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -72,19 +71,14 @@ func (s *Session) createTopic(r *kmsg.CreateTopicsRequestTopic, validateOnly boo
 	}
 }
 
-// imagine returns the topic that a valid command would make, or ErrTooFewNodes.
+// imagine returns the topic that a valid command would create, or why it would be refused.
 func (s *Session) imagine(command catalog.CreateTopic, state *catalog.State) (*catalog.Topic, error) {
 	brokers := s.brokers()
 	replicas := cmp.Or(command.Replicas(), catalog.ReplicasUnset(brokers))
 	if replicas > brokers {
 		return nil, fmt.Errorf("%d replicas, each on another broker, of which there are %d: %w", replicas, brokers, catalog.ErrTooFewNodes)
 	}
-	t := &catalog.Topic{Name: command.Name, Level: state.Level, Partitions: make([]catalog.Assignment, command.Partitions)}
-	t.Partitions[0].Replicas = make([]partitions.Placed, replicas)
-	if len(command.Settings) == 0 {
-		return t, nil
-	}
-	return t.Altered(command.Settings, nil)
+	return command.Preview(state, replicas)
 }
 
 // brokers counts those that could take a replica now.
@@ -102,42 +96,35 @@ func (s *Session) brokers() (n int) {
 // than the odd one below it does, so that the next higher one is taken.
 func (s *Session) command(r *kmsg.CreateTopicsRequestTopic) (catalog.CreateTopic, error) {
 	command := catalog.CreateTopic{Name: id.Topic(r.Topic), Partitions: r.NumPartitions, At: s.terms.Broker.Now().Time, Settings: map[string]string{}}
+	command.InheritsRetention = true
+	state := s.terms.Broker.Catalog()
 	if len(r.ReplicaAssignment) > 0 {
 		return command, fmt.Errorf("which brokers get the replicas is the cluster's choice; name only their number: %w", catalog.ErrInvalidAssignment)
 	}
 	if r.NumPartitions == -1 {
-		command.Partitions = 1
+		n, _ := state.ClusterNumber(catalog.NumPartitions)
+		command.Partitions = int32(max(n, 1))
 	}
 	if r.ReplicationFactor < -1 || r.ReplicationFactor == 0 {
 		return command, fmt.Errorf("%d replicas: %w", r.ReplicationFactor, errReplicas)
 	}
-	if r.ReplicationFactor != -1 {
-		command.Settings[replicasSetting] = strconv.Itoa(int(r.ReplicationFactor) | 1)
+	factor := int64(r.ReplicationFactor)
+	if factor == -1 {
+		factor, _ = state.ClusterNumber(catalog.DefaultReplicationFactor)
 	}
-	replicas := cmp.Or(command.Replicas(), catalog.ReplicasUnset(s.brokers()))
-	keeps := cleanup{policy: policyDelete}
-	if s.terms.Broker.Catalog().Level >= catalog.Retention {
-		keeps.millis = kafkaRetention
+	if factor > 0 {
+		command.Settings[replicasSetting] = strconv.FormatInt(factor|1, 10)
 	}
 	for _, setting := range r.Configs {
-		switch value := setting.Value; {
-		case value == nil:
-		case cleans(setting.Name):
-			if err := keeps.choose(setting.Name, *value); err != nil {
-				return command, err
-			}
-		default:
-			holds, err := satisfies(setting.Name, *value, replicas)
-			if err != nil {
-				return command, err
-			}
-			if !holds {
-				command.Settings[setting.Name] = *value
-			}
+		if setting.Value != nil {
+			command.Settings[setting.Name] = *setting.Value
 		}
 	}
-	maps.Copy(command.Settings, keeps.settings())
-	return command, nil
+	if state.Level >= catalog.KafkaParity {
+		return command, nil
+	}
+	err := createLegacy(&command, cmp.Or(command.Replicas(), catalog.ReplicasUnset(s.brokers())), state)
+	return command, err
 }
 
 // created describes a new topic, or one that would be.
@@ -147,9 +134,7 @@ func (s *Session) created(told *kmsg.CreateTopicsResponseTopic, t *catalog.Topic
 		told.ReplicationFactor = int16(len(t.Partitions[0].Replicas))
 	}
 	for _, one := range topicConfigs(t) {
-		if !one.fixed {
-			told.Configs = append(told.Configs, one.created())
-		}
+		told.Configs = append(told.Configs, one.created())
 	}
 }
 

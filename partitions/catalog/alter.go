@@ -3,7 +3,6 @@ package catalog
 import (
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 
 	"troupe/partitions"
@@ -20,7 +19,13 @@ type AlterTopic struct {
 // Validate tells whether the command could be accepted by any state: ErrInvalidSetting if not, for a name or value that
 // cannot be, for a name in both lists, and for no name at all. Apply asks again, by the rules of the cluster's feature level.
 func (c AlterTopic) Validate() error {
-	_, err := (&Topic{}).Altered(c.Set, c.Unset)
+	_, err := topicTable.altered(nil, c.Set, c.Unset, NewestLevel)
+	return err
+}
+
+// Check returns ErrInvalidSetting if the given state, which has the topic, would refuse the settings.
+func (c AlterTopic) Check(s *State) error {
+	_, err := s.Topics.At(c.Topic).altered(c.Set, c.Unset, s.Level)
 	return err
 }
 
@@ -31,33 +36,22 @@ func (t *Topic) Altered(set map[string]string, unset []string) (*Topic, error) {
 }
 
 func (t *Topic) altered(set map[string]string, unset []string, level id.Level) (*Topic, error) {
-	if len(set)+len(unset) == 0 {
-		return nil, fmt.Errorf("no setting is named: %w", ErrInvalidSetting)
-	}
-	chosen, err := canonical(set, level)
+	settings, err := topicTable.altered(t.Settings, set, unset, level)
 	if err != nil {
 		return nil, err
 	}
-	settings := maps.Clone(t.Settings)
-	if settings == nil {
-		settings = map[string]string{}
-	}
-	for _, name := range slices.Sorted(slices.Values(unset)) {
-		if _, err := find(name, level); err != nil {
-			return nil, err
+	_, setsPolicy := set[CleanupPolicy]
+	_, setsBytes := set[RetentionBytes]
+	namesPolicy := setsPolicy || slices.Contains(unset, CleanupPolicy)
+	if t.LegacyPolicy && namesPolicy && !setsBytes {
+		if delete(settings, RetentionBytes); len(settings) == 0 {
+			settings = nil
 		}
-		if _, both := chosen[name]; both {
-			return nil, fmt.Errorf("setting %s is both set and unset: %w", name, ErrInvalidSetting)
-		}
-		delete(settings, name)
-	}
-	maps.Copy(settings, chosen)
-	if len(settings) == 0 {
-		settings = nil
 	}
 	altered := *t
 	altered.Settings = settings
-	return &altered, nil
+	altered.LegacyPolicy = hasSentinel(settings) && (level < KafkaParity || t.LegacyPolicy && !namesPolicy)
+	return &altered, altered.checkSettings()
 }
 
 func (c AlterTopic) apply(next *State) (Result, error) {
@@ -84,8 +78,12 @@ func (AlterTopic) kind() commandKind { return kindAlterTopic }
 
 func (c AlterTopic) encode(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(c.Topic))
-	b = appendSettings(b, c.Set)
-	names := slices.Compact(slices.Sorted(slices.Values(c.Unset)))
+	return appendNames(appendSettings(b, c.Set), c.Unset)
+}
+
+// appendNames appends a counted list of names in ascending order, without duplicates.
+func appendNames(b []byte, names []string) []byte {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	b = binary.AppendUvarint(b, uint64(len(names)))
 	for _, name := range names {
 		b = appendString(b, name)

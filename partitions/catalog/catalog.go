@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
-	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/partitions/sorted"
 )
@@ -65,6 +63,12 @@ type State struct {
 	NextNumber int32
 	// Security is who may log in and do what. It is never nil, and empty below Access.
 	Security *Security
+	// ClusterSettings are the cluster-wide settings that were set. BrokerSettings and GroupSettings
+	// hold those of single brokers, by decimal number, and of groups, by name; no entry is empty.
+	// All values are canonical, and there are none below KafkaParity.
+	ClusterSettings map[string]string
+	BrokerSettings  sorted.Map[string, map[string]string]
+	GroupSettings   sorted.Map[string, map[string]string]
 
 	totals totals // of Topics
 }
@@ -78,6 +82,14 @@ type Topic struct {
 	Level      id.Level
 	Settings   map[string]string // only those somebody chose, in canonical form
 	Partitions []Assignment      // by partition number
+	// InheritsRetention is set for a topic that was created through the Kafka port from KafkaParity
+	// on. Only such a topic follows the cluster's default retention and cleanup policy.
+	InheritsRetention bool
+	// LegacyPolicy is set while retention.bytes holds the sentinel: see legacy_policy.go.
+	LegacyPolicy bool
+	// Inherited holds the values that State.ClusterSettings supply, by the names of topic settings.
+	// It is derived, and no snapshot holds it.
+	Inherited map[string]string
 }
 
 // empty is the state before the first command.
@@ -108,23 +120,6 @@ func (s *State) Room(more int32, topics, partitions int) error {
 			more, havePartitions, partitions, ErrTooMany)
 	}
 	return nil
-}
-
-// Effective returns what a topic's settings mean for its partitions, defaults included.
-func (t *Topic) Effective() partitions.Settings { return effective(t.Settings, t.Level) }
-
-// Replicas returns how many replicas the topic's settings choose for each partition; 0 if they leave it open.
-func (t *Topic) Replicas() int { return wantedReplicas(t.Settings) }
-
-// Values describes every setting of the topic: its value and who chose it, in the order of Settings.
-func (t *Topic) Values() []Value {
-	all := values(t.Settings, t.Level)
-	for i := range all {
-		if v := &all[i]; v.Name == replicas && !v.Chosen && len(t.Partitions) > 0 {
-			v.Value = strconv.Itoa(len(t.Partitions[0].Replicas)) // whoever created it chose so many
-		}
-	}
-	return all
 }
 
 // branch copies s as deep as a command may change it: the brokers and the list, which are short, and no topic or broker, for these are

@@ -37,6 +37,8 @@ import (
 //	21 DeleteCredentials user string | uvarint n, n × mechanism u8
 //	22 PutRules         rules
 //	23 DeleteRules      rules
+//	24 CreateTopic      as kind 7, for a topic that inherits the default retention
+//	25 AlterSettings    scope u8 | name string | settings | unset: as in kind 6
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -79,13 +81,18 @@ const (
 	kindPutRules          commandKind = 22
 	kindDeleteRules       commandKind = 23
 
-	newestKind = kindDeleteRules
+	kindCreateInheriting commandKind = 24
+	kindAlterSettings    commandKind = 25
+
+	newestKind = kindAlterSettings
 )
 
 // since tells with which feature level a kind of command came: a program that does not know the level does not know the kind. Until the
 // cluster is there it is refused; Raise alone goes before.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindCreateInheriting:
+		return KafkaParity
 	case k >= kindPutCredentials:
 		return Access
 	case k >= kindCreateInternal:
@@ -97,7 +104,6 @@ func (k commandKind) since() id.Level {
 }
 
 func (Bootstrap) kind() commandKind        { return kindBootstrap }
-func (CreateTopic) kind() commandKind      { return kindCreateTopic }
 func (DeleteTopic) kind() commandKind      { return kindDeleteTopic }
 func (ReserveProducers) kind() commandKind { return kindReserveProducers }
 func (Forget) kind() commandKind           { return kindForget }
@@ -109,6 +115,13 @@ func (Recover) kind() commandKind          { return kindRecover }
 func (Succeed) kind() commandKind          { return kindSucceed }
 func (Raise) kind() commandKind            { return kindRaise }
 func (Advertise) kind() commandKind        { return kindAdvertise }
+
+func (c CreateTopic) kind() commandKind {
+	if c.InheritsRetention {
+		return kindCreateInheriting
+	}
+	return kindCreateTopic
+}
 
 func (c Enlist) kind() commandKind {
 	if c.Level != 0 {
@@ -156,12 +169,14 @@ func decodeBody(kind commandKind, r *reader) Command {
 	switch kind {
 	case kindBootstrap:
 		return Bootstrap{Cluster: id.Cluster(r.fixed()), Node: id.Node(r.fixed()), At: id.Timestamp(r.varint())}
-	case kindCreateTopic:
+	case kindCreateTopic, kindCreateInheriting:
 		c := CreateTopic{Name: id.Topic(r.string()), Partitions: int32(r.within(r.varint(), 1<<31-1))}
 		c.Settings = r.settings()
 		c.Placements = r.placements()
-		c.At = id.Timestamp(r.varint())
+		c.At, c.InheritsRetention = id.Timestamp(r.varint()), kind == kindCreateInheriting
 		return c
+	case kindAlterSettings:
+		return decodeAlterSettings(r)
 	case kindCreateTopicOld:
 		return decodeCreateTopicOld(r)
 	case kindDeleteTopic:

@@ -94,6 +94,14 @@ var golden = []struct {
 		"0116" + "01" + "0204" + "02612d" + "06557365723a2a" + "033a3a31" + "0302",
 	},
 	{DeleteRules{Rules: []Rule{{Resource: 4, Pattern: 3, Name: "k", Principal: "U", Host: "*", Operation: 12, Permission: 3}}}, "0117" + "01" + "0403" + "016b" + "0155" + "012a" + "0c03"},
+	{
+		CreateTopic{Name: "a", Partitions: 1, Placements: [][]id.Node{{7}}, At: -1, InheritsRetention: true},
+		"0118" + "0161" + "02" + "00" + "01" + "01" + "0700000000000000" + "01",
+	},
+	{
+		AlterSettings{Scope: ScopeGroup, Name: "g", Set: map[string]string{"a": "1"}, Unset: []string{"b"}},
+		"0119" + "03" + "0167" + "01" + "0161" + "0131" + "01" + "0162",
+	},
 }
 
 func TestCommandBytes(t *testing.T) {

@@ -49,6 +49,8 @@ type CreateTopic struct {
 	// command may not.
 	Placements [][]id.Node
 	At         id.Timestamp
+	// InheritsRetention becomes Topic.InheritsRetention. It needs KafkaParity.
+	InheritsRetention bool
 }
 
 // DeleteTopic is a command: the topic of that id is no more. Its name is free at once; its replicas become Doomed.
@@ -143,13 +145,40 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 	if err := next.placeable(c.Name, 0, c.Placements, wantedReplicas(settings)); err != nil {
 		return Result{}, err
 	}
-	t := &Topic{ID: next.NextTopic, Name: c.Name, Created: c.At, Settings: settings, Partitions: next.found(c.Placements)}
-	if next.Level >= RecordTimes {
-		t.Level = next.Level
+	t, err := c.topic(next, settings, next.found(c.Placements))
+	if err != nil {
+		return Result{}, err
 	}
 	next.NextTopic++
 	next.add(t)
 	return Result{Topic: t}, nil
+}
+
+// Preview returns the topic, without an id, that a valid command would create with the given
+// replication factor. It returns ErrInvalidSetting for settings that the state would refuse.
+func (c CreateTopic) Preview(s *State, replicas int) (*Topic, error) {
+	settings, err := canonical(c.Settings, s.Level)
+	if err != nil {
+		return nil, err
+	}
+	assignments := make([]Assignment, c.Partitions)
+	assignments[0].Replicas = make([]partitions.Placed, replicas)
+	t, err := c.topic(s, settings, assignments)
+	t.ID = 0
+	return t, err
+}
+
+// topic builds the next topic of a state, and returns with it whether its settings fit together.
+func (c CreateTopic) topic(s *State, settings map[string]string, assignments []Assignment) (*Topic, error) {
+	t := &Topic{
+		ID: s.NextTopic, Name: c.Name, Created: c.At, Settings: settings, Partitions: assignments,
+		InheritsRetention: c.InheritsRetention, LegacyPolicy: s.Level < KafkaParity && hasSentinel(settings),
+	}
+	if s.Level >= RecordTimes {
+		t.Level = s.Level
+	}
+	t.Inherited = inheritedFrom(s.ClusterSettings).of(t)
+	return t, t.checkSettings()
 }
 
 // found makes the assignments of new partitions.

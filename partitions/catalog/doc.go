@@ -16,5 +16,6 @@
 //
 // Start reading at catalog.go (the State), then commands.go (what can change it), assignment.go (how a partition moves), recovery.go (how a partition
 // continues without its majority), succession.go (how the catalog itself does), nodes.go (brokers), fold.go (how commands are applied), codec.go
-// (their bytes) and settings.go (the table of topic settings). To add a command, a setting or a rule, begin with level.go.
+// (their bytes), topic_settings.go (the table of topic settings) and effective.go (where a value comes from).
+// To add a command, a setting or a rule, begin with level.go.
 package catalog

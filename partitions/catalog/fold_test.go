@@ -19,6 +19,7 @@ var plainMaps = cmp.Options{
 	cmp.AllowUnexported(State{}, totals{}),
 	cmp.Transformer("topics", func(m sorted.Map[id.TopicID, *Topic]) map[id.TopicID]*Topic { return maps.Collect(m.All()) }),
 	cmp.Transformer("users", func(m sorted.Map[string, *User]) map[string]*User { return maps.Collect(m.All()) }),
+	cmp.Transformer("settings", func(m sorted.Map[string, settings]) map[string]settings { return maps.Collect(m.All()) }),
 	cmp.Transformer("names", func(m sorted.Map[id.Topic, id.TopicID]) map[id.Topic]id.TopicID { return maps.Collect(m.All()) }),
 }
 

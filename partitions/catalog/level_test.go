@@ -109,9 +109,9 @@ func TestLevelSnapshotBytes(t *testing.T) {
 
 // A setting that came with a later level is refused by every broker until the cluster is there, and so changes no catalog.
 func TestSettingWaitsForItsLevel(t *testing.T) {
-	known := table
-	defer func() { table = known }()
-	table = append(Settings(), Setting{Name: "shade", words: []string{"dark", "light"}, since: 2})
+	known := topicTable
+	defer func() { topicTable = known }()
+	topicTable = newTable(known, []Setting{{Name: "shade", Type: TypeString, words: []string{"dark", "light"}, since: 2}})
 	s := booted(t)
 	chosen := map[string]string{"shade": "Dark"}
 	create := topic("orders", 1)

@@ -8,237 +8,319 @@ import (
 	"strconv"
 	"strings"
 
-	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
-// Setting describes one topic setting: its name, what values it takes and what it does. Names are Kafka's where Kafka has
-// the setting.
+// SettingType is the type that Kafka gives a setting's value.
+type SettingType uint8
+
+// The types of settings.
+const (
+	TypeLong SettingType = iota
+	TypeInt
+	TypeDouble
+	TypeBoolean
+	TypeString
+	TypeList
+)
+
+// MaxValueBytes limits the value of a setting, as in Kafka.
+const MaxValueBytes = math.MaxInt16
+
+// Setting describes one setting of a topic, the cluster, a broker or a group. Names, types and
+// ranges are Kafka's where Kafka has the setting.
 type Setting struct {
 	Name        string
-	Unit        string // "bytes", "ms", "count", "name"
-	Range       string // in words
-	Default     string // in canonical form; empty: follows something, see Description
+	Type        SettingType
+	Unit        string // "bytes", "ms", "count", "name", "ratio", "boolean" or "list"
+	Range       string // the valid values, in words
+	Default     string // in canonical form; see Description if it is empty
 	Description string
+	// Synonym is the name of the cluster-wide setting that supplies the default, if there is one.
+	Synonym string
+	// Common marks the settings that tables show even when they have their default.
+	Common bool
 
-	min, max int64    // of a number
-	endless  bool     // -1 is no bound
-	odd      bool     // a number must be odd: an even one more than an odd number of replicas survives nothing more
-	words    []string // of a name
-	since    id.Level // the feature level that it came with; 0: it was always there
-	// earlier is the default of topics that were made below the level since, where that is another: an upgrade refuses nobody what was taken.
+	min, max int64                    // the range of an integer
+	words    []string                 // the valid values of a string or a list's items; nil: any
+	check    func(value string) error // a further rule for the canonical value; may be nil
+	since    id.Level                 // the feature level that introduced the setting
+	// released is the narrower range that applies below KafkaParity. It is nil if that is the same.
+	released *releasedRange
+	// Topics created below the feature level changed have the default earlier.
+	changed id.Level
 	earlier string
 }
 
-// Value is one setting of one topic.
+// releasedRange is the range of an integer setting below KafkaParity. Every broker must judge a
+// command alike, so it can never change.
+type releasedRange struct {
+	min, max  int64
+	unlimited bool // -1 is valid too
+}
+
+// Value is a setting with its value for one topic, broker or group.
 type Value struct {
 	Setting
-	Value  string // in canonical form
-	Chosen bool   // somebody chose it for this topic; otherwise it is the default
+	Value     string // in canonical form
+	Chosen    bool   // the value was set on this very resource
+	Inherited bool   // the value comes from a cluster-wide setting
 }
 
-// The names of the settings that have an effect.
-const (
-	maxMessageBytes = "max.message.bytes"
-	mostAhead       = "message.timestamp.after.max.ms"
-	timestampType   = "message.timestamp.type"
-	replicas        = "replicas"
-	retentionBytes  = "retention.bytes"
-	retentionMillis = "retention.ms"
+// settingTable lists the settings of one kind of resource, ordered by name.
+type settingTable []Setting
 
-	createTime = "CreateTime"
-	appendTime = "LogAppendTime"
-
-	defaultMaxMessageBytes = 1 << 20
-	defaultMostAhead       = 3600 * 1000
-	endless                = "-1" // of a setting that bounds something: it does not
-)
-
-// table holds every setting that has an effect, ordered by name.
-var table = []Setting{
-	{
-		Name: maxMessageBytes, Unit: "bytes", Range: "1KiB to 4MiB", Default: strconv.Itoa(defaultMaxMessageBytes),
-		Description: "largest record batch, compressed, that the topic takes",
-		min:         1 << 10, max: 4 << 20,
-	},
-	{
-		Name: mostAhead, Unit: "ms", Range: "1 or more, such as 1h, or -1 for no bound", Default: strconv.Itoa(defaultMostAhead),
-		Description: "how far a record's time may be ahead of the broker's clock; one further ahead is refused, and with " + appendTime + " none",
-		min:         1, max: math.MaxInt64, endless: true, since: RecordTimes, earlier: endless,
-	},
-	{
-		Name: timestampType, Unit: "name", Range: createTime + " or " + appendTime, Default: createTime,
-		Description: "whose clock stamps records: the producer's, or the leader's when it appends",
-		words:       []string{createTime, appendTime},
-	},
-	{
-		Name: replicas, Unit: "count", Range: "1, 3 or 5",
-		Description: "copies of each partition, on different brokers; not chosen: 1 in a cluster of fewer than 3 brokers, else 3",
-		min:         1, max: MaxReplicas, odd: true,
-	},
-	{
-		Name: retentionBytes, Unit: "bytes", Range: "1 or more, or -1 for no bound", Default: endless,
-		Description: "what each partition's files take at most; beyond it the oldest records are deleted, but for the newest file of up to 4 MiB",
-		min:         1, max: math.MaxInt64, endless: true, since: Retention,
-	},
-	{
-		Name: retentionMillis, Unit: "ms", Range: "1 or more, such as 3600000 or 7d, or -1 for ever", Default: endless,
-		Description: "how long records are kept, by their own times; one that is younger keeps those behind it",
-		min:         1, max: math.MaxInt64, endless: true, since: Retention,
-	},
-	{
-		Name: "segment.bytes", Unit: "bytes", Range: "4MiB or more", Default: strconv.Itoa(1 << 30),
-		Description: "how much may stand beyond retention.bytes at most; less does, since files are smaller",
-		min:         4 << 20, max: math.MaxInt64, since: Retention,
-	},
-	{
-		Name: "segment.ms", Unit: "ms", Range: "60000 or more, such as 1h", Default: strconv.Itoa(7 * 24 * 3600 * 1000),
-		Description: "how long records may still be read after retention.ms at most; they are looked at twice a second",
-		min:         60_000, max: math.MaxInt64, since: Retention,
-	},
+// newTable orders settings by name.
+func newTable(rows ...[]Setting) settingTable {
+	all := slices.Concat(rows...)
+	slices.SortFunc(all, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) })
+	return all
 }
 
-// unbuilt are settings that people will ask for and that have no effect yet. Accepting one would promise something.
-var unbuilt = []string{
-	"cleanup.policy", "compression.type", "delete.retention.ms", "min.cleanable.dirty.ratio", "min.compaction.lag.ms",
+// lookup returns the setting with the given name, or nil.
+func (t settingTable) lookup(name string) *Setting {
+	i, found := slices.BinarySearchFunc(t, name, func(s Setting, name string) int { return strings.Compare(s.Name, name) })
+	if !found {
+		return nil
+	}
+	return &t[i]
 }
 
-// Settings returns every topic setting that has an effect, ordered by name.
-func Settings() []Setting { return slices.Clone(table) }
+// find returns a setting that exists at the given feature level, or ErrInvalidSetting.
+func (t settingTable) find(name string, level id.Level) (*Setting, error) {
+	s := t.lookup(name)
+	if s == nil {
+		names := make([]string, len(t))
+		for i := range t {
+			names[i] = t[i].Name
+		}
+		return nil, fmt.Errorf("unknown setting %q (nearest: %s): %w", name, Nearest(name, names), ErrInvalidSetting)
+	}
+	if s.since > level {
+		return nil, needsLevel("setting "+name, s.since, level)
+	}
+	return s, nil
+}
 
-// canonical checks what somebody chose in a cluster at a feature level, and returns it with each value in canonical form; nil for
-// nothing. It returns ErrInvalidSetting, for the first wrong one by name.
-func canonical(chosen map[string]string, level id.Level) (map[string]string, error) {
-	if len(chosen) == 0 {
+func needsLevel(what string, needed, level id.Level) error {
+	return fmt.Errorf("%s needs feature level %d, the cluster is at %d; `troupe cluster status` shows what holds it back: %w",
+		what, needed, level, ErrInvalidSetting)
+}
+
+// canonical validates settings by the rules of a feature level and returns them in canonical form,
+// or nil if there are none. The error is ErrInvalidSetting for the first invalid one by name.
+func (t settingTable) canonical(given map[string]string, level id.Level) (map[string]string, error) {
+	if len(given) == 0 {
 		return nil, nil
 	}
-	result := make(map[string]string, len(chosen))
-	for _, name := range slices.Sorted(maps.Keys(chosen)) {
-		s, err := find(name, level)
+	result := make(map[string]string, len(given))
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		s, err := t.find(name, level)
 		if err != nil {
 			return nil, err
 		}
-		if result[name], err = s.canonical(chosen[name]); err != nil {
+		if result[name], err = s.canonical(given[name], level); err != nil {
 			return nil, err
 		}
 	}
 	return result, nil
 }
 
-func find(name string, level id.Level) (Setting, error) {
-	for _, s := range table {
-		if s.Name == name {
-			return s, s.available(level)
+// altered returns a copy of stored with some settings set and others removed; nil if none is left.
+func (t settingTable) altered(stored, set map[string]string, unset []string, level id.Level) (map[string]string, error) {
+	if len(set)+len(unset) == 0 {
+		return nil, fmt.Errorf("no setting is named: %w", ErrInvalidSetting)
+	}
+	set, err := t.canonical(set, level)
+	if err != nil {
+		return nil, err
+	}
+	result := make(map[string]string, len(stored)+len(set))
+	maps.Copy(result, stored)
+	for _, name := range slices.Sorted(slices.Values(unset)) {
+		if _, err := t.find(name, level); err != nil {
+			return nil, err
 		}
+		if _, both := set[name]; both {
+			return nil, fmt.Errorf("setting %s is both set and unset: %w", name, ErrInvalidSetting)
+		}
+		delete(result, name)
 	}
-	if slices.Contains(unbuilt, name) {
-		return Setting{}, fmt.Errorf("setting %s has no effect yet in this version, so it cannot be set: %w", name,
-			ErrInvalidSetting)
+	maps.Copy(result, set)
+	if len(result) == 0 {
+		return nil, nil
 	}
-	return Setting{}, fmt.Errorf("unknown setting %q (nearest: %s): %w", name, Nearest(name, settingNames()), ErrInvalidSetting)
+	return result, nil
 }
 
-// available refuses a setting that some broker of a cluster at this feature level may not know.
-func (s Setting) available(level id.Level) error {
-	if s.since <= level {
-		return nil
-	}
-	return fmt.Errorf("setting %s needs feature level %d, the cluster is at %d; `troupe cluster status` tells what holds it back: %w",
-		s.Name, s.since, level, ErrInvalidSetting)
-}
-
-// canonical checks one value.
-func (s Setting) canonical(value string) (string, error) {
-	if s.words != nil {
-		for _, w := range s.words {
-			if strings.EqualFold(w, value) {
-				return w, nil
+// values describes every setting of the table. A value in own wins over one in inherited.
+func (t settingTable) values(own, inherited map[string]string) []Value {
+	all := make([]Value, len(t))
+	for i, s := range t {
+		v := Value{Setting: s}
+		if v.Value, v.Chosen = own[s.Name]; !v.Chosen {
+			if v.Value, v.Inherited = inherited[s.Name]; !v.Inherited {
+				v.Value = s.Default
 			}
 		}
-		return "", s.refuse(value)
-	}
-	if s.endless && strings.TrimSpace(value) == endless {
-		return endless, nil
-	}
-	n, ok := parseCount(value, s.Unit)
-	if !ok && s.Unit == "bytes" {
-		return "", fmt.Errorf("setting %s=%q, which is no whole number of bytes such as 65536 or 64KiB; allowed is %s: %w", s.Name, value, s.Range, ErrInvalidSetting)
-	}
-	if !ok || n < s.min || n > s.max || s.odd && n%2 == 0 {
-		return "", s.refuse(value)
-	}
-	return strconv.FormatInt(n, 10), nil
-}
-
-func (s Setting) refuse(value string) error {
-	return fmt.Errorf("setting %s=%q, allowed is %s: %w", s.Name, value, s.Range, ErrInvalidSetting)
-}
-
-// effective turns the canonical settings of a topic that was made at a feature level into what its replicas are configured with.
-func effective(chosen map[string]string, made id.Level) partitions.Settings {
-	e := partitions.Settings{
-		MaxBatchBytes: defaultMaxMessageBytes, AppendTime: chosen[timestampType] == appendTime,
-		Retention: partitions.Retention{Millis: max(0, number(chosen, retentionMillis)), Bytes: max(0, number(chosen, retentionBytes))},
-	}
-	if n := number(chosen, maxMessageBytes); n != 0 {
-		e.MaxBatchBytes = int(n)
-	}
-	switch n := number(chosen, mostAhead); {
-	case e.AppendTime:
-	case n != 0:
-		e.MostAhead = max(0, n)
-	case made >= RecordTimes:
-		e.MostAhead = defaultMostAhead
-	}
-	return e
-}
-
-// number returns the value of a setting that is one; 0 where it is not chosen.
-func number(chosen map[string]string, name string) int64 {
-	v, ok := chosen[name]
-	if !ok {
-		return 0
-	}
-	n, err := strconv.ParseInt(v, 10, 64)
-	if err != nil {
-		panic(&partitions.InvariantError{Invariant: "a stored setting is canonical", Got: v, Want: "a number"})
-	}
-	return n
-}
-
-// wantedReplicas returns how many replicas canonical settings choose; 0 if they leave it open.
-func wantedReplicas(chosen map[string]string) int { return int(number(chosen, replicas)) }
-
-// ReplicasUnset is how many replicas a partition has in a cluster of so many brokers where nobody has chosen: one while there are no three
-// brokers, else three.
-func ReplicasUnset(brokers int) int {
-	if brokers < 3 {
-		return 1
-	}
-	return 3
-}
-
-// values describes the settings of a topic that was made at a feature level.
-func values(chosen map[string]string, made id.Level) []Value {
-	all := make([]Value, len(table))
-	for i, s := range table {
-		if made < s.since && s.earlier != "" {
-			s.Default = s.earlier
-		}
-		v, ok := chosen[s.Name]
-		if !ok {
-			v = s.Default
-		}
-		all[i] = Value{Setting: s, Value: v, Chosen: ok}
+		all[i] = v
 	}
 	return all
 }
 
-// settingNames lists every name of a setting that is known, built or not.
-func settingNames() []string {
-	names := slices.Clone(unbuilt)
-	for _, s := range table {
-		names = append(names, s.Name)
+// Canonical validates a value and returns it in the form in which it is stored.
+func (s *Setting) Canonical(value string) (string, error) { return s.canonical(value, NewestLevel) }
+
+func (s *Setting) canonical(value string, level id.Level) (string, error) {
+	if len(value) > MaxValueBytes && level >= KafkaParity {
+		return "", fmt.Errorf("the value of %s has %d bytes: must be at most %d: %w", s.Name, len(value), MaxValueBytes, ErrInvalidSetting)
 	}
-	return names
+	parsed, ok := s.parse(value, level)
+	if !ok {
+		hint := ""
+		if _, whole := parseCount(value, s.Unit); !whole && s.Unit == "bytes" {
+			hint = ", as a whole number of bytes such as 65536 or 64KiB"
+		}
+		return "", fmt.Errorf("invalid value %q for %s: must be %s%s: %w", value, s.Name, s.Range, hint, ErrInvalidSetting)
+	}
+	if s.check != nil {
+		if err := s.check(parsed); err != nil {
+			return "", fmt.Errorf("invalid value %q for %s: %v: %w", value, s.Name, err, ErrInvalidSetting)
+		}
+	}
+	if r := s.released; r != nil && level < KafkaParity {
+		n, ok := parseCount(value, s.Unit)
+		if !(ok && r.min <= n && n <= r.max || r.unlimited && strings.TrimSpace(value) == unlimited) {
+			return "", needsLevel(fmt.Sprintf("%s=%s", s.Name, parsed), KafkaParity, level)
+		}
+	}
+	return parsed, nil
+}
+
+// parse returns the canonical form of a value, and reports whether it has the setting's type and
+// lies in its range.
+func (s *Setting) parse(value string, level id.Level) (string, bool) {
+	if level >= KafkaParity { // released brokers refuse a word with spaces around it
+		value = strings.TrimSpace(value)
+	}
+	switch s.Type {
+	case TypeBoolean:
+		return matchWord([]string{"true", "false"}, value)
+	case TypeString:
+		return matchWord(s.words, value)
+	case TypeList:
+		return s.parseList(value)
+	case TypeDouble:
+		f, err := strconv.ParseFloat(value, 64)
+		return formatDouble(f), err == nil && float64(s.min) <= f && f <= float64(s.max)
+	}
+	n, ok := parseCount(value, s.Unit)
+	if !ok { // a negative number has no unit
+		var err error
+		n, err = strconv.ParseInt(strings.TrimSpace(value), 10, 64)
+		ok = err == nil
+	}
+	return strconv.FormatInt(n, 10), ok && s.min <= n && n <= s.max
+}
+
+// parseList keeps the order of a list's items. A list of known words loses its duplicates.
+func (s *Setting) parseList(value string) (string, bool) {
+	var items []string
+	for _, item := range SplitList(value) {
+		item, ok := matchWord(s.words, item)
+		if !ok {
+			return "", false
+		}
+		if s.words == nil || !slices.Contains(items, item) {
+			items = append(items, item)
+		}
+	}
+	return strings.Join(items, ","), true
+}
+
+// SplitList returns the items of a comma-separated list, without surrounding spaces.
+func SplitList(value string) []string {
+	if strings.TrimSpace(value) == "" {
+		return nil
+	}
+	items := strings.Split(value, ",")
+	for i := range items {
+		items[i] = strings.TrimSpace(items[i])
+	}
+	return items
+}
+
+// matchWord returns the word that equals value, ignoring case. Without words any value matches.
+func matchWord(words []string, value string) (string, bool) {
+	for _, w := range words {
+		if strings.EqualFold(w, value) {
+			return w, true
+		}
+	}
+	return value, words == nil
+}
+
+// formatDouble formats a ratio as Kafka reports it: 1.0, 0.5, 1.0E-5.
+func formatDouble(f float64) string {
+	digits, exponent := strconv.FormatFloat(f, 'f', -1, 64), ""
+	if f != 0 && math.Abs(f) < 1e-3 {
+		digits, exponent, _ = strings.Cut(strconv.FormatFloat(f, 'E', -1, 64), "E-")
+		exponent = "E-" + strings.TrimLeft(exponent, "0")
+	}
+	if !strings.Contains(digits, ".") {
+		digits += ".0"
+	}
+	return digits + exponent
+}
+
+// Constructors of table rows. They describe settings that came with KafkaParity.
+
+// integer describes a 32-bit setting.
+func integer(name, unit string, standard, minimum, maximum int64, description string) Setting {
+	s := long(name, unit, standard, minimum, description)
+	s.Type, s.max, s.Range = TypeInt, maximum, fmt.Sprintf("%d to %d", minimum, maximum)
+	return s
+}
+
+// long describes a 64-bit setting.
+func long(name, unit string, standard, minimum int64, description string) Setting {
+	return Setting{
+		Name: name, Type: TypeLong, Unit: unit, Range: fmt.Sprintf("%d or more", minimum), Default: strconv.FormatInt(standard, 10),
+		Description: description, min: minimum, max: math.MaxInt64, since: KafkaParity,
+	}
+}
+
+func boolean(name string, standard bool, description string) Setting {
+	return Setting{
+		Name: name, Type: TypeBoolean, Unit: "boolean", Range: "true or false", Default: strconv.FormatBool(standard),
+		Description: description, since: KafkaParity,
+	}
+}
+
+// choice describes a setting that is one of some words, the first by default, or any text if there
+// are none.
+func choice(name, description string, words ...string) Setting {
+	s := Setting{Name: name, Type: TypeString, Unit: "name", Range: "any text", Description: description, words: words, since: KafkaParity}
+	if last := len(words) - 1; last > 0 {
+		s.Default, s.Range = words[0], strings.Join(words[:last], ", ")+" or "+words[last]
+	}
+	return s
+}
+
+// from names the cluster-wide setting that supplies the default.
+func (s Setting) from(synonym string) Setting {
+	s.Synonym = synonym
+	return s
+}
+
+// checked adds a rule.
+func (s Setting) checked(check func(string) error) Setting {
+	s.check = check
+	return s
+}
+
+// common has tables always show the setting.
+func (s Setting) common() Setting {
+	s.Common = true
+	return s
 }

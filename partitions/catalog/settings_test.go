@@ -3,6 +3,7 @@ package catalog
 import (
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,7 +11,6 @@ import (
 	"troupe/partitions/id"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
 func TestSettingsAreCanonical(t *testing.T) {
@@ -23,6 +23,16 @@ func TestSettingsAreCanonical(t *testing.T) {
 			t.Errorf("%q: %q, %v, want %q", in, got["max.message.bytes"], err, want)
 		}
 	}
+	for _, c := range [][3]string{ // as Kafka 4.4 reads them back
+		{"cleanup.policy", "delete, compact", "delete,compact"}, {"cleanup.policy", "compact,compact", "compact"}, {"cleanup.policy", "", ""},
+		{"retention.ms", " +007 ", "7"}, {"retention.bytes", "-5", "-5"}, {"preallocate", "TRUE", "true"},
+		{"min.cleanable.dirty.ratio", ".50", "0.5"}, {"min.cleanable.dirty.ratio", "1", "1.0"}, {"min.cleanable.dirty.ratio", "1e-5", "1.0E-5"},
+		{"leader.replication.throttled.replicas", "0:1, 0:1", "0:1,0:1"},
+	} {
+		if got, err := canonical(map[string]string{c[0]: c[1]}, NewestLevel); err != nil || got[c[0]] != c[2] {
+			t.Errorf("%s=%q: %q, %v, want %q", c[0], c[1], got[c[0]], err, c[2])
+		}
+	}
 	got, err := canonical(map[string]string{"message.timestamp.type": "logappendtime", "replicas": "1"}, NewestLevel)
 	if d := cmp.Diff(map[string]string{"message.timestamp.type": "LogAppendTime", "replicas": "1"}, got); d != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, d)
@@ -31,26 +41,26 @@ func TestSettingsAreCanonical(t *testing.T) {
 
 func TestSettingsAreRefusedWithASentence(t *testing.T) {
 	for _, c := range []struct{ name, value, sentence string }{
-		{"max.message.bytes", "1023", "1KiB to 4MiB"},
-		{"max.message.bytes", "4194305", "1KiB to 4MiB"},
-		{"max.message.bytes", "5MiB", "1KiB to 4MiB"},
-		{"max.message.bytes", "1.5MiB", "1KiB to 4MiB"},
-		{"max.message.bytes", "64K", "no whole number of bytes such as 65536 or 64KiB; allowed is 1KiB to 4MiB"},
-		{"max.message.bytes", "-1", "1KiB to 4MiB"},
-		{"max.message.bytes", "9223372036854775807TiB", "1KiB to 4MiB"},
-		{"max.message.bytes", "", "1KiB to 4MiB"},
+		{"max.message.bytes", "2GiB", "must be 0 to 2147483647"},
+		{"max.message.bytes", "1.5MiB", "a whole number of bytes"},
+		{"max.message.bytes", "64K", "a whole number of bytes such as 65536 or 64KiB"},
+		{"max.message.bytes", "-1", "0 to 2147483647"},
+		{"max.message.bytes", "9223372036854775807TiB", "0 to 2147483647"},
+		{"max.message.bytes", "", "0 to 2147483647"},
 		{"message.timestamp.type", "Now", "CreateTime or LogAppendTime"},
-		{"replicas", "2", "allowed is 1, 3 or 5"},
-		{"replicas", "7", "allowed is 1, 3 or 5"},
-		{"replicas", "1B", "allowed is 1, 3 or 5"},
-		{"message.timestamp.after.max.ms", "0", "or -1 for no bound"},
-		{"retention.ms", "0", "or -1 for ever"},
-		{"retention.ms", "-2", "or -1 for ever"},
-		{"retention.ms", "7 years", "or -1 for ever"},
-		{"retention.bytes", "0", "or -1 for no bound"},
-		{"segment.bytes", "1MiB", "4MiB or more"},
-		{"segment.bytes", "-1", "4MiB or more"},
-		{"cleanup.policy", "compact", "cleanup.policy has no effect yet"},
+		{"replicas", "2", "must be 1, 3 or 5"},
+		{"replicas", "7", "must be 1, 3 or 5"},
+		{"replicas", "1B", "must be 1, 3 or 5"},
+		{"retention.ms", "-2", "or -1 for no limit"},
+		{"retention.ms", "7 years", "or -1 for no limit"},
+		{"segment.bytes", "1048575", "1MiB or more"},
+		{"cleanup.policy", "compact,", "delete, compact, both or none"},
+		{"compression.gzip.level", "0", "1 to 9, or -1"},
+		{"min.cleanable.dirty.ratio", "NaN", "0 to 1"},
+		{"preallocate", "yes", "true or false"},
+		{"remote.storage.enable", "true", "no tiered storage"},
+		{"leader.replication.throttled.replicas", "*,0:1", "PARTITION:BROKER"},
+		{"leader.replication.throttled.replicas", strings.Repeat("0:1,", 9000), "at most 32767"},
 		{"max.mesage.bytes", "1", "nearest: max.message.bytes"},
 		{"retention.m", "1", "nearest: retention.ms"},
 		{strings.Repeat("y", 1000), "1", "unknown setting"},
@@ -71,19 +81,34 @@ func TestEffectiveSettings(t *testing.T) {
 	if d := cmp.Diff(partitions.Settings{MaxBatchBytes: 2048, AppendTime: true}, chosen.Effective()); d != "" {
 		t.Errorf("chosen (-want +got):\n%s", d)
 	}
-	want := []Value{
-		{Setting: table[0], Value: "2048", Chosen: true},
-		{Setting: table[1], Value: "-1"},
-		{Setting: table[2], Value: "LogAppendTime", Chosen: true},
-		{Setting: table[3], Value: "3"},
-		{Setting: table[4], Value: "-1"},
-		{Setting: table[5], Value: "-1"},
-		{Setting: table[6], Value: "1073741824"},
-		{Setting: table[7], Value: "604800000"},
+	for name, want := range map[string]Value{
+		"max.message.bytes": {Value: "2048", Chosen: true}, "message.timestamp.after.max.ms": {Value: "-1"}, "replicas": {Value: "3"},
+		"retention.ms": {Value: "-1"}, "segment.bytes": {Value: "1073741824"}, "min.insync.replicas": {Value: "2"},
+	} {
+		if got := valueOf(chosen.Values(), name); got.Value != want.Value || got.Chosen != want.Chosen {
+			t.Errorf("%s: %+v, want %+v", name, got, want)
+		}
 	}
-	want[1].Default = "-1"
-	if d := cmp.Diff(want, chosen.Values(), cmpopts.IgnoreUnexported(Setting{})); d != "" {
-		t.Errorf("values (-want +got):\n%s", d)
+}
+
+func valueOf(all []Value, name string) Value {
+	return all[slices.IndexFunc(all, func(v Value) bool { return v.Name == name })]
+}
+
+// Released brokers apply the same commands below KafkaParity, and refuse these values.
+func TestWiderRangesWaitForTheirLevel(t *testing.T) {
+	for _, c := range [][2]string{
+		{"max.message.bytes", "1023"}, {"max.message.bytes", "4194305"}, {"message.timestamp.after.max.ms", "0"},
+		{"retention.ms", "0"}, {"retention.ms", "-01"}, {"retention.bytes", "0"}, {"retention.bytes", "-2"}, {"segment.bytes", "1MiB"},
+		{"segment.ms", "59999"}, {"cleanup.policy", "delete"}, {"message.timestamp.type", " CreateTime"},
+	} {
+		given := map[string]string{c[0]: c[1]}
+		if _, err := canonical(given, Access); !errors.Is(err, ErrInvalidSetting) {
+			t.Errorf("%v at level %d: %v", given, Access, err)
+		}
+		if _, err := canonical(given, KafkaParity); err != nil {
+			t.Errorf("%v: %v", given, err)
+		}
 	}
 }
 
@@ -121,8 +146,8 @@ func TestMostAheadFollowsWhenTheTopicWasMade(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := restored.State().Topic(id.Topic(c.name))
-		if e := got.Effective(); e.MostAhead != c.want || got.Values()[1].Value != c.shown {
-			t.Errorf("%+v: %d, shown as %s", c, e.MostAhead, got.Values()[1].Value)
+		if e := got.Effective(); e.MostAhead != c.want || valueOf(got.Values(), mostAhead).Value != c.shown {
+			t.Errorf("%+v: %d, shown as %s", c, e.MostAhead, valueOf(got.Values(), mostAhead).Value)
 		}
 	}
 	s.want(AlterTopic{Topic: s.fold.State().Topic("new").ID, Set: map[string]string{timestampType: appendTime}}, nil)
@@ -132,32 +157,46 @@ func TestMostAheadFollowsWhenTheTopicWasMade(t *testing.T) {
 }
 
 func TestRetentionSettings(t *testing.T) {
+	type kept = partitions.Retention
 	for _, c := range []struct {
-		age, bytes string
-		want       partitions.Retention
+		policy, age, bytes string
+		want               kept
 	}{
-		{"7d", "1GiB", partitions.Retention{Millis: 604_800_000, Bytes: 1 << 30}},
-		{" 36 H ", "500", partitions.Retention{Millis: 129_600_000, Bytes: 500}},
-		{"1500ms", "-1", partitions.Retention{Millis: 1500}},
-		{"-1", "1MiB", partitions.Retention{Bytes: 1 << 20}},
-		{"9223372036854775807", "-1", partitions.Retention{Millis: math.MaxInt64}}, // as Kafka's tools say for ever
+		{"delete", "7d", "1GiB", kept{ByAge: true, Millis: 604_800_000, BySize: true, Bytes: 1 << 30}},
+		{"delete", " 36 H ", "500", kept{ByAge: true, Millis: 129_600_000, BySize: true, Bytes: 500}},
+		{"delete", "1500ms", "-1", kept{ByAge: true, Millis: 1500}},
+		{"delete", "-1", "1MiB", kept{BySize: true, Bytes: 1 << 20}},
+		{"delete", "0", "0", kept{ByAge: true, BySize: true}},
+		{"delete", "9223372036854775807", "-2", kept{ByAge: true, Millis: math.MaxInt64}}, // as Kafka's tools say for ever
+		{"compact,delete", "-1", "-1", kept{}},
+		{"compact,delete", "1", "2", kept{ByAge: true, Millis: 1, BySize: true, Bytes: 2}},
+		{"compact", "1", "2", kept{}},
+		{"", "1", "2", kept{}},
 	} {
-		chosen, err := canonical(map[string]string{"retention.ms": c.age, "retention.bytes": c.bytes}, NewestLevel)
-		if got := effective(chosen, NewestLevel).Retention; got != c.want || err != nil {
-			t.Errorf("%q, %q: %+v, %v; want %+v", c.age, c.bytes, got, err, c.want)
+		chosen, err := canonical(map[string]string{CleanupPolicy: c.policy, RetentionMillis: c.age, RetentionBytes: c.bytes}, NewestLevel)
+		if got := (&Topic{Settings: chosen}).Effective().Retention; got != c.want || err != nil {
+			t.Errorf("%+v: %+v, %v", c, got, err)
 		}
 	}
 }
 
 func TestEveryDefaultIsAllowed(t *testing.T) {
-	last := ""
-	for _, s := range Settings() {
-		if got, err := s.canonical(s.Default); s.Default != "" && (err != nil || got != s.Default) {
-			t.Errorf("%s: default %q becomes %q, %v", s.Name, s.Default, got, err)
+	for _, table := range []settingTable{topicTable, clusterTable, groupTable} {
+		last := ""
+		for _, s := range table {
+			if got, err := s.Canonical(s.Default); s.Default != "" && (err != nil || got != s.Default) {
+				t.Errorf("%s: default %q becomes %q, %v", s.Name, s.Default, got, err)
+			}
+			if s.Name <= last {
+				t.Errorf("%s comes after %s", s.Name, last)
+			}
+			last = s.Name
 		}
-		if s.Name <= last {
-			t.Errorf("%s stands behind %s", s.Name, last)
+		if len(table) > maxSettingsInHand {
+			t.Errorf("a snapshot cannot hold all %d settings", len(table))
 		}
-		last = s.Name
+	}
+	if got := len(topicTable) - 1; got != 37 {
+		t.Errorf("%d topic settings besides replicas, Kafka 4.4 has 37", got)
 	}
 }

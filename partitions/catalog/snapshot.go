@@ -13,10 +13,11 @@ import (
 //
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	| format  | version | cluster | epoch | level   | next topic | next replica | next producer | topics | doomed | nodes |
-//	| u8 = 7  | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
+//	| u8 = 8  | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	topics      uvarint n, n × topic, ids ascending
-//	topic       id uvarint | name string | created varint | level uvarint | settings | partitions: uvarint n, n × assignment
+//	topic       id uvarint | name string | created varint | level uvarint | inherits retention u8 | legacy policy u8
+//	            | settings | partitions: uvarint n, n × assignment
 //	assignment  founders | replicas | leaving | ruined: uvarint n, n × uvarint replica | version varint | settled varint
 //	            | recoveries: uvarint n, n × recovery | fresh uvarint
 //	            founders, replicas, leaving: uvarint n, n × placed
@@ -25,9 +26,11 @@ import (
 //	nodes       uvarint n, n × (node u64 | state u8 | rack string | level uvarint | number uvarint | listener), ids ascending
 //	            | next number uvarint
 //	security    uvarint n, n × (name string | since varint | credentials), names ascending | rules, ascending; behind the nodes
+//	configs     cluster: settings | brokers, groups: uvarint n, n × (name string | settings), names ascending; behind the security
 //	placed      replica uvarint | node u64
 //
-// Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 7 is written from feature level Access on, and
+// Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 8 is written from feature level KafkaParity on.
+// Format 7, which ends with the security and lacks a topic's two flags, is written from Access on, and
 // format 6, which has no security, from NodeLevels on. Formats 3 to 5, which have no levels (a topic's neither), numbers or listeners, are
 // written below that: brokers of the first release read them. Format 4 has no fresh, and is written where that is 0 everywhere: while no new
 // replica is on its way. Format 3 has no epoch either, and is written where that is 0, too: only a recovered catalog is closed to brokers
@@ -35,6 +38,7 @@ import (
 // format 2 has no recoveries, and format 1 ends an assignment with replicas, and the snapshot with doomed: its one node is the
 // catalog's founder.
 const (
+	snapshotFormatParity  = 8
 	snapshotFormatAccess  = 7
 	snapshotFormatLevel   = 6
 	snapshotFormatFresh   = 5
@@ -50,6 +54,8 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format is the oldest one that can tell the state.
 func (s *State) format() byte {
 	switch {
+	case s.Level >= KafkaParity:
+		return snapshotFormatParity
 	case s.Level >= Access:
 		return snapshotFormatAccess
 	case s.Level >= NodeLevels:
@@ -103,6 +109,9 @@ func (s *State) encode() []byte {
 	if format >= snapshotFormatAccess {
 		b = s.Security.encode(b)
 	}
+	if format >= snapshotFormatParity {
+		b = s.encodeSettings(b)
+	}
 	return b
 }
 
@@ -112,6 +121,9 @@ func (t *Topic) encode(b []byte, format byte) []byte {
 	b = binary.AppendVarint(b, int64(t.Created))
 	if format >= snapshotFormatLevel {
 		b = binary.AppendUvarint(b, uint64(t.Level))
+	}
+	if format >= snapshotFormatParity {
+		b = appendBool(appendBool(b, t.InheritsRetention), t.LegacyPolicy)
 	}
 	b = appendSettings(b, t.Settings)
 	b = binary.AppendUvarint(b, uint64(len(t.Partitions)))
@@ -153,12 +165,14 @@ func appendPlaced(b []byte, p partitions.Placed) []byte {
 // decodeState reads a snapshot as a program does that knows the feature levels up to one.
 func decodeState(b []byte, knows id.Level) (*State, error) {
 	r := &reader{rest: b}
-	format, newest := r.byte(), byte(snapshotFormatAccess)
+	format, newest := r.byte(), byte(snapshotFormatParity)
 	switch {
 	case knows < NodeLevels:
 		newest = snapshotFormatFresh
 	case knows < Access:
 		newest = snapshotFormatLevel
+	case knows < KafkaParity:
+		newest = snapshotFormatAccess
 	}
 	switch {
 	case !r.bad && format > newest:
@@ -201,6 +215,9 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 	if format >= snapshotFormatAccess {
 		s.Security = decodeSecurity(r)
 	}
+	if format >= snapshotFormatParity {
+		s.decodeSettings(r)
+	}
 	if format > snapshotFormatSettled && s.format() != format { // what an older one can tell has one encoding
 		r.fail()
 	}
@@ -215,7 +232,13 @@ func decodeTopic(r *reader, format byte) *Topic {
 	if format >= snapshotFormatLevel {
 		t.Level = r.level()
 	}
+	if format >= snapshotFormatParity {
+		t.InheritsRetention, t.LegacyPolicy = r.bool(), r.bool()
+	}
 	t.Settings = r.settings()
+	if format < snapshotFormatParity {
+		t.LegacyPolicy = hasSentinel(t.Settings)
+	}
 	t.Partitions = list(r, 2, func() Assignment {
 		a := Assignment{Founders: decodePlacement(r), Replicas: decodePlacement(r)}
 		if format != snapshotFormatOld {

@@ -1,0 +1,54 @@
+package kafka
+
+import (
+	"maps"
+	"slices"
+
+	"troupe/partitions/catalog"
+)
+
+// Until a cluster reaches catalog.KafkaParity it stores only the settings that released brokers
+// know, and encodes cleanup.policy in retention.bytes. Topics keep that encoding afterwards until a
+// user chooses their policy: see catalog/legacy_policy.go.
+
+// choosesPolicy reports whether a request decides the cleanup policy of a topic. An AlterConfigs
+// must repeat every setting, so repeating the policy that it was shown decides nothing.
+func (a alteration) choosesPolicy(command catalog.AlterTopic, own map[string]string) bool {
+	policy, set := command.Set[catalog.CleanupPolicy]
+	if set && a.replace {
+		items := slices.Compact(slices.Sorted(slices.Values(catalog.SplitList(policy))))
+		return !slices.Equal(items, catalog.SplitList(own[catalog.CleanupPolicy]))
+	}
+	return set || slices.Contains(command.Unset, catalog.CleanupPolicy)
+}
+
+// keepLegacyPolicy rewrites a command so that it leaves the topic in the legacy encoding.
+func keepLegacyPolicy(command *catalog.AlterTopic, t *catalog.Topic, state *catalog.State) error {
+	wanted := t.KafkaSettings()
+	for _, name := range command.Unset {
+		delete(wanted, name)
+	}
+	maps.Copy(wanted, command.Set)
+	stored, err := catalog.LegacySettings(wanted, len(t.Partitions[0].Replicas), state.Level)
+	if err != nil {
+		return err
+	}
+	command.Set, command.Unset = stored, nil
+	for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
+		if _, stays := stored[name]; !stays && name != replicasSetting {
+			command.Unset = append(command.Unset, name)
+		}
+	}
+	return nil
+}
+
+// createLegacy rewrites a command for a cluster below catalog.KafkaParity, where no topic can
+// inherit the default retention: it becomes a setting of the topic.
+func createLegacy(command *catalog.CreateTopic, replicas int, state *catalog.State) (err error) {
+	if _, given := command.Settings[catalog.RetentionMillis]; !given && state.Level >= catalog.Retention {
+		command.Settings[catalog.RetentionMillis] = catalog.DefaultRetention
+	}
+	command.InheritsRetention = false
+	command.Settings, err = catalog.LegacySettings(command.Settings, replicas, state.Level)
+	return err
+}

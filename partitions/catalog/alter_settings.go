@@ -1,0 +1,187 @@
+package catalog
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"troupe/partitions/sorted"
+)
+
+// Scope is what an AlterSettings command applies to. The values are stored and never change.
+type Scope uint8
+
+// The scopes of settings other than a topic's.
+const (
+	ScopeCluster Scope = 1
+	ScopeBroker  Scope = 2
+	ScopeGroup   Scope = 3
+)
+
+// Limits of the settings of brokers and groups.
+const (
+	// MaxConfigured limits how many brokers, and how many groups, have settings of their own.
+	MaxConfigured = 10_000
+	// maxScopedBytes limits the name of such a group, and each of these values.
+	maxScopedBytes = 255
+)
+
+// AlterSettings is a command that sets and removes settings of the cluster, a broker or a group.
+type AlterSettings struct {
+	Scope Scope
+	Name  string // the broker's number in decimal, or the group's name; empty for the cluster
+	Set   map[string]string
+	Unset []string // in any order
+}
+
+// String names what the command applies to.
+func (c AlterSettings) String() string {
+	switch c.Scope {
+	case ScopeBroker:
+		return "broker " + c.Name
+	case ScopeGroup:
+		return fmt.Sprintf("group %q", c.Name)
+	}
+	return "the cluster"
+}
+
+// Settings returns the settings that exist in a scope, ordered by name. Do not modify them.
+func (s Scope) Settings() []Setting { return s.table() }
+
+func (s Scope) table() settingTable {
+	switch s {
+	case ScopeCluster:
+		return clusterTable
+	case ScopeBroker:
+		return brokerTable
+	case ScopeGroup:
+		return groupTable
+	}
+	return nil
+}
+
+// Stored returns the settings that were set on the cluster, a broker or a group. Do not modify them.
+func (s *State) Stored(scope Scope, name string) map[string]string {
+	switch scope {
+	case ScopeBroker:
+		return s.BrokerSettings.At(name)
+	case ScopeGroup:
+		return s.GroupSettings.At(name)
+	}
+	return s.ClusterSettings
+}
+
+// ScopedValues describes every setting of the cluster, a broker or a group, ordered by name.
+func (s *State) ScopedValues(scope Scope, name string) []Value {
+	return scope.table().values(s.Stored(scope, name), nil)
+}
+
+// Check returns the error with which the given state would refuse the command's settings, or nil.
+func (c AlterSettings) Check(s *State) error {
+	_, err := c.result(s)
+	return err
+}
+
+// result returns the settings that the command leaves.
+func (c AlterSettings) result(s *State) (map[string]string, error) {
+	if !validScope(c.Scope, c.Name) {
+		return nil, fmt.Errorf("%q is not a valid broker number or group name: %w", c.Name, ErrInvalidSetting)
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
+		if c.Scope == ScopeBroker && brokerTable.lookup(name) == nil && clusterTable.lookup(name) != nil {
+			return nil, fmt.Errorf("%s must be the same on all brokers: set it for the cluster (--entity-default): %w", name, ErrInvalidSetting)
+		}
+		if n := len(c.Set[name]); n > maxScopedBytes {
+			return nil, fmt.Errorf("the value of %s has %d bytes: must be at most %d: %w", name, n, maxScopedBytes, ErrInvalidSetting)
+		}
+	}
+	stored := s.Stored(c.Scope, c.Name)
+	settings, err := c.Scope.table().altered(stored, c.Set, c.Unset, s.Level)
+	switch {
+	case err != nil:
+	case c.Scope == ScopeCluster:
+		err = checkClusterSettings(settings)
+	case stored == nil && settings != nil && s.configured(c.Scope).Len() >= MaxConfigured:
+		err = fmt.Errorf("%d others have settings, which is the limit; remove some first: %w", MaxConfigured, ErrInvalidSetting)
+	case c.Scope == ScopeGroup:
+		err = checkGroupSettings(settings)
+	}
+	return settings, err
+}
+
+func validScope(scope Scope, name string) bool {
+	switch scope {
+	case ScopeCluster:
+		return name == ""
+	case ScopeBroker:
+		n, err := strconv.ParseUint(name, 10, 31)
+		return err == nil && strconv.FormatUint(n, 10) == name
+	case ScopeGroup:
+		return name != "" && len(name) <= maxScopedBytes
+	}
+	return false
+}
+
+// configured returns the map that holds the settings of brokers or of groups.
+func (s *State) configured(scope Scope) *sorted.Map[string, map[string]string] {
+	if scope == ScopeBroker {
+		return &s.BrokerSettings
+	}
+	return &s.GroupSettings
+}
+
+func (c AlterSettings) apply(next *State) (Result, error) {
+	settings, err := c.result(next)
+	if err != nil {
+		return Result{}, err
+	}
+	switch all := next.configured(c.Scope); {
+	case c.Scope == ScopeCluster:
+		next.setClusterSettings(settings)
+	case settings == nil:
+		*all = all.Without(c.Name)
+	default:
+		*all = all.With(c.Name, settings)
+	}
+	return Result{}, nil
+}
+
+func (AlterSettings) kind() commandKind { return kindAlterSettings }
+
+func (c AlterSettings) encode(b []byte) []byte {
+	return appendNames(appendSettings(appendString(append(b, byte(c.Scope)), c.Name), c.Set), c.Unset)
+}
+
+func decodeAlterSettings(r *reader) Command {
+	return AlterSettings{Scope: Scope(r.byte()), Name: r.string(), Set: r.settings(), Unset: r.names()}
+}
+
+// encodeSettings appends the settings of the cluster, the brokers and the groups to a snapshot.
+func (s *State) encodeSettings(b []byte) []byte {
+	b = appendSettings(b, s.ClusterSettings)
+	for _, scope := range []Scope{ScopeBroker, ScopeGroup} {
+		b = binary.AppendUvarint(b, uint64(s.configured(scope).Len()))
+		for name, settings := range s.configured(scope).All() {
+			b = appendSettings(appendString(b, name), settings)
+		}
+	}
+	return b
+}
+
+// decodeSettings reads what encodeSettings wrote. The state must have its topics already.
+func (s *State) decodeSettings(r *reader) {
+	s.setClusterSettings(r.settings())
+	for _, scope := range []Scope{ScopeBroker, ScopeGroup} {
+		all, last := s.configured(scope), ""
+		for range r.count(3) {
+			name, settings := r.string(), r.settings()
+			if name <= last || settings == nil {
+				r.fail()
+				return
+			}
+			*all, last = all.With(name, settings), name
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package catalog
+
+import (
+	"bytes"
+	"maps"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+type settings = map[string]string
+
+// restored returns the state that a snapshot of the fold restores.
+func restored(t *testing.T, f *Fold) *State {
+	t.Helper()
+	again := NewFold()
+	if err := again.Restore(f.Snapshot()); err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Equal(again.Snapshot(), f.Snapshot()) {
+		t.Fatal("the restored state has another snapshot")
+	}
+	return again.State()
+}
+
+func TestOnlyNewKafkaTopicsInheritRetention(t *testing.T) {
+	s := booted(t)
+	s.want(Raise{Level: Access}, nil)
+	s.want(topic("released", 1), nil)
+	inheriting := topic("kafka", 1)
+	inheriting.InheritsRetention = true
+	defaults := AlterSettings{Scope: ScopeCluster, Set: settings{"log.retention.ms": "1h", "message.max.bytes": "5000"}}
+	s.want(inheriting, ErrLevel)
+	s.want(defaults, ErrLevel)
+	s.want(Raise{Level: KafkaParity}, nil)
+	s.want(topic("native", 1), nil)
+	s.want(inheriting, nil)
+	check := func(name id.Topic, millis int64, batchBytes int) {
+		t.Helper()
+		for _, state := range []*State{s.fold.State(), restored(t, s.fold)} {
+			got := state.Topic(name).Effective()
+			if want := (partitions.Retention{ByAge: millis > 0, Millis: millis}); got.Retention != want || got.MaxBatchBytes != batchBytes {
+				t.Errorf("%s: %+v, want %+v and batches of %d bytes", name, got, want, batchBytes)
+			}
+		}
+	}
+	check("released", 0, 1048576)
+	check("native", 0, 1048588)
+	check("kafka", 604_800_000, 1048588)
+
+	s.want(defaults, nil)
+	inheriting.Name = "later"
+	s.want(inheriting, nil)
+	check("released", 0, 5000)
+	check("native", 0, 5000)
+	check("kafka", 3_600_000, 5000)
+	check("later", 3_600_000, 5000)
+	check(Name, 0, 1048576)
+
+	s.want(AlterTopic{Topic: s.fold.State().Topic("later").ID, Set: settings{RetentionMillis: "-1"}}, nil)
+	s.want(AlterSettings{Scope: ScopeCluster, Unset: []string{"log.retention.ms", "message.max.bytes"}}, nil)
+	check("kafka", 604_800_000, 1048588)
+	check("later", 0, 1048588)
+}
+
+func TestUpgradeKeepsTheSentinel(t *testing.T) {
+	for _, c := range []struct {
+		about  string
+		alter  AlterTopic
+		stored settings
+		shown  settings
+	}{
+		{"another setting", AlterTopic{Set: settings{"flush.ms": "1"}},
+			settings{RetentionBytes: sentinel, "flush.ms": "1"}, settings{CleanupPolicy: "compact", "flush.ms": "1"}},
+		{"a retention time", AlterTopic{Set: settings{RetentionMillis: "5"}},
+			settings{RetentionBytes: sentinel, RetentionMillis: "5"}, settings{CleanupPolicy: "compact,delete", RetentionMillis: "5"}},
+		{"the policy", AlterTopic{Set: settings{CleanupPolicy: "compact"}}, settings{CleanupPolicy: "compact"}, nil},
+		{"the default policy", AlterTopic{Unset: []string{CleanupPolicy}}, nil, nil},
+		{"the policy and the number", AlterTopic{Set: settings{CleanupPolicy: "delete", RetentionBytes: sentinel}},
+			settings{CleanupPolicy: "delete", RetentionBytes: sentinel}, nil},
+		{"a size", AlterTopic{Set: settings{RetentionBytes: "5"}}, settings{RetentionBytes: "5"}, nil},
+	} {
+		s := booted(t)
+		s.want(Raise{Level: Access}, nil)
+		create := topic("old", 1)
+		create.Settings = settings{RetentionBytes: sentinel}
+		c.alter.Topic = s.want(create, nil).Topic.ID
+		if !restored(t, s.fold).Topic("old").LegacyPolicy {
+			t.Fatal("a released snapshot loses the policy")
+		}
+		s.want(Raise{Level: KafkaParity}, nil)
+		create.Name = "new"
+		if got := s.want(create, nil).Topic.KafkaSettings(); !maps.Equal(got, create.Settings) {
+			t.Fatalf("a new topic with that number is shown as %v", got)
+		}
+		s.want(c.alter, nil)
+		got := restored(t, s.fold).Topic("old")
+		if c.shown == nil {
+			c.shown = c.stored
+		}
+		if !maps.Equal(got.Settings, c.stored) || !maps.Equal(got.KafkaSettings(), c.shown) {
+			t.Errorf("setting %s: stored %v, shown %v; want %v, %v", c.about, got.Settings, got.KafkaSettings(), c.stored, c.shown)
+		}
+	}
+}
+
+func TestSettingsOfBrokersAndGroups(t *testing.T) {
+	s := booted(t)
+	s.want(Raise{Level: KafkaParity}, nil)
+	for _, c := range []AlterSettings{
+		{Scope: ScopeCluster, Set: settings{LeaderThrottledRate: "1000"}},
+		{Scope: ScopeBroker, Name: "2", Set: settings{LeaderThrottledRate: "2kB"}},
+		{Scope: ScopeGroup, Name: "g", Set: settings{GroupSessionTimeout: "50s"}},
+		{Scope: ScopeGroup, Name: "gone", Set: settings{GroupSessionTimeout: "50s"}},
+		{Scope: ScopeGroup, Name: "gone", Unset: []string{GroupSessionTimeout}},
+	} {
+		s.want(c, nil)
+	}
+	for _, c := range []AlterSettings{
+		{Scope: 9, Set: settings{LeaderThrottledRate: "1"}},
+		{Scope: ScopeBroker, Name: "02", Set: settings{LeaderThrottledRate: "1"}},
+		{Scope: ScopeBroker, Name: "2", Set: settings{"log.retention.ms": "1"}},
+		{Scope: ScopeCluster, Set: settings{MinInsyncReplicas: "3"}},
+		{Scope: ScopeCluster, Set: settings{"log.cleaner.min.compaction.lag.ms": "2", "log.cleaner.max.compaction.lag.ms": "1"}},
+		{Scope: ScopeGroup, Name: "g", Set: settings{GroupHeartbeatInterval: "50000"}},
+		{Scope: ScopeGroup, Name: "", Set: settings{GroupSessionTimeout: "50000"}},
+		{Scope: ScopeGroup, Name: "g"},
+	} {
+		s.want(c, ErrInvalidSetting)
+	}
+	state := restored(t, s.fold)
+	one, _ := state.BrokerNumber(1, LeaderThrottledRate)
+	two, _ := state.BrokerNumber(2, LeaderThrottledRate)
+	session, _ := state.GroupNumber("g", GroupSessionTimeout)
+	if d := cmp.Diff([]int64{1000, 2000, 50_000, 1}, []int64{one, two, session, int64(state.GroupSettings.Len())}); d != "" {
+		t.Errorf("rates, session timeout, groups with settings (-want +got):\n%s", d)
+	}
+}
+
+func TestMinInsyncReplicasNeedsNoMoreThanAMajority(t *testing.T) {
+	for _, c := range []struct {
+		wanted   int64
+		replicas int
+		ok       bool
+	}{{1, 1, true}, {2, 1, true}, {2, 3, true}, {3, 3, false}, {7, 3, false}, {3, 5, true}, {4, 5, false}} {
+		if err := checkMinInsync(c.wanted, c.replicas); (err == nil) != c.ok {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

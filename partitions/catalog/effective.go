@@ -1,0 +1,114 @@
+package catalog
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"strings"
+
+	"troupe/partitions"
+)
+
+// The value of a topic setting is the first of these that exists:
+//
+//  1. the value that was set on the topic (Topic.Settings);
+//  2. the value of the cluster-wide synonym (Topic.Inherited), which for the retention settings and
+//     the cleanup policy reaches only topics that inherit the default retention;
+//  3. the default, which may depend on how and when the topic was created.
+
+// Effective returns what a topic's settings mean for its partitions, defaults included.
+func (t *Topic) Effective() partitions.Settings {
+	e := partitions.Settings{MaxBatchBytes: int(t.number(maxMessageBytes)), AppendTime: t.value(timestampType) == appendTime}
+	if !e.AppendTime {
+		e.MostAhead = max(0, t.number(mostAhead))
+	}
+	if strings.Contains(t.value(CleanupPolicy), policyDelete) {
+		if n := t.number(RetentionMillis); n >= 0 {
+			e.Retention.ByAge, e.Retention.Millis = true, n
+		}
+		if n := t.number(RetentionBytes); n >= 0 && n < math.MaxInt64 {
+			e.Retention.BySize, e.Retention.Bytes = true, n
+		}
+	}
+	return e
+}
+
+// Replicas returns the replication factor that the topic's settings ask for, or 0 if there is none.
+func (t *Topic) Replicas() int { return wantedReplicas(t.Settings) }
+
+// replicationFactor returns the replication factor that the topic has, or is moving to.
+func (t *Topic) replicationFactor() int {
+	if len(t.Partitions) == 0 {
+		return t.Replicas()
+	}
+	return cmp.Or(t.Replicas(), len(t.Partitions[0].Replicas))
+}
+
+// Values describes every setting of the topic, in the order of Settings.
+func (t *Topic) Values() []Value {
+	all := topicTable.values(t.Settings, t.Inherited)
+	for i := range all {
+		v := &all[i]
+		v.Default = t.defaultOf(&v.Setting)
+		if !v.Chosen && !v.Inherited {
+			v.Value = v.Default
+		}
+		if v.Name == CleanupPolicy && t.LegacyPolicy {
+			v.Value = t.legacyPolicy()
+		}
+	}
+	return all
+}
+
+// value returns the value of a setting of the table.
+func (t *Topic) value(name string) string {
+	if v, ok := t.Settings[name]; ok {
+		return v
+	}
+	if v, ok := t.Inherited[name]; ok {
+		return v
+	}
+	return t.defaultOf(topicTable.lookup(name))
+}
+
+// defaultOf returns the value that a setting has for this topic if it is set nowhere.
+func (t *Topic) defaultOf(s *Setting) string {
+	switch {
+	case t.Level < s.changed:
+		return s.earlier
+	case s.Name == RetentionMillis && t.InheritsRetention:
+		return DefaultRetention
+	case s.Name == replicas && len(t.Partitions) > 0:
+		return strconv.Itoa(len(t.Partitions[0].Replicas))
+	case s.Name == MinInsyncReplicas:
+		return strconv.Itoa(t.replicationFactor()/2 + 1)
+	}
+	return s.Default
+}
+
+// number returns the value of an integer setting.
+func (t *Topic) number(name string) int64 { return storedNumber(t.value(name)) }
+
+// checkSettings applies the rules that involve more than one setting.
+func (t *Topic) checkSettings() error {
+	if err := checkCompactionLags(t.number(minCompactionLag), t.number(maxCompactionLag)); err != nil {
+		return err
+	}
+	return checkMinInsync(t.number(MinInsyncReplicas), t.replicationFactor())
+}
+
+// wantedReplicas returns the replication factor in canonical settings, or 0 if there is none.
+func wantedReplicas(settings map[string]string) int {
+	if v, ok := settings[replicas]; ok {
+		return int(storedNumber(v))
+	}
+	return 0
+}
+
+func storedNumber(v string) int64 {
+	n, err := strconv.ParseInt(v, 10, 64)
+	if err != nil {
+		panic(&partitions.InvariantError{Invariant: "a stored setting is canonical", Got: v, Want: "a number"})
+	}
+	return n
+}

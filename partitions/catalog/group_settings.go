@@ -1,0 +1,102 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+)
+
+// The names of the group settings that have an effect.
+const (
+	GroupSessionTimeout     = "consumer.session.timeout.ms"
+	GroupHeartbeatInterval  = "consumer.heartbeat.interval.ms"
+	GroupAssignmentInterval = "consumer.assignment.interval.ms"
+)
+
+// Why a group setting is stored without an effect.
+const (
+	untilShareGroups = "no effect until share groups are built"
+	noStreamsGroups  = "no effect: Kafka Streams uses the classic group protocol here"
+)
+
+// groupTable holds Kafka's group settings. Kafka's operators can widen the ranges of timeouts and
+// intervals with static settings; here the wide ranges always apply.
+var groupTable = newTable([]Setting{
+	sessionTimeout("consumer", "time without a heartbeat after which a member with group.protocol=consumer is removed").common(),
+	heartbeatInterval("consumer", "time between two heartbeats of a member with group.protocol=consumer").common(),
+	assignmentInterval("consumer", "min time between two computations of the group's assignment"),
+
+	sessionTimeout("share", untilShareGroups),
+	heartbeatInterval("share", untilShareGroups),
+	assignmentInterval("share", untilShareGroups),
+	{
+		Name: "share.auto.offset.reset", Type: TypeString, Unit: "name", Range: offsetResets, Default: "latest",
+		Description: untilShareGroups, check: checkOffsetReset, since: KafkaParity,
+	},
+	choice("share.isolation.level", untilShareGroups, "read_uncommitted", "read_committed"),
+	integer("share.delivery.count.limit", "count", 5, 2, math.MaxInt32, untilShareGroups),
+	integer("share.partition.max.record.locks", "count", 2000, 100, math.MaxInt32, untilShareGroups),
+	integer("share.record.lock.duration.ms", "ms", 30_000, 1000, math.MaxInt32, untilShareGroups),
+	boolean("share.renew.acknowledge.enable", true, untilShareGroups),
+	boolean("errors.deadletterqueue.copy.record.enable", false, untilShareGroups),
+	choice("errors.deadletterqueue.topic.name", untilShareGroups),
+
+	sessionTimeout("streams", noStreamsGroups),
+	heartbeatInterval("streams", noStreamsGroups),
+	assignmentInterval("streams", noStreamsGroups),
+	{
+		Name: "streams.assignor.name", Type: TypeString, Unit: "name", Range: "sticky", Default: "sticky",
+		Description: noStreamsGroups, words: []string{"sticky"}, since: KafkaParity,
+	},
+	integer("streams.initial.rebalance.delay.ms", "ms", 3000, 0, math.MaxInt32, noStreamsGroups),
+	integer("streams.num.standby.replicas", "count", 0, 0, math.MaxInt32, noStreamsGroups),
+	{
+		Name: "streams.rack.aware.assignment.tags", Type: TypeList, Unit: "list", Range: "a list of tags",
+		Description: noStreamsGroups, since: KafkaParity,
+	},
+})
+
+func sessionTimeout(protocol, description string) Setting {
+	return integer(protocol+".session.timeout.ms", "ms", 45_000, 6000, 1_800_000, description)
+}
+
+func heartbeatInterval(protocol, description string) Setting {
+	return integer(protocol+".heartbeat.interval.ms", "ms", 5000, 100, 600_000, description)
+}
+
+func assignmentInterval(protocol, description string) Setting {
+	return integer(protocol+".assignment.interval.ms", "ms", 1000, 0, 15_000, description)
+}
+
+const offsetResets = "latest, earliest or by_duration:PnDTnHnMn.nS"
+
+func checkOffsetReset(value string) error {
+	if value == "latest" || value == "earliest" || strings.HasPrefix(value, "by_duration:P") {
+		return nil
+	}
+	return errors.New("must be " + offsetResets)
+}
+
+// checkGroupSettings refuses a heartbeat interval with which members would time out.
+func checkGroupSettings(settings map[string]string) error {
+	number := func(name string) int64 {
+		if v, ok := settings[name]; ok {
+			return storedNumber(v)
+		}
+		return storedNumber(groupTable.lookup(name).Default)
+	}
+	if interval, timeout := number(GroupHeartbeatInterval), number(GroupSessionTimeout); interval >= timeout {
+		return fmt.Errorf("%s=%d must be below %s=%d: %w", GroupHeartbeatInterval, interval, GroupSessionTimeout, timeout, ErrInvalidSetting)
+	}
+	return nil
+}
+
+// GroupNumber returns the value of an integer setting of a group, and reports whether it is set.
+func (s *State) GroupNumber(group, name string) (int64, bool) {
+	v, ok := s.GroupSettings.At(group)[name]
+	if !ok {
+		return 0, false
+	}
+	return storedNumber(v), true
+}

@@ -1,0 +1,239 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"troupe/partitions/id"
+)
+
+// The names of the topic settings that other code refers to.
+const (
+	CleanupPolicy     = "cleanup.policy"
+	MinInsyncReplicas = "min.insync.replicas"
+	RetentionBytes    = "retention.bytes"
+	RetentionMillis   = "retention.ms"
+
+	maxCompactionLag = "max.compaction.lag.ms"
+	maxMessageBytes  = "max.message.bytes"
+	minCompactionLag = "min.compaction.lag.ms"
+	mostAhead        = "message.timestamp.after.max.ms"
+	replicas         = "replicas"
+	timestampType    = "message.timestamp.type"
+)
+
+// Values and defaults of topic settings.
+const (
+	policyDelete  = "delete"
+	policyCompact = "compact"
+	createTime    = "CreateTime"
+	appendTime    = "LogAppendTime"
+	unlimited     = "-1"
+
+	// DefaultRetention is the retention.ms of topics that inherit the default retention: seven days.
+	DefaultRetention = "604800000"
+
+	defaultMaxMessageBytes  = 1<<20 + 12 // Kafka's
+	releasedMaxMessageBytes = 1 << 20    // of topics created below KafkaParity
+	defaultMostAhead        = 3600 * 1000
+
+	day = 24 * 3600 * 1000
+)
+
+// topicTable holds every topic setting of Kafka 4.4, and replicas.
+var topicTable = newTable(activeTopicSettings, storedTopicSettings)
+
+// activeTopicSettings have an effect.
+var activeTopicSettings = []Setting{
+	{
+		Name: CleanupPolicy, Type: TypeList, Unit: "list", Range: "delete, compact, both or none", Default: policyDelete,
+		Description: "retention applies only with delete; compact removes nothing, because compaction is not built yet",
+		Synonym:     "log.cleanup.policy", Common: true, words: []string{policyCompact, policyDelete}, since: KafkaParity,
+	},
+	choice("compression.type", "codec that batches are stored with; producer keeps the codec that they arrive with",
+		"producer", "uncompressed", "gzip", "snappy", "lz4", "zstd").from("compression.type").common(),
+	integer("compression.gzip.level", "count", -1, -1, 9, "level for compression.type=gzip; -1 is gzip's default").
+		from("compression.gzip.level").checked(checkGzipLevel),
+	integer("compression.lz4.level", "count", 9, 1, 17, "level for compression.type=lz4").from("compression.lz4.level"),
+	integer("compression.zstd.level", "count", 3, -1<<17, 22, "level for compression.type=zstd").from("compression.zstd.level"),
+	throttledReplicas("follower.replication.throttled.replicas", "follower.replication.throttled.rate"),
+	throttledReplicas("leader.replication.throttled.replicas", "leader.replication.throttled.rate"),
+	integer("max.decompressed.message.bytes", "bytes", math.MaxInt32-8, 1, math.MaxInt32-8,
+		"largest record of a compressed batch, after decompression").from("max.decompressed.message.bytes"),
+	{
+		Name: maxMessageBytes, Type: TypeInt, Unit: "bytes", Range: "0 to 2147483647", Default: strconv.Itoa(defaultMaxMessageBytes),
+		Description: "largest record batch, after compression, that the topic accepts",
+		Synonym:     "message.max.bytes", Common: true, max: math.MaxInt32, released: &releasedRange{min: 1 << 10, max: 4 << 20},
+		changed: KafkaParity, earlier: strconv.Itoa(releasedMaxMessageBytes),
+	},
+	{
+		Name: mostAhead, Unit: "ms", Range: "0 or more, such as 1h, or -1 for no limit", Default: strconv.Itoa(defaultMostAhead),
+		Description: "how far a record's timestamp may be ahead of the broker's clock; not checked with " + appendTime,
+		Synonym:     "log." + mostAhead, Common: true, min: -1, max: math.MaxInt64, since: RecordTimes, released: positiveOrUnlimited,
+		changed: RecordTimes, earlier: unlimited,
+	},
+	long("message.timestamp.before.max.ms", "ms", math.MaxInt64, 0,
+		"how far a record's timestamp may be behind the broker's clock; not checked with "+appendTime).
+		from("log.message.timestamp.before.max.ms"),
+	{
+		Name: timestampType, Type: TypeString, Unit: "name", Range: createTime + " or " + appendTime, Default: createTime,
+		Description: "source of record timestamps: the producer, or the leader when it appends",
+		Synonym:     "log." + timestampType, Common: true, words: []string{createTime, appendTime},
+	},
+	integer(MinInsyncReplicas, "count", 1, 1, math.MaxInt32,
+		"replicas that must have a batch before acks=all is acknowledged; a majority always does, and more cannot be required").
+		from(MinInsyncReplicas),
+	{
+		Name: replicas, Type: TypeInt, Unit: "count", Range: "1, 3 or 5",
+		Description: "replication factor; by default 1 in a cluster of fewer than 3 brokers, otherwise 3",
+		Common:      true, min: 1, max: MaxReplicas, check: checkOdd,
+	},
+	{
+		Name: RetentionBytes, Unit: "bytes", Range: "0 or more, or -1 for no limit", Default: unlimited,
+		Description: "size that each partition keeps at least; older records are deleted, a file of about 4 MiB at a time",
+		Synonym:     "log." + RetentionBytes, Common: true, min: math.MinInt64, max: math.MaxInt64, since: Retention,
+		released: positiveOrUnlimited,
+	},
+	{
+		Name: RetentionMillis, Unit: "ms", Range: "0 or more, such as 3600000 or 7d, or -1 for no limit", Default: unlimited,
+		Description: "how long records are kept, by their timestamps; a younger record keeps all records after it",
+		Synonym:     "log." + RetentionMillis, Common: true, min: -1, max: math.MaxInt64, since: Retention,
+		released: positiveOrUnlimited,
+	},
+}
+
+var positiveOrUnlimited = &releasedRange{min: 1, max: math.MaxInt64, unlimited: true}
+
+// Why a setting is stored without an effect.
+const (
+	untilCompaction = "no effect until compaction is built"
+	withoutTiering  = "no effect without tiered storage"
+	alwaysSynced    = "not needed: every append is fsynced"
+	noIndexFiles    = "not needed: indexes are kept in memory"
+	smallSegments   = "not needed: files have about 4 MiB, and retention by age does not wait for a file to end"
+)
+
+// storedTopicSettings are validated, stored and read back, so that Kafka's topic definitions apply.
+var storedTopicSettings = []Setting{
+	long("delete.retention.ms", "ms", day, 0, untilCompaction).from("log.cleaner.delete.retention.ms"),
+	long(maxCompactionLag, "ms", math.MaxInt64, 1, untilCompaction).from("log.cleaner." + maxCompactionLag),
+	long(minCompactionLag, "ms", 0, 0, untilCompaction).from("log.cleaner." + minCompactionLag),
+	{
+		Name: "min.cleanable.dirty.ratio", Type: TypeDouble, Unit: "ratio", Range: "0 to 1", Default: "0.5",
+		Description: untilCompaction, Synonym: "log.cleaner.min.cleanable.ratio", max: 1, since: KafkaParity,
+	},
+
+	boolean("remote.storage.enable", false, "must be false: tiered storage is not built").checked(checkNoTiering),
+	boolean("remote.log.copy.disable", false, withoutTiering),
+	boolean("remote.log.delete.on.disable", false, withoutTiering),
+	long("remote.copy.lag.bytes", "bytes", -1, -1, withoutTiering).from("log.remote.copy.lag.bytes"),
+	long("remote.copy.lag.ms", "ms", 0, -1, withoutTiering).from("log.remote.copy.lag.ms"),
+	long("local.retention.bytes", "bytes", -2, -2, withoutTiering).from("log.local.retention.bytes"),
+	long("local.retention.ms", "ms", -2, -2, withoutTiering).from("log.local.retention.ms"),
+
+	boolean("errors.deadletterqueue.group.enable", false, untilShareGroups),
+	boolean("unclean.leader.election.enable", false,
+		"no effect: a replica that may lack acknowledged records leads only after `troupe partition recover`").
+		from("unclean.leader.election.enable"),
+	boolean("preallocate", false, "not needed: files are small and grow as they are written").from("log.preallocate"),
+	long("file.delete.delay.ms", "ms", 60_000, 0, "not needed: a file is deleted once no read uses it").from("log.segment.delete.delay.ms"),
+	long("flush.messages", "count", math.MaxInt64, 1, alwaysSynced).from("log.flush.interval.messages"),
+	long("flush.ms", "ms", math.MaxInt64, 0, alwaysSynced).from("log.flush.interval.ms"),
+	integer("index.interval.bytes", "bytes", 4096, 0, math.MaxInt32, noIndexFiles).from("log.index.interval.bytes"),
+	integer("segment.index.bytes", "bytes", 10<<20, 4, math.MaxInt32, noIndexFiles).from("log.index.size.max.bytes"),
+	long("segment.jitter.ms", "ms", 0, 0, smallSegments).from("log.roll.jitter.ms"),
+	{
+		Name: "segment.bytes", Type: TypeInt, Unit: "bytes", Range: "1MiB or more", Default: strconv.Itoa(1 << 30),
+		Description: smallSegments, Synonym: "log.segment.bytes", Common: true, min: 1 << 20, max: math.MaxInt64, since: Retention,
+		released: &releasedRange{min: 4 << 20, max: math.MaxInt64},
+	},
+	{
+		Name: "segment.ms", Unit: "ms", Range: "1 or more, such as 1h", Default: strconv.Itoa(7 * day),
+		Description: smallSegments, Synonym: "log.roll.ms", Common: true, min: 1, max: math.MaxInt64, since: Retention,
+		released: &releasedRange{min: 60_000, max: math.MaxInt64},
+	},
+}
+
+func throttledReplicas(name, rate string) Setting {
+	return Setting{
+		Name: name, Type: TypeList, Unit: "list", Range: "* or a list of PARTITION:BROKER",
+		Description: "replicas that " + rate + " applies to", check: checkThrottledReplicas, since: KafkaParity,
+	}
+}
+
+func checkThrottledReplicas(value string) error {
+	if value == "*" {
+		return nil
+	}
+	for _, item := range SplitList(value) {
+		partition, broker, _ := strings.Cut(item, ":")
+		if item != "" && (!isDigits(partition) || !isDigits(broker)) {
+			return errors.New("must be * or a list of PARTITION:BROKER")
+		}
+	}
+	return nil
+}
+
+func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
+
+func checkGzipLevel(value string) error {
+	if value == "0" {
+		return errors.New("must be 1 to 9, or -1")
+	}
+	return nil
+}
+
+// checkOdd refuses an even replication factor, which survives no more failures than the odd one
+// below it.
+func checkOdd(value string) error {
+	if value == "2" || value == "4" {
+		return errors.New("must be 1, 3 or 5")
+	}
+	return nil
+}
+
+func checkNoTiering(value string) error {
+	if value == "true" {
+		return errors.New("Troupe has no tiered storage")
+	}
+	return nil
+}
+
+// Settings returns every topic setting, ordered by name.
+func Settings() []Setting { return slices.Clone(topicTable) }
+
+// canonical validates topic settings; see settingTable.canonical.
+func canonical(given map[string]string, level id.Level) (map[string]string, error) {
+	return topicTable.canonical(given, level)
+}
+
+// checkCompactionLags refuses a minimum lag above the maximum.
+func checkCompactionLags(minLag, maxLag int64) error {
+	if minLag > maxLag {
+		return fmt.Errorf("%s=%d must not be above %s=%d: %w", minCompactionLag, minLag, maxCompactionLag, maxLag, ErrInvalidSetting)
+	}
+	return nil
+}
+
+// checkMinInsync refuses a min.insync.replicas that a majority of the replicas does not satisfy. As
+// in Kafka, a value above the replication factor means all replicas.
+func checkMinInsync(wanted int64, replicas int) error {
+	if majority := replicas/2 + 1; min(wanted, int64(replicas)) > int64(majority) {
+		return fmt.Errorf("%s=%d cannot be honored: a batch is acknowledged once a majority, %d of %d replicas, has fsynced it: %w",
+			MinInsyncReplicas, wanted, majority, replicas, ErrInvalidSetting)
+	}
+	return nil
+}
+
+// ReplicasUnset returns the replication factor of a topic that sets none: 1 in a cluster of fewer
+// than three brokers, otherwise 3.
+func ReplicasUnset(brokers int) int {
+	if brokers < 3 {
+		return 1
+	}
+	return 3
+}
