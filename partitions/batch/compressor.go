@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -10,24 +11,42 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
+// Compression is a codec and how hard it tries.
+type Compression struct {
+	Codec Codec
+	// Level is on Kafka's scale for the codec, or 0 for its default: gzip 1 to 9 or -1, lz4 1 to 17,
+	// zstd up to 22. It is mapped to the nearest level that the Go library has. Snappy has no levels.
+	Level int
+}
+
 // Compressor holds the writers that compressing takes, so that they are made once and can be shared by builders. The zero
 // value is ready. It is for one goroutine at a time.
 type Compressor struct {
-	gzip *gzip.Writer
-	lz4  *lz4.Writer
-	zstd *zstd.Encoder
+	gzip     [gzip.BestCompression + 1]*gzip.Writer       // by level; 0 is the default
+	zstd     [zstd.SpeedBestCompression + 1]*zstd.Encoder // by level
+	lz4      *lz4.Writer
+	lz4Level lz4.CompressionLevel // that lz4 is set to
 }
 
 // compress appends src, compressed, to dst. It returns ErrCodec, wrapped, for a codec that is not known.
 func (c *Compressor) compress(dst []byte, codec Codec, src []byte) ([]byte, error) {
+	return c.compressLevel(dst, Compression{Codec: codec}, src)
+}
+
+// compressLevel is compress at a chosen level.
+func (c *Compressor) compressLevel(dst []byte, to Compression, src []byte) ([]byte, error) {
 	sink := appender(dst)
-	switch codec {
+	switch to.Codec {
 	case Gzip:
-		if c.gzip == nil {
-			c.gzip = gzip.NewWriter(nil)
+		level := min(max(to.Level, 0), gzip.BestCompression)
+		if c.gzip[level] == nil {
+			var err error
+			if c.gzip[level], err = gzip.NewWriterLevel(nil, cmp.Or(level, gzip.DefaultCompression)); err != nil {
+				return dst, fmt.Errorf("gzip: %w", err)
+			}
 		}
-		c.gzip.Reset(&sink)
-		return writeAll(c.gzip, &sink, src)
+		c.gzip[level].Reset(&sink)
+		return writeAll(c.gzip[level], &sink, src)
 	case Snappy:
 		from, most := len(dst), snappy.MaxEncodedLen(len(src))
 		if most < 0 {
@@ -39,25 +58,43 @@ func (c *Compressor) compress(dst []byte, codec Codec, src []byte) ([]byte, erro
 		n := len(snappy.Encode(dst[from:from+most], src))
 		return dst[:from+n], nil
 	case LZ4:
-		if c.lz4 == nil {
-			c.lz4 = lz4.NewWriter(nil)
+		if level := lz4Level(to.Level); c.lz4 == nil || level != c.lz4Level {
+			w := lz4.NewWriter(nil)
 			// 64 KiB is Kafka's choice too; the default would allocate 4 MiB on both sides.
-			if err := c.lz4.Apply(lz4.BlockSizeOption(lz4.Block64Kb), lz4.ChecksumOption(false)); err != nil {
+			err := w.Apply(lz4.BlockSizeOption(lz4.Block64Kb), lz4.ChecksumOption(false), lz4.CompressionLevelOption(level))
+			if err != nil {
 				return dst, fmt.Errorf("lz4: %w", err)
 			}
+			c.lz4, c.lz4Level = w, level
 		}
 		c.lz4.Reset(&sink)
 		return writeAll(c.lz4, &sink, src)
 	case Zstd:
-		if c.zstd == nil {
+		level := zstd.SpeedDefault
+		if to.Level != 0 {
+			level = zstd.EncoderLevelFromZstd(to.Level)
+		}
+		if c.zstd[level] == nil {
 			var err error
-			if c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithWindowSize(1<<20)); err != nil {
+			c.zstd[level], err = zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1),
+				zstd.WithEncoderCRC(false), zstd.WithWindowSize(1<<20))
+			if err != nil {
 				return dst, fmt.Errorf("zstd: %w", err)
 			}
 		}
-		return c.zstd.EncodeAll(src, dst), nil
+		return c.zstd[level].EncodeAll(src, dst), nil
 	}
-	return dst, fmt.Errorf("%v: %w", codec, ErrCodec)
+	return dst, fmt.Errorf("%v: %w", to.Codec, ErrCodec)
+}
+
+// lz4Level converts one of Kafka's levels. Its default, 9, selects the fast compressor, and every
+// other level the thorough one.
+func lz4Level(level int) lz4.CompressionLevel {
+	const kafkaDefault = 9
+	if level <= 0 || level == kafkaDefault {
+		return lz4.Fast
+	}
+	return lz4.Level1 << (min(level, 9) - 1)
 }
 
 func writeAll(w io.WriteCloser, sink *appender, src []byte) ([]byte, error) {
