@@ -50,7 +50,7 @@ func TestLoginComesFirst(t *testing.T) {
 	if a := as[*protocol.AuthenticateResponse](t, c.ask(plainly("right"))); !a.Done || a.LifetimeMillis != 0 {
 		t.Errorf("the login is answered with %+v", a)
 	}
-	if e := saysOf(c.ask(describe)); e != nil || !c.session.Greeted() || c.session.FrameLimit() != protocol.DefaultFrameBytes {
+	if e := saysOf(c.ask(describe)); e != nil || !c.session.Greeted() || c.session.FrameLimit() != (Limits{}).WithDefaults().FrameBytes {
 		t.Errorf("after the login: %v, greeted %v, frames of %d bytes", e, c.session.Greeted(), c.session.FrameLimit())
 	}
 	b.apply(catalog.DeleteCredentials{User: "ann"})

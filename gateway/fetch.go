@@ -33,9 +33,9 @@ func (s *Session) fetchBytes(r *protocol.FetchRequest) int {
 	return min(int(r.MaxBytes), s.limits.FetchBytes)
 }
 
-// responseBytes returns what a fetch reserves for batches: the first batch is returned whole, however large.
+// responseBytes returns what a fetch reserves for batches.
 func (s *Session) responseBytes(r *protocol.FetchRequest) int {
-	return max(s.fetchBytes(r), s.limits.BatchBytes)
+	return s.limits.FetchReserve(s.fetchBytes(r))
 }
 
 // fetch starts a fetch. The bytes of its response are reserved already.

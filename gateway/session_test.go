@@ -16,7 +16,7 @@ func TestHelloTellsWhereAndWhatIsAllowed(t *testing.T) {
 	if got.Cluster != testCluster || got.Node != testNode || got.Version != "1.2.3" || got.Limits.InflightRequests != 9 {
 		t.Errorf("got %+v", got)
 	}
-	if got.Limits.FrameBytes != protocol.DefaultFrameBytes || got.Limits.Partitions != protocol.MaxPartitions {
+	if got.Limits.FrameBytes != 66<<20 || got.Limits.Partitions != protocol.MaxPartitions {
 		t.Errorf("limits: %+v", got.Limits)
 	}
 	if diff := cmp.Diff(protocol.Versions(), got.APIs); diff != "" {

@@ -13,10 +13,11 @@ import (
 	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/partitions/batch"
 )
 
 // maxLine is the longest line that becomes a record: what the largest batch of any topic can hold.
-const maxLine = 4 << 20
+const maxLine = batch.MaxBytes
 
 // input reads the files of a produce command line by line; a line is a record.
 type input struct {
@@ -64,7 +65,7 @@ func (i *input) eachOf(name string, f func(key, value []byte) error) error {
 	}
 	lines := bufio.NewScanner(from)
 	lines.Buffer(make([]byte, 64<<10), maxLine+1)
-	lines.Split(splitLines)
+	lines.Split(splitLines())
 	number, returns := 0, 0
 	for lines.Scan() {
 		line := lines.Bytes()
@@ -112,16 +113,23 @@ func unreadable(where string, err error) error {
 	return fmt.Errorf("%s: %w", where, err)
 }
 
-// splitLines finds the lines for a bufio.Scanner: a line feed ends each but perhaps the last. bufio.ScanLines takes a carriage
+// splitLines returns a function that finds the lines for a bufio.Scanner: a line feed ends each but perhaps the last. bufio.ScanLines takes a carriage
 // return away from that one, too, where nothing tells that it was part of a line's end.
-func splitLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
-	if i := bytes.IndexByte(data, '\n'); i >= 0 {
-		return i + 1, data[:i+1], nil
+func splitLines() bufio.SplitFunc {
+	searched := 0 // bytes of an incomplete line; a long one is offered again after every read
+	return func(data []byte, atEOF bool) (advance int, line []byte, err error) {
+		if i := bytes.IndexByte(data[searched:], '\n'); i >= 0 {
+			advance = searched + i + 1
+		} else if atEOF {
+			advance = len(data)
+		}
+		if advance == 0 {
+			searched = len(data)
+			return 0, nil, nil
+		}
+		searched = 0
+		return advance, data[:advance], nil
 	}
-	if atEOF && len(data) > 0 {
-		return len(data), data, nil
-	}
-	return 0, nil, nil
 }
 
 // byteOrderMark stands at the beginning of a line, too, where marked files were joined.

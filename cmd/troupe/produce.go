@@ -136,7 +136,7 @@ func producerOptions(flags produceFlags) ([]client.Option, error) {
 		return nil, terminal.Usagef("--acks is %q; it can be quorum, leader or none", flags.acks)
 	}
 	return []client.Option{client.WithCompression(codec), client.WithAcks(chosen), client.WithDeliveryTimeout(deliveryTime),
-		client.WithBufferBytes(bufferBytes)}, nil
+		client.WithBufferBytes(bufferBytes), client.WithMaxRecordBytes(batch.MaxBytes)}, nil
 }
 
 // What a person at a terminal has patience for: less than a service. The buffer is small, so that a slow broker slows the
@@ -209,7 +209,7 @@ func (p *production) note(err error) {
 }
 
 // mostExpected bounds what --expect-end reads: more is no batch for any topic.
-const mostExpected = 16 << 20
+const mostExpected = batch.MaxBytes
 
 // sendExpected writes all lines as one batch where the partition is expected to end.
 func (p *production) sendExpected(ctx context.Context, s *session, broker *client.Client, topic string, lines *input, headers []client.Header, flags produceFlags) error {

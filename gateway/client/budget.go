@@ -9,7 +9,7 @@ import (
 // budget bounds the bytes of records that are not delivered yet. As long as there is room, taking some is one atomic step.
 type budget struct {
 	limit   int64
-	used    atomic.Int64 // at most limit
+	used    atomic.Int64 // at most limit, or one record
 	closed  atomic.Int64 // the part of used in closed batches, which are being sent
 	waiting atomic.Int64 // bytes that callers of take wait for
 
@@ -22,7 +22,7 @@ func newBudget(limit int64) *budget { return &budget{limit: limit, freed: make(c
 func (b *budget) try(n int64) bool {
 	for {
 		used := b.used.Load()
-		if used+n > b.limit {
+		if used > 0 && used+n > b.limit {
 			return false
 		}
 		if b.used.CompareAndSwap(used, used+n) {

@@ -63,9 +63,9 @@ func (c *Client) ProduceExpect(ctx context.Context, topic string, partition int3
 			return explain(fmt.Sprintf("%s: record %d of %d", action, i, len(records)), refusal)
 		}
 		builder.Append(timestamp(r.Timestamp), r.Key, r.Value, r.Headers)
-		if builder.Size() > c.settings.bufferBytes {
+		if builder.Size() > c.settings.recordLimit() {
 			return explain(action, protocol.NewError(protocol.CodeBatchTooLarge,
-				"the records are larger than the buffer of %d bytes; see WithBufferBytes", c.settings.bufferBytes))
+				"the records are larger than the buffer of %d bytes; see WithBufferBytes", c.settings.recordLimit()))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.settings.deliveryTimeout)

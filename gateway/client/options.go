@@ -30,6 +30,7 @@ type settings struct {
 	linger          time.Duration
 	batchBytes      int
 	bufferBytes     int
+	maxRecordBytes  int // has no effect below bufferBytes
 	codec           batch.Codec
 	deliveryTimeout time.Duration
 	trouble         func(topic string, partition int32, err error) // may be nil
@@ -91,6 +92,10 @@ func WithBatchBytes(n int) Option { return func(s *settings) { s.batchBytes = n 
 // WithBufferBytes bounds the memory of records that are not delivered yet. When it is full, Produce blocks and TryProduce returns ErrBufferFull.
 // Default: 64 MiB.
 func WithBufferBytes(n int) Option { return func(s *settings) { s.bufferBytes = n } }
+
+// WithMaxRecordBytes allows records of up to n bytes although the buffer is smaller. Such a record
+// waits until the buffer is empty. Default: records must fit into the buffer.
+func WithMaxRecordBytes(n int) Option { return func(s *settings) { s.maxRecordBytes = n } }
 
 // WithCompression sets how batches are compressed. Default: none.
 func WithCompression(codec batch.Codec) Option { return func(s *settings) { s.codec = codec } }
@@ -163,5 +168,8 @@ func (s *settings) check() error {
 	}
 	return nil
 }
+
+// recordLimit returns the size of the largest record that the client accepts.
+func (s *settings) recordLimit() int { return max(s.bufferBytes, s.maxRecordBytes) }
 
 func (s *settings) idempotent() bool { return s.acks == protocol.AcksQuorum }

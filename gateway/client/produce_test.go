@@ -373,6 +373,30 @@ func TestBufferFull(t *testing.T) {
 	})
 }
 
+// With WithMaxRecordBytes a record that is larger than the buffer has it to itself.
+func TestRecordLargerThanTheBuffer(t *testing.T) {
+	story(t, func(t *testing.T) {
+		c := newFakeBroker("t", 1).client(t, WithBufferBytes(10_000), WithBatchBytes(10_000), WithMaxRecordBytes(30_000))
+		record := func(n int) *Record { return &Record{Topic: "t", Value: make([]byte, n)} }
+		if err := c.Produce(t.Context(), record(10), nil); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.TryProduce(t.Context(), record(20_000), nil); !errors.Is(err, ErrBufferFull) {
+			t.Errorf("beside another record: %v", err)
+		}
+		delivered := errors.New("no callback")
+		if err := c.Produce(t.Context(), record(20_000), func(_ *Record, err error) { delivered = err }); err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(c.Flush(t.Context()), delivered); err != nil {
+			t.Error(err)
+		}
+		if err := c.Produce(t.Context(), record(30_001), nil); !errors.Is(err, protocol.CodeBatchTooLarge) {
+			t.Errorf("above the limit: %v", err)
+		}
+	})
+}
+
 // Who waits for room does not wait for somebody else's linger.
 func TestFullBufferEndsLinger(t *testing.T) {
 	story(t, func(t *testing.T) {

@@ -125,7 +125,7 @@ func (got *decoded) skip(to id.Offset) {
 }
 
 // mostDecompressed bounds the decompressed size of a batch. Brokers accept none that is larger.
-const mostDecompressed = 64 << 20
+const mostDecompressed = batch.MaxBytes
 
 // take adds what a fetch brought. news says that Poll has something new to return, and reroute that the partition's leader should be looked up.
 func (r *reading) take(p *protocol.FetchedPartition, got decoded, now time.Time) (news, reroute bool) {

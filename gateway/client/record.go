@@ -55,9 +55,9 @@ func (c *Client) refuse(r *Record) *protocol.Error {
 		headers = min(headers, int(told))
 	}
 	switch {
-	case size > c.settings.bufferBytes:
+	case size > c.settings.recordLimit():
 		return protocol.NewError(protocol.CodeBatchTooLarge,
-			"a record of %d bytes is larger than the buffer of %d; see WithBufferBytes", size, c.settings.bufferBytes)
+			"a record of %d bytes is larger than the buffer of %d; see WithBufferBytes", size, c.settings.recordLimit())
 	case len(r.Headers) > headers:
 		return protocol.NewError(protocol.CodeBatchTooLarge, "the record has %d headers, at most %d are allowed", len(r.Headers), headers)
 	case !r.Timestamp.IsZero() && (r.Timestamp.After(latest) || r.Timestamp.UnixMilli() < int64(protocol.NoTimestamp)):

@@ -8,11 +8,12 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
 // fetchWindow is how many partitions are read at the same time while the fetch does not wait. Each of them may return one batch beyond what was asked
-// for.
+// for, so it is fewer where batches may be large: see windowSize.
 const fetchWindow = 16
 
 // fetchStage is the stage of a fetch. It never goes back.
@@ -41,6 +42,10 @@ type Fetch struct {
 	broker  Broker
 	parking *Parking
 	done    func(*Fetch, error)
+
+	rotation int            // index of the part that is served first, modulo their number
+	serial   bool           // partitions are read one at a time
+	catalog  *catalog.State // as it was when the fetch began
 
 	mu          sync.Mutex
 	stage       fetchStage
@@ -94,7 +99,8 @@ const NotTold id.Offset = -1
 // Start begins a fetch. It calls done once, perhaps before it returns. The error is a *LimitError if a limit left no room for any answer. Otherwise
 // the parts have their answers, and do not change any more.
 func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, error)) {
-	f := &Fetch{FetchRequest: r, broker: broker, parking: parking, done: done}
+	f := &Fetch{FetchRequest: r, broker: broker, parking: parking, done: done, rotation: r.First}
+	f.resumeLarge()
 	for n := range f.Parts {
 		i := f.Turn(n)
 		p := &f.Parts[i]
@@ -107,7 +113,7 @@ func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, er
 }
 
 // Turn returns the index of the part that is served n-th.
-func (f *Fetch) Turn(n int) int { return (n + f.First) % len(f.Parts) }
+func (f *Fetch) Turn(n int) int { return (n + f.rotation) % len(f.Parts) }
 
 // hasMore tells whether the partition has committed records beyond those that were read.
 func (p *FetchPart) hasMore() bool { return p.Err == nil && !p.dry && p.Next < p.HighWatermark }
@@ -155,6 +161,7 @@ func (f *Fetch) advance() {
 // end calls the completion. No goroutine uses the fetch after that.
 func (f *Fetch) end() {
 	f.parking.unpark(f)
+	f.rememberLarge()
 	if f.total > 0 {
 		f.refusal = nil // the client's next fetch will meet the limit
 	}
@@ -213,9 +220,9 @@ func (f *Fetch) window() []ask {
 		return nil
 	}
 	share := max(room/len(f.queue), 1)
-	n := min(len(f.queue), fetchWindow)
-	if f.stage == fetchWaiting {
-		n = len(f.queue)
+	n := len(f.queue)
+	if f.stage != fetchWaiting {
+		n = f.windowSize()
 	}
 	asks := make([]ask, 0, n)
 	for _, i := range f.queue[:n] {

@@ -13,19 +13,22 @@ import (
 
 // Limits bound what clients can make the gateway hold or wait for. A field that is zero takes its default. Hello tells all
 // of them, and what happens at each stands in gateway/protocol/PROTOCOL.md.
+//
+// The default of BatchBytes is the largest batch that the limits that are set leave room for, and
+// the defaults of FrameBytes, DecompressedBytes and BatchRecords follow from BatchBytes.
 type Limits struct {
-	FrameBytes        int // longest frame after Hello, either way; default 8 MiB
-	BatchBytes        int // largest record batch, whatever its topic allows; default 4 MiB
-	BatchRecords      int // records in one batch; default 262,144
+	FrameBytes        int // longest frame after Hello, either way; default 66 MiB
+	BatchBytes        int // largest record batch, whatever its topic allows; default 64 MiB
+	BatchRecords      int // records in one batch; default 1,048,576
 	BatchHeaders      int // headers in one batch, over all its records; default 1,048,576
 	RecordHeaders     int // headers of one record; default and most 1,024
-	DecompressedBytes int // what one batch may decompress to; default 32 MiB
+	DecompressedBytes int // what one batch may decompress to; default 64 MiB
 	Decompressions    int // batches being decompressed at the same time, over all connections; default 4
 
 	InflightRequests   int // unanswered requests of a connection; default 256
 	InflightBytes      int // their frames, and for a fetch the response it may get; default 32 MiB
 	InflightBytesInAll int // of all connections; parked fetches count only what they have read; default 256 MiB
-	FetchBytes         int // batches in one fetch response; default and most: FrameBytes less 2 MiB
+	FetchBytes         int // batches in one fetch response; default 6 MiB; if FrameBytes is set, that less 2 MiB
 	WaitMillis         int // longest wait of a fetch; default 60,000
 	ParkedFetches      int // fetches of a connection that wait for records; default 128
 	ParkedFetchesInAll int // of all connections; default 16,384
@@ -51,20 +54,45 @@ var ErrLimits = errors.New("gateway: impossible limits")
 // asked for.
 const Headroom = 2 << 20
 
+const (
+	// ordinaryBatchBytes is the largest batch that is provided for before one is seen. The default of
+	// BatchBytes is never lower.
+	ordinaryBatchBytes = 4 << 20
+	// longestAnswerBytes is what InflightBytesInAll must hold besides one frame.
+	longestAnswerBytes = 32 << 20
+)
+
+// defaultBatchBytes returns the largest batch that the limits that are set allow.
+func (l Limits) defaultBatchBytes() int {
+	n := batch.MaxBytes
+	for _, bound := range []struct{ limit, overhead int }{
+		{l.FrameBytes, Headroom},
+		{l.DecompressedBytes, 0},
+		{l.InflightBytes, Headroom},
+		{l.InflightBytesInAll, Headroom + longestAnswerBytes},
+	} {
+		if bound.limit != 0 {
+			n = min(n, bound.limit-bound.overhead)
+		}
+	}
+	return max(n, ordinaryBatchBytes)
+}
+
 // WithDefaults returns the limits with every zero replaced: what a server that is given them lives by.
 func (l Limits) WithDefaults() Limits {
-	l.FrameBytes = cmp.Or(l.FrameBytes, protocol.DefaultFrameBytes)
-	l.BatchBytes = cmp.Or(l.BatchBytes, 4<<20)
-	l.BatchRecords = cmp.Or(l.BatchRecords, 1<<18)
+	l.BatchBytes = cmp.Or(l.BatchBytes, l.defaultBatchBytes())
+	largest := min(l.BatchBytes, batch.MaxBytes)
+	fetchBytes := max(cmp.Or(l.FrameBytes, protocol.DefaultFrameBytes)-Headroom, 1)
+	l.FrameBytes = cmp.Or(l.FrameBytes, max(protocol.DefaultFrameBytes, largest+Headroom))
+	l.BatchRecords = cmp.Or(l.BatchRecords, max(1<<18, largest/64))
 	l.BatchHeaders = cmp.Or(l.BatchHeaders, 1<<20)
 	l.RecordHeaders = cmp.Or(l.RecordHeaders, protocol.MaxHeaders)
-	l.DecompressedBytes = cmp.Or(l.DecompressedBytes, 32<<20)
+	l.DecompressedBytes = cmp.Or(l.DecompressedBytes, max(32<<20, largest))
 	l.Decompressions = cmp.Or(l.Decompressions, 4)
 	l.InflightRequests = cmp.Or(l.InflightRequests, 256)
 	l.InflightBytes = cmp.Or(l.InflightBytes, 32<<20)
 	l.InflightBytesInAll = cmp.Or(l.InflightBytesInAll, 256<<20)
-	most := max(l.FrameBytes-Headroom, 1)
-	l.FetchBytes = min(cmp.Or(l.FetchBytes, most), most)
+	l.FetchBytes = min(cmp.Or(l.FetchBytes, fetchBytes), max(l.FrameBytes-Headroom, 1))
 	l.WaitMillis = cmp.Or(l.WaitMillis, 60_000)
 	l.ParkedFetches = cmp.Or(l.ParkedFetches, 128)
 	l.ParkedFetchesInAll = cmp.Or(l.ParkedFetchesInAll, 16_384)
@@ -104,9 +132,10 @@ func (l Limits) Validate() error {
 		{"batch_bytes", l.BatchBytes, "decompressed_bytes", l.DecompressedBytes},
 		{"record_headers", l.RecordHeaders, "the most a record can have,", protocol.MaxHeaders},
 		{"record_headers", l.RecordHeaders, "batch_headers", l.BatchHeaders},
-		{"frame_bytes", l.FrameBytes, "inflight_bytes", l.InflightBytes},
+		// A connection below inflight_bytes may read one more frame of any size.
+		{"frames of", min(l.FrameBytes, protocol.DefaultFrameBytes), "inflight_bytes", l.InflightBytes},
 		{"inflight_bytes", l.InflightBytes, "inflight_bytes_in_all", l.InflightBytesInAll},
-		{"frame_bytes and 32 MiB for the longest answer,", l.FrameBytes + 32<<20, "inflight_bytes_in_all", l.InflightBytesInAll},
+		{"frame_bytes and 32 MiB for the longest answer,", l.FrameBytes + longestAnswerBytes, "inflight_bytes_in_all", l.InflightBytesInAll},
 		{"parked_fetches", l.ParkedFetches, "parked_fetches_in_all", l.ParkedFetchesInAll},
 		{"topics", l.Topics, "the most a cluster can have,", catalog.MaxTopics},
 		{"topic_partitions", l.TopicPartitions, "the most a topic can have,", catalog.MaxPartitions},
@@ -124,9 +153,28 @@ func (l Limits) Validate() error {
 // Batches is what batch.Validate is to enforce for a topic that takes batches of at most topicBytes.
 func (l Limits) Batches(topicBytes int) batch.Limits {
 	return batch.Limits{
-		Bytes: min(topicBytes, l.BatchBytes), Decompressed: l.DecompressedBytes,
+		Bytes: min(topicBytes, l.BatchBytes, batch.MaxBytes), Decompressed: l.DecompressedBytes,
 		Records: l.BatchRecords, Headers: l.BatchHeaders, RecordHeaders: l.RecordHeaders,
 	}
+}
+
+// FetchReserve returns what a fetch of maxBytes reserves for batches before it reads. The first
+// batch is returned whole; if it is a large one, the fetch takes the rest when it has read it.
+func (l Limits) FetchReserve(maxBytes int) int {
+	return max(maxBytes, min(l.BatchBytes, ordinaryBatchBytes))
+}
+
+// FitInto returns the limits with defaults, for a broker that should hold no more than n bytes for
+// its clients. Limits that are set stay, and one request of the largest size always fits.
+func (l Limits) FitInto(n int) Limits {
+	if l.InflightBytesInAll == 0 {
+		smallest := l
+		smallest.BatchBytes = cmp.Or(l.BatchBytes, ordinaryBatchBytes)
+		smallest = smallest.WithDefaults()
+		n = max(n, smallest.InflightBytes, smallest.FrameBytes+longestAnswerBytes)
+		l.InflightBytesInAll = min(n, smallest.InflightBytesInAll)
+	}
+	return l.WithDefaults()
 }
 
 // Told is what Hello says of the limits.

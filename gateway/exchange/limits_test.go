@@ -78,3 +78,35 @@ func TestLimitsThatContradict(t *testing.T) {
 		t.Errorf("a small broker: %v", err)
 	}
 }
+
+// A limit that is set applies, and the defaults of the others make room for the largest batch it allows.
+func TestDefaultsFollowWhatIsSet(t *testing.T) {
+	const mib = 1 << 20
+	type sizes struct{ batch, frame, decompressed, fetch, inAll int }
+	for _, c := range []struct {
+		name   string
+		limits Limits
+		want   sizes
+	}{
+		{"nothing", Limits{}.WithDefaults(), sizes{64, 66, 64, 6, 256}},
+		{"batch_bytes", Limits{BatchBytes: 4 * mib}.WithDefaults(), sizes{4, 8, 32, 6, 256}},
+		{"frame_bytes", Limits{FrameBytes: 8 * mib}.WithDefaults(), sizes{6, 8, 32, 6, 256}},
+		{"large frame_bytes", Limits{FrameBytes: 32 * mib}.WithDefaults(), sizes{30, 32, 32, 30, 256}},
+		{"decompressed_bytes", Limits{DecompressedBytes: 4 * mib}.WithDefaults(), sizes{4, 8, 4, 6, 256}},
+		{"inflight_bytes", Limits{InflightBytes: 8 * mib}.WithDefaults(), sizes{6, 8, 32, 6, 256}},
+		{"inflight_bytes_in_all", Limits{InflightBytesInAll: 40 * mib}.WithDefaults(), sizes{6, 8, 32, 6, 40}},
+		{"much memory", Limits{}.FitInto(1 << 30), sizes{64, 66, 64, 6, 256}},
+		{"little memory", Limits{}.FitInto(60 * mib), sizes{26, 28, 32, 6, 60}},
+		{"hardly any memory", Limits{}.FitInto(mib), sizes{6, 8, 32, 6, 40}},
+		{"batch_bytes and little memory", Limits{BatchBytes: 40 * mib}.FitInto(mib), sizes{40, 42, 40, 6, 74}},
+	} {
+		l := c.limits
+		got := sizes{l.BatchBytes / mib, l.FrameBytes / mib, l.DecompressedBytes / mib, l.FetchBytes / mib, l.InflightBytesInAll / mib}
+		if got != c.want {
+			t.Errorf("%s: %+v MiB, want %+v", c.name, got, c.want)
+		}
+		if err := l.Validate(); err != nil || l.WithDefaults() != l {
+			t.Errorf("%s: not stable: %v", c.name, err)
+		}
+	}
+}

@@ -31,6 +31,7 @@ type Parking struct {
 	mu     sync.Mutex
 	closed bool                // nobody waits any more
 	parked map[*Fetch]struct{} // empty once closed
+	large  largeBatches
 }
 
 // NewParking returns a parking for a conversation that draws on what all share.

@@ -24,7 +24,7 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 		return
 	}
 	limits, most := s.terms.Limits, min(int(max(r.MaxBytes, 0)), s.terms.Limits.FetchBytes)
-	f := exchange.FetchRequest{MaxBytes: most, First: s.fetches, Hold: c.hold, Reserved: max(most, limits.BatchBytes)}
+	f := exchange.FetchRequest{MaxBytes: most, First: s.fetches, Hold: c.hold, Reserved: limits.FetchReserve(most)}
 	s.fetches++
 	f.MinBytes = min(int(r.MinBytes), most)
 	seen := c.view(nil)

@@ -3,5 +3,6 @@
 // from today's tree, those of package main in cmd/troupe, and demand that no line is missing. What is new may be added freely; at a
 // release `go test ./cmd/released/surface ./cmd/troupe -run Surface -record` writes it down, and from then on it is held, too.
 //
-// The lists are the text files of this folder.
+// The lists are the text files of this folder. They are those of released.Last. changed.txt names the few
+// lines, such as a raised limit, that differ today on purpose, each with its reason.
 package surface

@@ -1,6 +1,7 @@
 package surface
 
 import (
+	_ "embed"
 	"flag"
 	"os"
 	"path/filepath"
@@ -29,12 +30,32 @@ func Hold(t *testing.T, list string, today []string) {
 		t.Fatal(err)
 	}
 	released := strings.Split(strings.TrimSpace(string(text)), "\n")
-	for _, complaint := range missing(released, today) {
+	for _, complaint := range missing(withChanges(released, changed), today) {
 		t.Errorf("%s: %s", list, complaint)
 	}
 }
 
-// missing tells which released lines are not there today, and what stands in their place. Both lists are sorted.
+//go:embed changed.txt
+var changed string
+
+// withChanges returns the released lines as the rows of changed.txt have altered them.
+func withChanges(released []string, changes string) []string {
+	lines := slices.Clone(released)
+	for row := range strings.Lines(changes) {
+		cells := strings.Split(strings.TrimSpace(row), " | ")
+		if len(cells) != 3 || strings.HasPrefix(row, "#") {
+			continue
+		}
+		for i, line := range lines {
+			if strings.HasPrefix(line, cells[0]+" ") {
+				lines[i] = strings.Replace(line, cells[1], cells[2], 1)
+			}
+		}
+	}
+	return lines
+}
+
+// missing tells which released lines are not there today, and what stands in their place. Today's list is sorted.
 func missing(released, today []string) (complaints []string) {
 	for _, line := range released {
 		if _, there := slices.BinarySearch(today, line); there {

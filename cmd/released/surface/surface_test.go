@@ -14,3 +14,11 @@ func TestMissing(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+// A change excuses one text of one thing, and today's text is held in its place.
+func TestWithChanges(t *testing.T) {
+	got := withChanges([]string{"a default 1", "ab default 1", "b default 1"}, "# b | 1 | 3\na | default 1 | default 2\n")
+	if diff := cmp.Diff([]string{"a default 2", "ab default 1", "b default 1"}, got); diff != "" {
+		t.Error(diff)
+	}
+}

@@ -9,7 +9,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"slices"
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -60,14 +59,11 @@ func memoryLimited() (limit int64, ok bool) {
 }
 
 // fitMemory has what is held for all clients together take a quarter of a limited memory, where that is less and nobody has given
-// a size. One connection's largest request always fits.
+// a size. The default size of the largest batch shrinks with it.
 func fitMemory(c *config.Effective) {
-	limit, limited := memoryLimited()
-	if !limited || slices.ContainsFunc(c.Values, func(v config.Value) bool { return v.Name == "gateway.inflight_bytes_in_all" && v.From != "default" }) {
-		return
+	if limit, limited := memoryLimited(); limited {
+		c.Gateway.Limits = c.GivenLimits().FitInto(int(limit / 4))
 	}
-	l := &c.Gateway.Limits
-	l.InflightBytesInAll = min(l.InflightBytesInAll, max(int(limit/4), l.InflightBytes, l.FrameBytes+32<<20))
 }
 
 // segmentMemory is how many bytes the last segments of all logs may have together: an eighth of what Go may use, or else of the machine's memory; 0

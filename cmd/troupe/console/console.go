@@ -12,6 +12,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 )
 
@@ -53,7 +54,7 @@ const (
 	mostPages   = 16
 	mostStreams = 64
 	mostScans   = 4
-	mostBytes   = 64 << 20 // of answers that are being read
+	mostBytes   = 64<<20 + batch.MaxBytes // of answers that are being read
 )
 
 // New returns a console.

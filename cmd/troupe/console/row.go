@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// row is a record as a list shows it. It holds copies of what fits: a record may have 4 MiB, and its batch belongs to the broker.
+// row is a record as a list shows it. It holds copies of what fits: a record may have 64 MiB, and its batch belongs to the broker.
 type row struct {
 	Partition  int32
 	Offset     id.Offset

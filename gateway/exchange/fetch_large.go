@@ -1,0 +1,83 @@
+package exchange
+
+import (
+	"slices"
+
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// A partition returns its first batch whole, however little was asked for. For batches up to
+// ordinaryBatchBytes a fetch accepts that waste. Larger ones need care, or a consumer of many
+// partitions would make the broker read a gigabyte to send one batch.
+
+// largeBatches is what a connection remembers of large batches from one fetch to the next.
+type largeBatches struct {
+	// seen is set if the last fetch that returned records met a large batch.
+	seen bool
+	// skipped is a partition whose large batch was cut from a response, or the zero value. It is
+	// read first next time, because a large batch may only fit as the first of a response.
+	skipped id.Partition
+}
+
+// resumeLarge applies what the connection remembers. It is called before the fetch begins.
+func (f *Fetch) resumeLarge() {
+	f.parking.mu.Lock()
+	large := f.parking.large
+	f.parking.mu.Unlock()
+	f.serial, f.catalog = large.seen, f.broker.Catalog()
+	if large.skipped == (id.Partition{}) {
+		return
+	}
+	if i := slices.IndexFunc(f.Parts, func(p FetchPart) bool { return p.Partition == large.skipped }); i >= 0 {
+		f.rotation = i
+	}
+}
+
+// rememberLarge stores what the next fetch needs to know. It is called before batches are cut.
+func (f *Fetch) rememberLarge() {
+	if f.total == 0 {
+		return
+	}
+	var large largeBatches
+	before := 0
+	for n := range f.Parts {
+		p := &f.Parts[f.Turn(n)]
+		if len(p.Batches) > 0 && len(p.Batches[0]) > ordinaryBatchBytes {
+			large.seen = true
+			if before > 0 && before+len(p.Batches[0]) > f.MaxBytes {
+				large.skipped = p.Partition
+				break
+			}
+		}
+		before += p.bytes
+	}
+	f.parking.mu.Lock()
+	f.parking.large = large
+	f.parking.mu.Unlock()
+}
+
+// windowSize returns how many of the queued partitions are read at the same time: as many as cannot
+// return more than a full window of ordinary batches, and one while large batches keep coming.
+func (f *Fetch) windowSize() int {
+	if f.serial || len(f.queue) == 1 {
+		return 1
+	}
+	var (
+		topic   id.TopicID
+		largest = ordinaryBatchBytes
+		room    = fetchWindow * ordinaryBatchBytes
+	)
+	for n, i := range f.queue {
+		if next := f.Parts[i].Partition.Topic; next != topic {
+			topic, largest = next, ordinaryBatchBytes
+			if t := f.catalog.Topics.At(topic); t != nil {
+				largest = min(max(t.Effective().MaxBatchBytes, largest), batch.MaxBytes)
+			}
+		}
+		if room -= largest; room < 0 {
+			return max(n, 1)
+		}
+	}
+	return len(f.queue)
+}

@@ -1,0 +1,94 @@
+package exchange
+
+import (
+	"slices"
+	"testing"
+
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// endlessBroker answers every read of a partition with one batch of that partition's.
+type endlessBroker struct {
+	Broker
+	state   *catalog.State
+	batches [][]byte // by partition number
+	read    int      // bytes
+}
+
+func (b *endlessBroker) Catalog() *catalog.State { return b.state }
+
+func (b *endlessBroker) Fetch(p id.Partition, q partitions.Fetch, done func(partitions.FetchAnswer)) func() {
+	b.read += len(b.batches[p.Number])
+	done(partitions.FetchAnswer{Batches: b.batches[p.Number:][:1], HighWatermark: 1})
+	return func() {}
+}
+
+func batchOf(t *testing.T, codec batch.Codec, value []byte, times ...id.Timestamp) []byte {
+	t.Helper()
+	builder := batch.NewBuilder(codec)
+	for _, at := range times {
+		builder.Append(at, nil, value, nil)
+	}
+	b, err := builder.Build(7, 1, 40)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// fetchAll reads all of the broker's partitions of a topic, and returns those that had records.
+func (b *endlessBroker) fetchAll(t *testing.T, parking *Parking, topic id.TopicID) (served []int) {
+	t.Helper()
+	limits := Limits{}.WithDefaults()
+	r := FetchRequest{MaxBytes: limits.FetchBytes, Hold: parking.shared.Bytes.Hold(), Reserved: limits.FetchReserve(limits.FetchBytes)}
+	defer r.Hold.Release()
+	r.Hold.Try(r.Reserved)
+	for n := range b.batches {
+		r.Parts = append(r.Parts, FetchPart{Partition: id.Partition{Topic: topic, Number: int32(n)}, MostBytes: 1 << 20})
+	}
+	b.read = 0
+	Start(b, parking, r, func(f *Fetch, err error) {
+		if used := parking.shared.Bytes.Used(); err != nil || used < f.Total() {
+			t.Errorf("%d bytes were read and %d are accounted for: %v", f.Total(), used, err)
+		}
+		f.Cut()
+		for n := range f.Parts {
+			if len(f.Parts[n].Batches) > 0 {
+				served = append(served, n)
+			}
+		}
+	})
+	return served
+}
+
+func newTestParking() *Parking {
+	limits := Limits{}.WithDefaults()
+	return NewParking(NewShared(limits, 1), limits)
+}
+
+// A large batch behind a busy partition gets its turn, even if the client always asks in one order.
+func TestLargeBatchIsNotStarved(t *testing.T) {
+	b := &endlessBroker{state: &catalog.State{}, batches: [][]byte{
+		batchOf(t, batch.None, []byte("small"), 1), batchOf(t, batch.None, make([]byte, 10<<20), 1),
+	}}
+	parking := newTestParking()
+	for i, want := range [][]int{{0}, {1}, {0}, {1}} {
+		if got := b.fetchAll(t, parking, 1); !slices.Equal(got, want) {
+			t.Errorf("fetch %d served partitions %v, want %v", i, got, want)
+		}
+	}
+}
+
+// Once a connection has met large batches, it reads no more of them than it sends.
+func TestLargeBatchesAreReadOneAtATime(t *testing.T) {
+	large := batchOf(t, batch.None, make([]byte, 10<<20), 1)
+	b := &endlessBroker{state: &catalog.State{}, batches: slices.Repeat([][]byte{large}, 20)}
+	parking := newTestParking()
+	b.fetchAll(t, parking, 1)
+	if served := b.fetchAll(t, parking, 1); len(served) != 1 || b.read != len(large) {
+		t.Errorf("read %d bytes to serve %d batches of %d", b.read, len(served), len(large))
+	}
+}
