@@ -46,6 +46,12 @@ func (r *diskSpace) err() error {
 	return r.reserve.Err()
 }
 
+// DiskSpace returns the last measurement of this broker's disk, or zero before the first one.
+func (r *Router) DiskSpace() partitions.Space {
+	space, _ := r.shared.space.space()
+	return space
+}
+
 // diskFull is the reason that replicas give as long as the disk is full. It tells of the room there is when somebody reads
 // it: a producer that comes hours later is not told an old number.
 type diskFull struct{ space *diskSpace }

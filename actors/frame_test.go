@@ -81,6 +81,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 		&describeRequest{}, &foldRequest{}, &entriesRequest{lo: 5, hi: 9},
 		&digestRequest{lo: 5, hi: 9, most: 1000},
 		&groupRequest{asked: &groups.Leave{Group: "g", Members: []groups.Leaving{{Member: "m"}}}},
+		&transferRequest{to: 5}, &producersRequest{},
 	}
 	for _, q := range requests {
 		frame := requestFrame(3, p, q, 0)
@@ -124,6 +125,10 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 8 refused", ask(askDigest).refused(partitions.ErrDamaged)},
 		namedFrame{"answer 9", newest(askCoordinate).coordinated(&groups.Left{Errors: []error{groups.ErrUnknownMember}}, groups.ErrRebalancing)},
 		namedFrame{"answer 9 refused", ask(askCoordinate).refused(elsewhere)},
+		namedFrame{"answer 20", ask(askTransfer).transferred(transferAnswer{leads: true, term: 4})},
+		namedFrame{"answer 20 refused", ask(askTransfer).refused(partitions.ErrUnavailable)},
+		namedFrame{"answer 21", ask(askProducers).activeProducers([]partitions.ActiveProducer{{Producer: 1, Epoch: 2, LastSequence: 3, LastTime: -1}}, nil)},
+		namedFrame{"answer 21 refused", ask(askProducers).refused(elsewhere)},
 		namedFrame{"request 3 for an epoch", epochEnd},
 		namedFrame{"answer 3 with an epoch", newest(askOffsets).listed(partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
 	)
@@ -230,6 +235,10 @@ func requestAgain(r frameReader) ([]byte, error) {
 			return nil, e
 		}
 		f = g
+	case askTransfer:
+		f, err = r.transfer()
+	case askProducers:
+		f, err = &producersRequest{}, r.end("producers")
 	default:
 		return nil, partitions.ErrMalformed
 	}
@@ -279,6 +288,12 @@ func answerAgain(r frameReader) ([]byte, error) {
 		asked := &digestRequest{done: func(d partitions.Digest) { frame = q.digested(d) }}
 		err := asked.readAnswer(&r, answerContext{})
 		return frame, err
+	case askTransfer:
+		a, err := r.transferred()
+		return q.transferred(a), err
+	case askProducers:
+		all, refused, err := r.activeProducers()
+		return q.activeProducers(all, refused), err
 	case askCoordinate:
 		refused, body := r.error(), r.bytes()
 		q.level = catalog.NewestLevel

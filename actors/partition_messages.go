@@ -120,6 +120,8 @@ func (p *partition) work(message any) {
 			p.answerFetch(p.bounded(m.answer))
 			p.close()
 		}
+	case producersScanned:
+		p.answerProducers(m)
 	case searched:
 		if m.instance == p.instance {
 			p.jobs--

@@ -57,11 +57,16 @@ func (p *partition) handle(q request, now partitions.Moment) {
 	switch {
 	case p.phase == phaseServing:
 		p.waiting[q.number()] = q
-		if g, ok := q.(*groupRequest); ok {
-			p.consult(g)
-			return
+		switch q := q.(type) {
+		case *groupRequest:
+			p.consult(q)
+		case *producersRequest:
+			p.scanProducers(q)
+		case *transferRequest:
+			p.finish(q.number()).hand(p.life.replica, now) // which answers it, or sends it elsewhere
+		default:
+			q.hand(p.life.replica, now)
 		}
-		q.hand(p.life.replica, now)
 	case p.phase == phaseQuarantined:
 		p.askQuarantined(q)
 	case p.phase <= phaseSettling && p.tries == 0 && p.ticks < p.limits.OpeningTicks && len(p.held) < p.limits.Requests:

@@ -132,6 +132,10 @@ func (n *Node) serve(from *peer, r frameReader) error {
 		a.ask(d)
 	case askCoordinate:
 		return n.serveGroup(from, q, a, r)
+	case askTransfer:
+		return serveTransfer(from, q, a, r)
+	case askProducers:
+		return serveProducers(from, q, a, r)
 	default:
 		return fmt.Errorf("request %d: %w", q.what, partitions.ErrMalformed)
 	}
@@ -204,6 +208,10 @@ func (q peerRequest) refused(err error) []byte {
 		return q.digested(partitions.Digest{Err: err, Offset: -1})
 	case askCoordinate:
 		return q.coordinated(nil, err)
+	case askTransfer:
+		return q.transferred(transferAnswer{err: err})
+	case askProducers:
+		return q.activeProducers(nil, err)
 	}
 	return q.folded(nil, err)
 }

@@ -481,6 +481,16 @@ func (b *fakeBroker) DeleteRecords(p id.Partition, r partitions.DeleteRecords, d
 	b.complete(func() { done(a) })
 }
 
+func (b *fakeBroker) DiskSpace() partitions.Space { return partitions.Space{} }
+
+func (b *fakeBroker) Producers(_ id.Partition, done func([]partitions.ActiveProducer, error)) {
+	done(nil, nil)
+}
+
+func (b *fakeBroker) TransferLeader(_ id.Partition, _ id.Replica, done func(bool, error)) {
+	done(true, nil)
+}
+
 func (b *fakeBroker) DescribeHere(p id.Partition, done func(partitions.Status)) { b.Describe(p, done) }
 
 func (b *fakeBroker) Describe(p id.Partition, done func(partitions.Status)) {

@@ -67,6 +67,13 @@ type Broker interface {
 	Describe(p id.Partition, done func(partitions.Status))
 	// DescribeHere returns the state of this broker's own replica of a partition. If there is none, the answer is a stopped one.
 	DescribeHere(p id.Partition, done func(partitions.Status))
+	// Producers lists the idempotent producers that a partition's leader remembers.
+	Producers(p id.Partition, done func([]partitions.ActiveProducer, error))
+	// TransferLeader asks a partition's leader to hand over to a replica, and reports whether that
+	// replica leads already. The error is partitions.ErrUnavailable if it is not fit to lead.
+	TransferLeader(p id.Partition, to id.Replica, done func(leads bool, err error))
+	// DiskSpace returns the last measurement of this broker's disk, or zero before the first one.
+	DiskSpace() partitions.Space
 
 	// Coordinate asks the coordinator of a consumer group, on whichever broker it is. The answer's error is one of package groups, or of a produce;
 	// or catalog.ErrLevel while a broker of the cluster does not know groups. The returned function ends a wait, as Fetch's does.

@@ -1,6 +1,11 @@
 package kafka
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // The kinds of endpoints that Kafka has. Here are those of brokers only.
 const (
@@ -27,8 +32,28 @@ func (s *Session) describeCluster(c *call, r *kmsg.DescribeClusterRequest) {
 		told.NodeID, told.Host, told.Port, told.Rack = b.Number, b.Host, b.Port, b.rack()
 		answer.Brokers = append(answer.Brokers, told)
 	}
+	if r.IncludeFencedBrokers {
+		answer.Brokers = append(answer.Brokers, s.fencedBrokers(view)...)
+	}
 	if r.IncludeClusterAuthorizedOperations {
 		answer.ClusterAuthorizedOperations = s.clusterOperations()
 	}
 	c.reply(answer)
+}
+
+// fencedBrokers lists the brokers that are down but still part of the cluster, by number.
+func (s *Session) fencedBrokers(view View) (all []kmsg.DescribeClusterResponseBroker) {
+	if view.numbers == nil {
+		return nil
+	}
+	state := s.terms.Broker.Catalog()
+	for n := range view.numbers { // any order: they are sorted
+		if node := state.Nodes[n]; node != nil && !view.alive(n) && !view.listed(n) {
+			all = append(all, kmsg.DescribeClusterResponseBroker{
+				NodeID: node.Number, Host: node.Kafka.Host, Port: int32(node.Kafka.Port), Rack: Broker{Rack: node.Rack}.rack(), IsFenced: true,
+			})
+		}
+	}
+	slices.SortFunc(all, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	return all
 }

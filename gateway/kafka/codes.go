@@ -160,6 +160,8 @@ func (c *call) readCode(err error) int16 {
 	switch code {
 	case protocol.CodeUnknownTopic:
 		return codeUnknownTopic
+	case protocol.CodeTopicRecreated:
+		return codeUnknownTopicID
 	case protocol.CodeNotLeader, protocol.CodeStaleLeader:
 		return codeNotLeader
 	case protocol.CodeNotReady, protocol.CodeThrottled:

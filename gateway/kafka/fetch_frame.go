@@ -61,6 +61,15 @@ func (w *writer) text(s string) {
 	w.piece = append(w.piece, s...)
 }
 
+// topic names a topic in the way of a version of Produce or Fetch.
+func (w *writer) topic(version int16, name string, uuid [16]byte) {
+	if version >= topicIDsFrom {
+		w.piece = append(w.piece, uuid[:]...)
+		return
+	}
+	w.text(name)
+}
+
 // noText stands for a text that is not there.
 func (w *writer) noText() {
 	if w.flexible {
@@ -85,6 +94,28 @@ func (w *writer) leader(number, epoch int32) {
 	w.piece = append(w.piece, 0) // no tagged fields in there
 }
 
+// endpointsFrom is the first version of Fetch whose response has the addresses of hinted leaders.
+const endpointsFrom = 16
+
+// endpoints ends a Fetch response with one tagged field, number 0: the addresses of brokers.
+func (w *writer) endpoints(brokers []Broker) {
+	field := writer{flexible: true}
+	field.length(len(brokers))
+	for _, b := range brokers {
+		field.int32(b.Number)
+		field.text(b.Host)
+		field.int32(b.Port)
+		if b.Rack == "" {
+			field.noText()
+		} else {
+			field.text(b.Rack)
+		}
+		field.noTags()
+	}
+	w.piece = binary.AppendUvarint(append(w.piece, 1, 0), uint64(len(field.piece)))
+	w.piece = append(w.piece, field.piece...)
+}
+
 // put has memory of others follow, without a copy.
 func (w *writer) put(parts [][]byte) {
 	if len(parts) == 0 {
@@ -100,7 +131,7 @@ func (w *writer) cut() {
 	w.piece = w.piece[len(w.piece):]
 }
 
-// frame encodes the answer in the version of its request, 4 to 12.
+// frame encodes the answer in the version of its request, 4 to 18.
 func (a *fetched) frame(c *call) protocol.Frame {
 	version := a.request.Version
 	w, h := writer{piece: c.header(), flexible: c.flexible()}, hints{session: c.session}
@@ -116,7 +147,7 @@ func (a *fetched) frame(c *call) protocol.Frame {
 		rest := a.parts
 		for i := range a.request.Topics {
 			t := &a.request.Topics[i]
-			w.text(t.Topic)
+			w.topic(version, t.Topic, t.TopicID)
 			w.length(len(t.Partitions))
 			for j := range t.Partitions {
 				a.partition(&w, c, &h, &t.Partitions[j], &rest[j])
@@ -125,7 +156,11 @@ func (a *fetched) frame(c *call) protocol.Frame {
 			w.noTags()
 		}
 	}
-	w.noTags()
+	if version >= endpointsFrom && len(h.named) > 0 {
+		w.endpoints(h.named)
+	} else {
+		w.noTags()
+	}
 	w.cut()
 	binary.BigEndian.PutUint32(w.frame[0], uint32(w.frame.Len()-4))
 	return w.frame

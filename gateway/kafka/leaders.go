@@ -61,7 +61,8 @@ func (s *Session) fenced(p id.Partition, asked int32) error {
 // does, or nobody: a client that goes back and forth between two answers writes nothing.
 type hints struct {
 	session *Session
-	view    *View // of the one look at the cluster that an answer takes; nil: none yet
+	view    *View    // of the one look at the cluster that an answer takes; nil: none yet
+	named   []Broker // that leader has returned, each once
 }
 
 // leader returns who leads a partition; ok is false where that is not known, or where one broker stands for all.
@@ -79,7 +80,10 @@ func (h *hints) leader(p id.Partition) (leader Broker, epoch int32, ok bool) {
 	if at < 0 {
 		return Broker{}, 0, false
 	}
-	return h.view.Brokers[at], int32(term), true
+	if leader = h.view.Brokers[at]; !slices.Contains(h.named, leader) {
+		h.named = append(h.named, leader)
+	}
+	return leader, int32(term), true
 }
 
 // hintsFrom is the first version of Produce whose answers have room for hints.
@@ -100,9 +104,9 @@ func (s *Session) hintProduced(seen exchange.CatalogView, answer *kmsg.ProduceRe
 				continue
 			}
 			told.CurrentLeader.LeaderID, told.CurrentLeader.LeaderEpoch = leader.Number, epoch
-			if !slices.ContainsFunc(answer.Brokers, func(b kmsg.ProduceResponseBroker) bool { return b.NodeID == leader.Number }) {
-				answer.Brokers = append(answer.Brokers, kmsg.ProduceResponseBroker{NodeID: leader.Number, Host: leader.Host, Port: leader.Port, Rack: leader.rack()})
-			}
 		}
+	}
+	for _, b := range h.named {
+		answer.Brokers = append(answer.Brokers, kmsg.ProduceResponseBroker{NodeID: b.Number, Host: b.Host, Port: b.Port, Rack: b.rack()})
 	}
 }

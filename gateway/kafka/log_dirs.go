@@ -32,6 +32,12 @@ func (s *Session) describeLogDirs(c *call, r *kmsg.DescribeLogDirsRequest) {
 	answer := r.ResponseKind().(*kmsg.DescribeLogDirsResponse)
 	directory := kmsg.NewDescribeLogDirsResponseDir()
 	directory.Dir = dataDirectory
+	if space := s.terms.Broker.DiskSpace(); space.Total > 0 {
+		directory.TotalBytes, directory.UsableBytes = space.Total, space.Free
+	}
+	if self := state.Nodes[view.Self]; self != nil && view.numbers != nil {
+		directory.IsCordoned = self.State == catalog.Draining
+	}
 	var asked []id.Partition // beside where their sizes go
 	var sizes []*kmsg.DescribeLogDirsResponseDirTopicPartition
 	for t := range state.Topics.Values() {

@@ -211,15 +211,20 @@ func (s *Session) route(p id.Partition, a catalog.Assignment, view View) kmsg.Me
 	told.Partition = p.Number
 	leader, term := s.terms.Broker.Leader(p)
 	told.Leader, told.LeaderEpoch = view.leader(p, a.Replicas, leader, term)
-	for _, r := range a.Replicas {
+	var online []int32
+	for _, r := range a.All() { // as in Kafka, a move lists both the new and the old replicas
 		number := view.number(r.Node)
 		told.Replicas = add(told.Replicas, number)
-		if view.alive(r.Node) {
+		if !view.alive(r.Node) {
+			continue
+		}
+		online = add(online, number)
+		if r.Node == leader || !fresh(a, r.Replica) && !slices.Contains(a.Ruined, r.Replica) {
 			told.ISR = add(told.ISR, number)
 		}
 	}
 	for _, number := range told.Replicas {
-		if !slices.Contains(told.ISR, number) {
+		if !slices.Contains(online, number) {
 			told.OfflineReplicas = append(told.OfflineReplicas, number)
 		}
 	}

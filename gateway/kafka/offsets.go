@@ -17,6 +17,9 @@ const (
 	earliestTime = -2
 	newestTime   = -3 // the newest record by its own time; from version 7 on
 	localTime    = -4 // the earliest that no other storage holds, which is the earliest; from version 8 on
+	// There is no tiered storage, so these two find nothing, as on a Kafka topic without it.
+	lastTieredTime    = -5 // from version 9 on
+	pendingUploadTime = -6 // from version 11 on
 )
 
 // listOffsets asks the leaders for offsets: the first, the next, or that of a time.
@@ -44,7 +47,8 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, as
 	told.Default()
 	told.Partition, told.Timestamp, told.Offset, told.LeaderEpoch = asked.Partition, -1, -1, -1
 	question, known := question(asked.Timestamp, c.version)
-	if !known {
+	tiered := asked.Timestamp == lastTieredTime && c.version >= 9 || asked.Timestamp == pendingUploadTime && c.version >= 11
+	if !known && !tiered {
 		told.ErrorCode = codeUnsupportedVersion
 		done()
 		return
@@ -55,7 +59,7 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, as
 		p = id.Partition{Topic: topic.ID, Number: asked.Partition}
 		err = s.fenced(p, asked.CurrentLeaderEpoch)
 	}
-	if err != nil {
+	if err != nil || tiered {
 		told.ErrorCode = c.readCode(err)
 		done()
 		return

@@ -46,7 +46,8 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 	n := 0
 	for i := range r.Topics { // before the first partition can complete: without any, the answer leaves at once
 		asked, told := &r.Topics[i], &answer.Topics[i]
-		told.Topic, told.Partitions = asked.Topic, make([]kmsg.ProduceResponseTopicPartition, len(asked.Partitions))
+		told.Topic, _ = c.topicName(seen, asked.Topic, asked.TopicID)
+		told.TopicID, told.Partitions = asked.TopicID, make([]kmsg.ProduceResponseTopicPartition, len(asked.Partitions))
 		n += len(asked.Partitions)
 	}
 	p := &produced{call: c, request: r, answer: answer, seen: seen, parts: n}
@@ -58,7 +59,11 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 	p.all = exchange.NewGatherParts(n, p.end)
 	for i := range r.Topics {
 		asked, told := &r.Topics[i], &answer.Topics[i]
-		topic, missing := seen.ResolveWritable(asked.Topic, 0)
+		var topic *catalog.Topic
+		name, missing := c.topicName(seen, asked.Topic, asked.TopicID)
+		if missing == nil {
+			topic, missing = seen.ResolveWritable(name, 0)
+		}
 		for j := range asked.Partitions {
 			err := missing
 			if err == nil {

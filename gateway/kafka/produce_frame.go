@@ -19,7 +19,7 @@ func (p *produced) encodeAnswer() protocol.Frame {
 	w.length(len(p.answer.Topics))
 	for i := range p.answer.Topics {
 		t := &p.answer.Topics[i]
-		w.text(t.Topic)
+		w.topic(version, t.Topic, t.TopicID)
 		w.length(len(t.Partitions))
 		for j := range t.Partitions {
 			w.appended(version, &t.Partitions[j])

@@ -25,12 +25,15 @@ var takes = map[string][]string{
 	"DescribeGroups": {"describe group"}, "ListGroups": {"describe group", "describe cluster"}, "DeleteGroups": {"delete group"},
 	"OffsetDelete": {"delete group, read topic"}, "ConsumerGroupHeartbeat": {"read group, describe topic"}, "ConsumerGroupDescribe": {"describe group"},
 	"SaslHandshake": {""}, "SaslAuthenticate": {""}, "ApiVersions": {""}, "DescribeCluster": {""},
-	"CreateTopics": {"create topic", "create cluster"}, "DeleteTopics": {"delete topic"}, "DeleteRecords": {"delete topic"}, "CreatePartitions": {"alter topic"},
+	"CreateTopics": {"create topic", "create cluster"}, "DeleteTopics": {"delete topic", "delete cluster"}, "DeleteRecords": {"delete topic"}, "CreatePartitions": {"alter topic"},
 	"InitProducerId": {"write topic", "idempotent-write cluster"}, "DescribeConfigs": {"describe-configs topic"}, "AlterConfigs": {"alter-configs topic"},
 	"IncrementalAlterConfigs": {"alter-configs topic"}, "DescribeLogDirs": {"describe cluster"},
 	"AlterPartitionReassignments": {"alter cluster"}, "ListPartitionReassignments": {"describe cluster"},
 	"DescribeAcls": {"describe cluster"}, "CreateAcls": {"alter cluster"}, "DeleteAcls": {"alter cluster"}, "DescribeClientQuotas": {"describe-configs cluster"},
-	"OffsetForLeaderEpoch":         {"describe topic", "cluster-action cluster"},
+	"OffsetForLeaderEpoch": {"describe topic", "cluster-action cluster"},
+	"AlterReplicaLogDirs":  {"alter cluster"}, "ElectLeaders": {"alter cluster"}, "UpdateFeatures": {"alter cluster"},
+	"DescribeQuorum": {"describe cluster"}, "ListConfigResources": {"describe-configs cluster"},
+	"DescribeProducers": {"read topic"}, "DescribeTopicPartitions": {"describe topic"},
 	"DescribeUserScramCredentials": {"describe cluster"}, "AlterUserScramCredentials": {"alter cluster"},
 }
 
@@ -77,7 +80,9 @@ func single(a *api) kmsg.Request {
 	case *kmsg.ListGroupsRequest:
 		r.StatesFilter, r.TypesFilter = nil, nil
 	case *kmsg.FetchRequest:
-		r.SessionID = 0
+		r.SessionID, r.Version = 0, topicIDsFrom-1 // see TestTopicIDs
+	case *kmsg.ProduceRequest:
+		r.Version = topicIDsFrom - 1
 	}
 	return r
 }

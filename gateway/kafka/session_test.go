@@ -79,6 +79,16 @@ func (m mute) Describe(_ id.Partition, done func(partitions.Status)) {
 
 func (m mute) DescribeHere(_ id.Partition, done func(partitions.Status)) { done(partitions.Status{}) }
 
+func (m mute) DiskSpace() partitions.Space { return partitions.Space{} }
+
+func (m mute) Producers(_ id.Partition, done func([]partitions.ActiveProducer, error)) {
+	done(nil, m.err)
+}
+
+func (m mute) TransferLeader(_ id.Partition, _ id.Replica, done func(bool, error)) {
+	done(false, m.err)
+}
+
 func (m mute) Coordinate(q groups.Request, done func(groups.Answer)) func() {
 	done(q.Refuse(m.err))
 	return func() {}

@@ -26,6 +26,7 @@ const (
 	blobField       // bytes, null or not
 	listField
 	taggedField
+	optionalField
 )
 
 // text and blob are fields whose length is in front; fixed has n bytes, and a list structures of the same fields.
@@ -41,6 +42,11 @@ func list(items ...field) field { return field{kind: listField, items: items, la
 // values is a list of single values.
 func values(of field) field {
 	return field{kind: listField, items: []field{of}, bare: true, last: math.MaxInt16}
+}
+
+// optional is a structure that may be null, which a byte in front of it says.
+func optional(items ...field) field {
+	return field{kind: optionalField, items: items, last: math.MaxInt16}
 }
 
 // tagged is a structure that follows the other fields, if the client sends it. Those that kmsg reads have to be told here: the rest it skips.
@@ -98,6 +104,11 @@ func (w *walker) fields(shape []field) {
 			w.skip(w.length(4))
 		case listField:
 			w.list(f)
+		case optionalField:
+			present := len(w.rest) > 0 && w.rest[0] != 0xff
+			if w.skip(1); present {
+				w.structure(f.items)
+			}
 		}
 		if w.bad {
 			return

@@ -24,18 +24,18 @@ type api struct {
 
 // apis is the one table of APIs, in the order of their keys.
 var apis = named([]api{
-	{key: 0, name: "Produce", least: 0, most: 11, flexible: 9, serve: by((*Session).produce), needs: access.Needs{Topic: catalog.OperationWrite}, shape: []field{
-		text.from(3), fixed(6), list(text, list(fixed(4), blob)),
+	{key: 0, name: "Produce", least: 0, most: 13, flexible: 9, serve: by((*Session).produce), needs: access.Needs{Topic: catalog.OperationWrite}, shape: []field{
+		text.from(3), fixed(6), list(text.until(12), fixed(16).from(13), list(fixed(4), blob)),
 	}},
 	{key: 1, name: "Fetch", least: 4, most: 12, flexible: 12, serve: by((*Session).fetch), needs: access.Needs{Topic: catalog.OperationRead}, shape: []field{
-		fixed(17), fixed(8).from(7),
-		list(text, list(fixed(4), fixed(4).from(9), fixed(8), fixed(4).from(12), fixed(8).from(5), fixed(4))),
-		list(text, values(fixed(4))).from(7), text.from(11), tagged(1, fixed(12)),
+		fixed(4).until(14), fixed(13), fixed(8).from(7),
+		list(text.until(12), fixed(16).from(13), list(fixed(4), fixed(4).from(9), fixed(8), fixed(4).from(12), fixed(8).from(5), fixed(4))),
+		list(text.until(12), fixed(16).from(13), values(fixed(4))).from(7), text.from(11), tagged(1, fixed(12)),
 	}},
-	{key: 2, name: "ListOffsets", least: 1, most: 8, flexible: 6, serve: by((*Session).listOffsets), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
-		fixed(4), fixed(1).from(2), list(text, list(fixed(4), fixed(4).from(4), fixed(8))),
+	{key: 2, name: "ListOffsets", least: 1, most: 11, flexible: 6, serve: by((*Session).listOffsets), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
+		fixed(4), fixed(1).from(2), list(text, list(fixed(4), fixed(4).from(4), fixed(8))), fixed(4).from(10),
 	}},
-	{key: 3, name: "Metadata", least: 0, most: 12, flexible: 9, serve: by((*Session).metadata), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
+	{key: 3, name: "Metadata", least: 0, most: 13, flexible: 9, serve: by((*Session).metadata), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
 		list(fixed(16).from(10), text), fixed(1).from(4), fixed(1).from(8).until(10), fixed(1).from(8),
 	}},
 	{key: 8, name: "OffsetCommit", least: 2, most: 10, flexible: 8, serve: by((*Session).offsetCommit), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}, shape: []field{
@@ -69,19 +69,19 @@ var apis = named([]api{
 	{key: keySaslHandshake, name: "SaslHandshake", least: 0, most: 1, flexible: 2, serve: by((*Session).saslHandshake), needs: access.Needs{Anyone: true}, shape: []field{
 		text,
 	}},
-	{key: keyApiVersions, name: "ApiVersions", least: 0, most: 4, flexible: 3, serve: by((*Session).apiVersions), needs: access.Needs{Anyone: true}, shape: []field{
-		text.from(3), text.from(3),
+	{key: keyApiVersions, name: "ApiVersions", least: 0, most: 5, flexible: 3, serve: by((*Session).apiVersions), needs: access.Needs{Anyone: true}, shape: []field{
+		text.from(3), text.from(3), text.from(5), fixed(4).from(5),
 	}},
 	{key: 19, name: "CreateTopics", least: 0, most: 7, flexible: 5, serve: by((*Session).createTopics), needs: access.Needs{Topic: catalog.OperationCreate, OrCluster: true}, shape: []field{
 		list(text, fixed(6), list(fixed(4), values(fixed(4))), list(text, text)), fixed(4), fixed(1).from(1),
 	}},
-	{key: 20, name: "DeleteTopics", least: 0, most: 6, flexible: 4, serve: by((*Session).deleteTopics), needs: access.Needs{Topic: catalog.OperationDelete}, shape: []field{
+	{key: 20, name: "DeleteTopics", least: 0, most: 6, flexible: 4, serve: by((*Session).deleteTopics), needs: access.Needs{Topic: catalog.OperationDelete, OrCluster: true}, shape: []field{
 		values(text).until(5), list(text, fixed(16)).from(6), fixed(4),
 	}},
 	{key: 21, name: "DeleteRecords", least: 0, most: 2, flexible: 2, serve: by((*Session).deleteRecords), needs: access.Needs{Topic: catalog.OperationDelete}, shape: []field{
 		list(text, list(fixed(12))), fixed(4),
 	}},
-	{key: 22, name: "InitProducerId", least: 0, most: 4, flexible: 2, serve: by((*Session).initProducerID), needs: access.Needs{Cluster: catalog.OperationIdempotentWrite, OrSomeTopic: catalog.OperationWrite}, shape: []field{
+	{key: 22, name: "InitProducerId", least: 0, most: 5, flexible: 2, serve: by((*Session).initProducerID), needs: access.Needs{Cluster: catalog.OperationIdempotentWrite, OrSomeTopic: catalog.OperationWrite}, shape: []field{
 		text, fixed(4), fixed(10).from(3),
 	}},
 	{key: 23, name: "OffsetForLeaderEpoch", least: 0, most: 4, flexible: 4, serve: by((*Session).offsetForLeaderEpoch), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
@@ -102,7 +102,10 @@ var apis = named([]api{
 	{key: 33, name: "AlterConfigs", least: 0, most: 2, flexible: 2, serve: by((*Session).alterConfigs), needs: access.Needs{Topic: catalog.OperationAlterConfigs}, shape: []field{
 		list(fixed(1), text, list(text, text)), fixed(1),
 	}},
-	{key: 35, name: "DescribeLogDirs", least: 0, most: 4, flexible: 2, serve: by((*Session).describeLogDirs), needs: access.Needs{Cluster: catalog.OperationDescribe}, shape: []field{
+	{key: 34, name: "AlterReplicaLogDirs", least: 0, most: 2, flexible: 2, serve: by((*Session).alterReplicaLogDirs), needs: access.Needs{Cluster: catalog.OperationAlter}, shape: []field{
+		list(text, list(text, values(fixed(4)))),
+	}},
+	{key: 35, name: "DescribeLogDirs", least: 0, most: 5, flexible: 2, serve: by((*Session).describeLogDirs), needs: access.Needs{Cluster: catalog.OperationDescribe}, shape: []field{
 		list(text, values(fixed(4))),
 	}},
 	{key: keySaslAuthenticate, name: "SaslAuthenticate", least: 0, most: 2, flexible: 2, serve: by((*Session).saslAuthenticate), needs: access.Needs{Anyone: true}, shape: []field{
@@ -113,6 +116,9 @@ var apis = named([]api{
 	}},
 	{key: 42, name: "DeleteGroups", least: 0, most: 3, flexible: 2, serve: by((*Session).deleteGroups), needs: access.Needs{Group: catalog.OperationDelete}, shape: []field{
 		values(text),
+	}},
+	{key: 43, name: "ElectLeaders", least: 0, most: 2, flexible: 2, serve: by((*Session).electLeaders), needs: access.Needs{Cluster: catalog.OperationAlter}, shape: []field{
+		fixed(1).from(1), list(text, values(fixed(4))), fixed(4),
 	}},
 	{key: 44, name: "IncrementalAlterConfigs", least: 0, most: 1, flexible: 1, serve: by((*Session).incrementalAlterConfigs), needs: access.Needs{Topic: catalog.OperationAlterConfigs}, shape: []field{
 		list(fixed(1), text, list(text, fixed(1), text)), fixed(1),
@@ -135,14 +141,29 @@ var apis = named([]api{
 	{key: 51, name: "AlterUserScramCredentials", least: 0, most: 0, flexible: 0, serve: by((*Session).alterUsers), needs: access.Needs{Cluster: catalog.OperationAlter}, shape: []field{
 		list(text, fixed(1)), list(text, fixed(5), blob, blob),
 	}},
-	{key: 60, name: "DescribeCluster", least: 0, most: 1, flexible: 0, serve: by((*Session).describeCluster), needs: access.Needs{Anyone: true}, shape: []field{
-		fixed(1), fixed(1).from(1),
+	{key: 55, name: "DescribeQuorum", least: 0, most: 2, flexible: 0, serve: by((*Session).describeQuorum), needs: access.Needs{Cluster: catalog.OperationDescribe}, shape: []field{
+		list(text, list(fixed(4))),
+	}},
+	{key: 57, name: "UpdateFeatures", least: 0, most: 2, flexible: 0, serve: by((*Session).updateFeatures), needs: access.Needs{Cluster: catalog.OperationAlter}, shape: []field{
+		fixed(4), list(text, fixed(3)), fixed(1).from(1),
+	}},
+	{key: 60, name: "DescribeCluster", least: 0, most: 2, flexible: 0, serve: by((*Session).describeCluster), needs: access.Needs{Anyone: true}, shape: []field{
+		fixed(1), fixed(1).from(1), fixed(1).from(2),
+	}},
+	{key: 61, name: "DescribeProducers", least: 0, most: 0, flexible: 0, serve: by((*Session).describeProducers), needs: access.Needs{Topic: catalog.OperationRead}, shape: []field{
+		list(text, values(fixed(4))),
 	}},
 	{key: 68, name: "ConsumerGroupHeartbeat", least: 0, most: 1, flexible: 0, serve: by((*Session).consumerGroupHeartbeat), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe}, shape: []field{
 		text, text, fixed(4), text, text, fixed(4), values(text), text.from(1), text, list(fixed(16), values(fixed(4))),
 	}},
 	{key: 69, name: "ConsumerGroupDescribe", least: 0, most: 1, flexible: 0, serve: by((*Session).consumerGroupDescribe), needs: access.Needs{Group: catalog.OperationDescribe}, shape: []field{
 		values(text), fixed(1),
+	}},
+	{key: 74, name: "ListConfigResources", least: 0, most: 1, flexible: 0, serve: by((*Session).listConfigResources), needs: access.Needs{Cluster: catalog.OperationDescribeConfigs}, shape: []field{
+		values(fixed(1)).from(1),
+	}},
+	{key: 75, name: "DescribeTopicPartitions", least: 0, most: 0, flexible: 0, serve: by((*Session).describeTopicPartitions), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
+		list(text), fixed(4), optional(text, fixed(4)),
 	}},
 })
 

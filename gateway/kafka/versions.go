@@ -5,8 +5,30 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // apiVersions tells what is carried out here.
 func (s *Session) apiVersions(c *call, r *kmsg.ApiVersionsRequest) {
 	answer := r.ResponseKind().(*kmsg.ApiVersionsResponse)
-	answer.ApiKeys = s.advertised()
+	if answer.ErrorCode = s.checkIdentity(r); answer.ErrorCode == codeNone {
+		answer.ApiKeys = s.advertised()
+		describeFeatures(answer, s.terms.Broker.Catalog())
+	}
 	c.reply(answer)
+}
+
+// codeRebootstrapRequired makes a client drop its metadata and return to its bootstrap addresses.
+const codeRebootstrapRequired int16 = 129
+
+// checkIdentity returns a code if the client meant to connect to another cluster or broker, as
+// happens when an address is reused. Clients say so from version 5 on.
+func (s *Session) checkIdentity(r *kmsg.ApiVersionsRequest) int16 {
+	switch {
+	case r.Version < 5 || r.ClusterID == nil && r.NodeID == -1:
+		return codeNone
+	case r.ClusterID == nil || r.NodeID == -1:
+		return codeInvalidRequest
+	}
+	view := s.numbers.Look(s.terms.Broker)
+	if *r.ClusterID != view.Cluster.String() || view.numbers != nil && r.NodeID != view.number(view.Self) {
+		return codeRebootstrapRequired
+	}
+	return codeNone
 }
 
 // refuseVersion answers an ApiVersions that is newer than this broker, in the oldest form, which every client reads. It comes again in a

@@ -50,12 +50,16 @@ func (c *call) allowed(r kmsg.Request, state *catalog.State) bool {
 	case *kmsg.ProduceRequest:
 		// A batch that an outdated catalog refused would be overtaken by the next one.
 		return allowedAll(r.Topics, func(t *kmsg.ProduceRequestTopic) bool {
-			return seen.CheckTopic(t.Topic) == nil && allowedAll(t.Partitions, func(p *kmsg.ProduceRequestTopicPartition) bool {
-				return seen.Knows(t.Topic, 0, p.Partition)
+			name, err := c.topicName(seen, t.Topic, t.TopicID)
+			return err == nil && seen.CheckTopic(name) == nil && allowedAll(t.Partitions, func(p *kmsg.ProduceRequestTopicPartition) bool {
+				return seen.Knows(name, 0, p.Partition)
 			})
 		})
 	case *kmsg.FetchRequest:
-		return allowedAll(r.Topics, func(t *kmsg.FetchRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
+		return allowedAll(r.Topics, func(t *kmsg.FetchRequestTopic) bool {
+			name, err := c.topicName(seen, t.Topic, t.TopicID)
+			return err == nil && seen.CheckTopic(name) == nil
+		})
 	case *kmsg.ListOffsetsRequest:
 		return allowedAll(r.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
 	case *kmsg.OffsetForLeaderEpochRequest:

@@ -1,0 +1,136 @@
+package actors
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// A request for a partition's idempotent producers has no body. Its answer, from feature level 4 on:
+//
+//	21 producers   count u32, count × { producer i64 | last time i64 | epoch u32 | last sequence u32 }
+const (
+	askProducers        = 21
+	activeProducerBytes = 2*8 + 2*4
+)
+
+// Producers lists the idempotent producers that a partition's leader remembers. Below feature level
+// 4 it returns catalog.ErrLevel unless this broker is the leader.
+func (r *Router) Producers(p id.Partition, done func([]partitions.ActiveProducer, error)) {
+	q := &producersRequest{done: done}
+	switch a := r.find(p); {
+	case r.Catalog().Level >= catalog.KafkaParity:
+		r.send(p, q)
+	case a.leading():
+		q.request = a.next()
+		a.ask(q)
+	default:
+		q.refuse(fmt.Errorf("below feature level %d only the leader of %v lists its producers: %w",
+			catalog.KafkaParity, p, catalog.ErrLevel))
+	}
+}
+
+type producersRequest struct {
+	redirectable
+	request partitions.Request
+	done    resultCompletion[[]partitions.ActiveProducer]
+}
+
+func (q *producersRequest) number() partitions.Request                  { return q.request }
+func (q *producersRequest) renumber(n partitions.Request)               { q.request = n }
+func (q *producersRequest) hand(*partitions.Replica, partitions.Moment) {} // see scanProducers
+func (q *producersRequest) lost(why error) error                        { return why }
+func (q *producersRequest) refuse(err error)                            { q.answer(nil, err) }
+func (q *producersRequest) what() byte                                  { return askProducers }
+func (q *producersRequest) size() int                                   { return 0 }
+func (q *producersRequest) until() time.Duration                        { return 0 }
+func (q *producersRequest) appendTo(b []byte, _ time.Duration) []byte   { return b }
+
+func (q *producersRequest) answer(all []partitions.ActiveProducer, err error) {
+	if !q.routed.redirected(q, err) {
+		q.done.call(all, err)
+	}
+}
+
+func (q peerRequest) activeProducers(all []partitions.ActiveProducer, err error) []byte {
+	b := binary.LittleEndian.AppendUint32(q.answerFrame(err, 4+len(all)*activeProducerBytes), uint32(len(all)))
+	for _, p := range all {
+		b = appendNumbers(b, int64(p.Producer), int64(p.LastTime))
+		b = binary.LittleEndian.AppendUint32(b, uint32(p.Epoch))
+		b = binary.LittleEndian.AppendUint32(b, uint32(p.LastSequence))
+	}
+	return b
+}
+
+func (r *frameReader) activeProducers() (all []partitions.ActiveProducer, refused, err error) {
+	refused = r.error()
+	for range r.count(activeProducerBytes) {
+		p := partitions.ActiveProducer{Producer: id.Producer(r.u64()), LastTime: id.Timestamp(r.u64())}
+		epoch := r.u32()
+		p.Epoch, p.LastSequence = int16(epoch), int32(r.u32())
+		r.short = r.short || uint32(p.Epoch) != epoch
+		all = append(all, p)
+	}
+	return all, refused, r.end("producers")
+}
+
+func (q *producersRequest) readAnswer(r *frameReader, h answerContext) error {
+	all, refused, err := r.activeProducers()
+	if err != nil {
+		return err
+	}
+	h.learn(0, refused)
+	q.answer(all, refused)
+	return nil
+}
+
+func serveProducers(from *peer, q peerRequest, a *address, r frameReader) error {
+	if err := r.end("producers"); err != nil {
+		return err
+	}
+	a.ask(&producersRequest{request: a.next(), done: func(all []partitions.ActiveProducer, err error) {
+		from.reply(q, q.activeProducers(all, err))
+	}})
+	return nil
+}
+
+// producersScanned is the result of a partitions.ProducerScan.
+type producersScanned struct {
+	unlogged
+	instance  uint64
+	request   partitions.Request
+	producers []partitions.ActiveProducer
+	err       error
+}
+
+// scanProducers runs a waiting request on the pool.
+func (p *partition) scanProducers(q *producersRequest) {
+	scan, err := p.life.replica.ScanProducers()
+	if err != nil {
+		p.finish(q.request).refuse(err)
+		return
+	}
+	p.jobs++
+	s, log, self := p.shared, p.life.log, p.self
+	m := producersScanned{instance: p.instance, request: q.request}
+	s.seams.Pool.Run(WorkBackground, func() {
+		defer func() { s.send(self, m) }()
+		defer s.rescue("list producers", func(err error) { m.err = err })
+		m.producers = scan.Run(log)
+	})
+}
+
+func (p *partition) answerProducers(m producersScanned) {
+	if m.instance != p.instance {
+		return
+	}
+	p.jobs--
+	if q, ok := p.finish(m.request).(*producersRequest); ok {
+		q.answer(m.producers, m.err)
+	}
+	p.close()
+}

@@ -1,0 +1,104 @@
+package actors
+
+import (
+	"fmt"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// A request to transfer leadership, and its answer, from feature level 4 on:
+//
+//	20 transfer   replica u64
+//	              leads u8 | term u64
+const askTransfer = 20
+
+// TransferLeader asks a partition's leader to hand over to a replica, and reports whether that
+// replica leads already. The caller repeats it until it does. See partitions.Replica.TransferTo for
+// the errors.
+//
+// Below feature level 4 it only reports. A leader hands over to the preferred replica by itself
+// within seconds.
+func (r *Router) TransferLeader(p id.Partition, to id.Replica, done func(leads bool, err error)) {
+	if r.Catalog().Level >= catalog.KafkaParity {
+		r.send(p, &transferRequest{to: to, done: func(a transferAnswer) { done(a.leads, a.err) }})
+		return
+	}
+	r.Describe(p, func(s partitions.Status) {
+		if !s.Ready {
+			done(false, fmt.Errorf("%v has no leader: %w", p, partitions.ErrNotReady))
+			return
+		}
+		done(s.Replica == to, nil)
+	})
+}
+
+type transferRequest struct {
+	redirectable
+	request partitions.Request
+	to      id.Replica
+	done    completion[transferAnswer]
+}
+
+type transferAnswer struct {
+	leads bool
+	term  id.Term
+	err   error
+}
+
+func (q *transferRequest) number() partitions.Request    { return q.request }
+func (q *transferRequest) renumber(n partitions.Request) { q.request = n }
+func (q *transferRequest) lost(why error) error          { return why }
+func (q *transferRequest) refuse(err error)              { q.answer(transferAnswer{err: err}) }
+func (q *transferRequest) what() byte                    { return askTransfer }
+func (q *transferRequest) size() int                     { return 8 }
+func (q *transferRequest) until() time.Duration          { return 0 }
+
+func (q *transferRequest) hand(r *partitions.Replica, _ partitions.Moment) {
+	leads, err := r.TransferTo(q.to)
+	q.answer(transferAnswer{leads: leads, term: r.Standing().Term, err: err})
+}
+
+func (q *transferRequest) answer(a transferAnswer) {
+	if !q.routed.redirected(q, a.err) {
+		q.done.call(a)
+	}
+}
+
+func (q *transferRequest) appendTo(b []byte, _ time.Duration) []byte {
+	return appendNumbers(b, int64(q.to))
+}
+
+func (r *frameReader) transfer() (*transferRequest, error) {
+	return &transferRequest{to: id.Replica(r.u64())}, r.end("transfer")
+}
+
+func (q peerRequest) transferred(a transferAnswer) []byte {
+	return appendNumbers(appendBool(q.answerFrame(a.err, 1+8), a.leads), int64(a.term))
+}
+
+func (r *frameReader) transferred() (transferAnswer, error) {
+	return transferAnswer{err: r.error(), leads: r.bool(), term: id.Term(r.u64())}, r.end("transferred")
+}
+
+func (q *transferRequest) readAnswer(r *frameReader, h answerContext) error {
+	a, err := r.transferred()
+	if err != nil {
+		return err
+	}
+	h.learn(a.term, a.err)
+	q.answer(a)
+	return nil
+}
+
+func serveTransfer(from *peer, q peerRequest, a *address, r frameReader) error {
+	t, err := r.transfer()
+	if err != nil {
+		return err
+	}
+	t.request, t.done = a.next(), func(answer transferAnswer) { from.reply(q, q.transferred(answer)) }
+	a.ask(t)
+	return nil
+}

@@ -1,0 +1,22 @@
+package partitions
+
+import (
+	"fmt"
+	"slices"
+
+	"troupe/partitions/id"
+)
+
+// TransferTo starts handing leadership to a voter, and reports whether that voter leads already.
+// It may be repeated until it does. It returns ErrUnavailable if the voter is down, lagging or out
+// of disk space, and otherwise the errors of a replica that does not serve.
+func (r *Replica) TransferTo(to id.Replica) (leads bool, err error) {
+	if err := r.serving(); err != nil || to == r.options.Replica {
+		return err == nil, err
+	}
+	if !slices.Contains(r.applied.configuration.Voters, to) || !slices.Contains(r.fit(), to) || !r.hasRoom(to) {
+		return false, fmt.Errorf("replica %d is not an in-sync voter with free disk space: %w", to, ErrUnavailable)
+	}
+	r.handOver([]id.Replica{to})
+	return false, nil
+}
