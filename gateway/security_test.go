@@ -59,12 +59,12 @@ func TestRulesAreMadeAndDeleted(t *testing.T) {
 	c := newTalk(t, b, Limits{})
 	rules := []protocol.Rule{
 		{User: "ann", Host: "::ffff:10.0.0.7", Operation: "read", Resource: "topic", Name: "a-", Prefixed: true},
-		{User: "*", Deny: true, Operation: "alter", Resource: "cluster"},
+		{User: "*", Deny: true, Operation: "create", Resource: "cluster"},
 	}
 	as[*protocol.PutRulesResponse](t, c.ask(&protocol.PutRulesRequest{Rules: rules}))
 	want := []protocol.Rule{
 		{User: "ann", Host: "10.0.0.7", Operation: "read", Resource: "topic", Name: "a-", Prefixed: true},
-		{User: "*", Host: "*", Deny: true, Operation: "alter", Resource: "cluster", Name: "kafka-cluster"},
+		{User: "*", Host: "*", Deny: true, Operation: "create", Resource: "cluster", Name: "kafka-cluster"},
 	}
 	list := func() []protocol.Rule {
 		return as[*protocol.ListRulesResponse](t, c.ask(&protocol.ListRulesRequest{})).Rules
