@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/troupetest"
@@ -51,6 +50,7 @@ func scenes() []scene {
 	return []scene{
 		clusterScene(), metadataScene(), topicsScene(), partitionsScene(), reassignmentsScene(), configsScene(),
 		produceScene(), producersScene(), fetchScene(), offsetsScene(), deleteRecordsScene(), securityScene(),
+		adminScene(),
 		coordinatorsScene(), groupsScene(), consumersScene(), // last: until then Kafka has no topics of its own
 	}
 }
@@ -81,6 +81,9 @@ func (b *broker) play(s scene) (all []answered) {
 		one := answered{name: name + ": " + a.what}
 		b.fit(reflect.ValueOf(a.request))
 		for _, version := range a.versions {
+			if !b.slow && version != futureVersion && !b.advertises(a.request.Key(), version) {
+				continue // the comparison of ApiVersions reports it
+			}
 			a.request.SetVersion(version)
 			facts := b.tell(b.ask(a.request))
 			if b.slow {
@@ -101,61 +104,59 @@ func (b *broker) play(s scene) (all []answered) {
 // record is the address of a real Kafka whose answers are to be recorded.
 var record = flag.String("record", "", "record the answers of the Kafka at this `address`")
 
-// TestAnswers puts every scene to Troupe and to kfake, and compares what they say with what a real Kafka has said.
+// TestAnswers sends every scene and every sequence to Troupe and compares the responses with those
+// recorded from Kafka. Each difference needs a row in DIFFERENCES.md, and each row a difference.
 func TestAnswers(t *testing.T) {
-	if *record != "" {
-		kafka := meet(t, *record, true)
-		kafka.clear()
-		for _, s := range scenes() {
-			if err := os.WriteFile(recording(s), write(kafka.play(s)), 0o644); err != nil {
-				t.Fatal(err)
+	page, ran := readDifferences(t), 0
+	t.Run("scenes", func(t *testing.T) {
+		if ran++; *record != "" {
+			recordScenes(t)
+		}
+		compareScenes(t, page)
+	})
+	for _, s := range suites() {
+		t.Run(s.name, func(t *testing.T) {
+			if ran++; *record != "" {
+				s.record(t)
 			}
-		}
+			s.compare(t, page)
+		})
 	}
-	page := readDifferences(t)
-	t.Run("Troupe", func(t *testing.T) {
-		compare(t, meet(t, troupetest.Start(t).KafkaAddr(), false), page["Troupe"])
-	})
-	t.Run("kfake", func(t *testing.T) {
-		cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.AllowAutoTopicCreation(), kfake.DefaultNumPartitions(1))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(cluster.Close)
-		compare(t, meet(t, cluster.ListenAddrs()[0], false), page["kfake"])
-	})
+	if ran == 1+len(suites()) { // -run has not left any out
+		page.checkAllUsed(t)
+	}
 }
 
-func recording(s scene) string { return filepath.Join("testdata", s.name+".txt") }
+func recording(name string) string { return filepath.Join("testdata", name+".txt") }
 
-// compare has a broker answer everything. Each difference needs an explanation, and each explanation a difference.
-func compare(t *testing.T, b *broker, explained []explanation) {
-	needed := make([]bool, len(explained))
+func recordScenes(t *testing.T) {
+	kafka := meet(t, *record, true)
+	kafka.clear()
 	for _, s := range scenes() {
-		text, err := os.ReadFile(recording(s))
+		if err := os.WriteFile(recording(s.name), write(kafka.play(s)), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func compareScenes(t *testing.T, page *page) {
+	b := meet(t, troupetest.Start(t).KafkaAddr(), false)
+	for _, s := range scenes() {
+		text, err := os.ReadFile(recording(s.name))
 		if err != nil {
 			t.Fatal(err)
 		}
 		want, got := parse(t, string(text)), b.play(s)
 		for i, g := range got {
 			if i >= len(want) || want[i].name != g.name {
-				t.Fatalf("%s: Kafka's answer to %q is not recorded in its place: make kafka-answers does it", s.name, g.name)
+				t.Fatalf("%s: Kafka's response to %q is not recorded: run make kafka-answers", s.name, g.name)
 			}
 			for _, d := range differences(want[i], g) {
-				if j := slices.IndexFunc(explained, func(e explanation) bool { return e.covers(d) }); j >= 0 {
-					needed[j] = true
-				} else {
-					t.Error(d)
-				}
+				page.check(t, d)
 			}
 		}
 		if len(want) != len(got) {
-			t.Errorf("%s: answers to %d requests are recorded, there are %d: make kafka-answers does it anew", s.name, len(want), len(got))
-		}
-	}
-	for j, e := range explained {
-		if !needed[j] {
-			t.Errorf("DIFFERENCES.md explains what is no difference any more: %+v", e)
+			t.Errorf("%s: %d responses are recorded for %d requests: run make kafka-answers", s.name, len(want), len(got))
 		}
 	}
 }

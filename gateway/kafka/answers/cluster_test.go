@@ -5,30 +5,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// futureVersion is a version that no broker knows.
+const futureVersion = 99
+
 func clusterScene() scene {
 	return scene{name: "cluster", asks: []ask{
-		{"what there is", span(0, 4), versions("answers", "1.0")},
-		{"in a version of tomorrow", []int16{99}, versions("answers", "1.0")},
-		{"without a name", span(3, 4), versions("", "")},
-		{"with a name that is none", span(3, 4), versions("a b", "1")},
+		{"what there is", span(0, 5), versions("answers", "1.0")},
+		{"in a version of tomorrow", []int16{futureVersion}, versions("answers", "1.0")},
+		{"without a name", span(3, 5), versions("", "")},
+		{"with a name that is none", span(3, 5), versions("a b", "1")},
 
-		{"the brokers", span(0, 1), describeCluster(false, 1)},
-		{"what may be done", span(0, 1), describeCluster(true, 1)},
-		{"the controllers", span(0, 1), describeCluster(false, 2)},
+		{"the brokers", span(0, 2), describeCluster(false, 1)},
+		{"what may be done", span(0, 2), describeCluster(true, 1)},
+		{"the controllers", span(0, 2), describeCluster(false, 2)},
 		{"endpoints that there are not", []int16{1}, describeCluster(false, 3)},
 	}}
 }
 
 func coordinatorsScene() scene {
 	return scene{name: "coordinators", begin: (*broker).coordinate, asks: []ask{
-		{"of a group", span(0, 5), findCoordinator(0, "g")},
-		{"of a transactional producer", span(1, 5), findCoordinator(1, "p")},
-		{"of something else", span(1, 5), findCoordinator(9, "x")},
-		{"of nobody", span(0, 5), findCoordinator(0, "")},
+		{"of a group", span(0, 6), findCoordinator(0, "g")},
+		{"of a transactional producer", span(1, 6), findCoordinator(1, "p")},
+		{"of something else", span(1, 6), findCoordinator(9, "x")},
+		{"of nobody", span(0, 6), findCoordinator(0, "")},
 		{"of two groups", []int16{4, 5}, findCoordinator(0, "g", "h")},
 
-		{"an empty transactional id", span(0, 4), initProducer(new(""), -1, -1)},
-		{"a transactional id", span(0, 4), initProducer(new("p"), -1, -1)},
+		{"an empty transactional id", span(0, 5), initProducer(new(""), -1, -1)},
+		{"a transactional id", span(0, 5), initProducer(new("p"), -1, -1)},
 	}}
 }
 
@@ -41,13 +44,16 @@ func (b *broker) coordinate() {
 			b.until("coordinators", func() bool { return b.must(r).(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 		}
 	}
-	for _, group := range []string{"g", "h"} {
-		r := allOffsets(group)
-		r.Version = 7
-		b.until("group "+group, func() bool {
-			return !kerr.IsRetriable(kerr.ErrorForCode(b.must(r).(*kmsg.OffsetFetchResponse).ErrorCode))
-		})
-	}
+	b.awaitGroup("g")
+	b.awaitGroup("h")
+}
+
+// awaitGroup waits until the coordinator of a group has loaded its state.
+func (b *broker) awaitGroup(group string) {
+	req := versioned(7, allOffsets(group))
+	b.until("group "+group, func() bool {
+		return !kerr.IsRetriable(kerr.ErrorForCode(b.must(req).(*kmsg.OffsetFetchResponse).ErrorCode))
+	})
 }
 
 func versions(name, version string) *kmsg.ApiVersionsRequest {

@@ -67,6 +67,11 @@ func configsScene() scene {
 		{"sets one twice", span(0, 1), changeConfigs(true, ofTopic, "pets", change(set, "max.message.bytes", "4096"), change(set, "max.message.bytes", "8192"))},
 		{"sets and deletes one", []int16{1}, changeConfigs(true, ofTopic, "pets", change(set, "max.message.bytes", "4096"), change(unset, "max.message.bytes", ""))},
 		{"of a topic that is not there", span(0, 1), changeConfigs(false, ofTopic, "nowhere", change(set, "max.message.bytes", "4096"))},
+		{"sets the default partition count", []int16{1}, changeConfigs(true, ofBroker, "", change(set, "num.partitions", "3"))},
+		{"sets a default to no number", []int16{1}, changeConfigs(true, ofBroker, "", change(set, "log.retention.ms", "long"))},
+		{"sets a default on this broker", []int16{1}, changeConfigs(true, ofBroker, "0", change(set, "log.retention.ms", "3600000"))},
+		{"sets a broker's thread count", []int16{1}, changeConfigs(true, ofBroker, "", change(set, "num.io.threads", "9"))},
+		{"sets a share group's setting", []int16{1}, changeConfigs(true, kmsg.ConfigResourceTypeGroupConfig, "g", change(set, "share.auto.offset.reset", "earliest"))},
 		{"changes nothing", []int16{1}, changeConfigs(false, ofTopic, "pets")},
 		{"of something else", []int16{1}, changeConfigs(false, 99, "x", change(set, "a", "b"))},
 	}}

@@ -2,6 +2,9 @@ package answers
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
+// theEpoch is replaced in requests by the member's current epoch, which each broker chooses itself.
+const theEpoch = -1000
+
 // consumersScene is the life of a group of Kafka's newer protocol.
 func consumersScene() scene {
 	reads := func(member string, epoch int32) *kmsg.ConsumerGroupHeartbeatRequest {
@@ -24,11 +27,11 @@ func consumersScene() scene {
 		{"a group that is not there", span(0, 1), describe("c")},
 
 		{"for the first time", []int16{1}, reads("m", 0)},
-		{"of a member", []int16{1}, lives("c", "m", 1)},
+		{"of a member", []int16{1}, lives("c", "m", theEpoch)},
 		{"of an epoch to come", []int16{1}, lives("c", "m", 9)},
 		{"of a stranger", []int16{1}, lives("c", "nobody", 1)},
 		{"one with a member", span(0, 1), describe("c")},
-		{"by the member", []int16{9}, commitOffsets("c", "m", 1, "orders", 0, 3)},
+		{"by the member", []int16{9}, commitOffsets("c", "m", theEpoch, "orders", 0, 3)},
 		{"in an epoch to come", []int16{9}, commitOffsets("c", "m", 9, "orders", 0, 3)},
 		{"a group that has such members", []int16{9}, joinGroup("c", "", "consumer", "mine")},
 

@@ -3,11 +3,8 @@ package answers
 import (
 	"cmp"
 	"fmt"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
-	"testing"
 )
 
 // difference is a field that a broker tells otherwise than Kafka.
@@ -22,7 +19,11 @@ type difference struct {
 const nothing = "nothing"
 
 func (d difference) String() string {
-	return fmt.Sprintf("%s, versions %s: %s is %s, Kafka tells %s", d.request, spaced(d.versions), d.field, d.got, d.kafka)
+	request := d.request
+	if d.versions != nil {
+		request += ", versions " + spaced(d.versions)
+	}
+	return fmt.Sprintf("%s: %s is %s, Kafka returns %s", request, d.field, d.got, d.kafka)
 }
 
 // differences compares the answers to one request, version by version.
@@ -115,44 +116,4 @@ func around(of string) (all []string) {
 		}
 	}
 	return append(all, of)
-}
-
-// explanation is a row of DIFFERENCES.md. A * stands for anything.
-type explanation struct {
-	request, field, kafka, got string
-	why                        string
-}
-
-func (e explanation) covers(d difference) bool {
-	return like(e.request, d.request) && like(e.field, d.field) && like(e.kafka, d.kafka) && like(e.got, d.got)
-}
-
-func like(pattern, text string) bool {
-	return regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*") + "$").MatchString(text)
-}
-
-// readDifferences reads the tables of DIFFERENCES.md, by the broker in the headings above them.
-func readDifferences(t *testing.T) map[string][]explanation {
-	page, err := os.ReadFile("DIFFERENCES.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	all, about := map[string][]explanation{}, ""
-	for _, line := range strings.Split(string(page), "\n") {
-		if heading, is := strings.CutPrefix(line, "## "); is {
-			about = heading
-		}
-		cells := strings.Split(strings.Trim(line, "|"), "|")
-		if !strings.HasPrefix(line, "| `") {
-			continue
-		}
-		if len(cells) != 5 {
-			t.Fatalf("a row of %d cells, want 5: %s", len(cells), line)
-		}
-		for i := range cells {
-			cells[i] = strings.Trim(strings.TrimSpace(cells[i]), "`")
-		}
-		all[about] = append(all[about], explanation{cells[0], cells[1], cells[2], cells[3], cells[4]})
-	}
-	return all
 }

@@ -1,11 +1,16 @@
-// Package answers holds no code, only tests that put the same requests, wrong ones included, to this broker, to franz-go's kfake, and to a real
-// Kafka, whose answers are recorded in testdata.
+// Package answers has only tests. They send the same requests, including invalid ones, to Troupe and
+// to a real Kafka, whose responses are recorded in testdata.
 //
-// The requests are rows in scenes: topics with records, and what is asked about them, one after the other. An answer becomes one line for each
-// structure in it, without what differs from run to run (see tell_test.go), so that files and differences can be read. DIFFERENCES.md explains
-// every difference that stays. A difference that it does not explain fails the tests, and so does an explanation that nothing needs any more.
+// There are two kinds of input:
+//   - A scene is a fixed list of requests, each sent in several versions. Its recording has one line
+//     for each structure of a response, without what varies from run to run (see tell_test.go).
+//   - A suite is a set of sequences of config or group requests, most of them drawn from a seed. Its
+//     recording has one line for each step (see sequences_test.go).
 //
-// A new request is a row in the file of its API; `make kafka-answers` then records all answers anew.
+// DIFFERENCES.md explains every difference that remains. A difference without a row fails the test,
+// and so does a row without a difference. `go test -v` logs the differences that each row covers.
+//
+// After adding a request or changing a generator, run `make kafka-answers` to record again.
 //
 // Start reading at answers_test.go.
 package answers

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,7 +44,9 @@ type broker struct {
 	sent   int32
 	ids    map[string][16]byte // of topics
 	member string              // that joined a group last
-	rounds int                 // counts settle
+	epoch  int32               // of the last member of a consumer group that had a heartbeat accepted
+	apis   []kmsg.ApiVersionsResponseApiKey
+	rounds int // counts settle
 }
 
 // meet begins to talk to the broker at an address, once that can hand out producer ids, which is the last that a new one can.
@@ -55,8 +59,23 @@ func meet(t *testing.T, address string, slow bool) *broker {
 	if len(told.Brokers) != 1 || told.Brokers[0].NodeID != 0 {
 		t.Fatalf("the requests are for one broker with the number 0, and no others: %+v", told.Brokers)
 	}
+	b.apis = b.must(versions("", "")).(*kmsg.ApiVersionsResponse).ApiKeys
 	b.until("producer ids", func() bool { return b.must(initProducer(nil, -1, -1)).(*kmsg.InitProducerIDResponse).ErrorCode == 0 })
 	return b
+}
+
+// fork returns another connection to the same broker, for use by t.
+func (b *broker) fork(t *testing.T) *broker {
+	other := &broker{t: t, address: b.address, slow: b.slow, ids: maps.Clone(b.ids), apis: b.apis}
+	t.Cleanup(other.hangUp)
+	return other
+}
+
+// advertises reports whether the broker's ApiVersions response lists a version of an API.
+func (b *broker) advertises(key, version int16) bool {
+	return slices.ContainsFunc(b.apis, func(api kmsg.ApiVersionsResponseApiKey) bool {
+		return api.ApiKey == key && version <= api.MaxVersion
+	})
 }
 
 func (b *broker) hangUp() {
@@ -82,7 +101,7 @@ func (b *broker) ask(r kmsg.Request) (kmsg.Response, error) {
 		b.send(kmsg.NewPtrApiVersionsRequest()) // whose answer is then the next one
 	}
 	answer := r.ResponseKind()
-	if r.Key() == apiVersions && r.GetVersion() > newestApiVersions {
+	if r.Key() == apiVersions && r.GetVersion() == futureVersion {
 		answer.SetVersion(0)
 	}
 	payload, err := protocol.ReadFrame(b.conn, 100<<20)
@@ -112,10 +131,7 @@ func (b *broker) ask(r kmsg.Request) (kmsg.Response, error) {
 }
 
 // ApiVersions is answered in version 0 where its version is not known, and never has a header with tags.
-const (
-	apiVersions       = 18
-	newestApiVersions = 4
-)
+const apiVersions = 18
 
 func isReset(err error) bool {
 	network := (*net.OpError)(nil)
@@ -241,6 +257,16 @@ func idOf(name string) (id [16]byte) {
 	return id
 }
 
+// nameOf returns the name of the topic with an id, or "an-id" if create did not create it.
+func (b *broker) nameOf(id [16]byte) string {
+	for name, known := range b.ids {
+		if known == id {
+			return name
+		}
+	}
+	return "an-id"
+}
+
 // fit puts the ids that topics and members have here into a request.
 func (b *broker) fit(v reflect.Value) {
 	switch v.Kind() {
@@ -249,6 +275,10 @@ func (b *broker) fit(v reflect.Value) {
 			b.fit(v.Elem())
 		}
 	case reflect.Struct:
+		// Newer versions of Produce, Fetch and the offset APIs name a topic by its id.
+		if name, id := v.FieldByName("Topic"), v.FieldByName("TopicID"); name.Kind() == reflect.String && id.IsValid() {
+			id.Set(reflect.ValueOf(idOf(name.String())))
+		}
 		for i := range v.NumField() {
 			if v.Type().Field(i).Name != "UnknownTags" {
 				b.fit(v.Field(i))
@@ -264,6 +294,10 @@ func (b *broker) fit(v reflect.Value) {
 		id := v.Interface().([16]byte)
 		if known, is := b.ids[strings.TrimRight(string(id[:]), "\x00")]; is {
 			v.Set(reflect.ValueOf(known))
+		}
+	case reflect.Int32:
+		if v.Int() == theEpoch {
+			v.SetInt(int64(b.epoch))
 		}
 	case reflect.String:
 		if v.String() == theMember {

@@ -33,6 +33,7 @@ const whole = "answer"
 type teller struct {
 	broker *broker
 	facts  []fact
+	quorum bool // the response describes the metadata log, whose length is each broker's own
 }
 
 // connection is told of where there is no answer.
@@ -46,7 +47,10 @@ func (b *broker) tell(answer kmsg.Response, err error) []fact {
 	if joined, is := answer.(*kmsg.JoinGroupResponse); is && (joined.ErrorCode == 0 || joined.ErrorCode == kerr.MemberIDRequired.Code) {
 		b.member = joined.MemberID
 	}
-	t := teller{broker: b}
+	if resp, is := answer.(*kmsg.ConsumerGroupHeartbeatResponse); is && resp.MemberEpoch > 0 {
+		b.epoch = resp.MemberEpoch
+	}
+	t := teller{broker: b, quorum: answer.Key() == kmsg.DescribeQuorum.Int16()}
 	t.structure(whole, "", reflect.ValueOf(answer).Elem())
 	return t.facts
 }
@@ -71,6 +75,8 @@ func (t *teller) structure(of, key string, v reflect.Value) {
 			nested = append(nested, func() { t.batches(of, field.Bytes()) })
 		case field.Kind() == reflect.Struct:
 			nested = append(nested, func() { t.structure(below, "", field) })
+		case field.Kind() == reflect.Pointer && field.Elem().Kind() == reflect.Struct:
+			nested = append(nested, func() { t.structure(below, "", field.Elem()) })
 		case field.Kind() == reflect.Slice && field.Type().Elem().Kind() == reflect.Struct:
 			nested = append(nested, func() { t.list(below, field) })
 		case !reflect.DeepEqual(field.Interface(), standard.Elem().Field(i).Interface()):
@@ -83,7 +89,13 @@ func (t *teller) structure(of, key string, v reflect.Value) {
 }
 
 // keys are the fields by which elements of lists are called, the likeliest first.
-var keys = []string{"Topic", "ResourceName", "Name", "Partition", "Group", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir"}
+var keys = []string{"Topic", "TopicID", "ResourceName", "Name", "Partition", "Group", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir"}
+
+// hasOnlyID reports whether an element identifies its topic by id and leaves the name empty.
+func hasOnlyID(v reflect.Value) bool {
+	name, id := v.FieldByName("Topic"), v.FieldByName("TopicID")
+	return name.Kind() == reflect.String && name.IsZero() && id.IsValid() && !id.IsZero()
+}
 
 func (t *teller) list(of string, v reflect.Value) {
 	type element struct {
@@ -94,7 +106,7 @@ func (t *teller) list(of string, v reflect.Value) {
 	for i := range elements {
 		elements[i] = element{"", strconv.Itoa(i), v.Index(i)}
 		for _, key := range keys {
-			if field := v.Index(i).FieldByName(key); field.IsValid() {
+			if field := v.Index(i).FieldByName(key); field.IsValid() && (key != "Topic" || !hasOnlyID(v.Index(i))) {
 				elements[i].by, elements[i].key = key, t.value(key, field)
 				break
 			}
@@ -146,12 +158,14 @@ func (t *teller) value(name string, v reflect.Value) string {
 		if strings.HasSuffix(name, "ErrorCode") {
 			return errorName(int16(v.Int()))
 		}
+	case reflect.Uint16:
+		return t.number(name, int64(v.Uint()))
 	case reflect.Int32, reflect.Int64:
 		return t.number(name, v.Int())
 	case reflect.String:
 		return t.text(name, v.String())
 	case reflect.Array:
-		return "an-id"
+		return t.broker.nameOf(v.Interface().([16]byte))
 	}
 	return fmt.Sprint(v)
 }
@@ -173,7 +187,11 @@ func (t *teller) number(name string, n int64) string {
 		return told
 	case name == "LeaderEpoch", name == "ProducerID", name == "SessionID", name == "FinalizedFeaturesEpoch", name == "Size", name == "TotalBytes", name == "UsableBytes":
 		return "some"
-	case name == "Timestamp", name == "LogAppendTime":
+	case name == "MemberEpoch", name == "Epoch", name == "AssignmentEpoch": // clients only compare them
+		return [...]string{"earlier", "current", "later"}[1+cmp.Compare(n, int64(t.broker.epoch))]
+	case t.quorum && (name == "HighWatermark" || name == "LogEndOffset" || name == "Port"):
+		return "some"
+	case strings.HasSuffix(name, "Timestamp"), name == "LogAppendTime":
 		if n > thisYear {
 			return "now"
 		}

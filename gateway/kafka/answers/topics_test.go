@@ -22,6 +22,8 @@ func topicsScene() scene {
 		{"a name of 249 letters", []int16{4}, createTopics(true, newTopic(strings.Repeat("n", 249), 1, 1))},
 		{"a name of 250 letters", []int16{7}, createTopics(true, newTopic(strings.Repeat("n", 250), 1, 1))},
 		{"a name like another", []int16{7}, createTopics(true, newTopic("a_b", 1, 1))},
+		{"a name with two underscores", []int16{4}, createTopics(true, newTopic("__debezium-heartbeat.orders", 1, 1))},
+		{"a reserved name", []int16{4}, createTopics(true, newTopic("__troupe-x", 1, 1))},
 		{"no partitions", span(1, 7), createTopics(true, newTopic("new", 0, 1))},
 		{"fewer than no partitions", []int16{7}, createTopics(true, newTopic("new", -2, 1))},
 		{"no replicas", span(1, 7), createTopics(true, newTopic("new", 1, 0))},
@@ -74,12 +76,12 @@ func partitionsScene() scene {
 
 func reassignmentsScene() scene {
 	return scene{name: "reassignments", topics: []topic{{name: "orders", partitions: 2}}, asks: []ask{
-		{"to this broker, where it is", []int16{0}, reassign("orders", 0, 0)},
-		{"given up, where none is under way", []int16{0}, reassign("orders", 1)},
-		{"to a broker that is not there", []int16{0}, reassign("orders", 0, 99)},
-		{"to one broker twice", []int16{0}, reassign("orders", 0, 0, 0)},
-		{"of a partition that is not there", []int16{0}, reassign("orders", 7, 0)},
-		{"of a topic that is not there", []int16{0}, reassign("nowhere", 0, 0)},
+		{"to this broker, where it is", span(0, 1), reassign("orders", 0, 0)},
+		{"given up, where none is under way", span(0, 1), reassign("orders", 1)},
+		{"to a broker that is not there", span(0, 1), reassign("orders", 0, 99)},
+		{"to one broker twice", span(0, 1), reassign("orders", 0, 0, 0)},
+		{"of a partition that is not there", span(0, 1), reassign("orders", 7, 0)},
+		{"of a topic that is not there", span(0, 1), reassign("nowhere", 0, 0)},
 		{"of nothing", []int16{0}, kmsg.NewPtrAlterPartitionAssignmentsRequest()},
 
 		{"all", []int16{0}, listReassignments()},
