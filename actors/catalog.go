@@ -61,8 +61,9 @@ type catalogActor struct {
 
 	moves replicaMoves
 
-	kafka       catalog.Listener // Options.Kafka
-	advertising bool             // the catalog is being told of it
+	kafka       catalog.Listener   // Options.Kafka
+	kafkaSetup  catalog.KafkaSetup // Options.KafkaSetup
+	advertising bool               // the catalog is being told of it
 
 	erasing    map[id.Replica]bool // erased or about to be, and still doomed in the catalog
 	unerased   []id.Replica        // of erasing: could not be, and are tried again

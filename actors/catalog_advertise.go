@@ -6,11 +6,19 @@ import "troupe/partitions/catalog"
 // look that tell clients of each other.
 func (c *catalogActor) advertise() {
 	known := c.state.Nodes[c.shared.node]
-	if known == nil || known.State == catalog.Gone || known.Kafka == c.kafka || c.state.Level < catalog.NodeLevels || c.advertising {
+	if known == nil || known.State == catalog.Gone || c.state.Level < catalog.NodeLevels || c.advertising {
 		return
 	}
-	c.advertising = true
-	c.propose(catalog.Advertise{Node: c.shared.node, Kafka: c.kafka}, advertiseOrder{})
+	own := catalog.Advertise{Node: c.shared.node, Kafka: c.kafka}
+	command, current := catalog.Command(own), known.Kafka == c.kafka
+	if c.state.Level >= catalog.KafkaParity {
+		command = catalog.AdvertiseKafka{Advertise: own, Setup: c.kafkaSetup}
+		current = current && c.state.Kafka.Setups[own.Node].Equal(c.kafkaSetup)
+	}
+	if !current {
+		c.advertising = true
+		c.propose(command, advertiseOrder{})
+	}
 }
 
 // advertiseOrder is that being told. What fails is tried again with the next round.

@@ -38,8 +38,10 @@ type Options struct {
 	Members membership.Feed
 	Gateway string // host:port where clients reach this broker
 	// Kafka is where this broker serves clients that speak Kafka's protocol. Where there are Peers, the catalog learns it.
-	Kafka   catalog.Listener
-	Version string // of the program
+	Kafka catalog.Listener
+	// KafkaSetup has the other Kafka listeners and the addressing mode.
+	KafkaSetup catalog.KafkaSetup
+	Version    string // of the program
 	// Bootstrap permits to begin a cluster on an empty disk. Without it a broker with Peers looks for a catalog on the other brokers, and is ready
 	// once it has found one. A broker without Peers returns an error if its catalog is missing, because its directory may have been lost.
 	Bootstrap bool
@@ -158,7 +160,7 @@ func (n *Node) newCatalogActor(ready func(error)) *catalogActor {
 		shared: n.shared, routing: n.routing, orders: n.orders, router: n.router, cluster: n.options.Cluster, epoch: n.options.Epoch,
 		begins: n.options.Bootstrap, level: n.options.Level, knows: n.options.Knows,
 		limit: n.options.Replicas, node: n.pid, started: ready,
-		moves: newReplicaMoves(n.shared.limits, n.options.Members), kafka: n.options.Kafka,
+		moves: newReplicaMoves(n.shared.limits, n.options.Members), kafka: n.options.Kafka, kafkaSetup: n.options.KafkaSetup,
 		hosted: map[id.Replica]*hostedReplica{}, creating: map[id.TopicID][]creation{}, erasing: map[id.Replica]bool{},
 	}
 }

@@ -37,6 +37,19 @@ func NewStopwatch() func() time.Duration {
 	return func() time.Duration { return time.Since(began) }
 }
 
+// RealSeams returns the seams of a broker on a real machine. syncs is passed to NewPool, and peers
+// may be nil. Call release after the node has stopped, to end the goroutines that ran its actors.
+func RealSeams(disk Disk, syncs int, peers Peers) (seams Seams, release func()) {
+	crew := NewCrew()
+	return Seams{
+		Clock: RealClock{}, Disk: disk, Pool: NewPool(syncs), Stopwatch: NewStopwatch(), Dispatcher: crew, Peers: peers,
+	}, crew.Stop
+}
+
+// HandOverTime is how long a stopping broker waits for HandOver. It takes a moment if other brokers
+// are alive.
+const HandOverTime = 2 * time.Second
+
 // crewEach is how many actors a crew runs at once for each processor: actors do not block, but now and then one waits for a
 // lock.
 const crewEach = 4
@@ -53,9 +66,10 @@ type Crew struct {
 	queue   []func()
 	resting []chan func() // who has nothing to do; the last to rest is the first to be woken
 	hands   int
+	stopped bool // idle goroutines exit, so resting stays empty
 }
 
-// NewCrew makes a crew for the processors there are. Its goroutines last as long as the process.
+// NewCrew makes a crew for the processors there are. Its goroutines last until Stop.
 func NewCrew() *Crew { return &Crew{most: max(2, runtime.GOMAXPROCS(0)) * crewEach} }
 
 // Throughput implements protoactor's Dispatcher.
@@ -80,6 +94,17 @@ func (c *Crew) Schedule(run func()) {
 	c.mu.Unlock()
 }
 
+// Stop makes the crew's goroutines exit once they are idle. Work scheduled later still runs.
+func (c *Crew) Stop() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, hand := range c.resting {
+		close(hand)
+	}
+	c.hands -= len(c.resting)
+	c.resting, c.stopped = nil, true
+}
+
 func (c *Crew) work(run func()) {
 	woken := make(chan func(), 1)
 	for {
@@ -92,9 +117,16 @@ func (c *Crew) work(run func()) {
 			c.mu.Unlock()
 			continue
 		}
+		if c.stopped {
+			c.hands--
+			c.mu.Unlock()
+			return
+		}
 		c.resting = append(c.resting, woken)
 		c.mu.Unlock()
-		run = <-woken
+		if run = <-woken; run == nil {
+			return
+		}
 		// Go runs whoever is woken last first: this actor would take up the one request that woke it, and then another turn and another
 		// fsync for each of those that stand behind it. They get in first.
 		runtime.Gosched()

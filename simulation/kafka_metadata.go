@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -56,20 +57,31 @@ func (w *World) routed(l *kafkaLink, m *kmsg.MetadataResponse) {
 	for _, t := range m.Topics {
 		topic := id.TopicID(binary.BigEndian.Uint64(t.TopicID[8:])) // 0 in versions that have none
 		for _, p := range t.Partitions {
+			listed := slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == p.Leader })
+			if p.Leader >= 0 && !listed { // real clients look the leader up in this list, and some never ask again
+				w.violate(oracle.NewViolation("unlisted-leader", "%s tells %s that broker %d leads %s/%d, but does not list that broker",
+					l.broker.name, l.client.name, p.Leader, *t.Topic, p.Partition))
+				return
+			}
 			if p.Leader >= 0 && p.LeaderEpoch >= 0 && (!alone || p.Leader != 0) {
-				w.led(l, id.Partition{Topic: topic, Number: p.Partition}, id.Term(p.LeaderEpoch), p.Leader)
+				w.led(l, m, id.Partition{Topic: topic, Number: p.Partition}, id.Term(p.LeaderEpoch), p.Leader)
 			}
 		}
 	}
 }
 
-// led demands that a broker that a client is told to lead a partition did so in that term.
-func (w *World) led(l *kafkaLink, p id.Partition, term id.Term, number int32) {
+// led demands that a broker that a client is told to lead a partition did so in that term. It may
+// be another broker only if the leader is not listed, because its address is not known.
+func (w *World) led(l *kafkaLink, m *kmsg.MetadataResponse, p id.Partition, term id.Term, number int32) {
 	g, node := w.replicas.groups[p], w.kafka.numbers[number]
 	if g == nil || node == 0 || w.damageMap.sole(p) != nil {
 		return // the topic has no id, or no client was told where that broker is
 	}
-	if leader, ever := g.leaders[term]; !ever || w.replicas.nodeOf(leader) != node {
+	leader, ever := g.leaders[term]
+	listed := slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool {
+		return w.kafka.numbers[b.NodeID] == w.replicas.nodeOf(leader)
+	})
+	if !ever || listed && w.replicas.nodeOf(leader) != node {
 		w.violate(oracle.NewViolation("false-leader", "%s tells %s that broker %d (%v) leads %v in term %d; in that term replica %d did, on %v",
 			l.broker.name, l.client.name, number, node, p, term, leader, w.replicas.nodeOf(leader)))
 	}

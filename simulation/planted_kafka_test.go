@@ -11,8 +11,14 @@ var plantedInKafka = []bug{
 	},
 	{
 		name:    "Kafka's clients know the brokers by their places in a list",
-		changes: []change{{"gateway/kafka/numbers.go", "Broker{Number: node.Number, ", "Broker{Number: int32(len(each.Brokers)), "}},
+		changes: []change{{"gateway/kafka/numbers.go", "Broker{Number: node.Number, ", "Broker{Number: int32(len(v.Brokers)), "}},
 		found:   []string{"wrong-address", "false-leader"},
+		nodes:   "3",
+	},
+	{
+		name:    "Metadata names a dead leader that is missing from its list of brokers",
+		changes: []change{{"gateway/kafka/numbers.go", "	case v.listed(node):", "	case node != 0:"}},
+		found:   []string{"unlisted-leader"},
 		nodes:   "3",
 	},
 }

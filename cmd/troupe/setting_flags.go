@@ -40,8 +40,14 @@ type settingValue struct {
 	kind config.Kind
 }
 
-// Set keeps a text.
-func (v *settingValue) Set(text string) error { v.text = text; return nil }
+// Set keeps a text. A repeated list of listeners adds to the earlier ones.
+func (v *settingValue) Set(text string) error {
+	if v.kind == config.Listeners && v.text != "" && text != "" {
+		text = v.text + "," + text
+	}
+	v.text = text
+	return nil
+}
 
 // String returns the text; before Set, the default.
 func (v *settingValue) String() string { return v.text }

@@ -18,8 +18,8 @@ type Numbers interface {
 
 // View is a cluster as one answer tells of it.
 //
-// Either every broker has a number and an address of its own, or all have the same. Whatever a client asks of one broker is forwarded to
-// where it belongs, so that both are right.
+// Either every broker has a number of its own, or all have the same. Any broker forwards a request
+// to where it belongs, so both work, and a broker that is not listed can still lead partitions.
 type View struct {
 	partitions.ClusterView
 	Brokers []Broker          // that clients are told of, ascending by number: one at least
@@ -112,46 +112,60 @@ type OneAddress struct {
 }
 
 // Look tells of the one.
-func (a OneAddress) Look(b exchange.Broker) View {
-	return View{ClusterView: b.Cluster(), Brokers: []Broker{{Host: a.Host, Port: a.Port}}}
+func (a OneAddress) Look(b exchange.Broker) View { return a.view(b.Cluster()) }
+
+func (a OneAddress) view(cluster partitions.ClusterView) View {
+	return View{ClusterView: cluster, Brokers: []Broker{{Host: a.Host, Port: a.Port}}}
 }
 
-// Advertised is a cluster whose brokers clients know one by one where every operator has advertised his, and which else stands as OneAddress:
-// an address that nobody has vouched for may lead from the client's machine to another broker, or to none.
+// Advertised presents the cluster to the clients of one listener, using the addresses in the catalog.
 type Advertised struct {
-	Here catalog.Listener // this broker's
+	// Here and Setup are this broker's configuration: its default listener, and the rest.
+	Here  catalog.Listener
+	Setup catalog.KafkaSetup
+	// Listener is the name of the listener that the clients connect to; "" for the default one.
+	Listener string
 }
 
-// Look takes numbers and addresses from the catalog. Brokers that are down keep their numbers, and clients are not sent to them.
+// Look lists this broker and the live brokers that its clients can reach. Other brokers keep their
+// numbers. If the clients could reach no other broker, dead or alive, this one is the whole cluster.
 func (a Advertised) Look(b exchange.Broker) View {
-	state := b.Catalog()
-	one := OneAddress{Host: a.Here.Host, Port: int32(a.Here.Port)}.Look(b)
-	self := state.Nodes[one.Self]
-	if state.Level < catalog.NodeLevels || self == nil || self.Kafka != a.Here {
-		return one // the catalog has not heard yet how this broker was started
+	state, cluster := b.Catalog(), b.Cluster()
+	own := state.KafkaEndpoint(a.Listener, catalog.AdvertiseKafka{
+		Advertise: catalog.Advertise{Node: cluster.Self, Kafka: a.Here}, Setup: a.Setup,
+	})
+	single := OneAddress{Host: own.Host, Port: int32(own.Port)}.view(cluster)
+	self := state.Nodes[cluster.Self]
+	if state.Level < catalog.NodeLevels || self == nil || self.State == catalog.Gone || !own.PerBroker {
+		return single
 	}
-	each := View{ClusterView: one.ClusterView, numbers: map[id.Node]int32{}}
-	taken := map[catalog.Listener]bool{}
-	for n, node := range state.Nodes { // any order: they are sorted
-		if node.State == catalog.Gone {
-			continue
+	view := View{ClusterView: cluster, numbers: map[id.Node]int32{}}
+	endpoints := state.KafkaEndpoints(a.Listener)
+	slices.SortFunc(endpoints, func(x, y catalog.KafkaEndpoint) int {
+		return cmp.Compare(state.Nodes[x.Node].Number, state.Nodes[y.Node].Number)
+	})
+	hasPeers := false
+	for _, e := range endpoints {
+		node := state.Nodes[e.Node]
+		view.numbers[e.Node] = node.Number
+		if e.Node == own.Node {
+			view.add(node, own.Listener)
+		} else if own.Lists(e) {
+			if hasPeers = true; view.alive(e.Node) {
+				view.add(node, e.Listener)
+			}
 		}
-		if !node.Kafka.Advertised {
-			return one
-		}
-		each.numbers[n] = node.Number
-		if n != one.Self && !slices.ContainsFunc(one.Nodes, func(seen partitions.NodeView) bool { return seen.Node == n && seen.Alive }) {
-			continue
-		}
-		if taken[node.Kafka] {
-			return one // two brokers at one address: clients would take one for the other
-		}
-		taken[node.Kafka] = true
-		each.Brokers = append(each.Brokers, Broker{Number: node.Number, Host: node.Kafka.Host, Port: int32(node.Kafka.Port), Rack: node.Rack})
 	}
-	if len(each.Brokers) == 0 { // this one was let go for ever
-		return one
+	if !hasPeers && len(endpoints) > 1 {
+		return single
 	}
-	slices.SortFunc(each.Brokers, func(a, b Broker) int { return cmp.Compare(a.Number, b.Number) })
-	return each
+	return view
+}
+
+// add lists a broker, unless another is listed at its address: clients would confuse the two.
+func (v *View) add(node *catalog.Node, at catalog.Listener) {
+	b := Broker{Number: node.Number, Host: at.Host, Port: int32(at.Port), Rack: node.Rack}
+	if !slices.ContainsFunc(v.Brokers, func(other Broker) bool { return other.Host == b.Host && other.Port == b.Port }) {
+		v.Brokers = append(v.Brokers, b)
+	}
 }

@@ -37,7 +37,7 @@ func (b *numbered) apply(t *testing.T, c catalog.Command) {
 	b.next++
 }
 
-// Clients are told of each broker, or of one address: never of some brokers and an address that stands for the others.
+// Below KafkaParity, clients see every broker only while all are advertised, as in earlier releases.
 func TestBrokersAreToldOneByOneOrAsOne(t *testing.T) {
 	b := &numbered{fold: catalog.NewFold()}
 	here := catalog.Listener{Host: "a", Port: 1, Advertised: true}
@@ -45,7 +45,7 @@ func TestBrokersAreToldOneByOneOrAsOne(t *testing.T) {
 	one := []Broker{{Host: "a", Port: 1}}
 	tells := func(when string, want []Broker, numbers map[id.Node]int32) {
 		t.Helper()
-		v := Advertised{here}.Look(b)
+		v := Advertised{Here: here}.Look(b)
 		if d := cmp.Diff(want, v.Brokers); d != "" {
 			t.Errorf("%s (-want +got):\n%s", when, d)
 		}
@@ -72,12 +72,12 @@ func TestBrokersAreToldOneByOneOrAsOne(t *testing.T) {
 	b.apply(t, catalog.Advertise{Node: 9, Kafka: catalog.Listener{Host: "c", Port: 1}})
 	tells("with one that nobody has vouched for", one, nil)
 	b.apply(t, catalog.Advertise{Node: 9, Kafka: at("b")})
-	tells("with two at one address", one, nil)
+	tells("with two at one address", both, nil)
 	b.down = 3
 	tells("with another in the place of one that is down", []Broker{both[1], {Number: 2, Host: "b", Port: 1}}, map[id.Node]int32{3: 0, 9: 2})
 	b.down = 0
 	b.apply(t, catalog.Dismiss{Node: 9})
 	tells("without the one that has left", both, map[id.Node]int32{9: -1})
 	here.Host = "d"
-	tells("started with another address", []Broker{{Host: "d", Port: 1}}, nil)
+	tells("started with another address", []Broker{both[0], {Number: 1, Host: "d", Port: 1}}, nil)
 }

@@ -63,6 +63,8 @@ type State struct {
 	NextNumber int32
 	// Security is who may log in and do what. It is never nil, and empty below Access.
 	Security *Security
+	// Kafka has the addressing mode and the named Kafka listeners. It is zero below KafkaParity.
+	Kafka KafkaState
 	// ClusterSettings are the cluster-wide settings that were set. BrokerSettings and GroupSettings
 	// hold those of single brokers, by decimal number, and of groups, by name; no entry is empty.
 	// All values are canonical, and there are none below KafkaParity.

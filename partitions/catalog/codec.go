@@ -39,6 +39,7 @@ import (
 //	23 DeleteRules      rules
 //	24 CreateTopic      as kind 7, for a topic that inherits the default retention
 //	25 AlterSettings    scope u8 | name string | settings | unset: as in kind 6
+//	26 AdvertiseKafka   node u64 | listener | setup
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -46,6 +47,7 @@ import (
 //	placements uvarint n, n × nodes
 //	partition  topic uvarint | number uvarint
 //	listener   host string | port uvarint | advertised u8: 0 or 1
+//	setup      addressing u8 | machine string | uvarint n, n × (name string | listener), names ascending
 //	credentials uvarint n, n × (mechanism u8 | salt string | stored key string | server key string | iterations uvarint)
 //	rules      uvarint n, n × (resource u8 | pattern u8 | name string | principal string | host string | operation u8 | permission u8)
 //
@@ -83,8 +85,9 @@ const (
 
 	kindCreateInheriting commandKind = 24
 	kindAlterSettings    commandKind = 25
+	kindAdvertiseKafka   commandKind = 26
 
-	newestKind = kindAlterSettings
+	newestKind = kindAdvertiseKafka
 )
 
 // since tells with which feature level a kind of command came: a program that does not know the level does not know the kind. Until the
@@ -213,6 +216,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return PutRules{Rules: r.rules()}
 	case kindDeleteRules:
 		return DeleteRules{Rules: r.rules()}
+	case kindAdvertiseKafka:
+		return decodeAdvertiseKafka(r)
 	case kindDrain:
 		return Drain{Node: id.Node(r.fixed()), On: r.bool()}
 	case kindDismiss:

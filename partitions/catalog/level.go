@@ -68,7 +68,7 @@ func (c Raise) apply(next *State) (Result, error) {
 	case c.Level <= next.Level:
 		return Result{}, fmt.Errorf("the cluster is at feature level %d, which never falls, and is to be at %d: %w", next.Level, c.Level, ErrLevel)
 	}
-	unnumbered := next.Level < NodeLevels
+	from, unnumbered := next.Level, next.Level < NodeLevels
 	next.Level = c.Level
 	for _, n := range next.NodeIDs() {
 		now := *next.Nodes[n]
@@ -82,6 +82,7 @@ func (c Raise) apply(next *State) (Result, error) {
 		}
 		next.Nodes[n] = &now
 	}
+	next.raiseKafka(from)
 	return Result{}, nil
 }
 

@@ -219,6 +219,7 @@ func (c Dismiss) apply(next *State) (Result, error) {
 	now := *node
 	now.State, now.Kafka = Gone, Listener{}
 	next.Nodes[c.Node] = &now
+	next.forgetKafkaSetup(c.Node)
 	next.Doomed = slices.DeleteFunc(next.Doomed, func(d Doomed) bool { return d.Node == c.Node })
 	if len(next.Doomed) == 0 {
 		next.Doomed = nil

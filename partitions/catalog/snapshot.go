@@ -27,6 +27,7 @@ import (
 //	            | next number uvarint
 //	security    uvarint n, n × (name string | since varint | credentials), names ascending | rules, ascending; behind the nodes
 //	configs     cluster: settings | brokers, groups: uvarint n, n × (name string | settings), names ascending; behind the security
+//	kafka       per broker u8: 0 or 1 | uvarint n, n × (node u64 | setup), ids ascending; behind the configs
 //	placed      replica uvarint | node u64
 //
 // Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 8 is written from feature level KafkaParity on.
@@ -110,7 +111,7 @@ func (s *State) encode() []byte {
 		b = s.Security.encode(b)
 	}
 	if format >= snapshotFormatParity {
-		b = s.encodeSettings(b)
+		b = s.Kafka.encode(s.encodeSettings(b))
 	}
 	return b
 }
@@ -217,6 +218,7 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 	}
 	if format >= snapshotFormatParity {
 		s.decodeSettings(r)
+		s.Kafka = decodeKafkaState(r, s.Nodes)
 	}
 	if format > snapshotFormatSettled && s.format() != format { // what an older one can tell has one encoding
 		r.fail()

@@ -18,14 +18,6 @@ func everywhere(host string) bool {
 	return host == "" || ip != nil && ip.IsUnspecified()
 }
 
-// addressOf is where a listener is; "" for none.
-func addressOf(l net.Listener) string {
-	if l == nil {
-		return ""
-	}
-	return l.Addr().String()
-}
-
 // hostOf is an address without its port.
 func hostOf(address string) string {
 	host, _, err := net.SplitHostPort(address)

@@ -115,9 +115,13 @@ func (b *service) pages() console.Options {
 
 // clientHosts returns the names and addresses by which clients may know this machine.
 func (b *service) clientHosts() []string {
-	hosts := []string{"localhost", "127.0.0.1", "::1", b.config.Cluster.Advertise, hostOf(b.config.Kafka.Advertise)}
+	hosts := []string{"localhost", "127.0.0.1", "::1", b.config.Cluster.Advertise}
 	hosts = append(hosts, strings.Split(b.config.Gateway.Names, ",")...)
-	for _, address := range []string{b.config.Gateway.Address, b.config.Kafka.Address, b.config.HTTP.Address} {
+	addresses := []string{b.config.Gateway.Address, b.config.HTTP.Address}
+	for _, l := range b.config.Kafka.All() {
+		hosts, addresses = append(hosts, hostOf(l.Advertise)), append(addresses, l.Address)
+	}
+	for _, address := range addresses {
 		if host := hostOf(address); address != "" && !everywhere(host) {
 			hosts = append(hosts, host)
 		} else if address != "" {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -14,72 +15,129 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// listenKafka opens the port for clients that speak Kafka's protocol; nil where there is none. The default one may be taken by a Kafka
-// broker, or by another of ours: nobody has asked for it, so that this is no reason not to start.
-func (b *service) listenKafka(ctx context.Context) (net.Listener, error) {
-	address := b.config.Kafka.Address
-	if address == "" {
-		if b.config.Kafka.Advertise != "" {
-			return nil, terminal.Usagef("%s %s is the address of a port that %s '' does not open; leave one of them out",
-				b.named("kafka-advertise"), b.config.Kafka.Advertise, b.named("kafka"))
-		}
-		return nil, nil
-	}
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, terminal.Usagef("%s %q is no address; write it as HOST:PORT, such as %s", b.named("kafka"), address, config.DefaultKafka)
-	}
-	advertised, err := advertisedAt(b.config.Kafka.Advertise)
-	if err != nil {
-		return nil, err
-	}
-	if everywhere(host) && !advertised.Advertised {
-		return nil, terminal.Usagef("%s %s: clients are told to connect to this address, and it names no machine; "+
-			"add --kafka-advertise HOST:PORT with the one that they reach", b.named("kafka"), address)
-	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
-	switch {
-	case err == nil:
-		return listener, nil
-	case errors.Is(err, syscall.EADDRINUSE) && address == config.DefaultKafka:
-		b.log.Warn("clients that speak Kafka's protocol are not served: the address is taken, perhaps by Kafka or another broker", "address", address,
-			"next", "choose another with --kafka HOST:PORT, or none with --kafka ''")
-		return nil, nil
-	}
-	return nil, cannotListen("kafka", b.named("kafka"), address, err)
+// maxHostBytes is the length of the longest DNS name.
+const maxHostBytes = 255
+
+// kafkaListener is an open port for Kafka clients.
+type kafkaListener struct {
+	net.Listener
+	config     config.KafkaListener
+	advertised catalog.Listener // zero unless the operator gave an address
 }
 
-// advertisedAt reads --kafka-advertise.
-func advertisedAt(address string) (catalog.Listener, error) {
+// kafkaListeners are a broker's ports for Kafka clients, in the order of config.Kafka.All.
+type kafkaListeners []kafkaListener
+
+// defaultAddress returns where the default listener is bound, or "" if there is none.
+func (all kafkaListeners) defaultAddress() string {
+	if len(all) == 0 || all[0].config.Name != "" {
+		return ""
+	}
+	return all[0].Addr().String()
+}
+
+func (all kafkaListeners) close() {
+	for _, l := range all {
+		l.Close()
+	}
+}
+
+// listenKafka opens the ports for Kafka clients. The default port may be taken by a Kafka broker or
+// by another Troupe broker. The operator did not ask for it, so the broker starts without it.
+func (b *service) listenKafka(ctx context.Context) error {
+	if c := b.config.Kafka; c.Address == "" && c.Advertise != "" {
+		return terminal.Usagef("%s %s is the address of a port that %s '' does not open; leave one of them out",
+			b.named("kafka-advertise"), c.Advertise, b.named("kafka"))
+	}
+	for _, c := range b.config.Kafka.All() {
+		flag, advertiseFlag, prefix := "kafka", "kafka-advertise", ""
+		if c.Name != "" {
+			flag, advertiseFlag, prefix = "kafka-listeners", "kafka-advertise-listeners", c.Name+"="
+		}
+		advertised, err := parseAdvertised(c.Advertise)
+		if err != nil {
+			return terminal.Usagef("%s %s%s: %v", b.named(advertiseFlag), prefix, c.Advertise, err)
+		}
+		knowsOwnHost := b.config.Cluster.Advertise != "" || !isLoopback(hostOf(b.config.Gossip.Address))
+		if everywhere(hostOf(c.Address)) && !advertised.Advertised && !knowsOwnHost {
+			return terminal.Usagef("%s %s%s: clients are told to connect to this address, and it names no machine; "+
+				"add --%s %sHOST:PORT or --advertise HOST with the one that they reach",
+				b.named(flag), prefix, c.Address, advertiseFlag, prefix)
+		}
+		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", c.Address)
+		switch {
+		case err == nil:
+			b.kafka = append(b.kafka, kafkaListener{listener, c, advertised})
+		case errors.Is(err, syscall.EADDRINUSE) && c.Name == "" && c.Address == config.DefaultKafka:
+			b.log.Warn("clients that speak Kafka's protocol are not served: the address is taken, perhaps by Kafka or another broker",
+				"address", c.Address, "next", "choose another with --kafka HOST:PORT, or none with --kafka ''")
+		default:
+			return cannotListen(flag, b.named(flag), prefix+c.Address, err)
+		}
+	}
+	return nil
+}
+
+// parseAdvertised parses an advertised address. It returns the zero Listener for "".
+func parseAdvertised(address string) (catalog.Listener, error) {
 	if address == "" {
 		return catalog.Listener{}, nil
 	}
 	host, text, err := net.SplitHostPort(address)
-	port, wrong := strconv.ParseUint(text, 10, 16)
-	if err != nil || wrong != nil || port == 0 || everywhere(host) {
-		return catalog.Listener{}, terminal.Usagef("--kafka-advertise %s: clients are told to connect there, so it names one machine and its port, such as kafka-1.example:9092", address)
+	port, portErr := strconv.ParseUint(text, 10, 16)
+	if err != nil || portErr != nil || port == 0 || everywhere(host) || len(host) > maxHostBytes {
+		return catalog.Listener{}, errors.New("clients are told to connect there, so it names one machine and its port, " +
+			"such as kafka-1.example:9092")
 	}
 	return catalog.Listener{Host: host, Port: uint16(port), Advertised: true}, nil
 }
 
-// kafkaReached is where clients that speak Kafka's protocol are told to connect: what was advertised, or else where the port is open.
-func (b *service) kafkaReached() catalog.Listener {
-	if b.kafka == nil {
-		return catalog.Listener{}
+// clientAddress returns the address that clients are given: the advertised one, else the listener's
+// own. brokerHost replaces a wildcard host.
+func (l kafkaListener) clientAddress(brokerHost string) catalog.Listener {
+	if l.advertised.Advertised {
+		return l.advertised
 	}
-	if at, _ := advertisedAt(b.config.Kafka.Advertise); at.Advertised { // listenKafka has read it before, and the address
-		return at
+	host := hostOf(l.config.Address)
+	if everywhere(host) {
+		host = brokerHost
 	}
-	host, _, _ := net.SplitHostPort(b.config.Kafka.Address)
-	return catalog.Listener{Host: host, Port: uint16(b.kafka.Addr().(*net.TCPAddr).Port)}
+	if ip := net.ParseIP(host); ip != nil {
+		host = ip.String()
+	}
+	return catalog.Listener{Host: host, Port: uint16(l.Addr().(*net.TCPAddr).Port)}
 }
 
-// serveKafka serves the clients that speak Kafka's protocol, if there is a port for them, beside the others.
+var addressingModes = map[string]catalog.Addressing{
+	"auto": catalog.AddressingAuto, "per-broker": catalog.AddressingPerBroker, "single": catalog.AddressingSingle,
+}
+
+// kafkaAdvertised returns the default listener and the setup for the catalog. Gossip must be running.
+func (b *service) kafkaAdvertised() (standard catalog.Listener, setup catalog.KafkaSetup) {
+	setup = catalog.KafkaSetup{Addressing: addressingModes[b.config.Kafka.Addressing], Machine: hostOf(b.cluster.Gossip())}
+	for _, l := range b.kafka {
+		address := l.clientAddress(cmp.Or(b.config.Cluster.Advertise, setup.Machine))
+		if l.config.Name == "" {
+			standard = address
+		} else {
+			setup.Named = append(setup.Named, catalog.NamedListener{Name: l.config.Name, Listener: address})
+		}
+	}
+	return standard, setup
+}
+
+// serveKafka serves every Kafka listener in the background. Each sends one result to served.
 func (b *service) serveKafka(served chan<- error) {
-	if b.kafka != nil {
-		at := b.admits(b.kafka, b.config.Kafka.Address)
-		at.Language = kafka.Language{Numbers: kafka.Advertised{Here: b.kafkaReached()}, CreatesTopics: b.config.Kafka.CreateTopics}
+	standard, setup := b.kafkaAdvertised()
+	for _, l := range b.kafka {
+		at := b.admits(l.Listener, l.config.Address)
+		numbers := kafka.Advertised{Here: standard, Setup: setup, Listener: l.config.Name}
+		at.Language = kafka.Language{Numbers: numbers, CreatesTopics: b.config.Kafka.CreateTopics}
 		at.Meters = []gateway.Meter{b.http.metrics.Kafka}
 		go func() { served <- b.server.ServeAt(at) }()
+	}
+	for i, l := range b.kafka[len(b.kafka)-len(setup.Named):] {
+		b.log.Info("Kafka listener is open", "name", l.config.Name,
+			"address", l.Addr().String(), "advertised", setup.Named[i].String())
 	}
 }

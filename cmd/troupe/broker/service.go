@@ -31,20 +31,21 @@ type service struct {
 	nonce  uint64                  // tells this start from that of a copied directory
 	stop   context.CancelCauseFunc // ends the broker for a reason of its own
 
-	listener    net.Listener
-	kafka       net.Listener // nil: none
-	http        *httpServer
-	notifier    *notifier
-	files       *openFiles
-	credentials credentials
-	clients     *clients
-	directory   *wal.Directory
-	cluster     *membership.Cluster
-	founders    []membership.Member // the brokers that begin the cluster, if this one has just founded it
-	node        *actors.Node
-	links       *links
-	server      *gateway.Server
-	spans       *spans // nil: none are collected
+	listener     net.Listener
+	kafka        kafkaListeners
+	http         *httpServer
+	notifier     *notifier
+	files        *openFiles
+	credentials  credentials
+	clients      *clients
+	directory    *wal.Directory
+	cluster      *membership.Cluster
+	founders     []membership.Member // the brokers that begin the cluster, if this one has just founded it
+	releaseSeams func()              // see actors.RealSeams; nil before start
+	node         *actors.Node
+	links        *links
+	server       *gateway.Server
+	spans        *spans // nil: none are collected
 
 	linked          atomic.Bool                        // another broker has accepted this start
 	foreign         atomic.Pointer[membership.Problem] // a broker of another cluster that has this one's secret
@@ -67,7 +68,7 @@ func (b *service) open(ctx context.Context) (err error) {
 	if b.listener, err = b.listen(ctx); err != nil {
 		return err
 	}
-	if b.kafka, err = b.listenKafka(ctx); err != nil {
+	if err := b.listenKafka(ctx); err != nil {
 		return err
 	}
 	if b.http, err = openHTTP(ctx, b.config.HTTP, b.named, b.pages(), b.clients.certificates.Listen, b.log); err != nil {
@@ -91,11 +92,11 @@ func (b *service) start(ctx context.Context) error {
 	identity, cluster := b.directory.Identity(), b.cluster.ID()
 	b.files.tell(len(b.directory.Held()), b.log)
 	b.links = &links{meter: b.http.metrics.Peers}
+	seams, release := actors.RealSeams(b.directory, b.config.Data.Syncs, b.links)
+	b.releaseSeams = release
+	kafka, kafkaSetup := b.kafkaAdvertised()
 	node, err := actors.NewNode(actors.Options{
-		Seams: actors.Seams{
-			Clock: actors.RealClock{}, Disk: b.directory, Pool: actors.NewPool(b.config.Data.Syncs), Stopwatch: actors.NewStopwatch(), Dispatcher: actors.NewCrew(),
-			Peers: b.links,
-		},
+		Seams:       seams,
 		Cluster:     cluster,
 		Epoch:       identity.Epoch,
 		Node:        identity.Node,
@@ -104,7 +105,8 @@ func (b *service) start(ctx context.Context) error {
 		Version:     terminal.Version(),
 		Bootstrap:   b.bootstraps(cluster),
 		Level:       b.firstLevel(),
-		Kafka:       b.kafkaReached(),
+		Kafka:       kafka,
+		KafkaSetup:  kafkaSetup,
 		DiskReserve: int64(b.config.Data.Reserve),
 		Limits: actors.Limits{
 			ScrubBytes: int64(b.config.Data.ScrubBytes), ScrubEvery: b.config.Data.ScrubEvery,
@@ -170,11 +172,12 @@ func (b *service) run(ctx context.Context) error {
 	if err := b.exportSpans(); err != nil {
 		return err
 	}
-	served := make(chan error, 2)
+	served := make(chan error, 1+len(b.kafka))
 	go func() { served <- b.server.ServeAt(b.admits(b.listener, b.config.Gateway.Address)) }()
 	b.serveKafka(served)
 	defer b.reportCatchUp(ctx)()
-	b.log.Info(terminal.ReadyMessage, "gateway", b.listener.Addr().String(), "kafka", addressOf(b.kafka), "kafka_told", b.kafkaReached().String(), "peer", b.reached(b.links.address()), "gossip", b.cluster.Gossip(),
+	kafka, _ := b.kafkaAdvertised()
+	b.log.Info(terminal.ReadyMessage, "gateway", b.listener.Addr().String(), "kafka", b.kafka.defaultAddress(), "kafka_told", kafka.String(), "peer", b.reached(b.links.address()), "gossip", b.cluster.Gossip(),
 		"http", b.http.address, "console", b.http.page(b.config.Cluster.Advertise), "data", b.config.Data.Directory, "cluster", b.cluster.ID().String(),
 		"node", b.directory.Identity().Node.String(), "version", terminal.Version(), "commit", terminal.ThisBuild().Source(), "pid", os.Getpid(), "memory_limit", b.memory, "after", time.Since(b.began).String())
 	for _, problem := range b.node.Problems() {
@@ -203,15 +206,13 @@ func (b *service) close(twin bool) error {
 		defer b.http.close()
 	}
 	if b.notifier != nil {
-		b.notifier.stopping(handOverTime + 2*b.config.Serve.DrainTime + leaveTime)
+		b.notifier.stopping(actors.HandOverTime + 2*b.config.Serve.DrainTime + leaveTime)
 	}
 	if b.listener != nil {
 		defer b.listener.Close()
 	}
-	if b.kafka != nil {
-		defer b.kafka.Close()
-	}
-	if b.node != nil && b.server != nil && within(handOverTime, b.node.HandOver) != nil {
+	defer b.kafka.close()
+	if b.node != nil && b.server != nil && within(actors.HandOverTime, b.node.HandOver) != nil {
 		b.log.Info("not everything that this broker leads was handed over; others will notice that it is gone")
 	}
 	if b.server != nil && within(b.config.Serve.DrainTime, b.server.Close) != nil {
@@ -222,6 +223,9 @@ func (b *service) close(twin bool) error {
 	if b.node != nil && within(b.config.Serve.DrainTime, b.node.Shutdown) != nil {
 		problems = append(problems, fmt.Errorf("the logs were not closed within %v; they are repaired when the broker starts, nothing "+
 			"acknowledged is lost; --drain-time gives more", b.config.Serve.DrainTime))
+	}
+	if b.releaseSeams != nil {
+		b.releaseSeams()
 	}
 	if b.endHousekeeping != nil {
 		b.endHousekeeping()
@@ -250,9 +254,6 @@ func (b *service) close(twin bool) error {
 
 // leaveTime is more than enough to say farewell and to close the rest.
 const leaveTime = 30 * time.Second
-
-// handOverTime bounds the handover of leadership. It takes a moment if other brokers are alive.
-const handOverTime = 2 * time.Second
 
 // within runs a step of closing with a time limit.
 func within(limit time.Duration, step func(context.Context) error) error {

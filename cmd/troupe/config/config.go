@@ -54,9 +54,12 @@ func (g Gateway) validate() error {
 
 // Kafka is how clients reach a broker that speak Kafka's protocol. What they can make it hold, Gateway bounds.
 type Kafka struct {
-	Address      string // host:port; "" for none
-	Advertise    string // host:port that clients are told; "" for Address, which then stands for the whole cluster
-	CreateTopics bool   // that clients ask for and that are not there
+	Address   string // host:port; "" for none
+	Advertise string // host:port that clients are told; "" to derive it from Address
+	// Listeners and AdvertiseListeners are the same for further listeners: NAME=HOST:PORT,...
+	Listeners, AdvertiseListeners string
+	Addressing                    string // auto, per-broker or single
+	CreateTopics                  bool   // that clients ask for and that are not there
 }
 
 // DefaultKafka is where Kafka's clients look for a broker that nobody has told them of.

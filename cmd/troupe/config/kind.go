@@ -28,6 +28,7 @@ const (
 	Host            Kind = "HOST"
 	Hosts           Kind = "HOST,..."
 	Seeds           Kind = "HOST[:PORT],..."
+	Listeners       Kind = "NAME=HOST:PORT,..."
 	Name            Kind = "NAME"
 	Bytes           Kind = "BYTES" // 1048576, 1MiB
 	Reserve         Kind = "auto|BYTES"
@@ -40,6 +41,7 @@ const (
 	Level           Kind = "debug|info|warn|error"
 	Format          Kind = "auto|text|json"
 	CertificateName Kind = "cn|dn|san"
+	Addressing      Kind = "auto|per-broker|single"
 )
 
 func (k Kind) readText(text string, into *string) error {
@@ -85,6 +87,10 @@ func (k Kind) readText(text string, into *string) error {
 			seeds[i] = seed
 		}
 		text = strings.Join(seeds, ",")
+	case Listeners:
+		if _, err := parseListeners(text); err != nil {
+			return err
+		}
 	case OptionalPath, Name:
 	default:
 		text = strings.ToLower(text)

@@ -91,6 +91,9 @@ func Load(sources Sources) (*Effective, error) {
 	if err := e.Gateway.validate(); err != nil {
 		return nil, wrong("section gateway", "%v", err)
 	}
+	if err := e.Kafka.validate(); err != nil {
+		return nil, wrong("section kafka", "%v", err)
+	}
 	if err := e.Cluster.validate(); err != nil {
 		return nil, wrong("section cluster", "%v", err)
 	}

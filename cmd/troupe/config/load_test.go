@@ -42,7 +42,7 @@ func TestDefaults(t *testing.T) {
 	want := Config{
 		Data:    Data{Directory: "./troupe-data", Syncs: 8, ScrubBytes: 4 << 20, ScrubEvery: day},
 		Gateway: Gateway{Address: "127.0.0.1:9642", CertificateName: "cn", Limits: gateway.Limits{}.WithDefaults()},
-		Kafka:   Kafka{Address: "127.0.0.1:9092", CreateTopics: true},
+		Kafka:   Kafka{Address: "127.0.0.1:9092", Addressing: "auto", CreateTopics: true},
 		Peer:    Peer{Address: "127.0.0.1:9643"},
 		Gossip:  Gossip{Address: "127.0.0.1:9644"},
 		Cluster: Cluster{CatchUpBytes: 40 << 20},
