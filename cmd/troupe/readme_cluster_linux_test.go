@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -8,7 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
 )
 
@@ -52,6 +56,43 @@ func TestReadmeCluster(t *testing.T) {
 	}
 	if brokers != 3 {
 		t.Errorf("the README starts %d brokers", brokers)
+	}
+	useReadmeKafkaPort(t, home)
+}
+
+// useReadmeKafkaPort runs franz-go with the addresses and files of the README's kcat command.
+func useReadmeKafkaPort(t *testing.T, home string) {
+	text, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	recipe := regexp.MustCompile(`(?s)kcat -b (\S+) .*?ssl.ca.location=(\S+) .*?ssl.certificate.location=(\S+) `).FindStringSubmatch(string(text))
+	if recipe == nil {
+		t.Fatal("the README has no kcat command with a certificate")
+	}
+	seeds := strings.Split(recipe[1], ",")
+	encrypted := clientTLS(t, filepath.Join(home, recipe[2]), filepath.Join(home, recipe[3]))
+	for _, seed := range seeds {
+		awaitKafkaBrokers(t, seed, encrypted, seeds...)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	c := kafkaClient(t, kgo.SeedBrokers(seeds...), kgo.DialTLSConfig(encrypted), kgo.ConsumerGroup("billing"),
+		kgo.ConsumeTopics("orders"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	unread := map[string]bool{"paid": true} // written by `troupe produce`
+	for p := range int32(6) {
+		record := &kgo.Record{Topic: "orders", Partition: p, Value: fmt.Append(nil, "order ", p)}
+		if err := c.ProduceSync(ctx, record).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		unread[string(record.Value)] = true
+	}
+	for len(unread) > 0 {
+		fetches := c.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			t.Fatalf("not read: %v: %v", unread, err)
+		}
+		fetches.EachRecord(func(r *kgo.Record) { delete(unread, string(r.Value)) })
 	}
 }
 
