@@ -275,10 +275,24 @@ func (b *Broker) afterStep() {
 	}
 }
 
-// stop ends a life in order. Nothing of it may be lost, not even when the power goes right after.
+// stop ends a life in order, after handing leadership over as the production program does.
+// Nothing of it may be lost, not even when the power goes right after.
 func (b *Broker) stop() {
 	b.world.trace.event(b.name, "stop", "life %d", b.lives)
 	b.ready = false
+	stopping := false
+	halt := func() {
+		if !stopping {
+			stopping = true
+			b.halt()
+		}
+	}
+	b.world.scheduler.At(b.life, actors.HandOverTime, halt)
+	b.node.Yield(halt)
+}
+
+// halt stops the node, and then cuts the power.
+func (b *Broker) halt() {
 	b.node.Stop(func() {
 		b.world.trace.event(b.name, "stopped", "life %d", b.lives)
 		b.world.marks.count(MarkStop)

@@ -44,6 +44,7 @@ type Broker struct {
 	directory *wal.Directory
 	node      *actors.Node
 	server    *gateway.Server
+	release   func()     // see actors.RealSeams
 	served    chan error // what Serve returned
 }
 
@@ -51,11 +52,12 @@ type Broker struct {
 type Option func(*options)
 
 type options struct {
-	limits gateway.Limits
-	log    *slog.Logger
-	topics []topic
-	tls    bool
-	users  []user
+	limits     gateway.Limits
+	log        *slog.Logger
+	topics     []topic
+	tls        bool
+	users      []user
+	advertised bool
 }
 
 type topic struct {
@@ -73,6 +75,11 @@ func WithLimits(limits gateway.Limits) Option { return func(o *options) { o.limi
 
 // WithLog sets where the broker logs. Default: nowhere.
 func WithLog(log *slog.Logger) Option { return func(o *options) { o.log = log } }
+
+// WithAdvertisedBrokers makes the brokers of a cluster list each other to Kafka clients, as those of
+// `troupe serve` do. Clients then connect to leaders and coordinators directly. By default a Kafka
+// client sees only the broker that it connected to, which forwards its requests.
+func WithAdvertisedBrokers() Option { return func(o *options) { o.advertised = true } }
 
 // Start starts a broker on an empty directory and returns when it serves. It fails the test if that is not possible, and
 // stops the broker when the test ends.
@@ -162,33 +169,48 @@ func (b *Broker) start() (err error) {
 	if err != nil {
 		return err
 	}
-	directory, err := wal.OpenDirectory(b.data, wal.Options{Syncs: syncs, Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))})
+	kafkaListener, err := new(net.ListenConfig).Listen(ctx, "tcp", b.kafka)
 	if err != nil {
 		return errors.Join(err, listener.Close())
 	}
+	release := func() {}
+	defer func() {
+		if err != nil {
+			release()
+			err = errors.Join(err, listener.Close(), kafkaListener.Close())
+		}
+	}()
+	directory, err := wal.OpenDirectory(b.data, wal.Options{Syncs: syncs, Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))})
+	if err != nil {
+		return err
+	}
+	advertised := b.advertise(kafkaListener)
 	identity := directory.Identity()
 	cluster := cmp.Or(identity.Cluster, id.Cluster(identity.Node))
 	b.identity = identity.Node
 	o := actors.Options{
-		Seams:       actors.Seams{Clock: actors.RealClock{}, Disk: directory, Pool: actors.NewPool(syncs)},
 		Cluster:     cluster,
 		Epoch:       identity.Epoch,
 		Node:        identity.Node,
 		Incarnation: identity.Incarnation,
 		Gateway:     listener.Addr().String(),
+		Kafka:       advertised.Here,
+		KafkaSetup:  advertised.Setup,
 		Version:     "troupetest",
 		Bootstrap:   identity.Cluster == 0,
 		Level:       catalog.NewestLevel,
 		Log:         b.options.log,
 	}
+	var links actors.Peers
 	if c := b.cluster; c != nil {
 		cluster = id.Cluster(c.brokers[0].identity)
 		o.Cluster, o.Bootstrap = cluster, o.Bootstrap && b.founder
-		o.Members, o.Seams.Peers = c, peers{c, identity.Node}
+		o.Members, links = c, peers{c, identity.Node}
 	}
+	o.Seams, release = actors.RealSeams(directory, syncs, links)
 	node, err := actors.NewNode(o)
 	if err != nil {
-		return errors.Join(err, listener.Close(), directory.Close())
+		return errors.Join(err, directory.Close())
 	}
 	if b.cluster != nil {
 		b.cluster.join(membership.Member{
@@ -197,34 +219,36 @@ func (b *Broker) start() (err error) {
 		}, node)
 	}
 	if err := errors.Join(node.Run(ctx), directory.SetCluster(cluster, identity.Epoch)); err != nil {
-		return errors.Join(err, listener.Close(), node.Shutdown(ctx), directory.Close())
+		return errors.Join(err, node.Shutdown(ctx), directory.Close())
 	}
-	b.address, b.directory, b.node = listener.Addr().String(), directory, node
+	b.address, b.kafka = listener.Addr().String(), kafkaListener.Addr().String()
+	b.directory, b.node, b.release = directory, node, release
 	b.server = gateway.NewServer(node.Router(), b.options.limits, b.options.log)
 	b.served = make(chan error, 2)
 	go func() { b.served <- b.server.ServeAt(b.security.guard(listener, nil)) }()
-	return b.serveKafka(ctx)
-}
-
-// serveKafka serves clients that speak Kafka's protocol, who are told of this broker alone.
-func (b *Broker) serveKafka(ctx context.Context) error {
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", b.kafka)
-	if err != nil {
-		b.served <- gateway.ErrServerClosed // there is nothing to serve
-		return errors.Join(err, b.stop())
-	}
-	at := listener.Addr().(*net.TCPAddr)
-	b.kafka = at.String()
-	language := kafka.Language{Numbers: kafka.OneAddress{Host: at.IP.String(), Port: int32(at.Port)}, CreatesTopics: true}
-	go func() { b.served <- b.server.ServeAt(b.security.guard(listener, language)) }()
+	language := kafka.Language{Numbers: advertised, CreatesTopics: true}
+	go func() { b.served <- b.server.ServeAt(b.security.guard(kafkaListener, language)) }()
 	return nil
 }
 
-// stop drains the broker and closes its data. Stopping one that is stopped does nothing.
+// advertise returns how the broker presents the cluster to the Kafka clients of a listener.
+func (b *Broker) advertise(l net.Listener) kafka.Advertised {
+	at := l.Addr().(*net.TCPAddr)
+	setup := catalog.KafkaSetup{Addressing: catalog.AddressingSingle, Machine: at.IP.String()}
+	if b.options.advertised {
+		setup.Addressing = catalog.AddressingAuto
+	}
+	return kafka.Advertised{Here: catalog.Listener{Host: at.IP.String(), Port: uint16(at.Port)}, Setup: setup}
+}
+
+// stop hands leadership over, drains the broker and closes its data. Stopping one that is stopped does nothing.
 func (b *Broker) stop() error {
 	if b.node == nil {
 		return nil
 	}
+	handOver, cancel := context.WithTimeout(context.Background(), actors.HandOverTime)
+	defer cancel()
+	_ = b.node.HandOver(handOver) // after a timeout the other brokers hold elections
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	err := errors.Join(b.server.Close(ctx), b.node.Shutdown(ctx))
@@ -245,6 +269,7 @@ func (b *Broker) cut() error {
 }
 
 func (b *Broker) close() error {
+	b.release()
 	err := b.directory.Close()
 	for range cap(b.served) {
 		if served := <-b.served; !errors.Is(served, gateway.ErrServerClosed) {

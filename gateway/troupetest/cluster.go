@@ -64,13 +64,13 @@ func StartCluster(t testing.TB, n int, with ...Option) *Cluster {
 	return c
 }
 
-// await returns when every broker knows n brokers that take replicas.
+// await returns when every broker knows n brokers that take replicas, and their Kafka addresses.
 func (c *Cluster) await(n int) error {
 	patience, look := time.NewTimer(patience), time.NewTicker(10*time.Millisecond)
 	defer patience.Stop()
 	defer look.Stop()
 	for {
-		ready := !slices.ContainsFunc(c.brokers, func(b *Broker) bool { return len(b.node.Router().Catalog().Nodes) < n })
+		ready := !slices.ContainsFunc(c.brokers, func(b *Broker) bool { return len(b.node.Router().Catalog().Kafka.Setups) < n })
 		if ready {
 			return nil
 		}

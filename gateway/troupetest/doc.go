@@ -13,7 +13,7 @@
 //	c := broker.Client(t, client.WithLogin("ann", "secret"))
 //
 // Open and Close do the same for an Example or a TestMain. StartCluster starts several that replicate to each other; Kill and Start
-// try what fail-over does to a program.
+// try what fail-over does to a program. With WithAdvertisedBrokers, Kafka clients see every broker.
 //
 // It joins the rooms as cmd/troupe does, and adds nothing to them. Start reading at broker.go.
 package troupetest
