@@ -90,6 +90,10 @@ func (p *partition) follow() {
 		c.term = s.Term
 		c.groups.Lead(s.Term, p.moment())
 	}
+	if known := p.newest.Load(); known != c.topics && c.term != 0 { // before any request, which may depend on it
+		c.topics = known
+		c.groups.Know(known)
+	}
 	early := c.early
 	c.early = nil
 	for _, n := range early {
@@ -127,10 +131,6 @@ func (p *partition) carryOutCoordinator() {
 		return
 	}
 	p.follow()
-	if known := p.newest.Load(); known != c.topics && c.term != 0 {
-		c.topics = known
-		c.groups.Know(known)
-	}
 	for p.running() {
 		out := c.groups.Outbox()
 		if len(out.Proposals)+len(out.Answers) == 0 {

@@ -229,6 +229,9 @@ func (c *call) describeConsumers(told *kmsg.ConsumerGroupDescribeResponseGroup, 
 			MemberID: m.ID, InstanceID: orNull(m.Instance), MemberEpoch: m.Epoch, ClientID: m.Client, ClientHost: "/" + m.Host,
 			SubscribedTopicRegex: &m.Pattern, Assignment: assigned(m.Owned, state), TargetAssignment: assigned(m.Target, state), MemberType: 1,
 		}
+		if m.UsesClassic() {
+			one.MemberType = 0
+		}
 		for _, t := range m.Topics {
 			one.SubscribedTopics = append(one.SubscribedTopics, string(t))
 		}

@@ -12,11 +12,17 @@ import (
 func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 	m, holder := r.member(q.Member), r.instance(q.Instance)
 	switch {
-	case len(r.now.Members) > 0 && r.now.Kind != Heartbeat || g.classic.joining:
+	case g.classicActive(r.now) && q.join != nil:
+		return ErrRebalancing
+	case g.classicActive(r.now) && !q.incremental:
 		return ErrOtherProtocol
-	case holder != nil && holder != m && q.Epoch > 0:
+	case g.classicActive(r.now), m != nil && m.UsesClassic() != (q.join != nil):
+		return ErrUnknownMember
+	case q.join != nil && !r.sharesProtocol(q):
+		return fmt.Errorf("no protocol is known to all classic members: %w", ErrOtherProtocol)
+	case holder != nil && holder != m && (q.Epoch > 0 || q.join != nil && q.join.Member != ""):
 		return fmt.Errorf("instance %q: %w", q.Instance, ErrFencedInstance)
-	case holder != nil && holder != m && c.present(g.members[holder.ID]):
+	case holder != nil && holder != m && q.join == nil && !holder.UsesClassic() && c.present(g.members[holder.ID]):
 		if a := g.members[holder.ID]; q.incremental && a != nil && a.reader.inherited {
 			// ErrInstanceInUse is fatal to Kafka's consumers, and the holder may be gone.
 			return fmt.Errorf("instance %q: waiting for a heartbeat of its holder: %w", q.Instance, partitions.ErrNotReady)
@@ -36,7 +42,7 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 	if err := c.limits.beat(&q.Beat); err != nil {
 		return err
 	}
-	return c.roomForReader(r, m, &q.Beat)
+	return c.roomForReader(r, m, q)
 }
 
 // present tells whether an instance's place is taken by a living client: it has not hung up, and was heard of not long ago.
@@ -74,7 +80,7 @@ func (l *Limits) beat(q *Beat) error {
 
 // roomForReader tells whether a group may have one who is not in it, or let a member grow. The partitions that members read do not count: all
 // there can be fit the batch beside what GroupBytes allows.
-func (c *Coordinator) roomForReader(r *revision, m *Member, q *Beat) error {
+func (c *Coordinator) roomForReader(r *revision, m *Member, q *report) error {
 	more := q.member()
 	grown := more.size()
 	if m == nil {

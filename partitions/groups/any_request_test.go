@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -83,6 +84,11 @@ func (r *anything) draw() Request {
 	case 0, 1, 2:
 		q := joinRequest(member, pick(r, "range:1", "range:2", "sticky"), pick(r, "roundrobin", "", "range", "other"))
 		q.Group, q.Instance, q.Named, q.Type = group, instance, r.random.IntN(2) == 0, pick(r, "consumer", "consumer", "other")
+		if r.random.IntN(4) > 0 {
+			for i := range q.Protocols {
+				q.Protocols[i].Metadata = subscriptionOf(topics(18, 16, 17), "topic-t16", []id.Partition{part}[:r.random.IntN(2)], epoch)
+			}
+		}
 		return q
 	case 3, 4:
 		return &ClassicSync{Group: group, Member: member, Instance: instance, Epoch: epoch, Assignments: []Assigned{{member, make([]byte, r.random.IntN(500))}}}
@@ -90,7 +96,7 @@ func (r *anything) draw() Request {
 		return &ClassicBeat{Group: group, Member: member, Instance: instance, Epoch: epoch}
 	case 6, 7, 8:
 		return &Beat{
-			Group: group, Member: member, Instance: instance, Epoch: epoch, Session: 10_000, Topics: []id.Topic{"topic-t16", "topic-t17"}[:r.random.IntN(3)],
+			Group: group, Member: member, Instance: instance, Epoch: pick(r, epoch, 0), Session: pick[int32](r, 0, 10_000), Topics: []id.Topic{"topic-t16", "topic-t17"}[:r.random.IntN(3)],
 			Owned: []id.Partition{part}[:r.random.IntN(2)], Wait: int32(r.random.IntN(2) * 1000),
 		}
 	case 9:
@@ -102,7 +108,9 @@ func (r *anything) draw() Request {
 	case 12:
 		return pick[Request](r, &Describe{Group: group}, &List{}, &FetchOffsets{Group: group, All: true})
 	default:
-		r.c.Know(topics(18, pick(r, [][]id.TopicID{{16}, {16, 17}, {17}}...)...))
+		known := topics(18, pick(r, [][]id.TopicID{{16}, {16, 17}, {17}}...)...)
+		known.Level = catalog.NewestLevel
+		r.c.Know(known)
 		return &Describe{Group: group}
 	}
 }

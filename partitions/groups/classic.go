@@ -167,6 +167,8 @@ func (c *Coordinator) classicJoin(x *asked, q *ClassicJoin) {
 		c.refuse(x, err)
 	case a == nil && q.Named && q.Instance == "":
 		c.answer(x, &ClassicJoined{Outcome: Outcome{ErrMemberNamed}, Member: c.newcomer(g, q).id})
+	case now.coordinatorAssigns():
+		c.joinMixed(g, x, q)
 	case a == nil:
 		c.join(g, c.newcomer(g, q), x, q)
 	case q.Member == "":
@@ -183,9 +185,12 @@ func (c *Coordinator) classicJoin(x *asked, q *ClassicJoin) {
 func (c *Coordinator) joins(g *attended, q *ClassicJoin) (*attendee, error) {
 	now, a := c.fold.Group(q.Group), g.members[q.Member]
 	holder := g.instances[q.Instance]
+	if now.coordinatorAssigns() {
+		if err := c.mayMix(now, q.Type); err != nil {
+			return nil, fmt.Errorf("group %q is a %v group: %w", q.Group, now.Kind, err)
+		}
+	}
 	switch {
-	case now != nil && len(now.Members) > 0 && now.Kind != Classic:
-		return nil, fmt.Errorf("group %q is a %v group: %w", q.Group, now.Kind, ErrOtherProtocol)
 	case q.Member == "":
 		a = holder
 	case holder != nil && holder != a:
@@ -195,6 +200,9 @@ func (c *Coordinator) joins(g *attended, q *ClassicJoin) (*attendee, error) {
 	}
 	if !g.agrees(a, q.Type, q.Protocols) {
 		return nil, fmt.Errorf("group %q: no protocol of type %q is known to all members: %w", q.Group, q.Type, ErrOtherProtocol)
+	}
+	if a != nil && now.coordinatorAssigns() {
+		return a, nil // see roomForReader
 	}
 	return a, c.roomForMember(g, a, q)
 }

@@ -30,6 +30,8 @@ const (
 	kindRemoveOffsets commandKind = 5
 	kindExpire        commandKind = 6
 	kindRemoveTopics  commandKind = 7
+	kindConvert       commandKind = 8
+	kindCommitAny     commandKind = 9
 )
 
 func encodeCommand(k command) []byte {
@@ -44,7 +46,9 @@ func decodeCommand(b []byte) (command, error) {
 		return nil, fmt.Errorf("a command of %d bytes: %w", len(b), ErrInvalidRequest)
 	}
 	if b[0] == commandVersion {
-		for _, k := range []command{new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics)} {
+		for _, k := range []command{
+			new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny),
+		} {
 			if byte(k.kind()) != b[1] {
 				continue
 			}
@@ -65,6 +69,8 @@ func (*remove) kind() commandKind        { return kindRemove }
 func (*removeOffsets) kind() commandKind { return kindRemoveOffsets }
 func (*expire) kind() commandKind        { return kindExpire }
 func (*removeTopics) kind() commandKind  { return kindRemoveTopics }
+func (*convert) kind() commandKind       { return kindConvert }
+func (*commitAny) kind() commandKind     { return kindCommitAny }
 
 func (k *change) code(c *codec.Coder) {
 	codec.Text(c, &k.Group)
@@ -79,6 +85,14 @@ func (k *change) code(c *codec.Coder) {
 	codec.List(c, &k.Gone, func(e *string) { codec.Text(c, e) })
 }
 
+func (k *convert) code(c *codec.Coder) {
+	codec.Text(c, &k.Group)
+	codec.Int(c, &k.Epoch)
+	codec.Uint(c, &k.Kind)
+	codec.Text(c, &k.Protocol)
+	codec.List(c, &k.Put, func(e *Member) { e.code(c) })
+}
+
 func (k *assign) code(c *codec.Coder) {
 	codec.Text(c, &k.Group)
 	codec.Int(c, &k.Epoch)
@@ -91,6 +105,8 @@ func (k *commit) code(c *codec.Coder) {
 	codec.Int(c, &k.Epoch)
 	codec.List(c, &k.Offsets, func(e *Commit) { e.code(c) })
 }
+
+func (k *commitAny) code(c *codec.Coder) { (*commit)(k).code(c) }
 
 func (k *remove) code(c *codec.Coder) { codec.Text(c, &k.Group) }
 

@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "write testdata anew: bytes that were re
 
 // commands returns one of each kind, with every field set.
 func commands() []command {
-	all := []command{new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics)}
+	all := []command{new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny)}
 	for _, k := range all {
 		fill(reflect.ValueOf(k).Elem())
 	}
@@ -58,7 +58,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		}
 	}
 	pinned(t, "commands.txt", text.String())
-	for _, newer := range []string{"\x02\x01", "\x01\x08"} {
+	for _, newer := range []string{"\x02\x01", "\x01\x0a"} {
 		if _, err := decodeCommand([]byte(newer)); !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("%q: %v", newer, err)
 		}

@@ -44,6 +44,18 @@ type (
 		Epoch         int32 // -1 if no member commits
 		Offsets       []Commit
 	}
+	// commitAny is commit, except that a member at its newest epoch may commit for partitions that
+	// another member owns. It needs feature level catalog.KafkaParity.
+	commitAny commit
+	// convert changes the kind of a group with members, within its epoch: see migration.go. It needs
+	// feature level catalog.KafkaParity.
+	convert struct {
+		Group    string
+		Epoch    int32
+		Kind     Kind
+		Protocol string   // of a classic group
+		Put      []Member // as in change
+	}
 	// remove deletes a group without members.
 	remove struct{ Group string }
 	// removeOffsets deletes committed offsets of some partitions. Epoch is when no member read them: members of a later one may.
@@ -79,7 +91,10 @@ func (c *change) apply(f *Fold, at id.Timestamp) error {
 	if c.Epoch > c.From {
 		g.Epoch, g.Assigned = c.Epoch, false
 		for i := range g.Members {
-			g.Members[i].Assignment = nil
+			m := &g.Members[i]
+			if m.Assignment = nil; c.Kind == Classic { // what a downgrade has left
+				m.Topics, m.Epoch, m.Owned, m.Target, m.Since = nil, 0, nil, nil, nil
+			}
 		}
 	}
 	for _, member := range c.Gone {
@@ -90,6 +105,25 @@ func (c *change) apply(f *Fold, at id.Timestamp) error {
 	}
 	if g.Emptied = 0; len(g.Members) == 0 {
 		g.Emptied = at
+	}
+	return nil
+}
+
+func (c *convert) apply(f *Fold, _ id.Timestamp) error {
+	g := f.groups[c.Group]
+	switch {
+	case g == nil || len(g.Members) == 0 || g.Epoch != c.Epoch || g.Kind == c.Kind:
+		return fmt.Errorf("group %q has changed since its conversion at epoch %d was proposed: %w", c.Group, c.Epoch, ErrRebalancing)
+	case c.Kind != Classic && c.Kind != Heartbeat:
+		return fmt.Errorf("group %q: a conversion to kind %d: %w", c.Group, c.Kind, ErrInvalidRequest)
+	}
+	for _, m := range c.Put {
+		g.put(m)
+	}
+	// Left makes this coordinator, or the next one, assign the partitions again.
+	g.Kind, g.Left, g.Type, g.Protocol, g.Leader, g.Assigned = c.Kind, true, "", c.Protocol, "", false
+	if c.Kind == Classic {
+		g.Type, g.Leader, g.Assigned = consumerType, g.Members[0].ID, true
 	}
 	return nil
 }
@@ -116,6 +150,20 @@ func (c *commit) apply(f *Fold, at id.Timestamp) error {
 	if err := g.mayCommit(c.Group, c.Member, c.Epoch, c.Offsets); err != nil {
 		return err
 	}
+	c.store(f, at)
+	return nil
+}
+
+func (c *commitAny) apply(f *Fold, at id.Timestamp) error {
+	if m := f.groups[c.Group].Member(c.Member); m == nil || m.Epoch == 0 || m.Epoch != c.Epoch {
+		return (*commit)(c).apply(f, at)
+	}
+	(*commit)(c).store(f, at)
+	return nil
+}
+
+func (c *commit) store(f *Fold, at id.Timestamp) {
+	g := f.groups[c.Group]
 	if g == nil {
 		g = &Group{Name: c.Group}
 		f.groups[c.Group] = g
@@ -127,7 +175,6 @@ func (c *commit) apply(f *Fold, at id.Timestamp) error {
 	if len(g.Members) == 0 {
 		g.Emptied = at
 	}
-	return nil
 }
 
 func (c *remove) apply(f *Fold, _ id.Timestamp) error {

@@ -79,7 +79,7 @@ func (g *Group) mayCommit(group, member string, epoch int32, offsets []Commit) e
 		return fmt.Errorf("group %q, member %q: %w", group, member, ErrUnknownMember)
 	}
 	switch {
-	case g.Kind == Heartbeat:
+	case g.Kind == Heartbeat || m.Epoch != 0:
 		return g.mayCommitTo(m, epoch, offsets)
 	case epoch != g.Epoch:
 		return fmt.Errorf("group %q, member %q commits at epoch %d, and is at %d: %w", group, member, epoch, g.Epoch, ErrStaleEpoch)
@@ -124,12 +124,23 @@ func (c *Coordinator) commitOffsets(x *asked, q *CommitOffsets) {
 		c.refuse(x, err)
 		return
 	}
-	c.propose(k, func(err error) {
+	c.propose(c.commitCommand(k), func(err error) {
 		if errors.Is(err, ErrStaleEpoch) && c.fold.Group(q.Group) == nil && c.atLevel(catalog.KafkaParity) {
 			err = fmt.Errorf("%w: %w", err, ErrUnknownGroup)
 		}
 		c.answer(x, &Committed{Outcome{err}, errs})
 	})
+}
+
+// commitCommand returns the command that stores a commit. Kafka lets a consumer at its newest epoch
+// commit for any partition.
+func (c *Coordinator) commitCommand(k *commit) command {
+	if g := c.groups[k.Group]; g != nil && c.atLevel(catalog.KafkaParity) {
+		if a := g.members[k.Member]; a != nil && a.reader.incremental {
+			return (*commitAny)(k)
+		}
+	}
+	return k
 }
 
 // atLevel reports whether the cluster is known to be at a feature level.

@@ -9,7 +9,7 @@
 //
 // A group is of one kind at a time. In a classic group, Kafka's older way, members describe what they want in bytes that brokers do not read, and one
 // member assigns the partitions to all. In a heartbeat group the coordinator assigns them. It moves them one by one, and only the partitions that
-// move stop.
+// move stop. A group of Kafka consumers changes its kind while it runs: see migration.go.
 //
 // Everything is pure, as in package partitions: the time is handed in, and commands and answers are handed back.
 //

@@ -37,8 +37,8 @@ func (k Kind) String() string {
 
 // Group is what every replica of the partition knows of a group.
 //
-// Invariants: Epoch never falls while the group exists. Only a group without members changes its Kind. In a heartbeat group a partition is in
-// Owned of one member at most.
+// Invariants: Epoch never falls while the group exists. A group with members changes its Kind only by a convert command. A partition
+// is in Owned of one member at most.
 type Group struct {
 	Name string
 	Kind Kind
@@ -71,11 +71,11 @@ type Member struct {
 	Session   int32
 	Rebalance int32
 
-	// Only in a classic group.
+	// Only for a member that uses the classic protocol. In a heartbeat group it has no Assignment.
 	Protocols  []Protocol // that the member knows, the preferred one first
 	Assignment []byte     // by the group's leader, in this epoch
 
-	// Only in a heartbeat group.
+	// Only in a heartbeat group, and after a downgrade until the next epoch: see migration.go.
 	Topics   []id.Topic // that it subscribes to, ordered
 	Pattern  string     // it also reads topics whose whole name matches this expression (Go's regexp); "" for none
 	Assignor string     // that it prefers: AssignSticky, AssignRange, AssignRoundRobin; "" for any

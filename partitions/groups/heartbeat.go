@@ -33,6 +33,8 @@ type reader struct {
 	// inherited is set until the member's first heartbeat in this term. It may have announced to an
 	// earlier coordinator that it is going away.
 	inherited bool
+	// incremental is set if the member's last heartbeat in this term was: see report.
+	incremental bool
 	// named is the highest epoch in the member's heartbeats since it last joined.
 	named int32
 }
@@ -47,9 +49,9 @@ const retryAfter = time.Second
 func (c *Coordinator) beat(x *asked, request *Beat) {
 	m, g := c.fold.Group(request.Group).Member(request.Member), c.attended(request.Group)
 	q := c.newReport(x, request, m)
-	if m != nil && g.members[m.ID] != nil {
+	if m != nil && !m.UsesClassic() && g.members[m.ID] != nil {
 		a := g.members[m.ID]
-		a.reader.away, a.reader.inherited = q.Epoch == EpochAway, false
+		a.reader.away, a.reader.inherited, a.reader.incremental = q.Epoch == EpochAway, false, q.incremental
 		if c.heard(a); a.reader.away {
 			c.answer(x, &Beaten{Member: m.ID, Epoch: q.Epoch})
 			return
@@ -68,14 +70,17 @@ func (c *Coordinator) beat(x *asked, request *Beat) {
 	c.proceed(g)
 }
 
-// revises tells whether a heartbeat group needs a change.
+// revises tells whether a heartbeat group needs a change that no member has asked for.
 func (c *Coordinator) revises(g *attended) bool {
 	now, h := c.fold.Group(g.name), &g.heartbeat
-	return len(h.beats) > 0 || h.again.place == 0 && now != nil && now.Kind == Heartbeat && len(now.Members) > 0 && (h.divide || now.Left)
+	return h.again.place == 0 && now.coordinatorAssigns() && (h.divide || now.Left)
 }
 
 // revise proposes the group's next state, from all news since the last one.
 func (c *Coordinator) revise(g *attended) {
+	if c.upgrade(g) {
+		return
+	}
 	h, r := &g.heartbeat, &revision{now: c.fold.Group(g.name), put: map[string]*Member{}}
 	if r.now == nil {
 		r.now = &Group{Name: g.name}
@@ -120,9 +125,14 @@ func (c *Coordinator) revise(g *attended) {
 			c.refuse(q.x, err)
 		}
 		h.divide = h.divide || r.divided
-		h.again.call = func() { c.proceed(g) }
-		c.timers.start(&h.again, c.now.Elapsed+retryAfter)
+		c.retryLater(g)
 	})
+}
+
+// retryLater schedules another attempt at a change that could not be written.
+func (c *Coordinator) retryLater(g *attended) {
+	g.heartbeat.again.call = func() { c.proceed(g) }
+	c.timers.start(&g.heartbeat.again, c.now.Elapsed+retryAfter)
 }
 
 // revised tells members of a change that was applied.
@@ -155,6 +165,10 @@ func (c *Coordinator) awaitAll(g *attended, heard []*report) {
 		a := g.members[q.Member]
 		if a == nil {
 			c.refuse(q.x, ErrFencedMember)
+			continue
+		}
+		if a.reader.incremental = q.incremental; q.join != nil {
+			c.answer(q.x, joinedMixed(c.fold.Group(g.name).Member(a.id)))
 			continue
 		}
 		c.await(g, a, q.x, &q.Beat)

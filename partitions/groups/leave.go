@@ -108,6 +108,7 @@ func (c *Coordinator) removeLeaving(g *attended) {
 		for _, l := range all {
 			l.then(nil)
 		}
+		c.proceed(g)
 		return
 	}
 	k := now.next()

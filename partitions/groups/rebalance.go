@@ -101,10 +101,15 @@ func (c *Coordinator) join(g *attended, a *attendee, x *asked, q *ClassicJoin) {
 // proceed takes a group's next step, if one is possible. It is called after everything that may have made one possible.
 func (c *Coordinator) proceed(g *attended) {
 	k := &g.classic
+	if !g.changing && c.term != 0 && len(g.leaving) == 0 && len(g.heartbeat.beats) > 0 {
+		c.revise(g) // if that changes nothing, another step may be possible
+	}
 	switch {
 	case g.changing || c.term == 0: // the end of the change calls proceed again; without a term there is nothing to do
 	case len(g.leaving) > 0:
 		c.removeLeaving(g)
+	case c.downgrades(g):
+		c.downgrade(g)
 	case c.revises(g):
 		c.revise(g)
 	case k.joining && k.missing == 0 && k.latest == 0:

@@ -25,6 +25,9 @@ type revision struct {
 	now  *Group             // the present state; empty for a new group
 	put  map[string]*Member // new and changed members
 	gone []string
+	// released lists the incremental members that give partitions up. Their epoch rises, which fences
+	// their earlier commits for those partitions: see commitAny.
+	released []string
 	// joined counts the new members. bytes is the size of the group without the members' partitions; 0: not measured yet.
 	joined, bytes int
 	// divided says that all members have their new targets.
@@ -35,6 +38,9 @@ type revision struct {
 func (r *revision) member(member string) *Member {
 	if m := r.put[member]; m != nil {
 		return m
+	}
+	if slices.Contains(r.gone, member) {
+		return nil
 	}
 	return r.now.Member(member)
 }
@@ -89,6 +95,7 @@ func (r *revision) hear(q *report) (divide bool) {
 			m.Owned, m.Target = old.reads(), old.Target
 			m.Since = since(nil, m.Owned, r.now.Epoch+1)
 			r.gone = append(r.gone, old.ID)
+			delete(r.put, old.ID)
 		}
 		r.put[m.ID] = m
 		r.joined++
@@ -96,7 +103,7 @@ func (r *revision) hear(q *report) (divide bool) {
 		return false
 	default:
 		m, wants := r.edit(m), q.member()
-		m.disown(m.givesUp(q))
+		r.release(m, q)
 		wants.Epoch, wants.Owned, wants.Since, wants.Target = m.Epoch, m.Owned, m.Since, m.Target
 		divide = !wants.wantsSame(m)
 		*m = *wants
@@ -109,20 +116,27 @@ func (r *revision) hear(q *report) (divide bool) {
 func (r *revision) releaseUnseen(heard []*report) {
 	for _, q := range heard {
 		m, old := r.member(q.Member), r.now.Member(q.Member)
-		if !q.incremental || old != nil && q.Epoch == old.Epoch {
+		if !q.incremental || m == nil || old != nil && q.Epoch == old.Epoch {
 			continue
 		}
-		if unseen := m.givesUp(q); len(unseen) > 0 {
-			r.edit(m).disown(unseen)
+		r.release(m, q)
+	}
+}
+
+// release frees the partitions that a member gives up by a report.
+func (r *revision) release(m *Member, q *report) {
+	if partitions := m.givesUp(q); len(partitions) > 0 {
+		if r.edit(m).disown(partitions); q.incremental {
+			r.released = append(r.released, m.ID)
 		}
 	}
 }
 
-// member returns the member that a Beat describes.
-func (q *Beat) member() *Member {
+// member returns the member that a report describes.
+func (q *report) member() *Member {
 	return &Member{
 		ID: q.Member, Instance: q.Instance, Client: q.Client, Host: q.Host, Session: q.Session, Rebalance: q.Rebalance,
-		Topics: q.Topics, Pattern: q.Pattern, Assignor: q.Assignor,
+		Topics: q.Topics, Pattern: q.Pattern, Assignor: q.Assignor, Protocols: q.protocols(),
 	}
 }
 
@@ -134,7 +148,8 @@ func (m *Member) wantsSame(as *Member) bool {
 // news tells whether a Beat says anything that the group does not know yet.
 func (m *Member) news(q *report) bool {
 	return m.Client != q.Client || m.Host != q.Host || m.Session != q.Session || m.Rebalance != q.Rebalance ||
-		!m.readsSame(q.Topics, q.Pattern) || m.Assignor != q.Assignor || len(m.givesUp(q)) > 0
+		!m.readsSame(q.Topics, q.Pattern) || m.Assignor != q.Assignor || len(m.givesUp(q)) > 0 ||
+		!slices.EqualFunc(m.Protocols, q.protocols(), func(a, b Protocol) bool { return a.Name == b.Name })
 }
 
 // reads returns the partitions that the member may read.
@@ -187,7 +202,7 @@ func (r *revision) change() *change {
 		if r.put[m.ID] == nil {
 			continue
 		}
-		if old := r.now.Member(m.ID); old == nil || !slices.Equal(old.reads(), m.reads()) {
+		if old := r.now.Member(m.ID); m.Epoch == 0 || !slices.Equal(old.reads(), m.reads()) || slices.Contains(r.released, m.ID) {
 			m.Epoch = k.Epoch
 		}
 		m.Since = since(r.now.Member(m.ID), m.Owned, k.Epoch)
@@ -229,10 +244,21 @@ func (g *Group) mayCommitTo(m *Member, epoch int32, offsets []Commit) error {
 			continue
 		}
 		if own || epoch != m.Epoch || slices.ContainsFunc(g.Members, func(other Member) bool { _, owns := other.owns(o.Partition); return owns }) {
-			return fmt.Errorf("group %q, member %q commits to %v at epoch %d, and is at %d: %w: %w", g.Name, m.ID, o.Partition, epoch, m.Epoch, ErrStaleEpoch, ErrHeartbeatDue)
+			return fmt.Errorf("group %q, member %q commits to %v at epoch %d, and is at %d: %w", g.Name, m.ID, o.Partition, epoch, m.Epoch, m.staleCommit(epoch))
 		}
 	}
 	return nil
+}
+
+// staleCommit returns the error that makes a member learn its newest epoch.
+func (m *Member) staleCommit(epoch int32) error {
+	switch {
+	case !m.UsesClassic():
+		return fmt.Errorf("%w: %w", ErrStaleEpoch, ErrHeartbeatDue)
+	case epoch > m.Epoch:
+		return ErrStaleEpoch
+	}
+	return ErrRebalancing
 }
 
 // without returns the partitions of a that are not in b. Both, and the result, are ordered.

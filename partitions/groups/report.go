@@ -16,6 +16,9 @@ type report struct {
 	// They have one heartbeat in flight, omit unchanged fields, and send all fields after an error.
 	// They list their partitions only once, after they have applied a changed assignment.
 	incremental bool
+	// join is set if the report stands for the join of a classic member: see migration.go. Such a
+	// report is incremental, and names epoch 0.
+	join *ClassicJoin
 	// stale is set if the member has since named a higher epoch, so the request was delayed.
 	stale bool
 }
@@ -56,6 +59,14 @@ func (q *report) fill(m *Member) {
 	if q.Rebalance == 0 {
 		q.Rebalance = q.Session
 	}
+}
+
+// protocols returns the protocols that a classic member offers, or nil.
+func (q *report) protocols() []Protocol {
+	if q.join == nil {
+		return nil
+	}
+	return q.join.Protocols
 }
 
 // givesUp returns the partitions that the member has to give up and, by this report, does not read.

@@ -40,13 +40,13 @@ func atNewestLevel(topics ...string) *catalog.State {
 	return &s
 }
 
-// sharedGroup returns a group in which a reads partition 0 at epoch 2, and b partition 1 at epoch 3.
+// sharedGroup returns a group in which a reads partition 0 and b partition 1, both at epoch 3.
 func sharedGroup(t *testing.T) *host {
 	h := newHeartbeatHost(t, Limits{}, "t:2")
 	h.told(h.send(joinBeat("a")), 1, 0, 1)
 	h.told(h.send(joinBeat("b")), 2)
 	h.told(h.send(emptyBeat("a", 1)), 2, 0)
-	h.told(h.send(ackBeat("a", 2, 0)), 2, 0)
+	h.told(h.send(ackBeat("a", 2, 0)), 3, 0)
 	h.told(h.send(emptyBeat("b", 2)), 3, 1)
 	return h
 }
@@ -74,7 +74,7 @@ func TestUnseenPartitionIsFreed(t *testing.T) {
 		if failover {
 			h.failOver()
 		}
-		h.told(h.send(emptyBeat("a", 2)), 5, 0)
+		h.told(h.send(emptyBeat("a", 3)), 6, 0)
 		h.told(h.send(emptyBeat("c", 5)), 6, 1)
 	}
 }
@@ -82,17 +82,17 @@ func TestUnseenPartitionIsFreed(t *testing.T) {
 func TestSeenPartitionIsKeptUntilAcknowledged(t *testing.T) {
 	h := sharedGroup(t)
 	h.leave("b")
-	h.told(h.send(emptyBeat("a", 2)), 4, 0, 1)
+	h.told(h.send(emptyBeat("a", 3)), 4, 0, 1)
 	h.told(h.send(emptyBeat("a", 4)), 4, 0, 1)
 	h.told(h.send(joinBeat("c")), 5)
-	h.told(h.send(ackBeat("a", 2, 0)), 5, 0) // a delayed request
+	h.told(h.send(ackBeat("a", 3, 0)), 5, 0) // a delayed request
 	h.told(h.send(emptyBeat("a", 4)), 5, 0)
 	h.told(h.send(emptyBeat("a", 5)), 5, 0)
 	h.told(h.send(emptyBeat("c", 5)), 5)
 
 	h.leave("c") // a regains the partition and loses it again while its acknowledgement is in flight
 	h.told(h.send(joinBeat("d")), 7)
-	h.told(h.send(ackBeat("a", 5, 0)), 7, 0)
+	h.told(h.send(ackBeat("a", 5, 0)), 8, 0)
 	h.told(h.send(emptyBeat("d", 7)), 8, 1)
 }
 
@@ -107,7 +107,7 @@ func TestUnseenPartitionIsFreedInTheSameChange(t *testing.T) {
 	idle := joinBeat("idle")
 	idle.Topics = nil
 	h.send(idle)
-	a, c := h.send(emptyBeat("a", 2)), h.send(joinBeat("c"))
+	a, c := h.send(emptyBeat("a", 3)), h.send(joinBeat("c"))
 	h.paused = false
 	h.run()
 	h.told(a, 6, 0)
@@ -136,6 +136,19 @@ func TestHeartbeatsOfNonMembers(t *testing.T) {
 	h.told(h.send(joinBeat("a")), 1, 0)
 	expect(t, "no member", ask[*Beaten](h, emptyBeat("b", 1)).Err, ErrUnknownMember)
 	expect(t, "a later epoch", ask[*Beaten](h, emptyBeat("a", 2)).Err, ErrFencedMember)
+}
+
+func TestConsumerCommitsToAnyPartitionAtItsNewestEpoch(t *testing.T) {
+	h := sharedGroup(t)
+	commit := func(epoch int32) error {
+		return ask[*Committed](h, &CommitOffsets{
+			Group: "g", Member: "a", Epoch: epoch, Offsets: []Commit{{Partition: parts(1)[0], Offset: 7}},
+		}).Err
+	}
+	expect(t, "before the feature level", commit(3), ErrHeartbeatDue)
+	h.c.Know(atNewestLevel("t:2"))
+	expect(t, "sent before it gave the partition up", commit(2), ErrHeartbeatDue)
+	expect(t, "at its newest epoch", commit(3), nil)
 }
 
 func TestCommitWithoutJoining(t *testing.T) {

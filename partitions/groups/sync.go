@@ -8,7 +8,7 @@ func (c *Coordinator) classicMember(group, member, instance string, epoch int32)
 	if g == nil {
 		return nil, nil, fmt.Errorf("group %q, member %q: %w", group, member, ErrUnknownMember)
 	}
-	a, holder := g.members[member], g.instances[instance]
+	a, holder, m := g.members[member], g.instances[instance], now.Member(member)
 	switch {
 	case holder != nil && holder != a:
 		return nil, nil, fmt.Errorf("group %q, instance %q: member %q: %w", group, instance, member, ErrFencedInstance)
@@ -16,9 +16,10 @@ func (c *Coordinator) classicMember(group, member, instance string, epoch int32)
 		return nil, nil, fmt.Errorf("group %q, member %q: %w", group, member, ErrUnknownMember)
 	case !a.member:
 		return nil, nil, fmt.Errorf("group %q, member %q has not joined an epoch: %w", group, member, ErrRebalancing)
-	case now.Kind != Classic:
-		return nil, nil, fmt.Errorf("group %q is a %v group: %w", group, now.Kind, ErrOtherProtocol)
-	case now.Epoch != epoch:
+	case !m.UsesClassic():
+		return nil, nil, fmt.Errorf("group %q has no classic member %q: %w", group, member, ErrUnknownMember)
+	case m.Epoch != 0 && epoch <= m.Epoch: // it has its own generation, which it may not know yet: see migration.go
+	case m.Epoch != 0 || now.Epoch != epoch:
 		return nil, nil, fmt.Errorf("group %q is at epoch %d, member %q at %d: %w", group, now.Epoch, member, epoch, ErrStaleEpoch)
 	}
 	return g, a, nil
@@ -31,7 +32,7 @@ func (c *Coordinator) classicBeat(x *asked, q *ClassicBeat) {
 		c.refuse(x, err)
 		return
 	}
-	if c.heard(a); g.classic.joining {
+	if c.heard(a); g.classic.joining || c.fold.Group(q.Group).mustRejoin(a.id, q.Epoch) {
 		c.refuse(x, ErrRebalancing)
 		return
 	}
@@ -50,6 +51,10 @@ func (c *Coordinator) classicSync(x *asked, q *ClassicSync) {
 	case err != nil:
 	case g.classic.joining:
 		err = ErrRebalancing
+	case now.Kind == Heartbeat:
+		c.heard(a)
+		c.answer(x, c.syncMixed(now.Member(a.id), q))
+		return
 	case q.Type != "" && q.Type != now.Type || q.Protocol != "" && q.Protocol != now.Protocol:
 		err = fmt.Errorf("group %q assigns by %q of type %q, member %q by %q of %q: %w", q.Group, now.Protocol, now.Type, q.Member, q.Protocol, q.Type, ErrOtherProtocol)
 	}

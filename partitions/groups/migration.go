@@ -1,0 +1,263 @@
+package groups
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// From feature level catalog.KafkaParity on, a group of Kafka consumers changes its protocol one
+// member at a time:
+//
+//   - Upgrade. When a consumer sends its first heartbeat to a classic group, the group becomes a
+//     heartbeat group. Each member owns what the leader assigned to it, and what it kept while it
+//     joined.
+//   - Mixed group. The coordinator assigns for all members, and there is no leader. The generation of
+//     a classic member is its Member.Epoch. When its partitions change, its heartbeat is answered
+//     with ErrRebalancing. Its join is a report of what it still reads, and its sync returns what it
+//     may read. The other members are not interrupted.
+//   - Downgrade. When only classic members remain, the group becomes a classic group and rebalances.
+//     Until the next generation begins, members keep their epochs and partitions, so they can commit.
+//
+// Each conversion is one command in the log, so a new coordinator continues from either side of it.
+
+// UsesClassic reports whether a member uses the classic protocol, in a group of either kind.
+func (m *Member) UsesClassic() bool { return m != nil && len(m.Protocols) > 0 }
+
+// coordinatorAssigns reports whether g is a heartbeat group with members.
+func (g *Group) coordinatorAssigns() bool {
+	return g != nil && g.Kind == Heartbeat && len(g.Members) > 0
+}
+
+// classicActive reports whether a group has classic members and a leader, or is about to.
+func (g *attended) classicActive(now *Group) bool {
+	return g.classic.joining || now != nil && now.Kind == Classic && len(now.Members) > 0
+}
+
+// upgrade proposes to convert a classic group that a consumer wants to join, and reports whether it
+// did. The heartbeats wait for the outcome. If the group cannot be converted, they are refused.
+func (c *Coordinator) upgrade(g *attended) bool {
+	now := c.fold.Group(g.name)
+	if !g.classicActive(now) {
+		return false
+	}
+	var joins []*report
+	for _, q := range g.heartbeat.beats {
+		if q.incremental && q.join == nil && q.Epoch == 0 && c.open[q.x.number] == q.x {
+			if err := c.limits.beat(&q.Beat); err != nil {
+				c.refuse(q.x, err)
+				continue
+			}
+			joins = append(joins, q)
+		}
+	}
+	refuse := func(err error) {
+		for _, q := range joins {
+			c.refuse(q.x, fmt.Errorf("convert classic group %q: %w", g.name, err))
+		}
+	}
+	if len(joins) == 0 {
+		return false
+	}
+	if err := c.mayMix(now, g.classic.kind); err != nil {
+		refuse(err)
+		return false
+	}
+	if now == nil || len(now.Members) == 0 { // the first members are still joining
+		c.abandonRebalance(g)
+		return false
+	}
+	members, err := c.upgradedMembers(now)
+	if err != nil {
+		refuse(err)
+		return false
+	}
+	c.change(g, &convert{Group: g.name, Epoch: now.Epoch, Kind: Heartbeat, Put: members}, func(err error) {
+		if err != nil {
+			refuse(err)
+			return
+		}
+		c.abandonRebalance(g)
+		for i := range members {
+			c.limitLosing(g, g.members[members[i].ID], &members[i])
+		}
+	})
+	return true
+}
+
+// mayMix returns an error if classic members of a type cannot share a group with other members.
+func (c *Coordinator) mayMix(now *Group, protocolType string) error {
+	switch {
+	case protocolType != consumerType:
+		return fmt.Errorf("members of type %q cannot share a group with consumers: %w", protocolType, ErrOtherProtocol)
+	case c.topics == nil:
+		return fmt.Errorf("the topics are not known yet: %w", partitions.ErrNotReady)
+	case c.atLevel(catalog.KafkaParity):
+		return nil
+	case now.coordinatorAssigns() && slices.ContainsFunc(now.Members, func(m Member) bool { return m.UsesClassic() }):
+		return nil // this broker's catalog is behind
+	}
+	return fmt.Errorf("a group with members of both protocols needs feature level %d, the cluster is at %d: %w",
+		catalog.KafkaParity, c.topics.Level, ErrOtherProtocol)
+}
+
+// abandonRebalance ends a classic rebalance. Members that wait in it join again.
+func (c *Coordinator) abandonRebalance(g *attended) {
+	c.stopJoining(g)
+	for _, member := range sorted(g.members) {
+		a := g.members[member]
+		a.classic.wants = nil
+		g.offer(a, nil)
+		if c.release(a, ErrRebalancing); !a.member && a.instance != "" {
+			c.dismiss(g, a) // it has not been given its id yet
+		}
+	}
+}
+
+// upgradedMembers returns the members of a classic group as members of a heartbeat group.
+func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
+	members, subscriptions := slices.Clone(now.Members), make([]consumerSubscription, len(now.Members))
+	owned := map[id.Partition]bool{}
+	claim := func(m *Member, partitions []id.Partition) {
+		m.Owned = slices.Clone(m.Owned)
+		for _, p := range partitions {
+			if !owned[p] {
+				owned[p], m.Owned = true, append(m.Owned, p)
+			}
+		}
+		slices.SortFunc(m.Owned, id.Partition.Compare)
+	}
+	var converted []int // indexes of members
+	for i := range members {
+		m := &members[i]
+		if m.Epoch != 0 { // unchanged since a downgrade
+			for _, p := range m.Owned {
+				owned[p] = true
+			}
+			continue
+		}
+		protocol := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return p.Name == now.Protocol })
+		assigned, userData, valid := decodeAssignment(m.Assignment, c.topics)
+		if valid = valid && protocol >= 0; valid {
+			subscriptions[i], valid = decodeSubscription(m.Protocols[protocol].Metadata, c.topics)
+		}
+		switch {
+		case !valid:
+			return nil, fmt.Errorf("member %q has a malformed subscription or assignment: %w", m.ID, ErrOtherProtocol)
+		case len(userData) > 0:
+			return nil, fmt.Errorf("assignor %q sends user data, which the coordinator cannot: %w", now.Protocol, ErrOtherProtocol)
+		}
+		m.Topics, m.Epoch, m.Assignment = subscriptions[i].topics, now.Epoch, nil
+		claim(m, assigned)
+		m.Target = slices.DeleteFunc(slices.Clone(m.Owned), func(p id.Partition) bool { return !c.exists(p) })
+		converted = append(converted, i)
+	}
+	// A cooperative member may still read what it listed when it joined. The newest claim counts.
+	slices.SortStableFunc(converted, func(i, j int) int {
+		return cmp.Compare(subscriptions[j].generation, subscriptions[i].generation)
+	})
+	for _, i := range converted {
+		m := &members[i]
+		if claim(m, subscriptions[i].owned); !now.Assigned {
+			m.Target = slices.DeleteFunc(slices.Clone(m.Owned), func(p id.Partition) bool { return !c.exists(p) })
+		}
+		m.Since = since(nil, m.Owned, now.Epoch)
+	}
+	if size := (&Group{Members: members}).size(); size > c.limits.GroupBytes || len(members) >= c.limits.Members {
+		return nil, fmt.Errorf("%d members take %d bytes, the limits are %d and %d: %w",
+			len(members), size, c.limits.Members, c.limits.GroupBytes, ErrGroupFull)
+	}
+	return members, nil
+}
+
+// downgrades reports whether a heartbeat group has only classic members left.
+func (c *Coordinator) downgrades(g *attended) bool {
+	now := c.fold.Group(g.name)
+	return now.coordinatorAssigns() && g.heartbeat.again.place == 0 &&
+		!slices.ContainsFunc(now.Members, func(m Member) bool { return !m.UsesClassic() })
+}
+
+// downgrade proposes to convert such a group to a classic group.
+func (c *Coordinator) downgrade(g *attended) {
+	now := c.fold.Group(g.name)
+	offered := make([][]Protocol, len(now.Members))
+	for i := range now.Members {
+		offered[i] = now.Members[i].Protocols
+	}
+	c.change(g, &convert{Group: g.name, Epoch: now.Epoch, Kind: Classic, Protocol: vote(offered)}, func(err error) {
+		if err != nil {
+			c.retryLater(g)
+			return
+		}
+		for _, member := range sorted(g.members) {
+			c.timers.stop(&g.members[member].reader.keeps)
+		}
+		c.resumeClassic(g, c.fold.Group(g.name))
+	})
+}
+
+// joinMixed handles the join of a classic member to a heartbeat group.
+func (c *Coordinator) joinMixed(g *attended, x *asked, q *ClassicJoin) {
+	sub, valid := decodeSubscription(q.Protocols[0].Metadata, c.topics)
+	if !valid {
+		c.refuse(x, fmt.Errorf("group %q: a malformed subscription: %w", q.Group, ErrOtherProtocol))
+		return
+	}
+	member := q.Member
+	if member == "" {
+		member = c.newID(cmp.Or(q.Instance, q.Client))
+	} else {
+		c.heard(g.members[member])
+	}
+	g.heartbeat.beats = append(g.heartbeat.beats, &report{x: x, incremental: true, join: q, Beat: Beat{
+		Group: q.Group, Member: member, Instance: q.Instance, Client: q.Client, Host: q.Host,
+		Session: q.Session, Rebalance: q.Rebalance, Topics: sub.topics, Owned: sub.owned,
+	}})
+	c.proceed(g)
+}
+
+// sharesProtocol reports whether all other classic members offer one of the protocols of a join. A
+// downgrade relies on that.
+func (r *revision) sharesProtocol(q *report) bool {
+	shared := slices.Clone(q.join.Protocols)
+	for _, m := range r.members() {
+		if m.UsesClassic() && m.ID != q.Member && (q.Instance == "" || m.Instance != q.Instance) {
+			shared = slices.DeleteFunc(shared, func(p Protocol) bool { return !offers(m.Protocols, p.Name) })
+		}
+	}
+	return len(shared) > 0
+}
+
+// joinedMixed returns the answer to a join that a heartbeat group has applied.
+func joinedMixed(m *Member) *ClassicJoined {
+	return &ClassicJoined{Member: m.ID, Epoch: m.Epoch, Type: consumerType, Protocol: m.Protocols[0].Name}
+}
+
+// syncMixed returns the answer to the sync of a classic member of a heartbeat group.
+func (c *Coordinator) syncMixed(m *Member, q *ClassicSync) Answer {
+	switch {
+	case q.Type != "" && q.Type != consumerType || q.Protocol != "" && !offers(m.Protocols, q.Protocol):
+		return q.Refuse(fmt.Errorf("group %q, member %q did not offer %q of type %q: %w",
+			q.Group, m.ID, q.Protocol, q.Type, ErrOtherProtocol))
+	case q.Epoch != m.Epoch:
+		return q.Refuse(ErrRebalancing)
+	case c.topics == nil || behind([]Member{*m}, c.topics):
+		return q.Refuse(fmt.Errorf("the topics of group %q are not known yet: %w", q.Group, partitions.ErrNotReady))
+	}
+	sub, _ := decodeSubscription(m.Protocols[0].Metadata, c.topics)
+	return &ClassicSynced{
+		Type: consumerType, Protocol: cmp.Or(q.Protocol, m.Protocols[0].Name),
+		Assignment: encodeAssignment(max(sub.version, 0), m.reads(), c.topics),
+	}
+}
+
+// mustRejoin reports whether a classic member of a heartbeat group has a new assignment to fetch, or
+// partitions to give up.
+func (g *Group) mustRejoin(member string, generation int32) bool {
+	m := g.Member(member)
+	return g.Kind == Heartbeat && m != nil && (generation != m.Epoch || len(m.losing()) > 0)
+}
