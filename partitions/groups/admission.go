@@ -22,7 +22,7 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 		return fmt.Errorf("no protocol is known to all classic members: %w", ErrOtherProtocol)
 	case holder != nil && holder != m && (q.Epoch > 0 || q.join != nil && q.join.Member != ""):
 		return fmt.Errorf("instance %q: %w", q.Instance, ErrFencedInstance)
-	case holder != nil && holder != m && q.join == nil && !holder.UsesClassic() && c.present(g.members[holder.ID]):
+	case holder != nil && holder != m && q.join == nil && !holder.UsesClassic() && c.present(g, g.members[holder.ID]):
 		if a := g.members[holder.ID]; q.incremental && a != nil && a.reader.inherited {
 			// ErrInstanceInUse is fatal to Kafka's consumers, and the holder may be gone.
 			return fmt.Errorf("instance %q: waiting for a heartbeat of its holder: %w", q.Instance, partitions.ErrNotReady)
@@ -46,8 +46,8 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 }
 
 // present tells whether an instance's place is taken by a living client: it has not hung up, and was heard of not long ago.
-func (c *Coordinator) present(a *attendee) bool {
-	return a == nil || !a.reader.away && c.now.Elapsed-(a.silent.due-a.session) < 2*c.every(a.session)
+func (c *Coordinator) present(g *attended, a *attendee) bool {
+	return a == nil || !a.reader.away && c.now.Elapsed-(a.silent.due-a.session) < 2*c.every(g, a)
 }
 
 // beat tells whether what a member says of itself is valid.

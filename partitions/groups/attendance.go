@@ -91,6 +91,7 @@ func (c *Coordinator) tidy(g *attended) {
 	if len(g.members) == 0 && !waits && c.groups[g.name] == g {
 		c.timers.stop(&g.classic.end)
 		c.timers.stop(&g.heartbeat.again)
+		c.timers.stop(&g.heartbeat.pause)
 		delete(c.groups, g.name)
 	}
 }

@@ -15,6 +15,8 @@ type heartbeat struct {
 	divide bool
 	// again runs after a change could not be written. Until it ends, only news from members cause another attempt.
 	again timer
+	// pause runs for the group's assignment interval: see pauseAssignment.
+	pause timer
 }
 
 // reader is what only the coordinator knows of a member of a heartbeat group.
@@ -73,7 +75,7 @@ func (c *Coordinator) beat(x *asked, request *Beat) {
 // revises tells whether a heartbeat group needs a change that no member has asked for.
 func (c *Coordinator) revises(g *attended) bool {
 	now, h := c.fold.Group(g.name), &g.heartbeat
-	return h.again.place == 0 && now.coordinatorAssigns() && (h.divide || now.Left)
+	return h.again.place == 0 && h.pause.place == 0 && now.coordinatorAssigns() && (h.divide || now.Left)
 }
 
 // revise proposes the group's next state, from all news since the last one.
@@ -102,7 +104,7 @@ func (c *Coordinator) revise(g *attended) {
 	if len(heard) == 0 && (r.now.Kind != Heartbeat || len(r.now.Members) == 0) {
 		return
 	}
-	if c.topics != nil && (h.divide || r.now.Left) && !behind(r.now.Members, c.topics) {
+	if c.topics != nil && h.pause.place == 0 && (h.divide || r.now.Left) && !behind(r.now.Members, c.topics) {
 		r.divide(c.topics)
 		r.releaseUnseen(heard)
 		h.divide = false
@@ -115,7 +117,9 @@ func (c *Coordinator) revise(g *attended) {
 	c.mark(g, k.Gone, true)
 	c.change(g, k, func(err error) {
 		if err == nil {
-			c.timers.stop(&h.again)
+			if c.timers.stop(&h.again); r.divided {
+				c.pauseAssignment(g)
+			}
 			c.revised(g, k)
 			c.awaitAll(g, heard)
 			return
@@ -151,9 +155,12 @@ func (c *Coordinator) revised(g *attended, k *change) {
 			c.attend(g, m)
 			a = g.members[m.ID]
 		}
-		a.session = time.Duration(m.Session) * time.Millisecond
+		if session := time.Duration(m.Session) * time.Millisecond; session != a.session {
+			a.session = session
+			c.heard(a)
+		}
 		if x := a.reader.waits; x != nil && x.request.(*Beat).Epoch != m.Epoch {
-			c.tell(a, m)
+			c.tell(g, a, m)
 		}
 		c.limitLosing(g, a, m)
 	}
@@ -178,7 +185,7 @@ func (c *Coordinator) awaitAll(g *attended, heard []*report) {
 // await answers a member that does not know its present partitions. Others wait until there is news for them.
 func (c *Coordinator) await(g *attended, a *attendee, x *asked, q *Beat) {
 	m := c.fold.Group(g.name).Member(a.id)
-	if c.tell(a, m); a.reader.waits != nil { // the member is leaving, so tell did nothing
+	if c.tell(g, a, m); a.reader.waits != nil { // the member is leaving, so tell did nothing
 		c.refuse(a.reader.waits, partitions.ErrOutcomeUnknown)
 		a.reader.waits = nil
 	}
@@ -187,7 +194,7 @@ func (c *Coordinator) await(g *attended, a *attendee, x *asked, q *Beat) {
 	}
 	a.reader.waits = x
 	if q.Epoch != m.Epoch || q.Wait <= 0 {
-		c.tell(a, m)
+		c.tell(g, a, m)
 		return
 	}
 	x.giveUp = func() Answer {
@@ -196,32 +203,27 @@ func (c *Coordinator) await(g *attended, a *attendee, x *asked, q *Beat) {
 		if a.reader.leaves {
 			return q.Refuse(partitions.ErrOutcomeUnknown)
 		}
-		return c.beaten(c.fold.Group(g.name).Member(a.id))
+		return c.beaten(g, a, c.fold.Group(g.name).Member(a.id))
 	}
-	a.reader.patience.call = func() { c.tell(a, c.fold.Group(g.name).Member(a.id)) }
-	c.timers.start(&a.reader.patience, c.now.Elapsed+min(time.Duration(q.Wait)*time.Millisecond, c.every(a.session)))
+	a.reader.patience.call = func() { c.tell(g, a, c.fold.Group(g.name).Member(a.id)) }
+	c.timers.start(&a.reader.patience, c.now.Elapsed+min(time.Duration(q.Wait)*time.Millisecond, c.every(g, a)))
 }
 
 // tell answers a member's waiting Beat, unless the member may be leaving.
-func (c *Coordinator) tell(a *attendee, m *Member) {
+func (c *Coordinator) tell(g *attended, a *attendee, m *Member) {
 	if x := a.reader.waits; x != nil && !a.reader.leaves && c.term != 0 {
 		a.reader.waits = nil
 		c.timers.stop(&a.reader.patience)
-		c.answer(x, c.beaten(m))
+		c.answer(x, c.beaten(g, a, m))
 	}
 }
 
-func (c *Coordinator) beaten(m *Member) *Beaten {
-	every := c.every(time.Duration(m.Session) * time.Millisecond)
+func (c *Coordinator) beaten(g *attended, a *attendee, m *Member) *Beaten {
+	every := c.every(g, a)
 	if len(without(m.Target, m.Owned)) > 0 {
 		every = min(every, hastens) // for a client that does not wait for news
 	}
 	return &Beaten{Member: m.ID, Epoch: m.Epoch, Every: int32(every.Milliseconds()), Partitions: m.reads()}
-}
-
-// every returns the interval of a member's heartbeats. Two may be lost before its session ends.
-func (c *Coordinator) every(session time.Duration) time.Duration {
-	return min(c.limits.Heartbeat, session/3)
 }
 
 // mark notes that a change removes members, or that it has failed.
@@ -233,7 +235,7 @@ func (c *Coordinator) mark(g *attended, members []string, leave bool) {
 			continue
 		}
 		if a.reader.leaves = leave; !leave && now.Kind == Heartbeat {
-			c.tell(a, m)
+			c.tell(g, a, m)
 		}
 	}
 }

@@ -27,7 +27,7 @@ type report struct {
 func (c *Coordinator) newReport(x *asked, q *Beat, m *Member) *report {
 	r := &report{Beat: *q, x: x, incremental: q.Session == 0}
 	if r.incremental {
-		r.Session = int32(c.limits.Session.Milliseconds())
+		r.Session = c.sessionTimeout(q.Group)
 	}
 	if !slices.IsSorted(r.Topics) {
 		r.Topics = slices.Sorted(slices.Values(r.Topics))
