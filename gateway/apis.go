@@ -23,7 +23,7 @@ type api struct {
 
 // apis are the rows, indexed by number. Sessions have this table in a field, because handlers cannot name a variable that names them.
 var apis = arrange(
-	helloAPI, pingAPI, authenticateAPI, metadataAPI, describeClusterAPI, drainNodeAPI, dismissNodeAPI, planMovesAPI,
+	helloAPI, pingAPI, authenticateAPI, metadataAPI, describeClusterAPI, drainNodeAPI, dismissNodeAPI, planMovesAPI, clusterSettingsAPI,
 	createTopicAPI, deleteTopicAPI, describeTopicAPI, alterTopicAPI, addPartitionsAPI, assignReplicasAPI, recoverPartitionAPI, compareReplicasAPI,
 	initProducerAPI, produceAPI, fetchAPI, listOffsetsAPI, deleteRecordsAPI,
 	groupHeartbeatAPI, leaveGroupAPI, commitOffsetsAPI, groupOffsetsAPI, describeGroupAPI, listGroupsAPI, deleteGroupAPI, deleteGroupOffsetsAPI,

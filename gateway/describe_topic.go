@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"maps"
 	"slices"
 
 	"troupe/gateway/access"
@@ -32,11 +33,11 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 		return
 	}
 	answer := &protocol.DescribeTopicResponse{
-		Topic: string(topic.Name), TopicID: topic.ID, Created: topic.Created, Settings: topic.Settings, Level: topic.Level,
+		Topic: string(topic.Name), TopicID: topic.ID, Created: topic.Created, Level: topic.Level,
 		Partitions: make([]protocol.DescribedPartition, len(topic.Partitions)),
 	}
-	if !s.identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, r.Topic) {
-		answer.Settings = nil
+	if s.identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, r.Topic) {
+		describeSettings(answer, topic, c.version)
 	}
 	all := exchange.NewGather(len(topic.Partitions), func() { c.reply(answer) })
 	for i := range topic.Partitions {
@@ -53,6 +54,19 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 	}
 }
 
+// inheritedVersion is the first version of DescribeTopic with inherited settings.
+const inheritedVersion = 5
+
+// describeSettings fills in a topic's settings. An older client takes a setting that is not listed
+// for the built-in default, and would show a topic with the default retention as keeping everything.
+func describeSettings(answer *protocol.DescribeTopicResponse, t *catalog.Topic, version uint16) {
+	answer.Settings, answer.Inherited, answer.LegacyPolicy = t.Settings, t.InheritedSettings(), t.LegacyPolicy
+	if version < inheritedVersion && answer.Inherited != nil {
+		answer.Settings = maps.Clone(answer.Inherited)
+		maps.Copy(answer.Settings, t.Settings)
+	}
+}
+
 // roleText is what the replica that answered is doing; "" where none did.
 func roleText(st partitions.Status) string {
 	if st.Replica == 0 {
@@ -64,6 +78,9 @@ func roleText(st partitions.Status) string {
 // describedBytes bounds what the answer takes.
 func describedBytes(t *catalog.Topic) int {
 	n := answerBytes * len(t.Partitions)
+	for name, value := range t.Settings {
+		n += len(name) + len(value)
+	}
 	for i := range t.Partitions {
 		n += memberBytes * (len(t.Partitions[i].Replicas) + len(t.Partitions[i].Leaving) + 2*len(t.Partitions[i].Recoveries))
 	}

@@ -279,6 +279,8 @@ func (b *fakeBroker) DeleteTopic(t id.TopicID, done func(error)) {
 
 func (b *fakeBroker) Drain(c catalog.Drain, done func(error)) { b.conclude(c, done) }
 
+func (b *fakeBroker) AlterSettings(c catalog.AlterSettings, done func(error)) { b.conclude(c, done) }
+
 func (b *fakeBroker) Dismiss(c catalog.Dismiss, done func(error)) { b.conclude(c, done) }
 
 func (b *fakeBroker) ChangeSecurity(c catalog.SecurityCommand, done func(error)) { b.conclude(c, done) }

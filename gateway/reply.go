@@ -46,6 +46,7 @@ type call struct {
 	session     *Session
 	correlation uint64
 	api         protocol.API     // 0 if the request could not be read
+	version     uint16           // of the API
 	effects     exchange.Effects // what the backlog counts the request as until it is answered
 	row         *api             // nil for an unknown API
 	arrived     time.Time

@@ -71,6 +71,7 @@ func everyRequest(t testing.TB) map[protocol.API]asked {
 		protocol.APIDrainNode:          {&protocol.DrainNodeRequest{Node: testNode}, one(cluster(alter))},
 		protocol.APIDismissNode:        {&protocol.DismissNodeRequest{Node: testNode}, one(cluster(alter))},
 		protocol.APIPlanMoves:          {&protocol.PlanMovesRequest{}, one(cluster(describe))},
+		protocol.APIClusterSettings:    {&protocol.ClusterSettingsRequest{}, one(cluster(catalog.OperationDescribeConfigs))},
 		protocol.APICreateTopic:        {&protocol.CreateTopicRequest{Topic: "orders", Partitions: 1}, [][]right{{topic(catalog.OperationCreate)}, {cluster(catalog.OperationCreate)}}},
 		protocol.APIDeleteTopic:        {&protocol.DeleteTopicRequest{Topic: "orders"}, one(topic(remove))},
 		protocol.APIDescribeTopic:      {&protocol.DescribeTopicRequest{Topic: "orders"}, one(topic(describe))},

@@ -141,6 +141,7 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 			header.API, header.Version, newest))
 		return c.reserved, nil
 	}
+	c.version = header.Version
 	trace, err := body.DecodeRequest(request)
 	if trace != nil {
 		c.trace = s.trace(trace)

@@ -44,6 +44,7 @@ var sources = []struct{ path, from string }{
 	{shared + "dashboard.json", "cmd/troupe/metrics/dashboard.json"},
 	{documentation + "INSTALL.md", "cmd/packages/INSTALL.md"},
 	{documentation + "OPERATING.md", "cmd/troupe/OPERATING.md"},
+	{documentation + "SETTINGS.md", "cmd/troupe/SETTINGS.md"},
 	{documentation + "RECOVERY.md", "cmd/troupe/RECOVERY.md"},
 	{documentation + "METRICS.md", "cmd/troupe/metrics/METRICS.md"},
 	{documentation + "KAFKA.md", "gateway/kafka/KAFKA.md"},

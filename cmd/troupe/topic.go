@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,14 +20,26 @@ func topicCommand(s *session) *cobra.Command {
 }
 
 // settingsHelp lists the settings a topic can have.
-func settingsHelp() string {
+func settingsHelp() string { return describeSettings(catalog.Settings()) }
+
+// describeSettings lists settings for a help text: the common ones, and then the names of the others.
+func describeSettings(all []catalog.Setting) string {
 	var b strings.Builder
-	for _, v := range catalog.Settings() {
+	var others []string
+	for _, v := range all {
+		if !v.Common {
+			others = append(others, v.Name)
+			continue
+		}
 		values := v.Range
 		if v.Default != "" {
 			values += "; default " + v.Default
 		}
 		fmt.Fprintf(&b, "  %-24s %s (%s)\n", v.Name, v.Description, values)
+	}
+	b.WriteString("\nFurther settings, described in SETTINGS.md:\n")
+	for line := range slices.Chunk(others, 4) {
+		fmt.Fprintf(&b, "  %s\n", strings.Join(line, ", "))
 	}
 	return b.String()
 }

@@ -56,19 +56,11 @@ func (s *session) describeTopic(topic *protocol.DescribeTopicResponse, d down) e
 	j := jsonTopicOf(topic)
 	fmt.Fprintf(s.Out, "%s (%s), created %s, %s, %s records, %s on disk\n\n", topic.Topic, topic.TopicID, j.Created,
 		terminal.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), terminal.BytesText(j.Bytes))
-	var rows [][]string
-	for _, v := range j.Settings {
-		chosen := "default"
-		if v.Chosen {
-			chosen = "chosen for this topic"
-		}
-		rows = append(rows, []string{v.Name, v.Value, v.Unit, v.Range, chosen})
-	}
-	if err := s.Table([]string{"SETTING", "VALUE", "UNIT", "RANGE", "WHO CHOSE IT"}, rows); err != nil {
+	if err := s.settingsTable(settingsOf(topic).Values(), "chosen for this topic"); err != nil {
 		return err
 	}
 	fmt.Fprintln(s.Out)
-	rows = nil
+	var rows [][]string
 	short := health.ShortNodes(nodesIn(topic))
 	for i, p := range j.Partitions {
 		term, start, end, size := strconv.FormatUint(p.Term, 10), strconv.FormatInt(p.LogStart, 10), strconv.FormatInt(p.HighWatermark, 10), terminal.BytesText(p.Bytes)

@@ -24,6 +24,15 @@ type jsonSetting struct {
 	Unit   string `json:"unit"`
 	Range  string `json:"range"`
 	Chosen bool   `json:"chosen"`
+	// Inherited is set for a value that comes from a default of the cluster.
+	Inherited bool `json:"inherited,omitempty"`
+}
+
+func jsonSettingsOf(values []catalog.Value) (all []jsonSetting) {
+	for _, v := range values {
+		all = append(all, jsonSetting{v.Name, v.Value, v.Unit, v.Range, v.Chosen, v.Inherited})
+	}
+	return all
 }
 
 type jsonPartition struct {
@@ -55,7 +64,7 @@ type jsonMember struct {
 
 // settingsOf is what the catalog's table of settings needs to know of a topic.
 func settingsOf(topic *protocol.DescribeTopicResponse) *catalog.Topic {
-	t := &catalog.Topic{Settings: topic.Settings, Level: topic.Level}
+	t := &catalog.Topic{Settings: topic.Settings, Inherited: topic.Inherited, LegacyPolicy: topic.LegacyPolicy, Level: topic.Level}
 	for _, p := range topic.Partitions {
 		t.Partitions = append(t.Partitions, catalog.Assignment{Replicas: make([]partitions.Placed, len(p.Replicas))})
 	}
@@ -87,9 +96,7 @@ func jsonPartitionOf(p *protocol.DescribedPartition) jsonPartition {
 func jsonTopicOf(topic *protocol.DescribeTopicResponse) jsonTopic {
 	j := jsonTopic{Topic: topic.Topic, ID: topic.TopicID.String(), Partitions: []jsonPartition{},
 		Created: terminal.TimeText(topic.Created)}
-	for _, v := range settingsOf(topic).Values() {
-		j.Settings = append(j.Settings, jsonSetting{v.Name, v.Value, v.Unit, v.Range, v.Chosen})
-	}
+	j.Settings = jsonSettingsOf(settingsOf(topic).Values())
 	for i := range topic.Partitions {
 		p := &topic.Partitions[i]
 		j.Partitions = append(j.Partitions, jsonPartitionOf(p))

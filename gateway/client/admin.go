@@ -33,6 +33,18 @@ func (c *Client) AlterTopic(ctx context.Context, topic string, set map[string]st
 	return answer.Settings, nil
 }
 
+// ClusterSettings sets and resets cluster-wide settings, if any are named, and returns all that are
+// set, in canonical form. It is safe to retry. Codes of its errors: INVALID_SETTING, and UNAVAILABLE
+// for a change below feature level 4.
+func (c *Client) ClusterSettings(ctx context.Context, set map[string]string, unset []string) (map[string]string, error) {
+	resp := new(protocol.ClusterSettingsResponse)
+	req := &protocol.ClusterSettingsRequest{Settings: set, Unset: unset}
+	if err := c.cluster.persist(ctx, "cluster settings", req, resp, askAgain); err != nil {
+		return nil, err
+	}
+	return resp.Settings, nil
+}
+
 // AddPartitions gives a topic so many partitions in all, and returns how many there are; it never has fewer again. Most keys belong to
 // another partition from then on: the records of one key are in order within each partition only. Other clients hear of it within a
 // minute or so. It may be repeated without harm, and repeats itself where an answer is lost.

@@ -49,6 +49,10 @@ func (a *audited) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, err
 	a.Broker.AlterTopic(c, a.topicChange("a topic's settings were changed", done, "before", before))
 }
 
+func (a *audited) AlterSettings(c catalog.AlterSettings, done func(error)) {
+	a.Broker.AlterSettings(c, a.change("settings were changed", done, "of", c.String(), "set", c.Set, "unset", c.Unset))
+}
+
 func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
 	name := ""
 	if t := a.Catalog().Topics.At(topic); t != nil {

@@ -36,6 +36,9 @@ type Broker interface {
 	CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, error))
 	AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic, error))
 	AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, error))
+	// AlterSettings changes settings of the cluster, a broker or a group, and completes as AlterTopic
+	// does. Its error is catalog.ErrLevel below catalog.KafkaParity.
+	AlterSettings(c catalog.AlterSettings, done func(error))
 	// Assign proposes other replicas for a partition. They move after its completion.
 	Assign(c catalog.Assign, done func(*catalog.Topic, error))
 	// Recover first asks all brokers that may hold a replica. The survivor's broker carries it out after its completion.

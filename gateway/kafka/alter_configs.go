@@ -124,7 +124,7 @@ func (s *Session) alterScoped(seen exchange.CatalogView, a alteration, validateO
 		done(err)
 		return
 	}
-	done(fmt.Errorf("the settings of %v cannot be changed through this port: %w", command, errInvalidRequest))
+	s.terms.Broker.AlterSettings(command, done)
 }
 
 // scopedCommand returns a validated command. It names no setting if nothing is to be done.

@@ -39,15 +39,16 @@ func newMute(t testing.TB, err error) mute {
 	return mute{state: fold.State(), err: err, waited: new(time.Duration)}
 }
 
-func (m mute) Catalog() *catalog.State                        { return m.state }
-func (m mute) Refresh(done func(error))                       { done(m.err) }
-func (m mute) Cluster() partitions.ClusterView                { return partitions.ClusterView{Cluster: 1, Self: 1} }
-func (m mute) Now() partitions.Moment                         { return partitions.Moment{Time: 1, Elapsed: 1 + *m.waited} }
-func (m mute) After(d time.Duration, f func())                { *m.waited += d; f() }
-func (m mute) NewStream() uint64                              { return 1 }
-func (m mute) Leader(id.Partition) (id.Node, id.Term)         { return 1, 1 }
-func (m mute) DeleteTopic(_ id.TopicID, d func(error))        { d(m.err) }
-func (m mute) InitProducer(d func(id.Producer, int16, error)) { d(0, 0, m.err) }
+func (m mute) Catalog() *catalog.State                              { return m.state }
+func (m mute) Refresh(done func(error))                             { done(m.err) }
+func (m mute) Cluster() partitions.ClusterView                      { return partitions.ClusterView{Cluster: 1, Self: 1} }
+func (m mute) Now() partitions.Moment                               { return partitions.Moment{Time: 1, Elapsed: 1 + *m.waited} }
+func (m mute) After(d time.Duration, f func())                      { *m.waited += d; f() }
+func (m mute) NewStream() uint64                                    { return 1 }
+func (m mute) Leader(id.Partition) (id.Node, id.Term)               { return 1, 1 }
+func (m mute) DeleteTopic(_ id.TopicID, d func(error))              { d(m.err) }
+func (m mute) AlterSettings(_ catalog.AlterSettings, d func(error)) { d(m.err) }
+func (m mute) InitProducer(d func(id.Producer, int16, error))       { d(0, 0, m.err) }
 
 func (m mute) CreateTopic(_ catalog.CreateTopic, done func(*catalog.Topic, error)) { done(nil, m.err) }
 func (m mute) AddPartitions(_ catalog.AddPartitions, done func(*catalog.Topic, error)) {

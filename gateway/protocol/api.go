@@ -15,6 +15,7 @@ const (
 	APIDismissNode        API = 6
 	APIPlanMoves          API = 7
 	APIAuthenticate       API = 8
+	APIClusterSettings    API = 9
 	APICreateTopic        API = 10
 	APIDeleteTopic        API = 11
 	APIDescribeTopic      API = 12
@@ -60,9 +61,10 @@ var apis = []struct {
 	{APIDismissNode, "DismissNode", 1, func() Message { return new(DismissNodeRequest) }, func() Message { return new(DismissNodeResponse) }},
 	{APIPlanMoves, "PlanMoves", 1, func() Message { return new(PlanMovesRequest) }, func() Message { return new(PlanMovesResponse) }},
 	{APIAuthenticate, "Authenticate", 1, func() Message { return new(AuthenticateRequest) }, func() Message { return new(AuthenticateResponse) }},
+	{APIClusterSettings, "ClusterSettings", 1, func() Message { return new(ClusterSettingsRequest) }, func() Message { return new(ClusterSettingsResponse) }},
 	{APICreateTopic, "CreateTopic", 2, func() Message { return new(CreateTopicRequest) }, func() Message { return new(CreateTopicResponse) }},
 	{APIDeleteTopic, "DeleteTopic", 1, func() Message { return new(DeleteTopicRequest) }, func() Message { return new(DeleteTopicResponse) }},
-	{APIDescribeTopic, "DescribeTopic", 4, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
+	{APIDescribeTopic, "DescribeTopic", 5, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
 	{APIAlterTopic, "AlterTopic", 1, func() Message { return new(AlterTopicRequest) }, func() Message { return new(AlterTopicResponse) }},
 	{APIAssignReplicas, "AssignReplicas", 1, func() Message { return new(AssignReplicasRequest) }, func() Message { return new(AssignReplicasResponse) }},
 	{APIRecoverPartition, "RecoverPartition", 1, func() Message { return new(RecoverPartitionRequest) }, func() Message { return new(RecoverPartitionResponse) }},

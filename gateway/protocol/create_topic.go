@@ -85,13 +85,15 @@ func (m *CreateTopicResponse) decode(r *reader) {
 }
 
 // putSettings writes settings in the order of their names, so that equal messages have equal bytes.
-func (w *writer) putSettings(settings map[string]string) {
+func (w *writer) putSettings(settings map[string]string) { w.putSettingsAs("settings", settings) }
+
+func (w *writer) putSettingsAs(key string, settings map[string]string) {
 	names := make([]string, 0, len(settings))
 	for name := range settings {
 		names = append(names, name)
 	}
 	sort.Strings(names)
-	w.str("settings")
+	w.str(key)
 	w.fields(len(names))
 	for _, name := range names {
 		w.putStr(name, settings[name])

@@ -20,6 +20,11 @@ type DescribeTopicResponse struct {
 	Settings   map[string]string // only those somebody chose
 	Level      id.Level          // the cluster's feature level when the topic was made: some defaults hold from one on
 	Partitions []DescribedPartition
+	// Inherited holds the values that the cluster's defaults supply, the default retention included.
+	// A value in Settings takes precedence.
+	Inherited map[string]string
+	// LegacyPolicy reports that retention.bytes stands for a cleanup policy that is not confirmed.
+	LegacyPolicy bool
 }
 
 // DescribedPartition is a partition as its leader sees it.
@@ -69,13 +74,15 @@ func (m *DescribeTopicRequest) decode(r *reader) {
 }
 
 func (m *DescribeTopicResponse) encode(w *writer) {
-	w.fields(6)
+	w.fields(8)
 	w.putStr("topic", m.Topic)
 	w.putUint("topic_id", uint64(m.TopicID))
 	w.putInt("created", int64(m.Created))
 	w.putSettings(m.Settings)
 	w.putUint("level", uint64(m.Level))
 	putListOf(w, "partitions", m.Partitions)
+	w.putSettingsAs("inherited", m.Inherited)
+	w.putBool("legacy_policy", m.LegacyPolicy)
 }
 
 func (m *DescribeTopicResponse) decode(r *reader) {
@@ -90,6 +97,10 @@ func (m *DescribeTopicResponse) decode(r *reader) {
 			m.Created = r.timestamp()
 		case "settings":
 			m.Settings = r.settings()
+		case "inherited":
+			m.Inherited = r.settings()
+		case "legacy_policy":
+			m.LegacyPolicy = r.bool()
 		case "level":
 			m.Level = id.Level(r.uint(1<<16 - 1))
 		case "partitions":

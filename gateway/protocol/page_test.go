@@ -95,7 +95,7 @@ func shape(into map[string]string, at string, v any) {
 		return
 	case map[string]any:
 		kind = "map"
-		if !strings.HasSuffix(at, "settings") {
+		if !strings.HasSuffix(at, "settings") && at != "inherited" {
 			for key, inner := range v {
 				shape(into, strings.TrimPrefix(at+"."+key, "."), inner)
 			}

@@ -149,7 +149,7 @@ func TestKafkaConfigs(t *testing.T) {
 	holds := func(when, size, stamps string) {
 		t.Helper()
 		_, all := configsOf(t, l, 4, topic, "orders")
-		if got := all["max.message.bytes"]; *got.Value != size || got.IsDefault || (got.Source == kmsg.ConfigSourceDefaultConfig) != (size == "1048576") {
+		if got := all["max.message.bytes"]; *got.Value != size || got.IsDefault || (got.Source == kmsg.ConfigSourceDefaultConfig) != (size == "1048588") {
 			t.Errorf("%s: %+v", when, got)
 		}
 		if got := all["message.timestamp.type"]; *got.Value != stamps {
@@ -159,7 +159,7 @@ func TestKafkaConfigs(t *testing.T) {
 			t.Errorf("%s: %+v", when, got)
 		}
 	}
-	holds("at first", "1048576", "CreateTime")
+	holds("at first", "1048588", "CreateTime")
 	for version := range int16(3) {
 		if code := set(version, true, "orders", "max.message.bytes", "2048"); code != 0 {
 			t.Errorf("version %d, only validated: %d", version, code)
@@ -168,7 +168,7 @@ func TestKafkaConfigs(t *testing.T) {
 			t.Errorf("version %d: %d", version, code)
 		}
 	}
-	holds("replaced", "1048576", "LogAppendTime")
+	holds("replaced", "1048588", "LogAppendTime")
 	size := "4096"
 	for version := range int16(2) {
 		if code := change(version, topic, "orders", "max.message.bytes", kmsg.IncrementalAlterConfigOpSet, &size); code != 0 {
@@ -183,7 +183,7 @@ func TestKafkaConfigs(t *testing.T) {
 	if code := set(2, false, "orders"); code != 0 {
 		t.Errorf("replaced by nothing: %d", code)
 	}
-	holds("replaced by nothing", "1048576", "CreateTime")
+	holds("replaced by nothing", "1048588", "CreateTime")
 	for what, codes := range map[string][2]int16{
 		"no topic":              {set(2, false, "nothing", "max.message.bytes", "2048"), kafkaUnknownTopic},
 		"an unknown setting":    {set(2, false, "orders", "colour", "red"), kafkaInvalidConfig},
@@ -191,7 +191,7 @@ func TestKafkaConfigs(t *testing.T) {
 		"a setting named twice": {set(2, false, "orders", "replicas", "1", "replicas", "1"), kafkaInvalidRequest},
 		"no list":               {change(1, topic, "orders", "cleanup.policy", kmsg.IncrementalAlterConfigOpAppend, &size), kafkaInvalidConfig},
 		"no value":              {change(1, topic, "orders", "max.message.bytes", kmsg.IncrementalAlterConfigOpSet, nil), kafkaInvalidRequest},
-		"a broker":              {change(1, broker, "0", "num.partitions", kmsg.IncrementalAlterConfigOpSet, &size), kafkaInvalidRequest},
+		"a broker":              {change(1, broker, "0", "num.partitions", kmsg.IncrementalAlterConfigOpSet, &size), kafkaInvalidConfig},
 	} {
 		if codes[0] != codes[1] {
 			t.Errorf("%s: %d, want %d", what, codes[0], codes[1])
@@ -199,7 +199,7 @@ func TestKafkaConfigs(t *testing.T) {
 	}
 	for version := range int16(5) {
 		told, all := configsOf(t, l, version, broker, "0", "message.max.bytes")
-		if got := all["message.max.bytes"]; told.ErrorCode != 0 || len(all) != 1 || !got.ReadOnly {
+		if got := all["message.max.bytes"]; told.ErrorCode != 0 || len(all) != 1 || *got.Value != "1048588" {
 			t.Errorf("version %d: %+v", version, told)
 		}
 	}

@@ -37,9 +37,9 @@ func TestKafkaTopicsKeepSevenDays(t *testing.T) {
 	for name, want := range map[string]string{"ours": "-1", "created": "604800000", "used": "604800000", "for-a-day": "86400000", "for-ever": "-1"} {
 		_, all := configsOf(t, l, 4, kmsg.ConfigResourceTypeTopic, name)
 		got := all["retention.ms"]
-		source := kmsg.ConfigSourceDynamicTopicConfig
-		if name == "ours" {
-			source = kmsg.ConfigSourceDefaultConfig
+		source := kmsg.ConfigSourceDefaultConfig
+		if name == "for-a-day" || name == "for-ever" {
+			source = kmsg.ConfigSourceDynamicTopicConfig
 		}
 		if got.Value == nil || *got.Value != want || got.Source != source {
 			t.Errorf("%s: %+v", name, got)

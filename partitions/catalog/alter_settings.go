@@ -79,6 +79,7 @@ func (s *State) ScopedValues(scope Scope, name string) []Value {
 }
 
 // Check returns the error with which the given state would refuse the command's settings, or nil.
+// It does not check that the cluster has reached KafkaParity.
 func (c AlterSettings) Check(s *State) error {
 	_, err := c.result(s)
 	return err
@@ -98,7 +99,7 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 		}
 	}
 	stored := s.Stored(c.Scope, c.Name)
-	settings, err := c.Scope.table().altered(stored, c.Set, c.Unset, s.Level)
+	settings, err := c.Scope.table().altered(stored, c.Set, c.Unset, max(s.Level, KafkaParity))
 	switch {
 	case err != nil:
 	case c.Scope == ScopeCluster:

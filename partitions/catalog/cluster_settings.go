@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"strconv"
 )
@@ -144,4 +145,15 @@ func (s *State) ClusterNumber(name string) (int64, bool) {
 		return 0, false
 	}
 	return storedNumber(v), true
+}
+
+// InheritedSettings returns a copy of Inherited that includes the default retention, for clients
+// that do not know InheritsRetention. It is nil if the topic inherits nothing.
+func (t *Topic) InheritedSettings() map[string]string {
+	if !t.InheritsRetention {
+		return maps.Clone(t.Inherited)
+	}
+	inherited := map[string]string{RetentionMillis: DefaultRetention}
+	maps.Copy(inherited, t.Inherited)
+	return inherited
 }

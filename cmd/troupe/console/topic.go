@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strconv"
 
@@ -97,7 +98,9 @@ func (v *visit) topic() error {
 		}
 	}
 	for _, s := range settingsOf(t) {
-		p.Settings = append(p.Settings, settingRow{s, settingText(s)})
+		if s.Common || s.Chosen || s.Inherited {
+			p.Settings = append(p.Settings, settingRow{s, settingText(s)})
+		}
 	}
 	return v.show("topic", &shown{Title: t.Topic, Section: "topics", Command: "topic describe " + shell(t.Topic), Live: true, Data: p})
 }
@@ -139,8 +142,10 @@ func settingText(s catalog.Value) string {
 	switch {
 	case err != nil || s.Unit == "count" || s.Unit == "name":
 		return s.Value
-	case n == -1:
+	case n == -1 || n == math.MaxInt64:
 		return "no bound"
+	case n < 0:
+		return s.Value
 	case s.Unit == "bytes":
 		return size(n)
 	}

@@ -243,7 +243,7 @@ func (v *visit) topicName() string { return v.r.PathValue("topic") }
 
 // settingsOf describes the settings of a topic as the catalog does.
 func settingsOf(t *protocol.DescribeTopicResponse) []catalog.Value {
-	known := &catalog.Topic{Settings: t.Settings, Level: t.Level}
+	known := &catalog.Topic{Settings: t.Settings, Inherited: t.Inherited, LegacyPolicy: t.LegacyPolicy, Level: t.Level}
 	for _, p := range t.Partitions {
 		known.Partitions = append(known.Partitions, catalog.Assignment{Replicas: make([]partitions.Placed, len(p.Replicas))})
 	}

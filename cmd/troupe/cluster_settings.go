@@ -1,0 +1,71 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"troupe/gateway/client"
+	"troupe/partitions/catalog"
+)
+
+func clusterSettingsCommand(s *session) *cobra.Command {
+	var settings, unset []string
+	command := &cobra.Command{
+		Use:   "settings",
+		Short: "Show or change cluster-wide defaults, such as num.partitions",
+		Long: `Shows the cluster-wide settings, after changing those that are named. A change applies at once, also to existing topics
+that do not override it. The default retention and cleanup policy apply only to topics created through the Kafka port.
+
+The names are Kafka's; kafka-configs changes the same settings with --entity-type brokers --entity-default.
+The table omits rarely used settings that have their defaults. --output json lists all.
+
+Settings:
+` + describeSettings(catalog.ScopeCluster.Settings()),
+		Example: `  troupe cluster settings
+  troupe cluster settings --set num.partitions=6 --set log.retention.ms=3d
+  troupe cluster settings --unset num.partitions`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			set, err := parseSettings(settings)
+			if err != nil {
+				return err
+			}
+			if change := (catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set, Unset: unset}); len(set)+len(unset) > 0 {
+				if err := change.Check(&catalog.State{}); err != nil {
+					return asUsageError(err)
+				}
+			}
+			return s.with(c.Context(), func(broker *client.Client) error {
+				stored, err := broker.ClusterSettings(c.Context(), set, unset)
+				if err != nil {
+					return err
+				}
+				values := (&catalog.State{ClusterSettings: stored}).ScopedValues(catalog.ScopeCluster, "")
+				if s.Output == "json" {
+					return s.JSON(map[string]any{"settings": jsonSettingsOf(values)})
+				}
+				return s.settingsTable(values, "set for the cluster")
+			})
+		},
+	}
+	command.Flags().StringArrayVar(&settings, "set", nil, "a setting, name=value; may be given several times")
+	command.Flags().StringArrayVar(&unset, "unset", nil, "a setting to reset to its default; may be given several times")
+	return command
+}
+
+// settingsTable prints the common settings and those that are set. source describes the latter.
+func (s *session) settingsTable(values []catalog.Value, source string) error {
+	var rows [][]string
+	for _, v := range values {
+		from := "default"
+		switch {
+		case v.Chosen:
+			from = source
+		case v.Inherited:
+			from = "cluster default"
+		case !v.Common:
+			continue
+		}
+		rows = append(rows, []string{v.Name, v.Value, v.Unit, v.Range, from})
+	}
+	return s.Table([]string{"SETTING", "VALUE", "UNIT", "RANGE", "WHO CHOSE IT"}, rows)
+}

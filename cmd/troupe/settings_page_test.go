@@ -1,0 +1,46 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"troupe/partitions/catalog"
+)
+
+// TestSettingsPage holds the reference tables of SETTINGS.md to the catalog's. -update rewrites them.
+func TestSettingsPage(t *testing.T) {
+	const heading = "## Topic settings\n"
+	var want strings.Builder
+	table := func(intro string, all []catalog.Setting) {
+		fmt.Fprintf(&want, "%s\n| Setting | Default | Values | Effect |\n|---|---|---|---|\n", intro)
+		for _, s := range all {
+			if s.Synonym != "" {
+				s.Description += ". Cluster default: `" + s.Synonym + "`"
+			}
+			fmt.Fprintf(&want, "| `%s` | %s | %s | %s |\n", s.Name, s.Default, s.Range, s.Description)
+		}
+	}
+	topic := catalog.Settings()
+	table(heading, topic)
+	table("\n## Cluster and broker settings\n\nBesides the cluster defaults above. All but the two for new topics can also be set per broker.\n",
+		slices.DeleteFunc(slices.Clone(catalog.ScopeCluster.Settings()), func(s catalog.Setting) bool {
+			return slices.ContainsFunc(topic, func(of catalog.Setting) bool { return of.Synonym == s.Name })
+		}))
+	table("\n## Group settings\n", catalog.ScopeGroup.Settings())
+
+	page, err := os.ReadFile("SETTINGS.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, _, _ := strings.Cut(string(page), heading)
+	if *update {
+		if err := os.WriteFile("SETTINGS.md", []byte(text+want.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if string(page) != text+want.String() {
+		t.Error("SETTINGS.md is out of date: run go test ./cmd/troupe -run TestSettingsPage -update")
+	}
+}

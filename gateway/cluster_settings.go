@@ -1,0 +1,38 @@
+package gateway
+
+import (
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+)
+
+var clusterSettingsAPI = api{
+	number: protocol.APIClusterSettings, needs: access.Needs{Cluster: catalog.OperationDescribeConfigs},
+	run: by((*Session).clusterSettings),
+}
+
+// clusterSettings changes the cluster-wide settings that the request names, and returns all of them.
+func (s *Session) clusterSettings(c call, r *protocol.ClusterSettingsRequest, seen exchange.CatalogView) {
+	done := func(err error) {
+		if err != nil {
+			c.refuse(s.refusal("cluster settings", err))
+			return
+		}
+		c.reply(&protocol.ClusterSettingsResponse{Settings: s.broker.Catalog().ClusterSettings})
+	}
+	if len(r.Settings)+len(r.Unset) == 0 {
+		s.broker.Refresh(done)
+		return
+	}
+	command := catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: r.Settings, Unset: r.Unset}
+	err := s.identity.Check(seen.Security, access.Needs{Cluster: catalog.OperationAlterConfigs})
+	if err == nil {
+		err = command.Check(seen.State)
+	}
+	if err != nil {
+		done(err)
+		return
+	}
+	s.broker.AlterSettings(command, done)
+}

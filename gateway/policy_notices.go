@@ -1,0 +1,33 @@
+package gateway
+
+import (
+	"fmt"
+
+	"troupe/partitions/catalog"
+)
+
+// maxPolicyNotices limits how many topics policyNotices names.
+const maxPolicyNotices = 10
+
+// policyNotices names the topics whose cleanup policy is still encoded in retention.bytes.
+func policyNotices(state *catalog.State) (all []string) {
+	if state.Level < catalog.KafkaParity {
+		return nil
+	}
+	more := 0
+	for t := range state.Topics.Values() {
+		switch {
+		case !t.LegacyPolicy:
+		case len(all) == maxPolicyNotices:
+			more++
+		default:
+			policy := t.KafkaSettings()[catalog.CleanupPolicy]
+			all = append(all, fmt.Sprintf("topic %s reports cleanup.policy=%s because of its retention.bytes, and will never be compacted: "+
+				"confirm the policy with `troupe topic alter %[1]s --set cleanup.policy=%[2]s`, or set it to delete", t.Name, policy))
+		}
+	}
+	if more > 0 {
+		all = append(all, fmt.Sprintf("the cleanup.policy of %d more topics is unconfirmed", more))
+	}
+	return all
+}
