@@ -7,6 +7,9 @@ data:
 # For clients on other machines; /usr/share/doc/troupe/OPERATING.md tells how they are let in.
 #gateway:
 #  address: 0.0.0.0:9642
+# For Kafka clients on other machines. Without a secret file, also set advertise to this machine's HOST:9092.
+#kafka:
+#  address: 0.0.0.0:9092
 
 # For several brokers: the same secret on each, and on all but the first also the address of another.
 # /usr/share/doc/troupe/INSTALL.md has the steps.
