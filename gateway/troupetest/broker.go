@@ -223,12 +223,17 @@ func (b *Broker) start() (err error) {
 	}
 	b.address, b.kafka = listener.Addr().String(), kafkaListener.Addr().String()
 	b.directory, b.node, b.release = directory, node, release
-	b.server = gateway.NewServer(node.Router(), b.options.limits, b.options.log)
+	b.serve(listener, kafkaListener, advertised)
+	return nil
+}
+
+// serve accepts the clients of both protocols in the background.
+func (b *Broker) serve(listener, kafkaListener net.Listener, advertised kafka.Advertised) {
+	b.server = gateway.NewServer(b.node.Router(), b.options.limits, b.options.log)
 	b.served = make(chan error, 2)
 	go func() { b.served <- b.server.ServeAt(b.security.guard(listener, nil)) }()
 	language := kafka.Language{Numbers: advertised, CreatesTopics: true}
 	go func() { b.served <- b.server.ServeAt(b.security.guard(kafkaListener, language)) }()
-	return nil
 }
 
 // advertise returns how the broker presents the cluster to the Kafka clients of a listener.
