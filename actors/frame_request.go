@@ -16,7 +16,6 @@ import (
 //	| life | number | partition | what | body                                                |   u64, u64, -, u8
 //	+------+--------+-----------+------+-----------------------------------------------------+
 //	1 produce   acks u8 | expected end u64 | batch: length u32, bytes
-//	            then, optionally and from feature level 4: stream u64 | number u64 | after u64
 //	2 fetch     offset u64 | most bytes u32 | wait u32: milliseconds
 //	3 offsets   at u8 | time u64 | epoch u64, only where at is 4 (feature level 4)
 //	4 delete    before u64
@@ -24,6 +23,8 @@ import (
 //	6 fold      (the catalog's partition) the whole state
 //	7 entries   frame_entries.go
 //	8 digest    partition_digest.go
+//	12 linked produce, from feature level 4, answered like 1:
+//	            the body of 1 | stream u64 | number u64 | after u64 | any sequence u8
 //
 // life counts the sender's starts, number the requests of one life, upwards: so that an answer meets its own question, and
 // a question is not answered twice.
@@ -34,6 +35,8 @@ const (
 	askDelete   = 4
 	askDescribe = 5
 	askFold     = 6
+
+	askLinkedProduce = 12
 
 	requestHeader = 8 + 8 + partitionBytes + 1
 	numberAt      = frameHeader + 8 // in a frame of a request or of an answer
@@ -80,26 +83,33 @@ func (r *frameReader) question() (peerRequest, error) {
 	return q, nil
 }
 
-func (q *produceRequest) what() byte           { return askProduce }
-func (q *produceRequest) size() int            { return 1 + 8 + 4 + len(q.Batch) + 3*8 }
+func (q *produceRequest) what() byte {
+	if q.Link.Stream.Number != 0 {
+		return askLinkedProduce
+	}
+	return askProduce
+}
+
+func (q *produceRequest) size() int            { return 1 + 8 + 4 + len(q.Batch) + 3*8 + 1 }
 func (q *produceRequest) until() time.Duration { return 0 }
 
 func (q *produceRequest) appendTo(b []byte, _ time.Duration) []byte {
 	b = binary.LittleEndian.AppendUint64(append(b, byte(q.Acks)), uint64(q.ExpectEnd))
 	b = appendBytes(b, q.Batch)
-	if l := q.Link; l.Stream.Number != 0 {
-		b = appendNumbers(b, int64(l.Stream.Number), int64(l.Number), int64(l.After))
+	if l := q.Link; q.what() == askLinkedProduce {
+		b = appendBool(appendNumbers(b, int64(l.Stream.Number), int64(l.Number), int64(l.After)), q.AnySequence)
 	}
 	return b
 }
 
-func (r *frameReader) produce() (partitions.Produce, error) {
+func (r *frameReader) produce(what byte) (partitions.Produce, error) {
 	q := partitions.Produce{Acks: partitions.Acks(r.u8()), ExpectEnd: id.Offset(r.u64()), Batch: r.bytes()}
 	if q.Acks < partitions.AcksQuorum || q.Acks > partitions.AcksLeader {
 		return q, fmt.Errorf("acks %d: %w", q.Acks, partitions.ErrMalformed)
 	}
-	if len(r.rest) > 0 {
+	if what == askLinkedProduce {
 		q.Link = partitions.Link{Stream: partitions.StreamID{Number: r.u64()}, Number: r.u64(), After: r.u64()}
+		q.AnySequence = r.bool()
 		if q.Link.Stream.Number == 0 || q.Link.Number == 0 {
 			return q, r.malformed("produce")
 		}

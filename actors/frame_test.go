@@ -90,6 +90,12 @@ func sampleFrames(t testing.TB) []namedFrame {
 	}
 	epochEnd := requestFrame(3, p, &offsetsRequest{ListOffsets: partitions.ListOffsets{At: partitions.OffsetEpochEnd, Epoch: 7}}, 0)
 	setNumber(epochEnd, 0x31)
+	linked := requestFrame(3, p, &produceRequest{Produce: partitions.Produce{
+		Batch: []byte("a batch"), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation, AnySequence: true,
+		Link: partitions.Link{Stream: partitions.StreamID{Number: 0x41}, Number: 0x43, After: 0x42},
+	}}, 0)
+	setNumber(linked, 0x31)
+	all = append(all, namedFrame{"request 12", linked})
 	q := peerRequest{incarnation: 3, number: 0x31}
 	ask := func(what byte) peerRequest { q.what = what; return q }
 	newest := func(what byte) peerRequest { q.what, q.level = what, catalog.NewestLevel; return q }
@@ -204,8 +210,8 @@ func requestAgain(r frameReader) ([]byte, error) {
 	}
 	var f forwarded
 	switch q.what {
-	case askProduce:
-		p, e := r.produce()
+	case askProduce, askLinkedProduce:
+		p, e := r.produce(q.what)
 		f, err = &produceRequest{Produce: p}, e
 	case askFetch:
 		p, e := r.fetch(0)
@@ -253,7 +259,7 @@ func answerAgain(r frameReader) ([]byte, error) {
 		return nil, err
 	}
 	switch q.what {
-	case askProduce:
+	case askProduce, askLinkedProduce:
 		a, err := r.produced()
 		return q.produced(a), err
 	case askFetch:

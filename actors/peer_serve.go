@@ -90,8 +90,8 @@ func (n *Node) serve(from *peer, r frameReader) error {
 		return nil
 	}
 	switch q.what {
-	case askProduce:
-		p, err := r.produce()
+	case askProduce, askLinkedProduce:
+		p, err := r.produce(q.what)
 		if err != nil {
 			return err
 		}
@@ -192,7 +192,7 @@ func (n *Node) fold(q peerRequest) []byte {
 // refused encodes an answer that has only an error.
 func (q peerRequest) refused(err error) []byte {
 	switch q.what {
-	case askProduce:
+	case askProduce, askLinkedProduce:
 		return q.produced(partitions.ProduceAnswer{Err: err, Base: -1, AppendTime: -1})
 	case askFetch:
 		return q.fetched(partitions.FetchAnswer{Err: err})

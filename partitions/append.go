@@ -118,7 +118,7 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) error {
 	if !r.leading.streams.follows(p.Link) {
 		return ErrPredecessor
 	}
-	if h.Idempotent() {
+	if h.Idempotent() && !(p.AnySequence && r.producer(h.Producer) == nil) {
 		v, err := r.producer(h.Producer).checkSequence(h)
 		if err != nil {
 			return err

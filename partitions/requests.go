@@ -33,6 +33,10 @@ type Produce struct {
 	Acks      Acks
 	ExpectEnd id.Offset // append only if the partition ends here; NoExpectation otherwise
 	Link      Link      // the zero value links the batch to no other
+	// AnySequence lets a producer that the partition does not know start at any sequence, as in
+	// Kafka. ErrDuplicate then proves nothing about its older batches, so the caller must not
+	// report that error as a success. It needs a Link, and feature level 4.
+	AnySequence bool
 }
 
 // ProduceAnswer is the outcome of a Produce.

@@ -39,7 +39,6 @@ const (
 	codeInvalidRequest          int16 = 42
 	codePolicyViolation         int16 = 44
 	codeOutOfOrderSequence      int16 = 45
-	codeDuplicateSequence       int16 = 46
 	codeInvalidProducerEpoch    int16 = 47
 	codeStorageError            int16 = 56
 	codeUnknownProducer         int16 = 59
@@ -79,7 +78,7 @@ var codes = map[protocol.Code]int16{
 	protocol.CodeDamaged:            codeStorageError,
 	protocol.CodeDiskFull:           codeStorageError,
 	protocol.CodeOffsetOutOfRange:   codeOffsetOutOfRange,
-	protocol.CodeDuplicate:          codeDuplicateSequence,
+	protocol.CodeDuplicate:          codeOutOfOrderSequence, // it may lie below the producer's first batch
 	protocol.CodeOutOfOrderSequence: codeOutOfOrderSequence,
 	protocol.CodeUnknownProducer:    codeUnknownProducer,
 	protocol.CodeFencedProducer:     codeInvalidProducerEpoch,

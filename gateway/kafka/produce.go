@@ -78,6 +78,7 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 func (p *produced) end(last exchange.Part) {
 	p.last, p.brief = last, p.parts <= exchange.BriefParts
 	if p.request.Acks == 0 {
+		p.turn.last = p.failed() // a later response would suggest that the batches were appended
 		p.silence()
 		return
 	}
@@ -122,6 +123,8 @@ func (p *produced) batch(partition id.Partition, records []byte, header batch.He
 		// Sequence numbers keep later batches out, but only once the partition has a first one.
 		Fence: !header.Idempotent() || header.FirstSequence == 0,
 	}
+	// An older broker would report a batch below the producer's first as a duplicate.
+	a.Produce.AnySequence = p.seen.Level >= catalog.KafkaParity
 	switch {
 	case p.request.Acks == 0:
 		// It waits for a quorum too, so that its loss in a change of leader closes the connection.

@@ -28,12 +28,19 @@ func (s *Session) wait(c *call, r kmsg.Request, carryOut func()) {
 		Ordering: c.api.ordering(),
 		// awaitController refreshes the catalog in any case.
 		Knows: func(state *catalog.State) bool { return c.api.needsController() || c.allowed(r, state) },
-		CarryOut: func(*catalog.State, error) {
-			if c.api.needsController() {
+		CarryOut: func(state *catalog.State, doubt error) {
+			_, produces := r.(*kmsg.ProduceRequest)
+			switch ended := s.ended.Load(); {
+			case c.api.needsController():
 				s.awaitController(s.terms.Broker.Now().Elapsed+controllerWait(r), carryOut)
-				return
+			case produces && ended != nil:
+				c.hangUp(*ended) // it could overtake the batch that has ended the connection
+			case produces && doubt != nil && !c.allowed(r, state):
+				s.end(doubt) // it is refused, and the catalog may catch up before the next batch
+				carryOut()
+			default:
+				carryOut()
 			}
-			carryOut()
 		},
 	})
 }
