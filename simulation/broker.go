@@ -13,6 +13,7 @@ import (
 	"troupe/actors"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
 )
@@ -161,12 +162,13 @@ func (b *Broker) begin() error {
 		Level: b.cluster.begins(), Knows: b.knows, Kafka: b.listener(),
 		Bootstrap: b.number == 0 && !b.cluster.founded, Log: b.logger, Meter: meter{marks: &w.marks}, Check: true, Watch: b.logs.watch, System: b.cluster.system, Name: fmt.Sprintf("%s-%d", b.name, b.lives),
 		Limits: actors.Limits{
+			Groups:   groups.Limits{Session: 8 * time.Second},      // of Kafka's consumers; the default outlasts most runs
 			Openings: 2, OpeningsBeside: 1, Births: 2, Removals: 1, // so that partitions wait for each other
 			RestAfter: w.options.RestAfter, CancelAfter: w.options.ReplaceAfter / 2, ReplaceAfter: w.options.ReplaceAfter,
 			RoomAfter: time.Second, RaiseAfter: raiseAfter, CacheBytes: 2 * int64(w.options.Tail),
 			ScrubBytes: w.options.ScrubBytes, ScrubEvery: time.Second, CatchUpBytes: w.options.CatchUpBytes,
 		},
-		Replicas: partitions.Limits{TailBytes: w.options.Tail, CheckpointBytes: w.options.Checkpoint},
+		Replicas: partitions.Limits{TailBytes: w.options.Tail, CheckpointBytes: w.options.Checkpoint, UncommittedBytes: w.options.UncommittedBytes},
 	})
 	if err != nil {
 		return err

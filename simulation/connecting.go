@@ -9,7 +9,6 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/kafka"
 	"troupe/partitions/catalog"
-	"troupe/simulation/oracle"
 )
 
 // caller is who holds the client's end of a wire.
@@ -29,7 +28,7 @@ type session interface {
 
 // Connect gives a client a wire to the broker's gateway.
 func (b *Broker) Connect(client *Client) *Wire {
-	return b.accept(client, client.name, client.life, true, func(send func(gateway.Reply)) session {
+	return b.accept(client, client.name, client.life, true, func(send func(gateway.Reply), _ func(error)) session {
 		return gateway.NewSession(readRecorder{b.node.Router(), b}, gateway.Limits{}, send)
 	})
 }
@@ -41,10 +40,11 @@ func (c *Cluster) connectKafka(at catalog.Listener, caller caller, name string, 
 		i = 0 // there is no such machine, and nobody listens
 	}
 	b := c.brokers[i]
-	return b, b.accept(caller, name, life, at.Port != 0 && b.listener() == at, func(send func(gateway.Reply)) session {
+	return b, b.accept(caller, name, life, at.Port != 0 && b.listener() == at, func(send func(gateway.Reply), hangUp func(error)) session {
 		limits := gateway.Limits{}.WithDefaults()
 		terms := exchange.Terms{
 			Broker: readRecorder{b.node.Router(), b}, Limits: limits, Shared: exchange.NewShared(limits, 1), Identity: access.Anybody(), Send: send, Run: func(f func()) { f() },
+			HangUp: hangUp,
 		}
 		return kafkaSession{kafka.NewSession(terms, kafka.Language{Numbers: kafka.Advertised{Here: b.listener()}}), terms.Shared}
 	})
@@ -63,7 +63,8 @@ func (s kafkaSession) Receive(payload []byte) (reserved int, err error) {
 
 // accept gives a client a wire to the broker, which is cut soon where nobody listens, or the broker is not ready: like the production
 // program, this one listens only once its node is.
-func (b *Broker) accept(client caller, name string, life *Life, listens bool, begin func(send func(gateway.Reply)) session) *Wire {
+func (b *Broker) accept(client caller, name string, life *Life, listens bool,
+	begin func(send func(gateway.Reply), hangUp func(error)) session) *Wire {
 	wire := &Wire{scheduler: b.world.scheduler, random: b.random, life: &Life{}, host: b.life, client: life, hungUp: client.hungUp, torn: func() {}}
 	wire.down.arrives = client.received
 	if !listens || !b.Up() {
@@ -71,18 +72,9 @@ func (b *Broker) accept(client caller, name string, life *Life, listens bool, be
 		b.world.scheduler.At(life, wire.delay(), wire.Cut)
 		return wire
 	}
-	session := begin(func(r gateway.Reply) {
-		payload := r.Frame().Payload()
-		r.Done()
-		client.emitted(payload)
-		wire.Answer(payload)
-	})
-	wire.up.arrives = func(payload []byte) {
-		b.world.trace.mixBytes(payload)
-		if _, err := session.Receive(payload); err != nil {
-			b.world.violate(oracle.NewViolation("malformed-request", "the session says of %s: %v", name, err))
-		}
-	}
+	end := &brokerEnd{world: b.world, wire: wire, client: client, name: name}
+	session := begin(end.send, end.hangUp)
+	end.session, wire.up.arrives = session, end.receive
 	wire.torn = func() {
 		b.wires = slices.DeleteFunc(b.wires, func(other *Wire) bool { return other == wire })
 		session.Close()

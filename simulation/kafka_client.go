@@ -47,15 +47,22 @@ func (c *KafkaClient) Ask(at catalog.Listener, request kmsg.Request, patience ti
 }
 
 func (c *KafkaClient) ask(at catalog.Listener, k *kafkaCall, patience time.Duration) {
-	i := slices.IndexFunc(c.links, func(l *kafkaLink) bool { return l.at == at })
-	if i < 0 {
-		i = len(c.links)
-		c.links = append(c.links, openKafkaLink(c, at))
+	link := c.link(at)
+	if link == nil {
+		link = openKafkaLink(c, at)
+		c.links = append(c.links, link)
 	}
-	link := c.links[i]
 	// Like Kafka's own clients this one leaves a broker that takes too long: what comes late would come before all later answers.
 	k.cancel = c.world.scheduler.At(c.life, patience, link.wire.Cut)
 	link.send(k)
+}
+
+// link returns the open connection to a listener, or nil.
+func (c *KafkaClient) link(at catalog.Listener) *kafkaLink {
+	if i := slices.IndexFunc(c.links, func(l *kafkaLink) bool { return l.at == at }); i >= 0 {
+		return c.links[i]
+	}
+	return nil
 }
 
 func (k *kafkaCall) end(response kmsg.Response, err error) {

@@ -69,7 +69,12 @@ func (l *kafkaLink) send(k *kafkaCall) {
 func (l *kafkaLink) transmit(k *kafkaCall) {
 	l.number++
 	l.inside, l.waiting = append(l.inside, k), append(l.waiting, k)
-	l.wire.Send(kmsg.NewRequestFormatter(kmsg.FormatterClientID(l.client.name)).AppendRequest(nil, k.request, l.number)[4:])
+	l.sendWithoutResponse(k.request)
+}
+
+// sendWithoutResponse writes a request and expects nothing in return, as for acks=0.
+func (l *kafkaLink) sendWithoutResponse(req kmsg.Request) {
+	l.wire.Send(kmsg.NewRequestFormatter(kmsg.FormatterClientID(l.client.name)).AppendRequest(nil, req, l.number)[4:])
 }
 
 // emitted implements caller.

@@ -16,6 +16,9 @@ func (w *World) startKafka() {
 		w.producers = append(w.producers, p)
 		p.Start()
 	}
+	if w.options.UncommittedBytes > 0 {
+		w.startPipeliner()
+	}
 	for i := range w.options.KafkaConsumers {
 		w.newKafkaConsumer(firstKafka + i).Start()
 	}

@@ -16,22 +16,20 @@ const (
 	kafkaEarliest = -2
 )
 
-// listOffsets asks where a partition ends, and then what was asked for: Kafka's answers tell one offset each. Both must come from one leader, or the
-// partition counts as not ready.
+// listOffsets asks where a partition ends, and then what was asked for: Kafka's answers tell one offset each. The second request names the
+// leader epoch of the first response, so that both come from one leader.
 func (t *kafkaTranslator) listOffsets(k *call, asked *protocol.OffsetPartition, patience time.Duration) {
 	since := int64(kafkaEarliest)
 	if asked.At == protocol.OffsetAtTime {
 		since = int64(asked.Time)
 	}
-	t.listOffset(k, asked, kafkaLatest, patience, func(latest *kmsg.ListOffsetsResponseTopicPartition) {
-		t.listOffset(k, asked, since, patience, func(second *kmsg.ListOffsetsResponseTopicPartition) {
+	t.listOffset(k, asked, kafkaLatest, -1, patience, func(latest *kmsg.ListOffsetsResponseTopicPartition) {
+		t.listOffset(k, asked, since, latest.LeaderEpoch, patience, func(second *kmsg.ListOffsetsResponseTopicPartition) {
 			told := protocol.ListedOffset{
 				Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition, Offset: id.Offset(second.Offset), Time: protocol.NoTimestamp,
 				HighWatermark: id.Offset(latest.Offset), Term: id.Term(latest.LeaderEpoch),
 			}
 			switch {
-			case second.LeaderEpoch >= 0 && second.LeaderEpoch != latest.LeaderEpoch:
-				told.Err = protocol.NewError(protocol.CodeNotReady, "another has come to lead")
 			case asked.At == protocol.OffsetLatest:
 				told.Offset, told.LogStart = told.HighWatermark, told.Offset
 			case asked.At == protocol.OffsetEarliest:
@@ -47,7 +45,8 @@ func (t *kafkaTranslator) listOffsets(k *call, asked *protocol.OffsetPartition, 
 }
 
 // listOffset asks for one offset, and goes on if it is told.
-func (t *kafkaTranslator) listOffset(k *call, asked *protocol.OffsetPartition, since int64, patience time.Duration, then func(*kmsg.ListOffsetsResponseTopicPartition)) {
+func (t *kafkaTranslator) listOffset(k *call, asked *protocol.OffsetPartition, since int64, epoch int32, patience time.Duration,
+	then func(*kmsg.ListOffsetsResponseTopicPartition)) {
 	at, known := t.routes.leader(asked.Topic, asked.Partition)
 	if !known {
 		t.routes.stale = true
@@ -57,7 +56,7 @@ func (t *kafkaTranslator) listOffset(k *call, asked *protocol.OffsetPartition, s
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.Version = t.version(4, 8) // before, answers do not tell whose they are
 	p := kmsg.NewListOffsetsRequestTopicPartition()
-	p.Partition, p.Timestamp = asked.Partition, since
+	p.Partition, p.Timestamp, p.CurrentLeaderEpoch = asked.Partition, since, epoch
 	request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: asked.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
 	t.ask(at, &kafkaCall{request: request, done: func(r kmsg.Response, err error) {
 		if err != nil {

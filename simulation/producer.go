@@ -155,7 +155,7 @@ func (p *Producer) produce() {
 	case s.excused() && len(s.window) == 0:
 	case p.kind == producingIdempotent && len(s.answered) > 0 && chance(p.random, 5) && p.world.plan.strike(FaultStaleResend, p.client.name):
 		s.resendAnswered(s.answered[p.random.IntN(len(s.answered))])
-	case len(s.window) < p.inFlight() && !s.topic.Deleted:
+	case len(s.window) < p.inFlight() && !s.holdsBack() && !s.topic.Deleted:
 		s.send()
 	}
 	p.later(p.produce)

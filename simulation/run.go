@@ -110,6 +110,7 @@ func newWorld(c Config) *World {
 	}
 	talk := streams.Named("kafka's clients")
 	w.options.KafkaProducers, w.options.KafkaConsumers = talk.IntN(3), talk.IntN(2)
+	w.options.UncommittedBytes = drawUncommittedBytes(streams.Named("overload"))
 	w.options.Members, w.options.Groups = drawMembers(streams.Named("consumer groups"))
 	w.options.Late = drawLate(streams.Named("late"), w.options.Nodes)
 	w.options.AwakeLogs = drawAwake(streams.Named("awake logs"))

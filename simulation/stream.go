@@ -16,6 +16,7 @@ type stream struct {
 	producer *Producer
 	topic    *Topic
 	number   int32
+	batches  int        // how many it has made
 	next     int32      // sequence of the next record
 	window   []*sending // unanswered, in order
 	broken   bool       // something was lost: everything in window is sent again before anything new
@@ -28,13 +29,24 @@ type stream struct {
 // sending is one batch on its way.
 type sending struct {
 	*oracle.Send
-	bytes []byte
+	number int // among the batches of its stream
+	bytes  []byte
 	// records are sent instead of bytes when there are any: what bytes must become of them.
 	records protocol.Records
 	tried   time.Duration // when its last try began
 	// flying tells that a try waits for its answer; maybe that an earlier one was lost, and may have been done.
 	flying bool
 	maybe  bool
+}
+
+// holdsBack reports whether an idempotent Kafka producer has to wait before its next batch. On that
+// port a partition accepts any first sequence and recognizes only the last five batches. So clients
+// wait for their first acknowledgement, and stay within five batches of the oldest without one.
+func (s *stream) holdsBack() bool {
+	if s.producer.client.kafka == nil || s.producer.id == 0 || len(s.window) == 0 {
+		return false
+	}
+	return s.window[0].Sequence == 0 || s.batches-s.window[0].number >= inFlight
 }
 
 // send makes a new batch.
@@ -67,7 +79,8 @@ func (s *stream) send() {
 		w.violate(oracle.NewViolation("workload", "building a batch: %v", err))
 		return
 	}
-	b.bytes = slices.Clone(built)
+	b.bytes, b.number = slices.Clone(built), s.batches
+	s.batches++
 	if p.kind == producingRecords {
 		b.records = records.Records()
 	}
@@ -275,6 +288,8 @@ func (s *stream) resendAnswered(b *sending) {
 			w.marks.count(MarkDuplicateAnswered)
 		case errors.Is(err, protocol.CodeDuplicate):
 			w.marks.count(MarkDuplicateForgotten)
+		case errors.Is(err, protocol.CodeOutOfOrderSequence) && s.producer.client.kafka != nil && s.batches-b.number > inFlight:
+			// Kafka's response to a batch that is older than the last five.
 		case w.unsettled():
 		case errors.Is(err, protocol.CodeOutOfOrderSequence) || errors.Is(err, protocol.CodeUnknownProducer):
 			w.violate(oracle.NewViolation("sequence-forgotten", "producer %d of %v: sequence %d was acknowledged at offset %d; sent again: %v",

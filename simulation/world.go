@@ -64,47 +64,49 @@ type Topic struct {
 
 // Options are what a seed draws for its run.
 type Options struct {
-	Nodes          int           // brokers
-	Topics         int           // that live as long as the run
-	Partitions     int           // at most, of each
-	Producers      int           // at least one idempotent
-	Consumers      int           //
-	KafkaProducers int           // that speak Kafka's protocol
-	KafkaConsumers int           // likewise
-	Members        int           // of consumer groups
-	Groups         int           // that they are in
-	Pace           time.Duration // mean time between two things a client does
-	Patience       time.Duration // how long a client waits for an answer
-	ValueBits      int           // a record's value has at most 2 to the power of this many bytes
-	SegmentBytes   int           // of a log
-	Checkpoint     int           // bytes applied between two checkpoints
-	Tail           int           // bytes of applied entries kept in memory
-	SlowDisk       time.Duration // the longest storage job
-	CrashEvery     time.Duration // mean
-	CutEvery       time.Duration // mean time between two cut connections
-	DiskCrash      int           // in 10,000 storage steps: the broker dies inside
-	DiskError      int           // in 10,000 storage steps: a write or sync fails
-	TrimEvery      time.Duration // mean time between two deletions of old records; 0: none
-	Damage         int           // in 100 power losses: something durable is damaged
-	FullEvery      time.Duration // mean time between two times in which the disk is full; 0: none
-	RestAfter      time.Duration // without writes, until a log rests
-	AwakeLogs      int           // that hold files open at one time, with real files; 0: any number
-	PauseEvery     time.Duration // mean time between two brokers that stand still
-	ClockEvery     time.Duration // mean time between two clocks that go wrong
-	PanicEvery     time.Duration // mean time between two panics of an actor
-	RestartEvery   time.Duration // mean time between two rolling restarts, and between two power losses of all
-	WipeEvery      time.Duration // mean time between two brokers that lose their disks
-	ReplaceAfter   time.Duration // without a broker, until its replicas are made anew elsewhere
-	GossipEvery    time.Duration // mean time between two errors of somebody's view
-	ChangeEvery    time.Duration // mean time between two changes of who holds what, or of who is in the cluster
-	Late           int           // brokers that join later
-	Earlier        []int         // brokers that run the first release's program at first
-	UpgradeEvery   time.Duration // mean time between two of them that get today's
-	Weather        Weather       // of the network between brokers
-	ScrubBytes     int64         // of old segments verified in a second; 0: none
-	CatchUpBytes   int64         // read in a second for followers that have fallen behind
-	RoughBirth     bool          // faults happen from the first moment, while the cluster is founded
-	Faults         FaultSet      // that may happen
+	Nodes          int // brokers
+	Topics         int // that live as long as the run
+	Partitions     int // at most, of each
+	Producers      int // at least one idempotent
+	Consumers      int //
+	KafkaProducers int // that speak Kafka's protocol
+	KafkaConsumers int // likewise
+	// UncommittedBytes limits what a leader has proposed and not applied. If it is not 0, a pipeliner exceeds it.
+	UncommittedBytes int
+	Members          int           // of consumer groups
+	Groups           int           // that they are in
+	Pace             time.Duration // mean time between two things a client does
+	Patience         time.Duration // how long a client waits for an answer
+	ValueBits        int           // a record's value has at most 2 to the power of this many bytes
+	SegmentBytes     int           // of a log
+	Checkpoint       int           // bytes applied between two checkpoints
+	Tail             int           // bytes of applied entries kept in memory
+	SlowDisk         time.Duration // the longest storage job
+	CrashEvery       time.Duration // mean
+	CutEvery         time.Duration // mean time between two cut connections
+	DiskCrash        int           // in 10,000 storage steps: the broker dies inside
+	DiskError        int           // in 10,000 storage steps: a write or sync fails
+	TrimEvery        time.Duration // mean time between two deletions of old records; 0: none
+	Damage           int           // in 100 power losses: something durable is damaged
+	FullEvery        time.Duration // mean time between two times in which the disk is full; 0: none
+	RestAfter        time.Duration // without writes, until a log rests
+	AwakeLogs        int           // that hold files open at one time, with real files; 0: any number
+	PauseEvery       time.Duration // mean time between two brokers that stand still
+	ClockEvery       time.Duration // mean time between two clocks that go wrong
+	PanicEvery       time.Duration // mean time between two panics of an actor
+	RestartEvery     time.Duration // mean time between two rolling restarts, and between two power losses of all
+	WipeEvery        time.Duration // mean time between two brokers that lose their disks
+	ReplaceAfter     time.Duration // without a broker, until its replicas are made anew elsewhere
+	GossipEvery      time.Duration // mean time between two errors of somebody's view
+	ChangeEvery      time.Duration // mean time between two changes of who holds what, or of who is in the cluster
+	Late             int           // brokers that join later
+	Earlier          []int         // brokers that run the first release's program at first
+	UpgradeEvery     time.Duration // mean time between two of them that get today's
+	Weather          Weather       // of the network between brokers
+	ScrubBytes       int64         // of old segments verified in a second; 0: none
+	CatchUpBytes     int64         // read in a second for followers that have fallen behind
+	RoughBirth       bool          // faults happen from the first moment, while the cluster is founded
+	Faults           FaultSet      // that may happen
 }
 
 // drawNodes draws how many brokers there are.

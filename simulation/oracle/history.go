@@ -13,8 +13,10 @@ type Value int64
 // History has the questions and answers of all clients, in the order in which the answers came.
 type History struct {
 	Sends []*Send
-	Polls []*Poll
-	Lists []*List
+	// Bursts group the Sends that were pipelined without idempotence.
+	Bursts []*Burst
+	Polls  []*Poll
+	Lists  []*List
 	// Searches are the questions for a time.
 	Searches []*Search
 	Trims    []*Trim

@@ -79,7 +79,7 @@ func (o *Oracle) Judge(complete bool) *Violation {
 
 // Anomaly is Judge without the search for one order of all operations, whose memory grows with the square of the history's length.
 func (o *Oracle) Anomaly(complete bool) *Violation {
-	checks := []func() *Violation{o.reads, o.acknowledgements, o.repeats, o.order, o.losses, o.watermarks, o.starts, o.searches, o.trims, o.stamps, o.owners, o.committed}
+	checks := []func() *Violation{o.reads, o.acknowledgements, o.repeats, o.order, o.bursts, o.losses, o.watermarks, o.starts, o.searches, o.trims, o.stamps, o.owners, o.committed}
 	if complete {
 		checks = append(checks, o.unseen)
 	}

@@ -1,0 +1,63 @@
+package simulation
+
+import (
+	"troupe/gateway"
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/simulation/oracle"
+)
+
+// brokerEnd is the broker's end of a client's wire. It drives the session as gateway.Server does.
+type brokerEnd struct {
+	world      *World
+	wire       *Wire
+	session    session
+	client     caller
+	name       string // of the client
+	unanswered int
+	closing    bool // no more requests are read
+}
+
+func (e *brokerEnd) receive(payload []byte) {
+	if e.closing {
+		return
+	}
+	e.world.trace.mixBytes(payload)
+	e.unanswered++
+	if _, err := e.session.Receive(payload); err != nil {
+		// An error that has a code is the refusal of a well-formed batch with acks=0.
+		if code, _ := exchange.CodeOf(err); code == protocol.CodeInternal {
+			e.world.violate(oracle.NewViolation("malformed-request", "the session says of %s: %v", e.name, err))
+		}
+		e.hangUp(err)
+	}
+}
+
+func (e *brokerEnd) send(r gateway.Reply) {
+	if frame := r.Frame(); frame.Len() > 0 {
+		payload := frame.Payload()
+		e.client.emitted(payload)
+		e.wire.Answer(payload)
+	}
+	r.Done()
+	e.unanswered--
+	e.cutIfDrained()
+}
+
+// hangUp implements exchange.Terms.HangUp.
+func (e *brokerEnd) hangUp(reason error) {
+	if e.closing {
+		return
+	}
+	e.closing = true
+	e.world.trace.event(e.name, "disconnected", "%v", reason)
+	e.world.scheduler.At(e.wire.host, 0, e.session.Close)
+	e.cutIfDrained()
+}
+
+// cutIfDrained cuts a closing wire once the last response has had time to arrive.
+func (e *brokerEnd) cutIfDrained() {
+	if e.closing && e.unanswered == 0 {
+		e.world.scheduler.At(e.wire.host, slowestWire, e.wire.Cut)
+	}
+}

@@ -1,0 +1,73 @@
+package oracle
+
+import "troupe/partitions/id"
+
+// Burst is a series of batches that a producer without idempotence has pipelined to one partition
+// on one connection. None of them was retried.
+type Burst struct {
+	Partition id.Partition
+	Sends     []*Send // in the order in which they were sent
+	// Retriable has the sends that were refused with an error after which clients retry.
+	Retriable map[*Send]bool
+	// From and Until are the partition's ends before and after a burst with acks=0, as returned on
+	// the same connection. Both are 0 unless the connection stayed open until the second response.
+	From, Until id.Offset
+}
+
+// bursts checks that pipelined batches keep their order, and that none with acks=0 is dropped while
+// its connection stays open.
+func (o *Oracle) bursts() *Violation {
+	for _, b := range o.history.Bursts {
+		if o.Harmed[b.Partition].Excuses() {
+			continue
+		}
+		if v := o.burstOrder(b); v != nil {
+			return v
+		}
+		if v := o.burstLoss(b); v != nil {
+			return v
+		}
+	}
+	return nil
+}
+
+func (o *Oracle) burstOrder(b *Burst) *Violation {
+	var refused *Send
+	previous := id.Offset(-1)
+	for _, s := range b.Sends {
+		at := o.places[s.Values[0]]
+		switch {
+		case len(at) == 0:
+			if refused == nil && b.Retriable[s] {
+				refused = s
+			}
+		case refused != nil:
+			return NewViolation("overtaken", "value %d was refused, and value %d behind it on the connection is at offset %d of %v",
+				refused.Values[0], s.Values[0], at[0].offset, b.Partition)
+		case at[0].offset < previous:
+			return NewViolation("overtaken", "value %d is at offset %d of %v, and the one before it on the connection at %d",
+				s.Values[0], at[0].offset, b.Partition, previous)
+		default:
+			previous = at[0].offset
+		}
+	}
+	return nil
+}
+
+func (o *Oracle) burstLoss(b *Burst) *Violation {
+	if b.Until == 0 {
+		return nil
+	}
+	for offset := b.From; offset < b.Until; offset++ {
+		if _, known := o.holds[place{b.Partition, offset}]; !known {
+			return nil // it was deleted before any client read it
+		}
+	}
+	for _, s := range b.Sends {
+		if at := o.places[s.Values[0]]; len(at) == 0 || at[0].offset >= b.Until {
+			return NewViolation("dropped", "value %d was sent with acks=0 at %s and its connection stayed open, "+
+				"but offsets %d to %d of %v do not hold it", s.Values[0], Moment(s.Invoked), b.From, b.Until, b.Partition)
+		}
+	}
+	return nil
+}
