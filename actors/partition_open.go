@@ -75,7 +75,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openOrder) (*life, 
 	var err error
 	l.replica, err = partitions.New(partitions.Options{
 		Partition: p.address.partition, Replica: p.address.replica, Node: s.node,
-		Log: log, Fold: p.fold, Settings: p.settings, Limits: p.limits, CatchUp: s.catchUp, Full: s.fullLately,
+		Log: log, Fold: p.fold, Settings: p.settings, Limits: p.limits, CatchUp: partitionQuota{s, p.address.partition}, Full: s.fullLately,
 		Prove: o.again,
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {

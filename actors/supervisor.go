@@ -29,6 +29,7 @@ type shared struct {
 	peers       *peers
 	space       *diskSpace
 	catchUp     *catchUpQuota
+	throttle    moveThrottle
 	clocks      clocks
 	inflate     inflater
 	diskMonitor *actor.PID

@@ -23,6 +23,9 @@ type Assignment struct {
 	// Version is higher the later it was assigned. For balance those move first that were assigned the longest ago: what an operator has just
 	// moved stays there.
 	Version id.Offset
+	// Pinned keeps the replicas and the preferred leader in place, whatever balance and racks would
+	// ask for. They count towards their sites' loads, and still leave draining and lost sites.
+	Pinned bool
 }
 
 // Place decides where replicas belong. It is a pure function: equal sites and partitions, in any order, give equal assignments, ordered by partition.
@@ -131,6 +134,13 @@ func (l *layout) newPlaced(a Assignment, draining map[id.Node]bool) placed {
 	}
 	p.want = min(p.given.Replicas, p.want)
 	p.most = fewestInRack(p.sizes, p.want)
+	if a.Pinned {
+		kept := make([]int, l.groups)
+		for _, site := range p.was {
+			kept[l.racks[site]]++
+			p.most = max(p.most, kept[l.racks[site]])
+		}
+	}
 	return p
 }
 
@@ -246,7 +256,7 @@ func (l *layout) bestReplica(from, to int) (partition int, found bool) {
 	var least [4]int
 	for _, i := range l.holds[from] {
 		p := &l.placed[i]
-		if slices.Contains(p.at, to) || !l.open(p, to) || l.racks[from] != l.racks[to] && p.inRack[l.racks[to]] >= p.most {
+		if p.given.Pinned || slices.Contains(p.at, to) || !l.open(p, to) || l.racks[from] != l.racks[to] && p.inRack[l.racks[to]] >= p.most {
 			continue
 		}
 		cost := [4]int{count(slices.Contains(p.was, from)), count(p.at[0] == from), int(p.given.Version), p.rank[to] - p.rank[from]}
@@ -281,7 +291,7 @@ func (l *layout) settleLeaders() {
 		var least [3]int
 		for _, i := range leads[from] {
 			p := &l.placed[i]
-			if !slices.Contains(p.at, to) {
+			if p.given.Pinned || !slices.Contains(p.at, to) {
 				continue
 			}
 			cost := [3]int{count(!slices.Contains(p.was, to)), int(p.given.Version), p.rank[to] - p.rank[from]}
@@ -306,7 +316,7 @@ func (l *layout) assignments() []Assignment {
 	made := make([]Assignment, 0, len(l.placed))
 	for i := range l.placed {
 		p := &l.placed[i]
-		a := Assignment{Partition: p.given.Partition, Replicas: p.given.Replicas}
+		a := Assignment{Partition: p.given.Partition, Replicas: p.given.Replicas, Pinned: p.given.Pinned}
 		for _, site := range p.at {
 			a.Nodes = append(a.Nodes, l.sites[site].Node)
 		}

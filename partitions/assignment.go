@@ -16,7 +16,7 @@ type Assignment struct {
 	// Version is the catalog's offset of the record that wrote the assignment: of two, the later one is higher. It fences: a
 	// leader never acts on one older than what the partition's own log has followed.
 	Version  id.Offset
-	Replicas []Placed // the first is the preferred leader; their number is odd, a quorum of two being no better than one
+	Replicas []Placed // the first is the preferred leader; their number is odd unless the cluster is too small
 }
 
 const (
@@ -232,6 +232,9 @@ func (r *Replica) successor(voters []id.Replica) (best id.Replica) {
 func (r *Replica) fit() []id.Replica {
 	var fit []id.Replica
 	r.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
+		if p.IsLearner && r.sending(p) == StateBehind && r.catchUp.throttled() {
+			return
+		}
 		if id.Replica(peer) == r.options.Replica || r.peers.active(id.Replica(peer)) && p.State == tracker.StateReplicate && id.Index(p.Match)+caughtUpEntries >= r.log.last {
 			fit = append(fit, id.Replica(peer))
 		}

@@ -13,6 +13,14 @@ type CatchUpQuota interface {
 	Spend(bytes int, urgent bool)
 }
 
+// ThrottledQuota is a CatchUpQuota that an operator may have lowered for a move.
+type ThrottledQuota interface {
+	CatchUpQuota
+	// Throttled reports whether such a limit applies now. A new replica then becomes a voter only
+	// when it has read its backlog: a quorum that waited for it would lift the limit.
+	Throttled() bool
+}
+
 // stallTicks is how long the log may go on without anything being applied before followers that are behind are sent what they
 // lack as fast as they take it: without one of them there is no quorum, and whoever writes waits for nothing else.
 const stallTicks = 10
@@ -32,6 +40,11 @@ func (p *catchUpReads) tick(applied, last id.Index) {
 }
 
 func (p *catchUpReads) urgent() bool { return p.still >= stallTicks }
+
+func (p *catchUpReads) throttled() bool {
+	q, ok := p.quota.(ThrottledQuota)
+	return ok && q.Throttled()
+}
 
 // allowance is how many of so many bytes may be read for a follower now.
 func (p *catchUpReads) allowance(want int) int {

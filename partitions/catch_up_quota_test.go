@@ -1,6 +1,7 @@
 package partitions_test
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
@@ -145,4 +146,49 @@ func TestDroppedCacheMakesNoFollowerBehind(t *testing.T) {
 		t.Errorf("it is at entry %d of %d in the end", got, want)
 	}
 	g.compare()
+}
+
+type throttledRation struct{ ration }
+
+func (*throttledRation) Throttled() bool { return true }
+
+// The backlog has fewer entries than an unthrottled learner may lack when it becomes a voter.
+func TestThrottledLearnerReadsItsBacklogFirst(t *testing.T) {
+	quota := &throttledRation{}
+	g := newGroup(t, 41, 0)
+	g.limits, g.pace = partitions.Limits{TailBytes: 100}, quota
+	g.add(1, founder(1, placed(1)))
+	for range 20 {
+		g.produce(g.lead())
+		g.settle()
+	}
+	g.add(2, empty(2))
+	g.assign(1, 2)
+	quota.left = 1
+	g.tick(4 * partitions.ElectionTicks)
+	if s := g.members[1].replica.Status(); len(s.Learners) != 1 || quota.urgent != 0 {
+		t.Fatalf("%d bytes bypassed the throttle: %s", quota.urgent, g.describe())
+	}
+	quota.left = 1 << 20
+	g.tick(4 * partitions.ElectionTicks)
+	if g.lead() != 2 {
+		t.Errorf("the move has not ended: %s", g.describe())
+	}
+}
+
+func TestTransferTo(t *testing.T) {
+	g, leader, laggard, _ := newLaggard(t, 200)
+	g.tick(partitions.HeartbeatTicks)
+	replica, other := g.members[leader].replica, 6-leader-laggard
+	if _, err := replica.TransferTo(laggard); !errors.Is(err, partitions.ErrUnavailable) {
+		t.Errorf("to a lagging voter: %v", err)
+	}
+	if leads, err := replica.TransferTo(other); leads || err != nil {
+		t.Fatalf("to an in-sync voter: %v, %v", leads, err)
+	}
+	g.collect(leader)
+	g.settle()
+	if leads, err := g.members[other].replica.TransferTo(other); !leads || err != nil {
+		t.Errorf("after the transfer: %v, %v: %s", leads, err, g.describe())
+	}
 }

@@ -21,7 +21,7 @@ func (p *Planner) cancel(in *Input) []Step {
 			continue
 		}
 		all = append(all, Step{
-			catalog.Assign{Partition: at, Nodes: nodesOf(stay), If: a.Version},
+			catalog.Assign{Partition: at, Nodes: nodesOf(stay), If: a.Version, Pinned: a.Pinned},
 			fmt.Sprintf("%v stays where it was: %s", in.State.Name(at), why),
 		})
 	}

@@ -113,11 +113,11 @@ func (p *Planner) repair(in *Input) []Step {
 				present = present && in.here(r.Node)
 			}
 		}
-		if len(lost) == 0 || len(lost) > len(a.Replicas)/2 || !present {
+		if len(lost) == 0 || 2*len(lost) >= len(a.Replicas) || !present {
 			continue
 		}
 		all = append(all, Step{
-			catalog.Assign{Partition: at, Nodes: nodesOf(a.Replicas), Replace: lost, If: a.Version},
+			catalog.Assign{Partition: at, Nodes: nodesOf(a.Replicas), Replace: lost, If: a.Version, Pinned: a.Pinned},
 			fmt.Sprintf("replicas %v of %v have lost their logs", lost, in.State.Name(at)),
 		})
 	}
@@ -136,6 +136,9 @@ func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 	for _, at := range in.State.Partitions() {
 		a, _ := in.State.Assignment(at)
 		one := membership.Assignment{Partition: at, Nodes: nodesOf(a.Replicas), Replicas: p.wanted(in, at, len(a.Replicas), brokers), Version: a.Version}
+		if one.Pinned = a.Pinned; a.Pinned {
+			one.Replicas = max(len(a.Replicas), min(len(a.Replicas)|1, brokers)) // an even number grows when it can
+		}
 		if at == catalog.Partition() && len(a.Replicas) == 1 {
 			one.Version = math.MaxInt64 // the only replica of the catalog moves last: everything else is decided there
 		}
@@ -149,10 +152,10 @@ func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 		if !p.reachable(in, from, to.Nodes) {
 			to.Nodes = drains.replace(from)
 		}
-		if slices.Equal(to.Nodes, from) || len(to.Nodes)%2 == 0 || len(to.Nodes) < min(len(from), current[i].Replicas) {
+		if slices.Equal(to.Nodes, from) || len(to.Nodes)%2 == 0 && !a.Pinned || len(to.Nodes) < min(len(from), current[i].Replicas) {
 			continue
 		}
-		command := catalog.Assign{Partition: to.Partition, Nodes: to.Nodes, If: a.Version}
+		command := catalog.Assign{Partition: to.Partition, Nodes: to.Nodes, If: a.Version, Pinned: a.Pinned}
 		if command.Replace = replaced(a, dead); !in.expendable(a, command.Replace) {
 			continue
 		}

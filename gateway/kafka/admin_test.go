@@ -22,7 +22,7 @@ func (n trio) Look(exchange.Broker) View {
 	for node := id.Node(1); node <= 3; node++ {
 		v.Nodes = append(v.Nodes, partitions.NodeView{Node: node, Alive: node != n.down})
 		if node != n.down {
-			v.Brokers = append(v.Brokers, Broker{Number: int32(node - 1), Host: fmt.Sprint("host", node), Port: 9})
+			v.Brokers = append(v.Brokers, Broker{Number: int32(node - 1), Host: fmt.Sprint("host", int(node)), Port: 9})
 		}
 	}
 	return v
@@ -239,8 +239,9 @@ func TestAlterReplicaLogDirs(t *testing.T) {
 
 func TestListConfigResources(t *testing.T) {
 	b := newTrio(t)
+	b.change(t, catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: "g", Set: map[string]string{catalog.GroupSessionTimeout: "50000"}})
 	for want, types := range map[string][]int8{
-		"0 [4:0 4:1 4:2 2:ab 2:spread]": nil, "0 [2:ab 2:spread]": {topicResource}, "0 []": {clientMetricsResource}, "35 []": {3},
+		"0 [32:g 4:0 4:1 4:2 2:ab 2:spread]": nil, "0 [2:ab 2:spread]": {topicResource}, "0 []": {clientMetricsResource}, "35 []": {3},
 	} {
 		resp := roundTrip[*kmsg.ListConfigResourcesResponse](t, b, trio{}, &kmsg.ListConfigResourcesRequest{Version: 1, ResourceTypes: types})
 		var names []string

@@ -47,10 +47,11 @@ func (s *Session) fencedBrokers(view View) (all []kmsg.DescribeClusterResponseBr
 		return nil
 	}
 	state := s.terms.Broker.Catalog()
-	for n := range view.numbers { // any order: they are sorted
-		if node := state.Nodes[n]; node != nil && !view.alive(n) && !view.listed(n) {
+	numbers, _ := s.numbers.(Advertised)
+	for _, e := range state.KafkaEndpoints(numbers.Listener) {
+		if node := state.Nodes[e.Node]; !view.alive(e.Node) && !view.listed(e.Node) {
 			all = append(all, kmsg.DescribeClusterResponseBroker{
-				NodeID: node.Number, Host: node.Kafka.Host, Port: int32(node.Kafka.Port), Rack: Broker{Rack: node.Rack}.rack(), IsFenced: true,
+				NodeID: node.Number, Host: e.Host, Port: int32(e.Port), Rack: Broker{Rack: node.Rack}.rack(), IsFenced: true,
 			})
 		}
 	}

@@ -59,6 +59,8 @@ func (s *Session) resourceNames(kind int8, seen exchange.CatalogView) (names []s
 				names = append(names, string(t.Name))
 			}
 		}
+	case groupResource:
+		names = slices.Collect(seen.GroupSettings.Keys())
 	case brokerResource:
 		for _, b := range s.numbers.Look(s.terms.Broker).Brokers {
 			names = append(names, strconv.Itoa(int(b.Number)))

@@ -9,6 +9,7 @@ import (
 
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // createPartitions adds partitions to topics, one topic beside another; each succeeds or fails by itself.
@@ -50,9 +51,6 @@ func (s *Session) addition(seen exchange.CatalogView, r *kmsg.CreatePartitionsRe
 		return catalog.AddPartitions{}, err
 	}
 	command := catalog.AddPartitions{Topic: t.ID, Partitions: r.Count}
-	if len(r.Assignment) > 0 {
-		return command, fmt.Errorf("which brokers get the replicas is the cluster's choice; name only the number of partitions: %w", catalog.ErrInvalidAssignment)
-	}
 	if int(r.Count) > s.terms.Limits.TopicPartitions {
 		return command, fmt.Errorf("%d partitions, allowed are 1 to %d: %w", r.Count, s.terms.Limits.TopicPartitions, catalog.ErrInvalidPartitions)
 	}
@@ -66,5 +64,30 @@ func (s *Session) addition(seen exchange.CatalogView, r *kmsg.CreatePartitionsRe
 	if err == nil {
 		err = seen.CanAddPartitions()
 	}
+	if err == nil {
+		command.Placements, command.Pinned, err = s.placeAdded(t, more, r.Assignment)
+	}
 	return command, err
+}
+
+// placeAdded places more partitions of a topic. It returns no placements where the cluster chooses.
+func (s *Session) placeAdded(t *catalog.Topic, more int32, assignment []kmsg.CreatePartitionsRequestTopicAssignment,
+) (placements [][]id.Node, pinned bool, err error) {
+	p, replicas := s.newPlacer(), len(t.Partitions[0].Replicas)
+	if len(assignment) == 0 {
+		placements = p.placeEverywhere(more, replicas)
+		return placements, placements != nil, nil
+	}
+	if len(assignment) != int(more) {
+		return nil, false, fmt.Errorf("%d replica lists for %d new partitions: %w", len(assignment), more, catalog.ErrInvalidAssignment)
+	}
+	lists := make([][]int32, more)
+	for i, a := range assignment {
+		lists[i] = a.Replicas
+	}
+	if placements, err = p.placeAll(lists); placements != nil && len(placements[0])|1 != replicas|1 {
+		err = fmt.Errorf("replica lists of %d brokers: the topic's replication factor is %d: %w",
+			len(lists[0]), replicas, catalog.ErrInvalidAssignment)
+	}
+	return placements, p.pins(), err
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -30,11 +31,13 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 	seen := c.view(nil)
 	for i := range r.Topics {
 		t := &r.Topics[i]
+		var unknown error
+		t.Topic, unknown = c.topicName(seen, t.Topic, t.TopicID)
 		for j := range t.Partitions {
 			asked := &t.Partitions[j]
 			p := exchange.FetchPart{Offset: id.Offset(asked.FetchOffset), MostBytes: min(int(max(asked.PartitionMaxBytes, 1)), most)}
 			topic, err := seen.ResolvePartition(t.Topic, 0, asked.Partition)
-			if p.Err = err; err == nil {
+			if p.Err = cmp.Or(unknown, err); p.Err == nil {
 				p.Partition = id.Partition{Topic: topic.ID, Number: asked.Partition}
 				p.Err = s.fenced(p.Partition, asked.CurrentLeaderEpoch)
 			}

@@ -20,6 +20,7 @@ var errNoneUnderWay = errors.New("kafka: no reassignment is in progress")
 // answer.
 func (s *Session) reassign(c *call, r *kmsg.AlterPartitionAssignmentsRequest) {
 	answer := r.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
+	answer.AllowReplicationFactorChange = r.AllowReplicationFactorChange
 	if answer.ErrorCode, answer.ErrorMessage = c.refusal(c.check()); answer.ErrorCode != codeNone {
 		c.reply(answer)
 		return
@@ -34,7 +35,8 @@ func (s *Session) reassign(c *call, r *kmsg.AlterPartitionAssignmentsRequest) {
 			answer.Topics = append(answer.Topics, told)
 			n += len(told.Partitions)
 		}
-		all, view := exchange.NewGather(n, func() { c.reply(answer) }), s.numbers.Look(s.terms.Broker)
+		all, placer := exchange.NewGather(n, func() { c.reply(answer) }), s.newPlacer()
+		keepFactor := r.Version >= 1 && !r.AllowReplicationFactorChange
 		for i := range r.Topics {
 			for k := range r.Topics[i].Partitions {
 				told := &answer.Topics[i].Partitions[k]
@@ -45,7 +47,8 @@ func (s *Session) reassign(c *call, r *kmsg.AlterPartitionAssignmentsRequest) {
 					}
 					all.Done()
 				}
-				if command, err := reassignment(seen, view, r.Topics[i].Topic, &r.Topics[i].Partitions[k]); err != nil {
+				command, err := reassignment(seen, placer, r.Topics[i].Topic, &r.Topics[i].Partitions[k], keepFactor)
+				if err != nil || len(command.Nodes) == 0 {
 					done(nil, err)
 				} else {
 					s.move(command, seen.Topics.At(command.Partition.Topic), done)
@@ -55,47 +58,62 @@ func (s *Session) reassign(c *call, r *kmsg.AlterPartitionAssignmentsRequest) {
 	})
 }
 
-// move has a partition move. Another number of replicas is one for the whole topic: the cluster would go back to the one that was chosen.
-func (s *Session) move(command catalog.Assign, topic *catalog.Topic, done func(*catalog.Topic, error)) {
+// move proposes a reassignment. A new replication factor becomes the topic's setting, which later
+// partitions follow: once all partitions have it, or at once if the partition is not pinned, since
+// the planner would otherwise change it back.
+func (s *Session) move(command catalog.Assign, before *catalog.Topic, done func(*catalog.Topic, error)) {
 	s.terms.Broker.Assign(command, func(t *catalog.Topic, err error) {
-		if n := len(command.Nodes); err == nil && n != len(topic.Partitions[command.Partition.Number].Replicas) {
-			s.terms.Broker.AlterTopic(catalog.AlterTopic{Topic: topic.ID, Set: map[string]string{replicasSetting: strconv.Itoa(n)}}, done)
+		n := len(command.Nodes)
+		other := func(a catalog.Assignment) bool { return len(a.Replicas) != n }
+		if err != nil || n%2 == 0 || !other(before.Partitions[command.Partition.Number]) ||
+			command.Pinned && slices.ContainsFunc(t.Partitions, other) {
+			done(t, err)
 			return
 		}
-		done(t, err)
+		s.terms.Broker.AlterTopic(catalog.AlterTopic{Topic: before.ID, Set: replicasOf(n)}, done)
 	})
 }
 
-// reassignment is what a Kafka client's wish means here. No list of replicas gives a move up.
-func reassignment(seen exchange.CatalogView, view View, topic string, asked *kmsg.AlterPartitionAssignmentsRequestTopicPartition) (catalog.Assign, error) {
-	t, err := seen.ResolvePartition(topic, 0, asked.Partition)
+// replicasOf returns the topic setting for a replication factor.
+func replicasOf(n int) map[string]string {
+	return map[string]string{replicasSetting: strconv.Itoa(n | 1)}
+}
+
+// reassignment translates the request for one partition. A null list of replicas cancels a move.
+// The command has no nodes if there is nothing to do.
+func reassignment(seen exchange.CatalogView, p *placer, topic string,
+	req *kmsg.AlterPartitionAssignmentsRequestTopicPartition, keepFactor bool,
+) (catalog.Assign, error) {
+	t, err := seen.ResolvePartition(topic, 0, req.Partition)
 	if err != nil {
 		return catalog.Assign{}, err
 	}
-	now := t.Partitions[asked.Partition]
-	command := catalog.Assign{Partition: id.Partition{Topic: t.ID, Number: asked.Partition}, If: catalog.AnyVersion}
-	if asked.Replicas == nil {
+	now := t.Partitions[req.Partition]
+	command := catalog.Assign{Partition: id.Partition{Topic: t.ID, Number: req.Partition}, If: catalog.AnyVersion}
+	if req.Replicas == nil {
 		if !now.Moving() {
 			return command, errNoneUnderWay
 		}
-		for _, p := range now.All() {
-			if !fresh(now, p.Replica) {
-				command.Nodes = append(command.Nodes, p.Node)
+		for _, r := range now.All() {
+			if !fresh(now, r.Replica) {
+				command.Nodes = append(command.Nodes, r.Node)
 			}
 		}
+		command.Pinned = now.Pinned
 		return command, nil
 	}
-	if view.numbers == nil && len(view.Nodes) > 1 {
-		return catalog.Assign{}, fmt.Errorf("one address stands for all brokers, which have no numbers of their own then: start each with --kafka-advertise, or use `troupe cluster assign`: %w", catalog.ErrInvalidAssignment)
+	nodes, err := p.place(req.Replicas, now.All())
+	if err != nil || !p.named() {
+		return command, err
 	}
-	for _, number := range asked.Replicas {
-		node, known := view.node(number)
-		if !known {
-			return command, fmt.Errorf("there is no broker %d: %w", number, catalog.ErrInvalidAssignment)
-		}
-		command.Nodes = append(command.Nodes, node)
+	command.Nodes, command.Pinned = nodes, p.pins() && !exchange.Internal(t)
+	switch from, to := len(now.Replicas), len(nodes); {
+	case keepFactor && from != to:
+		err = fmt.Errorf("the replication factor would change from %d to %d, which the request forbids: %w", from, to, errReplicas)
+	case to != from && !exchange.Internal(t):
+		_, err = t.Altered(replicasOf(to), nil) // min.insync.replicas may not fit
 	}
-	return command, nil
+	return command, err
 }
 
 // fresh tells whether a replica came with the move that is under way.

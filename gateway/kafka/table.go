@@ -27,7 +27,7 @@ var apis = named([]api{
 	{key: 0, name: "Produce", least: 0, most: 13, flexible: 9, serve: by((*Session).produce), needs: access.Needs{Topic: catalog.OperationWrite}, shape: []field{
 		text.from(3), fixed(6), list(text.until(12), fixed(16).from(13), list(fixed(4), blob)),
 	}},
-	{key: 1, name: "Fetch", least: 4, most: 12, flexible: 12, serve: by((*Session).fetch), needs: access.Needs{Topic: catalog.OperationRead}, shape: []field{
+	{key: 1, name: "Fetch", least: 4, most: 18, flexible: 12, serve: by((*Session).fetch), needs: access.Needs{Topic: catalog.OperationRead}, shape: []field{
 		fixed(4).until(14), fixed(13), fixed(8).from(7),
 		list(text.until(12), fixed(16).from(13), list(fixed(4), fixed(4).from(9), fixed(8), fixed(4).from(12), fixed(8).from(5), fixed(4))),
 		list(text.until(12), fixed(16).from(13), values(fixed(4))).from(7), text.from(11), tagged(1, fixed(12)),
@@ -123,8 +123,8 @@ var apis = named([]api{
 	{key: 44, name: "IncrementalAlterConfigs", least: 0, most: 1, flexible: 1, serve: by((*Session).incrementalAlterConfigs), needs: access.Needs{Topic: catalog.OperationAlterConfigs}, shape: []field{
 		list(fixed(1), text, list(text, fixed(1), text)), fixed(1),
 	}},
-	{key: 45, name: "AlterPartitionReassignments", least: 0, most: 0, flexible: 0, serve: by((*Session).reassign), needs: access.Needs{Cluster: catalog.OperationAlter}, shape: []field{
-		fixed(4), list(text, list(fixed(4), values(fixed(4)))),
+	{key: 45, name: "AlterPartitionReassignments", least: 0, most: 1, flexible: 0, serve: by((*Session).reassign), needs: access.Needs{Cluster: catalog.OperationAlter}, shape: []field{
+		fixed(4), fixed(1).from(1), list(text, list(fixed(4), values(fixed(4)))),
 	}},
 	{key: 46, name: "ListPartitionReassignments", least: 0, most: 0, flexible: 0, serve: by((*Session).listReassignments), needs: access.Needs{Cluster: catalog.OperationDescribe}, shape: []field{
 		fixed(4), list(text, values(fixed(4))),

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -74,6 +73,9 @@ func (s *Session) createTopic(r *kmsg.CreateTopicsRequestTopic, validateOnly boo
 // imagine returns the topic that a valid command would create, or why it would be refused.
 func (s *Session) imagine(command catalog.CreateTopic, state *catalog.State) (*catalog.Topic, error) {
 	brokers := s.brokers()
+	if len(command.Placements) > 0 {
+		return command.Preview(state, len(command.Placements[0]))
+	}
 	replicas := cmp.Or(command.Replicas(), catalog.ReplicasUnset(brokers))
 	if replicas > brokers {
 		return nil, fmt.Errorf("%d replicas, each on another broker, of which there are %d: %w", replicas, brokers, catalog.ErrTooFewNodes)
@@ -92,28 +94,17 @@ func (s *Session) brokers() (n int) {
 	return n
 }
 
-// command is what a Kafka client's wish means here. Where the replicas go is the cluster's choice. An even number of them survives no more
-// than the odd one below it does, so that the next higher one is taken.
+// command translates the request for one topic.
 func (s *Session) command(r *kmsg.CreateTopicsRequestTopic) (catalog.CreateTopic, error) {
 	command := catalog.CreateTopic{Name: id.Topic(r.Topic), Partitions: r.NumPartitions, At: s.terms.Broker.Now().Time, Settings: map[string]string{}}
 	command.InheritsRetention = true
 	state := s.terms.Broker.Catalog()
+	place := s.placeByFactor
 	if len(r.ReplicaAssignment) > 0 {
-		return command, fmt.Errorf("which brokers get the replicas is the cluster's choice; name only their number: %w", catalog.ErrInvalidAssignment)
+		place = s.placeAsAssigned
 	}
-	if r.NumPartitions == -1 {
-		n, _ := state.ClusterNumber(catalog.NumPartitions)
-		command.Partitions = int32(max(n, 1))
-	}
-	if r.ReplicationFactor < -1 || r.ReplicationFactor == 0 {
-		return command, fmt.Errorf("%d replicas: %w", r.ReplicationFactor, errReplicas)
-	}
-	factor := int64(r.ReplicationFactor)
-	if factor == -1 {
-		factor, _ = state.ClusterNumber(catalog.DefaultReplicationFactor)
-	}
-	if factor > 0 {
-		command.Settings[replicasSetting] = strconv.FormatInt(factor|1, 10)
+	if err := place(&command, r); err != nil {
+		return command, err
 	}
 	for _, setting := range r.Configs {
 		if setting.Value != nil {
@@ -125,6 +116,44 @@ func (s *Session) command(r *kmsg.CreateTopicsRequestTopic) (catalog.CreateTopic
 	}
 	err := createLegacy(&command, cmp.Or(command.Replicas(), catalog.ReplicasUnset(s.brokers())), state)
 	return command, err
+}
+
+// placeByFactor sets the number of partitions and the replication factor. See placer for even ones.
+func (s *Session) placeByFactor(command *catalog.CreateTopic, r *kmsg.CreateTopicsRequestTopic) error {
+	state := s.terms.Broker.Catalog()
+	if r.NumPartitions == -1 {
+		n, _ := state.ClusterNumber(catalog.NumPartitions)
+		command.Partitions = int32(max(n, 1))
+	}
+	if r.ReplicationFactor < -1 || r.ReplicationFactor == 0 {
+		return fmt.Errorf("%d replicas: %w", r.ReplicationFactor, errReplicas)
+	}
+	factor := int64(r.ReplicationFactor)
+	if factor == -1 {
+		factor, _ = state.ClusterNumber(catalog.DefaultReplicationFactor)
+	}
+	if factor > 0 {
+		command.Settings = replicasOf(int(factor))
+	}
+	if factor > 0 && factor%2 == 0 {
+		command.Placements = s.newPlacer().placeEverywhere(command.Partitions, int(factor))
+		command.Pinned = len(command.Placements) > 0
+	}
+	return nil
+}
+
+// placeAsAssigned puts the partitions on the brokers that the request names.
+func (s *Session) placeAsAssigned(command *catalog.CreateTopic, r *kmsg.CreateTopicsRequestTopic) error {
+	lists, err := assignedLists(r)
+	if err != nil {
+		return err
+	}
+	p := s.newPlacer()
+	command.Partitions, command.Pinned = int32(len(lists)), p.pins()
+	if command.Placements, err = p.placeAll(lists); len(command.Placements) > 0 {
+		command.Settings = replicasOf(len(command.Placements[0]))
+	}
+	return err
 }
 
 // created describes a new topic, or one that would be.

@@ -56,7 +56,7 @@ func TestKafkaCreatePartitions(t *testing.T) {
 		code  int16
 	}{
 		{"orders", want, nil, kafkaInvalidPartitions}, {"orders", want - 1, nil, kafkaInvalidPartitions}, {"orders", 1 << 30, nil, kafkaInvalidPartitions},
-		{"nothing", 3, nil, kafkaUnknownTopic}, {"__catalog", 3, nil, kafkaInvalidTopic}, {"orders", want + 1, []int32{0}, kafkaInvalidAssignment},
+		{"nothing", 3, nil, kafkaUnknownTopic}, {"__catalog", 3, nil, kafkaInvalidTopic}, {"orders", want + 1, []int32{9}, kafkaInvalidAssignment},
 	} {
 		if code := ask(3, false, w.topic, w.count, w.on...); code != w.code {
 			t.Errorf("%s with %d partitions on %v: %d, want %d", w.topic, w.count, w.on, code, w.code)

@@ -16,6 +16,7 @@ type AddPartitions struct {
 	// Placements names the nodes of each new partition's replicas, as CreateTopic.Placements does. Whoever asks for partitions may leave
 	// it empty; whoever proposes the command may not.
 	Placements [][]id.Node
+	Pinned     bool // as in CreateTopic
 }
 
 // Missing returns how many partitions a topic lacks for having so many. It returns ErrInvalidPartitions where that is beyond the limit, or
@@ -60,11 +61,11 @@ func (c AddPartitions) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %q lacks %d partitions of %d, and %d were placed; ask again: %w",
 			t.Name, more, c.Partitions, len(c.Placements), partitions.ErrNotReady)
 	}
-	if err := next.placeable(t.Name, len(t.Partitions), c.Placements, t.Replicas()); err != nil {
+	if err := next.placeable(t.Name, len(t.Partitions), c.Placements, t.Replicas(), c.Pinned); err != nil {
 		return Result{}, err
 	}
 	larger := *t
-	larger.Partitions = append(t.Partitions[:len(t.Partitions):len(t.Partitions)], next.found(c.Placements)...)
+	larger.Partitions = append(t.Partitions[:len(t.Partitions):len(t.Partitions)], next.found(c.Placements, c.Pinned)...)
 	next.add(&larger)
 	return Result{Topic: &larger}, nil
 }

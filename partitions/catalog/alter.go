@@ -70,6 +70,9 @@ func (c AlterTopic) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %q: replicas=%s is more than the brokers that take some, %d; start more of them first: %w",
 			t.Name, altered.Settings[replicas], n, ErrTooFewNodes)
 	}
+	if _, set := c.Set[replicas]; set && altered.Replicas() != t.Replicas() {
+		altered.Partitions = unpinForReplicas(altered.Partitions, altered.Replicas())
+	}
 	next.add(altered)
 	return Result{Topic: altered}, nil
 }

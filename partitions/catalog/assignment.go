@@ -29,6 +29,10 @@ type Assignment struct {
 	Settled id.Offset
 	// Recoveries are how the partition went on after it had lost its majority, oldest first.
 	Recoveries []Recovery
+	// Pinned is set while Replicas is what a client named. The planner then moves a replica only off
+	// a broker that drains or is lost. Only a pinned partition can have 2 or 4 replicas, in a
+	// cluster that has no further broker. It is false below KafkaParity.
+	Pinned bool
 }
 
 // Moving tells that no leader has reported yet that its configuration equals Replicas.
@@ -52,6 +56,8 @@ type Assign struct {
 	Replace []id.Replica
 	// If is the Version of the assignment that this one was made from; AnyVersion accepts each.
 	If id.Offset
+	// Pinned becomes Assignment.Pinned, and allows 2 or 4 nodes.
+	Pinned bool
 }
 
 // AnyVersion is an Assign.If that makes no condition.
@@ -112,8 +118,8 @@ func (s *State) Name(p id.Partition) string {
 
 // takes tells whether nodes could hold a partition that has these replicas: ErrInvalidAssignment or ErrUnknownNode if not, and
 // why where one drains and has none of them. Nodes that were not enlisted yet pass: whoever proposes them has seen them.
-func (s *State) takes(nodes []id.Node, has []partitions.Placed, draining error) error {
-	if n := len(nodes); n%2 == 0 || n > MaxReplicas {
+func (s *State) takes(nodes []id.Node, has []partitions.Placed, draining error, pinned bool) error {
+	if n := len(nodes); n == 0 || n%2 == 0 && !pinned || n > MaxReplicas {
 		return fmt.Errorf("%d replicas, allowed are 1, 3 or 5: %w", n, ErrInvalidAssignment)
 	}
 	for i, n := range nodes {
@@ -151,7 +157,12 @@ func (c Assign) apply(next *State) (Result, error) {
 		return Result{Topic: next.Topics.At(c.Partition.Topic)}, fmt.Errorf("partition %v: %w", c.Partition, err)
 	}
 	to, fresh := c.target(next, a)
+	to.Pinned = c.Pinned
 	if slices.Equal(to.Replicas, a.Replicas) {
+		if a.Pinned != c.Pinned {
+			a.Pinned = c.Pinned
+			next.assign(c.Partition, a)
+		}
 		return Result{Topic: next.Topics.At(c.Partition.Topic)}, nil
 	}
 	switch returned := fresh == 0 && !slices.ContainsFunc(a.Leaving, to.leaves); {
@@ -170,7 +181,7 @@ func (c Assign) check(s *State, a Assignment) error {
 	if c.If != AnyVersion && c.If != a.Version {
 		return fmt.Errorf("assigned at %d, not at %d; look again: %w", a.Version, c.If, ErrAssignmentChanged)
 	}
-	if err := s.takes(c.Nodes, a.All(), ErrInvalidAssignment); err != nil {
+	if err := s.takes(c.Nodes, a.All(), ErrInvalidAssignment, c.Pinned); err != nil {
 		return err
 	}
 	for i, r := range c.Replace {

@@ -40,6 +40,7 @@ import (
 //	24 CreateTopic      as kind 7, for a topic that inherits the default retention
 //	25 AlterSettings    scope u8 | name string | settings | unset: as in kind 6
 //	26 AdvertiseKafka   node u64 | listener | setup
+//	28 (pinned)         kind u8: 7, 8, 17 or 24 | the body of that kind, for a command with Pinned set
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -86,8 +87,9 @@ const (
 	kindCreateInheriting commandKind = 24
 	kindAlterSettings    commandKind = 25
 	kindAdvertiseKafka   commandKind = 26
+	kindPinned           commandKind = 28
 
-	newestKind = kindAdvertiseKafka
+	newestKind = kindPinned
 )
 
 // since tells with which feature level a kind of command came: a program that does not know the level does not know the kind. Until the
@@ -135,6 +137,9 @@ func (c Enlist) kind() commandKind {
 
 // Encode returns a command's bytes: equal commands have equal bytes.
 func Encode(c Command) []byte {
+	if storedKind(c) == kindPinned {
+		return c.encode([]byte{commandVersion, byte(kindPinned), byte(c.kind())})
+	}
 	return c.encode([]byte{commandVersion, byte(c.kind())})
 }
 
@@ -178,6 +183,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		c.Placements = r.placements()
 		c.At, c.InheritsRetention = id.Timestamp(r.varint()), kind == kindCreateInheriting
 		return c
+	case kindPinned:
+		return decodePinned(r)
 	case kindAlterSettings:
 		return decodeAlterSettings(r)
 	case kindCreateTopicOld:

@@ -102,6 +102,9 @@ var golden = []struct {
 		AlterSettings{Scope: ScopeGroup, Name: "g", Set: map[string]string{"a": "1"}, Unset: []string{"b"}},
 		"0119" + "03" + "0167" + "01" + "0161" + "0131" + "01" + "0162",
 	},
+	{Assign{Partition: id.Partition{Topic: 1}, If: 4, Pinned: true}, "011c" + "080100" + "00" + "00" + "08"},
+	{AddPartitions{Topic: 16, Partitions: 1, Pinned: true}, "011c" + "11100200"},
+	{CreateTopic{Name: "a", Partitions: 1, At: -1, InheritsRetention: true, Pinned: true}, "011c" + "18" + "0161" + "02" + "00" + "00" + "01"},
 }
 
 func TestCommandBytes(t *testing.T) {

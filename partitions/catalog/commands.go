@@ -51,6 +51,8 @@ type CreateTopic struct {
 	At         id.Timestamp
 	// InheritsRetention becomes Topic.InheritsRetention. It needs KafkaParity.
 	InheritsRetention bool
+	// Pinned becomes Assignment.Pinned, and allows one node fewer than the setting replicas.
+	Pinned bool
 }
 
 // DeleteTopic is a command: the topic of that id is no more. Its name is free at once; its replicas become Doomed.
@@ -142,10 +144,10 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 	if len(c.Placements) != int(c.Partitions) {
 		return Result{}, fmt.Errorf("topic %q: placements for %d partitions of %d: %w", c.Name, len(c.Placements), c.Partitions, ErrInvalidCommand)
 	}
-	if err := next.placeable(c.Name, 0, c.Placements, wantedReplicas(settings)); err != nil {
+	if err := next.placeable(c.Name, 0, c.Placements, wantedReplicas(settings), c.Pinned); err != nil {
 		return Result{}, err
 	}
-	t, err := c.topic(next, settings, next.found(c.Placements))
+	t, err := c.topic(next, settings, next.found(c.Placements, c.Pinned))
 	if err != nil {
 		return Result{}, err
 	}
@@ -182,27 +184,27 @@ func (c CreateTopic) topic(s *State, settings map[string]string, assignments []A
 }
 
 // found makes the assignments of new partitions.
-func (s *State) found(placements [][]id.Node) []Assignment {
+func (s *State) found(placements [][]id.Node, pinned bool) []Assignment {
 	all := make([]Assignment, len(placements))
 	for i, nodes := range placements {
 		own := make([]partitions.Placed, len(nodes))
 		for j, n := range nodes {
 			own[j] = s.place(n)
 		}
-		all[i] = Assignment{Founders: own, Replicas: own, Version: s.Version, Settled: s.Version}
+		all[i] = Assignment{Founders: own, Replicas: own, Version: s.Version, Settled: s.Version, Pinned: pinned}
 	}
 	return all
 }
 
 // placeable checks the placements of new partitions, which are numbered from first on; wanted is the number of replicas that was chosen,
 // or 0.
-func (s *State) placeable(topic id.Topic, first int, placements [][]id.Node, wanted int) error {
+func (s *State) placeable(topic id.Topic, first int, placements [][]id.Node, wanted int, pinned bool) error {
 	for i, nodes := range placements {
 		// Whoever chose a broker that drains by now chooses again.
-		if err := s.takes(nodes, nil, partitions.ErrNotReady); err != nil {
+		if err := s.takes(nodes, nil, partitions.ErrNotReady, pinned); err != nil {
 			return fmt.Errorf("topic %q, partition %d: %w", topic, first+i, err)
 		}
-		if wanted != 0 && len(nodes) != wanted {
+		if wanted != 0 && len(nodes)|1 != wanted {
 			return fmt.Errorf("topic %q, partition %d: %d nodes for %d replicas: %w", topic, first+i, len(nodes), wanted, ErrInvalidAssignment)
 		}
 	}

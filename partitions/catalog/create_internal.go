@@ -33,10 +33,10 @@ func (c CreateInternal) apply(next *State) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if err := next.placeable(c.Name, 0, c.Placements, wantedReplicas(settings)); err != nil {
+	if err := next.placeable(c.Name, 0, c.Placements, wantedReplicas(settings), false); err != nil {
 		return Result{}, err
 	}
-	t := &Topic{ID: c.Topic, Name: c.Name, Created: c.At, Settings: settings, Partitions: next.found(c.Placements)}
+	t := &Topic{ID: c.Topic, Name: c.Name, Created: c.At, Settings: settings, Partitions: next.found(c.Placements, false)}
 	next.add(t)
 	return Result{Topic: t}, nil
 }

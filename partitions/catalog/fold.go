@@ -92,7 +92,7 @@ func (f *Fold) apply(at id.Offset, r readCommand) Result {
 	next := f.state.branch()
 	next.Version = at
 	result, err := Result{}, error(nil)
-	if kind := r.command.kind(); kind != kindRaise {
+	if kind := storedKind(r.command); kind != kindRaise {
 		err = next.needs(kind.since(), fmt.Sprintf("command of kind %d", kind))
 	}
 	if err == nil {

@@ -19,7 +19,7 @@ import (
 //	topic       id uvarint | name string | created varint | level uvarint | inherits retention u8 | legacy policy u8
 //	            | settings | partitions: uvarint n, n × assignment
 //	assignment  founders | replicas | leaving | ruined: uvarint n, n × uvarint replica | version varint | settled varint
-//	            | recoveries: uvarint n, n × recovery | fresh uvarint
+//	            | recoveries: uvarint n, n × recovery | fresh uvarint | pinned u8, from format 8 on
 //	            founders, replicas, leaving: uvarint n, n × placed
 //	recovery    at varint | survivor placed | heir uvarint | given up: uvarint n, n × placed | version varint
 //	doomed      uvarint n, n × (partition | placed), replicas ascending
@@ -141,6 +141,9 @@ func (t *Topic) encode(b []byte, format byte) []byte {
 		if format >= snapshotFormatFresh {
 			b = binary.AppendUvarint(b, uint64(a.Fresh))
 		}
+		if format >= snapshotFormatParity {
+			b = appendBool(b, a.Pinned)
+		}
 	}
 	return b
 }
@@ -252,6 +255,9 @@ func decodeTopic(r *reader, format byte) *Topic {
 		}
 		if format >= snapshotFormatFresh {
 			a.Fresh = id.Replica(r.uvarint())
+		}
+		if format >= snapshotFormatParity {
+			a.Pinned = r.bool()
 		}
 		return a
 	})
