@@ -96,7 +96,7 @@ var house = []room{
 		rooms: []string{"cmd/troupe/accesslog", "cmd/troupe/bench", "cmd/troupe/bench/experiment", "cmd/troupe/broker", "cmd/troupe/charset", "cmd/troupe/config", "cmd/troupe/health", "cmd/troupe/local", "cmd/troupe/login",
 			"cmd/troupe/rules", "cmd/troupe/terminal", "actors", "actors/remote", "gateway/client", "gateway/protocol", "partitions", "partitions/batch", "partitions/catalog",
 			"partitions/id", "wal"},
-		doors: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}, tests: []string{"cmd/released", "simulation/leaks", "github.com/twmb/franz-go", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},
+		doors: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}, tests: []string{"cmd/released", "cmd/released/kafkaview", "simulation/leaks", "github.com/twmb/franz-go", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},
 	{folder: "cmd/troupe/accesslog", banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/bench", rooms: []string{"gateway/client", "gateway/protocol", "partitions/batch", "partitions/id"},
 		doors: []string{"github.com/HdrHistogram/hdrhistogram-go", "github.com/dustin/go-humanize", "github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys/unix"},
@@ -132,6 +132,9 @@ var house = []room{
 	{folder: "cmd/peers", rooms: []string{"cmd/troupe/bench", "simulation/real"},
 		doors: []string{"github.com/nats-io/nats.go", "github.com/HdrHistogram/hdrhistogram-go"}},
 	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config"}, everyRoom...), banned: []string{"net"}},
+	{folder: "cmd/released/directories", rooms: []string{"cmd/released", "cmd/released/kafkaview"},
+		doors: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},
+	{folder: "cmd/released/kafkaview", doors: []string{"github.com/twmb/franz-go"}},
 	{folder: "cmd/architecture", banned: []string{"net"}},
 }
 

@@ -19,8 +19,10 @@ type Release string
 const (
 	// Oldest is the first whose programs and data directories have to work with today's.
 	Oldest Release = "e8a7c6d698b3745249ea2f06e39ea6248c78fd52"
-	// Last is the one before today's, and the first with packages.
-	Last Release = "128eeb90ae718cfed6047dc0330a1e2b5281a0dc"
+	// FirstWithUsers is the first with users, rules and packages.
+	FirstWithUsers Release = "128eeb90ae718cfed6047dc0330a1e2b5281a0dc"
+	// Last is the one before today's.
+	Last Release = "f0e248d37076bb416b2f74e402afa98113c9d97e"
 )
 
 // ErrAbsent says that the repository's history does not reach back to a release: it is a shallow clone, or none. Tests skip with it.

@@ -11,12 +11,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/cmd/released"
+	"troupe/cmd/released/kafkaview"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -95,6 +98,78 @@ func TestReleasedUsers(t *testing.T) {
 	}
 }
 
+// TestReleasedPolicies starts today's brokers on what the last release has left with users, groups and every kind of cleanup.policy.
+// Before the feature level rises, after it, and after a restart, both ports describe all of it as that release did, and retention has
+// deleted nothing.
+func TestReleasedPolicies(t *testing.T) {
+	t.Parallel()
+	for name, count := range map[string]int{"policies-one": 1, "policies-three": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			directory, archives := t.TempDir(), filepath.Join("..", "released", "directories")
+			unpack(t, filepath.Join(archives, name+".tar.gz"), directory)
+			written, err := os.ReadFile(filepath.Join(archives, name+".txt"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			login := []string{"--user", "ann", "--password-file", filepath.Join(directory, "ann")}
+			holds := []bool{false, false} // whether the feature level is held, for each start
+			if count > 1 {
+				holds = []bool{true}
+			}
+			for start, hold := range holds {
+				var kafka []string
+				brokers := inheritWith(t, directory, count, login, func() []string {
+					kafka = append(kafka, freeAddress(t))
+					return []string{"--kafka", kafka[len(kafka)-1], "--set", fmt.Sprint("cluster.hold_feature_level=", hold)}
+				})
+				at := append([]string{"--broker", brokers[0].Gateway}, login...)
+				if !hold {
+					awaitOutput(t, fmt.Sprintf("\nfeature level %d\n", catalog.NewestLevel), at, "cluster", "status")
+				}
+				awaitRetention(t, at)
+				view, err := kafkaview.Report(t.Context(), kafka[0], "ann", "correct horse")
+				if err != nil {
+					t.Fatal(err)
+				}
+				now := account(t, brokers[0].Gateway, login...) + users(t, brokers[0].Gateway, login...) + view
+				if diff := cmp.Diff(strings.Split(string(written), "\n"), strings.Split(now, "\n")); diff != "" {
+					t.Fatalf("start %d (-then +now):\n%s", start+1, diff)
+				}
+				for _, b := range brokers {
+					b.Kill()
+				}
+			}
+		})
+	}
+}
+
+// awaitRetention returns once retention has run: it has deleted the record of a topic that keeps nothing.
+func awaitRetention(t *testing.T, at []string) {
+	t.Helper()
+	must(t, "", append([]string{"topic", "create", "fleeting", "--set", "retention.ms=1"}, at...)...)
+	must(t, "gone\n", append([]string{"produce", "fleeting"}, at...)...)
+	awaitOutput(t, `"log_start": 1`, at, "topic", "describe", "fleeting", "--output", "json")
+	must(t, "", append([]string{"topic", "delete", "fleeting"}, at...)...)
+}
+
+// awaitOutput repeats a command until it prints a text.
+func awaitOutput(t *testing.T, want string, at []string, arguments ...string) {
+	t.Helper()
+	poll, deadline := time.Tick(100*time.Millisecond), time.After(testPatience)
+	for {
+		r := troupe(t, "", slices.Concat(arguments, at)...)
+		if strings.Contains(r.out, want) {
+			return
+		}
+		select {
+		case <-poll:
+		case <-deadline:
+			t.Fatalf("troupe %s does not print %q: %s%s", arguments, want, r.out, r.problems)
+		}
+	}
+}
+
 // unpack writes a compressed archive's files into a directory.
 func unpack(t *testing.T, archive, directory string) {
 	t.Helper()
@@ -115,6 +190,12 @@ func unpack(t *testing.T, archive, directory string) {
 // inherit starts a broker on each data directory, all at new addresses, and returns when they are a healthy cluster.
 func inherit(t *testing.T, directory string, count int, login ...string) []*local.Process {
 	t.Helper()
+	return inheritWith(t, directory, count, login, func() []string { return nil })
+}
+
+// inheritWith is inherit with more flags. flags is called once for each broker, in order.
+func inheritWith(t *testing.T, directory string, count int, login []string, flags func() []string) []*local.Process {
+	t.Helper()
 	var gossip []string
 	for range count {
 		gossip = append(gossip, freeAddress(t))
@@ -122,8 +203,8 @@ func inherit(t *testing.T, directory string, count int, login ...string) []*loca
 	brokers := make([]*local.Process, count)
 	var starting sync.WaitGroup
 	for i := range brokers { // at once: one alone has no quorum to get ready with
+		more := append(flags(), "--gossip", gossip[i])
 		starting.Go(func() {
-			more := []string{"--gossip", gossip[i]}
 			if count > 1 {
 				more = append(more, "--join", strings.Join(gossip, ","))
 			}

@@ -24,6 +24,7 @@ type cluster struct {
 	told      *bytes.Buffer // every command
 	processes []*exec.Cmd
 	more      []string // of the brokers' command lines
+	kafka     bool     // the brokers serve Kafka clients
 	login     []string // with each command, once there are users
 }
 
@@ -32,8 +33,11 @@ type line struct{ in, words string }
 
 func (c *cluster) data(i int) string { return filepath.Join(c.directory, fmt.Sprint(i+1), "data") }
 
-// address is where a broker listens: for clients, brokers and gossip on ports one after the other.
+// address is where a broker listens: for clients, brokers, gossip and Kafka clients on ports one after the other.
 func address(i, port int) string { return fmt.Sprintf("127.83.0.%d:%d", i+1, 9642+port) }
+
+// kafkaPort is the Kafka port's number for address.
+const kafkaPort = 3
 
 // tell writes a command into the transcript.
 func (c *cluster) tell(in string, arguments []string) {
@@ -53,6 +57,9 @@ func (c *cluster) start() error {
 	for i := range c.processes {
 		arguments := []string{"serve", "--data", c.data(i), "--gateway", address(i, 0), "--peer", address(i, 1), "--gossip", address(i, 2), "--http", ""}
 		arguments = append(arguments, c.more...)
+		if c.kafka {
+			arguments = append(arguments, "--kafka", address(i, kafkaPort))
+		}
 		if len(seeds) > 1 {
 			arguments = append(arguments, "--join", strings.Join(seeds, ","), "--bootstrap-expect", fmt.Sprint(len(seeds)))
 		}
@@ -70,8 +77,10 @@ func (c *cluster) start() error {
 		said, err := c.run("", "cluster", "nodes", "--output", "json")
 		switch {
 		case err == nil && strings.Count(said, `"state": "active"`) == len(seeds): // enlisted, which healthy does not say
-			_, err := c.run("", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", "60s")
-			return err
+			said, err = c.run("", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", "60s")
+			if err != nil || !c.kafka || strings.Contains(said, "\nfeature level 3\n") { // groups and users need it
+				return err
+			}
 		case time.Now().After(deadline) || c.ctx.Err() != nil:
 			return fmt.Errorf("the brokers do not become a cluster: %s: %w", said, err)
 		}
