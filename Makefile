@@ -111,8 +111,9 @@ torture-briefly:
 growth: build ## real brokers grow from 3 to 5 and shrink to 3 under load: nothing lost or doubled, replicas and leaders even
 	bin/troupe-sim --growth
 
-upgrade: build ## brokers of the released commit are replaced by today's one by one under load, three times: nothing lost or doubled, and the feature level rises
+upgrade: build ## brokers of the oldest release, then of the last, are replaced by today's one by one under load: nothing lost or doubled, and the feature level rises
 	bin/troupe-sim --upgrade
+	bin/troupe-sim --upgrade --from-last
 
 bench: ## run the Go benchmarks with allocations; BENCH=regexp chooses
 	go test -run '^$$' -bench '$(BENCH)' -benchmem ./...

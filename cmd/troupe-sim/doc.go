@@ -13,6 +13,7 @@
 //	troupe-sim --scenario list           what may stand in it
 //	troupe-sim --real 20                 the same idea against broker processes: see package real
 //	troupe-sim --upgrade                 the released program is replaced by today's, under load
+//	troupe-sim --upgrade --from-last     the same from the last release, not the oldest
 //	troupe-sim --study failover --seeds 1000 --nodes 3
 //
 // Many seeds are shared by as many processes as there are processors (--jobs), since one process runs one simulation at a time.

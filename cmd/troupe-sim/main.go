@@ -33,6 +33,7 @@ type flags struct {
 	growth           bool
 	upgrade          bool
 	released         bool
+	fromLast         bool
 	faults           string
 	only             string
 	operations       string
@@ -130,8 +131,9 @@ func (f *flags) declare(c *cobra.Command) {
 	_ = c.Flags().MarkHidden(workerFlag)
 	c.Flags().Float64Var(&f.real, "real", 0, "torture real broker processes for so many `MINUTES` instead; without --seed, with a new one")
 	c.Flags().BoolVar(&f.growth, "growth", false, "have a cluster of real broker processes grow from 3 to 5 and shrink to 3 under load instead")
-	c.Flags().BoolVar(&f.upgrade, "upgrade", false, "have the released program of real broker processes replaced by today's under load instead, one by one, three times")
+	c.Flags().BoolVar(&f.upgrade, "upgrade", false, "have the released program of real broker processes replaced by today's under load instead, one by one, and back and forth")
 	c.Flags().BoolVar(&f.released, "released", false, "with --real and --growth: brokers of the released program and of today's together, each changing to the other whenever it starts")
+	c.Flags().BoolVar(&f.fromLast, "from-last", false, "with --upgrade and --released: the released program is the last release's, not the oldest's")
 	c.Flags().StringVar(&f.program, "troupe", "", "the broker's program for --real, --growth and --upgrade (default: troupe beside this one)")
 	c.Flags().BoolVar(&f.loopback, "loopback", false, "with --real, --growth and --upgrade: no network namespaces, and no cuts, even where they are permitted")
 }

@@ -46,8 +46,12 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	context.AfterFunc(ctx, stop) // the second signal ends the process, and its brokers with it
 	if f.upgrade || f.released {
+		release := released.Oldest
+		if c.FromLast = f.fromLast; f.fromLast {
+			release = released.Last
+		}
 		var err error
-		if c.Released, err = released.Oldest.Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade {
+		if c.Released, err = release.Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade {
 			fmt.Fprintf(p.out, "skipped    no upgrade was tried: %v\n", err) // a shallow clone is no reason to fail
 			return nil
 		} else if err != nil {

@@ -32,7 +32,7 @@ const (
 func Grow(ctx context.Context, c Config) (*Report, error) {
 	s := shape{again: "--growth", places: grown, partitions: 60, rate: 2000, filling: 2000}
 	if c.Released != "" {
-		s.again, s.programs = s.again+" --released", c.both()
+		s.again, s.programs = s.again+" --released"+c.fromFlag(), c.both()
 	}
 	return c.run(ctx, s, (*run).grow)
 }

@@ -28,6 +28,8 @@ type Config struct {
 	// Released is that of the release before. Upgrade needs it; with it, Run and Grow begin with brokers of both, which change from one
 	// to the other at each start. "" for none.
 	Released string
+	// FromLast says that Released is the last release, which has a Kafka port, groups and retention.
+	FromLast bool
 	// Loopback keeps all brokers on loopback, where links cannot be cut, even if namespaces are permitted.
 	Loopback bool
 	// Trace takes a line for each thing that is done; nil: nobody looks.
@@ -94,7 +96,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 		happens, s.rate = (*run).show, min(s.rate, observedRate)
 	}
 	if c.Released != "" {
-		s.again, s.programs = s.again+" --released", c.both()
+		s.again, s.programs = s.again+" --released"+c.fromFlag(), c.both()
 	}
 	return c.run(ctx, s, happens)
 }
@@ -104,9 +106,25 @@ func (c Config) today(more ...string) program {
 	return program{path: c.Binary, arguments: append([]string{"--kafka", ""}, more...)}
 }
 
+// released is the released program. It has no Kafka port either.
+func (c Config) released() program {
+	if c.FromLast {
+		return program{path: c.Released, arguments: []string{"--kafka", ""}}
+	}
+	return program{path: c.Released}
+}
+
+// fromFlag is what a command line needs to run the same released program.
+func (c Config) fromFlag() string {
+	if c.FromLast {
+		return " --from-last"
+	}
+	return ""
+}
+
 // both are the programs of a cluster that is half upgraded.
 func (c Config) both() []program {
-	return []program{c.today(keepsWayBack...), {path: c.Released}}
+	return []program{c.today(keepsWayBack...), c.released()}
 }
 
 // run runs brokers under load, has happens do something to them, heals, reads and judges.

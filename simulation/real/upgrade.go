@@ -8,17 +8,24 @@ import (
 	"time"
 
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
-// upgrades is how often the released program is replaced, with a way back in between.
-const upgrades = 3
+// upgrades returns how often the released program is replaced, with a way back in between.
+func (c Config) upgrades() int {
+	if c.FromLast {
+		return 2
+	}
+	return 3
+}
 
 // Upgrade runs three brokers of the released program under load, and replaces them one by one by today's over the same data, as an
 // operator does: the next one's turn comes when the cluster says that it is healthy. Then it takes the same way back, and forth
-// again, three times in all; in the end it gives up the way back, and the feature level rises. While both programs are there, commands
+// again; in the end it gives up the way back, the feature level rises, and the released commands read a large batch.
+// While both programs are there, commands
 // of both talk with brokers of both, and all the time a produce and a consume of the program that goes run on. Nothing may be lost or doubled by it. Config's length is that of the calm before the first.
 func Upgrade(ctx context.Context, c Config) (*Report, error) {
-	s := shape{again: "--upgrade", places: brokers, partitions: 12, rate: 1000, filling: 500, programs: []program{{path: c.Released}}}
+	s := shape{again: "--upgrade" + c.fromFlag(), places: brokers, partitions: 12, rate: 1000, filling: 500, programs: []program{c.released()}}
 	return c.run(ctx, s, (*run).upgrade)
 }
 
@@ -26,21 +33,35 @@ func Upgrade(ctx context.Context, c Config) (*Report, error) {
 func (r *run) upgrade(ctx context.Context) {
 	released, today := r.shape.programs[0], r.config.today(keepsWayBack...)
 	parts := []part{{"released", (*run).wait}}
-	for n := range upgrades {
+	if r.config.FromLast {
+		parts = append(parts, part{"keep", (*run).writeKept})
+	}
+	for n := range r.config.upgrades() {
 		if n > 0 {
 			parts = append(parts, part{fmt.Sprintf("back %d", n), relayed(today, replacing(released))})
 		}
 		parts = append(parts, part{fmt.Sprintf("upgrade %d", n+1), relayed(released, replacing(today, (*run).converse))})
 	}
-	r.pass(ctx, append(parts, part{"let go", replacing(r.config.today())}, part{"raised", (*run).raised}))
+	parts = append(parts, part{"held", (*run).refuseLarge}, part{"let go", replacing(r.config.today())}, part{"raised", (*run).raised},
+		part{"large", (*run).readLarge})
+	if r.config.FromLast {
+		parts = append(parts, part{"kept", (*run).readKept})
+	}
+	r.pass(ctx, parts)
 }
 
 // keepsWayBack keeps the way back to an earlier program open.
 var keepsWayBack = []string{"--set", "cluster.hold_feature_level=true"}
 
 // raised returns when every broker knows that the feature level has risen: nobody holds it any more.
-func (r *run) raised(ctx context.Context) error {
-	want := fmt.Sprintf("\nfeature level %d\n", catalog.NewestLevel)
+func (r *run) raised(ctx context.Context) error { return r.awaitLevel(ctx, catalog.NewestLevel) }
+
+// lastReleaseLevel is the highest feature level that the last release knows.
+const lastReleaseLevel = catalog.Access
+
+// awaitLevel returns when every broker knows that the cluster is at a feature level.
+func (r *run) awaitLevel(ctx context.Context, level id.Level) error {
+	want := fmt.Sprintf("\nfeature level %d\n", level)
 	ctx, cancel := context.WithTimeout(ctx, settlePatience)
 	defer cancel()
 	for _, b := range r.brokers {
@@ -87,7 +108,7 @@ func replacing(p program, between ...func(*run, context.Context) error) func(*ru
 	}
 }
 
-// large is a line of nearly as many bytes as a batch can have.
+// large is a line of nearly as many bytes as a batch can have below feature level 4.
 var large = strings.Repeat("0123456789abcde ", 260_000)[:260_000*16-1] + "\n"
 
 // conversation is what an operator types, and a part of what has to be answered. TOPIC is one that is there for this alone.

@@ -1,0 +1,84 @@
+package real
+
+import (
+	"context"
+	"fmt"
+	"strings"
+)
+
+// step is a command line, its input, and a part of what it must print.
+type step struct{ line, in, want string }
+
+// script runs commands of a program, which ask one broker.
+func (r *run) script(ctx context.Context, path string, b *broker, steps ...step) error {
+	for _, s := range steps {
+		said, err := r.command(ctx, program{path: path}, s.in, []string{b.gateway}, s.line)
+		if err != nil {
+			return err
+		}
+		if !strings.Contains(said, s.want) {
+			return fmt.Errorf("`%s` of %s, asked of %s, prints %.2000q, without %.2000q", s.line, path, b.name, said, s.want)
+		}
+	}
+	return nil
+}
+
+// keptTopics are created by the last release, with these settings. The largest retention.bytes is
+// how it marks a topic with cleanup.policy=compact.
+var keptTopics = []struct{ name, settings string }{
+	{"kept-compact", "--set retention.bytes=9223372036854775807"},
+	{"kept-both", "--set retention.bytes=9223372036854775807 --set retention.ms=7d"},
+	{"kept-size", "--set retention.bytes=1KiB"},
+}
+
+// writeKept has the last release write what readKept looks for: records under each kind of retention, and
+// the offsets of a group.
+func (r *run) writeKept(ctx context.Context) error {
+	if err := r.awaitLevel(ctx, lastReleaseLevel); err != nil {
+		return err
+	}
+	for _, t := range keptTopics {
+		err := r.script(ctx, r.config.Released, r.brokers[0],
+			step{line: "topic create " + t.name + " --replicas 3 " + t.settings},
+			step{line: "produce " + t.name + " --key-delimiter :", in: "k:1\nk:2\nk:3\n"},
+			step{line: "consume " + t.name + " --group readers-of-" + t.name + " --from start -n 2", want: "1\n2\n"})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readKept checks after the upgrade that all records are there, and that the groups continue.
+func (r *run) readKept(ctx context.Context) error {
+	for _, t := range keptTopics {
+		err := r.script(ctx, r.config.Binary, r.brokers[1],
+			step{line: "consume " + t.name + " --until end", want: "1\n2\n3\n"},
+			step{line: "consume " + t.name + " --group readers-of-" + t.name + " --from start -n 1", want: "3\n"})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const createLarge = "topic create large --replicas 3 --set max.message.bytes=33MiB"
+
+// refuseLarge checks that large batches are not allowed while the way back is open.
+func (r *run) refuseLarge(ctx context.Context) error {
+	_, err := r.command(ctx, program{path: r.config.Binary}, "", r.gateways(), createLarge)
+	if err == nil || !strings.Contains(err.Error(), "feature level") {
+		return fmt.Errorf("`%s` must be refused for the feature level: %w", createLarge, err)
+	}
+	return nil
+}
+
+// readLarge writes a record of 32 MiB, and reads it with the released program.
+func (r *run) readLarge(ctx context.Context) error {
+	line := strings.Repeat("0123456789abcde ", 2<<20) + "\n"
+	if err := r.script(ctx, r.config.Binary, r.brokers[0], step{line: createLarge}, step{line: "produce large", in: line}); err != nil {
+		return err
+	}
+	return r.script(ctx, r.config.Released, r.brokers[1],
+		step{line: "consume large --until end", want: line}, step{line: "topic delete large"})
+}
