@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -142,6 +143,9 @@ func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.Al
 	}
 	if len(command.Set)+len(command.Unset) > 0 {
 		err = command.Check(seen.State)
+	}
+	if a.of == kmsg.ConfigResourceTypeBroker && errors.Is(err, catalog.ErrInvalidSetting) {
+		err = fmt.Errorf("%w: %w", err, errInvalidRequest) // Kafka's code for an invalid broker setting
 	}
 	return command, err
 }

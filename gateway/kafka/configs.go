@@ -185,7 +185,7 @@ func groupConfigs(state *catalog.State, group string) (all []config) {
 	for _, setting := range catalog.ScopeGroup.Settings() {
 		o := config{Setting: setting}
 		o.fromStored(kmsg.ConfigSourceGroupConfig, o.Name, state.GroupSettings.At(group))
-		o.from(kmsg.ConfigSourceDefaultConfig, o.Name, o.Default)
+		o.from(kmsg.ConfigSourceDefaultConfig, "group."+o.Name, o.Default)
 		all = append(all, o)
 	}
 	return all
@@ -223,6 +223,9 @@ func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config
 		all = append(all, o)
 	}
 	static("auto.create.topics.enable", strconv.FormatBool(s.creates), "kafka.create_topics of `troupe config show`", catalog.TypeBoolean)
+	if s.creates {
+		all[len(all)-1].sources[0].Source = kmsg.ConfigSourceDefaultConfig
+	}
 	static("broker.id", name, "the number by which Kafka's clients know this broker", catalog.TypeInt)
 	static("node.id", name, "the same as broker.id", catalog.TypeInt)
 	slices.SortFunc(all, func(a, b config) int { return cmp.Compare(a.Name, b.Name) })

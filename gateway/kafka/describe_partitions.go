@@ -54,7 +54,11 @@ func (s *Session) partitionsPage(c *call, r *kmsg.DescribeTopicPartitionsRequest
 		}
 		t, err := seen.Resolve(name, 0)
 		if err != nil {
-			resp.Topics = append(resp.Topics, undescribed(name, c.missingTopicCode(seen, name, err)))
+			missing := undescribed(name, c.missingTopicCode(seen, name, err))
+			if !errors.Is(err, access.ErrNotAuthorized) {
+				missing.AuthorizedOperations = s.topicOperations(name)
+			}
+			resp.Topics = append(resp.Topics, missing)
 			continue
 		}
 		first := 0

@@ -95,7 +95,7 @@ func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRe
 		if p.request.Acks == 0 {
 			p.endWith(err)
 		}
-		p.refuse(told, code, err)
+		p.refuseBatch(topic, told, code, err)
 		return
 	}
 	next := p.batch(id.Partition{Topic: topic.ID, Number: asked.Partition}, asked.Records, header)
@@ -141,8 +141,10 @@ func (p *produced) refuse(told *kmsg.ProduceResponseTopicPartition, code int16, 
 	sentence := err.Error()
 	told.ErrorCode, told.ErrorMessage = code, &sentence
 	if times := (*exchange.TimesError)(nil); errors.As(err, &times) {
-		for _, record := range times.Records { // clients take the sentence above for each
-			told.ErrorRecords = append(told.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{RelativeOffset: record})
+		for _, record := range times.Records {
+			told.ErrorRecords = append(told.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{
+				RelativeOffset: record, ErrorMessage: new("the timestamp is outside the range that the topic accepts"),
+			})
 		}
 	}
 	p.all.Done()
@@ -167,6 +169,7 @@ func (s *Session) admit(c *call, r *kmsg.ProduceRequest, topic *catalog.Topic, e
 	}
 	settings := topic.Effective()
 	limits := s.terms.Limits.Batches(settings.MaxBatchBytes)
+	batch.ClearBrokerAttributes(asked.Records)
 	header, err := s.terms.Shared.Inflate.Admit(asked.Records, limits)
 	if err != nil {
 		if newest := (*batch.NewestError)(nil); errors.As(err, &newest) {
@@ -177,5 +180,5 @@ func (s *Session) admit(c *call, r *kmsg.ProduceRequest, topic *catalog.Topic, e
 	if err == nil {
 		err = s.terms.Shared.Inflate.CheckTimes(asked.Records, header.MaxTimestamp, s.terms.Broker.Now().Time, settings, limits)
 	}
-	return header, c.code(err), err
+	return header, malformedCode(c.code(err), err, asked.Records), err
 }

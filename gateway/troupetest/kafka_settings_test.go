@@ -38,7 +38,7 @@ func TestClusterDefaults(t *testing.T) {
 	if err := setConfig(l, kmsg.ConfigResourceTypeGroupConfig, "g", "consumer.session.timeout.ms", "50000"); err != nil {
 		t.Fatal(err)
 	}
-	if err := setConfig(l, kmsg.ConfigResourceTypeBroker, "", "num.partitions", "0"); err != kerr.InvalidConfig {
+	if err := setConfig(l, kmsg.ConfigResourceTypeBroker, "", "num.partitions", "0"); err != kerr.InvalidRequest {
 		t.Errorf("num.partitions=0: %v", err)
 	}
 	err := c.ProduceSync(t.Context(), &client.Record{Topic: "native", Value: make([]byte, 3000)})
