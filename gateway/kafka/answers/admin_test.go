@@ -19,6 +19,10 @@ func adminScene() scene {
 		{"an unknown partition", span(0, 2), describeQuorum(metadataLog, 1)},
 		{"another topic", span(0, 2), describeQuorum("orders", 0)},
 
+		{"an unknown feature", span(0, 2), updateFeature("colour", 1)},
+		{"a feature at its level", span(0, 2), updateFeature("group.version", 1)},
+		{"a level that is too high", span(0, 2), updateFeature("group.version", 99)},
+
 		{"a partition with a producer", v0, describeProducers("orders", 0)},
 		{"a partition without producers", v0, describeProducers("orders", 1)},
 		{"an unknown partition", v0, describeProducers("orders", 7)},
@@ -62,6 +66,13 @@ func describeQuorum(topic string, partition int32) *kmsg.DescribeQuorumRequest {
 	return &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{
 		{Topic: topic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: partition}}},
 	}}
+}
+
+func updateFeature(name string, level int16) *kmsg.UpdateFeaturesRequest {
+	const upgrade = 1
+	req := kmsg.NewPtrUpdateFeaturesRequest()
+	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: name, MaxVersionLevel: level, UpgradeType: upgrade}}
+	return req
 }
 
 func describeProducers(topic string, partition int32) *kmsg.DescribeProducersRequest {

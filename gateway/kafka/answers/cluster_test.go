@@ -44,8 +44,9 @@ func (b *broker) coordinate() {
 			b.until("coordinators", func() bool { return b.must(r).(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 		}
 	}
-	b.awaitGroup("g")
-	b.awaitGroup("h")
+	for _, group := range []string{"g", "h", "c", "refused"} {
+		b.awaitGroup(group)
+	}
 }
 
 // awaitGroup waits until the coordinator of a group has loaded its state.

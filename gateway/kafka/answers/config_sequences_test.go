@@ -11,17 +11,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// topicValuesSuite sets each topic setting to each of its values and reads it back.
-func topicValuesSuite() suite {
-	s := suite{name: "topic-values", setUp: createConfigTopics}
-	for _, setting := range topicSettings {
-		res := &resource{kind: ofTopic, name: "values"}
-		steps := []step{res.reset()}
-		for _, value := range slices.Concat(setting.valid, setting.invalid, setting.special) {
-			steps = append(steps, res.alter(false, setting.name, value))
+// valuesSuite sets each setting of a topic and of a group to each of its values and reads it back.
+func valuesSuite() suite {
+	s := suite{name: "config-values", setUp: createConfigTopics}
+	sweep := func(kind kmsg.ConfigResourceType, settings []setting) {
+		for _, setting := range settings {
+			res := &resource{kind: kind, name: "values"}
+			steps := []step{res.reset(), res.synonyms(setting.name)}
+			for _, value := range slices.Concat(setting.valid, setting.invalid, setting.special) {
+				steps = append(steps, res.alter(false, setting.name, value))
+			}
+			s.sequences = append(s.sequences, sequence{setting.name, steps})
 		}
-		s.sequences = append(s.sequences, sequence{setting.name, steps})
 	}
+	sweep(ofTopic, topicSettings)
+	sweep(ofGroup, groupSettings)
 	return s
 }
 
@@ -73,9 +77,8 @@ func randomDefaultsSuite() suite {
 }
 
 func randomGroupConfigsSuite() suite {
-	setUp := func(b *broker) { createConfigTopics(b); b.coordinate() }
-	return suite{name: "random-group-configs", setUp: setUp, sequences: seeded(5, func(seed int, r *rand.Rand) []step {
-		res := &resource{kind: kmsg.ConfigResourceTypeGroupConfig, name: fmt.Sprint("configured-", seed)}
+	return suite{name: "random-group-configs", setUp: createConfigTopics, sequences: seeded(5, func(seed int, r *rand.Rand) []step {
+		res := &resource{kind: ofGroup, name: fmt.Sprint("configured-", seed)}
 		steps := []step{res.reset()}
 		for range 12 {
 			steps = append(steps, res.randomStep(r, groupSettings, true))
@@ -136,7 +139,7 @@ func (res *resource) randomStep(r *rand.Rand, settings []setting, mayReplace boo
 }
 
 func (res *resource) stepName(api string, validateOnly bool, args []string) string {
-	kind := map[kmsg.ConfigResourceType]string{ofTopic: "topic", ofBroker: "cluster", kmsg.ConfigResourceTypeGroupConfig: "group"}
+	kind := map[kmsg.ConfigResourceType]string{ofTopic: "topic", ofBroker: "cluster", ofGroup: "group"}
 	if validateOnly {
 		args = append(args, "(validate only)")
 	}

@@ -11,8 +11,8 @@ type setting struct {
 	name    string
 	valid   []string // within the key's range, including its bounds
 	invalid []string // outside it
-	// special values are valid for Kafka, but ask for something that Troupe does not do, or
-	// depend on other keys. They are tried one at a time and not in random sequences.
+	// special values are unusual spellings, and values that only one of the two brokers accepts.
+	// They are tried one at a time: in a random sequence they would make the states diverge.
 	special []string
 	list    bool
 }
@@ -37,8 +37,8 @@ func unbuilt(name string) setting {
 }
 
 func throttledReplicas(name string) setting {
-	return setting{name: name, list: true, valid: []string{"0:0", "0:1,1:0", "2:3", ""}, invalid: []string{"0", "a:b"},
-		special: []string{"*", "*,0:0", "0:0, 1:1", "0:0,0:0"}}
+	return setting{name: name, list: true, valid: []string{"0:0", "0:1,1:0", "2:3"}, invalid: []string{"0", "a:b"},
+		special: []string{"", "*", "*,0:0", "0:0, 1:1", "0:0,0:0"}}
 }
 
 func (s setting) withInvalid(values ...string) setting {
@@ -48,6 +48,12 @@ func (s setting) withInvalid(values ...string) setting {
 
 func (s setting) withSpecial(values ...string) setting {
 	s.special = append(s.special, values...)
+	return s
+}
+
+// widerHere marks a setting for which Troupe accepts values beyond Kafka's range.
+func (s setting) widerHere(invalid ...string) setting {
+	s.special, s.invalid = append(s.special, s.invalid...), invalid
 	return s
 }
 
@@ -61,19 +67,20 @@ const maxInt, maxLong = math.MaxInt32, math.MaxInt64
 var (
 	cleanupPolicy = setting{
 		name: "cleanup.policy", list: true,
-		valid:   []string{"delete", "compact", "compact,delete", "delete,compact", "compact, delete", ""},
-		invalid: []string{"Compact", "keep"}, special: []string{"delete,delete", "delete,"},
+		valid:   []string{"delete", "compact", "compact,delete", "delete,compact"},
+		invalid: []string{"keep"}, special: []string{"", "compact, delete", "delete,delete", "delete,", "Compact"},
 	}
 	compressionType = setting{
 		name: "compression.type", valid: []string{"producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"},
-		invalid: []string{"none", "GZIP"},
+		invalid: []string{"none"}, special: []string{"GZIP"},
 	}
 	timestampType = setting{
-		name: "message.timestamp.type", valid: []string{"CreateTime", "LogAppendTime"}, invalid: []string{"createtime"},
+		name: "message.timestamp.type", valid: []string{"CreateTime", "LogAppendTime"},
+		invalid: []string{"Now"}, special: []string{"createtime"},
 	}
 	retentionBytes = integer("retention.bytes", math.MinInt64, maxLong, "-2", "-1", "0", "1048576")
 	retentionMs    = integer("retention.ms", -1, maxLong, "0", "3600000", "604800000")
-	segmentBytes   = integer("segment.bytes", 1<<20, maxInt, "104857600")
+	segmentBytes   = integer("segment.bytes", 1<<20, maxInt, "104857600").widerHere("1024")
 	segmentMs      = integer("segment.ms", 1, maxLong, "600000")
 	messageBytes   = integer("max.message.bytes", 0, maxInt, "1048588", "33554432")
 )
@@ -98,7 +105,7 @@ var topicSettings = []setting{
 	integer("max.compaction.lag.ms", 1, maxLong, "60000"),
 	integer("max.decompressed.message.bytes", 1, maxInt-8, "1048576"),
 	messageBytes,
-	integer("message.timestamp.after.max.ms", 0, maxLong, "1000"),
+	integer("message.timestamp.after.max.ms", 0, maxLong, "1000").widerHere("-2"),
 	integer("message.timestamp.before.max.ms", 0, maxLong, "1000"),
 	timestampType,
 	{name: "min.cleanable.dirty.ratio", valid: []string{"0", "0.01", "1", "1e-4"}, invalid: []string{"-0.1", "1.1", "half"}},
@@ -134,7 +141,7 @@ var defaultSettings = []setting{
 
 // groupSettings are the settings of consumer groups. Their bounds are the defaults of Kafka's brokers.
 var groupSettings = []setting{
-	integer("consumer.session.timeout.ms", 45000, 60000, "50000").withInvalid("0"),
-	integer("consumer.heartbeat.interval.ms", 5000, 15000, "10000").withInvalid("often"),
-	integer("consumer.assignment.interval.ms", 0, 15000, "500"),
+	integer("consumer.session.timeout.ms", 45000, 60000, "50000").widerHere("0", "soon"),
+	integer("consumer.heartbeat.interval.ms", 5000, 15000, "10000").widerHere("0", "often"),
+	integer("consumer.assignment.interval.ms", 0, 15000, "500").widerHere("-1"),
 }

@@ -5,6 +5,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 const (
 	ofTopic  = kmsg.ConfigResourceTypeTopic
 	ofBroker = kmsg.ConfigResourceTypeBroker
+	ofGroup  = kmsg.ConfigResourceTypeGroupConfig
 	set      = kmsg.IncrementalAlterConfigOpSet
 	unset    = kmsg.IncrementalAlterConfigOpDelete
 	add      = kmsg.IncrementalAlterConfigOpAppend
@@ -28,6 +29,8 @@ func configsScene() scene {
 		{"of a topic twice", []int16{4}, describeConfigs(configsOf(ofTopic, "orders", "max.message.bytes"), configsOf(ofTopic, "orders", "max.message.bytes"))},
 		{"some of this broker", span(0, 4), describeConfigs(configsOf(ofBroker, "0", "message.max.bytes", "num.partitions", "auto.create.topics.enable"))},
 		{"some of all brokers", []int16{4}, describeConfigs(configsOf(ofBroker, "", "message.max.bytes"))},
+		{"of a group", []int16{4}, describeConfigs(configsOf(ofGroup, "g"))},
+		{"of a broker's loggers", []int16{4}, describeConfigs(configsOf(kmsg.ConfigResourceTypeBrokerLogger, "0", "root"))},
 		{"of another broker", span(0, 4), describeConfigs(configsOf(ofBroker, "99"))},
 		{"of a broker without a number", []int16{4}, describeConfigs(configsOf(ofBroker, "first"))},
 		{"of something else", span(0, 4), describeConfigs(configsOf(99, "x"))},
@@ -71,7 +74,7 @@ func configsScene() scene {
 		{"sets a default to no number", []int16{1}, changeConfigs(true, ofBroker, "", change(set, "log.retention.ms", "long"))},
 		{"sets a default on this broker", []int16{1}, changeConfigs(true, ofBroker, "0", change(set, "log.retention.ms", "3600000"))},
 		{"sets a broker's thread count", []int16{1}, changeConfigs(true, ofBroker, "", change(set, "num.io.threads", "9"))},
-		{"sets a share group's setting", []int16{1}, changeConfigs(true, kmsg.ConfigResourceTypeGroupConfig, "g", change(set, "share.auto.offset.reset", "earliest"))},
+		{"sets a share group's setting", []int16{1}, changeConfigs(true, ofGroup, "g", change(set, "share.auto.offset.reset", "earliest"))},
 		{"changes nothing", []int16{1}, changeConfigs(false, ofTopic, "pets")},
 		{"of something else", []int16{1}, changeConfigs(false, 99, "x", change(set, "a", "b"))},
 	}}

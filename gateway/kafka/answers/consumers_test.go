@@ -27,7 +27,7 @@ func consumersScene() scene {
 		{"a group that is not there", span(0, 1), describe("c")},
 
 		{"for the first time", []int16{1}, reads("m", 0)},
-		{"of a member", []int16{1}, lives("c", "m", theEpoch)},
+		{"of a member", span(0, 1), lives("c", "m", theEpoch)},
 		{"of an epoch to come", []int16{1}, lives("c", "m", 9)},
 		{"of a stranger", []int16{1}, lives("c", "nobody", 1)},
 		{"one with a member", span(0, 1), describe("c")},

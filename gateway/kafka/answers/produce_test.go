@@ -12,6 +12,7 @@ import (
 
 func produceScene() scene {
 	one, taken := records("a"), int32(0)
+	minus2 := []byte{255, 255, 255, 255, 255, 255, 255, 254}
 	// apart sends a batch to a partition of its own, so that offsets do not tell which of the odd ones before it were taken.
 	apart := func(batch []byte) kmsg.ProduceRequestTopicPartition {
 		taken++
@@ -38,7 +39,8 @@ func produceScene() scene {
 		{"packed by gzip", []int16{3, 11}, produce(-1, "orders", to(0, packed(batch.Gzip, "a", "b")))},
 		{"packed by snappy", []int16{3, 11}, produce(-1, "orders", to(0, packed(batch.Snappy, "a", "b")))},
 		{"packed by lz4", []int16{3, 11}, produce(-1, "orders", to(0, packed(batch.LZ4, "a", "b")))},
-		{"packed by zstd", []int16{3, 6, 7, 11}, produce(-1, "odd", apart(packed(batch.Zstd, "a", "b")))},
+		{"packed by zstd too early", []int16{6}, produce(-1, "odd", apart(packed(batch.Zstd, "a", "b")))},
+		{"packed by zstd", []int16{7, 11}, produce(-1, "odd", apart(packed(batch.Zstd, "a", "b")))},
 		{"packed by a codec that there is not", []int16{11}, produce(-1, "odd", apart(patched(one, atAttributes, 0, 6)))},
 		{"said to be packed", []int16{11}, produce(-1, "odd", apart(patched(one, atAttributes, 0, 1)))},
 		{"without the newest time", []int16{3, 11}, produce(-1, "odd", apart(patched(records("a", "b"), atNewest, 255, 255, 255, 255, 255, 255, 255, 255)))},
@@ -57,6 +59,9 @@ func produceScene() scene {
 		{"with a wrong last offset", []int16{11}, produce(-1, "odd", apart(patched(one, atLastOffsetDelta, 0, 0, 0, 5)))},
 		{"that says it is the broker's", []int16{11}, produce(-1, "odd", apart(patched(one, atAttributes, 0, 0x20)))},
 		{"that says it has the broker's time", []int16{11}, produce(-1, "odd", apart(patched(one, atAttributes, 0, 0x08)))},
+		{"with a delete horizon", []int16{11}, produce(-1, "odd", apart(patched(one, atAttributes, 0, 0x40)))},
+		{"with an unused attribute bit", []int16{11}, produce(-1, "odd", apart(patched(one, atAttributes, 1, 0)))},
+		{"from before 1970", []int16{11}, produce(-1, "odd", apart(patched(patched(one, atFirstTimestamp, minus2...), atNewest, minus2...)))},
 		{"of a transaction that nobody began", []int16{11}, produce(-1, "odd", apart(patched(numbered(9000, 0, 0, "a"), atAttributes, 0, 0x10)))},
 		{"from the day after tomorrow", []int16{3, 11}, produce(-1, "odd", apart(recordsAt(id.Timestamp(time.Now().Add(48*time.Hour).UnixMilli()), "a")))},
 		{"without a time", []int16{11}, produce(-1, "odd", apart(recordsAt(-1, "a")))},
@@ -68,7 +73,10 @@ func produceScene() scene {
 }
 
 func producersScene() scene {
-	return scene{name: "producers", topics: []topic{{name: "orders", partitions: 2, settings: kept}}, asks: []ask{
+	return scene{name: "producers", topics: []topic{
+		{name: "orders", partitions: 3, settings: kept},
+		{name: "stamped", partitions: 1, settings: []string{"message.timestamp.type", "LogAppendTime"}},
+	}, asks: []ask{
 		{"a new one", span(0, 5), initProducer(nil, -1, -1)},
 		{"one that has an id", span(3, 5), initProducer(nil, 5, 3)},
 		{"one with half an id", []int16{4}, initProducer(nil, 5, -1)},
@@ -85,7 +93,10 @@ func producersScene() scene {
 		{"another partition begins at 0", []int16{11}, produce(-1, "orders", to(1, numbered(7000, 1, 0, "a")))},
 		{"without a sequence", []int16{11}, produce(-1, "orders", to(1, numbered(7000, 1, -1, "x")))},
 		{"without an epoch", []int16{11}, produce(-1, "orders", to(1, numbered(7000, -1, 0, "x")))},
+		{"a new one without an epoch", []int16{11}, produce(-1, "orders", to(2, numbered(7200, -1, 0, "x")))},
 		{"with the leader's acknowledgement only", []int16{3, 11}, produce(1, "orders", to(1, numbered(7100, 0, 0, "x")))},
+		{"stamped by the broker", []int16{11}, produce(-1, "stamped", to(0, numbered(7000, 0, 0, "a")))},
+		{"the repetition of a stamped batch", []int16{11}, produce(-1, "stamped", to(0, numbered(7000, 0, 0, "a")))},
 		{"what was written", []int16{12}, fetch(0, 1<<20, "orders", from(0, 0, 1<<20))},
 	}}
 }

@@ -49,6 +49,7 @@ const (
 	atChecksum        = 17
 	atAttributes      = 21
 	atLastOffsetDelta = 23
+	atFirstTimestamp  = 27
 	atNewest          = 35
 	atCount           = 57
 )

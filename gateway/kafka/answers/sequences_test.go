@@ -60,7 +60,7 @@ func escape(value string) string {
 
 func suites() []suite {
 	return []suite{
-		topicValuesSuite(), randomTopicsSuite(), randomDefaultsSuite(), randomGroupConfigsSuite(),
+		valuesSuite(), randomTopicsSuite(), randomDefaultsSuite(), randomGroupConfigsSuite(),
 		randomGroupsSuite("classic", classic), randomGroupsSuite("consumer", consumer),
 		randomGroupsSuite("mixed", classic, consumer),
 	}

@@ -21,7 +21,7 @@ func topicsScene() scene {
 		{"two dots", []int16{7}, createTopics(true, newTopic("..", 1, 1))},
 		{"a name of 249 letters", []int16{4}, createTopics(true, newTopic(strings.Repeat("n", 249), 1, 1))},
 		{"a name of 250 letters", []int16{7}, createTopics(true, newTopic(strings.Repeat("n", 250), 1, 1))},
-		{"a name like another", []int16{7}, createTopics(true, newTopic("a_b", 1, 1))},
+		{"a name like another", []int16{4}, createTopics(true, newTopic("a_b", 1, 1))},
 		{"a name with two underscores", []int16{4}, createTopics(true, newTopic("__debezium-heartbeat.orders", 1, 1))},
 		{"a reserved name", []int16{4}, createTopics(true, newTopic("__troupe-x", 1, 1))},
 		{"no partitions", span(1, 7), createTopics(true, newTopic("new", 0, 1))},
