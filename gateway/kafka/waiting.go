@@ -74,7 +74,9 @@ func (c *call) allowed(r kmsg.Request, state *catalog.State) bool {
 	case *kmsg.CreateTopicsRequest:
 		return allowedAll(r.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
 	case *kmsg.OffsetCommitRequest:
-		return group(r.Group) && allowedAll(r.Topics, func(t *kmsg.OffsetCommitRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
+		return group(r.Group) && allowedCommits(seen, r)
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return group(r.Group) && checkSubscription(seen, r) == nil
 	case *kmsg.OffsetDeleteRequest:
 		return group(r.Group) && allowedAll(r.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
 	case *kmsg.FindCoordinatorRequest:
@@ -96,8 +98,6 @@ func allowedGroups(r kmsg.Request, allowed func(string) bool) bool {
 	case *kmsg.HeartbeatRequest:
 		return allowed(r.Group)
 	case *kmsg.LeaveGroupRequest:
-		return allowed(r.Group)
-	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return allowed(r.Group)
 	case *kmsg.DescribeGroupsRequest:
 		return allowedAll(r.Groups, func(name *string) bool { return allowed(*name) })

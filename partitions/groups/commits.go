@@ -96,7 +96,7 @@ func (c *Coordinator) commitOffsets(x *asked, q *CommitOffsets) {
 	if err == nil && g == nil {
 		err = c.roomForGroup()
 	}
-	if err == nil {
+	if err == nil && !c.heldByConsumer(g, q.Instance) {
 		err = g.placeTaken(q.Member, q.Instance)
 	}
 	if err != nil {
@@ -130,6 +130,17 @@ func (c *Coordinator) commitOffsets(x *asked, q *CommitOffsets) {
 		}
 		c.answer(x, &Committed{Outcome{err}, errs})
 	})
+}
+
+// heldByConsumer reports whether a Kafka consumer holds an instance of a heartbeat group. Kafka
+// reports a commit of its predecessor as that of an unknown member, which is not fatal.
+func (c *Coordinator) heldByConsumer(g *Group, instance string) bool {
+	holder := g.instance(instance)
+	if holder == nil || g.Kind != Heartbeat || c.groups[g.Name] == nil {
+		return false
+	}
+	a := c.groups[g.Name].members[holder.ID]
+	return holder.UsesClassic() || a != nil && a.reader.incremental
 }
 
 // commitCommand returns the command that stores a commit. Kafka lets a consumer at its newest epoch

@@ -128,6 +128,8 @@ func TestInstanceReturnsAfterFailover(t *testing.T) {
 	expect(t, "the new coordinator", ask[*Beaten](h, static("b")).Err, partitions.ErrNotReady)
 	h.pass(10 * time.Second)
 	h.told(h.send(static("b")), 2, 0)
+	late := &CommitOffsets{Group: "g", Member: "a", Instance: "one", Epoch: 1}
+	expect(t, "a commit of the predecessor", ask[*Committed](h, late).Err, ErrUnknownMember)
 }
 
 func TestHeartbeatsOfNonMembers(t *testing.T) {
