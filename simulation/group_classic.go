@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"troupe/partitions"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
@@ -60,6 +62,9 @@ func (m *Member) enter() {
 		Group: m.group, Client: m.client.name, Host: "simulated", Session: int32(m.session.Milliseconds()), Rebalance: classicRebalance,
 		Type: "consumer", Protocols: []groups.Protocol{{Name: "one-by-one"}}, Named: true,
 	}
+	if m.mixed {
+		q.Protocols[0].Metadata = (&kmsg.ConsumerMemberMetadata{Topics: m.topicNames()}).AppendTo(nil)
+	}
 	if m.classic.named {
 		q.Member = m.member
 	}
@@ -80,15 +85,13 @@ func (m *Member) enter() {
 func (m *Member) sync(j *groups.ClassicJoined) {
 	q := &groups.ClassicSync{Group: m.group, Member: m.member, Epoch: j.Epoch, Type: j.Type, Protocol: j.Protocol}
 	if m.classic.divided = nil; j.Leader == m.member {
-		m.classic.divided = m.world.readable()
+		m.classic.divided = m.readable()
 		shares := make([][]id.Partition, len(j.Members))
 		for i, p := range m.classic.divided {
 			shares[i%len(shares)] = append(shares[i%len(shares)], p)
 		}
 		for i, other := range j.Members {
-			b, err := json.Marshal(shares[i])
-			demand(err)
-			q.Assignments = append(q.Assignments, groups.Assigned{Member: other.Member, Assignment: b})
+			q.Assignments = append(q.Assignments, groups.Assigned{Member: other.Member, Assignment: m.encodeAssignment(shares[i])})
 		}
 	}
 	invoked := m.world.scheduler.Now()
@@ -98,8 +101,7 @@ func (m *Member) sync(j *groups.ClassicJoined) {
 			m.refused(s.Err, m.enter)
 			return
 		}
-		m.classic.assigned = nil
-		demand(json.Unmarshal(s.Assignment, &m.classic.assigned))
+		m.classic.assigned = m.decodeAssignment(s.Assignment)
 		m.world.told(m, m.epoch, j.Epoch, m.classic.assigned)
 		m.epoch, m.heard = j.Epoch, invoked
 		m.begin(m.classic.assigned)
@@ -113,7 +115,7 @@ func (m *Member) attend() {
 		m.enter()
 		return
 	}
-	if m.classic.divided != nil && !slices.Equal(m.classic.divided, m.world.readable()) {
+	if m.classic.divided != nil && !slices.Equal(m.classic.divided, m.readable()) {
 		m.rejoin()
 		return
 	}
@@ -153,6 +155,8 @@ func (m *Member) refused(err error, again func()) {
 		m.out(err)
 	case errors.Is(err, groups.ErrRebalancing), errors.Is(err, groups.ErrStaleEpoch):
 		m.again(m.rejoin)
+	case errors.Is(err, groups.ErrOtherProtocol) && m.mixed: // the coordinator may not know the feature level yet
+		m.again(again)
 	case errors.Is(err, groups.ErrInvalidRequest), errors.Is(err, groups.ErrOtherProtocol), errors.Is(err, groups.ErrInvalidSession):
 		m.world.violate(oracle.NewViolation("refused", "a correct request of %s to %s is answered: %v", m.member, m.group, err))
 	default:
@@ -160,12 +164,43 @@ func (m *Member) refused(err error, again func()) {
 	}
 }
 
+// encodeAssignment uses Kafka's consumer protocol in a mixed group, and topic ids in others.
+func (m *Member) encodeAssignment(partitions []id.Partition) []byte {
+	if !m.mixed {
+		b, err := json.Marshal(partitions)
+		demand(err)
+		return b
+	}
+	var a kmsg.ConsumerMemberAssignment
+	for _, p := range partitions {
+		t := m.world.topics[slices.IndexFunc(m.world.topics, func(t *Topic) bool { return t.ID == p.Topic })]
+		a.Topics = append(a.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: t.Name, Partitions: []int32{p.Number}})
+	}
+	return a.AppendTo(nil)
+}
+
+func (m *Member) decodeAssignment(b []byte) (partitions []id.Partition) {
+	if !m.mixed {
+		demand(json.Unmarshal(b, &partitions))
+		return partitions
+	}
+	var a kmsg.ConsumerMemberAssignment
+	demand(a.ReadFrom(b))
+	for _, assigned := range a.Topics {
+		t := m.world.topics[slices.Index(m.topicNames(), assigned.Topic)]
+		for _, n := range assigned.Partitions {
+			partitions = append(partitions, id.Partition{Topic: t.ID, Number: n})
+		}
+	}
+	return partitions
+}
+
 // readable lists the partitions that clients know of and nobody has begun to delete.
-func (w *World) readable() []id.Partition {
+func (m *Member) readable() []id.Partition {
 	var all []id.Partition
-	for _, t := range w.topics {
+	for _, t := range m.world.topics {
 		for n := range t.Partitions {
-			if !t.Deleted {
+			if m.reads(t) {
 				all = append(all, id.Partition{Topic: t.ID, Number: n})
 			}
 		}

@@ -30,7 +30,16 @@ type Member struct {
 	heard   time.Duration // when it asked what was answered last
 	shares  []*share      // in the order in which they came
 	commits int           // under way: one at a time, so that the last one counts
-	classic *classic      // nil: the group is a heartbeat group
+	classic *classic      // nil: the member does not use the classic protocol in this life
+	// incremental is nil unless the member uses group.protocol=consumer in this life. It then sends
+	// its heartbeats through kafka to coordinator, with an instance id if static is set.
+	incremental *incremental
+	kafka       *KafkaClient
+	coordinator catalog.Listener
+	static      bool
+	// mixed is set in a classic group whose members change their protocol between lives. They read
+	// only the topics that are never deleted, because classic assignments identify topics by name.
+	mixed bool
 }
 
 // share is a partition that a member reads.
@@ -71,10 +80,26 @@ func newMember(w *World, number int) *Member {
 		group: "group-" + strconv.Itoa(number%w.options.Groups),
 	}
 	m.session = time.Duration(between(m.random, 6000, 9000)) * time.Millisecond
-	if m.group == classicGroup {
-		m.classic = &classic{}
-	}
+	m.kafka, m.static = w.newKafkaClient(name), chance(m.random, 30)
+	m.kafka.life = m.client.life
+	m.mixed = m.group == classicGroup && chance(w.streams.Named("group migration"), 60)
 	return m
+}
+
+// memberPattern matches all topics of the workload.
+const memberPattern = "(steady|brief)-.*"
+
+// reads reports whether the member subscribes to a topic.
+func (m *Member) reads(t *Topic) bool {
+	return !t.Deleted && (!m.mixed || slices.Contains(m.world.topics[:m.world.options.Topics], t))
+}
+
+// topicNames returns the subscription of a member of a mixed group.
+func (m *Member) topicNames() (names []string) {
+	for _, t := range m.world.topics[:m.world.options.Topics] {
+		names = append(names, t.Name)
+	}
+	return names
 }
 
 // classicGroup is the group, if there is one of that name, whose members divide partitions themselves.
@@ -96,8 +121,12 @@ func (m *Member) later(mean time.Duration, f func()) {
 func (m *Member) join() {
 	m.lives++
 	m.member, m.epoch, m.heard, m.shares = fmt.Sprintf("%s-%d", m.client.name, m.lives), 0, m.world.scheduler.Now(), nil
-	if m.classic != nil {
-		*m.classic = classic{}
+	m.classic, m.incremental = nil, nil
+	switch s := m.world.operator.catalog(); {
+	case (m.mixed || m.group != classicGroup) && s != nil && s.Level >= catalog.KafkaParity && chance(m.random, 60):
+		m.incremental = &incremental{full: true}
+	case m.group == classicGroup:
+		m.classic = &classic{}
 	}
 	m.beat()
 }
@@ -154,10 +183,14 @@ func (m *Member) beat() {
 		m.attend()
 		return
 	}
+	if m.incremental != nil {
+		m.beatIncremental()
+		return
+	}
 	member, held, invoked := m.member, slices.Clone(m.shares), m.world.scheduler.Now()
 	request := &protocol.GroupHeartbeatRequest{
 		Group: m.group, Member: member, Epoch: m.epoch, SessionMillis: int32(m.session.Milliseconds()), RebalanceMillis: 10_000,
-		Pattern: "(steady|brief)-.*", WaitMillis: m.random.Int32N(heartbeatWait),
+		Pattern: memberPattern, WaitMillis: m.random.Int32N(heartbeatWait),
 	}
 	for _, s := range held {
 		request.Reads = append(request.Reads, protocol.GroupPartitions{Topic: s.topic.Name, TopicID: s.topic.ID, Partitions: []int32{s.number}})
@@ -240,9 +273,12 @@ func (m *Member) follow(held []*share, told []id.Partition) {
 		begin()
 		return
 	}
+	member := m.member
 	m.commit(func() {
-		m.shares = slices.DeleteFunc(m.shares, func(s *share) bool { return !named[s.partition()] })
-		begin()
+		if m.member == member {
+			m.shares = slices.DeleteFunc(m.shares, func(s *share) bool { return !named[s.partition()] })
+			begin()
+		}
 	})
 }
 
@@ -334,11 +370,12 @@ func (w *World) grouped(ends *Consumer) bool {
 	}
 	for g := range w.options.Groups {
 		owners := map[id.Partition]int{}
-		behind := false
+		behind, reads := false, func(t *Topic) bool { return !t.Deleted }
 		for _, m := range w.members {
 			if m.group != "group-"+strconv.Itoa(g) {
 				continue
 			}
+			reads = m.reads
 			for _, s := range m.shares {
 				owners[s.partition()]++
 				end := ends.position(s.topic, s.number)
@@ -346,7 +383,7 @@ func (w *World) grouped(ends *Consumer) bool {
 			}
 		}
 		for _, p := range ends.positions {
-			if !p.topic.Deleted && owners[p.partition()] != 1 {
+			if reads(p.topic) && owners[p.partition()] != 1 {
 				return false
 			}
 		}

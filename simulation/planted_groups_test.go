@@ -10,4 +10,24 @@ var plantedInGroups = []bug{
 		nodes:  "1",
 		length: "60s",
 	},
+	{
+		name:    "a consumer has to give up partitions that it never heard of",
+		changes: []change{{"partitions/groups/report.go", "m.Since[i] > q.Epoch", "m.Since[i] < 0"}},
+		found:   []string{"partition-unread"},
+		nodes:   "1",
+		length:  "60s",
+	},
+	{
+		name:    "an omitted instance id means none",
+		changes: []change{{"partitions/groups/report.go", `q.incremental && q.Instance == ""`, "false"}},
+		found:   []string{"refused"},
+		nodes:   "1",
+	},
+	{
+		name:    "an upgraded group forgets what its classic members read",
+		changes: []change{{"partitions/groups/migration.go", "claim(m, assigned)", "claim(m, assigned[:0])"}},
+		found:   []string{"two-owners", "commit-fell"},
+		nodes:   "1",
+		length:  "60s",
+	},
 }
