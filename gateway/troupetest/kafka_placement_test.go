@@ -1,7 +1,9 @@
 package troupetest_test
 
 import (
+	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,9 +11,31 @@ import (
 	"troupe/gateway/troupetest"
 )
 
-func describeOrders(l *kafkaLine) kmsg.DescribeTopicPartitionsResponseTopicPartition {
-	r := &kmsg.DescribeTopicPartitionsRequest{Topics: []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: "orders"}}}
+func describeFirst(l *kafkaLine, topic string) kmsg.DescribeTopicPartitionsResponseTopicPartition {
+	r := &kmsg.DescribeTopicPartitionsRequest{Topics: []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: topic}}}
 	return l.ask(r).(*kmsg.DescribeTopicPartitionsResponse).Topics[0].Partitions[0]
+}
+
+func createOn(t *testing.T, l *kafkaLine, topic string, replicas ...int32) {
+	t.Helper()
+	create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{
+		Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
+	}}}
+	if got := l.ask(create).(*kmsg.CreateTopicsResponse).Topics[0]; got.ErrorCode != 0 {
+		t.Fatalf("%+v", got)
+	}
+}
+
+func reassign(t *testing.T, l *kafkaLine, topic string, replicas ...int32) {
+	t.Helper()
+	r := &kmsg.AlterPartitionAssignmentsRequest{Version: 1, TimeoutMillis: 60_000}
+	r.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+		Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}},
+	}}
+	if got := l.ask(r).(*kmsg.AlterPartitionAssignmentsResponse).Topics[0].Partitions[0]; got.ErrorCode != 0 {
+		t.Fatalf("%+v", got)
+	}
 }
 
 // A partition is created on named brokers, and each broker in turn is made its preferred leader.
@@ -19,24 +43,12 @@ func TestKafkaAssignsAndElects(t *testing.T) {
 	t.Parallel()
 	c := troupetest.StartCluster(t, 3, troupetest.WithAdvertisedBrokers())
 	l := dialKafka(t, c.Broker(0))
-	create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{
-		Topic: "orders", NumPartitions: -1, ReplicationFactor: -1,
-		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{2, 1, 0}}},
-	}}}
-	if got := l.ask(create).(*kmsg.CreateTopicsResponse).Topics[0]; got.ErrorCode != 0 {
-		t.Fatalf("%+v", got)
-	}
-	if got := describeOrders(l); !slices.Equal(got.Replicas, []int32{2, 1, 0}) {
+	createOn(t, l, "orders", 2, 1, 0)
+	if got := describeFirst(l, "orders"); !slices.Equal(got.Replicas, []int32{2, 1, 0}) {
 		t.Errorf("created on %v", got.Replicas)
 	}
 	for _, replicas := range [][]int32{{0, 1, 2}, {1, 2, 0}, {2, 0, 1}} {
-		reassign := &kmsg.AlterPartitionAssignmentsRequest{Version: 1, TimeoutMillis: 60_000}
-		reassign.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
-			Topic: "orders", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}},
-		}}
-		if got := l.ask(reassign).(*kmsg.AlterPartitionAssignmentsResponse).Topics[0].Partitions[0]; got.ErrorCode != 0 {
-			t.Fatalf("%+v", got)
-		}
+		reassign(t, l, "orders", replicas...)
 		elect := &kmsg.ElectLeadersRequest{Version: 2, TimeoutMillis: 60_000}
 		elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}}
 		untilLed(t, func() int16 {
@@ -49,8 +61,51 @@ func TestKafkaAssignsAndElects(t *testing.T) {
 				return code
 			}
 		})
-		if got := describeOrders(l); got.LeaderID != replicas[0] || !slices.Equal(got.Replicas, replicas) {
+		if got := describeFirst(l, "orders"); got.LeaderID != replicas[0] || !slices.Equal(got.Replicas, replicas) {
 			t.Errorf("after the election for %v: %+v", replicas, got)
 		}
+	}
+}
+
+// Two equal partitions move to broker 1, and only the one of "orders" is throttled. It is then sent
+// to broker 2 instead, which has no throttle.
+func TestKafkaThrottledMoveIsRedirected(t *testing.T) {
+	t.Parallel()
+	c := troupetest.StartCluster(t, 3, troupetest.WithAdvertisedBrokers())
+	l := dialKafka(t, c.Broker(0))
+	const records = 12
+	for _, topic := range []string{"orders", "free"} {
+		createOn(t, l, topic, 0)
+		for range records {
+			r := produceRequest(9, -1, topic, sealed(t, strings.Repeat("v", 500_000), 1))
+			untilLed(t, func() int16 { return l.ask(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode })
+		}
+	}
+	if err := errors.Join(
+		setConfig(l, kmsg.ConfigResourceTypeTopic, "orders", "follower.replication.throttled.replicas", "0:1"),
+		setConfig(l, kmsg.ConfigResourceTypeBroker, "1", "follower.replication.throttled.rate", "1"),
+	); err != nil {
+		t.Fatal(err)
+	}
+	awaitMove := func(topic string, to int32) {
+		untilLed(t, func() int16 {
+			if got := describeFirst(l, topic); !slices.Equal(got.Replicas, []int32{to}) || got.LeaderID != to {
+				return 6
+			}
+			return 0
+		})
+	}
+	reassign(t, l, "orders", 1)
+	for _, to := range []int32{1, 2, 1} {
+		reassign(t, l, "free", to)
+		awaitMove("free", to)
+	}
+	if got := describeFirst(l, "orders"); !slices.Equal(got.Replicas, []int32{1, 0}) || !slices.Equal(got.ISR, []int32{0}) {
+		t.Fatalf("the throttled partition: %+v", got)
+	}
+	reassign(t, l, "orders", 2)
+	awaitMove("orders", 2)
+	if got := recordEpochs(t, l, records); len(got) != records {
+		t.Errorf("%d of %d records after the move", len(got), records)
 	}
 }

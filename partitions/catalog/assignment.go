@@ -47,7 +47,8 @@ type Doomed struct {
 // Assign is a command: a partition's replicas are to live on these nodes. Nodes that have a replica keep it.
 //
 // While replicas are leaving, only their return (a cancelled move) or a repair (Replace) is accepted: what a partition can
-// be made of at one time stays bounded.
+// be made of at one time stays bounded. A pinned command may also redirect the move, as Kafka
+// allows, within the same bound.
 type Assign struct {
 	Partition id.Partition
 	Nodes     []id.Node // 1, 3 or 5 different ones, the preferred leader first
@@ -166,7 +167,7 @@ func (c Assign) apply(next *State) (Result, error) {
 		return Result{Topic: next.Topics.At(c.Partition.Topic)}, nil
 	}
 	switch returned := fresh == 0 && !slices.ContainsFunc(a.Leaving, to.leaves); {
-	case len(a.Leaving) > 0 && len(c.Replace) == 0 && !returned:
+	case len(a.Leaving) > 0 && len(c.Replace) == 0 && !returned && !c.Pinned:
 		return Result{}, fmt.Errorf("partition %v: %d replicas still leave; wait, or assign it back to where it was: %w",
 			c.Partition, len(a.Leaving), ErrMoveUnderWay)
 	case len(to.Leaving) > maxLeaving:
