@@ -46,14 +46,15 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 	all := exchange.NewGatherParts(len(r.Partitions), func(last exchange.Part) {
 		c.send(&answer{call: c, message: told, last: last, brief: len(r.Partitions) <= exchange.BriefParts})
 	})
-	deadline := s.broker.Now().Elapsed + busyWait
+	now := s.broker.Now()
+	deadline, admission := now.Elapsed+busyWait, s.shared.Admission(&s.limits, topic.Effective(), now.Time)
 	for i := range r.Partitions {
 		wanted, produced := &r.Partitions[i], &told.Partitions[i]
 		*produced = protocol.ProducedPartition{
 			Partition: wanted.Partition, BaseOffset: protocol.NoOffset, AppendTime: protocol.NoTimestamp,
 			LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
 		}
-		checked, err := s.admit(seen, topic, r.Acks, wanted)
+		checked, err := admit(&admission, seen, topic, r.Acks, wanted)
 		if err != nil {
 			produced.Err = s.refuseBatch(r.Topic, wanted.Partition, err)
 			all.DonePart(exchange.Part{Topic: r.Topic, Number: wanted.Partition})
@@ -71,10 +72,15 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 			}
 			all.DonePart(exchange.Part{Topic: r.Topic, Number: wanted.Partition, Taken: a.Taken})
 		}
-		s.pipeline.Append(exchange.Append{
+		next := exchange.Append{
 			Partition: id.Partition{Topic: topic.ID, Number: wanted.Partition}, Deadline: deadline, Done: done,
 			Produce: partitions.Produce{Batch: checked, Acks: partitions.Acks(r.Acks), ExpectEnd: wanted.ExpectEnd},
-		})
+		}
+		if err := admission.Recompress(&next, c.hold, s.run); err != nil {
+			done(partitions.ProduceAnswer{Err: err})
+			continue
+		}
+		s.pipeline.Append(next)
 	}
 }
 
@@ -87,23 +93,18 @@ func (s *Session) refuseBatch(topic string, number int32, err error) *protocol.E
 }
 
 // admit checks a batch, or builds it from single records, and returns it. Errors are sentinels of partitions and batch, or a *protocol.Error.
-func (s *Session) admit(seen exchange.CatalogView, topic *catalog.Topic, acks protocol.Acks, wanted *protocol.ProducePartition) ([]byte, error) {
+func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *catalog.Topic, acks protocol.Acks, wanted *protocol.ProducePartition) ([]byte, error) {
 	if err := seen.Holds(topic, wanted.Partition); err != nil {
 		return nil, err
 	}
-	settings := topic.Effective()
-	limits, now := s.limits.Batches(settings.MaxBatchBytes), s.broker.Now().Time
 	if wanted.Batch == nil {
-		built, newest, err := build(&wanted.Records, now, limits)
+		built, newest, err := build(&wanted.Records, admission)
 		if err == nil {
-			err = s.shared.Inflate.CheckTimes(built, newest, now, settings, limits)
+			err = admission.CheckTimes(built, newest)
 		}
 		return built, err
 	}
-	header, err := s.shared.Inflate.Admit(wanted.Batch, limits)
-	if err == nil {
-		err = s.shared.Inflate.CheckTimes(wanted.Batch, header.MaxTimestamp, now, settings, limits)
-	}
+	header, err := admission.Check(wanted.Batch, false)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +116,8 @@ func (s *Session) admit(seen exchange.CatalogView, topic *catalog.Topic, acks pr
 }
 
 // build makes a batch of single records, and returns the newest time in it. Records without a time get the broker's.
-func build(records *protocol.Records, now id.Timestamp, limits batch.Limits) (built []byte, newest id.Timestamp, err error) {
+func build(records *protocol.Records, admission *exchange.Admission) (built []byte, newest id.Timestamp, err error) {
+	now, limits := admission.Now, admission.Limits
 	if records.Len() > limits.Records {
 		return nil, 0, fmt.Errorf("%d records, at most %d are allowed in one batch: %w", records.Len(), limits.Records, batch.ErrTooLarge)
 	}
@@ -137,8 +139,8 @@ func build(records *protocol.Records, now id.Timestamp, limits batch.Limits) (bu
 		newest = max(newest, rec.Timestamp)
 		builder.Append(rec.Timestamp, rec.Key, rec.Value, headers)
 		if builder.Size() > limits.Bytes {
-			return nil, 0, fmt.Errorf("the first %d of %d records make a batch above %d bytes: %w", builder.Count(), records.Len(), limits.Bytes,
-				batch.ErrTooLarge)
+			return nil, 0, admission.TooLarge(fmt.Sprintf("the first %d of %d records make a batch of %d bytes",
+				builder.Count(), records.Len(), builder.Size()))
 		}
 	}
 	built, err = builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)

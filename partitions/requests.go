@@ -3,6 +3,7 @@ package partitions
 import (
 	"time"
 
+	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -196,9 +197,19 @@ type Settings struct {
 	MaxBatchBytes int  // max.message.bytes
 	AppendTime    bool // message.timestamp.type = LogAppendTime: the leader stamps each batch
 	Retention     Retention
-	// MostAhead is message.timestamp.after.max.ms: how far a record's time may be ahead of the clock of the broker that takes it, in
-	// milliseconds; 0: there is no bound. The gateway sees to it: it names the records, which a replica does not look into.
-	MostAhead int64
+
+	// The gateway applies the rest, because a replica does not decode records.
+
+	// With BoundAhead, a record's timestamp may be at most MostAhead milliseconds ahead of the broker's
+	// clock (message.timestamp.after.max.ms), and with BoundBehind at most MostBehind behind it
+	// (message.timestamp.before.max.ms).
+	BoundAhead, BoundBehind bool
+	MostAhead, MostBehind   int64
+	// With Recompress, batches are stored with Compression (compression.type and the codec's level).
+	Recompress  bool
+	Compression batch.Compression
+	// MaxRecordBytes bounds each record of a compressed batch (max.decompressed.message.bytes), unless it is 0.
+	MaxRecordBytes int
 }
 
 // Fold is the state machine of an internal partition: a pure function of the partition's records.

@@ -9,8 +9,8 @@ import "sync"
 // short. A client that holds next to nothing gets room even if others have taken everything: enough for a login, a heartbeat or a small request.
 //
 // A frame takes room step by step, as its bytes come, so announcing a large frame takes nothing from others. But frames that hold a part and wait for
-// more could wait for one another for ever. Therefore one frame at a time may exceed the budget and finish. The most that is ever held is limit,
-// spare and one frame.
+// more could wait for one another for ever. Therefore one frame at a time may exceed the budget and finish. Requests whose batches grow by recompression
+// could wait in the same way, and have a reserve for that: see tryReserve. The most that is ever held is limit, spare, the reserve and one frame.
 type Budget struct {
 	limit int
 	spare int    // room beyond limit for clients that hold little
@@ -20,6 +20,7 @@ type Budget struct {
 
 	mu        sync.Mutex
 	used      int
+	reserved  int                 // the part of used that tryReserve has given beyond limit
 	accounts  map[string]*Account // that connections have open
 	overdrawn *Hold               // of the frame that may exceed limit; nil: none
 	waiting   []*waiter           // frames in the order in which they came
@@ -37,7 +38,9 @@ type Account struct {
 // Hold is the part of a budget that one request holds.
 type Hold struct {
 	account *Account
-	bytes   int // budget.mu guards it
+	// budget.mu guards the rest.
+	bytes    int
+	reserved int // its part of budget.reserved
 }
 
 // waiter is a frame that waits for room.
@@ -121,6 +124,24 @@ func (h *Hold) Try(n int) bool {
 	return there
 }
 
+// tryReserve is Try with a fallback to the budget's reserve, which is as large as spare, or one
+// batch. It is only for a batch that waits for no other: then the reserve is always returned.
+func (h *Hold) tryReserve(n int) bool {
+	if h.Try(n) {
+		return true
+	}
+	b := h.account.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.reserved > 0 && b.reserved+n > b.spare {
+		return false
+	}
+	b.reserved += n
+	h.reserved += n
+	h.add(n)
+	return true
+}
+
 // Wait waits for its turn and takes n more bytes. It returns false if gone is closed first.
 func (h *Hold) Wait(n int, gone <-chan struct{}) bool {
 	b := h.account.budget
@@ -160,6 +181,8 @@ func (h *Hold) Release() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	h.add(-h.bytes)
+	b.reserved -= h.reserved
+	h.reserved = 0
 	if b.overdrawn == h {
 		b.overdrawn = nil
 	}

@@ -92,3 +92,24 @@ func TestLargeBatchesAreReadOneAtATime(t *testing.T) {
 		t.Errorf("read %d bytes to serve %d batches of %d", b.read, len(served), len(large))
 	}
 }
+
+// The first fetch of a topic that allows large batches reads no more than a window of ordinary ones.
+func TestWindowFollowsMaxMessageBytes(t *testing.T) {
+	fold := catalog.NewFold()
+	for i, c := range []catalog.Command{
+		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
+		catalog.Raise{Level: catalog.KafkaParity},
+		catalog.CreateTopic{
+			Name: "large", Partitions: 20, Placements: catalog.PlaceOn(20, 1), At: 1,
+			Settings: map[string]string{"max.message.bytes": "16MiB"},
+		},
+	} {
+		fold.Apply(id.Offset(i), catalog.Batch(c, 1))
+	}
+	large := batchOf(t, batch.None, make([]byte, 10<<20), 1)
+	b := &endlessBroker{state: fold.State(), batches: slices.Repeat([][]byte{large}, 20)}
+	b.fetchAll(t, newTestParking(), b.state.Topic("large").ID)
+	if b.read != 4*len(large) {
+		t.Errorf("read %d batches, want 4", b.read/len(large))
+	}
+}

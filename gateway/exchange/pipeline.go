@@ -31,6 +31,10 @@ type Append struct {
 	// error. The caller then closes the connection, because a retry by the client cannot be told
 	// from a later batch.
 	Fence bool
+	// Prepare, if set, is called when all earlier batches for the partition are finished. It must not
+	// block, and passes the bytes that replace Produce.Batch to its argument, on any goroutine. An
+	// error counts as the partition's: after ErrThrottled, Prepare is called again.
+	Prepare func(prepared func([]byte, error))
 	// Done is called once with the outcome, on any goroutine. It must not block.
 	Done func(partitions.ProduceAnswer)
 }
@@ -65,7 +69,7 @@ type lane struct {
 	// partition is not sent the whole queue with every retry.
 	window  int
 	refused bool // a batch in queue[:sent] has an error
-	paused  bool // a timer will resume the lane
+	paused  bool // a timer or a Prepare will resume the lane
 	running bool
 	pause   time.Duration // the last pause, or 0 after a success
 	// leaderless is set while attempts find no leader, and leaderlessSince is when the first did.
@@ -144,6 +148,13 @@ func (p *Pipeline) next(l *lane) func() {
 		return nil
 	}
 	b := l.queue[l.sent]
+	if b.Prepare != nil {
+		if l.sent > 0 {
+			return nil
+		}
+		l.paused = true
+		return func() { b.Prepare(func(batch []byte, err error) { p.prepared(l, b, batch, err) }) }
+	}
 	p.attempts++
 	b.Produce.Link = partitions.Link{Stream: partitions.StreamID{Number: p.stream}, Number: p.attempts}
 	if l.sent > 0 {
@@ -155,6 +166,18 @@ func (p *Pipeline) next(l *lane) func() {
 	return func() {
 		p.broker.Produce(b.Partition, b.Produce, func(a partitions.ProduceAnswer) { p.answered(l, b, a) })
 	}
+}
+
+// prepared records the outcome of a Prepare.
+func (p *Pipeline) prepared(l *lane, b *queuedBatch, batch []byte, err error) {
+	p.mu.Lock()
+	l.paused = false
+	if err == nil {
+		b.Produce.Batch, b.Prepare = batch, nil
+	} else {
+		b.answer, l.refused = refusal(err), true
+	}
+	p.advanceAndUnlock(l)
 }
 
 // answered records the outcome of an attempt.

@@ -12,14 +12,16 @@ import (
 // mostNamed is how many records a TimesError names: an answer is not to be longer than what was refused.
 const mostNamed = 1000
 
-// TimesError refuses a batch for records that are dated further ahead of the broker's clock than their topic takes. The others of the batch
+// TimesError refuses a batch for records whose timestamps are further from the broker's clock than their topic allows. The others of the batch
 // may be sent again without them.
 type TimesError struct {
 	Records []int32      // their places in the batch, from 0 on: mostNamed at most
 	First   id.Timestamp // the time of the first of them
 	Count   int32        // records of the batch
 	Now     id.Timestamp // what the clock shows
-	Latest  id.Timestamp // the newest time that is taken now
+	// If First is after Now, Latest is the newest time that is accepted, and Earliest is 0. Otherwise
+	// Earliest is the oldest, and Latest is 0.
+	Earliest, Latest id.Timestamp
 }
 
 // Error names the first of the records, and both clocks: either may be the wrong one.
@@ -28,8 +30,13 @@ func (e *TimesError) Error() string {
 	if n := len(e.Records); n > 1 {
 		all = fmt.Sprintf(", as %d are", n)
 	}
-	return fmt.Sprintf("record %d of %d is dated %s, too far ahead of this broker's clock at %s%s: set right the clock that is wrong, or raise message.timestamp.after.max.ms of the topic, now %d",
-		e.Records[0], e.Count, date(e.First), date(e.Now), all, e.Latest-e.Now)
+	direction, setting, limit := "ahead of", "after", e.Latest-e.Now
+	if e.First < e.Now {
+		direction, setting, limit = "behind", "before", e.Now-e.Earliest
+	}
+	return fmt.Sprintf("record %d of %d is dated %s, too far %s this broker's clock at %s%s: "+
+		"set right the clock that is wrong, or raise message.timestamp.%s.max.ms of the topic, now %d",
+		e.Records[0], e.Count, date(e.First), direction, date(e.Now), all, setting, limit)
 }
 
 // Unwrap returns partitions.ErrInvalidBatch.
@@ -37,16 +44,31 @@ func (e *TimesError) Unwrap() error { return partitions.ErrInvalidBatch }
 
 func date(t id.Timestamp) string { return time.UnixMilli(int64(t)).UTC().Format(time.RFC3339) }
 
-// CheckTimes returns a *TimesError for a batch, which is well formed, with records further ahead of now than their topic takes. newest is the
-// newest time in it: only what is refused is looked into.
-func (d Decompressors) CheckTimes(b []byte, newest, now id.Timestamp, topic partitions.Settings, limits batch.Limits) (err error) {
-	if topic.MostAhead == 0 || int64(newest-now) <= topic.MostAhead {
+// noTimestamp is the timestamp of a record that has none. No bound applies to it.
+const noTimestamp id.Timestamp = -1
+
+func (a *Admission) tooLate(t id.Timestamp) bool {
+	return a.topic.BoundAhead && int64(t-a.Now) > a.topic.MostAhead
+}
+
+func (a *Admission) tooEarly(t id.Timestamp) bool {
+	return a.topic.BoundBehind && t != noTimestamp && int64(a.Now-t) > a.topic.MostBehind
+}
+
+// CheckTimes returns a *TimesError for a well-formed batch with timestamps outside the topic's
+// bounds. newest is the largest of them: without a lower bound, only a refused batch is decoded.
+func (a *Admission) CheckTimes(b []byte, newest id.Timestamp) error {
+	if !a.tooLate(newest) && !a.topic.BoundBehind {
 		return nil
 	}
-	refusal := &TimesError{Now: now, Latest: now + id.Timestamp(topic.MostAhead)}
-	d.With(func(one *batch.Decompressor) {
-		err = one.Walk(b, limits.Decompressed, limits.RecordHeaders, func(r *batch.Record) bool {
-			if r.Timestamp > refusal.Latest && len(refusal.Records) < mostNamed {
+	return a.findTimes(b)
+}
+
+func (a *Admission) findTimes(b []byte) (err error) {
+	refusal := &TimesError{Now: a.Now}
+	a.shared.Inflate.With(func(one *batch.Decompressor) {
+		err = one.Walk(b, a.Limits.Decompressed, a.Limits.RecordHeaders, func(r *batch.Record) bool {
+			if (a.tooLate(r.Timestamp) || a.tooEarly(r.Timestamp)) && len(refusal.Records) < mostNamed {
 				if refusal.Records == nil {
 					refusal.First = r.Timestamp
 				}
@@ -56,8 +78,13 @@ func (d Decompressors) CheckTimes(b []byte, newest, now id.Timestamp, topic part
 			return true
 		})
 	})
-	if err == nil && refusal.Records != nil {
-		return refusal
+	if err != nil || refusal.Records == nil {
+		return err
 	}
-	return err
+	if refusal.First > a.Now {
+		refusal.Latest = a.Now + id.Timestamp(a.topic.MostAhead)
+	} else {
+		refusal.Earliest = a.Now - id.Timestamp(a.topic.MostBehind)
+	}
+	return refusal
 }

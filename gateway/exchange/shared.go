@@ -8,13 +8,18 @@ type Shared struct {
 	Bytes   *Budget
 	parked  atomic.Int64 // fetches that wait for records, at most Limits.ParkedFetchesInAll
 
+	transcoders transcoders
+
 	throttleMillis int
 	throttled      atomic.Uint32 // counts the waits that were told
 }
 
 // NewShared returns what connections share that live within the limits.
 func NewShared(limits Limits, decompressors int) *Shared {
-	return &Shared{Inflate: NewDecompressors(decompressors), Bytes: NewBudget(limits.InflightBytesInAll), throttleMillis: limits.ThrottleMillis}
+	return &Shared{
+		Inflate: NewDecompressors(decompressors), transcoders: newTranscoders(decompressors),
+		Bytes: NewBudget(limits.InflightBytesInAll), throttleMillis: limits.ThrottleMillis,
+	}
 }
 
 // ThrottleMillis returns how long the next client that is throttled is asked to wait: half of Limits.ThrottleMillis more or less, so that those

@@ -90,7 +90,12 @@ func (p *produced) end(last exchange.Part) {
 func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRequestTopicPartition, told *kmsg.ProduceResponseTopicPartition) {
 	told.Default()
 	told.Partition, told.BaseOffset = asked.Partition, -1
-	header, code, err := p.session.admit(p.call, p.request, topic, err, asked)
+	var admission exchange.Admission
+	terms := &p.session.terms
+	if err == nil {
+		admission = terms.Shared.Admission(&terms.Limits, topic.Effective(), terms.Broker.Now().Time)
+	}
+	header, code, err := admit(p.call, p.request, &admission, err, asked)
 	if err != nil {
 		if p.request.Acks == 0 {
 			p.endWith(err)
@@ -111,6 +116,10 @@ func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRe
 		}
 		told.BaseOffset, told.LogAppendTime = int64(a.Base), int64(a.AppendTime)
 		p.all.DonePart(exchange.Part{Topic: string(topic.Name), Number: asked.Partition, Taken: a.Taken})
+	}
+	if err := admission.Recompress(&next, p.hold, terms.Run); err != nil {
+		next.Done(partitions.ProduceAnswer{Err: err, LogStart: -1})
+		return
 	}
 	p.session.pipeline.Append(next)
 }
@@ -157,7 +166,7 @@ var (
 )
 
 // admit checks a batch, and mends the time in its header as Kafka's brokers do: some clients leave it out, or take another record's.
-func (s *Session) admit(c *call, r *kmsg.ProduceRequest, topic *catalog.Topic, err error,
+func admit(c *call, r *kmsg.ProduceRequest, admission *exchange.Admission, err error,
 	asked *kmsg.ProduceRequestTopicPartition) (batch.Header, int16, error) {
 	switch {
 	case err != nil:
@@ -167,18 +176,7 @@ func (s *Session) admit(c *call, r *kmsg.ProduceRequest, topic *catalog.Topic, e
 	case r.Version < batchVersion:
 		return batch.Header{}, codeOldFormat, errOldFormat
 	}
-	settings := topic.Effective()
-	limits := s.terms.Limits.Batches(settings.MaxBatchBytes)
 	batch.ClearBrokerAttributes(asked.Records)
-	header, err := s.terms.Shared.Inflate.Admit(asked.Records, limits)
-	if err != nil {
-		if newest := (*batch.NewestError)(nil); errors.As(err, &newest) {
-			batch.StampNewest(asked.Records, newest.Newest)
-			header.MaxTimestamp, err = newest.Newest, nil
-		}
-	}
-	if err == nil {
-		err = s.terms.Shared.Inflate.CheckTimes(asked.Records, header.MaxTimestamp, s.terms.Broker.Now().Time, settings, limits)
-	}
+	header, err := admission.Check(asked.Records, true)
 	return header, malformedCode(c.code(err), err, asked.Records), err
 }

@@ -21,16 +21,9 @@ func (t *Transcoder) Transcode(b []byte, to Compression, limits Limits) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	records := b[HeaderSize:h.Size()]
-	if h.Codec() != None {
-		d := &t.decompressor
-		records, err = d.decompress(d.scratch[:0], h.Codec(), records, limits.Decompressed)
-		if cap(records) <= keptScratch {
-			d.scratch = records
-		}
-		if err != nil {
-			return nil, err
-		}
+	records, err := t.decompressor.records(h, b, limits.Decompressed)
+	if err != nil {
+		return nil, err
 	}
 	var out []byte
 	if to.Codec == None {

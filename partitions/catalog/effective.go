@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"troupe/partitions"
+	"troupe/partitions/batch"
 )
 
 // The value of a topic setting is the first of these that exists:
@@ -20,8 +21,17 @@ import (
 func (t *Topic) Effective() partitions.Settings {
 	e := partitions.Settings{MaxBatchBytes: int(t.number(maxMessageBytes)), AppendTime: t.value(timestampType) == appendTime}
 	if !e.AppendTime {
-		e.MostAhead = max(0, t.number(mostAhead))
+		if n := t.number(mostAhead); n >= 0 {
+			e.BoundAhead, e.MostAhead = true, n
+		}
+		if v, ok := t.override(mostBehind); ok && storedNumber(v) < math.MaxInt64 {
+			e.BoundBehind, e.MostBehind = true, storedNumber(v)
+		}
 	}
+	if v, ok := t.override(maxDecompressedBytes); ok {
+		e.MaxRecordBytes = int(storedNumber(v))
+	}
+	e.Compression, e.Recompress = t.compression()
 	if strings.Contains(t.value(CleanupPolicy), policyDelete) {
 		if n := t.number(RetentionMillis); n >= 0 {
 			e.Retention.ByAge, e.Retention.Millis = true, n
@@ -31,6 +41,23 @@ func (t *Topic) Effective() partitions.Settings {
 		}
 	}
 	return e
+}
+
+// compression returns how batches are stored. ok is false if they keep their producer's codec.
+func (t *Topic) compression() (c batch.Compression, ok bool) {
+	switch name, _ := t.override(compressionType); name {
+	case "uncompressed":
+		return batch.Compression{Codec: batch.None}, true
+	case "gzip":
+		return batch.Compression{Codec: batch.Gzip, Level: int(t.number(gzipLevel))}, true
+	case "snappy":
+		return batch.Compression{Codec: batch.Snappy}, true
+	case "lz4":
+		return batch.Compression{Codec: batch.LZ4, Level: int(t.number(lz4Level))}, true
+	case "zstd":
+		return batch.Compression{Codec: batch.Zstd, Level: int(t.number(zstdLevel))}, true
+	}
+	return batch.Compression{}, false
 }
 
 // Replicas returns the replication factor that the topic's settings ask for, or 0 if there is none.
@@ -62,13 +89,20 @@ func (t *Topic) Values() []Value {
 
 // value returns the value of a setting of the table.
 func (t *Topic) value(name string) string {
-	if v, ok := t.Settings[name]; ok {
-		return v
-	}
-	if v, ok := t.Inherited[name]; ok {
+	if v, ok := t.override(name); ok {
 		return v
 	}
 	return t.defaultOf(topicTable.lookup(name))
+}
+
+// override returns the value that is set on the topic or for the cluster. Effective, which runs for
+// every batch, uses it to skip the search for defaults that have no effect.
+func (t *Topic) override(name string) (string, bool) {
+	if v, ok := t.Settings[name]; ok {
+		return v, true
+	}
+	v, ok := t.Inherited[name]
+	return v, ok
 }
 
 // defaultOf returns the value that a setting has for this topic if it is set nowhere.

@@ -18,12 +18,18 @@ const (
 	RetentionBytes    = "retention.bytes"
 	RetentionMillis   = "retention.ms"
 
-	maxCompactionLag = "max.compaction.lag.ms"
-	maxMessageBytes  = "max.message.bytes"
-	minCompactionLag = "min.compaction.lag.ms"
-	mostAhead        = "message.timestamp.after.max.ms"
-	replicas         = "replicas"
-	timestampType    = "message.timestamp.type"
+	compressionType      = "compression.type"
+	gzipLevel            = "compression.gzip.level"
+	lz4Level             = "compression.lz4.level"
+	zstdLevel            = "compression.zstd.level"
+	maxCompactionLag     = "max.compaction.lag.ms"
+	maxDecompressedBytes = "max.decompressed.message.bytes"
+	maxMessageBytes      = "max.message.bytes"
+	minCompactionLag     = "min.compaction.lag.ms"
+	mostAhead            = "message.timestamp.after.max.ms"
+	mostBehind           = "message.timestamp.before.max.ms"
+	replicas             = "replicas"
+	timestampType        = "message.timestamp.type"
 )
 
 // Values and defaults of topic settings.
@@ -54,19 +60,19 @@ var activeTopicSettings = []Setting{
 		Description: "retention applies only with delete; compact removes nothing, because compaction is not built yet",
 		Synonym:     "log.cleanup.policy", Common: true, words: []string{policyCompact, policyDelete}, since: KafkaParity,
 	},
-	choice("compression.type", "codec that batches are stored with; producer keeps the codec that they arrive with",
+	choice(compressionType, "codec that batches are stored with; producer keeps the codec that they arrive with",
 		"producer", "uncompressed", "gzip", "snappy", "lz4", "zstd").from("compression.type").common(),
-	integer("compression.gzip.level", "count", -1, -1, 9, "level for compression.type=gzip; -1 is gzip's default").
+	integer(gzipLevel, "count", -1, -1, 9, "level for compression.type=gzip; -1 is gzip's default").
 		from("compression.gzip.level").checked(checkGzipLevel),
-	integer("compression.lz4.level", "count", 9, 1, 17, "level for compression.type=lz4").from("compression.lz4.level"),
-	integer("compression.zstd.level", "count", 3, -1<<17, 22, "level for compression.type=zstd").from("compression.zstd.level"),
+	integer(lz4Level, "count", 9, 1, 17, "level for compression.type=lz4").from("compression.lz4.level"),
+	integer(zstdLevel, "count", 3, -1<<17, 22, "level for compression.type=zstd").from("compression.zstd.level"),
 	throttledReplicas("follower.replication.throttled.replicas", "follower.replication.throttled.rate"),
 	throttledReplicas("leader.replication.throttled.replicas", "leader.replication.throttled.rate"),
-	integer("max.decompressed.message.bytes", "bytes", math.MaxInt32-8, 1, math.MaxInt32-8,
+	integer(maxDecompressedBytes, "bytes", math.MaxInt32-8, 1, math.MaxInt32-8,
 		"largest record of a compressed batch, after decompression").from("max.decompressed.message.bytes"),
 	{
 		Name: maxMessageBytes, Type: TypeInt, Unit: "bytes", Range: "0 to 2147483647", Default: strconv.Itoa(defaultMaxMessageBytes),
-		Description: "largest record batch, after compression, that the topic accepts",
+		Description: "largest record batch, after compression, that the topic accepts; above 64 MiB no batch is accepted",
 		Synonym:     "message.max.bytes", Common: true, max: math.MaxInt32, released: &releasedRange{min: 1 << 10, max: 4 << 20},
 		changed: KafkaParity, earlier: strconv.Itoa(releasedMaxMessageBytes),
 	},
@@ -76,7 +82,7 @@ var activeTopicSettings = []Setting{
 		Synonym:     "log." + mostAhead, Common: true, min: -1, max: math.MaxInt64, since: RecordTimes, released: positiveOrUnlimited,
 		changed: RecordTimes, earlier: unlimited,
 	},
-	long("message.timestamp.before.max.ms", "ms", math.MaxInt64, 0,
+	long(mostBehind, "ms", math.MaxInt64, 0,
 		"how far a record's timestamp may be behind the broker's clock; not checked with "+appendTime).
 		from("log.message.timestamp.before.max.ms"),
 	{
