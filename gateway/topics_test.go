@@ -115,7 +115,7 @@ func TestTopicsAreRefused(t *testing.T) {
 		code protocol.Code
 	}{
 		{&protocol.CreateTopicRequest{Topic: "..", Partitions: 1}, protocol.CodeInvalidTopicName},
-		{&protocol.CreateTopicRequest{Topic: "__mine", Partitions: 1}, protocol.CodeInvalidTopicName},
+		{&protocol.CreateTopicRequest{Topic: "__troupe.mine", Partitions: 1}, protocol.CodeInvalidTopicName},
 		{&protocol.CreateTopicRequest{Topic: "a b", Partitions: 1}, protocol.CodeInvalidTopicName},
 		{&protocol.CreateTopicRequest{Topic: "a", Partitions: 0}, protocol.CodeInvalidPartitions},
 		{&protocol.CreateTopicRequest{Topic: "a", Partitions: -5}, protocol.CodeInvalidPartitions},

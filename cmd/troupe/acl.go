@@ -110,7 +110,7 @@ func (s *session) warnOfNobody(ctx context.Context, broker *client.Client, name 
 
 // possibleTopic refuses a rule about one topic whose name none can have: it would never count, and look as if it did.
 func possibleTopic(r client.Rule) error {
-	if r.Resource != "topic" || r.Prefixed || r.Name == "*" || strings.HasPrefix(r.Name, "__") { // the brokers' own begin so
+	if r.Resource != "topic" || r.Prefixed || r.Name == "*" || catalog.Reserved(id.Topic(r.Name)) {
 		return nil
 	}
 	if err := (catalog.CreateTopic{Name: id.Topic(r.Name), Partitions: 1}).Validate(); err != nil {

@@ -136,7 +136,7 @@ var kinds = []ErrorKind{
 	{CodeUnknownTopic, "UNKNOWN_TOPIC_OR_PARTITION", false, NotDone, "There is no such topic, or it has no such partition.", detailsNone},
 	{CodeTopicRecreated, "TOPIC_RECREATED", false, NotDone, "The topic's name now means another topic than the id in the request: it was deleted and created again.", detailsNone},
 	{CodeTopicExists, "TOPIC_EXISTS", false, NotDone, "There is a topic of that name already.", detailsNone},
-	{CodeInvalidTopicName, "INVALID_TOPIC_NAME", false, NotDone, "A topic's name is 1 to 249 of a-z A-Z 0-9 . _ -, not \".\" or \"..\", and does not begin with \"__\".", detailsNone},
+	{CodeInvalidTopicName, "INVALID_TOPIC_NAME", false, NotDone, "A topic's name is 1 to 249 of a-z A-Z 0-9 . _ -, not \".\" or \"..\", and not an internal name such as \"__catalog\". Below feature level 4 it does not begin with \"__\".", detailsNone},
 	{CodeInvalidSetting, "INVALID_SETTING", false, NotDone, "The setting is unknown, not built yet, or its value is outside its range.", detailsNone},
 	{CodeInvalidPartitions, "INVALID_PARTITIONS", false, NotDone, "The number of partitions is below 1 or above the limit.", detailsNone},
 	{CodeTooManyTopics, "TOO_MANY_TOPICS", false, NotDone, "The cluster has as many topics, or partitions in all, as its limits allow.", detailsNone},

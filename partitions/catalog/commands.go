@@ -77,7 +77,7 @@ type Forget struct {
 func (c CreateTopic) Validate() error { return c.validate(NewestLevel) }
 
 func (c CreateTopic) validate(level id.Level) error {
-	if err := validName(c.Name); err != nil {
+	if err := validName(c.Name, level); err != nil {
 		return err
 	}
 	if c.Partitions < 1 || c.Partitions > MaxPartitions {

@@ -7,8 +7,8 @@ import "errors"
 var (
 	// ErrTopicExists: a topic of that name is there already.
 	ErrTopicExists = errors.New("catalog: topic exists")
-	// ErrInvalidName: a topic's name must match [a-zA-Z0-9._-]{1,249}, must not be "." or "..", and may begin with "__"
-	// only inside the broker.
+	// ErrInvalidName: a topic's name must match [a-zA-Z0-9._-]{1,249}, must not be "." or "..", and must not be Reserved.
+	// Below KafkaParity it must not begin with "__".
 	ErrInvalidName = errors.New("catalog: invalid topic name")
 	// ErrInvalidSetting: the setting is unknown, its effect is not built yet, or its value is outside its range.
 	ErrInvalidSetting = errors.New("catalog: invalid setting")

@@ -8,11 +8,26 @@ import (
 	"troupe/partitions/id"
 )
 
-// internalPrefix marks the broker's own topics.
+// internalPrefix begins the name of every internal topic. Below KafkaParity, no other name may have it.
 const internalPrefix = "__"
 
+// reservedPrefix is kept free for internal topics of later releases.
+const reservedPrefix = "__troupe"
+
+// Reserved reports whether a name belongs to an internal topic of Troupe or of Kafka, whose clients
+// and tools would mistake a user's topic of that name for the real one. CreateTopic is applied by
+// this list, so adding a name needs a feature level.
+func Reserved(name id.Topic) bool {
+	switch name {
+	case Name, "__groups", "__transactions",
+		"__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata":
+		return true
+	}
+	return strings.HasPrefix(string(name), reservedPrefix)
+}
+
 // validName checks the name of a user's topic. The rules are Kafka's, so that names move freely between the two.
-func validName(name id.Topic) error {
+func validName(name id.Topic, level id.Level) error {
 	switch {
 	case name == "":
 		return fmt.Errorf("a topic needs a name: %w", ErrInvalidName)
@@ -20,8 +35,11 @@ func validName(name id.Topic) error {
 		return fmt.Errorf("topic name of %d bytes, allowed are %d: %w", len(name), MaxNameBytes, ErrInvalidName)
 	case name == "." || name == "..":
 		return fmt.Errorf("topic %q names a directory: %w", name, ErrInvalidName)
-	case strings.HasPrefix(string(name), internalPrefix):
-		return fmt.Errorf("topic %q: names that begin with %q are the broker's own: %w", name, internalPrefix, ErrInvalidName)
+	case Reserved(name):
+		return fmt.Errorf("topic %q: the name is reserved for an internal topic: %w", name, ErrInvalidName)
+	case level < KafkaParity && strings.HasPrefix(string(name), internalPrefix):
+		return fmt.Errorf("topic %q: names that begin with %q need feature level %d, the cluster is at %d: %w",
+			name, internalPrefix, KafkaParity, level, ErrInvalidName)
 	}
 	for _, r := range string(name) {
 		if r >= utf8.RuneSelf || !nameByte(byte(r)) {

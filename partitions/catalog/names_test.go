@@ -11,11 +11,31 @@ import (
 // TestNamesAreRefusedByCharacter names what stands in the way as it was typed, not a byte of it.
 func TestNamesAreRefusedByCharacter(t *testing.T) {
 	for name, want := range map[id.Topic]string{"Ümlaut": "has a 'Ü'", "my topic": "has a ' '", "a\r": `has a '\r'`, "a\xff": "has a '\ufffd'"} {
-		if err := validName(name); !errors.Is(err, ErrInvalidName) || !strings.Contains(err.Error(), want) {
+		if err := validName(name, NewestLevel); !errors.Is(err, ErrInvalidName) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", name, err, want)
 		}
 	}
-	if err := validName("a.B_c-9"); err != nil {
+	if err := validName("a.B_c-9", NewestLevel); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestReservedNames(t *testing.T) {
+	free := []id.Topic{"__debezium-heartbeat.orders", "__", "__catalog2", "__groups.old", "__Troupe", "__remote_log_metadata"}
+	reserved := []id.Topic{
+		"__catalog", "__groups", "__transactions", "__troupe", "__troupe.shares",
+		"__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata",
+	}
+	s := booted(t)
+	s.want(Raise{Level: KafkaParity - 1}, nil)
+	for _, name := range append(free, reserved...) { // brokers of earlier releases refuse them all
+		s.want(topic(name, 1), ErrInvalidName)
+	}
+	s.want(Raise{Level: KafkaParity}, nil)
+	for _, name := range reserved {
+		s.want(topic(name, 1), ErrInvalidName)
+	}
+	for _, name := range free {
+		s.want(DeleteTopic{Topic: s.want(topic(name, 1), nil).Topic.ID}, nil)
 	}
 }
