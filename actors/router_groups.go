@@ -24,20 +24,17 @@ func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp 
 	w := &routedRequest{router: r, partition: q.At()}
 	switch state := r.Catalog(); {
 	case state.Topics.At(groups.TopicID) != nil:
-		w.send(g)
+		// A commit must not overtake those that still wait for the topic's creation to complete.
+		if !g.commits() || !r.groups.queueIfCreating(r, g, w) {
+			w.send(g)
+		}
 	case state.Cluster == 0:
 		g.refuse(fmt.Errorf("the catalog is not known yet: %w", partitions.ErrNotReady))
 	case state.Level < catalog.Groups:
 		g.refuse(fmt.Errorf("consumer groups need feature level %d, the cluster is at %d; `troupe cluster status` tells what holds it back: %w",
 			catalog.Groups, state.Level, catalog.ErrLevel))
 	case begins(q):
-		r.groups.await(r, func(err error) {
-			if err != nil {
-				g.refuse(err)
-				return
-			}
-			w.send(g)
-		})
+		r.groups.await(r, g, w)
 	default:
 		r.Refresh(func(err error) {
 			switch {
@@ -88,22 +85,48 @@ func ofNoGroup(q groups.Request) groups.Answer {
 // begin at the same time.
 type groupsTopic struct {
 	mu      sync.Mutex
-	waiting []func(error) // in the order they came
+	waiting []waitingGroupRequest // in the order they came
+	// creating is set from the first request until the last one that waited has been sent on.
+	creating bool
 }
 
-// await calls back when this broker routes to the topic.
-func (t *groupsTopic) await(r *Router, ready func(error)) {
+// waitingGroupRequest is a request that waits for the topic, and the route that it takes then.
+type waitingGroupRequest struct {
+	request *groupRequest
+	route   *routedRequest
+}
+
+// await sends a request on when this broker routes to the topic.
+func (t *groupsTopic) await(r *Router, g *groupRequest, w *routedRequest) {
 	t.mu.Lock()
-	if len(t.waiting) == r.shared.limits.Requests {
-		t.mu.Unlock()
-		ready(fmt.Errorf("%d requests wait for the topic of consumer groups: %w", r.shared.limits.Requests, partitions.ErrThrottled))
-		return
-	}
-	t.waiting = append(t.waiting, ready)
-	first := len(t.waiting) == 1
-	t.mu.Unlock()
+	first := !t.creating
+	t.creating = true
+	t.queueAndUnlock(r, g, w)
 	if first {
 		t.create(r)
+	}
+}
+
+// queueIfCreating is await while the topic is being created, and otherwise returns false.
+func (t *groupsTopic) queueIfCreating(r *Router, g *groupRequest, w *routedRequest) bool {
+	t.mu.Lock()
+	if !t.creating {
+		t.mu.Unlock()
+		return false
+	}
+	t.queueAndUnlock(r, g, w)
+	return true
+}
+
+func (t *groupsTopic) queueAndUnlock(r *Router, g *groupRequest, w *routedRequest) {
+	limit := r.shared.limits.Requests
+	full := len(t.waiting) == limit
+	if !full {
+		t.waiting = append(t.waiting, waitingGroupRequest{g, w})
+	}
+	t.mu.Unlock()
+	if full {
+		g.refuse(fmt.Errorf("%d requests wait for the topic of consumer groups: %w", limit, partitions.ErrThrottled))
 	}
 }
 
@@ -128,17 +151,28 @@ func (t *groupsTopic) create(r *Router) {
 
 // created lets all of them go on. Nothing that they ask was done yet, whatever became of the topic.
 func (t *groupsTopic) created(err error) {
-	t.mu.Lock()
-	waiting := t.waiting
-	t.waiting = nil
-	t.mu.Unlock()
 	if errors.Is(err, partitions.ErrOutcomeUnknown) {
 		err = fmt.Errorf("%w: %v", partitions.ErrNotReady, err)
 	}
 	if err != nil {
 		err = fmt.Errorf("create the topic of consumer groups: %w", err)
 	}
-	for _, ready := range waiting {
-		ready(err)
+	for waiting := t.take(); len(waiting) > 0; waiting = t.take() {
+		for _, w := range waiting {
+			if err != nil {
+				w.request.refuse(err)
+			} else {
+				w.route.send(w.request)
+			}
+		}
 	}
+}
+
+// take returns the waiting requests. If there are none, the creation is over.
+func (t *groupsTopic) take() []waitingGroupRequest {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	waiting := t.waiting
+	t.waiting, t.creating = nil, len(waiting) > 0
+	return waiting
 }
