@@ -59,7 +59,7 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 		f.Recheck(seen, func(part int) string { return topicAt(r, part) })
 		answer.fetch = f
 		answer.parts = f.Parts
-		s.confirm(f.Parts, func() { c.sendFetched(answer) })
+		s.confirm(f.Parts, func() { s.fillWatermarks(f.Parts, func() { c.sendFetched(answer) }) })
 	})
 }
 
@@ -83,7 +83,7 @@ func (s *Session) throttle(c *call, answer *fetched, parts []exchange.FetchPart)
 		p := &parts[i]
 		p.Batches, p.LogStart, p.HighWatermark = nil, exchange.NotTold, exchange.NotTold
 	}
-	c.sendFetched(answer)
+	s.fillWatermarks(parts, func() { c.sendFetched(answer) })
 }
 
 // sendFetched answers a fetch. What goes beyond its limit is cut when the frame is made.
