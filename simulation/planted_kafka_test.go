@@ -21,4 +21,30 @@ var plantedInKafka = []bug{
 		found:   []string{"unlisted-leader"},
 		nodes:   "3",
 	},
+	{
+		name:    "a leader appends a batch whose predecessor it has refused",
+		changes: []change{{"partitions/streams.go", "return last == l.After", "return last == l.After || true"}},
+		found:   []string{"overtaken"},
+	},
+	{
+		name:    "a busy partition refuses a batch, and the connection goes on with the next",
+		changes: refuseAndGoOn("p.request.Acks == 0 || fence && false"),
+		found:   []string{"overtaken"},
+	},
+	{
+		name: "a busy partition drops a batch with acks=0, and the connection stays open",
+		changes: append(refuseAndGoOn("p.request.Acks != 0 && fence && exchange.Retriable(a.Err)"),
+			change{"gateway/kafka/produce.go", "p.turn.last = p.failed()", "p.turn.last = false"}),
+		found: []string{"dropped"},
+	},
+}
+
+// refuseAndGoOn takes away the wait for a busy partition, and closes the connection after a failed
+// batch only on the given condition.
+func refuseAndGoOn(closes string) []change {
+	return []change{
+		{"gateway/exchange/pipeline.go", "return kind == failureBusy\n", "return false\n"},
+		{"gateway/exchange/pipeline.go", "if b.Fence {", "if false {"},
+		{"gateway/kafka/produce.go", "p.request.Acks == 0 || fence && exchange.Retriable(a.Err)", closes},
+	}
 }
