@@ -4,7 +4,8 @@
 // What holds:
 //   - A Session has no socket, no goroutine and no clock. Its driver, a Server or a simulation, decides when bytes move. Every frame received leads
 //     to exactly one reply.
-//   - The Broker is called in the order in which frames arrive, so a partition gets a connection's batches in the order in which they were sent.
+//   - The Broker is called in the order in which frames arrive, and a request waits for earlier ones that could change its outcome
+//     (ordering.go). A partition gets a connection's batches in order, also when they must wait for it (exchange/pipeline.go).
 //     Replies leave as soon as they are ready, in any order.
 //   - A client hears that a topic does not exist only from a broker whose catalog is as new as the request (exchange/backlog.go). A broker that
 //     cannot know this says so.

@@ -2,7 +2,9 @@
 //
 // What holds:
 //   - ApiVersions advertises exactly the APIs that are carried out: both use the table in table.go.
-//   - Replies leave in the order of the requests, and the Broker is called in that order. Produce with acks=0 gets no reply.
+//   - Replies leave in the order of the requests, and requests take effect in that order (ordering.go).
+//     Produce with acks=0 gets no reply; if it fails, the connection is closed.
+//   - Requests that change the catalog wait for it to have a leader (controller.go).
 //   - shape.go checks every request before kmsg decodes it, because kmsg allocates whatever length a request claims.
 //   - A connection is closed where Kafka's brokers close it: for unknown APIs and versions, and for frames that cannot be read.
 //   - Answers name brokers only by their Numbers.
