@@ -156,6 +156,24 @@ verify-logins: build ## Kafka's Java tools, kcat and Python's confluent-kafka lo
 	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers logins
 
+INTEROP = bin/interop/interop -scenarios '$(SCENARIOS)' -clients '$(CLIENTS)'
+
+.PHONY: interop interop-kafka interop-briefly interop-check
+interop: build ## real Kafka clients through kills, restarts, overload and topic changes; updates the table in KAFKA.md. SCENARIOS=a,b and CLIENTS=a,b select cells
+	@$(MAKE) --no-print-directory -C cmd/interop clients
+	$(INTEROP) -record
+
+interop-kafka: ## run the same suite against Apache Kafka and record its results, which decide what Troupe must pass
+	@$(MAKE) --no-print-directory -C cmd/interop clients kafka
+	$(INTEROP) -record -system kafka
+
+interop-briefly: build
+	@$(MAKE) --no-print-directory -C cmd/interop clients
+	bin/interop/interop -scenarios kill,overload,retention -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
+
+interop-check: tools
+	@$(MAKE) --no-print-directory -C cmd/interop check
+
 # So many inputs, and no time: below Go 1.27 a fuzz test fails now and then, with nothing but "context deadline exceeded", when its time
 # is over (go.dev/issue/75804).
 fuzz-briefly:

@@ -131,6 +131,8 @@ var house = []room{
 	// A module of its own, so that its doors open for nobody else.
 	{folder: "cmd/peers", rooms: []string{"cmd/troupe/bench", "simulation/real"},
 		doors: []string{"github.com/nats-io/nats.go", "github.com/HdrHistogram/hdrhistogram-go"}},
+	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
+	{folder: "cmd/interop", doors: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama"}},
 	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config"}, everyRoom...), banned: []string{"net"}},
 	{folder: "cmd/released/directories", rooms: []string{"cmd/released", "cmd/released/kafkaview"},
 		doors: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},

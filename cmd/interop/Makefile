@@ -1,0 +1,58 @@
+# Installs the clients, Kafka and the linters at pinned versions into bin/interop, for the interop
+# targets of the top-level Makefile. Needs Go, Java 17, Maven, Node.js 18 and Python 3.10 with venv.
+
+KAFKA        := 4.4.0
+JAVA_CLIENTS := 3.9.2 4.4.0
+
+BIN := ../../bin/interop
+MVN := mvn -q -B -f clients/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime
+
+.PHONY: clients kafka programs check
+.DELETE_ON_ERROR:
+
+clients: programs $(BIN)/python/installed $(BIN)/node/client.mjs $(JAVA_CLIENTS:%=$(BIN)/java-%/Client.class)
+
+kafka: $(BIN)/kafka-$(KAFKA)/installed
+
+programs:
+	go build -o $(BIN)/ . ./clients/golang
+
+# Unit tests, linters and type checkers. The Java client is compiled with -Xlint:all -Werror.
+check: clients
+	go vet ./...
+	../../bin/staticcheck ./...
+	go mod tidy -diff
+	go test -count=1 ./...
+	cd clients/python && ../../$(BIN)/python/bin/ruff check --no-cache
+	cd clients/python && ../../$(BIN)/python/bin/ruff format --no-cache --check
+	cd clients/python && ../../$(BIN)/python/bin/mypy --cache-dir ../../$(BIN)/python/mypy-cache .
+	cd $(BIN)/node && npm run --silent lint
+
+$(BIN)/python/installed: clients/python/requirements.txt
+	python3 -m venv --clear $(@D)
+	$(@D)/bin/pip install --quiet --disable-pip-version-check -r $<
+	@touch $@
+
+$(BIN)/node/installed: clients/node/package.json
+	@mkdir -p $(@D)
+	cp $< $(@D)
+	cd $(@D) && npm install --no-package-lock --ignore-scripts --no-audit --no-fund --loglevel error
+	@touch $@
+
+# Node.js looks for packages next to the importing file, so the sources are copied there.
+$(BIN)/node/client.mjs: $(wildcard clients/node/*.mjs) $(BIN)/node/installed
+	cp clients/node/*.mjs $(@D)
+
+.PRECIOUS: $(BIN)/java-%/installed
+$(BIN)/java-%/installed: clients/java/pom.xml
+	rm -rf $(@D)
+	$(MVN) -Dkafka.artifact=kafka-clients -Dkafka.version=$* -DoutputDirectory=$(abspath $(@D))
+	@touch $@
+
+$(BIN)/java-%/Client.class: clients/java/Client.java $(BIN)/java-%/installed
+	javac -Xlint:all -Werror -cp '$(@D)/*' -d $(@D) $<
+
+$(BIN)/kafka-%/installed: clients/java/pom.xml
+	rm -rf $(@D)
+	$(MVN) -Dkafka.artifact=kafka_2.13 -Dkafka.version=$* -DoutputDirectory=$(abspath $(@D))
+	@touch $@

@@ -1,0 +1,91 @@
+package main
+
+import "path/filepath"
+
+// guarantees are what a library's default settings promise when a partition's leader changes.
+// While leaders are stable, every client is held to all of them.
+type guarantees struct {
+	durable    bool // The producer uses acks=all, so no acknowledged record may be lost.
+	ordered    bool // It is idempotent or has one request in flight, so retries keep the order.
+	idempotent bool // Retries write no duplicates.
+	retries    bool // It retries for two minutes or more, so no send may fail.
+}
+
+var allGuarantees = guarantees{durable: true, ordered: true, idempotent: true, retries: true}
+
+// client is one library in one configuration: a row of the table.
+type client struct {
+	name     string // The -clients flag selects by name, which is also the topic and the group.
+	library  string
+	version  string
+	protocol string // This is group.protocol, or "" for the library's default.
+	defaults guarantees
+	// pipelines is set if the producer has no limit on requests in flight. Only such a producer can
+	// fill a partition's queue on the broker, so it sends a larger burst in the overload scenario.
+	pipelines bool
+	command   func(dirs directories, version string) []string
+}
+
+var clients = []client{
+	{name: "java3", library: "Java", version: "3.9.2", defaults: allGuarantees, command: java},
+	{name: "java4", library: "Java", version: "4.4.0", defaults: allGuarantees, command: java},
+	{name: "java4-consumer", library: "Java", version: "4.4.0", protocol: "consumer",
+		defaults: allGuarantees, command: java},
+	{name: "librdkafka", library: "librdkafka", version: "2.16.2", pipelines: true,
+		defaults: guarantees{durable: true, retries: true}, command: python("librdkafka_client.py")},
+	{name: "librdkafka-consumer", library: "librdkafka", version: "2.16.2", protocol: "consumer", pipelines: true,
+		defaults: guarantees{durable: true, retries: true}, command: python("librdkafka_client.py")},
+	{name: "kafka-python", library: "kafka-python", version: "3.0.13",
+		defaults: allGuarantees, command: python("kafka_python_client.py")},
+	{name: "aiokafka", library: "aiokafka", version: "0.15.0",
+		defaults: guarantees{ordered: true}, command: python("aiokafka_client.py")},
+	{name: "kafkajs", library: "kafkajs", version: "2.2.4",
+		defaults: guarantees{durable: true, ordered: true}, command: node},
+	{name: "sarama", library: "Sarama", version: "1.62.0", command: golang("sarama")},
+	{name: "franz-go", library: "franz-go", version: "1.22.4", defaults: allGuarantees, command: golang("franz-go")},
+}
+
+// title names the client in the table and in recorded results. It includes the version, so results
+// of another version are not used.
+func (c client) title() string {
+	if c.protocol == "" {
+		return c.library + " " + c.version
+	}
+	return c.library + " " + c.version + ", `group.protocol=" + c.protocol + "`"
+}
+
+// directories locates the suite's files from the root of the repository.
+type directories struct{ root string }
+
+func (d directories) installed(name string) string {
+	return filepath.Join(d.root, "bin", "interop", name)
+}
+
+func (d directories) source(name string) string { return filepath.Join(d.root, "cmd", "interop", name) }
+
+// jvm returns the command for a main class, with flags that let six JVMs share two cores.
+func jvm(dir, class string, args ...string) []string {
+	return append([]string{
+		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xms64m", "-Xmx512m",
+		"-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
+		"-cp", dir + string(filepath.ListSeparator) + filepath.Join(dir, "*"), class,
+	}, args...)
+}
+
+func java(dirs directories, version string) []string {
+	return jvm(dirs.installed("java-"+version), "Client")
+}
+
+func node(dirs directories, _ string) []string {
+	return []string{"node", dirs.installed("node/client.mjs")}
+}
+
+func python(script string) func(directories, string) []string {
+	return func(dirs directories, _ string) []string {
+		return []string{dirs.installed("python/bin/python"), "-B", dirs.source("clients/python/" + script)}
+	}
+}
+
+func golang(library string) func(directories, string) []string {
+	return func(dirs directories, _ string) []string { return []string{dirs.installed("golang"), library} }
+}

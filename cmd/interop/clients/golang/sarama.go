@@ -1,0 +1,84 @@
+package main
+
+import (
+	"context"
+	"log"
+	"time"
+
+	"github.com/IBM/sarama"
+)
+
+// saramaLibrary is the Sarama library.
+type saramaLibrary struct{ config }
+
+func newSarama(cfg config) saramaLibrary {
+	sarama.Logger = log.Default()
+	return saramaLibrary{cfg}
+}
+
+func (s saramaLibrary) newConfig() *sarama.Config {
+	cfg := sarama.NewConfig()
+	cfg.Producer.Return.Successes = true // Only makes acknowledgements visible.
+	if s.metadataAge > 0 {
+		cfg.Metadata.RefreshFrequency = s.metadataAge
+	}
+	return cfg
+}
+
+func (s saramaLibrary) newProducer() (func(string, []byte), error) {
+	producer, err := sarama.NewAsyncProducer(s.brokers, s.newConfig())
+	if err != nil {
+		return nil, err
+	}
+	go func() {
+		for {
+			select {
+			case message := <-producer.Successes():
+				reportSend(message.Metadata.(string), nil)
+			case failure := <-producer.Errors():
+				reportSend(failure.Msg.Metadata.(string), failure.Err)
+			}
+		}
+	}()
+	return func(key string, value []byte) {
+		producer.Input() <- &sarama.ProducerMessage{
+			Topic: s.topic, Key: sarama.StringEncoder(key), Value: sarama.ByteEncoder(value), Metadata: key,
+		}
+	}, nil
+}
+
+// consume calls Consume in a loop, as Sarama requires: it returns at every rebalance.
+func (s saramaLibrary) consume(ctx context.Context, member string) error {
+	group, err := sarama.NewConsumerGroup(s.brokers, s.topic, s.newConfig())
+	if err != nil {
+		return err
+	}
+	for ctx.Err() == nil {
+		if err := group.Consume(ctx, []string{s.topic}, saramaMember(member)); err != nil {
+			log.Print(err)
+			time.Sleep(time.Second)
+		}
+	}
+	return group.Close()
+}
+
+// saramaMember handles the claims of the group member with this name.
+type saramaMember string
+
+func (saramaMember) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (saramaMember) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (m saramaMember) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	for {
+		select {
+		case message, ok := <-claim.Messages():
+			if !ok {
+				return nil
+			}
+			reportRecord(string(m), message.Partition, message.Offset, message.Key)
+			session.MarkMessage(message, "")
+		case <-session.Context().Done():
+			return nil
+		}
+	}
+}

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	brokerCount = 3
+	// clusterTimeout bounds each operation on the cluster, such as a restart or an admin request.
+	clusterTimeout = 3 * time.Minute
+	// portRange is how many ports are searched for free ones.
+	portRange = 400
+)
+
+// cluster is three broker processes on loopback.
+type cluster struct {
+	system  system
+	layout  layout
+	brokers [brokerCount]*process
+	admin   *kgo.Client
+}
+
+// startCluster starts a new cluster in dir and waits until it is healthy.
+func startCluster(ctx context.Context, sys system, dir string, firstPort int) (_ *cluster, err error) {
+	c := &cluster{system: sys, layout: layout{dir: dir}}
+	if err := c.layout.choosePorts(firstPort); err != nil {
+		return nil, err
+	}
+	if c.admin, err = c.newClient(); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, c.close())
+		}
+	}()
+	for i := range brokerCount {
+		if err := sys.prepare(ctx, c.layout, i); err != nil {
+			return nil, err
+		}
+	}
+	for i := range brokerCount {
+		if err := c.start(i); err != nil {
+			return nil, err
+		}
+	}
+	return c, c.awaitHealthy(ctx)
+}
+
+// choosePorts assigns free ports from first upward. They should be below the ephemeral range, or a
+// client's connection could take the port of a stopped broker.
+func (l *layout) choosePorts(first int) error {
+	n := 0
+	for port := first; port < first+portRange; port++ {
+		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+		if err != nil {
+			continue
+		}
+		l.addresses[n/portsPerBroker][n%portsPerBroker] = listener.Addr().String()
+		listener.Close()
+		if n++; n == brokerCount*portsPerBroker {
+			return nil
+		}
+	}
+	return fmt.Errorf("too few free ports from %d to %d; choose others with -port", first, first+portRange-1)
+}
+
+func (c *cluster) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	opts = append(opts, kgo.SeedBrokers(c.layout.all(clientPort)...), kgo.MetadataMinAge(retryInterval))
+	return kgo.NewClient(opts...)
+}
+
+func (c *cluster) start(i int) (err error) {
+	logFile := filepath.Join(c.layout.dir, fmt.Sprintf("broker-%d.log", i))
+	c.brokers[i], err = startProcess(c.system.command(c.layout, i), logFile)
+	return err
+}
+
+// stop sends a signal to a broker and waits for it to exit.
+func (c *cluster) stop(ctx context.Context, i int, signal syscall.Signal) error {
+	c.brokers[i].signal(signal)
+	return retry(ctx, clusterTimeout, func(context.Context) error {
+		if c.brokers[i].running() {
+			return fmt.Errorf("broker %d is still running after signal %q", i, signal)
+		}
+		return nil
+	})
+}
+
+// close kills the brokers and deletes their data. Their logs are kept.
+func (c *cluster) close() (err error) {
+	c.admin.Close()
+	for i, broker := range c.brokers {
+		if broker != nil {
+			broker.kill()
+		}
+		err = errors.Join(err, os.RemoveAll(c.layout.dataDir(i)))
+	}
+	return err
+}
+
+// checkRunning returns an error if a broker has exited.
+func (c *cluster) checkRunning() error {
+	for i, broker := range c.brokers {
+		if !broker.running() {
+			return fmt.Errorf("broker %d exited: %v", i, broker.cmd.ProcessState)
+		}
+	}
+	return nil
+}
+
+// awaitMetadata waits until check accepts every broker's metadata. It fails at once if a broker
+// has exited.
+func (c *cluster) awaitMetadata(ctx context.Context, check func(*kmsg.MetadataResponse) error) error {
+	err := retry(ctx, clusterTimeout, func(ctx context.Context) error {
+		if c.checkRunning() != nil {
+			return nil
+		}
+		for i, broker := range c.admin.SeedBrokers() {
+			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, broker)
+			if err == nil {
+				err = check(resp)
+			}
+			if err != nil {
+				return fmt.Errorf("metadata of broker %d: %w", i, err)
+			}
+		}
+		return nil
+	})
+	return errors.Join(err, c.checkRunning())
+}
+
+// awaitHealthy waits until every partition has a leader and all its replicas in sync.
+func (c *cluster) awaitHealthy(ctx context.Context) error {
+	if err := c.awaitMetadata(ctx, checkInSync); err != nil {
+		return err
+	}
+	return retry(ctx, clusterTimeout, func(ctx context.Context) error { return c.system.checkHealth(ctx, c.layout) })
+}
+
+func checkInSync(resp *kmsg.MetadataResponse) error {
+	if len(resp.Brokers) != brokerCount {
+		return fmt.Errorf("%d of %d brokers are listed", len(resp.Brokers), brokerCount)
+	}
+	for _, t := range resp.Topics {
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+			return fmt.Errorf("topic %s: %w", *t.Topic, err)
+		}
+		for _, p := range t.Partitions {
+			if p.Leader < 0 || len(p.ISR) != brokerCount {
+				return fmt.Errorf("%s-%d has leader %d and in-sync replicas %v", *t.Topic, p.Partition, p.Leader, p.ISR)
+			}
+		}
+	}
+	return nil
+}

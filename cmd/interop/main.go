@@ -1,0 +1,146 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// options holds the command-line flags.
+type options struct {
+	dirs        directories
+	system      string
+	binary      string
+	scenarios   []scenario
+	clients     []client
+	record      bool
+	table       bool
+	timeout     time.Duration
+	metadataAge time.Duration
+	port        int
+	logDir      string
+	out         io.Writer
+}
+
+func main() {
+	o, err := parseFlags(os.Args[1:])
+	if errors.Is(err, flag.ErrHelp) {
+		return
+	}
+	if err == nil {
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		err = run(ctx, o)
+		stop()
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "interop:", err)
+		os.Exit(1)
+	}
+}
+
+func parseFlags(args []string) (options, error) {
+	o := options{dirs: directories{"."}, out: os.Stdout}
+	flags := flag.NewFlagSet("interop", flag.ContinueOnError)
+	flags.StringVar(&o.system, "system", "troupe", "the brokers to run: troupe or kafka")
+	flags.StringVar(&o.binary, "troupe", "bin/troupe", "the Troupe binary")
+	scenarioNames := flags.String("scenarios", "", "comma-separated scenarios (default all)")
+	clientNames := flags.String("clients", "", "comma-separated clients (default all)")
+	flags.BoolVar(&o.record, "record", false, "store the verdicts in cmd/interop/results and update the table in KAFKA.md")
+	flags.BoolVar(&o.table, "table", false, "run nothing; rewrite the table in KAFKA.md from the stored verdicts")
+	flags.DurationVar(&o.timeout, "timeout", 2*time.Minute, "how long a client may take for a step before it has stalled")
+	flags.DurationVar(&o.metadataAge, "metadata-age", 5*time.Second,
+		"the clients' metadata refresh interval in the scenarios recreate and grow; 0 keeps their defaults")
+	flags.IntVar(&o.port, "port", 25500, "the lowest loopback port to use")
+	flags.StringVar(&o.logDir, "logs", "", "the directory for logs and data (default bin/interop/logs/SYSTEM)")
+	if err := flags.Parse(args); err != nil {
+		return o, err
+	}
+	switch {
+	case flags.NArg() > 0:
+		return o, fmt.Errorf("unexpected argument %q", flags.Arg(0))
+	case o.system != "troupe" && o.system != "kafka":
+		return o, fmt.Errorf("invalid value %q for -system: must be troupe or kafka", o.system)
+	case o.logDir == "":
+		o.logDir = o.dirs.installed("logs/" + o.system)
+	}
+	var scenarioErr, clientErr error
+	o.scenarios, scenarioErr = selectByName(scenarios, *scenarioNames, func(s scenario) string { return s.name })
+	o.clients, clientErr = selectByName(clients, *clientNames, func(c client) string { return c.name })
+	return o, errors.Join(scenarioErr, clientErr)
+}
+
+// selectByName returns the items that a comma-separated list names, or all for an empty list.
+func selectByName[T any](all []T, list string, name func(T) string) ([]T, error) {
+	if list == "" {
+		return all, nil
+	}
+	var known []string
+	for _, item := range all {
+		known = append(known, name(item))
+	}
+	wanted := strings.Split(list, ",")
+	for _, w := range wanted {
+		if !slices.Contains(known, w) {
+			return nil, fmt.Errorf("unknown name %q: must be one of %s", w, strings.Join(known, ", "))
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(item T) bool { return !slices.Contains(wanted, name(item)) }), nil
+}
+
+// run runs the selected scenarios. It fails if Troupe fails a cell that Kafka passes, or if a
+// scenario cannot be completed.
+func run(ctx context.Context, o options) error {
+	if o.table {
+		return updateManual(o.dirs)
+	}
+	var sys system = troupeSystem{o.binary}
+	if o.system == "kafka" {
+		sys = kafkaSystem{o.dirs.installed("kafka-" + kafkaVersion)}
+	}
+	var failures []error
+	for _, sc := range o.scenarios {
+		outcomes, err := runTrial(ctx, o, sys, sc, o.clients)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil {
+			failures = append(failures, fmt.Errorf("scenario %s did not complete: %w", sc.name, err))
+			outcomes = slices.Repeat([]outcome{{detail: "not run"}}, len(o.clients))
+		}
+		failures = append(failures, report(o, sc, outcomes))
+	}
+	if o.record {
+		failures = append(failures, updateManual(o.dirs))
+	}
+	return errors.Join(failures...)
+}
+
+// report prints a scenario's outcomes, records them if requested, and returns the regressions.
+func report(o options, sc scenario, outcomes []outcome) error {
+	kafka, kafkaErr := loadResults(o.dirs, "kafka")
+	recorded, err := loadResults(o.dirs, o.system)
+	if err := errors.Join(kafkaErr, err); err != nil {
+		return err
+	}
+	var failures []error
+	for i, c := range o.clients {
+		got := outcomes[i]
+		fmt.Fprintf(o.out, "%-10s %-20s %-14s %s\n", sc.name, c.name, got.verdict, got.detail)
+		recorded[c.title()][sc.name] = got.verdict
+		if o.system == "troupe" && got.verdict != "" && isRegression(got.verdict, kafka[c.title()][sc.name]) {
+			failures = append(failures, fmt.Errorf("%s %s in scenario %s: %s", c.name, got.verdict, sc.name, got.detail))
+		}
+	}
+	if o.record {
+		failures = append(failures, recorded.save(o.dirs, o.system))
+	}
+	return errors.Join(failures...)
+}

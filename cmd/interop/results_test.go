@@ -1,0 +1,86 @@
+package main
+
+import (
+	"io"
+	"os"
+	"strings"
+	"testing"
+)
+
+var repository = directories{"../.."}
+
+func TestManualShowsRecordedResults(t *testing.T) {
+	want, err := renderManual(repository)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(manualFile(repository)); err != nil || string(got) != want {
+		t.Errorf("the table in KAFKA.md differs from the recorded results (%v); run bin/interop/interop -table", err)
+	}
+}
+
+// The table's versions must be those that are installed.
+func TestVersionsArePinned(t *testing.T) {
+	pins := map[string]struct{ file, prefix string }{
+		"Kafka":        {"Makefile", "KAFKA "},
+		"Java":         {"Makefile", "JAVA_CLIENTS "},
+		"librdkafka":   {"clients/python/requirements.txt", "confluent-kafka=="},
+		"kafka-python": {"clients/python/requirements.txt", "kafka-python=="},
+		"aiokafka":     {"clients/python/requirements.txt", "aiokafka=="},
+		"kafkajs":      {"clients/node/package.json", `"kafkajs":`},
+		"Sarama":       {"go.mod", "github.com/IBM/sarama "},
+		"franz-go":     {"go.mod", "github.com/twmb/franz-go "},
+	}
+	for _, c := range append([]client{{library: "Kafka", version: kafkaVersion}}, clients...) {
+		pin := pins[c.library]
+		text, err := os.ReadFile(pin.file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, rest, _ := strings.Cut(string(text), pin.prefix)
+		if line, _, _ := strings.Cut(rest, "\n"); !strings.Contains(line, c.version) {
+			t.Errorf("%s does not pin %s", pin.file, c.title())
+		}
+	}
+}
+
+func TestOnlyCellsThatKafkaPassesFail(t *testing.T) {
+	for _, tc := range []struct {
+		troupe, kafka verdict
+		fails         bool
+		cell          string
+	}{
+		{pass, pass, false, "pass"},
+		{stalled, pass, true, "**stalls** (Kafka: pass)"},
+		{stalled, died, false, "stalls (Kafka: dies)"},
+		{pass, died, false, "pass (Kafka: dies)"},
+		{stalled, "", true, "not run"},
+	} {
+		o := options{dirs: directories{t.TempDir()}, system: "troupe", clients: clients[:1], out: io.Discard}
+		if err := os.MkdirAll(o.dirs.source("results"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := (results{clients[0].title(): {scenarios[0].name: tc.kafka}}).save(o.dirs, "kafka"); err != nil {
+			t.Fatal(err)
+		}
+		if err := report(o, scenarios[0], []outcome{{verdict: tc.troupe}}); (err != nil) != tc.fails {
+			t.Errorf("Troupe %q, Kafka %q: report() = %v, want an error: %t", tc.troupe, tc.kafka, err, tc.fails)
+		}
+		if got := renderCell(tc.troupe, tc.kafka); got != tc.cell {
+			t.Errorf("renderCell(%q, %q) = %q, want %q", tc.troupe, tc.kafka, got, tc.cell)
+		}
+	}
+}
+
+func TestInvalidFlags(t *testing.T) {
+	for args, want := range map[string]string{
+		"-clients java4,java5": `unknown name "java5": must be one of java3, `,
+		"-scenarios flood":     `unknown name "flood": must be one of kill, `,
+		"-system pulsar":       "must be troupe or kafka",
+		"kill":                 `unexpected argument "kill"`,
+	} {
+		if _, err := parseFlags(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("parseFlags(%q) = %v, want an error with %q", args, err, want)
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// groupSize is the number of consumers in each client's group.
+const groupSize = 2
+
+// trial is one scenario in progress. All clients run at once, each with its own topic and group.
+type trial struct {
+	options
+	cluster    *cluster
+	sessions   []*session
+	topics     []string
+	partitions int // Every topic currently has this many.
+	started    time.Time
+}
+
+// runTrial runs a scenario on a new cluster and returns the outcomes in the order of the clients.
+// An error means that the cluster or the runner failed, not a client.
+func runTrial(ctx context.Context, o options, sys system, sc scenario, clients []client) (_ []outcome, err error) {
+	t := &trial{options: o, partitions: sc.partitions, started: time.Now()}
+	dir := filepath.Join(o.logDir, sc.name)
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
+		return nil, err
+	}
+	t.logf("%s: starting three brokers; logs are in %s", sc.name, dir)
+	if t.cluster, err = startCluster(ctx, sys, dir, o.port); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, t.cluster.close()) }()
+	for _, c := range clients {
+		t.topics = append(t.topics, c.name)
+	}
+	if err := t.cluster.createTopics(ctx, t.topics, t.partitions); err != nil {
+		return nil, err
+	}
+	for _, c := range clients {
+		s := newSession(c)
+		stop, err := s.start(ctx, t.clientCommand(c, sc), filepath.Join(dir, c.name+".log"))
+		if err != nil {
+			return nil, err
+		}
+		defer stop()
+		s.setSteady(true)
+		t.sessions = append(t.sessions, s)
+	}
+	t.join()
+	t.awaitStable(ctx, "warming up", 0)
+	t.update(func(h *history) { h.storedFrom, h.succeedFrom = len(h.sends), len(h.sends) })
+	if err := sc.disrupt(ctx, t); err != nil {
+		return nil, err
+	}
+	t.awaitProgress(ctx, "after the scenario")
+	return t.finish(ctx, sc)
+}
+
+func (t *trial) clientCommand(c client, sc scenario) []string {
+	var age time.Duration
+	if sc.changesTopic {
+		age = t.metadataAge
+	}
+	argv := append(c.command(t.dirs, c.version),
+		strings.Join(t.cluster.layout.all(clientPort), ","), c.name, strconv.FormatInt(age.Milliseconds(), 10))
+	if c.protocol != "" {
+		argv = append(argv, c.protocol)
+	}
+	return argv
+}
+
+func (t *trial) logf(format string, args ...any) {
+	fmt.Fprintf(t.out, "%s %4.0fs  %s\n", time.Now().Format(time.TimeOnly), time.Since(t.started).Seconds(),
+		fmt.Sprintf(format, args...))
+}
+
+// each calls f concurrently for all clients that have not failed, and waits for the calls.
+func (t *trial) each(f func(*session)) {
+	var calls sync.WaitGroup
+	for _, s := range t.sessions {
+		if s.failed() == nil {
+			calls.Go(func() { f(s) })
+		}
+	}
+	calls.Wait()
+}
+
+// step is each with a log line that names the slowest client, and one for each client that fails.
+func (t *trial) step(name string, f func(*session)) {
+	var mu sync.Mutex
+	slowest := "none"
+	t.each(func(s *session) {
+		f(s)
+		mu.Lock()
+		defer mu.Unlock()
+		slowest = s.name
+		if o := s.failed(); o != nil {
+			t.logf("%s %s: %s", s.name, o.verdict, o.detail)
+		}
+	})
+	t.logf("%s: done (slowest client: %s)", name, slowest)
+}
+
+func (t *trial) update(f func(*history)) { t.each(func(s *session) { s.update(f) }) }
+
+func (t *trial) join() {
+	t.each(func(s *session) {
+		for member := range groupSize {
+			s.command(fmt.Sprintf("join %d", member))
+		}
+	})
+}
+
+// awaitHistory waits until check accepts each client's history.
+func (t *trial) awaitHistory(ctx context.Context, step string, check func(*history) error) {
+	t.step(step, func(s *session) { s.await(ctx, t.timeout, step, func() error { return inspect(s, check) }) })
+}
+
+// awaitProgress waits until each group has received, from every partition, a record that was sent
+// after this call. That takes a working producer and working consumers.
+func (t *trial) awaitProgress(ctx context.Context, step string) {
+	t.awaitProgressWithin(ctx, step, t.timeout)
+}
+
+func (t *trial) awaitProgressWithin(ctx context.Context, step string, timeout time.Duration) {
+	t.step(step, func(s *session) {
+		since := inspect(s, (*history).mark)
+		s.await(ctx, timeout, step, func() error {
+			return inspect(s, func(h *history) error { return h.progressSince(since).checkPartitions(t.partitions) })
+		})
+	})
+}
+
+// awaitStable is awaitProgress that also waits until all members receive records and the group has
+// committed new offsets. Until then a consumer may skip records, because most clients start at the
+// end of a partition that has no valid offset. Partitions from firstReset on are in that state, and
+// their delivery is checked only from here on.
+func (t *trial) awaitStable(ctx context.Context, step string, firstReset int) {
+	t.step(step, func(s *session) {
+		since := inspect(s, (*history).mark)
+		recent := func(h *history) progress { return h.progressSince(since) }
+		s.await(ctx, t.timeout, step, func() error {
+			p := inspect(s, recent)
+			if err := p.checkPartitions(t.partitions); err != nil {
+				return err
+			}
+			if want := min(groupSize, t.partitions); len(p.members) < want {
+				return fmt.Errorf("%d of %d members receive records", len(p.members), want)
+			}
+			committed, err := t.cluster.committedOffsets(ctx, s.name)
+			if err != nil {
+				return err
+			}
+			return inspect(s, func(h *history) error {
+				if err := recent(h).checkCommitted(committed); err != nil {
+					return err
+				}
+				for partition := firstReset; partition < t.partitions; partition++ {
+					h.deliveredFrom[partition] = len(h.sends)
+				}
+				h.committed, h.committedAt = committed, h.mark()
+				return nil
+			})
+		})
+	})
+}
+
+// finish stops the load, lets the groups read to the end, and judges each client.
+func (t *trial) finish(ctx context.Context, sc scenario) ([]outcome, error) {
+	t.each(func(s *session) { s.setSteady(false) })
+	t.awaitHistory(ctx, "waiting for acknowledgements", (*history).checkResolved)
+	for _, topic := range t.topics {
+		if err := t.cluster.appendRecords(ctx, topic, t.partitions, endKey, 1); err != nil {
+			return nil, err
+		}
+	}
+	t.awaitHistory(ctx, "reading to the end", func(h *history) error { return h.checkDrained(t.partitions) })
+	var outcomes []outcome
+	for _, s := range t.sessions {
+		if o := s.failed(); o != nil {
+			outcomes = append(outcomes, *o)
+			continue
+		}
+		log, err := t.cluster.readLog(ctx, s.name, t.partitions)
+		if err != nil {
+			return nil, fmt.Errorf("reading topic %s: %w", s.name, err)
+		}
+		g := allGuarantees
+		if sc.changesLeaders {
+			g = s.defaults
+		}
+		outcomes = append(outcomes, inspect(s, func(h *history) outcome { return judge(h, log, g) }))
+	}
+	return outcomes, errors.Join(ctx.Err(), t.cluster.checkRunning())
+}
