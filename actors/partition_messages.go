@@ -123,15 +123,7 @@ func (p *partition) work(message any) {
 	case producersScanned:
 		p.answerProducers(m)
 	case searched:
-		if m.instance == p.instance {
-			p.jobs--
-			m.answer.Err = p.answerDamage(m.answer.Err)
-			if m.answer.Found() && p.phase == phaseServing {
-				m.answer.Epoch = p.life.replica.EpochAt(m.answer.Offset)
-			}
-			p.answerOffsets(m.answer)
-			p.close()
-		}
+		p.answerSearch(m)
 	default:
 		p.workOnRepair(message)
 	}
@@ -304,6 +296,19 @@ func (p *partition) bounded(a partitions.FetchAnswer) partitions.FetchAnswer {
 		a.Err = &partitions.RangeError{Err: partitions.ErrOffsetOutOfRange, Asked: q.Offset, LogStart: s.LogStart, LogEnd: s.HighWatermark}
 	}
 	return a
+}
+
+func (p *partition) answerSearch(m searched) {
+	if m.instance != p.instance {
+		return
+	}
+	p.jobs--
+	m.answer.Err = p.answerDamage(m.answer.Err)
+	if m.answer.Found() && p.phase == phaseServing {
+		m.answer.Epoch = p.life.replica.EpochAt(m.answer.Offset)
+	}
+	p.answerOffsets(m.answer)
+	p.close()
 }
 
 func (p *partition) answerOffsets(a partitions.OffsetAnswer) {
