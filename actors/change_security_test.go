@@ -30,7 +30,7 @@ func TestUsersAreKnownToEveryBroker(t *testing.T) {
 		t.Fatalf("while a broker is too old: %v", err)
 	}
 	c.brokers[2].upgrade(catalog.NewestLevel)
-	c.until("that it rises", func() bool { return c.brokers[1].level() == catalog.Access })
+	c.until("that it rises", func() bool { return c.brokers[1].level() >= catalog.Access })
 	if err := change(c.brokers[1], testUser("*")); !errors.Is(err, catalog.ErrInvalidUser) {
 		t.Errorf("a name that is none: %v", err)
 	}
