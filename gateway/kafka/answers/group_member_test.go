@@ -40,18 +40,17 @@ type member struct {
 }
 
 // poll takes one step towards a stable assignment. It reports whether the member is idle, and the
-// error code that ends its membership, if any.
-func (m *member) poll() (idle bool, code int16) {
+// error code that ends its membership, if any. It waits for a join only if the member is alone,
+// because otherwise the join may be waiting for the others.
+func (m *member) poll(alone bool) (idle bool, code int16) {
 	if m.protocol == consumer {
 		epoch := m.epoch
 		code = m.consumerHeartbeat()
 		return m.epoch == epoch && !m.unsentOwned, code
 	}
 	if m.joining != nil {
-		select {
-		case code = <-m.joining:
-			m.joining = nil
-		default:
+		if alone || len(m.joining) > 0 {
+			code, m.joining = <-m.joining, nil
 		}
 		return false, code
 	}
@@ -63,8 +62,9 @@ func (m *member) poll() (idle bool, code int16) {
 	done := make(chan int16, 1)
 	m.joining, m.unsentTopics = done, false
 	go func() {
-		defer close(done)
-		done <- m.joinAndSync()
+		code := kerr.UnknownServerError.Code // stays if joinAndSync fails the test
+		defer func() { done <- code }()
+		code = m.joinAndSync()
 	}()
 	return false, 0
 }

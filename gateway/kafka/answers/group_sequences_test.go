@@ -174,7 +174,7 @@ func (g *group) rebalance(b *broker) (o outcome) {
 	for deadline, idleRounds := time.Now().Add(patience), 0; idleRounds < 2; {
 		idleRounds++
 		for _, name := range slices.Sorted(maps.Keys(g.members)) {
-			idle, code := g.members[name].poll()
+			idle, code := g.members[name].poll(len(g.members) == 1)
 			if code != 0 {
 				o.addError("Member["+name+"]", code)
 				delete(g.members, name)
@@ -191,16 +191,10 @@ func (g *group) rebalance(b *broker) (o outcome) {
 		if time.Now().After(deadline) {
 			b.t.Fatalf("group %s is not stable after %v: %+v", g.name, patience, listed)
 		}
-		if idleRounds == 0 {
-			time.Sleep(pollInterval)
-		}
 	}
 	o.add("Group", listed.GroupType+"/"+listed.GroupState)
 	return append(o, g.coverage()...)
 }
-
-// pollInterval keeps members that wait for a rebalance from spinning. No outcome depends on it.
-const pollInterval = 5 * time.Millisecond
 
 func (g *group) listed(b *broker) (listed kmsg.ListGroupsResponseGroup) {
 	for _, one := range b.must(versioned(5, listGroups())).(*kmsg.ListGroupsResponse).Groups {
