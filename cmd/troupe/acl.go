@@ -13,7 +13,6 @@ import (
 
 	"troupe/cmd/troupe/rules"
 	"troupe/cmd/troupe/terminal"
-	"troupe/gateway/access"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
@@ -102,7 +101,7 @@ func typedRules(arguments []string, host string) ([]client.Rule, error) {
 // warnOfNobody tells that a rule's user is not there: a name may have been misspelt.
 func (s *session) warnOfNobody(ctx context.Context, broker *client.Client, name string) error {
 	users, err := broker.ListUsers(ctx)
-	if err == nil && name != "*" && name != access.Anonymous && !isUser(users, name) {
+	if err == nil && name != "*" && name != catalog.Anonymous && !isUser(users, name) {
 		fmt.Fprintf(s.Problems, "there is no user %s with a password; this counts for one to come, and for a certificate of that name\n", name)
 	}
 	return err

@@ -2,9 +2,6 @@ package access
 
 import "troupe/partitions/catalog"
 
-// Anonymous is the user name that rules use for clients without a login, as in Kafka.
-const Anonymous = "ANONYMOUS"
-
 // allowAll is the implicit rule of a listener that requires no login. Deny rules override it.
 var allowAll = func() *rules {
 	r := new(rules)
@@ -14,11 +11,11 @@ var allowAll = func() *rules {
 	return r
 }()
 
-// admitAnonymous grants a client without a login everything that no rule denies to Anonymous or to
-// all users.
+// admitAnonymous grants a client without a login everything that no rule denies to all users or
+// to catalog.Anonymous.
 func (s *standing) admitAnonymous(x *index, host string) {
 	s.admitted, s.anonymous = true, true
-	if matching := x.about(Anonymous, host); len(matching) > 0 {
+	if matching := x.about(catalog.Anonymous, host); len(matching) > 0 {
 		s.rules = append(matching, allowAll)
 	} else {
 		s.all = true

@@ -17,7 +17,7 @@ func TestDenyRulesApplyWithoutLogin(t *testing.T) {
 		}
 	}
 	s := &catalog.Security{Rules: []catalog.Rule{
-		deny("*", "*", write, "a"), deny(Anonymous, "*", write, "b"), deny("ann", "*", write, "c"),
+		deny("*", "*", write, "a"), deny(catalog.Anonymous, "*", write, "b"), deny("ann", "*", write, "c"),
 		deny("*", "10.0.0.1", write, "d"), deny("*", "10.0.0.2", write, "e"), deny("*", "*", create, "f"),
 	}}
 	for name, policy := range map[string]*Policy{"loopback": {Loopback: true}, "insecure": {Open: true}} {

@@ -135,6 +135,9 @@ func (r Rule) Compare(s Rule) int {
 // UserPrincipal begins each principal: there are no groups of users.
 const UserPrincipal = "User:"
 
+// Anonymous is the user name that rules use for clients without a login, as in Kafka.
+const Anonymous = "ANONYMOUS"
+
 // maxAddressBytes is the longest address in text that there is, with a zone.
 const maxAddressBytes = 64
 

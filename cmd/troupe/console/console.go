@@ -90,7 +90,7 @@ func (c *Console) Private(next http.Handler) http.Handler {
 		case identity == nil:
 			challenge(w)
 		case !identity.MayCluster(b.Catalog().Security, catalog.OperationDescribe):
-			http.Error(w, "403: user "+strconv.Quote(cmp.Or(identity.User(), access.Anonymous))+" has no right to describe the cluster", http.StatusForbidden)
+			http.Error(w, "403: user "+strconv.Quote(cmp.Or(identity.User(), catalog.Anonymous))+" has no right to describe the cluster", http.StatusForbidden)
 		default:
 			next.ServeHTTP(w, r)
 		}
