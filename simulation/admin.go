@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"strconv"
 	"time"
@@ -15,6 +16,7 @@ import (
 type Admin struct {
 	world  *World
 	client *Client
+	kafka  *KafkaClient
 	random *rand.Rand
 	brief  int // names of brief topics used so far
 	// checked tells that the catalog was compared with what the clients know.
@@ -22,7 +24,7 @@ type Admin struct {
 }
 
 func newAdmin(w *World) *Admin {
-	return &Admin{world: w, client: w.newClient("admin"), random: w.streams.Named("admin")}
+	return &Admin{world: w, client: w.newClient("admin"), kafka: w.newKafkaClient("kafka admin"), random: w.streams.Named("admin")}
 }
 
 // create makes a topic, asking until it is there; a name that exists already is looked up. Then done is called.
@@ -32,18 +34,27 @@ func (a *Admin) create(name string, partitions int32, done func(*Topic)) {
 		return
 	}
 	again := func() { a.later(func() { a.create(name, partitions, done) }) }
-	request := &protocol.CreateTopicRequest{Topic: name, Partitions: partitions, Settings: a.settings()}
+	request := &protocol.CreateTopicRequest{Topic: name, Partitions: partitions, Settings: a.settings(name)}
 	a.client.Call(request, a.world.options.Patience, func(m protocol.Message, err error) {
 		switch {
 		case err == nil:
 			r := m.(*protocol.CreateTopicResponse)
-			done(a.world.newTopic(name, r.TopicID, r.Partitions, 1))
+			done(a.created(name, r.TopicID, r.Partitions, 1))
 		case errors.Is(err, protocol.CodeTopicExists):
 			a.lookUp(name, again, done)
 		default:
 			again()
 		}
 	})
+}
+
+// created records a topic that exists now, and sets its retention if its creation did not.
+func (a *Admin) created(name string, topic id.TopicID, partitions int32, replicas int) *Topic {
+	t := a.world.newTopic(name, topic, partitions, replicas)
+	if a.world.askedRetention(name).viaKafka {
+		a.setRetentionViaKafka(t)
+	}
+	return t
 }
 
 // replicas draws how many replicas the partitions of a topic get.
@@ -79,7 +90,7 @@ func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*T
 		}
 	}
 	a.world.scheduler.At(a.client.life, a.world.options.Patience+time.Second, func() { once(again) })
-	command := catalog.CreateTopic{Name: id.Topic(name), Settings: a.settings(), Placements: placements()}
+	command := catalog.CreateTopic{Name: id.Topic(name), Settings: a.settings(name), Placements: placements()}
 	command.Partitions = int32(len(command.Placements))
 	if len(command.Placements[0]) == 1 {
 		a.world.lonely = a.world.scheduler.Now() + commandTime
@@ -91,7 +102,7 @@ func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*T
 				return
 			}
 			a.world.cluster.lostAtBirth(t)
-			done(a.world.newTopic(name, t.ID, int32(len(t.Partitions)), len(t.Partitions[0].Replicas)))
+			done(a.created(name, t.ID, int32(len(t.Partitions)), len(t.Partitions[0].Replicas)))
 		})
 	})
 }
@@ -111,12 +122,14 @@ func (a *Admin) placements(partitions int32, replicas int) [][]id.Node {
 func mostReplicas(brokers int) int { return brokers - 1 + brokers%2 }
 
 // settings draws who stamps the records' times, and what is kept of them.
-func (a *Admin) settings() map[string]string {
+func (a *Admin) settings(name string) map[string]string {
 	settings := map[string]string{}
 	if chance(a.random, 30) {
 		settings["message.timestamp.type"] = "LogAppendTime"
 	}
-	a.world.drawRetention(a.random, settings)
+	if asked := a.world.askedRetention(name); !asked.viaKafka {
+		maps.Copy(settings, asked.settings())
+	}
 	return settings
 }
 
@@ -127,7 +140,7 @@ func (a *Admin) lookUp(name string, again func(), done func(*Topic)) {
 			return
 		}
 		t := m.(*protocol.MetadataResponse).Topics[0]
-		done(a.world.newTopic(name, t.TopicID, int32(len(t.Partitions)), 1))
+		done(a.created(name, t.TopicID, int32(len(t.Partitions)), 1))
 	})
 }
 

@@ -12,9 +12,12 @@ var plantedInReplicas = []bug{
 		nodes: "3",
 	},
 	{
-		name:    "retention deletes what is half as old",
-		changes: []change{{"partitions/retention.go", "clock-id.Timestamp(kept.Millis)", "clock-id.Timestamp(kept.Millis/2)"}},
-		found:   []string{"deleted-young"},
+		name: "retention deletes what is half as old",
+		changes: []change{
+			{"partitions/retention.go", "clock-id.Timestamp(kept.Millis)", "clock-id.Timestamp(kept.Millis/2)"},
+			{"partitions/retention.go", "s.until, kept.Grace())", "s.until, kept.Grace()/2)"},
+		},
+		found: []string{"deleted-young"},
 	},
 	{
 		name:    "a vote is given before it is durable",

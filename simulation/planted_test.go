@@ -27,6 +27,7 @@ type bug struct {
 	found   []string
 	nodes   string // how many brokers; "": each seed draws it
 	length  string // of the runs, for what needs a rare fault; "": 20s
+	faults  string // which kinds of fault happen; "": all
 	disk    string // where logs are kept; "": on the twin's
 }
 
@@ -106,7 +107,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	}
 	bugs, ranges := slices.Concat(planted, plantedAmongSeveral), []string{"0"}
 	if os.Getenv(everyPlanted) != "" {
-		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInGroups), []string{"0", "1000", "2000"}
+		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups), []string{"0", "1000", "2000"}
 	}
 	binary := plant(t)
 	// What is found with a bug must not be found without.
@@ -127,7 +128,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 // crash above all, does not count.
 func find(t *testing.T, binary, from string, b bug) {
 	t.Helper()
-	run := exec.Command(binary, "--seed", from, "--seeds", "150", "--nodes", cmp.Or(b.nodes, "0"), "--length", cmp.Or(b.length, "20s"), "--disk", cmp.Or(b.disk, "twin"), "--jobs", "1", "--json")
+	run := exec.Command(binary, "--seed", from, "--seeds", "150", "--nodes", cmp.Or(b.nodes, "0"), "--length", cmp.Or(b.length, "20s"), "--disk", cmp.Or(b.disk, "twin"), "--faults", cmp.Or(b.faults, "all"), "--jobs", "1", "--json")
 	run.Env = append(os.Environ(), plantedBug+"="+b.name)
 	out, err := run.StdoutPipe()
 	must(t, err)
@@ -174,7 +175,7 @@ func plant(t *testing.T) string {
 	must(t, err)
 	directory := t.TempDir()
 	sources, variants := map[string]string{}, map[string]map[int]string{} // by file; variants also by the function's number
-	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInGroups) {
+	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups) {
 		changed := map[string]string{}
 		for _, c := range b.changes {
 			if sources[c.file] == "" {

@@ -57,12 +57,15 @@ type entryKey struct {
 
 // entrySum stands for the bytes of an entry, and for what comes before it.
 type entrySum struct {
-	sum    uint32
-	before id.Term // of the entry in front; 0: not known
-	time   id.Timestamp
-	batch  bool
-	header batch.Header
-	synced bool // some log has made it durable
+	sum      uint32
+	before   id.Term // of the entry in front; 0: not known
+	time     id.Timestamp
+	batch    bool
+	header   batch.Header
+	only     id.Replica    // the one replica that has appended it; 0 if several have
+	size     int           // of the payload
+	appended time.Duration // when the first log got it
+	synced   bool          // some log has made it durable
 }
 
 // sequence is what must stand in a partition once.
@@ -145,15 +148,21 @@ func (l *ReplicaChecker) synced(r id.Replica, s partitions.HardState) {
 	}
 }
 
-// appended holds an entry to all others of its index and term. A replica that was always alone may lose a whole term that nobody was told
-// anything in, and then begins it anew.
+// appended holds an entry to all others of its index and term. A sole voter may lose a whole term of which nothing reached a client or
+// another replica, and then begins it again.
 func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.Entry, before id.Term) {
 	g := l.group(p)
 	key := entryKey{e.Index, e.Term}
 	sum := entrySum{sum: crc32.Checksum(e.Payload, castagnoli) ^ uint32(e.Type)<<24 ^ uint32(e.AppendTime), before: before, time: e.AppendTime}
+	sum.size, sum.appended = len(e.Payload), l.world.scheduler.Now()
 	was, known := g.entries[key]
+	if known && was.only != r {
+		was.only = 0
+		g.entries[key] = was
+	}
 	switch {
-	case !known, was.sum != sum.sum && !was.synced && g.replicas <= 1:
+	case !known, was.sum != sum.sum && !was.synced && (g.replicas <= 1 || g.voters == 1 && was.only == r):
+		sum.only = r
 		if e.Type == partitions.EntryBatch {
 			sum.header, _ = batch.ParseHeader(e.Payload)
 			sum.batch = true

@@ -2,9 +2,8 @@ package simulation
 
 import (
 	"encoding/binary"
-	"math/rand/v2"
+	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"troupe/partitions"
@@ -13,33 +12,18 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// drawRetention adds to a topic's settings, now and then, how long or how much of its records is kept. A cluster that is founded by the
-// first release does not know that yet.
-func (w *World) drawRetention(r *rand.Rand, settings map[string]string) {
-	age, bytes := between(r, 1000, 8000), between(r, 1<<12, 1<<17)
-	kind := r.IntN(100)
-	if w.cluster.begins() < catalog.Retention || w.options.TrimEvery == 0 { // what a scenario or a study needs is not to go by itself
-		return
-	}
-	if kind < 25 {
-		settings["retention.ms"] = strconv.Itoa(age)
-	}
-	if kind >= 20 && kind < 40 {
-		settings["retention.bytes"] = strconv.Itoa(bytes)
-	}
-}
-
-// keeps tells what a partition's topic says of its records. Nobody alters that in a run; a broker that starts may not know the topic yet.
-func (w *World) keeps(p id.Partition) partitions.Retention {
+// keeps returns the retention that was asked for a partition's topic, and false for a topic of the
+// broker's own or one that no broker knows.
+func (w *World) keeps(p id.Partition) (askedRetention, bool) {
 	for _, b := range w.cluster.brokers {
-		if b.node == nil {
+		if b.node == nil || p.Topic < catalog.FirstUserTopic {
 			continue
 		}
 		if t := b.node.Router().Catalog().Topics.At(p.Topic); t != nil {
-			return t.Effective().Retention
+			return w.askedRetention(string(t.Name)), true
 		}
 	}
-	return partitions.Retention{}
+	return askedRetention{}, false
 }
 
 // latest is the latest time that a wall clock shows, or has shown lately: who looked at one then may act on it now.
@@ -53,8 +37,10 @@ func (w *World) latest() id.Timestamp {
 	return w.scheduler.rightNow() + id.Timestamp(ahead/time.Millisecond)
 }
 
-// startProposed judges a log start that no client has asked for: retention takes nothing that is younger than its topic says, by its own
-// time and the latest that a clock has shown. From then on nobody need find what lies below.
+// startProposed judges a log start that no client has asked for. Retention by size leaves at least
+// retention.bytes. Retention by age takes no batch that is too young by its own time and the latest
+// that a clock has shown, or that was appended too recently. From then on nobody need find what
+// lies below.
 func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 	w, before := c.world, id.Offset(binary.LittleEndian.Uint64(e.Payload))
 	gone := id.Offset(0) // asked for already
@@ -66,13 +52,29 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 	if before <= gone {
 		return
 	}
-	kept := w.keeps(g.partition)
-	if kept == (partitions.Retention{}) {
-		return // the oracle will say so
+	kept, known := w.keeps(g.partition)
+	if !known {
+		return // the oracle reports records that are missing
 	}
 	w.marks.count(MarkRetained)
-	latest := w.latest()
-	for i := g.judged; kept.Bytes == 0 && i < id.Index(len(g.committed)); i++ {
+	switch left := g.bytesFrom(before, e); {
+	case kept.bySize() && left >= kept.bytes:
+	case kept.byAge():
+		c.judgeAges(g, kept, gone, before)
+	case kept.bySize():
+		w.violate(oracle.NewViolation("deleted-too-much", "%v has retention.bytes=%d, and is to begin at %d, which leaves %d bytes",
+			g.partition, kept.bytes, before, left))
+	default:
+		w.violate(oracle.NewViolation("deleted-unasked", "%v is to keep every record (%+v), and is to begin at %d", g.partition, kept, before))
+	}
+	w.history.Trims = append(w.history.Trims, &oracle.Trim{Partition: g.partition, Before: before, Invoked: w.scheduler.Now(), Completed: oracle.Never})
+}
+
+// judgeAges checks that retention by age may delete the batches from gone to before.
+func (c *ReplicaChecker) judgeAges(g *group, kept askedRetention, gone, before id.Offset) {
+	w, latest := c.world, c.world.latest()
+	grace := min(5*time.Minute, time.Duration(kept.millis)*time.Millisecond)
+	for i := g.judged; i < id.Index(len(g.committed)); i++ {
 		batch := g.entries[entryKey{i + 1, g.committed[i]}]
 		if !batch.batch {
 			continue
@@ -80,13 +82,32 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 		if batch.header.BaseOffset >= before {
 			break
 		}
-		if young := batch.header.MaxTimestamp; batch.header.NextOffset() > gone && latest-young <= id.Timestamp(kept.Millis) {
+		switch young, age := batch.header.MaxTimestamp, w.scheduler.Now()-batch.appended; {
+		case batch.header.NextOffset() <= gone:
+		case latest-young <= id.Timestamp(kept.millis):
 			w.violate(oracle.NewViolation("deleted-young", "%v keeps its records for %d ms, and is to begin at %d; the batch at %d has a record of %v after the beginning, when no clock showed more than %v",
-				g.partition, kept.Millis, before, batch.header.BaseOffset, sinceEpoch(young), sinceEpoch(latest)))
+				g.partition, kept.millis, before, batch.header.BaseOffset, sinceEpoch(young), sinceEpoch(latest)))
+		case age < grace:
+			w.violate(oracle.NewViolation("deleted-unread", "%v keeps its records for %d ms, and is to begin at %d; the batch at %d was appended only %v ago",
+				g.partition, kept.millis, before, batch.header.BaseOffset, age))
 		}
 		g.judged = i
 	}
-	w.history.Trims = append(w.history.Trims, &oracle.Trim{Partition: g.partition, Before: before, Invoked: w.scheduler.Now(), Completed: oracle.Never})
+}
+
+// bytesFrom returns the size of the payloads that stay in front of an entry if the log begins at
+// start, or math.MaxInt64 if not all of them are known.
+func (g *group) bytesFrom(start id.Offset, e *partitions.Entry) (bytes int64) {
+	for key := (entryKey{e.Index, e.Term}); ; {
+		sum, known := g.entries[key]
+		switch {
+		case !known:
+			return math.MaxInt64
+		case sum.batch && sum.header.BaseOffset < start:
+			return bytes
+		}
+		bytes, key = bytes+int64(sum.size), entryKey{key.index - 1, sum.before}
+	}
 }
 
 // bounded tells whether every partition has come down to what its topic keeps: no batch that it begins with is too old, and its leader's files take no
@@ -95,8 +116,8 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 func (w *World) bounded() bool {
 	jumped := slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead.Abs() > partitions.JumpMost })
 	for _, p := range w.livingPartitions() {
-		kept := w.keeps(p)
-		if kept == (partitions.Retention{}) || w.damageMap.sick(p) > 0 {
+		kept, known := w.keeps(p)
+		if !known || !kept.byAge() && !kept.bySize() || w.damageMap.sick(p) > 0 {
 			continue
 		}
 		_, newest := w.cluster.leads(p)
@@ -104,10 +125,11 @@ func (w *World) bounded() bool {
 			return false
 		}
 		s := newest.shown.Status()
-		if kept.Bytes > 0 && s.Log.Bytes > kept.Bytes+int64(w.options.SegmentBytes)+checkpointsMost {
+		// Frames can double the size of small batches, and the oldest segment stays whole.
+		if kept.bySize() && s.Log.Bytes > 2*(kept.bytes+int64(w.options.SegmentBytes))+checkpointsMost {
 			return false
 		}
-		if first, found := w.replicas.group(p).first(s.LogStart); found && kept.Millis > 0 && !jumped && w.scheduler.rightNow()-first > id.Timestamp(kept.Millis)+lookedAtEvery {
+		if first, found := w.replicas.group(p).first(s.LogStart); found && kept.byAge() && !jumped && w.scheduler.rightNow()-first > id.Timestamp(kept.millis)+lookedAtEvery {
 			return false
 		}
 	}

@@ -1,0 +1,29 @@
+package simulation
+
+// Bugs that delete records which a client asked to keep. `make planted` looks for them.
+var plantedInRetention = []bug{
+	{
+		name: "retention.ms=-1 becomes a limit under compact,delete",
+		changes: []change{{"gateway/kafka/alter_configs.go", "	if state.Level < catalog.KafkaParity || t.LegacyPolicy",
+			`	if command.Set["cleanup.policy"] == "compact,delete" && command.Set["retention.ms"] == "-1" {
+		command.Set["retention.ms"] = "7000"
+	}
+	if state.Level < catalog.KafkaParity || t.LegacyPolicy`}},
+		found: []string{"deleted-unasked"},
+	},
+	{
+		name:    "retention applies under compact alone",
+		changes: []change{{"partitions/catalog/effective.go", "strings.Contains(t.value(CleanupPolicy), policyDelete)", `strings.Contains("", "")`}},
+		found:   []string{"deleted-unasked"},
+	},
+	{
+		name:    "retention.bytes is a maximum",
+		changes: []change{{"partitions/retention.go", "log.StartKeeping(s.kept.Bytes)", "log.StartKeeping(s.kept.Bytes / 2)"}},
+		found:   []string{"deleted-too-much", "deleted-young"},
+	},
+	{
+		name:    "records expire without a grace period",
+		changes: []change{{"partitions/retention.go", "s.until, kept.Grace())", "s.until, 0)"}},
+		found:   []string{"deleted-unread"},
+	},
+}

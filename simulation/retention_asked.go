@@ -1,0 +1,87 @@
+package simulation
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/partitions/catalog"
+)
+
+// askedRetention is the retention that a client asks for. The checks use it, not what brokers made
+// of it, so they also find settings that are lost or rewritten on their way.
+type askedRetention struct {
+	policy        string // "": not named
+	millis, bytes int64  // -1: no limit
+	// viaKafka: the topic is created without retention, which is then set through the Kafka port.
+	viaKafka bool
+}
+
+// askedRetention returns what clients ask for whenever they create a topic of the given name.
+func (w *World) askedRetention(topic string) askedRetention {
+	a := askedRetention{millis: -1, bytes: -1}
+	// The first release has no retention, and scenarios need their records to stay.
+	if w.cluster.begins() < catalog.Retention || w.options.TrimEvery == 0 {
+		return a
+	}
+	r := w.streams.Named("retention of " + topic)
+	a.viaKafka = strings.HasPrefix(topic, "steady-") && chance(r, 50)
+	kind := r.IntN(100)
+	if kind < 30 {
+		a.millis = int64(between(r, 1000, 8000))
+	}
+	if kind >= 25 && kind < 45 {
+		a.bytes = int64(between(r, 1<<12, 1<<17))
+	}
+	if w.cluster.begins() >= catalog.KafkaParity && chance(r, 5) {
+		a.millis, a.bytes = min(a.millis, 0), min(a.bytes, 0)
+	}
+	if a.viaKafka {
+		a.policy = []string{"", "delete", "compact", "compact,delete"}[r.IntN(4)]
+	}
+	return a
+}
+
+func (a askedRetention) byAge() bool  { return a.policy != "compact" && a.millis >= 0 }
+func (a askedRetention) bySize() bool { return a.policy != "compact" && a.bytes >= 0 }
+
+// settings returns the topic settings that express the retention.
+func (a askedRetention) settings() map[string]string {
+	settings := map[string]string{}
+	if a.policy != "" {
+		settings["cleanup.policy"] = a.policy
+	}
+	if a.millis >= 0 || a.viaKafka {
+		settings["retention.ms"] = strconv.FormatInt(a.millis, 10)
+	}
+	if a.bytes >= 0 {
+		settings["retention.bytes"] = strconv.FormatInt(a.bytes, 10)
+	}
+	return settings
+}
+
+// setRetentionViaKafka sets a topic's retention with IncrementalAlterConfigs, and retries until
+// that succeeds.
+func (a *Admin) setRetentionViaKafka(t *Topic) {
+	settings := a.world.askedRetention(t.Name).settings()
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		resource.Configs = append(resource.Configs,
+			kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: kmsg.StringPtr(settings[name])})
+	}
+	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+	a.kafka.Ask(a.kafka.Bootstrap(), req, a.world.options.Patience, func(resp kmsg.Response, err error) {
+		if err == nil {
+			err = kerr.ErrorForCode(resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode)
+		}
+		if err != nil {
+			a.later(func() { a.setRetentionViaKafka(t) })
+			return
+		}
+		a.world.trace.event("catalog", "retention", "%s has %+v", t.Name, a.world.askedRetention(t.Name))
+	})
+}
