@@ -5,7 +5,8 @@ import "troupe/partitions/catalog"
 // noticeSources produce the notices of DescribeCluster: advice for the operator that does not make
 // the cluster unhealthy. A notice is one line that names the next step, with commands in backquotes.
 // Each source returns a bounded number of them.
-var noticeSources = []func(*catalog.State) []string{policyNotices,
+var noticeSources = []func(*catalog.State) []string{
+	policyNotices,
 	kafkaNotices,
 }
 

@@ -9,7 +9,7 @@ import (
 
 // Until a cluster reaches catalog.KafkaParity it stores only the settings that released brokers
 // know, and encodes cleanup.policy in retention.bytes. Topics keep that encoding afterwards until a
-// user chooses their policy: see catalog/legacy_policy.go.
+// user chooses their policy: see partitions/catalog/legacy_policy.go.
 
 // choosesPolicy reports whether a request decides the cleanup policy of a topic. An AlterConfigs
 // must repeat every setting, so repeating the policy that it was shown decides nothing.

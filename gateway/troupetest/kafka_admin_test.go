@@ -191,7 +191,7 @@ func TestKafkaConfigs(t *testing.T) {
 		"a setting named twice": {set(2, false, "orders", "replicas", "1", "replicas", "1"), kafkaInvalidRequest},
 		"no list":               {change(1, topic, "orders", "cleanup.policy", kmsg.IncrementalAlterConfigOpAppend, &size), kafkaInvalidConfig},
 		"no value":              {change(1, topic, "orders", "max.message.bytes", kmsg.IncrementalAlterConfigOpSet, nil), kafkaInvalidRequest},
-		"a broker":              {change(1, broker, "0", "num.partitions", kmsg.IncrementalAlterConfigOpSet, &size), kafkaInvalidConfig},
+		"a broker":              {change(1, broker, "0", "num.partitions", kmsg.IncrementalAlterConfigOpSet, &size), kafkaInvalidRequest},
 	} {
 		if codes[0] != codes[1] {
 			t.Errorf("%s: %d, want %d", what, codes[0], codes[1])

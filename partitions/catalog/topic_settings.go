@@ -204,7 +204,7 @@ func checkOdd(value string) error {
 
 func checkNoTiering(value string) error {
 	if value == "true" {
-		return errors.New("Troupe has no tiered storage")
+		return errors.New("there is no tiered storage in Troupe")
 	}
 	return nil
 }
