@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,19 +12,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// upgrades returns how often the released program is replaced, with a way back in between.
-func (c Config) upgrades() int {
-	if c.FromLast {
-		return 2
-	}
-	return 3
-}
+// upgrades is how often the oldest release is replaced, with a way back in between.
+const upgrades = 3
 
 // Upgrade runs three brokers of the released program under load, and replaces them one by one by today's over the same data, as an
 // operator does: the next one's turn comes when the cluster says that it is healthy. Then it takes the same way back, and forth
-// again; in the end it gives up the way back, the feature level rises, and the released commands read a large batch.
-// While both programs are there, commands
-// of both talk with brokers of both, and all the time a produce and a consume of the program that goes run on. Nothing may be lost or doubled by it. Config's length is that of the calm before the first.
+// again; in the end it gives up the way back, the feature level rises, and the released commands read a large batch. While both
+// programs are there, commands of both talk with brokers of both, and all the time a produce and a consume of the program that goes run
+// on. Nothing may be lost or doubled by it. Config's length is that of the calm before the first.
 func Upgrade(ctx context.Context, c Config) (*Report, error) {
 	s := shape{again: "--upgrade" + c.fromFlag(), places: brokers, partitions: 12, rate: 1000, filling: 500, programs: []program{c.released()}}
 	return c.run(ctx, s, (*run).upgrade)
@@ -32,22 +28,21 @@ func Upgrade(ctx context.Context, c Config) (*Report, error) {
 // upgrade replaces the brokers' program again and again.
 func (r *run) upgrade(ctx context.Context) {
 	released, today := r.shape.programs[0], r.config.today(keepsWayBack...)
+	forth, back := relayed(released, replacing(today, (*run).converse)), relayed(today, replacing(released))
+	end := []part{{"let go", replacing(r.config.today())}, {"raised", (*run).raised}, {"large", (*run).readLarge}}
+	if r.config.FromLast { // once forth and back, and then directly to brokers that do not hold the level
+		begin := []part{{"released", (*run).writeKept}, {"upgrade", forth}, {"held", (*run).refuseLarge}, {"back", back}}
+		r.pass(ctx, slices.Concat(begin, end, []part{{"kept", (*run).readKept}}))
+		return
+	}
 	parts := []part{{"released", (*run).wait}}
-	if r.config.FromLast {
-		parts = append(parts, part{"keep", (*run).writeKept})
-	}
-	for n := range r.config.upgrades() {
+	for n := range upgrades {
 		if n > 0 {
-			parts = append(parts, part{fmt.Sprintf("back %d", n), relayed(today, replacing(released))})
+			parts = append(parts, part{fmt.Sprintf("back %d", n), back})
 		}
-		parts = append(parts, part{fmt.Sprintf("upgrade %d", n+1), relayed(released, replacing(today, (*run).converse))})
+		parts = append(parts, part{fmt.Sprintf("upgrade %d", n+1), forth})
 	}
-	parts = append(parts, part{"held", (*run).refuseLarge}, part{"let go", replacing(r.config.today())}, part{"raised", (*run).raised},
-		part{"large", (*run).readLarge})
-	if r.config.FromLast {
-		parts = append(parts, part{"kept", (*run).readKept})
-	}
-	r.pass(ctx, parts)
+	r.pass(ctx, append(parts, end...))
 }
 
 // keepsWayBack keeps the way back to an earlier program open.

@@ -12,6 +12,7 @@ type step struct{ line, in, want string }
 // script runs commands of a program, which ask one broker.
 func (r *run) script(ctx context.Context, path string, b *broker, steps ...step) error {
 	for _, s := range steps {
+		r.say(b.name, "is asked: %s", s.line)
 		said, err := r.command(ctx, program{path: path}, s.in, []string{b.gateway}, s.line)
 		if err != nil {
 			return err
