@@ -59,7 +59,7 @@ type forwarded interface {
 
 // requestFrame makes the frame of a request; setNumber fills in its number.
 func requestFrame(life uint64, p id.Partition, q forwarded, now time.Duration) []byte {
-	b := startFrame(frameRequest, requestHeader+q.size())
+	b := startFrame(frameRequest, requestHeader+q.size()+numberBytes) // a large request grows by its number
 	b = binary.LittleEndian.AppendUint64(b, life)
 	b = append(b, 0, 0, 0, 0, 0, 0, 0, 0)
 	return q.appendTo(append(appendPartition(b, p), q.what()), now)
