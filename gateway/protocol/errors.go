@@ -160,7 +160,7 @@ var kinds = []ErrorKind{
 	{CodeOutOfOrderSequence, "OUT_OF_ORDER_SEQUENCE", false, NotDone, "A batch of this producer that comes before this one is missing.", detailsNone},
 	{CodeUnknownProducer, "UNKNOWN_PRODUCER", false, NotDone, "The partition does not remember this producer, and the batch is not its first.", detailsNone},
 	{CodeFencedProducer, "FENCED_PRODUCER", false, NotDone, "A newer epoch of this producer has written.", detailsNone},
-	{CodeInvalidBatch, "INVALID_BATCH", false, NotDone, "The record batch contradicts itself or fails its checksum; or a record's time is too far ahead of the broker's clock: the details tell which, and the latest time that is taken. Without such records the others may be sent again.", detailsTimes},
+	{CodeInvalidBatch, "INVALID_BATCH", false, NotDone, "The record batch contradicts itself or fails its checksum; or a record's time is too far from the broker's clock. For one that is ahead, the details tell which, and the latest time that is taken. Without such records the others may be sent again.", detailsTimes},
 	{CodeBatchTooLarge, "BATCH_TOO_LARGE", false, NotDone, "The record batch is larger than the topic's max.message.bytes, or beyond one of the limits told in Hello: batch_bytes, batch_records, batch_headers, record_headers, decompressed_bytes.", detailsNone},
 
 	{CodeUnknownBroker, "UNKNOWN_BROKER", false, NotDone, "No broker of that id was ever in the cluster, or it is gone for ever.", detailsNone},

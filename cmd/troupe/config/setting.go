@@ -47,7 +47,7 @@ var table = []Setting{
 	// Hello tells them by the same names, the times in milliseconds.
 	{"gateway.frame_bytes", "", Bytes, "longest frame after Hello, either way", "",
 		func(c *Config) any { return &c.Gateway.Limits.FrameBytes }},
-	{"gateway.batch_bytes", "", Bytes, "largest record batch, whatever its topic allows", "",
+	{"gateway.batch_bytes", "", Bytes, "largest record batch, whatever its topic allows; the default shrinks to fit the other limits", "",
 		func(c *Config) any { return &c.Gateway.Limits.BatchBytes }},
 	{"gateway.batch_records", "", Count, "records in one batch", "",
 		func(c *Config) any { return &c.Gateway.Limits.BatchRecords }},
@@ -57,7 +57,7 @@ var table = []Setting{
 		func(c *Config) any { return &c.Gateway.Limits.RecordHeaders }},
 	{"gateway.decompressed_bytes", "", Bytes, "what one batch may decompress to", "",
 		func(c *Config) any { return &c.Gateway.Limits.DecompressedBytes }},
-	{"gateway.decompressions", "", Count, "batches being decompressed at the same time, over all connections", "",
+	{"gateway.decompressions", "", Count, "batches being decompressed at the same time, over all connections; as many may be recompressed", "",
 		func(c *Config) any { return &c.Gateway.Limits.Decompressions }},
 	{"gateway.inflight_requests", "", Count, "unanswered requests of a connection", "",
 		func(c *Config) any { return &c.Gateway.Limits.InflightRequests }},
