@@ -3,9 +3,11 @@ package simulation
 import "troupe/partitions/catalog"
 
 // listener is where a broker says that Kafka's clients reach it: each life at another port, as if it were started anew elsewhere. The first
-// release has none.
+// release has none. Neither has the third broker in every third life, as if it were misconfigured:
+// clients must then reach its partitions through the others.
 func (b *Broker) listener() catalog.Listener {
-	if b.knows == catalog.FirstLevel {
+	othersListen := len(b.world.options.Earlier) == 0
+	if b.knows == catalog.FirstLevel || othersListen && b.number == 2 && b.lives%3 == 2 {
 		return catalog.Listener{}
 	}
 	return catalog.Listener{Host: b.name, Port: uint16(9000 + b.lives%1000), Advertised: true}
