@@ -36,7 +36,7 @@ func listenerNotices(state *catalog.State, name string) (all []string) {
 	if len(endpoints) < 2 || len(wanted) == 0 {
 		return nil
 	}
-	clients, bind, advertise := "Kafka clients", "`--kafka 0.0.0.0:9092`", "`--kafka-advertise`"
+	clients, bind, advertise := "Kafka clients", "`--kafka`", "`--kafka-advertise`"
 	if name != "" {
 		clients, bind, advertise = "Kafka clients of listener "+name, "`--kafka-listeners`", "`--kafka-advertise-listeners`"
 	}

@@ -18,7 +18,7 @@ func clusterNodesCommand(s *session) *cobra.Command {
 		Long: `Shows every broker that the cluster knows: whether the broker asked sees it alive, whether it takes replicas (active) or is
 being emptied (draining), the rack it stands in, and how many replicas it has and leads. PEER is where other brokers reach it, which
 tells on which machine it is. HEARD is how long ago it told the broker asked of itself. NUMBER is how Kafka's clients know the broker
-where every one is advertised to them, and KAFKA where it serves them.`,
+except in single-address mode, and KAFKA is the address that they are given for its default listener.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
