@@ -48,7 +48,12 @@ func (m *Member) beatIncremental() {
 		m.sendIncremental()
 		return
 	}
-	m.living(m.incremental.interval/2+1, m.sendIncremental)
+	member := m.member
+	m.world.scheduler.At(m.client.life, m.incremental.interval, func() {
+		if m.member == member {
+			m.sendIncremental()
+		}
+	})
 }
 
 func (m *Member) sendIncremental() {
@@ -101,7 +106,7 @@ func (m *Member) sendIncremental() {
 		}
 		m.world.told(m, req.MemberEpoch, resp.MemberEpoch, k.assigned)
 		m.epoch, m.heard = resp.MemberEpoch, invoked
-		if req.MemberEpoch != m.epoch || k.verified == m.epoch {
+		if !slices.Equal(k.sent, k.assigned) || k.verified == m.epoch {
 			m.follow(held, k.assigned)
 			return
 		}

@@ -140,10 +140,13 @@ func (m *Member) disturb() {
 		if m.world.plan.turn(m.client.name) && m.member != "" {
 			away := time.Duration(m.random.Int64N(int64(longestAway)))
 			switch draw := m.random.IntN(100); {
-			case draw < 35:
+			case draw < 30: // within one heartbeat of the others
+				m.leave()
+				m.comeBack(away / 40)
+			case draw < 50:
 				m.leave()
 				m.comeBack(away / 4)
-			case draw < 70:
+			case draw < 75:
 				m.world.trace.event(m.client.name, "vanish", "from %s without a word", m.group)
 				m.member = ""
 				m.comeBack(away)

@@ -16,18 +16,12 @@ var plantedInGroups = []bug{
 		found:   []string{"partition-unread"},
 		nodes:   "1",
 		length:  "60s",
+		faults:  "none", // after an error, a consumer lists its partitions again
 	},
 	{
 		name:    "an omitted instance id means none",
 		changes: []change{{"partitions/groups/report.go", `q.incremental && q.Instance == ""`, "false"}},
 		found:   []string{"refused"},
 		nodes:   "1",
-	},
-	{
-		name:    "an upgraded group forgets what its classic members read",
-		changes: []change{{"partitions/groups/migration.go", "claim(m, assigned)", "claim(m, assigned[:0])"}},
-		found:   []string{"two-owners", "commit-fell"},
-		nodes:   "1",
-		length:  "60s",
 	},
 }

@@ -138,7 +138,7 @@ func (r *kafkaRun) step() {
 	}
 	for i, c := range r.consumers {
 		switch {
-		case c == nil && r.chance(20):
+		case c == nil && r.chance(4+8*i):
 			r.start(i)
 		case c == nil:
 		case r.chance(80):
@@ -287,6 +287,11 @@ func (r *kafkaRun) heartbeat(c *kafkaConsumer) {
 	c.sent, c.full = reads, false
 	r.call(c, q, func(a Answer) {
 		c.epoch = a.(*Beaten).Epoch
+		// A consumer that reads exactly its assignment has nothing more to say.
+		m := r.fold.Group("g").Member(c.member)
+		if m.Epoch == c.epoch && slices.Equal(reads, a.(*Beaten).Partitions) && !slices.Equal(m.Owned, reads) {
+			r.t.Fatalf("%+v reads %v, and the group waits for it to give up %v", c, reads, m.losing())
+		}
 		r.assign(c, a.(*Beaten).Partitions)
 	})
 }

@@ -72,6 +72,7 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 	h.told(h.send(joinBeat("new")), 2)
 	failOver()
 	expect(t, "a heartbeat after the upgrade", h.beat(c.member, c.generation), ErrRebalancing)
+	expect(t, "a sync of the old generation", ask[*ClassicSynced](h, &ClassicSync{Group: "g", Member: c.member, Epoch: c.generation}).Err, ErrRebalancing)
 	expect(t, "a commit for a revoked partition", c.commit(3), nil)
 	if a := c.joined(c.sendJoin(0, 1, 2, 3)); a.Leader != "" || a.Protocol != "sticky" {
 		t.Errorf("%+v", a)
