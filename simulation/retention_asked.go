@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partitions/catalog"
@@ -75,10 +74,7 @@ func (a *Admin) setRetentionViaKafka(t *Topic) {
 	}
 	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 	a.kafka.Ask(a.kafka.Bootstrap(), req, a.world.options.Patience, func(resp kmsg.Response, err error) {
-		if err == nil {
-			err = kerr.ErrorForCode(resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode)
-		}
-		if err != nil {
+		if err != nil || resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode != 0 {
 			a.later(func() { a.setRetentionViaKafka(t) })
 			return
 		}
