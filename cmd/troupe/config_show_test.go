@@ -29,7 +29,7 @@ func TestConfigShow(t *testing.T) {
 		"data.directory":         {"/d", "flag --data"},
 		"gateway.address":        {"127.0.0.1:9642", "default"},
 		"gateway.insecure":       {"false", "default"},
-		"gateway.frame_bytes":    {"8MiB", "default"},
+		"gateway.frame_bytes":    {"66MiB", "default"},
 		"gateway.linger_time":    {"1s", "default"},
 		"gateway.decompressions": {"4", "default"},
 	} {
