@@ -169,7 +169,7 @@ interop-kafka: ## run the same suite against Apache Kafka and record its results
 
 interop-briefly: build
 	@$(MAKE) --no-print-directory -C cmd/interop clients
-	bin/interop/interop -scenarios kill,overload,retention -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
+	bin/interop/interop -scenarios kill,grow,retention -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
 
 interop-check: tools
 	@$(MAKE) --no-print-directory -C cmd/interop check

@@ -77,8 +77,8 @@ func overload(ctx context.Context, t *trial) error {
 }
 
 // recreateGap is how long a deleted topic stays absent: long enough for a metadata refresh and a
-// rebalance. Without it the result is a race on both systems: a librdkafka or Sarama consumer that
-// misses the deletion keeps its old committed offset and does not commit below it.
+// rebalance. Without it the result is a race on both systems: a librdkafka consumer that misses
+// the deletion keeps its old committed offset and does not commit below it.
 const recreateGap = 15 * time.Second
 
 // recreate deletes each topic and creates it again under the running clients.

@@ -128,7 +128,9 @@ func (c *cluster) awaitOvertaken(ctx context.Context, topics []string, partition
 // appendRecords writes n records with a key to each partition. It uses acks=all, so all earlier
 // records are readable when it returns, including those written with acks=1.
 func (c *cluster) appendRecords(ctx context.Context, topic string, partitions, key, n int) error {
-	producer, err := c.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	// The default compression is Snappy, which kafkajs cannot read.
+	producer, err := c.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		return err
 	}
