@@ -41,7 +41,7 @@ func TestRecompressionStaysWithinTheBudget(t *testing.T) {
 		admission := shared.Admission(&limits, partitions.Settings{MaxBatchBytes: 1 << 20, Recompress: true}, 0)
 		request, pipeline := shared.Bytes.Hold(), NewPipeline(broker)
 		request.Try(taken)
-		peak, want := 0, map[int32][]id.Timestamp{}
+		peak, converted, want := 0, 0, map[int32][]id.Timestamp{}
 		for i := range int32(batches) {
 			value := make([]byte, grown)
 			codec := []batch.Codec{batch.Zstd, batch.None}[i/3%2] // those that need no conversion must not pass
@@ -56,6 +56,12 @@ func TestRecompressionStaysWithinTheBudget(t *testing.T) {
 			}
 			if err := admission.Recompress(&next, request, func(f func()) { f() }); err != nil {
 				t.Fatal(err)
+			}
+			if codec != batch.None && len(next.Produce.Batch) > grown {
+				converted += len(next.Produce.Batch)
+			}
+			if charged := shared.Bytes.Used() - taken; converted > charged {
+				t.Fatalf("%d bytes of converted batches are held, and %d are charged", converted, charged)
 			}
 			pipeline.Append(next)
 			want[i%3] = append(want[i%3], id.Timestamp(i))
