@@ -17,7 +17,7 @@ type story struct {
 }
 
 func newStory() *story {
-	w := &World{trace: NewTrace(nil), cluster: &Cluster{}}
+	w := &World{trace: NewTrace(nil), cluster: &Cluster{}, scheduler: &Scheduler{}}
 	w.operator = &Operator{world: w}
 	s := &story{ReplicaChecker: newReplicaChecker(w), logs: map[id.Replica]*recordedLog{}}
 	for r := id.Replica(1); r <= 3; r++ {

@@ -83,7 +83,7 @@ func TestFramesThatMayNotBe(t *testing.T) {
 		limit string
 	}{
 		{"4 GiB", true, []byte("\xff\xff\xff\xff"), protocol.CodeFrameTooLarge, "frame_bytes"},
-		{"8 MiB and one", true, []byte{0, 0x80, 0, 1}, protocol.CodeFrameTooLarge, "frame_bytes"},
+		{"66 MiB and one", true, []byte{0x04, 0x20, 0, 1}, protocol.CodeFrameTooLarge, "frame_bytes"},
 		{"4 KiB and one before Hello", false, []byte{0, 0, 0x10, 1}, protocol.CodeFrameTooLarge, "hello_frame_bytes"},
 		{"HTTP before Hello", false, []byte("GET / HTTP/1.1\r\n\r\n"), protocol.CodeFrameTooLarge, "hello_frame_bytes"},
 		{"Ping before Hello", false, []byte{0, 0, 0, 5, 0x94, 2, 1, 7, 0x80}, protocol.CodeHelloRequired, ""},
