@@ -19,6 +19,22 @@ func TestManualShowsRecordedResults(t *testing.T) {
 	}
 }
 
+func TestEveryCellIsRecorded(t *testing.T) {
+	for _, system := range []string{"kafka", "troupe"} {
+		r, err := loadResults(repository, system)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range clients {
+			for _, sc := range scenarios {
+				if r[c.title()][sc.name] == "" {
+					t.Errorf("%s has no result for %s in scenario %s", resultsFile(repository, system), c.name, sc.name)
+				}
+			}
+		}
+	}
+}
+
 // The table's versions must be those that are installed.
 func TestVersionsArePinned(t *testing.T) {
 	pins := map[string]struct{ file, prefix string }{
