@@ -37,6 +37,7 @@ type peer struct {
 
 	incoming incomingRequests
 	chunks   chunkAssembly
+	load     linkLoad
 }
 
 func (p *peer) name() string { return fmt.Sprintf("peer-%v", p.node) }
@@ -132,6 +133,7 @@ func (p *peers) order() []*peer { return p.known.Load().order }
 func (n *Node) Receive(from id.Node, frame []byte) {
 	p := n.shared.peers.to(from)
 	p.quiet.Store(0)
+	p.load.bytes.Add(int64(len(frame)))
 	if err := n.receive(p, frame); err != nil {
 		p.drop(err)
 	}

@@ -118,6 +118,7 @@ func (c *peerSender) sendFrame(frame []byte) bool {
 		return false
 	}
 	c.chunked.sentSince += n
+	c.load.bytes.Add(int64(n))
 	return true
 }
 

@@ -76,6 +76,7 @@ func (t *ticker) tick() {
 	t.caches.shrink(all, cached)
 	t.status.tick()
 	for _, p := range t.peers.order() {
+		p.load.tick()
 		if p.busy.Load() {
 			t.send(p.pid, flush{})
 		}

@@ -40,6 +40,8 @@ type group struct {
 	// applied holds the bytes first applied at each index, whoever applied them.
 	applied map[id.Index]string
 	leaders map[id.Term]id.Replica
+	// congested is what replicas learn about every link.
+	congested bool
 	// sums holds what the fold of the first replica that came to an offset was there.
 	sums map[id.Offset]uint64
 }
@@ -102,7 +104,7 @@ func (g *group) start(r id.Replica) {
 	replica, err := partitions.New(partitions.Options{
 		Partition: id.Partition{Topic: 16}, Replica: r, Node: nodeOf(r), Log: m.log,
 		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.pace, Full: func(n id.Node) bool { return g.full[n] },
-		Fold: fold,
+		Fold: fold, Congested: func(id.Node) bool { return g.congested },
 	}, moment(g.now))
 	if err != nil {
 		g.t.Fatalf("replica %d: %v", r, err)

@@ -41,10 +41,7 @@ func (p *peers) tick() {
 }
 
 // active tells whether a replica was heard within the last ElectionTicks.
-func (p *peers) active(r id.Replica) bool {
-	at, found := p.heard[r]
-	return found && p.ticks-at <= ElectionTicks
-}
+func (p *peers) active(r id.Replica) bool { return p.heardWithin(r, ElectionTicks) }
 
 type sentSnapshot struct {
 	to    id.Replica

@@ -22,6 +22,8 @@ type Options struct {
 	CatchUp   CatchUpQuota // nil: followers that are behind are sent what they lack as fast as they take it
 	// Full tells whether the disk of another broker is full, or was not long ago: its replicas are not to lead. nil: none is.
 	Full func(id.Node) bool
+	// Congested reports whether the link to another broker is busy with bulk data. nil: none is.
+	Congested func(id.Node) bool
 	// Prove has every election written before it counts: the log failed lately, and a leader that cannot write would refuse nobody.
 	Prove bool
 }
@@ -214,7 +216,7 @@ func (r *Replica) Tick(now time.Duration) {
 		return
 	}
 	// A campaign that began anew before its first vote is durable would ask a busy disk for another one, and so on without end.
-	if !r.electing() {
+	if !r.electing() && !r.skipsTick() {
 		r.step(func() error { r.node.Tick(); return nil })
 	}
 	r.peers.tick()

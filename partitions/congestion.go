@@ -1,0 +1,44 @@
+package partitions
+
+import "troupe/partitions/id"
+
+// Heartbeats share a link with the appends of all partitions, so a burst of writes can delay them
+// beyond the election timeout although no broker has failed. An election would then make producers
+// retry, and those without idempotence would duplicate or reorder records.
+//
+// Raft's clock therefore runs slower while the replicas that this one depends on are overdue behind
+// congested links. That only delays elections: no safety property depends on the clock.
+const (
+	// overdueTicks of silence make a replica overdue.
+	overdueTicks = 2 * HeartbeatTicks
+	// CongestedSlowdown is the factor by which the clock slows down.
+	CongestedSlowdown = 8
+)
+
+// skipsTick reports whether raft's clock stands still in this tick.
+func (r *Replica) skipsTick() bool {
+	congested := r.options.Congested
+	if congested == nil || r.peers.ticks%CongestedSlowdown == 0 {
+		return false
+	}
+	if r.role != RoleLeader {
+		return r.leader != 0 && r.peers.silent > overdueTicks && congested(r.home(r.leader))
+	}
+	voters := r.applied.configuration.Voters
+	heard, delayed := 0, 0
+	for _, v := range voters {
+		if v == r.options.Replica || r.peers.heardWithin(v, overdueTicks) {
+			heard++
+		} else if congested(r.home(v)) {
+			delayed++
+		}
+	}
+	majority := len(voters)/2 + 1
+	return heard < majority && heard+delayed >= majority
+}
+
+// heardWithin reports whether a replica was heard within the given number of ticks.
+func (p *peers) heardWithin(r id.Replica, ticks int) bool {
+	at, found := p.heard[r]
+	return found && p.ticks-at <= ticks
+}
