@@ -151,3 +151,25 @@ func TestMinInsyncReplicasNeedsNoMoreThanAMajority(t *testing.T) {
 		}
 	}
 }
+
+const goldenSnapshotParity = "080cc100000000000000000000000000000004110302" + // format, version 6, cluster, epoch, level, next ids
+	"0201095f5f636174616c6f67ce0f0000000001010107000000000000000101070000000000000000000000000000" + // __catalog
+	"100161a41304010000" + // a: created, level 4, inherits retention, no legacy policy, no settings
+	"01010207000000000000000102070000000000000000000404000000" + // its partition
+	"0001070000000000000001000400000000010000" + // no doomed, one node, next number, no security
+	"010e6e756d2e706172746974696f6e730132" + // cluster settings
+	"010130010e6e756d2e696f2e746872656164730133" + // broker 0
+	"010167011573747265616d732e61737369676e6f722e6e616d6506737469636b79" + // group g
+	"0100" // Kafka addresses: per broker, no setups
+
+func TestSnapshotWithSettingsIsGolden(t *testing.T) {
+	s := booted(t)
+	s.want(Raise{Level: KafkaParity}, nil)
+	create := topic("a", 1)
+	create.InheritsRetention = true
+	s.want(create, nil)
+	s.want(AlterSettings{Scope: ScopeCluster, Set: settings{NumPartitions: "2"}}, nil)
+	s.want(AlterSettings{Scope: ScopeBroker, Name: "0", Set: settings{"num.io.threads": "3"}}, nil)
+	s.want(AlterSettings{Scope: ScopeGroup, Name: "g", Set: settings{"streams.assignor.name": "sticky"}}, nil)
+	s.golden(goldenSnapshotParity)
+}
