@@ -55,7 +55,7 @@ func withChanges(released []string, changes string) []string {
 	return lines
 }
 
-// missing tells which released lines are not there today, and what stands in their place. Today's list is sorted.
+// missing returns the released lines that are absent today, with their replacements. Today's list is sorted.
 func missing(released, today []string) (complaints []string) {
 	for _, line := range released {
 		if _, there := slices.BinarySearch(today, line); there {

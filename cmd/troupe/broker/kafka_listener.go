@@ -60,7 +60,7 @@ func (b *service) listenKafka(ctx context.Context) error {
 		}
 		knowsOwnHost := b.config.Cluster.Advertise != "" || !isLoopback(hostOf(b.config.Gossip.Address))
 		if everywhere(hostOf(c.Address)) && !advertised.Advertised && !knowsOwnHost {
-			return terminal.Usagef("%s %s%s: clients are told to connect to this address, and it names no machine; "+
+			return terminal.Usagef("%s %s%s: this address is advertised to clients, but names no machine; "+
 				"add --%s %sHOST:PORT or --advertise HOST with the one that they reach",
 				b.named(flag), prefix, c.Address, advertiseFlag, prefix)
 		}
@@ -86,7 +86,7 @@ func parseAdvertised(address string) (catalog.Listener, error) {
 	host, text, err := net.SplitHostPort(address)
 	port, portErr := strconv.ParseUint(text, 10, 16)
 	if err != nil || portErr != nil || port == 0 || everywhere(host) || len(host) > maxHostBytes {
-		return catalog.Listener{}, errors.New("clients are told to connect there, so it names one machine and its port, " +
+		return catalog.Listener{}, errors.New("it is advertised to clients, so it names one machine and its port, " +
 			"such as kafka-1.example:9092")
 	}
 	return catalog.Listener{Host: host, Port: uint16(port), Advertised: true}, nil

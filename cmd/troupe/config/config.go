@@ -55,7 +55,7 @@ func (g Gateway) validate() error {
 // Kafka is how clients reach a broker that speak Kafka's protocol. What they can make it hold, Gateway bounds.
 type Kafka struct {
 	Address   string // host:port; "" for none
-	Advertise string // host:port that clients are told; "" to derive it from Address
+	Advertise string // host:port advertised to clients; "" to derive it from Address
 	// Listeners and AdvertiseListeners are the same for further listeners: NAME=HOST:PORT,...
 	Listeners, AdvertiseListeners string
 	Addressing                    string // auto, per-broker or single

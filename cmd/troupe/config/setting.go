@@ -98,11 +98,11 @@ var table = []Setting{
 
 	{"kafka.address", "kafka", OptionalAddress, "where clients connect that speak Kafka's protocol; empty turns it off", DefaultKafka,
 		func(c *Config) any { return &c.Kafka.Address }},
-	{"kafka.advertise", "kafka-advertise", OptionalAddress, "address of this broker that Kafka's clients are told; empty: that of --kafka, with --advertise for a wildcard host", "",
+	{"kafka.advertise", "kafka-advertise", OptionalAddress, "address of this broker that is advertised to Kafka clients; empty: that of --kafka, with --advertise for a wildcard host", "",
 		func(c *Config) any { return &c.Kafka.Advertise }},
 	{"kafka.listeners", "kafka-listeners", Listeners, "more Kafka listeners, for clients on other networks; use the same names on every broker", "",
 		func(c *Config) any { return &c.Kafka.Listeners }},
-	{"kafka.advertise_listeners", "kafka-advertise-listeners", Listeners, "addresses that the clients of those listeners are told; the default is as for --kafka-advertise", "",
+	{"kafka.advertise_listeners", "kafka-advertise-listeners", Listeners, "addresses advertised to the clients of those listeners; the default is as for --kafka-advertise", "",
 		func(c *Config) any { return &c.Kafka.AdvertiseListeners }},
 	{"kafka.addressing", "kafka-addressing", Addressing, "whether Kafka clients see every broker or one address; auto: per-broker, but an upgraded cluster keeps its mode", "auto",
 		func(c *Config) any { return &c.Kafka.Addressing }},
