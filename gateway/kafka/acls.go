@@ -48,7 +48,7 @@ func (s *Session) describeACLs(c *call, r *kmsg.DescribeACLsRequest) {
 		return
 	}
 	if bytes := ruleBytes * len(s.terms.Broker.Catalog().Security.Rules); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: DescribeAcls takes %d bytes", errNoRoom, bytes))
+		c.hangUp(fmt.Errorf("%w: DescribeAcls needs %d bytes", errNoRoom, bytes))
 		return
 	}
 	c.secure(func(now *catalog.Security, err error) {
@@ -120,7 +120,7 @@ func (s *Session) changeRules(rules []catalog.Rule, command func([]catalog.Rule)
 // deleteACLs deletes the rules that some filter lets through, and tells which they were.
 func (s *Session) deleteACLs(c *call, r *kmsg.DeleteACLsRequest) {
 	if bytes := ruleBytes * len(s.terms.Broker.Catalog().Security.Rules); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: DeleteAcls takes %d bytes", errNoRoom, bytes))
+		c.hangUp(fmt.Errorf("%w: DeleteAcls needs %d bytes", errNoRoom, bytes))
 		return
 	}
 	answer := r.ResponseKind().(*kmsg.DeleteACLsResponse)
@@ -167,7 +167,8 @@ func matching(r catalog.Rule) kmsg.DeleteACLsResponseResultMatchingACL {
 func filter(f kmsg.DeleteACLsRequestFilter) (func(catalog.Rule) bool, error) {
 	if f.ResourceType == kmsg.ACLResourceTypeUnknown || f.ResourcePatternType == kmsg.ACLResourcePatternTypeUnknown ||
 		f.Operation == kmsg.ACLOperationUnknown || f.PermissionType == kmsg.ACLPermissionTypeUnknown {
-		return nil, fmt.Errorf("a filter for something unknown: %w", errInvalidRequest)
+		return nil, fmt.Errorf("ACL filter has an unknown resource type, pattern type, operation or permission: %w",
+			errInvalidRequest)
 	}
 	if f.Host != nil {
 		host := exchange.RuleHost(*f.Host)

@@ -129,7 +129,7 @@ func TestScramUsers(t *testing.T) {
 		t.Errorf("deleted (-want +got):\n%s", d)
 	}
 	r := &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "bob", Mechanism: 1}}}
-	if said := tell[*kmsg.AlterUserSCRAMCredentialsResponse](t, b, r).Results[0].ErrorMessage; said == nil || !strings.Contains(*said, "there is no user") {
+	if said := tell[*kmsg.AlterUserSCRAMCredentialsResponse](t, b, r).Results[0].ErrorMessage; said == nil || !strings.Contains(*said, "does not exist or has no password") {
 		t.Errorf("of an unknown user is said %v", orEmpty(said))
 	}
 	if u := b.fold.State().Security.Users.At("ann"); u.Since != since || len(u.Credentials) != 1 || u.Credentials[0].Iterations != 4097 {

@@ -17,7 +17,7 @@ const (
 func (s *Session) describeCluster(c *call, r *kmsg.DescribeClusterRequest) {
 	answer := r.ResponseKind().(*kmsg.DescribeClusterResponse)
 	if r.Version >= 1 && r.EndpointType != brokerEndpoints {
-		sentence := "there are endpoints of brokers only"
+		sentence := "unsupported endpoint type: only broker endpoints can be described"
 		answer.ErrorCode, answer.ErrorMessage = codeUnsupportedEndpoint, &sentence
 		if r.EndpointType == controllerEndpoints {
 			answer.ErrorCode = codeMismatchedEndpoint

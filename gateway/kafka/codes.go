@@ -93,7 +93,7 @@ var codes = map[protocol.Code]int16{
 }
 
 // errReplicas: no partition can have so many replicas.
-var errReplicas = errors.New("kafka: invalid number of replicas")
+var errReplicas = errors.New("kafka: invalid replication factor")
 
 // errInvalidRequest: the request contradicts itself, or asks for what there is not in any cluster.
 var errInvalidRequest = errors.New("kafka: invalid request")

@@ -21,7 +21,7 @@ const configsBytes = 16 << 10
 // describeConfigs returns the settings of topics, groups, brokers and the cluster.
 func (s *Session) describeConfigs(c *call, r *kmsg.DescribeConfigsRequest) {
 	if bytes := describedBytes(r, s.terms.Broker.Catalog()); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: DescribeConfigs takes %d bytes", errNoRoom, bytes))
+		c.hangUp(fmt.Errorf("%w: DescribeConfigs needs %d bytes", errNoRoom, bytes))
 		return
 	}
 	c.see(func(seen exchange.CatalogView) bool {
@@ -133,7 +133,7 @@ func (s *Session) configs(seen exchange.CatalogView, of kmsg.ConfigResourceType,
 func resolveConfigured(name string, resolve func(string, id.TopicID) (*catalog.Topic, error)) (*catalog.Topic, error) {
 	t, err := resolve(name, 0)
 	if err != nil && !errors.Is(err, access.ErrNotAuthorized) && wrongName(name) {
-		err = fmt.Errorf("no topic can be called %q: %w", name, catalog.ErrInvalidName)
+		err = fmt.Errorf("invalid topic name %q: %w", name, catalog.ErrInvalidName)
 	}
 	return t, err
 }
@@ -151,11 +151,11 @@ func authorizeScope(seen exchange.CatalogView, op catalog.Operation, of kmsg.Con
 	case kmsg.ConfigResourceTypeGroupConfig:
 		err := seen.Identity.CheckGroup(seen.Security, access.Needs{Group: op}, name)
 		if err == nil && name == "" {
-			err = fmt.Errorf("a group needs a name: %w", errInvalidRequest)
+			err = fmt.Errorf("group name must not be empty: %w", errInvalidRequest)
 		}
 		return catalog.ScopeGroup, err
 	}
-	return 0, fmt.Errorf("resources of type %v have no settings here, only topics, groups and brokers do: %w", of, errInvalidRequest)
+	return 0, fmt.Errorf("unsupported resource type %v: must be a topic, group or broker: %w", of, errInvalidRequest)
 }
 
 // replicasSetting is not described: Kafka has no setting of that name, and would refuse it from a
@@ -205,7 +205,8 @@ func clusterConfigs(state *catalog.State) (all []config) {
 // brokerConfigs lists the settings of the broker that answers, by Kafka's names.
 func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config, _ error) {
 	if own := s.ownNumber(); name != own {
-		return nil, fmt.Errorf("broker %s was asked for the settings of broker %q: %w", own, name, errInvalidRequest)
+		return nil, fmt.Errorf("broker %s cannot describe broker %q: send the request to that broker: %w",
+			own, name, errInvalidRequest)
 	}
 	for _, setting := range catalog.ScopeCluster.Settings() {
 		o := config{Setting: setting}
@@ -222,12 +223,14 @@ func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config
 		o.from(kmsg.ConfigSourceStaticBrokerConfig, name, value)
 		all = append(all, o)
 	}
-	static("auto.create.topics.enable", strconv.FormatBool(s.creates), "kafka.create_topics of `troupe config show`", catalog.TypeBoolean)
+	static("auto.create.topics.enable", strconv.FormatBool(s.creates),
+		"whether topics are created on first use; set by kafka.create_topics in the broker configuration",
+		catalog.TypeBoolean)
 	if s.creates {
 		all[len(all)-1].sources[0].Source = kmsg.ConfigSourceDefaultConfig
 	}
-	static("broker.id", name, "the number by which Kafka's clients know this broker", catalog.TypeInt)
-	static("node.id", name, "the same as broker.id", catalog.TypeInt)
+	static("broker.id", name, "the id of this broker in the Kafka protocol", catalog.TypeInt)
+	static("node.id", name, "same as broker.id", catalog.TypeInt)
 	slices.SortFunc(all, func(a, b config) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
 }

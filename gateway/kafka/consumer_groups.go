@@ -106,7 +106,7 @@ func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *group
 		return nil, codeInvalidPattern, err.Error()
 	}
 	if !s.subscribe(q, r, seen) {
-		return nil, codeCoordinatorNotAvailable, "this connection has not seen the member's topic names: send all fields"
+		return nil, codeCoordinatorNotAvailable, "subscription is unknown on this connection: send a full heartbeat"
 	}
 	for _, t := range r.Topics {
 		if topic, ours := topicOf(seen.Cluster, t.TopicID); ours {
@@ -123,7 +123,8 @@ func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *group
 			return q, codeNone, ""
 		}
 	}
-	return nil, codeUnsupportedAssignor, fmt.Sprintf("assignor %q, there are %q and %q", theirs, "uniform", "range")
+	return nil, codeUnsupportedAssignor,
+		fmt.Sprintf("unsupported assignor %q: must be %q or %q", theirs, "uniform", "range")
 }
 
 // heartbeatCode is groupCode for members of such groups: each of these codes has clients do something else.
@@ -174,7 +175,7 @@ func (s *Session) consumerGroupDescribe(c *call, r *kmsg.ConsumerGroupDescribeRe
 			}
 			if a.Err == nil && !s.mayDescribeTopics(&a.Group, state) {
 				told.ErrorCode = deniedCodes[catalog.ResourceTopic]
-				told.ErrorMessage = new("the group reads topics that this user may not describe")
+				told.ErrorMessage = new("not authorized to describe all topics that the group consumes")
 			} else if told.ErrorCode = c.groupCode(a.Err); a.Err != nil {
 				text := a.Err.Error()
 				told.ErrorMessage = &text

@@ -23,7 +23,7 @@ const (
 )
 
 // noTransactions tells people what their client does not say.
-const noTransactions = "this broker has no transactions yet: produce without a transactional id"
+const noTransactions = "transactions are not supported: produce without a transactional id"
 
 // findCoordinator sends clients to the brokers that coordinate their groups.
 func (s *Session) findCoordinator(c *call, r *kmsg.FindCoordinatorRequest) {
@@ -56,10 +56,11 @@ func (s *Session) coordinator(c *call, kind int8, group string, view View) kmsg.
 		}
 		return refuse(codeUnsupportedVersion, noTransactions)
 	case kind != groupCoordinator:
-		return refuse(codeInvalidRequest, fmt.Sprintf("there is no coordinator of type %d", kind))
+		return refuse(codeInvalidRequest, fmt.Sprintf("unknown coordinator type %d", kind))
 	case level < catalog.Groups:
 		return refuse(codeCoordinatorNotAvailable,
-			fmt.Sprintf("consumer groups need feature level %d, the cluster is at %d: it rises once all brokers are upgraded", catalog.Groups, level))
+			fmt.Sprintf("consumer groups need feature level %d, but the cluster is at %d: upgrade all brokers",
+				catalog.Groups, level))
 	}
 	leader, _ := s.terms.Broker.Leader(groups.PartitionOf(group))
 	b := view.Brokers[0]

@@ -52,11 +52,12 @@ func (s *Session) addition(seen exchange.CatalogView, r *kmsg.CreatePartitionsRe
 	}
 	command := catalog.AddPartitions{Topic: t.ID, Partitions: r.Count}
 	if int(r.Count) > s.terms.Limits.TopicPartitions {
-		return command, fmt.Errorf("%d partitions, allowed are 1 to %d: %w", r.Count, s.terms.Limits.TopicPartitions, catalog.ErrInvalidPartitions)
+		return command, fmt.Errorf("invalid partition count %d: must be between 1 and %d: %w",
+			r.Count, s.terms.Limits.TopicPartitions, catalog.ErrInvalidPartitions)
 	}
 	more, err := t.Missing(r.Count)
 	if err == nil && more == 0 {
-		err = fmt.Errorf("topic %q has %d partitions already: %w", t.Name, r.Count, catalog.ErrInvalidPartitions)
+		err = fmt.Errorf("topic %q already has %d partitions: %w", t.Name, r.Count, catalog.ErrInvalidPartitions)
 	}
 	if err == nil {
 		err = seen.Room(more, math.MaxInt, s.terms.Limits.Partitions)
@@ -79,14 +80,15 @@ func (s *Session) placeAdded(t *catalog.Topic, more int32, assignment []kmsg.Cre
 		return placements, placements != nil, nil
 	}
 	if len(assignment) != int(more) {
-		return nil, false, fmt.Errorf("%d replica lists for %d new partitions: %w", len(assignment), more, catalog.ErrInvalidAssignment)
+		return nil, false, fmt.Errorf("got %d replica lists for %d new partitions: must be one per partition: %w",
+			len(assignment), more, catalog.ErrInvalidAssignment)
 	}
 	lists := make([][]int32, more)
 	for i, a := range assignment {
 		lists[i] = a.Replicas
 	}
 	if placements, err = p.placeAll(lists); placements != nil && len(placements[0])|1 != replicas|1 {
-		err = fmt.Errorf("replica lists of %d brokers: the topic's replication factor is %d: %w",
+		err = fmt.Errorf("replica lists have %d brokers, but the topic's replication factor is %d: %w",
 			len(lists[0]), replicas, catalog.ErrInvalidAssignment)
 	}
 	return placements, p.pins(), err

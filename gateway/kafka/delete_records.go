@@ -45,7 +45,7 @@ func (s *Session) deleteBefore(c *call, seen exchange.CatalogView, topic string,
 		err = seen.Holds(t, asked.Partition)
 	}
 	if err == nil && asked.Offset < int64(partitions.EverythingSoFar) {
-		err = fmt.Errorf("offset %d: %w", asked.Offset, partitions.ErrOffsetOutOfRange)
+		err = fmt.Errorf("invalid offset %d: %w", asked.Offset, partitions.ErrOffsetOutOfRange)
 	}
 	if err != nil {
 		told.ErrorCode = c.code(err)

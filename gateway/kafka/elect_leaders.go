@@ -119,10 +119,10 @@ func (e *election) begin(kind int8, view View) {
 	case kind == uncleanElection:
 		broker.Describe(e.partition, func(s partitions.Status) {
 			if s.Ready {
-				e.fail(codeElectionNotNeeded, "the partition has a leader")
+				e.fail(codeElectionNotNeeded, "the partition already has a leader")
 				return
 			}
-			e.fail(codeEligibleLeadersNotAvailable, "no replica can lead without losing acknowledged records; "+
+			e.fail(codeEligibleLeadersNotAvailable, "no replica can become leader without losing acknowledged records; "+
 				"start the missing brokers, or accept the loss with `troupe partition recover`")
 		})
 	case !view.alive(e.preferred.Node):
@@ -138,7 +138,7 @@ func (e *election) transfer() {
 	terms.Broker.TransferLeader(e.partition, e.preferred.Replica, func(leads bool, err error) {
 		switch {
 		case leads && !e.retried:
-			e.fail(codeElectionNotNeeded, "the preferred replica leads already")
+			e.fail(codeElectionNotNeeded, "the preferred replica is already the leader")
 		case leads:
 			e.done()
 		case errors.Is(err, partitions.ErrUnknownTopic):
@@ -151,7 +151,7 @@ func (e *election) transfer() {
 		case err != nil:
 			e.fail(codePreferredLeaderNotAvailable, err.Error())
 		default:
-			e.fail(codeRequestTimedOut, "the transfer of leadership has not finished yet")
+			e.fail(codeRequestTimedOut, "the leadership transfer has not finished yet")
 		}
 	})
 }

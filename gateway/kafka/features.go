@@ -88,9 +88,10 @@ func whyNotUpdated(all []feature, name string, level int16) string {
 	case f.max == 0:
 		return "Troupe does not support this feature"
 	case level < f.min || level > f.max:
-		return fmt.Sprintf("this broker supports %d to %d", f.min, f.max)
+		return fmt.Sprintf("this broker supports levels %d to %d", f.min, f.max)
 	case level < f.level:
-		return fmt.Sprintf("the cluster is at %d, and features cannot be downgraded", f.level)
+		return fmt.Sprintf("the cluster is at level %d, and features cannot be downgraded", f.level)
 	}
-	return "it rises automatically once every broker supports it; `troupe cluster status` shows what holds it back"
+	return "the level rises automatically once every broker supports it; " +
+		"run `troupe cluster status` to see which brokers do not"
 }

@@ -24,7 +24,8 @@ type epochError struct {
 }
 
 func (e *epochError) Error() string {
-	return fmt.Sprintf("the request counts on leader epoch %d, the partition is led in %d: %v", e.asked, e.led, partitions.ErrNotLeader)
+	return fmt.Sprintf("request has leader epoch %d, but the current leader epoch is %d: %v",
+		e.asked, e.led, partitions.ErrNotLeader)
 }
 
 // Unwrap returns partitions.ErrNotLeader.

@@ -57,7 +57,7 @@ func (s *Session) describeLogDirs(c *call, r *kmsg.DescribeLogDirsRequest) {
 		}
 	}
 	if bytes := routeBytes * len(asked); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: DescribeLogDirs takes %d bytes", errNoRoom, bytes))
+		c.hangUp(fmt.Errorf("%w: DescribeLogDirs needs %d bytes", errNoRoom, bytes))
 		return
 	}
 	answer.Dirs = append(answer.Dirs, directory)

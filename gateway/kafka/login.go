@@ -21,7 +21,8 @@ const (
 )
 
 // What ends the connection of a client that has not logged in where that is asked for: Kafka has no word for it.
-var errLoginRequired = errors.New("kafka: the listener asks for a login; set sasl.mechanism, a user and a password in the client")
+var errLoginRequired = errors.New(
+	"kafka: the listener requires a login; set sasl.mechanism, a user name and a password in the client")
 
 // login is how far a client's login has come. Only Take touches it.
 type login struct {
@@ -65,7 +66,7 @@ func (s *Session) saslAuthenticate(c *call, r *kmsg.SASLAuthenticateRequest) {
 		c.reply(answer)
 	}
 	if s.login.mechanism == "" {
-		refuse(codeIllegalLogin, "SaslAuthenticate came before SaslHandshake")
+		refuse(codeIllegalLogin, "SaslHandshake must be sent before SaslAuthenticate")
 		return
 	}
 	said, done, err := s.logIn(c, r.SASLAuthBytes)

@@ -22,7 +22,7 @@ const routeBytes = 256
 func (s *Session) metadata(c *call, r *kmsg.MetadataRequest) {
 	state := s.terms.Broker.Catalog()
 	if bytes := routeBytes * s.listed(r, state); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: Metadata takes %d bytes", errNoRoom, bytes))
+		c.hangUp(fmt.Errorf("%w: Metadata needs %d bytes", errNoRoom, bytes))
 		return
 	}
 	c.see(func(seen exchange.CatalogView) bool {

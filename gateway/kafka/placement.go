@@ -45,12 +45,12 @@ func (p *placer) place(numbers []int32, current []partitions.Placed) ([]id.Node,
 		n, known := p.view.node(number)
 		switch node := p.state.Nodes[n]; {
 		case !known && !p.named() && len(p.view.Nodes) > 1:
-			return nil, fmt.Errorf("there is no broker %d: in single-address mode the cluster appears as broker %d; "+
+			return nil, fmt.Errorf("broker %d does not exist: in single-address mode the cluster appears as broker %d; "+
 				"use `troupe cluster assign`, or switch modes as `troupe cluster status` describes: %w", number, p.view.Brokers[0].Number, catalog.ErrInvalidAssignment)
 		case !known:
-			return nil, fmt.Errorf("there is no broker %d: %w", number, catalog.ErrInvalidAssignment)
+			return nil, fmt.Errorf("broker %d does not exist: %w", number, catalog.ErrInvalidAssignment)
 		case slices.Contains(nodes, n):
-			return nil, fmt.Errorf("broker %d is named twice: %w", number, catalog.ErrInvalidAssignment)
+			return nil, fmt.Errorf("broker %d is listed more than once: %w", number, catalog.ErrInvalidAssignment)
 		case p.named() && node != nil && node.State == catalog.Draining && holds(current, n) < 0:
 			return nil, fmt.Errorf("broker %d is being drained: %w", number, catalog.ErrInvalidAssignment)
 		}
@@ -105,7 +105,7 @@ func holds(replicas []partitions.Placed, n id.Node) int {
 func (p *placer) placeAll(lists [][]int32) (placements [][]id.Node, err error) {
 	for _, numbers := range lists {
 		if len(numbers) != len(lists[0]) {
-			return nil, fmt.Errorf("replica lists of %d and %d brokers: all partitions need the same number: %w",
+			return nil, fmt.Errorf("replica lists have %d and %d brokers: all must have the same length: %w",
 				len(lists[0]), len(numbers), catalog.ErrInvalidAssignment)
 		}
 		nodes, err := p.place(numbers, nil)
@@ -113,7 +113,7 @@ func (p *placer) placeAll(lists [][]int32) (placements [][]id.Node, err error) {
 			return nil, err
 		}
 		if p.named() && !slices.ContainsFunc(nodes, p.view.alive) {
-			return nil, fmt.Errorf("all of the brokers %v are down: %w", numbers, catalog.ErrInvalidAssignment)
+			return nil, fmt.Errorf("all assigned brokers %v are down: %w", numbers, catalog.ErrInvalidAssignment)
 		}
 		if p.named() {
 			placements = append(placements, nodes)

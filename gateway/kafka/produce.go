@@ -161,8 +161,9 @@ func (p *produced) refuse(told *kmsg.ProduceResponseTopicPartition, code int16, 
 
 // What a Produce is refused for that concerns all of it.
 var (
-	errAcks      = errors.New("acks is none of -1, 0 and 1")
-	errOldFormat = errors.New("records in the formats of before Kafka 0.11 are not taken; use a client that speaks version 3 of Produce")
+	errAcks      = errors.New("invalid acks: must be -1, 0 or 1")
+	errOldFormat = errors.New("message formats older than Kafka 0.11 are not supported; " +
+		"use a client that supports Produce version 3 or later")
 )
 
 // admit checks a batch, and mends the time in its header as Kafka's brokers do: some clients leave it out, or take another record's.

@@ -128,7 +128,7 @@ func (s *Session) listReassignments(c *call, r *kmsg.ListPartitionReassignmentsR
 	}
 	_, partitions := s.terms.Broker.Catalog().Count()
 	if bytes := routeBytes * partitions; !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: ListPartitionReassignments takes %d bytes", errNoRoom, bytes))
+		c.hangUp(fmt.Errorf("%w: ListPartitionReassignments needs %d bytes", errNoRoom, bytes))
 		return
 	}
 	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {

@@ -61,7 +61,7 @@ func NewSession(t exchange.Terms, l Language) *Session {
 // What ends a connection beside malformed requests.
 var (
 	errUnknownAPI = errors.New("kafka: unknown API or version")
-	errNoRoom     = errors.New("kafka: no room for the request")
+	errNoRoom     = errors.New("kafka: not enough request memory")
 )
 
 // mostFrameBytes is how long a request may be at most. Clients put the batches of many partitions into one Produce: franz-go and Sarama up to
@@ -99,17 +99,18 @@ func (s *Session) serve(c *call, payload []byte) error {
 		return *ended
 	}
 	if len(payload) < fixedHeader {
-		return fmt.Errorf("%w: %d bytes", errMalformed, len(payload))
+		return fmt.Errorf("%w: only %d bytes long", errMalformed, len(payload))
 	}
 	key := int16(binary.BigEndian.Uint16(payload))
 	c.version = int16(binary.BigEndian.Uint16(payload[2:]))
 	c.correlation = binary.BigEndian.Uint32(payload[4:])
 	if c.api = s.lookUp(key); c.api == nil {
-		return fmt.Errorf("%w: key %d", errUnknownAPI, key)
+		return fmt.Errorf("%w: API key %d", errUnknownAPI, key)
 	}
 	if c.version < c.api.least || c.version > c.api.most {
 		if key != keyApiVersions {
-			return fmt.Errorf("%w: %s version %d; known are %d to %d", errUnknownAPI, c.api.name, c.version, c.api.least, c.api.most)
+			return fmt.Errorf("%w: %s version %d; supported versions are %d to %d",
+				errUnknownAPI, c.api.name, c.version, c.api.least, c.api.most)
 		}
 		s.refuseVersion(c)
 		return nil
@@ -138,7 +139,7 @@ func (c *call) open(payload []byte) (body []byte, err error) {
 		header.tags(nil)
 	}
 	if header.bad {
-		return nil, fmt.Errorf("%w: the header of %s", errMalformed, c.api.name)
+		return nil, fmt.Errorf("%w: invalid %s header", errMalformed, c.api.name)
 	}
 	elements, err := walk(header.rest, c.version, c.flexible(), c.api.shape)
 	if err != nil {

@@ -12,7 +12,7 @@ const topicIDsFrom = 13
 
 // errUnknownTopicID is reported as UNKNOWN_TOPIC_ID. A topic that was deleted and created again has
 // another id, so a client that still uses the old one never reads or writes the wrong topic.
-var errUnknownTopicID = fmt.Errorf("no topic has this id: %w", partitions.ErrTopicRecreated)
+var errUnknownTopicID = fmt.Errorf("unknown topic id: %w", partitions.ErrTopicRecreated)
 
 // topicName returns the name of a topic in a Produce or Fetch request.
 func (c *call) topicName(seen exchange.CatalogView, name string, uuid [16]byte) (string, error) {

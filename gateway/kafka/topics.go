@@ -53,10 +53,11 @@ func (s *Session) createTopic(r *kmsg.CreateTopicsRequestTopic, validateOnly boo
 	switch exists := state.Topic(command.Name) != nil; {
 	case err != nil:
 	case exists && validateOnly:
-		err = fmt.Errorf("topic %q is there already: %w", r.Topic, catalog.ErrTopicExists)
+		err = fmt.Errorf("topic %q already exists: %w", r.Topic, catalog.ErrTopicExists)
 	case exists: // the catalog says so itself, unless it has been deleted meanwhile
 	case int(command.Partitions) > limits.TopicPartitions:
-		err = fmt.Errorf("%d partitions, allowed are 1 to %d: %w", command.Partitions, limits.TopicPartitions, catalog.ErrInvalidPartitions)
+		err = fmt.Errorf("invalid partition count %d: must be between 1 and %d: %w",
+			command.Partitions, limits.TopicPartitions, catalog.ErrInvalidPartitions)
 	default:
 		err = state.Room(command.Partitions, limits.Topics, limits.Partitions)
 	}
@@ -78,7 +79,8 @@ func (s *Session) imagine(command catalog.CreateTopic, state *catalog.State) (*c
 	}
 	replicas := cmp.Or(command.Replicas(), catalog.ReplicasUnset(brokers))
 	if replicas > brokers {
-		return nil, fmt.Errorf("%d replicas, each on another broker, of which there are %d: %w", replicas, brokers, catalog.ErrTooFewNodes)
+		return nil, fmt.Errorf("replication factor %d is larger than the number of available brokers (%d): %w",
+			replicas, brokers, catalog.ErrTooFewNodes)
 	}
 	return command.Preview(state, replicas)
 }
@@ -126,7 +128,7 @@ func (s *Session) placeByFactor(command *catalog.CreateTopic, r *kmsg.CreateTopi
 		command.Partitions = int32(max(n, 1))
 	}
 	if r.ReplicationFactor < -1 || r.ReplicationFactor == 0 {
-		return fmt.Errorf("%d replicas: %w", r.ReplicationFactor, errReplicas)
+		return fmt.Errorf("%w %d: must be positive, or -1 for the default", errReplicas, r.ReplicationFactor)
 	}
 	factor := int64(r.ReplicationFactor)
 	if factor == -1 {
@@ -205,7 +207,7 @@ func (s *Session) deleteTopics(c *call, r *kmsg.DeleteTopicsRequest) {
 // deleteTopic proposes that a topic be no more, and completes what the answer says of it.
 func (s *Session) deleteTopic(seen exchange.CatalogView, told *kmsg.DeleteTopicsResponseTopic, done func(error)) {
 	if (told.Topic == nil) == (told.TopicID == [16]byte{}) {
-		done(fmt.Errorf("a topic has to be named either by its name or by its id: %w", errInvalidRequest))
+		done(fmt.Errorf("specify either a topic name or a topic id: %w", errInvalidRequest))
 		return
 	}
 	t := find(seen.State, told.Topic, told.TopicID)
@@ -213,7 +215,7 @@ func (s *Session) deleteTopic(seen exchange.CatalogView, told *kmsg.DeleteTopics
 		t = nil // which id it has is not told either
 	}
 	if t == nil && told.Topic == nil && seen.Doubt == nil {
-		done(fmt.Errorf("no topic has this id: %w", partitions.ErrTopicRecreated))
+		done(fmt.Errorf("unknown topic id: %w", partitions.ErrTopicRecreated))
 		return
 	}
 	name := ""

@@ -21,5 +21,5 @@ func once[T any](all []T, name func(*T) string) (single []T, repeated map[string
 
 // errTwice refuses what a request names twice.
 func errTwice(name string) error {
-	return fmt.Errorf("%q is named twice in the request: %w", name, errInvalidRequest)
+	return fmt.Errorf("%q appears more than once in the request: %w", name, errInvalidRequest)
 }

@@ -14,9 +14,9 @@ import (
 
 var (
 	// errMechanism: users cannot log in by the mechanism that is named.
-	errMechanism = errors.New("kafka: unknown mechanism")
+	errMechanism = errors.New("kafka: unknown SCRAM mechanism")
 	// errRepeated: one request wants two things of the same.
-	errRepeated = errors.New("kafka: named twice")
+	errRepeated = errors.New("kafka: duplicate entry in the request")
 )
 
 // userBytes is what a user takes in an answer, at most.
@@ -31,7 +31,7 @@ func (s *Session) describeUsers(c *call, r *kmsg.DescribeUserSCRAMCredentialsReq
 		return
 	}
 	if bytes := userBytes * (s.terms.Broker.Catalog().Security.Users.Len() + len(r.Users)); !c.expect(bytes) {
-		c.hangUp(fmt.Errorf("%w: DescribeUserScramCredentials takes %d bytes", errNoRoom, bytes))
+		c.hangUp(fmt.Errorf("%w: DescribeUserScramCredentials needs %d bytes", errNoRoom, bytes))
 		return
 	}
 	c.secure(func(now *catalog.Security, err error) {
@@ -63,7 +63,8 @@ func (s *Session) describeUsers(c *call, r *kmsg.DescribeUserSCRAMCredentialsReq
 
 // errNoSuchUser tells whoever has misspelt a user, or takes one with a certificate only for one with a password, where to look.
 func errNoSuchUser(name string) error {
-	return fmt.Errorf("there is no user %q with a password; kafka-configs --describe --entity-type users, or `troupe user list`, shows those that there are: %w",
+	return fmt.Errorf("user %q does not exist or has no password; "+
+		"list users with `troupe user list` or `kafka-configs --describe --entity-type users`: %w",
 		name, catalog.ErrUnknownUser)
 }
 

@@ -137,7 +137,7 @@ func (r *reader) form() Form {
 			return Form(i)
 		}
 	}
-	r.fail("%q is neither batch nor records", word)
+	r.fail("invalid value %q: must be batch or records", word)
 	return FormBatch
 }
 

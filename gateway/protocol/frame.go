@@ -36,7 +36,7 @@ type LengthError struct{ Announced, Most uint32 }
 
 // Error names both lengths.
 func (e *LengthError) Error() string {
-	return fmt.Sprintf("%v: %d bytes, at most %d", ErrFrameTooLarge, e.Announced, e.Most)
+	return fmt.Sprintf("%v: %d bytes exceeds the limit of %d", ErrFrameTooLarge, e.Announced, e.Most)
 }
 
 // Unwrap returns ErrFrameTooLarge.
@@ -198,7 +198,7 @@ func ParseRequest(payload []byte) (RequestHeader, Body, error) {
 	r := newReader(payload)
 	defer r.release()
 	if n := r.arrayLen(); r.err == nil && n != 4 {
-		r.fail("a request has 4 elements, this one %d", n)
+		r.fail("a request must have 4 elements, got %d", n)
 	}
 	api := r.uint(1<<16 - 1)
 	version := r.uint(1<<16 - 1)
@@ -218,7 +218,7 @@ func ParseResponse(payload []byte) (ResponseHeader, Body, error) {
 	r := newReader(payload)
 	defer r.release()
 	if n := r.arrayLen(); r.err == nil && n != 3 {
-		r.fail("a response has 3 elements, this one %d", n)
+		r.fail("a response must have 3 elements, got %d", n)
 	}
 	h.Correlation = r.uint(1<<64 - 1)
 	h.Err = r.error()

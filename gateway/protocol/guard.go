@@ -40,10 +40,11 @@ func guard(b []byte, maxElements int) error {
 		pending[depth]--
 		if values > 0 {
 			if values > len(b)-at {
-				return fmt.Errorf("%w: %d values announced at byte %d, %d bytes left", ErrMalformed, values, at, len(b)-at)
+				return fmt.Errorf("%w: %d values declared at byte %d, but only %d bytes remain",
+					ErrMalformed, values, at, len(b)-at)
 			}
 			if depth == MaxDepth {
-				return fmt.Errorf("%w: nested deeper than %d", ErrMalformed, MaxDepth)
+				return fmt.Errorf("%w: nested deeper than %d levels", ErrMalformed, MaxDepth)
 			}
 			depth++
 			pending[depth] = values
@@ -56,14 +57,14 @@ func guard(b []byte, maxElements int) error {
 		}
 	}
 	if at != len(b) {
-		return fmt.Errorf("%w: %d bytes after the end", ErrMalformed, len(b)-at)
+		return fmt.Errorf("%w: %d trailing bytes", ErrMalformed, len(b)-at)
 	}
 	return nil
 }
 
 var (
-	errCut  = fmt.Errorf("%w: cut short", ErrMalformed)
-	errCode = fmt.Errorf("%w: a byte that begins no value, or an extension type", ErrMalformed)
+	errCut  = fmt.Errorf("%w: truncated", ErrMalformed)
+	errCode = fmt.Errorf("%w: invalid msgpack type or extension type", ErrMalformed)
 )
 
 // measure returns how many bytes the first value of b takes, for a container only its head, and how many values the

@@ -101,7 +101,7 @@ func (r *reader) offsetAt() OffsetAt {
 			return OffsetAt(i)
 		}
 	}
-	r.fail("%q is none of earliest, latest, time", word)
+	r.fail("invalid value %q: must be earliest, latest or time", word)
 	return OffsetLatest
 }
 

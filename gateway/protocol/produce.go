@@ -117,7 +117,7 @@ func (p *ProducePartition) decode(r *reader) {
 	})
 	r.need(numbered, "partition")
 	if r.err == nil && batch == records {
-		r.fail("needs either batch or records, and not both")
+		r.fail("must have either batch or records, but not both")
 	}
 }
 

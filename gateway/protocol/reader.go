@@ -161,7 +161,7 @@ func (r *reader) uint(max uint64) uint64 {
 	v, err := r.dec.DecodeUint64()
 	r.decoded(err)
 	if v > max {
-		r.fail("%d is above %d", v, max)
+		r.fail("invalid value %d: must be at most %d", v, max)
 		return 0
 	}
 	return v
@@ -176,11 +176,11 @@ func (r *reader) int(min, max int64) int64 {
 	v, err := r.dec.DecodeInt64()
 	r.decoded(err)
 	if unsigned && v < 0 {
-		r.fail("%d is above %d", uint64(v), max)
+		r.fail("invalid value %d: must be at most %d", uint64(v), max)
 		return 0
 	}
 	if v < min || v > max {
-		r.fail("%d is not within %d to %d", v, min, max)
+		r.fail("invalid value %d: must be between %d and %d", v, min, max)
 		return 0
 	}
 	return v
@@ -243,7 +243,7 @@ func (r *reader) take() []byte {
 	r.decoded(err)
 	from := r.at()
 	if r.err != nil || n < 0 || n > len(r.data)-from {
-		r.fail("cut short")
+		r.fail("truncated")
 		return nil
 	}
 	_, err = r.src.Seek(int64(n), io.SeekCurrent)
@@ -264,7 +264,7 @@ func (r *reader) arrayLen() int {
 func (r *reader) list(max int, one func(i int)) {
 	n := r.arrayLen()
 	if n > max {
-		r.fail("%d elements, at most %d", n, max)
+		r.fail("%d elements exceeds the limit of %d", n, max)
 	}
 	for i := 0; i < n && r.err == nil; i++ {
 		if one(i); r.err != nil {
@@ -316,7 +316,7 @@ func (r *reader) fields(field func(key string) bool) {
 	r.decoded(err)
 	for i := 0; i < n && r.err == nil; i++ {
 		if got := r.peek(); got != kindStr {
-			r.fail("a key of type %v, want str", got)
+			r.fail("map key has type %v: must be str", got)
 			return
 		}
 		key := r.take()

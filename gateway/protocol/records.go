@@ -120,14 +120,14 @@ func (rec *Record) decode(r *reader) {
 	*rec = Record{Headers: rec.Headers[:0], Timestamp: NoTimestamp, Offset: NoOffset}
 	n := r.arrayLen()
 	if r.err == nil && n < 2 {
-		r.fail("a record has at least a key and a value")
+		r.fail("a record must have at least a key and a value")
 	}
 	rec.Key = r.text()
 	rec.Value = r.text()
 	if n > 2 && !r.absent() {
 		r.list(MaxHeaders, func(int) {
 			if n := r.arrayLen(); r.err == nil && n != 2 {
-				r.fail("a header is a name and a value, this one has %d elements", n)
+				r.fail("header has %d elements: must have a name and a value", n)
 			}
 			name := r.str()
 			rec.Headers = append(rec.Headers, Header{Name: name, Value: r.text()})

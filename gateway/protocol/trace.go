@@ -18,7 +18,7 @@ const traceKey = "traceparent"
 // traceBytes is the length of a traceparent: 00-TRACE-PARENT-FLAGS, in lower-case hexadecimal digits.
 const traceBytes = 2 + 1 + 32 + 1 + 16 + 1 + 2
 
-var errTraceContext = errors.New("protocol: no traceparent as W3C has it")
+var errTraceContext = errors.New("protocol: invalid W3C traceparent")
 
 // ParseTraceContext reads a traceparent. Later versions of it may have more behind what this one has.
 func ParseTraceContext(text string) (*TraceContext, error) {

@@ -52,7 +52,7 @@ func (w *writer) frame() Frame {
 	whole := w.buf.Bytes()
 	n := len(whole) - lengthBytes + w.extra
 	if n > math.MaxUint32 {
-		panic(fmt.Sprintf("protocol: a frame of %d bytes, the length field ends at %d", n, uint32(math.MaxUint32)))
+		panic(fmt.Sprintf("protocol: frame of %d bytes exceeds the maximum length %d", n, uint32(math.MaxUint32)))
 	}
 	binary.BigEndian.PutUint32(whole, uint32(n))
 	f := make(Frame, 0, 2*len(w.spliced)+1)
