@@ -26,12 +26,15 @@ func consumeCommand(s *session) *cobra.Command {
 	var flags consumeFlags
 	command := &cobra.Command{
 		Use:   "consume TOPIC",
-		Short: "Read a topic's records",
-		Long: `Reads a topic's records and prints them, each partition's in order. It goes on as records arrive, until Ctrl-C, --until or
--n ends it, or the program that reads the output has ended. An offset in --from counts in every partition: those that have not come so far are read from their end on.
+		Short: "Consume records from a topic",
+		Long: `Consume records from a topic and print them,
+			in order within each partition. The command waits for new records
+until you press Ctrl-C, --until or -n is reached, or the output pipe is closed.
 
-With --group it reads as a member of a consumer group, of several topics if more are named: members share the partitions, and the group goes on where
-it was. --from says where it begins in a partition that it has not read yet.`,
+An offset in --from applies to every partition. A partition that has not reached that offset is read from its end.
+
+With --group, the command joins a consumer group and accepts more than one topic. Members share the partitions
+and resume from the group's committed offsets. --from applies only to partitions without a committed offset.`,
 		Example: `  troupe consume hello --until end
   troupe consume hello --from -1h --format json
   troupe consume orders refunds --group billing
@@ -56,13 +59,16 @@ it was. --from says where it begins in a partition that it has not read yet.`,
 		},
 	}
 	f := command.Flags()
-	f.StringVar(&flags.from, "from", "start", "where to begin: start, end, an offset, a time, or a time ago such as -1h or -7d")
-	f.StringVar(&flags.until, "until", "", "where to stop: end (as it is now), or an offset, which is not read any more")
-	f.StringVar(&flags.group, "group", "", "read as a member of this consumer group")
-	f.Int32Var(&flags.partition, "partition", -1, "read this partition only")
-	f.Int64VarP(&flags.most, "count", "n", 0, "stop after so many records")
-	f.StringVar(&flags.format, "format", `%v\n`, formatHelp+"; --output json is --format json")
-	f.StringVar(&flags.null, "null-value", "", "what %v prints for a value that is null, which otherwise looks like an empty one")
+	f.StringVar(&flags.from, "from", "start",
+		"start position: start, end, an offset, a time, or a relative time such as -1h or -7d")
+	f.StringVar(&flags.until, "until", "",
+		"stop position: end (the current end of each partition) or an offset (exclusive)")
+	f.StringVar(&flags.group, "group", "", "consumer group to join")
+	f.Int32Var(&flags.partition, "partition", -1, "partition to consume; -1 consumes all partitions")
+	f.Int64VarP(&flags.most, "count", "n", 0, "stop after this many records")
+	f.StringVar(&flags.format, "format", `%v\n`, formatHelp+"; --output json implies json")
+	f.StringVar(&flags.null, "null-value", "",
+		"text that %v prints for a null value (by default, null prints as empty)")
 	return command
 }
 
@@ -81,7 +87,7 @@ func (s *session) consume(ctx context.Context, topic string, flags consumeFlags)
 		return err
 	}
 	if flags.most < 0 {
-		return terminal.Usagef("-n %d: a count is above 0", flags.most)
+		return terminal.Usagef("invalid value %d for -n: must not be negative", flags.most)
 	}
 	return s.with(ctx, func(broker *client.Client) error {
 		var chosen []int32
@@ -97,7 +103,9 @@ func (s *session) consume(ctx context.Context, topic string, flags consumeFlags)
 		scan.most, scan.rest = flags.most, out.Flush
 		scan.tell = func(f *client.Fetched, lost client.Gap) {
 			// Nothing tells which of the two it was, nor how many: a gap is larger than what can have been there.
-			fmt.Fprintf(s.Problems, "troupe: topic %s, partition %d: from offset %d on records may be lost, to damage or with brokers that never came back; offsets go on at %d\n",
+			fmt.Fprintf(s.Problems, "troupe: topic %s, partition %d: "+
+				"records from offset %d may have been lost to corruption or permanent broker failure; "+
+				"resuming at offset %d\n",
 				f.Topic, f.Partition, lost.First, lost.Next)
 		}
 		if err := scan.begin(ctx, broker, topic, from, until, chosen); err != nil {

@@ -16,7 +16,7 @@ import (
 // consumeGroup reads topics as a member of a group, and prints what comes. What was written to the output counts as processed.
 func (s *session) consumeGroup(ctx context.Context, topics []string, flags consumeFlags) error {
 	if flags.until != "" || flags.partition >= 0 {
-		return terminal.Usagef("--group shares the partitions among its members, and goes on where it was: --until and --partition are for reading without one")
+		return terminal.Usagef("--group cannot be combined with --until or --partition")
 	}
 	print, err := parseFormat(flags.format, flags.null)
 	if err != nil {

@@ -78,6 +78,7 @@ func (s deliverySummary) err() error {
 	if s.lost+s.duplicated+s.disordered+s.foreign == 0 {
 		return nil
 	}
-	return fmt.Errorf("of %d acknowledged records %d are lost, %d came twice, %d out of order, %d as nobody sent them",
+	return fmt.Errorf("delivery check failed: %d records acknowledged, %d lost, %d duplicated, %d out of order, "+
+		"%d altered",
 		s.acknowledged, s.lost, s.duplicated, s.disordered, s.foreign)
 }

@@ -30,7 +30,7 @@ const (
 	demoTopic      = "access-log"
 	demoPartitions = 6
 	demoBrokers    = 3
-	// demoPasses is how often the log is replayed, and demoLength how long that takes: long enough to watch.
+	// demoPasses is number of times to replay the log, and demoLength how long that takes: long enough to watch.
 	demoPasses = 40
 	demoLength = 20 * time.Second
 )
@@ -40,27 +40,30 @@ func demoCommand(s *session) *cobra.Command {
 	d := &demo{session: s}
 	command := &cobra.Command{
 		Use:   "demo",
-		Short: "Three brokers, a real web server's log in and out, and kill -9 on the way",
-		Long: `Starts three brokers in a temporary directory, which find each other by gossip, and replays 10,000 lines of a real web
-server's log several times: in through one broker, out through another. In the middle the broker that leads most partitions is
-killed with SIGKILL, and later started again on its data. Checks that every acknowledged line came out once and that the lines
-of each client address are in order. Exits 0 only if they are.`,
+		Short: "Run a failover demo on three local brokers",
+		Long: `Start three brokers in a temporary directory and replay a 10,000-line web server access log several
+times, producing through one broker and consuming through another. Halfway through, the demo kills the broker that
+leads the most partitions with SIGKILL, and later restarts it.
+
+The demo exits 0 only if every line was acknowledged and consumed exactly once, in order for each client address.`,
 		Example: `  troupe demo
   troupe demo --keep    # leave the brokers running afterwards`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
 			case d.passes < 1 || d.passes > 1000:
-				return terminal.Usagef("--passes is %d; it can be 1 to 1000", d.passes)
+				return terminal.Usagef("invalid value %d for --passes: must be between 1 and 1000", d.passes)
 			case d.length < 0 || d.length > time.Hour:
-				return terminal.Usagef("--length is %v; it can be 0 (as fast as possible) to 1h", d.length)
+				return terminal.Usagef("invalid value %v for --length: must be between 0 (as fast as possible) and 1h",
+					d.length)
 			}
 			return d.run(c.Context(), keep)
 		},
 	}
-	command.Flags().BoolVar(&keep, "keep", false, "leave the brokers running until Ctrl-C, with a list of things to try")
-	command.Flags().IntVar(&d.passes, "passes", demoPasses, "how often the log is replayed")
-	command.Flags().DurationVar(&d.length, "length", demoLength, "how long the replay takes at least; 0: as fast as possible")
+	command.Flags().BoolVar(&keep, "keep", false, "keep the brokers running until Ctrl-C and print commands to try")
+	command.Flags().IntVar(&d.passes, "passes", demoPasses, "number of times to replay the log")
+	command.Flags().DurationVar(&d.length, "length", demoLength,
+		"minimum duration of the replay (0 runs as fast as possible)")
 	return command
 }
 
@@ -140,8 +143,9 @@ func factLine(name, pattern string, values ...any) string {
 }
 
 func (d *demo) start(ctx context.Context) (err error) {
-	fmt.Fprintln(d.Out, "Troupe: a real web server's log goes through three brokers; one of them is killed on the way; everything comes out.")
-	d.title(1, "Start three brokers, which find each other by gossip")
+	fmt.Fprintln(d.Out,
+		"Troupe demo: stream an access log through three brokers, kill one, and check that no record is lost.")
+	d.title(1, "Start a cluster of three brokers")
 	if d.cluster, err = local.NewCluster(d.directory, demoBrokers, 0); err != nil {
 		return err
 	}
@@ -160,7 +164,7 @@ func (d *demo) start(ctx context.Context) (err error) {
 	for i, b := range d.cluster.Brokers {
 		d.fact("broker "+d.short[d.nodes[i]], "process %d on %s", b.PID(), b.Gateway)
 	}
-	d.fact("cluster", "complete after %s", durationText(time.Since(began)))
+	d.fact("cluster", "ready after %s", durationText(time.Since(began)))
 	d.broker = strings.Join(d.cluster.Gateways(), ",")
 	d.user = &login.Login{} // a saved login would be for other brokers
 	return nil
@@ -173,8 +177,8 @@ func (d *demo) create(ctx context.Context) error {
 		if _, err := broker.CreateTopic(ctx, demoTopic, demoPartitions, settings); err != nil {
 			return err
 		}
-		d.fact("topic", "%s with %d partitions, each on %d brokers; a record counts as written once a majority of", demoTopic, demoPartitions, demoBrokers)
-		d.fact("", "them has it on disk, fsynced")
+		d.fact("topic", "%s with %d partitions, replication factor %d", demoTopic, demoPartitions, demoBrokers)
+		d.fact("durability", "a record is acknowledged once a majority of its replicas have fsynced it")
 		return d.cluster.Await(ctx, func(broker *client.Client) (bool, error) {
 			topic, err := broker.DescribeTopic(ctx, demoTopic)
 			return err == nil && local.FullyReplicated(topic), err
@@ -185,16 +189,16 @@ func (d *demo) create(ctx context.Context) error {
 // stream replays the log while the broker that leads most is killed and comes back.
 func (d *demo) stream(ctx context.Context) error {
 	in, out := d.cluster.Brokers[0], d.cluster.Brokers[1]
-	d.title(3, fmt.Sprintf("Replay the log %d times, a record a line, keyed by client address", d.passes))
-	d.fact("in", "through the broker on %s", in.Gateway)
-	d.fact("out", "through the broker on %s", out.Gateway)
+	d.title(3, fmt.Sprintf("Replay the log %d times, one record per line, keyed by client address", d.passes))
+	d.fact("produce", "through the broker on %s", in.Gateway)
+	d.fact("consume", "through the broker on %s", out.Gateway)
 	d.replay = newReplay(d)
 	return d.replay.run(ctx, in.Gateway, out.Gateway)
 }
 
 // report prints the result, and returns an error if a record was lost, doubled or out of order.
 func (d *demo) report(context.Context) error {
-	d.title(4, "Verdict")
+	d.title(4, "Results")
 	s := d.replay.delivery.summary()
 	for _, count := range []struct {
 		name   string
@@ -205,14 +209,16 @@ func (d *demo) report(context.Context) error {
 	} {
 		d.fact(count.name, "%9s", humanize.Comma(int64(count.number)))
 	}
-	d.fact("fail-over", "%9s  until every partition that the dead broker led acknowledged again", durationText(d.replay.failover))
+	d.fact("failover", "%9s  until all partitions led by the killed broker accepted writes again",
+		durationText(d.replay.failover))
 	switch {
 	case s.err() != nil:
 		return s.err()
 	case s.acknowledged != s.sent:
 		return fmt.Errorf("%d of %d records were not acknowledged", s.sent-s.acknowledged, s.sent)
 	}
-	fmt.Fprintf(d.Out, "\nEvery line came out once, and the lines of each of %s addresses in order.\n", humanize.Comma(int64(s.keys)))
+	fmt.Fprintf(d.Out, "\nEvery line was consumed exactly once, in order for each of the %s client addresses.\n",
+		humanize.Comma(int64(s.keys)))
 	return nil
 }
 
@@ -242,10 +248,10 @@ func (d *demo) keep(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
-			fmt.Fprintf(d.Out, "\nThe brokers end, and %s is removed.\n", d.directory)
+			fmt.Fprintf(d.Out, "\nStopping the brokers and removing %s.\n", d.directory)
 			return nil
 		case b := <-gone:
-			fmt.Fprintf(d.Out, "\nThe broker on %s is gone; it is started again on its data.\n", b.Gateway)
+			fmt.Fprintf(d.Out, "\nThe broker on %s exited. Restarting it with its existing data.\n", b.Gateway)
 			if err := b.Start(ctx); err != nil {
 				return err
 			}
@@ -281,20 +287,20 @@ func (d *demo) showTips(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprintf(d.Out, `
-The brokers are still up. In another terminal:
+The brokers are still running. In another terminal:
 
    export TROUPE_BROKER=%[1]s
    export PATH=%[2]s:$PATH
    troupe cluster status
    troupe cluster partitions %[3]s
    troupe consume %[3]s -n 5
-   troupe cluster assign %[3]s/0 --nodes %[4]s    # another broker leads it
-   troupe consume %[3]s --from end --format '%%p %%o %%v\n'        # and in a third terminal, after the same exports:
+   troupe cluster assign %[3]s/0 --nodes %[4]s    # change the leader of partition 0
+   troupe consume %[3]s --from end --format '%%p %%o %%v\n'        # then, in a third terminal with the same exports:
    echo "hello from the third terminal" | troupe produce %[3]s
-   kcat -b %[7]s -C -t %[3]s -o beginning -c 5       # or any other client of Kafka's
-   kill -9 %[5]d      # the others take over, and it is started again
+   kcat -b %[7]s -C -t %[3]s -o beginning -c 5       # or any other Kafka client
+   kill -9 %[5]d      # kill a broker; its partitions fail over and the demo restarts it
 
-Ctrl-C ends the brokers and removes their data, which is in %[6]s.
+Press Ctrl-C to stop the brokers and remove their data in %[6]s.
 `, strings.Join(d.cluster.Gateways(), ","), filepath.Dir(self), demoTopic, strings.Join(turned, ","), victim.PID(), d.directory, d.cluster.KafkaGateways()[0])
 	return nil
 }

@@ -23,8 +23,9 @@ func TestDemo(t *testing.T) {
 	if got.code != exitFine {
 		t.Fatalf("exit %d", got.code)
 	}
-	for _, want := range []string{"kill -9", "taken over", "back", "caught up", "acknowledged      60,000", "read              60,000",
-		"lost                   0", "1,753 addresses"} {
+	for _, want := range []string{"kill -9", "failed over", "restarted", "caught up", "acknowledged      60,000",
+		"read              60,000",
+		"lost                   0", "1,753 client addresses"} {
 		if !strings.Contains(got.out, want) {
 			t.Errorf("the demo does not say %q", want)
 		}

@@ -27,27 +27,31 @@ func devCommand(s *session) *cobra.Command {
 	var flags devFlags
 	command := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a cluster on this machine, until Ctrl-C",
-		Long: `Starts several brokers as processes of this program on loopback, which find each other by gossip, and tells what to try with
-them. Their data stays in --data, and the next run goes on with it; remove the directory to begin anew. Each broker's log is
-beside its data. Ctrl-C stops them all in order.`,
+		Short: "Run a local development cluster",
+		Long: `Start a cluster of broker processes on loopback and print commands to try. Press Ctrl-C to shut it down.
+
+Data is kept in --data and reused by the next run. Remove that directory to start with an empty cluster. Each
+broker writes its log messages to broker.log, next to its data directory.`,
 		Example: `  troupe dev
   troupe dev --nodes 5 --port 0`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
 			case flags.nodes < 1 || flags.nodes > local.MostBrokers:
-				return terminal.Usagef("--nodes %d: between 1 and %d brokers fit on one machine", flags.nodes, local.MostBrokers)
+				return terminal.Usagef("invalid value %d for --nodes: must be between 1 and %d", flags.nodes,
+					local.MostBrokers)
 			case flags.port < 0 || flags.port > 65535-local.MostBrokers*local.PortStep:
-				return terminal.Usagef("--port %d is too high for the ports of %d brokers", flags.port, flags.nodes)
+				return terminal.Usagef("invalid value %d for --port: must be between 0 and %d", flags.port,
+					65535-local.MostBrokers*local.PortStep)
 			}
 			return s.dev(c.Context(), flags)
 		},
 	}
 	f := command.Flags()
-	f.IntVar(&flags.nodes, "nodes", 3, "how many brokers")
-	f.IntVar(&flags.port, "port", 9642, "the first broker's gateway; each further one is 10 higher, and its other ports follow it. 0: free ones")
-	f.StringVar(&flags.data, "data", "./troupe-dev", "directory of the brokers' data and logs")
+	f.IntVar(&flags.nodes, "nodes", 3, "number of brokers")
+	f.IntVar(&flags.port, "port", 9642,
+		"native port of the first broker; each broker uses the next block of 10 ports (0 picks free ports)")
+	f.StringVar(&flags.data, "data", "./troupe-dev", "directory for the brokers' data and logs")
 	return command
 }
 
@@ -63,8 +67,8 @@ func (s *session) dev(ctx context.Context, flags devFlags) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if strings.Contains(err.Error(), "is taken") {
-			err = fmt.Errorf("%w; `troupe dev --port 0` takes free ones", err)
+		if text := err.Error(); strings.Contains(text, "is taken") || strings.Contains(text, "in use") {
+			err = fmt.Errorf("%w; use `troupe dev --port 0` to pick free ports", err)
 		}
 		return err
 	}
@@ -85,11 +89,13 @@ func (s *session) dev(ctx context.Context, flags devFlags) error {
 			return cluster.Drain()
 		case b := <-ended:
 			left--
-			fmt.Fprintf(s.Problems, "broker %s on %s has ended (%v); its log is %s; in another terminal it starts again with\n  %s\n", b.Node, b.Gateway,
+			fmt.Fprintf(s.Problems,
+				"broker %s on %s exited (%v); see %s; to restart it, run this in another terminal:\n  %s\n", b.Node,
+				b.Gateway,
 				b.Outcome, filepath.Join(b.Directory, "broker.log"), b.Command())
 		}
 	}
-	return errors.New("no broker is left")
+	return errors.New("all brokers have exited")
 }
 
 // showLocal prints where a local cluster is, and what to try.
@@ -112,7 +118,7 @@ func (s *session) showLocal(cluster *local.Cluster, flags devFlags) error {
 	if s.Output == "json" {
 		return s.JSON(all)
 	}
-	if err := s.Table([]string{"BROKER", "GATEWAY", "KAFKA", "HTTP", "PROCESS", "DATA"}, rows); err != nil {
+	if err := s.Table([]string{"BROKER", "NATIVE", "KAFKA", "HTTP", "PID", "DATA"}, rows); err != nil {
 		return err
 	}
 	last := cluster.Brokers[len(cluster.Brokers)-1]
@@ -123,10 +129,10 @@ In another terminal:
   troupe consume hello --until end | wc -l
   troupe cluster status --watch
   troupe cluster partitions --watch
-  kcat -b %s -C -t hello -o beginning -e | wc -l       # or any other client of Kafka's
-  kill -9 %d                       # a broker dies; the others go on, and here stands how to start it again
+  kcat -b %s -C -t hello -o beginning -e | wc -l       # or any other Kafka client
+  kill -9 %d                       # kill a broker; the command to restart it is printed here
 
-Ctrl-C stops all of them.
+Press Ctrl-C to stop all brokers.
 `, nameBrokers(flags.port, cluster.Gateways()), cluster.KafkaGateways()[0], last.PID())
 	return err
 }

@@ -100,7 +100,8 @@ func TestDevPortTaken(t *testing.T) {
 	if err := c.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "is taken") || strings.Contains(err.Error(), "was not ready") {
 		t.Errorf("started: %v", err)
 	}
-	if got := troupe(t, "", "dev", "--nodes", "1", "--port", port, "--data", t.TempDir()); !strings.Contains(got.problems, "--port 0` takes free ones") {
+	if got := troupe(t, "", "dev", "--nodes", "1", "--port", port, "--data",
+		t.TempDir()); !strings.Contains(got.problems, "--port 0` to pick free ports") {
 		t.Errorf("exit %d\n%s", got.code, got.problems)
 	}
 }

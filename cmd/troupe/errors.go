@@ -35,22 +35,24 @@ func nextStep(err error, broker string) error {
 	case errors.Is(err, client.ErrDeliveryTimeout) && !strings.Contains(err.Error(), client.ErrUnreachable.Error()):
 		return errors.New(oneLine(err)) // it already names the last attempt's error
 	case errors.Is(err, client.ErrDeliveryTimeout):
-		return fmt.Errorf("%w; is the broker at %s alive? `troupe cluster status` asks it", err, broker)
+		return fmt.Errorf("%w; check the broker at %s with `troupe cluster status`", err, broker)
 	case errors.Is(err, client.ErrTLS):
 		return explainTLS(err)
 	case errors.As(err, &refused):
 		return explainRefusal(err, refused)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("no broker answers at %s; start one with `troupe serve`, or name another with --broker or TROUPE_BROKER", broker)
+		return fmt.Errorf("no broker is listening at %s; start one with `troupe serve`, "+
+			"or set another address with --broker or TROUPE_BROKER", broker)
 	case errors.As(err, &unresolved):
-		return fmt.Errorf("cannot find the host of broker %s (%v); see --broker and TROUPE_BROKER", broker, unresolved)
+		return fmt.Errorf("cannot resolve broker address %s (%v); check --broker and TROUPE_BROKER", broker, unresolved)
 	case errors.Is(err, client.ErrUnreachable) && errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("something at %s takes connections and gives no answer: a broker that hangs, whose log may tell why, or no "+
-			"Troupe broker at all; --broker and TROUPE_BROKER name another", broker)
+		return fmt.Errorf("the server at %s accepts connections but does not respond: it is a hung broker or not "+
+			"a Troupe broker; check its log, or set another address with --broker or TROUPE_BROKER", broker)
 	case errors.Is(err, client.ErrUnreachable):
-		return fmt.Errorf("no Troupe broker answers at %s (%s); see --broker and TROUPE_BROKER", broker, oneLine(err))
+		return fmt.Errorf("cannot reach a Troupe broker at %s (%s); check --broker and TROUPE_BROKER", broker,
+			oneLine(err))
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("%w; is %s a Troupe broker, and alive? `troupe cluster status` asks it", err, broker)
+		return fmt.Errorf("%w; run `troupe cluster status` to check that a Troupe broker is running at %s", err, broker)
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted")
 	}
@@ -62,13 +64,14 @@ func explainTLS(err error) error {
 	next := ""
 	switch {
 	case errors.Is(err, protocol.CodeTLSRequired), errors.As(err, new(*protocol.LengthError)), errors.As(err, new(x509.UnknownAuthorityError)):
-		next = "; name the authority that has signed for the cluster with --authority, --login or --secret-file; `troupe cert authority` prints it on a broker's machine"
+		next = "; provide the cluster's CA certificate with --authority, --login or --secret-file (to print it, " +
+			"run `troupe cert authority` on a broker host)"
 	case errors.As(err, new(x509.HostnameError)):
-		next = "; use one of these names in --broker, or have the operator put a certificate in its place that has this one, too"
+		next = "; use one of these names in --broker, or install a broker certificate that includes the name you used"
 	case errors.As(err, new(x509.CertificateInvalidError)):
-		next = "; the operator puts a new one in its place, unless it is this machine's clock that is wrong"
+		next = "; check this machine's clock, and if it is correct, replace the broker's certificate"
 	case errors.As(err, new(tls.RecordHeaderError)):
-		next = "; is that the port for clients?"
+		next = "; check that the address is the broker's native listener"
 	}
 	return fmt.Errorf("%w%s", err, next)
 }
@@ -89,7 +92,8 @@ func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", ";
 // explainRefusal adds the next step to a broker's refusal.
 func explainRefusal(err error, refused *protocol.Error) error {
 	if refused.Code == protocol.CodeOffsetMismatch {
-		return fmt.Errorf("%w; somebody else has written: read on, and if it still stands, --expect-end %d", err, refused.Details.LogEnd)
+		return fmt.Errorf("%w; another producer may have written to the partition: read the new records, "+
+			"and if your write still applies, retry with --expect-end %d", err, refused.Details.LogEnd)
 	}
 	if step, ok := nextSteps[refused.Code]; ok {
 		return fmt.Errorf("%w; %s", err, step)
@@ -99,20 +103,23 @@ func explainRefusal(err error, refused *protocol.Error) error {
 
 // nextSteps has the next step for codes of a broker's refusals.
 var nextSteps = map[protocol.Code]string{
-	protocol.CodeUnknownTopic:      "`troupe topic list` shows what there is, `troupe topic create` makes one",
-	protocol.CodeTopicExists:       "--if-not-exists makes that fine",
-	protocol.CodeBatchTooLarge:     "raise the limit, to 64MiB at most, with `troupe topic alter TOPIC --set max.message.bytes=SIZE`, or try --compression",
-	protocol.CodeTooFewBrokers:     "`troupe cluster status` lists the brokers",
-	protocol.CodeAssignmentChanged: "`troupe cluster partitions` shows what it is now",
-	protocol.CodeMoveUnderWay:      "`troupe cluster partitions` tells how far it is",
-	protocol.CodeUnknownBroker:     "`troupe cluster status` lists the brokers",
-	protocol.CodeNotRecoverable:    "`troupe cluster status` shows who is there, `troupe cluster partitions` who has replicas",
-	protocol.CodeNotLeader:         "an election takes seconds; where it goes on, `troupe cluster status` shows who is missing",
-	protocol.CodeNotReady:          "`troupe cluster status` shows who is missing",
-	protocol.CodeUnavailable:       "see `troupe cluster status` and the broker's log",
-	protocol.CodeDamaged:           "see `troupe cluster status` and the broker's log",
-	protocol.CodeUnknownUser:       "`troupe user list` shows those there are",
-	protocol.CodeUnknownGroup:      "`troupe group list` shows those there are",
-	protocol.CodeLoginRequired:     "--user, --login or --secret-file logs in",
-	protocol.CodeLoginFailed:       "`troupe user password` sets a new one",
+	protocol.CodeUnknownTopic: "list topics with `troupe topic list`, or create one with `troupe topic create`",
+	protocol.CodeTopicExists:  "use --if-not-exists to ignore this error",
+	protocol.CodeBatchTooLarge: "raise the limit (max 64MiB) with " +
+		"`troupe topic alter TOPIC --set max.message.bytes=SIZE`, or try --compression",
+	protocol.CodeTooFewBrokers:     "list the brokers with `troupe cluster status`",
+	protocol.CodeAssignmentChanged: "see the current assignment with `troupe cluster partitions`",
+	protocol.CodeMoveUnderWay:      "follow the reassignment with `troupe cluster partitions`",
+	protocol.CodeUnknownBroker:     "list the brokers with `troupe cluster status`",
+	protocol.CodeNotRecoverable: "check the brokers with `troupe cluster status` and the replicas with " +
+		"`troupe cluster partitions`",
+	protocol.CodeNotLeader: "retry in a few seconds; if this persists, " +
+		"check for down brokers with `troupe cluster status`",
+	protocol.CodeNotReady:      "check for down brokers with `troupe cluster status`",
+	protocol.CodeUnavailable:   "see `troupe cluster status` and the broker's log",
+	protocol.CodeDamaged:       "see `troupe cluster status` and the broker's log",
+	protocol.CodeUnknownUser:   "list users with `troupe user list`",
+	protocol.CodeUnknownGroup:  "list groups with `troupe group list`",
+	protocol.CodeLoginRequired: "log in with --user, --login or --secret-file",
+	protocol.CodeLoginFailed:   "to reset a password, use `troupe user password`",
 }

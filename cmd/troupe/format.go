@@ -13,7 +13,8 @@ import (
 type format func(dst []byte, r *client.Record) []byte
 
 // formatHelp is what --help tells about --format.
-const formatHelp = `how to print a record: json, or text with %k key, %v value, %o offset, %p partition, %t time, %h headers, %% and \n \t \\`
+const formatHelp = `record format: json, or a template with %k key, %v value, %o offset, %p partition, %t time, ` +
+	`%h headers, %% and \n \t \\`
 
 // parseFormat compiles the text of --format. It prints null where a record has no value; JSON has a word of its own for that.
 func parseFormat(text, null string) (format, error) {
@@ -32,14 +33,15 @@ func parseFormat(text, null string) (format, error) {
 		if c == '\\' || text[i] == '%' {
 			replacement, ok := escapes[text[i]]
 			if !ok {
-				return nil, terminal.Usagef(`--format: unknown escape \%c; there are \n \t \r \0 \\`, text[i])
+				return nil, terminal.Usagef(`--format: unknown escape \%c; valid escapes are \n \t \r \0 \\`, text[i])
 			}
 			literal = append(literal, replacement)
 			continue
 		}
 		field, ok := fields[text[i]]
 		if !ok {
-			return nil, terminal.Usagef("--format: unknown field %%%c; there are %%k %%v %%o %%p %%t %%h %%%%", text[i])
+			return nil, terminal.Usagef("--format: unknown field %%%c; valid fields are %%k %%v %%o %%p %%t %%h %%%%",
+				text[i])
 		}
 		if text[i] == 'v' && null != "" {
 			field = valueOr(null)

@@ -19,7 +19,7 @@ func groupCommand(s *session) *cobra.Command {
 // oneGroup demands the name of a group, and nothing else.
 func oneGroup(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
-		return fmt.Errorf("`%s` wants the name of one group, not %d words", c.UseLine(), len(arguments))
+		return fmt.Errorf("expected one group name, got %d arguments; usage: %s", len(arguments), c.UseLine())
 	}
 	return nil
 }

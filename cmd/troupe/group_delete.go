@@ -12,9 +12,10 @@ import (
 
 func groupDeleteCommand(s *session) *cobra.Command {
 	return &cobra.Command{
-		Use:               "delete GROUP",
-		Short:             "Forget a group and how far it has come",
-		Long:              "Forgets a group that has no members, with all its offsets. Its consumers would begin anew.",
+		Use:   "delete GROUP",
+		Short: "Delete a consumer group and its committed offsets",
+		Long: `Delete a consumer group and its committed offsets. The group must have no members.
+Consumers that join it later start from their configured start position.`,
 		Args:              oneGroup,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -35,7 +36,7 @@ func groupDeleteCommand(s *session) *cobra.Command {
 // inUse adds to a refusal what can be done about a group's members.
 func inUse(err error) error {
 	if errors.Is(err, protocol.CodeGroupInUse) {
-		return fmt.Errorf("%w; `troupe group members` shows who they are", err)
+		return fmt.Errorf("%w; list its members with `troupe group members`", err)
 	}
 	return err
 }

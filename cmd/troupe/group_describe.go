@@ -19,9 +19,14 @@ import (
 func groupDescribeCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "describe GROUP",
-		Short: "Show how far a group has come, and how far it is behind",
-		Long: "Shows, for each partition, the offset that the group reads next, where the partition ends, as its leader says, how many records lie\n" +
-			"between the two (LAG), and how old the first of them is (BEHIND).",
+		Short: "Show a consumer group's committed offsets and lag",
+		Long: `Show a consumer group's committed offsets and lag for each partition.
+
+  COMMITTED  next offset that the group will consume
+  END        end offset (high watermark) reported by the partition leader
+  LAG        number of records that the group has not consumed yet
+  TIME LAG   age of the oldest record that the group has not consumed yet
+  MEMBER     group member that the partition is assigned to`,
 		Args:              oneGroup,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -80,15 +85,16 @@ func (s *session) describeGroup(ctx context.Context, broker *client.Client, grou
 	}
 	besides := ""
 	if unknown > 0 { // where it begins there is up to its members
-		besides = fmt.Sprintf(", besides %s in which it has committed nothing", terminal.Plural(int64(unknown), "partition"))
+		besides = fmt.Sprintf(", excluding %s with no committed offset", terminal.Plural(int64(unknown), "partition"))
 	}
-	fmt.Fprintf(s.Out, "group %s is %s, with %s; %s to read%s\n", printable(group), described.State, terminal.Plural(int64(len(described.Members)), "member"),
+	fmt.Fprintf(s.Out, "group %s is %s, with %s; total lag is %s%s\n", printable(group), described.State,
+		terminal.Plural(int64(len(described.Members)), "member"),
 		terminal.Plural(total, "record"), besides)
 	if len(rows) == 0 {
 		return nil
 	}
 	fmt.Fprintln(s.Out)
-	return s.Table([]string{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", "MEMBER"}, table)
+	return s.Table([]string{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "TIME LAG", "MEMBER"}, table)
 }
 
 // lagRows lists every partition that the group has committed in, or that a member reads.

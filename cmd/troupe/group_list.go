@@ -13,8 +13,8 @@ import (
 func groupListCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
-		Short: "List the consumer groups",
-		Long:  "Lists all consumer groups, those of Kafka's clients included.",
+		Short: "List consumer groups",
+		Long:  "List all consumer groups, including those of Kafka clients.",
 		Args:  onlyVerbs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
@@ -46,7 +46,7 @@ func (s *session) listedGroups(listed []protocol.ListedGroup) error {
 		return s.JSON(map[string]any{"groups": all})
 	}
 	if len(listed) == 0 {
-		fmt.Fprintln(s.Out, "no groups; `troupe consume TOPIC --group NAME` begins one")
+		fmt.Fprintln(s.Out, "no groups found; create one with `troupe consume TOPIC --group NAME`")
 		return nil
 	}
 	return s.Table([]string{"GROUP", "STATE", "MEMBERS", "KIND"}, rows)

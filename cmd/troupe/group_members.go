@@ -16,7 +16,7 @@ import (
 func groupMembersCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "members GROUP",
-		Short:             "List a group's members and what they read",
+		Short:             "List a consumer group's members and their assigned partitions",
 		Args:              oneGroup,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -65,7 +65,7 @@ func (s *session) groupMembers(group string, d *protocol.DescribeGroupResponse) 
 		fmt.Fprintf(s.Out, "group %s has no members\n", printable(group))
 		return nil
 	}
-	return s.Table([]string{"MEMBER", "CLIENT", "HOST", "PARTITIONS", "READS"}, rows)
+	return s.Table([]string{"MEMBER", "CLIENT", "HOST", "PARTITIONS", "ASSIGNMENT"}, rows)
 }
 
 // ranges writes numbers as people do: 0-3,7.

@@ -29,21 +29,24 @@ func groupResetCommand(s *session) *cobra.Command {
 	var r resetting
 	command := &cobra.Command{
 		Use:   "reset GROUP",
-		Short: "Have a group go on from somewhere else",
-		Long: "Moves a group that has no members to another place, in every partition in which it has committed something, or in a topic. What lies\n" +
-			"before the first record, or behind the last, becomes that.",
-		Example: `  troupe group reset billing --to -1h --dry-run      # tells what would change
+		Short: "Reset a consumer group's offsets",
+		Long: `Reset a consumer group's committed offsets. The group must have no members.
+
+By default, every partition with a committed offset is reset. Use --topic and --partition to select partitions.
+An offset outside a partition's range is adjusted to the start or end of that partition.`,
+		Example: `  troupe group reset billing --to -1h --dry-run      # preview rewinding by one hour
   troupe group reset billing --to 2015-05-18 --topic orders
-  troupe group reset billing --shift -100            # a hundred records back in each partition`,
+  troupe group reset billing --shift -100            # rewind each partition by 100 records`,
 		Args:              oneGroup,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			shifts := c.Flags().Changed("shift")
 			if shifts == (r.to != "") {
-				return terminal.Usagef("say where to: --to start, end, an offset, a time such as 2015-05-17, or a time ago such as -1h; or --shift by a number of records")
+				return terminal.Usagef("specify either --to (start, end, an offset, a time such as 2015-05-17, " +
+					"or a relative time such as -1h) or --shift (a number of records)")
 			}
 			if r.partition >= 0 && r.topic == "" {
-				return terminal.Usagef("--partition %d is one of which --topic?", r.partition)
+				return terminal.Usagef("--partition %d requires --topic", r.partition)
 			}
 			var at position
 			if !shifts {
@@ -58,11 +61,12 @@ func groupResetCommand(s *session) *cobra.Command {
 		},
 	}
 	f := command.Flags()
-	f.StringVar(&r.to, "to", "", "start, end, an offset, a time, or a time ago such as -1h or -7d")
-	f.Int64Var(&r.shift, "shift", 0, "by so many records from where the group is: back with a minus")
-	f.StringVar(&r.topic, "topic", "", "this topic alone, whether the group has read it or not; default: every one that it has")
-	f.Int32Var(&r.partition, "partition", -1, "one partition of the topic alone; default: every one")
-	f.BoolVar(&r.rehearse, "dry-run", false, "tell what would change, change nothing")
+	f.StringVar(&r.to, "to", "", "new position: start, end, an offset, a time, or a relative time such as -1h or -7d")
+	f.Int64Var(&r.shift, "shift", 0, "number of records to shift the committed offsets by (negative to rewind)")
+	f.StringVar(&r.topic, "topic", "",
+		"topic to reset, even if the group has not consumed it (default: all topics with committed offsets)")
+	f.Int32Var(&r.partition, "partition", -1, "partition of --topic to reset; -1 resets all partitions")
+	f.BoolVar(&r.rehearse, "dry-run", false, "show the new offsets without committing them")
 	return command
 }
 
@@ -93,7 +97,7 @@ func (s *session) resetGroup(ctx context.Context, broker *client.Client, group s
 	case r.topic != "":
 		topics = map[string][]int32{r.topic: nil} // all it has
 	case len(known) == 0:
-		return fmt.Errorf("group %s has committed nothing; name a --topic for it to begin in", printable(group))
+		return fmt.Errorf("group %s has no committed offsets; specify a topic with --topic", printable(group))
 	}
 	rows, offsets := []resetRow{}, map[string]map[int32]id.Offset{}
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
@@ -161,5 +165,5 @@ func (s *session) wasReset(group string, rows []resetRow, rehearsed bool) error 
 		}
 		table = append(table, []string{r.Topic, strconv.Itoa(int(r.Partition)), before, strconv.FormatInt(int64(r.Is), 10)})
 	}
-	return s.Table([]string{"TOPIC", "PARTITION", "WAS", "IS"}, table)
+	return s.Table([]string{"TOPIC", "PARTITION", "OLD OFFSET", "NEW OFFSET"}, table)
 }

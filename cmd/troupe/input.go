@@ -46,11 +46,11 @@ func (i *input) eachOf(name string, f func(key, value []byte) error) error {
 	if name != "-" {
 		file, err := os.Open(name)
 		if err != nil {
-			return fmt.Errorf("%w; name a file that can be read, or none to read standard input", err)
+			return fmt.Errorf("%w; specify a readable file, or omit it to read standard input", err)
 		}
 		defer file.Close()
 		if info, err := file.Stat(); err == nil && info.IsDir() {
-			return fmt.Errorf("%s is a directory; name the files in it", name)
+			return fmt.Errorf("%s is a directory; specify the files in it instead", name)
 		}
 		from = file
 	} else {
@@ -92,14 +92,17 @@ func (i *input) eachOf(name string, f func(key, value []byte) error) error {
 	}
 	err := lines.Err()
 	if errors.Is(err, bufio.ErrTooLong) {
-		return fmt.Errorf("line %d of %s is longer than %s, the most a record can hold", number+1, name, terminal.BytesText(maxLine))
+		return fmt.Errorf("line %d of %s exceeds the maximum record size of %s", number+1, name,
+			terminal.BytesText(maxLine))
 	}
 	if err != nil {
 		return unreadable(fmt.Sprintf("%s, after line %d", name, number), err)
 	}
 	if returns > 0 && !i.raw { // lines of an old Mac, or one message of many segments
-		i.remarks = append(i.remarks, fmt.Sprintf("%s has no line feed and is one record, with %s in it; if these end lines, save it with LF",
-			name, terminal.Plural(int64(returns), "carriage return")))
+		i.remarks = append(i.remarks,
+			fmt.Sprintf("%s has no line feeds and was read as one record containing %s; to split it into lines, "+
+				"convert the line endings to LF",
+				name, terminal.Plural(int64(returns), "carriage return")))
 	}
 	return nil
 }
@@ -108,7 +111,7 @@ func (i *input) eachOf(name string, f func(key, value []byte) error) error {
 func unreadable(where string, err error) error {
 	var wrong *charset.Error
 	if errors.As(err, &wrong) {
-		return fmt.Errorf("%s: %w, or keep every byte with --raw", where, err)
+		return fmt.Errorf("%s: %w, or use --raw to send the bytes unchanged", where, err)
 	}
 	return fmt.Errorf("%s: %w", where, err)
 }
@@ -163,7 +166,7 @@ type keyRule struct {
 func parseKeyRule(delimiter, pattern string) (keyRule, error) {
 	switch {
 	case delimiter != "" && pattern != "":
-		return keyRule{}, terminal.Usagef("--key-delimiter and --key-regex exclude each other")
+		return keyRule{}, terminal.Usagef("--key-delimiter and --key-regex cannot be used together")
 	case delimiter == `\t`: // shells hand it on as it was typed
 		return keyRule{delimiter: []byte("\t")}, nil
 	case pattern == "":
@@ -201,7 +204,7 @@ func parseHeaders(pairs []string) ([]client.Header, error) {
 	for _, pair := range pairs {
 		key, value, ok := strings.Cut(pair, ":")
 		if !ok || key == "" {
-			return nil, terminal.Usagef("--header %q is no header; write it as key:value", pair)
+			return nil, terminal.Usagef("invalid value %q for --header: must be key:value", pair)
 		}
 		headers = append(headers, client.Header{Key: key, Value: []byte(strings.TrimPrefix(value, " "))})
 	}

@@ -98,8 +98,9 @@ func TestInputRefuses(t *testing.T) {
 		records          int
 	}{
 		{"UTF-32", "\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00", "lines: the text is UTF-32", 0},
-		{"cut off", wide("a\nb") + "c", "lines, after line 1: the text begins as UTF-16 and has a single byte", 1},
-		{"appended by PowerShell", "first\n" + wide("second\r\n")[2:], "lines, line 2: the line is UTF-16 and those before it are not", 1},
+		{"cut off", wide("a\nb") + "c", "lines, after line 1: the UTF-16 text has an odd trailing byte", 1},
+		{"appended by PowerShell", "first\n" + wide("second\r\n")[2:],
+			"lines, line 2: this line is UTF-16 but earlier lines are not", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := records(t, input{}, c.text)

@@ -13,33 +13,35 @@ type kafkaFlag struct {
 	hint    string // USAGE stands for how our command is called, FLAG for what was typed
 }
 
-const brokerHint = "Troupe's is --broker HOST:PORT"
+const brokerHint = "use --broker HOST:PORT"
 
 // kafkaFlags are those that have an equivalent here. The first that fits counts.
 var kafkaFlags = []kafkaFlag{
 	{"bootstrap-server bootstrap-servers broker-list brokers zookeeper b", "", brokerHint},
-	{"topic t", "", "the topic is named without a flag: USAGE"},
+	{"topic t", "", "pass the topic as an argument: USAGE"},
 
-	{"from-beginning", "consume", "Troupe's is --from start, which is what it does unasked"},
-	{"offset o", "consume", "Troupe's is --from, with start, end, an offset or a time"},
-	{"max-messages c", "consume", "Troupe's is -n NUMBER"},
-	{"timeout-ms exit-on-idle e", "consume", "Troupe's is --until end, which stops behind the last record"},
+	{"from-beginning", "consume", "use --from start (the default)"},
+	{"offset o", "consume", "use --from with start, end, an offset or a time"},
+	{"max-messages c", "consume", "use -n NUMBER"},
+	{"timeout-ms exit-on-idle e", "consume", "use --until end to stop after the last record"},
 	{"property formatter formatter-property key-deserializer value-deserializer f", "consume",
-		`Troupe's is --format, such as --format '%k %v\n' for key and value`},
-	{"group-id g G", "consume", "Troupe's is --group NAME"},
+		`use --format, such as --format '%k %v\n' for key and value`},
+	{"group-id g G", "consume", "use --group NAME"},
 
-	{"key k", "produce", "the key stands in the line: --key-delimiter TEXT ends it, --key-regex PATTERN finds it"},
-	{"property reader-property line-reader K", "produce", "Troupe's for parse.key and key.separator is --key-delimiter TEXT, for null.marker --null-value TEXT"},
-	{"compression-codec z", "produce", "Troupe's is --compression"},
-	{"request-required-acks producer-property", "produce", "Troupe's for acks is --acks, for compression.type --compression"},
+	{"key k", "produce", "use --key-delimiter TEXT or --key-regex PATTERN to take the key from each line"},
+	{"property reader-property line-reader K", "produce",
+		"use --key-delimiter TEXT for parse.key and key.separator, and --null-value TEXT for null.marker"},
+	{"compression-codec z", "produce", "use --compression"},
+	{"request-required-acks producer-property", "produce",
+		"use --acks for acks, and --compression for compression.type"},
 
-	{"create list describe alter delete", "topic", "it is a command here: troupe topic FLAG"},
-	{"replication-factor", "create", "Troupe's is --replicas NUMBER"},
-	{"replication-factor", "alter", "Troupe's is --set replicas=NUMBER"},
-	{"config add-config", "create", "Troupe's is --set NAME=VALUE"},
-	{"config add-config", "alter", "Troupe's is --set NAME=VALUE"},
-	{"delete-config", "alter", "Troupe's is --unset NAME"},
-	{"under-replicated-partitions unavailable-partitions", "", "`troupe cluster partitions --unsettled` shows those"},
+	{"create list describe alter delete", "topic", "use the subcommand: troupe topic FLAG"},
+	{"replication-factor", "create", "use --replicas NUMBER"},
+	{"replication-factor", "alter", "use --set replicas=NUMBER"},
+	{"config add-config", "create", "use --set NAME=VALUE"},
+	{"config add-config", "alter", "use --set NAME=VALUE"},
+	{"delete-config", "alter", "use --unset NAME"},
+	{"under-replicated-partitions unavailable-partitions", "", "use `troupe cluster partitions --unsettled`"},
 }
 
 // kafkaHint tells what a flag that a command does not have is called here; "" if Kafka has none of that name.

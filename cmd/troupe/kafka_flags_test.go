@@ -8,24 +8,31 @@ import (
 // TestKafkaFlags types what hands know from Kafka's tools: the answer names the same thing here.
 func TestKafkaFlags(t *testing.T) {
 	for line, want := range map[string]string{
-		"consume pets --from-beginning":                          "unknown flag: --from-beginning; Troupe's is --from start",
-		"consume --bootstrap-server localhost:9092 --topic pets": "unknown flag: --bootstrap-server; Troupe's is --broker HOST:PORT",
-		"consume --topic pets":                                   "unknown flag: --topic; the topic is named without a flag: troupe consume TOPIC",
-		"consume pets --offset earliest":                         "unknown flag: --offset; Troupe's is --from",
-		"consume pets --group-id g":                              "unknown flag: --group-id; Troupe's is --group NAME",
-		"consume pets --property print.key=true":                 "--format '%k %v\\n'",
-		"consume pets --max-messages 3":                          "-n NUMBER",
-		"consume -b localhost:9092 -t pets":                      "unknown shorthand flag: 'b' in -b; Troupe's is --broker HOST:PORT",
-		"produce --topic pets":                                   "the topic is named without a flag: troupe produce TOPIC [FILE...]",
-		"produce pets --key dog":                                 "--key-delimiter TEXT",
-		"produce pets --property parse.key=true":                 "parse.key and key.separator is --key-delimiter",
-		"topic --create --topic pets":                            "unknown flag: --create; it is a command here: troupe topic create",
-		"topic create pets --replication-factor 3":               "unknown flag: --replication-factor; Troupe's is --replicas NUMBER",
-		"topic create pets --config retention.ms=1":              "Troupe's is --set NAME=VALUE",
-		"topic describe --topic pets":                            "troupe topic describe TOPIC",
-		"topic list --bootstrap-server localhost:9092":           "Troupe's is --broker HOST:PORT",
-		"topic describe pets --under-replicated-partitions":      "troupe cluster partitions --unsettled",
-		"topic list --outputs json":                              "did you mean --output?",
+		"consume pets --from-beginning": "unknown flag: --from-beginning; use --from start",
+		"consume --bootstrap-server localhost:9092 --topic pets": "unknown flag: --bootstrap-server; " +
+			"use --broker HOST:PORT",
+		"consume --topic pets": "unknown flag: --topic; " +
+			"pass the topic as an argument: troupe consume TOPIC",
+		"consume pets --offset earliest":         "unknown flag: --offset; use --from",
+		"consume pets --group-id g":              "unknown flag: --group-id; use --group NAME",
+		"consume pets --property print.key=true": "--format '%k %v\\n'",
+		"consume pets --max-messages 3":          "-n NUMBER",
+		"consume -b localhost:9092 -t pets": "unknown shorthand flag: 'b' in -b; " +
+			"use --broker HOST:PORT",
+		"produce --topic pets": "pass the topic as an argument: " +
+			"troupe produce TOPIC [FILE...]",
+		"produce pets --key dog": "--key-delimiter TEXT",
+		"produce pets --property parse.key=true": "--key-delimiter TEXT for parse.key and " +
+			"key.separator",
+		"topic --create --topic pets": "unknown flag: --create; use the subcommand: " +
+			"troupe topic create",
+		"topic create pets --replication-factor 3": "unknown flag: --replication-factor; " +
+			"use --replicas NUMBER",
+		"topic create pets --config retention.ms=1":         "use --set NAME=VALUE",
+		"topic describe --topic pets":                       "troupe topic describe TOPIC",
+		"topic list --bootstrap-server localhost:9092":      "use --broker HOST:PORT",
+		"topic describe pets --under-replicated-partitions": "troupe cluster partitions --unsettled",
+		"topic list --outputs json":                         "did you mean --output?",
 	} {
 		if got := troupe(t, "", strings.Fields(line)...); got.code != exitUsage || !strings.Contains(got.problems, want) {
 			t.Errorf("troupe %s: exit %d, %s\nwant %q", line, got.code, got.problems, want)

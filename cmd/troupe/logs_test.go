@@ -119,7 +119,8 @@ func TestLogCommands(t *testing.T) {
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	for from, want := range map[string]string{"0": "0 first\n2 third\n3 fourth\n", "1": "2 third\n3 fourth\n"} {
 		r := troupe(t, "", "consume", "hurt", "--from", from, "--until", "end", "--format", `%o %v\n`, "--broker", p.Gateway)
-		if r.out != want || r.code != exitFine || !strings.Contains(r.problems, "from offset 1 on records may be lost, to damage or with brokers that never came back; offsets go on at 2\n") {
+		if r.out != want || r.code != exitFine || !strings.Contains(r.problems, "records from offset 1 may have been "+
+			"lost to corruption or permanent broker failure; resuming at offset 2\n") {
 			t.Errorf("from %s: exit %d\n%s%s", from, r.code, r.out, r.problems)
 		}
 	}
@@ -169,7 +170,8 @@ func TestLossAtTheEnd(t *testing.T) {
 		}
 		p := brokerAt(t, directory, "127.0.0.1:0")
 		r := troupe(t, "", "consume", "hurt", "--until", "end", "--broker", p.Gateway)
-		if want := "first\nsecond\nthird\nfourth\n"; !strings.HasPrefix(want, r.out) || r.code != exitFine || !strings.Contains(r.problems, "may be lost") {
+		if want := "first\nsecond\nthird\nfourth\n"; !strings.HasPrefix(want,
+			r.out) || r.code != exitFine || !strings.Contains(r.problems, "may have been lost") {
 			t.Errorf("%s: read %q, exit %d\n%s", name, r.out, r.code, r.problems)
 		}
 		must(t, "fifth\n", "produce", "hurt", "--broker", p.Gateway)

@@ -81,7 +81,7 @@ func run(ctx context.Context, arguments []string, in io.Reader, out, problems io
 func usageText(err error) string {
 	text := err.Error()
 	if i := strings.Index(text, ": strconv."); i >= 0 {
-		text = text[:i] + ", which wants a number"
+		text = text[:i] + ": must be a number"
 	}
 	if what, near, found := strings.Cut(text, "\n\nDid you mean this?\n"); found {
 		_, typed, _ := strings.Cut(what, `"`)
@@ -118,13 +118,16 @@ type session struct {
 func rootCommand(s *session) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "troupe",
-		Short: "A distributed commit log made of actors",
-		Long: `Troupe is a distributed commit log: topics of ordered, durable partitions, written and read over TCP.
+		Short: "Run and manage Troupe, a Kafka-compatible distributed commit log",
+		Long: `Troupe is a distributed commit log that stores records in ordered,
+			durable topic partitions. It works with
+Kafka clients.
 
-Commands that talk to a broker find it by --broker HOST:PORT[,HOST:PORT...] or the environment's TROUPE_BROKER. Where it asks for
-a login: --user, --login FILE, or --secret-file with the cluster's secret.
-Exit codes: 0 fine, 1 failed, 2 the command line was wrong, 10 not healthy; see ` + "`troupe help exit-codes`" + `.`,
-		Example: `  troupe serve                               # a broker on 127.0.0.1:9642, data in ./troupe-data
+Commands connect to the broker given by --broker HOST:PORT[,HOST:PORT...] or $TROUPE_BROKER. If the broker
+requires authentication, use --user, --login FILE, or --secret-file with the cluster secret.
+
+Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe help exit-codes`" + `.`,
+		Example: `  troupe serve    # start a broker on 127.0.0.1:9642 with data in ./troupe-data
   troupe topic create hello --partitions 3
   echo "a first record" | troupe produce hello
   troupe consume hello --until end`,
@@ -132,7 +135,7 @@ Exit codes: 0 fine, 1 failed, 2 the command line was wrong, 10 not healthy; see 
 		SilenceUsage:  true,
 		PersistentPreRunE: func(*cobra.Command, []string) error {
 			if s.Output != "table" && s.Output != "json" {
-				return fmt.Errorf("--output is %q; it can be table or json", s.Output)
+				return fmt.Errorf("invalid value %q for --output: must be table or json", s.Output)
 			}
 			s.started = true
 			return nil
@@ -143,10 +146,11 @@ Exit codes: 0 fine, 1 failed, 2 the command line was wrong, 10 not healthy; see 
 	if broker == "" {
 		broker = client.DefaultBroker
 	}
-	root.PersistentFlags().StringVar(&s.broker, "broker", broker, "address of any broker, HOST:PORT; several with commas: the next is asked where one does not answer (environment: TROUPE_BROKER)")
+	root.PersistentFlags().StringVar(&s.broker, "broker", broker,
+		"comma-separated broker addresses (HOST:PORT), tried in turn (environment: TROUPE_BROKER)")
 	s.named = func() bool { return root.PersistentFlags().Changed("broker") || os.Getenv("TROUPE_BROKER") != "" }
 	s.login.Register(root.PersistentFlags())
-	root.PersistentFlags().StringVar(&s.Output, "output", "table", "table for people, json for programs")
+	root.PersistentFlags().StringVar(&s.Output, "output", "table", "output format: table or json")
 	root.AddCommand(serveCommand(s), devCommand(s), topicCommand(s), produceCommand(s), consumeCommand(s), groupCommand(s), clusterCommand(s), partitionCommand(s), logCommand(s), configCommand(s), secretCommand(s), certCommand(s),
 		demoCommand(s), benchCommand(s), versionCommand(s), manCommand(), exitCodesTopic())
 	root.AddCommand(userCommand(s), aclCommand(s))
@@ -178,18 +182,20 @@ func nearFlag(c *cobra.Command, err error) error {
 func exitCodesTopic() *cobra.Command {
 	return &cobra.Command{
 		Use:   "exit-codes",
-		Short: "What the exit codes mean",
-		Long: `Every command exits with one of these:
+		Short: "Exit codes and their meanings",
+		Long: `Every command exits with one of these codes:
 
-  0   fine: everything that was asked for is done
-  1   failed: standard error says what happened, to what, and what to do next; some of it may be done
-  2   the command line or the configuration was wrong: nothing was tried
-  10  a cluster answers and is not healthy (cluster status), or did not get healthy in time; replicas differ or could not be
-      compared (cluster verify); a log on disk is damaged (log verify)
+  0   Success.
+  1   Failure. Standard error shows the cause and the next step. The command may have partly completed.
+  2   Invalid command line or configuration. Nothing was attempted.
+  10  The cluster is reachable but unhealthy, or did not become healthy in time (cluster status).
+      Replicas differ or could not be compared (cluster verify). A log on disk is damaged (log verify).
 
-A broker that drains after SIGTERM or SIGINT exits 0; one that had to cut clients or logs off exits 1. Other commands that
-are interrupted exit 1. A second signal ends the process at once, by that signal. Where the program that reads the output has
-ended, as with | head, a command that only prints ends like other Unix tools: quietly, and with 141.`,
+After SIGTERM or SIGINT, a broker exits 0 if it shuts down cleanly, and 1 if it had to close client connections
+or logs by force. Other commands exit 1 when interrupted, unless Ctrl-C is the normal way to stop them, as with
+consume and dev. A second signal kills the process immediately.
+
+A command that only prints output exits silently with 141 when its output pipe is closed, as with | head.`,
 	}
 }
 

@@ -18,9 +18,10 @@ import (
 // manCommand writes the manual pages that `make install` and the packages install.
 func manCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:    "man DIR",
-		Short:  "Write a manual page for each command into a directory",
-		Long:   "Writes a manual page for each command into a directory, from the text of its --help: `man -l DIR/troupe.1` shows one.",
+		Use:   "man DIR",
+		Short: "Generate man pages",
+		Long: "Write a man page for each command to DIR, generated from its help. " +
+			"View one with `man -l DIR/troupe.1`.",
 		Hidden: true, // for packages
 		Args:   cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -73,7 +74,7 @@ func writeManualPage(out *bufio.Writer, c *cobra.Command) {
 		writeParagraphs(out, c.Example)
 	}
 	writeFlags(out, "OPTIONS", c.LocalFlags())
-	writeFlags(out, "OPTIONS OF ALL COMMANDS", c.InheritedFlags())
+	writeFlags(out, "GLOBAL OPTIONS", c.InheritedFlags())
 	related := manualCommands(c)
 	if len(related) > 0 {
 		fmt.Fprint(out, ".SH COMMANDS\n")

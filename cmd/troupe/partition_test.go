@@ -72,7 +72,8 @@ func TestPartitionRecover(t *testing.T) {
 	read := func(m *member) {
 		t.Helper()
 		got := troupe(t, "", "consume", "pets", "--until", "end", "--broker", m.Gateway)
-		if got.code != exitFine || got.out != "cat\ndog\ncow\n" || !strings.Contains(got.problems, "from offset 2 on records may be lost") {
+		if got.code != exitFine || got.out != "cat\ndog\ncow\n" || !strings.Contains(got.problems,
+			"records from offset 2 may have been lost") {
 			t.Errorf("read %q, exit %d\n%s", got.out, got.code, got.problems)
 		}
 	}

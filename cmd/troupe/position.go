@@ -44,8 +44,10 @@ func parsePlace(flag, text string, now time.Time) (position, error) {
 	if t, ok := parseTime(text, now.Location()); ok {
 		return position{client.FromTime(t), noOffset}, nil
 	}
-	return position{}, terminal.Usagef("%s is %q; it can be start, end, an offset such as 42, a time such as 2015-05-17 or "+
-		"2015-05-17T10:05:03Z, or a time ago such as -1h or -7d", flag, text)
+	return position{},
+		terminal.Usagef("invalid value %q for %s: must be start, end, an offset such as 42, "+
+			"a time such as 2015-05-17 or "+
+			"2015-05-17T10:05:03Z, or a relative time such as -1h or -7d", text, flag)
 }
 
 // isoTime is a date, with a time of day or without, with a zone or without: ISO 8601, and what programs and people make of it.
@@ -97,7 +99,7 @@ func parseBound(text string) (bound, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 0 {
-		return bound{}, terminal.Usagef("--until is %q; it can be end or an offset", text)
+		return bound{}, terminal.Usagef("invalid value %q for --until: must be end or an offset", text)
 	}
 	return bound{offset: id.Offset(n)}, nil
 }

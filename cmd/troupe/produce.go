@@ -34,17 +34,20 @@ func produceCommand(s *session) *cobra.Command {
 	var nullValue string
 	command := &cobra.Command{
 		Use:   "produce TOPIC [FILE...]",
-		Short: "Write lines to a topic, a record a line",
-		Long: `Writes the lines of files, or of standard input, to a topic: a record a line. Records of one key go to one partition and
-stay in order. A summary goes to standard error; the exit code is 0 only if every record was acknowledged.
+		Short: "Produce records to a topic, one per input line",
+		Long: `Produce one record for each line of the given files,
+			or of standard input. Records with the same key go to the
+same partition and stay in order. A summary is printed to standard error. The exit code is 0 only if every record
+was acknowledged.
 
-A line ends with LF or CRLF. Text in UTF-16 is written as UTF-8, and byte-order marks are left out. Everything else is written byte
-for byte: a text in an older code page stays in it. For data that is no text, --raw changes nothing at all: only LF ends a record.`,
+Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Other input,
+including legacy code pages, is sent unchanged. For binary data, use --raw: it converts nothing and splits
+records only at LF.`,
 		Example: `  echo "a first record" | troupe produce hello
   troupe produce hello --key-delimiter : pairs.txt
-  echo "ann:-" | troupe produce hello --key-delimiter : --null-value -      # a tombstone: the key and no value
+  echo "ann:-" | troupe produce hello --key-delimiter : --null-value -      # produce a tombstone (null value)
   troupe produce access-log --key-regex '^\S+' --compression zstd access.log
-  echo "if nobody was faster" | troupe produce hello --partition 0 --expect-end 7`,
+  echo "conditional write" | troupe produce hello --partition 0 --expect-end 7`,
 		ValidArgsFunction: s.topicNames,
 		Args: func(c *cobra.Command, arguments []string) error {
 			return oneTopic(c, arguments[:min(1, len(arguments))])
@@ -57,15 +60,18 @@ for byte: a text in an older code page stays in it. For data that is no text, --
 		},
 	}
 	f := command.Flags()
-	f.StringVar(&flags.keyDelimiter, "key-delimiter", "", "the key is what stands before this text, quotation marks included, the value what stands behind; \\t is a tab")
-	f.StringVar(&flags.keyRegex, "key-regex", "", "the key is the first group of this pattern, or all of it; the value is the line")
-	f.StringArrayVarP(&flags.headers, "header", "H", nil, "a header key:value for every record; may be given several times")
-	f.BoolVar(&flags.raw, "raw", false, "only LF ends a record, and every other byte is part of it")
-	f.StringVar(&nullValue, "null-value", "", "write a value that is this text as null: a tombstone")
-	f.StringVar(&flags.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd")
-	f.StringVar(&flags.acks, "acks", "quorum", "when a record counts as written: quorum, leader or none")
-	f.Int32Var(&flags.partition, "partition", -1, "write to this partition, whatever the key")
-	f.Int64Var(&flags.expectEnd, "expect-end", -1, "write all lines as one batch, and only if the partition ends at this offset; needs --partition")
+	f.StringVar(&flags.keyDelimiter, "key-delimiter", "",
+		"split each line into key and value at the first occurrence of this text, even in quotes (\\t for tab)")
+	f.StringVar(&flags.keyRegex, "key-regex", "",
+		"regular expression whose first group (or whole match) is the key; the value is the whole line")
+	f.StringArrayVarP(&flags.headers, "header", "H", nil, "header to add to every record, as key:value (repeatable)")
+	f.BoolVar(&flags.raw, "raw", false, "split records only at LF and keep all other bytes unchanged")
+	f.StringVar(&nullValue, "null-value", "", "send a null value (tombstone) when the value equals this text")
+	f.StringVar(&flags.compression, "compression", "none", "compression codec: none, gzip, snappy, lz4 or zstd")
+	f.StringVar(&flags.acks, "acks", "quorum", "required acknowledgements: quorum (like acks=all), leader or none")
+	f.Int32Var(&flags.partition, "partition", -1, "partition to produce to, regardless of the key")
+	f.Int64Var(&flags.expectEnd, "expect-end", -1,
+		"produce all lines as one batch, only if the partition ends at this offset (requires --partition)")
 	return command
 }
 
@@ -87,10 +93,10 @@ func (s *session) produce(ctx context.Context, topic string, files []string, fla
 		files = []string{"-"}
 	}
 	if flags.expectEnd >= 0 && flags.partition < 0 {
-		return terminal.Usagef("--expect-end is about one partition; name it with --partition")
+		return terminal.Usagef("--expect-end requires --partition")
 	}
 	if flags.expectEnd >= 0 && flags.acks != "quorum" {
-		return terminal.Usagef("--expect-end is always acknowledged by the quorum; leave --acks out")
+		return terminal.Usagef("--expect-end requires --acks quorum (the default)")
 	}
 	waiting := &retryNotice{out: s.Problems, now: time.Now}
 	return s.with(ctx, func(broker *client.Client) error {
@@ -128,12 +134,13 @@ func (s *session) produce(ctx context.Context, topic string, files []string, fla
 func producerOptions(flags produceFlags) ([]client.Option, error) {
 	codec, err := batch.ParseCodec(flags.compression)
 	if err != nil {
-		return nil, terminal.Usagef("--compression is %q; it can be none, gzip, snappy, lz4 or zstd", flags.compression)
+		return nil, terminal.Usagef("invalid value %q for --compression: must be none, gzip, snappy, lz4 or zstd",
+			flags.compression)
 	}
 	acks := map[string]protocol.Acks{"none": protocol.AcksNone, "leader": protocol.AcksLeader, "quorum": protocol.AcksQuorum}
 	chosen, ok := acks[flags.acks]
 	if !ok {
-		return nil, terminal.Usagef("--acks is %q; it can be quorum, leader or none", flags.acks)
+		return nil, terminal.Usagef("invalid value %q for --acks: must be quorum, leader or none", flags.acks)
 	}
 	return []client.Option{client.WithCompression(codec), client.WithAcks(chosen), client.WithDeliveryTimeout(deliveryTime),
 		client.WithBufferBytes(bufferBytes), client.WithMaxRecordBytes(batch.MaxBytes)}, nil
@@ -217,7 +224,8 @@ func (p *production) sendExpected(ctx context.Context, s *session, broker *clien
 	size := 0
 	err := lines.each(func(key, value []byte) error {
 		if size += len(key) + len(value); size > mostExpected {
-			return fmt.Errorf("the lines have more than %d bytes; with --expect-end they are one batch, so write fewer at a time", mostExpected)
+			return fmt.Errorf("input exceeds the batch limit of %d bytes; --expect-end sends one batch, "+
+				"so send fewer lines at a time", mostExpected)
 		}
 		records = append(records, &client.Record{Topic: topic, Key: bytes.Clone(key), Value: bytes.Clone(value), Headers: headers})
 		return ctx.Err()
@@ -252,7 +260,8 @@ func (p *production) flush(ctx context.Context, s *session, broker *client.Clien
 		case <-ctx.Done():
 		}
 	}
-	fmt.Fprintf(s.Problems, "interrupted; waiting up to %v for the last answers, another interrupt ends it at once\n", patience)
+	fmt.Fprintf(s.Problems,
+		"interrupted; waiting up to %v for pending acknowledgements (interrupt again to exit now)\n", patience)
 	return <-flushed
 }
 
@@ -292,12 +301,15 @@ func (p *production) end(ctx context.Context, s *session, broker *client.Client,
 func (p *production) outcome(stopped error) error {
 	switch {
 	case p.unknown > 0 && p.failed > 0:
-		return fmt.Errorf("of %s nobody knows whether they were written, %s certainly not: %s", terminal.Plural(p.unknown, "record"),
+		return fmt.Errorf("%s may or may not have been written, %s not written: %s", terminal.Plural(p.unknown,
+			"record"),
 			terminal.Plural(p.failed, "record"), oneLine(p.doubt))
 	case p.unknown > 0:
-		return fmt.Errorf("of %s nobody knows whether they were written: %s", terminal.Plural(p.unknown, "record"), oneLine(p.doubt))
+		return fmt.Errorf("%s may or may not have been written: %s", terminal.Plural(p.unknown, "record"),
+			oneLine(p.doubt))
 	case errors.Is(p.first, client.ErrClosed):
-		return fmt.Errorf("%s not written: the command was ended before a broker took them", terminal.Plural(p.failed, "record"))
+		return fmt.Errorf("%s not written: the command stopped before a broker accepted them", terminal.Plural(p.failed,
+			"record"))
 	case p.failed > 0:
 		return fmt.Errorf("%s not written: %w", terminal.Plural(p.failed, "record"), p.first)
 	}

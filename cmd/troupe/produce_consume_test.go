@@ -102,7 +102,8 @@ func TestProduceSummary(t *testing.T) {
 		t.Errorf("exit %d\n%s", r.code, r.problems)
 	}
 	r = troupe(t, "a\rb\rc\r", "produce", "pets", at)
-	if r.code != exitFine || !strings.Contains(r.problems, "standard input has no line feed and is one record, with 2 carriage returns in it") {
+	if r.code != exitFine || !strings.Contains(r.problems,
+		"standard input has no line feeds and was read as one record containing 2 carriage returns") {
 		t.Errorf("exit %d\n%s", r.code, r.problems)
 	}
 	var summary struct{ Acknowledged, Failed int }
@@ -130,12 +131,16 @@ func TestStreamRefusals(t *testing.T) {
 		{"no such partition to read", "consume pets --partition 7", "", exitFailed, "7"},
 		{"no such file", "produce pets /nowhere", "", exitFailed, "/nowhere"},
 		{"a directory", "produce pets .", "", exitFailed, ". is a directory"},
-		{"no such offset, with an end", "consume pets --partition 0 --from 99 --until end", "", exitFailed, "from 0 to below 0"},
+		{"no such offset, with an end", "consume pets --partition 0 --from 99 --until end", "", exitFailed,
+			"start offset 0 and end offset 0"},
 		{"no such offset", "consume pets --partition 0 --from 99", "", exitFailed, "99"},
-		{"an offset that no partition has come to", "consume pets --from 99 -n 1", "", exitFailed, "the longest ends before offset 0; --from end"},
-		{"the same, with an end", "consume pets --from 99 --until end", "", exitFailed, "no partition of topic pets has come so far"},
+		{"an offset that no partition has come to", "consume pets --from 99 -n 1", "", exitFailed,
+			"is 0; use --from end"},
+		{"the same, with an end", "consume pets --from 99 --until end", "", exitFailed,
+			"out of range: the highest end offset in topic pets"},
 		{"too large for the topic", "produce pets", strings.Repeat("x", 2000) + "\n", exitFailed, "max.message.bytes"},
-		{"two rules for keys", "produce pets --key-delimiter : --key-regex x", "", exitUsage, "exclude"},
+		{"two rules for keys", "produce pets --key-delimiter : --key-regex x", "", exitUsage,
+			"cannot be used together"},
 		{"no pattern", "produce pets --key-regex (", "", exitUsage, "--key-regex"},
 		{"no header", "produce pets -H x", "", exitUsage, "key:value"},
 		{"no codec", "produce pets --compression rar", "", exitUsage, "zstd"},
@@ -147,7 +152,8 @@ func TestStreamRefusals(t *testing.T) {
 		{"no command", "conssume pets", "", exitUsage, "consume"},
 		{"no verb", "topic destroy pets", "", exitUsage, "destroy"},
 		{"no output", "topic list --output xml", "", exitUsage, "table or json"},
-		{"no number", "topic create many --partitions three", "", exitUsage, `"three" for "--partitions" flag, which wants a number`},
+		{"no number", "topic create many --partitions three", "", exitUsage,
+			`"three" for "--partitions" flag: must be a number`},
 		{"nearly a command", "serv", "", exitUsage, `unknown command "serv" for "troupe"; did you mean serve?`},
 		{"no flag", "topic list --every", "", exitUsage, "--every"},
 		{"no address", "topic list --broker here", "", exitUsage, "HOST:PORT"},
@@ -168,7 +174,7 @@ func TestStreamRefusals(t *testing.T) {
 func TestNoBroker(t *testing.T) {
 	address := freeAddress(t)
 	got := troupe(t, "", "topic", "list", "--broker", address)
-	want := "troupe: no broker answers at " + address + "; start one with `troupe serve`"
+	want := "troupe: no broker is listening at " + address + "; start one with `troupe serve`"
 	if got.code != exitFailed || !strings.HasPrefix(got.problems, want) {
 		t.Errorf("exit %d, %q, want %q", got.code, got.problems, want)
 	}
@@ -211,12 +217,13 @@ func TestNotABroker(t *testing.T) {
 	}()
 	address := listener.Addr().String()
 	got := troupe(t, "", "topic", "list", "--broker", address)
-	if got.code != exitFailed || !strings.HasPrefix(got.problems, "troupe: no Troupe broker answers at "+address) ||
+	if got.code != exitFailed || !strings.HasPrefix(got.problems, "troupe: cannot reach a Troupe broker at "+address) ||
 		strings.Count(got.problems, "\n") != 1 {
 		t.Errorf("exit %d\n%s", got.code, got.problems)
 	}
 	silent := explain(fmt.Errorf("ping: %w: %w", client.ErrUnreachable, context.DeadlineExceeded), address)
-	if !strings.Contains(silent.Error(), "takes connections and gives no answer") || !strings.Contains(silent.Error(), address) {
+	if !strings.Contains(silent.Error(),
+		"accepts connections but does not respond") || !strings.Contains(silent.Error(), address) {
 		t.Error(silent)
 	}
 }

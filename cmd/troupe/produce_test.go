@@ -27,10 +27,10 @@ func TestProduceOutcome(t *testing.T) {
 	}{
 		{"all written", nil, "interrupted"},
 		{"refused", []error{refused, refused}, "2 records not written: BATCH_TOO_LARGE: too large"},
-		{"ended before", []error{closed}, "1 record not written: the command was ended before a broker took them"},
-		{"nobody knows", []error{unknown}, "of 1 record nobody knows whether they were written: produce: OUTCOME_UNKNOWN"},
+		{"ended before", []error{closed}, "1 record not written: the command stopped before a broker accepted them"},
+		{"nobody knows", []error{unknown}, "1 record may or may not have been written: produce: OUTCOME_UNKNOWN"},
 		{"both", []error{closed, unknown, closed},
-			"of 1 record nobody knows whether they were written, 2 records certainly not: produce: OUTCOME_UNKNOWN"},
+			"1 record may or may not have been written, 2 records not written: produce: OUTCOME_UNKNOWN"},
 	} {
 		var p production
 		for _, err := range c.notes {
@@ -66,7 +66,7 @@ func TestInterruptedWhileWaitingForAnswers(t *testing.T) {
 	}()
 	time.AfterFunc(20*time.Millisecond, interrupt) // whenever it comes, it is told of; that late, flush waits already
 	line, _ := bufio.NewReader(said).ReadString('\n')
-	if !strings.HasPrefix(line, "interrupted; waiting up to 10s for the last answers") {
+	if !strings.HasPrefix(line, "interrupted; waiting up to 10s for pending acknowledgements") {
 		t.Errorf("%q", line)
 	}
 }

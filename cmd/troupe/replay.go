@@ -65,7 +65,7 @@ func newReplay(d *demo) *replay {
 // replayPatience is how much longer than planned a replay may take, fail-over included.
 const replayPatience = 3 * time.Minute
 
-var errNotThrough = fmt.Errorf("the log is not through %v after it should be", replayPatience)
+var errNotThrough = fmt.Errorf("the replay timed out %v after its planned end", replayPatience)
 
 // run replays the log and returns when everything that was written is read, and the broker that was killed has caught up.
 func (r *replay) run(ctx context.Context, in, out string) error {
@@ -100,7 +100,8 @@ func (r *replay) run(ctx context.Context, in, out string) error {
 		return err
 	}
 	took := time.Since(r.began)
-	r.demo.fact("through", "%s lines in and out in %s: %s/s each way", humanize.Comma(int64(r.read)), durationText(took),
+	r.demo.fact("throughput", "%s records produced and consumed in %s: %s records/s", humanize.Comma(int64(r.read)),
+		durationText(took),
 		humanize.Comma(int64(float64(r.read)/took.Seconds())))
 	return nil
 }
@@ -265,7 +266,7 @@ func (r *replay) killHalfway(ctx context.Context) error {
 			return err
 		}
 	}
-	r.view.say(factLine("taken over", "after %s all of them acknowledge again", durationText(r.failover)))
+	r.view.say(factLine("failed over", "its partitions accept writes again after %s", durationText(r.failover)))
 	if err := victim.Start(ctx); err != nil {
 		return err
 	}
@@ -273,13 +274,13 @@ func (r *replay) killHalfway(ctx context.Context) error {
 	r.mu.Lock()
 	r.dead = nil
 	r.mu.Unlock()
-	r.view.say(factLine("back", "process %d on %s", victim.PID(), victim.Gateway))
+	r.view.say(factLine("restarted", "process %d on %s", victim.PID(), victim.Gateway))
 	err = r.demo.cluster.Await(ctx, func(broker *client.Client) (bool, error) {
 		topic, err := broker.DescribeTopic(ctx, demoTopic)
 		return err == nil && local.FullyReplicated(topic), err
 	})
 	if err == nil {
-		r.view.say(factLine("caught up", "%s later its replicas have everything", durationText(time.Since(began))))
+		r.view.say(factLine("caught up", "its replicas are in sync after %s", durationText(time.Since(began))))
 	}
 	return err
 }
@@ -333,7 +334,8 @@ func (r *replay) killBroker(victim *local.Broker, led []int32) *brokerKill {
 	acknowledged, flying := r.acknowledged, f.first-r.acknowledged
 	r.mu.Unlock()
 	close(r.killed)
-	r.view.say(factLine("kill -9", "process %d in pass %d; it led %s; %s records acknowledged, %s on their way", victim.PID(),
+	r.view.say(factLine("kill -9", "process %d in pass %d, leader of %s; %s records acknowledged, %s in flight",
+		victim.PID(),
 		f.first/len(r.demo.lines)+1, terminal.Plural(int64(len(led)), "partition"), humanize.Comma(int64(acknowledged)), humanize.Comma(int64(flying))))
 	return f
 }

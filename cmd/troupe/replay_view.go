@@ -109,7 +109,7 @@ func (v *replayView) measure() {
 func (v *replayView) sentence() string {
 	r := v.replay
 	pass := min(v.acknowledged/len(r.demo.lines)+1, r.demo.passes)
-	return fmt.Sprintf("pass %2d of %d   in %7s/s   out %7s/s", pass, r.demo.passes,
+	return fmt.Sprintf("pass %2d of %d   produced %7s/s   consumed %7s/s", pass, r.demo.passes,
 		humanize.Comma(int64(v.in)), humanize.Comma(int64(v.back)))
 }
 
@@ -156,7 +156,7 @@ func (v *replayView) table() {
 		rows = append(rows, []string{b.name, b.gateway, b.led, b.state})
 	}
 	// A buffer takes everything.
-	_ = terminal.WriteTable(&text, []string{"BROKER", "GATEWAY", "LEADS", "STATE"}, rows)
+	_ = terminal.WriteTable(&text, []string{"BROKER", "ADDRESS", "LEADERS", "STATE"}, rows)
 	if v.topic != nil {
 		rows = nil
 		short := v.replay.demo.short

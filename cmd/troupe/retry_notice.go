@@ -43,7 +43,7 @@ func (n *retryNotice) note(topic string, partition int32, err error) {
 	n.told = now
 	reason := oneLine(err)
 	if errors.Is(err, client.ErrUnreachable) {
-		reason = "no broker answers at " + n.broker
+		reason = "cannot reach a broker at " + n.broker
 	}
 	cause, reason := partitions.CutBrokersDown(reason)
 	if cause != "" {

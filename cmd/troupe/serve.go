@@ -11,19 +11,25 @@ func serveCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a broker",
-		Long: `Runs a broker until SIGINT or SIGTERM, which drain it: what was asked is answered, the logs are closed. A second signal ends
-it at once. Nothing needs to be configured. Whatever stopped it before, kill -9 and power failure included, it starts again
-on its data directory with everything it ever acknowledged.
+		Long: `Run a broker. No configuration is required.
 
-With --join it becomes a part of the cluster whose brokers are named, or goes on looking for them; without, an empty
-directory begins a cluster of one, that others can join. Which cluster a directory belongs to is decided once. Brokers of a
-cluster share a secret (` + "`troupe secret new`" + `), without which they stay on loopback; --secret-file is read again whenever
-it changes.
+SIGINT or SIGTERM starts a graceful shutdown: the broker completes requests in progress and closes its logs.
+A second signal kills it immediately. After any stop, including kill -9 or a power failure, the broker restarts
+from its data directory with every record that it acknowledged with acks=all.
 
-Clients on this machine need no encryption, and no login before the first user is made. From elsewhere they come over TLS and log in; the
-broker makes its certificate, and whoever has the secret is the first administrator. --insecure asks nobody for either.
+With --join, the broker joins the cluster of the given brokers and retries until it reaches them. Without --join,
+a broker with an empty data directory starts a new single-broker cluster that others can join. A data directory
+belongs to its first cluster permanently.
 
-Every setting can stand in a YAML file, in the environment, or on the command line; ` + "`troupe config show`" + ` lists them all.`,
+The brokers of a cluster share a cluster secret (see ` + "`troupe secret new`" + `). Without one, they communicate
+only over loopback. The broker reloads --secret-file when the file changes.
+
+Local clients do not need TLS, and do not need to log in until the first user is created. Remote clients must use
+TLS and log in. The broker generates its own certificate. Use the cluster secret to log in as the first
+administrator. --insecure turns off both requirements.
+
+Each setting can be given in a YAML file, in the environment or on the command line. To list all settings, run
+` + "`troupe config show`" + `.`,
 		Example: `  troupe serve
   troupe serve --data /var/lib/troupe --gateway 0.0.0.0:9642
   troupe serve --secret-file /etc/troupe/secret --join 10.0.0.5,10.0.0.6

@@ -37,7 +37,7 @@ func describeSettings(all []catalog.Setting) string {
 		}
 		fmt.Fprintf(&b, "  %-24s %s (%s)\n", v.Name, v.Description, values)
 	}
-	b.WriteString("\nFurther settings, described in SETTINGS.md:\n")
+	b.WriteString("\nOther settings (see SETTINGS.md):\n")
 	for line := range slices.Chunk(others, 4) {
 		fmt.Fprintf(&b, "  %s\n", strings.Join(line, ", "))
 	}
@@ -50,10 +50,10 @@ func parseSettings(pairs []string) (map[string]string, error) {
 	for _, pair := range pairs {
 		name, value, ok := strings.Cut(pair, "=")
 		if !ok || name == "" {
-			return nil, terminal.Usagef("--set %q is no setting; write it as name=value", pair)
+			return nil, terminal.Usagef("invalid value %q for --set: must be name=value", pair)
 		}
 		if _, twice := settings[name]; twice {
-			return nil, terminal.Usagef("--set %s is given twice", name)
+			return nil, terminal.Usagef("--set %s is given more than once", name)
 		}
 		settings[name] = value
 	}
@@ -63,7 +63,7 @@ func parseSettings(pairs []string) (map[string]string, error) {
 // oneTopic demands the name of a topic, and nothing else.
 func oneTopic(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
-		return fmt.Errorf("`%s` wants the name of one topic, not %d words", c.UseLine(), len(arguments))
+		return fmt.Errorf("expected one topic name, got %d arguments; usage: %s", len(arguments), c.UseLine())
 	}
 	return nil
 }

@@ -18,18 +18,20 @@ func topicAlterCommand(s *session) *cobra.Command {
 	var rehearse bool
 	command := &cobra.Command{
 		Use:   "alter TOPIC",
-		Short: "Change a topic's settings, or add partitions",
-		Long: `Changes settings of a topic, or adds partitions, at once and without a restart. What is not named stays as it is.
+		Short: "Change a topic's settings or add partitions",
+		Long: `Change a topic's settings or add partitions. Changes apply immediately,
+			without a restart. Other settings keep
+their values.
 
-A topic can get more partitions, never fewer. Keys move: records of a key go to the partition that it has among the new number, often
-another one than before. Earlier records stay where they are, so the records of one key may lie in two partitions, and are in order within
-each of them only. Producers and consumers that run take up the new partitions within a minute or so.
+The partition count can only increase. Adding partitions changes which partition a key maps to. Existing records
+are not moved, so the records of one key may be split across partitions and are ordered only within each one.
+Running producers and consumers discover the new partitions within about a minute.
 
 Settings:
 ` + settingsHelp(),
 		Example: `  troupe topic alter hello --set max.message.bytes=4MiB
-  troupe topic alter hello --partitions 12                       # 12 in all
-  troupe topic alter hello --unset max.message.bytes --dry-run   # tells what would change`,
+  troupe topic alter hello --partitions 12                       # increase to 12 partitions
+  troupe topic alter hello --unset max.message.bytes --dry-run   # preview the change`,
 		Args:              oneTopic,
 		ValidArgsFunction: s.topicNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -39,13 +41,14 @@ Settings:
 			}
 			switch add := c.Flags().Changed("partitions"); {
 			case add && len(chosen)+len(unset) > 0:
-				return terminal.Usagef("--partitions is decided apart from settings; give it in a command of its own")
+				return terminal.Usagef("--partitions cannot be combined with --set or --unset; " +
+					"run two separate commands")
 			case add:
 				return s.with(c.Context(), func(broker *client.Client) error {
 					return s.addPartitions(c.Context(), broker, arguments[0], partitions, rehearse)
 				})
 			case len(chosen)+len(unset) == 0:
-				return terminal.Usagef("nothing to change is named; --set name=value chooses a setting, --unset name returns one to its default, --partitions N adds partitions")
+				return terminal.Usagef("no change specified; use --set name=value, --unset name or --partitions N")
 			}
 			command := catalog.AlterTopic{Set: chosen, Unset: unset}
 			if err := command.Validate(); err != nil {
@@ -56,10 +59,10 @@ Settings:
 			})
 		},
 	}
-	command.Flags().StringArrayVar(&settings, "set", nil, "a setting, name=value; may be given several times")
-	command.Flags().StringArrayVar(&unset, "unset", nil, "a setting that is to follow its default again; may be given several times")
-	command.Flags().Int32Var(&partitions, "partitions", 0, "how many partitions the topic is to have in all: never fewer than it has; keys move")
-	command.Flags().BoolVar(&rehearse, "dry-run", false, "tell what would change, change nothing")
+	command.Flags().StringArrayVar(&settings, "set", nil, "topic setting as name=value (repeatable)")
+	command.Flags().StringArrayVar(&unset, "unset", nil, "name of a setting to reset to its default (repeatable)")
+	command.Flags().Int32Var(&partitions, "partitions", 0, "new total number of partitions (can only increase)")
+	command.Flags().BoolVar(&rehearse, "dry-run", false, "show the changes without applying them")
 	return command
 }
 
@@ -98,7 +101,7 @@ func (s *session) alterTopic(ctx context.Context, broker *client.Client, name st
 		return s.JSON(map[string]any{"topic": name, "altered": !rehearse, "settings": changes})
 	}
 	if len(changes) == 0 {
-		_, err := fmt.Fprintf(s.Out, "topic %s has these settings already; nothing changed\n", name)
+		_, err := fmt.Fprintf(s.Out, "topic %s already has these settings; nothing changed\n", name)
 		return err
 	}
 	done := "altered"
@@ -110,7 +113,7 @@ func (s *session) alterTopic(ctx context.Context, broker *client.Client, name st
 	for _, c := range changes {
 		rows = append(rows, []string{c.Name, c.Before, c.After})
 	}
-	return s.Table([]string{"SETTING", "WAS", "IS"}, rows)
+	return s.Table([]string{"SETTING", "OLD VALUE", "NEW VALUE"}, rows)
 }
 
 // addPartitions gives a topic more partitions, or tells that it would.
@@ -135,11 +138,13 @@ func (s *session) addPartitions(ctx context.Context, broker *client.Client, name
 		return s.JSON(map[string]any{"topic": name, "altered": !rehearse, "settings": []changedSetting{},
 			"partitions": map[string]int{"before": before, "after": int(after)}})
 	case int(after) == before:
-		_, err = fmt.Fprintf(s.Out, "topic %s has %d partitions already; nothing changed\n", name, before)
+		_, err = fmt.Fprintf(s.Out, "topic %s already has %d partitions; nothing changed\n", name, before)
 	case rehearse:
-		_, err = fmt.Fprintf(s.Out, "would give topic %s %d partitions instead of %d\n", name, after, before)
+		_, err = fmt.Fprintf(s.Out, "would increase topic %s from %d to %d partitions\n", name, before, after)
 	default:
-		_, err = fmt.Fprintf(s.Out, "topic %s has %d partitions, %d before; new records of a key may go to another one than its earlier records\n", name, after, before)
+		_, err = fmt.Fprintf(s.Out,
+			"increased topic %s from %d to %d partitions; existing keys may now map to different partitions\n", name,
+			before, after)
 	}
 	return err
 }

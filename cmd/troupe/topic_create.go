@@ -26,7 +26,7 @@ func topicCreateCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "create TOPIC",
 		Short: "Create a topic",
-		Long:  "Creates a topic.\n\nSettings:\n" + settingsHelp(),
+		Long:  "Create a topic.\n\nSettings:\n" + settingsHelp(),
 		Example: `  troupe topic create hello --partitions 3
   troupe topic create orders --partitions 6 --replicas 3
   troupe topic create events --partitions 12 --set max.message.bytes=4MiB --if-not-exists`,
@@ -38,7 +38,7 @@ func topicCreateCommand(s *session) *cobra.Command {
 			}
 			if c.Flags().Changed("replicas") {
 				if _, twice := chosen["replicas"]; twice {
-					return terminal.Usagef("--replicas and --set replicas say the same thing; give one of them")
+					return terminal.Usagef("--replicas and --set replicas cannot be used together")
 				}
 				chosen["replicas"] = strconv.Itoa(replicas)
 			}
@@ -51,11 +51,12 @@ func topicCreateCommand(s *session) *cobra.Command {
 			})
 		},
 	}
-	command.Flags().Int32Var(&partitions, "partitions", 1, "how many partitions: the units of order and of parallelism")
-	command.Flags().IntVar(&replicas, "replicas", 0, "copies of each partition, on different brokers: 1, 3 or 5 (default: 1 below 3 brokers, else 3)")
-	command.Flags().StringArrayVar(&settings, "set", nil, "a setting, name=value; may be given several times")
-	command.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if there is a topic of that name already")
-	command.Flags().BoolVar(&rehearse, "dry-run", false, "check everything, create nothing")
+	command.Flags().Int32Var(&partitions, "partitions", 1, "number of partitions")
+	command.Flags().IntVar(&replicas, "replicas", 0,
+		"replication factor: 1, 3 or 5 (default 3, or 1 with fewer than 3 brokers)")
+	command.Flags().StringArrayVar(&settings, "set", nil, "topic setting as name=value (repeatable)")
+	command.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the topic already exists")
+	command.Flags().BoolVar(&rehearse, "dry-run", false, "validate the request without creating the topic")
 	return command
 }
 
@@ -65,7 +66,7 @@ func (s *session) createTopic(ctx context.Context, broker *client.Client, wanted
 		_, err := broker.DescribeTopic(ctx, string(wanted.Name))
 		switch {
 		case err == nil && !ifNotExists:
-			return protocol.NewError(protocol.CodeTopicExists, "topic %q exists already", wanted.Name)
+			return protocol.NewError(protocol.CodeTopicExists, "topic %q already exists", wanted.Name)
 		case err != nil && !errors.Is(err, protocol.CodeUnknownTopic):
 			return err
 		}
@@ -86,11 +87,11 @@ func (s *session) createTopic(ctx context.Context, broker *client.Client, wanted
 func whyNotWritable(ctx context.Context, broker *client.Client, name string) string {
 	topic, err := broker.DescribeTopic(ctx, name)
 	if err != nil {
-		return "whether it can be written is not known yet: " + oneLine(err)
+		return "cannot check whether it is writable yet: " + oneLine(err)
 	}
 	cluster, err := clusterAsTold(ctx, broker)
 	if err != nil {
-		return "whether it can be written is not known yet: " + oneLine(err)
+		return "cannot check whether it is writable yet: " + oneLine(err)
 	}
 	return leaderlessText(topic, cluster)
 }
@@ -112,7 +113,7 @@ func leaderlessText(topic *protocol.DescribeTopicResponse, cluster *protocol.Des
 	}
 	why := health.Assess(cluster).Cause()
 	if why == "" {
-		why = "`troupe cluster partitions " + topic.Topic + "` shows when they do"
+		why = "check progress with `troupe cluster partitions " + topic.Topic + "`"
 	}
 	return fmt.Sprintf("%d of %s %s no leader yet: %s", n, terminal.Plural(int64(len(topic.Partitions)), "partition"), have, why)
 }
@@ -123,7 +124,7 @@ func (s *session) createdTopic(wanted catalog.CreateTopic, done, topicID, lacks 
 		return s.JSON(map[string]any{"topic": wanted.Name, "id": topicID, "partitions": wanted.Partitions, "created": topicID != "", "lacks": lacks})
 	}
 	if existed {
-		_, err := fmt.Fprintf(s.Out, "topic %s exists already; nothing changed\n", wanted.Name)
+		_, err := fmt.Fprintf(s.Out, "topic %s already exists; nothing changed\n", wanted.Name)
 		return err
 	}
 	if lacks != "" {

@@ -16,8 +16,8 @@ func topicDeleteCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:               "delete TOPIC",
 		Aliases:           []string{"rm"},
-		Short:             "Delete a topic and everything in it",
-		Example:           "  troupe topic delete hello --dry-run   # tells what would go",
+		Short:             "Delete a topic and all its records",
+		Example:           "  troupe topic delete hello --dry-run   # preview the deletion",
 		Args:              oneTopic,
 		ValidArgsFunction: s.topicNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -26,8 +26,8 @@ func topicDeleteCommand(s *session) *cobra.Command {
 			})
 		},
 	}
-	command.Flags().BoolVar(&ifExists, "if-exists", false, "succeed if there is no such topic")
-	command.Flags().BoolVar(&rehearse, "dry-run", false, "tell what would be deleted, delete nothing")
+	command.Flags().BoolVar(&ifExists, "if-exists", false, "succeed if the topic does not exist")
+	command.Flags().BoolVar(&rehearse, "dry-run", false, "show what would be deleted without deleting it")
 	return command
 }
 
@@ -44,7 +44,7 @@ func (s *session) deleteTopic(ctx context.Context, broker *client.Client, name s
 		return s.JSON(map[string]any{"topic": name, "deleted": !absent && !rehearse})
 	}
 	if absent {
-		_, err = fmt.Fprintf(s.Out, "there is no topic %s; nothing changed\n", name)
+		_, err = fmt.Fprintf(s.Out, "topic %s does not exist; nothing changed\n", name)
 		return err
 	}
 	done := "deleted"

@@ -56,7 +56,7 @@ func (s *session) describeTopic(topic *protocol.DescribeTopicResponse, d down) e
 	j := jsonTopicOf(topic)
 	fmt.Fprintf(s.Out, "%s (%s), created %s, %s, %s records, %s on disk\n\n", topic.Topic, topic.TopicID, j.Created,
 		terminal.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), terminal.BytesText(j.Bytes))
-	if err := s.settingsTable(settingsOf(topic).Values(), "chosen for this topic"); err != nil {
+	if err := s.settingsTable(settingsOf(topic).Values(), "set for this topic"); err != nil {
 		return err
 	}
 	fmt.Fprintln(s.Out)

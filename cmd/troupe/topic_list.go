@@ -15,7 +15,7 @@ func topicListCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
-		Short:   "List the topics",
+		Short:   "List topics",
 		Example: "  troupe topic list --output json",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -53,9 +53,10 @@ func (s *session) listTopics(topics []protocol.MetadataTopic) error {
 	case s.Output == "json":
 		return s.JSON(listed)
 	case len(rows) == 0:
-		said := "There are no topics yet; create one with `troupe topic create NAME`."
+		said := "No topics found. Create one with `troupe topic create NAME`."
 		if s.user != nil && s.user.User != "" && !s.user.Operator() { // others are left out as if they were not there
-			said = fmt.Sprintf("There are no topics yet, or none that user %[1]s may know of: `troupe topic create NAME` makes one, `troupe acl allow %[1]s describe topic:NAME` shows one.", printable(s.user.User))
+			said = fmt.Sprintf("No topics are visible to user %[1]s. Create one with `troupe topic create NAME`, "+
+				"or grant access with `troupe acl allow %[1]s describe topic:NAME`.", printable(s.user.User))
 		}
 		_, err := fmt.Fprintln(s.Problems, said)
 		return err

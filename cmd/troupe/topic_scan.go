@@ -55,7 +55,8 @@ func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic s
 			if chosen == nil {
 				first = min(max(first, l.LogStart), l.HighWatermark)
 			} else if first < l.LogStart || first > l.HighWatermark {
-				return fmt.Errorf("--from %d: partition %d of topic %s holds the offsets from %d to below %d; --from start begins with the first",
+				return fmt.Errorf("--from %d is out of range: partition %d of topic %s has start offset %d and end "+
+					"offset %d; use --from start to read from the first record",
 					first, l.Partition, topic, l.LogStart, l.HighWatermark)
 			}
 		}
@@ -86,7 +87,8 @@ func reached(topic string, offset id.Offset, partitions []protocol.ListedOffset)
 		longest = max(longest, l.HighWatermark)
 	}
 	if offset > longest {
-		return fmt.Errorf("--from %d: no partition of topic %s has come so far, the longest ends before offset %d; --from end waits for new records, a time is written as 2015-05-17T10:05:03Z",
+		return fmt.Errorf("--from %d is out of range: the highest end offset in topic %s is %d; "+
+			"use --from end to wait for new records, or give a time such as 2015-05-17T10:05:03Z",
 			offset, topic, longest)
 	}
 	return nil

@@ -27,16 +27,19 @@ func topicTrimCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "trim TOPIC",
 		Short: "Delete a topic's oldest records",
-		Long: "Deletes the records below an offset, or older than a time, for good: the log start moves up.\n" +
-			"The disk is freed in whole segment files, shortly after. This works on a full disk; it is what frees one.",
-		Example: `  troupe topic trim events --before -7d --dry-run     # tells what would go
+		Long: `Permanently delete the records before an offset or a time by advancing the log start offset.
+
+Disk space is freed shortly afterwards, in whole segment files. Trimming works on a full disk, so you can use it
+to free space.`,
+		Example: `  troupe topic trim events --before -7d --dry-run     # preview deleting records older than 7 days
   troupe topic trim events --before 2015-05-18
   troupe topic trim events --before 1000 --partition 3`,
 		Args:              oneTopic,
 		ValidArgsFunction: s.topicNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if t.before == "" {
-				return terminal.Usagef("--before is missing; it can be an offset such as 42, a time such as 2015-05-17, a time ago such as -7d, or end")
+				return terminal.Usagef("--before is required: give an offset (42), a time (2015-05-17), " +
+					"a relative time (-7d) or end")
 			}
 			at, err := parsePlace("--before", t.before, time.Now())
 			if err != nil {
@@ -47,9 +50,10 @@ func topicTrimCommand(s *session) *cobra.Command {
 			})
 		},
 	}
-	command.Flags().StringVar(&t.before, "before", "", "the new beginning: an offset, a time, a time ago such as -7d, or end for everything so far")
-	command.Flags().Int32Var(&t.partition, "partition", -1, "one partition alone; default: every one")
-	command.Flags().BoolVar(&t.rehearse, "dry-run", false, "tell what would be deleted, delete nothing")
+	command.Flags().StringVar(&t.before, "before", "",
+		"delete records before this offset, time or relative time (such as -7d); end deletes all records")
+	command.Flags().Int32Var(&t.partition, "partition", -1, "partition to trim; -1 trims all partitions")
+	command.Flags().BoolVar(&t.rehearse, "dry-run", false, "show what would be deleted without deleting it")
 	return command
 }
 
@@ -79,7 +83,8 @@ func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic st
 			start = at.offset
 		}
 		if start > p.HighWatermark { // before anything is deleted
-			refusal := protocol.NewError(protocol.CodeOffsetOutOfRange, "topic %q partition %d ends at offset %d, so nothing lies below %d; name another --partition, or a time",
+			refusal := protocol.NewError(protocol.CodeOffsetOutOfRange, "topic %q partition %d ends at offset %d, "+
+				"so --before %d is out of range; use a lower offset, another --partition or a time",
 				topic, p.Partition, p.HighWatermark, start)
 			refusal.Details = protocol.Details{Asked: start, LogStart: p.LogStart, LogEnd: p.HighWatermark}
 			return refusal
@@ -117,6 +122,6 @@ func (s *session) trimmedTopic(topic string, report []trimmedPartition, rehearse
 	if rehearsed {
 		done = "would delete"
 	}
-	fmt.Fprintf(s.Out, "%s %s records of topic %s\n\n", done, humanize.Comma(int64(records)), topic)
-	return s.Table([]string{"PARTITION", "LOG START WAS", "LOG START", "RECORDS"}, rows)
+	fmt.Fprintf(s.Out, "%s %s records from topic %s\n\n", done, humanize.Comma(int64(records)), topic)
+	return s.Table([]string{"PARTITION", "OLD LOG START", "NEW LOG START", "RECORDS"}, rows)
 }

@@ -25,8 +25,8 @@ func TestBrokersOutliveTheReader(t *testing.T) {
 		arguments   []string
 	}{
 		{"serve", `"msg":"ready"`, true, exitFine, []string{"serve", "--gateway", "127.0.0.1:0", "--data"}},
-		{"dev", "Ctrl-C stops", true, exitFine, []string{"dev", "--nodes", "1", "--port", "0", "--data"}},
-		{"demo --keep", "Ctrl-C ends", true, exitFine, []string{"demo", "--keep", "--passes", "1", "--length", "0"}},
+		{"dev", "Ctrl-C to stop", true, exitFine, []string{"dev", "--nodes", "1", "--port", "0", "--data"}},
+		{"demo --keep", "Ctrl-C to stop", true, exitFine, []string{"demo", "--keep", "--passes", "1", "--length", "0"}},
 		{"demo", "2. Create", false, exitFailed, []string{"demo", "--length", "10m"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

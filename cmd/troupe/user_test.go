@@ -40,7 +40,7 @@ func TestUsersAndRules(t *testing.T) {
 		{"--login " + saved + " acl remove ben read group:billing", "no longer: allow ben read group:billing\n"},
 		{"--login " + saved + " acl remove ben read group:billing", "no such rule"},
 		{"--login " + saved + " acl deny * all", "this counts for you, too"},
-		{"--login " + saved + " topic list", "none that user ann may know of"},
+		{"--login " + saved + " topic list", "No topics are visible to user ann"},
 		{"--secret-file " + secret + " acl remove * all topic:* group:* cluster transactional-id:*", "no longer: deny * all topic:*"},
 		{"--login " + saved + " acl list ben", "read,write  topic:ord*    anywhere\n"},
 		{"--login " + saved + " user password ben", "which is not shown again"},

@@ -9,7 +9,7 @@ import (
 func versionCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Print this binary's version, and the commit it was built from",
+		Short: "Print the version and build commit",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return s.PrintVersion(terminal.ThisBuild())

@@ -47,13 +47,13 @@ func NewReader(from io.Reader) (io.Reader, error) {
 		case !found:
 			continue
 		case m.wrong != "":
-			return nil, &Error{"the text is " + m.wrong + ", which is not read; save it as UTF-8"}
+			return nil, &Error{"the text is " + m.wrong + ", which is not supported; save it as UTF-8"}
 		}
 		return decoded(io.MultiReader(bytes.NewReader(rest), from), m.order), nil
 	}
 	order, guessed := unmarked(head)
 	if guessed == maybeWide {
-		return nil, &Error{"the text may be UTF-16 without a byte-order mark, which is not certain; save it as UTF-8"}
+		return nil, &Error{"ambiguous encoding: the text may be UTF-16 without a byte-order mark; save it as UTF-8"}
 	}
 	return decoded(io.MultiReader(bytes.NewReader(head), from), order), nil
 }

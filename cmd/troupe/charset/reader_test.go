@@ -66,10 +66,11 @@ func TestDecodeRefuses(t *testing.T) {
 		{"UTF-32, big end first", "\x00\x00\xfe\xff\x00\x00\x00a", "the text is UTF-32"},
 		{"hardly a sign of UTF-16", wide(little, "上下\n"), "may be UTF-16 without a byte-order mark"},
 		{"Chinese without a mark", wide(little, "日志: 第一条记录\n"), "may be UTF-16 without a byte-order mark"},
-		{"cut off", "\xff\xfe" + wide(little, "ab") + "c", "a single byte near byte 4"},
-		{"cut off in a character", "\xff\xfea\x00\x3d\xd8", "half a character near byte"},
-		{"appended by PowerShell", "first\n" + wide(little, "second\r\n"), "line 2: the line is UTF-16 and those before it are not"},
-		{"the other half alone", "\xff\xfe\x00\xdea\x00", "half a character near byte"},
+		{"cut off", "\xff\xfe" + wide(little, "ab") + "c", "an odd trailing byte near byte 4"},
+		{"cut off in a character", "\xff\xfea\x00\x3d\xd8", "an unpaired surrogate near byte"},
+		{"appended by PowerShell", "first\n" + wide(little, "second\r\n"),
+			"line 2: this line is UTF-16 but earlier lines are not"},
+		{"the other half alone", "\xff\xfe\x00\xdea\x00", "an unpaired surrogate near byte"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := Decode([]byte(c.saved))

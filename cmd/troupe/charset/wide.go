@@ -55,7 +55,7 @@ func (w *wideReader) next() (rune, error) {
 	}
 	r := utf16.DecodeRune(first, second)
 	if r == unicode.ReplacementChar {
-		return 0, w.broken("half a character")
+		return 0, w.broken("an unpaired surrogate")
 	}
 	return r, nil
 }
@@ -65,14 +65,14 @@ func (w *wideReader) unit() (rune, error) {
 	var unit [2]byte
 	_, err := io.ReadFull(w.from, unit[:])
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return 0, w.broken("a single byte")
+		return 0, w.broken("an odd trailing byte")
 	}
 	w.offset += 2
 	return rune(w.order.Uint16(unit[:])), err
 }
 
 func (w *wideReader) broken(what string) error {
-	return &Error{fmt.Sprintf("the text begins as UTF-16 and has %s near byte %d: it was cut off, or something else was appended; "+
+	return &Error{fmt.Sprintf("the UTF-16 text has %s near byte %d: it was truncated or has other data appended; "+
 		"save it as UTF-8", what, w.offset)}
 }
 
@@ -153,5 +153,6 @@ func CheckLine(line []byte) error {
 	if _, guessed := unmarked(append(slices.Clip(line), '\n', 0)); guessed != surelyWide {
 		return nil
 	}
-	return &Error{"the line is UTF-16 and those before it are not, as Windows PowerShell appends with >>; save the whole as UTF-8"}
+	return &Error{"this line is UTF-16 but earlier lines are not (appending with >> in Windows PowerShell causes " +
+		"this); save the whole file as UTF-8"}
 }

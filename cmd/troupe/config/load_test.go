@@ -124,7 +124,7 @@ func TestWrongFile(t *testing.T) {
 		{"copied with its fence", "```yaml\nlog:\n  level: warn\n```\n", "troupe.yaml:1: it is not YAML: a value that begins with a sign"},
 		{"an open quotation mark", "cluster:\n  rack: \"a\n", "not closed"},
 		{"a code page", "# a comment\ncluster:\n  rack: z\xfcrich\n", ":3: there is a byte 0xfc, which no text in UTF-8 has there; save the file as UTF-8"},
-		{"UTF-32", "\xff\xfe\x00\x00#\x00\x00\x00", "the text is UTF-32, which is not read; save it as UTF-8"},
+		{"UTF-32", "\xff\xfe\x00\x00#\x00\x00\x00", "the text is UTF-32, which is not supported; save it as UTF-8"},
 		{"a list", "- gateway\n", ":1: the file must hold sections"},
 		{"two documents", "log: {level: warn}\n---\nlog: {level: info}\n", "more than one document"},
 		{"no level", "log:\n  level: loud\n", `:2: log.level cannot be "loud"; it can be debug, info, warn, error`},

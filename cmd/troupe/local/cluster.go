@@ -82,7 +82,8 @@ func FreeAddresses(n int) ([]string, error) {
 	free := make([]string, 0, n)
 	for tries := 0; len(free) < n; tries++ {
 		if tries == n*attempts {
-			return nil, fmt.Errorf("%d ports of this machine from %d to %d were tried, and too many are taken", tries, first, last)
+			return nil, fmt.Errorf("cannot find enough free ports after %d attempts in the range %d to %d", tries,
+				first, last)
 		}
 		l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(first+rand.IntN(last-first))))
 		if err == nil {
@@ -177,7 +178,8 @@ func (c *Cluster) Await(ctx context.Context, so func(*client.Client) (bool, erro
 		select {
 		case <-pause.C:
 		case <-deadline.Done():
-			return errors.Join(fmt.Errorf("the brokers are not ready after %v; their logs are beside their data", time.Since(began).Round(time.Second)), err)
+			return errors.Join(fmt.Errorf("the brokers are not ready after %v; "+
+				"see broker.log next to each data directory", time.Since(began).Round(time.Second)), err)
 		}
 	}
 }

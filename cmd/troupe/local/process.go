@@ -73,11 +73,12 @@ func StartProcess(ctx context.Context, data, gateway, log string, more ...string
 		return p, nil
 	case last := <-tail:
 		<-p.Exited
-		return nil, fmt.Errorf("the broker did not start (%v); its last words: %s", p.Outcome, bytes.TrimSpace(last))
+		return nil, fmt.Errorf("the broker did not start (%v); last log output: %s", p.Outcome, bytes.TrimSpace(last))
 	case <-ctx.Done():
 		p.Kill()
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return nil, fmt.Errorf("the broker was not ready after %v; its log is %s", time.Since(began).Round(time.Second), log)
+			return nil, fmt.Errorf("the broker was not ready after %v; see its log at %s",
+				time.Since(began).Round(time.Second), log)
 		}
 		return nil, ctx.Err()
 	}

@@ -57,9 +57,9 @@ func (b Build) Source() string {
 	case b.commit == unknown:
 		return unknown
 	case b.changed:
-		return b.commit + " of " + b.time + " with changes"
+		return b.commit + " from " + b.time + " with uncommitted changes"
 	}
-	return b.commit + " of " + b.time
+	return b.commit + " from " + b.time
 }
 
 // Version names this build: the module's version where it was installed by one, otherwise the commit it was built from.

@@ -26,9 +26,11 @@ func TestVersionNamesTheCommit(t *testing.T) {
 		text     string
 		json     map[string]any
 	}{
-		{"(devel)", stamped("false"), "troupe e8a7c6d01234, commit " + commit + " of " + at,
+		{"(devel)", stamped("false"), "troupe e8a7c6d01234, commit " + commit + " from " + at,
 			map[string]any{"version": "e8a7c6d01234", "commit": commit, "commit_time": at, "modified": false}},
-		{"v0.0.0-20261218020000-e8a7c6d01234+dirty", stamped("true"), "troupe v0.0.0-20261218020000-e8a7c6d01234+dirty, commit " + commit + " of " + at + " with changes",
+		{"v0.0.0-20261218020000-e8a7c6d01234+dirty", stamped("true"),
+			"troupe v0.0.0-20261218020000-e8a7c6d01234+dirty, commit " + commit + " from " + at + " with uncommitted " +
+				"changes",
 			map[string]any{"version": "v0.0.0-20261218020000-e8a7c6d01234+dirty", "commit": commit, "commit_time": at, "modified": true}},
 		{"(devel)", nil, "troupe development, commit unknown", map[string]any{"version": "development", "commit": "unknown"}},
 		{"v1.2.3", nil, "troupe v1.2.3, commit unknown", map[string]any{"version": "v1.2.3", "commit": "unknown"}},

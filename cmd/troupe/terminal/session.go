@@ -30,7 +30,8 @@ const mostRows = 100
 
 // AllFlag adds the flag that shows a terminal long lists whole.
 func (s *Session) AllFlag(command *cobra.Command) {
-	command.Flags().BoolVar(&s.all, "all", false, fmt.Sprintf("show a terminal all rows, not the first %d; files and pipes always get all", mostRows))
+	command.Flags().BoolVar(&s.all, "all", false,
+		fmt.Sprintf("show all rows instead of the first %d (files and pipes always get all rows)", mostRows))
 }
 
 // Rows tells how many rows of a list are shown.

@@ -30,6 +30,6 @@ func WriteRest(out io.Writer, have, most int, thing string) error {
 	if have <= most {
 		return nil
 	}
-	_, err := fmt.Fprintf(out, "... and %s more; --all shows them\n", Plural(int64(have-most), thing))
+	_, err := fmt.Fprintf(out, "... %s not shown; use --all to list all\n", Plural(int64(have-most), thing))
 	return err
 }

@@ -9,7 +9,8 @@ import (
 // TestLongListsAreSummedUp: a terminal is shown the beginning and how much is left out, everything else gets all.
 func TestLongListsAreSummedUp(t *testing.T) {
 	rows := [][]string{{"a"}, {"b"}, {"c"}}
-	for most, want := range map[int]string{1: "NAME\na\n... and 2 topics more; --all shows them\n", 2: "NAME\na\nb\n... and 1 topic more; --all shows them\n", 3: "NAME\na\nb\nc\n"} {
+	for most, want := range map[int]string{1: "NAME\na\n... 2 topics not shown; use --all to list all\n",
+		2: "NAME\na\nb\n... 1 topic not shown; use --all to list all\n", 3: "NAME\na\nb\nc\n"} {
 		var out strings.Builder
 		if err := WriteList(&out, []string{"NAME"}, rows, most, "topic"); err != nil || out.String() != want {
 			t.Errorf("%d rows at most: %q, %v", most, out.String(), err)

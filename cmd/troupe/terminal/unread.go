@@ -8,7 +8,7 @@ import (
 )
 
 // ErrUnread ends a command that goes on, such as consume, when the program that read its output has ended.
-var ErrUnread = errors.New("nobody reads the output any more")
+var ErrUnread = errors.New("output pipe closed")
 
 // WhileRead runs what goes on until it is interrupted. It ends the context, and returns ErrUnread, when nobody reads the output any
 // more.
