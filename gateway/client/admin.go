@@ -96,7 +96,8 @@ func (c *Client) DrainNode(ctx context.Context, node id.Node, on bool) error {
 // DismissNode has a broker without replicas leave the cluster for ever. Codes of its errors: UNKNOWN_BROKER; BROKER_IN_USE while
 // it has replicas.
 func (c *Client) DismissNode(ctx context.Context, node id.Node) error {
-	return c.cluster.persist(ctx, fmt.Sprintf("dismiss broker %v", node), &protocol.DismissNodeRequest{Node: node}, new(protocol.DismissNodeResponse), doAgain)
+	return c.cluster.persist(ctx, fmt.Sprintf("decommission broker %v", node),
+		&protocol.DismissNodeRequest{Node: node}, new(protocol.DismissNodeResponse), doAgain)
 }
 
 // RecoverPartition has a partition whose majority of replicas is lost for ever go on with what one replica has: what only the
@@ -113,7 +114,7 @@ func (c *Client) RecoverPartition(ctx context.Context, r *protocol.RecoverPartit
 // PlanMoves tells what moves in the cluster, what will, and what is held back, as one broker sees it.
 func (c *Client) PlanMoves(ctx context.Context) (*protocol.PlanMovesResponse, error) {
 	answer := new(protocol.PlanMovesResponse)
-	if err := c.cluster.look(ctx, "plan moves", &protocol.PlanMovesRequest{}, answer); err != nil {
+	if err := c.cluster.look(ctx, "get reassignment plan", &protocol.PlanMovesRequest{}, answer); err != nil {
 		return nil, err
 	}
 	return answer, nil
@@ -124,7 +125,8 @@ func (c *Client) PlanMoves(ctx context.Context) (*protocol.PlanMovesResponse, er
 func (c *Client) CompareReplicas(ctx context.Context, topic string, partition int32, from, end id.Index) (*protocol.CompareReplicasResponse, error) {
 	request := &protocol.CompareReplicasRequest{Topic: topic, Partition: partition, From: from, End: end}
 	answer := new(protocol.CompareReplicasResponse)
-	if err := c.cluster.look(ctx, fmt.Sprintf("compare the replicas of %s/%d", topic, partition), request, answer); err != nil {
+	action := fmt.Sprintf("compare replicas of %s/%d", topic, partition)
+	if err := c.cluster.look(ctx, action, request, answer); err != nil {
 		return nil, err
 	}
 	return answer, nil
@@ -173,7 +175,7 @@ func (t *topic) numbers(chosen []int32) []int32 {
 // listOffsets asks until every partition has answered, the context ends or the request timeout is over. A partition whose
 // leader is not ready is asked again.
 func (c *Client) listOffsets(ctx context.Context, t *topic, at Position, numbers []int32) ([]protocol.ListedOffset, error) {
-	action := fmt.Sprintf("find the %v of topic %s", at, t.name)
+	action := fmt.Sprintf("list offsets at %v of topic %s", at, t.name)
 	listed := make([]protocol.ListedOffset, len(numbers))
 	missing := make([]int, len(numbers)) // indexes into numbers
 	for i := range missing {
@@ -192,7 +194,8 @@ func (c *Client) listOffsets(ctx context.Context, t *topic, at Position, numbers
 			return nil, err
 		}
 		if len(answer.Partitions) != len(request.Partitions) {
-			return nil, explain(action, protocol.NewError(protocol.CodeInternal, "asked for %d partitions, told of %d", len(request.Partitions), len(answer.Partitions)))
+			return nil, explain(action, protocol.NewError(protocol.CodeInternal,
+				"requested %d partitions but the response has %d", len(request.Partitions), len(answer.Partitions)))
 		}
 		var refused error
 		var still []int

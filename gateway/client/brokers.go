@@ -157,7 +157,8 @@ func (c *cluster) probe(address string) {
 		if err != nil && c.closing.Err() == nil {
 			c.shun(address, lifePatience)
 			c.leave(address)
-			c.end(fmt.Errorf("the broker at %s owes an answer: %w", address, err), func(a string) bool { return a == address })
+			c.end(fmt.Errorf("the broker at %s is not responding: %w", address, err),
+				func(a string) bool { return a == address })
 		}
 		c.mu.Lock()
 		delete(c.probing, address)
@@ -185,7 +186,7 @@ func (c *cluster) doubt(address string) error {
 }
 
 // errDeposed: another broker leads what a silent one led.
-var errDeposed = errors.New("another broker leads what it led")
+var errDeposed = errors.New("partition leadership has moved to another broker")
 
 // ping pings one broker.
 func (c *cluster) ping(address string) error {

@@ -95,7 +95,7 @@ func dialConnection(ctx context.Context, s *settings, address string, p purpose,
 		if permanent(err) {
 			return nil, err
 		}
-		return nil, fmt.Errorf("greet the broker at %s: %w: %w", address, err, errNotSent)
+		return nil, fmt.Errorf("handshake with the broker at %s: %w: %w", address, err, errNotSent)
 	}
 	go c.write()
 	go func() {
@@ -131,7 +131,8 @@ func (c *connection) open(ctx context.Context, s *settings) (reader *bufio.Reade
 func (c *connection) greet(reader *bufio.Reader, name string) error {
 	if err := c.ask(reader, &protocol.HelloRequest{Client: name}, &c.hello); err != nil {
 		if speaksTLS(err) || errors.Is(err, protocol.CodeTLSRequired) {
-			return &permanentError{sentence: fmt.Sprintf("the broker at %s speaks TLS, and this client does not", c.address), kind: ErrTLS, cause: err}
+			text := fmt.Sprintf("the broker at %s requires TLS, but this client is not configured for TLS", c.address)
+			return &permanentError{sentence: text, kind: ErrTLS, cause: err}
 		}
 		return err
 	}
@@ -303,17 +304,17 @@ func (c *connection) read(reader *bufio.Reader) error {
 		case answered != nil && c.login != nil && errors.Is(asError(header.Err), protocol.CodeLoginRequired):
 			// The user was deleted, perhaps made anew. The next connection logs in again or gets the reason.
 			c.answer(answered, notSent(header.Err))
-			return fmt.Errorf("the login has ended: %v", header.Err)
+			return fmt.Errorf("login is no longer valid: %v", header.Err)
 		case answered == nil && header.Err != nil && header.Correlation == 0:
 			// This concerns the whole connection. It answers no request, so their outcomes stay open.
-			return fmt.Errorf("the broker says: %v", header.Err)
+			return fmt.Errorf("connection error from the broker: %v", header.Err)
 		case answered == nil:
-			return fmt.Errorf("an answer to request %d, which nobody sent", header.Correlation)
+			return fmt.Errorf("received a response with unknown correlation ID %d", header.Correlation)
 		case header.Err != nil:
 			c.answer(answered, header.Err)
 		default:
 			if err := body.Decode(answered.into); err != nil {
-				c.answer(answered, lost(fmt.Errorf("answer to %v: %w", answered.into.API(), err)))
+				c.answer(answered, lost(fmt.Errorf("cannot decode %v response: %w", answered.into.API(), err)))
 				return err
 			}
 			c.answer(answered, nil)
@@ -338,7 +339,7 @@ func (c *connection) awaitFrame(reader *bufio.Reader) error {
 		waiting := c.waiting()
 		switch turn = min(c.silence, c.doubt); {
 		case waiting >= c.silence:
-			return fmt.Errorf("no answer for %v", c.silence)
+			return fmt.Errorf("no response within %v", c.silence)
 		case waiting >= c.doubt:
 			c.doubted()
 		default:

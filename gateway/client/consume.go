@@ -22,7 +22,7 @@ func (c *Client) Consume(ctx context.Context, topic string, from Position, parti
 	for i, number := range numbers {
 		if number < 0 || int(number) >= len(t.producers) {
 			return explain("consume "+topic, protocol.NewError(protocol.CodeUnknownTopic,
-				"topic %s has %d partitions, and no number %d", topic, len(t.producers), number))
+				"partition %d of topic %s does not exist (the partition count is %d)", number, topic, len(t.producers)))
 		}
 		offsets[i] = from.offset
 	}

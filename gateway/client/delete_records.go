@@ -77,7 +77,8 @@ func (c *Client) deleteOnce(ctx context.Context, action string, t *topic, before
 		return nil, err
 	}
 	if len(answer.Partitions) != len(asked) {
-		return nil, explain(action, protocol.NewError(protocol.CodeInternal, "asked %d partitions, told of %d", len(asked), len(answer.Partitions)))
+		return nil, explain(action, protocol.NewError(protocol.CodeInternal,
+			"requested %d partitions but the response has %d", len(asked), len(answer.Partitions)))
 	}
 	return answer.Partitions, nil
 }

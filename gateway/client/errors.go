@@ -19,12 +19,12 @@ var (
 	ErrUnreachable = errors.New("client: no broker reachable")
 	// ErrTLS: only one side speaks TLS, or the broker's certificate is not trusted. The call has not taken effect, and would fail again: see WithTLS
 	// and WithAuthority.
-	ErrTLS = errors.New("client: no secure connection")
+	ErrTLS = errors.New("client: cannot establish a TLS connection")
 	// ErrLogin: the broker refuses the login, or cannot prove that it knows the password. The call has not taken effect, and would fail again: see
 	// WithLogin.
-	ErrLogin = errors.New("client: not logged in")
+	ErrLogin = errors.New("client: login failed")
 	// ErrOption: an option of New is invalid.
-	ErrOption = errors.New("client: bad option")
+	ErrOption = errors.New("client: invalid option")
 	// ErrOutcomeUnknown: the request was sent, and it is unknown whether it has taken effect or still will. Such errors are an *Error with the code
 	// OUTCOME_UNKNOWN, and errors.Is finds both.
 	ErrOutcomeUnknown error = protocol.CodeOutcomeUnknown
@@ -32,8 +32,8 @@ var (
 
 // The two ways in which a connection fails a request. They tell whether a broker may have received it.
 var (
-	errNotSent = errors.New("not sent")
-	errLost    = errors.New("connection lost before the answer came")
+	errNotSent = errors.New("request not sent")
+	errLost    = errors.New("connection lost before the response arrived")
 )
 
 // notSent makes the error of a request that was not sent, and lost that of one that was sent and not answered. why may stem from another request on
@@ -70,7 +70,7 @@ func (e *permanentError) Unwrap() []error {
 func permanent(err error) bool { return errors.Is(err, ErrTLS) || errors.Is(err, ErrLogin) }
 
 // staleAnswer replaces the answer of a leader that is known to be deposed.
-var staleAnswer error = protocol.NewError(protocol.CodeStaleLeader, "an earlier leader answered")
+var staleAnswer error = protocol.NewError(protocol.CodeStaleLeader, "the response came from a former leader")
 
 // Error is an error with a stable code: a broker's refusal, or an unknown outcome.
 type Error struct {
@@ -119,7 +119,8 @@ func Retriable(err error) bool {
 func unknownOutcome(action string, reason error) error {
 	return &Error{
 		Action: action,
-		Cause:  protocol.NewError(protocol.CodeOutcomeUnknown, "sent, and no answer told what became of it"),
+		Cause: protocol.NewError(protocol.CodeOutcomeUnknown,
+			"the request was sent but may or may not have taken effect"),
 		Reason: reason,
 	}
 }

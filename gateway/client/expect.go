@@ -52,10 +52,12 @@ func (c *Client) ProduceExpect(ctx context.Context, topic string, partition int3
 		return err
 	}
 	if partition < 0 || int(partition) >= len(t.producers) {
-		return explain(action, protocol.NewError(protocol.CodeUnknownTopic, "topic %s has %d partitions", topic, len(t.producers)))
+		return explain(action, protocol.NewError(protocol.CodeUnknownTopic,
+			"partition %d of topic %s does not exist (the partition count is %d)", partition, topic, len(t.producers)))
 	}
 	if end < 0 {
-		return explain(action, protocol.NewError(protocol.CodeInvalidRequest, "no partition ends at %d", end))
+		return explain(action, protocol.NewError(protocol.CodeInvalidRequest,
+			"invalid expected end offset %d: must not be negative", end))
 	}
 	builder := batch.NewBuilder(c.settings.codec)
 	for i, r := range records {
@@ -65,7 +67,8 @@ func (c *Client) ProduceExpect(ctx context.Context, topic string, partition int3
 		builder.Append(timestamp(r.Timestamp), r.Key, r.Value, r.Headers)
 		if builder.Size() > c.settings.recordLimit() {
 			return explain(action, protocol.NewError(protocol.CodeBatchTooLarge,
-				"the records are larger than the buffer of %d bytes; see WithBufferBytes", c.settings.recordLimit()))
+				"the records exceed the client's buffer of %d bytes; raise it with WithBufferBytes",
+				c.settings.recordLimit()))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.settings.deliveryTimeout)
@@ -157,7 +160,7 @@ func (s *expected) again(err error, refusal *protocol.Error) bool {
 }
 
 // errBuild marks batches that cannot be built, or that no broker would take.
-var errBuild = errors.New("not a batch")
+var errBuild = errors.New("cannot build the batch")
 
 // once sends the batch once and waits for the answer.
 func (s *expected) once(ctx context.Context) error {
@@ -184,7 +187,7 @@ func (s *expected) once(ctx context.Context) error {
 	switch {
 	case err != nil:
 	case len(answer.Partitions) != 1:
-		err = fmt.Errorf("the answer tells of %d partitions: %w", len(answer.Partitions), errLost)
+		err = fmt.Errorf("expected 1 partition in the response, got %d: %w", len(answer.Partitions), errLost)
 	case answer.Partitions[0].Err == nil, answer.Partitions[0].Err.Code == protocol.CodeDuplicate:
 		term = answer.Partitions[0].Term
 	default:

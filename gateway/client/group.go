@@ -119,7 +119,7 @@ func (c *Client) Group(ctx context.Context, name string, topics []string, option
 		option(&s)
 	}
 	if len(s.topics) == 0 && s.pattern == "" {
-		return nil, fmt.Errorf("group %s: no topic to read: %w", name, ErrOption)
+		return nil, fmt.Errorf("group %s: at least one topic or a pattern is required: %w", name, ErrOption)
 	}
 	g := &Group{
 		client: c, name: name, settings: s, member: rand.Text(), shares: map[share]*progress{}, news: make(chan struct{}, 1), commits: make(chan struct{}, 1),
@@ -240,7 +240,8 @@ func (g *Group) Commit(ctx context.Context, records ...*Record) error {
 	if err := g.commit(ctx, func(*progress) bool { return true }); err != nil || own {
 		return err
 	}
-	return explain(g.action("commit offsets of"), protocol.NewError(protocol.CodeUnknownMember, "some partitions are not this member's any more"))
+	return explain(g.action("commit offsets of"), protocol.NewError(protocol.CodeUnknownMember,
+		"some partitions are no longer assigned to this member"))
 }
 
 // Partitions returns what the member reads at the moment, by topic.

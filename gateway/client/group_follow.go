@@ -119,7 +119,8 @@ func (g *Group) beginTopic(all []*progress) error {
 		return err
 	}
 	if t.id != topicID || !t.has(numbers) {
-		return explain(g.action("read for"), protocol.NewError(protocol.CodeNotReady, "topic %s is not known yet as the group knows it", name))
+		return explain(g.action("consume in"), protocol.NewError(protocol.CodeNotReady,
+			"the client's metadata for topic %s does not match the group's assignment yet", name))
 	}
 	places, err := g.places(t, all, numbers)
 	if err != nil {
@@ -178,7 +179,8 @@ func (g *Group) places(t *topic, all []*progress, numbers []int32) ([]place, err
 		return nil, err
 	}
 	if len(answer.Offsets) != len(numbers) {
-		return nil, explain(g.action("look up offsets of"), protocol.NewError(protocol.CodeInternal, "asked for %d partitions, told of %d", len(numbers), len(answer.Offsets)))
+		return nil, explain(g.action("look up offsets of"), protocol.NewError(protocol.CodeInternal,
+			"requested %d partitions but the response has %d", len(numbers), len(answer.Offsets)))
 	}
 	places := make([]place, len(numbers))
 	var fresh []int32 // numbers

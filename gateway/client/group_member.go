@@ -131,7 +131,7 @@ func (g *Group) recover(err error) bool {
 		g.epoch = 0 // the broker tells the newest
 	case permanent(err), refused && !refusal.Retriable && refusal.Code != protocol.CodeOutcomeUnknown:
 		g.lose()
-		g.stop(explain(g.action("stay in"), err))
+		g.stop(explain(g.action("send heartbeat to"), err))
 		return false
 	case g.epoch != 0 && time.Since(g.heard) >= g.settings.session:
 		// The broker may have been away for as long: then the member has its partitions still, and is told so under the same id.

@@ -227,7 +227,8 @@ func (g *Group) due(which func(*progress) bool) (*protocol.CommitOffsetsRequest,
 // committed takes an answer, and returns why a partition was refused. One whose topic is no more has nothing to commit.
 func (g *Group) committed(request *protocol.CommitOffsetsRequest, asked []*progress, answer *protocol.CommitOffsetsResponse) error {
 	if len(answer.Offsets) != len(asked) {
-		return explain(g.action("commit offsets of"), protocol.NewError(protocol.CodeInternal, "asked for %d partitions, told of %d", len(asked), len(answer.Offsets)))
+		return explain(g.action("commit offsets of"), protocol.NewError(protocol.CodeInternal,
+			"requested %d partitions but the response has %d", len(asked), len(answer.Offsets)))
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -183,7 +183,7 @@ func (f *inflight) send(b *producerBatch) {
 		switch {
 		case err != nil:
 		case len(into.Partitions) != 1:
-			a.err = fmt.Errorf("the answer tells of %d partitions: %w", len(into.Partitions), errLost)
+			a.err = fmt.Errorf("expected 1 partition in the response, got %d: %w", len(into.Partitions), errLost)
 		case into.Partitions[0].Err != nil:
 			a.err = into.Partitions[0].Err
 		default:
@@ -243,7 +243,8 @@ func (f *inflight) build(b *producerBatch) error {
 	}
 	if most := f.connection.hello.Limits.BatchBytes; most > 0 && int64(len(bytes)) > most {
 		return protocol.NewError(protocol.CodeBatchTooLarge,
-			"a batch of %d bytes and %d records is above the broker's limit of %d", len(bytes), b.builder.Count(), most)
+			"batch is %d bytes (%d records), which exceeds the broker's limit of %d bytes", len(bytes),
+			b.builder.Count(), most)
 	}
 	b.bytes = bytes
 	if !b.numbered {
@@ -389,9 +390,9 @@ func (f *inflight) expire(now time.Time) {
 		if oldest.IsZero() || f.deadline(oldest).After(now) {
 			return
 		}
-		late := fmt.Errorf("%w of %v", ErrDeliveryTimeout, f.producer.client.settings.deliveryTimeout)
+		late := fmt.Errorf("%w after %v", ErrDeliveryTimeout, f.producer.client.settings.deliveryTimeout)
 		if f.trouble != nil { // as text only: what it unwraps to must not decide whether batches are sent again
-			late = fmt.Errorf("%w; the last attempt: %v", late, f.trouble)
+			late = fmt.Errorf("%w; last error: %v", late, f.trouble)
 		}
 		if len(f.sent)+len(f.again) > 0 {
 			f.abandon(late)

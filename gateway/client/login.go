@@ -38,9 +38,11 @@ func (l *login) prepare(mechanism string) error {
 	hash, known := map[string]scram.HashGeneratorFcn{ScramSHA256: scram.SHA256, ScramSHA512: scram.SHA512, Plain: nil}[mechanism]
 	switch {
 	case !known:
-		return fmt.Errorf("mechanism %q; there are %s, %s and %s: %w", mechanism, ScramSHA256, ScramSHA512, Plain, ErrOption)
+		return fmt.Errorf("invalid SASL mechanism %q: must be %s, %s or %s: %w", mechanism, ScramSHA256, ScramSHA512,
+			Plain, ErrOption)
 	case l.user == "" || strings.Contains(l.user+l.password, "\x00"):
-		return fmt.Errorf("the user's name is empty, or it or the password has a zero byte: %w", ErrOption)
+		return fmt.Errorf("the user name must not be empty, and the user name and password must not contain "+
+			"NUL bytes: %w", ErrOption)
 	case hash == nil:
 		return nil
 	}
@@ -61,9 +63,9 @@ func (c *connection) logIn(l *login, reader *bufio.Reader) error {
 	_, secured := c.conn.(*tls.Conn)
 	switch {
 	case c.speaks[protocol.APIAuthenticate] == 0:
-		return l.fails(c.address, "is of a release that knows no logins", nil)
+		return l.fails(c.address, "runs an older version that does not support logins", nil)
 	case l.scram == nil && !secured:
-		return l.fails(c.address, "is not connected to over TLS, and "+Plain+" sends the password as it is", nil)
+		return l.fails(c.address, "would receive the password unencrypted: "+Plain+" requires TLS", nil)
 	}
 	lifetime, err := l.converse(c.address, func(m, into protocol.Message) error { return c.ask(reader, m, into) })
 	c.login = l
@@ -83,7 +85,7 @@ func (c *connection) renewAfter(lifetime time.Duration) {
 			return <-answered
 		})
 		if err != nil {
-			c.end(fmt.Errorf("log in again: %w", err)) // the next connection finds out whether that is for good
+			c.end(fmt.Errorf("renew login: %w", err)) // the next connection finds out whether that is for good
 			return
 		}
 		c.renewAfter(lifetime)
@@ -105,7 +107,7 @@ func (l *login) converse(address string, ask asking) (time.Duration, error) {
 			message, err = conversation.Step(string(answer.Data))
 		}
 		if err != nil {
-			return 0, l.fails(address, "does not prove that it knows the password: "+err.Error(), err)
+			return 0, l.fails(address, "failed SCRAM server verification: "+err.Error(), err)
 		}
 		if conversation.Done() {
 			break
@@ -115,7 +117,7 @@ func (l *login) converse(address string, ask asking) (time.Duration, error) {
 		}
 	}
 	if !conversation.Valid() || !answer.Done {
-		return 0, l.fails(address, "does not prove that it knows the password", nil)
+		return 0, l.fails(address, "failed SCRAM server verification", nil)
 	}
 	return millis(answer.LifetimeMillis), nil
 }
@@ -126,7 +128,7 @@ func (l *login) step(address string, ask asking, message string) (protocol.Authe
 	err := ask(&protocol.AuthenticateRequest{Mechanism: l.mechanism, Data: []byte(message)}, &answer)
 	var refusal *protocol.Error
 	if errors.As(err, &refusal) && !refusal.Retriable {
-		err = l.fails(address, "says: "+refusal.Message, refusal)
+		err = l.fails(address, "rejected the login: "+refusal.Message, refusal)
 	}
 	return answer, err
 }
@@ -144,7 +146,7 @@ func bearable(message string) error {
 	_, count, _ := strings.Cut(message, ",i=")
 	count, _, _ = strings.Cut(count, ",")
 	if n, err := strconv.Atoi(count); err == nil && n > mostIterations {
-		return fmt.Errorf("it asks for %d iterations", n)
+		return fmt.Errorf("its iteration count %d exceeds the limit of %d", n, mostIterations)
 	}
 	return nil
 }

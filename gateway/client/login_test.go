@@ -66,7 +66,7 @@ func TestBrokerThatDoesNotKnowThePassword(t *testing.T) {
 			b, logins := guarded()
 			logins.impostor = proof
 			err := b.client(t, WithLogin("ann", "secret")).ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("v")})
-			if !errors.Is(err, ErrLogin) || !strings.Contains(err.Error(), "does not prove that it knows the password") || len(b.sent) > 0 {
+			if !errors.Is(err, ErrLogin) || !strings.Contains(err.Error(), "failed SCRAM server verification") || len(b.sent) > 0 {
 				t.Errorf("it answers %s: %v", proof, err)
 			}
 		})

@@ -139,30 +139,33 @@ func (s *settings) check() error {
 		{"dial timeout", int64(s.dialTimeout)}, {"request timeout", int64(s.requestTimeout)},
 		{"batch bytes", int64(s.batchBytes)}, {"buffer bytes", int64(s.bufferBytes)},
 		{"delivery timeout", int64(s.deliveryTimeout)}, {"fetch bytes", int64(s.fetchBytes)},
-		{"brokers", int64(len(s.brokers))},
+		{"number of brokers", int64(len(s.brokers))},
 	}
 	for _, p := range positive {
 		if p.value <= 0 {
-			return fmt.Errorf("%s must be above 0, got %d: %w", p.name, p.value, ErrOption)
+			return fmt.Errorf("%s must be greater than 0, got %d: %w", p.name, p.value, ErrOption)
 		}
 	}
 	switch {
 	case s.wrong != nil:
 		return fmt.Errorf("%w: %w", s.wrong, ErrOption)
 	case s.dial == nil:
-		return fmt.Errorf("no dialer: %w", ErrOption)
+		return fmt.Errorf("dialer must not be nil: %w", ErrOption)
 	case s.linger < 0 || s.fetchWait < 0:
 		return fmt.Errorf("linger %v and fetch wait %v must not be negative: %w", s.linger, s.fetchWait, ErrOption)
 	case s.linger >= s.deliveryTimeout:
-		return fmt.Errorf("linger %v must be below the delivery timeout %v: %w", s.linger, s.deliveryTimeout, ErrOption)
+		return fmt.Errorf("linger %v must be less than the delivery timeout %v: %w", s.linger, s.deliveryTimeout,
+			ErrOption)
 	case s.fetchWait >= s.requestTimeout:
-		return fmt.Errorf("fetch wait %v must be below the request timeout %v: %w", s.fetchWait, s.requestTimeout, ErrOption)
+		return fmt.Errorf("fetch wait %v must be less than the request timeout %v: %w", s.fetchWait, s.requestTimeout,
+			ErrOption)
 	case s.acks != protocol.AcksQuorum && s.acks != protocol.AcksLeader && s.acks != protocol.AcksNone:
-		return fmt.Errorf("acks %d: %w", s.acks, ErrOption)
+		return fmt.Errorf("invalid acks %d: must be AcksQuorum, AcksLeader or AcksNone: %w", s.acks, ErrOption)
 	case !s.codec.Known():
 		return fmt.Errorf("%w: %w", ErrOption, batch.ErrCodec)
 	case s.bufferBytes < s.batchBytes:
-		return fmt.Errorf("buffer of %d bytes below the batch size of %d: %w", s.bufferBytes, s.batchBytes, ErrOption)
+		return fmt.Errorf("buffer bytes (%d) must be at least batch bytes (%d): %w", s.bufferBytes, s.batchBytes,
+			ErrOption)
 	case s.login != nil:
 		return s.login.prepare(s.mechanism)
 	}

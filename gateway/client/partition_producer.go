@@ -11,10 +11,10 @@ import (
 
 var (
 	// errEnded says that the topic of the partitionProducer was deleted.
-	errEnded = errors.New("the topic is no more")
+	errEnded = errors.New("the topic was deleted")
 	// errMovedOn says that a record without a key did not fit into the open batch, and belongs into the next partition's. A new batch here would
 	// linger with this one record while the others go there.
-	errMovedOn = errors.New("the records without a key go to the next partition now")
+	errMovedOn = errors.New("records without a key have switched to the next partition")
 )
 
 // partitionProducer sends the records of one partition. Produce fills its batches under mu. The first record starts a goroutine, which owns

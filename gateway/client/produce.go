@@ -39,7 +39,8 @@ func (c *Client) produce(ctx context.Context, r *Record, callback func(*Record, 
 			return nil, fmt.Errorf("produce to %s: buffer of %d bytes is full: %w", r.Topic, c.settings.bufferBytes, err)
 		}
 	} else if !c.budget.try(int64(size)) {
-		return nil, fmt.Errorf("produce to %s: %d bytes: %w", r.Topic, c.settings.bufferBytes, ErrBufferFull)
+		return nil, fmt.Errorf("produce to %s: buffer limit of %d bytes reached: %w", r.Topic, c.settings.bufferBytes,
+			ErrBufferFull)
 	}
 	p, err := c.place(ctx, r, callback, size)
 	if err != nil {
@@ -73,7 +74,7 @@ func (t *topic) route(r *Record) (int32, error) {
 	switch {
 	case r.pinned && (r.Partition < 0 || r.Partition >= n), n == 0:
 		return 0, explain("produce to "+t.name, protocol.NewError(protocol.CodeUnknownTopic,
-			"topic %s has %d partitions, and no number %d", t.name, n, r.Partition))
+			"partition %d of topic %s does not exist (the partition count is %d)", r.Partition, t.name, n))
 	case r.pinned:
 		return r.Partition, nil
 	case r.Key != nil:
@@ -193,7 +194,7 @@ func (c *Client) commonIdentity(ctx context.Context) (identity, error) {
 	case c.identity.token <- struct{}{}:
 		defer func() { <-c.identity.token }()
 	case <-ctx.Done():
-		return identity{}, fmt.Errorf("get a producer id: %w: %w", ctx.Err(), errNotSent)
+		return identity{}, fmt.Errorf("get a producer ID: %w: %w", ctx.Err(), errNotSent)
 	}
 	if c.identity.common.producer == 0 {
 		fresh, err := c.newIdentity(ctx)

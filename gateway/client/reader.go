@@ -190,7 +190,8 @@ func (r *reader) fetch(address string, group []*reading) {
 	answer, asked := new(protocol.FetchResponse), time.Now()
 	err := r.client.cluster.request(r.client.closing, forFetch, address, request, answer)
 	if err == nil && len(answer.Partitions) != len(group) {
-		err = protocol.NewError(protocol.CodeInternal, "asked for %d partitions, told of %d", len(group), len(answer.Partitions))
+		err = protocol.NewError(protocol.CodeInternal, "requested %d partitions but the response has %d", len(group),
+			len(answer.Partitions))
 	}
 	if err != nil {
 		r.failed(group, err)

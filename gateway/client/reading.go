@@ -87,7 +87,7 @@ func (d *decoder) decode(p *protocol.FetchedPartition, next id.Offset) decoded {
 			scratch, err = d.Decode(scratch, b, mostDecompressed)
 		}
 		if err != nil {
-			got.err = fmt.Errorf("fetched at offset %d: %w", got.next, err)
+			got.err = fmt.Errorf("cannot decode the batch at offset %d: %w", got.next, err)
 			break
 		}
 		got.skip(header.BaseOffset)

@@ -57,11 +57,14 @@ func (c *Client) refuse(r *Record) *protocol.Error {
 	switch {
 	case size > c.settings.recordLimit():
 		return protocol.NewError(protocol.CodeBatchTooLarge,
-			"a record of %d bytes is larger than the buffer of %d; see WithBufferBytes", size, c.settings.recordLimit())
+			"record is %d bytes, which exceeds the client's buffer of %d bytes; raise it with WithBufferBytes", size,
+			c.settings.recordLimit())
 	case len(r.Headers) > headers:
-		return protocol.NewError(protocol.CodeBatchTooLarge, "the record has %d headers, at most %d are allowed", len(r.Headers), headers)
+		return protocol.NewError(protocol.CodeBatchTooLarge, "record has %d headers, which exceeds the limit of %d",
+			len(r.Headers), headers)
 	case !r.Timestamp.IsZero() && (r.Timestamp.After(latest) || r.Timestamp.UnixMilli() < int64(protocol.NoTimestamp)):
-		return protocol.NewError(protocol.CodeInvalidBatch, "the record's time is %v; it must be from 1970 to the year 292278994",
+		return protocol.NewError(protocol.CodeInvalidBatch,
+			"invalid record timestamp %v: must be between the years 1970 and 292278994",
 			r.Timestamp.UTC())
 	}
 	return nil

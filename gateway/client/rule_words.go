@@ -10,7 +10,7 @@ import (
 )
 
 // ErrRule: the words given to ParseRules say nothing that there could be a rule about.
-var ErrRule = errors.New("client: not a rule")
+var ErrRule = errors.New("client: invalid ACL")
 
 // resources are the types of things that rules are about, with the rights that mean something there; besides, each has "all".
 var resources = []struct {
@@ -35,7 +35,8 @@ func ParseRules(user, text string) ([]protocol.Rule, error) {
 		words = []string{everyRight, "topic:*", "group:*", "cluster", "transactional-id:*"}
 	}
 	if len(words) < 2 {
-		return nil, fmt.Errorf("%q: write rights and resources, such as read,write topic:NAME: %w", text, ErrRule)
+		return nil, fmt.Errorf("invalid ACL %q: must be permissions followed by resources, "+
+			"such as read,write topic:NAME: %w", text, ErrRule)
 	}
 	rights, err := parseRights(words[0])
 	if err != nil {
@@ -59,11 +60,13 @@ func ParseRules(user, text string) ([]protocol.Rule, error) {
 			}
 		}
 		if len(rules) == before {
-			return nil, fmt.Errorf("there is no right to %s for %s, but to %s: %w", words[0], word, strings.Join(meaningful, ", "), ErrRule)
+			return nil, fmt.Errorf("permission %s does not apply to %s: must be one of %s: %w", words[0], word,
+				strings.Join(meaningful, ", "), ErrRule)
 		}
 	}
 	if len(unused) > 0 {
-		return nil, fmt.Errorf("the right to %s means nothing for %s: %w", unused[0], strings.Join(words[1:], " "), ErrRule)
+		return nil, fmt.Errorf("permission %s does not apply to %s: %w", unused[0], strings.Join(words[1:], " "),
+			ErrRule)
 	}
 	return rules, nil
 }
@@ -81,7 +84,8 @@ func parseRights(text string) ([]string, error) {
 	rights := strings.Split(strings.ToLower(text), ",")
 	for _, right := range rights {
 		if !slices.Contains(known, right) {
-			return nil, fmt.Errorf("%q is no right; there are %s: %w", right, strings.Join(known, ", "), ErrRule)
+			return nil, fmt.Errorf("invalid permission %q: must be one of %s: %w", right, strings.Join(known, ", "),
+				ErrRule)
 		}
 	}
 	return rights, nil
@@ -99,12 +103,14 @@ func parseResource(word string) (about protocol.Rule, rights []string, err error
 	prefix, starred := strings.CutSuffix(name, "*")
 	switch {
 	case rights == nil:
-		err = fmt.Errorf("%q is no resource; write topic:NAME, group:NAME, transactional-id:NAME or cluster: %w", word, ErrRule)
+		err = fmt.Errorf("invalid resource %q: must be topic:NAME, group:NAME, transactional-id:NAME or cluster: %w",
+			word, ErrRule)
 	case about.Resource == "cluster" && name != "":
-		err = fmt.Errorf("%q: there is one cluster; write cluster: %w", word, ErrRule)
+		err = fmt.Errorf("invalid resource %q: cluster does not take a name: %w", word, ErrRule)
 	case about.Resource == "cluster":
 	case name == "":
-		err = fmt.Errorf("%q names none; write %s:NAME, or %s:* for all: %w", word, kind, kind, ErrRule)
+		err = fmt.Errorf("invalid resource %q: the name is missing; use %s:NAME, or %s:* for all: %w", word, kind,
+			kind, ErrRule)
 	case starred && prefix != "":
 		about.Name, about.Prefixed = prefix, true
 	default:

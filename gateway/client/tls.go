@@ -39,7 +39,7 @@ func WithAuthority(authorities []byte) Option {
 			}
 			one, err := x509.ParseCertificate(block.Bytes)
 			if err != nil {
-				s.wrong = fmt.Errorf("certificate %d of the authority: %w", count+1, err)
+				s.wrong = fmt.Errorf("cannot parse CA certificate %d: %w", count+1, err)
 				return
 			}
 			roots.AddCert(one)
@@ -47,7 +47,7 @@ func WithAuthority(authorities []byte) Option {
 			count++
 		}
 		if count == 0 {
-			s.wrong = errors.New("the authority has no certificate in PEM")
+			s.wrong = errors.New("no PEM-encoded CA certificate found")
 		}
 		config := s.useTLS()
 		if config.RootCAs = roots; own && config.ServerName == "" {
@@ -69,7 +69,7 @@ func WithCertificate(certificate, key []byte) Option {
 	return func(s *settings) {
 		pair, err := tls.X509KeyPair(certificate, key)
 		if err != nil {
-			s.wrong = fmt.Errorf("the certificate and its key: %w", err)
+			s.wrong = fmt.Errorf("cannot load the client certificate and key: %w", err)
 		}
 		s.useTLS().Certificates = []tls.Certificate{pair}
 	}
@@ -99,7 +99,7 @@ func (s *settings) secure(ctx context.Context, conn net.Conn, address string) (n
 	}
 	secured := tls.Client(conn, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
-		return nil, explainTLS(address, config.ServerName, fmt.Errorf("agree on TLS: %w", err))
+		return nil, explainTLS(address, config.ServerName, fmt.Errorf("TLS handshake: %w", err))
 	}
 	return secured, nil
 }
@@ -116,18 +116,21 @@ func explainTLS(address, host string, err error) error {
 	sentence := ""
 	switch {
 	case errors.As(err, &plain):
-		sentence = fmt.Sprintf("%s takes connections without TLS, and this client speaks TLS", address)
+		sentence = fmt.Sprintf("the listener at %s does not use TLS, but this client is configured for TLS", address)
 	case errors.As(err, &authority):
-		sentence = fmt.Sprintf("the broker at %s has a certificate of an authority that this client does not trust%s", address, issuer(authority.Cert))
+		sentence = fmt.Sprintf("the broker at %s has a certificate signed by an untrusted CA%s", address,
+			issuer(authority.Cert))
 	case errors.As(err, &name):
-		sentence = fmt.Sprintf("the broker at %s has a certificate for %s, and none for %s", address, namesOf(name.Certificate), host)
+		sentence = fmt.Sprintf("the broker at %s has a certificate that is valid for %s, not for %s", address,
+			namesOf(name.Certificate), host)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		sentence = fmt.Sprintf("the broker at %s has a certificate that is valid from %s to %s, and now it is %s", address,
+		sentence = fmt.Sprintf("the broker at %s has a certificate that is expired or not yet valid "+
+			"(valid from %s to %s, current time %s)", address,
 			invalid.Cert.NotBefore.Format(time.RFC3339), invalid.Cert.NotAfter.Format(time.RFC3339), time.Now().UTC().Format(time.RFC3339))
 	case errors.As(err, &remote) && remote.Op == "remote error":
-		sentence = fmt.Sprintf("the broker at %s refuses this client's part of TLS: %v", address, remote.Err)
+		sentence = fmt.Sprintf("the broker at %s rejected the TLS handshake: %v", address, remote.Err)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		sentence = fmt.Sprintf("the broker at %s has a certificate that does not verify: %v", address, err)
+		sentence = fmt.Sprintf("the broker at %s has a certificate that failed verification: %v", address, err)
 	default:
 		return err
 	}

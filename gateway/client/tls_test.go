@@ -139,13 +139,13 @@ func TestConnectionThatCannotBeSecured(t *testing.T) {
 		options []Option
 		says    []string
 	}{
-		{"unknown authority", broker(&x509.Certificate{DNSNames: []string{"fake"}}), []Option{WithAuthority(other.pem)}, []string{"fake:1", "does not trust", "an authority"}},
+		{"unknown authority", broker(&x509.Certificate{DNSNames: []string{"fake"}}), []Option{WithAuthority(other.pem)}, []string{"fake:1", "untrusted CA", "an authority"}},
 		{"wrong host", broker(&x509.Certificate{DNSNames: []string{"a.example", "b.example"}, IPAddresses: []net.IP{net.IPv4(10, 0, 0, 5)}}), []Option{WithAuthority(trusted.pem)},
-			[]string{"a.example, b.example, 10.0.0.5", "none for fake"}},
+			[]string{"a.example, b.example, 10.0.0.5", "not for fake"}},
 		{"expired", broker(&x509.Certificate{DNSNames: []string{"fake"}, NotBefore: time.Unix(6e8, 0), NotAfter: time.Unix(7e8, 0)}), []Option{WithAuthority(trusted.pem)},
 			[]string{"valid from 1989-01-05", "to 1992-03-07"}},
 		{"certificate demanded", picky, []Option{WithAuthority(trusted.pem)}, []string{"certificate required"}},
-		{"plain listener", nil, []Option{WithTLS(nil)}, []string{"without TLS"}},
+		{"plain listener", nil, []Option{WithTLS(nil)}, []string{"does not use TLS"}},
 	} {
 		story(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
@@ -202,7 +202,7 @@ func TestPlainClientOfAListenerWithTLS(t *testing.T) {
 	} {
 		story(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
-			if _, err := b.client(t, answering(b, answer...)).Ping(t.Context()); !errors.Is(err, ErrTLS) || !strings.Contains(err.Error(), "speaks TLS, and this client does not") {
+			if _, err := b.client(t, answering(b, answer...)).Ping(t.Context()); !errors.Is(err, ErrTLS) || !strings.Contains(err.Error(), "requires TLS, but this client is not") {
 				t.Errorf("%s: %v", name, err)
 			}
 		})

@@ -66,7 +66,8 @@ func (t *topics) learn(ctx context.Context, name string) (*topic, error) {
 		}
 		i := slices.IndexFunc(answer.Topics, func(about protocol.MetadataTopic) bool { return about.Topic == name })
 		if i < 0 {
-			return nil, explain(action, protocol.NewError(protocol.CodeUnknownTopic, "the broker does not mention topic %s", name))
+			return nil, explain(action, protocol.NewError(protocol.CodeUnknownTopic,
+				"topic %s is missing from the broker's metadata response", name))
 		}
 		about := &answer.Topics[i]
 		if about.Err != nil {
@@ -96,7 +97,7 @@ func (t *topics) ask(ctx context.Context, action, name string) (*protocol.Metada
 			return &answer, nil
 		}
 		if behind == nil {
-			behind = protocol.NewError(protocol.CodeNotReady, "the brokers that answer are behind with the catalog")
+			behind = protocol.NewError(protocol.CodeNotReady, "all reachable brokers have stale metadata")
 		}
 		t.client.cluster.turn()
 		pause := backoff(attempt, nil)
@@ -146,7 +147,7 @@ func (t *topics) created(name string, topicID id.TopicID, catalog id.Offset) {
 }
 
 func recreated(name string) *protocol.Error {
-	return protocol.NewError(protocol.CodeTopicRecreated, "topic %s was deleted and created again", name)
+	return protocol.NewError(protocol.CodeTopicRecreated, "topic %s was deleted and recreated", name)
 }
 
 func addresses(nodes []protocol.MetadataNode) map[id.Node]string {

@@ -32,10 +32,11 @@ const saltBytes = 24
 // PasswordCredentials makes credentials of a password, for PutUser: one for each mechanism; none named: for every one there is.
 func PasswordCredentials(password string, iterations int, mechanisms ...string) ([]Credential, error) {
 	if password == "" {
-		return nil, errors.New("an empty password: choose another one")
+		return nil, errors.New("password must not be empty")
 	}
 	if iterations < LeastIterations || iterations > MostIterations {
-		return nil, fmt.Errorf("%d iterations, allowed are %d to %d", iterations, LeastIterations, MostIterations)
+		return nil, fmt.Errorf("invalid iteration count %d: must be between %d and %d", iterations, LeastIterations,
+			MostIterations)
 	}
 	if len(mechanisms) == 0 {
 		mechanisms = []string{ScramSHA256, ScramSHA512}
@@ -52,7 +53,7 @@ func PasswordCredentials(password string, iterations int, mechanisms ...string) 
 		case ScramSHA512:
 			salted, err = pbkdf2.Key(sha512.New, password, salt, iterations, sha512.Size)
 		default:
-			err = fmt.Errorf("mechanism %q, known are %s and %s", m, ScramSHA256, ScramSHA512)
+			err = fmt.Errorf("invalid SASL mechanism %q: must be %s or %s", m, ScramSHA256, ScramSHA512)
 		}
 		if err != nil {
 			return nil, err
@@ -76,7 +77,7 @@ func (c *Client) ListUsers(ctx context.Context) ([]ListedUser, error) {
 // INVALID_CREDENTIAL, TOO_MANY_USERS, UPGRADE_NEEDED.
 func (c *Client) PutUser(ctx context.Context, user string, credentials []Credential) error {
 	request := &protocol.PutUserRequest{User: user, Credentials: credentials}
-	return c.cluster.persist(ctx, "put user "+user, request, new(protocol.PutUserResponse), askAgain)
+	return c.cluster.persist(ctx, "create or update user "+user, request, new(protocol.PutUserResponse), askAgain)
 }
 
 // DeleteUser deletes a user; or, where mechanisms are named, the user's credentials for these. Connections of a user who is deleted have no
@@ -89,7 +90,7 @@ func (c *Client) DeleteUser(ctx context.Context, user string, mechanisms ...stri
 // ListRules lists who may do what. Rules about one resource stand together.
 func (c *Client) ListRules(ctx context.Context) ([]Rule, error) {
 	var answer protocol.ListRulesResponse
-	if err := c.cluster.look(ctx, "list rules", &protocol.ListRulesRequest{}, &answer); err != nil {
+	if err := c.cluster.look(ctx, "list ACLs", &protocol.ListRulesRequest{}, &answer); err != nil {
 		return nil, err
 	}
 	return answer.Rules, nil
@@ -99,7 +100,8 @@ func (c *Client) ListRules(ctx context.Context) ([]Rule, error) {
 // errors: INVALID_RULE, TOO_MANY_RULES, UPGRADE_NEEDED.
 func (c *Client) PutRules(ctx context.Context, rules []Rule) error {
 	for some := range slices.Chunk(rules, protocol.MaxRules) {
-		if err := c.cluster.persist(ctx, "put rules", &protocol.PutRulesRequest{Rules: some}, new(protocol.PutRulesResponse), askAgain); err != nil {
+		req := &protocol.PutRulesRequest{Rules: some}
+		if err := c.cluster.persist(ctx, "create ACLs", req, new(protocol.PutRulesResponse), askAgain); err != nil {
 			return err
 		}
 	}
@@ -110,7 +112,8 @@ func (c *Client) PutRules(ctx context.Context, rules []Rule) error {
 // answer is lost. Codes of its errors: INVALID_RULE, UPGRADE_NEEDED.
 func (c *Client) DeleteRules(ctx context.Context, rules []Rule) error {
 	for some := range slices.Chunk(rules, protocol.MaxRules) {
-		if err := c.cluster.persist(ctx, "delete rules", &protocol.DeleteRulesRequest{Rules: some}, new(protocol.DeleteRulesResponse), askAgain); err != nil {
+		req := &protocol.DeleteRulesRequest{Rules: some}
+		if err := c.cluster.persist(ctx, "delete ACLs", req, new(protocol.DeleteRulesResponse), askAgain); err != nil {
 			return err
 		}
 	}

@@ -87,11 +87,11 @@ func Start(t testing.TB, with ...Option) *Broker {
 	t.Helper()
 	b := newBroker(t.TempDir(), with)
 	if err := b.start(); err != nil {
-		t.Fatalf("start a broker: %v", err)
+		t.Fatalf("cannot start the broker: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := b.stop(); err != nil {
-			t.Errorf("stop the broker: %v", err)
+			t.Errorf("cannot stop the broker: %v", err)
 		}
 	})
 	if err := b.furnish(); err != nil {
@@ -108,7 +108,7 @@ func Open(with ...Option) (*Broker, error) {
 	}
 	b := newBroker(data, with)
 	if err := b.start(); err != nil {
-		return nil, errors.Join(fmt.Errorf("start a broker: %w", err), os.RemoveAll(data))
+		return nil, errors.Join(fmt.Errorf("cannot start the broker: %w", err), os.RemoveAll(data))
 	}
 	if err := b.furnish(); err != nil {
 		return nil, errors.Join(err, b.Close())
@@ -138,7 +138,7 @@ func (b *Broker) Client(t testing.TB, with ...client.Option) *client.Client {
 	t.Helper()
 	c, err := client.New(append(b.reach(), with...)...)
 	if err != nil {
-		t.Fatalf("make a client: %v", err)
+		t.Fatalf("cannot create a client: %v", err)
 	}
 	t.Cleanup(c.Close)
 	return c
@@ -149,10 +149,10 @@ func (b *Broker) Client(t testing.TB, with ...client.Option) *client.Client {
 func (b *Broker) Restart(t testing.TB) {
 	t.Helper()
 	if err := b.stop(); err != nil {
-		t.Fatalf("stop the broker: %v", err)
+		t.Fatalf("cannot stop the broker: %v", err)
 	}
 	if err := b.start(); err != nil {
-		t.Fatalf("start the broker again: %v", err)
+		t.Fatalf("cannot restart the broker: %v", err)
 	}
 }
 

@@ -47,11 +47,11 @@ func StartCluster(t testing.TB, n int, with ...Option) *Cluster {
 		}
 		c.brokers = append(c.brokers, b)
 		if err := b.start(); err != nil {
-			t.Fatalf("start broker %d: %v", i, err)
+			t.Fatalf("cannot start broker %d: %v", i, err)
 		}
 		t.Cleanup(func() {
 			if err := b.stop(); err != nil {
-				t.Errorf("stop broker %d: %v", i, err)
+				t.Errorf("cannot stop broker %d: %v", i, err)
 			}
 		})
 	}
@@ -77,7 +77,7 @@ func (c *Cluster) await(n int) error {
 		select {
 		case <-look.C:
 		case <-patience.C:
-			return fmt.Errorf("the cluster has not taken in all of its %d brokers", n)
+			return fmt.Errorf("timed out waiting for all %d brokers to join the cluster", n)
 		}
 	}
 }
@@ -105,7 +105,7 @@ func (c *Cluster) Kill(t testing.TB, i int) {
 	t.Helper()
 	c.leave(c.brokers[i].identity)
 	if err := c.brokers[i].cut(); err != nil {
-		t.Fatalf("kill broker %d: %v", i, err)
+		t.Fatalf("cannot kill broker %d: %v", i, err)
 	}
 }
 
@@ -113,7 +113,7 @@ func (c *Cluster) Kill(t testing.TB, i int) {
 func (c *Cluster) Start(t testing.TB, i int) {
 	t.Helper()
 	if err := c.brokers[i].start(); err != nil {
-		t.Fatalf("start broker %d again: %v", i, err)
+		t.Fatalf("cannot restart broker %d: %v", i, err)
 	}
 }
 
