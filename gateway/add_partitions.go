@@ -39,7 +39,8 @@ func (s *Session) addPartitions(c call, r *protocol.AddPartitionsRequest, seen e
 // mayAdd holds a request for more partitions to this broker's limits; the catalog holds it to the most that any may be set to.
 func (s *Session) mayAdd(state *catalog.State, topic *catalog.Topic, wanted int32) error {
 	if int(wanted) > s.limits.TopicPartitions {
-		return fmt.Errorf("%d partitions, allowed are 1 to %d: %w", wanted, s.limits.TopicPartitions, catalog.ErrInvalidPartitions)
+		return fmt.Errorf("invalid partition count %d: must be between 1 and %d: %w", wanted,
+			s.limits.TopicPartitions, catalog.ErrInvalidPartitions)
 	}
 	more, err := topic.Missing(wanted)
 	if err != nil || more == 0 {

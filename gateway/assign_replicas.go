@@ -48,7 +48,7 @@ func (s *Session) seen(state *catalog.State, nodes []id.Node) error {
 	view := s.broker.Cluster().Nodes
 	for _, n := range nodes {
 		if state.Nodes[n] == nil && !slices.ContainsFunc(view, func(v partitions.NodeView) bool { return v.Node == n }) {
-			return fmt.Errorf("broker %v was never seen in this cluster: %w", n, catalog.ErrUnknownNode)
+			return fmt.Errorf("broker %v has never been a member of this cluster: %w", n, catalog.ErrUnknownNode)
 		}
 	}
 	return nil

@@ -17,12 +17,12 @@ func beforeLogin(api protocol.API) bool {
 func (s *Session) missingLogin(request protocol.API) string {
 	s.identity.TellMissingLogin(s.broker.Now().Elapsed, request.String())
 	if user := s.identity.User(); user != "" {
-		return fmt.Sprintf("user %s has been deleted since it logged in; log in again", quote(user))
+		return fmt.Sprintf("user %s was deleted after this connection logged in; log in again", quote(user))
 	}
 	if err := s.identity.Unnamed(); err != nil {
-		return fmt.Sprintf("this listener asks for a login; %v (gateway.client_certificate_name)", err)
+		return fmt.Sprintf("this listener requires a login: %v (see gateway.client_certificate_name)", err)
 	}
-	return "this listener asks for a login; send Authenticate first, with a user and a password"
+	return "this listener requires a login; send Authenticate with a user name and password first"
 }
 
 var authenticateAPI = api{number: protocol.APIAuthenticate, needs: access.Needs{Anyone: true}, run: by((*Session).authenticate)}

@@ -80,7 +80,7 @@ func TestUnheardOf(t *testing.T) {
 			b = unheardOf(t)
 			b.behind = fmt.Errorf("%w: the catalog does not answer", partitions.ErrNotReady)
 			e := saysOf(newTalk(t, b, Limits{}).ask(m))
-			if codeOf(e) != protocol.CodeNotReady || !strings.HasSuffix(e.Message, "as far as this broker knows: the catalog does not answer") {
+			if codeOf(e) != protocol.CodeNotReady || !strings.HasSuffix(e.Message, "may be stale): the catalog does not answer") {
 				t.Errorf("where it cannot be known: %v", e)
 			}
 		})

@@ -87,7 +87,7 @@ func (c *connection) peer() access.Peer {
 func (c *connection) run() {
 	defer c.server.forget(c)
 	if err := c.read(); err != nil {
-		c.server.log.Debug("a client's connection ends", "client", c.conn.RemoteAddr().String(), "error", err)
+		c.server.log.Debug("client connection closed", "client", c.conn.RemoteAddr().String(), "error", err)
 	}
 	c.session.Close()
 	c.awaitAnswers()
@@ -174,7 +174,7 @@ type deadline struct {
 }
 
 // errLeaving ends the reading of a connection that is being drained or cut.
-var errLeaving = errors.New("gateway: no more requests are read")
+var errLeaving = errors.New("gateway: connection is closing")
 
 // await waits for the first byte of a frame. If the socket already has an earlier deadline, it keeps that and sets the new one only when the earlier
 // has passed: setting a deadline costs as much as decoding a small request.
@@ -324,7 +324,7 @@ func (c *connection) drain() {
 
 // hangUp implements exchange.Terms.HangUp. The reader closes the session.
 func (c *connection) hangUp(reason error) {
-	c.server.log.Debug("closing a client's connection", "client", c.conn.RemoteAddr().String(), "error", reason)
+	c.server.log.Debug("closing client connection", "client", c.conn.RemoteAddr().String(), "error", reason)
 	c.change(func() { c.draining = true })
 	_ = c.conn.SetReadDeadline(time.Now()) // wakes the reader
 }

@@ -32,7 +32,8 @@ func (s *Session) createTopic(c call, r *protocol.CreateTopicRequest, seen excha
 	if state := s.broker.Catalog(); state.Topic(command.Name) == nil {
 		err := state.Room(r.Partitions, s.limits.Topics, s.limits.Partitions)
 		if int(r.Partitions) > s.limits.TopicPartitions {
-			err = fmt.Errorf("%d partitions, allowed are 1 to %d: %w", r.Partitions, s.limits.TopicPartitions, catalog.ErrInvalidPartitions)
+			err = fmt.Errorf("invalid partition count %d: must be between 1 and %d: %w", r.Partitions,
+				s.limits.TopicPartitions, catalog.ErrInvalidPartitions)
 		}
 		if err != nil {
 			c.refuse(s.refusal(subject(r.Topic), err))

@@ -94,8 +94,8 @@ func (f fetchAnswer) spellBatch(d *batch.Decompressor, b []byte, p *spelling, w 
 			size += len(h.Key) + len(h.Value) + 11
 		}
 		if size > f.session.limits.FrameBytes-exchange.Headroom {
-			tooLarge = fmt.Errorf("the record at offset %d takes %d bytes, more than a frame in the form of records holds; fetch it in the form of batches: %w",
-				r.Offset, size, batch.ErrTooLarge)
+			tooLarge = fmt.Errorf("the record at offset %d is %d bytes, too large for a response of decoded records; "+
+				"fetch raw batches instead: %w", r.Offset, size, batch.ErrTooLarge)
 			return false
 		}
 		more := recordElements + 3*len(r.Headers)

@@ -16,11 +16,12 @@ func foreign(err error) (name, next string) {
 	}
 	first := binary.BigEndian.AppendUint32(nil, length.Announced)
 	if first[0] == 22 && first[1] == 3 {
-		return "TLS", "this listener takes connections without TLS: turn it off in the client (Kafka's clients: security.protocol=PLAINTEXT)"
+		return "TLS", "this listener does not use TLS; disable TLS in the client " +
+			"(Kafka clients: security.protocol=PLAINTEXT)"
 	}
 	switch string(first) {
 	case "GET ", "HEAD", "POST", "PUT ", "OPTI", "CONN", "PRI ":
-		return "HTTP", "this listener serves no HTTP: use the address of --http, or give the address to a client of this protocol"
+		return "HTTP", "this listener does not serve HTTP; send HTTP requests to the --http address"
 	}
 	return "", ""
 }
@@ -32,7 +33,7 @@ func (c *connection) warnOfForeign(err error) {
 		return
 	}
 	c.server.warnOf(name, func(clients int) {
-		c.server.log.Warn("clients speak another protocol than this listener", "client", c.conn.RemoteAddr().String(), "protocol", name,
-			"listener", c.conn.LocalAddr().String(), "clients", clients, "next", next)
+		c.server.log.Warn("client used the wrong protocol for this listener", "client", c.conn.RemoteAddr().String(),
+			"protocol", name, "listener", c.conn.LocalAddr().String(), "clients", clients, "next", next)
 	})
 }

@@ -28,7 +28,7 @@ func (s *Session) listGroups(c call, _ *protocol.ListGroupsRequest, seen exchang
 	var refused error
 	all := exchange.NewGather(int(groups.Partitions), func() {
 		if refused != nil {
-			c.refuse(s.readRefusal("the list of groups", refused))
+			c.refuse(s.readRefusal("cannot list groups", refused))
 			return
 		}
 		slices.SortFunc(answer.Groups, func(a, b protocol.ListedGroup) int { return strings.Compare(a.Group, b.Group) })

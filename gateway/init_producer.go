@@ -18,7 +18,7 @@ var initProducerAPI = api{
 func (s *Session) initProducer(c call, _ *protocol.InitProducerRequest, _ exchange.CatalogView) {
 	s.broker.InitProducer(func(p id.Producer, epoch int16, err error) {
 		if err != nil {
-			c.refuse(s.refusal("a new producer id", err))
+			c.refuse(s.refusal("cannot allocate a producer ID", err))
 			return
 		}
 		c.reply(&protocol.InitProducerResponse{Producer: p, Epoch: epoch})

@@ -38,23 +38,28 @@ func listenerNotices(state *catalog.State, name string) (all []string) {
 	}
 	clients, bind, advertise := "Kafka clients", "`--kafka`", "`--kafka-advertise`"
 	if name != "" {
-		clients, bind, advertise = "Kafka clients of listener "+name, "`--kafka-listeners`", "`--kafka-advertise-listeners`"
+		clients, bind, advertise = "Kafka clients on listener "+name, "`--kafka-listeners`",
+			"`--kafka-advertise-listeners`"
 	}
 	const single = " see this cluster as a single broker, so some of them do not fail over: "
 	if slices.ContainsFunc(wanted, func(e catalog.KafkaEndpoint) bool { return !e.PerBroker }) {
-		return []string{clients + single + "it has kept single-address mode from before its upgrade. To list every broker, " +
-			"restart each with `--kafka-addressing per-broker`, or with its own `--kafka-advertise`; " +
-			"`--kafka-addressing single` keeps the mode without this notice"}
+		return []string{clients + single + "the cluster kept single-address mode when it was upgraded. " +
+			"To advertise every broker, restart each with `--kafka-addressing per-broker` " +
+			"or its own `--kafka-advertise`. " +
+			"To keep this mode and hide this notice, use `--kafka-addressing single`"}
 	}
 	main, listed := bestConnected(wanted)
 	if listed == 0 && len(wanted) > 1 {
-		return []string{clients + single + "the brokers listen on loopback on different machines, or advertise one address. " +
-			"To list every broker, give each an address that clients reach, with " + bind + " or " + advertise +
-			"; `--kafka-addressing single` keeps the mode without this notice"}
+		return []string{clients + single + "the brokers listen on loopback on different machines, " +
+			"or all advertise the same address. " +
+			"To advertise every broker, give each an address that clients can reach, with " +
+			bind + " or " + advertise +
+			". To keep single-address mode and hide this notice, use `--kafka-addressing single`"}
 	}
 	for _, e := range endpoints {
 		if reason := unlistedReason(state, main, e, wanted); reason != "" && len(all) < maxUnlistedNotices {
-			all = append(all, fmt.Sprintf("%s are not sent to broker %v, and other brokers forward to it: %s; check its %s and %s",
+			all = append(all, fmt.Sprintf("%s cannot connect directly to broker %v, "+
+				"so other brokers forward their requests: %s; check its %s and %s",
 				clients, e.Node, reason, bind, advertise))
 		}
 	}
@@ -93,5 +98,5 @@ func unlistedReason(state *catalog.State, main, e catalog.KafkaEndpoint, all []c
 	case !e.PerBroker:
 		return "it runs with `--kafka-addressing single`"
 	}
-	return fmt.Sprintf("its address is %v, and that of broker %v is %v", e.Listener, main.Node, main.Listener)
+	return fmt.Sprintf("it advertises %v, while broker %v advertises %v", e.Listener, main.Node, main.Listener)
 }

@@ -18,5 +18,6 @@ func (o own) TurnedAway(limit *exchange.LimitError) protocol.Frame {
 
 // NeedsTLS is TLS_REQUIRED.
 func (own) NeedsTLS() protocol.Frame {
-	return protocol.EncodeError(0, protocol.NewError(protocol.CodeTLSRequired, "this port speaks TLS: connect with TLS"))
+	return protocol.EncodeError(0, protocol.NewError(protocol.CodeTLSRequired,
+		"this listener requires TLS; enable TLS in the client"))
 }

@@ -187,8 +187,8 @@ func (l *LoginRates) Begin(ctx context.Context, address string) (end func(failed
 }
 
 var (
-	errLoginRate = errors.New("gateway: too many logins from the client's address fail")
-	errGaveUp    = errors.New("gateway: the client gave up before its login")
+	errLoginRate = errors.New("gateway: too many failed logins from the client's address")
+	errGaveUp    = errors.New("gateway: client disconnected before logging in")
 )
 
 // queueForLogin waits until the client's login may begin. That is at once unless logins of its address fail. from has the client's first byte.
@@ -236,8 +236,9 @@ func (c *connection) hasLeft(from *bufio.Reader) bool {
 
 func (c *connection) warnOfLoginRate() {
 	c.server.warnOf("login rate", func(clients int) {
-		c.server.log.Warn("clients were closed before their login: too many others of their address fail", "client", c.conn.RemoteAddr().String(),
-			"listener", c.conn.LocalAddr().String(), "clients", clients, "next", "find the clients with a wrong password: the lines `a login failed` have user and address")
+		c.server.log.Warn("connections rejected: too many failed logins from the same address",
+			"client", c.conn.RemoteAddr().String(), "listener", c.conn.LocalAddr().String(), "clients", clients,
+			"next", "search the log for `login failed` to find the users and addresses with a wrong password")
 	})
 }
 

@@ -27,7 +27,8 @@ func (s *Session) metadata(c call, r *protocol.MetadataRequest, seen exchange.Ca
 	view := s.broker.Cluster()
 	if n := listed(seen.State, r.Topics); n > catalog.MaxPartitionsInAll {
 		c.refuse(protocol.NewError(protocol.CodeInvalidRequest,
-			"Metadata: the topics named have %d partitions together, at most %d are told at a time; name each once", n, catalog.MaxPartitionsInAll))
+			"Metadata: the requested topics have %d partitions in total, which exceeds the limit of %d per request; "+
+				"list each topic only once", n, catalog.MaxPartitionsInAll))
 		return
 	}
 	// Made when it is written: the answers that a client does not read cost nothing.

@@ -19,7 +19,7 @@ var planMovesAPI = api{
 func (s *Session) planMoves(c call, _ *protocol.PlanMovesRequest, _ exchange.CatalogView) {
 	s.broker.Plan(func(p partitions.MovePlan, err error) {
 		if err != nil {
-			c.refuse(s.refusal("the plan of moves", err))
+			c.refuse(s.refusal("cannot get the reassignment plan", err))
 			return
 		}
 		state := s.broker.Catalog()

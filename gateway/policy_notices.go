@@ -22,12 +22,13 @@ func policyNotices(state *catalog.State) (all []string) {
 			more++
 		default:
 			policy := t.KafkaSettings()[catalog.CleanupPolicy]
-			all = append(all, fmt.Sprintf("topic %s reports cleanup.policy=%s because of its retention.bytes, and will never be compacted: "+
+			all = append(all, fmt.Sprintf("topic %s reports cleanup.policy=%s because it sets retention.bytes, "+
+				"and will never be compacted; "+
 				"confirm the policy with `troupe topic alter %[1]s --set cleanup.policy=%[2]s`, or set it to delete", t.Name, policy))
 		}
 	}
 	if more > 0 {
-		all = append(all, fmt.Sprintf("the cleanup.policy of %d more topics is unconfirmed", more))
+		all = append(all, fmt.Sprintf("%d more topics have an unconfirmed cleanup.policy", more))
 	}
 	return all
 }

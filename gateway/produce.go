@@ -110,7 +110,8 @@ func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *cata
 	}
 	if header.Idempotent() && acks != protocol.AcksQuorum {
 		return nil, protocol.NewError(protocol.CodeInvalidRequest,
-			"topic %q partition %d: a batch with a producer id needs acks -1 (quorum), the request says %d", topic.Name, wanted.Partition, acks)
+			"topic %q partition %d: invalid acks %d: a batch with a producer ID requires acks -1 (quorum)",
+			topic.Name, wanted.Partition, acks)
 	}
 	return wanted.Batch, nil
 }
@@ -119,14 +120,16 @@ func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *cata
 func build(records *protocol.Records, admission *exchange.Admission) (built []byte, newest id.Timestamp, err error) {
 	now, limits := admission.Now, admission.Limits
 	if records.Len() > limits.Records {
-		return nil, 0, fmt.Errorf("%d records, at most %d are allowed in one batch: %w", records.Len(), limits.Records, batch.ErrTooLarge)
+		return nil, 0, fmt.Errorf("batch has %d records, which exceeds the limit of %d: %w", records.Len(),
+			limits.Records, batch.ErrTooLarge)
 	}
 	total := 0
 	builder := batch.NewBuilder(batch.None)
 	var headers []batch.RecordHeader
 	for rec := range records.All() {
 		if total += len(rec.Headers); len(rec.Headers) > limits.RecordHeaders || total > limits.Headers {
-			return nil, 0, fmt.Errorf("record %d of %d has %d headers, all so far %d; allowed are %d and %d: %w", builder.Count(), records.Len(),
+			return nil, 0, fmt.Errorf("too many headers: record %d of %d has %d and the batch has %d so far; "+
+				"the limits are %d per record and %d per batch: %w", builder.Count(), records.Len(),
 				len(rec.Headers), total, limits.RecordHeaders, limits.Headers, batch.ErrTooLarge)
 		}
 		headers = headers[:0]
@@ -139,8 +142,8 @@ func build(records *protocol.Records, admission *exchange.Admission) (built []by
 		newest = max(newest, rec.Timestamp)
 		builder.Append(rec.Timestamp, rec.Key, rec.Value, headers)
 		if builder.Size() > limits.Bytes {
-			return nil, 0, admission.TooLarge(fmt.Sprintf("the first %d of %d records make a batch of %d bytes",
-				builder.Count(), records.Len(), builder.Size()))
+			return nil, 0, admission.TooLarge(fmt.Sprintf("batch is %d bytes after the first %d of %d records",
+				builder.Size(), builder.Count(), records.Len()))
 		}
 	}
 	built, err = builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)

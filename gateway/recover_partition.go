@@ -18,7 +18,8 @@ var recoverPartitionAPI = api{
 // recoverPartition has a partition that lost its majority go on with what one replica has.
 func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, known exchange.CatalogView) {
 	if !r.AcceptLoss {
-		c.refuse(protocol.NewError(protocol.CodeInvalidRequest, "%s: what only the lost replicas had is lost for ever; accept_loss must say so",
+		c.refuse(protocol.NewError(protocol.CodeInvalidRequest,
+			"%s: recovery permanently discards records that only the lost replicas had; set accept_loss to confirm",
 			subjectPartition(r.Topic, r.Partition)))
 		return
 	}

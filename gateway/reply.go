@@ -36,7 +36,8 @@ func (a *answer) encode() (protocol.Frame, []protocol.Code) {
 			return frame, a.row.errors(message)
 		}
 		refusal = protocol.NewError(protocol.CodeInvalidRequest,
-			"%v: the response would take %d bytes, frames end at %d; ask for less at a time", message.API(), n, most)
+			"%v: the response would be %d bytes, which exceeds the frame limit of %d; request less data at a time",
+			message.API(), n, most)
 	}
 	return protocol.EncodeError(a.correlation, refusal), []protocol.Code{refusal.Code}
 }

@@ -64,7 +64,7 @@ func (s *Session) listRules(c call, _ *protocol.ListRulesRequest, _ exchange.Cat
 func (s *Session) listSecurity(c call, tell func(*catalog.Security) protocol.Message) {
 	s.broker.Refresh(func(err error) {
 		if err != nil {
-			c.refuse(s.refusal("users and rules", err))
+			c.refuse(s.refusal("users and ACLs", err))
 			return
 		}
 		now := s.broker.Catalog().Security
@@ -80,7 +80,7 @@ func (s *Session) putUser(c call, r *protocol.PutUserRequest, _ exchange.Catalog
 	for _, one := range r.Credentials {
 		made, err := access.NewCredential(catalog.MechanismNamed(one.Mechanism), one.Salt, one.SaltedPassword, one.Iterations)
 		if err != nil {
-			c.refuse(s.refusal(fmt.Sprintf("user %q: %q", r.User, one.Mechanism), err))
+			c.refuse(s.refusal(fmt.Sprintf("user %q, mechanism %q", r.User, one.Mechanism), err))
 			return
 		}
 		command.Credentials = append(command.Credentials, made)
@@ -139,7 +139,7 @@ func (s *Session) changeSecurity(c call, command catalog.SecurityCommand, answer
 		case errors.Is(err, catalog.ErrLevel): // it would be said again and again until the brokers are upgraded
 			c.refuse(protocol.NewError(protocol.CodeUpgradeNeeded, "%s", strings.TrimSuffix(err.Error(), ": "+catalog.ErrLevel.Error())))
 		case err != nil:
-			c.refuse(s.refusal("users and rules", err))
+			c.refuse(s.refusal("users and ACLs", err))
 		default:
 			c.reply(answer)
 		}

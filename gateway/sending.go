@@ -188,7 +188,7 @@ func (c *connection) put(buffers net.Buffers) {
 
 // breaks ends a connection whose socket takes no more.
 func (c *connection) breaks(err error) {
-	c.server.log.Debug("a client does not take its answers", "client", c.conn.RemoteAddr().String(), "error", err)
+	c.server.log.Debug("cannot write response to client", "client", c.conn.RemoteAddr().String(), "error", err)
 	c.change(func() { c.broken = true })
 	_ = c.conn.SetReadDeadline(time.Now()) // wakes the reader, which must end, too
 }

@@ -104,8 +104,8 @@ func (s *Server) ServeAt(l Listener) error {
 		case errors.Is(err, net.ErrClosed):
 			return err
 		default:
-			s.log.Warn("a client's connection was not accepted; waiting before the next", "error", err, "wait", acceptPause.String(),
-				"next", "if files run out, raise the limit of open files (ulimit -n)")
+			s.log.Warn("cannot accept client connection; retrying", "error", err, "wait", acceptPause.String(),
+				"next", "if the error is `too many open files`, raise the open file limit (ulimit -n)")
 			time.Sleep(acceptPause)
 		}
 	}
@@ -144,14 +144,16 @@ const mostTurned = 256
 func (s *Server) turnAway(c *connection, limit string, most int) {
 	c.port.meter.TurnedAway()
 	s.crowded.count(func(clients int) {
-		s.log.Warn("clients were turned away: too many connections", "client", c.conn.RemoteAddr().String(), "limit", limit, "most", most,
-			"clients", clients, "next", "raise the setting gateway."+limit+", or close connections that are idle")
+		s.log.Warn("connections rejected: connection limit reached", "client", c.conn.RemoteAddr().String(),
+			"limit", limit, "most", most, "clients", clients,
+			"next", "raise the setting gateway."+limit+" or close idle connections")
 	})
 	if s.turned >= min(mostTurned, s.limits.Connections) || !s.logins.allow(c.address) {
 		c.conn.Close()
 		return
 	}
-	last := c.port.language.TurnedAway(&exchange.LimitError{Limit: limit, Sentence: fmt.Sprintf("there are %d connections, as many as there may be", most)})
+	last := c.port.language.TurnedAway(&exchange.LimitError{Limit: limit,
+		Sentence: fmt.Sprintf("the limit of %d connections is reached", most)})
 	s.turned++
 	s.ended.Add(1)
 	go func() {

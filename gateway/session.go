@@ -88,7 +88,7 @@ func (s *Session) throttled(limit *exchange.LimitError) *protocol.Error {
 }
 
 func throttled(waitMillis int, limit *exchange.LimitError) *protocol.Error {
-	e := protocol.NewError(protocol.CodeThrottled, "%v; come back in %d ms", limit, waitMillis)
+	e := protocol.NewError(protocol.CodeThrottled, "%v; retry in %d ms", limit, waitMillis)
 	e.Details.Limit, e.Details.WaitMillis = limit.Limit, int64(waitMillis)
 	return e
 }
@@ -114,7 +114,8 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 	c := call{session: s, reserved: len(payload), hold: held, arrived: arrived}
 	if limit := s.FrameLimit(); len(payload) > limit {
 		c.hold.Release()
-		return c.reserved, s.TooLarge(fmt.Errorf("%w: %d bytes, at most %d", protocol.ErrFrameTooLarge, len(payload), limit), arrived)
+		return c.reserved, s.TooLarge(fmt.Errorf("%w: %d bytes exceeds the limit of %d", protocol.ErrFrameTooLarge,
+			len(payload), limit), arrived)
 	}
 	header, body, err := protocol.ParseRequest(payload)
 	c.correlation, c.api = header.Correlation, header.API
@@ -123,7 +124,8 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 		return c.reserved, err
 	}
 	if !s.greeted && header.API != protocol.APIHello {
-		c.refuse(protocol.NewError(protocol.CodeHelloRequired, "%v came before Hello; send Hello first", header.API))
+		c.refuse(protocol.NewError(protocol.CodeHelloRequired, "received %v before Hello; send Hello first",
+			header.API))
 		return c.reserved, errHelloRequired
 	}
 	state := s.broker.Catalog()
@@ -133,11 +135,13 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 	}
 	request := header.API.NewRequest()
 	if c.row = s.row(header.API); request == nil || c.row == nil {
-		c.refuse(protocol.NewError(protocol.CodeUnknownAPI, "%v is not known here; Hello lists what is", header.API))
+		c.refuse(protocol.NewError(protocol.CodeUnknownAPI,
+			"%v is not supported by this broker; the Hello response lists the supported APIs", header.API))
 		return c.reserved, nil
 	}
 	if newest := header.API.MaxVersion(); header.Version < 1 || header.Version > newest {
-		c.refuse(protocol.NewError(protocol.CodeUnsupportedVersion, "%v version %d; this broker speaks 1 to %d",
+		c.refuse(protocol.NewError(protocol.CodeUnsupportedVersion,
+			"%v version %d is not supported: this broker supports versions 1 to %d",
 			header.API, header.Version, newest))
 		return c.reserved, nil
 	}
@@ -175,7 +179,7 @@ func (s *Session) TooLarge(err error, arrived time.Time) error {
 
 // TimedOut tells the client which time limit it has exceeded. Its connection is closed next.
 func (s *Session) TimedOut(limit string, after time.Duration, arrived time.Time) {
-	e := protocol.NewError(protocol.CodeTimedOut, "%v are over (%s)", after, limit)
+	e := protocol.NewError(protocol.CodeTimedOut, "connection timed out after %v (%s)", after, limit)
 	e.Details.Limit = limit
 	call{session: s, arrived: arrived}.refuse(e)
 }

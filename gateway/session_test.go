@@ -62,7 +62,7 @@ func TestRefusals(t *testing.T) {
 		ends    bool
 	}{
 		{"unknown API", "\x94\xcd\x03\xe7\x01\x00\x80", protocol.CodeUnknownAPI, "999", false},
-		{"version 0", "\x94\x02\x00\x00\x80", protocol.CodeUnsupportedVersion, "speaks 1 to 1", false},
+		{"version 0", "\x94\x02\x00\x00\x80", protocol.CodeUnsupportedVersion, "supports versions 1 to 1", false},
 		{"version too new", "\x94\x02\x02\x00\x80", protocol.CodeUnsupportedVersion, "Ping version 2", false},
 		{"wrong type", "\x94\x0c\x01\x00\x81\xa5topic\x05", protocol.CodeInvalidRequest, "key topic: want str, got int", false},
 		{"missing key", "\x94\x0c\x01\x00\x81\xa8topic_id\x05", protocol.CodeInvalidRequest, "key topic: is missing", false},

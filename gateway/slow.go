@@ -63,7 +63,7 @@ func (c *connection) describeSlow(r *Reply, now time.Time) {
 	if r.Trace != nil {
 		line = append(line, "trace", r.Trace.TraceID())
 	}
-	c.server.log.Warn("a request took long", line...)
+	c.server.log.Warn("slow request", line...)
 }
 
 // taken returns when a partition took the request; zero: unknown. It compares two clocks, and a busy machine may pause between reading them. So a

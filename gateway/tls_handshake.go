@@ -19,7 +19,7 @@ import (
 const firstOfTLS = 22
 
 // errPlain ends a connection that is not encrypted where all must be.
-var errPlain = errors.New("gateway: the client does not speak TLS")
+var errPlain = errors.New("gateway: client connected without TLS")
 
 // turns bounds how many handshakes compute at the same time, so that half of the processors, and one at least, are left for clients that are served.
 // A handshake that waits for its client gives up its turn.
@@ -83,18 +83,19 @@ func (c *connection) warnOfPlain() {
 		return
 	}
 	c.server.warnOf("plain", func(clients int) {
-		c.server.log.Warn("clients on other machines are not encrypted: who is between can read and change what they send", "client", c.conn.RemoteAddr().String(),
-			"listener", c.conn.LocalAddr().String(), "clients", clients,
-			"next", "turn TLS on in them, which this listener takes as well; when all have it, start the broker without --insecure")
+		c.server.log.Warn("remote client connected without TLS: its traffic can be read and modified in transit",
+			"client", c.conn.RemoteAddr().String(), "listener", c.conn.LocalAddr().String(), "clients", clients,
+			"next", "enable TLS in all clients (this listener already accepts it), "+
+				"then restart the broker without --insecure")
 	})
 }
 
 // refusePlain tells a client that this listener demands TLS, if its language can express that.
 func (c *connection) refusePlain() {
 	c.server.warnOf("no TLS", func(clients int) {
-		c.server.log.Warn("clients do not speak TLS, and this listener asks for it", "client", c.conn.RemoteAddr().String(),
-			"listener", c.conn.LocalAddr().String(), "clients", clients,
-			"next", "turn TLS on in the client (Kafka's clients: security.protocol=SASL_SSL)")
+		c.server.log.Warn("plaintext connection rejected: this listener requires TLS",
+			"client", c.conn.RemoteAddr().String(), "listener", c.conn.LocalAddr().String(), "clients", clients,
+			"next", "enable TLS in the client (Kafka clients: security.protocol=SASL_SSL)")
 	})
 	if last := c.port.language.NeedsTLS(); last != nil {
 		c.request(0)
@@ -105,17 +106,18 @@ func (c *connection) refusePlain() {
 // warnOfHandshake logs why a handshake failed. It ignores clients that have closed the connection, which may only have tested the port.
 func (s *Server) warnOfHandshake(client net.Conn, err error) {
 	var failed *net.OpError
-	next := "the client's log may tell more"
+	next := "check the client's log for details"
 	switch {
 	case ignoreEnd(err) == nil, errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &failed) && (failed.Op == "read" || failed.Op == "write"):
 		return
 	case strings.Contains(err.Error(), "remote error: tls: "): // an alert with the client's reason
-		next = "give the client the authority that has signed this broker's certificate (`troupe cert authority` prints its own), and an address that the certificate names"
+		next = "make the client trust the CA that signed this broker's certificate (`troupe cert authority` " +
+			"prints the cluster's CA certificate) and connect to a host name listed in the certificate"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		next = "give the client a certificate of the authority that this broker takes"
+		next = "give the client a certificate signed by a CA that this broker trusts"
 	}
 	s.warnOf("TLS handshake", func(clients int) {
-		s.log.Warn("TLS handshakes with clients fail", "client", client.RemoteAddr().String(), "listener", client.LocalAddr().String(),
-			"clients", clients, "error", err, "next", next)
+		s.log.Warn("client TLS handshake failed", "client", client.RemoteAddr().String(),
+			"listener", client.LocalAddr().String(), "clients", clients, "error", err, "next", next)
 	})
 }

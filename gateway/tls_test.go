@@ -296,7 +296,7 @@ func TestPlainClientsFromElsewhereAreToldOf(t *testing.T) {
 			(&line{t: t, conn: client}).hello()
 		}
 		synctest.Wait()
-		if got := s.log.String(); strings.Count(got, "not encrypted") != 1 || !strings.Contains(got, "client=10.0.0.9:4711") {
+		if got := s.log.String(); strings.Count(got, "remote client connected without TLS") != 1 || !strings.Contains(got, "client=10.0.0.9:4711") {
 			t.Errorf("of two clients on another machine: %s", got)
 		}
 	})

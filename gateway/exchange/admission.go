@@ -28,7 +28,7 @@ func (s *Shared) Admission(limits *Limits, topic partitions.Settings, now id.Tim
 // fixNewest it corrects the largest timestamp in the header, as Kafka does, instead of refusing it.
 func (a *Admission) Check(b []byte, fixNewest bool) (batch.Header, error) {
 	if len(b) > a.Limits.Bytes {
-		return batch.Header{}, a.TooLarge(fmt.Sprintf("batch of %d bytes", len(b)))
+		return batch.Header{}, a.TooLarge(fmt.Sprintf("batch is %d bytes", len(b)))
 	}
 	header, err := a.shared.Inflate.Admit(b, a.Limits)
 	if err != nil {
@@ -61,9 +61,10 @@ func (a *Admission) TooLarge(what string) error {
 	limit := "the broker's gateway.batch_bytes"
 	switch a.Limits.Bytes {
 	case batch.MaxBytes:
-		limit = "the largest batch that Troupe stores"
+		limit = "Troupe's maximum batch size"
 	case a.topic.MaxBatchBytes:
 		limit = "the topic's max.message.bytes"
 	}
-	return fmt.Errorf("%s, at most %d are allowed (%s): %w", what, a.Limits.Bytes, limit, batch.ErrTooLarge)
+	return fmt.Errorf("%s, which exceeds the limit of %d bytes (%s): %w", what, a.Limits.Bytes, limit,
+		batch.ErrTooLarge)
 }

@@ -34,11 +34,11 @@ func (a *audited) change(what string, done func(error), attributes ...any) func(
 }
 
 func (a *audited) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, error)) {
-	a.Broker.CreateTopic(c, a.topicChange("a topic was created", done))
+	a.Broker.CreateTopic(c, a.topicChange("topic created", done))
 }
 
 func (a *audited) AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic, error)) {
-	a.Broker.AddPartitions(c, a.topicChange("a topic got partitions", done))
+	a.Broker.AddPartitions(c, a.topicChange("partitions added", done))
 }
 
 func (a *audited) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, error)) {
@@ -46,11 +46,11 @@ func (a *audited) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, err
 	if t := a.Catalog().Topics.At(c.Topic); t != nil {
 		before = t.Settings
 	}
-	a.Broker.AlterTopic(c, a.topicChange("a topic's settings were changed", done, "before", before))
+	a.Broker.AlterTopic(c, a.topicChange("topic settings changed", done, "before", before))
 }
 
 func (a *audited) AlterSettings(c catalog.AlterSettings, done func(error)) {
-	a.Broker.AlterSettings(c, a.change("settings were changed", done, "of", c.String(), "set", c.Set, "unset", c.Unset))
+	a.Broker.AlterSettings(c, a.change("settings changed", done, "of", c.String(), "set", c.Set, "unset", c.Unset))
 }
 
 func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
@@ -58,31 +58,33 @@ func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
 	if t := a.Catalog().Topics.At(topic); t != nil {
 		name = string(t.Name)
 	}
-	a.Broker.DeleteTopic(topic, a.change("a topic was deleted", done, "topic", name))
+	a.Broker.DeleteTopic(topic, a.change("topic deleted", done, "topic", name))
 }
 
 func (a *audited) Assign(c catalog.Assign, done func(*catalog.Topic, error)) {
-	a.Broker.Assign(c, a.topicChange("replicas were assigned", done, "partition", c.Partition.Number, "brokers", texts(c.Nodes)))
+	a.Broker.Assign(c, a.topicChange("replica assignment changed", done, "partition", c.Partition.Number,
+		"brokers", texts(c.Nodes)))
 }
 
 func (a *audited) Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error)) {
-	a.Broker.Recover(p, from, a.topicChange("a partition was recovered with a loss", done, "partition", p.Number, "from", from.String()))
+	a.Broker.Recover(p, from, a.topicChange("partition recovered with possible data loss", done,
+		"partition", p.Number, "from", from.String()))
 }
 
 func (a *audited) Drain(c catalog.Drain, done func(error)) {
-	what := "a broker is to be emptied"
+	what := "broker drain started"
 	if !c.On {
-		what = "a broker is to be filled again"
+		what = "broker drain cancelled"
 	}
 	a.Broker.Drain(c, a.change(what, done, "broker", c.Node.String()))
 }
 
 func (a *audited) Dismiss(c catalog.Dismiss, done func(error)) {
-	a.Broker.Dismiss(c, a.change("a broker was dismissed", done, "broker", c.Node.String()))
+	a.Broker.Dismiss(c, a.change("broker decommissioned", done, "broker", c.Node.String()))
 }
 
 func (a *audited) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
-	a.Broker.ChangeSecurity(c, a.change("users or rules were changed", done, "change", c.String()))
+	a.Broker.ChangeSecurity(c, a.change("users or ACLs changed", done, "change", c.String()))
 }
 
 // texts writes brokers as every command shows them.

@@ -124,7 +124,7 @@ func (b *Backlog) proceed() {
 }
 
 // errLeft is the doubt of requests that still wait when the conversation ends.
-var errLeft = fmt.Errorf("%w: the connection ends before the catalog's leader was asked", partitions.ErrNotReady)
+var errLeft = fmt.Errorf("%w: the connection closed while waiting for a metadata refresh", partitions.ErrNotReady)
 
 // await makes the queue wait for another refresh. asks says that the caller must ask the broker for it. After Close nothing waits. The caller holds
 // mu.

@@ -47,7 +47,7 @@ func (s CatalogView) Knows(name string, topic id.TopicID, number int32) bool {
 // missing returns the error for a topic or a partition that the catalog does not have.
 func (s CatalogView) missing(sentence string) error {
 	if s.Doubt != nil {
-		return fmt.Errorf("%s, as far as this broker knows: %w", sentence, s.Doubt)
+		return fmt.Errorf("%s (this broker's metadata may be stale): %w", sentence, s.Doubt)
 	}
 	return fmt.Errorf("%s: %w", sentence, partitions.ErrUnknownTopic)
 }
@@ -61,13 +61,14 @@ func (s CatalogView) Resolve(name string, topic id.TopicID) (*catalog.Topic, err
 	t := s.Topic(id.Topic(name))
 	switch {
 	case t == nil:
-		return nil, s.missing("there is no such topic")
+		return nil, s.missing("the topic does not exist")
 	case topic == 0 || topic == t.ID:
 		return t, nil
 	case topic > t.ID && s.Doubt != nil:
-		return nil, s.missing(fmt.Sprintf("the name means %v, the request %v", t.ID, topic))
+		return nil, s.missing(fmt.Sprintf("topic ID mismatch: the topic has ID %v but the request has %v", t.ID, topic))
 	}
-	return nil, fmt.Errorf("the name means %v, the request %v: %w", t.ID, topic, partitions.ErrTopicRecreated)
+	return nil, fmt.Errorf("topic ID mismatch: the topic has ID %v but the request has %v: %w", t.ID, topic,
+		partitions.ErrTopicRecreated)
 }
 
 // ResolvePartition is Resolve for one partition of the topic.
@@ -82,7 +83,8 @@ func (s CatalogView) ResolvePartition(name string, topic id.TopicID, number int3
 // Holds returns an error if a topic has no partition of that number.
 func (s CatalogView) Holds(t *catalog.Topic, number int32) error {
 	if number < 0 || int(number) >= len(t.Partitions) {
-		return s.missing(fmt.Sprintf("the topic has %d partitions", len(t.Partitions)))
+		return s.missing(fmt.Sprintf("the partition does not exist (the topic's partition count is %d)",
+			len(t.Partitions)))
 	}
 	return nil
 }
@@ -94,7 +96,7 @@ func (s CatalogView) ResolveWritable(name string, topic id.TopicID) (*catalog.To
 		return nil, err
 	}
 	if Internal(t) {
-		return nil, fmt.Errorf("the topic is the broker's own, for reading only: %w", catalog.ErrInvalidName)
+		return nil, fmt.Errorf("the topic is internal and read-only: %w", catalog.ErrInvalidName)
 	}
 	return t, nil
 }

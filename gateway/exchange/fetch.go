@@ -427,7 +427,7 @@ func (f *Fetch) Cut() {
 func NextOffset(b []byte) id.Offset {
 	h, err := batch.ParseHeader(b)
 	if err != nil {
-		panic(fmt.Sprintf("gateway: a batch that parsed once does not parse again: %v", err))
+		panic(fmt.Sprintf("gateway: cannot parse the header of a batch that was already validated: %v", err))
 	}
 	return h.NextOffset()
 }

@@ -48,7 +48,7 @@ type Limits struct {
 }
 
 // ErrLimits is returned by Validate for limits that contradict one another.
-var ErrLimits = errors.New("gateway: impossible limits")
+var ErrLimits = errors.New("gateway: invalid limits")
 
 // Headroom is kept free in a fetch response for everything but batches, and for the batch that is larger than what was
 // asked for.
@@ -117,7 +117,7 @@ func (l Limits) Validate() error {
 	told := l.Told()
 	for _, f := range told.Fields() {
 		if *f.Value < 1 {
-			return fmt.Errorf("%s is %d, must be above 0: %w", f.Name, *f.Value, ErrLimits)
+			return fmt.Errorf("invalid value %d for %s: must be greater than 0: %w", *f.Value, f.Name, ErrLimits)
 		}
 	}
 	for _, rule := range []struct {
@@ -126,25 +126,27 @@ func (l Limits) Validate() error {
 		high    string
 		highest int
 	}{
-		{"hello's frames of", protocol.HelloFrameBytes, "frame_bytes", l.FrameBytes},
-		{"frame_bytes", l.FrameBytes, "the most a frame can have,", protocol.MaxFrameBytes},
-		{"batch_bytes and 2 MiB for the rest of a frame,", l.BatchBytes + Headroom, "frame_bytes", l.FrameBytes},
+		{"the Hello frame size", protocol.HelloFrameBytes, "frame_bytes", l.FrameBytes},
+		{"frame_bytes", l.FrameBytes, "the maximum frame size", protocol.MaxFrameBytes},
+		{"batch_bytes plus 2 MiB of frame overhead", l.BatchBytes + Headroom, "frame_bytes", l.FrameBytes},
 		{"batch_bytes", l.BatchBytes, "decompressed_bytes", l.DecompressedBytes},
-		{"record_headers", l.RecordHeaders, "the most a record can have,", protocol.MaxHeaders},
+		{"record_headers", l.RecordHeaders, "the maximum per record", protocol.MaxHeaders},
 		{"record_headers", l.RecordHeaders, "batch_headers", l.BatchHeaders},
 		// A connection below inflight_bytes may read one more frame of any size.
-		{"frames of", min(l.FrameBytes, protocol.DefaultFrameBytes), "inflight_bytes", l.InflightBytes},
+		{"the frame size", min(l.FrameBytes, protocol.DefaultFrameBytes), "inflight_bytes", l.InflightBytes},
 		{"inflight_bytes", l.InflightBytes, "inflight_bytes_in_all", l.InflightBytesInAll},
-		{"frame_bytes and 32 MiB for the longest answer,", l.FrameBytes + longestAnswerBytes, "inflight_bytes_in_all", l.InflightBytesInAll},
+		{"frame_bytes plus 32 MiB for the largest response", l.FrameBytes + longestAnswerBytes,
+			"inflight_bytes_in_all", l.InflightBytesInAll},
 		{"parked_fetches", l.ParkedFetches, "parked_fetches_in_all", l.ParkedFetchesInAll},
-		{"topics", l.Topics, "the most a cluster can have,", catalog.MaxTopics},
-		{"topic_partitions", l.TopicPartitions, "the most a topic can have,", catalog.MaxPartitions},
-		{"cluster_partitions", l.Partitions, "the most a cluster can have,", catalog.MaxPartitionsInAll},
+		{"topics", l.Topics, "the maximum per cluster", catalog.MaxTopics},
+		{"topic_partitions", l.TopicPartitions, "the maximum per topic", catalog.MaxPartitions},
+		{"cluster_partitions", l.Partitions, "the maximum per cluster", catalog.MaxPartitionsInAll},
 		{"topic_partitions", min(l.TopicPartitions, l.Partitions), "cluster_partitions", l.Partitions},
 		{"connections_per_address", min(l.ConnectionsPerAddress, l.Connections), "connections", l.Connections},
 	} {
 		if rule.lowest > rule.highest {
-			return fmt.Errorf("%s %d, above %s %d: %w", rule.low, rule.lowest, rule.high, rule.highest, ErrLimits)
+			return fmt.Errorf("%s (%d) must not exceed %s (%d): %w", rule.low, rule.lowest, rule.high, rule.highest,
+				ErrLimits)
 		}
 	}
 	return nil

@@ -53,19 +53,19 @@ func TestLimitsThatContradict(t *testing.T) {
 		limits Limits
 		says   string
 	}{
-		{Limits{FrameBytes: 2000}, "hello's frames"},
+		{Limits{FrameBytes: 2000}, "the Hello frame size"},
 		{Limits{FrameBytes: 5 << 20}, "batch_bytes"},
-		{Limits{FrameBytes: 2 << 30, InflightBytes: 2 << 30, InflightBytesInAll: 2 << 30}, "the most a frame can have"},
+		{Limits{FrameBytes: 2 << 30, InflightBytes: 2 << 30, InflightBytesInAll: 2 << 30}, "the maximum frame size"},
 		{Limits{DecompressedBytes: 1 << 20}, "decompressed_bytes"},
 		{Limits{RecordHeaders: protocol.MaxHeaders + 1}, "record_headers"},
 		{Limits{BatchHeaders: 10}, "batch_headers"},
-		{Limits{InflightBytes: 1 << 20}, "above inflight_bytes "},
+		{Limits{InflightBytes: 1 << 20}, "must not exceed inflight_bytes "},
 		{Limits{InflightBytesInAll: 16 << 20}, "inflight_bytes_in_all"},
 		{Limits{ParkedFetches: 5, ParkedFetchesInAll: 4}, "parked_fetches_in_all"},
 		{Limits{Topics: catalog.MaxTopics + 1}, "topics"},
 		{Limits{TopicPartitions: catalog.MaxPartitions + 1}, "topic_partitions"},
 		{Limits{Partitions: catalog.MaxPartitionsInAll + 1}, "cluster_partitions"},
-		{Limits{Connections: -1}, "connections is -1"},
+		{Limits{Connections: -1}, "invalid value -1 for connections:"},
 		{Limits{IdleTime: -time.Second}, "idle_ms"},
 		{Limits{FetchBytes: -5}, "fetch_bytes"},
 	} {

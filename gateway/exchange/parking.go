@@ -17,10 +17,11 @@ func (e *LimitError) Error() string { return e.Sentence + " (" + e.Limit + ")" }
 
 // The limits that requests meet.
 var (
-	ErrBytesInAll    = &LimitError{"inflight_bytes_in_all", "the requests of all clients hold as many bytes as they may"}
-	errParked        = &LimitError{"parked_fetches", "as many fetches of this connection wait for records as may"}
-	errParkedInAll   = &LimitError{"parked_fetches_in_all", "as many fetches of all clients wait for records as may"}
-	errNobodyToServe = errors.New("gateway: the conversation ends")
+	ErrBytesInAll = &LimitError{"inflight_bytes_in_all",
+		"the broker's memory limit for in-flight requests is reached"}
+	errParked        = &LimitError{"parked_fetches", "too many fetches are waiting for records on this connection"}
+	errParkedInAll   = &LimitError{"parked_fetches_in_all", "too many fetches are waiting for records on this broker"}
+	errNobodyToServe = errors.New("gateway: connection is closing")
 )
 
 // Parking is where the fetches of one conversation wait for records.

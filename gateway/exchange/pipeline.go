@@ -252,9 +252,9 @@ func (p *Pipeline) resume(l *lane) {
 // has retried the first.
 func (l *lane) failAll() func() {
 	failed, cause := l.queue, l.queue[0].answer.Err
-	behind := fmt.Errorf("an earlier batch of the connection failed: %w", cause)
+	behind := fmt.Errorf("an earlier batch on this connection failed: %w", cause)
 	if kind := classify(cause); kind == failureUnknown || kind == failurePermanent {
-		behind = fmt.Errorf("an earlier batch of the connection failed: %v: %w", cause, partitions.ErrNotReady)
+		behind = fmt.Errorf("an earlier batch on this connection failed: %v: %w", cause, partitions.ErrNotReady)
 	}
 	for i, b := range failed {
 		if i > 0 && classify(b.answer.Err) != failureUnknown {

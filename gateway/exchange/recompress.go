@@ -26,7 +26,8 @@ func (t transcoders) transcode(b []byte, to batch.Compression, limits batch.Limi
 	return one.Transcode(b, to, limits)
 }
 
-var errNoRoomToGrow = fmt.Errorf("no room to recompress the batch: %v: %w", ErrBytesInAll, partitions.ErrThrottled)
+var errNoRoomToGrow = fmt.Errorf("not enough memory to recompress the batch: %v: %w", ErrBytesInAll,
+	partitions.ErrThrottled)
 
 // Recompress converts a checked batch to the topic's compression.type. As in Kafka, a batch that
 // already has that codec stays as it is, and the result must fit max.message.bytes too. If it
@@ -49,7 +50,7 @@ func (a *Admission) Recompress(next *Append, hold *Hold, run func(func())) error
 	case err != nil:
 		return err
 	case size > limits.Bytes:
-		return a.TooLarge(fmt.Sprintf("batch of %d bytes after conversion to the topic's compression.type", size))
+		return a.TooLarge(fmt.Sprintf("batch is %d bytes after conversion to the topic's compression.type", size))
 	case size <= len(source):
 		next.Produce.Batch = source[:copy(source, result)]
 		return nil

@@ -28,14 +28,14 @@ type TimesError struct {
 func (e *TimesError) Error() string {
 	all := ""
 	if n := len(e.Records); n > 1 {
-		all = fmt.Sprintf(", as %d are", n)
+		all = fmt.Sprintf(" (%d records are out of range)", n)
 	}
 	direction, setting, limit := "ahead of", "after", e.Latest-e.Now
 	if e.First < e.Now {
 		direction, setting, limit = "behind", "before", e.Now-e.Earliest
 	}
-	return fmt.Sprintf("record %d of %d is dated %s, too far %s this broker's clock at %s%s: "+
-		"set right the clock that is wrong, or raise message.timestamp.%s.max.ms of the topic, now %d",
+	return fmt.Sprintf("record %d of %d has timestamp %s, too far %s the broker's time %s%s; "+
+		"check the producer and broker clocks, or raise the topic's message.timestamp.%s.max.ms (currently %d)",
 		e.Records[0], e.Count, date(e.First), direction, date(e.Now), all, setting, limit)
 }
 

@@ -111,7 +111,7 @@ func TestTooLargeNamesItsLimit(t *testing.T) {
 	}{
 		{gateway.Limits{}, "0", "max.message.bytes", 1},
 		{gateway.Limits{BatchBytes: 4 << 20}, "32MiB", "gateway.batch_bytes", 4 << 20},
-		{gateway.Limits{}, "2147483647", "the largest batch that Troupe stores", batch.MaxBytes},
+		{gateway.Limits{}, "2147483647", "Troupe's maximum batch size", batch.MaxBytes},
 	} {
 		b := troupetest.Start(t, troupetest.WithLimits(c.limits))
 		createWith(t, b.Client(t), "t", "max.message.bytes="+c.setting)
@@ -201,7 +201,7 @@ func TestTimestampBounds(t *testing.T) {
 		}
 	}
 	err := c.ProduceExpect(t.Context(), "3", 0, 0, &client.Record{Timestamp: time.UnixMilli(1)})
-	if err == nil || !strings.Contains(err.Error(), "message.timestamp.before.max.ms of the topic, now 3600000") {
+	if err == nil || !strings.Contains(err.Error(), "message.timestamp.before.max.ms (currently 3600000)") {
 		t.Errorf("on the native port: %v", err)
 	}
 }

@@ -213,7 +213,7 @@ func TestTopicLife(t *testing.T) {
 		{"/topics/pets/partitions", "partitions=4", 303, "/topics/pets?done=grown"},
 		{"/topics/pets/delete", "typed=Pets", 400, "nothing was deleted"},
 		{"/topics/pets/delete", "typed=pets", 303, "/topics?done=deleted"},
-		{"/topics/pets/delete", "typed=pets", 404, "no such topic"},
+		{"/topics/pets/delete", "typed=pets", 404, "topic does not exist"},
 	} {
 		status, body, answer := ask(t, http.MethodPost, s.URL+c.path, c.form)
 		if got := answer.Header.Get("Location") + body; status != c.status || !strings.Contains(got, c.want) {
