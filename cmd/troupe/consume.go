@@ -27,9 +27,8 @@ func consumeCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "consume TOPIC",
 		Short: "Consume records from a topic",
-		Long: `Consume records from a topic and print them,
-			in order within each partition. The command waits for new records
-until you press Ctrl-C, --until or -n is reached, or the output pipe is closed.
+		Long: `Consume records from a topic and print them, in order within each partition.
+The command waits for new records until you press Ctrl-C, --until or -n is reached, or the output pipe is closed.
 
 An offset in --from applies to every partition. A partition that has not reached that offset is read from its end.
 

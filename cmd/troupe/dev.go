@@ -50,7 +50,7 @@ broker writes its log messages to broker.log, next to its data directory.`,
 	f := command.Flags()
 	f.IntVar(&flags.nodes, "nodes", 3, "number of brokers")
 	f.IntVar(&flags.port, "port", 9642,
-		"native port of the first broker; each broker uses the next block of 10 ports (0 picks free ports)")
+		"native port of the first broker; each further broker's ports are 10 higher (0 picks free ports)")
 	f.StringVar(&flags.data, "data", "./troupe-dev", "directory for the brokers' data and logs")
 	return command
 }
@@ -90,9 +90,8 @@ func (s *session) dev(ctx context.Context, flags devFlags) error {
 		case b := <-ended:
 			left--
 			fmt.Fprintf(s.Problems,
-				"broker %s on %s exited (%v); see %s; to restart it, run this in another terminal:\n  %s\n", b.Node,
-				b.Gateway,
-				b.Outcome, filepath.Join(b.Directory, "broker.log"), b.Command())
+				"broker %s on %s exited (%v); see %s; to restart it, run this in another terminal:\n  %s\n",
+				b.Node, b.Gateway, b.Outcome, filepath.Join(b.Directory, "broker.log"), b.Command())
 		}
 	}
 	return errors.New("all brokers have exited")

@@ -88,8 +88,7 @@ func (s *session) describeGroup(ctx context.Context, broker *client.Client, grou
 		besides = fmt.Sprintf(", excluding %s with no committed offset", terminal.Plural(int64(unknown), "partition"))
 	}
 	fmt.Fprintf(s.Out, "group %s is %s, with %s; total lag is %s%s\n", printable(group), described.State,
-		terminal.Plural(int64(len(described.Members)), "member"),
-		terminal.Plural(total, "record"), besides)
+		terminal.Plural(int64(len(described.Members)), "member"), terminal.Plural(total, "record"), besides)
 	if len(rows) == 0 {
 		return nil
 	}

@@ -119,9 +119,8 @@ func rootCommand(s *session) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "troupe",
 		Short: "Run and manage Troupe, a Kafka-compatible distributed commit log",
-		Long: `Troupe is a distributed commit log that stores records in ordered,
-			durable topic partitions. It works with
-Kafka clients.
+		Long: `Troupe is a distributed commit log that stores records in ordered, durable topic partitions.
+It works with Kafka clients.
 
 Commands connect to the broker given by --broker HOST:PORT[,HOST:PORT...] or $TROUPE_BROKER. If the broker
 requires authentication, use --user, --login FILE, or --secret-file with the cluster secret.

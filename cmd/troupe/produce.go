@@ -35,10 +35,9 @@ func produceCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "produce TOPIC [FILE...]",
 		Short: "Produce records to a topic, one per input line",
-		Long: `Produce one record for each line of the given files,
-			or of standard input. Records with the same key go to the
-same partition and stay in order. A summary is printed to standard error. The exit code is 0 only if every record
-was acknowledged.
+		Long: `Produce one record for each line of the given files, or of standard input.
+Records with the same key go to the same partition and stay in order. A summary is printed to standard error.
+The exit code is 0 only if every record was acknowledged.
 
 Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Other input,
 including legacy code pages, is sent unchanged. For binary data, use --raw: it converts nothing and splits
@@ -301,15 +300,14 @@ func (p *production) end(ctx context.Context, s *session, broker *client.Client,
 func (p *production) outcome(stopped error) error {
 	switch {
 	case p.unknown > 0 && p.failed > 0:
-		return fmt.Errorf("%s may or may not have been written, %s not written: %s", terminal.Plural(p.unknown,
-			"record"),
-			terminal.Plural(p.failed, "record"), oneLine(p.doubt))
+		return fmt.Errorf("%s may or may not have been written, %s not written: %s",
+			terminal.Plural(p.unknown, "record"), terminal.Plural(p.failed, "record"), oneLine(p.doubt))
 	case p.unknown > 0:
 		return fmt.Errorf("%s may or may not have been written: %s", terminal.Plural(p.unknown, "record"),
 			oneLine(p.doubt))
 	case errors.Is(p.first, client.ErrClosed):
-		return fmt.Errorf("%s not written: the command stopped before a broker accepted them", terminal.Plural(p.failed,
-			"record"))
+		return fmt.Errorf("%s not written: the command stopped before a broker accepted them",
+			terminal.Plural(p.failed, "record"))
 	case p.failed > 0:
 		return fmt.Errorf("%s not written: %w", terminal.Plural(p.failed, "record"), p.first)
 	}

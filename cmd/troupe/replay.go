@@ -100,8 +100,8 @@ func (r *replay) run(ctx context.Context, in, out string) error {
 		return err
 	}
 	took := time.Since(r.began)
-	r.demo.fact("throughput", "%s records produced and consumed in %s: %s records/s", humanize.Comma(int64(r.read)),
-		durationText(took),
+	r.demo.fact("throughput", "%s records produced and consumed in %s: %s records/s",
+		humanize.Comma(int64(r.read)), durationText(took),
 		humanize.Comma(int64(float64(r.read)/took.Seconds())))
 	return nil
 }
@@ -335,8 +335,8 @@ func (r *replay) killBroker(victim *local.Broker, led []int32) *brokerKill {
 	r.mu.Unlock()
 	close(r.killed)
 	r.view.say(factLine("kill -9", "process %d in pass %d, leader of %s; %s records acknowledged, %s in flight",
-		victim.PID(),
-		f.first/len(r.demo.lines)+1, terminal.Plural(int64(len(led)), "partition"), humanize.Comma(int64(acknowledged)), humanize.Comma(int64(flying))))
+		victim.PID(), f.first/len(r.demo.lines)+1, terminal.Plural(int64(len(led)), "partition"),
+		humanize.Comma(int64(acknowledged)), humanize.Comma(int64(flying))))
 	return f
 }
 

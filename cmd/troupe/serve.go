@@ -25,8 +25,8 @@ The brokers of a cluster share a cluster secret (see ` + "`troupe secret new`" +
 only over loopback. The broker reloads --secret-file when the file changes.
 
 Local clients do not need TLS, and do not need to log in until the first user is created. Remote clients must use
-TLS and log in. The broker generates its own certificate. Use the cluster secret to log in as the first
-administrator. --insecure turns off both requirements.
+TLS and log in, unless --insecure is set. The broker generates its own certificate. Use the cluster secret to log
+in as the first administrator.
 
 Each setting can be given in a YAML file, in the environment or on the command line. To list all settings, run
 ` + "`troupe config show`" + `.`,

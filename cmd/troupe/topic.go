@@ -35,7 +35,7 @@ func describeSettings(all []catalog.Setting) string {
 		if v.Default != "" {
 			values += "; default " + v.Default
 		}
-		fmt.Fprintf(&b, "  %-24s %s (%s)\n", v.Name, v.Description, values)
+		fmt.Fprintf(&b, "  %-30s %s (%s)\n", v.Name, v.Description, values)
 	}
 	b.WriteString("\nOther settings (see SETTINGS.md):\n")
 	for line := range slices.Chunk(others, 4) {

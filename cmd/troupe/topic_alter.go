@@ -19,9 +19,8 @@ func topicAlterCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "alter TOPIC",
 		Short: "Change a topic's settings or add partitions",
-		Long: `Change a topic's settings or add partitions. Changes apply immediately,
-			without a restart. Other settings keep
-their values.
+		Long: `Change a topic's settings or add partitions. Changes apply immediately, without a restart.
+Other settings keep their values.
 
 The partition count can only increase. Adding partitions changes which partition a key maps to. Existing records
 are not moved, so the records of one key may be split across partitions and are ordered only within each one.
