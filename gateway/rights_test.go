@@ -225,7 +225,7 @@ func TestPageTellsRights(t *testing.T) {
 			fmt.Fprintf(&want, "| %s | %s |\n", words, strings.Join(by[words], ", "))
 		}
 	}
-	if !strings.Contains(string(page), "| right | taken by |\n|---|---|\n"+want.String()+"\n") {
+	if !strings.Contains(string(page), "| permission | required by |\n|---|---|\n"+want.String()+"\n") {
 		t.Errorf("the table of rights should be\n%s", want.String())
 	}
 }

@@ -8,22 +8,23 @@ const AnyAssignment = NoOffset
 // MaxReplicas is how many replicas one AssignReplicas may name.
 const MaxReplicas = 16
 
-// AssignReplicasRequest asks for a partition's replicas to live on other brokers. It is answered when that is decided; the
-// partition moves afterwards, and DescribeTopic tells how far it is.
+// AssignReplicasRequest reassigns a partition's replicas to other brokers. The response is sent
+// when the new assignment is committed. The records are copied afterwards, and DescribeTopic shows
+// the progress.
 type AssignReplicasRequest struct {
 	Topic     string
-	TopicID   id.TopicID // the life of the name that is meant; 0: whichever there is
+	TopicID   id.TopicID // expected topic id, or 0 for any
 	Partition int32
-	Nodes     []id.Node    // the preferred leader first; those that have a replica keep it
-	Replace   []id.Replica // that lost their log: they leave for ever
-	If        id.Offset    // the version of the assignment that this one is made from; AnyAssignment: whichever there is
+	Nodes     []id.Node    // preferred leader first; a broker that already has a replica keeps it
+	Replace   []id.Replica // replicas that have lost their log, to be removed permanently
+	If        id.Offset    // expected version of the current assignment, or AnyAssignment
 }
 
-// AssignReplicasResponse answers once the broker asked knows the new assignment.
+// AssignReplicasResponse contains the new assignment, which the responding broker has applied.
 type AssignReplicasResponse struct {
 	TopicID  id.TopicID
-	Assigned id.Offset // the version of the assignment
-	Replicas []id.Node
+	Assigned id.Offset // version of the new assignment
+	Replicas []id.Node // assigned brokers, preferred leader first
 }
 
 // API returns APIAssignReplicas.

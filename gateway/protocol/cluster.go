@@ -9,43 +9,46 @@ import (
 // DescribeClusterRequest asks how the cluster is, as the broker asked sees it.
 type DescribeClusterRequest struct{}
 
-// DescribeClusterResponse describes the cluster.
+// DescribeClusterResponse describes the cluster as the responding broker sees it.
 type DescribeClusterResponse struct {
 	Cluster       id.Cluster
-	Epoch         string  // of the newest recovery of its catalog, as id.Epoch prints it; empty: it never lost its majority
-	Self          id.Node // the broker that answers
-	Catalog       id.Offset
-	Topics        int64   // internal ones not counted
-	Partitions    int64   // of those topics
-	Leaderless    int64   // partitions of which no living leader is known, internal ones included
-	CatalogLeader id.Node // the living broker that leads the catalog; 0: none is known
-	Level         int64   // the feature level: what all brokers of the cluster know; 0: a broker of the first release was asked
-	NextLevel     int64   // the one above, where some broker knows it; 0: none does
-	// Behind are the brokers because of which the cluster is not at NextLevel, as words for people; without any it follows by itself.
+	Epoch         string    // epoch of the last catalog recovery, or empty if there was none
+	Self          id.Node   // the responding broker
+	Catalog       id.Offset // the broker's catalog offset
+	Topics        int64     // number of topics, excluding internal topics
+	Partitions    int64     // number of partitions in those topics
+	Leaderless    int64     // partitions with no known live leader, including internal ones
+	CatalogLeader id.Node   // live leader of the catalog, or 0 if none is known
+	Level         int64     // the cluster's feature level, or 0 if the broker is too old to report it
+	NextLevel     int64     // the next feature level if any broker supports it, otherwise 0
+	// Behind describes the brokers that block NextLevel, in human-readable form. If it is empty,
+	// the level rises automatically.
 	Behind []string
 	Nodes  []ClusterNode
-	// Notices are advice for the operator. Unlike problems, they do not make the cluster unhealthy.
+	// Notices are advice for the administrator. Unlike problems, they do not make the cluster
+	// unhealthy.
 	Notices []string
 }
 
-// ClusterNode is one broker.
+// ClusterNode describes one broker.
 type ClusterNode struct {
 	Node     id.Node
-	Gateway  string // host:port for clients
+	Gateway  string // host:port of the native listener
 	Version  string
 	Alive    bool
-	Problems []string // sentences for an operator, as the broker last told them
-	State    string   // whether it may hold replicas: active, draining, gone; empty if the catalog does not know it
-	Rack     string   // where it stands; empty: nobody said
-	Replicas int64    // of partitions assigned to it, internal ones included
-	Leaders  int64    // partitions that it leads, as far as is known, internal ones included
-	// AgeMillis is how long ago it told what is said of it here; -1: it never has. 0 for the one that answers.
+	Problems []string // human-readable problems that the broker last reported
+	State    string   // "active", "draining" or "gone"; empty if the broker is not in the catalog
+	Rack     string   // empty if not set
+	Replicas int64    // number of assigned replicas, including internal ones
+	Leaders  int64    // number of partitions it is known to lead, including internal ones
+	// AgeMillis is the time since the broker reported this information. It is -1 if the broker
+	// never has, and 0 for the responding broker.
 	AgeMillis int64
-	// Number is a small one that no other broker ever has; -1: it has none, while the cluster's feature level is below 2. Kafka's clients know it
-	// by that, where every broker is advertised to them.
+	// Number is the broker id that Kafka clients see in per-broker mode. It is never reused. It is
+	// -1 below feature level 2.
 	Number int64
-	Kafka  string // host:port for clients that speak Kafka's protocol; empty: it serves none, or that is not known
-	Peer   string // host:port for other brokers; empty: that is not known
+	Kafka  string // host:port of the Kafka listener; empty if it is off or unknown
+	Peer   string // host:port for peer connections; empty if unknown
 }
 
 // API returns APIDescribeCluster.

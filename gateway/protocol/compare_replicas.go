@@ -12,25 +12,27 @@ type CompareReplicasRequest struct {
 	End       id.Index // the last entry to compare, as the first answer told it; 0: what all of them have applied now
 }
 
-// CompareReplicasResponse tells what a piece has shown.
+// CompareReplicasResponse is the result of comparing one range of a partition's log across its
+// replicas.
 type CompareReplicasResponse struct {
 	TopicID id.TopicID
-	// From to Through were compared, of what goes up to End. Through = End: that was the last piece.
+	// From and Through are the first and last entries compared. End is the last entry of the whole
+	// comparison, which is complete when Through equals End.
 	From, Through, End      id.Index
-	LogStart, HighWatermark id.Offset // of the records that all of the compared have
-	Offset                  id.Offset // of the last batch of the piece; NoOffset: it has none
-	Bytes                   int64     // that each replica has read
+	LogStart, HighWatermark id.Offset // range of offsets that all compared replicas have
+	Offset                  id.Offset // base offset of the last batch compared, or NoOffset
+	Bytes                   int64     // payload bytes that each replica read
 	Replicas                []ComparedReplica
 }
 
-// ComparedReplica is one replica in a comparison.
+// ComparedReplica is the result of a comparison for one replica.
 type ComparedReplica struct {
 	Node    id.Node
 	Replica id.Replica
-	Verdict string    // equal, differs, uncompared
-	Index   id.Index  // of the first entry that differs
-	Offset  id.Offset // of the batch that this replica has there; NoOffset: none
-	Reason  string    // why it was not compared
+	Verdict string    // "equal", "differs" or "uncompared"
+	Index   id.Index  // first entry that differs
+	Offset  id.Offset // base offset of this replica's batch at Index, or NoOffset
+	Reason  string    // why the replica was not compared
 }
 
 // API returns APICompareReplicas.

@@ -17,12 +17,12 @@ type CreateTopicRequest struct {
 	Settings   map[string]string // name to value as people write it: "max.message.bytes" to "1MiB"
 }
 
-// CreateTopicResponse answers once the broker asked knows the topic.
+// CreateTopicResponse describes a new topic, which the responding broker already knows.
 type CreateTopicResponse struct {
 	Topic      string
 	TopicID    id.TopicID
 	Partitions int32
-	Catalog    id.Offset // how far the broker that answers knows the catalog: whoever knows less may not know the topic
+	Catalog    id.Offset // the broker's catalog offset; a broker with a lower one may not know the topic yet
 }
 
 // API returns APICreateTopic.

@@ -23,7 +23,8 @@ type DeleteRecordsResponse struct {
 	Partitions []DeletedRecords
 }
 
-// DeletedRecords is one partition's answer. A log start above Before was there already.
+// DeletedRecords is the result of DeleteRecords for one partition. LogStart is above the requested
+// offset if the log already started there.
 type DeletedRecords struct {
 	Topic         string
 	TopicID       id.TopicID

@@ -17,43 +17,49 @@ type DescribeTopicResponse struct {
 	Topic      string
 	TopicID    id.TopicID
 	Created    id.Timestamp
-	Settings   map[string]string // only those somebody chose
-	Level      id.Level          // the cluster's feature level when the topic was made: some defaults hold from one on
+	Settings   map[string]string // settings that are set on the topic itself
+	Level      id.Level          // feature level when the topic was created; some defaults depend on it
 	Partitions []DescribedPartition
-	// Inherited holds the values that the cluster's defaults supply, the default retention included.
-	// A value in Settings takes precedence.
+	// Inherited holds the values inherited from the cluster's defaults, including the default
+	// retention. A value in Settings takes precedence.
 	Inherited map[string]string
-	// LegacyPolicy reports that retention.bytes stands for a cleanup policy that is not confirmed.
+	// LegacyPolicy reports that retention.bytes encodes a cleanup policy that was set below feature
+	// level 4 and has not been confirmed since.
 	LegacyPolicy bool
 }
 
-// DescribedPartition is a partition as its leader sees it.
+// DescribedPartition describes a partition as its leader sees it.
 type DescribedPartition struct {
 	Partition     int32
-	Leader        id.Node // 0: none known
-	Role          string  // of the replica that answered: leader, follower, opening, quarantined, stopped, ...; empty: none did
-	Ready         bool    // it answers clients
+	Leader        id.Node // 0 if unknown
+	Role          string  // role of the replica that responded, such as "leader"; empty if none did
+	Ready         bool    // whether the replica is serving clients
 	Term          id.Term
 	LogStart      id.Offset
 	HighWatermark id.Offset
-	Bytes         int64 // on disk
+	Bytes         int64 // size on disk
 	Segments      int64
-	Replicas      []id.Node // the first is the preferred leader
-	Problem       string    // a sentence for the operator; empty when all is well
-	Assigned      id.Offset // the version of the assignment
-	Settled       bool      // the members are those assigned: nothing moves
+	Replicas      []id.Node // assigned brokers, preferred leader first
+	Problem       string    // human-readable problem; empty if the partition is healthy
+	Assigned      id.Offset // version of the assignment
+	Settled       bool      // whether Members matches the assignment, so no reassignment is in progress
 	Members       []DescribedReplica
 	Recoveries    []Recovery // oldest first
 }
 
-// DescribedReplica is one replica of a partition: assigned to it, or still a member of it.
+// DescribedReplica describes a replica that is assigned to a partition or is still a member of its
+// Raft group.
 type DescribedReplica struct {
 	Replica id.Replica
 	Node    id.Node
-	Role    string   // leader, voter, learner; joining: assigned and no member yet; leaving: left out by the assignment; empty: not known
-	State   string   // as the leader sees it: replicate, probe, snapshot, behind, or away; empty if that is not known
-	Match   id.Index // the last entry that the leader knows it holds; 0: not known
-	Lacks   int64    // records below the high watermark that it is not known to hold; -1: not known
+	// Role is "leader", "voter", "learner", "joining" (assigned but not yet a member) or "leaving"
+	// (no longer assigned). It is empty if unknown.
+	Role string
+	// State is the replication state on the leader: "replicate", "probe", "snapshot", "behind" or
+	// "away". It is empty if unknown.
+	State string
+	Match id.Index // last log entry that the replica is known to have, or 0 if unknown
+	Lacks int64    // replica lag in records below the high watermark, or -1 if unknown
 }
 
 // API returns APIDescribeTopic.

@@ -9,10 +9,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// Code numbers an error. It is an error itself, for errors.Is(err, protocol.CodeThrottled). Codes are stable for ever.
+// Code is an error code. It implements error, so errors.Is(err, protocol.CodeThrottled) works.
+// Codes never change.
 type Code uint16
 
-// The codes. What each means stands in the table below, and in PROTOCOL.md.
+// Error codes. Code.Kind and PROTOCOL.md describe each one.
 const (
 	CodeMalformed          Code = 1
 	CodeFrameTooLarge      Code = 2
@@ -84,20 +85,20 @@ const (
 	CodeUpgradeNeeded     Code = 86
 )
 
-// Outcome tells whether a refused request took effect.
+// Outcome reports whether a failed request took effect.
 type Outcome uint8
 
 // The outcomes.
 const (
-	// NotDone: definitely not, and never will. Sending it again cannot do it twice.
+	// NotDone means that the request did not take effect and never will. Resending it is safe.
 	NotDone Outcome = iota
-	// Unknown: it may or may not have taken effect, or may do so yet.
+	// Unknown means that the request may have taken effect, or may still do so.
 	Unknown
-	// Done: it has taken effect, by an earlier send.
+	// Done means that an earlier send of the request took effect.
 	Done
 )
 
-// String returns the words that PROTOCOL.md uses.
+// String returns "not done", "unknown" or "done".
 func (o Outcome) String() string { return [...]string{"not done", "unknown", "done"}[o] }
 
 // details says which keys the details of an error carry.
@@ -112,13 +113,13 @@ const (
 	detailsTimes          // record, latest_time; nothing where no record's time is the reason
 )
 
-// ErrorKind is what every error of one code has in common.
+// ErrorKind describes an error code.
 type ErrorKind struct {
 	Code      Code
 	Name      string // stable, upper case
-	Retriable bool   // the same request may succeed later, unchanged, and sending it again is safe
+	Retriable bool   // whether it is safe to resend the request, which may then succeed
 	Outcome   Outcome
-	Sentence  string
+	Sentence  string // description of the code, as in PROTOCOL.md
 	details   details
 }
 
@@ -279,7 +280,7 @@ var kinds = []ErrorKind{
 // Kinds returns the table of errors, in the order of their codes. The caller must not change it.
 func Kinds() []ErrorKind { return kinds }
 
-// Kind returns what the table says of the code; ok is false for a code this version does not know.
+// Kind returns the description of the code. ok is false if this version does not know the code.
 func (c Code) Kind() (kind ErrorKind, ok bool) {
 	for i := range kinds {
 		if kinds[i].Code == c {
@@ -289,7 +290,7 @@ func (c Code) Kind() (kind ErrorKind, ok bool) {
 	return ErrorKind{}, false
 }
 
-// Error returns the code's name, or its number if the table has none.
+// Error returns the code's name, or CODE_ and its number if the code is unknown.
 func (c Code) Error() string {
 	if kind, ok := c.Kind(); ok {
 		return kind.Name
@@ -297,9 +298,8 @@ func (c Code) Error() string {
 	return "CODE_" + strconv.Itoa(int(c))
 }
 
-// Error is a refusal as it stands in a response: [code, name, message, retriable, details].
-//
-// Name and Retriable are what the sender said, so that a client understands codes younger than itself.
+// Error is an error in a response: [code, name, message, retriable, details]. Name and Retriable
+// come from the broker, so a client can handle codes that were added after it was built.
 type Error struct {
 	Code      Code
 	Name      string
@@ -308,18 +308,18 @@ type Error struct {
 	Details   Details
 }
 
-// Details are the numbers that make some errors useful. PROTOCOL.md tells which error carries which.
+// Details holds additional values of an error. PROTOCOL.md lists the values that each code has.
 type Details struct {
-	Asked      id.Offset // the offset asked for or expected
+	Asked      id.Offset // the requested or expected offset
 	LogStart   id.Offset
 	LogEnd     id.Offset // exclusive: the high watermark for a fetch, the next offset for a produce
 	WaitMillis int64     // how long to wait before the next attempt
-	Limit      string    // which limit was met, by its name in Hello; "partition": a budget of the partition
-	Leader     id.Node   // who leads the partition, as far as the broker knows; 0: it does not
-	Gateway    string    // where that broker's gateway listens; empty: not known
-	Term       id.Term   // in which it leads, or in which nobody is known to
-	// Record is the place in the batch, from 0 on, of the first record that is refused for its time, and LatestTime the latest that is
-	// taken; 0: no record is refused for that.
+	Limit      string    // name of the limit in the Hello response, or "partition" for a partition's limit
+	Leader     id.Node   // last known leader of the partition, or 0 if unknown
+	Gateway    string    // address of the leader's native listener; empty if unknown
+	Term       id.Term   // the leader's term, or the term in which no leader is known
+	// Record is the index in the batch of the first record that was rejected for its timestamp.
+	// LatestTime is the latest accepted timestamp, or 0 if no record was rejected for that reason.
 	Record     int32
 	LatestTime id.Timestamp
 }
@@ -341,10 +341,10 @@ func NewError(c Code, format string, args ...any) *Error {
 	return &Error{Code: c, Name: kind.Name, Message: message, Retriable: kind.Retriable}
 }
 
-// Error returns name and message.
+// Error returns the code's name and the message.
 func (e *Error) Error() string { return e.Name + ": " + e.Message }
 
-// Is tells whether target is the same code, as a Code or as another Error.
+// Is reports whether target is a Code or an *Error with the same code.
 func (e *Error) Is(target error) bool {
 	switch t := target.(type) {
 	case Code:

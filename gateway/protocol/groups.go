@@ -4,10 +4,10 @@ import "troupe/partitions/id"
 
 // The messages of consumer groups.
 
-// GroupPartitions are partitions of one topic.
+// GroupPartitions lists partitions of one topic.
 type GroupPartitions struct {
 	Topic      string
-	TopicID    id.TopicID // 0 in a request: whichever the name means
+	TopicID    id.TopicID // in a request, 0 matches any topic id
 	Partitions []int32
 }
 
@@ -44,7 +44,7 @@ type LeaveGroupRequest struct {
 	Members []LeavingMember
 }
 
-// LeavingMember is named by its id, its instance, or both.
+// LeavingMember identifies a member to remove from a group, by member id, instance id or both.
 type LeavingMember struct {
 	Member   string
 	Instance string
@@ -53,7 +53,7 @@ type LeavingMember struct {
 // LeaveGroupResponse answers in the order of the request.
 type LeaveGroupResponse struct{ Members []LeftMember }
 
-// LeftMember is a member that has left, or Err tells why not.
+// LeftMember is the result of removing one member. Err is nil if the member was removed.
 type LeftMember struct {
 	Member   string
 	Instance string
@@ -78,15 +78,15 @@ type OffsetCommit struct {
 	Metadata  string    // the group's own
 }
 
-// GroupOffset is how far a group has come in a partition, as the broker knows.
+// GroupOffset is a group's committed offset for one partition.
 type GroupOffset struct {
 	Topic     string
 	TopicID   id.TopicID
 	Partition int32
 	Err       *Error
-	Offset    id.Offset // of the next record to read; NoOffset: nothing was committed
+	Offset    id.Offset // next record to read, or NoOffset if none is committed
 	Metadata  string
-	Time      id.Timestamp // when it was committed; NoTimestamp: nothing was
+	Time      id.Timestamp // time of the commit, or NoTimestamp
 }
 
 // CommitOffsetsResponse answers in the order of the request.
@@ -104,25 +104,25 @@ type GroupOffsetsResponse struct{ Offsets []GroupOffset }
 // DescribeGroupRequest asks for all that is known of a group.
 type DescribeGroupRequest struct{ Group string }
 
-// DescribeGroupResponse is a group with its members.
+// DescribeGroupResponse describes a consumer group and its members.
 type DescribeGroupResponse struct {
 	Kind     string // "classic", "heartbeat", "offsets only"
 	State    string // "empty", "joining", "assigning", "stable"
 	Epoch    int32
-	Protocol string // how partitions are divided
+	Protocol string // assignment strategy
 	Members  []GroupMember
 }
 
-// GroupMember is a member of a group.
+// GroupMember describes a member of a consumer group.
 type GroupMember struct {
 	Member     string
 	Instance   string
 	Client     string
 	Host       string
 	Epoch      int32
-	Topics     []string // that it subscribes to
+	Topics     []string // subscribed topics
 	Pattern    string
-	Partitions []GroupPartitions // that it has
+	Partitions []GroupPartitions // assigned partitions
 }
 
 // ListGroupsRequest asks for all groups.
@@ -131,7 +131,7 @@ type ListGroupsRequest struct{}
 // ListGroupsResponse lists them by name.
 type ListGroupsResponse struct{ Groups []ListedGroup }
 
-// ListedGroup is one of them.
+// ListedGroup summarizes a consumer group. Kind and State are as in DescribeGroupResponse.
 type ListedGroup struct {
 	Group   string
 	Kind    string

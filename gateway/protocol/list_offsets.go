@@ -36,15 +36,17 @@ type ListOffsetsResponse struct {
 	Partitions []ListedOffset
 }
 
-// ListedOffset is one partition's answer. If no record is as young as the time asked for, Offset is the high watermark and
-// Time is NoTimestamp. Beside DAMAGED there may be an offset: a quarantined partition tells what verifies, marked.
+// ListedOffset is the result of an offset lookup in one partition. If no record is at or after the
+// requested time, Offset is the high watermark and Time is NoTimestamp. With a DAMAGED error,
+// Offset may still be set: a quarantined partition reports it from the data that passed
+// verification.
 type ListedOffset struct {
 	Topic         string
 	TopicID       id.TopicID
 	Partition     int32
 	Err           *Error
 	Offset        id.Offset
-	Time          id.Timestamp // of the record found by time
+	Time          id.Timestamp // timestamp of the record found, for a lookup by time
 	LogStart      id.Offset
 	HighWatermark id.Offset
 	Term          id.Term

@@ -23,21 +23,21 @@ type MetadataNode struct {
 	Alive   bool
 }
 
-// MetadataTopic is one topic, or why there is none.
+// MetadataTopic lists a topic's partitions. Err is set if the topic could not be found.
 type MetadataTopic struct {
 	Topic      string
 	TopicID    id.TopicID
 	Err        *Error
-	Partitions []MetadataPartition // by number
+	Partitions []MetadataPartition // sorted by partition number
 }
 
-// MetadataPartition is one partition. The leader is where requests are answered fastest, as far as is known; any broker
-// answers any request.
+// MetadataPartition describes one partition. Any broker accepts requests for it, but sending them
+// to the leader saves a hop.
 type MetadataPartition struct {
 	Partition int32
-	Leader    id.Node   // 0: not known
-	Term      id.Term   // in which it leads; 0: nobody told of a leader, and it is a guess
-	Replicas  []id.Node // the first is the preferred leader
+	Leader    id.Node   // 0 if unknown
+	Term      id.Term   // leader's Raft term; 0 if no leader has been reported and Leader is a guess
+	Replicas  []id.Node // assigned brokers, preferred leader first
 }
 
 // API returns APIMetadata.

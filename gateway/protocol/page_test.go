@@ -271,7 +271,7 @@ func TestPageTellsErrors(t *testing.T) {
 
 // The page's table of keys is for those who write a client: it must be what ours does.
 func TestPagePartitionsOfKeys(t *testing.T) {
-	_, section, _ := strings.Cut(readPage(t).text, "\n## Which partition a record goes to\n")
+	_, section, _ := strings.Cut(readPage(t).text, "\n## Partitioning\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	keys := 0
 	for line := range strings.Lines(section) {

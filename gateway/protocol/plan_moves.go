@@ -5,23 +5,23 @@ import "troupe/partitions/id"
 // PlanMovesRequest asks what moves in the cluster, what will, and what is held back. Nothing is done for it.
 type PlanMovesRequest struct{}
 
-// PlanMovesResponse tells the plan as the broker asked sees it.
+// PlanMovesResponse lists partition reassignments as the responding broker sees them.
 type PlanMovesResponse struct {
-	Moving []PlannedMove // under way
-	Next   []PlannedMove // what the cluster does by itself, in this order
-	Held   []PlannedMove // for balance, while somebody is away who may come back
-	Away   []id.Node     // who that is
+	Moving []PlannedMove // in progress
+	Next   []PlannedMove // to be started automatically, in this order
+	Held   []PlannedMove // rebalancing moves that are deferred while a broker is down
+	Away   []id.Node     // the down brokers that Held is waiting for
 }
 
-// PlannedMove is a partition's way from some brokers to others, the preferred leader first.
+// PlannedMove is the reassignment of one partition. From and To list the preferred leader first.
 type PlannedMove struct {
 	Topic     string
 	TopicID   id.TopicID
 	Partition int32
-	Assigned  id.Offset // the version of the assignment that it starts from or, under way, that it follows
-	From      []id.Node // under way: where it was, as far as that can be told
+	Assigned  id.Offset // version of the current assignment, or of the one being applied
+	From      []id.Node // for a reassignment in progress, the previous brokers as far as they are known
 	To        []id.Node
-	Why       string // for people
+	Why       string // human-readable reason
 }
 
 // API returns APIPlanMoves.

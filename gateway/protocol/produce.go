@@ -2,13 +2,13 @@ package protocol
 
 import "troupe/partitions/id"
 
-// Acks says what must have happened before a produce is answered. The values are Kafka's.
+// Acks selects when a produce request is acknowledged. The values are the same as Kafka's.
 type Acks int8
 
 // The acks.
 const (
-	AcksQuorum Acks = -1 // durable on a majority of the replicas: the default, and the only one with idempotence
-	AcksNone   Acks = 0  // passed the gateway's checks; the answer carries no offset
+	AcksQuorum Acks = -1 // durable on a majority of the replicas; the default, and required for idempotence
+	AcksNone   Acks = 0  // validated by the broker; the response has no offset
 	AcksLeader Acks = 1  // durable on the leader
 )
 

@@ -2,14 +2,15 @@ package protocol
 
 import "troupe/partitions/id"
 
-// RecoverPartitionRequest asks for a partition whose majority of replicas is lost for ever to go on with what one replica has.
-// What only the lost ones had is lost with them. It is answered when that is decided; DescribeTopic tells how far it is.
+// RecoverPartitionRequest recovers a partition from one surviving replica after a majority of its
+// replicas is permanently lost. Records that only the other replicas had are lost. The response is
+// sent when the recovery is committed; DescribeTopic shows the progress.
 type RecoverPartitionRequest struct {
 	Topic     string
-	TopicID   id.TopicID // the life of the name that is meant; 0: whichever there is
+	TopicID   id.TopicID // expected topic id, or 0 for any
 	Partition int32
-	From      id.Node // whose replica is the survivor; 0: whichever has most
-	// AcceptLoss must be set: whoever asks knows that records may be lost.
+	From      id.Node // broker of the replica to recover from, or 0 for the most up-to-date one
+	// AcceptLoss must be true, to confirm that records may be lost.
 	AcceptLoss bool
 }
 
@@ -19,15 +20,15 @@ type RecoverPartitionResponse struct {
 	Recovery Recovery
 }
 
-// Recovery tells how a partition went on after it had lost its majority.
+// Recovery describes how a partition was recovered after losing a majority of its replicas.
 type Recovery struct {
 	At       id.Timestamp
-	Node     id.Node    // where the survivor was, and its heir is
-	Survivor id.Replica // whose log the heir's begins with
-	Heir     id.Replica
-	Assigned id.Offset    // the version of the assignment that it made
-	GivenUp  []id.Replica // all other replicas, as far as they were not known to be lost before
-	Nodes    []id.Node    // where they were, in the same order
+	Node     id.Node      // broker of Survivor and Heir
+	Survivor id.Replica   // the replica whose log was kept
+	Heir     id.Replica   // the new replica that took over the survivor's log
+	Assigned id.Offset    // version of the assignment that the recovery created
+	GivenUp  []id.Replica // the abandoned replicas, except those already known to be lost
+	Nodes    []id.Node    // brokers of the abandoned replicas, in the same order
 }
 
 // API returns APIRecoverPartition.

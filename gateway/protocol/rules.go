@@ -8,15 +8,18 @@ const MaxRules = 1000
 // maxSecurity bounds what a response lists of users or rules: more than there can be.
 const maxSecurity = 1 << 16
 
-// Rule allows or denies something. A denial beats every permission, and what no rule allows is denied.
+// Rule is an ACL: it allows or denies an operation on a resource. A deny overrides any allow, and
+// an operation that no ACL allows is denied.
 type Rule struct {
-	User      string // "*": everybody
-	Host      string // the address that the user's client comes from; "*" or "": any
-	Deny      bool   // else the rule allows
-	Operation string // all, read, write, create, delete, alter, describe, cluster-action, describe-configs, alter-configs or idempotent-write
+	User string // user name, or "*" for all users
+	Host string // client address; "*" or "" for any
+	Deny bool   // true to deny, false to allow
+	// Operation is all, read, write, create, delete, alter, describe, cluster-action,
+	// describe-configs, alter-configs or idempotent-write.
+	Operation string
 	Resource  string // topic, group, cluster or transactional-id
-	Name      string // of the resource; "*": each; for the cluster "" or "kafka-cluster"
-	Prefixed  bool   // the rule is about each resource whose name begins with Name
+	Name      string // resource name, or "*" for all; "" or "kafka-cluster" for the cluster
+	Prefixed  bool   // whether Name is a prefix rather than a full name
 }
 
 func (r *Rule) layout() []field {

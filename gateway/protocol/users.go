@@ -7,7 +7,7 @@ import "fmt"
 // MaxCredentials bounds those of one request: more than there are mechanisms.
 const MaxCredentials = 8
 
-// Secret is what only the broker may know. It is printed as "(hidden)", whatever prints it.
+// Secret holds sensitive bytes. It is always formatted as "(hidden)", including in JSON and logs.
 type Secret []byte
 
 const hidden = "(hidden)"
@@ -18,12 +18,13 @@ func (Secret) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(hidden)) }
 // MarshalText implements encoding.TextMarshaler, for JSON and logs.
 func (Secret) MarshalText() ([]byte, error) { return []byte(hidden), nil }
 
-// Credential is what a broker needs to check logins with a password by one mechanism. The password itself does not travel.
+// Credential is the data that a broker needs to verify a password with one SCRAM mechanism. It does
+// not contain the password.
 type Credential struct {
 	Mechanism      string // "SCRAM-SHA-256" or "SCRAM-SHA-512"
 	Iterations     int32
 	Salt           []byte
-	SaltedPassword Secret // PBKDF2 of the password with the mechanism's hash, as long as that
+	SaltedPassword Secret // PBKDF2 of the password, with the mechanism's hash function and digest length
 }
 
 func (c *Credential) layout() []field {
@@ -57,7 +58,7 @@ type ListUsersRequest struct{}
 // ListUsersResponse has the users by name.
 type ListUsersResponse struct{ Users []ListedUser }
 
-// ListedUser is a user and the mechanisms to log in by.
+// ListedUser is a user and the user's SCRAM mechanisms.
 type ListedUser struct {
 	User        string
 	Credentials []ListedCredential
@@ -67,7 +68,7 @@ func (u *ListedUser) layout() []field {
 	return []field{textField("user", &u.User), listField("credentials", &u.Credentials, MaxCredentials)}
 }
 
-// ListedCredential is what may be told of a credential.
+// ListedCredential is the non-secret part of a credential.
 type ListedCredential struct {
 	Mechanism  string
 	Iterations int32
