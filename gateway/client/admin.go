@@ -9,8 +9,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// CreateTopic creates a topic. Settings are written as people write them: "max.message.bytes" to "1MiB". Codes of its errors:
-// TOPIC_EXISTS, INVALID_TOPIC_NAME, INVALID_PARTITIONS, INVALID_SETTING; OUTCOME_UNKNOWN if the answer was lost.
+// CreateTopic creates a topic. Values in settings may have units, as in {"max.message.bytes":
+// "1MiB"}.
+//
+// Error codes: TOPIC_EXISTS, INVALID_TOPIC_NAME, INVALID_PARTITIONS, INVALID_SETTING, and
+// OUTCOME_UNKNOWN if the response was lost.
 func (c *Client) CreateTopic(ctx context.Context, topic string, partitions int32, settings map[string]string) (*protocol.CreateTopicResponse, error) {
 	answer := new(protocol.CreateTopicResponse)
 	request := &protocol.CreateTopicRequest{Topic: topic, Partitions: partitions, Settings: settings}
@@ -21,9 +24,12 @@ func (c *Client) CreateTopic(ctx context.Context, topic string, partitions int32
 	return answer, nil
 }
 
-// AlterTopic chooses some settings of a topic anew, and has others follow their defaults again. It returns all that are chosen
-// then, in canonical form. It may be repeated without harm, and repeats itself where an answer is lost. Codes of its errors:
-// UNKNOWN_TOPIC_OR_PARTITION, INVALID_SETTING, INVALID_TOPIC_NAME for a topic of the broker's own.
+// AlterTopic applies the topic settings in set and resets those in unset to their defaults. It
+// returns all of the topic's explicit settings, in canonical form. It is idempotent and retries if
+// a response is lost.
+//
+// Error codes: UNKNOWN_TOPIC_OR_PARTITION, INVALID_SETTING, and INVALID_TOPIC_NAME for an internal
+// topic.
 func (c *Client) AlterTopic(ctx context.Context, topic string, set map[string]string, unset []string) (map[string]string, error) {
 	answer := new(protocol.AlterTopicResponse)
 	request := &protocol.AlterTopicRequest{Topic: topic, Settings: set, Unset: unset}
@@ -33,9 +39,12 @@ func (c *Client) AlterTopic(ctx context.Context, topic string, set map[string]st
 	return answer.Settings, nil
 }
 
-// ClusterSettings sets and resets cluster-wide settings, if any are named, and returns all that are
-// set, in canonical form. It is safe to retry. Codes of its errors: INVALID_SETTING, and UNAVAILABLE
-// for a change below feature level 4.
+// ClusterSettings applies the cluster-wide settings in set and resets those in unset to their
+// defaults; pass nil for both to only read them. It returns all explicit cluster-wide settings, in
+// canonical form. It is idempotent and retries if a response is lost.
+//
+// Error codes: INVALID_SETTING, and UNAVAILABLE for a change while the cluster's feature level is
+// below 4.
 func (c *Client) ClusterSettings(ctx context.Context, set map[string]string, unset []string) (map[string]string, error) {
 	resp := new(protocol.ClusterSettingsResponse)
 	req := &protocol.ClusterSettingsRequest{Settings: set, Unset: unset}
@@ -45,11 +54,15 @@ func (c *Client) ClusterSettings(ctx context.Context, set map[string]string, uns
 	return resp.Settings, nil
 }
 
-// AddPartitions gives a topic so many partitions in all, and returns how many there are; it never has fewer again. Most keys belong to
-// another partition from then on: the records of one key are in order within each partition only. Other clients hear of it within a
-// minute or so. It may be repeated without harm, and repeats itself where an answer is lost.
-// Codes of its errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS for fewer than there are or more than there may be, TOO_MANY_TOPICS,
-// TOO_FEW_BROKERS, INVALID_TOPIC_NAME for a topic of the broker's own.
+// AddPartitions increases a topic's total partition count to partitions and returns the new count.
+// The count can never be decreased. AddPartitions is idempotent and retries if a response is lost.
+//
+// Adding partitions maps most keys to a different partition, so records with the same key are not
+// ordered across the change. Other clients discover the new partitions within about a minute.
+//
+// Error codes: UNKNOWN_TOPIC_OR_PARTITION, TOO_MANY_TOPICS, TOO_FEW_BROKERS, INVALID_PARTITIONS if
+// the count is below the current one or above the limit, and INVALID_TOPIC_NAME for an internal
+// topic.
 func (c *Client) AddPartitions(ctx context.Context, topic string, partitions int32) (int32, error) {
 	answer := new(protocol.AddPartitionsResponse)
 	request := &protocol.AddPartitionsRequest{Topic: topic, Partitions: partitions}
@@ -61,12 +74,13 @@ func (c *Client) AddPartitions(ctx context.Context, topic string, partitions int
 	return answer.Partitions, nil
 }
 
-// DeleteTopic deletes a topic and all its records. The code for a topic that there is not: UNKNOWN_TOPIC_OR_PARTITION.
+// DeleteTopic deletes a topic and all its records. It fails with UNKNOWN_TOPIC_OR_PARTITION if the
+// topic does not exist.
 func (c *Client) DeleteTopic(ctx context.Context, topic string) error {
 	return c.cluster.persist(ctx, "delete topic "+topic, &protocol.DeleteTopicRequest{Topic: topic}, new(protocol.DeleteTopicResponse), doAgain)
 }
 
-// DescribeTopic describes a topic, partition by partition.
+// DescribeTopic returns the state of a topic and each of its partitions.
 func (c *Client) DescribeTopic(ctx context.Context, topic string) (*protocol.DescribeTopicResponse, error) {
 	answer := new(protocol.DescribeTopicResponse)
 	if err := c.cluster.look(ctx, "describe topic "+topic, &protocol.DescribeTopicRequest{Topic: topic}, answer); err != nil {
@@ -75,9 +89,12 @@ func (c *Client) DescribeTopic(ctx context.Context, topic string) (*protocol.Des
 	return answer, nil
 }
 
-// AssignReplicas moves a partition's replicas to other brokers, the preferred leader first: 1, 3 or 5 of them. It returns when
-// that is decided; the partition moves afterwards, and DescribeTopic tells how far it is. Codes of its
-// errors: INVALID_ASSIGNMENT, ASSIGNMENT_CHANGED, MOVE_UNDER_WAY, UNKNOWN_BROKER; OUTCOME_UNKNOWN if the answer was lost.
+// AssignReplicas starts a reassignment of a partition to 1, 3 or 5 brokers, with the preferred
+// leader listed first. It returns once the cluster has accepted the reassignment; use
+// [Client.DescribeTopic] to follow its progress.
+//
+// Error codes: INVALID_ASSIGNMENT, ASSIGNMENT_CHANGED, MOVE_UNDER_WAY, UNKNOWN_BROKER, and
+// OUTCOME_UNKNOWN if the response was lost.
 func (c *Client) AssignReplicas(ctx context.Context, r *protocol.AssignReplicasRequest) (*protocol.AssignReplicasResponse, error) {
 	answer := new(protocol.AssignReplicasResponse)
 	if err := c.cluster.persist(ctx, fmt.Sprintf("assign replicas of %s/%d", r.Topic, r.Partition), r, answer, doAgain); err != nil {
@@ -86,23 +103,30 @@ func (c *Client) AssignReplicas(ctx context.Context, r *protocol.AssignReplicasR
 	return answer, nil
 }
 
-// DrainNode has a broker take no more replicas, and those it has move to others; or, with on false, the opposite. It returns when
-// that is decided; DescribeCluster tells how many replicas are left. Codes of its errors: UNKNOWN_BROKER; BROKER_IN_USE where too
-// few brokers would be left.
+// DrainNode starts draining a broker if on is true, and cancels the drain otherwise. A draining
+// broker gets no new replicas, and its existing replicas are moved to other brokers. DrainNode
+// returns once the cluster has accepted the change; [Client.DescribeCluster] reports how many
+// replicas remain.
+//
+// Error codes: UNKNOWN_BROKER, and BROKER_IN_USE if too few brokers would remain.
 func (c *Client) DrainNode(ctx context.Context, node id.Node, on bool) error {
 	return c.cluster.persist(ctx, fmt.Sprintf("drain broker %v", node), &protocol.DrainNodeRequest{Node: node, On: on}, new(protocol.DrainNodeResponse), doAgain)
 }
 
-// DismissNode has a broker without replicas leave the cluster for ever. Codes of its errors: UNKNOWN_BROKER; BROKER_IN_USE while
-// it has replicas.
+// DismissNode decommissions a broker, removing it from the cluster permanently. Drain the broker
+// first with [Client.DrainNode].
+//
+// Error codes: UNKNOWN_BROKER, and BROKER_IN_USE if the broker still has replicas.
 func (c *Client) DismissNode(ctx context.Context, node id.Node) error {
 	return c.cluster.persist(ctx, fmt.Sprintf("decommission broker %v", node),
 		&protocol.DismissNodeRequest{Node: node}, new(protocol.DismissNodeResponse), doAgain)
 }
 
-// RecoverPartition has a partition whose majority of replicas is lost for ever go on with what one replica has: what only the
-// others had is lost. It returns when that is decided; DescribeTopic tells how far it is. Codes of its errors: NOT_RECOVERABLE,
-// ASSIGNMENT_CHANGED; OUTCOME_UNKNOWN if the answer was lost.
+// RecoverPartition restores a partition from one surviving replica after a majority of its replicas
+// have been permanently lost. Records that only the other replicas had are lost. It returns once
+// the cluster has accepted the recovery; use [Client.DescribeTopic] to follow its progress.
+//
+// Error codes: NOT_RECOVERABLE, ASSIGNMENT_CHANGED, and OUTCOME_UNKNOWN if the response was lost.
 func (c *Client) RecoverPartition(ctx context.Context, r *protocol.RecoverPartitionRequest) (*protocol.Recovery, error) {
 	answer := new(protocol.RecoverPartitionResponse)
 	if err := c.cluster.persist(ctx, fmt.Sprintf("recover %s/%d", r.Topic, r.Partition), r, answer, doAgain); err != nil {
@@ -111,7 +135,7 @@ func (c *Client) RecoverPartition(ctx context.Context, r *protocol.RecoverPartit
 	return &answer.Recovery, nil
 }
 
-// PlanMoves tells what moves in the cluster, what will, and what is held back, as one broker sees it.
+// PlanMoves returns the running, planned and deferred reassignments, as seen by one broker.
 func (c *Client) PlanMoves(ctx context.Context) (*protocol.PlanMovesResponse, error) {
 	answer := new(protocol.PlanMovesResponse)
 	if err := c.cluster.look(ctx, "get reassignment plan", &protocol.PlanMovesRequest{}, answer); err != nil {
@@ -120,8 +144,11 @@ func (c *Client) PlanMoves(ctx context.Context) (*protocol.PlanMovesResponse, er
 	return answer, nil
 }
 
-// CompareReplicas has a piece of a partition's replicas compared, from an entry on; end is 0 at first, and then what the answer
-// told. Each broker reads a few MiB for it. The answer tells where to go on, until Through is End or a replica differs.
+// CompareReplicas compares a range of a partition's log across its replicas, starting at log index
+// from. Each replica reads a few MiB per call.
+//
+// To compare the whole log, pass 0 for end in the first call and the response's End in later calls.
+// Continue after the response's Through until Through equals End or a replica differs.
 func (c *Client) CompareReplicas(ctx context.Context, topic string, partition int32, from, end id.Index) (*protocol.CompareReplicasResponse, error) {
 	request := &protocol.CompareReplicasRequest{Topic: topic, Partition: partition, From: from, End: end}
 	answer := new(protocol.CompareReplicasResponse)
@@ -132,7 +159,7 @@ func (c *Client) CompareReplicas(ctx context.Context, topic string, partition in
 	return answer, nil
 }
 
-// ListTopics lists every topic that is not internal, by name.
+// ListTopics returns all topics except internal ones, sorted by name.
 func (c *Client) ListTopics(ctx context.Context) ([]protocol.MetadataTopic, error) {
 	var answer protocol.MetadataResponse
 	if err := c.cluster.look(ctx, "list topics", &protocol.MetadataRequest{}, &answer); err != nil {
@@ -141,7 +168,7 @@ func (c *Client) ListTopics(ctx context.Context) ([]protocol.MetadataTopic, erro
 	return answer.Topics, nil
 }
 
-// DescribeCluster describes the cluster as one broker sees it.
+// DescribeCluster returns the state of the cluster and its brokers, as seen by one broker.
 func (c *Client) DescribeCluster(ctx context.Context) (*protocol.DescribeClusterResponse, error) {
 	answer := new(protocol.DescribeClusterResponse)
 	if err := c.cluster.look(ctx, "describe cluster", &protocol.DescribeClusterRequest{}, answer); err != nil {
@@ -150,9 +177,12 @@ func (c *Client) DescribeCluster(ctx context.Context) (*protocol.DescribeCluster
 	return answer, nil
 }
 
-// ListOffsets tells where a position lies in some partitions of a topic; none named: in all. The answers come in the order
-// asked, by number for all. FromOffset tells the bounds alone: its Offset is the log start. A quarantined partition answers
-// with what verifies of it, and DAMAGED in Err beside it.
+// ListOffsets returns the offset at the given position for each of the listed partitions, in the
+// order listed. If no partitions are listed, it returns all of them in partition order.
+//
+// A [FromOffset] position is treated like [FromStart]: the result's Offset is the log start offset.
+// For a quarantined partition, the result covers the intact part of the log and its Err has the
+// code DAMAGED.
 func (c *Client) ListOffsets(ctx context.Context, topic string, at Position, partitions ...int32) ([]protocol.ListedOffset, error) {
 	t, err := c.topics.learn(ctx, topic)
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// Client writes to, reads from and administers one cluster. It is safe for concurrent use. Close it when done.
+// A Client produces to, consumes from and administers one cluster. It is safe for concurrent use by
+// multiple goroutines. Call [Client.Close] to release its resources.
 type Client struct {
 	settings settings
 	closing  context.Context // ends with Close
@@ -26,7 +27,9 @@ type Client struct {
 	closed bool // no more goroutines may start
 }
 
-// New returns a client. The first call connects, and Ping tells whether a broker answers. New returns ErrOption, wrapped, for invalid options.
+// New returns a client configured with the given options. It does not connect until the first
+// request; call [Client.Ping] to check connectivity. If an option is invalid, the error wraps
+// [ErrOption].
 func New(options ...Option) (*Client, error) {
 	s := defaults()
 	for _, option := range options {
@@ -46,8 +49,9 @@ func New(options ...Option) (*Client, error) {
 	return c, nil
 }
 
-// Close ends the client. Records that are not delivered yet fail, with ErrClosed if they were never sent and otherwise with ErrOutcomeUnknown. Call
-// Flush first to avoid that. All callbacks have returned when Close does. Further calls do nothing.
+// Close closes the client and waits for all callbacks to return. Undelivered records fail with
+// [ErrClosed] if they were never sent, and with [ErrOutcomeUnknown] otherwise; call [Client.Flush]
+// first to deliver them. Calling Close again has no effect.
 func (c *Client) Close() {
 	c.mu.Lock()
 	c.closed = true
@@ -69,8 +73,9 @@ func (c *Client) run(f func()) bool {
 	return true
 }
 
-// Ping returns how long a broker takes to answer, without the time to connect. If no broker can be connected to, it returns the error at once. If a
-// broker refuses because it has too many clients, Ping retries until the context or the request timeout ends.
+// Ping returns the round-trip time to a broker, excluding the time to connect. It fails immediately
+// if no broker is reachable. If a broker is at its connection limit, Ping retries until ctx is done
+// or the request timeout expires.
 func (c *Client) Ping(ctx context.Context) (time.Duration, error) {
 	if err := c.cluster.persist(ctx, "ping", &protocol.PingRequest{}, new(protocol.PingResponse), comeBack); err != nil {
 		return 0, err

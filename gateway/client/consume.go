@@ -9,9 +9,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// Consume begins to read partitions of a topic at a position; Poll returns the records. Without partitions it reads all of them. It then also reads
-// partitions that are added later, from their beginnings, once this client hears of them, which takes about a minute. Partitions that are being read
-// already continue at the new position, and records that Poll has not returned are dropped.
+// Consume starts consuming the given partitions of a topic at position from, without a consumer
+// group. Call [Client.Poll] or [Client.Records] to receive the records.
+//
+// If no partitions are given, it consumes all of them. Partitions added later are then discovered
+// within about a minute and consumed from the start.
+//
+// Calling Consume for a partition that is already being consumed seeks to the new position and
+// discards its prefetched records.
 func (c *Client) Consume(ctx context.Context, topic string, from Position, partitions ...int32) error {
 	t, err := c.topics.learn(ctx, topic)
 	if err != nil {
@@ -41,11 +46,15 @@ func (c *Client) Consume(ctx context.Context, topic string, from Position, parti
 	return nil
 }
 
-// Forget stops reading partitions of a topic, or all of them if none is named. Records that Poll has not returned are dropped.
+// Forget stops consuming the given partitions of a topic, or all of its partitions if none are
+// given. Prefetched records are discarded.
 func (c *Client) Forget(topic string, partitions ...int32) { c.reader.forget(topic, partitions) }
 
-// Poll returns what was fetched since the last call. If there is nothing, it waits until there is, or until the context ends. The caller may keep the
-// records. Several goroutines may call it: the records of a partition then go to one call at a time, in the order of the calls.
+// Poll returns the records fetched since the previous call, blocking until some are available or
+// ctx is done. The caller may retain the records.
+//
+// Poll may be called concurrently. Each record is returned to only one call, and successive calls
+// receive a partition's records in offset order.
 func (c *Client) Poll(ctx context.Context) Fetches {
 	for {
 		partitions, more := c.reader.collect()
@@ -62,8 +71,9 @@ func (c *Client) Poll(ctx context.Context) Fetches {
 	}
 }
 
-// Records ranges over everything that Poll returns. The loop ends when it is left, or when the context or the client ends; that reason is the last
-// error. Errors of single partitions come between the records, with a nil record, and the loop may continue after them.
+// Records returns an iterator over the records from [Client.Poll]. A partition error is yielded
+// with a nil record, and iteration can continue after it. When ctx is done or the client is closed,
+// the iterator yields that error and stops.
 func (c *Client) Records(ctx context.Context) iter.Seq2[*Record, error] {
 	return func(yield func(*Record, error) bool) {
 		for {

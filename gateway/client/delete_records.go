@@ -12,13 +12,17 @@ import (
 	"troupe/partitions/id"
 )
 
-// EverythingSoFar as an offset of DeleteRecords deletes every record below the high watermark.
+// EverythingSoFar is an offset for [Client.DeleteRecords] that deletes all records below the high
+// watermark.
 const EverythingSoFar = protocol.EverythingSoFar
 
-// DeleteRecords deletes the records of some partitions of a topic below an offset each, and returns what the partitions hold
-// then, by number. It may be repeated without harm, and repeats itself where an answer is lost. Codes of its errors:
-// OFFSET_OUT_OF_RANGE above the high watermark, INVALID_TOPIC_NAME for a topic of the broker's own. Of several partitions
-// some may be done when it returns an error.
+// DeleteRecords deletes the records below the given offset in each partition of before. It returns
+// the resulting offset range of each partition, in partition order. It is idempotent and retries if
+// a response is lost. If it returns an error, records may already have been deleted from some
+// partitions.
+//
+// Error codes: OFFSET_OUT_OF_RANGE for an offset above the high watermark, and INVALID_TOPIC_NAME
+// for an internal topic.
 func (c *Client) DeleteRecords(ctx context.Context, topic string, before map[int32]id.Offset) ([]protocol.DeletedRecords, error) {
 	t, err := c.topics.learn(ctx, topic)
 	if err != nil {

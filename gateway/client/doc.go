@@ -1,25 +1,56 @@
-// Package client is how Go programs write to and read from Troupe. One Client does both, and administers the cluster too. It is safe for concurrent
-// use. Every call that may wait takes a context. A program needs no other package of Troupe's.
+// Package client is the Go client for Troupe's native protocol. A [Client] produces records,
+// consumes them and administers the cluster. It is safe for concurrent use, and programs need to
+// import no other Troupe package.
 //
-// Writing is fast and safe by default. Records of a partition travel in batches, and a quorum acknowledges them. Each batch carries a producer id and
-// sequence numbers, so sending it again cannot append it twice. Reading fetches ahead, within a bound.
+//	c, err := client.New(client.WithBroker("127.0.0.1:9642"))
+//	if err != nil {
+//		return err
+//	}
+//	defer c.Close()
+//	err = c.ProduceSync(ctx, &client.Record{Topic: "orders", Value: []byte("hello")})
 //
-// An error never claims more than is known. If a batch was sent and its outcome is still unknown at the delivery timeout, the error is
-// OUTCOME_UNKNOWN, not a failure. Every queue is bounded.
+// The address of one broker is enough: the client discovers the others from it. Requests for a
+// partition go to its leader. If the leader is not known yet, any broker forwards the request or
+// returns the leader's address.
 //
-// The address of one broker is enough. The client learns the others from it, and any of them answers any request. Requests for a partition go to its
-// leader if that is known. Any other broker forwards them, or names the leader.
+// # Producing
 //
-// On a network, connections are encrypted (WithAuthority, or WithTLS) and log in (WithLogin, or WithCertificate). The client does not retry what
-// would fail again, such as a certificate that is not trusted, a wrong password or a missing right. It returns that error at once.
+// [Client.Produce] is asynchronous and [Client.ProduceSync] waits for the result. Records are
+// batched per partition. By default a batch is acknowledged once a majority of the replicas have
+// stored it (Kafka's acks=all), and the producer is idempotent: each batch carries a producer ID
+// and sequence numbers, so retries do not create duplicates. A batch that may have been appended is
+// never resent under a different producer ID.
 //
-// What holds:
-//   - The records of one partition are appended in the order of the Produce calls, and their callbacks come in that order.
-//   - A batch that may have been appended is never sent under another producer id.
-//   - An answer of an earlier term than the client has seen for a partition is ignored, and so is one of a broker with an outdated catalog.
-//   - Each partition that is written to has a goroutine (partitionProducer) that owns everything in flight. Produce only appends to the batch being
-//     filled, under a lock that is never held during a wait.
+// The records of a partition are appended in the order of the Produce calls, and their callbacks
+// run in the same order. All buffers and queues are bounded; see [WithBufferBytes].
 //
-// Start reading at produce.go and partition_producer.go for writing, and at consume.go and reader.go for reading. Both use connection.go, brokers.go
-// (which broker to ask) and leading.go (which broker leads).
+// # Consuming
+//
+// [Client.Group] joins a consumer group, which assigns partitions and commits offsets. To read
+// specific partitions without a group, call [Client.Consume] and then [Client.Poll] or
+// [Client.Records]. The client prefetches records; see [WithFetchBytes]. It ignores responses from
+// former leaders and from brokers with stale metadata.
+//
+// # Errors
+//
+// An error returned by a broker is an [*Error] with a stable [Code]. Test for a code with
+// [errors.Is], as in errors.Is(err, client.CodeTopicExists). The documentation of each method lists
+// its specific codes by name, such as TOPIC_EXISTS.
+//
+// If a request was sent but its result is not known, for example when the delivery timeout expires,
+// the error is [ErrOutcomeUnknown]: the request may or may not have taken effect. [Retriable]
+// reports whether a failed call is safe to repeat.
+//
+// # TLS and authentication
+//
+// Enable TLS with [WithAuthority] or [WithTLS]. Authenticate with a password ([WithLogin]) or with
+// a client certificate for mTLS ([WithCertificate]). Permanent errors, such as an untrusted
+// certificate, a wrong password or a missing permission, are returned immediately and are not
+// retried.
 package client
+
+// Implementation notes: producing starts in produce.go and partition_producer.go, and consuming in
+// consume.go and reader.go. Both use connection.go, brokers.go (broker selection) and leading.go
+// (leader tracking). Each partition that is produced to has a goroutine, partitionProducer, that
+// owns its in-flight batches. Produce only appends to the open batch, under a lock that is never
+// held while waiting.

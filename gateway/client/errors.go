@@ -7,26 +7,29 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// The errors of the client itself. A broker's refusals are an *Error.
+// Errors detected by the client. Errors returned by a broker have type [*Error].
 var (
-	// ErrClosed: the client was closed. The call has not taken effect.
+	// ErrClosed means that the client was closed. The call had no effect.
 	ErrClosed = errors.New("client: closed")
-	// ErrBufferFull: TryProduce found no room. The record was not produced.
+	// ErrBufferFull is returned by TryProduce when the producer buffer is full. The record was not
+	// produced.
 	ErrBufferFull = errors.New("client: buffer full")
-	// ErrDeliveryTimeout: the record could not be delivered in time, and was certainly not appended.
+	// ErrDeliveryTimeout means that a record was not delivered within the delivery timeout. The
+	// record was definitely not appended.
 	ErrDeliveryTimeout = errors.New("client: delivery timeout")
-	// ErrUnreachable: the client could not connect to any broker. The call has not taken effect.
+	// ErrUnreachable means that the client could not connect to any broker. The call had no effect.
 	ErrUnreachable = errors.New("client: no broker reachable")
-	// ErrTLS: only one side speaks TLS, or the broker's certificate is not trusted. The call has not taken effect, and would fail again: see WithTLS
-	// and WithAuthority.
+	// ErrTLS means that only one side uses TLS, or that a certificate was rejected. The call had no
+	// effect, and retrying will not help. See WithTLS and WithAuthority.
 	ErrTLS = errors.New("client: cannot establish a TLS connection")
-	// ErrLogin: the broker refuses the login, or cannot prove that it knows the password. The call has not taken effect, and would fail again: see
-	// WithLogin.
+	// ErrLogin means that the broker rejected the login or failed SCRAM server verification. The
+	// call had no effect, and retrying will not help. See WithLogin.
 	ErrLogin = errors.New("client: login failed")
-	// ErrOption: an option of New is invalid.
+	// ErrOption means that an option passed to New or Client.Group is invalid.
 	ErrOption = errors.New("client: invalid option")
-	// ErrOutcomeUnknown: the request was sent, and it is unknown whether it has taken effect or still will. Such errors are an *Error with the code
-	// OUTCOME_UNKNOWN, and errors.Is finds both.
+	// ErrOutcomeUnknown means that the request was sent and may have taken effect, or may still do
+	// so. The returned error is an *Error with the code OUTCOME_UNKNOWN; errors.Is matches it
+	// against both ErrOutcomeUnknown and CodeOutcomeUnknown.
 	ErrOutcomeUnknown error = protocol.CodeOutcomeUnknown
 )
 
@@ -72,14 +75,15 @@ func permanent(err error) bool { return errors.Is(err, ErrTLS) || errors.Is(err,
 // staleAnswer replaces the answer of a leader that is known to be deposed.
 var staleAnswer error = protocol.NewError(protocol.CodeStaleLeader, "the response came from a former leader")
 
-// Error is an error with a stable code: a broker's refusal, or an unknown outcome.
+// An Error is an error with a stable [Code]. It reports a rejected request or a request whose
+// outcome is unknown.
 type Error struct {
-	Action string // what was to be done: "produce to hello/3"
-	Cause  *protocol.Error
-	Reason error // a lost connection or an ended context; nil if the broker refused
+	Action string          // the failed operation, such as "produce to hello/3"
+	Cause  *protocol.Error // the code, message and details
+	Reason error           // the connection or context error; nil if the request was rejected
 }
 
-// Error names the action, the code and the reason.
+// Error returns a message that includes the action, the code and the reason.
 func (e *Error) Error() string {
 	if e.Reason != nil {
 		return fmt.Sprintf("%s: %v (%v)", e.Action, e.Cause, e.Reason)
@@ -87,7 +91,7 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s: %v", e.Action, e.Cause)
 }
 
-// Unwrap returns the cause and the reason.
+// Unwrap returns e.Cause and, if it is not nil, e.Reason.
 func (e *Error) Unwrap() []error {
 	if e.Reason != nil {
 		return []error{e.Cause, e.Reason}
@@ -95,16 +99,17 @@ func (e *Error) Unwrap() []error {
 	return []error{e.Cause}
 }
 
-// Code returns the stable number of the error.
+// Code returns the error code.
 func (e *Error) Code() protocol.Code { return e.Cause.Code }
 
-// Retriable tells whether the same request may succeed later and is safe to send again.
+// Retriable reports whether the request is safe to retry and may succeed later.
 func (e *Error) Retriable() bool { return e.Cause.Retriable }
 
-// Outcome tells whether the request took effect.
+// Outcome reports whether the request took effect: [NotDone], [Unknown] or [Done].
 func (e *Error) Outcome() protocol.Outcome { return e.Cause.Outcome() }
 
-// Retriable tells whether a call that failed with err may be repeated unchanged, without taking effect twice.
+// Retriable reports whether a call that failed with err can be retried unchanged without taking
+// effect twice.
 func Retriable(err error) bool {
 	var e *Error
 	switch {

@@ -13,14 +13,16 @@ import (
 	"troupe/gateway/client"
 )
 
-// account is a partition whose records are the movements of money. Its snapshots are in a topic of their own.
+// account is an event-sourced bank account. Its transactions are the records of one partition, and
+// its snapshots are stored in a separate topic.
 type account struct {
 	client *client.Client
 	topic  string
 	state
 }
 
-// state is what follows from the movements before an offset. It is true for ever, so that anybody may write it down as a snapshot, at any time.
+// state is the balance after all transactions before offset End. It never becomes invalid, so any
+// client can save it as a snapshot at any time.
 type state struct {
 	Balance int           `json:"balance"`
 	End     client.Offset `json:"end"`
@@ -37,12 +39,12 @@ func (a *account) save(ctx context.Context) error {
 	return a.client.ProduceSync(ctx, &client.Record{Topic: a.snapshots(), Value: value})
 }
 
-// restore begins with the newest snapshot, if there is one.
+// restore loads the latest snapshot, if there is one.
 func (a *account) restore(ctx context.Context) error {
 	return a.read(ctx, a.snapshots(), -1, func(r *client.Record) error { return json.Unmarshal(r.Value, &a.state) })
 }
 
-// update reads the movements that the balance does not count yet.
+// update applies the transactions that the balance does not include yet.
 func (a *account) update(ctx context.Context) error {
 	return a.read(ctx, a.topic, a.End, func(r *client.Record) error {
 		amount, err := strconv.Atoi(string(r.Value))
@@ -52,7 +54,8 @@ func (a *account) update(ctx context.Context) error {
 	})
 }
 
-// read hands over the records that a topic has now, from an offset on; -1: the last one.
+// read calls each for every record from offset next to the current end of the topic. If next is -1,
+// it reads only the last record.
 func (a *account) read(ctx context.Context, topic string, next client.Offset, each func(*client.Record) error) error {
 	listed, err := a.client.ListOffsets(ctx, topic, client.FromEnd(), 0)
 	if err != nil {
@@ -80,10 +83,10 @@ func (a *account) read(ctx context.Context, topic string, next client.Offset, ea
 	return nil
 }
 
-var errOverdrawn = errors.New("not enough money")
+var errOverdrawn = errors.New("insufficient funds")
 
-// withdraw takes money out if it is there. What it has read decides, so it writes only if nobody else has written since; if
-// somebody has, it reads on and decides anew.
+// withdraw withdraws amount if the balance covers it. The write succeeds only if no other client
+// has written since the balance was read. On a conflict, withdraw updates the balance and retries.
 func (a *account) withdraw(ctx context.Context, amount int) error {
 	for {
 		if err := a.update(ctx); err != nil {
@@ -99,7 +102,8 @@ func (a *account) withdraw(ctx context.Context, amount int) error {
 	}
 }
 
-// Accounts that nobody can overdraw: each write names the offset at which it expects the partition to end.
+// This example uses ProduceExpect for optimistic concurrency control. Each write specifies the
+// expected end offset, so concurrent withdrawals cannot overdraw the account.
 func Example_accounts() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -122,7 +126,7 @@ func Example_accounts() {
 	}
 
 	var all sync.WaitGroup
-	for range 5 { // at the same time, 30 each
+	for range 5 { // five concurrent withdrawals of 30
 		all.Go(func() {
 			card := open()
 			defer card.client.Close()
@@ -137,16 +141,16 @@ func Example_accounts() {
 	}
 	fmt.Println(bank.End-1, "withdrawals, balance", bank.Balance)
 
-	late := open() // begins with the snapshot, not with the first movement
+	late := open() // starts from the snapshot instead of replaying all transactions
 	defer late.client.Close()
 	if err := late.restore(ctx); err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("snapshot of", late.End, "movements, balance", late.Balance)
+	fmt.Println("snapshot of", late.End, "transactions, balance", late.Balance)
 	if err := late.withdraw(ctx, 10); err != nil {
 		log.Fatal(err)
 	}
 	// Output:
 	// 3 withdrawals, balance 10
-	// snapshot of 4 movements, balance 10
+	// snapshot of 4 transactions, balance 10
 }

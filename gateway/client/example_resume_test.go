@@ -9,14 +9,14 @@ import (
 	"troupe/gateway/client"
 )
 
-// total is what the consumer makes of the records, and how far it has read. Stored together, in one file or one transaction of a
-// database, they cannot disagree: after a crash no record is missed, and none counts twice.
+// total holds the consumer's result and its offsets. Storing both atomically, in one file or one
+// database transaction, ensures that no record is missed or counted twice after a crash.
 type total struct {
 	visits int
 	next   map[int32]client.Offset // by partition
 }
 
-// count reads a topic from where t ends until it has seen some more records.
+// count consumes the given number of records, starting at the offsets stored in t.
 func (t *total) count(ctx context.Context, c *client.Client, topic string, records int) error {
 	for partition, next := range t.next {
 		if err := c.Consume(ctx, topic, client.FromOffset(next), partition); err != nil {
@@ -25,7 +25,7 @@ func (t *total) count(ctx context.Context, c *client.Client, topic string, recor
 	}
 	for r, err := range c.Records(ctx) {
 		if err != nil {
-			return err // OFFSET_OUT_OF_RANGE: what comes next was deleted meanwhile
+			return err // OFFSET_OUT_OF_RANGE: the next records have been deleted
 		}
 		t.visits++
 		t.next[r.Partition] = r.Offset + 1
@@ -36,7 +36,8 @@ func (t *total) count(ctx context.Context, c *client.Client, topic string, recor
 	return nil
 }
 
-// A consumer that goes on where it was: it keeps the next offset of each partition beside its result.
+// This example resumes consuming without a consumer group, by storing the next offset of each
+// partition together with the result.
 func Example_resume() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -56,7 +57,7 @@ func Example_resume() {
 	}
 
 	t := total{next: map[int32]client.Offset{0: 0, 1: 0}}
-	for _, records := range []int{3, 7} { // two runs of the program
+	for _, records := range []int{3, 7} { // simulate two runs of the program
 		if err := t.count(ctx, c, "visits", records); err != nil {
 			log.Fatal(err)
 		}

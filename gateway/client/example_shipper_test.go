@@ -13,8 +13,9 @@ import (
 	"troupe/gateway/client"
 )
 
-// ship writes each line of a log as a record, and returns how many are delivered when all are settled. The host is the key: the
-// lines of one host stay in order. While the brokers are away lines wait in the client's buffer, and then in the log itself.
+// ship produces one record per line and returns the number of records delivered. The host is the
+// key, so the lines of each host stay in order. While the brokers are unreachable, lines are
+// buffered; once the buffer is full, ship stops reading.
 func ship(ctx context.Context, c *client.Client, topic, host string, lines io.Reader) (int64, error) {
 	var delivered, lost atomic.Int64
 	scanner := bufio.NewScanner(lines)
@@ -35,12 +36,12 @@ func ship(ctx context.Context, c *client.Client, topic, host string, lines io.Re
 		return delivered.Load(), err
 	}
 	if n := lost.Load(); n > 0 {
-		return delivered.Load(), fmt.Errorf("%d lines were not delivered, or nobody knows", n)
+		return delivered.Load(), fmt.Errorf("delivery of %d lines failed or is unconfirmed", n)
 	}
 	return delivered.Load(), scanner.Err()
 }
 
-// A log shipper: many small records, in large compressed batches.
+// This example ships log lines, packing many small records into large compressed batches.
 func Example_logShipper() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

@@ -10,11 +10,12 @@ import (
 	"troupe/gateway/client"
 )
 
-// One client writes and reads. Produce is asynchronous; the callback tells what became of a record.
+// This example produces three records and consumes them with the same client. Produce is
+// asynchronous and reports each record's result to a callback.
 func Example() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	c, err := client.New(client.WithBroker(broker())) // "127.0.0.1:9642", where `troupe serve` listens
+	c, err := client.New(client.WithBroker(broker())) // such as "127.0.0.1:9642"
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -28,9 +29,9 @@ func Example() {
 		err := c.Produce(ctx, r, func(r *client.Record, err error) {
 			switch {
 			case errors.Is(err, client.ErrOutcomeUnknown):
-				log.Printf("%s may be there or not: %v", r.Value, err)
+				log.Printf("%s may or may not have been written: %v", r.Value, err)
 			case err != nil:
-				log.Printf("%s is not there: %v", r.Value, err)
+				log.Printf("%s was not written: %v", r.Value, err)
 			}
 		})
 		if err != nil {
@@ -44,7 +45,7 @@ func Example() {
 	if err := c.Consume(ctx, "orders", client.FromStart()); err != nil {
 		log.Fatal(err)
 	}
-	for r, err := range c.Records(ctx) { // for ever, unless left
+	for r, err := range c.Records(ctx) { // runs until break or until ctx is done
 		if err != nil {
 			log.Fatal(err)
 		}

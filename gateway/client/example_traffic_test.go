@@ -15,25 +15,27 @@ import (
 	"troupe/gateway/client"
 )
 
-// minute is what the program knows of one partition: how often each status came in the minute that it is counting, and how far it has read.
-// It is written as one record, so that the two cannot disagree.
+// minute is the state of one input partition: the count of each status code in the current minute,
+// and the next offset to consume. Both are written in one record, so they are always consistent.
 type minute struct {
 	Minute string         `json:"minute"`
 	Counts map[string]int `json:"counts"`
 	Next   client.Offset  `json:"next"`
-	end    client.Offset  // of the partition that it is written to
+	end    client.Offset  // end offset of the output partition
 }
 
-// counter counts the status codes of a web server's log, a minute at a time. The counts of partition n of requests go to partition n of
-// traffic, and each write names the offset at which it expects that to end. A counter that was away, and does not know yet that another one has taken
-// over, cannot write a thing: the counts are exact whatever crashes.
+// counter counts the status codes in a web server log per minute. It writes the counts for
+// partition n of "requests" to partition n of "traffic". Each write specifies the expected end
+// offset, which fences a counter whose partition has been taken over by another. The counts
+// therefore stay exact after crashes.
 type counter struct {
 	client     *client.Client
 	mu         sync.Mutex
 	partitions map[int32]*minute
 }
 
-// resume finds out how far a partition was counted: the newest record says it.
+// resume restores a partition's state from its latest output record and returns the next input
+// offset.
 func (c *counter) resume(ctx context.Context, _ string, partition int32) (client.Offset, error) {
 	listed, err := c.client.ListOffsets(ctx, "traffic", client.FromEnd(), partition)
 	if err != nil {
@@ -54,7 +56,7 @@ func (c *counter) resume(ctx context.Context, _ string, partition int32) (client
 			}
 			break
 		}
-		m.Minute, m.Counts = "", map[string]int{} // that minute is told
+		m.Minute, m.Counts = "", map[string]int{} // that minute has already been written
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,7 +64,8 @@ func (c *counter) resume(ctx context.Context, _ string, partition int32) (client
 	return m.Next, nil
 }
 
-// take counts a line, after the counts of the minute before are written.
+// take counts one log line. If the line starts a new minute, take first writes the counts of the
+// previous minute.
 func (c *counter) take(ctx context.Context, r *client.Record) error {
 	c.mu.Lock()
 	m := c.partitions[r.Partition]
@@ -85,7 +88,7 @@ func (c *counter) take(ctx context.Context, r *client.Record) error {
 	return nil
 }
 
-// fields finds the minute and the status in a line such as
+// fields extracts the minute and the status code from a line such as
 //
 //	1.2.3.4 - - [17/May/2015:10:05:03 +0000] "GET / HTTP/1.1" 200 203
 func fields(line []byte) (minute, status string) {
@@ -96,7 +99,8 @@ func fields(line []byte) (minute, status string) {
 	return string(stamp[:min(len(stamp), len("17/May/2015:10:05"))]), string(code)
 }
 
-// run counts as a member of a group, up to an offset. What the group commits is for those who watch it: resume knows better.
+// run joins the group and counts records up to offset last. The group's committed offsets are only
+// used for monitoring lag; resume determines where to start.
 func (c *counter) run(ctx context.Context, last client.Offset, options ...client.GroupOption) (err error) {
 	member, err := c.client.Group(ctx, "traffic", []string{"requests"}, append(options, client.GroupResume(c.resume))...)
 	if err != nil {
@@ -108,7 +112,7 @@ func (c *counter) run(ctx context.Context, last client.Offset, options ...client
 			return err
 		}
 		if err := c.take(ctx, r); err != nil {
-			return err // CodeOffsetMismatch: another member counts this partition by now
+			return err // CodeOffsetMismatch: another member has taken over the partition
 		}
 		if r.Offset == last {
 			break
@@ -117,7 +121,8 @@ func (c *counter) run(ctx context.Context, last client.Offset, options ...client
 	return nil
 }
 
-// Stream processing, exact after crashes: a group that counts a web server's answers a minute.
+// This example shows exactly-once stream processing: a consumer group counts a web server's
+// responses per minute.
 func Example_traffic() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -141,7 +146,8 @@ func Example_traffic() {
 			log.Fatal(err)
 		}
 	}
-	for _, last := range []client.Offset{2, 3} { // the first one ends in the middle of a minute, and the second one counts that anew
+	// The first run stops in the middle of a minute, and the second run recounts that minute.
+	for _, last := range []client.Offset{2, 3} {
 		count := &counter{client: c, partitions: map[int32]*minute{}}
 		if err := count.run(ctx, last); err != nil {
 			log.Fatal(err)

@@ -37,14 +37,14 @@ func (x *expects) of(p id.Partition) *expect {
 	return x.each[p]
 }
 
-// ProduceExpect appends records to a partition as one batch, all or none, if the partition ends at offset end, and waits
-// until that is settled: optimistic concurrency, for those who decide by what they have read. Each record appended has its
-// Partition and Offset. If the partition ends elsewhere the error's code is OFFSET_MISMATCH, and the details of its Cause
-// tell where (LogEnd).
+// ProduceExpect atomically appends records to a partition, but only if the partition's end offset
+// equals end. Use it for optimistic concurrency control. It waits for the result and, on success,
+// sets each record's Partition and Offset. If the end offset differs, it fails with
+// OFFSET_MISMATCH, and Cause.Details.LogEnd of the [*Error] holds the actual end offset.
 //
-// It is sent again until it is answered, the context ends or the delivery timeout is over, is always acknowledged by the
-// quorum, and is recognised when it was appended by a send whose answer got lost. Calls for one partition go one after the
-// other, beside the batches of Produce.
+// ProduceExpect always uses [AcksQuorum]. It retries, without creating duplicates, until it gets a
+// response, ctx is done or the delivery timeout expires. Calls for the same partition run one at a
+// time and are not ordered with respect to [Client.Produce].
 func (c *Client) ProduceExpect(ctx context.Context, topic string, partition int32, end id.Offset, records ...*Record) error {
 	action := fmt.Sprintf("produce to %s/%d at offset %d", topic, partition, end)
 	t, err := c.topics.get(ctx, topic)

@@ -7,32 +7,37 @@ import (
 	"troupe/partitions/id"
 )
 
-// Fetches is what one Poll returns.
+// Fetches is the result of one call to [Client.Poll] or [Group.Poll].
 type Fetches struct {
+	// Partitions holds the records and errors, grouped by partition.
 	Partitions []Fetched
 	err        error // why Poll returned without records
 }
 
-// Fetched is what came from one partition: records, an error, or both, in this order.
+// Fetched holds the records fetched from one partition, and the error that followed them, if any.
 type Fetched struct {
 	Topic     string
 	Partition int32
-	// Records are in the order of their offsets. They continue where the last Fetched of the partition ended.
+	// Records are in offset order and continue from the partition's previous Fetched.
 	Records []Record
-	// LogStart and HighWatermark are the partition's bounds when the newest record was fetched; NoOffset if not known.
+	// LogStart and HighWatermark are the partition's log start offset and high watermark at the
+	// time of the latest fetch, or NoOffset if unknown.
 	LogStart, HighWatermark id.Offset
-	// Gaps are ranges of offsets without records, in order. Their records were lost, to damage or with a majority of the replicas, and an operator
-	// gave them up (`troupe log repair`, `troupe partition recover`). A gap can be far larger than the loss. Reading continues behind it.
+	// Gaps lists, in order, offset ranges that were skipped because their records were lost. A gap
+	// results from "troupe log repair" after corruption, or from "troupe partition recover" after
+	// the loss of a majority of the replicas. It can span far more offsets than the number of lost
+	// records. Consumption continues after the gap.
 	Gaps []Gap
-	// Err says why there are no more records. After an error that is not Retriable, such as OFFSET_OUT_OF_RANGE with both bounds, the partition is
-	// not read any more until Consume is called for it again.
+	// Err is the error that followed Records, if any. If it is not Retriable, the client stops
+	// consuming the partition until Consume is called for it again. An example is
+	// OFFSET_OUT_OF_RANGE, whose details include the valid offset range.
 	Err error
 }
 
-// Gap is the offsets from First to below Next.
+// A Gap is a range of offsets without records, from First up to but not including Next.
 type Gap struct{ First, Next id.Offset }
 
-// Len returns the number of records.
+// Len returns the total number of records in all partitions.
 func (f Fetches) Len() int {
 	n := 0
 	for i := range f.Partitions {
@@ -41,7 +46,7 @@ func (f Fetches) Len() int {
 	return n
 }
 
-// Records ranges over the records of all partitions.
+// Records returns an iterator over the records of all partitions.
 func (f Fetches) Records() iter.Seq[*Record] {
 	return func(yield func(*Record) bool) {
 		for i := range f.Partitions {
@@ -55,8 +60,9 @@ func (f Fetches) Records() iter.Seq[*Record] {
 	}
 }
 
-// Err returns the errors of all partitions, joined with the reason why Poll ended early: the context's error, or ErrClosed. It is nil if there were
-// none. There can be records beside an error.
+// Err returns the errors of all partitions, joined with the context's error or [ErrClosed] if Poll
+// returned early. It returns nil if there are no errors. A Fetches can hold both records and
+// errors.
 func (f Fetches) Err() error {
 	failed := []error{f.err}
 	for i := range f.Partitions {

@@ -13,13 +13,16 @@ import (
 	"troupe/partitions/id"
 )
 
-// Group is a member of a consumer group. The members share the partitions of some topics, remember together how far they have read, and take over
-// from each other. One member at a time reads a partition. If a member ends without having processed all records that it got, another one reads them
-// again: a record may come twice, but none is skipped.
+// A Group is one member of a consumer group, created by [Client.Group]. Each partition of the
+// subscribed topics is assigned to one member at a time. Delivery is at least once: if a member
+// stops before it has processed its records, another member consumes them again.
 //
-// Only one goroutine at a time may call Poll, Records and Commit. Records from Poll count as processed when Poll is called again, and a record from
-// Records when the loop asks for the next one. Offsets of processed records are committed every second, before a partition goes to another member,
-// and by Close.
+// Records returned by [Group.Poll] count as processed when Poll is called again. A record yielded
+// by [Group.Records] counts as processed when the loop advances to the next one. The offsets of
+// processed records are committed every second, before a partition is reassigned to another member,
+// and by [Group.Close].
+//
+// Poll, Records and Commit must not be called concurrently.
 type Group struct {
 	client   *Client
 	name     string
@@ -43,7 +46,7 @@ type Group struct {
 	interrupt context.CancelFunc   // ends a waiting heartbeat, because there is something to report
 }
 
-// GroupOption changes one default of a member.
+// A GroupOption configures a [Group]. Pass options to [Client.Group].
 type GroupOption func(*groupSettings)
 
 type groupSettings struct {
@@ -61,58 +64,76 @@ type groupSettings struct {
 	revoked   func(map[string][]int32, bool)
 }
 
-// GroupPattern makes the member also read all topics whose whole name matches an expression (RE2) and that its user may read, including later ones.
+// GroupPattern also subscribes to every topic whose entire name matches the RE2 regular expression
+// and that the user is authorized to read, including topics created later.
 func GroupPattern(expression string) GroupOption {
 	return func(s *groupSettings) { s.pattern = expression }
 }
 
-// GroupFrom sets where the group begins in a partition without a committed offset. Unless that is the start, the group commits the place at once, so
-// that no later member skips records that came meanwhile. Default: FromStart.
+// GroupFrom sets where to start in a partition that has no committed offset, like Kafka's
+// auto.offset.reset. The default is [FromStart]. Any other position is committed immediately, so
+// that a member that takes over later does not skip records produced in the meantime.
 func GroupFrom(p Position) GroupOption { return func(s *groupSettings) { s.from = p } }
 
-// GroupInstance gives the member a name that it keeps across restarts. No other member may have it. With a name, Close does not leave the group: a
-// member that comes back under it within the session timeout gets its partitions back, and the others notice nothing. If it comes back while the
-// broker still counts the earlier one as alive, Group waits for that, up to the request timeout. Default: no name.
+// GroupInstance enables static membership with the given instance ID, like Kafka's
+// group.instance.id. The ID must be unique within the group. By default, membership is dynamic.
+//
+// A static member does not leave the group on [Group.Close]. If it rejoins within the session
+// timeout, it gets its partitions back without a rebalance. If the broker still considers the
+// previous instance alive, [Client.Group] retries until the request timeout expires.
 func GroupInstance(name string) GroupOption { return func(s *groupSettings) { s.instance = name } }
 
-// GroupAssignor chooses how the broker divides the partitions. "sticky", the default, divides them evenly and moves few. "range" gives equal numbers
-// of two topics to the same member. The third is "round-robin".
+// GroupAssignor sets the partition assignment strategy:
+//   - "sticky", the default, balances partitions evenly and moves as few as possible.
+//   - "range" assigns partitions with the same number in different topics to the same member.
+//   - "round-robin" assigns partitions to the members in turn.
 func GroupAssignor(name string) GroupOption { return func(s *groupSettings) { s.assignor = name } }
 
-// GroupSession sets how long the member may be out of reach before others take over its partitions. Default: 45 s.
+// GroupSession sets the session timeout: how long the member can be unreachable before its
+// partitions are assigned to other members. The default is 45 seconds.
 func GroupSession(d time.Duration) GroupOption { return func(s *groupSettings) { s.session = d } }
 
-// GroupRebalance sets how long the member may take to process the records that Poll returned when one of its partitions is to move. A member that
-// takes longer is removed from the group, and others read those records again. Default: 5 min.
+// GroupRebalance sets the rebalance timeout: how long the member has to finish processing polled
+// records when one of its partitions is being revoked. A member that takes longer is removed from
+// the group, and other members consume those records again. The default is 5 minutes.
 func GroupRebalance(d time.Duration) GroupOption { return func(s *groupSettings) { s.rebalance = d } }
 
-// GroupManualCommit turns automatic commits off. It is for programs that ask for more records before they have processed the last ones.
+// GroupManualCommit disables automatic commits; call [Group.Commit] instead. Use it if the program
+// polls again before it has finished processing the previous records.
 func GroupManualCommit() GroupOption { return func(s *groupSettings) { s.manual = true } }
 
-// GroupResume sets a function that returns where to continue in an assigned partition, instead of the committed offset. It is for programs that store
-// the offset with their results. NoOffset means the committed offset. The function is called when all records that Poll returned of the partition are
-// processed, and again after an error. It must not call the Group.
+// GroupResume sets a function that returns the offset at which to resume a newly assigned
+// partition, overriding the committed offset. Use it if the program stores offsets together with
+// its results. The function can return [NoOffset] to use the committed offset.
+//
+// The function is called after all previously polled records of the partition have been processed,
+// and is retried if it returns an error. It must not call methods of the [Group].
 func GroupResume(next func(ctx context.Context, topic string, partition int32) (Offset, error)) GroupOption {
 	return func(s *groupSettings) { s.resume = next }
 }
 
-// GroupAssigned sets a function that is called with partitions, by topic, that the member reads from now on. It must not call the Group.
+// GroupAssigned sets a function that is called with newly assigned partitions, keyed by topic. The
+// function must not call methods of the [Group].
 func GroupAssigned(told func(partitions map[string][]int32)) GroupOption {
 	return func(s *groupSettings) { s.assigned = told }
 }
 
-// GroupRevoked sets a function that is called with partitions, by topic, that another member reads next. If lost is false, all records that Poll
-// returned of them are processed and committed. If it is true, this member was out of reach for too long, and others may already read them. The
-// function must not call the Group. Close does not call it.
+// GroupRevoked sets a function that is called with revoked partitions, keyed by topic. If lost is
+// false, all polled records of those partitions have been processed and committed. If lost is true,
+// the member was unreachable for too long and other members may already be consuming them.
+//
+// The function must not call methods of the [Group]. It is not called by [Group.Close].
 func GroupRevoked(told func(partitions map[string][]int32, lost bool)) GroupOption {
 	return func(s *groupSettings) { s.revoked = told }
 }
 
-// Group joins a consumer group that reads some topics. They may be created later. It returns when the broker has accepted the member; partitions
-// follow as soon as other members have given them up. Call Close when done.
+// Group joins the named consumer group and subscribes to topics, which need not exist yet. It
+// returns once the broker has accepted the member; partitions are assigned as other members release
+// them. The caller must call [Group.Close] when done.
 //
-// Codes of its errors: INVALID_GROUP, GROUP_FULL, OTHER_GROUP_KIND for a group of Kafka clients, INSTANCE_IN_USE, INVALID_SESSION, INVALID_REQUEST,
-// and NOT_AUTHORIZED for the group or all of the topics.
+// Error codes: INVALID_GROUP, GROUP_FULL, INSTANCE_IN_USE, INVALID_SESSION, INVALID_REQUEST,
+// OTHER_GROUP_KIND if Kafka clients are using the group, and NOT_AUTHORIZED if access is denied to
+// the group or to all of the topics.
 func (c *Client) Group(ctx context.Context, name string, topics []string, options ...GroupOption) (*Group, error) {
 	s := groupSettings{topics: topics, session: 45 * time.Second, rebalance: 5 * time.Minute, every: time.Second}
 	for _, option := range options {
@@ -163,10 +184,14 @@ func (g *Group) deniedAll(ctx context.Context) (err error) {
 
 func (g *Group) action(what string) string { return what + " group " + g.name }
 
-// Poll returns what was fetched since the last call, and waits if there is nothing until there is or the context ends. Calling it says that all
-// records of the last call are processed. An error of a partition comes with the partition, as with Client.Poll, and reading continues if it can.
-// OFFSET_OUT_OF_RANGE means that records were deleted before the group had read them: it continues where GroupFrom says. A deleted topic is no error,
-// its partitions are given up.
+// Poll returns the records fetched since the previous call, blocking until some are available or
+// ctx is done. Unless [GroupManualCommit] is set, it first marks the records of the previous call
+// as processed.
+//
+// Partition errors are reported in [Fetched], as with [Client.Poll], and consumption continues
+// where possible. OFFSET_OUT_OF_RANGE means that records were deleted before the group consumed
+// them; the member resumes at the [GroupFrom] position. If a topic is deleted, its partitions are
+// revoked without an error.
 func (g *Group) Poll(ctx context.Context) Fetches {
 	if !g.settings.manual {
 		g.mark()
@@ -195,8 +220,10 @@ func (g *Group) poll(ctx context.Context) Fetches {
 	return Fetches{err: fmt.Errorf("%s: %w", g.action("poll"), ErrClosed)}
 }
 
-// Records ranges over everything that Poll returns, as Client.Records does. A record counts as processed when the loop asks for the next one. The
-// record at which the loop is left does not, until Poll or another loop is started.
+// Records returns an iterator over the records and errors from [Group.Poll], like [Client.Records].
+// A record counts as processed when the loop advances to the next one. If the loop exits early, the
+// current record does not count as processed until the next call to Poll or the start of another
+// loop.
 func (g *Group) Records(ctx context.Context) iter.Seq2[*Record, error] {
 	return func(yield func(*Record, error) bool) {
 		for {
@@ -229,9 +256,12 @@ func (g *Group) Records(ctx context.Context) iter.Seq2[*Record, error] {
 	}
 }
 
-// Commit has the group remember that records are processed, and all before them in their partitions; none named: everything that Poll returned.
-// It returns when that is on disk. Codes of its errors: UNKNOWN_MEMBER where a record's partition is not the member's any more: others may
-// read it already, from where the group was.
+// Commit commits the offsets of the given records, which also covers all earlier records in their
+// partitions. With no records, it commits everything returned by [Group.Poll]. It returns once the
+// offsets are stored on disk.
+//
+// Commit fails with UNKNOWN_MEMBER if a record's partition is no longer assigned to this member.
+// Another member may already be consuming that partition from the last committed offset.
 func (g *Group) Commit(ctx context.Context, records ...*Record) error {
 	own := len(records) > 0 || g.mark()
 	for _, r := range records {
@@ -244,7 +274,7 @@ func (g *Group) Commit(ctx context.Context, records ...*Record) error {
 		"some partitions are no longer assigned to this member"))
 }
 
-// Partitions returns what the member reads at the moment, by topic.
+// Partitions returns the partitions that the member is currently consuming, keyed by topic.
 func (g *Group) Partitions() map[string][]int32 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -257,9 +287,12 @@ func (g *Group) Partitions() map[string][]int32 {
 	return byName(all)
 }
 
-// Close commits what is processed and leaves the group, so that others go on at once. What the last Poll returned counts as processed only
-// if Commit said so. It returns why something could not be committed, after the request timeout at the latest; the member has ended all the
-// same. Closing again does nothing.
+// Close commits the offsets of processed records and leaves the group, so that other members take
+// over immediately. Records from the last [Group.Poll] are committed only if [Group.Commit] was
+// called for them.
+//
+// Close waits at most for the request timeout. It returns an error if it cannot commit or leave,
+// but the member is closed regardless. Calling Close again has no effect.
 func (g *Group) Close() error {
 	ctx, cancel := context.WithTimeout(g.client.closing, g.client.settings.requestTimeout)
 	defer cancel()

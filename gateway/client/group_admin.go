@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// ListGroups lists all consumer groups by name, those of Kafka's clients included.
+// ListGroups returns all consumer groups, including those of Kafka clients, sorted by name.
 func (c *Client) ListGroups(ctx context.Context) ([]protocol.ListedGroup, error) {
 	answer := new(protocol.ListGroupsResponse)
 	if err := c.cluster.look(ctx, "list groups", &protocol.ListGroupsRequest{}, answer); err != nil {
@@ -18,7 +18,8 @@ func (c *Client) ListGroups(ctx context.Context) ([]protocol.ListedGroup, error)
 	return answer.Groups, nil
 }
 
-// DescribeGroup describes a group with its members. The code for one that there is not: UNKNOWN_GROUP.
+// DescribeGroup returns the state and members of a consumer group. It fails with UNKNOWN_GROUP if
+// the group does not exist.
 func (c *Client) DescribeGroup(ctx context.Context, group string) (*protocol.DescribeGroupResponse, error) {
 	answer := new(protocol.DescribeGroupResponse)
 	if err := c.cluster.look(ctx, "describe group "+group, &protocol.DescribeGroupRequest{Group: group}, answer); err != nil {
@@ -27,7 +28,8 @@ func (c *Client) DescribeGroup(ctx context.Context, group string) (*protocol.Des
 	return answer, nil
 }
 
-// GroupOffsets tells how far a group has come in some partitions, by topic; nil: in all in which it has committed something.
+// GroupOffsets returns a group's committed offsets for the given partitions, which are keyed by
+// topic. If partitions is nil, it returns all of the group's committed offsets.
 func (c *Client) GroupOffsets(ctx context.Context, group string, partitions map[string][]int32) ([]protocol.GroupOffset, error) {
 	answer := new(protocol.GroupOffsetsResponse)
 	request := &protocol.GroupOffsetsRequest{Group: group, Partitions: namedPartitions(partitions)}
@@ -37,9 +39,11 @@ func (c *Client) GroupOffsets(ctx context.Context, group string, partitions map[
 	return answer.Offsets, nil
 }
 
-// SetGroupOffsets has a group without members go on from other offsets, by topic and partition. It may be repeated without harm, and repeats
-// itself where an answer is lost. Codes of its errors: GROUP_IN_USE while the group has members; of a partition, in the answer:
-// UNKNOWN_TOPIC_OR_PARTITION.
+// SetGroupOffsets resets the committed offsets of a group that has no members. The offsets are
+// keyed by topic and partition. It is idempotent and retries if a response is lost.
+//
+// It fails with GROUP_IN_USE if the group has members. The result for a partition that does not
+// exist has the code UNKNOWN_TOPIC_OR_PARTITION in its Err field.
 func (c *Client) SetGroupOffsets(ctx context.Context, group string, offsets map[string]map[int32]id.Offset) ([]protocol.GroupOffset, error) {
 	request, answer := &protocol.CommitOffsetsRequest{Group: group, Epoch: -1}, new(protocol.CommitOffsetsResponse)
 	for _, topic := range slices.Sorted(maps.Keys(offsets)) {
@@ -53,13 +57,18 @@ func (c *Client) SetGroupOffsets(ctx context.Context, group string, offsets map[
 	return answer.Offsets, nil
 }
 
-// DeleteGroup forgets a group without members, with its offsets. Codes of its errors: UNKNOWN_GROUP, GROUP_IN_USE.
+// DeleteGroup deletes a consumer group and its committed offsets.
+//
+// Error codes: UNKNOWN_GROUP, and GROUP_IN_USE if the group has members.
 func (c *Client) DeleteGroup(ctx context.Context, group string) error {
 	return c.cluster.persist(ctx, "delete group "+group, &protocol.DeleteGroupRequest{Group: group}, new(protocol.DeleteGroupResponse), doAgain)
 }
 
-// DeleteGroupOffsets forgets how far a group has come in some partitions, by topic. It may be repeated without harm, and repeats itself where
-// an answer is lost. Codes of its errors: UNKNOWN_GROUP; of a partition, in the answer: TOPIC_SUBSCRIBED while members read the topic.
+// DeleteGroupOffsets deletes a group's committed offsets for the given partitions, which are keyed
+// by topic. It is idempotent and retries if a response is lost.
+//
+// It fails with UNKNOWN_GROUP if the group does not exist. If members are subscribed to a topic,
+// the results for its partitions have the code TOPIC_SUBSCRIBED in their Err field.
 func (c *Client) DeleteGroupOffsets(ctx context.Context, group string, partitions map[string][]int32) ([]protocol.GroupOffset, error) {
 	answer := new(protocol.DeleteGroupOffsetsResponse)
 	request := &protocol.DeleteGroupOffsetsRequest{Group: group, Partitions: namedPartitions(partitions)}
@@ -69,8 +78,9 @@ func (c *Client) DeleteGroupOffsets(ctx context.Context, group string, partition
 	return answer.Offsets, nil
 }
 
-// RemoveGroupMembers takes members out of a group, by their ids or instances, and returns why each could not be, in order. One that lives
-// joins again by itself.
+// RemoveGroupMembers removes members from a group by member ID or instance ID. It returns one
+// result per member, in order; a result's Err is set if that member could not be removed. A removed
+// member that is still running rejoins automatically.
 func (c *Client) RemoveGroupMembers(ctx context.Context, group string, members ...protocol.LeavingMember) ([]protocol.LeftMember, error) {
 	answer := new(protocol.LeaveGroupResponse)
 	request := &protocol.LeaveGroupRequest{Group: group, Members: members}

@@ -14,15 +14,18 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// Plain is a mechanism for WithMechanism: it sends the password itself, so only over TLS.
+// Plain is the SASL/PLAIN mechanism, for use with [WithMechanism]. It sends the password to the
+// broker and therefore requires TLS.
 const Plain = "PLAIN"
 
-// WithLogin has each connection log in as a user. By default the password never travels, and the broker proves that it knows it, too.
+// WithLogin authenticates every connection with a user name and password. The default mechanism,
+// SCRAM-SHA-256, never sends the password and also authenticates the broker to the client.
 func WithLogin(user, password string) Option {
 	return func(s *settings) { s.login = &login{user: user, password: password} }
 }
 
-// WithMechanism sets how a user logs in, by the name of a SASL mechanism: ScramSHA256, which is the default, ScramSHA512 or Plain.
+// WithMechanism sets the SASL mechanism used by [WithLogin]: [ScramSHA256] (the default),
+// [ScramSHA512] or [Plain].
 func WithMechanism(name string) Option { return func(s *settings) { s.mechanism = name } }
 
 // login is who a client logs in as.

@@ -6,28 +6,31 @@ import (
 	"troupe/partitions/id"
 )
 
-// A program needs this package alone: what its functions take and return, and lies in others, has a name here.
+// Aliases for the types used in this package's API, so that programs need no other import.
 type (
-	// Offset numbers the records of a partition, from 0 on.
+	// An Offset is the position of a record in its partition, starting at 0.
 	Offset = id.Offset
-	// Node is a broker's id. It prints as 16 hexadecimal digits.
+	// A Node is a broker ID. It is formatted as 16 hexadecimal digits.
 	Node = id.Node
-	// Index numbers the entries of a partition's log: records, and what brokers write for themselves.
+	// An Index is the position of an entry in a partition's replicated log. Entries hold either
+	// records or internal broker data.
 	Index = id.Index
 
-	// Codec is how batches are compressed.
+	// A Codec is a compression algorithm for record batches.
 	Codec = batch.Codec
-	// Acks says what must have happened before a record counts as delivered.
+	// Acks is the acknowledgement required for a record to count as delivered.
 	Acks = protocol.Acks
 
-	// Refusal is what a broker said: the Cause of an Error, with numbers in its Details.
+	// A Refusal is an error response from a broker, found in Error.Cause. Its Details field holds
+	// related values, such as offsets and limits.
 	Refusal = protocol.Error
-	// Code is the stable number of an Error. It is an error itself: errors.Is(err, client.CodeTopicExists).
+	// A Code is a stable error code. It implements error, so it can be used as in errors.Is(err,
+	// client.CodeTopicExists).
 	Code = protocol.Code
-	// Outcome tells whether what failed took effect.
+	// An Outcome reports whether a failed request took effect.
 	Outcome = protocol.Outcome
 
-	// What the calls of an administrator take and return.
+	// Argument and result types of the admin methods. See package protocol for their fields.
 	AssignReplicasRequest   = protocol.AssignReplicasRequest
 	AssignReplicasResponse  = protocol.AssignReplicasResponse
 	CompareReplicasResponse = protocol.CompareReplicasResponse
@@ -52,7 +55,7 @@ type (
 	Secret                  = protocol.Secret
 )
 
-// The codecs, for WithCompression.
+// Compression codecs, for use with [WithCompression].
 const (
 	CodecNone   = batch.None
 	CodecGzip   = batch.Gzip
@@ -61,28 +64,29 @@ const (
 	CodecZstd   = batch.Zstd
 )
 
-// The acks, for WithAcks.
+// Acknowledgement levels, for use with [WithAcks].
 const (
-	AcksQuorum = protocol.AcksQuorum // durable on a majority of the replicas: the default, and the only one with idempotence
-	AcksLeader = protocol.AcksLeader // durable on the leader
-	AcksNone   = protocol.AcksNone   // taken by a broker; records get no offset
+	AcksQuorum = protocol.AcksQuorum // stored on a majority of the replicas (acks=all); the default
+	AcksLeader = protocol.AcksLeader // stored on the leader (acks=1)
+	AcksNone   = protocol.AcksNone   // received by a broker (acks=0); no offset is returned
 )
 
-// The outcomes.
+// Outcomes returned by [Error.Outcome].
 const (
-	NotDone = protocol.NotDone // and never will be
-	Unknown = protocol.Unknown // it may have taken effect, or do so yet
-	Done    = protocol.Done    // by an earlier send
+	NotDone = protocol.NotDone // the request did not take effect and never will
+	Unknown = protocol.Unknown // the request may have taken effect, or may still do so
+	Done    = protocol.Done    // an earlier attempt of the request took effect
 )
 
-// ParseCodec reads the name of a codec: none, gzip, snappy, lz4 or zstd.
+// ParseCodec returns the codec with the given name: none, gzip, snappy, lz4 or zstd.
 func ParseCodec(name string) (Codec, error) { return batch.ParseCodec(name) }
 
-// PartitionOf returns the partition, of so many, that Produce chooses for a key: the same as Kafka's clients. partitions must be
-// above 0.
+// PartitionOf returns the partition that [Client.Produce] chooses for key in a topic with the given
+// number of partitions, which must be positive. The result matches Kafka's default partitioner.
 func PartitionOf(key []byte, partitions int32) int32 { return batch.PartitionFor(key, partitions) }
 
-// The codes of errors. gateway/protocol/PROTOCOL.md says what each means, and Code.Kind tells a program.
+// Error codes. They are documented in gateway/protocol/PROTOCOL.md, and Code.Kind returns a code's
+// properties.
 const (
 	CodeMalformed          = protocol.CodeMalformed
 	CodeFrameTooLarge      = protocol.CodeFrameTooLarge

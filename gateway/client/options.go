@@ -11,13 +11,13 @@ import (
 	"troupe/partitions/batch"
 )
 
-// DefaultBroker is the address at which a client looks for a broker by default.
+// DefaultBroker is the bootstrap address used when [WithBroker] is not given.
 const DefaultBroker = "127.0.0.1:9642"
 
-// Option changes one default of a client.
+// An Option configures a [Client]. Pass options to [New].
 type Option func(*settings)
 
-// Dialer opens a connection; net.Dialer's DialContext is one.
+// A Dialer opens a network connection. It has the signature of [net.Dialer.DialContext].
 type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 type settings struct {
@@ -61,64 +61,78 @@ func defaults() settings {
 	}
 }
 
-// WithBroker sets the addresses (host:port) at which to begin. One that answers is enough: the client learns the other brokers from it, and asks them
-// if it stops answering. Default: DefaultBroker.
+// WithBroker sets the bootstrap addresses, each as host:port. One reachable address is enough: the
+// client discovers the other brokers and fails over to them. The default is [DefaultBroker].
 func WithBroker(addresses ...string) Option { return func(s *settings) { s.brokers = addresses } }
 
-// WithClientName sets the name that brokers log. Default: troupe-go.
+// WithClientName sets the client name that brokers report for consumer group members, like Kafka's
+// client.id. The default is "troupe-go".
 func WithClientName(name string) Option { return func(s *settings) { s.name = name } }
 
-// WithDialer replaces the way connections are opened.
+// WithDialer sets the function that opens connections. The default uses a [net.Dialer].
 func WithDialer(dial Dialer) Option { return func(s *settings) { s.dial = dial } }
 
-// WithDialTimeout bounds the time to open a connection and say Hello. Default: 5 s.
+// WithDialTimeout sets the time limit for opening a connection, including the protocol handshake.
+// The default is 5 seconds.
 func WithDialTimeout(d time.Duration) Option { return func(s *settings) { s.dialTimeout = d } }
 
-// WithRequestTimeout sets how long a broker may take to answer before the client gives the connection up, and for how long calls other than Produce
-// are retried. If there are other brokers, one that owes an answer and does not answer a Ping either is given up within seconds. Default: 30 s.
+// WithRequestTimeout sets how long the client waits for a response before it closes the connection,
+// and how long it retries calls other than Produce. The default is 30 seconds.
+//
+// If other brokers are available, the client does not wait for the full timeout: it fails over
+// within seconds from a broker that responds to neither a request nor a ping.
 func WithRequestTimeout(d time.Duration) Option { return func(s *settings) { s.requestTimeout = d } }
 
-// WithAcks sets when a record counts as delivered. Only AcksQuorum, the default, is idempotent. With the others the client sends one batch at a time
-// to each partition, and reports OUTCOME_UNKNOWN if an answer is lost.
+// WithAcks sets the acknowledgement required for a record to count as delivered. The default is
+// [AcksQuorum], the only level at which the producer is idempotent. At other levels the client
+// keeps one batch in flight per partition and reports [ErrOutcomeUnknown] if a response is lost.
 func WithAcks(acks protocol.Acks) Option { return func(s *settings) { s.acks = acks } }
 
-// WithLinger sets how long a batch waits for more records; 0 sends at once. Default: 5 ms.
+// WithLinger sets how long a batch waits for more records before it is sent. Zero sends batches
+// immediately. The default is 5 milliseconds.
 func WithLinger(d time.Duration) Option { return func(s *settings) { s.linger = d } }
 
-// WithBatchBytes sets the size, before compression, at which a batch is sent without waiting for more records. A larger record is sent alone.
-// Default: 256 KiB.
+// WithBatchBytes sets the uncompressed size at which a batch is sent without lingering. A record
+// larger than n is sent in a batch of its own. The default is 256 KiB.
 func WithBatchBytes(n int) Option { return func(s *settings) { s.batchBytes = n } }
 
-// WithBufferBytes bounds the memory of records that are not delivered yet. When it is full, Produce blocks and TryProduce returns ErrBufferFull.
-// Default: 64 MiB.
+// WithBufferBytes limits the memory used by undelivered records. When the buffer is full,
+// [Client.Produce] blocks and [Client.TryProduce] returns [ErrBufferFull]. The default is 64 MiB.
 func WithBufferBytes(n int) Option { return func(s *settings) { s.bufferBytes = n } }
 
-// WithMaxRecordBytes allows records of up to n bytes although the buffer is smaller. Such a record
-// waits until the buffer is empty. Default: records must fit into the buffer.
+// WithMaxRecordBytes allows records of up to n bytes even if the producer buffer is smaller. A
+// record larger than the buffer waits until the buffer is empty. By default, such records are
+// rejected.
 func WithMaxRecordBytes(n int) Option { return func(s *settings) { s.maxRecordBytes = n } }
 
-// WithCompression sets how batches are compressed. Default: none.
+// WithCompression sets the compression codec for produced batches. The default is [CodecNone].
 func WithCompression(codec batch.Codec) Option { return func(s *settings) { s.codec = codec } }
 
-// WithDeliveryTimeout bounds the time from Produce to the callback. Default: 2 min.
+// WithDeliveryTimeout limits the time from [Client.Produce] to the record's callback, including
+// retries. The default is 2 minutes.
 func WithDeliveryTimeout(d time.Duration) Option { return func(s *settings) { s.deliveryTimeout = d } }
 
-// WithTrouble sets a function that is called each time a batch could not be delivered and will be sent again. It lets a program tell its user what it
-// waits for. Several goroutines call it, and it must not block.
+// WithTrouble sets a function that is called each time a batch fails and will be retried. Use it to
+// log or display the cause of a delay. The function may be called concurrently and must not block.
 func WithTrouble(told func(topic string, partition int32, err error)) Option {
 	return func(s *settings) { s.trouble = told }
 }
 
-// WithFetchBytes bounds what is fetched ahead for each partition. A single batch may be larger. Default: 1 MiB.
+// WithFetchBytes limits the bytes prefetched per partition. A single batch may exceed the limit.
+// The default is 1 MiB.
 func WithFetchBytes(n int) Option { return func(s *settings) { s.fetchBytes = n } }
 
-// WithFetchWait sets how long a broker holds a fetch while there are no new records. Default: 500 ms.
+// WithFetchWait sets how long a broker waits for new records before it returns an empty fetch
+// response. The default is 500 milliseconds.
 func WithFetchWait(d time.Duration) Option { return func(s *settings) { s.fetchWait = d } }
 
-// WithTraceContext makes requests part of the program's traces. Brokers that export spans then show where a request's time went. The function returns
-// the W3C traceparent of a call's context, or "". It is called for each produced record and each request, by several goroutines, and must not block.
-// A batch belongs to the trace of its first record that has one. Requests that the client makes by itself, such as fetching ahead, have a context
-// without the program's values.
+// WithTraceContext propagates trace context to brokers, so that the spans they export join the
+// caller's traces. The function returns the W3C traceparent of a context, or "" if there is none.
+// It is called for every produced record and every request, may be called concurrently, and must
+// not block.
+//
+// A batch belongs to the trace of its first traced record. Background requests, such as prefetches,
+// use a context that carries none of the caller's values.
 func WithTraceContext(of func(context.Context) string) Option {
 	return func(s *settings) { s.traceparent = of }
 }

@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// Position is where to begin reading a partition. The zero Position is FromStart.
+// A Position specifies where to start consuming a partition. The zero value is [FromStart].
 type Position struct {
 	kind   positionKind
 	offset id.Offset
@@ -24,20 +24,22 @@ const (
 	atTime
 )
 
-// FromStart begins with the oldest record.
+// FromStart returns the position of the oldest record (Kafka's "earliest").
 func FromStart() Position { return Position{kind: atStart} }
 
-// FromEnd begins after the newest record that is acknowledged when the broker answers.
+// FromEnd returns the position after the newest acknowledged record (Kafka's "latest"). It is
+// resolved when the broker handles the request.
 func FromEnd() Position { return Position{kind: atEnd} }
 
-// FromOffset begins at an offset.
+// FromOffset returns the position of the given offset.
 func FromOffset(offset id.Offset) Position { return Position{kind: atOffset, offset: offset} }
 
-// FromTime begins with the first record of that time or later; if there is none, at the end. Brokers of the first release begin with that record's
-// batch, so a few older records may come first.
+// FromTime returns the position of the first record with a timestamp at or after t, or the end of
+// the partition if there is none. Older broker versions start at the beginning of that record's
+// batch, so they may return a few earlier records.
 func FromTime(t time.Time) Position { return Position{kind: atTime, time: t} }
 
-// String names the position.
+// String returns a description of the position, such as "start" or "offset 42".
 func (p Position) String() string {
 	switch p.kind {
 	case atStart:

@@ -11,19 +11,21 @@ import (
 	"troupe/partitions/id"
 )
 
-// Produce puts a record into a batch and returns. It calls callback, which may be nil, once: with nil when the record is delivered as WithAcks says,
-// and otherwise with the reason. If the buffer is full, Produce waits until there is room or the context ends. If Produce itself returns an error,
-// the record was not accepted and callback is not called.
+// Produce adds a record to a batch and returns without waiting for delivery. If the buffer is full,
+// it blocks until there is space or ctx is done. If Produce returns an error, the record was not
+// accepted and callback is not called.
 //
-// Callbacks of one partition are called in order, one at a time. One that blocks holds up its partition. Inside a callback call TryProduce instead of
-// Produce.
+// Otherwise callback, which may be nil, is called exactly once: with a nil error when the record is
+// acknowledged (see [WithAcks]), or with the reason for the failure. The callbacks of a partition
+// run in order, one at a time, so a callback that blocks stalls its partition. To produce from a
+// callback, use [Client.TryProduce].
 func (c *Client) Produce(ctx context.Context, r *Record, callback func(*Record, error)) error {
 	_, err := c.produce(ctx, r, callback, true)
 	return err
 }
 
-// TryProduce is Produce, but returns ErrBufferFull instead of waiting for room. It may wait before a topic's first record, to learn the topic's
-// partitions.
+// TryProduce is like [Client.Produce] but returns [ErrBufferFull] instead of blocking when the
+// buffer is full. The first call for a topic may still block to fetch the topic's metadata.
 func (c *Client) TryProduce(ctx context.Context, r *Record, callback func(*Record, error)) error {
 	_, err := c.produce(ctx, r, callback, false)
 	return err
@@ -92,9 +94,12 @@ func (t *topic) moveOn(from int32) {
 // hurry wakes all producers, so that they send what lingers while the buffer is short.
 func (c *Client) hurry() { c.topics.eachProducer((*partitionProducer).nudge) }
 
-// ProduceSync produces records without lingering and waits until each is delivered or has failed. A delivered record has its Offset, and a failed one
-// NoOffset. The returned error is that of the first record that failed. A record that no broker would accept fails alone. If the context ends first,
-// the error is ErrOutcomeUnknown: the records are still being sent, and the program must not change them.
+// ProduceSync sends records without lingering and waits until each has been delivered or has
+// failed. It returns the error of the first record that failed. Each record's Offset is set to its
+// offset, or to [NoOffset] if it failed. An invalid record does not cause the others to fail.
+//
+// If ctx is done first, ProduceSync returns [ErrOutcomeUnknown]. The records are then still in
+// flight and must not be modified.
 func (c *Client) ProduceSync(ctx context.Context, records ...*Record) error {
 	var (
 		mu     sync.Mutex
@@ -148,8 +153,8 @@ func (c *Client) ProduceSync(ctx context.Context, records ...*Record) error {
 	}
 }
 
-// Flush sends lingering records and waits until every earlier record is delivered or has failed, or the context ends. The records' callbacks have the
-// outcomes.
+// Flush sends all buffered records and waits until each has been delivered or has failed. It
+// returns an error only if ctx is done first; delivery errors are passed to the records' callbacks.
 func (c *Client) Flush(ctx context.Context) error {
 	var settled []<-chan struct{}
 	c.topics.eachProducer(func(p *partitionProducer) {

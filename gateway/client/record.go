@@ -9,34 +9,40 @@ import (
 	"troupe/partitions/id"
 )
 
-// Header is a name and a value that belong to a record.
+// A Header is a key-value pair attached to a record.
 type Header = batch.RecordHeader
 
-// NoOffset stands in Record.Offset where the offset is not known.
+// NoOffset represents an unknown offset.
 const NoOffset = protocol.NoOffset
 
-// MaxHeaders is how many headers a record may have; brokers can be set to take fewer.
+// MaxHeaders is the maximum number of headers in a record. Brokers can be configured with a lower
+// limit.
 const MaxHeaders = protocol.MaxHeaders
 
-// Record is one record, written or read.
+// A Record is a message that is produced to or consumed from a topic.
 //
-// A record that is being produced must not be changed before its callback. Produce copies the bytes of its key, value and headers, so these may be
-// changed as soon as Produce returns.
+// A Record passed to [Client.Produce] must not be modified until its callback is called. Produce
+// copies the contents of the key, value and headers, so those byte slices can be reused as soon as
+// it returns.
 type Record struct {
+	// Topic is the name of the record's topic.
 	Topic string
-	// Partition is the record's partition. Produce sets it. Call ToPartition to choose it.
+	// Partition is the record's partition, set by Produce. To choose it, call ToPartition.
 	Partition int32
-	// Offset is the record's offset in its partition. It is set before the callback. It is NoOffset after an error, if no acknowledgement was asked
-	// for, and if the broker knows only that it has the record.
+	// Offset is the record's offset in its partition, set before the callback is called. It is
+	// NoOffset after an error, with AcksNone, or if the broker recognized a retried record as a
+	// duplicate but no longer knows its offset.
 	Offset id.Offset
-	// Timestamp has a precision of milliseconds and cannot lie before 1970. The zero time becomes the time of Produce. A record without a time, as
-	// some clients write them, is read with time.UnixMilli(-1), which produces such a record again.
+	// Timestamp has millisecond precision and must not be before 1970. If it is zero, Produce uses
+	// the current time. time.UnixMilli(-1) represents a record without a timestamp, both when
+	// consuming and when producing.
 	Timestamp time.Time
-	// Key chooses the partition as in Kafka: records with equal keys go to the same one. Records without a key go to one partition after the other, a
-	// batch each.
-	Key   []byte
-	Value []byte // nil is a tombstone
-	// Headers keep their order. There are MaxHeaders at most.
+	// Key selects the partition as in Kafka: records with equal keys go to the same partition.
+	// Records with a nil key rotate through the partitions, one batch at a time.
+	Key []byte
+	// Value is the payload. A nil Value is a tombstone.
+	Value []byte
+	// Headers holds up to MaxHeaders headers. Their order is preserved.
 	Headers []Header
 
 	pinned bool // ToPartition has chosen Partition
@@ -70,7 +76,7 @@ func (c *Client) refuse(r *Record) *protocol.Error {
 	return nil
 }
 
-// ToPartition makes Produce write the record to that partition, whatever its key, and returns the record.
+// ToPartition directs r to the given partition, regardless of its key, and returns r.
 func (r *Record) ToPartition(number int32) *Record {
 	r.Partition, r.pinned = number, true
 	return r

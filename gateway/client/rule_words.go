@@ -9,7 +9,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// ErrRule: the words given to ParseRules say nothing that there could be a rule about.
+// ErrRule is wrapped by the errors that [ParseRules] returns for invalid text.
 var ErrRule = errors.New("client: invalid ACL")
 
 // resources are the types of things that rules are about, with the rights that mean something there; besides, each has "all".
@@ -25,10 +25,15 @@ var resources = []struct {
 
 const everyRight = "all"
 
-// ParseRules returns the rules that allow a user what the words of a text say, as `troupe acl allow` takes them: rights with commas between them,
-// and resources. "read,write topic:orders group:billing" lets programs write to a topic, and read it as a group; "read topic:logs-*" is about each
-// topic whose name begins so, and "all" alone about everything. A right goes to those of the resources where it means something. Errors wrap
-// ErrRule.
+// ParseRules returns ACLs that grant user the permissions in text. The syntax is that of "troupe
+// acl allow": comma-separated permissions followed by space-separated resources.
+//
+//	read,write topic:orders group:billing   produce to orders and consume it in group billing
+//	read topic:logs-*                       read every topic with the prefix logs-
+//	all                                     every permission on every resource
+//
+// Each permission is granted only on the listed resources that it applies to. Errors wrap
+// [ErrRule].
 func ParseRules(user, text string) ([]protocol.Rule, error) {
 	words := strings.Fields(text)
 	if len(words) == 1 && words[0] == everyRight {

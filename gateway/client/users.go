@@ -13,14 +13,15 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// The mechanisms that a user can log in by with a password.
+// SASL/SCRAM mechanisms, for use with [WithMechanism] and [PasswordCredentials].
 const (
 	ScramSHA256 = "SCRAM-SHA-256"
 	ScramSHA512 = "SCRAM-SHA-512"
 )
 
-// The iterations of a credential. A login takes time in proportion: that is what holds up who guesses passwords from a stolen one. Few are plenty
-// for a password of 128 random bits.
+// The minimum and maximum SCRAM iteration counts. A higher count slows down logins and makes it
+// harder to guess a password from a stolen credential. The minimum is enough for a password with
+// 128 random bits.
 const (
 	LeastIterations = 4_096
 	MostIterations  = 16_384
@@ -29,7 +30,9 @@ const (
 // saltBytes is what a new credential's salt has.
 const saltBytes = 24
 
-// PasswordCredentials makes credentials of a password, for PutUser: one for each mechanism; none named: for every one there is.
+// PasswordCredentials derives one SCRAM credential per mechanism from a password, for use with
+// [Client.PutUser]. If no mechanisms are given, it uses both [ScramSHA256] and [ScramSHA512]. The
+// iteration count must be between [LeastIterations] and [MostIterations].
 func PasswordCredentials(password string, iterations int, mechanisms ...string) ([]Credential, error) {
 	if password == "" {
 		return nil, errors.New("password must not be empty")
@@ -63,7 +66,7 @@ func PasswordCredentials(password string, iterations int, mechanisms ...string) 
 	return all, nil
 }
 
-// ListUsers lists who can log in with a password, by name.
+// ListUsers returns the users that have a password, sorted by name.
 func (c *Client) ListUsers(ctx context.Context) ([]ListedUser, error) {
 	var answer protocol.ListUsersResponse
 	if err := c.cluster.look(ctx, "list users", &protocol.ListUsersRequest{}, &answer); err != nil {
@@ -72,22 +75,26 @@ func (c *Client) ListUsers(ctx context.Context) ([]ListedUser, error) {
 	return answer.Users, nil
 }
 
-// PutUser lets a user log in by mechanisms, beside those there are for the user already, and makes a user that is not there: see
-// PasswordCredentials. It may be repeated without harm, and repeats itself where an answer is lost. Codes of its errors: INVALID_USER,
-// INVALID_CREDENTIAL, TOO_MANY_USERS, UPGRADE_NEEDED.
+// PutUser creates a user or updates its credentials; see [PasswordCredentials]. Existing
+// credentials for other mechanisms are kept. It is idempotent and retries if a response is lost.
+//
+// Error codes: INVALID_USER, INVALID_CREDENTIAL, TOO_MANY_USERS, UPGRADE_NEEDED.
 func (c *Client) PutUser(ctx context.Context, user string, credentials []Credential) error {
 	request := &protocol.PutUserRequest{User: user, Credentials: credentials}
 	return c.cluster.persist(ctx, "create or update user "+user, request, new(protocol.PutUserResponse), askAgain)
 }
 
-// DeleteUser deletes a user; or, where mechanisms are named, the user's credentials for these. Connections of a user who is deleted have no
-// rights from then on. Rules about the name stay. Codes of its errors: UNKNOWN_USER, UPGRADE_NEEDED; OUTCOME_UNKNOWN if the answer was lost.
+// DeleteUser deletes a user or, if mechanisms are given, only the user's credentials for those
+// mechanisms. Open connections of a deleted user lose all permissions. The user's ACLs are not
+// deleted.
+//
+// Error codes: UNKNOWN_USER, UPGRADE_NEEDED, and OUTCOME_UNKNOWN if the response was lost.
 func (c *Client) DeleteUser(ctx context.Context, user string, mechanisms ...string) error {
 	request := &protocol.DeleteUserRequest{User: user, Mechanisms: mechanisms}
 	return c.cluster.persist(ctx, "delete user "+user, request, new(protocol.DeleteUserResponse), doAgain)
 }
 
-// ListRules lists who may do what. Rules about one resource stand together.
+// ListRules returns all ACLs, grouped by resource.
 func (c *Client) ListRules(ctx context.Context) ([]Rule, error) {
 	var answer protocol.ListRulesResponse
 	if err := c.cluster.look(ctx, "list ACLs", &protocol.ListRulesRequest{}, &answer); err != nil {
@@ -96,8 +103,10 @@ func (c *Client) ListRules(ctx context.Context) ([]Rule, error) {
 	return answer.Rules, nil
 }
 
-// PutRules has rules hold, beside those there are. It may be repeated without harm, and repeats itself where an answer is lost. Codes of its
-// errors: INVALID_RULE, TOO_MANY_RULES, UPGRADE_NEEDED.
+// PutRules creates ACLs in addition to the existing ones; see [ParseRules]. It is idempotent and
+// retries if a response is lost.
+//
+// Error codes: INVALID_RULE, TOO_MANY_RULES, UPGRADE_NEEDED.
 func (c *Client) PutRules(ctx context.Context, rules []Rule) error {
 	for some := range slices.Chunk(rules, protocol.MaxRules) {
 		req := &protocol.PutRulesRequest{Rules: some}
@@ -108,8 +117,10 @@ func (c *Client) PutRules(ctx context.Context, rules []Rule) error {
 	return nil
 }
 
-// DeleteRules has rules hold no more, and passes over those that are not there. It may be repeated without harm, and repeats itself where an
-// answer is lost. Codes of its errors: INVALID_RULE, UPGRADE_NEEDED.
+// DeleteRules deletes ACLs, ignoring any that do not exist. It is idempotent and retries if a
+// response is lost.
+//
+// Error codes: INVALID_RULE, UPGRADE_NEEDED.
 func (c *Client) DeleteRules(ctx context.Context, rules []Rule) error {
 	for some := range slices.Chunk(rules, protocol.MaxRules) {
 		req := &protocol.DeleteRulesRequest{Rules: some}

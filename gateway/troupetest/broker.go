@@ -28,8 +28,8 @@ const patience = 30 * time.Second
 // syncs bounds how many fsyncs and cold reads run at once, as in cmd/troupe.
 const syncs = 8
 
-// Broker is a broker in this process, on a free port of the loopback interface. It ends with the test that started it, or with
-// Close.
+// A Broker is an in-process broker that listens on free loopback ports. It runs until the test that
+// started it ends or, if it was started by [Open], until [Broker.Close] is called.
 type Broker struct {
 	options options
 	data    string
@@ -48,7 +48,7 @@ type Broker struct {
 	served    chan error // what Serve returned
 }
 
-// Option changes what Start starts.
+// An Option configures the brokers started by [Start], [Open] or [StartCluster].
 type Option func(*options)
 
 type options struct {
@@ -65,24 +65,24 @@ type topic struct {
 	partitions int32
 }
 
-// WithTopic creates a topic before Start returns.
+// WithTopic creates a topic with the given number of partitions at startup.
 func WithTopic(name string, partitions int32) Option {
 	return func(o *options) { o.topics = append(o.topics, topic{name, partitions}) }
 }
 
-// WithLimits sets the gateway's limits. Default: its own defaults.
+// WithLimits sets the limits on client requests and connections. Zero fields keep their defaults.
 func WithLimits(limits gateway.Limits) Option { return func(o *options) { o.limits = limits } }
 
-// WithLog sets where the broker logs. Default: nowhere.
+// WithLog sets the broker's logger. By default, log output is discarded.
 func WithLog(log *slog.Logger) Option { return func(o *options) { o.log = log } }
 
-// WithAdvertisedBrokers makes the brokers of a cluster list each other to Kafka clients, as those of
-// `troupe serve` do. Clients then connect to leaders and coordinators directly. By default a Kafka
-// client sees only the broker that it connected to, which forwards its requests.
+// WithAdvertisedBrokers advertises every broker of a cluster to Kafka clients, as "troupe serve"
+// does, so that they connect directly to leaders and coordinators. By default, a Kafka client sees
+// only the broker that it connected to, which forwards its requests.
 func WithAdvertisedBrokers() Option { return func(o *options) { o.advertised = true } }
 
-// Start starts a broker on an empty directory and returns when it serves. It fails the test if that is not possible, and
-// stops the broker when the test ends.
+// Start starts a broker with an empty data directory and returns once it is ready. It fails the
+// test if the broker cannot start. The broker is stopped when the test ends.
 func Start(t testing.TB, with ...Option) *Broker {
 	t.Helper()
 	b := newBroker(t.TempDir(), with)
@@ -100,7 +100,8 @@ func Start(t testing.TB, with ...Option) *Broker {
 	return b
 }
 
-// Open is Start for an Example or a TestMain, which have no testing.TB: Close is then the caller's to call.
+// Open is like [Start] but does not need a [testing.TB], so it can be used in examples and in
+// TestMain. The caller must call [Broker.Close] when done.
 func Open(with ...Option) (*Broker, error) {
 	data, err := os.MkdirTemp("", "troupetest")
 	if err != nil {
@@ -116,7 +117,7 @@ func Open(with ...Option) (*Broker, error) {
 	return b, nil
 }
 
-// Close stops a broker that Open started, and removes its data.
+// Close stops a broker started by [Open] and removes its data directory.
 func (b *Broker) Close() error { return errors.Join(b.stop(), os.RemoveAll(b.data)) }
 
 func newBroker(data string, with []Option) *Broker {
@@ -127,13 +128,13 @@ func newBroker(data string, with []Option) *Broker {
 	return b
 }
 
-// Addr returns the address for clients, host:port.
+// Addr returns the address of the native protocol listener, as host:port.
 func (b *Broker) Addr() string { return b.address }
 
-// KafkaAddr returns the address for clients that speak Kafka's protocol, host:port.
+// KafkaAddr returns the address of the Kafka listener, as host:port.
 func (b *Broker) KafkaAddr() string { return b.kafka }
 
-// Client returns a client of the broker, which is closed when the test ends.
+// Client returns a client configured for the broker. The client is closed when the test ends.
 func (b *Broker) Client(t testing.TB, with ...client.Option) *client.Client {
 	t.Helper()
 	c, err := client.New(append(b.reach(), with...)...)
@@ -144,8 +145,8 @@ func (b *Broker) Client(t testing.TB, with ...client.Option) *client.Client {
 	return c
 }
 
-// Restart stops the broker in good order and starts it again on the same data and address. Connections break; clients mend
-// them by themselves. It fails the test if either is not possible.
+// Restart gracefully stops the broker and starts it again with the same data and addresses. Open
+// connections are closed, and clients reconnect automatically. It fails the test on error.
 func (b *Broker) Restart(t testing.TB) {
 	t.Helper()
 	if err := b.stop(); err != nil {

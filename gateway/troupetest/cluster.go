@@ -13,8 +13,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// Cluster is several brokers in this process that replicate to each other, without a network between them: links are
-// function calls, and everybody knows at once who is up. It ends with the test that started it.
+// A Cluster is a set of in-process brokers that replicate to each other. The brokers communicate
+// through function calls instead of a network and detect each other's failures immediately. The
+// cluster runs until the test that started it ends.
 type Cluster struct {
 	brokers []*Broker
 
@@ -34,8 +35,9 @@ type link struct {
 	closed chan struct{}
 }
 
-// StartCluster starts n brokers; the first begins the cluster. It fails the test if that is not possible, and stops them when
-// the test ends.
+// StartCluster starts a cluster of n brokers, bootstrapped by broker 0, and returns once all have
+// joined. It fails the test if the cluster cannot start. The brokers are stopped when the test
+// ends.
 func StartCluster(t testing.TB, n int, with ...Option) *Cluster {
 	t.Helper()
 	c := &Cluster{members: map[id.Node]membership.Member{}, nodes: map[id.Node]*actors.Node{}, links: map[[2]id.Node]*link{}}
@@ -82,10 +84,10 @@ func (c *Cluster) await(n int) error {
 	}
 }
 
-// Broker returns one of the brokers, counted from 0.
+// Broker returns broker i. Brokers are numbered from 0.
 func (c *Cluster) Broker(i int) *Broker { return c.brokers[i] }
 
-// Addrs returns the addresses of all brokers for clients.
+// Addrs returns the native protocol addresses of all brokers.
 func (c *Cluster) Addrs() []string {
 	var all []string
 	for _, b := range c.brokers {
@@ -94,13 +96,15 @@ func (c *Cluster) Addrs() []string {
 	return all
 }
 
-// Client returns a client that begins with all brokers' addresses. It is closed when the test ends.
+// Client returns a client that uses all brokers as bootstrap addresses. The client is closed when
+// the test ends.
 func (c *Cluster) Client(t testing.TB, with ...client.Option) *client.Client {
 	t.Helper()
 	return c.brokers[0].Client(t, append([]client.Option{client.WithBroker(c.Addrs()...)}, with...)...)
 }
 
-// Kill takes a broker away without a word: its links and connections end, and it hands nothing over. Start brings it back.
+// Kill stops broker i abruptly: its client and peer connections are closed, and it does not
+// transfer leadership. Use [Cluster.Start] to restart it.
 func (c *Cluster) Kill(t testing.TB, i int) {
 	t.Helper()
 	c.leave(c.brokers[i].identity)
@@ -109,7 +113,7 @@ func (c *Cluster) Kill(t testing.TB, i int) {
 	}
 }
 
-// Start starts a broker again that was killed, on the same data and address.
+// Start restarts broker i after [Cluster.Kill], with the same data and addresses.
 func (c *Cluster) Start(t testing.TB, i int) {
 	t.Helper()
 	if err := c.brokers[i].start(); err != nil {
@@ -182,7 +186,8 @@ func (c *Cluster) leave(node id.Node) {
 	}
 }
 
-// View implements membership.Feed.
+// View returns the current cluster membership. It implements [membership.Feed] for the brokers;
+// tests do not normally call it.
 func (c *Cluster) View() *membership.View {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -215,7 +220,8 @@ func (p peers) Send(to id.Node, frame []byte) bool {
 	}
 }
 
-// Leader returns which broker leads a partition, counted from 0, as the brokers that are up have heard; -1 if none has.
+// Leader returns the number of the broker that leads the partition, according to the running
+// brokers, or -1 if none of them knows a leader.
 func (c *Cluster) Leader(topic string, partition int32) int {
 	c.mu.Lock()
 	up := make(map[id.Node]*actors.Node, len(c.nodes))
@@ -236,5 +242,5 @@ func (c *Cluster) Leader(topic string, partition int32) int {
 	return slices.IndexFunc(c.brokers, func(b *Broker) bool { return b.identity == leader })
 }
 
-// String tells which brokers there are.
+// String returns the addresses of the brokers as a string.
 func (c *Cluster) String() string { return fmt.Sprint(c.Addrs()) }

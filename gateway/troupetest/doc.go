@@ -1,19 +1,26 @@
-// Package troupetest runs a broker inside a test: the real one, with its log on a disk of the test's own, in one call and
-// without a port to choose.
+// Package troupetest runs real Troupe brokers inside a Go test. Each broker runs in the test's
+// process, stores its data in a temporary directory, and serves the native and Kafka protocols on
+// free loopback ports.
 //
 //	func TestOrders(t *testing.T) {
 //		broker := troupetest.Start(t, troupetest.WithTopic("orders", 3))
 //		c := broker.Client(t)
-//		…
+//		// ...
 //	}
 //
-// WithTLS and WithUser make it a broker as on a network, which asks who its clients are:
+// Kafka clients connect to [Broker.KafkaAddr]. In an example or TestMain, where there is no
+// [testing.TB], use [Open] and [Broker.Close] instead of [Start].
 //
-//	broker := troupetest.Start(t, troupetest.WithTLS(), troupetest.WithUser("ann", "secret", "read,write topic:orders"))
+// # TLS and authentication
+//
+// [WithTLS] and [WithUser] make the broker require TLS and a login:
+//
+//	broker := troupetest.Start(t, troupetest.WithTLS(),
+//		troupetest.WithUser("ann", "secret", "read,write topic:orders"))
 //	c := broker.Client(t, client.WithLogin("ann", "secret"))
 //
-// Open and Close do the same for an Example or a TestMain. StartCluster starts several that replicate to each other; Kill and Start
-// try what fail-over does to a program. With WithAdvertisedBrokers, Kafka clients see every broker.
+// # Clusters and failover
 //
-// It joins the rooms as cmd/troupe does, and adds nothing to them. Start reading at broker.go.
+// [StartCluster] starts a replicated cluster. Use [Cluster.Kill] and [Cluster.Start] to test how a
+// program handles failover. With [WithAdvertisedBrokers], Kafka clients see every broker.
 package troupetest

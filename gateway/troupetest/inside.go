@@ -2,7 +2,8 @@ package troupetest
 
 import "troupe/gateway/exchange"
 
-// Inside returns what the broker's own listeners ask, for tests of what is served from inside its process; nil while it is down.
+// Inside returns the internal interface through which the broker's listeners execute requests, or
+// nil if the broker is stopped. It is for testing code that runs inside the broker process.
 func (b *Broker) Inside() exchange.Broker {
 	if b.node == nil {
 		return nil

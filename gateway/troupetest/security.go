@@ -18,13 +18,17 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// WithTLS has the broker encrypt the connections of all its clients, and take no others. The clients that Client returns trust it; others need
-// Authority.
+// WithTLS makes the broker require TLS on both listeners. Clients returned by [Broker.Client] trust
+// the broker automatically; other clients need the CA certificate from [Broker.Authority].
 func WithTLS() Option { return func(o *options) { o.tls = true } }
 
-// WithUser makes a user before Start returns, who may do what each of rights says: "read,write topic:orders group:billing", as `troupe acl
-// allow` has it, or "all" for everything. A broker that has one asks every client for a login; others ask nobody, whatever users the test
-// makes. Clients that Client returns log in as an administrator, unless they are given client.WithLogin.
+// WithUser creates a user at startup and makes the broker require a login. Each element of rights
+// grants permissions in the syntax of [client.ParseRules], such as "read,write topic:orders
+// group:billing" or "all".
+//
+// Without this option the broker does not require a login, even if the test creates users later.
+// Clients returned by [Broker.Client] log in as an administrator unless they are given
+// [client.WithLogin].
 func WithUser(name, password string, rights ...string) Option {
 	return func(o *options) { o.users = append(o.users, user{name, password, rights}) }
 }
@@ -76,12 +80,14 @@ func (s *security) guard(l net.Listener, language exchange.Language) gateway.Lis
 	return gateway.Listener{Listener: l, Language: language, Policy: s.policy, Encryption: s.shown}
 }
 
-// Authority returns, in PEM, whom clients are to trust of a broker that was started WithTLS.
+// Authority returns the PEM-encoded CA certificate that clients must trust if the broker was
+// started with [WithTLS].
 func (b *Broker) Authority() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: b.security.authority.Certificate().Raw})
 }
 
-// Certificate returns, in PEM, a certificate with its key, by which clients of a broker that was started WithTLS log in as a user.
+// Certificate returns a PEM-encoded client certificate and private key that authenticate as user
+// (mTLS). The broker must have been started with [WithTLS].
 func (b *Broker) Certificate(user string) ([]byte, error) {
 	now := time.Now()
 	certificate, err := b.security.authority.MintClient(user, now.Add(-time.Hour), now.Add(24*time.Hour))
