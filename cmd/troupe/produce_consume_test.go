@@ -127,7 +127,7 @@ func TestStreamRefusals(t *testing.T) {
 		{"no such partition, and nothing to write", "produce pets --partition 7", "", exitFailed, "pets/7"},
 		{"the same where it has to end somewhere", "produce pets --partition 7 --expect-end 0", "", exitFailed, "pets/7"},
 		{"no such topic to read", "consume birds --until end", "", exitFailed, "troupe topic list"},
-		{"no such partition to write", "produce pets --partition 7", "x\n", exitFailed, "no number 7"},
+		{"no such partition to write", "produce pets --partition 7", "x\n", exitFailed, "partition 7 of topic pets does not exist"},
 		{"no such partition to read", "consume pets --partition 7", "", exitFailed, "7"},
 		{"no such file", "produce pets /nowhere", "", exitFailed, "/nowhere"},
 		{"a directory", "produce pets .", "", exitFailed, ". is a directory"},

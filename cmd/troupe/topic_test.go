@@ -48,7 +48,7 @@ func TestTopicLife(t *testing.T) {
 		{"the same again", "topic alter pets --set max.message.bytes=4MiB", exitFine, "nothing changed", ""},
 		{"back to the default", "topic alter pets --unset max.message.bytes --output json", exitFine, "\"after\": \"1048588 (default)\"", ""},
 		{"an alteration of what is not there", "topic alter dogs --unset replicas", exitFailed, "", "dogs"},
-		{"an alteration of the broker's own", "topic alter __catalog --unset replicas", exitFailed, "", "broker's own"},
+		{"an alteration of the broker's own", "topic alter __catalog --unset replicas", exitFailed, "", "internal and read-only"},
 		{"fewer partitions", "topic alter pets --partitions 5", exitUsage, "", "has 6 partitions and cannot have 5"},
 		{"partitions with a setting", "topic alter pets --partitions 8 --unset replicas", exitUsage, "",
 			"run two separate commands"},
@@ -58,7 +58,7 @@ func TestTopicLife(t *testing.T) {
 			""},
 		{"as many again", "topic alter pets --partitions 8", exitFine, "nothing changed", ""},
 		{"more partitions for a program", "topic alter pets --partitions 9 --output json", exitFine, "\"after\": 9", ""},
-		{"more partitions of the broker's own", "topic alter __catalog --partitions 2", exitFailed, "", "broker's own"},
+		{"more partitions of the broker's own", "topic alter __catalog --partitions 2", exitFailed, "", "internal and read-only"},
 		{"an alteration that cannot take effect", "topic alter pets --set remote.storage.enable=true", exitUsage, "", "no tiered storage"},
 		{"a flag that is nearly one", "topic create odd --partition 3", exitUsage, "", "did you mean --partitions?"},
 		{"a flag that is nothing like one", "topic create odd --zzzzzz 3", exitUsage, "", "unknown flag: --zzzzzz\n"},
@@ -105,7 +105,7 @@ func TestTopicTrim(t *testing.T) {
 		{"what is left", "consume pets --from start --until end", exitFine, "c", ""},
 		{"older than an hour", "topic trim pets --before -1h", exitFine, "deleted 0 records", ""},
 		{"everything", "topic trim pets --before end --output json", exitFine, "\"log_start\": 3", ""},
-		{"an internal topic", "topic trim __catalog --before end", exitFailed, "", "broker's own"},
+		{"an internal topic", "topic trim __catalog --before end", exitFailed, "", "internal and read-only"},
 		{"no topic", "topic trim dogs --before end", exitFailed, "", "dogs"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
