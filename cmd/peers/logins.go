@@ -37,8 +37,8 @@ type loginClient interface {
 
 // What a broker tells clients that it does not let in.
 const (
-	saysWrong      = "the name or the password is wrong"
-	saysNonceTwice = "the client repeats its nonce"
+	saysWrong      = "invalid user name or password"
+	saysNonceTwice = "the client repeats its SCRAM nonce"
 )
 
 // clientTime bounds one run of a client: a virtual machine takes seconds to begin where others use the processors.

@@ -20,20 +20,26 @@ import (
 )
 
 func aclCommand(s *session) *cobra.Command {
-	return noun("acl", "Say who may do what", aclPutCommand(s, false), aclPutCommand(s, true), aclRemoveCommand(s), aclListCommand(s))
+	return noun("acl", "Manage access control lists (ACLs)",
+		aclPutCommand(s, false), aclPutCommand(s, true), aclRemoveCommand(s), aclListCommand(s))
 }
 
 const aclWords = `
-USER is a name, or '*' for everybody. RIGHTS are read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action,
-idempotent-write or all, with commas between them. A resource is topic:NAME, group:NAME, transactional-id:NAME or cluster; 'topic:NAME*' is each
-topic whose name begins so, and 'topic:*' every one. Each right goes to those of the resources where it means something.
+USER is a user name, or '*' for all users.
 
-To read is to describe, too, and so is to write. Programs that read in a group need both: read topic:NAME group:NAME.`
+RIGHTS is a comma-separated list of permissions: read, write, create, delete, alter, describe, describe-configs,
+alter-configs, cluster-action, idempotent-write or all. Allowing read, write, delete or alter also allows describe.
+
+RESOURCE is topic:NAME, group:NAME, transactional-id:NAME or cluster. 'topic:PREFIX*' matches topics by prefix, and
+'topic:*' matches all topics. Each permission is applied to the listed resources that support it.
+
+A consumer in a group needs read on both the topic and the group: read topic:NAME group:NAME.`
 
 // userAndRights demands a user, and rights with what they are for.
 func userAndRights(c *cobra.Command, arguments []string) error {
 	if len(arguments) < 3 && (len(arguments) < 2 || arguments[1] != "all") {
-		return fmt.Errorf("`%s` wants a user, rights, and what they are for, such as: ann read,write topic:orders", c.UseLine())
+		return fmt.Errorf("`%s` requires a user, permissions and resources, such as: ann read,write topic:orders",
+			c.UseLine())
 	}
 	return nil
 }
@@ -43,20 +49,20 @@ func aclPutCommand(s *session, deny bool) *cobra.Command {
 	var host string
 	command := &cobra.Command{
 		Use:   "allow USER RIGHTS RESOURCE...",
-		Short: "Let a user do something",
-		Long:  "Lets a user do something. What no rule allows is denied." + "\n" + aclWords,
+		Short: "Grant permissions to a user",
+		Long:  "Creates allow ACLs for a user. An operation that no ACL allows is denied." + "\n" + aclWords,
 		Example: `  troupe acl allow ann read,write topic:orders group:billing
   troupe acl allow ben read 'topic:logs-*' 'group:*' --host 10.0.0.7
-  troupe acl allow eve all                              # everything`,
+  troupe acl allow eve all                              # all permissions on all resources`,
 	}
 	if deny {
-		command.Use, command.Short = "deny USER RIGHTS RESOURCE...", "Keep a user from something, whatever else allows it"
-		command.Long = "Keeps a user from something. A denial beats every permission. One for '*' or ANONYMOUS also applies to\n" +
-			"clients without a login, even before the first user exists." + "\n" + aclWords
+		command.Use, command.Short = "deny USER RIGHTS RESOURCE...", "Deny permissions to a user"
+		command.Long = "Creates deny ACLs for a user. A deny ACL overrides any allow ACL. A deny ACL for '*' or\n" +
+			"ANONYMOUS also applies to unauthenticated clients, even before the first user exists.\n" + aclWords
 		command.Example = "  troupe acl deny '*' delete 'topic:*'"
 	}
 	command.Args, command.ValidArgsFunction = userAndRights, s.aclArguments
-	command.Flags().StringVar(&host, "host", "*", "only from this `ADDRESS`")
+	command.Flags().StringVar(&host, "host", "*", "apply the ACL only to clients that connect from this IP `ADDRESS`")
 	command.RunE = func(c *cobra.Command, arguments []string) error {
 		rules, err := typedRules(arguments, host)
 		if err != nil {
@@ -77,7 +83,8 @@ func aclPutCommand(s *session, deny bool) *cobra.Command {
 			}
 			err := errors.Join(s.warnOfNobody(c.Context(), broker, rules[0].User), s.warnOfNothing(c.Context(), broker, rules))
 			if deny && errors.Is(err, protocol.CodeNotAuthorized) {
-				fmt.Fprintf(s.Problems, "this counts for you, too; whoever has the cluster's secret takes it back: `troupe --secret-file FILE acl remove '%s'`\n", printable(rules[0].User))
+				fmt.Fprintf(s.Problems, "this ACL also applies to you; to undo it, use the cluster secret: `troupe "+
+					"--secret-file FILE acl remove '%s'`\n", printable(rules[0].User))
 				return nil
 			}
 			return err
@@ -102,7 +109,8 @@ func typedRules(arguments []string, host string) ([]client.Rule, error) {
 func (s *session) warnOfNobody(ctx context.Context, broker *client.Client, name string) error {
 	users, err := broker.ListUsers(ctx)
 	if err == nil && name != "*" && name != catalog.Anonymous && !isUser(users, name) {
-		fmt.Fprintf(s.Problems, "there is no user %s with a password; this counts for one to come, and for a certificate of that name\n", name)
+		fmt.Fprintf(s.Problems, "user %s does not exist; the ACL will apply to a future user or a client certificate "+
+			"with that name\n", name)
 	}
 	return err
 }
@@ -113,7 +121,8 @@ func possibleTopic(r client.Rule) error {
 		return nil
 	}
 	if err := (catalog.CreateTopic{Name: id.Topic(r.Name), Partitions: 1}).Validate(); err != nil {
-		return terminal.Usagef("%s; spaces stand between resources, and a * only at the end of a name", strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidName.Error()))
+		return terminal.Usagef("%s; separate resources with spaces, and use * only at the end of a name",
+			strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidName.Error()))
 	}
 	return nil
 }
@@ -135,7 +144,7 @@ func (s *session) warnOfNothing(ctx context.Context, broker *client.Client, rule
 	}
 	for _, name := range slices.Sorted(maps.Keys(missing)) {
 		if err == nil {
-			fmt.Fprintf(s.Problems, "there is no topic %s; this counts for one to come\n", printable(name))
+			fmt.Fprintf(s.Problems, "topic %s does not exist; the ACL will apply once it is created\n", printable(name))
 		}
 	}
 	return err
@@ -145,8 +154,9 @@ func aclRemoveCommand(s *session) *cobra.Command {
 	var host string
 	command := &cobra.Command{
 		Use:   "remove USER [RIGHTS RESOURCE...]",
-		Short: "Take back what was allowed or denied",
-		Long: `Removes the rules about a user that say just this, whether they allow or deny; without rights, all rules about the user.
+		Short: "Remove a user's ACLs",
+		Long: `Removes the user's allow and deny ACLs that match the permissions and resources exactly.
+With only USER, removes all of the user's ACLs.
 ` + aclWords,
 		Example: `  troupe acl remove ann write topic:orders
   troupe acl remove ann`,
@@ -175,16 +185,17 @@ func aclRemoveCommand(s *session) *cobra.Command {
 					return elsewhere || meant != nil && !slices.ContainsFunc(meant, func(m client.Rule) bool { return sameSubject(m, r) })
 				})
 				if len(rules) == 0 {
-					return errors.New("there is no such rule; `troupe acl list` shows those there are")
+					return errors.New("no matching ACL found; run `troupe acl list` to see existing ACLs")
 				}
 				if err := broker.DeleteRules(c.Context(), rules); err != nil {
 					return err
 				}
-				return s.tellRules(rules, "no longer: ")
+				return s.tellRules(rules, "removed: ")
 			})
 		},
 	}
-	command.Flags().StringVar(&host, "host", "", "only rules for this `ADDRESS`; '*': those for every one")
+	command.Flags().StringVar(&host, "host", "",
+		"remove only ACLs for this IP `ADDRESS`; '*' selects ACLs that apply to any host")
 	return command
 }
 
@@ -195,9 +206,10 @@ func sameSubject(a, b client.Rule) bool {
 
 func aclListCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
-		Use:               "list [USER]",
-		Short:             "List who may do what",
-		Long:              "Lists the rules, or those about one user. What no rule allows is denied, and a denial beats every permission.",
+		Use:   "list [USER]",
+		Short: "List ACLs",
+		Long: `Lists all ACLs, or those that apply to one user, including ACLs for '*'.
+An operation that no ACL allows is denied, and a deny ACL overrides any allow ACL.`,
 		ValidArgsFunction: s.userNames,
 		Args:              cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -223,7 +235,7 @@ func (s *session) listedRules(all []client.Rule) error {
 		return s.JSON(map[string]any{"rules": ruleValues(all)})
 	}
 	if len(all) == 0 {
-		fmt.Fprintln(s.Out, "no rules; `troupe acl allow` makes some")
+		fmt.Fprintln(s.Out, "no ACLs; create one with `troupe acl allow`")
 		return nil
 	}
 	var rows [][]string
@@ -234,7 +246,7 @@ func (s *session) listedRules(all []client.Rule) error {
 		}
 		rows = append(rows, []string{printable(row.User), row.Permission(), strings.Join(row.Rights, ","), printable(row.About()), from})
 	}
-	return terminal.WriteList(s.Out, []string{"USER", "", "RIGHTS", "RESOURCE", "FROM"}, rows, s.Rows(), "rule")
+	return terminal.WriteList(s.Out, []string{"USER", "TYPE", "PERMISSIONS", "RESOURCE", "HOST"}, rows, s.Rows(), "ACL")
 }
 
 // ruleValue is a rule as programs are told of it.

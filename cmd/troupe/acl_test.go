@@ -18,14 +18,14 @@ func TestDenyRuleWithoutUsers(t *testing.T) {
 	operator := "--secret-file " + filepath.Join(directory, "data", "secret")
 	for _, test := range []struct{ line, want string }{
 		{"acl deny * create topic:payroll", "deny * create topic:payroll"},
-		{"topic create payroll", "a rule denies clients without a login the right to create"},
+		{"topic create payroll", "an ACL denies unauthenticated clients create permission"},
 		{"topic create orders", "created topic orders"},
-		{"acl remove *", "no longer: deny"},
+		{"acl remove *", "removed: deny"},
 		{"topic create payroll", "created topic payroll"},
-		{"acl deny * all", "this counts for you, too"},
+		{"acl deny * all", "this ACL also applies to you"},
 		{"topic describe orders", "NOT_AUTHORIZED"},
 		{"acl remove *", "--secret-file FILE acl remove"},
-		{operator + " acl remove *", "no longer: deny"},
+		{operator + " acl remove *", "removed: deny"},
 		{"topic delete orders", "deleted topic orders"},
 	} {
 		r := troupe(t, "", strings.Fields(test.line)...)

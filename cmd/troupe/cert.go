@@ -16,18 +16,21 @@ import (
 )
 
 func certCommand(s *session) *cobra.Command {
-	return noun("cert", "Print what clients need for encrypted connections", certAuthorityCommand(s), certClientCommand(s))
+	return noun("cert", "Print the CA certificate and issue client certificates",
+		certAuthorityCommand(s), certClientCommand(s))
 }
 
 // secretFlag adds the flag for the secret that certificates come from.
 func secretFlag(c *cobra.Command, into *string) {
-	c.Flags().StringVar(into, "secret-file", "", "`FILE` with the secret that the cluster's brokers share; one that was given none keeps its own in the data directory, as secret")
+	c.Flags().StringVar(into, "secret-file", "",
+		"cluster secret `FILE`; a broker started without one stores its own as DATA_DIR/secret")
 }
 
 // readSecrets reads the secrets of the file that the flag names.
 func readSecrets(name string) ([]remote.Secret, error) {
 	if name == "" {
-		return nil, terminal.Usagef("certificates come from the cluster's secret: name its file with --secret-file; a broker that was given none keeps its own in the data directory, as secret")
+		return nil, terminal.Usagef("--secret-file is required: certificates are derived from the cluster secret; a " +
+			"broker started without one stores its own as DATA_DIR/secret")
 	}
 	text, err := os.ReadFile(name)
 	if err == nil {
@@ -56,12 +59,15 @@ func certAuthorityCommand(s *session) *cobra.Command {
 	var secretFile string
 	command := &cobra.Command{
 		Use:   "authority",
-		Short: "Print the authority that signs brokers' certificates for clients",
-		Long: `Prints the certificate of the authority that the cluster's brokers sign their certificates with, unless they were given others. It is
-no secret: clients trust brokers by it. Commands take it as --authority, Kafka's clients as ssl.truststore.location with
-ssl.truststore.type=PEM, and librdkafka as ssl.ca.location.
+		Short: "Print the CA certificate that clients use to verify brokers",
+		Long: `Prints the cluster's CA certificate in PEM format. This CA signs the brokers' TLS certificates,
+unless you configure your own. The CA certificate is not secret.
 
-Where the file has several secrets there are as many certificates: give clients all before another secret moves to the top.`,
+Pass the file to troupe commands with --authority, to Kafka's Java clients as ssl.truststore.location with
+ssl.truststore.type=PEM, and to librdkafka as ssl.ca.location.
+
+The output has one CA certificate for each secret in the secret file. When you rotate the secret, give clients all
+of them before you move the new secret to the first line.`,
 		Example: `  troupe cert authority --secret-file /etc/troupe/secret > authority.pem
   troupe topic list --broker 10.0.0.5:9642 --authority authority.pem --user ann`,
 		Args: cobra.NoArgs,
@@ -89,20 +95,22 @@ func certClientCommand(s *session) *cobra.Command {
 	var secretFile, valid string
 	command := &cobra.Command{
 		Use:   "client NAME",
-		Short: "Print a certificate that logs in as a user",
-		Long: `Prints a new certificate and its key, by which a client logs in as the user NAME without a password. The user needs rules as any
-other (` + "`troupe acl`" + `), and no password. Whoever has the file is that user until the certificate ends: keep it from others, and
-take the user's rules away if it got lost.
+		Short: "Issue a client certificate for mTLS",
+		Long: `Prints a new client certificate and its private key in PEM format. A client that presents it is
+authenticated as user NAME. The name needs ACLs (see ` + "`troupe acl`" + `), but you do not have to create the user.
 
-Commands take the file as --certificate, Kafka's clients as ssl.keystore.location with ssl.keystore.type=PEM, and librdkafka as both
-ssl.certificate.location and ssl.key.location.`,
+Keep the file private: it is valid until it expires, even if the user is deleted. If it leaks, block the name with
+` + "`troupe acl deny NAME all`" + `. Removing the user's ACLs is not enough, because ACLs for '*' still apply.
+
+Pass the file to troupe commands with --certificate, to Kafka's Java clients as ssl.keystore.location with
+ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ssl.key.location.`,
 		Example: `  (umask 077; troupe cert client billing --secret-file /etc/troupe/secret > billing.pem)
   troupe cert client billing --secret-file /etc/troupe/secret --valid 30d > billing.pem`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			lasts, err := config.ParseDuration(valid)
 			if err != nil {
-				return terminal.Usagef("--valid cannot be %q; %v", valid, err)
+				return terminal.Usagef("invalid value %q for --valid: %v", valid, err)
 			}
 			if err := catalog.ValidUser(arguments[0]); err != nil {
 				return terminal.Usagef("%s", strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidUser.Error()))
@@ -128,6 +136,6 @@ ssl.certificate.location and ssl.key.location.`,
 		},
 	}
 	secretFlag(command, &secretFile)
-	command.Flags().StringVar(&valid, "valid", "365d", "how long it is valid")
+	command.Flags().StringVar(&valid, "valid", "365d", "validity period of the certificate")
 	return command
 }

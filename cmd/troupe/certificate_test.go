@@ -104,7 +104,7 @@ func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
 	}
 	await(t, p.Gateway, "the broken pair is told of", func(*client.Client) (bool, error) {
 		status := troupe(t, "", "cluster", "status", "--broker", p.Gateway)
-		return strings.Contains(status.out+status.problems, "cannot be used"), nil
+		return strings.Contains(status.out+status.problems, "cannot load TLS certificate"), nil
 	})
 	in := shown()
 	if !bytes.Equal(in.Raw, last) {

@@ -16,18 +16,19 @@ func orNothing(text string) string {
 }
 
 func configCommand(s *session) *cobra.Command {
-	return noun("config", "Look at a broker's configuration", configShowCommand(s))
+	return noun("config", "Inspect broker configuration", configShowCommand(s))
 }
 
 func configShowCommand(s *session) *cobra.Command {
 	var flags settingFlags
 	command := &cobra.Command{
 		Use:   "show",
-		Short: "Show every setting of a broker, its value and where that comes from",
-		Long: `Shows the settings that ` + "`troupe serve`" + ` would run with, given the same file, environment and flags. No broker is asked.
+		Short: "Show each broker setting with its value and source",
+		Long: `Shows the settings that ` + "`troupe serve`" + ` would use with the same configuration file, environment
+and flags. It does not contact a broker.
 
-A setting is taken from the last of these that names it: its default, the file (YAML: sections that hold keys), the
-environment (TROUPE_SECTION_KEY), the flags. Sizes and times take units: 512KiB, 8MiB, 50ms, 10s, 7d.`,
+Flags override environment variables (TROUPE_SECTION_KEY), which override the YAML file, which overrides the
+defaults. Sizes and durations take units: 512KiB, 8MiB, 50ms, 10s, 7d.`,
 		Example: `  troupe config show
   troupe config show --config troupe.yaml --output json
   troupe config show --set gateway.idle_time=5m`,
@@ -72,5 +73,5 @@ func (s *session) showConfig(effective *config.Effective) error {
 	if s.Output == "json" {
 		return s.JSON(values)
 	}
-	return s.Table([]string{"SETTING", "VALUE", "FROM", "MEANING"}, rows)
+	return s.Table([]string{"SETTING", "VALUE", "SOURCE", "DESCRIPTION"}, rows)
 }

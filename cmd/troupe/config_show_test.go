@@ -58,10 +58,10 @@ func TestConfigRefusals(t *testing.T) {
 		code      int
 		problems  string
 	}{
-		{"a key in the file", []string{"--config", file}, exitUsage, file + `:2: there is no setting "gateway.adress"; the nearest is gateway.address`},
+		{"a key in the file", []string{"--config", file}, exitUsage, file + `:2: unknown setting "gateway.adress"; the closest match is gateway.address`},
 		{"a key of --set", []string{"--set", "gateway.idletime=5s"}, exitUsage, "gateway.idle_time"},
 		{"no value", []string{"--set", "gateway.idle_time"}, exitUsage, "name=value"},
-		{"no duration", []string{"--drain-time", "soon"}, exitUsage, `flag --drain-time: serve.drain_time cannot be "soon"`},
+		{"no duration", []string{"--drain-time", "soon"}, exitUsage, `flag --drain-time: invalid value "soon" for serve.drain_time`},
 		{"limits that contradict", []string{"--set", "gateway.frame_bytes=1MiB"}, exitUsage, "frame_bytes"},
 		{"no file", []string{"--config", "/nowhere/troupe.yaml"}, exitFailed, "--config"},
 		{"pprof for all", []string{"--pprof", "--http", "0.0.0.0:0"}, exitUsage, "tunnel"},

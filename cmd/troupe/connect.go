@@ -21,7 +21,8 @@ func brokerAddresses(text string) ([]string, error) {
 			_, err = net.LookupPort("tcp", port)
 		}
 		if err != nil || port == "" || strings.ContainsAny(host, "/; \"'") {
-			return nil, terminal.Usagef("--broker or TROUPE_BROKER has %q, which is no address; write it as HOST:PORT, such as %s, without http://", a, client.DefaultBroker)
+			return nil, terminal.Usagef("invalid address %q in --broker or TROUPE_BROKER: must be HOST:PORT, such as "+
+				"%s, without http://", a, client.DefaultBroker)
 		}
 	}
 	return addresses, nil

@@ -86,7 +86,7 @@ func TestReleasedUsers(t *testing.T) {
 			{"produce orders", "NOT_AUTHORIZED", as("ben")},
 			{"consume letters --until end", "NOT_AUTHORIZED", as("ben")},
 			{"topic list", "LOGIN_REQUIRED", nil},
-			{"topic list", "the name or the password is wrong", []string{"--user", "ann", "--password-file", filepath.Join(directory, "ben")}},
+			{"topic list", "invalid user name or password", []string{"--user", "ann", "--password-file", filepath.Join(directory, "ben")}},
 		} {
 			if r := troupe(t, "eps\n", slices.Concat(strings.Fields(c.line), c.login, []string{"--broker", b.Gateway})...); !strings.Contains(r.out+r.problems, c.want) {
 				t.Errorf("troupe %s %q: %s%s, want %q", c.line, c.login, r.out, r.problems, c.want)

@@ -10,20 +10,25 @@ import (
 )
 
 func secretCommand(s *session) *cobra.Command {
-	return noun("secret", "Make the secret that brokers of a cluster share", secretNewCommand(s))
+	return noun("secret", "Generate a cluster secret", secretNewCommand(s))
 }
 
 func secretNewCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "new",
-		Short: "Print a new secret",
-		Long: `Prints a new secret of 32 random bytes. Every broker of a cluster is given the same, by --secret-file; whoever has it is let
-in, so keep the file from others. It encrypts gossip and all that brokers say to each other.
+		Short: "Print a new cluster secret",
+		Long: `Prints a new cluster secret of 32 random bytes. Pass the same secret to every broker with --secret-file.
+It authenticates brokers and encrypts all traffic between them, including gossip. Keep the file private: it gives
+full access to the cluster.
 
-A secret file holds one secret a line. All are accepted, the first is used. To change the secret without stopping anything:
-add the new one below the old one on every broker, then move it to the top on every broker, then remove the old one.`,
+A secret file has one secret per line. A broker uses the first and accepts all of them. To rotate the secret without
+downtime, finish each step on every broker before you start the next:
+
+  1. Append the new secret. Give TLS clients the new output of ` + "`troupe cert authority`" + `.
+  2. Move the new secret to the first line. Reissue the certificates created by ` + "`troupe cert client`" + `.
+  3. Remove the old secret.`,
 		Example: `  (umask 077; troupe secret new > cluster.secret)
-  troupe secret new >> cluster.secret                # a second one, to change to`,
+  troupe secret new >> cluster.secret                # append a new secret for rotation`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			secret, err := remote.NewSecret(rand.Reader)

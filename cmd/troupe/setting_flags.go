@@ -21,8 +21,10 @@ type settingFlags struct {
 // register adds the flags to a command.
 func (f *settingFlags) register(c *cobra.Command) {
 	flags := c.Flags()
-	flags.StringVar(&f.file, "config", os.Getenv("TROUPE_CONFIG"), "YAML `FILE` of settings (environment: TROUPE_CONFIG)")
-	flags.StringArrayVar(&f.set, "set", nil, "any setting of 'troupe config show', as `NAME=VALUE`; may be given several times")
+	flags.StringVar(&f.file, "config", os.Getenv("TROUPE_CONFIG"),
+		"YAML configuration `FILE` (environment: TROUPE_CONFIG)")
+	flags.StringArrayVar(&f.set, "set", nil,
+		"set a broker setting as `NAME=VALUE` (repeatable); 'troupe config show' lists the names")
 	for _, s := range config.Settings() {
 		if s.Flag == "" {
 			continue
@@ -66,7 +68,7 @@ func (f *settingFlags) load(c *cobra.Command) (*config.Effective, error) {
 	for _, pair := range f.set {
 		name, value, ok := strings.Cut(pair, "=")
 		if !ok {
-			return nil, terminal.Usagef("--set %q is no setting; write it as name=value", pair)
+			return nil, terminal.Usagef("invalid value %q for --set: must be name=value", pair)
 		}
 		sources.Flags = append(sources.Flags, config.Assignment{Name: name, Value: value, From: "flag --set"})
 	}

@@ -18,14 +18,14 @@ import (
 )
 
 func userCommand(s *session) *cobra.Command {
-	return noun("user", "Create, list and delete those who can log in with a password",
+	return noun("user", "Manage SASL/SCRAM users",
 		userCreateCommand(s), userListCommand(s), userPasswordCommand(s), userDeleteCommand(s))
 }
 
 // oneUser demands the name of a user, and nothing else.
 func oneUser(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
-		return fmt.Errorf("`%s` wants the name of one user, not %d words", c.UseLine(), len(arguments))
+		return fmt.Errorf("`%s` requires exactly one user name, got %d arguments", c.UseLine(), len(arguments))
 	}
 	return nil
 }
@@ -37,8 +37,10 @@ type passwordFlags struct {
 }
 
 func (f *passwordFlags) register(c *cobra.Command) {
-	c.Flags().StringVar(&f.file, "new-password-file", "", "take the new password from `FILE`; without, one of 128 random bits is made and shown once")
-	c.Flags().StringVar(&f.save, "save", "", "write address, name, password and authority to `FILE`, for --login, instead of showing the password")
+	c.Flags().StringVar(&f.file, "new-password-file", "",
+		"read the new password from `FILE` instead of generating a random 128-bit password")
+	c.Flags().StringVar(&f.save, "save", "",
+		"write a login `FILE` (broker address, user, password, CA certificate) instead of printing the password")
 }
 
 func userCreateCommand(s *session) *cobra.Command {
@@ -46,13 +48,14 @@ func userCreateCommand(s *session) *cobra.Command {
 	var admin bool
 	command := &cobra.Command{
 		Use:   "create NAME",
-		Short: "Create a user, who may do nothing yet",
-		Long: `Creates a user, and prints the password that was made for it: it is shown once, and the brokers do not keep it. The user may do
-nothing until ` + "`troupe acl allow`" + ` says so, or everything with --admin.
+		Short: "Create a user",
+		Long: `Creates a user and prints its generated password. The password is shown only once; brokers do not
+store it. Grant permissions with ` + "`troupe acl allow`" + `, or pass --admin to grant all permissions.
 
-The first user of a cluster is created with the secret that its brokers share. From then on every listener asks for a login.`,
+Create the first user with --secret-file. Once a user exists, every listener requires authentication, unless the
+broker runs with --insecure.`,
 		Example: `  troupe --secret-file secret user create ann --admin
-  troupe user create billing --save billing.yaml     # for --login, on the machine of whoever it is for
+  troupe user create billing --save billing.yaml     # write a login file to use with --login
   troupe user create ben --new-password-file ben.txt`,
 		Args: oneUser,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -62,7 +65,7 @@ The first user of a cluster is created with the secret that its brokers share. F
 		},
 	}
 	password.register(command)
-	command.Flags().BoolVar(&admin, "admin", false, "let the user do everything")
+	command.Flags().BoolVar(&admin, "admin", false, "grant the user all permissions")
 	return command
 }
 
@@ -72,7 +75,7 @@ func (s *session) createUser(ctx context.Context, broker *client.Client, name st
 		return err
 	}
 	if isUser(users, name) {
-		return fmt.Errorf("there is a user %s already; `troupe user password %s` sets another password", name, name)
+		return fmt.Errorf("user %s already exists; change its password with `troupe user password %s`", name, name)
 	}
 	before, err := rulesAbout(ctx, broker, name)
 	if err != nil {
@@ -89,16 +92,18 @@ func (s *session) createUser(ctx context.Context, broker *client.Client, name st
 		if err != nil {
 			return "", err
 		}
-		return "created user " + name + ", who may do everything", broker.PutUser(ctx, name, credentials)
+		return "created user " + name + " with all permissions", broker.PutUser(ctx, name, credentials)
 	}); err != nil {
 		return err
 	}
 	if len(before) > 0 && !admin {
-		fmt.Fprintf(s.Problems, "%s about %s from before hold for the new user: `troupe acl list %s`\n", terminal.Plural(int64(len(before)), "rule"), name, name)
+		fmt.Fprintf(s.Problems, "user %s inherits %s; see `troupe acl list %s`\n",
+			name, terminal.Plural(int64(len(before)), "existing ACL"), name)
 	}
 	if len(users) == 0 {
-		fmt.Fprintln(s.Problems, "From now on every client has to log in. Whoever has the file with the cluster's secret always can, with --secret-file; "+
-			"a broker without one keeps its own in the file `secret` of its data.")
+		fmt.Fprintln(s.Problems,
+			"All clients must now log in. You can always log in as the operator with --secret-file.\n"+
+				"A broker started without a cluster secret stores its own as DATA_DIR/secret.")
 	}
 	return nil
 }
@@ -108,9 +113,10 @@ func userPasswordCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "password NAME",
 		Short: "Set a user's password",
-		Long: `Sets another password for a user, and prints it if it was made here. Connections that are open stay; new ones need the new password.
+		Long: `Changes a user's password. A generated password is printed once.
 
-To end those as well, delete the user and create it again.`,
+New connections need the new password; open connections stay logged in. To cut those off too, delete the user,
+then create the user and its ACLs again.`,
 		Example: `  troupe user password ann
   troupe user password ann --new-password-file ann.txt`,
 		Args:              oneUser,
@@ -122,7 +128,8 @@ To end those as well, delete the user and create it again.`,
 					return err
 				}
 				if !isUser(users, arguments[0]) {
-					return fmt.Errorf("there is no user %s; `troupe user create %s` makes one", arguments[0], arguments[0])
+					return fmt.Errorf("user %s does not exist; create it with `troupe user create %s`",
+						arguments[0], arguments[0])
 				}
 				return s.givePassword(arguments[0], password, func(credentials []client.Credential) (string, error) {
 					return "set the password of user " + arguments[0], broker.PutUser(c.Context(), arguments[0], credentials)
@@ -166,11 +173,11 @@ func (s *session) givePassword(name string, flags passwordFlags, put func([]clie
 	case s.Output == "json":
 		return s.JSON(map[string]string{"user": name})
 	case made:
-		_, err = fmt.Fprintf(s.Out, "%s; the password, which is not shown again:\n%s\n", done, password)
+		_, err = fmt.Fprintf(s.Out, "%s; password (shown only once):\n%s\n", done, password)
 	case flags.save == login.Default():
-		_, err = fmt.Fprintf(s.Out, "%s; commands of this account on this machine log in by it from now on\n", done)
+		_, err = fmt.Fprintf(s.Out, "%s; saved as your default login\n", done)
 	case flags.save != "":
-		_, err = fmt.Fprintf(s.Out, "%s; `troupe --login %s` logs in\n", done, flags.save)
+		_, err = fmt.Fprintf(s.Out, "%s; log in with `troupe --login %s`\n", done, flags.save)
 	default:
 		_, err = fmt.Fprintln(s.Out, done)
 	}
@@ -180,9 +187,10 @@ func (s *session) givePassword(name string, flags passwordFlags, put func([]clie
 func userListCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
-		Short: "List the users",
-		Long:  "Lists those who can log in with a password. Who logs in by a certificate needs rules alone: see `troupe acl list`.",
-		Args:  onlyVerbs,
+		Short: "List users",
+		Long: "Lists the users that have a password. Users that log in only with a client certificate are not\n" +
+			"listed; see `troupe acl list` for their ACLs.",
+		Args: onlyVerbs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				users, err := broker.ListUsers(c.Context())
@@ -224,23 +232,29 @@ func (s *session) listedUsers(users []client.ListedUser, rules []client.Rule) er
 		return s.JSON(map[string]any{"users": all})
 	}
 	if len(users) == 0 {
-		fmt.Fprintln(s.Out, "no users; `troupe user create NAME --admin` makes the first, and from then on everybody has to log in")
+		fmt.Fprintln(s.Out,
+			"no users; create the first with `troupe user create NAME --admin`, after which all clients must log in")
 		return nil
 	}
-	return s.Table([]string{"USER", "LOGS IN BY", "RULES"}, rows)
+	return s.Table([]string{"USER", "MECHANISMS", "ACLS"}, rows)
 }
 
 func userDeleteCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete NAME",
-		Short: "Delete a user and the rules about it",
-		Long:  "Deletes a user, and the rules about it. Its connections may do nothing from then on.",
-		Args:  oneUser, ValidArgsFunction: s.userNames,
+		Short: "Delete a user and its ACLs",
+		Long: `Deletes a user's password and all of its ACLs, including deny ACLs. Connections that logged in with the
+password are rejected from their next request.
+
+A client certificate with this name stays valid and keeps the permissions granted to '*'. To block it, run
+` + "`troupe acl deny NAME all`" + ` after deleting the user.`,
+		Args: oneUser, ValidArgsFunction: s.userNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				name := arguments[0]
 				if name == s.user.User {
-					return fmt.Errorf("user %s cannot delete itself, and the rules about it; another administrator can, and whoever has the cluster's secret", name)
+					return fmt.Errorf("cannot delete user %s while logged in as that user; log in as another "+
+						"administrator or with --secret-file", name)
 				}
 				rules, err := rulesAbout(c.Context(), broker, name)
 				if err != nil {
@@ -251,13 +265,14 @@ func userDeleteCommand(s *session) *cobra.Command {
 				}
 				if len(rules) > 0 {
 					if err := broker.DeleteRules(c.Context(), rules); err != nil {
-						return fmt.Errorf("user %s is deleted, and %s about it not: %w", name, terminal.Plural(int64(len(rules)), "rule"), err)
+						return fmt.Errorf("deleted user %s, but cannot delete its %s: %w",
+							name, terminal.Plural(int64(len(rules)), "ACL"), err)
 					}
 				}
 				if s.Output == "json" {
 					return s.JSON(map[string]any{"user": name, "rules": len(rules)})
 				}
-				_, err = fmt.Fprintf(s.Out, "deleted user %s and %s about it\n", name, terminal.Plural(int64(len(rules)), "rule"))
+				_, err = fmt.Fprintf(s.Out, "deleted user %s and %s\n", name, terminal.Plural(int64(len(rules)), "ACL"))
 				return err
 			})
 		},

@@ -74,7 +74,7 @@ func (i *Identity) event(what string) event {
 
 // TellRefusal tells that the client was refused something.
 func (i *Identity) TellRefusal(now time.Duration, d *Denied) {
-	e := i.event("a client was refused")
+	e := i.event("authorization denied")
 	e.operation, e.resource = d.Operation, d.Resource
 	i.policy.Audit.count(now, e, slog.LevelWarn, "operation", d.Operation.String(), "resource", d.Resource.String(), "name", cut(d.Name))
 }
@@ -82,7 +82,7 @@ func (i *Identity) TellRefusal(now time.Duration, d *Denied) {
 // TellCertificate tells that the client has logged in by a certificate, if it has.
 func (i *Identity) TellCertificate(now time.Duration) {
 	if i.user.Load().certified {
-		i.policy.Audit.count(now, i.event("a client logged in"), slog.LevelInfo, "mechanism", "certificate")
+		i.policy.Audit.count(now, i.event("login succeeded"), slog.LevelInfo, "mechanism", "certificate")
 	}
 }
 
@@ -92,7 +92,7 @@ func (i *Identity) TellMissingLogin(now time.Duration, request string) {
 	if err := i.peer.Unnamed; err != nil {
 		attributes = append(attributes, "certificate", err.Error())
 	}
-	i.policy.Audit.count(now, i.event("a client asks without a login"), slog.LevelWarn, attributes...)
+	i.policy.Audit.count(now, i.event("unauthenticated request rejected"), slog.LevelWarn, attributes...)
 }
 
 // TellChange tells what the client has changed; attributes say more.

@@ -44,10 +44,10 @@ func TestAudit(t *testing.T) {
 		}
 		i.TellRefusal(now*time.Second, i.Require(s, catalog.OperationRead, catalog.ResourceTopic, "orders").(*Denied))
 	}
-	lines(`"msg":"a login failed" & "client":"10.1.2.3","times":1 & "as":"ann"`, `"msg":"a client logged in" & "user":"ann" & "mechanism":"PLAIN"`,
-		`"msg":"a client was refused" & "audit":{"user":"ann" & "operation":"read","resource":"topic","name":"orders"`)
+	lines(`"msg":"login failed" & "client":"10.1.2.3","times":1 & "as":"ann"`, `"msg":"login succeeded" & "user":"ann" & "mechanism":"PLAIN"`,
+		`"msg":"authorization denied" & "audit":{"user":"ann" & "operation":"read","resource":"topic","name":"orders"`)
 	p.Begin(encrypted).Password(s, 2*time.Minute, "ann", "xyzzy3")
-	lines(`"a login failed" & "times":3`)
+	lines(`"login failed" & "times":3`)
 	i := p.Begin(encrypted)
 	i.TellChange("a topic was created", "topic", "orders")
 	lines(`"msg":"a topic was created","audit":{"user":"","client":"10.1.2.3","topic":"orders"}`)

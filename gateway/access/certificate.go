@@ -32,13 +32,13 @@ func (n CertificateName) User(c *x509.Certificate) (name string, err error) {
 	case DistinguishedName:
 		what = "subject"
 		if name, err = distinguishedName(c.RawSubject); err != nil {
-			return "", errors.New("the subject of the client's certificate cannot be read")
+			return "", errors.New("cannot parse the subject of the client certificate")
 		}
 		if name != "" {
 			names = append(names, name)
 		}
 	case AlternativeName:
-		what = "alternative name"
+		what = "subject alternative name"
 		names = append(append(names, c.DNSNames...), c.EmailAddresses...)
 		for _, ip := range c.IPAddresses {
 			names = append(names, ip.String())
@@ -55,12 +55,14 @@ func (n CertificateName) User(c *x509.Certificate) (name string, err error) {
 	}
 	switch {
 	case len(names) == 0:
-		return "", fmt.Errorf("the client's certificate has no %s, by which it would name a user here", what)
+		return "", fmt.Errorf("the client certificate has no %s to use as the user name", what)
 	case len(names) > 1:
-		return "", fmt.Errorf("the client's certificate has %d %ss, and a user here is named by a single one", len(names), what)
+		return "", fmt.Errorf("the client certificate has %d %ss; it must have exactly one to use as the user name",
+			len(names), what)
 	}
 	if err := catalog.ValidUser(names[0]); err != nil {
-		return "", fmt.Errorf("the %s of the client's certificate names no user: %s", what, strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidUser.Error()))
+		return "", fmt.Errorf("the %s of the client certificate is not a valid user name: %s",
+			what, strings.TrimSuffix(err.Error(), ": "+catalog.ErrInvalidUser.Error()))
 	}
 	return names[0], nil
 }

@@ -37,8 +37,8 @@ func TestCertificatesNameUsers(t *testing.T) {
 		{by: AlternativeName, other: x509.Certificate{EmailAddresses: []string{"ann@example"}}, user: "ann@example"},
 		{by: AlternativeName, other: x509.Certificate{IPAddresses: []net.IP{net.IPv4(10, 0, 0, 5)}}, user: "10.0.0.5"},
 		{by: AlternativeName, other: x509.Certificate{URIs: []*url.URL{uri}}, user: "spiffe://example.org/billing"},
-		{by: AlternativeName, other: x509.Certificate{DNSNames: []string{"a"}, URIs: []*url.URL{uri}}, says: "2 alternative names"},
-		{by: AlternativeName, subject: names{cn("ann")}, says: "no alternative name"},
+		{by: AlternativeName, other: x509.Certificate{DNSNames: []string{"a"}, URIs: []*url.URL{uri}}, says: "2 subject alternative names"},
+		{by: AlternativeName, subject: names{cn("ann")}, says: "no subject alternative name"},
 	} {
 		one := c.other
 		var sets pkix.RDNSequence

@@ -40,7 +40,8 @@ func Keys(m catalog.Mechanism, salted []byte) (stored, server []byte) {
 func NewCredential(m catalog.Mechanism, salt, salted []byte, iterations int32) (catalog.Credential, error) {
 	c := catalog.Credential{Mechanism: m, Salt: bytes.Clone(salt), Iterations: iterations}
 	if size := m.KeyBytes(); size == 0 || len(salted) != size {
-		return c, fmt.Errorf("%v with a salted password of %d bytes, it takes %d: %w", m, len(salted), size, catalog.ErrInvalidCredential)
+		return c, fmt.Errorf("%v salted password is %d bytes, must be %d: %w",
+			m, len(salted), size, catalog.ErrInvalidCredential)
 	}
 	c.StoredKey, c.ServerKey = Keys(m, salted)
 	return c, nil

@@ -33,7 +33,7 @@ type Failure struct {
 func (f *Failure) Error() string { return f.Sentence }
 
 // errWrong is the answer to every wrong name or password. It does not tell which of them is wrong.
-var errWrong = errors.New("the name or the password is wrong")
+var errWrong = errors.New("invalid user name or password")
 
 // conversation is the broker's side of one login.
 type conversation interface {
@@ -58,18 +58,19 @@ func (i *Identity) Mechanisms() []string {
 func (i *Identity) Login(s *catalog.Security, now time.Duration, mechanism string, message []byte) (Answer, *Failure) {
 	answer, user, err := i.step(s, mechanism, message)
 	if before := i.user.Load(); err == nil && user != nil && before.name != "" && !before.certified && before.name != user.name {
-		err = fmt.Errorf("this connection belongs to user %q: open another one for user %q", before.name, user.name)
+		err = fmt.Errorf("this connection is already logged in as user %q; open a new connection for user %q",
+			before.name, user.name)
 	}
 	if err != nil {
 		i.conversation = nil
-		e := event{what: "a login failed", client: Network(i.peer.Host)}
+		e := event{what: "login failed", client: Network(i.peer.Host)}
 		i.policy.Audit.count(now, e, slog.LevelWarn, "as", cut(i.claimed), "reason", err.Error())
 		return Answer{}, &Failure{Sentence: err.Error(), Wait: i.policy.logins().failures.delay(i.peer.Host, now)}
 	}
 	if user != nil {
 		i.conversation = nil
 		i.user.Store(user)
-		i.policy.Audit.count(now, i.event("a client logged in"), slog.LevelInfo, "mechanism", i.mechanism)
+		i.policy.Audit.count(now, i.event("login succeeded"), slog.LevelInfo, "mechanism", i.mechanism)
 	}
 	return Answer{Data: answer, Done: user != nil}, nil
 }
@@ -83,7 +84,8 @@ func (i *Identity) step(s *catalog.Security, mechanism string, message []byte) (
 		}
 		i.conversation, i.mechanism = begun, mechanism
 	case mechanism != "" && mechanism != i.mechanism:
-		return nil, nil, fmt.Errorf("a login by %s has begun, and goes on by %q", i.mechanism, cut(mechanism))
+		return nil, nil, fmt.Errorf("cannot change the SASL mechanism from %s to %q during a login",
+			i.mechanism, cut(mechanism))
 	}
 	return i.conversation.step(message)
 }
@@ -97,9 +99,11 @@ func (i *Identity) begin(s *catalog.Security, mechanism string) (conversation, e
 	}
 	switch {
 	case mechanism != plain:
-		return nil, fmt.Errorf("mechanism %q is not taken here; log in by %s", cut(mechanism), strings.Join(i.Mechanisms(), ", "))
+		return nil, fmt.Errorf("unsupported SASL mechanism %q; use one of %s",
+			cut(mechanism), strings.Join(i.Mechanisms(), ", "))
 	case !i.peer.Encrypted:
-		return nil, fmt.Errorf("PLAIN sends the password as it is, and this connection is not encrypted: use TLS, or log in by %v", scrams[0])
+		return nil, fmt.Errorf("SASL/PLAIN requires TLS because it sends the password in clear text; use TLS or %v",
+			scrams[0])
 	}
 	return plainLogin{users{i, s}}, nil
 }

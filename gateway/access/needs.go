@@ -43,20 +43,24 @@ func (d *Denied) Error() string {
 	}
 	switch {
 	case d.Gone:
-		return fmt.Sprintf("user %q was deleted since this client logged in; `troupe user create` makes users", d.User)
+		return fmt.Sprintf("user %q was deleted after this client logged in; recreate it with `troupe user create`",
+			d.User)
 	case d.User == "" && d.Forbidden:
-		return fmt.Sprintf("a rule denies clients without a login the right to %v on %s; `troupe acl list` shows it, and "+
-			"`troupe --secret-file FILE acl remove` removes it (a broker that was given no secret has the file "+
-			"`secret` in its data directory)", d.Operation, of)
+		return fmt.Sprintf("an ACL denies unauthenticated clients %v permission on %s; find it with "+
+			"`troupe acl list` and remove it with `troupe --secret-file FILE acl remove` (a broker "+
+			"started without a cluster secret stores its own as DATA_DIR/secret)", d.Operation, of)
 	case d.SomeTopic != 0: // the smaller right, which is nearly always what the client needs
-		return fmt.Sprintf("user %q has no topic to %v to; `troupe acl list %s` shows its rules, and an administrator gives the right with `troupe acl allow %s %v topic:NAME`",
+		return fmt.Sprintf("user %q has no %v permission on any topic; check `troupe acl list %s`, or ask an "+
+			"administrator to run `troupe acl allow %s %v topic:NAME`",
 			d.User, d.SomeTopic, shellWord(d.User), shellWord(d.User), d.SomeTopic)
 	case d.Forbidden:
-		return fmt.Sprintf("a rule denies user %q the right to %v on %s; `troupe acl list %s` shows it, and `troupe acl remove` takes it away", d.User, d.Operation, of, shellWord(d.User))
+		return fmt.Sprintf("an ACL denies user %q %v permission on %s; find it with `troupe acl list %s` and remove "+
+			"it with `troupe acl remove`", d.User, d.Operation, of, shellWord(d.User))
 	}
-	said := fmt.Sprintf("user %q has no right to %v on %s; an administrator gives it with `troupe acl allow %s %v %s`", d.User, d.Operation, of, shellWord(d.User), d.Operation, shellWord(typed))
+	said := fmt.Sprintf("user %q has no %v permission on %s; ask an administrator to run `troupe acl allow %s %v %s`",
+		d.User, d.Operation, of, shellWord(d.User), d.Operation, shellWord(typed))
 	if d.Operation == catalog.OperationDescribe && d.Resource == catalog.ResourceTopic {
-		said += ", or with read or write, which include it" // a client that writes to a topic looks it up first
+		said += " (read and write also include describe)" // a client that writes to a topic looks it up first
 	}
 	return said
 }

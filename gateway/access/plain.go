@@ -14,7 +14,8 @@ import (
 // plainLogin is a login by PLAIN: the name and the password themselves.
 type plainLogin struct{ users }
 
-var errPlain = errors.New("the client's message is none of PLAIN: it has a name and a password, each after a zero byte")
+var errPlain = errors.New("malformed SASL/PLAIN message: expected a user name and a password, each preceded by a " +
+	"zero byte")
 
 func (l plainLogin) step(message []byte) ([]byte, *login, error) {
 	parts := bytes.Split(message, []byte{0})

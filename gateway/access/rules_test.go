@@ -214,7 +214,7 @@ func TestWhyDenied(t *testing.T) {
 		topic string
 		want  string
 	}{
-		{s, "orders", "a rule denies user \"ann\" the right to write on topic \"orders\"; `troupe acl list ann` shows it"},
+		{s, "orders", "an ACL denies user \"ann\" write permission on topic \"orders\"; find it with `troupe acl list ann`"},
 		{s, "offers", "`troupe acl allow ann write topic:offers`"},
 		{&catalog.Security{}, "orders", "user \"ann\" was deleted"},
 	} {

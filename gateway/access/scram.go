@@ -14,7 +14,8 @@ import (
 var hashes = map[catalog.Mechanism]scram.HashGeneratorFcn{catalog.ScramSHA256: scram.SHA256, catalog.ScramSHA512: scram.SHA512}
 
 // errNonceTwice: librdkafka before 2.6.1 puts its part of the nonce before the whole of it. Who takes that checks no nonce.
-var errNonceTwice = errors.New("the client repeats its nonce, as librdkafka before 2.6.1 does: upgrade it to 2.6.1 or newer, or log in by PLAIN over TLS or with a client certificate")
+var errNonceTwice = errors.New("the client repeats its SCRAM nonce, a bug in librdkafka before 2.6.1; upgrade to " +
+	"2.6.1 or later, or use SASL/PLAIN over TLS or a client certificate")
 
 // scramLogin is a login by SCRAM: RFC 5802 and 7677.
 //
@@ -86,5 +87,6 @@ func (l *scramLogin) last(message string) ([]byte, *login, error) {
 }
 
 func (l *scramLogin) malformed(which string) error {
-	return fmt.Errorf("the client's %s message is none of %v; a client that asks for channel binding (-PLUS) is to do without", which, l.mechanism)
+	return fmt.Errorf("malformed %s client message for %v; note that channel binding (-PLUS) is not supported",
+		which, l.mechanism)
 }

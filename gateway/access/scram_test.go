@@ -182,7 +182,7 @@ func TestSecondLogin(t *testing.T) {
 	s := with(with(&catalog.Security{}, 7, "ann", "right"), 9, "bob", "other")
 	i := (&Policy{}).Begin(encrypted)
 	for _, step := range []struct{ name, password, says string }{
-		{"ann", "right", ""}, {"ann", "right", ""}, {"bob", "other", `belongs to user "ann"`}, {"ann", "wrong", errWrong.Error()},
+		{"ann", "right", ""}, {"ann", "right", ""}, {"bob", "other", `already logged in as user "ann"`}, {"ann", "wrong", errWrong.Error()},
 	} {
 		err := converse(i, s, catalog.ScramSHA256, step.name, step.password, "")
 		if (err == nil) != (step.says == "") || err != nil && !strings.Contains(err.Error(), step.says) || i.User() != "ann" {

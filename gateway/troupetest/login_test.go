@@ -147,7 +147,7 @@ func TestFranzLogsIn(t *testing.T) {
 	}
 	end()
 	text := log.String()
-	if !strings.Contains(text, `"a client logged in"`) || !strings.Contains(text, `"a login failed"`) {
+	if !strings.Contains(text, `"login succeeded"`) || !strings.Contains(text, `"login failed"`) {
 		t.Errorf("the log lacks logins:\n%s", text)
 	}
 	for what, secret := range known {

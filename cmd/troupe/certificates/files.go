@@ -29,7 +29,7 @@ func (f Files) read() (c contents, err error) {
 	if f.Certificate != "" {
 		own, err := tls.LoadX509KeyPair(f.Certificate, f.Key)
 		if err != nil {
-			return contents{}, fmt.Errorf("the certificate for clients %s with the key %s cannot be used: %w", f.Certificate, f.Key, err)
+			return contents{}, fmt.Errorf("cannot load TLS certificate %s with key %s: %w", f.Certificate, f.Key, err)
 		}
 		c.own = &own
 	}
@@ -49,7 +49,7 @@ func (f Files) read() (c contents, err error) {
 func readAuthorities(name string) (all []*x509.Certificate, err error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
-		return nil, fmt.Errorf("authorities cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read CA certificates: %w", err)
 	}
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
@@ -62,7 +62,7 @@ func readAuthorities(name string) (all []*x509.Certificate, err error) {
 		all = append(all, one)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%s holds no certificate in PEM", name)
+		return nil, fmt.Errorf("%s contains no PEM certificate", name)
 	}
 	return all, nil
 }
@@ -86,8 +86,9 @@ func (f Files) apart(clients, brokers []*x509.Certificate) error {
 			}
 		}
 		if err == nil {
-			return fmt.Errorf("%q of %s, who signs for clients, also signs for brokers (%s): every client could take part in the cluster as a broker; "+
-				"have clients' certificates signed by an authority of their own", c.Subject, f.Clients, f.Brokers)
+			return fmt.Errorf("client CA %q in %s is also trusted for peer connections (%s), so any client could "+
+				"join the cluster as a broker; use a separate CA for client certificates",
+				c.Subject, f.Clients, f.Brokers)
 		}
 	}
 	return nil
@@ -106,5 +107,6 @@ func (c contents) inTime(now time.Time) error {
 	if c.own == nil || !now.Before(c.own.Leaf.NotBefore) && now.Before(c.own.Leaf.NotAfter) {
 		return nil
 	}
-	return fmt.Errorf("the certificate for clients is valid from %s to %s, which is not now", c.own.Leaf.NotBefore.UTC().Format(time.RFC3339), c.own.Leaf.NotAfter.UTC().Format(time.RFC3339))
+	return fmt.Errorf("the TLS certificate is expired or not yet valid (valid from %s to %s)",
+		c.own.Leaf.NotBefore.UTC().Format(time.RFC3339), c.own.Leaf.NotAfter.UTC().Format(time.RFC3339))
 }

@@ -70,7 +70,7 @@ func (s *Store) SetSecrets(secrets []remote.Secret) error {
 	for _, secret := range secrets {
 		a, err := secret.ClientAuthority()
 		if err != nil {
-			return fmt.Errorf("make the authority for clients: %w", err)
+			return fmt.Errorf("cannot derive the CA from the cluster secret: %w", err)
 		}
 		all = append(all, a)
 	}
@@ -93,7 +93,7 @@ func (s *Store) TLS() *tls.Config {
 }
 
 // errNone ends handshakes that come early.
-var errNone = errors.New("the broker opens its data, and has no certificate yet")
+var errNone = errors.New("the broker is starting and has no TLS certificate yet")
 
 // show makes the configuration for those who come from now on, with a new certificate unless an operator has given one. The lock is held.
 func (s *Store) show(hosts []string) error {
@@ -106,7 +106,7 @@ func (s *Store) show(hosts []string) error {
 		now := s.Now()
 		minted, err := s.authorities[0].MintBroker(hosts, now.Add(-validBefore), now.Add(validAfter))
 		if err != nil {
-			return fmt.Errorf("make a certificate for clients: %w", err)
+			return fmt.Errorf("cannot create the TLS certificate: %w", err)
 		}
 		own, s.hosts, s.renew = minted, hosts, now.Add(renewAfter)
 	}
@@ -144,12 +144,13 @@ func (s *Store) Review() {
 	}
 	s.judge(err)
 	if changed && err == nil {
-		s.Log.Info("the certificates for clients have changed and are in use")
+		s.Log.Info("TLS certificates reloaded")
 	}
 	if s.own != nil && err == nil && now.After(s.own.Leaf.NotAfter.Add(-warnBefore)) && !now.Before(s.warned.Add(warnEvery)) {
 		s.warned = now
-		s.Log.Warn("the certificate for clients ends soon", "at", s.own.Leaf.NotAfter.UTC().Format(time.RFC3339), "file", s.Files.Certificate,
-			"next", "put a new one in its place, with its key; both are read again by themselves")
+		s.Log.Warn("TLS certificate expires soon",
+			"at", s.own.Leaf.NotAfter.UTC().Format(time.RFC3339), "file", s.Files.Certificate,
+			"next", "replace the certificate and key files; they are reloaded automatically")
 	}
 }
 
@@ -165,11 +166,12 @@ func (s *Store) judge(err error) {
 	}
 	s.wrong = said
 	if said != "" {
-		s.Log.Error("the certificates for clients cannot be used; what was shown to clients before stays", "error", err, "next", nextStep)
+		s.Log.Error("cannot use TLS certificate files; keeping the current certificates",
+			"error", err, "next", nextStep)
 	}
 }
 
-const nextStep = "put good ones in their place; they are read again by themselves"
+const nextStep = "replace the files, which are reloaded automatically"
 
 // Problems lists, as sentences for an operator, what is wrong with the files; empty when all is well.
 func (s *Store) Problems() []string {
@@ -178,7 +180,7 @@ func (s *Store) Problems() []string {
 	if s.wrong == "" {
 		return nil
 	}
-	return []string{s.wrong + "; what was shown to clients before stays: " + nextStep}
+	return []string{s.wrong + "; the broker keeps its current certificates; " + nextStep}
 }
 
 // Ends tells when an operator's certificate does; zero where the broker makes its own, which it renews.

@@ -177,7 +177,7 @@ func TestASecretThatComesLate(t *testing.T) {
 	f.shakes(anyone())
 }
 
-// An operator's certificate is replaced while the broker runs; one that cannot be used changes nothing, and is complained of once.
+// An operator's certificate is replaced while the broker runs; one that cannot load TLS certificate changes nothing, and is complained of once.
 func TestReplacedCertificates(t *testing.T) {
 	at := t.TempDir()
 	files := Files{Certificate: filepath.Join(at, "certificate"), Key: filepath.Join(at, "key")}
@@ -205,14 +205,14 @@ func TestReplacedCertificates(t *testing.T) {
 	shows("two", "")
 	three := sign(t, nil, "three", start.Add(200*24*time.Hour), false)
 	three.write(files.Certificate, "")
-	shows("two", "cannot be used")
+	shows("two", "cannot load TLS certificate")
 	if n := strings.Count(f.log.String(), "level=ERROR"); n != 1 {
 		t.Errorf("%d complaints:\n%s", n, &f.log)
 	}
 	write(t, files.Key, []byte("-----BEGIN PRIV"))
-	shows("two", "cannot be used")
+	shows("two", "cannot load TLS certificate")
 	sign(t, nil, "past", start.Add(-time.Minute), false).write(files.Certificate, files.Key)
-	shows("two", "which is not now")
+	shows("two", "expired or not yet valid")
 	three.write(files.Certificate, files.Key)
 	shows("three", "")
 }
@@ -231,7 +231,7 @@ func TestTheEndIsWarnedOf(t *testing.T) {
 	for hours := range 9 * 24 {
 		f.now = start.Add(time.Duration(hours) * time.Hour)
 		f.store.Review()
-		if strings.Contains(f.log.String(), "ends soon") {
+		if strings.Contains(f.log.String(), "expires soon") {
 			warned = append(warned, hours)
 		}
 		f.log.Reset()

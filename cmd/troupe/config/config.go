@@ -47,7 +47,7 @@ type Gateway struct {
 // validate refuses half a pair.
 func (g Gateway) validate() error {
 	if (g.Certificate == "") != (g.Key == "") {
-		return errors.New("gateway.certificate_file (--certificate) and gateway.key_file (--key) are given together or not at all")
+		return errors.New("gateway.certificate_file (--certificate) and gateway.key_file (--key) must be set together")
 	}
 	return nil
 }
@@ -101,8 +101,8 @@ func (c Cluster) Seeds() []string {
 // validate refuses settings that contradict each other.
 func (c Cluster) validate() error {
 	if n := len(c.Seeds()); c.Expect != 0 && c.Expect != n {
-		return fmt.Errorf("cluster.bootstrap_expect (--bootstrap-expect) %d needs a cluster.join (--join) of exactly %d addresses, "+
-			"this broker's own among them, not %d", c.Expect, c.Expect, n)
+		return fmt.Errorf("cluster.bootstrap_expect (--bootstrap-expect) is %d, so cluster.join (--join) must list "+
+			"exactly %d addresses, including this broker's; got %d", c.Expect, c.Expect, n)
 	}
 	given := 0
 	for _, file := range []string{c.Certificate, c.Key, c.Authority} {
@@ -111,7 +111,7 @@ func (c Cluster) validate() error {
 		}
 	}
 	if given != 0 && given != 3 {
-		return errors.New("cluster.certificate_file, cluster.key_file and cluster.authority_file are given together or not at all")
+		return errors.New("cluster.certificate_file, cluster.key_file and cluster.authority_file must be set together")
 	}
 	return nil
 }

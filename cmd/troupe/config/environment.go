@@ -25,7 +25,7 @@ func readEnvironment(environment []string) ([]Assignment, error) {
 		}
 		i := slices.IndexFunc(table, func(s Setting) bool { return s.Environment() == name })
 		if i < 0 {
-			return nil, wrong("environment "+name, "there is no such setting; the nearest is %s", nearestVariable(name))
+			return nil, wrong("environment "+name, "unknown setting; the closest match is %s", nearestVariable(name))
 		}
 		found = append(found, Assignment{Name: table[i].Name, Value: value, From: "environment " + name})
 	}

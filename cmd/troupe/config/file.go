@@ -21,7 +21,7 @@ import (
 func readFile(name string) ([]Assignment, error) {
 	saved, err := os.ReadFile(name)
 	if err != nil {
-		return nil, fmt.Errorf("the configuration: %w; see --config and TROUPE_CONFIG", err)
+		return nil, fmt.Errorf("cannot read the configuration file: %w; check --config and TROUPE_CONFIG", err)
 	}
 	text, err := charset.Decode(saved)
 	if err != nil {
@@ -36,7 +36,7 @@ func readFile(name string) ([]Assignment, error) {
 		return nil, notYAML(name, text, err)
 	}
 	if err := decoder.Decode(&second); !errors.Is(err, io.EOF) {
-		return nil, wrong(name, "it holds more than one document; only one is read")
+		return nil, wrong(name, "the file must contain only one YAML document")
 	}
 	f := &file{name: name, lines: map[string]int{}}
 	if err := f.walk("", document.Content[0]); err != nil {
@@ -55,7 +55,7 @@ func notYAML(name string, text []byte, err error) error {
 	for offset := 0; offset < len(text); {
 		r, size := utf8.DecodeRune(text[offset:])
 		if r == utf8.RuneError && size == 1 {
-			return wrong(at(offset), "there is a byte %#x, which no text in UTF-8 has there; save the file as UTF-8", text[offset])
+			return wrong(at(offset), "invalid UTF-8 byte %#x; save the file as UTF-8", text[offset])
 		}
 		offset += size
 	}
@@ -63,12 +63,12 @@ func notYAML(name string, text []byte, err error) error {
 	spaced := tabbed.ReplaceAllFunc(text, func(indent []byte) []byte { return bytes.Repeat([]byte("  "), bytes.Count(indent, []byte("\t"))) })
 	if found := tabbed.FindIndex(text); found != nil {
 		if again := yaml.Unmarshal(spaced, new(yaml.Node)); again == nil || again.Error() != err.Error() {
-			return wrong(at(found[0]), "the line begins with a tab; YAML wants spaces there")
+			return wrong(at(found[0]), "the line is indented with a tab; YAML requires spaces")
 		}
 	}
 	parts := parserError.FindStringSubmatch(err.Error())
 	if parts == nil {
-		return wrong(name, "it is not YAML: %v", err)
+		return wrong(name, "invalid YAML: %v", err)
 	}
 	line, cause := parts[1], causes[parts[2]]
 	if line == "" && cause != "" {
@@ -77,7 +77,7 @@ func notYAML(name string, text []byte, err error) error {
 	if line != "" {
 		name += ":" + line
 	}
-	return wrong(name, "it is not YAML: %s", cmp.Or(cause, parts[2]))
+	return wrong(name, "invalid YAML: %s", cmp.Or(cause, parts[2]))
 }
 
 // parserError is what the YAML parser says, its line apart.
@@ -85,10 +85,11 @@ var parserError = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.+)$`)
 
 // causes are what people have written where the parser speaks of its tokens.
 var causes = map[string]string{
-	"found character that cannot start any token":    "a value that begins with a sign such as @, % or ` stands in quotes",
-	"mapping values are not allowed in this context": "the line is indented further than the one it belongs beside, or its value has a colon and no quotes",
-	"did not find expected key":                      "this line, or the next, is indented less than those it belongs beside",
-	"found unexpected end of stream":                 "a quotation mark that opens here, or above, is not closed",
+	"found character that cannot start any token": "a value that starts with @, % or ` must be quoted",
+	"mapping values are not allowed in this context": "the line is indented too far, or its value has an unquoted " +
+		"colon",
+	"did not find expected key":      "this line or the next is not indented enough",
+	"found unexpected end of stream": "unclosed quote on or above this line",
 }
 
 // file is a document being walked.
@@ -118,16 +119,18 @@ func (f *file) walk(name string, node *yaml.Node) error {
 	case node.Kind == yaml.ScalarNode && node.Tag == "!!null" && (name == "" || isSection(name)):
 		return nil // everything below is commented out
 	case node.Kind == yaml.ScalarNode && isSection(name):
-		return wrong(f.at(node.Line), "there is no setting %q; it is a section, whose settings stand below it, each as NAME: VALUE with a space behind the colon", name)
+		return wrong(f.at(node.Line), "%q is a section, not a setting; indent its settings below it as NAME: VALUE, "+
+			"with a space after the colon", name)
 	case node.Kind == yaml.ScalarNode && name != "":
 		if line, twice := f.lines[name]; twice {
-			return wrong(f.at(node.Line), "%s stands on line %d already", name, line)
+			return wrong(f.at(node.Line), "%s is already set on line %d", name, line)
 		}
 		f.lines[name] = node.Line
 		f.found = append(f.found, Assignment{Name: name, Value: node.Value, From: f.at(node.Line)})
 		return nil
 	case name == "":
-		return wrong(f.at(node.Line), "the file must hold sections and their settings, such as `gateway: {address: 127.0.0.1:9642}`")
+		return wrong(f.at(node.Line),
+			"the file must map sections to settings, such as `gateway: {address: 127.0.0.1:9642}`")
 	}
-	return wrong(f.at(node.Line), "%s must be one value, not a list or a reference", name)
+	return wrong(f.at(node.Line), "%s must be a single value, not a list or a YAML alias", name)
 }

@@ -48,7 +48,7 @@ func (k Kind) readText(text string, into *string) error {
 	switch k {
 	case Path:
 		if text == "" {
-			return errors.New("it must not be empty")
+			return errors.New("must not be empty")
 		}
 	case Address, OptionalAddress:
 		if text == "" && k == OptionalAddress {
@@ -56,23 +56,24 @@ func (k Kind) readText(text string, into *string) error {
 		}
 		host, port, err := net.SplitHostPort(text)
 		if err != nil || !isPort(port) || strings.ContainsAny(host, noHost) {
-			return errors.New("write it as HOST:PORT, such as 127.0.0.1:9642")
+			return errors.New("must be HOST:PORT, such as 127.0.0.1:9642")
 		}
 	case OptionalURL:
 		u, err := url.Parse(text)
 		if text != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.RawQuery != "") {
-			return errors.New("write it as http://HOST:PORT or https://HOST:PORT, such as http://127.0.0.1:4318")
+			return errors.New("must be http://HOST:PORT or https://HOST:PORT, such as http://127.0.0.1:4318")
 		}
 	case Host:
 		if !isHost(text) {
-			return errors.New("write it as a host or an IP address without a port, such as 10.0.0.5")
+			return errors.New("must be a host name or IP address without a port, such as 10.0.0.5")
 		}
 	case Hosts:
 		hosts := strings.Split(text, ",")
 		for i, host := range hosts {
 			hosts[i] = strings.TrimSpace(host)
 			if !isHost(hosts[i]) || hosts[i] == "" && text != "" {
-				return errors.New("write it as hosts and IP addresses without ports, with commas between them, such as kafka.example,10.0.0.5")
+				return errors.New("must be a comma-separated list of host names or IP addresses without ports, such " +
+					"as kafka.example,10.0.0.5")
 			}
 		}
 		text = strings.Join(hosts, ",")
@@ -82,7 +83,7 @@ func (k Kind) readText(text string, into *string) error {
 			seed = strings.TrimSpace(seed)
 			_, port, err := net.SplitHostPort(seed)
 			if seed == "" && text != "" || strings.ContainsAny(seed, noHost) || err == nil && !isPort(port) {
-				return errors.New("write it as HOST or HOST:PORT, several with commas between them, such as 10.0.0.5,10.0.0.6:9644")
+				return errors.New("must be a comma-separated list of HOST or HOST:PORT, such as 10.0.0.5,10.0.0.6:9644")
 			}
 			seeds[i] = seed
 		}
@@ -95,7 +96,7 @@ func (k Kind) readText(text string, into *string) error {
 	default:
 		text = strings.ToLower(text)
 		if words := strings.Split(string(k), "|"); !slices.Contains(words, text) {
-			return fmt.Errorf("it can be %s", strings.Join(words, ", "))
+			return fmt.Errorf("must be one of %s", strings.Join(words, ", "))
 		}
 	}
 	*into = text
@@ -121,7 +122,7 @@ var grouped = regexp.MustCompile(`^\s*\d{1,3}(,\d{3})+(\.\d+)?\s*[a-zA-Z]*\s*$`)
 // a decimal point, and humanize, which passes over it, would read 1,5MiB as 15.
 func ParseBytes(text string) (uint64, error) {
 	if strings.Contains(text, ",") && !grouped.MatchString(text) {
-		return 0, fmt.Errorf("%q has a comma that divides no thousands", text)
+		return 0, fmt.Errorf("invalid size %q: a comma is allowed only as a thousands separator", text)
 	}
 	return humanize.ParseBytes(text)
 }
@@ -129,7 +130,7 @@ func ParseBytes(text string) (uint64, error) {
 func readSwitch(text string, into *bool) error {
 	value, err := strconv.ParseBool(text)
 	if err != nil {
-		return errors.New("it can be true or false")
+		return errors.New("must be true or false")
 	}
 	*into = value
 	return nil
@@ -145,7 +146,7 @@ func (k Kind) readNumber(text string, into *int) error {
 		if text == "auto" {
 			n, err = 0, nil
 		} else if err != nil || n == 0 || n > math.MaxInt64/2 {
-			return errors.New("write it as auto, or as a number of bytes from 1, such as 1GiB")
+			return errors.New("must be auto or a positive size, such as 1GiB")
 		}
 		*into = int(n)
 	case Rate:
@@ -153,13 +154,13 @@ func (k Kind) readNumber(text string, into *int) error {
 		if text == "off" {
 			n, err = 0, nil
 		} else if err != nil || n == 0 || n > math.MaxInt32 {
-			return errors.New("write it as off, or as a number of bytes from 1 to 2147483647, such as 4MiB")
+			return errors.New("must be off or a size from 1 to 2147483647 bytes, such as 4MiB")
 		}
 		*into = int(n)
 	case Bytes:
 		n, err := ParseBytes(text)
 		if err != nil || n == 0 || n > math.MaxInt32 {
-			return errors.New("write it as a number of bytes from 1 to 2147483647, such as 1048576 or 1MiB")
+			return errors.New("must be a size from 1 to 2147483647 bytes, such as 1048576 or 1MiB")
 		}
 		*into = int(n)
 	case Millis:
@@ -168,13 +169,13 @@ func (k Kind) readNumber(text string, into *int) error {
 			return err
 		}
 		if d < time.Millisecond || d/time.Millisecond > math.MaxInt32 {
-			return errors.New("it must be at least 1ms and at most 24 days")
+			return errors.New("must be between 1ms and 24 days")
 		}
 		*into = int(d / time.Millisecond)
 	default:
 		n, err := strconv.ParseInt(text, 10, 32)
 		if err != nil || n < 1 && (n != 0 || k != OptionalCount) {
-			return errors.New("write it as a number from 1 to 2147483647")
+			return errors.New("must be an integer from 1 to 2147483647")
 		}
 		*into = int(n)
 	}
@@ -225,7 +226,7 @@ func readDuration(text string, into *time.Duration) error {
 		value, err = time.ParseDuration(text)
 	}
 	if err != nil || value <= 0 {
-		return errors.New("write it as a time above zero, such as 50ms, 10s, 5m or 7d")
+		return errors.New("must be a positive duration, such as 50ms, 10s, 5m or 7d")
 	}
 	*into = value
 	return nil

@@ -55,7 +55,7 @@ func parseListeners(text string) (map[string]string, error) {
 		name = strings.ToLower(name)
 		switch {
 		case Address.readText(address, &address) != nil:
-			return nil, errors.New("write it as NAME=HOST:PORT, with commas between several, such as outside=0.0.0.0:19092")
+			return nil, errors.New("must be a comma-separated list of NAME=HOST:PORT, such as outside=0.0.0.0:19092")
 		case !catalog.ValidListenerName(name):
 			return nil, fmt.Errorf("invalid listener name %q: must be 1 to %d letters, digits, '_' or '-'",
 				name, catalog.MaxListenerNameBytes)

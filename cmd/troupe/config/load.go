@@ -81,7 +81,7 @@ func Load(sources Sources) (*Effective, error) {
 			return nil, unknown(a)
 		}
 		if err := s.set(&e.Config, a.Value); err != nil {
-			return nil, wrong(a.From, "%s cannot be %q; %v", a.Name, a.Value, err)
+			return nil, wrong(a.From, "invalid value %q for %s: %v", a.Value, a.Name, err)
 		}
 		from[a.Name] = a.From
 	}
@@ -147,7 +147,8 @@ func find(name string) (Setting, bool) {
 
 // unknown tells that no setting has this name, and which one may be meant.
 func unknown(a Assignment) error {
-	return wrong(a.From, "there is no setting %q; the nearest is %s (`troupe config show` lists them all)", a.Name, nearest(a.Name))
+	return wrong(a.From, "unknown setting %q; the closest match is %s (`troupe config show` lists all settings)",
+		a.Name, nearest(a.Name))
 }
 
 func nearest(name string) string {

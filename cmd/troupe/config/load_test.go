@@ -108,33 +108,33 @@ http:
 // TestWrongFile meets files that cannot be meant; each answer tells the line, and what would be right.
 func TestWrongFile(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
-		{"unknown key", "gateway:\n  adress: x\n", `:2: there is no setting "gateway.adress"; the nearest is gateway.address`},
-		{"unknown section", "gatway:\n  address: x\n", `:2: there is no setting "gatway.address"; the nearest is gateway.address`},
-		{"a section that is a value", "gateway: 127.0.0.1:9642\n", `:1: there is no setting "gateway"; it is a section`},
-		{"no space behind a colon", "gateway:\n  address:127.0.0.1:9642\n", ":2: there is no setting \"gateway\"; it is a section, whose settings stand below it, each as NAME: VALUE with a space"},
-		{"a value that is a list", "gateway:\n  address: [a, b]\n", ":2: gateway.address must be one value"},
-		{"a value that is a section", "data:\n  directory:\n    name: x\n", `:3: there is no setting "data.directory.name"`},
-		{"twice", "log:\n  level: info\nlog.level: warn\n", ":3: log.level stands on line 2 already"},
-		{"not YAML", "gateway: [\n", "it is not YAML"},
-		{"a tab", "gateway:\n\taddress: 127.0.0.1:1\n", ":2: the line begins with a tab; YAML wants spaces"},
-		{"a tab behind spaces", "\n\ngateway:\n  \taddress: 127.0.0.1:1\n", ":4: the line begins with a tab"},
-		{"a tab below spaces", "gateway:\n  address: 127.0.0.1:1\n\n\tfetch_bytes: 1MiB\n", ":4: the line begins with a tab"},
-		{"a legal tab and another cause", "gateway: {\n\taddress: 127.0.0.1:1}\ncluster:\n  rack: @a\n", ":4: it is not YAML: a value that begins with a sign such as @"},
-		{"too many spaces", "log:\n  level: warn\n    format: text\n", ":3: it is not YAML: the line is indented further"},
-		{"copied with its fence", "```yaml\nlog:\n  level: warn\n```\n", "troupe.yaml:1: it is not YAML: a value that begins with a sign"},
-		{"an open quotation mark", "cluster:\n  rack: \"a\n", "not closed"},
-		{"a code page", "# a comment\ncluster:\n  rack: z\xfcrich\n", ":3: there is a byte 0xfc, which no text in UTF-8 has there; save the file as UTF-8"},
+		{"unknown key", "gateway:\n  adress: x\n", `:2: unknown setting "gateway.adress"; the closest match is gateway.address`},
+		{"unknown section", "gatway:\n  address: x\n", `:2: unknown setting "gatway.address"; the closest match is gateway.address`},
+		{"a section that is a value", "gateway: 127.0.0.1:9642\n", `:1: "gateway" is a section, not a setting`},
+		{"no space behind a colon", "gateway:\n  address:127.0.0.1:9642\n", ":2: \"gateway\" is a section, not a setting; indent its settings below it as NAME: VALUE, with a space"},
+		{"a value that is a list", "gateway:\n  address: [a, b]\n", ":2: gateway.address must be a single value"},
+		{"a value that is a section", "data:\n  directory:\n    name: x\n", `:3: unknown setting "data.directory.name"`},
+		{"twice", "log:\n  level: info\nlog.level: warn\n", ":3: log.level is already set on line 2"},
+		{"not YAML", "gateway: [\n", "invalid YAML"},
+		{"a tab", "gateway:\n\taddress: 127.0.0.1:1\n", ":2: the line is indented with a tab; YAML requires spaces"},
+		{"a tab behind spaces", "\n\ngateway:\n  \taddress: 127.0.0.1:1\n", ":4: the line is indented with a tab"},
+		{"a tab below spaces", "gateway:\n  address: 127.0.0.1:1\n\n\tfetch_bytes: 1MiB\n", ":4: the line is indented with a tab"},
+		{"a legal tab and another cause", "gateway: {\n\taddress: 127.0.0.1:1}\ncluster:\n  rack: @a\n", ":4: invalid YAML: a value that starts with @"},
+		{"too many spaces", "log:\n  level: warn\n    format: text\n", ":3: invalid YAML: the line is indented too far"},
+		{"copied with its fence", "```yaml\nlog:\n  level: warn\n```\n", "troupe.yaml:1: invalid YAML: a value that starts with @"},
+		{"an open quotation mark", "cluster:\n  rack: \"a\n", "unclosed quote"},
+		{"a code page", "# a comment\ncluster:\n  rack: z\xfcrich\n", ":3: invalid UTF-8 byte 0xfc; save the file as UTF-8"},
 		{"UTF-32", "\xff\xfe\x00\x00#\x00\x00\x00", "the text is UTF-32, which is not supported; save it as UTF-8"},
-		{"a list", "- gateway\n", ":1: the file must hold sections"},
-		{"two documents", "log: {level: warn}\n---\nlog: {level: info}\n", "more than one document"},
-		{"no level", "log:\n  level: loud\n", `:2: log.level cannot be "loud"; it can be debug, info, warn, error`},
+		{"a list", "- gateway\n", ":1: the file must map sections"},
+		{"two documents", "log: {level: warn}\n---\nlog: {level: info}\n", "only one YAML document"},
+		{"no level", "log:\n  level: loud\n", `:2: invalid value "loud" for log.level: must be one of debug, info, warn, error`},
 		{"no size", "gateway:\n  frame_bytes: big\n", "1MiB"},
-		{"no rate", "data:\n  scrub_bytes: 0\n", "off, or as a number of bytes"},
+		{"no rate", "data:\n  scrub_bytes: 0\n", "off or a size"},
 		{"no limit", "gateway:\n  connections: 0\n", "from 1 to"},
-		{"a negative time", "gateway:\n  idle_time: -5s\n", "above zero"},
+		{"a negative time", "gateway:\n  idle_time: -5s\n", "positive duration"},
 		{"no unit", "gateway:\n  idle_time: 5\n", "10s, 5m or 7d"},
-		{"too short", "gateway:\n  wait_time: 1us\n", "at least 1ms"},
-		{"a decimal comma", "gateway:\n  frame_bytes: 16,5MiB\n", `cannot be "16,5MiB"; write it as a number of bytes`},
+		{"too short", "gateway:\n  wait_time: 1us\n", "between 1ms and"},
+		{"a decimal comma", "gateway:\n  frame_bytes: 16,5MiB\n", `"16,5MiB" for gateway.frame_bytes: must be a size`},
 		{"a list of addresses", "gateway:\n  address: 10.0.0.5 10.0.0.6:9642\n", "HOST:PORT"},
 		{"a seed with an impossible port", "cluster: {join: 'a:99999'}\n", "HOST or HOST:PORT"},
 		{"seeds divided by semicolons", "cluster: {join: 'a;b'}\n", "HOST or HOST:PORT"},
@@ -144,7 +144,7 @@ func TestWrongFile(t *testing.T) {
 		{"an empty path", "data:\n  directory: ''\n", "must not be empty"},
 		{"a seed without a name", "cluster: {join: 'a,'}\n", "HOST or HOST:PORT"},
 		{"a host with a port", "cluster: {advertise: 'a:1'}\n", "without a port"},
-		{"a reference", "data: &a {directory: x}\nlog: *a\n", ":2: log must be one value"},
+		{"a reference", "data: &a {directory: x}\nlog: *a\n", ":2: log must be a single value"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := Load(Sources{File: write(t, c.text)})
@@ -192,12 +192,12 @@ func TestAsTyped(t *testing.T) {
 // TestEnvironment finds typing errors, and leaves what belongs to others.
 func TestEnvironment(t *testing.T) {
 	for _, c := range []struct{ name, variable, want string }{
-		{"a typing error", "TROUPE_GATEWAY_ADRESS=x", "nearest is TROUPE_GATEWAY_ADDRESS"},
-		{"the wrong section", "TROUPE_GATWAY_ADDRESS=x", "nearest is TROUPE_GATEWAY_ADDRESS"},
-		{"the client's", "TROUPE_BROCKER=x", "nearest is TROUPE_BROKER"},
-		{"the flag's name", "TROUPE_SECRET_FILE=x", "nearest is TROUPE_CLUSTER_SECRET_FILE"},
-		{"a section that is a flag, too", "TROUPE_GATEWAY=x", "nearest is TROUPE_GATEWAY_ADDRESS"},
-		{"a value that is none", "TROUPE_LOG_LEVEL=loud", "environment TROUPE_LOG_LEVEL: log.level cannot be"},
+		{"a typing error", "TROUPE_GATEWAY_ADRESS=x", "closest match is TROUPE_GATEWAY_ADDRESS"},
+		{"the wrong section", "TROUPE_GATWAY_ADDRESS=x", "closest match is TROUPE_GATEWAY_ADDRESS"},
+		{"the client's", "TROUPE_BROCKER=x", "closest match is TROUPE_BROKER"},
+		{"the flag's name", "TROUPE_SECRET_FILE=x", "closest match is TROUPE_CLUSTER_SECRET_FILE"},
+		{"a section that is a flag, too", "TROUPE_GATEWAY=x", "closest match is TROUPE_GATEWAY_ADDRESS"},
+		{"a value that is none", "TROUPE_LOG_LEVEL=loud", "environment TROUPE_LOG_LEVEL: invalid value \"loud\" for log.level"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if _, err := Load(Sources{Environment: []string{c.variable}}); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), c.want) {
@@ -223,7 +223,7 @@ func TestSecretOpensPorts(t *testing.T) {
 // TestContradictions gives settings that are fine alone and not together.
 func TestContradictions(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
-		{"an expectation without names", "cluster: {bootstrap_expect: 3, join: 'a,b'}\n", "exactly 3 addresses, this broker's own among them, not 2"},
+		{"an expectation without names", "cluster: {bootstrap_expect: 3, join: 'a,b'}\n", "exactly 3 addresses, including this broker's; got 2"},
 		{"half a certificate", "cluster: {certificate_file: a}\n", "cluster.key_file"},
 		{"half a clients' certificate", "gateway: {certificate_file: a}\n", "--key"},
 		{"names with ports", "gateway: {names: 'a,b:9642'}\n", "without ports"},

@@ -68,8 +68,8 @@ func TestUserLife(t *testing.T) {
 		{"/users", "name=ann", 400, "there is a user ann already"},
 		{"/users", "name=*", 400, "everybody"},
 		{"/users", "name=ben&password=secret+word", 200, "nothing yet"},
-		{"/users/rules", "user=ben&rights=reed&about=topic:orders", 400, "is no right"},
-		{"/users/rules", "user=ben&rights=read&about=orders", 400, "is no resource"},
+		{"/users/rules", "user=ben&rights=reed&about=topic:orders", 400, "invalid permission"},
+		{"/users/rules", "user=ben&rights=read&about=orders", 400, "invalid resource"},
 		{"/users/rules", "user=&rights=read&about=topic:orders", 400, "about whom"},
 		{"/users/rules", "user=ben&rights=read&about=topic:orders&host=here", 400, "it is an address"},
 		{"/users/rules", "user=ben&rights=read,+write&about=topic:ord*+group:billing", 303, "/users?user=ben&done=ruled"},
@@ -113,7 +113,7 @@ func TestUserLife(t *testing.T) {
 			t.Errorf("the audit log has no %q:\n%s", want, log.String())
 		}
 	}
-	if told := strings.Count(log.String(), "users or rules were changed"); told != 8 { // ann and her rules, ben, two rules, one removed, ben and the rest
+	if told := strings.Count(log.String(), "users or ACLs changed"); told != 8 { // ann and her rules, ben, two rules, one removed, ben and the rest
 		t.Errorf("the audit log tells of %d changes:\n%s", told, log.String())
 	}
 	if strings.Contains(log.String(), made[1]) || strings.Contains(log.String(), "secret word") {
@@ -139,7 +139,7 @@ func TestUsersForReading(t *testing.T) {
 		"/users": "name=ben", "/users/delete?name=ben": "typed=ben", "/users/rules": "user=eve&rights=all",
 		"/users/rules/remove": "rule=" + url.QueryEscape(ruleRows(b.Inside().Catalog().Security, "")[0].ID),
 	} {
-		if status, body, _ := ask(t, http.MethodPost, s.URL+path, form, eve...); status != http.StatusForbidden || !strings.Contains(body, "no right") {
+		if status, body, _ := ask(t, http.MethodPost, s.URL+path, form, eve...); status != http.StatusForbidden || !strings.Contains(body, "permission on") {
 			t.Errorf("POST %s %s: %d %s", path, form, status, body)
 		}
 	}

@@ -49,7 +49,8 @@ func (f *Flags) saved(broker string) (*Login, error) {
 	if f.file != "" {
 		l, err := ReadFile("--login", f.file)
 		if err == nil && l.empty() {
-			return nil, terminal.Usagef("--login %s has nothing in it; `troupe user create NAME --save FILE` writes a login file, `troupe user password NAME --save FILE` another one", f.file)
+			return nil, terminal.Usagef("--login %s is empty; write a login file with `troupe user create NAME "+
+				"--save FILE` or `troupe user password NAME --save FILE`", f.file)
 		}
 		return l, err
 	}
@@ -89,13 +90,15 @@ func ReadFile(what, name string) (*Login, error) {
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&s); err != nil && !errors.Is(err, io.EOF) {
 		if parts := unknownKey.FindStringSubmatch(err.Error()); parts != nil {
-			return nil, terminal.Usagef("%s %s:%s has %q; there are broker, user, password, authority and certificate", what, name, parts[1], parts[2])
+			return nil, terminal.Usagef("%s %s:%s: unknown key %q; valid keys are broker, user, password, authority "+
+				"and certificate", what, name, parts[1], parts[2])
 		}
 		// The parser's own words may repeat a password.
-		return nil, terminal.Usagef("%s %s is no YAML of the form `user: ann`, one key a line", what, name)
+		return nil, terminal.Usagef("%s %s is not valid YAML; write one key per line, such as `user: ann`", what, name)
 	}
 	if (s.Password != "" || s.Certificate != "") && runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
-		return nil, terminal.Usagef("%s %s has a password that others on this machine can read; `chmod 600 %s` keeps it from them, and a new password mends what they have read", what, name, name)
+		return nil, terminal.Usagef("%s %s contains credentials and is accessible to other users; run `chmod 600 "+
+			"%s`, and replace the credentials if they may have been read", what, name, name)
 	}
 	l := &Login{Broker: s.Broker, User: s.User, Password: s.Password, System: s.Authority == systemAuthority}
 	if s.Authority != "" && !l.System {

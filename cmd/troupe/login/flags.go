@@ -31,12 +31,17 @@ const (
 
 // Register adds the flags.
 func (f *Flags) Register(flags *pflag.FlagSet) {
-	flags.StringVar(&f.user, "user", "", "log in as `NAME`; the password comes from TROUPE_PASSWORD, --password-file, the login file, or is asked for (environment: TROUPE_USER)")
-	flags.StringVar(&f.passwordFile, "password-file", "", "`FILE` with the password on one line")
-	flags.StringVar(&f.authority, "authority", os.Getenv("TROUPE_AUTHORITY"), "speak TLS and trust the authority in `FILE`, which `troupe cert authority` prints; system: those that this machine trusts (environment: TROUPE_AUTHORITY)")
-	flags.StringVar(&f.certificate, "certificate", "", "log in with the certificate and key in `FILE`, which `troupe cert client` prints")
-	flags.StringVar(&f.secretFile, "secret-file", "", "log in as the cluster's operator, with the secret in `FILE` that its brokers share")
-	flags.StringVar(&f.file, "login", os.Getenv("TROUPE_LOGIN"), "`FILE` with address, user, password and authority, as `troupe user create --save` writes it (environment: TROUPE_LOGIN; default: "+shownDefault()+")")
+	flags.StringVar(&f.user, "user", "", "user `NAME` to log in as; the password is read from --password-file, "+
+		"TROUPE_PASSWORD, the login file or a prompt (environment: TROUPE_USER)")
+	flags.StringVar(&f.passwordFile, "password-file", "", "read the password from `FILE`")
+	flags.StringVar(&f.authority, "authority", os.Getenv("TROUPE_AUTHORITY"),
+		"use TLS and trust the CA certificate in `FILE` (see `troupe cert authority`), or 'system' for the system's "+
+			"CAs (environment: TROUPE_AUTHORITY)")
+	flags.StringVar(&f.certificate, "certificate", "",
+		"log in with the client certificate and key in `FILE` (mTLS; see `troupe cert client`)")
+	flags.StringVar(&f.secretFile, "secret-file", "", "log in as the operator with the cluster secret in `FILE`")
+	flags.StringVar(&f.file, "login", os.Getenv("TROUPE_LOGIN"),
+		"login `FILE` written by `troupe user create --save` (environment: TROUPE_LOGIN; default: "+shownDefault()+")")
 }
 
 // Prompt asks a person for the password of a user.
@@ -77,9 +82,9 @@ func (f *Flags) findPassword(ctx context.Context, l *Login, ask Prompt) (err err
 	given := os.Getenv(passwordVariable)
 	switch {
 	case l.User == "" && l.Password != "":
-		return terminal.Usagef("%s has a password and no user; write the name behind `user:`, or name one with --user", f.source())
+		return terminal.Usagef("%s has a password but no user; add `user: NAME` to it, or pass --user", f.source())
 	case l.User == "" && f.passwordFile != "":
-		return terminal.Usagef("--password-file %s is for nobody; name the user with --user or TROUPE_USER", f.passwordFile)
+		return terminal.Usagef("--password-file %s requires a user; set --user or TROUPE_USER", f.passwordFile)
 	case l.User == "":
 		return nil
 	case f.passwordFile != "":
@@ -125,7 +130,8 @@ func ReadPassword(flag, name string) (string, error) {
 	}
 	password := bytes.TrimSpace(text)
 	if lines := bytes.Count(password, []byte("\n")) + 1; len(password) == 0 || lines > 1 {
-		return "", terminal.Usagef("%s %s has %s; it wants the password on a single line", flag, name, counted(password, lines))
+		return "", terminal.Usagef("%s %s has %s; it must contain the password on a single line",
+			flag, name, counted(password, lines))
 	}
 	return string(password), nil
 }

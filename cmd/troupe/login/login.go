@@ -61,7 +61,8 @@ func (f *Flags) operator(broker string) (*Login, error) {
 		{"--user", f.user}, {"--password-file", f.passwordFile}, {"--certificate", f.certificate},
 	} {
 		if other.value != "" {
-			return nil, terminal.Usagef("--secret-file logs in as the cluster's operator, and %s as somebody else; give one of them", other.flag)
+			return nil, terminal.Usagef("--secret-file cannot be combined with %s: it always logs in as the operator",
+				other.flag)
 		}
 	}
 	text, err := read("--secret-file", f.secretFile)

@@ -134,13 +134,13 @@ func TestLoginFilesThatAreRefused(t *testing.T) {
 	}
 	for name, test := range map[string]struct{ file, says string }{
 		"others can read it": {open, "chmod 600"},
-		"a key misspelt":     {write(t, "login.yaml", "user: ann\npasword: hush\n"), `:2 has "pasword"`},
-		"no YAML":            {write(t, "login.yaml", "user: ann\n\tpassword: hush\n"), "no YAML"},
-		"a password alone":   {write(t, "login.yaml", "hush\n"), "no YAML"},
-		"empty":              {write(t, "login.yaml", "# user: ann\n"), "nothing in it"},
+		"a key misspelt":     {write(t, "login.yaml", "user: ann\npasword: hush\n"), `:2: unknown key "pasword"`},
+		"no YAML":            {write(t, "login.yaml", "user: ann\n\tpassword: hush\n"), "not valid YAML"},
+		"a password alone":   {write(t, "login.yaml", "hush\n"), "not valid YAML"},
+		"empty":              {write(t, "login.yaml", "# user: ann\n"), "is empty"},
 		"no user":            {write(t, "login.yaml", "user:\npassword: hush\n"), "no user"},
-		"half an authority":  {write(t, "login.yaml", "user: ann\nauthority: |\n  -----BEGIN CERTIFICATE-----\n"), "login.yaml has no certificate"},
-		"a key alone":        {write(t, "login.yaml", "certificate: |\n  -----BEGIN PRIVATE KEY-----\n"), "login.yaml does not have both"},
+		"half an authority":  {write(t, "login.yaml", "user: ann\nauthority: |\n  -----BEGIN CERTIFICATE-----\n"), "login.yaml contains no complete CA certificate"},
+		"a key alone":        {write(t, "login.yaml", "certificate: |\n  -----BEGIN PRIVATE KEY-----\n"), "login.yaml must contain both"},
 		"not there":          {filepath.Join(t.TempDir(), "none"), "no such file"},
 	} {
 		_, err := load(t, "", nil, "--login", test.file)
@@ -156,9 +156,9 @@ func TestFilesWithoutCertificates(t *testing.T) {
 	empty := write(t, "nothing.pem", "")
 	damaged := write(t, "damaged.pem", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
 	for _, test := range []struct{ flag, file, says string }{
-		{"--authority", empty, "no certificate"},
+		{"--authority", empty, "no complete CA certificate"},
 		{"--authority", damaged, "damaged"},
-		{"--certificate", empty, "does not have both"},
+		{"--certificate", empty, "must contain both"},
 	} {
 		_, err := load(t, "", nil, test.flag, test.file)
 		if !errors.As(err, new(*terminal.UsageError)) || !strings.Contains(err.Error(), test.flag+" "+test.file) || !strings.Contains(err.Error(), test.says) {

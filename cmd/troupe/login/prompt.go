@@ -20,7 +20,8 @@ func Ask(ctx context.Context, user string) (string, error) {
 	}
 	keyboard, err := os.OpenFile(in, os.O_RDWR, 0)
 	if err != nil {
-		return "", terminal.Usagef("there is no password for user %s, and no terminal to ask for it; give --password-file or %s", user, passwordVariable)
+		return "", terminal.Usagef("no password for user %s, and no terminal to prompt on; set --password-file or %s",
+			user, passwordVariable)
 	}
 	defer keyboard.Close()
 	screen, err := os.OpenFile(out, os.O_RDWR, 0)
@@ -32,7 +33,7 @@ func Ask(ctx context.Context, user string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	fmt.Fprint(screen, "Password of "+user+": ")
+	fmt.Fprint(screen, "Password for "+user+": ")
 	type typed struct {
 		password []byte
 		err      error
@@ -51,10 +52,10 @@ func Ask(ctx context.Context, user string) (string, error) {
 	}
 	fmt.Fprintln(screen)
 	if answer.err != nil {
-		return "", fmt.Errorf("read the password: %w", answer.err)
+		return "", fmt.Errorf("cannot read the password: %w", answer.err)
 	}
 	if len(answer.password) == 0 {
-		return "", terminal.Usagef("no password was typed")
+		return "", terminal.Usagef("no password entered")
 	}
 	return string(answer.password), nil
 }

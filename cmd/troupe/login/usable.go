@@ -21,12 +21,14 @@ func (f *Flags) usable(l *Login) error {
 				continue
 			}
 			if _, err := x509.ParseCertificate(block.Bytes); err != nil {
-				return terminal.Usagef("%s has a certificate that is damaged (%v); `troupe cert authority` prints it whole on a broker's machine", from, err)
+				return terminal.Usagef("%s contains a damaged CA certificate (%v); get a new copy by running `troupe "+
+					"cert authority` on a broker host", from, err)
 			}
 			certificates++
 		}
 		if certificates == 0 {
-			return terminal.Usagef("%s has no certificate of an authority, or not all of its lines; `troupe cert authority` prints it on a broker's machine", from)
+			return terminal.Usagef("%s contains no complete CA certificate; get one by running `troupe cert "+
+				"authority` on a broker host", from)
 		}
 	}
 	if l.Certificate != nil {
@@ -35,7 +37,8 @@ func (f *Flags) usable(l *Login) error {
 			from = "--certificate " + f.certificate
 		}
 		if _, err := tls.X509KeyPair(l.Certificate, l.Certificate); err != nil {
-			return terminal.Usagef("%s does not have both a certificate and its key; `troupe cert client NAME` prints them", from)
+			return terminal.Usagef("%s must contain both a client certificate and its private key; create them with "+
+				"`troupe cert client NAME`", from)
 		}
 	}
 	return nil
