@@ -25,9 +25,11 @@ func (t *Topic) Missing(wanted int32) (int32, error) {
 	have := int32(len(t.Partitions))
 	switch {
 	case wanted > MaxPartitions:
-		return 0, fmt.Errorf("topic %q: %d partitions, allowed are 1 to %d: %w", t.Name, wanted, MaxPartitions, ErrInvalidPartitions)
+		return 0, fmt.Errorf("topic %q: invalid partition count %d: must be 1 to %d: %w",
+			t.Name, wanted, MaxPartitions, ErrInvalidPartitions)
 	case wanted < have:
-		return 0, fmt.Errorf("topic %q has %d partitions and cannot have %d: those that went would take their records along; create another topic for fewer: %w",
+		return 0, fmt.Errorf("cannot reduce topic %q from %d partitions to %d, because records would be lost; "+
+			"create a new topic with fewer partitions: %w",
 			t.Name, have, wanted, ErrInvalidPartitions)
 	}
 	return wanted - have, nil
@@ -38,7 +40,8 @@ func (s *State) CanAddPartitions() error {
 	if s.Level >= NodeLevels {
 		return nil
 	}
-	return fmt.Errorf("partitions can be added from feature level %d on, and the cluster is at %d; `troupe cluster status` tells what holds it back: %w",
+	return fmt.Errorf("adding partitions needs feature level %d, the cluster is at %d; "+
+		"run `troupe cluster status` to see what blocks the upgrade: %w",
 		NodeLevels, s.Level, ErrInvalidPartitions)
 }
 
@@ -48,7 +51,7 @@ func (c AddPartitions) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %v: %w", c.Topic, partitions.ErrUnknownTopic)
 	}
 	if t.ID < FirstUserTopic {
-		return Result{}, fmt.Errorf("topic %q is the broker's own: %w", t.Name, ErrInvalidName)
+		return Result{}, fmt.Errorf("topic %q is an internal topic: %w", t.Name, ErrInvalidName)
 	}
 	more, err := t.Missing(c.Partitions)
 	if err != nil || more == 0 {
@@ -58,7 +61,8 @@ func (c AddPartitions) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %q: %w", t.Name, err)
 	}
 	if len(c.Placements) != int(more) { // somebody else added some meanwhile
-		return Result{}, fmt.Errorf("topic %q lacks %d partitions of %d, and %d were placed; ask again: %w",
+		return Result{}, fmt.Errorf("topic %q changed during the request: it needs %d more partitions to reach %d, "+
+			"but %d were placed; try again: %w",
 			t.Name, more, c.Partitions, len(c.Placements), partitions.ErrNotReady)
 	}
 	if err := next.placeable(t.Name, len(t.Partitions), c.Placements, t.Replicas(), c.Pinned); err != nil {

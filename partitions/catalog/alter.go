@@ -60,14 +60,15 @@ func (c AlterTopic) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %v: %w", c.Topic, partitions.ErrUnknownTopic)
 	}
 	if t.ID < FirstUserTopic {
-		return Result{}, fmt.Errorf("topic %q is the broker's own: %w", t.Name, ErrInvalidName)
+		return Result{}, fmt.Errorf("topic %q is an internal topic: %w", t.Name, ErrInvalidName)
 	}
 	altered, err := t.altered(c.Set, c.Unset, next.Level)
 	if err != nil {
 		return Result{}, err
 	}
 	if n := next.count(Active); wantedReplicas(altered.Settings) > n {
-		return Result{}, fmt.Errorf("topic %q: replicas=%s is more than the brokers that take some, %d; start more of them first: %w",
+		return Result{}, fmt.Errorf("topic %q: replication factor %s is larger than the number of active brokers "+
+			"(%d); start more brokers first: %w",
 			t.Name, altered.Settings[replicas], n, ErrTooFewNodes)
 	}
 	if _, set := c.Set[replicas]; set && altered.Replicas() != t.Replicas() {

@@ -105,7 +105,8 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 	case c.Scope == ScopeCluster:
 		err = checkClusterSettings(settings)
 	case stored == nil && settings != nil && s.configured(c.Scope).Len() >= MaxConfigured:
-		err = fmt.Errorf("%d others have settings, which is the limit; remove some first: %w", MaxConfigured, ErrInvalidSetting)
+		err = fmt.Errorf("%d other brokers or groups already have settings, which is the limit; remove some first: %w",
+			MaxConfigured, ErrInvalidSetting)
 	case c.Scope == ScopeGroup:
 		err = checkGroupSettings(settings)
 	}

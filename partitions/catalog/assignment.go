@@ -121,11 +121,11 @@ func (s *State) Name(p id.Partition) string {
 // why where one drains and has none of them. Nodes that were not enlisted yet pass: whoever proposes them has seen them.
 func (s *State) takes(nodes []id.Node, has []partitions.Placed, draining error, pinned bool) error {
 	if n := len(nodes); n == 0 || n%2 == 0 && !pinned || n > MaxReplicas {
-		return fmt.Errorf("%d replicas, allowed are 1, 3 or 5: %w", n, ErrInvalidAssignment)
+		return fmt.Errorf("invalid replication factor %d: must be 1, 3 or 5: %w", n, ErrInvalidAssignment)
 	}
 	for i, n := range nodes {
 		if n == 0 || slices.Contains(nodes[:i], n) {
-			return fmt.Errorf("broker %v is none, or named twice: %w", n, ErrInvalidAssignment)
+			return fmt.Errorf("broker %v is invalid or listed twice: %w", n, ErrInvalidAssignment)
 		}
 		known := s.Nodes[n]
 		if known == nil {
@@ -133,9 +133,10 @@ func (s *State) takes(nodes []id.Node, has []partitions.Placed, draining error, 
 		}
 		switch there := slices.ContainsFunc(has, func(p partitions.Placed) bool { return p.Node == n }); {
 		case known.State == Gone:
-			return fmt.Errorf("broker %v is gone for ever: %w", n, ErrUnknownNode)
+			return fmt.Errorf("broker %v was permanently removed from the cluster: %w", n, ErrUnknownNode)
 		case known.State == Draining && !there:
-			return fmt.Errorf("broker %v is being drained and takes no replicas; name another one, or end that with `troupe cluster drain %v --undo`: %w",
+			return fmt.Errorf("broker %v is being drained and accepts no replicas; "+
+				"choose another broker, or run `troupe cluster drain %v --undo`: %w",
 				n, n, draining)
 		}
 	}
@@ -168,10 +169,11 @@ func (c Assign) apply(next *State) (Result, error) {
 	}
 	switch returned := fresh == 0 && !slices.ContainsFunc(a.Leaving, to.leaves); {
 	case len(a.Leaving) > 0 && len(c.Replace) == 0 && !returned && !c.Pinned:
-		return Result{}, fmt.Errorf("partition %v: %d replicas still leave; wait, or assign it back to where it was: %w",
+		return Result{}, fmt.Errorf("partition %v: a reassignment is still removing %d replicas; "+
+			"wait, or reassign the partition to its previous brokers: %w",
 			c.Partition, len(a.Leaving), ErrMoveUnderWay)
 	case len(to.Leaving) > maxLeaving:
-		return Result{}, fmt.Errorf("partition %v: %d replicas would leave at one time, at most %d may: %w",
+		return Result{}, fmt.Errorf("partition %v: cannot remove %d replicas at once: the limit is %d: %w",
 			c.Partition, len(to.Leaving), maxLeaving, ErrMoveUnderWay)
 	}
 	return Result{Topic: next.assign(c.Partition, to)}, nil
@@ -180,14 +182,16 @@ func (c Assign) apply(next *State) (Result, error) {
 // check tells what is wrong with the command itself, given what it would change.
 func (c Assign) check(s *State, a Assignment) error {
 	if c.If != AnyVersion && c.If != a.Version {
-		return fmt.Errorf("assigned at %d, not at %d; look again: %w", a.Version, c.If, ErrAssignmentChanged)
+		return fmt.Errorf("the assignment has changed: its version is %d, not %d; check it and try again: %w",
+			a.Version, c.If, ErrAssignmentChanged)
 	}
 	if err := s.takes(c.Nodes, a.All(), ErrInvalidAssignment, c.Pinned); err != nil {
 		return err
 	}
 	for i, r := range c.Replace {
 		if !contains(a.Replicas, r) || slices.Contains(c.Replace[:i], r) {
-			return fmt.Errorf("replica %d to replace is none of its replicas, or named twice: %w", r, ErrInvalidAssignment)
+			return fmt.Errorf("cannot replace replica %d: it is not a replica of this partition, or "+
+				"is listed twice: %w", r, ErrInvalidAssignment)
 		}
 	}
 	return nil
@@ -241,13 +245,15 @@ func (c Moved) apply(next *State) (Result, error) {
 	}
 	t := next.Topics.At(c.Partition.Topic)
 	if c.Version != a.Version {
-		return Result{Topic: t}, fmt.Errorf("partition %v: assigned at %d, not at %d: %w", c.Partition, a.Version, c.Version, ErrAssignmentChanged)
+		return Result{Topic: t}, fmt.Errorf("partition %v: the assignment has changed: its version is %d, not %d: %w",
+			c.Partition, a.Version, c.Version, ErrAssignmentChanged)
 	}
 	to := a
 	to.Leaving, to.Ruined = nil, nil
 	for _, p := range a.Replicas {
 		if slices.Contains(c.Gone, p.Replica) {
-			return Result{Topic: t}, fmt.Errorf("partition %v: replica %d is assigned, it cannot be gone: %w", c.Partition, p.Replica, ErrInvalidCommand)
+			return Result{Topic: t}, fmt.Errorf("partition %v: cannot mark replica %d as removed while it is "+
+				"assigned: %w", c.Partition, p.Replica, ErrInvalidCommand)
 		}
 	}
 	for _, p := range a.Leaving {

@@ -116,9 +116,11 @@ func (s *State) Room(more int32, topics, partitions int) error {
 	haveTopics, havePartitions := s.Count()
 	switch {
 	case haveTopics >= topics:
-		return fmt.Errorf("there are %d topics, as many as there may be; delete some: %w", haveTopics, ErrTooMany)
+		return fmt.Errorf("the cluster has reached its limit of %d topics; delete some topics: %w",
+			haveTopics, ErrTooMany)
 	case havePartitions+int(more) > partitions:
-		return fmt.Errorf("%d partitions more than the %d there are would be above %d; delete some topics, or ask for fewer: %w",
+		return fmt.Errorf("adding %d partitions to the existing %d would exceed the cluster's limit of %d; "+
+			"delete some topics, or request fewer partitions: %w",
 			more, havePartitions, partitions, ErrTooMany)
 	}
 	return nil

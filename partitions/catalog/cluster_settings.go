@@ -37,11 +37,11 @@ var brokerTable = newTable([]Setting{
 // clusterTable holds the settings that can be set for the whole cluster.
 var clusterTable = newTable(brokerTable, topicDefaults(), []Setting{
 	integer(NumPartitions, "count", 1, 1, MaxPartitions,
-		"partitions of a topic that is created through the Kafka port without a number").common(),
+		"default partition count of topics created by Kafka clients").common(),
 	{
 		Name: DefaultReplicationFactor, Type: TypeInt, Unit: "count", Range: "1 to 5",
-		Description: "replication factor of a topic that is created through the Kafka port without one; " +
-			"by default 1 in a cluster of fewer than 3 brokers, otherwise 3",
+		Description: "default replication factor of topics created by Kafka clients; " +
+			"if unset, 3, or 1 with fewer than 3 brokers",
 		Common: true, min: 1, max: MaxReplicas, since: KafkaParity,
 	},
 })
@@ -54,7 +54,7 @@ func topicDefaults() (rows []Setting) {
 		}
 		about := "default " + s.Name
 		if isRetention(s.Name) {
-			about += " of topics created through the Kafka port"
+			about += " of topics created by Kafka clients"
 		}
 		if s.Name == RetentionMillis {
 			s.Default = DefaultRetention

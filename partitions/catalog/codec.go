@@ -152,15 +152,16 @@ func decode(b []byte, knows id.Level) (Command, error) {
 	r := reader{rest: b}
 	version, kind := r.byte(), commandKind(r.byte())
 	if !r.bad && (version > commandVersion || version == commandVersion && (kind > newestKind || kind.since() > knows)) {
-		return nil, fmt.Errorf("command of version %d and kind %d, this broker knows version %d up to feature level %d: %w",
+		return nil, fmt.Errorf("unsupported command (version %d, kind %d): this broker supports version %d up to "+
+			"feature level %d: %w",
 			version, kind, commandVersion, knows, partitions.ErrNewer)
 	}
 	if !r.bad && version != commandVersion {
-		return nil, fmt.Errorf("command of version %d: %w", version, ErrInvalidCommand)
+		return nil, fmt.Errorf("unsupported command version %d: %w", version, ErrInvalidCommand)
 	}
 	c := decodeBody(kind, &r)
 	if c == nil || r.bad || len(r.rest) != 0 {
-		return nil, fmt.Errorf("command of kind %d in %d bytes: %w", kind, len(b), ErrInvalidCommand)
+		return nil, fmt.Errorf("cannot decode command of kind %d (%d bytes): %w", kind, len(b), ErrInvalidCommand)
 	}
 	if raise, ok := c.(Raise); ok && raise.Level > knows {
 		return nil, tooHigh(raise.Level, knows)
@@ -170,7 +171,8 @@ func decode(b []byte, knows id.Level) (Command, error) {
 
 // tooHigh tells a program that the cluster's feature level is above those it knows.
 func tooHigh(level, knows id.Level) error {
-	return fmt.Errorf("the cluster is at feature level %d, this broker knows those up to %d: %w", level, knows, partitions.ErrNewer)
+	return fmt.Errorf("the cluster is at feature level %d, but this broker only supports levels up to %d: %w",
+		level, knows, partitions.ErrNewer)
 }
 
 func decodeBody(kind commandKind, r *reader) Command {

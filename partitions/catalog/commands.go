@@ -81,7 +81,8 @@ func (c CreateTopic) validate(level id.Level) error {
 		return err
 	}
 	if c.Partitions < 1 || c.Partitions > MaxPartitions {
-		return fmt.Errorf("topic %q: %d partitions, allowed are 1 to %d: %w", c.Name, c.Partitions, MaxPartitions,
+		return fmt.Errorf("topic %q: invalid partition count %d: must be 1 to %d: %w",
+			c.Name, c.Partitions, MaxPartitions,
 			ErrInvalidPartitions)
 	}
 	_, err := canonical(c.Settings, level)
@@ -111,10 +112,11 @@ func PlaceOn(partitions int32, nodes ...id.Node) [][]id.Node {
 
 func (c Bootstrap) apply(next *State) (Result, error) {
 	if next.Cluster != 0 {
-		return Result{}, fmt.Errorf("cluster %v began already: %w", next.Cluster, ErrBootstrapped)
+		return Result{}, fmt.Errorf("cluster %v is already bootstrapped: %w", next.Cluster, ErrBootstrapped)
 	}
 	if c.Cluster == 0 || c.Node == 0 {
-		return Result{}, fmt.Errorf("cluster %v on node %v: %w", c.Cluster, c.Node, ErrInvalidCommand)
+		return Result{}, fmt.Errorf("cannot bootstrap cluster %v on broker %v: neither id may be 0: %w",
+			c.Cluster, c.Node, ErrInvalidCommand)
 	}
 	next.Cluster = c.Cluster
 	own := []partitions.Placed{{Replica: FirstReplica, Node: c.Node}}
@@ -132,7 +134,7 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 		return Result{}, err
 	}
 	if t := next.Topic(c.Name); t != nil {
-		return Result{Topic: t}, fmt.Errorf("topic %q exists already, as %v: %w", c.Name, t.ID, ErrTopicExists)
+		return Result{Topic: t}, fmt.Errorf("topic %q already exists (id %v): %w", c.Name, t.ID, ErrTopicExists)
 	}
 	if err := next.Room(c.Partitions, MaxTopics, MaxPartitionsInAll); err != nil {
 		return Result{}, fmt.Errorf("topic %q: %w", c.Name, err)
@@ -142,7 +144,8 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 		return Result{}, err
 	}
 	if len(c.Placements) != int(c.Partitions) {
-		return Result{}, fmt.Errorf("topic %q: placements for %d partitions of %d: %w", c.Name, len(c.Placements), c.Partitions, ErrInvalidCommand)
+		return Result{}, fmt.Errorf("topic %q: replicas were assigned for %d partitions, but it has %d: %w",
+			c.Name, len(c.Placements), c.Partitions, ErrInvalidCommand)
 	}
 	if err := next.placeable(c.Name, 0, c.Placements, wantedReplicas(settings), c.Pinned); err != nil {
 		return Result{}, err
@@ -205,7 +208,8 @@ func (s *State) placeable(topic id.Topic, first int, placements [][]id.Node, wan
 			return fmt.Errorf("topic %q, partition %d: %w", topic, first+i, err)
 		}
 		if wanted != 0 && len(nodes)|1 != wanted {
-			return fmt.Errorf("topic %q, partition %d: %d nodes for %d replicas: %w", topic, first+i, len(nodes), wanted, ErrInvalidAssignment)
+			return fmt.Errorf("topic %q, partition %d: %d brokers are assigned, but the replication factor is %d: %w",
+				topic, first+i, len(nodes), wanted, ErrInvalidAssignment)
 		}
 	}
 	return nil
@@ -217,7 +221,7 @@ func (c DeleteTopic) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %v: %w", c.Topic, partitions.ErrUnknownTopic)
 	}
 	if t.ID < FirstUserTopic {
-		return Result{}, fmt.Errorf("topic %q is the broker's own: %w", t.Name, ErrInvalidName)
+		return Result{}, fmt.Errorf("topic %q is an internal topic: %w", t.Name, ErrInvalidName)
 	}
 	next.remove(t)
 	for n, a := range t.Partitions {
@@ -231,7 +235,7 @@ func (c DeleteTopic) apply(next *State) (Result, error) {
 
 func (c ReserveProducers) apply(next *State) (Result, error) {
 	if c.Count < 1 || c.Count > MaxReserveAtOnce {
-		return Result{}, fmt.Errorf("%d producer ids at once: %w", c.Count, ErrInvalidCommand)
+		return Result{}, fmt.Errorf("cannot reserve %d producer ids at once: %w", c.Count, ErrInvalidCommand)
 	}
 	first := next.NextProducer
 	next.NextProducer += id.Producer(c.Count)

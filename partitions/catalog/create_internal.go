@@ -27,7 +27,8 @@ func (c CreateInternal) apply(next *State) (Result, error) {
 	free := next.Topics.At(c.Topic) == nil && next.Topic(c.Name) == nil
 	if next.Cluster == 0 || !free || c.Topic == 0 || c.Topic >= FirstUserTopic || !strings.HasPrefix(string(c.Name), internalPrefix) ||
 		c.Partitions < 1 || c.Partitions > MaxPartitions || len(c.Placements) != int(c.Partitions) {
-		return Result{}, fmt.Errorf("topic %q of the broker's own, as %v with %d partitions: %w", c.Name, c.Topic, c.Partitions, ErrInvalidCommand)
+		return Result{}, fmt.Errorf("cannot create internal topic %q with id %v and %d partitions: %w",
+			c.Name, c.Topic, c.Partitions, ErrInvalidCommand)
 	}
 	settings, err := canonical(c.Settings, next.Level)
 	if err != nil {

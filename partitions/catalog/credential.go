@@ -80,13 +80,17 @@ func (c Credential) validate() error {
 	size := c.Mechanism.KeyBytes()
 	switch {
 	case size == 0:
-		return fmt.Errorf("%v, known are %v and %v: %w", c.Mechanism, ScramSHA256, ScramSHA512, ErrInvalidCredential)
+		return fmt.Errorf("unsupported %v: must be %v or %v: %w",
+			c.Mechanism, ScramSHA256, ScramSHA512, ErrInvalidCredential)
 	case len(c.StoredKey) != size || len(c.ServerKey) != size:
-		return fmt.Errorf("%v with keys of %d and %d bytes, both have %d: %w", c.Mechanism, len(c.StoredKey), len(c.ServerKey), size, ErrInvalidCredential)
+		return fmt.Errorf("the %v keys have %d and %d bytes: both must have %d: %w",
+			c.Mechanism, len(c.StoredKey), len(c.ServerKey), size, ErrInvalidCredential)
 	case c.Iterations < MinIterations || c.Iterations > MaxIterations:
-		return fmt.Errorf("%v with %d iterations, allowed are %d to %d: %w", c.Mechanism, c.Iterations, MinIterations, MaxIterations, ErrInvalidCredential)
+		return fmt.Errorf("invalid %v iteration count %d: must be %d to %d: %w",
+			c.Mechanism, c.Iterations, MinIterations, MaxIterations, ErrInvalidCredential)
 	case len(c.Salt) < MinSaltBytes || len(c.Salt) > MaxSaltBytes:
-		return fmt.Errorf("%v with a salt of %d bytes, allowed are %d to %d: %w", c.Mechanism, len(c.Salt), MinSaltBytes, MaxSaltBytes, ErrInvalidCredential)
+		return fmt.Errorf("the %v salt has %d bytes: must be %d to %d: %w",
+			c.Mechanism, len(c.Salt), MinSaltBytes, MaxSaltBytes, ErrInvalidCredential)
 	}
 	return nil
 }

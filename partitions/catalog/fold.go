@@ -65,7 +65,7 @@ func (f *Fold) Apply(base id.Offset, bytes []byte) any {
 	for i, r := range records {
 		read[i].command, read[i].err = decode(r.Value, f.knows)
 		if errors.Is(read[i].err, partitions.ErrNewer) {
-			return fmt.Errorf("the catalog at offset %d: %w", base+id.Offset(i), read[i].err)
+			return fmt.Errorf("catalog at offset %d: %w", base+id.Offset(i), read[i].err)
 		}
 	}
 	for i, r := range read {

@@ -16,7 +16,7 @@ const (
 
 // Why a group setting is stored without an effect.
 const (
-	untilShareGroups = "no effect until share groups are built"
+	untilShareGroups = "no effect: share groups are not supported yet"
 	noStreamsGroups  = "no effect: Kafka Streams uses the classic group protocol here"
 )
 
@@ -24,8 +24,8 @@ const (
 // intervals with static settings; here the wide ranges always apply.
 var groupTable = newTable([]Setting{
 	sessionTimeout("consumer", "time without a heartbeat after which a member with group.protocol=consumer is removed").common(),
-	heartbeatInterval("consumer", "time between two heartbeats of a member with group.protocol=consumer").common(),
-	assignmentInterval("consumer", "min time between two computations of the group's assignment"),
+	heartbeatInterval("consumer", "heartbeat interval of members with group.protocol=consumer").common(),
+	assignmentInterval("consumer", "min interval between recomputations of the group's assignment"),
 
 	sessionTimeout("share", untilShareGroups),
 	heartbeatInterval("share", untilShareGroups),

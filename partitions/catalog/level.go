@@ -37,9 +37,10 @@ const (
 
 // levels says in a few words what each level brings.
 var levels = [...]string{
-	FirstLevel:  "what the first release knows",
-	NodeLevels:  "the catalog remembers which feature level each broker knows; Kafka's clients can be told of each broker; partitions can be added to topics, topics can bound what they keep, new ones refuse records dated far ahead, and brokers coordinate consumer groups",
-	Access:      "clients can be held to logins and rules: the catalog knows users, and who may do what",
+	FirstLevel: "the features of the first version",
+	NodeLevels: "Kafka clients, consumer groups, adding partitions, retention limits, a limit on future timestamps " +
+		"in new topics, and tracking of each broker's feature level",
+	Access:      "authentication, users and ACLs",
 	KafkaParity: "all of Kafka's topic settings, cluster-wide defaults, group settings, batches above 4 MiB, several Kafka listeners, topic names that begin with two underscores, and online migration of consumer groups",
 }
 
@@ -64,9 +65,11 @@ type Raise struct {
 func (c Raise) apply(next *State) (Result, error) {
 	switch {
 	case next.Cluster == 0:
-		return Result{}, fmt.Errorf("feature level %d before there is a cluster: %w", c.Level, ErrInvalidCommand)
+		return Result{}, fmt.Errorf("cannot set feature level %d before the cluster is bootstrapped: %w",
+			c.Level, ErrInvalidCommand)
 	case c.Level <= next.Level:
-		return Result{}, fmt.Errorf("the cluster is at feature level %d, which never falls, and is to be at %d: %w", next.Level, c.Level, ErrLevel)
+		return Result{}, fmt.Errorf("cannot change the feature level from %d to %d: it can only be raised: %w",
+			next.Level, c.Level, ErrLevel)
 	}
 	from, unnumbered := next.Level, next.Level < NodeLevels
 	next.Level = c.Level

@@ -30,11 +30,12 @@ func Reserved(name id.Topic) bool {
 func validName(name id.Topic, level id.Level) error {
 	switch {
 	case name == "":
-		return fmt.Errorf("a topic needs a name: %w", ErrInvalidName)
+		return fmt.Errorf("the topic name is empty: %w", ErrInvalidName)
 	case len(name) > MaxNameBytes:
-		return fmt.Errorf("topic name of %d bytes, allowed are %d: %w", len(name), MaxNameBytes, ErrInvalidName)
+		return fmt.Errorf("the topic name has %d bytes: must be at most %d: %w",
+			len(name), MaxNameBytes, ErrInvalidName)
 	case name == "." || name == "..":
-		return fmt.Errorf("topic %q names a directory: %w", name, ErrInvalidName)
+		return fmt.Errorf("topic %q: the name must not be \".\" or \"..\": %w", name, ErrInvalidName)
 	case Reserved(name):
 		return fmt.Errorf("topic %q: the name is reserved for an internal topic: %w", name, ErrInvalidName)
 	case level < KafkaParity && strings.HasPrefix(string(name), internalPrefix):
@@ -43,7 +44,8 @@ func validName(name id.Topic, level id.Level) error {
 	}
 	for _, r := range string(name) {
 		if r >= utf8.RuneSelf || !nameByte(byte(r)) {
-			return fmt.Errorf("topic %q has a %q, allowed are a to z, A to Z, digits, '.', '_' and '-': %w", name, r, ErrInvalidName)
+			return fmt.Errorf("topic %q contains the invalid character %q: use only a to z, A to Z, digits, '.', '_' "+
+				"and '-': %w", name, r, ErrInvalidName)
 		}
 	}
 	return nil

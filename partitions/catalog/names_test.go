@@ -10,7 +10,7 @@ import (
 
 // TestNamesAreRefusedByCharacter names what stands in the way as it was typed, not a byte of it.
 func TestNamesAreRefusedByCharacter(t *testing.T) {
-	for name, want := range map[id.Topic]string{"Ümlaut": "has a 'Ü'", "my topic": "has a ' '", "a\r": `has a '\r'`, "a\xff": "has a '\ufffd'"} {
+	for name, want := range map[id.Topic]string{"Ümlaut": "character 'Ü'", "my topic": "character ' '", "a\r": `character '\r'`, "a\xff": "character '\ufffd'"} {
 		if err := validName(name, NewestLevel); !errors.Is(err, ErrInvalidName) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", name, err, want)
 		}

@@ -123,7 +123,8 @@ func (s *State) known(n id.Node) (*Node, error) {
 	case node == nil:
 		return nil, fmt.Errorf("broker %v: %w", n, ErrUnknownNode)
 	case node.State == Gone:
-		return nil, fmt.Errorf("broker %v is gone for ever; start it with an empty data directory to give it another id: %w", n, ErrUnknownNode)
+		return nil, fmt.Errorf("broker %v was permanently removed from the cluster; "+
+			"start it with an empty data directory to give it a new id: %w", n, ErrUnknownNode)
 	}
 	return node, nil
 }
@@ -131,11 +132,14 @@ func (s *State) known(n id.Node) (*Node, error) {
 func (c Enlist) apply(next *State) (Result, error) {
 	switch {
 	case c.Node == 0 || len(c.Rack) > MaxRackBytes:
-		return Result{}, fmt.Errorf("node %v in a rack whose name takes %d bytes, allowed are %d: %w", c.Node, len(c.Rack), MaxRackBytes, ErrInvalidCommand)
+		return Result{}, fmt.Errorf("cannot register broker %v with a rack name of %d bytes: the id must not be 0, "+
+			"and the name must be at most %d bytes: %w", c.Node, len(c.Rack), MaxRackBytes, ErrInvalidCommand)
 	case next.Nodes[c.Node] == nil && len(next.Nodes) >= maxNodes:
-		return Result{}, fmt.Errorf("%d nodes were in the cluster, as many as can be: %w", len(next.Nodes), ErrTooMany)
+		return Result{}, fmt.Errorf("the cluster has reached its limit of %d brokers, including removed ones: %w",
+			len(next.Nodes), ErrTooMany)
 	case next.Level >= NodeLevels && c.Level < next.Level:
-		return Result{}, fmt.Errorf("broker %v knows feature levels up to %d, and the cluster is at %d; run the newer program there: %w",
+		return Result{}, fmt.Errorf("broker %v only supports feature levels up to %d, but the cluster is at %d; "+
+			"upgrade that broker: %w",
 			c.Node, max(c.Level, FirstLevel), next.Level, ErrLevel)
 	}
 	now := Node{State: Active}
@@ -159,7 +163,7 @@ func (s *State) number(n *Node) error {
 		return nil
 	}
 	if s.NextNumber > MostNumber {
-		return fmt.Errorf("%d numbers of brokers were given, as many as there are: %w", s.NextNumber, ErrTooMany)
+		return fmt.Errorf("all %d broker numbers have been used: %w", s.NextNumber, ErrTooMany)
 	}
 	n.Number = s.NextNumber
 	s.NextNumber++
@@ -172,7 +176,8 @@ func (c Advertise) apply(next *State) (Result, error) {
 		return Result{}, err
 	}
 	if k := c.Kafka; len(k.Host) > maxHostBytes || (k.Host == "") != (k.Port == 0) || k.Advertised && k.Port == 0 {
-		return Result{}, fmt.Errorf("broker %v at %q port %d: %w", c.Node, k.Host, k.Port, ErrInvalidCommand)
+		return Result{}, fmt.Errorf("invalid Kafka address for broker %v: host %q, port %d: %w",
+			c.Node, k.Host, k.Port, ErrInvalidCommand)
 	}
 	now := *node
 	now.Kafka = c.Kafka
@@ -203,7 +208,8 @@ func (s *State) Spares(left int) error {
 	if len(topics) == 0 {
 		return nil
 	}
-	return fmt.Errorf("without it %d are left to take replicas, too few for %s; start another one first: %w",
+	return fmt.Errorf("only %d brokers would remain, too few for the replication factor of %s; "+
+		"start another broker first: %w",
 		left, sample(topics), ErrNodeInUse)
 }
 
@@ -213,7 +219,7 @@ func (c Dismiss) apply(next *State) (Result, error) {
 		return Result{}, err
 	}
 	if topics := next.Holding(c.Node); len(topics) > 0 {
-		return Result{}, fmt.Errorf("broker %v still has replicas of %s; drain it, and wait until they have moved: %w",
+		return Result{}, fmt.Errorf("broker %v still has replicas of %s; drain it and wait until they have moved: %w",
 			c.Node, sample(topics), ErrNodeInUse)
 	}
 	now := *node

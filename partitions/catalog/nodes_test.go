@@ -54,7 +54,7 @@ func TestABrokerInUseStays(t *testing.T) {
 	}
 	s.want(CreateTopic{Name: "wide", Partitions: 1, Placements: PlaceOn(1, 7, 8, 9)}, nil)
 	s.want(CreateTopic{Name: "narrow", Partitions: 1, Placements: PlaceOn(1, 8)}, nil)
-	if r := s.want(Drain{Node: 9, On: true}, ErrNodeInUse); !strings.Contains(r.Err.Error(), "too few for wide;") {
+	if r := s.want(Drain{Node: 9, On: true}, ErrNodeInUse); !strings.Contains(r.Err.Error(), "too few for the replication factor of wide;") {
 		t.Errorf("the refusal names no topic: %v", r.Err)
 	}
 	s.want(Enlist{Node: 10}, nil)

@@ -59,10 +59,12 @@ func (s *State) Recoverable(p id.Partition) error {
 	case !ok:
 		return fmt.Errorf("partition %v: %w", p, partitions.ErrUnknownTopic)
 	case p == Partition():
-		return fmt.Errorf("partition %v is the catalog's, which cannot decide about itself without its majority: %w", p, partitions.ErrNotRecoverable)
+		return fmt.Errorf("partition %v holds the catalog, which must be recovered with `troupe cluster recover`: %w",
+			p, partitions.ErrNotRecoverable)
 	case len(a.Whole()) < 2:
-		return fmt.Errorf("partition %v: it has one replica, which needs no majority, on broker %v: start that one again; if its data directory is "+
-			"lost, so are the records, and the topic can only be deleted: %w", p, a.Replicas[0].Node, partitions.ErrNotRecoverable)
+		return fmt.Errorf("partition %v has a single replica, on broker %v; restart that broker; "+
+			"if its data directory is lost, the records are lost too and the topic can only be deleted: %w",
+			p, a.Replicas[0].Node, partitions.ErrNotRecoverable)
 	}
 	return nil
 }
@@ -74,15 +76,18 @@ func (c Recover) apply(next *State) (Result, error) {
 	a, _ := next.Assignment(c.Partition)
 	t, whole := next.Topics.At(c.Partition.Topic), a.Whole()
 	if c.If != a.Version {
-		return Result{Topic: t}, fmt.Errorf("partition %v: assigned at %d, not at %d; look again: %w", c.Partition, a.Version, c.If, ErrAssignmentChanged)
+		return Result{Topic: t}, fmt.Errorf("partition %v: the assignment has changed: its version is %d, not %d; "+
+			"check it and try again: %w", c.Partition, a.Version, c.If, ErrAssignmentChanged)
 	}
 	at := slices.IndexFunc(whole, func(p partitions.Placed) bool { return p.Replica == c.Survivor })
 	if at < 0 {
-		return Result{Topic: t}, fmt.Errorf("partition %v: replica %d is none of its replicas, or has lost its log: %w", c.Partition, c.Survivor, partitions.ErrNotRecoverable)
+		return Result{Topic: t}, fmt.Errorf("partition %v: replica %d does not belong to it or has lost its log: %w",
+			c.Partition, c.Survivor, partitions.ErrNotRecoverable)
 	}
 	survivor := whole[at]
 	if node := next.Nodes[survivor.Node]; node != nil && node.State == Gone {
-		return Result{Topic: t}, fmt.Errorf("partition %v: broker %v is gone for ever: %w", c.Partition, survivor.Node, ErrUnknownNode)
+		return Result{Topic: t}, fmt.Errorf("partition %v: broker %v was permanently removed from the cluster: %w",
+			c.Partition, survivor.Node, ErrUnknownNode)
 	}
 	return Result{Topic: next.goOn(c.Partition, a, survivor, c.At)}, nil
 }

@@ -119,7 +119,7 @@ func (p Permission) String() string { return word(permissionNames[:], p) }
 func (r Rule) String() string {
 	which := r.Resource.String()
 	if r.Pattern == PatternPrefixed {
-		which = "each " + which + " that begins with"
+		which += " prefix"
 	}
 	return fmt.Sprintf("%v %s from %s: %v on %s %q", r.Permission, r.Principal, r.Host, r.Operation, which, r.Name)
 }
@@ -147,25 +147,27 @@ func (r Rule) Validate() error {
 	user, named := strings.CutPrefix(r.Principal, UserPrincipal)
 	switch {
 	case r.Resource.String() == "":
-		return refuse("rule about a resource of type %d, known are topic, group, cluster and transactional id", uint8(r.Resource))
+		return refuse("invalid ACL resource type %d: must be topic, group, cluster or transactional id",
+			uint8(r.Resource))
 	case r.Pattern.String() == "":
-		return refuse("rule with a pattern of type %d, known are literal and prefixed", uint8(r.Pattern))
+		return refuse("invalid ACL pattern type %d: must be literal or prefixed", uint8(r.Pattern))
 	case r.Operation.String() == "":
-		return refuse("rule about operation %d, which there is not", uint8(r.Operation))
+		return refuse("unknown ACL operation %d", uint8(r.Operation))
 	case r.Permission.String() == "":
-		return refuse("rule with permission %d, known are allow and deny", uint8(r.Permission))
+		return refuse("invalid ACL permission %d: must be allow or deny", uint8(r.Permission))
 	case r.Resource == ResourceCluster && r.Name != ClusterName:
-		return refuse("rule about the cluster %q, its name is %q", r.Name, ClusterName)
+		return refuse("invalid cluster name %q in ACL: must be %q", r.Name, ClusterName)
 	case r.Name == "" || len(r.Name) > MaxNameBytes || !utf8.ValidString(r.Name):
-		return refuse("rule about a %v whose name is %q, allowed are 1 to %d bytes of text", r.Resource, r.Name, MaxNameBytes)
+		return refuse("invalid %v name %q in ACL: must be 1 to %d bytes of UTF-8", r.Resource, r.Name, MaxNameBytes)
 	case !named:
-		return refuse("rule for %q: a principal begins with %q", r.Principal, UserPrincipal)
+		return refuse("invalid ACL principal %q: must start with %q", r.Principal, UserPrincipal)
 	case user == Operator:
-		return refuse("rule for %q, who may do everything whatever rules say", r.Principal)
+		return refuse("invalid ACL principal %q: ACLs do not apply to the operator, which has all permissions",
+			r.Principal)
 	case user != "*" && ValidUser(user) != nil:
-		return refuse("rule for %q: %v", r.Principal, ValidUser(user))
+		return refuse("invalid ACL principal %q: %v", r.Principal, ValidUser(user))
 	case r.Host != "*" && (r.Host == "" || len(r.Host) > maxAddressBytes || strings.Trim(r.Host, "0123456789abcdef.:") != ""):
-		return refuse("rule for the host %q: it is an address, or \"*\"", r.Host)
+		return refuse("invalid ACL host %q: must be an IP address or \"*\"", r.Host)
 	}
 	return nil
 }
@@ -178,7 +180,7 @@ type DeleteRules struct{ Rules []Rule }
 
 func validRules(all []Rule) error {
 	if len(all) == 0 || len(all) > MaxRulesAtOnce {
-		return fmt.Errorf("%d rules at once, allowed are 1 to %d: %w", len(all), MaxRulesAtOnce, ErrInvalidRule)
+		return fmt.Errorf("the request has %d ACLs: must be 1 to %d: %w", len(all), MaxRulesAtOnce, ErrInvalidRule)
 	}
 	for _, r := range all {
 		if err := r.Validate(); err != nil {
@@ -195,11 +197,11 @@ func (c PutRules) Validate() error { return validRules(c.Rules) }
 func (c DeleteRules) Validate() error { return validRules(c.Rules) }
 
 // String implements SecurityCommand.
-func (c PutRules) String() string { return fmt.Sprintf("rules are added: %s", sampleRules(c.Rules)) }
+func (c PutRules) String() string { return fmt.Sprintf("ACLs added: %s", sampleRules(c.Rules)) }
 
 // String implements SecurityCommand.
 func (c DeleteRules) String() string {
-	return fmt.Sprintf("rules are deleted: %s", sampleRules(c.Rules))
+	return fmt.Sprintf("ACLs deleted: %s", sampleRules(c.Rules))
 }
 
 func sampleRules(all []Rule) string {
@@ -219,7 +221,8 @@ func (c PutRules) change(s *Security, _ id.Offset) (*Security, error) {
 	case len(next.Rules) == len(s.Rules):
 		return s, nil
 	case len(next.Rules) > MaxRules:
-		return nil, fmt.Errorf("there are %d rules and would be %d, allowed are %d; delete some, or use prefixes: %w",
+		return nil, fmt.Errorf("the number of ACLs would grow from %d to %d, above the limit of %d; "+
+			"delete some, or use prefixed ACLs: %w",
 			len(s.Rules), len(next.Rules), MaxRules, ErrTooManyRules)
 	}
 	return &next, nil

@@ -79,15 +79,17 @@ type DeleteCredentials struct {
 func ValidUser(name string) error {
 	switch {
 	case name == "" || len(name) > MaxUserBytes:
-		return fmt.Errorf("a user's name of %d bytes, allowed are 1 to %d: %w", len(name), MaxUserBytes, ErrInvalidUser)
+		return fmt.Errorf("the user name has %d bytes: must be 1 to %d: %w", len(name), MaxUserBytes, ErrInvalidUser)
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f }):
-		return fmt.Errorf("user %q: a name is text without control characters: %w", name, ErrInvalidUser)
+		return fmt.Errorf("user name %q must be UTF-8 without control characters: %w", name, ErrInvalidUser)
 	case strings.Trim(name, " ") != name:
-		return fmt.Errorf("user %q: a name neither begins nor ends with a space: %w", name, ErrInvalidUser)
+		return fmt.Errorf("user name %q must not start or end with a space: %w", name, ErrInvalidUser)
 	case name == "*":
-		return fmt.Errorf("user %q: in rules that is everybody; choose another name: %w", name, ErrInvalidUser)
+		return fmt.Errorf("user name %q is reserved: in ACLs it matches every user; choose another name: %w",
+			name, ErrInvalidUser)
 	case name == Operator:
-		return fmt.Errorf("user %q is who holds the cluster's secret, and always there; choose another name: %w", name, ErrInvalidUser)
+		return fmt.Errorf("user name %q is reserved for clients that have the cluster secret; choose another name: %w",
+			name, ErrInvalidUser)
 	}
 	return nil
 }
@@ -98,14 +100,15 @@ func (c PutCredentials) Validate() error {
 		return err
 	}
 	if len(c.Credentials) == 0 {
-		return fmt.Errorf("user %q without a credential: %w", c.User, ErrInvalidCredential)
+		return fmt.Errorf("no credential given for user %q: %w", c.User, ErrInvalidCredential)
 	}
 	for i, one := range c.Credentials {
 		if err := one.validate(); err != nil {
 			return fmt.Errorf("user %q: %w", c.User, err)
 		}
 		if slices.ContainsFunc(c.Credentials[:i], func(other Credential) bool { return other.Mechanism == one.Mechanism }) {
-			return fmt.Errorf("user %q: two credentials for %v: %w", c.User, one.Mechanism, ErrInvalidCredential)
+			return fmt.Errorf("user %q: more than one credential given for %v: %w",
+				c.User, one.Mechanism, ErrInvalidCredential)
 		}
 	}
 	return nil
@@ -117,7 +120,7 @@ func (c PutCredentials) String() string {
 	for i, one := range c.Credentials {
 		mechanisms[i] = one.Mechanism
 	}
-	return fmt.Sprintf("user %q can log in by %v", c.User, mechanisms)
+	return fmt.Sprintf("credentials of user %q set for %v", c.User, mechanisms)
 }
 
 func (c PutCredentials) change(s *Security, at id.Offset) (*Security, error) {
@@ -125,7 +128,8 @@ func (c PutCredentials) change(s *Security, at id.Offset) (*Security, error) {
 	if known := s.Users.At(c.User); known != nil {
 		user = *known
 	} else if s.Users.Len() >= MaxUsers {
-		return nil, fmt.Errorf("there are %d users, as many as there may be; delete some: %w", s.Users.Len(), ErrTooManyUsers)
+		return nil, fmt.Errorf("the cluster has reached its limit of %d users; delete some users: %w",
+			s.Users.Len(), ErrTooManyUsers)
 	}
 	user.Credentials = slices.Clone(user.Credentials)
 	for _, one := range c.Credentials {
@@ -144,7 +148,7 @@ func (c DeleteCredentials) Validate() error {
 	}
 	for _, m := range c.Mechanisms {
 		if m.KeyBytes() == 0 {
-			return fmt.Errorf("user %q: %v: %w", c.User, m, ErrInvalidCredential)
+			return fmt.Errorf("user %q: unsupported %v: %w", c.User, m, ErrInvalidCredential)
 		}
 	}
 	return nil
@@ -153,9 +157,9 @@ func (c DeleteCredentials) Validate() error {
 // String implements SecurityCommand.
 func (c DeleteCredentials) String() string {
 	if len(c.Mechanisms) == 0 {
-		return fmt.Sprintf("user %q is deleted", c.User)
+		return fmt.Sprintf("user %q deleted", c.User)
 	}
-	return fmt.Sprintf("user %q can no longer log in by %v", c.User, c.Mechanisms)
+	return fmt.Sprintf("credentials of user %q deleted for %v", c.User, c.Mechanisms)
 }
 
 func (c DeleteCredentials) change(s *Security, _ id.Offset) (*Security, error) {

@@ -94,7 +94,8 @@ func (t settingTable) find(name string, level id.Level) (*Setting, error) {
 		for i := range t {
 			names[i] = t[i].Name
 		}
-		return nil, fmt.Errorf("unknown setting %q (nearest: %s): %w", name, Nearest(name, names), ErrInvalidSetting)
+		return nil, fmt.Errorf("unknown setting %q (closest match: %s): %w",
+			name, Nearest(name, names), ErrInvalidSetting)
 	}
 	if s.since > level {
 		return nil, needsLevel("setting "+name, s.since, level)
@@ -103,7 +104,8 @@ func (t settingTable) find(name string, level id.Level) (*Setting, error) {
 }
 
 func needsLevel(what string, needed, level id.Level) error {
-	return fmt.Errorf("%s needs feature level %d, the cluster is at %d; `troupe cluster status` shows what holds it back: %w",
+	return fmt.Errorf("%s needs feature level %d, the cluster is at %d; run `troupe cluster status` to see what "+
+		"blocks the upgrade: %w",
 		what, needed, level, ErrInvalidSetting)
 }
 
@@ -129,7 +131,7 @@ func (t settingTable) canonical(given map[string]string, level id.Level) (map[st
 // altered returns a copy of stored with some settings set and others removed; nil if none is left.
 func (t settingTable) altered(stored, set map[string]string, unset []string, level id.Level) (map[string]string, error) {
 	if len(set)+len(unset) == 0 {
-		return nil, fmt.Errorf("no setting is named: %w", ErrInvalidSetting)
+		return nil, fmt.Errorf("no settings given: %w", ErrInvalidSetting)
 	}
 	set, err := t.canonical(set, level)
 	if err != nil {

@@ -58,11 +58,11 @@ func TestSettingsAreRefusedWithASentence(t *testing.T) {
 		{"compression.gzip.level", "0", "1 to 9, or -1"},
 		{"min.cleanable.dirty.ratio", "NaN", "0 to 1"},
 		{"preallocate", "yes", "true or false"},
-		{"remote.storage.enable", "true", "no tiered storage"},
+		{"remote.storage.enable", "true", "tiered storage is not supported"},
 		{"leader.replication.throttled.replicas", "*,0:1", "PARTITION:BROKER"},
 		{"leader.replication.throttled.replicas", strings.Repeat("0:1,", 9000), "at most 32767"},
-		{"max.mesage.bytes", "1", "nearest: max.message.bytes"},
-		{"retention.m", "1", "nearest: retention.ms"},
+		{"max.mesage.bytes", "1", "closest match: max.message.bytes"},
+		{"retention.m", "1", "closest match: retention.ms"},
 		{strings.Repeat("y", 1000), "1", "unknown setting"},
 	} {
 		_, err := canonical(map[string]string{c.name: c.value}, NewestLevel)

@@ -180,9 +180,10 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 	}
 	switch {
 	case !r.bad && format > newest:
-		return nil, fmt.Errorf("snapshot of format %d, this broker reads up to %d: %w", format, newest, partitions.ErrNewer)
+		return nil, fmt.Errorf("unsupported snapshot format %d: this broker reads formats up to %d: %w",
+			format, newest, partitions.ErrNewer)
 	case !r.bad && format < snapshotFormatOld:
-		return nil, fmt.Errorf("snapshot of format %d: %w", format, ErrInvalidSnapshot)
+		return nil, fmt.Errorf("unsupported snapshot format %d: %w", format, ErrInvalidSnapshot)
 	}
 	s := empty()
 	s.Version = id.Offset(r.varint())
@@ -227,7 +228,7 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 		r.fail()
 	}
 	if r.bad || len(r.rest) != 0 {
-		return nil, fmt.Errorf("snapshot of %d bytes: %w", len(b), ErrInvalidSnapshot)
+		return nil, fmt.Errorf("cannot decode snapshot of %d bytes: %w", len(b), ErrInvalidSnapshot)
 	}
 	return s, nil
 }

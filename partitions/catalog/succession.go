@@ -28,12 +28,13 @@ const InheritedIDs = 1 << 40
 func (c Succeed) apply(next *State) (Result, error) {
 	a, ok := next.Assignment(Partition())
 	if !ok || c.Epoch.Number() <= next.Epoch.Number() {
-		return Result{}, fmt.Errorf("epoch %v follows epoch %v: %w", c.Epoch, next.Epoch, ErrInvalidCommand)
+		return Result{}, fmt.Errorf("epoch %v cannot follow epoch %v: %w", c.Epoch, next.Epoch, ErrInvalidCommand)
 	}
 	whole := a.Whole()
 	at := slices.IndexFunc(whole, func(p partitions.Placed) bool { return p.Replica == c.Survivor })
 	if at < 0 {
-		return Result{}, fmt.Errorf("replica %d is none of the catalog's: %w", c.Survivor, partitions.ErrNotRecoverable)
+		return Result{}, fmt.Errorf("replica %d is not a replica of the catalog: %w",
+			c.Survivor, partitions.ErrNotRecoverable)
 	}
 	next.Epoch = c.Epoch
 	next.NextTopic += InheritedIDs

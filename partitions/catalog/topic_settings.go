@@ -57,10 +57,11 @@ var topicTable = newTable(activeTopicSettings, storedTopicSettings)
 var activeTopicSettings = []Setting{
 	{
 		Name: CleanupPolicy, Type: TypeList, Unit: "list", Range: "delete, compact, both or none", Default: policyDelete,
-		Description: "retention applies only with delete; compact removes nothing, because compaction is not built yet",
-		Synonym:     "log.cleanup.policy", Common: true, words: []string{policyCompact, policyDelete}, since: KafkaParity,
+		Description: "retention applies only with delete; compact has no effect, because compaction " +
+			"is not supported yet",
+		Synonym: "log.cleanup.policy", Common: true, words: []string{policyCompact, policyDelete}, since: KafkaParity,
 	},
-	choice(compressionType, "codec that batches are stored with; producer keeps the codec that they arrive with",
+	choice(compressionType, "compression codec of stored batches; producer keeps the producer's codec",
 		"producer", "uncompressed", "gzip", "snappy", "lz4", "zstd").from("compression.type").common(),
 	integer(gzipLevel, "count", -1, -1, 9, "level for compression.type=gzip; -1 is gzip's default").
 		from("compression.gzip.level").checked(checkGzipLevel),
@@ -69,10 +70,10 @@ var activeTopicSettings = []Setting{
 	throttledReplicas("follower.replication.throttled.replicas", "follower.replication.throttled.rate"),
 	throttledReplicas("leader.replication.throttled.replicas", "leader.replication.throttled.rate"),
 	integer(maxDecompressedBytes, "bytes", math.MaxInt32-8, 1, math.MaxInt32-8,
-		"largest record of a compressed batch, after decompression").from("max.decompressed.message.bytes"),
+		"max size of a record in a compressed batch, after decompression").from("max.decompressed.message.bytes"),
 	{
 		Name: maxMessageBytes, Type: TypeInt, Unit: "bytes", Range: "0 to 2147483647", Default: strconv.Itoa(defaultMaxMessageBytes),
-		Description: "largest record batch, after compression, that the topic accepts; above 64 MiB no batch is accepted",
+		Description: "max size of a record batch, after compression; batches above 64 MiB are always rejected",
 		Synonym:     "message.max.bytes", Common: true, max: math.MaxInt32, released: &releasedRange{min: 1 << 10, max: 4 << 20},
 		changed: KafkaParity, earlier: strconv.Itoa(releasedMaxMessageBytes),
 	},
@@ -91,7 +92,8 @@ var activeTopicSettings = []Setting{
 		Synonym:     "log." + timestampType, Common: true, words: []string{createTime, appendTime},
 	},
 	integer(MinInsyncReplicas, "count", 1, 1, math.MaxInt32,
-		"replicas that must have a batch before acks=all is acknowledged; a majority always does, and more cannot be required").
+		"min replicas that must have a batch before acks=all is acknowledged; "+
+			"Troupe always waits for a majority and cannot require more").
 		from(MinInsyncReplicas),
 	{
 		Name: replicas, Type: TypeInt, Unit: "count", Range: "1, 3 or 5",
@@ -100,14 +102,15 @@ var activeTopicSettings = []Setting{
 	},
 	{
 		Name: RetentionBytes, Unit: "bytes", Range: "0 or more, or -1 for no limit", Default: unlimited,
-		Description: "size that each partition keeps at least; older records are deleted, a file of about 4 MiB at a time",
+		Description: "min size that each partition retains; older records are deleted in segments of about 4 MiB",
 		Synonym:     "log." + RetentionBytes, Common: true, min: math.MinInt64, max: math.MaxInt64, since: Retention,
 		released: positiveOrUnlimited,
 	},
 	{
 		Name: RetentionMillis, Unit: "ms", Range: "0 or more, such as 3600000 or 7d, or -1 for no limit", Default: unlimited,
-		Description: "how long records are kept, by their timestamps; a younger record keeps all records after it",
-		Synonym:     "log." + RetentionMillis, Common: true, min: -1, max: math.MaxInt64, since: Retention,
+		Description: "how long records are kept, by their timestamps; deletion stops at the first record that has " +
+			"not expired",
+		Synonym: "log." + RetentionMillis, Common: true, min: -1, max: math.MaxInt64, since: Retention,
 		released: positiveOrUnlimited,
 	},
 }
@@ -116,11 +119,12 @@ var positiveOrUnlimited = &releasedRange{min: 1, max: math.MaxInt64, unlimited: 
 
 // Why a setting is stored without an effect.
 const (
-	untilCompaction = "no effect until compaction is built"
+	untilCompaction = "no effect: compaction is not supported yet"
 	withoutTiering  = "no effect without tiered storage"
 	alwaysSynced    = "not needed: every append is fsynced"
 	noIndexFiles    = "not needed: indexes are kept in memory"
-	smallSegments   = "not needed: files have about 4 MiB, and retention by age does not wait for a file to end"
+	smallSegments   = "not needed: segments are about 4 MiB, and time-based retention does not wait " +
+		"for a segment to roll"
 )
 
 // storedTopicSettings are validated, stored and read back, so that Kafka's topic definitions apply.
@@ -133,7 +137,7 @@ var storedTopicSettings = []Setting{
 		Description: untilCompaction, Synonym: "log.cleaner.min.cleanable.ratio", max: 1, since: KafkaParity,
 	},
 
-	boolean("remote.storage.enable", false, "must be false: tiered storage is not built").checked(checkNoTiering),
+	boolean("remote.storage.enable", false, "must be false: tiered storage is not supported").checked(checkNoTiering),
 	boolean("remote.log.copy.disable", false, withoutTiering),
 	boolean("remote.log.delete.on.disable", false, withoutTiering),
 	long("remote.copy.lag.bytes", "bytes", -1, -1, withoutTiering).from("log.remote.copy.lag.bytes"),
@@ -143,7 +147,7 @@ var storedTopicSettings = []Setting{
 
 	boolean("errors.deadletterqueue.group.enable", false, untilShareGroups),
 	boolean("unclean.leader.election.enable", false,
-		"no effect: a replica that may lack acknowledged records leads only after `troupe partition recover`").
+		"no effect: an out-of-sync replica becomes the leader only through `troupe partition recover`").
 		from("unclean.leader.election.enable"),
 	boolean("preallocate", false, "not needed: files are small and grow as they are written").from("log.preallocate"),
 	long("file.delete.delay.ms", "ms", 60_000, 0, "not needed: a file is deleted once no read uses it").from("log.segment.delete.delay.ms"),
@@ -204,7 +208,7 @@ func checkOdd(value string) error {
 
 func checkNoTiering(value string) error {
 	if value == "true" {
-		return errors.New("there is no tiered storage in Troupe")
+		return errors.New("tiered storage is not supported")
 	}
 	return nil
 }
