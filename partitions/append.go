@@ -74,7 +74,7 @@ func (r *Replica) Produce(p Produce, now Moment) {
 }
 
 // errAttached tells that a request waits for a proposal made earlier; it never leaves this file.
-var errAttached = errors.New("partitions: waits for a pending duplicate")
+var errAttached = errors.New("partitions: waiting for a pending duplicate")
 
 // admit checks what can be checked before anything changes.
 func (r *Replica) admit(p Produce) (batch.Header, error) {
@@ -89,11 +89,14 @@ func (r *Replica) admit(p Produce) (batch.Header, error) {
 	case err != nil:
 		return h, fmt.Errorf("%w: %w", ErrInvalidBatch, err)
 	case h.Size() != len(p.Batch):
-		return h, fmt.Errorf("one batch of %d bytes in %d: %w", h.Size(), len(p.Batch), ErrInvalidBatch)
+		return h, fmt.Errorf("the batch has %d bytes, but the request carries %d: %w",
+			h.Size(), len(p.Batch), ErrInvalidBatch)
 	case h.Records <= 0 || h.LastOffsetDelta != h.Records-1:
-		return h, fmt.Errorf("%d records, last offset delta %d: %w", h.Records, h.LastOffsetDelta, ErrInvalidBatch)
+		return h, fmt.Errorf("the record count %d does not match the last offset delta %d: %w",
+			h.Records, h.LastOffsetDelta, ErrInvalidBatch)
 	case h.Size() > r.options.Settings.MaxBatchBytes:
-		return h, fmt.Errorf("batch of %d bytes, max.message.bytes is %d: %w", h.Size(), r.options.Settings.MaxBatchBytes, ErrBatchTooLarge)
+		return h, fmt.Errorf("batch of %d bytes exceeds max.message.bytes (%d): %w",
+			h.Size(), r.options.Settings.MaxBatchBytes, ErrBatchTooLarge)
 	case h.Idempotent() && (p.Acks != AcksQuorum || h.FirstSequence < 0 || h.Epoch < 0):
 		return h, fmt.Errorf("an idempotent batch needs acks=quorum, an epoch and a sequence: %w", ErrInvalidBatch)
 	}
@@ -108,7 +111,7 @@ func (r *Replica) serving() error {
 	case r.role != RoleLeader:
 		return fmt.Errorf("replica %d is a %v: %w", r.options.Replica, r.role, r.notLeader())
 	case !r.ready:
-		return fmt.Errorf("leader of term %d has not applied its first entry: %w", r.term, ErrNotReady)
+		return fmt.Errorf("the leader of term %d has not applied its first entry yet: %w", r.term, ErrNotReady)
 	}
 	return nil
 }
@@ -135,7 +138,7 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) error {
 		return &RangeError{Err: ErrOffsetMismatch, Asked: p.ExpectEnd, LogStart: r.applied.logStart, LogEnd: r.leading.next}
 	}
 	if r.leading.bytes > 0 && r.leading.bytes+len(p.Batch) > r.limits.UncommittedBytes {
-		return fmt.Errorf("%d bytes proposed and not applied: %w", r.leading.bytes, ErrThrottled)
+		return fmt.Errorf("%d bytes are waiting to be committed: %w", r.leading.bytes, ErrThrottled)
 	}
 	return r.append(p, h, now)
 }
@@ -189,9 +192,9 @@ func (r *Replica) dropped(err error) error {
 	case !errors.Is(err, raft.ErrProposalDropped):
 		return fmt.Errorf("%w: %w", ErrNotReady, err)
 	case r.node.BasicStatus().LeadTransferee != raft.None:
-		return fmt.Errorf("leadership is being handed over: %w", ErrNotReady)
+		return fmt.Errorf("a leadership transfer is in progress: %w", ErrNotReady)
 	}
-	return fmt.Errorf("raft holds %d bytes: %w", r.leading.bytes, ErrThrottled)
+	return fmt.Errorf("the Raft buffer is full (%d bytes): %w", r.leading.bytes, ErrThrottled)
 }
 
 // producer returns what is known of a producer, proposals included; nil for an unknown one.
@@ -284,7 +287,7 @@ func (r *Replica) answer(w waiter, q proposal, err error, result any) {
 func (r *Replica) resign(err error) {
 	for _, q := range r.leading.proposals {
 		for _, w := range q.waiting {
-			r.answer(w, nothing, fmt.Errorf("no longer leader of term %d: %w", r.term, ErrOutcomeUnknown), nil)
+			r.answer(w, nothing, fmt.Errorf("leadership of term %d was lost: %w", r.term, ErrOutcomeUnknown), nil)
 		}
 	}
 	r.leading, r.ready, r.log.unserved = leading{}, false, false

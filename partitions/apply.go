@@ -54,7 +54,7 @@ func (a *applied) take(h batch.Header, index id.Index) {
 // moveStart applies a log start. What the entry asks for is bounded by what is applied, so that every replica agrees.
 func (a *applied) moveStart(e Entry) error {
 	if len(e.Payload) != 8 {
-		return fmt.Errorf("entry %d: a log start of %d bytes: %w", e.Index, len(e.Payload), ErrDamaged)
+		return fmt.Errorf("entry %d: invalid log start record of %d bytes: %w", e.Index, len(e.Payload), ErrDamaged)
 	}
 	asked := id.Offset(binary.LittleEndian.Uint64(e.Payload))
 	a.logStart = max(a.logStart, min(asked, a.next))

@@ -107,7 +107,8 @@ func ParseCheckpoint(b []byte) (*Checkpoint, error) {
 	d := decoder{rest: b}
 	version := d.u8()
 	if !d.short && version != checkpointVersion && version != checkpointAssignedVersion {
-		return nil, fmt.Errorf("checkpoint of version %d, this program knows %d: %w", version, checkpointAssignedVersion, ErrNewer)
+		return nil, fmt.Errorf("unsupported checkpoint version %d: this broker supports up to %d: %w",
+			version, checkpointAssignedVersion, ErrNewer)
 	}
 	c := &Checkpoint{Index: id.Index(d.u64()), Term: id.Term(d.u64())}
 	c.Configuration.AutoLeave = d.bool()
@@ -137,7 +138,7 @@ func ParseCheckpoint(b []byte) (*Checkpoint, error) {
 		c.Fold = append([]byte{}, d.take(d.count(1))...)
 	}
 	if d.short || len(d.rest) > 0 {
-		return nil, fmt.Errorf("checkpoint of %d bytes: %w", len(b), ErrMalformed)
+		return nil, fmt.Errorf("cannot decode checkpoint of %d bytes: %w", len(b), ErrMalformed)
 	}
 	return c, nil
 }

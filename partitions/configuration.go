@@ -36,7 +36,8 @@ func (a Assignment) appendTo(dst []byte) []byte {
 func parseAssignment(b []byte) (a Assignment, err error) {
 	d := decoder{rest: b}
 	if v := d.u8(); !d.short && v != contextVersion {
-		return a, fmt.Errorf("context of version %d, this program knows %d: %w", v, contextVersion, ErrNewer)
+		return a, fmt.Errorf("unsupported configuration context version %d: this broker supports %d: %w",
+			v, contextVersion, ErrNewer)
 	}
 	a.Version = id.Offset(d.u64())
 	a.Replicas = make([]Placed, d.count(16))
@@ -44,7 +45,7 @@ func parseAssignment(b []byte) (a Assignment, err error) {
 		a.Replicas[i] = Placed{Replica: id.Replica(d.u64()), Node: id.Node(d.u64())}
 	}
 	if d.short || len(d.rest) > 0 {
-		return a, fmt.Errorf("context of %d bytes: %w", len(b), ErrMalformed)
+		return a, fmt.Errorf("cannot decode configuration context of %d bytes: %w", len(b), ErrMalformed)
 	}
 	return a, nil
 }
@@ -54,7 +55,7 @@ func parseAssignment(b []byte) (a Assignment, err error) {
 func (a *applied) reconfigure(e Entry) error {
 	var change pb.ConfChangeV2
 	if err := proto.Unmarshal(e.Payload, &change); err != nil {
-		return fmt.Errorf("entry %d: a change of the configuration: %w: %w", e.Index, ErrDamaged, err)
+		return fmt.Errorf("entry %d: cannot decode Raft configuration change: %w: %w", e.Index, ErrDamaged, err)
 	}
 	target, err := parseAssignment(change.Context)
 	if err != nil {

@@ -44,7 +44,7 @@ func (r *Replica) epochStart(run int) (id.Offset, error) {
 		if !found && end+1 < len(terms) {
 			var err error
 			if at, found, err = firstOffset(r.log.disk, terms[end].Index, terms[end+1].Index); err != nil {
-				return 0, fmt.Errorf("looking for the start of term %d: %w", terms[end].Term, err)
+				return 0, fmt.Errorf("cannot find the start of term %d: %w", terms[end].Term, err)
 			}
 		}
 		if found {

@@ -35,11 +35,11 @@ func (g Gap) AppendTo(dst []byte) []byte {
 // ParseGap reads the payload of an EntryGap. It returns ErrMalformed for bytes that are none.
 func ParseGap(b []byte) (Gap, error) {
 	if len(b) != gapBytes {
-		return Gap{}, fmt.Errorf("a gap of %d bytes: %w", len(b), ErrMalformed)
+		return Gap{}, fmt.Errorf("invalid gap record of %d bytes: %w", len(b), ErrMalformed)
 	}
 	g := Gap{First: id.Offset(binary.LittleEndian.Uint64(b)), Next: id.Offset(binary.LittleEndian.Uint64(b[8:]))}
 	if g.First < 0 || g.Next < g.First {
-		return Gap{}, fmt.Errorf("a gap from offset %d to %d: %w", g.First, g.Next, ErrMalformed)
+		return Gap{}, fmt.Errorf("invalid gap from offset %d to %d: %w", g.First, g.Next, ErrMalformed)
 	}
 	return g, nil
 }
@@ -52,7 +52,8 @@ func (a *applied) skip(e Entry) error {
 		return fmt.Errorf("entry %d: %w: %w", e.Index, err, ErrDamaged)
 	}
 	if g.First != a.next {
-		return fmt.Errorf("entry %d: a gap from offset %d, where the log is at %d: %w", e.Index, g.First, a.next, ErrDamaged)
+		return fmt.Errorf("entry %d: a gap starts at offset %d, but the log is at %d: %w",
+			e.Index, g.First, a.next, ErrDamaged)
 	}
 	a.next = g.Next
 	return nil

@@ -48,9 +48,11 @@ func Between(start, end id.Offset) int64 {
 func Inherit(from Recovered, heir Placed) (*Inheritance, error) {
 	switch {
 	case from.Damage != nil:
-		return nil, fmt.Errorf("replica %d inherits from replica %d: %s: %w", heir.Replica, from.Replica, from.Damage.Reason, ErrDamaged)
+		return nil, fmt.Errorf("replica %d cannot copy the log of replica %d: %s: %w",
+			heir.Replica, from.Replica, from.Damage.Reason, ErrDamaged)
 	case from.Base == nil || from.Newest == nil:
-		return nil, fmt.Errorf("replica %d inherits from replica %d, which is empty: %w", heir.Replica, from.Replica, ErrUnavailable)
+		return nil, fmt.Errorf("replica %d cannot copy the log of replica %d, which is empty: %w",
+			heir.Replica, from.Replica, ErrUnavailable)
 	}
 	base := from.Base
 	return &Inheritance{
@@ -83,7 +85,8 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 	for k := range own {
 		e := &own[k]
 		if e.Index != i.last+1 {
-			return nil, fmt.Errorf("replica %d has entry %d behind entry %d: %w", i.from.Replica, e.Index, i.last, ErrDamaged)
+			return nil, fmt.Errorf("replica %d has entry %d directly after entry %d: %w",
+				i.from.Replica, e.Index, i.last, ErrDamaged)
 		}
 		i.last, i.clock = e.Index, max(i.clock, e.AppendTime)
 		switch e.Type {
@@ -112,12 +115,14 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 // The last entry alone is of the heir's own term: once it is durable, so is everything before it, and the term tells that.
 func (i *Inheritance) End(batches ...[]byte) (end []Entry, state HardState, err error) {
 	if i.last != i.from.Last {
-		return nil, state, fmt.Errorf("replica %d has entries up to %d, %d are taken: %w", i.from.Replica, i.from.Last, i.last, ErrDamaged)
+		return nil, state, fmt.Errorf("replica %d has entries up to %d, but only %d were copied: %w",
+			i.from.Replica, i.from.Last, i.last, ErrDamaged)
 	}
 	before := i.from.HardState.Term
 	term := before + InheritedTerms
 	if i.next > math.MaxInt64-InheritedOffsets || term > math.MaxInt32-InheritedTerms {
-		return nil, state, fmt.Errorf("replica %d ends at offset %d in term %d, no room is left behind them: %w",
+		return nil, state, fmt.Errorf("replica %d ends at offset %d in term %d, too close to the max offset or term "+
+			"to be recovered: %w",
 			i.from.Replica, i.next, before, ErrUnavailable)
 	}
 	add := func(t EntryType, at id.Timestamp, payload []byte) {

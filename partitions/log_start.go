@@ -69,7 +69,7 @@ func (r *Replica) answerDelete(q Request, err error) {
 
 func (r *Replica) abandonStarts() {
 	for _, s := range r.starts {
-		r.answerDelete(s.request, fmt.Errorf("no longer leader of term %d: %w", r.term, ErrOutcomeUnknown))
+		r.answerDelete(s.request, fmt.Errorf("leadership of term %d was lost: %w", r.term, ErrOutcomeUnknown))
 	}
 	r.starts = nil
 }

@@ -81,7 +81,8 @@ func appendBytes(dst, b []byte) []byte {
 func ParseMessage(b []byte) (Message, error) {
 	d := decoder{rest: b}
 	if v := d.u8(); !d.short && v != messageVersion {
-		return Message{}, fmt.Errorf("message of version %d, this program knows %d: %w", v, messageVersion, ErrNewer)
+		return Message{}, fmt.Errorf("unsupported message version %d: this broker supports %d: %w",
+			v, messageVersion, ErrNewer)
 	}
 	kind, flags := Kind(d.u8()), d.u8()
 	m := Message{From: id.Replica(d.u64()), To: id.Replica(d.u64())}
@@ -93,9 +94,10 @@ func ParseMessage(b []byte) (Message, error) {
 	checkpoint := d.take(d.count(1))
 	switch {
 	case d.short || len(d.rest) > 0 || kind == 0 || kind >= kindAfterLast || flags > flagRejected:
-		return Message{}, fmt.Errorf("message of %d bytes: %w", len(b), ErrMalformed)
+		return Message{}, fmt.Errorf("cannot decode message of %d bytes: %w", len(b), ErrMalformed)
 	case kind != KindAppend && len(r.Entries) > 0, (kind == KindSnapshot) != (len(checkpoint) > 0), m.From == 0 || m.To == 0:
-		return Message{}, fmt.Errorf("%v with %d entries and a checkpoint of %d bytes: %w", kind, len(r.Entries), len(checkpoint), ErrMalformed)
+		return Message{}, fmt.Errorf("invalid %v message with %d entries and a checkpoint of %d bytes: %w",
+			kind, len(r.Entries), len(checkpoint), ErrMalformed)
 	}
 	r.Type = kindToRaft[kind].Enum()
 	if kind == KindSnapshot {

@@ -113,13 +113,15 @@ func (s *ProducerState) checkSequence(h batch.Header) (sequenceAnswer, error) {
 	case s == nil && h.FirstSequence == 0:
 		return sequenceAnswer{}, nil
 	case s == nil:
-		return sequenceAnswer{}, fmt.Errorf("producer %d starts with sequence %d: %w", h.Producer, h.FirstSequence, ErrUnknownProducer)
+		return sequenceAnswer{}, fmt.Errorf("producer %d is unknown, and its first sequence is %d instead of 0: %w",
+			h.Producer, h.FirstSequence, ErrUnknownProducer)
 	case h.Epoch < s.Epoch:
-		return sequenceAnswer{}, fmt.Errorf("producer %d epoch %d, newest is %d: %w", h.Producer, h.Epoch, s.Epoch, ErrFencedProducer)
+		return sequenceAnswer{}, fmt.Errorf("producer %d sent epoch %d, but its current epoch is %d: %w",
+			h.Producer, h.Epoch, s.Epoch, ErrFencedProducer)
 	case h.Epoch > s.Epoch && h.FirstSequence == 0:
 		return sequenceAnswer{}, nil
 	case h.Epoch > s.Epoch:
-		return sequenceAnswer{}, fmt.Errorf("producer %d starts epoch %d with sequence %d: %w",
+		return sequenceAnswer{}, fmt.Errorf("producer %d started epoch %d with sequence %d instead of 0: %w",
 			h.Producer, h.Epoch, h.FirstSequence, ErrOutOfOrderSequence)
 	}
 	for _, a := range s.Last {
@@ -134,7 +136,8 @@ func (s *ProducerState) checkSequence(h batch.Header) (sequenceAnswer, error) {
 	if before(h.LastSequence(), s.Last[0].First) {
 		return sequenceAnswer{}, fmt.Errorf("producer %d sequence %d: %w", h.Producer, h.FirstSequence, ErrDuplicate)
 	}
-	return sequenceAnswer{}, fmt.Errorf("producer %d sends sequence %d, expected %d: %w", h.Producer, h.FirstSequence, want, ErrOutOfOrderSequence)
+	return sequenceAnswer{}, fmt.Errorf("producer %d sent sequence %d, expected %d: %w",
+		h.Producer, h.FirstSequence, want, ErrOutOfOrderSequence)
 }
 
 // before tells whether a comes before b. Sequence numbers wrap around, so it is before if it lies less than half the circle behind.

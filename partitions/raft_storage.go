@@ -268,8 +268,8 @@ func (raftLogger) Panicf(f string, v ...any) { raftPanic(fmt.Sprintf(f, v...)) }
 
 func raftPanic(message string) {
 	if strings.HasPrefix(message, "tocommit(") {
-		message += " The leader has seen entries in this log that it lacks now. If its data directory was restored from a copy or a backup, stop this " +
-			"broker, and start it over an empty one, with --join"
+		message += " This log is missing entries that it had acknowledged to the leader. If the data directory was " +
+			"restored from a copy or a backup, stop this broker and start it with an empty data directory and --join"
 	}
 	panic(&InvariantError{"raft: " + message, errors.New("panic"), "none"})
 }

@@ -161,7 +161,8 @@ func (r *Replica) restore(found Recovered) error {
 			if !errors.Is(err, ErrNewer) {
 				err = fmt.Errorf("%w: %w", err, ErrDamaged)
 			}
-			return fmt.Errorf("replica %d of %v: fold of checkpoint %d: %w", r.options.Replica, r.options.Partition, c.Index, err)
+			return fmt.Errorf("replica %d of %v: cannot restore the state in checkpoint %d: %w",
+				r.options.Replica, r.options.Partition, c.Index, err)
 		}
 	}
 	return nil

@@ -55,7 +55,7 @@ func (s *Search) within(b []byte, d *batch.Decompressor) (at id.Offset, stamp id
 		return !found
 	})
 	if err != nil {
-		return 0, 0, false, fmt.Errorf("%w: a search by time cannot read its records: %v", ErrDamaged, err)
+		return 0, 0, false, fmt.Errorf("%w: cannot read records while searching by timestamp: %v", ErrDamaged, err)
 	}
 	return at, stamp, found, nil
 }

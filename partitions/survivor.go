@@ -25,17 +25,19 @@ func Survivor(there []Status, from id.Node) (Status, error) {
 		case s.Forgotten:
 			continue
 		case s.Role == RoleOpening:
-			return Status{}, fmt.Errorf("replica %d on broker %v opens: %w", s.Replica, s.Node, ErrNotReady)
+			return Status{}, fmt.Errorf("replica %d on broker %v is still opening: %w", s.Replica, s.Node, ErrNotReady)
 		case s.Role == RoleStopped:
-			return Status{}, fmt.Errorf("broker %v is there and does not say how its replica %d is (%s); repair that, or stop the broker: %w",
+			return Status{}, fmt.Errorf("broker %v is up but does not report the state of its replica %d (%s); "+
+				"fix that, or stop the broker: %w",
 				s.Node, s.Replica, s.Problem, ErrNotRecoverable)
 		case s.Role == RoleLeader && s.Ready:
-			return Status{}, fmt.Errorf("broker %v leads it: %w", s.Node, ErrNotRecoverable)
+			return Status{}, fmt.Errorf("the partition has a leader, on broker %v: %w", s.Node, ErrNotRecoverable)
 		}
 		able = append(able, s)
 	}
 	if quorum := elects(able); quorum {
-		return Status{}, fmt.Errorf("%d of its replicas are there (%s), a majority that can elect a leader: %w", len(able), homes(able), ErrNotRecoverable)
+		return Status{}, fmt.Errorf("%d of its replicas are available (%s), which is a majority "+
+			"that can elect a leader: %w", len(able), homes(able), ErrNotRecoverable)
 	}
 	var chosen *Status
 	for i := range able {
@@ -48,11 +50,12 @@ func Survivor(there []Status, from id.Node) (Status, error) {
 	}
 	for i := range able {
 		if s := &able[i]; s.exceeds(chosen) {
-			next := "stop that broker if what only it has is to be given up"
+			next := "to give up the extra entries, stop the broker that has them"
 			if s.survives() {
-				next = "recover from that one"
+				next = "recover from the replica with more entries"
 			}
-			return Status{}, fmt.Errorf("replica %d on broker %v has entries up to %d of term %d, and replica %d on broker %v only up to %d of term %d; %s: %w",
+			return Status{}, fmt.Errorf("replica %d on broker %v has entries up to %d (term %d), but replica %d on "+
+				"broker %v only up to %d (term %d); %s: %w",
 				s.Replica, s.Node, s.Last, s.LastTerm, chosen.Replica, chosen.Node, chosen.Last, chosen.LastTerm, next, ErrNotRecoverable)
 		}
 	}
@@ -90,7 +93,7 @@ func elects(able []Status) bool {
 
 func nobody(there []Status, from id.Node) error {
 	if from == 0 {
-		return fmt.Errorf("no voter with a whole log is there to go on with: %w", ErrNotRecoverable)
+		return fmt.Errorf("no voter with an intact log is available to recover from: %w", ErrNotRecoverable)
 	}
 	for _, s := range there {
 		switch {
@@ -98,10 +101,12 @@ func nobody(there []Status, from id.Node) error {
 		case s.Forgotten || s.Role == RoleQuarantined:
 			return fmt.Errorf("replica %d on broker %v is damaged (%s): %w", s.Replica, from, s.Problem, ErrNotRecoverable)
 		default:
-			return fmt.Errorf("replica %d on broker %v is no voter yet, and may lack what the voters had: %w", s.Replica, from, ErrNotRecoverable)
+			return fmt.Errorf("replica %d on broker %v is not a voter yet and may be missing committed records: %w",
+				s.Replica, from, ErrNotRecoverable)
 		}
 	}
-	return fmt.Errorf("broker %v is not there, or has no replica of it; those that are there: %s: %w", from, homes(there), ErrNotRecoverable)
+	return fmt.Errorf("broker %v is down or has no replica of this partition; "+
+		"brokers with an available replica: %s: %w", from, homes(there), ErrNotRecoverable)
 }
 
 // homes lists brokers for a sentence.

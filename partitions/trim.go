@@ -73,7 +73,7 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 		fold = t.fold()
 		if t.Base.Fold != nil {
 			if err := fold.Restore(t.Base.Fold); err != nil {
-				return nil, fmt.Errorf("fold of the base at %d: %w", t.Base.Index, err)
+				return nil, fmt.Errorf("cannot restore the state in base checkpoint %d: %w", t.Base.Index, err)
 			}
 		}
 	}

@@ -109,7 +109,7 @@ func (b *Builder) Records() iter.Seq[*Record] {
 // with another sequence is allowed. It returns ErrMalformed for a builder without records, ErrTooLarge or ErrCodec, wrapped.
 func (b *Builder) Build(producer id.Producer, epoch int16, sequence int32) ([]byte, error) {
 	if b.count == 0 {
-		return nil, fmt.Errorf("build a batch without records: %w", ErrMalformed)
+		return nil, fmt.Errorf("cannot build a batch without records: %w", ErrMalformed)
 	}
 	out := b.buf
 	if b.codec != None {
@@ -118,12 +118,12 @@ func (b *Builder) Build(producer id.Producer, epoch int16, sequence int32) ([]by
 		}
 		packed, err := b.compressor.compress(append(b.packed[:0], b.buf[:HeaderSize]...), b.codec, b.buf[HeaderSize:])
 		if err != nil {
-			return nil, fmt.Errorf("build a batch of %d records: %w", b.count, err)
+			return nil, fmt.Errorf("cannot build a batch of %d records: %w", b.count, err)
 		}
 		out, b.packed = packed, packed
 	}
 	if len(out) > math.MaxInt32 {
-		return nil, fmt.Errorf("build a batch of %d bytes: %w", len(out), ErrTooLarge)
+		return nil, fmt.Errorf("cannot build a batch of %d bytes: %w", len(out), ErrTooLarge)
 	}
 	binary.BigEndian.PutUint64(out, 0)
 	binary.BigEndian.PutUint32(out[atLength:], uint32(len(out)-atTerm))

@@ -34,5 +34,5 @@ func ParseCodec(name string) (Codec, error) {
 			return Codec(c), nil
 		}
 	}
-	return None, fmt.Errorf("compression %q is none of none, gzip, snappy, lz4, zstd: %w", name, ErrCodec)
+	return None, fmt.Errorf("invalid compression %q: must be none, gzip, snappy, lz4 or zstd: %w", name, ErrCodec)
 }

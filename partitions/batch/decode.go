@@ -39,7 +39,8 @@ func appendRecords(dst []Record, h Header, body []byte) ([]Record, error) {
 	)
 	for i := range h.Records {
 		if body, ok = readRecord(body, &v); !ok || v.offsetDelta <= last || v.offsetDelta > h.LastOffsetDelta {
-			return dst[:from], fmt.Errorf("batch at offset %d: record %d is not well formed: %w", h.BaseOffset, i, ErrMalformed)
+			return dst[:from], fmt.Errorf("batch at offset %d: record %d is malformed: %w",
+				h.BaseOffset, i, ErrMalformed)
 		}
 		last = v.offsetDelta
 		r := Record{

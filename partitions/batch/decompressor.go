@@ -114,12 +114,12 @@ func readSnappy(dst, src []byte, limit int) ([]byte, error) {
 		return readSnappyBlock(dst, src, limit)
 	}
 	if len(src) < xerialHeader {
-		return dst, fmt.Errorf("snappy: frame ends in its header: %w", ErrMalformed)
+		return dst, fmt.Errorf("snappy: truncated frame header: %w", ErrMalformed)
 	}
 	from := len(dst)
 	for src = src[xerialHeader:]; len(src) > 0; {
 		if len(src) < 4 || uint64(binary.BigEndian.Uint32(src)) > uint64(len(src)-4) {
-			return dst, fmt.Errorf("snappy: frame ends in a block: %w", ErrMalformed)
+			return dst, fmt.Errorf("snappy: truncated block: %w", ErrMalformed)
 		}
 		n := 4 + int(binary.BigEndian.Uint32(src))
 		var err error

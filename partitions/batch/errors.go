@@ -27,7 +27,8 @@ type NewestError struct {
 
 // Error names both times.
 func (e *NewestError) Error() string {
-	return fmt.Sprintf("newest record has timestamp %d, header says %d: %v", e.Newest, e.Header, ErrMalformed)
+	return fmt.Sprintf("the newest record has timestamp %d, but the batch header has %d: %v",
+		e.Newest, e.Header, ErrMalformed)
 }
 
 // Unwrap returns ErrMalformed.

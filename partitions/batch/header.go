@@ -105,10 +105,10 @@ func NextSequence(s, n int32) int32 { return int32((int64(s) + int64(n)) & math.
 // the whole batch lies in b, but neither the checksum nor the records. It returns ErrMalformed, wrapped.
 func ParseHeader(b []byte) (Header, error) {
 	if len(b) < HeaderSize {
-		return Header{}, fmt.Errorf("%d bytes are fewer than a header: %w", len(b), ErrMalformed)
+		return Header{}, fmt.Errorf("%d bytes are too short for a batch header: %w", len(b), ErrMalformed)
 	}
 	if b[atMagic] != magic {
-		return Header{}, fmt.Errorf("magic %d, want %d: %w", b[atMagic], magic, ErrMalformed)
+		return Header{}, fmt.Errorf("unsupported magic byte %d: must be %d: %w", b[atMagic], magic, ErrMalformed)
 	}
 	h := Header{
 		BaseOffset:      id.Offset(binary.BigEndian.Uint64(b)),
@@ -125,10 +125,11 @@ func ParseHeader(b []byte) (Header, error) {
 		Records:         int32(binary.BigEndian.Uint32(b[atRecords:])),
 	}
 	if h.Length < HeaderSize-atTerm || int64(h.Length)+atTerm > int64(len(b)) {
-		return Header{}, fmt.Errorf("length %d does not fit %d bytes: %w", h.Length, len(b), ErrMalformed)
+		return Header{}, fmt.Errorf("invalid batch length %d for %d bytes of data: %w", h.Length, len(b), ErrMalformed)
 	}
 	if h.LastOffsetDelta < 0 || h.Records < 0 || int64(h.Records) > int64(h.LastOffsetDelta)+1 {
-		return Header{}, fmt.Errorf("%d records, last offset delta %d: %w", h.Records, h.LastOffsetDelta, ErrMalformed)
+		return Header{}, fmt.Errorf("the record count %d does not match the last offset delta %d: %w",
+			h.Records, h.LastOffsetDelta, ErrMalformed)
 	}
 	return h, nil
 }
@@ -141,7 +142,8 @@ func Verify(b []byte) (Header, error) {
 		return Header{}, err
 	}
 	if crc := checksum(b[:h.Size()]); crc != h.CRC {
-		return Header{}, fmt.Errorf("batch at offset %d: crc %08x, header says %08x: %w", h.BaseOffset, crc, h.CRC, ErrChecksum)
+		return Header{}, fmt.Errorf("batch at offset %d: the CRC is %08x, but the header has %08x: %w",
+			h.BaseOffset, crc, h.CRC, ErrChecksum)
 	}
 	return h, nil
 }

@@ -17,9 +17,10 @@ func (d *Decompressor) CheckRecordSizes(b []byte, maxDecompressed, maxRecord int
 		n, rest, ok := readLength(body)
 		switch {
 		case !ok || n < 0 || n > len(rest):
-			return fmt.Errorf("record %d of %d is not well formed: %w", i, h.Records, ErrMalformed)
+			return fmt.Errorf("record %d of %d is malformed: %w", i, h.Records, ErrMalformed)
 		case n > maxRecord:
-			return fmt.Errorf("record %d of %d decompresses to %d bytes, max.decompressed.message.bytes is %d: %w",
+			return fmt.Errorf("record %d of %d decompresses to %d bytes, which exceeds "+
+				"max.decompressed.message.bytes (%d): %w",
 				i, h.Records, n, maxRecord, ErrMalformed)
 		}
 		body = rest[n:]

@@ -60,14 +60,15 @@ func (d *Decompressor) validateBody(h Header, body []byte, limits Limits) error 
 
 func validateUncompressed(h Header, body []byte, limits Limits) error {
 	if len(body) > limits.Decompressed {
-		return fmt.Errorf("records of %d bytes, at most %d are allowed: %w", len(body), limits.Decompressed, ErrTooLarge)
+		return fmt.Errorf("the records have %d bytes uncompressed: must be at most %d: %w",
+			len(body), limits.Decompressed, ErrTooLarge)
 	}
 	return validateRecords(h, body, limits)
 }
 
 func validateHeader(b []byte, limits Limits) (Header, error) {
 	if len(b) > limits.Bytes {
-		return Header{}, fmt.Errorf("batch of %d bytes, at most %d are allowed: %w", len(b), limits.Bytes, ErrTooLarge)
+		return Header{}, fmt.Errorf("the batch has %d bytes: must be at most %d: %w", len(b), limits.Bytes, ErrTooLarge)
 	}
 	h, err := Verify(b)
 	if err != nil {
@@ -75,21 +76,27 @@ func validateHeader(b []byte, limits Limits) (Header, error) {
 	}
 	switch {
 	case h.Size() != len(b):
-		return Header{}, fmt.Errorf("batch of %d bytes is followed by %d others: %w", h.Size(), len(b)-h.Size(), ErrMalformed)
+		return Header{}, fmt.Errorf("batch of %d bytes is followed by %d extra bytes: %w",
+			h.Size(), len(b)-h.Size(), ErrMalformed)
 	case !h.Codec().Known():
 		return Header{}, fmt.Errorf("%v: %w", h.Codec(), ErrCodec)
 	case h.Attributes&^attributesKnown != 0:
 		return Header{}, fmt.Errorf("attributes %#x have unknown bits: %w", h.Attributes, ErrMalformed)
 	case h.Attributes&(attributeControl|attributeTransactional) != 0:
-		return Header{}, fmt.Errorf("attributes %#x: a client may not write control or transactional batches: %w", h.Attributes, ErrMalformed)
+		return Header{}, fmt.Errorf("attributes %#x: clients cannot write control or transactional batches: %w",
+			h.Attributes, ErrMalformed)
 	case h.AppendTime():
-		return Header{}, fmt.Errorf("attributes %#x: only a broker sets append time: %w", h.Attributes, ErrMalformed)
+		return Header{}, fmt.Errorf("attributes %#x: only brokers can set LogAppendTime: %w",
+			h.Attributes, ErrMalformed)
 	case h.Records == 0 || int64(h.Records) != int64(h.LastOffsetDelta)+1:
-		return Header{}, fmt.Errorf("%d records, last offset delta %d: %w", h.Records, h.LastOffsetDelta, ErrMalformed)
+		return Header{}, fmt.Errorf("the record count %d does not match the last offset delta %d: %w",
+			h.Records, h.LastOffsetDelta, ErrMalformed)
 	case int64(h.Records) > int64(limits.Records):
-		return Header{}, fmt.Errorf("batch of %d records, at most %d are allowed: %w", h.Records, limits.Records, ErrTooLarge)
+		return Header{}, fmt.Errorf("the batch has %d records: must be at most %d: %w",
+			h.Records, limits.Records, ErrTooLarge)
 	case h.Idempotent() && (h.Epoch < 0 || h.FirstSequence < 0):
-		return Header{}, fmt.Errorf("producer %d with epoch %d and sequence %d: %w", h.Producer, h.Epoch, h.FirstSequence, ErrMalformed)
+		return Header{}, fmt.Errorf("producer %d sent epoch %d and sequence %d: neither may be negative: %w",
+			h.Producer, h.Epoch, h.FirstSequence, ErrMalformed)
 	}
 	return h, nil
 }
@@ -104,18 +111,21 @@ func validateRecords(h Header, body []byte, limits Limits) error {
 	)
 	for i := range records {
 		if body, ok = readRecord(body, &v); !ok {
-			return fmt.Errorf("record %d of %d is not well formed: %w", i, records, ErrMalformed)
+			return fmt.Errorf("record %d of %d is malformed: %w", i, records, ErrMalformed)
 		}
 		if headers += v.headers; v.headers > limits.RecordHeaders || headers > limits.Headers {
-			return fmt.Errorf("record %d of %d has %d headers, the batch %d so far; allowed are %d and %d: %w", i, records,
+			return fmt.Errorf("record %d of %d has %d headers, and the batch %d so far: the limits are %d per record "+
+				"and %d per batch: %w", i, records,
 				v.headers, headers, limits.RecordHeaders, limits.Headers, ErrTooLarge)
 		}
 		if v.offsetDelta != i {
-			return fmt.Errorf("record %d of %d has offset delta %d: %w", i, records, v.offsetDelta, ErrMalformed)
+			return fmt.Errorf("record %d of %d has the wrong offset delta %d: %w",
+				i, records, v.offsetDelta, ErrMalformed)
 		}
 		timestamp := int64(h.FirstTimestamp) + v.timestampDelta
 		if overflows(int64(h.FirstTimestamp), v.timestampDelta) || timestamp < -1 {
-			return fmt.Errorf("record %d of %d has a time %d ms from %d, which is not in milliseconds since 1970: %w", i, records,
+			return fmt.Errorf("record %d of %d has an invalid timestamp (delta %d ms from %d): must be milliseconds "+
+				"since 1970: %w", i, records,
 				v.timestampDelta, h.FirstTimestamp, ErrMalformed)
 		}
 		newest = max(newest, timestamp)

@@ -35,10 +35,10 @@ func (d *Decompressor) Walk(b []byte, maxDecompressed, maxHeaders int, visit fun
 	)
 	for i := range h.Records {
 		if body, ok = readRecord(body, &v); !ok || v.offsetDelta <= last || v.offsetDelta > h.LastOffsetDelta {
-			return fmt.Errorf("batch at offset %d: record %d is not well formed: %w", h.BaseOffset, i, ErrMalformed)
+			return fmt.Errorf("batch at offset %d: record %d is malformed: %w", h.BaseOffset, i, ErrMalformed)
 		}
 		if v.headers > maxHeaders {
-			return fmt.Errorf("batch at offset %d: record %d has %d headers, at most %d are allowed: %w", h.BaseOffset, i,
+			return fmt.Errorf("batch at offset %d: record %d has %d headers: must be at most %d: %w", h.BaseOffset, i,
 				v.headers, maxHeaders, ErrTooLarge)
 		}
 		last = v.offsetDelta

@@ -25,7 +25,8 @@ const (
 )
 
 // errWindow: the limit and the way out, for whoever reads the broker's refusal.
-var errWindow = fmt.Errorf("the records need a zstd window above 8 MiB, the most that readers take; compress at level 19 or below: %w", ErrTooLarge)
+var errWindow = fmt.Errorf("the records need a zstd window above the limit of 8 MiB; compress at level 19 or below: %w",
+	ErrTooLarge)
 
 // Admit is Validate for a batch that comes from a producer and may be changed: one that asks for a larger zstd window than
 // readers take is made to ask for 8 MiB, where its records can be read so. Encoders that stream at zstd's highest levels ask for

@@ -19,13 +19,14 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 	case g.classicActive(r.now), m != nil && m.UsesClassic() != (q.join != nil):
 		return ErrUnknownMember
 	case q.join != nil && !r.sharesProtocol(q):
-		return fmt.Errorf("no protocol is known to all classic members: %w", ErrOtherProtocol)
+		return fmt.Errorf("no protocol is supported by all classic members: %w", ErrOtherProtocol)
 	case holder != nil && holder != m && (q.Epoch > 0 || q.join != nil && q.join.Member != ""):
 		return fmt.Errorf("instance %q: %w", q.Instance, ErrFencedInstance)
 	case holder != nil && holder != m && q.join == nil && !holder.UsesClassic() && c.present(g, g.members[holder.ID]):
 		if a := g.members[holder.ID]; q.incremental && a != nil && a.reader.inherited {
 			// ErrInstanceInUse is fatal to Kafka's consumers, and the holder may be gone.
-			return fmt.Errorf("instance %q: waiting for a heartbeat of its holder: %w", q.Instance, partitions.ErrNotReady)
+			return fmt.Errorf("instance %q: waiting for a heartbeat from the member that has this instance id: %w",
+				q.Instance, partitions.ErrNotReady)
 		}
 		return fmt.Errorf("instance %q: %w", q.Instance, ErrInstanceInUse)
 	case m == nil && q.incremental && q.Epoch != 0 && c.fold.Group(q.Group) == nil:
@@ -35,9 +36,10 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 	case m == nil && q.Epoch > 0:
 		return ErrFencedMember
 	case m != nil && q.Epoch > m.Epoch:
-		return fmt.Errorf("it names epoch %d, and is at %d: %w", q.Epoch, m.Epoch, ErrFencedMember)
+		return fmt.Errorf("the request has epoch %d, but the member is at epoch %d: %w",
+			q.Epoch, m.Epoch, ErrFencedMember)
 	case m != nil && m.Instance != q.Instance:
-		return fmt.Errorf("its instance is %q, not %q: %w", m.Instance, q.Instance, ErrInvalidRequest)
+		return fmt.Errorf("the member's instance id is %q, not %q: %w", m.Instance, q.Instance, ErrInvalidRequest)
 	}
 	if err := c.limits.beat(&q.Beat); err != nil {
 		return err
@@ -63,17 +65,19 @@ func (l *Limits) beat(q *Beat) error {
 	}
 	for i, t := range q.Topics {
 		if t == "" || len(t) > catalog.MaxNameBytes || i > 0 && t == q.Topics[i-1] {
-			return fmt.Errorf("a subscription to topic %.260q, which is no name, or named twice: %w", t, ErrInvalidRequest)
+			return fmt.Errorf("subscribed topic %.260q is invalid or listed twice: %w", t, ErrInvalidRequest)
 		}
 	}
 	if _, err := wholeName(q.Pattern); err != nil {
-		return fmt.Errorf("the pattern %q: %v: %w", q.Pattern, err, ErrInvalidRequest)
+		return fmt.Errorf("invalid subscription pattern %q: %v: %w", q.Pattern, err, ErrInvalidRequest)
 	}
 	if !slices.Contains([]string{"", AssignSticky, AssignRange, AssignRoundRobin}, q.Assignor) {
-		return fmt.Errorf("assignor %q, there are %q, %q and %q: %w", q.Assignor, AssignSticky, AssignRange, AssignRoundRobin, ErrInvalidRequest)
+		return fmt.Errorf("unknown assignor %q: must be %q, %q or %q: %w",
+			q.Assignor, AssignSticky, AssignRange, AssignRoundRobin, ErrInvalidRequest)
 	}
 	if q.Member == "" || q.Epoch < 0 || q.Rebalance < 0 {
-		return fmt.Errorf("member %q at epoch %d with a rebalance timeout of %d ms: %w", q.Member, q.Epoch, q.Rebalance, ErrInvalidRequest)
+		return fmt.Errorf("invalid member id %q, epoch %d or rebalance timeout %d ms: %w",
+			q.Member, q.Epoch, q.Rebalance, ErrInvalidRequest)
 	}
 	return nil
 }
@@ -90,7 +94,8 @@ func (c *Coordinator) roomForReader(r *revision, m *Member, q *report) error {
 			}
 		}
 		if n := len(r.now.Members) + r.joined; n >= c.limits.Members || c.attendees+r.joined >= c.limits.AllMembers {
-			return fmt.Errorf("the group has %d members, all groups here %d: %w", n, c.attendees, ErrGroupFull)
+			return fmt.Errorf("member limit reached: the group has %d members, and its "+
+				"coordinator has %d in all groups: %w", n, c.attendees, ErrGroupFull)
 		}
 	} else {
 		before := *m

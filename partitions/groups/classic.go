@@ -131,10 +131,11 @@ func (l *Limits) valid(q *ClassicJoin) error {
 		return err
 	}
 	if q.Type == "" || len(q.Protocols) == 0 {
-		return fmt.Errorf("a join of type %q with %d protocols: %w", q.Type, len(q.Protocols), ErrOtherProtocol)
+		return fmt.Errorf("a join request needs a protocol type and at least one protocol, got type %q and %d "+
+			"protocols: %w", q.Type, len(q.Protocols), ErrOtherProtocol)
 	}
 	if q.Rebalance < 0 {
-		return fmt.Errorf("a rebalance timeout of %d ms: %w", q.Rebalance, ErrInvalidRequest)
+		return fmt.Errorf("invalid rebalance timeout %d ms: must not be negative: %w", q.Rebalance, ErrInvalidRequest)
 	}
 	names := map[string]bool{}
 	for _, p := range q.Protocols {
@@ -142,7 +143,7 @@ func (l *Limits) valid(q *ClassicJoin) error {
 			return err
 		}
 		if p.Name == "" || names[p.Name] {
-			return fmt.Errorf("protocol %q has no name, or is offered twice: %w", p.Name, ErrInvalidRequest)
+			return fmt.Errorf("protocol name %q is empty or listed twice: %w", p.Name, ErrInvalidRequest)
 		}
 		names[p.Name] = true
 	}
@@ -199,7 +200,8 @@ func (c *Coordinator) joins(g *attended, q *ClassicJoin) (*attendee, error) {
 		return nil, fmt.Errorf("group %q, member %q: %w", q.Group, q.Member, ErrUnknownMember)
 	}
 	if !g.agrees(a, q.Type, q.Protocols) {
-		return nil, fmt.Errorf("group %q: no protocol of type %q is known to all members: %w", q.Group, q.Type, ErrOtherProtocol)
+		return nil, fmt.Errorf("group %q: no protocol of type %q is supported by all members: %w",
+			q.Group, q.Type, ErrOtherProtocol)
 	}
 	if a != nil && now.coordinatorAssigns() {
 		return a, nil // see roomForReader
@@ -217,7 +219,8 @@ func (c *Coordinator) roomForMember(g *attended, a *attendee, q *ClassicJoin) er
 			}
 		}
 		if len(g.members) >= c.limits.Members || c.attendees >= c.limits.AllMembers {
-			return fmt.Errorf("group %q has %d members, all groups here %d: %w", q.Group, len(g.members), c.attendees, ErrGroupFull)
+			return fmt.Errorf("member limit reached: group %q has %d members, and its "+
+				"coordinator has %d in all groups: %w", q.Group, len(g.members), c.attendees, ErrGroupFull)
 		}
 	} else {
 		before = a.classic.bytes

@@ -43,7 +43,7 @@ func encodeCommand(k command) []byte {
 // decodeCommand returns ErrInvalidRequest for what is no command, partitions.ErrNewer for a newer program's.
 func decodeCommand(b []byte) (command, error) {
 	if len(b) < 2 {
-		return nil, fmt.Errorf("a command of %d bytes: %w", len(b), ErrInvalidRequest)
+		return nil, fmt.Errorf("cannot decode command of %d bytes: %w", len(b), ErrInvalidRequest)
 	}
 	if b[0] == commandVersion {
 		for _, k := range []command{
@@ -54,12 +54,13 @@ func decodeCommand(b []byte) (command, error) {
 			}
 			c := codec.Reader(b[2:])
 			if k.code(c); !c.Whole() {
-				return nil, fmt.Errorf("a command of kind %d and %d bytes: %w", b[1], len(b), ErrInvalidRequest)
+				return nil, fmt.Errorf("cannot decode command of kind %d (%d bytes): %w",
+					b[1], len(b), ErrInvalidRequest)
 			}
 			return k, nil
 		}
 	}
-	return nil, fmt.Errorf("a command of version %d and kind %d: %w", b[0], b[1], partitions.ErrNewer)
+	return nil, fmt.Errorf("unsupported command (version %d, kind %d): %w", b[0], b[1], partitions.ErrNewer)
 }
 
 func (*change) kind() commandKind        { return kindChange }

@@ -80,11 +80,14 @@ func (c *change) apply(f *Fold, at id.Timestamp) error {
 	}
 	switch {
 	case g.Epoch != c.From:
-		return fmt.Errorf("group %q is at epoch %d, a change was made for %d: %w", c.Group, g.Epoch, c.From, ErrStaleEpoch)
+		return fmt.Errorf("group %q is at epoch %d, but the change is for epoch %d: %w",
+			c.Group, g.Epoch, c.From, ErrStaleEpoch)
 	case c.Epoch < c.From || c.Kind != Classic && c.Kind != Heartbeat:
-		return fmt.Errorf("group %q: a change from epoch %d to %d of kind %d: %w", c.Group, c.From, c.Epoch, c.Kind, ErrInvalidRequest)
+		return fmt.Errorf("group %q: invalid change from epoch %d to %d (kind %d): %w",
+			c.Group, c.From, c.Epoch, c.Kind, ErrInvalidRequest)
 	case len(g.Members) > 0 && g.Kind != c.Kind:
-		return fmt.Errorf("group %q has %d members of the kind %v: %w", c.Group, len(g.Members), g.Kind, ErrOtherProtocol)
+		return fmt.Errorf("group %q has %d members that use the %v protocol: %w",
+			c.Group, len(g.Members), g.Kind, ErrOtherProtocol)
 	}
 	f.groups[c.Group] = g
 	g.Kind, g.Left, g.Type, g.Protocol, g.Leader = c.Kind, c.Left, c.Type, c.Protocol, c.Leader
@@ -115,7 +118,7 @@ func (c *convert) apply(f *Fold, _ id.Timestamp) error {
 	case g == nil || len(g.Members) == 0 || g.Epoch != c.Epoch || g.Kind == c.Kind:
 		return fmt.Errorf("group %q has changed since its conversion at epoch %d was proposed: %w", c.Group, c.Epoch, ErrRebalancing)
 	case c.Kind != Classic && c.Kind != Heartbeat:
-		return fmt.Errorf("group %q: a conversion to kind %d: %w", c.Group, c.Kind, ErrInvalidRequest)
+		return fmt.Errorf("group %q: cannot convert to unknown kind %d: %w", c.Group, c.Kind, ErrInvalidRequest)
 	}
 	for _, m := range c.Put {
 		g.put(m)
@@ -132,9 +135,10 @@ func (c *assign) apply(f *Fold, _ id.Timestamp) error {
 	g := f.groups[c.Group]
 	switch {
 	case g == nil || g.Kind != Classic:
-		return fmt.Errorf("an assignment for group %q: %w", c.Group, ErrUnknownGroup)
+		return fmt.Errorf("cannot store an assignment for group %q: %w", c.Group, ErrUnknownGroup)
 	case g.Epoch != c.Epoch || g.Assigned:
-		return fmt.Errorf("group %q at epoch %d, an assignment was made for %d: %w", c.Group, g.Epoch, c.Epoch, ErrStaleEpoch)
+		return fmt.Errorf("group %q is at epoch %d and no longer accepts an assignment for epoch %d: %w",
+			c.Group, g.Epoch, c.Epoch, ErrStaleEpoch)
 	}
 	g.Assigned = true
 	for _, a := range c.Assignments {
@@ -192,7 +196,8 @@ func (c *removeOffsets) apply(f *Fold, _ id.Timestamp) error {
 	case g == nil:
 		return unknownGroup(c.Group)
 	case g.Epoch != c.Epoch:
-		return fmt.Errorf("group %q is at epoch %d, and was at %d when it was asked who reads: %w", c.Group, g.Epoch, c.Epoch, ErrRebalancing)
+		return fmt.Errorf("group %q is at epoch %d, but its subscriptions were checked at epoch %d: %w",
+			c.Group, g.Epoch, c.Epoch, ErrRebalancing)
 	}
 	for _, p := range c.Partitions {
 		if i, found := g.committed(p); found {

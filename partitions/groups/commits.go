@@ -67,12 +67,13 @@ func (f *Fold) end(g *Group) {
 func (g *Group) mayCommit(group, member string, epoch int32, offsets []Commit) error {
 	if member == "" && epoch < 0 {
 		if g != nil && len(g.Members) > 0 {
-			return fmt.Errorf("group %q has %d members, only they commit: %w", group, len(g.Members), ErrUnknownMember)
+			return fmt.Errorf("group %q has %d members, and only members can commit offsets: %w",
+				group, len(g.Members), ErrUnknownMember)
 		}
 		return nil
 	}
 	if g == nil {
-		return fmt.Errorf("group %q is not there, a member of epoch %d commits: %w", group, epoch, ErrStaleEpoch)
+		return fmt.Errorf("group %q does not exist, but the commit has epoch %d: %w", group, epoch, ErrStaleEpoch)
 	}
 	m := g.Member(member)
 	if m == nil {
@@ -82,9 +83,11 @@ func (g *Group) mayCommit(group, member string, epoch int32, offsets []Commit) e
 	case g.Kind == Heartbeat || m.Epoch != 0:
 		return g.mayCommitTo(m, epoch, offsets)
 	case epoch != g.Epoch:
-		return fmt.Errorf("group %q, member %q commits at epoch %d, and is at %d: %w", group, member, epoch, g.Epoch, ErrStaleEpoch)
+		return fmt.Errorf("group %q: member %q committed with epoch %d, but the group is at epoch %d: %w",
+			group, member, epoch, g.Epoch, ErrStaleEpoch)
 	case !g.Assigned:
-		return fmt.Errorf("group %q, member %q commits before partitions are assigned: %w", group, member, ErrRebalancing)
+		return fmt.Errorf("group %q: member %q cannot commit before partitions are assigned: %w",
+			group, member, ErrRebalancing)
 	}
 	return nil
 }
@@ -161,7 +164,8 @@ func (c *Coordinator) atLevel(level id.Level) bool { return c.topics != nil && c
 func (c *Coordinator) committable(o *Commit) error {
 	switch {
 	case len(o.Metadata) > c.limits.MetadataBytes:
-		return fmt.Errorf("metadata of %d bytes, allowed are %d: %w", len(o.Metadata), c.limits.MetadataBytes, ErrMetadataTooLong)
+		return fmt.Errorf("the commit metadata has %d bytes: must be at most %d: %w",
+			len(o.Metadata), c.limits.MetadataBytes, ErrMetadataTooLong)
 	case o.Offset < 0 && !c.atLevel(catalog.KafkaParity): // older brokers would pass it to native clients
 		return fmt.Errorf("negative offset %d needs feature level %d: %w", o.Offset, catalog.KafkaParity, ErrInvalidRequest)
 	case !c.exists(o.Partition):

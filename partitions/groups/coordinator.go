@@ -161,7 +161,8 @@ func (c *Coordinator) Ask(n partitions.Request, q Request, now partitions.Moment
 	if full := len(c.open) >= c.limits.Waiting; full || c.term == 0 {
 		err := partitions.ErrNotReady
 		if full {
-			err = fmt.Errorf("%d requests about groups wait for an answer, as many as may: %w", len(c.open), partitions.ErrThrottled)
+			err = fmt.Errorf("the coordinator has reached its limit of %d pending group requests: %w",
+				len(c.open), partitions.ErrThrottled)
 		}
 		c.answers = append(c.answers, Answered{n, q.Refuse(err)})
 		return
@@ -199,7 +200,7 @@ func (c *Coordinator) handle(x *asked) {
 	case *Delete:
 		c.deleteGroup(x, q)
 	default:
-		c.refuse(x, fmt.Errorf("a request of kind %d: %w", q.kind(), ErrInvalidRequest))
+		c.refuse(x, fmt.Errorf("unknown request kind %d: %w", q.kind(), ErrInvalidRequest))
 	}
 }
 

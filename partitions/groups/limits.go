@@ -72,11 +72,12 @@ func orDefault[T int | time.Duration](v *T, otherwise T) {
 func (l *Limits) name(group string) error {
 	switch {
 	case group == "":
-		return fmt.Errorf("a group needs a name: %w", ErrInvalidGroup)
+		return fmt.Errorf("the group name is empty: %w", ErrInvalidGroup)
 	case len(group) > l.NameBytes:
-		return fmt.Errorf("a group's name of %d bytes, allowed are %d: %w", len(group), l.NameBytes, ErrInvalidGroup)
+		return fmt.Errorf("the group name has %d bytes: must be at most %d: %w",
+			len(group), l.NameBytes, ErrInvalidGroup)
 	case !utf8.ValidString(group) || strings.ContainsFunc(group, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return fmt.Errorf("group %q has characters that cannot be printed: %w", group, ErrInvalidGroup)
+		return fmt.Errorf("group name %q contains unprintable characters: %w", group, ErrInvalidGroup)
 	}
 	return nil
 }
@@ -85,7 +86,8 @@ func (l *Limits) name(group string) error {
 func (l *Limits) words(all ...string) error {
 	for _, w := range all {
 		if len(w) > l.WordBytes {
-			return fmt.Errorf("a name of %d bytes, allowed are %d: %w", len(w), l.WordBytes, ErrInvalidRequest)
+			return fmt.Errorf("a name in the request has %d bytes: must be at most %d: %w",
+				len(w), l.WordBytes, ErrInvalidRequest)
 		}
 	}
 	return nil
@@ -94,7 +96,8 @@ func (l *Limits) words(all ...string) error {
 // session tells whether a member may be silent for so many milliseconds.
 func (l *Limits) session(millis int32) error {
 	if d := time.Duration(millis) * time.Millisecond; d < l.SessionLeast || d > l.SessionMost {
-		return fmt.Errorf("a session timeout of %v, allowed are %v to %v: %w", d, l.SessionLeast, l.SessionMost, ErrInvalidSession)
+		return fmt.Errorf("invalid session timeout %v: must be %v to %v: %w",
+			d, l.SessionLeast, l.SessionMost, ErrInvalidSession)
 	}
 	return nil
 }

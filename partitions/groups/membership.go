@@ -53,13 +53,13 @@ func (g *Group) removable(name string) error {
 	case g == nil:
 		return unknownGroup(name)
 	case len(g.Members) > 0:
-		return fmt.Errorf("group %q has %d members, which are to leave first: %w", name, len(g.Members), ErrGroupInUse)
+		return fmt.Errorf("group %q has %d members; stop them first: %w", name, len(g.Members), ErrGroupInUse)
 	}
 	return nil
 }
 
 func unknownGroup(name string) error {
-	return fmt.Errorf("there is no group %q: %w", name, ErrUnknownGroup)
+	return fmt.Errorf("group %q does not exist: %w", name, ErrUnknownGroup)
 }
 
 // copy returns a group that does not change with g. What members hold is shared: it is only ever replaced.

@@ -55,7 +55,7 @@ func DecodeRequest(b []byte) (Request, error) {
 			return q, whole(q, b)
 		}
 	}
-	return nil, fmt.Errorf("groups: no request: %w", partitions.ErrMalformed)
+	return nil, fmt.Errorf("groups: missing or unknown request: %w", partitions.ErrMalformed)
 }
 
 // EncodeAnswer returns the bytes of an answer, without the error that Refused returns.
@@ -69,7 +69,8 @@ func EncodeAnswer(a Answer) []byte {
 func DecodeAnswer(q Request, b []byte, refused error) (Answer, error) {
 	a := q.Refuse(refused)
 	if len(b) == 0 || kind(b[0]) != a.kind() {
-		return nil, fmt.Errorf("groups: no answer to a request of kind %d: %w", q.kind(), partitions.ErrMalformed)
+		return nil, fmt.Errorf("groups: the response does not match a request of kind %d: %w",
+			q.kind(), partitions.ErrMalformed)
 	}
 	return a, whole(a, b)
 }
@@ -78,7 +79,7 @@ func DecodeAnswer(q Request, b []byte, refused error) (Answer, error) {
 func whole(m interface{ code(c *codec.Coder) }, b []byte) error {
 	c := codec.Reader(b[1:])
 	if m.code(c); !c.Whole() {
-		return fmt.Errorf("groups: message of kind %d: %w", b[0], partitions.ErrMalformed)
+		return fmt.Errorf("groups: cannot decode message of kind %d: %w", b[0], partitions.ErrMalformed)
 	}
 	return nil
 }

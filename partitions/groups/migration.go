@@ -57,7 +57,7 @@ func (c *Coordinator) upgrade(g *attended) bool {
 	}
 	refuse := func(err error) {
 		for _, q := range joins {
-			c.refuse(q.x, fmt.Errorf("convert classic group %q: %w", g.name, err))
+			c.refuse(q.x, fmt.Errorf("cannot convert classic group %q: %w", g.name, err))
 		}
 	}
 	if len(joins) == 0 {
@@ -95,7 +95,7 @@ func (c *Coordinator) mayMix(now *Group, protocolType string) error {
 	case protocolType != consumerType:
 		return fmt.Errorf("members of type %q cannot share a group with consumers: %w", protocolType, ErrOtherProtocol)
 	case c.topics == nil:
-		return fmt.Errorf("the topics are not known yet: %w", partitions.ErrNotReady)
+		return fmt.Errorf("topic metadata is not loaded yet: %w", partitions.ErrNotReady)
 	case c.atLevel(catalog.KafkaParity):
 		return nil
 	case now.coordinatorAssigns() && slices.ContainsFunc(now.Members, func(m Member) bool { return m.UsesClassic() }):
@@ -149,7 +149,8 @@ func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
 		case !valid:
 			return nil, fmt.Errorf("member %q has a malformed subscription or assignment: %w", m.ID, ErrOtherProtocol)
 		case len(userData) > 0:
-			return nil, fmt.Errorf("assignor %q sends user data, which the coordinator cannot: %w", now.Protocol, ErrOtherProtocol)
+			return nil, fmt.Errorf("assignor %q uses user data, which server-side assignment does not support: %w",
+				now.Protocol, ErrOtherProtocol)
 		}
 		m.Topics, m.Epoch, m.Assignment = subscriptions[i].topics, now.Epoch, nil
 		claim(m, assigned)
@@ -168,7 +169,8 @@ func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
 		m.Since = since(nil, m.Owned, now.Epoch)
 	}
 	if size := (&Group{Members: members}).size(); size > c.limits.GroupBytes || len(members) >= c.limits.Members {
-		return nil, fmt.Errorf("%d members take %d bytes, the limits are %d and %d: %w",
+		return nil, fmt.Errorf("the group has %d members and %d bytes of state: the limits are %d "+
+			"members and %d bytes: %w",
 			len(members), size, c.limits.Members, c.limits.GroupBytes, ErrGroupFull)
 	}
 	return members, nil
@@ -204,7 +206,7 @@ func (c *Coordinator) downgrade(g *attended) {
 func (c *Coordinator) joinMixed(g *attended, x *asked, q *ClassicJoin) {
 	sub, valid := decodeSubscription(q.Protocols[0].Metadata, c.topics)
 	if !valid {
-		c.refuse(x, fmt.Errorf("group %q: a malformed subscription: %w", q.Group, ErrOtherProtocol))
+		c.refuse(x, fmt.Errorf("group %q: malformed subscription: %w", q.Group, ErrOtherProtocol))
 		return
 	}
 	member := q.Member
@@ -246,7 +248,8 @@ func (c *Coordinator) syncMixed(m *Member, q *ClassicSync) Answer {
 	case q.Epoch != m.Epoch:
 		return q.Refuse(ErrRebalancing)
 	case c.topics == nil || behind([]Member{*m}, c.topics):
-		return q.Refuse(fmt.Errorf("the topics of group %q are not known yet: %w", q.Group, partitions.ErrNotReady))
+		return q.Refuse(fmt.Errorf("topic metadata for group %q is not loaded yet: %w",
+			q.Group, partitions.ErrNotReady))
 	}
 	sub, _ := decodeSubscription(m.Protocols[0].Metadata, c.topics)
 	return &ClassicSynced{

@@ -48,9 +48,11 @@ func (c *Coordinator) roomFor(group string, bytes, more int) error {
 	case more <= 0:
 		return nil
 	case bytes+more > c.limits.GroupBytes:
-		return fmt.Errorf("group %q would take %d bytes, allowed are %d: %w", group, bytes+more, c.limits.GroupBytes, ErrGroupFull)
+		return fmt.Errorf("the state of group %q would grow to %d bytes, above the limit of %d: %w",
+			group, bytes+more, c.limits.GroupBytes, ErrGroupFull)
 	case c.bytes+more > c.limits.Bytes:
-		return fmt.Errorf("all groups beside %q take %d bytes, allowed are %d; delete some: %w", group, c.bytes, c.limits.Bytes, ErrTooManyGroups)
+		return fmt.Errorf("no space for group %q: the groups of its coordinator use %d bytes, and the limit is %d; "+
+			"delete unused groups: %w", group, c.bytes, c.limits.Bytes, ErrTooManyGroups)
 	}
 	c.bytes += more
 	return nil
@@ -59,7 +61,8 @@ func (c *Coordinator) roomFor(group string, bytes, more int) error {
 // roomForGroup tells whether there may be one group more.
 func (c *Coordinator) roomForGroup() error {
 	if n := len(c.fold.groups); n >= c.limits.Groups || len(c.groups) > c.limits.Groups {
-		return fmt.Errorf("there are %d groups beside this one; delete some: %w", n, ErrTooManyGroups)
+		return fmt.Errorf("the coordinator already has %d groups and cannot add another; delete unused groups: %w",
+			n, ErrTooManyGroups)
 	}
 	return nil
 }

@@ -34,10 +34,11 @@ func (f *Fold) Snapshot() []byte {
 // partitions.ErrMalformed for what is no snapshot.
 func (f *Fold) Restore(snapshot []byte) error {
 	if len(snapshot) > 0 && snapshot[0] > snapshotVersion {
-		return fmt.Errorf("a snapshot of groups in format %d, this broker reads %d: %w", snapshot[0], snapshotVersion, partitions.ErrNewer)
+		return fmt.Errorf("unsupported group snapshot format %d: this broker reads format %d: %w",
+			snapshot[0], snapshotVersion, partitions.ErrNewer)
 	}
 	if len(snapshot) == 0 || snapshot[0] != snapshotVersion {
-		return fmt.Errorf("a snapshot of groups of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
+		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
 	}
 	c := codec.Reader(snapshot[1:])
 	restored, last := NewFold(), ""
@@ -55,7 +56,7 @@ func (f *Fold) Restore(snapshot []byte) error {
 		}
 	})
 	if !c.Whole() {
-		return fmt.Errorf("a snapshot of groups of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
+		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
 	}
 	*f = *restored
 	return nil

@@ -15,12 +15,13 @@ func (c *Coordinator) classicMember(group, member, instance string, epoch int32)
 	case a == nil || a.instance != instance && instance != "":
 		return nil, nil, fmt.Errorf("group %q, member %q: %w", group, member, ErrUnknownMember)
 	case !a.member:
-		return nil, nil, fmt.Errorf("group %q, member %q has not joined an epoch: %w", group, member, ErrRebalancing)
+		return nil, nil, fmt.Errorf("group %q: member %q has not finished joining: %w", group, member, ErrRebalancing)
 	case !m.UsesClassic():
 		return nil, nil, fmt.Errorf("group %q has no classic member %q: %w", group, member, ErrUnknownMember)
 	case m.Epoch != 0 && epoch <= m.Epoch: // it has its own generation, which it may not know yet: see migration.go
 	case m.Epoch != 0 || now.Epoch != epoch:
-		return nil, nil, fmt.Errorf("group %q is at epoch %d, member %q at %d: %w", group, now.Epoch, member, epoch, ErrStaleEpoch)
+		return nil, nil, fmt.Errorf("group %q is at epoch %d, but member %q sent epoch %d: %w",
+			group, now.Epoch, member, epoch, ErrStaleEpoch)
 	}
 	return g, a, nil
 }
@@ -56,7 +57,8 @@ func (c *Coordinator) classicSync(x *asked, q *ClassicSync) {
 		c.answer(x, c.syncMixed(now.Member(a.id), q))
 		return
 	case q.Type != "" && q.Type != now.Type || q.Protocol != "" && q.Protocol != now.Protocol:
-		err = fmt.Errorf("group %q assigns by %q of type %q, member %q by %q of %q: %w", q.Group, now.Protocol, now.Type, q.Member, q.Protocol, q.Type, ErrOtherProtocol)
+		err = fmt.Errorf("group %q uses protocol %q of type %q, but member %q sent %q of type %q: %w",
+			q.Group, now.Protocol, now.Type, q.Member, q.Protocol, q.Type, ErrOtherProtocol)
 	}
 	if err != nil {
 		c.refuse(x, err)

@@ -29,7 +29,7 @@ func (c *Coordinator) list(x *asked, _ *List) {
 func (c *Coordinator) deleteGroup(x *asked, q *Delete) {
 	err := c.limits.name(q.Group)
 	if g := c.groups[q.Group]; err == nil && g != nil && g.classic.joining {
-		err = fmt.Errorf("members join group %q: %w", q.Group, ErrGroupInUse)
+		err = fmt.Errorf("members are joining group %q: %w", q.Group, ErrGroupInUse)
 	}
 	if err != nil {
 		c.refuse(x, err)
