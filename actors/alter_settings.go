@@ -10,7 +10,7 @@ import "troupe/partitions/catalog"
 func (r *Router) AlterSettings(c catalog.AlterSettings, done func(error)) {
 	// A released broker would stop at a command that it cannot decode.
 	if state := r.Catalog(); state.Level < catalog.KafkaParity {
-		done(r.plannerInput(state).Below("settings of the cluster, brokers and groups need", catalog.KafkaParity))
+		done(r.plannerInput(state).Below("cluster, broker and group settings need", catalog.KafkaParity))
 		return
 	}
 	r.askCatalog(&settingsOrder{command: c, done: done})

@@ -250,7 +250,7 @@ func (c *catalogActor) replicaSettled(m settled) {
 	case m.serving:
 		c.follower.wanted = false
 	case c.seams.Peers == nil:
-		c.completeStart(fmt.Errorf("%w: the catalog's partition: %s", partitions.ErrUnavailable, c.own.readProblem()))
+		c.completeStart(fmt.Errorf("%w: catalog partition: %s", partitions.ErrUnavailable, c.own.readProblem()))
 		return
 	default:
 		c.follow() // its quorum, or this copy of it, is not there: what is known goes on, and others may know more
@@ -266,7 +266,8 @@ func (c *catalogActor) advance() {
 	state := c.routing.fold.Load()
 	switch {
 	case state != nil && state.Epoch != c.epoch && state.Epoch.Number() >= c.epoch.Number():
-		c.crash(fmt.Errorf("the catalog is of epoch %v, this broker of epoch %v: %w", state.Epoch, c.epoch, partitions.ErrMisplaced))
+		c.crash(fmt.Errorf("the catalog has epoch %v, but this broker has epoch %v: %w",
+			state.Epoch, c.epoch, partitions.ErrMisplaced))
 		return
 	case c.awake:
 	case state == nil || state.Cluster == 0:
@@ -276,10 +277,12 @@ func (c *catalogActor) advance() {
 		}
 		return
 	case state.Cluster != c.cluster:
-		c.crash(fmt.Errorf("the catalog belongs to cluster %v, this broker to %v: %w", state.Cluster, c.cluster, partitions.ErrMisplaced))
+		c.crash(fmt.Errorf("the catalog belongs to cluster %v, but this broker belongs to %v: %w",
+			state.Cluster, c.cluster, partitions.ErrMisplaced))
 		return
 	case state.Epoch.Number() < c.epoch.Number(): // a log that is replayed, and has not come to where the epoch begins
-		sentence := fmt.Sprintf("the catalog known here is of epoch %v, and this broker waits for that of epoch %v", state.Epoch, c.epoch)
+		sentence := fmt.Sprintf("the local catalog is at epoch %v; waiting for it to reach epoch %v",
+			state.Epoch, c.epoch)
 		c.routing.problem.Store(&sentence)
 		return
 	default:
@@ -335,8 +338,9 @@ func (c *catalogActor) crash(err error) {
 	c.broken = err
 	sentence := err.Error()
 	c.routing.problem.Store(&sentence)
-	c.log.Error("the catalog's actor stopped for good", "reason", err,
-		"next", "topics cannot be created, altered or deleted until the broker is restarted; report this, with the log around it")
+	c.log.Error("catalog stopped permanently", "reason", err,
+		"next", "topics cannot be created, altered or deleted until the broker is restarted; "+
+			"report this as a bug and include the log")
 	c.completeStart(err)
 	c.refuseAll()
 }

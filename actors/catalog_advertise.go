@@ -27,7 +27,7 @@ type advertiseOrder struct{}
 func (advertiseOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	c.advertising = false
 	if err != nil {
-		c.log.Debug("the catalog has not taken where Kafka's clients are served here", "reason", err)
+		c.log.Debug("cannot register Kafka listeners in the catalog", "reason", err)
 	}
 	c.reconcile()
 }

@@ -77,7 +77,7 @@ func (o bootstrapOrder) propose(c *catalogActor) {
 
 func (o bootstrapOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err != nil {
-		c.completeStart(fmt.Errorf("begin cluster %v: %w", o.command.Cluster, err))
+		c.completeStart(fmt.Errorf("cannot bootstrap cluster %v: %w", o.command.Cluster, err))
 		return
 	}
 	c.reconcile()
@@ -104,13 +104,13 @@ func (d *decision) begin(c *catalogActor) {
 		err = result.Err
 	}
 	if errors.Is(err, partitions.ErrNotLeader) {
-		err = fmt.Errorf("the catalog has no leader that can be reached: %w", err)
+		err = fmt.Errorf("the catalog has no reachable leader: %w", err)
 	}
 	if t := result.Topic; t != nil && len(t.Partitions) == 0 { // from another broker: it names the topic only
 		if known := c.routing.fold.Load().Topics.At(t.ID); known != nil {
 			result.Topic = known
 		} else if _, deletes := d.proposal.(*deleteOrder); !deletes && err == nil {
-			err = fmt.Errorf("topic %q was deleted meanwhile: %w", t.Name, partitions.ErrUnknownTopic)
+			err = fmt.Errorf("topic %q was deleted during the request: %w", t.Name, partitions.ErrUnknownTopic)
 		}
 	}
 	d.proposal.conclude(c, result, err)

@@ -58,8 +58,8 @@ func (c *catalogActor) retry() {
 // replicaErased notes that a doomed replica's bytes are gone, or tries again later.
 func (c *catalogActor) replicaErased(replica id.Replica, err error) {
 	if err != nil {
-		c.log.Error("the bytes of a deleted replica could not be removed", "replica", uint64(replica), "error", err,
-			"next", "it is tried again by itself; look at the disk if that goes on")
+		c.log.Error("cannot remove the files of a deleted replica", "replica", uint64(replica), "error", err,
+			"next", "the removal is retried automatically; check the disk if this persists")
 		c.unerased = append(c.unerased, replica)
 		c.later(c.limits.RestartDelayMost, c.self, retry{})
 		return

@@ -105,7 +105,7 @@ func (c *catalogActor) takeNews(a partitions.FetchAnswer) {
 
 // stopAsTooOld ends the actor's work. The catalog has records that this program does not understand, and following it without them would be wrong.
 func (c *catalogActor) stopAsTooOld(err error) {
-	c.crash(fmt.Errorf("%w; run the newer program, what is here is unchanged", err))
+	c.crash(fmt.Errorf("%w; upgrade this broker (its data is unchanged)", err))
 }
 
 // reportSearch shows operators that a starting broker has not found the catalog yet.
@@ -113,9 +113,9 @@ func (c *catalogActor) reportSearch(err error) {
 	if err == nil || c.awake {
 		return
 	}
-	sentence := "no broker that knows it has answered yet, so nothing is served here; it goes on asking: " + err.Error()
+	sentence := "cannot serve clients until another broker sends the catalog; retrying: " + err.Error()
 	if was := c.routing.problem.Swap(&sentence); was == nil {
-		c.log.Info("the catalog is looked for at other brokers", "reason", err)
+		c.log.Info("fetching the catalog from other brokers", "reason", err)
 	}
 }
 
@@ -231,6 +231,7 @@ func (c *catalogActor) overdue(d *decision) {
 		return
 	}
 	c.unseen = slices.Delete(c.unseen, at, at+1)
-	d.proposal.conclude(c, catalog.Result{}, fmt.Errorf("the catalog has decided, and this broker has not heard what followed: %w",
+	d.proposal.conclude(c, catalog.Result{}, fmt.Errorf("the catalog processed the change, but this broker has not "+
+		"received the result yet: %w",
 		partitions.ErrOutcomeUnknown))
 }

@@ -54,7 +54,7 @@ func TestLevelRisesWithTheLastBroker(t *testing.T) {
 	}
 	c.until("that the others tell so", func() bool {
 		nodes := c.brokers[0].node.Cluster().Nodes
-		return slices.ContainsFunc(nodes[2].Problems, func(p string) bool { return strings.Contains(p, "runs an older Troupe") })
+		return slices.ContainsFunc(nodes[2].Problems, func(p string) bool { return strings.Contains(p, "runs an older version") })
 	})
 	b.upgrade(newest)
 	c.until("that it serves again", func() bool {

@@ -181,7 +181,7 @@ func (o planOrder) propose(c *catalogActor) {
 
 func (o planOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err != nil {
-		c.log.Info("the catalog does not take what was planned; it is planned anew", "plan", o.Why, "reason", err)
+		c.log.Info("planned change rejected by the catalog; replanning", "plan", o.Why, "reason", err)
 		c.moves.steps = nil
 		return
 	}
@@ -225,7 +225,8 @@ func (o movedOrder) propose(c *catalogActor) { c.propose(o.command, o) }
 func (o movedOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	delete(c.moves.reporting, o.command.Partition)
 	if err == nil {
-		c.log.Info("partition has moved", "partition", c.state.Name(o.command.Partition), "gone", o.command.Gone)
+		c.log.Info("partition reassignment completed",
+			"partition", c.state.Name(o.command.Partition), "gone", o.command.Gone)
 	}
 	c.reconcile()
 }
@@ -272,7 +273,7 @@ func (c *catalogActor) noteLostReplicas(m reported) {
 	for _, r := range m.replicas {
 		if assigned[r] == m.from && !p.lost[r] {
 			p.lost[r] = true
-			c.log.Warn("a replica has lost its log; another is made in its place", "replica", uint64(r), "broker", m.from.String())
+			c.log.Warn("replica lost its log; creating a replacement", "replica", uint64(r), "broker", m.from.String())
 		}
 	}
 }

@@ -146,7 +146,7 @@ func TestDrainNeedsBrokersThatAreThere(t *testing.T) {
 	}
 	c.settled("enlisted", func(s *catalog.State) bool { return len(s.Nodes) == 4 })
 	c.brokers[3].kill()
-	if err := drain(); !errors.Is(err, catalog.ErrNodeInUse) || !strings.Contains(err.Error(), "2 are left to take replicas, too few for t;") {
+	if err := drain(); !errors.Is(err, catalog.ErrNodeInUse) || !strings.Contains(err.Error(), "only 2 brokers would remain, too few for the replication factor of t;") {
 		t.Errorf("while broker 4 is away: %v", err)
 	}
 	c.brokers[3].start()
@@ -288,7 +288,7 @@ func TestLeaderWithoutItsBaseHandsOver(t *testing.T) {
 	victim.disk.replicas[victim.disk.Replicas(p)[0]].baseless = true
 	victim.start()
 	c.until("the preferred leader leads again", func() bool { return c.leader(p) == victim })
-	if problems := fmt.Sprint(victim.node.Problems()); !strings.Contains(problems, "begins with does not verify") {
+	if problems := fmt.Sprint(victim.node.Problems()); !strings.Contains(problems, "base checkpoint is damaged") {
 		t.Errorf("problems: %s", problems)
 	}
 	nodes := []id.Node{2, 1, 4}

@@ -58,7 +58,7 @@ func (reserveOrder) conclude(c *catalogActor, r catalog.Result, err error) {
 		wanted := c.wanted
 		c.wanted = nil
 		for _, w := range wanted {
-			c.safely(func() { w.refuse(fmt.Errorf("reserve producer ids: %w", err)) })
+			c.safely(func() { w.refuse(fmt.Errorf("cannot reserve producer ids: %w", err)) })
 		}
 		return
 	}

@@ -81,7 +81,8 @@ func (c *catalogActor) takeVersion(a partitions.OffsetAnswer) {
 	c.refresh.asks = false
 	concerned := func(o *refreshOrder) bool { return o.asked && !o.known }
 	if a.Err != nil {
-		c.end(concerned, fmt.Errorf("%w: what is known here may be behind the catalog: %v", partitions.ErrNotReady, a.Err))
+		c.end(concerned, fmt.Errorf("%w: this broker's copy of the catalog may be stale: %v",
+			partitions.ErrNotReady, a.Err))
 	}
 	for _, o := range c.refresh.orders {
 		if concerned(o) {
@@ -105,7 +106,8 @@ func (c *catalogActor) expire() {
 	c.refresh.timed = false
 	before := c.seams.Clock.Now().Elapsed - c.limits.ForwardWait
 	c.end(func(o *refreshOrder) bool { return o.since <= before },
-		fmt.Errorf("%w: what is known here is behind the catalog, or the catalog does not answer", partitions.ErrNotReady))
+		fmt.Errorf("%w: this broker's copy of the catalog is stale, or the catalog is not responding",
+			partitions.ErrNotReady))
 	c.watchRefresh()
 }
 

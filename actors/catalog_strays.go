@@ -42,9 +42,9 @@ func (c *catalogActor) lookForStrays() {
 		}
 		names = append(names, fmt.Sprintf("replica %d of %v", uint64(r), held[r]))
 	}
-	sentence := fmt.Sprintf("here are %s, which the recovered catalog does not know: what the lost one had created or moved; it is kept and not "+
-		"served, `troupe log dump` reads it", strings.Join(names, ", "))
+	sentence := fmt.Sprintf("this broker has replicas that the recovered catalog does not list (%s); "+
+		"they are kept but not served; read them with `troupe log dump`", strings.Join(names, ", "))
 	if was := c.routing.strays.Swap(&sentence); was == nil || *was != sentence {
-		c.log.Warn("replicas that the recovered catalog does not know", "replicas", len(held), "problem", sentence)
+		c.log.Warn("replicas missing from the recovered catalog", "replicas", len(held), "problem", sentence)
 	}
 }

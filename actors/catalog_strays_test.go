@@ -44,7 +44,7 @@ func TestStraysAreShown(t *testing.T) {
 	}
 	hold(99, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49)
 	c.lookForStrays()
-	if p := c.routing.problems(); len(p) != 1 || !strings.Contains(p[0], "replica 40 of t99/0, ") || !strings.Contains(p[0], "replica 47 of t99/0, 2 more,") {
+	if p := c.routing.problems(); len(p) != 1 || !strings.Contains(p[0], "replica 40 of t99/0, ") || !strings.Contains(p[0], "replica 47 of t99/0, 2 more)") {
 		t.Fatalf("%q", p)
 	}
 	for r := id.Replica(40); r < 50; r++ {

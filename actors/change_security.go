@@ -15,9 +15,9 @@ func (r *Router) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 	switch {
 	case err != nil:
 	case state.Cluster == 0:
-		err = fmt.Errorf("the catalog is not known yet: %w", partitions.ErrNotReady)
+		err = fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady)
 	case state.Level < catalog.Access:
-		err = r.plannerInput(state).Below("users and rules need", catalog.Access)
+		err = r.plannerInput(state).Below("users and ACLs need", catalog.Access)
 	}
 	if err != nil {
 		done(err)
@@ -36,7 +36,7 @@ func (o *securityOrder) begin(c *catalogActor) { c.propose(o.command, o) }
 
 func (o *securityOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err == nil {
-		c.log.Info("who may do what has changed", "change", o.command.String())
+		c.log.Info("users or ACLs changed", "change", o.command.String())
 	}
 	o.refuse(err)
 }

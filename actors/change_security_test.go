@@ -26,7 +26,7 @@ func TestUsersAreKnownToEveryBroker(t *testing.T) {
 	}
 	c.until("the level before", func() bool { return c.brokers[0].level() == catalog.Access-1 })
 	err := change(c.brokers[0], testUser("ann"))
-	if !errors.Is(err, catalog.ErrLevel) || !strings.Contains(err.Error(), "upgrade first, or dismiss if it is lost, broker 0000000000000003 (broker-3:1), which runs an older Troupe") {
+	if !errors.Is(err, catalog.ErrLevel) || !strings.Contains(err.Error(), "first upgrade these brokers, or decommission those that are lost: broker 0000000000000003 (broker-3:1), which runs an older version") {
 		t.Fatalf("while a broker is too old: %v", err)
 	}
 	c.brokers[2].upgrade(catalog.NewestLevel)

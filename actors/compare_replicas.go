@@ -76,7 +76,7 @@ func (c *comparing) pose(p partitions.Placed, q forwarded) {
 	}
 	a := r.find(c.partition)
 	if a == nil {
-		q.refuse(errors.New("it does not run here"))
+		q.refuse(errors.New("the replica is not running on this broker"))
 		return
 	}
 	q.renumber(a.next())
@@ -104,11 +104,11 @@ func (c *comparing) surveyed(all []partitions.Status) {
 	for i, s := range all {
 		switch {
 		case s.Role == partitions.RoleStopped && !c.router.shared.linked(c.placed[i].Node):
-			c.leave(i, "its broker cannot be reached")
+			c.leave(i, "its broker is unreachable")
 		case s.Role == partitions.RoleStopped || s.Role == partitions.RoleQuarantined:
 			c.leave(i, s.Problem)
 		case s.Applied == 0:
-			c.leave(i, "it has nothing yet")
+			c.leave(i, "it has no entries yet")
 		default:
 			c.fit, fit = append(c.fit, i), append(fit, s)
 		}
@@ -123,11 +123,12 @@ func (c *comparing) surveyed(all []partitions.Status) {
 	a.Through = a.End
 	switch {
 	case len(fit) < 2:
-		c.leaveAll("there is no other to compare it with")
+		c.leaveAll("there is no other replica to compare it with")
 	case first > applied:
-		c.leaveAll(fmt.Sprintf("the replicas have no entry in common: one begins at %d, one has up to %d", first, applied))
+		c.leaveAll(fmt.Sprintf("the replicas have no entry in common: one starts at %d, and another ends at %d",
+			first, applied))
 	case a.End > applied:
-		c.leaveAll(fmt.Sprintf("entry %d was there, and now one has up to %d", a.End, applied))
+		c.leaveAll(fmt.Sprintf("cannot compare up to entry %d: one replica now ends at %d", a.End, applied))
 	case a.From <= a.End:
 		c.first()
 		return
@@ -196,7 +197,7 @@ func (c *comparing) fail() {
 	}
 	c.fit = slices.DeleteFunc(c.fit, func(i int) bool { return failed[i] != "" })
 	if len(c.fit) < 2 {
-		c.leaveAll("there is no other to compare it with")
+		c.leaveAll("there is no other replica to compare it with")
 		c.done(c.answer)
 		return
 	}

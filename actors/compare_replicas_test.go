@@ -112,7 +112,7 @@ func TestComparisonWithoutSome(t *testing.T) {
 	c.brokers[2].kill()
 	c.leader(p)
 	got, _ := c.brokers[0].compare(p, partitions.Compare{})
-	if verdicts(got) != "1 equal 2 equal 3 uncompared" || got.Replicas[2].Reason != "its broker cannot be reached" {
+	if verdicts(got) != "1 equal 2 equal 3 uncompared" || got.Replicas[2].Reason != "its broker is unreachable" {
 		t.Errorf("%s: %+v", verdicts(got), got)
 	}
 	c.brokers[1].kill()

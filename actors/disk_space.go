@@ -40,7 +40,8 @@ func (r *diskSpace) err() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.writes.hangs {
-		return fmt.Errorf("%w, or hangs: a write to the disk of %s takes longer than %v; look at that disk, and at the system's log", partitions.ErrDiskFull,
+		return fmt.Errorf("%w or stalled: a write to the disk of %s is taking longer than %v; "+
+			"check the disk and the system log", partitions.ErrDiskFull,
 			r.reserve.Directory(), hangTime)
 	}
 	return r.reserve.Err()
@@ -135,7 +136,7 @@ func (w *diskMonitor) look() {
 func (w *diskMonitor) measured(m measured) {
 	if m.err != nil {
 		if !w.failed {
-			w.log.Warn("it cannot be told how much room the disk has", "error", m.err)
+			w.log.Warn("cannot determine free disk space", "error", m.err)
 		}
 		w.failed = true
 		return
@@ -149,10 +150,11 @@ func (w *diskMonitor) measured(m measured) {
 // tellPartitions lets every partition look at the disk anew.
 func (w *diskMonitor) tellPartitions() {
 	if err := w.space.err(); err != nil {
-		w.log.Error("the disk is full, or hangs: this broker refuses batches and new topics, and others lead its partitions where they can", "reason", err)
+		w.log.Error("disk full or stalled: rejecting writes and new topics, and transferring leadership where possible",
+			"reason", err)
 	} else {
 		space, _ := w.space.space()
-		w.log.Info("the disk takes writes again", "directory", space.Directory, "free_bytes", space.Free)
+		w.log.Info("disk accepts writes again", "directory", space.Directory, "free_bytes", space.Free)
 	}
 	for _, a := range w.routing.published.Load().order() {
 		w.send(a.pid, roomChanged{})

@@ -12,9 +12,9 @@ import (
 // completes when the catalog has it; the moves follow. Errors: catalog.ErrUnknownNode, ErrNodeInUse where too few brokers
 // would be left for some topic, by the catalog or by what is seen from here, and those of a produce to the catalog's partition.
 func (r *Router) Drain(c catalog.Drain, done func(error)) {
-	what := "a broker takes replicas again"
+	what := "broker drain cancelled"
 	if c.On {
-		what = "a broker is being drained"
+		what = "broker drain started"
 		if err := r.spares(c.Node); err != nil {
 			done(err)
 			return
@@ -34,7 +34,7 @@ func (r *Router) spares(n id.Node) error {
 	all, here := seen.TakersBeside(n)
 	err := state.Spares(here)
 	if err != nil && here < all {
-		return fmt.Errorf("%d others are away: %w", all-here, err)
+		return fmt.Errorf("%d other brokers are down: %w", all-here, err)
 	}
 	return err
 }
@@ -42,7 +42,7 @@ func (r *Router) spares(n id.Node) error {
 // Dismiss proposes that a broker without replicas leaves the cluster for ever. Errors: catalog.ErrUnknownNode, ErrNodeInUse
 // while it has replicas, and those of a produce to the catalog's partition.
 func (r *Router) Dismiss(c catalog.Dismiss, done func(error)) {
-	r.askCatalog(&nodeOrder{command: c, node: c.Node, what: "a broker has left for ever", done: done})
+	r.askCatalog(&nodeOrder{command: c, node: c.Node, what: "broker permanently removed", done: done})
 }
 
 // nodeOrder is a command about one broker.

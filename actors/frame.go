@@ -68,9 +68,10 @@ func startFrame(kind byte, body int) []byte {
 func openFrame(b []byte) (kind byte, body frameReader, err error) {
 	switch {
 	case len(b) < frameHeader:
-		return 0, frameReader{}, fmt.Errorf("frame of %d bytes: %w", len(b), partitions.ErrMalformed)
+		return 0, frameReader{}, fmt.Errorf("truncated frame of %d bytes: %w", len(b), partitions.ErrMalformed)
 	case b[0] != frameVersion:
-		return 0, frameReader{}, fmt.Errorf("frame of version %d, this program knows %d: %w", b[0], frameVersion, partitions.ErrNewer)
+		return 0, frameReader{}, fmt.Errorf("unsupported frame version %d: this broker supports %d: %w",
+			b[0], frameVersion, partitions.ErrNewer)
 	}
 	return b[1], frameReader{rest: b[frameHeader:]}, nil
 }

@@ -33,7 +33,7 @@ const (
 // another one will lead soon: who asked may wait for that.
 func (q peerRequest) answerFrame(err error, body int) []byte {
 	if errors.Is(err, errStopped) && !errors.Is(err, partitions.ErrOutcomeUnknown) {
-		err = fmt.Errorf("%w: the broker asked stops", partitions.ErrNotReady)
+		err = fmt.Errorf("%w: the broker that received the request is shutting down", partitions.ErrNotReady)
 	}
 	b := startFrame(frameAnswer, answerHeader+1+body)
 	b = binary.LittleEndian.AppendUint64(b, q.incarnation)

@@ -44,7 +44,7 @@ func (q *entriesRequest) answer(entries []partitions.Entry, err error) {
 func (r *frameReader) wanted() (lo, hi id.Index, err error) {
 	lo, hi = id.Index(r.u64()), id.Index(r.u64())
 	if lo >= hi {
-		return 0, 0, fmt.Errorf("entries from %d to below %d: %w", lo, hi, partitions.ErrMalformed)
+		return 0, 0, fmt.Errorf("invalid entry range %d to %d (exclusive): %w", lo, hi, partitions.ErrMalformed)
 	}
 	return lo, hi, r.end("entries")
 }
@@ -76,7 +76,7 @@ func (q *entriesRequest) readAnswer(r *frameReader, _ answerContext) error {
 		return err
 	}
 	if id.Index(len(entries)) > q.hi-q.lo {
-		return fmt.Errorf("%d entries, asked for were %d: %w", len(entries), q.hi-q.lo, partitions.ErrMalformed)
+		return fmt.Errorf("received %d entries, but requested %d: %w", len(entries), q.hi-q.lo, partitions.ErrMalformed)
 	}
 	q.answer(entries, refused)
 	return nil

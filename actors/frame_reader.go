@@ -85,5 +85,5 @@ func (r *frameReader) end(what string) error {
 }
 
 func (r *frameReader) malformed(what string) error {
-	return fmt.Errorf("frame of %s, %d bytes before its end: %w", what, len(r.rest), partitions.ErrMalformed)
+	return fmt.Errorf("cannot decode %s frame (%d bytes left): %w", what, len(r.rest), partitions.ErrMalformed)
 }

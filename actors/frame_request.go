@@ -105,7 +105,7 @@ func (q *produceRequest) appendTo(b []byte, _ time.Duration) []byte {
 func (r *frameReader) produce(what byte) (partitions.Produce, error) {
 	q := partitions.Produce{Acks: partitions.Acks(r.u8()), ExpectEnd: id.Offset(r.u64()), Batch: r.bytes()}
 	if q.Acks < partitions.AcksQuorum || q.Acks > partitions.AcksLeader {
-		return q, fmt.Errorf("acks %d: %w", q.Acks, partitions.ErrMalformed)
+		return q, fmt.Errorf("invalid acks %d: %w", q.Acks, partitions.ErrMalformed)
 	}
 	if what == askLinkedProduce {
 		q.Link = partitions.Link{Stream: partitions.StreamID{Number: r.u64()}, Number: r.u64(), After: r.u64()}
@@ -135,7 +135,7 @@ func (q *fetchRequest) appendTo(b []byte, now time.Duration) []byte {
 func (r *frameReader) fetch(now time.Duration) (partitions.Fetch, error) {
 	q := partitions.Fetch{Offset: id.Offset(r.u64()), MaxBytes: int(r.u32()), Until: now + time.Duration(r.u32())*time.Millisecond}
 	if q.MaxBytes > fetchAnswerBytes {
-		return q, fmt.Errorf("fetch of %d bytes: %w", q.MaxBytes, partitions.ErrMalformed)
+		return q, fmt.Errorf("fetch size of %d bytes is too large: %w", q.MaxBytes, partitions.ErrMalformed)
 	}
 	return q, r.end("fetch")
 }
@@ -158,7 +158,7 @@ func (r *frameReader) listOffsets() (partitions.ListOffsets, error) {
 		q.Epoch = id.Term(r.u64())
 	}
 	if q.At < partitions.OffsetEarliest || q.At > partitions.OffsetEpochEnd {
-		return q, fmt.Errorf("offset %d: %w", q.At, partitions.ErrMalformed)
+		return q, fmt.Errorf("invalid offset query %d: %w", q.At, partitions.ErrMalformed)
 	}
 	return q, r.end("list offsets")
 }

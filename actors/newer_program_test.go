@@ -63,6 +63,6 @@ func TestSnapshotOfANewerProgram(t *testing.T) {
 	c.until("that it tails the catalog", func() bool { return b.node.Router().Catalog().Cluster != 0 })
 	b.node.shared.send(b.node.catalog, catalogState{snapshot: []byte{0xff, 1, 2, 3}})
 	c.until("that it is newer", func() bool {
-		return slices.ContainsFunc(b.node.Problems(), func(p string) bool { return strings.Contains(p, "run the newer program") })
+		return slices.ContainsFunc(b.node.Problems(), func(p string) bool { return strings.Contains(p, "upgrade this broker") })
 	})
 }

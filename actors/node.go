@@ -22,7 +22,7 @@ import (
 var (
 	// ErrOptions: the options contradict themselves or lack something.
 	ErrOptions = errors.New("actors: invalid options")
-	errStopped = fmt.Errorf("%w: the broker stops", partitions.ErrUnavailable)
+	errStopped = fmt.Errorf("%w: the broker is shutting down", partitions.ErrUnavailable)
 )
 
 // Options make a Node.
@@ -85,10 +85,10 @@ type Node struct {
 // NewNode builds a broker that does nothing until Start. It returns ErrOptions if the options lack something.
 func NewNode(o Options) (*Node, error) {
 	if o.Seams.Clock == nil || o.Seams.Disk == nil || o.Seams.Pool == nil || o.Cluster == 0 || o.Node == 0 {
-		return nil, fmt.Errorf("clock, disk, pool, cluster and node must be given: %w", ErrOptions)
+		return nil, fmt.Errorf("clock, disk, pool, cluster and node are required: %w", ErrOptions)
 	}
 	if o.Seams.Peers != nil && (o.Members == nil || o.Incarnation == 0) {
-		return nil, fmt.Errorf("with peers, members and the incarnation must be given: %w", ErrOptions)
+		return nil, fmt.Errorf("members and incarnation are required with peers: %w", ErrOptions)
 	}
 	o.Name, o.Level, o.Knows = cmp.Or(o.Name, "node"), cmp.Or(o.Level, catalog.FirstLevel), cmp.Or(o.Knows, catalog.NewestLevel)
 	if o.Log == nil {

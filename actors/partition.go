@@ -284,9 +284,10 @@ func (p *partition) complain(sentence string) {
 	switch was := p.readProblem(); {
 	case sentence == was:
 	case sentence == "":
-		p.log.Info("partition serves again", "partition", p.title(p.partition), "replica", uint64(p.replica), "was", was)
+		p.log.Info("partition recovered", "partition", p.title(p.partition), "replica", uint64(p.replica), "was", was)
 	default:
-		p.log.Error("partition does not serve as it should", "partition", p.title(p.partition), "replica", uint64(p.replica), "problem", sentence,
+		p.log.Error("partition unhealthy",
+			"partition", p.title(p.partition), "replica", uint64(p.replica), "problem", sentence,
 			"next", p.advice())
 	}
 	p.setProblem(sentence)
@@ -296,17 +297,19 @@ func (p *partition) complain(sentence string) {
 func (p *partition) advice() string {
 	switch {
 	case errors.Is(p.failure, partitions.ErrNewer):
-		return "run the newer program that wrote it; nothing was changed"
+		return "run the newer version of Troupe that wrote this data; nothing was changed"
 	case p.aside != nil, p.phase == phaseQuarantined && p.seams.Peers != nil && len(p.others()) > 0:
-		return "nothing is to be done: it is mended from its peers, or made anew; look at the disk if this comes again"
+		return "no action needed: the replica will be repaired or rebuilt from its peers; check the disk if this recurs"
 	case p.phase == phaseQuarantined || p.phase == phaseServing:
-		return "nothing is deleted; keep the files, look at the disk, and with the broker stopped at `troupe log verify` and `troupe log repair`"
+		return "nothing was deleted; keep the files and check the disk, then stop the broker and run `troupe log " +
+			"verify` and `troupe log repair`"
 	case errors.Is(p.failure, partitions.ErrDiskFull):
-		return "it goes on by itself when there is room; free some there, or move replicas away with `troupe cluster drain ID`"
+		return "free disk space, or move replicas with `troupe cluster drain ID`; " +
+			"the partition then resumes automatically"
 	case final(p.failure):
-		return "its log is closed and whole as far as it was written; report this, with the log around it"
+		return "the log is closed and its data is intact; report this as a bug and include the broker's log"
 	}
-	return "it is opened again by itself; look at the disk if that goes on"
+	return "the partition is reopened automatically; check the disk if this persists"
 }
 
 // fail ends this life. It answers all requests and closes the log. What comes next depends on the failure.
@@ -336,9 +339,9 @@ func (p *partition) fail(err error) {
 func (p *partition) failureKind() string {
 	switch {
 	case final(p.failure):
-		return "stopped for good: "
+		return "stopped permanently: "
 	case errors.Is(p.failure, partitions.ErrDiskFull):
-		return "finds no room for what it is to write: "
+		return "out of disk space: "
 	}
 	return "restarting: "
 }
@@ -349,11 +352,11 @@ func (p *partition) refusal() error {
 	case p.leaving():
 		return p.leaveReason()
 	case p.failure == nil:
-		return fmt.Errorf("%w: the partition opens", partitions.ErrNotReady)
+		return fmt.Errorf("%w: the partition is opening", partitions.ErrNotReady)
 	case final(p.failure):
 		return fmt.Errorf("%w: %v", partitions.ErrUnavailable, p.failure)
 	}
-	return fmt.Errorf("%w: the partition restarts after: %v", partitions.ErrNotReady, p.failure)
+	return fmt.Errorf("%w: the partition is restarting after an error: %v", partitions.ErrNotReady, p.failure)
 }
 
 // close asks the storage child to close the log, once the pool has no job of this life left.
@@ -440,7 +443,7 @@ func (p *partition) hurry() {
 // removed handles the deletion of a replica's bytes, or its failure.
 func (p *partition) removed(m removed) {
 	if m.err != nil {
-		p.complain("its bytes could not be deleted: " + m.err.Error())
+		p.complain("cannot delete its files: " + m.err.Error())
 	}
 	p.end(m.err == nil)
 }
@@ -457,7 +460,7 @@ func (p *partition) abandon() {
 	p.slots.release(p.replica)
 	p.removals.release(p.replica)
 	if p.phase != phaseGone {
-		p.complain("its actor was stopped from outside")
+		p.complain("its actor was stopped unexpectedly")
 	}
 	p.refuseEach(p.queue.close(why), why)
 	p.refuseAll(why)

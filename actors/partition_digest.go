@@ -43,7 +43,7 @@ func (q *digestRequest) answer(d partitions.Digest) {
 func (r *frameReader) digest() (*digestRequest, error) {
 	q := &digestRequest{lo: id.Index(r.u64()), hi: id.Index(r.u64()), most: r.u32()}
 	if q.lo >= q.hi {
-		return nil, fmt.Errorf("a digest from %d to below %d: %w", q.lo, q.hi, partitions.ErrMalformed)
+		return nil, fmt.Errorf("invalid digest range %d to %d (exclusive): %w", q.lo, q.hi, partitions.ErrMalformed)
 	}
 	return q, r.end("digest")
 }
@@ -76,7 +76,8 @@ const digestAtOnce = 1 << 20
 func (p *partition) sumEntries(q *digestRequest) {
 	known, err := p.committed(q.lo)
 	if err == nil && q.most == 0 && q.hi > known+1 {
-		err = fmt.Errorf("%s: entry %d, known to be committed are those up to %d: %w", p.name, q.hi-1, known, partitions.ErrNotReady)
+		err = fmt.Errorf("%s: entry %d is above the last known committed entry %d: %w",
+			p.name, q.hi-1, known, partitions.ErrNotReady)
 	}
 	if err != nil {
 		q.refuse(err)

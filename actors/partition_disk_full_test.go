@@ -37,20 +37,20 @@ func TestNoRoomIsToldOnce(t *testing.T) {
 		}
 		c.pass(time.Second)
 	}
-	if n := told("does not serve as it should"); n != 1 || failed < 4 || told("serves again") != 0 {
+	if n := told("partition unhealthy"); n != 1 || failed < 4 || told("partition recovered") != 0 {
 		t.Errorf("%d writes failed, %d times it was told:\n%s", failed, n, log.String())
 	}
-	if problems := strings.Join(full.node.Problems(), "\n"); !strings.Contains(problems, "no room") {
+	if problems := strings.Join(full.node.Problems(), "\n"); !strings.Contains(problems, "out of disk space") {
 		t.Errorf("problems: %s", problems)
 	}
 	m.onAppend = nil
 	c.pass(20 * time.Second) // what is written now comes out of the reserve
-	if told("serves again") != 0 {
+	if told("partition recovered") != 0 {
 		t.Errorf("it is over while the disk is full:\n%s", log.String())
 	}
 	full.fills(900)
 	c.until("no problem", func() bool { return len(full.node.Problems()) == 0 })
-	if told("does not serve as it should") != 1 || told("serves again") != 1 {
+	if told("partition unhealthy") != 1 || told("partition recovered") != 1 {
 		t.Errorf("in the end the log says\n%s", log.String())
 	}
 	if a := full.node.router.find(p); a.partition != p || c.leader(p).fetch(p, 0).HighWatermark != id.Offset(20) {
@@ -73,7 +73,7 @@ func TestRoomEndsTheProblemOfAnIdleReplica(t *testing.T) {
 		return nil
 	}
 	full.start()
-	c.until("it finds no room", func() bool { return strings.Contains(fmt.Sprint(full.node.Problems()), "no room") })
+	c.until("it finds no room", func() bool { return strings.Contains(fmt.Sprint(full.node.Problems()), "out of disk space") })
 	full.disk.onOpen = nil
 	c.pass(20 * time.Second)
 	full.fills(900)
@@ -123,7 +123,7 @@ func TestLeadershipLeavesADiskThatHangs(t *testing.T) {
 			t.Errorf("%v: a write is not late yet: %v", p, hung.node.Problems())
 		}
 		c.until("another leads", func() bool { return c.leader(p) != hung })
-		if problems := strings.Join(hung.node.Problems(), "\n"); !strings.Contains(problems, "hangs") {
+		if problems := strings.Join(hung.node.Problems(), "\n"); !strings.Contains(problems, "stalled") {
 			t.Errorf("%v: problems: %s", p, problems)
 		}
 		ends()

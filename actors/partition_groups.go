@@ -46,7 +46,8 @@ func (p *partition) consult(q *groupRequest) {
 	switch {
 	case c.groups == nil:
 		p.finish(q.request)
-		q.refuse(fmt.Errorf("%s: no groups live in this partition: %w", p.name, partitions.ErrUnknownTopic))
+		q.refuse(fmt.Errorf("%s: this partition does not store consumer groups: %w",
+			p.name, partitions.ErrUnknownTopic))
 	case p.paused(s) && len(c.early) < p.limits.Requests:
 		c.early = append(c.early, q.request)
 	case c.term == 0:
@@ -107,7 +108,7 @@ func (p *partition) follow() {
 func (p *partition) abandonWait(q *groupRequest) {
 	if slices.Contains(p.coordination.early, q.request) {
 		p.finish(q.request)
-		q.refuse(fmt.Errorf("%s: nobody coordinates yet: %w", p.name, partitions.ErrNotReady))
+		q.refuse(fmt.Errorf("%s: no group coordinator is available yet: %w", p.name, partitions.ErrNotReady))
 		return
 	}
 	p.coordination.groups.GiveUp(q.request)

@@ -55,7 +55,7 @@ func (i *inheriting) run() error {
 		}
 	}
 	if err := i.copyLog(); err != nil {
-		return fmt.Errorf("replica %d inherits the log of replica %d: %w", i.heir.Replica, i.survivor, err)
+		return fmt.Errorf("replica %d cannot copy the log of replica %d: %w", i.heir.Replica, i.survivor, err)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func (s *shared) letGo(log partitions.Log) {
 
 // survivorLost keeps damage of the survivor's from passing for damage of the heir's.
 func survivorLost(err error) error {
-	return fmt.Errorf("%w: %v; its bytes are kept", partitions.ErrUnavailable, err)
+	return fmt.Errorf("%w: %v; its files are kept", partitions.ErrUnavailable, err)
 }
 
 func copyEntries(i *partitions.Inheritance, from, to partitions.Log, batches [][]byte) error {

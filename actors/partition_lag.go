@@ -77,14 +77,17 @@ func (b *routingTable) lags(down, answers func(id.Node) bool) []string {
 	for _, l := range slices.SortedFunc(maps.Keys(counts), lag.compare) {
 		switch {
 		case !l.away:
-			all = append(all, fmt.Sprintf("broker %v lacks records of %s led here, and is sent them; `troupe cluster partitions --unsettled` tells how many",
+			all = append(all, fmt.Sprintf("broker %v is catching up on %s that this broker leads; "+
+				"run `troupe cluster partitions --unsettled` to see the lag",
 				l.node, several(counts[l])))
 		case answers(l.node):
-			all = append(all, fmt.Sprintf("broker %v answers, but not in %s led here yet: it has just started, or has problems of its own there",
+			all = append(all, fmt.Sprintf("broker %v is up but not yet replicating %s that this broker leads: "+
+				"it has just started, or its replicas are unhealthy",
 				l.node, several(counts[l])))
 		case !down(l.node):
-			all = append(all, fmt.Sprintf("broker %v does not answer in %s led here: it hangs, has just died, or its peer port cannot be reached from here",
-				l.node, several(counts[l])))
+			// Health checks of released versions match "broker ID does not answer".
+			all = append(all, fmt.Sprintf("broker %v does not answer requests for %s that this broker leads: "+
+				"it is stalled, has just crashed, or its peer port is unreachable", l.node, several(counts[l])))
 		}
 	}
 	return all

@@ -34,7 +34,7 @@ func TestBrokersTellWhoIsNotLevel(t *testing.T) {
 	}
 	c.split(follower, leader, true)
 	c.split(follower, third, true)
-	c.until("who does not answer", told("broker "+follower.id.String()+" does not answer in "))
+	c.until("who does not answer", told("broker "+follower.id.String()+" does not answer requests for "))
 	for range 4 {
 		leader.produce(p, strings.Repeat("x", 600<<10))
 	}
@@ -49,7 +49,7 @@ func TestBrokersTellWhoIsNotLevel(t *testing.T) {
 		if len(third.seen(leader.id).Problems) == 0 {
 			t.Error("between away and behind all seems well: who waits for that would go on")
 		}
-		return told("broker " + follower.id.String() + " lacks records of 1 partition led here")()
+		return told("broker " + follower.id.String() + " is catching up on 1 partition that this broker leads")()
 	})
 	c.until("that it is level", func() bool { return len(third.seen(leader.id).Problems) == 0 })
 	if all := leader.node.Problems(); len(all) > 0 {
@@ -69,13 +69,13 @@ func TestWhoIsNotLevelIsToldOnce(t *testing.T) {
 	b.published.Store(newRoutingView(catalog.NewFold().State(), r.publish()))
 	mute := func(id.Node) bool { return false }
 	up, gone := func(id.Node) bool { return false }, func(id.Node) bool { return true }
-	if got := b.lags(up, mute); len(got) != 2 || !strings.HasPrefix(got[0], "broker 0000000000000002 lacks") || !strings.HasPrefix(got[1], "broker 0000000000000003 does not") {
+	if got := b.lags(up, mute); len(got) != 2 || !strings.HasPrefix(got[0], "broker 0000000000000002 is catching up") || !strings.HasPrefix(got[1], "broker 0000000000000003 does not") {
 		t.Errorf("while both live: %q", got)
 	}
-	if got := b.lags(gone, mute); len(got) != 1 || !strings.Contains(got[0], "lacks records of 1 partition") {
+	if got := b.lags(gone, mute); len(got) != 1 || !strings.Contains(got[0], "is catching up on 1 partition") {
 		t.Errorf("while both are down: %q", got)
 	}
-	if got := b.lags(up, gone); len(got) != 2 || !strings.HasPrefix(got[1], "broker 0000000000000003 answers, but not in 1 partition") {
+	if got := b.lags(up, gone); len(got) != 2 || !strings.HasPrefix(got[1], "broker 0000000000000003 is up but not yet replicating 1 partition") {
 		t.Errorf("when the one that was away has just come back: %q", got)
 	}
 	a.leads.Store(0)

@@ -89,7 +89,7 @@ func (p *partition) work(message any) {
 	case trimmed:
 		if m.instance == p.instance && p.running() {
 			if m.err != nil {
-				p.complain("serves, but its oldest records stay on disk: " + m.err.Error())
+				p.complain("serving, but cannot remove its oldest records from disk: " + m.err.Error())
 			}
 			p.life.replica.Trimmed(m.base)
 		}
@@ -163,7 +163,7 @@ func (p *partition) note(err error) {
 		return
 	}
 	p.stepAside(err)
-	p.complain("serves, but a read met damage: " + err.Error())
+	p.complain("serving, but a read found damaged data: " + err.Error())
 }
 
 // answerDamage handles damage that a client's read has met, and returns the client's error. Damage that other replicas can repair is soon over.
@@ -172,7 +172,7 @@ func (p *partition) answerDamage(err error) error {
 	if p.aside == nil || !errors.Is(err, partitions.ErrDamaged) {
 		return err
 	}
-	return fmt.Errorf("%w: the log is damaged, and is mended from its peers: %v", partitions.ErrNotReady, err)
+	return fmt.Errorf("%w: the log is damaged and is being repaired from its peers: %v", partitions.ErrNotReady, err)
 }
 
 // stepAside repairs a damaged replica from the others as soon as it no longer leads.

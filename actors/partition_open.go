@@ -60,7 +60,7 @@ func (p *replicaSpec) createLog(s *shared) error {
 		birth = &c
 	}
 	if err := s.seams.Disk.Create(at, replica, birth, state); err != nil {
-		return fmt.Errorf("create replica %d: %w", replica, err)
+		return fmt.Errorf("cannot create replica %d: %w", replica, err)
 	}
 	return nil
 }

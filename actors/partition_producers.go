@@ -29,7 +29,7 @@ func (r *Router) Producers(p id.Partition, done func([]partitions.ActiveProducer
 		q.request = a.next()
 		a.ask(q)
 	default:
-		q.refuse(fmt.Errorf("below feature level %d only the leader of %v lists its producers: %w",
+		q.refuse(fmt.Errorf("below feature level %d, only the leader of %v can list its producers: %w",
 			catalog.KafkaParity, p, catalog.ErrLevel))
 	}
 }

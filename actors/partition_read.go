@@ -103,7 +103,7 @@ func (p *partition) retain(message any) {
 	p.jobs--
 	p.note(m.err)
 	if m.err != nil && p.phase == phaseServing && p.readProblem() == "" {
-		p.complain("serves, but keeps more records than its topic says: " + m.err.Error())
+		p.complain("serving, but cannot apply the topic's retention: " + m.err.Error())
 	}
 	if p.running() {
 		p.life.replica.Surveyed(m.survey, p.seams.Clock.Now())

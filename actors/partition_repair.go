@@ -147,7 +147,7 @@ func (p *partition) holesFound(m holesFound) {
 	p.logRepair.busy = false
 	switch {
 	case errors.Is(m.err, partitions.ErrDamaged):
-		p.complain("quarantined, and cannot be mended: " + m.err.Error())
+		p.complain("quarantined, and cannot be repaired: " + m.err.Error())
 		p.send(p.catalog, forgotten{replica: p.replica})
 	case m.err != nil:
 		p.repairLater()
@@ -155,7 +155,8 @@ func (p *partition) holesFound(m holesFound) {
 		p.damage = nil
 		p.fail(errRepaired)
 	default:
-		p.log.Info("a damaged log is mended from its peers", "partition", p.title(p.partition), "holes", len(m.holes), "first", uint64(m.holes[0].First))
+		p.log.Info("repairing damaged log from peers",
+			"partition", p.title(p.partition), "holes", len(m.holes), "first", uint64(m.holes[0].First))
 		p.logRepair.holes = m.holes
 		p.repairNext()
 	}
@@ -163,7 +164,7 @@ func (p *partition) holesFound(m holesFound) {
 }
 
 // errRepaired ends the life of a quarantine whose log is whole again.
-var errRepaired = errors.New("actors: the log has been mended")
+var errRepaired = errors.New("actors: the log has been repaired")
 
 // fetchEntries asks the next of the others for what is missing.
 func (p *partition) fetchEntries(h partitions.Hole) {
@@ -189,7 +190,7 @@ func (p *partition) entriesGiven(g given) {
 			m.beyond++
 		}
 		if m.tries++; m.tries == len(p.others()) && m.beyond == m.tries {
-			p.complain("quarantined, and nobody has what it lost any more")
+			p.complain("quarantined, and no other replica still has the lost entries")
 			p.send(p.catalog, forgotten{replica: p.replica})
 		}
 		p.repairLater()
@@ -206,7 +207,8 @@ func (p *partition) entriesFilled(f filled) {
 	switch {
 	case f.err != nil:
 		m.holes = nil // look again
-		p.log.Warn("entries from a peer could not be put back", "partition", p.title(p.partition), "reason", f.err, "next", "it is tried again by itself")
+		p.log.Warn("cannot restore entries from a peer",
+			"partition", p.title(p.partition), "reason", f.err, "next", "the repair is retried automatically")
 		p.repairLater()
 		return
 	case len(m.holes) > 0:
@@ -235,9 +237,11 @@ func (p *partition) committed(lo id.Index) (known id.Index, err error) {
 	}
 	switch {
 	case lo < first:
-		return 0, fmt.Errorf("%s: entry %d, the log begins at %d: %w", p.name, lo, first, partitions.ErrOffsetOutOfRange)
+		return 0, fmt.Errorf("%s: entry %d is below the first entry of the log, %d: %w",
+			p.name, lo, first, partitions.ErrOffsetOutOfRange)
 	case lo > known:
-		return 0, fmt.Errorf("%s: entry %d, known to be committed are those up to %d: %w", p.name, lo, known, partitions.ErrNotReady)
+		return 0, fmt.Errorf("%s: entry %d is above the last known committed entry %d: %w",
+			p.name, lo, known, partitions.ErrNotReady)
 	}
 	return known, nil
 }

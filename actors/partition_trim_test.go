@@ -88,7 +88,7 @@ func TestTrimFails(t *testing.T) {
 	if a := w.deleteRecords(p, 2); a.Err != nil {
 		t.Fatalf("deleted: %+v", a)
 	}
-	if s := w.status(p); !s.Ready || !strings.Contains(s.Problem, "stay on disk") {
+	if s := w.status(p); !s.Ready || !strings.Contains(s.Problem, "cannot remove its oldest records") {
 		t.Fatalf("status: %+v", s)
 	}
 	if a := w.produce(p, "d"); a.Err != nil || a.Base != 3 {

@@ -150,8 +150,9 @@ func (p *peer) drop(reason error) {
 	if last != 0 && now-last < int64(complainEvery) || !p.complained.CompareAndSwap(last, now) {
 		return
 	}
-	p.shared.log.Warn("frames of another broker were dropped", "from", p.node.String(), "frames", p.dropped.Swap(0), "last_reason", reason,
-		"next", "compare the versions of both brokers; if they are the same, report this")
+	p.shared.log.Warn("dropped frames from a peer",
+		"from", p.node.String(), "frames", p.dropped.Swap(0), "last_reason", reason,
+		"next", "compare the versions of both brokers; if they are the same, report this as a bug")
 }
 
 // Reachable tells that a link to a broker begins, or has ended: frames that were on their way then may be lost. What was
@@ -236,5 +237,5 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		}
 		return n.receive(from, whole)
 	}
-	return fmt.Errorf("frame of kind %d: %w", kind, partitions.ErrMalformed)
+	return fmt.Errorf("unknown frame kind %d: %w", kind, partitions.ErrMalformed)
 }

@@ -121,7 +121,7 @@ func (c *peerSender) sendLargeMessage(m *replicaMessage) {
 	size := frameHeader + m.size()
 	if size > c.limits.ChunkedBytes {
 		c.send(m.address.pid, unreachable{replica: m.message.To, problem: fmt.Sprintf(
-			"serves, but its copy on broker %v cannot be brought up to date: a state of %d bytes is to travel, and %d may",
+			"serving, but its replica on broker %v cannot catch up: the snapshot has %d bytes, and the limit is %d",
 			c.peer.node, size, c.limits.ChunkedBytes)})
 		return
 	}
@@ -145,7 +145,7 @@ func (c *peerSender) sendLargeReply(frame []byte) {
 	q, _ := body.answered() // this broker has encoded it
 	if !c.sendChunked(&chunkedFrame{size: len(frame), frame: frame, paced: q.what == askFold}) {
 		q.level = c.level()
-		c.sendFrame(q.refused(fmt.Errorf("%d bytes are queued for the link of broker %v: %w",
+		c.sendFrame(q.refused(fmt.Errorf("%d bytes are queued on the peer connection of broker %v: %w",
 			c.chunked.bytes, c.shared.node, partitions.ErrThrottled)))
 	}
 }
@@ -259,7 +259,8 @@ func (a *chunkAssembly) add(r frameReader, most int) (whole []byte, err error) {
 		return nil, err
 	}
 	if int64(p.size) > int64(most) {
-		return nil, fmt.Errorf("piece of a frame of %d bytes, allowed are %d: %w", p.size, most, partitions.ErrMalformed)
+		return nil, fmt.Errorf("the chunked frame has %d bytes: must be at most %d: %w",
+			p.size, most, partitions.ErrMalformed)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -279,7 +280,7 @@ func (a *chunkAssembly) add(r frameReader, most int) (whole []byte, err error) {
 	}
 	whole, a.frame = a.frame, nil
 	if kind, _, _ := openFrame(whole); kind == frameChunk {
-		return nil, fmt.Errorf("a piece of a piece: %w", partitions.ErrMalformed)
+		return nil, fmt.Errorf("nested frame chunk: %w", partitions.ErrMalformed)
 	}
 	return whole, nil
 }

@@ -40,7 +40,7 @@ func clockFrame(now id.Timestamp) []byte {
 func (r *frameReader) clock() (id.Timestamp, error) {
 	t := id.Timestamp(r.u64())
 	if t <= -mostTime || t >= mostTime {
-		return 0, fmt.Errorf("a clock that shows %d: %w", t, partitions.ErrMalformed)
+		return 0, fmt.Errorf("invalid clock value %d: %w", t, partitions.ErrMalformed)
 	}
 	return t, r.end("clock")
 }
@@ -80,9 +80,9 @@ func (s *shared) compareClocks() {
 	problem := disagreement(others)
 	switch was := known != nil && *known != ""; {
 	case problem != "" && !was:
-		s.log.Warn("the clocks of the brokers disagree", "problem", problem)
+		s.log.Warn("clock skew detected", "problem", problem)
 	case problem == "" && was:
-		s.log.Info("the clock of this broker agrees with the others' again")
+		s.log.Info("clock skew resolved")
 	}
 	s.clocks.problem.Store(&problem)
 }
@@ -131,7 +131,8 @@ func disagreement(others []id.Timestamp) string {
 	case hours >= 2:
 		lasts = fmt.Sprintf("%d h", hours)
 	}
-	return fmt.Sprintf("the clock of this broker is %s %s the others': nothing is deleted by age; set right the one that is wrong", lasts, where)
+	return fmt.Sprintf("this broker's clock is %s %s the other brokers, so time-based retention is paused; "+
+		"correct the clock that is wrong", lasts, where)
 }
 
 // median orders what it is given, which is not empty.

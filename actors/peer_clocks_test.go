@@ -55,7 +55,7 @@ func TestRetentionPausesWhileTheClockIsWrong(t *testing.T) {
 		b.restart(day)
 		c.pass(time.Minute)
 		s := b.status(p)
-		const why = "the clock of this broker is 24 h ahead of the others': nothing is deleted by age"
+		const why = "this broker's clock is 24 h ahead of the other brokers, so time-based retention is paused"
 		if s.LogStart != 0 || !strings.Contains(s.Problem, why) {
 			t.Fatalf("%d brokers: the log begins at %d, problem %q", n, s.LogStart, s.Problem)
 		}

@@ -31,7 +31,8 @@ func (p *peer) prepare(partition id.Partition, q forwarded) (*forward, error) {
 	}
 	f.ticks = uint64((wait + tickTime - 1) / tickTime)
 	if limit := p.shared.maxRequestBytes(); len(f.frame) > limit {
-		return nil, fmt.Errorf("%v: a request of %d bytes, broker %v takes %d: %w", partition, len(f.frame), p.node, limit,
+		return nil, fmt.Errorf("%v: cannot forward a request of %d bytes to broker %v: the limit is %d: %w",
+			partition, len(f.frame), p.node, limit,
 			partitions.ErrBatchTooLarge)
 	}
 	return f, nil
@@ -50,7 +51,8 @@ func (p *peer) request(partition id.Partition, q forwarded) {
 // ask sends a request, or refuses it.
 func (p *peer) ask(f *forward) {
 	if !p.post(f) {
-		f.request.refuse(fmt.Errorf("%v: too much waits for the link to broker %v: %w", f.partition, p.node, partitions.ErrThrottled))
+		f.request.refuse(fmt.Errorf("%v: the send queue for broker %v is full: %w",
+			f.partition, p.node, partitions.ErrThrottled))
 	}
 }
 
@@ -66,7 +68,8 @@ func (f *forward) stream() stream {
 
 func (f *forward) deliver(c *peerSender) {
 	if len(c.asked) >= c.limits.Forwards {
-		f.request.refuse(fmt.Errorf("%v: %d requests wait for broker %v: %w", f.partition, len(c.asked), c.peer.node,
+		f.request.refuse(fmt.Errorf("%v: %d requests are already waiting for broker %v: %w",
+			f.partition, len(c.asked), c.peer.node,
 			partitions.ErrThrottled))
 		return
 	}
@@ -113,7 +116,7 @@ func (c *peerSender) await(f *forward) {
 }
 
 func (c *peerSender) unlinked(f *forward) error {
-	return fmt.Errorf("%v: broker %v cannot be reached: %w", f.partition, c.peer.node, partitions.ErrNotReady)
+	return fmt.Errorf("%v: broker %v is unreachable: %w", f.partition, c.peer.node, partitions.ErrNotReady)
 }
 
 // forwardCancel is the end of a forward's wait.
@@ -163,7 +166,8 @@ func (*linkEnded) weight() int64 { return 0 }
 
 func (*linkEnded) deliver(c *peerSender) {
 	c.dropChunked(everyFrame)
-	c.refuseAsked(func(*forward) bool { return true }, fmt.Errorf("the link to broker %v has ended", c.peer.node))
+	c.refuseAsked(func(*forward) bool { return true }, fmt.Errorf("the peer connection to broker %v was closed",
+		c.peer.node))
 }
 
 // supersededTicks is how long the answer of a broker that leads no more is waited for: it is on its way, or never comes.
@@ -205,7 +209,8 @@ func (c *peerSender) expire() {
 	if len(c.asked) == 0 || c.ticks < c.nextExpiry {
 		return
 	}
-	c.refuseAsked(func(f *forward) bool { return f.ticks <= c.ticks }, fmt.Errorf("broker %v has not answered", c.peer.node))
+	c.refuseAsked(func(f *forward) bool { return f.ticks <= c.ticks }, fmt.Errorf("broker %v did not respond in time",
+		c.peer.node))
 	first := true
 	for _, f := range c.asked { // any order: a minimum
 		if first || f.ticks < c.nextExpiry {

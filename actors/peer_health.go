@@ -34,7 +34,8 @@ type health struct {
 // healthFrame tells problems, or as many as fit and how many more there are.
 func healthFrame(problems []string) []byte {
 	if more := len(problems) - mostProblems + 1; more > 1 {
-		problems = append(slices.Clone(problems[:mostProblems-1]), fmt.Sprintf("and %d problems more, which it tells whoever asks it", more))
+		problems = append(slices.Clone(problems[:mostProblems-1]), fmt.Sprintf("and %d more problems; "+
+			"query that broker directly to see them", more))
 	}
 	b := binary.LittleEndian.AppendUint32(startFrame(frameHealth, 4), uint32(len(problems)))
 	for _, p := range problems {
@@ -46,13 +47,14 @@ func healthFrame(problems []string) []byte {
 func (r *frameReader) health() ([]string, error) {
 	n := r.count(4)
 	if n > mostProblems {
-		return nil, fmt.Errorf("%d problems: %w", n, partitions.ErrMalformed)
+		return nil, fmt.Errorf("the health report lists too many problems (%d): %w", n, partitions.ErrMalformed)
 	}
 	var problems []string
 	for range n {
 		p := r.bytes()
 		if len(p) > problemBytes {
-			return nil, fmt.Errorf("a problem of %d bytes: %w", len(p), partitions.ErrMalformed)
+			return nil, fmt.Errorf("a problem in the health report is too long (%d bytes): %w",
+				len(p), partitions.ErrMalformed)
 		}
 		problems = append(problems, string(p))
 	}
@@ -74,9 +76,10 @@ func (l Limits) outdated(ageMillis int64) string {
 	const lost = 4
 	switch most := lost * int64(l.LeadersEvery) * partitions.TickMillis; {
 	case ageMillis < 0:
-		return "it has told nothing of itself yet; see whether its peer port can be reached from here"
+		return "no health report received yet; check that its peer port is reachable from this broker"
 	case ageMillis > most:
-		return fmt.Sprintf("it has told nothing of itself for %d s; see whether its peer port can be reached from here", ageMillis/1000)
+		return fmt.Sprintf("no health report received for %d s; check that its peer port is reachable from this broker",
+			ageMillis/1000)
 	}
 	return ""
 }
@@ -109,15 +112,16 @@ func (p *peer) absence(m membership.Member) string {
 	const tick = partitions.TickMillis
 	switch {
 	case m.Left:
-		return "it was stopped, and said so"
+		return "it was shut down gracefully"
 	case !m.Alive:
-		return "it has ended, hangs, or cannot be reached from here"
+		return "it has crashed, is stalled, or is unreachable from this broker"
 	case p.answers():
 		return ""
 	case m.Peer == "":
-		return "it is starting, and has not opened its data yet"
+		return "it is starting and has not opened its data directory yet"
 	}
-	return fmt.Sprintf("nothing was heard of it for %d s: it has ended, hangs, or its peer port cannot be reached from here", p.quiet.Load()*tick/1000)
+	return fmt.Sprintf("no response for %d s: it has crashed, is stalled, or its peer port is "+
+		"unreachable from this broker", p.quiet.Load()*tick/1000)
 }
 
 // sees tells whether a broker is there, as far as can be told from here.
@@ -159,7 +163,8 @@ func (n *Node) opening() string {
 		return ""
 	}
 	left, of := n.Opening()
-	return fmt.Sprintf("%d of %s with a replica here not open yet: those that somebody asks for go first", left, several(of))
+	return fmt.Sprintf("still opening %d of %s on this broker; partitions with pending requests open first",
+		left, several(of))
 }
 
 // leaderless says how many partitions held here have no leader, as a sentence for operators that begins with the cause; "" where
@@ -175,9 +180,9 @@ func (n *Node) leaderless() string {
 	if count == 0 {
 		return ""
 	}
-	what := several(count) + " with a replica here without a leader: nothing can be written there"
+	what := several(count) + " on this broker without a leader: writes are unavailable"
 	if cause := partitions.BrokersDown(n.down()); cause != "" {
 		return cause + ": " + what
 	}
-	return what + " until the brokers that hold the others have elected one"
+	return what + " until a leader is elected"
 }

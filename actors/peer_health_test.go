@@ -44,7 +44,7 @@ func TestBrokersTellEachOtherWhatIsWrong(t *testing.T) {
 	c.until("that it is over", func() bool { return len(asked.seen(3).Problems) == 0 })
 	c.split(asked, other, true)
 	c.pass(14 * time.Second)
-	if v := asked.seen(3); v.Alive || v.AgeMillis < 10_000 || len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "nothing was heard of it for 14 s") {
+	if v := asked.seen(3); v.Alive || v.AgeMillis < 10_000 || len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "no response for 14 s") {
 		t.Errorf("cut off for a while: %+v", v)
 	}
 	if v := asked.seen(1); v.AgeMillis != 0 {
@@ -174,7 +174,7 @@ func TestHealthIsBounded(t *testing.T) {
 	}
 	_, r, _ := openFrame(healthFrame(all))
 	got, err := r.health()
-	if err != nil || len(got) != mostProblems || !strings.HasPrefix(got[mostProblems-1], "and 37 problems more") || len(got[0]) != problemBytes {
+	if err != nil || len(got) != mostProblems || !strings.HasPrefix(got[mostProblems-1], "and 37 more problems") || len(got[0]) != problemBytes {
 		t.Errorf("%d problems, the last %q: %v", len(got), got[len(got)-1], err)
 	}
 	few := slices.Clone(all[:mostProblems])

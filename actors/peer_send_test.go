@@ -105,7 +105,7 @@ func TestTooLargeMessage(t *testing.T) {
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
 	near := c.leader(p)
 	near.post(c.brokers[(near.id)%3], p, stray(t, 9<<20))
-	if problems := near.node.Problems(); len(problems) != 1 || !strings.Contains(problems[0], "cannot be brought up to date") {
+	if problems := near.node.Problems(); len(problems) != 1 || !strings.Contains(problems[0], "cannot catch up") {
 		t.Errorf("problems: %q", problems)
 	}
 }

@@ -137,7 +137,7 @@ func (n *Node) serve(from *peer, r frameReader) error {
 	case askProducers:
 		return serveProducers(from, q, a, r)
 	default:
-		return fmt.Errorf("request %d: %w", q.what, partitions.ErrMalformed)
+		return fmt.Errorf("unknown request kind %d: %w", q.what, partitions.ErrMalformed)
 	}
 	return nil
 }
@@ -177,7 +177,8 @@ func (n *Node) elsewhere(p id.Partition) error {
 	if leader, term := n.shared.leaders.leader(p); leader != 0 && leader != n.shared.node {
 		return fmt.Errorf("broker %v: %w", n.shared.node, &partitions.NotLeaderError{Leader: leader, Term: term})
 	}
-	return fmt.Errorf("%v is not on broker %v, or not yet: %w", p, n.shared.node, partitions.ErrNotReady)
+	return fmt.Errorf("%v is not on broker %v, or has not been created there yet: %w",
+		p, n.shared.node, partitions.ErrNotReady)
 }
 
 // fold returns the catalog's whole state, as far as this broker knows it.
@@ -223,7 +224,8 @@ func (p *peer) reply(q peerRequest, frame []byte) {
 		return
 	}
 	if !p.post(reply{frame}) {
-		p.pass(reply{q.refused(fmt.Errorf("too much waits for the link of broker %v: %w", p.shared.node, partitions.ErrThrottled))})
+		p.pass(reply{q.refused(fmt.Errorf("the send queue of broker %v is full: %w",
+			p.shared.node, partitions.ErrThrottled))})
 	}
 }
 

@@ -20,12 +20,12 @@ func TestUnreadableFramesAreTold(t *testing.T) {
 		}
 	}
 	c.run()
-	if n := strings.Count(log.String(), "were dropped"); n != 1 || !strings.Contains(log.String(), "frames=1 ") {
+	if n := strings.Count(log.String(), "dropped frames"); n != 1 || !strings.Contains(log.String(), "frames=1 ") {
 		t.Errorf("%d lines about 400 frames of one broker:\n%s", n, log.String())
 	}
 	c.pass(time.Minute)
 	b.node.Receive(2, nil)
-	if n := strings.Count(log.String(), "were dropped"); n != 2 || !strings.Contains(log.String(), "frames=400 ") {
+	if n := strings.Count(log.String(), "dropped frames"); n != 2 || !strings.Contains(log.String(), "frames=400 ") {
 		t.Errorf("%d lines a minute later:\n%s", n, log.String())
 	}
 	c.until("health of the other one", func() bool { return b.seen(2).AgeMillis >= 0 && len(b.seen(2).Problems) == 0 })

@@ -17,7 +17,7 @@ type planRequest struct {
 
 func (q *planRequest) begin(c *catalogActor) {
 	if c.state == nil {
-		q.refuse(fmt.Errorf("the catalog is not known yet: %w", partitions.ErrNotReady))
+		q.refuse(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
 		return
 	}
 	q.complete(c.moves.planner.Preview(c.plannerInput()), nil)

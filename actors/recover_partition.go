@@ -40,7 +40,7 @@ type recoverOrder struct {
 
 func (o *recoverOrder) begin(c *catalogActor) {
 	if c.state == nil {
-		o.refuse(fmt.Errorf("the catalog is not known yet: %w", partitions.ErrNotReady))
+		o.refuse(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
 		return
 	}
 	if err := c.state.Recoverable(o.partition); err != nil {
@@ -83,7 +83,8 @@ func (c *catalogActor) present(n id.Node) bool {
 func statusRequest(at id.Partition, p partitions.Placed, done func(partitions.Status)) *describeRequest {
 	return &describeRequest{partition: at, replica: p.Replica, done: func(s partitions.Status) {
 		if s.Replica != p.Replica {
-			s = partitions.Status{Replica: p.Replica, Role: partitions.RoleStopped, Problem: fmt.Sprintf("it has replica %d", s.Replica)}
+			s = partitions.Status{Replica: p.Replica, Role: partitions.RoleStopped, Problem: fmt.Sprintf("the broker "+
+				"has replica %d instead", s.Replica)}
 		}
 		s.Node = p.Node
 		done(s)
@@ -96,7 +97,7 @@ func (c *catalogActor) describe(at id.Partition, p partitions.Placed, done func(
 	if p.Node == c.shared.node {
 		t := c.hosted[p.Replica]
 		if t == nil || t.leaving {
-			q.refuse(errors.New("it does not run here"))
+			q.refuse(errors.New("the replica is not running on this broker"))
 			return
 		}
 		q.renumber(t.address.next())
@@ -136,7 +137,8 @@ func (o *recoverOrder) conclude(c *catalogActor, r catalog.Result, err error) {
 	if err == nil {
 		all := r.Topic.Partitions[o.partition.Number].Recoveries
 		last := all[len(all)-1]
-		c.log.Warn("a partition that lost its majority goes on with what one replica has", "partition", c.state.Name(o.partition),
+		c.log.Warn("partition recovered from a single replica after losing its majority",
+			"partition", c.state.Name(o.partition),
 			"survivor", uint64(last.Survivor.Replica), "broker", last.Survivor.Node.String(), "heir", uint64(last.Heir), "given up", len(last.GivenUp))
 	}
 	c.reconcile()

@@ -32,7 +32,7 @@ func (d *requestQueue[T]) push(request T) error { return d.add(request, d.limit)
 // pushAlways queues a request even if the queue is full. It is for requests that end one which is queued already.
 func (d *requestQueue[T]) pushAlways(request T) error { return d.add(request, int(^uint(0)>>1)) }
 
-var errFull = errors.Join(partitions.ErrThrottled, errors.New("too many requests wait for this partition's actor"))
+var errFull = errors.Join(partitions.ErrThrottled, errors.New("the partition's request queue is full"))
 
 func (d *requestQueue[T]) add(request T, limit int) error {
 	d.mu.Lock()

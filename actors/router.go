@@ -165,7 +165,7 @@ func (r *Router) ListOffsets(p id.Partition, q partitions.ListOffsets, done func
 func (r *Router) DeleteRecords(p id.Partition, q partitions.DeleteRecords, done func(partitions.DeleteAnswer)) {
 	d := &deleteRequest{DeleteRecords: q, done: done}
 	if p.Topic < catalog.FirstUserTopic {
-		d.refuse(fmt.Errorf("partition %v is the broker's own: %w", p, catalog.ErrInvalidName))
+		d.refuse(fmt.Errorf("partition %v belongs to an internal topic: %w", p, catalog.ErrInvalidName))
 		return
 	}
 	r.send(p, d)

@@ -46,7 +46,7 @@ func (w *routedRequest) send(q forwarded) {
 		w.noTarget(q, ordered)
 		return
 	case ordered && !w.place.begin(&r.shared.leaders.route(w.partition).order, target):
-		q.refuse(fmt.Errorf("%v: its leader has changed or was not known, and not all that was sent before is answered: %w",
+		q.refuse(fmt.Errorf("%v: the leader changed or was unknown, and earlier requests are still pending: %w",
 			w.partition, partitions.ErrNotReady))
 		return
 	}
@@ -102,7 +102,7 @@ func (w *routedRequest) noTarget(q forwarded, ordered bool) {
 			return
 		}
 		w.place.end()
-		q.refuse(fmt.Errorf("%v is not known here: %w", partition, err))
+		q.refuse(fmt.Errorf("%v is unknown to this broker: %w", partition, err))
 	})
 }
 
@@ -199,10 +199,10 @@ func (r *Router) probableHolder(p id.Partition) id.Node {
 // whyNoTarget returns the error for a request that no broker can be asked.
 func (r *Router) whyNoTarget(p id.Partition) error {
 	if r.Catalog().Cluster == 0 {
-		return fmt.Errorf("%v: the catalog is not known yet: %w", p, partitions.ErrNotReady)
+		return fmt.Errorf("%v: the catalog is not loaded yet: %w", p, partitions.ErrNotReady)
 	}
 	if t := r.Catalog().Topics.At(p.Topic); p != catalog.Partition() && (t == nil || p.Number < 0 || int(p.Number) >= len(t.Partitions)) {
 		return unknown(p)
 	}
-	return fmt.Errorf("%v: no broker that holds it is known to live: %w", p, partitions.ErrNotReady)
+	return fmt.Errorf("%v: no broker with a replica is known to be up: %w", p, partitions.ErrNotReady)
 }

@@ -29,9 +29,10 @@ func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp 
 			w.send(g)
 		}
 	case state.Cluster == 0:
-		g.refuse(fmt.Errorf("the catalog is not known yet: %w", partitions.ErrNotReady))
+		g.refuse(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
 	case state.Level < catalog.Groups:
-		g.refuse(fmt.Errorf("consumer groups need feature level %d, the cluster is at %d; `troupe cluster status` tells what holds it back: %w",
+		g.refuse(fmt.Errorf("consumer groups need feature level %d, the cluster is at %d; "+
+			"run `troupe cluster status` to see what blocks the upgrade: %w",
 			catalog.Groups, state.Level, catalog.ErrLevel))
 	case begins(q):
 		r.groups.await(r, g, w)
@@ -78,7 +79,7 @@ func ofNoGroup(q groups.Request) groups.Answer {
 	case *groups.ClassicSync, *groups.ClassicBeat:
 		return q.Refuse(groups.ErrUnknownMember)
 	}
-	return q.Refuse(fmt.Errorf("there has been no group yet: %w", groups.ErrUnknownGroup))
+	return q.Refuse(fmt.Errorf("no consumer groups exist yet: %w", groups.ErrUnknownGroup))
 }
 
 // groupsTopic gathers the requests that wait for the topic that groups live in. It is proposed for the first of them: there may be a thousand that
@@ -126,7 +127,8 @@ func (t *groupsTopic) queueAndUnlock(r *Router, g *groupRequest, w *routedReques
 	}
 	t.mu.Unlock()
 	if full {
-		g.refuse(fmt.Errorf("%d requests wait for the topic of consumer groups: %w", limit, partitions.ErrThrottled))
+		g.refuse(fmt.Errorf("%d requests are already waiting for the consumer offsets topic: %w",
+			limit, partitions.ErrThrottled))
 	}
 }
 
@@ -144,7 +146,7 @@ func (t *groupsTopic) create(r *Router) {
 		command: catalog.CreateInternal{
 			Topic: groups.TopicID, Name: groups.TopicName, Partitions: groups.Partitions, Settings: groupsSettings, Placements: placements, At: r.Now().Time,
 		},
-		what: "topic created for the first consumer group",
+		what: "consumer offsets topic created",
 		done: func(_ *catalog.Topic, err error) { t.created(err) },
 	})
 }
@@ -155,7 +157,7 @@ func (t *groupsTopic) created(err error) {
 		err = fmt.Errorf("%w: %v", partitions.ErrNotReady, err)
 	}
 	if err != nil {
-		err = fmt.Errorf("create the topic of consumer groups: %w", err)
+		err = fmt.Errorf("cannot create the consumer offsets topic: %w", err)
 	}
 	for waiting := t.take(); len(waiting) > 0; waiting = t.take() {
 		for _, w := range waiting {

@@ -129,9 +129,9 @@ func (p *partition) scrubbed(m scrubbed) {
 	damaged := errors.Is(m.err, partitions.ErrDamaged)
 	p.meter.Scrubbed(m.bytes, damaged)
 	if m.err != nil && p.running() && p.readProblem() == "" {
-		what := "serves, but its old segments cannot be read: "
+		what := "serving, but its old segments cannot be read: "
 		if damaged {
-			what = "serves, but the scrubber met damage: "
+			what = "serving, but the scrub found damaged data: "
 		}
 		p.complain(fmt.Sprint(what, m.err))
 	}

@@ -87,7 +87,7 @@ func TestScrubberFindsDamage(t *testing.T) {
 	if y.scrubDamage != 1 || len(asked(hurt)) != 4 || len(asked(failing)) != 4 {
 		t.Fatalf("%+v", y)
 	}
-	for n, want := range []string{"met damage", "cannot be read"} {
+	for n, want := range []string{"found damaged data", "cannot be read"} {
 		if s := w.status(at(topic, int32(n))); !s.Ready || !strings.Contains(s.Problem, want) {
 			t.Errorf("partition %d: %+v", n, s)
 		}

@@ -367,7 +367,8 @@ func (s *storage) close(o closeOrder) done {
 func (s *storage) release(closeLog func() error) {
 	defer s.rescue("close", func(error) {})
 	if err := closeLog(); err != nil {
-		s.shared.log.Warn("closing a log failed; it is repaired when it opens", "partition", s.title(s.spec.address.partition), "error", err)
+		s.shared.log.Warn("cannot close log; it will be repaired when it is next opened",
+			"partition", s.title(s.spec.address.partition), "error", err)
 	}
 }
 

@@ -49,7 +49,7 @@ type supervisor struct{ log *slog.Logger }
 // HandleFailure stops the child and reports it.
 func (s *supervisor) HandleFailure(_ *actor.ActorSystem, parent actor.Supervisor, child *actor.PID,
 	_ *actor.RestartStatistics, reason, message any) {
-	s.log.Error("an actor failed outside of its handlers and is stopped", "actor", child.Id, "reason", reason,
+	s.log.Error("an actor failed outside its handlers and was stopped", "actor", child.Id, "reason", reason,
 		"message", fmt.Sprintf("%T", message))
 	parent.StopChildren(child)
 }

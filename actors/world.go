@@ -157,7 +157,7 @@ func (n *Node) HandOver(ctx context.Context) error {
 	case <-done:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("hand over: %w", ctx.Err())
+		return fmt.Errorf("transfer leadership: %w", ctx.Err())
 	}
 }
 

@@ -22,7 +22,7 @@ func (p *Planner) cancel(in *Input) []Step {
 		}
 		all = append(all, Step{
 			catalog.Assign{Partition: at, Nodes: nodesOf(stay), If: a.Version, Pinned: a.Pinned},
-			fmt.Sprintf("%v stays where it was: %s", in.State.Name(at), why),
+			fmt.Sprintf("%v stays on its brokers (reassignment cancelled): %s", in.State.Name(at), why),
 		})
 	}
 	return all
@@ -33,11 +33,11 @@ func (p *Planner) whyCancel(in *Input, fresh []partitions.Placed) string {
 	for _, r := range fresh {
 		switch node := in.State.Nodes[r.Node]; {
 		case in.gone(r.Node, p.CancelAfter):
-			return fmt.Sprintf("broker %v, which was to get a replica, is away", r.Node)
+			return fmt.Sprintf("target broker %v is down", r.Node)
 		case node != nil && node.State == catalog.Draining:
-			return fmt.Sprintf("broker %v, which was to get a replica, is being drained", r.Node)
+			return fmt.Sprintf("target broker %v is being drained", r.Node)
 		case in.fullFor(r.Node, p.CancelAfter):
-			return fmt.Sprintf("the disk of broker %v, which was to get a replica, is full", r.Node)
+			return fmt.Sprintf("the disk of target broker %v is full", r.Node)
 		}
 	}
 	return ""

@@ -27,8 +27,8 @@ func (in *Input) TooOld(m membership.Member) bool {
 
 // WhyTooOld says the same as a sentence for operators, with what to do.
 func (in *Input) WhyTooOld() string {
-	return fmt.Sprintf("it runs an older Troupe, which does not know the cluster's feature level %d, and has no part in the cluster; run the newer "+
-		"program there", in.State.Level)
+	return fmt.Sprintf("it runs an older version that does not support the cluster's feature level %d, so it is "+
+		"excluded from the cluster; upgrade it", in.State.Level)
 }
 
 // behind lists, as words for operators, the brokers that keep the cluster from a feature level. Those are the enlisted and new brokers that
@@ -51,13 +51,14 @@ func (in *Input) behind(l id.Level) []string {
 		switch known := in.State.Nodes[n]; {
 		case known != nil && known.State == catalog.Gone:
 		case !in.here(n) && (known == nil || known.Level < l):
-			all = append(all, name+", which is away")
+			all = append(all, name+", which is down")
 		case !in.here(n) || highestLevel(m, in.State.Level) >= l:
 		case m.HoldsLevel && m.Level >= l:
 			all = append(all, name+", which has cluster.hold_feature_level=true")
 		default:
 			// Versions alone may not tell: two builds of one version can differ in what they know.
-			all = append(all, fmt.Sprintf("%s, which runs an older Troupe that knows feature levels up to %d", name, max(m.Level, catalog.FirstLevel)))
+			all = append(all, fmt.Sprintf("%s, which runs an older version that only supports feature levels up to %d",
+				name, max(m.Level, catalog.FirstLevel)))
 		}
 	}
 	return all
@@ -65,11 +66,12 @@ func (in *Input) behind(l id.Level) []string {
 
 // Below is the error for what needs a feature level that the cluster has not reached: it says which brokers are to be upgraded first.
 func (in *Input) Below(what string, l id.Level) error {
-	next := "it rises by itself within a minute; try again then"
+	next := "the level is raised automatically within a minute; try again then"
 	if behind := in.behind(l); len(behind) > 0 {
-		next = "upgrade first, or dismiss if it is lost, " + strings.Join(behind, "; ")
+		next = "first upgrade these brokers, or decommission those that are lost: " + strings.Join(behind, "; ")
 	}
-	return fmt.Errorf("%s feature level %d, the cluster is at %d: %s: %w", what, l, in.State.Level, next, catalog.ErrLevel)
+	return fmt.Errorf("%s feature level %d, the cluster is at %d; %s: %w",
+		what, l, in.State.Level, next, catalog.ErrLevel)
 }
 
 // NextLevel is the feature level above the cluster's, and the brokers that hold it back; 0 where no broker knows it.
@@ -104,7 +106,8 @@ type LevelRise struct {
 // raise lifts the cluster's feature level to what every broker knows.
 func (p *Planner) raise(in *Input) []Step {
 	if to := in.LevelRise.To; to > in.State.Level && in.LevelRise.For >= p.RaiseAfter && len(in.behind(to)) == 0 {
-		return []Step{{catalog.Raise{Level: to}, fmt.Sprintf("every broker knows feature level %d: %s", to, catalog.Brings(to))}}
+		return []Step{{catalog.Raise{Level: to}, fmt.Sprintf("all brokers support feature level %d: %s",
+			to, catalog.Brings(to))}}
 	}
 	return nil
 }

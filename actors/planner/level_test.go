@@ -24,11 +24,11 @@ func TestWhoHoldsALevelBack(t *testing.T) {
 		t.Errorf("all know 2, attainable is %d", l)
 	}
 	say(3, 0)
-	if behind := w.input().behind(2); len(behind) != 1 || !strings.Contains(behind[0], "runs an older Troupe that knows feature levels up to 1") {
+	if behind := w.input().behind(2); len(behind) != 1 || !strings.Contains(behind[0], "runs an older version that only supports feature levels up to 1") {
 		t.Errorf("held back by %q", behind)
 	}
 	w.goes(3)
-	if behind := w.input().behind(2); len(behind) != 1 || !strings.Contains(behind[0], "is away") {
+	if behind := w.input().behind(2); len(behind) != 1 || !strings.Contains(behind[0], "is down") {
 		t.Errorf("held back by %q", behind)
 	}
 	w.come(3)

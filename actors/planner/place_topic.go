@@ -24,7 +24,8 @@ func (in *Input) Place(name id.Topic, topic id.TopicID, first, more int32, repli
 		replicas = catalog.ReplicasUnset(brokers)
 	}
 	if replicas > brokers {
-		return nil, fmt.Errorf("topic %q wants %d replicas, each on another broker, of which there are %d; start more, or ask for fewer replicas: %w",
+		return nil, fmt.Errorf("topic %q: replication factor %d is larger than the number of available brokers (%d); "+
+			"start more brokers, or lower the replication factor: %w",
 			name, replicas, brokers, catalog.ErrTooFewNodes)
 	}
 	for _, fit := range []func(id.Node) bool{in.here, func(n id.Node) bool { return in.here(n) && !in.full(n) }} {

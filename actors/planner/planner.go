@@ -91,7 +91,7 @@ func (p *Planner) enlist(in *Input) []Step {
 			now.Level = highestLevel(m, in.State.Level)
 		}
 		if known == nil || known.State != catalog.Gone && (known.Rack != now.Rack || known.Level != now.Level) {
-			all = append(all, Step{now, fmt.Sprintf("broker %v is here", m.Node)})
+			all = append(all, Step{now, fmt.Sprintf("register broker %v", m.Node)})
 		}
 	}
 	return all
@@ -163,14 +163,16 @@ func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 		switch leaves := p.leaves(in, from, dead); {
 		case a.Moving() && len(command.Replace) == 0:
 		case leaves != 0:
-			must = append(must, Step{command, fmt.Sprintf("%v moves away from broker %v", name, leaves)})
+			must = append(must, Step{command, fmt.Sprintf("%v moves off broker %v", name, leaves)})
 		case len(to.Nodes) != len(from):
-			grow = append(grow, Step{command, fmt.Sprintf("%v goes from %d to %d replicas", name, len(from), len(to.Nodes))})
+			grow = append(grow, Step{command, fmt.Sprintf("%v changes its replication factor from %d to %d",
+				name, len(from), len(to.Nodes))})
 		case slices.ContainsFunc(from, func(n id.Node) bool { return !in.here(n) }): // it needs all that are here
 		case slices.Equal(slices.Sorted(slices.Values(to.Nodes)), slices.Sorted(slices.Values(from))):
-			balance = append(balance, Step{command, fmt.Sprintf("%v is to be led by broker %v, for balance", name, to.Nodes[0])})
+			balance = append(balance, Step{command, fmt.Sprintf("%v gets broker %v as its preferred leader, to "+
+				"balance leadership", name, to.Nodes[0])})
 		default:
-			balance = append(balance, Step{command, fmt.Sprintf("%v moves for balance", name)})
+			balance = append(balance, Step{command, fmt.Sprintf("%v moves to balance replicas", name)})
 		}
 	}
 	if len(present) < len(sites) {

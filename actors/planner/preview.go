@@ -15,7 +15,7 @@ func (p *Planner) Preview(in *Input) partitions.MovePlan {
 		if !a.Moving() {
 			continue
 		}
-		m := partitions.Move{Partition: at, Assigned: a.Version, To: nodesOf(a.Replicas), Why: in.State.Name(at) + " is on the move"}
+		m := partitions.Move{Partition: at, Assigned: a.Version, To: nodesOf(a.Replicas), Why: in.State.Name(at) + " is being reassigned"}
 		if stay, fresh := beforeMove(a); len(fresh) > 0 {
 			m.From = nodesOf(stay)
 		}

@@ -72,7 +72,7 @@ func TestAnswersRefused(t *testing.T) {
 			go server.Serve(listener)
 			p.move(guest.Node, listener.Addr().String())
 			p.a.fails(t, guest.Node)
-			p.a.log.says(t, "no link to a broker", c.cause, listener.Addr().String())
+			p.a.log.says(t, "cannot connect to peer", c.cause, listener.Addr().String())
 			p.undisturbed(t)
 			if frames := p.a.strays(); len(frames) > 0 {
 				t.Errorf("came through: %.100q", frames)

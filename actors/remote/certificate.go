@@ -40,11 +40,11 @@ func ReadCertificates(certificate, key, authorities string) (Certificates, error
 	}
 	text, err := os.ReadFile(authorities)
 	if err != nil {
-		return Certificates{}, fmt.Errorf("authorities: %w: %w", ErrCertificates, err)
+		return Certificates{}, fmt.Errorf("cannot read CA certificates: %w: %w", ErrCertificates, err)
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(text) {
-		return Certificates{}, fmt.Errorf("authorities %s hold no certificate: %w", authorities, ErrCertificates)
+		return Certificates{}, fmt.Errorf("CA file %s contains no certificate: %w", authorities, ErrCertificates)
 	}
 	return Certificates{Own: own, Roots: roots}, nil
 }

@@ -111,7 +111,7 @@ func (a *ClientAuthority) mint(template *x509.Certificate) (*tls.Certificate, er
 func EncodePEM(c *tls.Certificate) ([]byte, error) {
 	key, err := x509.MarshalPKCS8PrivateKey(c.PrivateKey)
 	if err != nil {
-		return nil, fmt.Errorf("write a certificate's key: %w", err)
+		return nil, fmt.Errorf("cannot encode the certificate's key: %w", err)
 	}
 	text := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})
 	for _, raw := range c.Certificate {

@@ -127,7 +127,7 @@ func (d *dialedLink) end(err error) {
 	l.dialed.Delete(d.key)
 	switch left := errors.Is(err, errBroken) && l.options.Left(p.node); {
 	case !left:
-		l.refusals.tell("no link to a broker", d.name(), err)
+		l.refusals.tell("cannot connect to peer", d.name(), err)
 	case !d.upSince.IsZero():
 		l.refusals.left(d.name())
 	}

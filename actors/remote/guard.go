@@ -35,42 +35,43 @@ func (g *guard) pass(m *remote.RemoteMessage) (charged int, err error) {
 	switch t := m.MessageType.(type) {
 	case *remote.RemoteMessage_ConnectRequest:
 		if t.ConnectRequest.GetServerConnection() == nil || g.connected {
-			return 0, fmt.Errorf("a connect request that is not a server's first: %w", errForeign)
+			return 0, fmt.Errorf("repeated or invalid connect request: %w", errForeign)
 		}
 		g.connected = true
 		return 0, nil
 	case *remote.RemoteMessage_MessageBatch:
 		if !g.connected {
-			return 0, fmt.Errorf("messages before the connect request: %w", errForeign)
+			return 0, fmt.Errorf("messages sent before the connect request: %w", errForeign)
 		}
 		return g.passBatch(t.MessageBatch)
 	}
-	return 0, fmt.Errorf("a message of type %T: %w", m.MessageType, errForeign)
+	return 0, fmt.Errorf("unexpected message type %T: %w", m.MessageType, errForeign)
 }
 
 func (g *guard) passBatch(b *remote.MessageBatch) (charged int, err error) {
 	if len(b.GetEnvelopes()) == 0 || len(b.Envelopes) > mergedFrames {
-		return 0, fmt.Errorf("%d messages in one, where 1 to %d may be: %w", len(b.GetEnvelopes()), mergedFrames, errForeign)
+		return 0, fmt.Errorf("the batch has %d messages: must be 1 to %d: %w",
+			len(b.GetEnvelopes()), mergedFrames, errForeign)
 	}
 	if len(b.TypeNames) != 1 || b.TypeNames[0] != frameType {
-		return 0, fmt.Errorf("messages of types %.100q: %w", b.TypeNames, errForeign)
+		return 0, fmt.Errorf("unexpected message types %.100q: %w", b.TypeNames, errForeign)
 	}
 	if len(b.Targets) != 1 || b.Targets[0].GetId() != receiverName || b.Targets[0].GetRequestId() != 0 {
-		return 0, fmt.Errorf("a message to other actors than %q: %w", receiverName, errForeign)
+		return 0, fmt.Errorf("message addressed to an actor other than %q: %w", receiverName, errForeign)
 	}
 	if len(b.Senders) != 0 {
-		return 0, fmt.Errorf("a message that names its sender, which the link does: %w", errForeign)
+		return 0, fmt.Errorf("message with an explicit sender: %w", errForeign)
 	}
 	for _, e := range b.Envelopes {
 		if e.TypeId != 0 || e.Target != 0 || e.Sender != 0 || e.SerializerId != 0 || e.TargetRequestId != 0 || e.SenderRequestId != 0 || e.MessageHeader != nil {
-			return 0, fmt.Errorf("indices beyond the lists, or headers: %w", errForeign)
+			return 0, fmt.Errorf("message with headers or out-of-range indexes: %w", errForeign)
 		}
 		n, ok := frameBytes(e.MessageData)
 		if !ok {
-			return 0, fmt.Errorf("a message that holds no frame: %w", errForeign)
+			return 0, fmt.Errorf("message without a frame: %w", errForeign)
 		}
 		if n > MaxFrame {
-			return 0, fmt.Errorf("a frame of %d bytes, at most %d: %w", n, MaxFrame, errForeign)
+			return 0, fmt.Errorf("the frame has %d bytes: must be at most %d: %w", n, MaxFrame, errForeign)
 		}
 		charged += charge(n)
 		e.Sender = 1

@@ -206,12 +206,12 @@ func TestOlderLifeRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	life.Incarnation = 2
-	if err := fate(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(life))); status.Code(err) != twinCode || !strings.Contains(err.Error(), "start 2, after start 3") {
+	if err := fate(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(life))); status.Code(err) != twinCode || !strings.Contains(err.Error(), "incarnation 2, but incarnation 3") {
 		t.Errorf("start 2 ends with %v", err)
 	}
 	p.open(t, guest.Node, func(o *Options) { o.Identity = life }) // now the broker dials it
 	p.a.Send(guest.Node, []byte("hello?"))
-	p.a.log.says(t, "no link to a broker", "copied directory", "start 2, after start 3")
+	p.a.log.says(t, "cannot connect to peer", "copied directory", "incarnation 2, but incarnation 3")
 	p.undisturbed(t)
 }
 
@@ -233,7 +233,7 @@ func TestLivesBeforeTheStart(t *testing.T) {
 	}
 	backup := w.open(t, 2, life(6))
 	backup.fails(t, 1)
-	if err := <-disowned; !strings.Contains(err.Error(), "start 6, after start 7") {
+	if err := <-disowned; !strings.Contains(err.Error(), "incarnation 6, but incarnation 7") {
 		t.Error(err)
 	}
 	backup.Close()
@@ -253,7 +253,7 @@ func TestCopiedDirectory(t *testing.T) {
 	twin := p.open(t, 2, withSecrets(first), func(o *Options) { o.Identity.Nonce = 99 })
 	p.move(2, original)
 	twin.fails(t, 1)
-	twin.log.says(t, "cause=\"copied directory\"", "two brokers call themselves node 0000000000000002")
+	twin.log.says(t, "cause=\"copied directory\"", "two brokers have the id 0000000000000002")
 	p.a.log.says(t, "copied directory", "--join")
 	p.undisturbed(t)
 }
@@ -317,7 +317,7 @@ func TestImpostor(t *testing.T) {
 	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("it ends with %v", err)
 	}
-	p.a.log.says(t, "false name", "node 0000000000000002")
+	p.a.log.says(t, "false name", "claims to be broker 0000000000000002")
 	p.undisturbed(t)
 }
 
@@ -336,8 +336,8 @@ func TestWithoutTheSecret(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			wrong := p.open(t, 3, c.change...)
 			wrong.fails(t, 1)
-			wrong.log.says(t, "no link to a broker", c.theirs)
-			p.a.log.says(t, "a connection was refused", c.ours)
+			wrong.log.says(t, "cannot connect to peer", c.theirs)
+			p.a.log.says(t, "peer handshake failed", c.ours)
 			p.a.fails(t, 3)
 			p.undisturbed(t)
 			if frames := append(p.a.strays(), wrong.strays()...); len(frames) > 0 {
@@ -482,7 +482,7 @@ func TestCrowd(t *testing.T) {
 		defer conn.Close()
 		crowd = append(crowd, conn)
 	}
-	p.a.log.says(t, "turned away", "too many")
+	p.a.log.says(t, "peer connection limit reached", "too many")
 	p.undisturbed(t)
 	for _, conn := range crowd {
 		conn.Close()

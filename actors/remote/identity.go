@@ -22,11 +22,11 @@ type Identity struct {
 
 // What a handshake is refused for.
 var (
-	errHandshake = errors.New("no handshake of Troupe")
+	errHandshake = errors.New("invalid peer handshake")
 	errVersion   = errors.New("incompatible version")
-	errCluster   = errors.New("another cluster")
-	errEpoch     = errors.New("another epoch of the cluster")
-	errTwin      = errors.New("an older start or a copy of a broker")
+	errCluster   = errors.New("different cluster")
+	errEpoch     = errors.New("different cluster epoch")
+	errTwin      = errors.New("stale or duplicate broker incarnation")
 )
 
 // A hello is what both sides of a link say first, as metadata of its stream, big endian:
@@ -71,7 +71,7 @@ func appendHello(dst []byte, i Identity) []byte {
 func parseHello(b []byte) (Identity, error) {
 	be := binary.BigEndian
 	if len(b) <= 4 || [4]byte(b) != helloMagic {
-		return Identity{}, fmt.Errorf("it says nothing that a broker says: %w", errHandshake)
+		return Identity{}, fmt.Errorf("the peer is not a Troupe broker: %w", errHandshake)
 	}
 	length := helloBytes
 	switch b[4] {
@@ -79,10 +79,11 @@ func parseHello(b []byte) (Identity, error) {
 	case helloVersionEpoch:
 		length = helloEpochBytes
 	default:
-		return Identity{}, fmt.Errorf("it speaks version %d of the link, this broker up to version %d: %w", b[4], helloVersionEpoch, errVersion)
+		return Identity{}, fmt.Errorf("the peer uses peer protocol version %d, but this broker only supports up to "+
+			"version %d: %w", b[4], helloVersionEpoch, errVersion)
 	}
 	if len(b) != length || [3]byte(b[5:]) != [3]byte{} {
-		return Identity{}, fmt.Errorf("its hello is malformed: %w", errHandshake)
+		return Identity{}, fmt.Errorf("the peer's hello is malformed: %w", errHandshake)
 	}
 	i := Identity{
 		Cluster: id.Cluster(be.Uint64(b[8:])), Node: id.Node(be.Uint64(b[16:])),
@@ -90,11 +91,11 @@ func parseHello(b []byte) (Identity, error) {
 	}
 	if length == helloEpochBytes {
 		if i.Epoch = id.Epoch(be.Uint64(b[helloBytes:])); i.Epoch == 0 {
-			return Identity{}, fmt.Errorf("its hello leaves out its epoch: %w", errHandshake)
+			return Identity{}, fmt.Errorf("the peer's hello has no epoch: %w", errHandshake)
 		}
 	}
 	if !i.whole() {
-		return Identity{}, fmt.Errorf("its hello leaves out its cluster, node or incarnation: %w", errHandshake)
+		return Identity{}, fmt.Errorf("the peer's hello has no cluster id, broker id or incarnation: %w", errHandshake)
 	}
 	return i, nil
 }

@@ -234,12 +234,12 @@ func TestWarningsAreTakenBack(t *testing.T) {
 	r := &refusals{log: slog.New(log), now: time.Now, throttles: map[logKey]*logThrottle{}}
 	for _, warned := range []bool{false, true, true} { // the last warning is not told any more
 		if warned {
-			r.tell("no link to a broker", "a", errBroken)
+			r.tell("cannot connect to peer", "a", errBroken)
 		}
 		r.linked("a")
 		r.linked("a")
 	}
-	if n := strings.Count(log.String(), "linked to a broker"); n != 2 {
+	if n := strings.Count(log.String(), "peer connected"); n != 2 {
 		t.Errorf("%d links are told, want 2:\n%s", n, log)
 	}
 }
@@ -311,7 +311,7 @@ func TestReturnIsTold(t *testing.T) {
 	r.linked("b")
 	r.left("b")
 	r.linked("b")
-	if n := strings.Count(log.String(), "linked to a broker"); n != 2 {
+	if n := strings.Count(log.String(), "peer connected"); n != 2 {
 		t.Errorf("told %d times:\n%s", n, log.String())
 	}
 }

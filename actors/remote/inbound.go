@@ -75,7 +75,7 @@ func (l *Link) refuse(ctx context.Context, err error) error {
 	if p, ok := grpcpeer.FromContext(ctx); ok {
 		from = hostOf(p.Addr)
 	}
-	l.refusals.tell("a broker's link was refused", from, err)
+	l.refusals.tell("peer rejected", from, err)
 	if errors.Is(err, errTwin) {
 		return status.Error(twinCode, err.Error())
 	}
@@ -104,7 +104,8 @@ func (l *Link) welcome(s grpc.ServerStream) (*inbound, error) {
 		return nil, fmt.Errorf("%w: %w", errBroken, err)
 	}
 	if meant := given.Get(meantKey); len(meant) > 0 && meant[0] != l.options.Identity.Node.String() {
-		return nil, fmt.Errorf("node %v means node %q here: %w", i.Node, meant[0], errMet) // which it is told by the hello
+		return nil, fmt.Errorf("broker %v expected broker %q at this address: %w",
+			i.Node, meant[0], errMet) // which it is told by the hello
 	}
 	name := l.system.NewLocalPID(fmt.Sprintf("%v/%d", i.Node, l.numbers.Add(1)))
 	return &inbound{
@@ -117,7 +118,7 @@ func (l *Link) welcome(s grpc.ServerStream) (*inbound, error) {
 func (l *Link) recognise(given metadata.MD, c *secureConn) (Identity, error) {
 	values := given.Get(helloKey)
 	if len(values) != 1 {
-		return Identity{}, fmt.Errorf("it says no hello: %w", errHandshake)
+		return Identity{}, fmt.Errorf("the peer sent no hello: %w", errHandshake)
 	}
 	i, err := parseHello([]byte(values[0]))
 	if err != nil {

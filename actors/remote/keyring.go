@@ -10,7 +10,7 @@ import (
 )
 
 // errStranger is why a certificate is refused.
-var errStranger = errors.New("without this cluster's secret")
+var errStranger = errors.New("peer authentication failed")
 
 // keyring holds what this broker shows to peers and whom it believes. Without secrets and certificates it is empty, and
 // links are plain.
@@ -35,17 +35,17 @@ func (k *keyring) secured() bool {
 // setSecrets takes secrets in place of what there was, and mints a certificate under the first.
 func (k *keyring) setSecrets(secrets []Secret) error {
 	if len(secrets) == 0 {
-		return fmt.Errorf("without a secret nobody could be let in: %w", ErrSecret)
+		return fmt.Errorf("at least one cluster secret is required: %w", ErrSecret)
 	}
 	var authorities []authority
 	roots := x509.NewCertPool()
 	for _, s := range secrets {
 		if s == (Secret{}) {
-			return fmt.Errorf("an empty secret: %w", ErrSecret)
+			return fmt.Errorf("the cluster secret is empty: %w", ErrSecret)
 		}
 		a, err := newAuthority(s)
 		if err != nil {
-			return fmt.Errorf("make the cluster's authority: %w", err)
+			return fmt.Errorf("cannot create the cluster CA: %w", err)
 		}
 		authorities = append(authorities, a)
 		roots.AddCert(a.certificate)
@@ -53,7 +53,7 @@ func (k *keyring) setSecrets(secrets []Secret) error {
 	now := k.now()
 	own, err := authorities[0].mint(k.self, now)
 	if err != nil {
-		return fmt.Errorf("mint a certificate: %w", err)
+		return fmt.Errorf("cannot issue a certificate: %w", err)
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -64,7 +64,7 @@ func (k *keyring) setSecrets(secrets []Secret) error {
 // setCertificates takes an operator's certificates in place of what there was.
 func (k *keyring) setCertificates(c Certificates) error {
 	if len(c.Own.Certificate) == 0 || c.Own.PrivateKey == nil || c.Roots == nil {
-		return fmt.Errorf("certificate, key and authorities must be given: %w", ErrCertificates)
+		return fmt.Errorf("a certificate, a key and CA certificates are required: %w", ErrCertificates)
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -80,7 +80,7 @@ func (k *keyring) certificate() (*tls.Certificate, error) {
 	if now := k.now(); len(k.authorities) > 0 && !now.Before(k.renew) {
 		own, err := k.authorities[0].mint(k.self, now)
 		if err != nil {
-			return nil, fmt.Errorf("mint a certificate: %w", err)
+			return nil, fmt.Errorf("cannot issue a certificate: %w", err)
 		}
 		k.own, k.renew = own, now.Add(renewAfter)
 	}
@@ -112,14 +112,14 @@ func (k *keyring) review(c *secureConn, use x509.ExtKeyUsage, host string) error
 
 func (k *keyring) verifyAt(now time.Time, chain []*x509.Certificate, use x509.ExtKeyUsage, host string) error {
 	if len(chain) == 0 {
-		return fmt.Errorf("it shows no certificate: %w", errStranger)
+		return fmt.Errorf("the peer presented no certificate: %w", errStranger)
 	}
 	k.mu.Lock()
 	roots, minted := k.roots, len(k.authorities) > 0
 	k.mu.Unlock()
 	_, _, named := namedBy(chain[0])
 	if minted && !named {
-		return fmt.Errorf("its certificate names no node: %w", errStranger)
+		return fmt.Errorf("the peer's certificate has no broker id: %w", errStranger)
 	}
 	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{use}}
 	if !named {
@@ -129,7 +129,7 @@ func (k *keyring) verifyAt(now time.Time, chain []*x509.Certificate, use x509.Ex
 		options.Intermediates.AddCert(c)
 	}
 	if _, err := chain[0].Verify(options); err != nil {
-		return fmt.Errorf("its certificate is not trusted: %w: %w", errStranger, err)
+		return fmt.Errorf("the peer's certificate is not trusted: %w: %w", errStranger, err)
 	}
 	return nil
 }

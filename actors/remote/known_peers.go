@@ -24,27 +24,31 @@ type knownPeers struct {
 // admit checks what a peer says of itself, and remembers it. It returns errCluster, errEpoch, errTwin or errMet.
 func (k *knownPeers) admit(i Identity) error {
 	if i.Cluster != k.self.Cluster {
-		return fmt.Errorf("node %v belongs to cluster %v, this broker to %v: %w", i.Node, i.Cluster, k.self.Cluster, errCluster)
+		return fmt.Errorf("broker %v belongs to cluster %v, but this broker belongs to %v: %w",
+			i.Node, i.Cluster, k.self.Cluster, errCluster)
 	}
 	if i == k.self { // it still looks for an earlier broker at an address that is its own by now
-		return fmt.Errorf("it is this broker itself: %w", errMet)
+		return fmt.Errorf("this broker connected to itself: %w", errMet)
 	}
 	if i.Node == k.self.Node {
-		return fmt.Errorf("it calls itself node %v, which is this broker: %w", i.Node, errTwin)
+		return fmt.Errorf("the peer has this broker's own id %v: %w", i.Node, errTwin)
 	}
 	if i.Epoch != k.self.Epoch {
-		return fmt.Errorf("node %v is of epoch %v of the cluster, this broker of %v: %w", i.Node, i.Epoch, k.self.Epoch, errEpoch)
+		return fmt.Errorf("broker %v has cluster epoch %v, but this broker has %v: %w",
+			i.Node, i.Epoch, k.self.Epoch, errEpoch)
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	last, known := k.met[i.Node]
 	switch {
 	case !known && len(k.met) >= mostKnownPeers:
-		return fmt.Errorf("node %v is one more than the %d that a broker remembers: %w", i.Node, mostKnownPeers, errCrowd)
+		return fmt.Errorf("cannot accept broker %v: the limit of %d known peers is reached: %w",
+			i.Node, mostKnownPeers, errCrowd)
 	case known && i.Incarnation < last.Incarnation:
-		return fmt.Errorf("node %v comes as start %d, after start %d was met: %w", i.Node, i.Incarnation, last.Incarnation, errTwin)
+		return fmt.Errorf("broker %v connected as incarnation %d, but incarnation %d was already seen: %w",
+			i.Node, i.Incarnation, last.Incarnation, errTwin)
 	case known && i.Incarnation == last.Incarnation && i.Nonce != last.Nonce:
-		return fmt.Errorf("two brokers call themselves node %v, start %d: %w", i.Node, i.Incarnation, errTwin)
+		return fmt.Errorf("two brokers have the id %v and incarnation %d: %w", i.Node, i.Incarnation, errTwin)
 	}
 	if i != last {
 		k.remember(i) // before anything of this life is believed

@@ -63,7 +63,7 @@ func TestFarewell(t *testing.T) {
 		o.Now = func() time.Time { return time.Now().Add(time.Duration(minutes.Add(1)) * time.Minute) }
 	})
 	p.b.Close()
-	p.a.log.says(t, "a broker has left", "node 0000000000000002")
+	p.a.log.says(t, "peer left", "node 0000000000000002")
 	for range 3 {
 		p.a.fails(t, 2)
 	}
@@ -225,7 +225,7 @@ func TestPeerRestarts(t *testing.T) {
 	})
 	p.undisturbed(t)
 	p.a.reaches(t, reached{2, true})
-	p.a.log.says(t, "linked to a broker", "0000000000000002")
+	p.a.log.says(t, "peer connected", "0000000000000002")
 }
 
 // TestAnswersLost ends the other direction of a link alone: whoever waits for an answer is told.

@@ -66,7 +66,7 @@ func Open(o Options) (*Link, error) {
 		l.Close()
 		return nil, err
 	}
-	l.log.Info("open to other brokers", "address", l.Addr(), "advertised", o.Advertise, "encrypted", l.keys.secured())
+	l.log.Info("listening for peers", "address", l.Addr(), "advertised", o.Advertise, "encrypted", l.keys.secured())
 	return l, nil
 }
 
@@ -85,7 +85,8 @@ func (l *Link) start(host string, port int) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			l.system.Shutdown()
-			err = fmt.Errorf("remote: listen on %s: %v; is another broker running?", l.options.Listen, r)
+			err = fmt.Errorf("remote: cannot listen on %s: %v; check whether another broker is using the port",
+				l.options.Listen, r)
 		}
 	}()
 	if host == "" || net.ParseIP(host) != nil && net.ParseIP(host).To4() == nil {
@@ -120,7 +121,7 @@ func (l *Link) answers() error {
 			err = errSilent
 		}
 	}
-	return fmt.Errorf("remote: the port at %s is not answered: %w", l.Addr(), err)
+	return fmt.Errorf("remote: the peer listener at %s is not responding: %w", l.Addr(), err)
 }
 
 // Addr is the address it listens on, with the port that was chosen.
@@ -186,7 +187,7 @@ func (l *Link) renew(life Identity) {
 // where links are plain or have an operator's certificates.
 func (l *Link) SetSecrets(secrets []Secret) error {
 	if !l.keys.secured() || l.options.Certificates != nil {
-		return fmt.Errorf("a broker that began without a secret takes one at its next start: %w", ErrOptions)
+		return fmt.Errorf("this broker was started without a cluster secret; restart it to use one: %w", ErrOptions)
 	}
 	if err := l.keys.setSecrets(secrets); err != nil {
 		return err
@@ -199,7 +200,7 @@ func (l *Link) SetSecrets(secrets []Secret) error {
 // authority is gone end, and begin anew. It returns ErrCertificates, or ErrOptions where there were none before.
 func (l *Link) SetCertificates(c Certificates) error {
 	if l.options.Certificates == nil {
-		return fmt.Errorf("a broker that began without certificates takes them at its next start: %w", ErrOptions)
+		return fmt.Errorf("this broker was started without certificates; restart it to use them: %w", ErrOptions)
 	}
 	if err := l.keys.setCertificates(c); err != nil {
 		return err

@@ -16,7 +16,8 @@ var (
 	// ErrOptions: the options contradict themselves or lack something.
 	ErrOptions = errors.New("remote: invalid options")
 	// ErrUnsecured: others than this machine would reach the port, and there is nothing to tell them from brokers.
-	ErrUnsecured = errors.New("remote: off loopback brokers need a secret: give --secret-file FILE to each (`troupe secret new` makes one), or certificates")
+	ErrUnsecured = errors.New("remote: a non-loopback address requires a cluster secret or certificates; " +
+		"create a secret with `troupe secret new` and pass it to every broker with --secret-file FILE")
 )
 
 // DefaultPeerBytes is PeerBytes where none are given.
@@ -63,26 +64,27 @@ type Options struct {
 // complete checks the options and puts defaults where there are none.
 func (o *Options) complete() (host string, port int, err error) {
 	if !o.Identity.whole() || o.Address == nil || o.Receive == nil {
-		return "", 0, fmt.Errorf("cluster, node, incarnation, Address and Receive must be given: %w", ErrOptions)
+		return "", 0, fmt.Errorf("cluster, node, incarnation, Address and Receive are required: %w", ErrOptions)
 	}
 	host, number, err := net.SplitHostPort(o.Listen)
 	if err == nil {
 		port, err = strconv.Atoi(number)
 	}
 	if err != nil || port < 0 || port > 65535 {
-		return "", 0, fmt.Errorf("%q is no address HOST:PORT to listen on: %w", o.Listen, ErrOptions)
+		return "", 0, fmt.Errorf("invalid listen address %q: must be HOST:PORT: %w", o.Listen, ErrOptions)
 	}
 	if o.Certificates != nil && len(o.Secrets) > 0 {
-		return "", 0, fmt.Errorf("a secret and certificates cannot both be used; give one of them: %w", ErrOptions)
+		return "", 0, fmt.Errorf("use either a cluster secret or certificates, not both: %w", ErrOptions)
 	}
 	if o.Certificates == nil && len(o.Secrets) == 0 && !isLoopback(o.Listen) {
-		return "", 0, fmt.Errorf("%s is reached from other machines: %w", o.Listen, ErrUnsecured)
+		return "", 0, fmt.Errorf("%s is reachable from other machines: %w", o.Listen, ErrUnsecured)
 	}
 	if o.PeerBytes == 0 {
 		o.PeerBytes = DefaultPeerBytes
 	}
 	if o.PeerBytes < charge(MaxFrame) {
-		return "", 0, fmt.Errorf("a budget of %d bytes holds no largest frame, which takes %d: %w", o.PeerBytes, charge(MaxFrame), ErrOptions)
+		return "", 0, fmt.Errorf("the peer buffer of %d bytes is too small: the largest frame needs %d: %w",
+			o.PeerBytes, charge(MaxFrame), ErrOptions)
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)

@@ -24,7 +24,8 @@ func (l *Link) dial(ctx context.Context, key string) (net.Conn, error) {
 		return nil, errReplaced
 	}
 	if !l.keys.secured() && !isLoopback(d.address) {
-		err := fmt.Errorf("%s is not on this machine, and this broker has no secret: %w", d.address, errPlain)
+		err := fmt.Errorf("%s is not a loopback address, and this broker has no cluster secret: %w",
+			d.address, errPlain)
 		l.connectionFailed(key, err)
 		return nil, err
 	}
@@ -81,7 +82,7 @@ func (l *Link) openStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc
 	if err != nil {
 		why := explainBroken(err)
 		if errors.Is(why, errDisowned) {
-			l.options.Disowned(fmt.Errorf("node %v: %w", d.to.node, why))
+			l.options.Disowned(fmt.Errorf("broker %v: %w", d.to.node, why))
 		}
 		s.end(why)
 		return nil, err
@@ -110,7 +111,7 @@ func (l *Link) meet(d *dialedLink, s grpc.ClientStream) error {
 		return err
 	}
 	if i.Node != d.to.node {
-		return fmt.Errorf("node %v answers where node %v was meant: %w", i.Node, d.to.node, errMet)
+		return fmt.Errorf("reached broker %v instead of broker %v: %w", i.Node, d.to.node, errMet)
 	}
 	d.to.mu.Lock()
 	d.met, d.conn = i, conn
@@ -127,7 +128,7 @@ func explainBroken(err error) error {
 	}
 	switch {
 	case strings.Contains(err.Error(), "remote error: tls: "): // how TLS 1.3 tells, after the dialer's handshake has succeeded
-		return fmt.Errorf("the other broker refuses this one's certificate: %w: %w", errStranger, err)
+		return fmt.Errorf("the peer rejected this broker's certificate: %w: %w", errStranger, err)
 	case status.Code(err) == twinCode:
 		return fmt.Errorf("%w: %s", errDisowned, status.Convert(err).Message())
 	case status.Code(err) == codes.PermissionDenied:
@@ -168,10 +169,10 @@ func (s *outbound) RecvMsg(m any) error {
 		s.end(explainBroken(err))
 		return status.Error(codes.Unavailable, err.Error()) // an EOF would have the library believe that all is well
 	case s.heard:
-		return s.foreign("the peer says more than its answer")
+		return s.foreign("the peer sent data after its connect response")
 	}
 	if message, ok := m.(*remote.RemoteMessage); !ok || message.GetConnectResponse() == nil {
-		return s.foreign("the peer answers a connect request with something else")
+		return s.foreign("the peer sent an invalid connect response")
 	}
 	if s.heard = true; s.late.Stop() {
 		s.dialed.up()

@@ -91,7 +91,8 @@ func (r *receiver) deliver(name *actor.PID, frame []byte) {
 func (r *receiver) guarded(call func()) {
 	defer func() {
 		if p := recover(); p != nil {
-			r.link.log.Error("what a broker sent was not handled", "panic", p, "next", "report it, with the lines before this one")
+			r.link.log.Error("panic while handling a peer message",
+				"panic", p, "next", "report this as a bug and include the log")
 		}
 	}()
 	call()

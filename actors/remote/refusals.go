@@ -9,18 +9,18 @@ import (
 
 // More of what a peer is refused for, or not reached.
 var (
-	errPlain     = errors.New("not encrypted")
-	errCrowd     = errors.New("too many")
-	errForeign   = errors.New("not permitted on a link")
-	errContested = errors.New("not the start that gossip shows")
-	errImpostor  = errors.New("another name than its certificate")
-	errMet       = errors.New("another broker than the one meant")
-	errReplaced  = errors.New("replaced by a newer link")
-	errWithdrawn = errors.New("its secret was withdrawn")
-	errSilent    = errors.New("no answer in time")
-	errDisowned  = errors.New("the other broker has met a later start of this one, or another")
-	errRefused   = errors.New("refused by the other broker")
-	errBroken    = errors.New("link broken")
+	errPlain     = errors.New("TLS is not in use")
+	errCrowd     = errors.New("limit reached")
+	errForeign   = errors.New("not permitted on a peer connection")
+	errContested = errors.New("incarnation differs from the one in gossip")
+	errImpostor  = errors.New("identity does not match the certificate")
+	errMet       = errors.New("wrong broker at this address")
+	errReplaced  = errors.New("replaced by a newer peer connection")
+	errWithdrawn = errors.New("the peer's cluster secret was removed")
+	errSilent    = errors.New("timed out")
+	errDisowned  = errors.New("the peer has seen a newer incarnation or a duplicate of this broker")
+	errRefused   = errors.New("rejected by the peer")
+	errBroken    = errors.New("peer connection failed")
 )
 
 // nextSteps are what an operator can do about each, and the word that the log tells it by. The first that an error unwraps to
@@ -29,23 +29,36 @@ var nextSteps = []struct {
 	err         error
 	cause, next string
 }{
-	{errWithdrawn, "withdrawn secret", "the link begins anew; if it does not, give that broker the --secret-file of the others"},
-	{errStranger, "wrong secret", "give that broker the --secret-file of the others, or a certificate of an authority that both trust, and check that clocks agree; if it is none of yours, keep it off this port"},
-	{errPlain, "no encryption", "give all brokers the same --secret-file; if the peer is no broker, keep it off this port"},
-	{errTwin, "copied directory", "stop one of the two: a data directory was copied or restored from a backup; start the other broker over an empty directory, with --join"},
-	{errContested, "not this start", "this passes when the node's earlier start is known to be dead; if its data directory was copied, stop the copy and start it over an empty one, with --join"},
-	{errCluster, "another cluster", "a broker belongs to one cluster for ever: correct --join, or start it over an empty directory"},
-	{errEpoch, "another epoch", "the cluster's catalog was recovered: stop the broker of the lower epoch, and have its data directory follow with `troupe cluster adopt`"},
-	{errVersion, "incompatible version", "upgrade one broker at a time, and skip no version; `troupe cluster status` shows versions"},
-	{errHandshake, "no handshake", "if the peer is no broker, keep it off this port"},
-	{errImpostor, "false name", "give each broker its own certificate; if the peer is none of yours, change the secret"},
-	{errMet, "another broker met", "give each broker its own peer address; this passes by itself when a broker has just moved"},
-	{errForeign, "foreign message", "if the peer is a broker of this version, report it; otherwise keep it off this port"},
-	{errCrowd, "too many", "if the peers are no brokers, keep them off this port"},
-	{errDisowned, "copied directory", "this broker's data directory is a copy, or older than the last it had: give it the newest it had, or an empty one, with --join"},
-	{errRefused, "refused", "the log of the other broker has the next step"},
-	{errSilent, "no answer", "check that the broker is alive, and that its peer port can be reached from here"},
-	{errBroken, "not reached", "check that the broker is alive, and that its peer port can be reached from here"},
+	{errWithdrawn, "withdrawn secret", "the peer reconnects automatically; if it does not, give it the same " +
+		"--secret-file as the other brokers"},
+	{errStranger, "wrong secret", "give the peer the same --secret-file as the other brokers, or a certificate from " +
+		"a CA that both trust, and check that the clocks agree; if it is not one of your brokers, " +
+		"block it from this port"},
+	{errPlain, "no encryption", "give all brokers the same --secret-file; if the peer is not a " +
+		"broker, block it from this port"},
+	{errTwin, "copied directory", "a data directory was copied or restored from a backup; " +
+		"stop the broker that runs on the copy, and start it with an empty data directory and --join"},
+	{errContested, "not this start", "this clears once the broker's previous incarnation is detected as down; if its " +
+		"data directory was copied, stop the copy and start it with an empty data directory and --join"},
+	{errCluster, "another cluster", "a data directory belongs to one cluster permanently; " +
+		"correct --join, or start the broker with an empty data directory"},
+	{errEpoch, "another epoch", "the cluster's catalog was recovered; stop the broker with the lower epoch and run " +
+		"`troupe cluster adopt` on its data directory"},
+	{errVersion, "incompatible version", "upgrade one broker at a time, without skipping versions; " +
+		"`troupe cluster status` shows the versions"},
+	{errHandshake, "no handshake", "if the peer is not a broker, block it from this port"},
+	{errImpostor, "false name", "give each broker its own certificate; if the peer is not one of your brokers, " +
+		"rotate the cluster secret"},
+	{errMet, "another broker met", "give each broker its own peer address; if a broker has just changed its address, " +
+		"this clears automatically"},
+	{errForeign, "foreign message", "if the peer is a broker of this version, report this as a bug; " +
+		"otherwise block it from this port"},
+	{errCrowd, "too many", "if the peers are not brokers, block them from this port"},
+	{errDisowned, "copied directory", "this broker's data directory is a copy or is out of date; " +
+		"start it with its latest data directory, or with an empty one and --join"},
+	{errRefused, "refused", "see the peer's log for the remedy"},
+	{errSilent, "no answer", "check that the peer is running and that its peer port is reachable from this broker"},
+	{errBroken, "not reached", "check that the peer is running and that its peer port is reachable from this broker"},
 }
 
 const (
@@ -98,13 +111,13 @@ const allClear = "linked"
 // linked logs that a link has come up: always after a warning, and otherwise as often as a refusal, since it may come and go.
 func (r *refusals) linked(peer string) {
 	if times, due := r.due(logKey{allClear, peer}); due {
-		r.log.Info("linked to a broker", "peer", peer, "times", times)
+		r.log.Info("peer connected", "peer", peer, "times", times)
 	}
 }
 
 // left logs that a broker has gone in order. That it comes back is news, however soon.
 func (r *refusals) left(peer string) {
-	r.log.Info("a broker has left", "peer", peer)
+	r.log.Info("peer left", "peer", peer)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.throttles, logKey{allClear, peer})

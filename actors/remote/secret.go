@@ -13,7 +13,7 @@ import (
 )
 
 // ErrSecret is returned for text that holds no secret, or one that could be guessed.
-var ErrSecret = errors.New("remote: no usable secret")
+var ErrSecret = errors.New("remote: invalid cluster secret")
 
 const (
 	// SecretBytes is the least length of a secret.
@@ -40,7 +40,7 @@ type Secret struct{ text string }
 func NewSecret(random io.Reader) (string, error) {
 	drawn := make([]byte, SecretBytes)
 	if _, err := io.ReadFull(random, drawn); err != nil {
-		return "", fmt.Errorf("draw a secret: %w", err)
+		return "", fmt.Errorf("cannot generate a secret: %w", err)
 	}
 	return base64.StdEncoding.EncodeToString(drawn), nil
 }
@@ -62,11 +62,12 @@ func ParseSecrets(file []byte) ([]Secret, error) {
 			all = append(all, s)
 		}
 		if len(all) > mostSecrets {
-			return nil, fmt.Errorf("more than %d secrets; remove those that no broker uses any more: %w", mostSecrets, ErrSecret)
+			return nil, fmt.Errorf("the file has more than %d secrets; remove those that no broker uses: %w",
+				mostSecrets, ErrSecret)
 		}
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("there is no secret in it; `troupe secret new` makes one: %w", ErrSecret)
+		return nil, fmt.Errorf("the file contains no secret; create one with `troupe secret new`: %w", ErrSecret)
 	}
 	return all, nil
 }
@@ -75,12 +76,14 @@ func ParseSecrets(file []byte) ([]Secret, error) {
 func checkSecret(line []byte) error {
 	switch {
 	case len(line) < SecretBytes:
-		return fmt.Errorf("a secret of %d bytes, shorter than %d, could be guessed; `troupe secret new` makes a good one: %w",
+		return fmt.Errorf("the secret has %d bytes: must be at least %d; create one with `troupe secret new`: %w",
 			len(line), SecretBytes, ErrSecret)
 	case len(line) > mostSecret:
-		return fmt.Errorf("a secret of %d bytes, at most %d; `troupe secret new` makes a good one: %w", len(line), mostSecret, ErrSecret)
+		return fmt.Errorf("the secret has %d bytes: must be at most %d; create one with `troupe secret new`: %w",
+			len(line), mostSecret, ErrSecret)
 	case bytes.ContainsFunc(line, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return fmt.Errorf("a secret is one word of printable ASCII; `troupe secret new` makes a good one: %w", ErrSecret)
+		return fmt.Errorf("the secret must be printable ASCII without spaces; create one with `troupe secret new`: %w",
+			ErrSecret)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func TestParseSecrets(t *testing.T) {
 		{"too long", long + "x", nil, "1025 bytes"},
 		{"nothing", "", nil, "troupe secret new"},
 		{"only a comment", "# nothing yet, although this line is long enough", nil, "troupe secret new"},
-		{"two words", "correct horse battery staple and more", nil, "one word"},
+		{"two words", "correct horse battery staple and more", nil, "without spaces"},
 		{"bytes", strings.Repeat("\x80\x01", 20), nil, "printable"},
 		{"a zero", first + "\x00", nil, "printable"},
 		{"a byte order mark", "\ufeff" + first, nil, "printable"},

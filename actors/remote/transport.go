@@ -43,7 +43,8 @@ func (c *secureConn) vouch(i Identity) error {
 	}
 	cluster, node, named := namedBy(c.chain[0])
 	if named && (cluster != i.Cluster || node != i.Node) {
-		return fmt.Errorf("it calls itself node %v of cluster %v, its certificate node %v of cluster %v: %w", i.Node, i.Cluster, node, cluster, errImpostor)
+		return fmt.Errorf("the peer claims to be broker %v of cluster %v, but its certificate is for broker %v of "+
+			"cluster %v: %w", i.Node, i.Cluster, node, cluster, errImpostor)
 	}
 	return nil
 }
@@ -76,7 +77,7 @@ func (t *transport) Clone() credentials.TransportCredentials { return t }
 
 // OverrideServerName implements credentials.TransportCredentials.
 func (t *transport) OverrideServerName(string) error {
-	return errors.New("remote: names are checked by node")
+	return errors.New("remote: cannot override the server name: peers are verified by broker id")
 }
 
 func (t *transport) inner(host string) credentials.TransportCredentials {
@@ -102,7 +103,7 @@ func (t *transport) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInf
 	t.answers.Do(func() { close(t.answering) })
 	peer := hostOf(raw.RemoteAddr())
 	if err := t.enter(peer); err != nil {
-		t.refusals.tell("a connection was turned away", peer, err)
+		t.refusals.tell("peer connection limit reached", peer, err)
 		return nil, nil, err
 	}
 	conn, info, err := t.answer(raw)
@@ -110,7 +111,7 @@ func (t *transport) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInf
 	if err != nil {
 		t.leave(nil)
 		if !errors.Is(err, io.EOF) { // somebody looked whether the port is open
-			t.refusals.tell("a connection was refused", peer, err)
+			t.refusals.tell("peer handshake failed", peer, err)
 		}
 		return nil, nil, err
 	}
@@ -132,7 +133,8 @@ func (t *transport) answer(raw net.Conn) (net.Conn, credentials.AuthInfo, error)
 		return nil, nil, err
 	}
 	if string(head) != preface {
-		return nil, nil, fmt.Errorf("it does not speak as brokers do, or it does and is encrypted: %w", errHandshake)
+		return nil, nil, fmt.Errorf("the peer is not a broker, or it uses TLS and this broker does not: %w",
+			errHandshake)
 	}
 	return insecure.NewCredentials().ServerHandshake(&replayed{Conn: raw, head: head})
 }
@@ -147,7 +149,7 @@ func explainTLS(err error) error {
 	case errors.As(err, &record):
 		return fmt.Errorf("%w: %w", errPlain, err)
 	case errors.As(err, &alert) && alert.Op == "remote error":
-		return fmt.Errorf("it refuses this broker's certificate: %w: %w", errStranger, err)
+		return fmt.Errorf("the peer rejected this broker's certificate: %w: %w", errStranger, err)
 	}
 	return fmt.Errorf("%w: %w", errHandshake, err)
 }
@@ -170,9 +172,10 @@ func (t *transport) enter(host string) error {
 	defer t.mu.Unlock()
 	switch {
 	case t.count >= mostConnections:
-		return fmt.Errorf("%d connections are open, as many as there may be: %w", mostConnections, errCrowd)
+		return fmt.Errorf("%d peer connections are already open: %w", mostConnections, errCrowd)
 	case t.handshakes[host] >= mostHandshakes:
-		return fmt.Errorf("%d connections of this host say nothing yet, as many as there may be: %w", mostHandshakes, errCrowd)
+		return fmt.Errorf("%d connections from this host have not completed the handshake: %w",
+			mostHandshakes, errCrowd)
 	}
 	t.count++
 	t.handshakes[host]++
