@@ -14,7 +14,7 @@ func bindAddress(ctx context.Context, bind string, secret bool) (ip net.IP, port
 	host, text, err := net.SplitHostPort(bind)
 	number, bad := strconv.ParseUint(text, 10, 16)
 	if err != nil || bad != nil {
-		return nil, 0, fmt.Errorf("--gossip %q: write it as HOST:PORT: %w", bind, ErrOption)
+		return nil, 0, fmt.Errorf("invalid value %q for --gossip: must be HOST:PORT: %w", bind, ErrOption)
 	}
 	ip = net.IPv4zero
 	if host != "" {
@@ -23,7 +23,7 @@ func bindAddress(ctx context.Context, bind string, secret bool) (ip net.IP, port
 		}
 	}
 	if !secret && !ip.IsLoopback() {
-		return nil, 0, fmt.Errorf("--gossip %s can be reached from other machines: %w", bind, ErrNoSecret)
+		return nil, 0, fmt.Errorf("--gossip %s is reachable from other machines: %w", bind, ErrNoSecret)
 	}
 	return ip, int(number), nil
 }

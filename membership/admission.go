@@ -12,19 +12,21 @@ type admission struct {
 // adopts the first cluster that it meets. Gossip about this very node passes in any epoch, since it may concern an earlier start.
 func (a admission) cluster(heard Member) error {
 	if heard.Cluster != 0 && a.self.Cluster != 0 && heard.Cluster != a.self.Cluster {
-		return fmt.Errorf("node %v at %s is of cluster %v, this broker of %v: %w",
+		return fmt.Errorf("broker %v at %s belongs to cluster %v, but this broker belongs to %v: %w",
 			heard.Node, heard.Gossip, heard.Cluster, a.self.Cluster, ErrForeign)
 	}
 	if heard.Cluster == 0 || a.self.Cluster == 0 || heard.Node == a.self.Node || heard.Epoch == a.self.Epoch {
 		return nil
 	}
 	if a.superseded(heard) {
-		return fmt.Errorf("node %v at %s is of epoch %v, this broker of epoch %v: %w, whose catalog was recovered without what this broker has of "+
-			"it; `troupe cluster adopt` has its data directory follow, with --epoch %v; or, if that broker was recovered by mistake, stop it for good",
+		return fmt.Errorf("broker %v at %s has epoch %v, but this broker has epoch %v: %w; the catalog was recovered "+
+			"without this broker; run `troupe cluster adopt` with --epoch %v on this broker's data directory, or, if "+
+			"the recovery was a mistake, stop the other broker permanently",
 			heard.Node, heard.Gossip, heard.Epoch, a.self.Epoch, ErrEpoch, heard.Epoch)
 	}
-	return fmt.Errorf("node %v at %s is of epoch %v, this broker of epoch %v: %w; stop that one, and have its data directory follow with "+
-		"`troupe cluster adopt` and --epoch %v", heard.Node, heard.Gossip, heard.Epoch, a.self.Epoch, ErrEpoch, a.self.Epoch)
+	return fmt.Errorf("broker %v at %s has epoch %v, but this broker has epoch %v: %w; "+
+		"stop the other broker and run `troupe cluster adopt` with --epoch %v on its data directory",
+		heard.Node, heard.Gossip, heard.Epoch, a.self.Epoch, ErrEpoch, a.self.Epoch)
 }
 
 // superseded tells whether a member of another epoch proves that this broker must stop. It must if the member's epoch is higher: the catalog goes on
@@ -45,7 +47,7 @@ func (a admission) start(heard Member) error {
 		return nil // it restarted before its death was noticed
 	}
 	if err := a.known.Admits(heard.Node, heard.Incarnation, heard.Nonce); err != nil {
-		return fmt.Errorf("%s claims to be the broker of %s: %w", heard.Gossip, known.Gossip, err)
+		return fmt.Errorf("%s claims the id of the broker at %s: %w", heard.Gossip, known.Gossip, err)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (b bootstrap) decide() (create bool, waiting string) {
 	at := map[string]Member{}
 	for _, m := range b.seen {
 		if m.Cluster != 0 {
-			return false, fmt.Sprintf("%s belongs to cluster %v, which is adopted", m.Gossip, m.Cluster)
+			return false, fmt.Sprintf("%s belongs to cluster %v; joining that cluster", m.Gossip, m.Cluster)
 		}
 		at[m.Gossip] = m
 	}
@@ -41,7 +41,7 @@ func (b bootstrap) decide() (create bool, waiting string) {
 		}
 		node := at[s.addresses[i]].Node
 		if other, twice := found[node]; twice {
-			return false, fmt.Sprintf("%s and %s are one broker; --join must list every broker once", other, s.name)
+			return false, fmt.Sprintf("%s and %s are the same broker; --join must list each broker once", other, s.name)
 		}
 		found[node] = s.name
 	}
@@ -49,17 +49,19 @@ func (b bootstrap) decide() (create bool, waiting string) {
 	case found[b.self] == "" && len(missing) == 0:
 		return false, fmt.Sprintf("--join lists %d brokers, but not this one", len(b.listed))
 	case len(missing) > 0:
-		return false, fmt.Sprintf("%d of %d brokers seen; not yet %s", len(found), len(b.listed), strings.Join(missing, ", "))
+		return false, fmt.Sprintf("found %d of %d brokers; waiting for %s",
+			len(found), len(b.listed), strings.Join(missing, ", "))
 	}
 	lowest := b.self
 	for _, m := range b.seen {
 		if found[m.Node] == "" {
-			return false, fmt.Sprintf("%s waits for a cluster too, but --join does not list it", m.Gossip)
+			return false, fmt.Sprintf("%s is also waiting to bootstrap a cluster, but --join does not list it",
+				m.Gossip)
 		}
 		lowest = min(lowest, m.Node)
 	}
 	if lowest != b.self {
-		return false, fmt.Sprintf("%s creates the cluster", found[lowest])
+		return false, fmt.Sprintf("waiting for %s to create the cluster", found[lowest])
 	}
 	return true, ""
 }

@@ -127,7 +127,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("gossip does not start on %s: %w", o.Bind, err)
+		return nil, fmt.Errorf("cannot start gossip on %s: %w", o.Bind, err)
 	}
 	c.start(events)
 	return c, nil
@@ -254,13 +254,13 @@ func (c *Cluster) SetKeys(keys [][]byte) error {
 	case c.keys == nil && len(keys) == 0:
 		return nil
 	case c.keys == nil:
-		return fmt.Errorf("gossip was opened without a secret; start the broker again to give it one: %w", ErrOption)
+		return fmt.Errorf("gossip was started without a cluster secret; restart the broker to use one: %w", ErrOption)
 	case len(keys) == 0:
-		return fmt.Errorf("no key is left: %w", ErrNoSecret)
+		return fmt.Errorf("cannot remove the last gossip key: %w", ErrNoSecret)
 	}
 	for _, key := range keys {
 		if len(key) != KeyBytes {
-			return fmt.Errorf("a gossip key has %d bytes, not %d: %w", len(key), KeyBytes, ErrOption)
+			return fmt.Errorf("a gossip key has %d bytes: must be %d: %w", len(key), KeyBytes, ErrOption)
 		}
 	}
 	c.mu.Lock()

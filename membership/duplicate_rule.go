@@ -23,23 +23,27 @@ func (r duplicateRule) problem(self, heard Member) (p Problem, found bool) {
 	case same && heard.Nonce == self.Nonce, here && !later && !same:
 		return Problem{}, false
 	case here:
-		return Problem{Member: heard, Stop: true, Err: fmt.Errorf("node %v was started as incarnation %d here before, now as %d: %w; "+
-			"give it an empty data directory, or the newest it had",
+		return Problem{Member: heard, Stop: true, Err: fmt.Errorf("broker %v previously ran at this address as "+
+			"incarnation %d, but has now started as incarnation %d: %w; "+
+			"start it with its latest data directory, or with an empty one",
 			heard.Node, heard.Incarnation, self.Incarnation, ErrTwin)}, true
 	case same && r.yields(self, heard), !same && !later && r.lasting:
-		return Problem{Member: heard, Stop: true, Err: fmt.Errorf("node %v lives at %s as incarnation %d, here as %d: %w; "+
-			"this one ends, and that one goes on: start this one over an empty data directory, with --join; or, if that one is the copy, stop it "+
-			"for good and start this one again",
+		return Problem{Member: heard, Stop: true, Err: fmt.Errorf("broker %v is running at %s as incarnation %d, and "+
+			"here as incarnation %d: %w; this broker is stopping; start it with an empty data directory and --join, "+
+			"or, if the other broker is the copy, stop that one permanently and restart this one",
 			heard.Node, heard.Gossip, heard.Incarnation, self.Incarnation, ErrTwin)}, true
 	case same:
-		return Problem{Member: heard, Err: fmt.Errorf("node %v was started here and at %s, both as incarnation %d: %w; that one is to end by itself",
+		return Problem{Member: heard, Err: fmt.Errorf("broker %v was started both here and at %s as incarnation %d: "+
+			"%w; the other broker will stop automatically",
 			heard.Node, heard.Gossip, heard.Incarnation, ErrTwin)}, true
 	case !later:
-		return Problem{Member: heard, Err: fmt.Errorf("node %v, here incarnation %d, still counts as alive at %s as incarnation %d: %w",
+		return Problem{Member: heard, Err: fmt.Errorf("broker %v has started here as incarnation %d, but gossip "+
+			"still shows it at %s as incarnation %d: %w",
 			heard.Node, self.Incarnation, heard.Gossip, heard.Incarnation, ErrContested)}, true
 	}
-	return Problem{Member: heard, Err: fmt.Errorf("node %v, here incarnation %d, was also started at %s as incarnation %d: %w; whichever is "+
-		"the copy is not let in by others: stop it, and give it an empty data directory",
+	return Problem{Member: heard, Err: fmt.Errorf("broker %v is running here as incarnation %d, and was also started "+
+		"at %s as incarnation %d: %w; the other brokers reject the copy; "+
+		"stop the copy and start it with an empty data directory",
 		heard.Node, self.Incarnation, heard.Gossip, heard.Incarnation, ErrTwin)}, true
 }
 

@@ -70,7 +70,8 @@ func (c *Cluster) AwaitUncontested(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%w; it was waited for at %s: %w", ErrContested, strings.Join(elsewhere, ", "), ctx.Err())
+			return fmt.Errorf("%w; stopped waiting for the broker at %s: %w",
+				ErrContested, strings.Join(elsewhere, ", "), ctx.Err())
 		case <-time.After(pause):
 		}
 	}
@@ -85,7 +86,7 @@ func (c *Cluster) letOn() (goesOn bool, err error) {
 	case c.own.outcome == givesWay:
 		return false, nil
 	case c.own.rival != "":
-		return true, fmt.Errorf("%w: it was at %s", ErrRivalEnded, c.own.rival)
+		return true, fmt.Errorf("%w (it ran at %s)", ErrRivalEnded, c.own.rival)
 	}
 	c.own.outcome = serves
 	return true, nil

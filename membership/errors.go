@@ -5,30 +5,30 @@ import "errors"
 // What a broker's gossip meets and refuses, and what keeps it from starting.
 var (
 	// ErrNoSecret: gossip would leave this machine without a key. Give the broker one.
-	ErrNoSecret = errors.New("membership: gossip off loopback needs a secret; make one with `troupe secret new` and give it to every " +
-		"broker as --secret-file")
+	ErrNoSecret = errors.New("membership: gossip on a non-loopback address requires a cluster secret; " +
+		"create one with `troupe secret new` and pass it to every broker with --secret-file")
 	// ErrOption: Open was given something it cannot work with.
-	ErrOption = errors.New("membership: bad option")
+	ErrOption = errors.New("membership: invalid option")
 	// ErrTags: a broker describes itself in a way that cannot be read.
-	ErrTags = errors.New("membership: unreadable tags")
+	ErrTags = errors.New("membership: invalid gossip tags")
 	// ErrNewer: a broker speaks a later form of gossip than this program knows. Upgrade this one.
-	ErrNewer = errors.New("membership: written by a newer Troupe")
+	ErrNewer = errors.New("membership: written by a newer version of Troupe")
 	// ErrForeign: a broker under the same secret belongs to another cluster. Two clusters never merge.
-	ErrForeign = errors.New("membership: another cluster")
+	ErrForeign = errors.New("membership: different cluster")
 	// ErrEpoch: a broker of this cluster follows its catalog of another epoch: one that was recovered from a survivor after it
 	// had lost its majority for ever, or the lost one.
-	ErrEpoch = errors.New("membership: another epoch of the cluster")
+	ErrEpoch = errors.New("membership: different cluster epoch")
 	// ErrSecret: a program that does not have this cluster's secret talks to the gossip port, or answers at a seed's address.
-	ErrSecret = errors.New("membership: another secret")
+	ErrSecret = errors.New("membership: different cluster secret")
 	// ErrCrowd: a host opens more connections to the gossip port than brokers need. The broker closes the rest.
 	ErrCrowd = errors.New("membership: too many connections")
 	// ErrTwin: two starts of one node cannot both be right. Its data directory was copied, or restored from a backup.
-	ErrTwin = errors.New("membership: two brokers with one node id, from a copied or restored data directory")
+	ErrTwin = errors.New("membership: duplicate broker id, from a copied or restored data directory")
 	// ErrContested: a later start of a node has to wait until its earlier one, at another address, is known to be dead.
-	ErrContested = errors.New("membership: an earlier start of this node is alive elsewhere")
+	ErrContested = errors.New("membership: a previous incarnation of this broker is still running elsewhere")
 	// ErrRivalEnded: of two starts that began together over copies of one data directory, the other has given way. Open the data directory again,
 	// which raises the incarnation, and then gossip.
-	ErrRivalEnded = errors.New("membership: another start of this node, which began at the same time, has ended")
+	ErrRivalEnded = errors.New("membership: a duplicate of this broker started at the same time and has stopped")
 )
 
 // Problem is something that gossip met and refused. The broker goes on, unless Stop says that it must not.
@@ -49,20 +49,22 @@ func (p Problem) Unwrap() error { return p.Err }
 func (p Problem) Next() string {
 	switch {
 	case p.Stop:
-		return "this broker ends, and says why and what to do with its last words"
+		return "this broker is stopping; its final error message has the cause and the remedy"
 	case errors.Is(p.Err, ErrSecret):
-		return "if that is a broker of this cluster, give it the --secret-file of the others; if it is none of yours, keep it off this port"
+		return "if the peer is a broker of this cluster, give it the same --secret-file as the others; " +
+			"otherwise block it from this port"
 	case errors.Is(p.Err, ErrForeign):
-		return "a broker stays in its cluster for ever: to have this one, or that, in the other cluster start it over an empty directory, with --join; " +
-			"if they are to stay apart, give each cluster a secret of its own"
+		return "to move a broker to the other cluster, start it with an empty data directory and --join; " +
+			"to keep the clusters apart, give each its own cluster secret"
 	case errors.Is(p.Err, ErrEpoch):
-		return "have a broker of the lower epoch follow with `troupe cluster adopt`"
+		return "run `troupe cluster adopt` on the data directory of the broker with the lower epoch"
 	case errors.Is(p.Err, ErrCrowd):
-		return "see what it is on that host that connects; a broker needs few connections"
+		return "find out which process on that host is connecting; a broker needs only a few connections"
 	case errors.Is(p.Err, ErrTwin), errors.Is(p.Err, ErrContested):
-		return "this passes when the earlier start is known to be dead; if its data directory was copied, stop the copy and start it over an empty one, with --join"
+		return "this clears once the previous incarnation is detected as down; " +
+			"if a data directory was copied, stop the copy and start it with an empty data directory and --join"
 	case errors.Is(p.Err, ErrNewer):
 		return "upgrade this broker"
 	}
-	return "see whether that is a broker of this cluster, and of which version"
+	return "check whether the peer is a broker of this cluster, and which version it runs"
 }

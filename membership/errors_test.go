@@ -9,15 +9,15 @@ import (
 // TestProblemsHaveANextStep tells operators what to do about what gossip met, and of one that ends the broker where that stands.
 func TestProblemsHaveANextStep(t *testing.T) {
 	for err, want := range map[error]string{
-		ErrSecret: "--secret-file", ErrForeign: "secret of its own", ErrEpoch: "troupe cluster adopt", ErrCrowd: "few connections", ErrTwin: "copy",
-		ErrContested: "earlier start", ErrNewer: "upgrade", ErrTags: "which version",
+		ErrSecret: "--secret-file", ErrForeign: "its own cluster secret", ErrEpoch: "troupe cluster adopt", ErrCrowd: "few connections", ErrTwin: "copy",
+		ErrContested: "previous incarnation", ErrNewer: "upgrade", ErrTags: "which version",
 	} {
 		p := Problem{Err: fmt.Errorf("from somewhere: %w", err)}
 		if got := p.Next(); !strings.Contains(got, want) {
 			t.Errorf("%v: %q, want %q in it", p, got, want)
 		}
 		p.Stop = true
-		if got := p.Next(); !strings.Contains(got, "last words") {
+		if got := p.Next(); !strings.Contains(got, "final error message") {
 			t.Errorf("%v, which ends the broker: %q", p, got)
 		}
 	}

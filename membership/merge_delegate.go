@@ -54,7 +54,7 @@ func (c *Cluster) admit(s serf.Member, alone bool) error {
 	c.describe(heard)
 	if c.met == 0 && heard.Cluster != 0 {
 		if c.bootstrapping {
-			return errors.New("a cluster is being created here")
+			return errors.New("this broker is bootstrapping a cluster")
 		}
 		c.met, c.metEpoch = heard.Cluster, heard.Epoch
 		signal(c.look)

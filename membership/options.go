@@ -95,16 +95,18 @@ const (
 func (o Options) check() error {
 	switch {
 	case o.Self.Node == 0 || o.Self.Incarnation == 0:
-		return fmt.Errorf("node %v, incarnation %d: %w", o.Self.Node, o.Self.Incarnation, ErrOption)
+		return fmt.Errorf("invalid broker id %v or incarnation %d: neither may be 0: %w",
+			o.Self.Node, o.Self.Incarnation, ErrOption)
 	case o.Self.Cluster == 0 && o.Adopt == nil:
-		return fmt.Errorf("no cluster, and no way to adopt one: %w", ErrOption)
+		return fmt.Errorf("a cluster id or Adopt is required: %w", ErrOption)
 	case o.Expect != 0 && o.Self.Cluster == 0 && (o.Expect != len(o.Seeds) || o.Found == nil):
-		return fmt.Errorf("--bootstrap-expect %d needs a --join list of exactly as many addresses, this broker's included, not of %d: %w",
+		return fmt.Errorf("--bootstrap-expect %d requires exactly that many addresses in --join, including this "+
+			"broker's, but it has %d: %w",
 			o.Expect, len(o.Seeds), ErrOption)
 	}
 	for _, key := range o.Keys {
 		if len(key) != KeyBytes {
-			return fmt.Errorf("a gossip key has %d bytes, not %d: %w", len(key), KeyBytes, ErrOption)
+			return fmt.Errorf("a gossip key has %d bytes: must be %d: %w", len(key), KeyBytes, ErrOption)
 		}
 	}
 	for _, seed := range o.Seeds {
@@ -126,7 +128,7 @@ func splitSeed(seed string) (host string, port uint16, err error) {
 		host = ""
 	}
 	if err != nil || bad != nil || host == "" || number == 0 {
-		return "", 0, fmt.Errorf("--join %q: write it as HOST or HOST:PORT: %w", seed, ErrOption)
+		return "", 0, fmt.Errorf("invalid value %q for --join: must be HOST or HOST:PORT: %w", seed, ErrOption)
 	}
 	return host, uint16(number), nil
 }

@@ -14,7 +14,7 @@ import (
 const firstRejoin = 200 * time.Millisecond
 
 // noSeedAnswers is what Waiting returns before the first attempt to join has ended: that takes seconds if the host is off.
-const noSeedAnswers = "no seed answers yet"
+const noSeedAnswers = "no broker in --join has responded yet"
 
 // rejoin keeps joining seeds and known members that are not alive, until the cluster is closed. Serf itself retries only failed members, one at a
 // time and at random. It does not retry a seed that it has never met, or that left and came back.

@@ -62,7 +62,7 @@ func joinError(address string, err error) error {
 	case ofSecret(text):
 		return fmt.Errorf("%s: %w", address, ErrSecret)
 	case strings.Contains(text, "invalid msgType"):
-		return fmt.Errorf("%s: what answers there does not gossip", address)
+		return fmt.Errorf("%s: not a gossip port", address)
 	}
 	return fmt.Errorf("%s: %s", address, strings.TrimPrefix(lastLine(text), "failed to join "+address+": "))
 }

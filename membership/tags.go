@@ -66,12 +66,13 @@ func encodeTags(m Member) (map[string]string, error) {
 func decodeTags(tags map[string]string) (Member, error) {
 	switch form, found := tags["f"]; {
 	case !found:
-		return Member{}, fmt.Errorf("no form: %w", ErrTags)
+		return Member{}, fmt.Errorf("the format tag is missing: %w", ErrTags)
 	case form != tagForm:
 		if n, err := strconv.ParseUint(form, 10, 16); err != nil || n <= 1 {
-			return Member{}, fmt.Errorf("form %.20q: %w", form, ErrTags)
+			return Member{}, fmt.Errorf("invalid format tag %.20q: %w", form, ErrTags)
 		}
-		return Member{}, fmt.Errorf("gossip of form %s, this program knows %s: %w", form, tagForm, ErrNewer)
+		return Member{}, fmt.Errorf("unsupported gossip format %s: this broker supports %s: %w",
+			form, tagForm, ErrNewer)
 	}
 	m := Member{Gateway: tags["g"], Peer: tags["p"], Rack: tags["r"], Version: tags["v"]}
 	for _, number := range []struct {
@@ -85,13 +86,13 @@ func decodeTags(tags map[string]string) (Member, error) {
 		}
 		v, err := strconv.ParseUint(text, 16, 64)
 		if err != nil || hex(v) != text || v == 0 && number.optional {
-			return Member{}, fmt.Errorf("%s is %.20q: %w", number.name, text, ErrTags)
+			return Member{}, fmt.Errorf("tag %s has the invalid value %.20q: %w", number.name, text, ErrTags)
 		}
 		*number.to = v
 	}
 	switch holds, found := tags["k"]; {
 	case found && holds != "1":
-		return Member{}, fmt.Errorf("k is %.20q: %w", holds, ErrTags)
+		return Member{}, fmt.Errorf("tag k has the invalid value %.20q: %w", holds, ErrTags)
 	case found:
 		m.Catalog = true
 	}
@@ -99,7 +100,7 @@ func decodeTags(tags map[string]string) (Member, error) {
 		number, holds := strings.CutSuffix(text, levelHeld)
 		level, _ := strconv.ParseUint(number, 16, 16)
 		if m.Level, m.HoldsLevel = id.Level(level), holds; level == 0 || levelTag(m) != text {
-			return Member{}, fmt.Errorf("l is %.20q: %w", text, ErrTags)
+			return Member{}, fmt.Errorf("tag l has the invalid value %.20q: %w", text, ErrTags)
 		}
 	}
 	if err := checkTexts(m); err != nil {
@@ -112,20 +113,22 @@ func decodeTags(tags map[string]string) (Member, error) {
 func checkTexts(m Member) error {
 	for _, address := range []string{m.Gateway, m.Peer} {
 		if len(address) > MaxAddressBytes {
-			return fmt.Errorf("address %.20q... has %d bytes, at most %d fit", address, len(address), MaxAddressBytes)
+			return fmt.Errorf("address %.20q... has %d bytes: must be at most %d",
+				address, len(address), MaxAddressBytes)
 		}
 		if address == "" {
 			continue
 		}
 		if _, _, err := net.SplitHostPort(address); err != nil {
-			return fmt.Errorf("%q is no address", address)
+			return fmt.Errorf("invalid address %q", address)
 		}
 	}
 	if len(m.Rack) > MaxRackBytes {
-		return fmt.Errorf("rack %.20q... has %d bytes, at most %d fit", m.Rack, len(m.Rack), MaxRackBytes)
+		return fmt.Errorf("rack %.20q... has %d bytes: must be at most %d", m.Rack, len(m.Rack), MaxRackBytes)
 	}
 	if len(m.Version) > MaxVersionBytes {
-		return fmt.Errorf("version %.20q... has %d bytes, at most %d fit", m.Version, len(m.Version), MaxVersionBytes)
+		return fmt.Errorf("version %.20q... has %d bytes: must be at most %d",
+			m.Version, len(m.Version), MaxVersionBytes)
 	}
 	return nil
 }

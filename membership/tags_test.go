@@ -151,17 +151,17 @@ func TestBootstrapDecision(t *testing.T) {
 		says   string
 	}{
 		"all, and the lowest":     {1, list, []Member{three, one, two}, true, ""},
-		"all, not the lowest":     {2, list, []Member{one, two, three}, false, "a creates"},
-		"one is missing":          {1, list, []Member{one, two}, false, "2 of 3 brokers seen; not yet c"},
-		"one is not resolved":     {1, []seed{list[0], list[1], {"c", nil}}, []Member{one, two, three}, false, "not yet c"},
-		"one has a cluster":       {1, list, []Member{one, two, member}, false, "adopted"},
-		"one too many":            {1, list, []Member{one, two, three, at(4, "10.0.0.4:1")}, false, "10.0.0.4:1 waits"},
-		"a lower one too many":    {2, list[1:], []Member{one, two, three}, false, "10.0.0.1:1 waits"},
+		"all, not the lowest":     {2, list, []Member{one, two, three}, false, "waiting for a to create"},
+		"one is missing":          {1, list, []Member{one, two}, false, "found 2 of 3 brokers; waiting for c"},
+		"one is not resolved":     {1, []seed{list[0], list[1], {"c", nil}}, []Member{one, two, three}, false, "waiting for c"},
+		"one has a cluster":       {1, list, []Member{one, two, member}, false, "joining that cluster"},
+		"one too many":            {1, list, []Member{one, two, three, at(4, "10.0.0.4:1")}, false, "10.0.0.4:1 is also waiting"},
+		"a lower one too many":    {2, list[1:], []Member{one, two, three}, false, "10.0.0.1:1 is also waiting"},
 		"self is not listed":      {1, list[1:], []Member{one, two, three}, false, "not this one"},
-		"one is listed twice":     {1, append(list[:2:2], list[0]), []Member{one, two, three}, false, "a and a are one"},
+		"one is listed twice":     {1, append(list[:2:2], list[0]), []Member{one, two, three}, false, "a and a are the same broker"},
 		"a cluster of one's own":  {1, list[:1], []Member{one}, true, ""},
 		"nobody is to be seen":    {1, list, nil, false, "0 of 3"},
-		"self alone is not there": {1, list, []Member{two, three}, false, "not yet a"},
+		"self alone is not there": {1, list, []Member{two, three}, false, "waiting for a"},
 	} {
 		create, waiting := bootstrap{self: test.self, listed: test.listed, seen: test.seen}.decide()
 		if create != test.create || !strings.Contains(waiting, test.says) {

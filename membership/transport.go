@@ -17,7 +17,7 @@ const (
 	streamBytes     = 4 << 20 // enough for the state of thousands of brokers
 )
 
-var errLongStream = errors.New("membership: a broker says less")
+var errLongStream = errors.New("membership: gossip stream exceeds the size limit")
 
 // transport is memberlist's own with two changes. It bounds the connections that others open. And it puts filter before serf's delegate. Serf sets
 // that delegate only while memberlist is created, and memberlist then asks the transport for the address to advertise before it listens: that is when

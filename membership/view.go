@@ -80,9 +80,11 @@ func (v *View) Admits(node id.Node, incarnation, nonce uint64) error {
 	case !found, incarnation == known.Incarnation && nonce == known.Nonce:
 		return nil
 	case incarnation <= known.Incarnation:
-		return fmt.Errorf("node %v, incarnation %d, while incarnation %d is known: %w", node, incarnation, known.Incarnation, ErrTwin)
+		return fmt.Errorf("broker %v has incarnation %d, but incarnation %d was already seen: %w",
+			node, incarnation, known.Incarnation, ErrTwin)
 	case known.Alive:
-		return fmt.Errorf("node %v, incarnation %d, while incarnation %d is alive: %w", node, incarnation, known.Incarnation, ErrContested)
+		return fmt.Errorf("broker %v has incarnation %d, but incarnation %d is still running: %w",
+			node, incarnation, known.Incarnation, ErrContested)
 	}
 	return nil
 }

@@ -102,12 +102,13 @@ func (c *Cluster) everyone() []Member {
 func memberOf(s serf.Member) (Member, error) {
 	node, err := id.ParseNode(s.Name)
 	if err != nil {
-		return Member{}, fmt.Errorf("a broker at %s calls itself %.40q: %w", gossipAddress(s.Addr, s.Port), s.Name, ErrTags)
+		return Member{}, fmt.Errorf("the gossip member at %s has the invalid broker id %.40q: %w",
+			gossipAddress(s.Addr, s.Port), s.Name, ErrTags)
 	}
 	m, err := decodeTags(s.Tags)
 	m.Node, m.Gossip = node, gossipAddress(s.Addr, s.Port)
 	if err != nil {
-		return m, fmt.Errorf("node %v at %s: %w", node, m.Gossip, err)
+		return m, fmt.Errorf("broker %v at %s: %w", node, m.Gossip, err)
 	}
 	return m, nil
 }
@@ -143,7 +144,7 @@ func (c *Cluster) settle() {
 	switch {
 	case err != nil:
 		c.waiting = err.Error()
-		c.note(Problem{Member: self, Err: fmt.Errorf("the id of the cluster is not durable yet: %w", err)})
+		c.note(Problem{Member: self, Err: fmt.Errorf("cannot save the cluster id: %w", err)})
 	case self.Cluster == 0 && met != 0:
 		c.met, c.self.Cluster, c.self.Epoch = met, met, epoch
 		close(c.joined)
@@ -176,7 +177,7 @@ func (c *Cluster) spread() {
 			continue
 		}
 		if err := c.serf.SetTags(tags); err != nil {
-			c.log.Debug("new tags were not gossiped at once", "reason", err)
+			c.log.Debug("gossip tag update delayed", "reason", err)
 		}
 		signal(c.changed) // to check in the next round that the change has stayed
 	}
@@ -203,7 +204,7 @@ func (c *Cluster) report() {
 	c.problems = nil
 	c.mu.Unlock()
 	for _, p := range problems {
-		c.log.Warn("gossip met a problem", "problem", p.Error(), "next", p.Next())
+		c.log.Warn("gossip problem", "problem", p.Error(), "next", p.Next())
 		if c.options.Problem != nil {
 			c.options.Problem(p)
 		}
@@ -219,7 +220,7 @@ func (c *Cluster) stranger(address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	host = c.named(host)
-	c.note(Problem{Member: Member{Gossip: host}, Err: fmt.Errorf("from %s: %w", host, ErrSecret)})
+	c.note(Problem{Member: Member{Gossip: host}, Err: fmt.Errorf("gossip from %s: %w", host, ErrSecret)})
 }
 
 // crowd notes that a host opened too many connections.
@@ -227,7 +228,8 @@ func (c *Cluster) crowd(host string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	host = c.named(host)
-	c.note(Problem{Member: Member{Gossip: host}, Err: fmt.Errorf("of %s to the gossip port; if no brokers are there, keep it off this port: %w", host, ErrCrowd)})
+	c.note(Problem{Member: Member{Gossip: host}, Err: fmt.Errorf("host %s is flooding the gossip port; "+
+		"if it runs no brokers, block it from this port: %w", host, ErrCrowd)})
 }
 
 // named returns a host's address for the first mostStrangers hosts, and one common name for all others. A sender can invent source addresses,
