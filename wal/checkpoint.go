@@ -55,10 +55,10 @@ func AppendCheckpoint(dst []byte, owner id.Replica, c *partitions.Checkpoint) []
 func ParseCheckpoint(b []byte, owner id.Replica) (*partitions.Checkpoint, error) {
 	le := binary.LittleEndian
 	if len(b) < checkpointOverhead || [4]byte(b) != checkpointMagic || le.Uint32(b[4:]) != checksum(0, b[8:]) {
-		return nil, fmt.Errorf("checksum does not verify: %w", partitions.ErrDamaged)
+		return nil, fmt.Errorf("checksum mismatch: %w", partitions.ErrDamaged)
 	}
 	if b[8] != checkpointVersion || b[9] != 0 || [6]byte(b[10:]) != [6]byte{} {
-		return nil, fmt.Errorf("version %d, flags %#x: %w", b[8], b[9], partitions.ErrNewer)
+		return nil, fmt.Errorf("unsupported version %d or flags %#x: %w", b[8], b[9], partitions.ErrNewer)
 	}
 	if r := id.Replica(le.Uint64(b[16:])); r != owner {
 		return nil, fmt.Errorf("belongs to replica %d, not %d: %w", r, owner, partitions.ErrDamaged)

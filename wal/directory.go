@@ -142,7 +142,8 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 func lockDirectory(path, holder string) (*os.File, error) {
 	f, held, err := takeLock(path, holder)
 	if errors.Is(err, ErrLocked) {
-		return nil, fmt.Errorf("%s: %w: another broker runs on it%s; stop that one, or choose another directory", path, err, held)
+		return nil, fmt.Errorf("%s: %w: another broker is running on it%s; stop that broker, or "+
+			"choose another directory", path, err, held)
 	}
 	return f, err
 }
@@ -162,7 +163,7 @@ func takeLock(path, holder string) (lock *os.File, held string, err error) {
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			return nil, heldBy(f), ErrLocked
 		}
-		return nil, "", fmt.Errorf("lock of %s: %w", path, err)
+		return nil, "", fmt.Errorf("cannot lock %s: %w", path, err)
 	}
 	// The note is a courtesy to people: that it cannot be written is no reason not to start.
 	if f.Truncate(0) == nil {
@@ -206,7 +207,8 @@ func (d *Directory) load() error {
 	}
 	d.register, err = openRegister(sys, d.path)
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("the register is gone, so it is not known which replicas voted here: %w", partitions.ErrDamaged)
+		return fmt.Errorf("the register file is missing, so it is unknown which replicas have voted on this broker: %w",
+			partitions.ErrDamaged)
 	}
 	if err != nil {
 		return err
@@ -224,10 +226,10 @@ func (d *Directory) load() error {
 func (d *Directory) make() error {
 	sys := d.options.system
 	if b, err := os.ReadFile(filepath.Join(d.path, registerName)); err == nil && len(b) > 0 {
-		return fmt.Errorf("replicas are registered but the identity is gone: %w", partitions.ErrDamaged)
+		return fmt.Errorf("replicas are registered, but the identity file is missing: %w", partitions.ErrDamaged)
 	}
 	if d.options.Random == nil {
-		return errors.New("a new data directory needs Options.Random to draw its node id")
+		return errors.New("a new data directory needs Options.Random to generate its node id")
 	}
 	if err := makeDirectory(d.replicas()); err != nil {
 		return err
@@ -311,7 +313,8 @@ func (d *Directory) SetCluster(c id.Cluster, e id.Epoch) error {
 		next.Cluster, next.Epoch = c, e
 		return d.setIdentity(next)
 	}
-	return fmt.Errorf("data directory %s belongs to cluster %v, epoch %v, it cannot join %v, epoch %v: use an empty directory",
+	return fmt.Errorf("data directory %s belongs to cluster %v (epoch %v) and cannot join cluster %v (epoch %v); "+
+		"use an empty directory",
 		d.path, next.Cluster, next.Epoch, c, e)
 }
 
@@ -362,7 +365,7 @@ func (d *Directory) Space() (partitions.Space, error) {
 func (d *Directory) measure() (partitions.Space, error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(d.path, &s); err != nil {
-		return partitions.Space{}, fmt.Errorf("room on the disk of %s: %w", d.path, err)
+		return partitions.Space{}, fmt.Errorf("cannot determine the free space of %s: %w", d.path, err)
 	}
 	block := blockBytes(&s)
 	return partitions.Space{Directory: d.path, Free: int64(s.Bavail) * block, Total: int64(s.Blocks) * block}, nil
@@ -373,7 +376,7 @@ func (d *Directory) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.open) > 0 {
-		return fmt.Errorf("data directory %s: %d logs: %w", d.path, len(d.open), ErrOpen)
+		return fmt.Errorf("cannot close data directory %s with %d open logs: %w", d.path, len(d.open), ErrOpen)
 	}
 	return errors.Join(d.register.file.Close(), d.births.close(), d.lock.Close())
 }

@@ -69,10 +69,10 @@ func (l *Log) DropFront(base *partitions.Checkpoint) error {
 	}
 	l.forgetFront(len(gone), base)
 	if err := dropSegments(l.sys, l.directory, gone); err != nil {
-		return l.poisoned("drop of the front", err)
+		return l.poisoned("prefix truncation", err)
 	}
 	if err := l.checkpoints.thin(); err != nil {
-		return l.poisoned("drop of the front", err)
+		return l.poisoned("prefix truncation", err)
 	}
 	return nil
 }
@@ -114,5 +114,6 @@ func dropSegments(sys system, directory string, firsts []id.Index) error {
 
 // trimmed is the error for an offset in front of the log.
 func (l *Log) trimmed(asked, front id.Offset) error {
-	return fmt.Errorf("replica %d: offset %d was deleted, the log begins at %d: %w", l.owner, asked, front, partitions.ErrOffsetOutOfRange)
+	return fmt.Errorf("replica %d: offset %d was deleted; the log starts at %d: %w",
+		l.owner, asked, front, partitions.ErrOffsetOutOfRange)
 }

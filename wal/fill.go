@@ -38,7 +38,8 @@ func (l *Log) Holes() ([]partitions.Hole, error) {
 			holes = joined(holes, h)
 		}
 		if n := len(holes); n > 0 && holes[n-1].Last > commit {
-			return nil, fmt.Errorf("replica %d: entries from %d to %d, of which only those through %d are known committed: %w",
+			return nil, fmt.Errorf("replica %d: entries %d to %d are damaged, but only those up to %d are known to "+
+				"be committed: %w",
 				l.owner, holes[n-1].First, holes[n-1].Last, commit, partitions.ErrDamaged)
 		}
 		l.mu.Lock()
@@ -53,7 +54,8 @@ func (l *Log) Holes() ([]partitions.Hole, error) {
 // healable tells why holes cannot be filled.
 func (l *Log) healable() error {
 	if d := l.recovered.Damage; d != nil && d.Kind != partitions.DamageHole {
-		return fmt.Errorf("replica %d has forgotten: %s: %w", l.owner, d.Reason, partitions.ErrDamaged)
+		return fmt.Errorf("replica %d has lost state that peers cannot restore: %s: %w",
+			l.owner, d.Reason, partitions.ErrDamaged)
 	}
 	return nil
 }
@@ -100,7 +102,8 @@ func (l *Log) Fill(entries []partitions.Entry) error {
 	terms.Highest = l.state.Term
 	for _, e := range entries {
 		if e.Index > l.state.Commit {
-			return fmt.Errorf("entry %d is not known committed, %d is: %w", e.Index, l.state.Commit, ErrRange)
+			return fmt.Errorf("entry %d is above the last known committed entry %d: %w",
+				e.Index, l.state.Commit, ErrRange)
 		}
 		if l.repairing == nil || !l.repairing.Covers(e.Index) {
 			var err error
@@ -109,7 +112,7 @@ func (l *Log) Fill(entries []partitions.Entry) error {
 			}
 			if l.slots != nil && l.repairing.first == l.segments[len(l.segments)-1].first {
 				l.repairing = nil
-				return fmt.Errorf("entry %d is in the segment that is being written to; close the log and open it anew: %w", e.Index, ErrRange)
+				return fmt.Errorf("entry %d is in the active segment; close and reopen the log: %w", e.Index, ErrRange)
 			}
 		}
 		if err := l.repairing.Put(e, terms); err != nil {

@@ -40,7 +40,7 @@ var frameMagic = [4]byte{0xF5, 'T', 'R', 'F'}
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // errFrame says that bytes are no frame of this log. It carries no detail: which byte is wrong cannot be known.
-var errFrame = errors.New("wal: checksum does not verify")
+var errFrame = errors.New("wal: checksum mismatch")
 
 // Frame is a decoded frame. Its entry's payload shares memory with the bytes it was read from.
 type Frame struct {
@@ -83,7 +83,8 @@ func parseFrame(b []byte, owner id.Replica) (Frame, error) {
 	}
 	version, kind, flags := b[8], partitions.EntryType(b[9]), le.Uint16(b[10:])
 	if version != frameVersion || flags != 0 || !knownType(kind) {
-		return Frame{}, fmt.Errorf("frame of version %d, type %d, flags %#x: %w", version, kind, flags, partitions.ErrNewer)
+		return Frame{}, fmt.Errorf("unsupported frame (version %d, type %d, flags %#x): %w",
+			version, kind, flags, partitions.ErrNewer)
 	}
 	f := Frame{
 		Entry: partitions.Entry{

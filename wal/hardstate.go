@@ -93,7 +93,8 @@ func ParseSlots(b []byte) (Slot, error) {
 func ReadSlots(b []byte) (stands Slot, kept int, err error) {
 	if len(b) < HardStateBytes {
 		// The file is whole from its first moment on. What is missing may have held the newest slot, and its copy.
-		return Slot{}, -1, fmt.Errorf("%d bytes of %d: %w", len(b), HardStateBytes, partitions.ErrDamaged)
+		return Slot{}, -1, fmt.Errorf("the file has %d bytes, expected %d: %w",
+			len(b), HardStateBytes, partitions.ErrDamaged)
 	}
 	var slots [slotCount]Slot
 	newest := -1
@@ -112,7 +113,7 @@ func ReadSlots(b []byte) (stands Slot, kept int, err error) {
 		}
 	}
 	if newest < 0 {
-		return Slot{}, -1, fmt.Errorf("no slot of %d bytes verifies: %w", len(b), partitions.ErrDamaged)
+		return Slot{}, -1, fmt.Errorf("no valid slot in %d bytes: %w", len(b), partitions.ErrDamaged)
 	}
 	stands, kept = slots[newest], -1
 	for place := range scratchPlace {
@@ -144,7 +145,7 @@ func parseSlot(b []byte) (s Slot, ok bool, err error) {
 		return Slot{}, false, nil
 	}
 	if b[8] != slotVersion || Phase(b[9]) > PhaseInstalling || [6]byte(b[10:]) != [6]byte{} {
-		return Slot{}, false, fmt.Errorf("version %d, phase %d: %w", b[8], b[9], partitions.ErrNewer)
+		return Slot{}, false, fmt.Errorf("unsupported version %d or phase %d: %w", b[8], b[9], partitions.ErrNewer)
 	}
 	return Slot{
 		Sequence: le.Uint64(b[16:]),

@@ -69,7 +69,7 @@ func (i Identity) AppendTo(dst []byte) []byte {
 func ParseIdentity(b []byte) (Identity, error) {
 	le := binary.LittleEndian
 	if len(b) < identityBytes || [4]byte(b) != identityMagic || le.Uint32(b[4:]) != checksum(0, b[8:]) {
-		return Identity{}, fmt.Errorf("checksum does not verify: %w", partitions.ErrDamaged)
+		return Identity{}, fmt.Errorf("checksum mismatch: %w", partitions.ErrDamaged)
 	}
 	i := Identity{
 		Node:        id.Node(le.Uint64(b[16:])),
@@ -80,7 +80,7 @@ func ParseIdentity(b []byte) (Identity, error) {
 		i.Epoch, i.Recovering = id.Epoch(le.Uint64(b[identityBytes:])), b[9] == identityRecovering
 	}
 	if string(i.AppendTo(nil)) != string(b) { // one identity has one form
-		return Identity{}, fmt.Errorf("version %d, flags %#x: %w", b[8], b[9], partitions.ErrNewer)
+		return Identity{}, fmt.Errorf("unsupported version %d or flags %#x: %w", b[8], b[9], partitions.ErrNewer)
 	}
 	return i, nil
 }

@@ -141,7 +141,8 @@ func (o *opening) finishInstall() error {
 		return err
 	}
 	if found == nil {
-		return fmt.Errorf("%s of %s was being installed, and does not verify: %w", name, o.directory, partitions.ErrDamaged)
+		return fmt.Errorf("snapshot %s of %s was being installed and is corrupt: %w",
+			name, o.directory, partitions.ErrDamaged)
 	}
 	if o.kept < 0 || o.doubted { // the slot was read, which does not make it durable
 		if err := o.renewSlots(o.slot); err != nil {

@@ -113,7 +113,7 @@ func (l *Log) Append(writes []partitions.Write) error {
 		if w.Snapshot != nil {
 			b.reset() // it replaces them, too
 			if err := l.install(&w); err != nil {
-				return l.poisoned("installation of a snapshot", err)
+				return l.poisoned("snapshot installation", err)
 			}
 			next = l.last + 1
 		}
@@ -122,7 +122,7 @@ func (l *Log) Append(writes []partitions.Write) error {
 				return err
 			}
 			if err := l.cut(w.Entries[0].Index); err != nil {
-				return l.poisoned("cut", err)
+				return l.poisoned("truncation", err)
 			}
 			next = l.last + 1
 		}
@@ -263,7 +263,7 @@ func (l *Log) sync() error {
 		}
 	}
 	if err != nil {
-		return l.poisoned("write of the hard state", err)
+		return l.poisoned("hard state write", err)
 	}
 	return nil
 }
@@ -293,7 +293,8 @@ func (l *Log) syncSegments() error {
 			return err
 		}
 		if info.Size() != s.size {
-			return fmt.Errorf("segment %s has %d bytes, expected %d: tidwall rolls by another rule",
+			return fmt.Errorf("segment %s has %d bytes, expected %d: tidwall/wal rolled the segment "+
+				"at an unexpected size",
 				segmentName(s.first), info.Size(), s.size)
 		}
 		for i := len(l.segments) - 1; i >= 0 && l.segments[i].first > l.durable; i-- {

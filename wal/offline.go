@@ -13,7 +13,7 @@ import (
 )
 
 // ErrNoData: a path is neither a data directory nor a replica's.
-var ErrNoData = errors.New("wal: no data here")
+var ErrNoData = errors.New("wal: no Troupe data found")
 
 // Offline is a data directory, or one replica's, that nobody runs on: its logs can be looked at, and repaired. Looking
 // changes nothing but the note in the lock file.
@@ -61,7 +61,8 @@ func OpenOffline(path, holder string) (*Offline, error) {
 	if alone {
 		data = filepath.Dir(filepath.Dir(path))
 		if !holds(path, hardStateName) && len(segmentsIn(path)) == 0 {
-			return nil, fmt.Errorf("%s: %w: it has neither the %s and %s of a data directory nor the %s of a replica's",
+			return nil, fmt.Errorf("%s: %w: expected a data directory (with the files %s and %s) or a replica "+
+				"directory (with the file %s)",
 				path, ErrNoData, identityName, registerName, hardStateName)
 		}
 	}
@@ -118,7 +119,8 @@ func namesIn(directory string) ([]string, error) {
 func (o *Offline) claim(data, holder string) error {
 	lock, held, err := takeLock(data, holder)
 	if errors.Is(err, ErrLocked) {
-		return fmt.Errorf("%s: %w%s; stop that one first: logs are looked at and repaired while nobody writes to them", data, err, held)
+		return fmt.Errorf("%s: %w%s; stop that process first: logs can only be inspected or repaired offline",
+			data, err, held)
 	}
 	if err != nil {
 		return err
@@ -194,13 +196,14 @@ func (o *Offline) listOne(path string) error {
 		}
 		slot, err := ParseSlots(b)
 		if err != nil {
-			return fmt.Errorf("%s: neither its name nor its %s tells whose log it is: %w", path, hardStateName, err)
+			return fmt.Errorf("%s: cannot identify the replica from the directory name or its %s file: %w",
+				path, hardStateName, err)
 		}
 		s.Replica = slot.Replica
 	}
 	last, known := o.registered(s.Replica)
 	if known && last.Removed {
-		return fmt.Errorf("%s: %w; nothing of it is wanted any more", path, ErrRemoved)
+		return fmt.Errorf("%s: %w; its files are no longer needed", path, ErrRemoved)
 	}
 	s.Registered = known && last.Partition == s.Partition
 	o.Replicas = []Stored{s}
@@ -231,7 +234,7 @@ func (o *Offline) Problem() error {
 // missing says that a file that is not there is damage.
 func missing(err error) error {
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("it is gone: %w", partitions.ErrDamaged)
+		return fmt.Errorf("the file is missing: %w", partitions.ErrDamaged)
 	}
 	return err
 }

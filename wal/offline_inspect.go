@@ -118,9 +118,9 @@ func (i *Inspection) found(f Finding) { i.Findings = append(i.Findings, f) }
 func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	i := &Inspection{Stored: s, next: map[id.Index]id.Offset{}}
 	if s.Missing {
-		f := Finding{Health: HealthAmnesia, Text: "the register lists the replica, and its directory is gone"}
+		f := Finding{Health: HealthAmnesia, Text: "the replica is registered, but its directory is missing"}
 		if i.Finishable = holds(s.Path+repairedSuffix, hardStateName); i.Finishable {
-			f.Text = "a repair was interrupted before its last step: repair it once more"
+			f.Text = "a repair was interrupted before its last step; run the repair again"
 		}
 		i.found(f)
 		return i, nil
@@ -143,7 +143,8 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 		return i, nil
 	}
 	if i.newest == nil {
-		i.found(Finding{Health: HealthAmnesia, Text: "no checkpoint verifies, so it is not known who votes, nor where the log begins"})
+		i.found(Finding{Health: HealthAmnesia, Text: "no valid checkpoint exists, so the voters and the log start " +
+			"are unknown"})
 	}
 	return i, i.inspectSegments(names)
 }
@@ -159,7 +160,8 @@ func (i *Inspection) inspectEmpty(names []string) error {
 		}
 	}
 	i.found(Finding{Health: HealthAmnesia, File: hardStateName,
-		Text: fmt.Sprintf("the hard state says that the replica waits for its first snapshot, and there are segments %v and %d checkpoints", firsts, len(i.Checkpoints))})
+		Text: fmt.Sprintf("the hard state marks the replica as waiting for its first snapshot, but it has segments "+
+			"%v and %d checkpoints", firsts, len(i.Checkpoints))})
 	return nil
 }
 
@@ -175,13 +177,14 @@ func (i *Inspection) inspectInstalling() {
 	}
 	if err != nil {
 		i.newest = nil
-		i.found(Finding{Health: HealthAmnesia, File: name, Text: fmt.Sprintf("a snapshot was replacing the log, and cannot be read: %v", err)})
+		i.found(Finding{Health: HealthAmnesia, File: name, Text: fmt.Sprintf("cannot read the snapshot that was "+
+			"being installed: %v", err)})
 		return
 	}
 	i.LogStart, i.Next = i.newest.LogStart, i.newest.NextOffset
 	i.First, i.Last, i.Durable = i.newest.Index+1, i.newest.Index, i.newest.Index
 	i.found(Finding{Health: HealthTorn, File: name, Index: i.newest.Index,
-		Text: "a snapshot was replacing the log when it was interrupted: the next opening finishes it"})
+		Text: "a snapshot installation was interrupted; it will finish when the log is next opened"})
 }
 
 // inspectSlots reads the hard state.
@@ -191,7 +194,7 @@ func (i *Inspection) inspectSlots() error {
 		return err
 	}
 	for place := range slotCount {
-		found := SlotFound{Err: fmt.Errorf("it does not verify: %w", partitions.ErrDamaged)}
+		found := SlotFound{Err: fmt.Errorf("checksum mismatch: %w", partitions.ErrDamaged)}
 		if at := place * slotBlock; at+slotBytes <= len(b) {
 			slot, ok, err := parseSlot(b[at : at+slotBytes])
 			if ok || err != nil {
@@ -210,7 +213,7 @@ func (i *Inspection) inspectSlots() error {
 	}
 	if err != nil {
 		i.found(Finding{Health: HealthAmnesia, File: hardStateName,
-			Text: fmt.Sprintf("the hard state cannot be read, so the replica does not know its vote: %v", err)})
+			Text: fmt.Sprintf("cannot read the hard state, so the replica's Raft vote is unknown: %v", err)})
 		return nil
 	}
 	for place := range i.Slots {
@@ -234,14 +237,16 @@ func (i *Inspection) inspectCheckpoints(names []string) error {
 		}
 		c, err := ParseCheckpoint(b, i.Stored.Replica)
 		if err == nil && c.Index != index[0] {
-			c, err = nil, fmt.Errorf("it is the checkpoint of entry %d: %w", c.Index, partitions.ErrDamaged)
+			c, err = nil, fmt.Errorf("the file holds the checkpoint of entry %d instead: %w",
+				c.Index, partitions.ErrDamaged)
 		}
 		i.Checkpoints = append(i.Checkpoints, CheckpointFound{Name: name, Bytes: int64(len(b)), Checkpoint: c, Err: err})
 		switch {
 		case errors.Is(err, partitions.ErrNewer):
 			i.found(Finding{Health: HealthNewer, File: name, Index: index[0], Text: err.Error()})
 		case err != nil:
-			i.found(Finding{Health: HealthSpare, File: name, Index: index[0], Text: fmt.Sprintf("the checkpoint cannot be read: %v", err)})
+			i.found(Finding{Health: HealthSpare, File: name, Index: index[0], Text: fmt.Sprintf("cannot read the "+
+				"checkpoint: %v", err)})
 		case i.newest == nil || c.Index > i.newest.Index:
 			i.newest = c
 		}
@@ -296,7 +301,7 @@ func (i *Inspection) inspectSegments(names []string) error {
 		i.Segments, i.Bytes = i.Segments+1, i.Bytes+p.size
 	}
 	if len(firsts) == 0 {
-		i.found(Finding{Health: HealthAmnesia, Text: "no segment is left"})
+		i.found(Finding{Health: HealthAmnesia, Text: "all segments are missing"})
 		return nil
 	}
 	if i.newest != nil {
@@ -315,7 +320,7 @@ func (i *Inspection) look(w *surveyor, st step, file string) {
 	if s, ok := spanOf(e); ok {
 		if c.anchored && s.base != c.next {
 			i.found(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
-				Text: fmt.Sprintf("entry %d holds the offsets from %d on, where the log is at %d", st.index, s.base, c.next)})
+				Text: fmt.Sprintf("entry %d starts at offset %d, expected %d", st.index, s.base, c.next)})
 		}
 		if !c.anchored {
 			c.anchored, c.at, c.base = true, st.index, s.base
@@ -329,7 +334,7 @@ func (i *Inspection) look(w *surveyor, st step, file string) {
 		h, err := batch.Verify(e.Payload)
 		if err != nil {
 			i.found(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
-				Text: fmt.Sprintf("entry %d was written as what is no batch: %v", st.index, err)})
+				Text: fmt.Sprintf("entry %d is not a valid record batch: %v", st.index, err)})
 		}
 		c.batches, c.records = c.batches+1, c.records+int64(h.Records)
 	}

@@ -15,7 +15,7 @@ var ErrBeyondRepair = errors.New("wal: beyond repair")
 
 // ErrHasPeers: nothing is given up, because a broker that is started has what is lost sent by other replicas. It comes with
 // ErrBeyondRepair.
-var ErrHasPeers = errors.New("wal: other replicas may hold what is lost here")
+var ErrHasPeers = errors.New("wal: other replicas may still have the lost data")
 
 // Hole is a range of entries that are lost, with the offsets that go with them.
 type Hole struct {
@@ -52,8 +52,9 @@ func (i *Inspection) Loss() (*Loss, error) {
 	}
 	l := &Loss{}
 	if l.begin(i); l.base == nil && i.headless || !l.founded(i) {
-		return nil, fmt.Errorf("%s: %w: its front is gone, and the checkpoint that it begins behind; put one of them back from a copy of the "+
-			"directory, or delete the topic and create it again", i.Stored, ErrBeyondRepair)
+		return nil, fmt.Errorf("%s: %w: both the first segments and the base checkpoint are missing; "+
+			"restore either from a backup of the directory, or delete and recreate the topic",
+			i.Stored, ErrBeyondRepair)
 	}
 	forgotten := l.findHoles(i)
 	if err := l.place(i, forgotten); err != nil {
@@ -76,22 +77,24 @@ func (i *Inspection) beyondRepair() error {
 	}
 	switch health := i.Health(); {
 	case health == HealthNewer:
-		return refuse("a newer Troupe has written it; run that one")
+		return refuse("it was written by a newer version of Troupe; use that version")
 	case i.Stored.Missing:
-		return refuse("its directory is gone, and with it every trace of the offsets that were given; put the directory back from a copy, or " +
-			"delete the topic and create it again: that is another topic")
+		return refuse("its directory is missing, so the offsets already assigned are unknown; " +
+			"restore the directory from a backup, or delete the topic and create a new one")
 	case i.newest == nil:
-		return refuse("no checkpoint verifies, so it is not known who votes; put one back from a copy of the directory, or delete the topic and " +
-			"create it again")
+		return refuse("no valid checkpoint exists, so the voters are unknown; " +
+			"restore a checkpoint from a backup of the directory, or delete and recreate the topic")
 	case health == HealthWrong:
-		return refuse("what verifies contradicts itself, which no disk does; keep the files and report this")
+		return refuse("its checksums are valid but its data is inconsistent, which is not a disk fault; " +
+			"keep the files and report this as a bug")
 	}
 	if i.slot.Phase == PhaseInstalling {
-		return fmt.Errorf("%s: a snapshot of another replica was replacing it: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
+		return fmt.Errorf("%s: a snapshot from another replica was being installed: %w: %w",
+			i.Stored, ErrBeyondRepair, ErrHasPeers)
 	}
 	c := i.newest.Configuration
 	if i.changed > i.newest.Index || len(c.Voters) != 1 || c.Voters[0] != i.Stored.Replica || len(c.Outgoing)+len(c.Learners)+len(c.LearnersNext) > 0 {
-		return fmt.Errorf("%s: the partition has other replicas, or had: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
+		return fmt.Errorf("%s: the partition has or had other replicas: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
 	}
 	return nil
 }
@@ -183,7 +186,8 @@ func (l *Loss) place(i *Inspection, forgotten bool) error {
 				entries += forgottenEntries
 			}
 			if at < 0 || entries > (math.MaxInt64-int64(at))/mostOffsets {
-				return fmt.Errorf("%s: %w: no offset is left behind entries %d to %d", i.Stored, ErrBeyondRepair, h.From, h.To)
+				return fmt.Errorf("%s: %w: cannot assign offsets after the lost entries %d to %d",
+					i.Stored, ErrBeyondRepair, h.From, h.To)
 			}
 			next = at + id.Offset(entries)*mostOffsets
 		}
@@ -191,7 +195,8 @@ func (l *Loss) place(i *Inspection, forgotten bool) error {
 			at = next // in front of everything that is known: nobody reads there
 		}
 		if next < at {
-			return fmt.Errorf("%s: %w: behind entry %d the log is at offset %d, and in front of entry %d at %d; keep the files and report this",
+			return fmt.Errorf("%s: %w: the offset after entry %d is %d, but the offset before entry %d is %d; "+
+				"keep the files and report this as a bug",
 				i.Stored, ErrBeyondRepair, h.To, next, h.From, at)
 		}
 		h.Offsets, h.Exact = partitions.Gap{First: at, Next: next}, known

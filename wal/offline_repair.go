@@ -41,17 +41,18 @@ type Repaired struct {
 // Repair makes a log usable. A tear is cut as an opening would cut it. Damage is only repaired with a loss that was accepted; with nil it returns partitions.ErrDamaged.
 func (o *Offline) Repair(i *Inspection, accepted *Loss) (*Repaired, error) {
 	if o.Data == "" {
-		return nil, fmt.Errorf("%s stands alone: %w: repair the replica in its data directory, where a broker finds it", i.Stored.Path, ErrBeyondRepair)
+		return nil, fmt.Errorf("%s is outside a data directory: %w: repair the replica in its data directory",
+			i.Stored.Path, ErrBeyondRepair)
 	}
 	if err := o.Problem(); err != nil {
-		return nil, fmt.Errorf("data directory %s: %w; put the file back from a copy", o.Data, err)
+		return nil, fmt.Errorf("data directory %s: %w; restore the file from a backup", o.Data, err)
 	}
 	if i.Finishable {
 		return &Repaired{Finished: true}, o.rename(i.Stored)
 	}
 	switch health := i.Health(); {
 	case health == HealthNewer:
-		return nil, fmt.Errorf("%s: %w; nothing was changed, run the newer program", i.Stored, partitions.ErrNewer)
+		return nil, fmt.Errorf("%s: %w; nothing was changed; use the newer version", i.Stored, partitions.ErrNewer)
 	case health >= HealthHole && accepted == nil:
 		return nil, fmt.Errorf("%s: %w; nothing was changed", i.Stored, partitions.ErrDamaged)
 	case health >= HealthHole:
@@ -148,14 +149,14 @@ func (o *Offline) salvage(i *Inspection, l *Loss) (*Repaired, error) {
 	}
 	b := &rebuilding{sys: o.sys, from: i.Stored.Path, to: making, owner: i.Stored.Replica, next: l.first, holes: l.Holes}
 	if err := b.build(i, l); err != nil {
-		return nil, fmt.Errorf("repair of %s: %w; what was there is unchanged", i.Stored, full(err))
+		return nil, fmt.Errorf("cannot repair %s: %w; the original files are unchanged", i.Stored, full(err))
 	}
 	found, err := o.reopen(making, i.Stored.Replica)
 	if err == nil && (found.Damage != nil || found.Last != l.state.Commit || found.HardState != l.state) {
-		err = fmt.Errorf("what was built opens as %+v: %w", found, partitions.ErrDamaged)
+		err = fmt.Errorf("the rebuilt log is invalid (%+v): %w", found, partitions.ErrDamaged)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("repair of %s: %w; what was there is unchanged", i.Stored, err)
+		return nil, fmt.Errorf("cannot repair %s: %w; the original files are unchanged", i.Stored, err)
 	}
 	done := &Repaired{Holes: l.Holes}
 	if done.Aside, err = o.aside(i.Stored); err != nil {

@@ -43,13 +43,15 @@ func (i *Inspection) decide(w *surveyor) {
 	case d == nil:
 		if i.Torn = w.behind(v); i.Torn > 0 {
 			i.found(Finding{Health: HealthTorn, File: segmentName(w.firsts[v.Segment]), At: int64(v.At), Index: v.Last + 1,
-				Text: fmt.Sprintf("%d bytes at the end were never acknowledged: the next opening cuts them off", i.Torn)})
+				Text: fmt.Sprintf("the last %d bytes were never acknowledged and will be truncated when the log is "+
+					"next opened", i.Torn)})
 		}
 	}
 	for n, t := range v.Terms {
 		if n > 0 && t.Term < v.Terms[n-1].Term {
 			i.found(Finding{Health: HealthWrong, Index: t.Index,
-				Text: fmt.Sprintf("entry %d is of term %d, behind entries of term %d", t.Index, t.Term, v.Terms[n-1].Term)})
+				Text: fmt.Sprintf("entry %d has term %d, but follows entries of term %d",
+					t.Index, t.Term, v.Terms[n-1].Term)})
 		}
 	}
 	for _, c := range i.Checkpoints {
@@ -58,7 +60,8 @@ func (i *Inspection) decide(w *surveyor) {
 		}
 		if next, known := i.next[c.Checkpoint.Index]; known && next != c.Checkpoint.NextOffset {
 			i.found(Finding{Health: HealthWrong, File: c.Name, Index: c.Checkpoint.Index,
-				Text: fmt.Sprintf("the checkpoint says that offset %d follows entry %d, and the log says %d", c.Checkpoint.NextOffset, c.Checkpoint.Index, next)})
+				Text: fmt.Sprintf("the checkpoint has offset %d after entry %d, but the log has %d",
+					c.Checkpoint.NextOffset, c.Checkpoint.Index, next)})
 		}
 	}
 }
@@ -68,7 +71,8 @@ func (i *Inspection) decideFront() {
 	first := i.First
 	if first > i.newest.Index+1 {
 		i.found(Finding{Health: HealthAmnesia, File: segmentName(first), Index: i.newest.Index + 1,
-			Text: fmt.Sprintf("the log begins at entry %d, and the newest checkpoint that verifies is of %d", first, i.newest.Index)})
+			Text: fmt.Sprintf("the log starts at entry %d, but the newest valid checkpoint is at entry %d",
+				first, i.newest.Index)})
 		return
 	}
 	for _, c := range i.Checkpoints {
@@ -79,19 +83,21 @@ func (i *Inspection) decideFront() {
 	for n := range i.believed {
 		if c := &i.contents[n]; c.anchored && c.base <= i.newest.LogStart {
 			i.found(Finding{Health: HealthSpare, Index: first - 1, Text: fmt.Sprintf(
-				"the log begins at entry %d, and no checkpoint is of the one before; no record above the log start is missing", first)})
+				"the log starts at entry %d without a base checkpoint; "+
+					"no records after the log start offset are missing", first)})
 			return
 		}
 	}
 	i.headless = true
 	i.found(Finding{Health: HealthHole, File: segmentName(first), Index: first - 1,
-		Text: fmt.Sprintf("the log begins at entry %d, no checkpoint is of the one before, and records are missing in front of it", first)})
+		Text: fmt.Sprintf("the log starts at entry %d without a base checkpoint, and earlier records are missing",
+			first)})
 }
 
 // missingEntries is a sentence.
 func missingEntries(from, to id.Index) string {
 	if from == to {
-		return fmt.Sprintf("entry %d does not verify, or is gone", from)
+		return fmt.Sprintf("entry %d is corrupt or missing", from)
 	}
-	return fmt.Sprintf("the entries from %d to %d do not verify, or are gone", from, to)
+	return fmt.Sprintf("entries %d to %d are corrupt or missing", from, to)
 }

@@ -116,7 +116,7 @@ func (o *opening) readState() (*partitions.Damage, error) {
 		o.slot, o.kept = Slot{Replica: o.owner}, -1
 		damage = &partitions.Damage{
 			Kind: partitions.DamageAmnesia, File: hardStateName,
-			Reason: fmt.Sprintf("the hard state cannot be read, so the replica does not know its vote: %v", err),
+			Reason: fmt.Sprintf("cannot read the hard state, so the replica's Raft vote is unknown: %v", err),
 		}
 	}
 	if o.slot.Phase == PhaseInstalling {
@@ -141,7 +141,7 @@ func (o *opening) readState() (*partitions.Damage, error) {
 		return damage, o.untouched()
 	}
 	if o.newest == nil || len(o.firsts) == 0 {
-		return nil, fmt.Errorf("%s holds %d segments and no checkpoint that verifies: %w",
+		return nil, fmt.Errorf("%s has %d segments and no valid checkpoint: %w",
 			o.directory, len(o.firsts), partitions.ErrDamaged)
 	}
 	return damage, nil
@@ -151,12 +151,13 @@ func (o *opening) readState() (*partitions.Damage, error) {
 // the one that was written last.
 func (o *opening) untouched() error {
 	if len(o.firsts) != 1 || o.firsts[0] != 1 || len(o.checkpoints.indices)+len(o.checkpoints.bases) > 0 {
-		return fmt.Errorf("%s waits for its first snapshot, and holds segments %v and checkpoints %v: %w",
+		return fmt.Errorf("%s is waiting for its first snapshot, but has segments %v and checkpoints %v: %w",
 			o.directory, o.firsts, slices.Concat(o.checkpoints.indices, o.checkpoints.bases), partitions.ErrDamaged)
 	}
 	info, err := os.Stat(filepath.Join(o.directory, segmentName(1)))
 	if err == nil && info.Size() > 0 {
-		err = fmt.Errorf("%s waits for its first snapshot, and holds entries: %w", o.directory, partitions.ErrDamaged)
+		err = fmt.Errorf("%s is waiting for its first snapshot, but has entries: %w",
+			o.directory, partitions.ErrDamaged)
 	}
 	return err
 }
@@ -199,14 +200,15 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 	if want := index + 1; o.firsts[0] > want {
 		return &partitions.Damage{
 			Kind: partitions.DamageAmnesia, File: segmentName(o.firsts[0]), Index: want,
-			Reason: fmt.Sprintf("the log begins at entry %d, and the newest checkpoint that verifies is of %d", o.firsts[0], want-1),
+			Reason: fmt.Sprintf("the log starts at entry %d, but the newest valid checkpoint is at entry %d",
+				o.firsts[0], want-1),
 		}, nil
 	}
 	begins, dropped := o.checkpoints.begins(), o.checkpoints.dropped()
 	if begins != 0 && o.firsts[0] > begins+1 || dropped != 0 && o.firsts[0] != dropped+1 {
 		return &partitions.Damage{
 			Kind: partitions.DamageHole, File: segmentName(o.firsts[0]), Index: begins + 1,
-			Reason: fmt.Sprintf("the log begins at entry %d, and its front was dropped through %d", o.firsts[0], begins),
+			Reason: fmt.Sprintf("the log starts at entry %d, but was only trimmed up to entry %d", o.firsts[0], begins),
 		}, nil
 	}
 	if damage, err := o.headless(); damage != nil || err != nil {
@@ -220,7 +222,7 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 		if info.Size() == 0 {
 			return &partitions.Damage{
 				Kind: partitions.DamageHole, File: segmentName(first), Index: first,
-				Reason: fmt.Sprintf("segment %s is empty, though others follow it", segmentName(first)),
+				Reason: fmt.Sprintf("segment %s is empty, but is not the last segment", segmentName(first)),
 			}, nil
 		}
 	}
@@ -247,7 +249,8 @@ func (o *opening) headless() (*partitions.Damage, error) {
 	}
 	return &partitions.Damage{
 		Kind: partitions.DamageHole, File: segmentName(first), Index: first - 1,
-		Reason: fmt.Sprintf("the log begins at entry %d, no checkpoint is of the one before, and records are missing in front of it", first),
+		Reason: fmt.Sprintf("the log starts at entry %d without a base checkpoint, and earlier records are missing",
+			first),
 	}, nil
 }
 
@@ -316,13 +319,13 @@ func (o *opening) writable() (*Log, error) {
 		err = o.sys.syncDirectory(o.directory)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("repair of %s: %w", o.directory, err)
+		return nil, fmt.Errorf("cannot repair %s: %w", o.directory, err)
 	}
 	if err := o.finishDrop(); err != nil {
-		return nil, fmt.Errorf("drop of the front of %s: %w", o.directory, err)
+		return nil, fmt.Errorf("cannot finish trimming %s: %w", o.directory, err)
 	}
 	if err := o.dropSnapshots(); err != nil {
-		return nil, fmt.Errorf("snapshot left in %s: %w", o.directory, err)
+		return nil, fmt.Errorf("cannot remove a leftover snapshot in %s: %w", o.directory, err)
 	}
 	l := o.log()
 	end := l.segments[len(l.segments)-1]

@@ -107,11 +107,12 @@ func mayUse(data, name string, write bool) error {
 	}
 	uid, _ := ownerOf(info)
 	owner, own := userName(uid), userName(os.Geteuid())
-	step := fmt.Sprintf("`chown -R %s %s`, as root, gives them back", own, data)
+	step := fmt.Sprintf("run `chown -R %s %s` as root", own, data)
 	if owner == own {
-		step = fmt.Sprintf("`chmod -R u+rwX %s` permits it", data)
+		step = fmt.Sprintf("run `chmod -R u+rwX %s`", data)
 	}
-	return fmt.Errorf("%w: %s belongs to %s and has the mode %v, so %s may not use it; %s", ErrOwner, path, owner, info.Mode(), own, step)
+	return fmt.Errorf("%w: %s is owned by %s with mode %v, so %s cannot use it; %s",
+		ErrOwner, path, owner, info.Mode(), own, step)
 }
 
 // userName names a user for people.

@@ -56,7 +56,7 @@ func AppendPeerStarts(dst []byte, lives []PeerStart) []byte {
 func ParsePeerStarts(b []byte) ([]PeerStart, error) {
 	le := binary.LittleEndian
 	if len(b) < livesHeader || [4]byte(b) != livesMagic || le.Uint32(b[4:]) != checksum(0, b[8:]) {
-		return nil, fmt.Errorf("checksum does not verify: %w", partitions.ErrDamaged)
+		return nil, fmt.Errorf("checksum mismatch: %w", partitions.ErrDamaged)
 	}
 	var lives []PeerStart
 	for at := livesHeader; at+peerStartBytes <= len(b); at += peerStartBytes {
@@ -69,7 +69,7 @@ func ParsePeerStarts(b []byte) ([]PeerStart, error) {
 		return 1 // there is one record of each node
 	})
 	if !ordered || string(AppendPeerStarts(nil, lives)) != string(b) {
-		return nil, fmt.Errorf("version %d, %d bytes: %w", b[8], len(b), partitions.ErrNewer)
+		return nil, fmt.Errorf("unsupported version %d (%d bytes): %w", b[8], len(b), partitions.ErrNewer)
 	}
 	return lives, nil
 }

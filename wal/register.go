@@ -74,7 +74,8 @@ func ParseRegister(b []byte) ([]Registration, error) {
 		}
 	}
 	if bad >= 0 && bad+recordBytes < len(b) {
-		return records, fmt.Errorf("record at byte %d does not verify, and more follow: %w", bad, partitions.ErrDamaged)
+		return records, fmt.Errorf("the record at byte %d is corrupt and is not the last record: %w",
+			bad, partitions.ErrDamaged)
 	}
 	return records, nil
 }
@@ -89,7 +90,8 @@ func parseRecord(b []byte) (r Registration, ok bool, err error) {
 		return Registration{}, false, nil
 	}
 	if b[8] != recordVersion || b[9] < recordCreated || b[9] > recordRemoved || b[10] != 0 || b[11] != 0 {
-		return Registration{}, false, fmt.Errorf("version %d, kind %d: %w", b[8], b[9], partitions.ErrNewer)
+		return Registration{}, false, fmt.Errorf("unsupported version %d or kind %d: %w",
+			b[8], b[9], partitions.ErrNewer)
 	}
 	return Registration{
 		Replica:   id.Replica(le.Uint64(b[16:])),

@@ -24,7 +24,7 @@ func (l *Log) rest() error {
 	}
 	defer l.awake.leave(l)
 	if err := l.slots.close(); err != nil {
-		return l.poisoned("rest", err)
+		return l.poisoned("idle close", err)
 	}
 	if l.tail == nil {
 		return nil
@@ -32,7 +32,7 @@ func (l *Log) rest() error {
 	err := l.tail.Close()
 	l.tail = nil
 	if err != nil {
-		return l.poisoned("rest", err)
+		return l.poisoned("idle close", err)
 	}
 	last := l.segments[len(l.segments)-1]
 	if last.size <= restBytes {
@@ -44,10 +44,10 @@ func (l *Log) rest() error {
 		return nil // on a full disk the log rests as it is
 	}
 	if err != nil {
-		return l.poisoned("rest", err)
+		return l.poisoned("idle close", err)
 	}
 	if err := l.sys.syncDirectory(l.directory); err != nil {
-		return l.poisoned("rest", err)
+		return l.poisoned("idle close", err)
 	}
 	l.mu.Lock()
 	l.segments = append(l.segments, next)

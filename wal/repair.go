@@ -86,7 +86,8 @@ func (w *surveyor) decide(known Known) (v Verdict, believed []run) {
 		if r.first > v.Last && r.first-1 <= known.Commit && v.lastTerm() != 0 && v.lastTerm() == r.terms[0].Term {
 			kind = partitions.DamageHole
 		}
-		v.damage(kind, w.firsts[v.Segment], fmt.Sprintf("entries from %d to below %d do not verify, though the log was durable up to %d",
+		v.damage(kind, w.firsts[v.Segment], fmt.Sprintf("entries %d to %d (exclusive) are corrupt, although the log "+
+			"was fsynced up to entry %d",
 			v.Last+1, r.first, v.Durable))
 		if r.first <= v.Last {
 			break // a segment that repeats indices: nothing behind it can be placed
@@ -96,7 +97,7 @@ func (w *surveyor) decide(known Known) (v Verdict, believed []run) {
 	}
 	if v.Last < v.Durable {
 		v.damage(partitions.DamageAmnesia, w.firsts[v.Segment],
-			fmt.Sprintf("the log ends at entry %d, though it was durable up to %d", v.Last, v.Durable))
+			fmt.Sprintf("the log ends at entry %d, although it was fsynced up to entry %d", v.Last, v.Durable))
 	}
 	return v, believed
 }

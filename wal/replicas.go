@@ -45,9 +45,9 @@ func (d *Directory) conceive(p id.Partition, r id.Replica) (begun bool, err erro
 	refused := d.register.refusal()
 	switch {
 	case refused != nil:
-		return false, fmt.Errorf("replica %d of %v cannot begin: %w", r, p, refused)
+		return false, fmt.Errorf("cannot create replica %d of %v: %w", r, p, refused)
 	case d.making[r]:
-		return false, fmt.Errorf("replica %d of %v is being made: %w", r, p, ErrOpen)
+		return false, fmt.Errorf("replica %d of %v is being created: %w", r, p, ErrOpen)
 	}
 	d.making[r] = true
 	return false, nil
@@ -126,7 +126,7 @@ func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	}
 	delete(d.open, r)
 	if errors.Is(err, os.ErrNotExist) {
-		err = fmt.Errorf("a file of it is gone: %w: %w", err, partitions.ErrDamaged)
+		err = fmt.Errorf("a file is missing: %w: %w", err, partitions.ErrDamaged)
 	}
 	if !errors.Is(err, partitions.ErrDamaged) && !errors.Is(err, partitions.ErrNewer) {
 		// A write or fsync of the repair may have failed. That poisons nothing: a repair only writes what was read there

@@ -107,7 +107,7 @@ func joined(holes []partitions.Hole, next partitions.Hole) []partitions.Hole {
 // one that was here.
 func (m *SegmentRepair) Put(e partitions.Entry, terms KnownTerms) error {
 	if at := m.first + id.Index(m.next); at >= m.want || e.Index != at {
-		return fmt.Errorf("entry %d does not fill a hole, %d is the next one missing from %d to below %d: %w",
+		return fmt.Errorf("entry %d does not fill a hole: expected entry %d of the range %d to %d (exclusive): %w",
 			e.Index, at, m.first, m.want, ErrRange)
 	}
 	if err := m.check(e, terms); err != nil {
@@ -128,7 +128,7 @@ func (m *SegmentRepair) Put(e partitions.Entry, terms KnownTerms) error {
 // check compares an entry with those around it.
 func (m *SegmentRepair) check(e partitions.Entry, terms KnownTerms) error {
 	if !knownType(e.Type) {
-		return fmt.Errorf("type %d is none", e.Type)
+		return fmt.Errorf("unknown entry type %d", e.Type)
 	}
 	low, high := terms.at(e.Index)
 	if m.next > 0 {
@@ -138,16 +138,16 @@ func (m *SegmentRepair) check(e partitions.Entry, terms KnownTerms) error {
 		high = min(high, m.entries[m.known].Term)
 	}
 	if e.Term < low || e.Term > high {
-		return fmt.Errorf("its term is from %d to %d", low, high)
+		return fmt.Errorf("its term must be %d to %d", low, high)
 	}
 	sp, ok := spanOf(&e)
 	if !ok && e.Type == partitions.EntryBatch {
-		return fmt.Errorf("it is no record batch")
+		return fmt.Errorf("it is not a record batch")
 	}
 	for j := m.next - 1; j >= 0 && ok; j-- { // everything before it is there
 		if before, holds := spanOf(&m.entries[j]); holds {
 			if before.next != sp.base {
-				return fmt.Errorf("it begins at offset %d, what is before it ends at %d", sp.base, before.next)
+				return fmt.Errorf("it starts at offset %d, but the previous entry ends at %d", sp.base, before.next)
 			}
 			break
 		}
@@ -155,7 +155,7 @@ func (m *SegmentRepair) check(e partitions.Entry, terms KnownTerms) error {
 	for j := m.next + 1; j < len(m.frames) && m.frames[j] != nil && ok; j++ {
 		if after, holds := spanOf(&m.entries[j]); holds {
 			if after.base != sp.next {
-				return fmt.Errorf("it ends at offset %d, what is behind it begins at %d", sp.next, after.base)
+				return fmt.Errorf("it ends at offset %d, but the next entry starts at %d", sp.next, after.base)
 			}
 			break
 		}
