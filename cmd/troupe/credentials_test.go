@@ -132,7 +132,7 @@ func TestOwnCertificates(t *testing.T) {
 		defer close(starting)
 		late.Process = processAt(t, late.directory, "127.0.0.1:0", append(theirs.issue(t, both), "--join", first.Gossip)...)
 	}()
-	first.awaitLog(t, 1, "its certificate is not trusted")
+	first.awaitLog(t, 1, "the peer's certificate is not trusted")
 	awaitCluster(t, first.Gateway, "as they were", func(c *protocol.DescribeClusterResponse) bool {
 		active := 0
 		for _, n := range c.Nodes {
@@ -149,7 +149,7 @@ func TestOwnCertificates(t *testing.T) {
 	}
 	awaitCluster(t, first.Gateway, "linked with the third", func(c *protocol.DescribeClusterResponse) bool { return activeIn(c, late) })
 	trustOnly(t, trusted, ours)
-	first.awaitLog(t, 1, "its secret was withdrawn")
+	first.awaitLog(t, 1, "the peer's cluster secret was removed")
 	must(t, "cat\n", "produce", "pets", "--broker", second.Gateway)
 }
 

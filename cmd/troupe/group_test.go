@@ -18,7 +18,7 @@ func TestGroupLife(t *testing.T) {
 		problems string // part of what goes to standard error
 	}{
 		{"nothing there", "group list", exitFine, "no groups", ""},
-		{"nothing to describe", "group describe vets", exitFailed, "", "there has been no group yet"},
+		{"nothing to describe", "group describe vets", exitFailed, "", "no consumer groups exist yet"},
 		{"nothing to delete", "group delete vets", exitFailed, "", "UNKNOWN_GROUP"},
 		{"two groups at once", "group describe vets pets", exitUsage, "", "one group"},
 		{"a group and a bound", "consume pets --group vets --until end", exitUsage, "",
@@ -43,7 +43,7 @@ func TestGroupLife(t *testing.T) {
 		{"a reset of what has committed nothing", "group reset cats --to end", exitFailed, "",
 			"specify a topic with --topic"},
 		{"deletion", "group delete vets", exitFine, "deleted group vets", ""},
-		{"a second time", "group delete vets", exitFailed, "", "there is no group \"vets\""},
+		{"a second time", "group delete vets", exitFailed, "", "group \"vets\" does not exist"},
 		{"gone", "group list --output json", exitFine, `"groups": []`, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

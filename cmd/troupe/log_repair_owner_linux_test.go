@@ -59,7 +59,7 @@ func TestRootsRepairLocksNobodyOut(t *testing.T) {
 	if err := os.Chown(hardState, 0, 0); err != nil {
 		t.Fatal(err)
 	}
-	c := start(hardState + " belongs to root and has the mode -rw-------, so nobody may not use it; `chown -R nobody " + data + "`")
+	c := start(hardState + " is owned by root with mode -rw-------, so nobody cannot use it; run `chown -R nobody " + data + "`")
 	if c.Wait(); c.ProcessState.ExitCode() != exitFailed {
 		t.Errorf("it ended with %v", c.ProcessState)
 	}

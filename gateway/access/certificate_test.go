@@ -32,7 +32,7 @@ func TestCertificatesNameUsers(t *testing.T) {
 		{by: CommonName, subject: names{cn("a\nb")}, says: "control characters"},
 		{by: DistinguishedName, subject: names{cn("ann")}, user: "CN=ann"},
 		{by: DistinguishedName, says: "no subject"},
-		{by: DistinguishedName, subject: names{cn(strings.Repeat("a", 250))}, says: "allowed are 1 to 249"},
+		{by: DistinguishedName, subject: names{cn(strings.Repeat("a", 250))}, says: "must be 1 to 249"},
 		{by: AlternativeName, other: x509.Certificate{DNSNames: []string{"billing.example"}}, user: "billing.example"},
 		{by: AlternativeName, other: x509.Certificate{EmailAddresses: []string{"ann@example"}}, user: "ann@example"},
 		{by: AlternativeName, other: x509.Certificate{IPAddresses: []net.IP{net.IPv4(10, 0, 0, 5)}}, user: "10.0.0.5"},
