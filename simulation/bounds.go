@@ -27,7 +27,9 @@ const (
 func (w *World) boundSteps() {
 	most := initialSteps + stepsPerSecond*uint64(w.scheduler.Now()/time.Second)
 	if w.trace.steps > most {
-		w.violate(oracle.NewViolation(invariantSteps, "%d steps in %v, and no end: at most %d, and %d a second, are allowed", w.trace.steps, w.scheduler.Now(),
+		w.violate(oracle.NewViolation(invariantSteps,
+			"the run has not ended after %d steps in %v: the limit is %d steps plus %d per simulated second",
+			w.trace.steps, w.scheduler.Now(),
 			initialSteps, stepsPerSecond))
 	}
 }
@@ -35,7 +37,7 @@ func (w *World) boundSteps() {
 // OutOfMemory is the verdict on a run that met MaxRunBytes. Such a run cannot be broken off and judged, because a single step of it may be
 // what takes the memory: its process has to end.
 func OutOfMemory() *oracle.Violation {
-	return oracle.NewViolation(invariantMemory, "the run takes more than %d MiB of memory", MaxRunBytes>>20)
+	return oracle.NewViolation(invariantMemory, "the run uses more than %d MiB of memory", MaxRunBytes>>20)
 }
 
 // WatchMemory calls exceeded once, from a goroutine of its own, when the process's heap takes more than MaxRunBytes. It sees nothing of

@@ -104,7 +104,8 @@ func (b *Broker) describe() string {
 	if b.life.over {
 		return b.name + " is down"
 	}
-	return fmt.Sprintf("%s is in life %d, ready %v, problems %q%s", b.name, b.lives, b.ready, b.node.Problems(), b.logs.leaderless())
+	return fmt.Sprintf("%s: start number %d, ready %v, problems %q%s",
+		b.name, b.lives, b.ready, b.node.Problems(), b.logs.leaderless())
 }
 
 // Start begins a life.
@@ -114,13 +115,13 @@ func (b *Broker) Start() {
 	b.life, b.ready = &Life{}, false
 	if b.upgrades {
 		b.knows, b.upgrades = catalog.NewestLevel, false
-		w.trace.event(b.name, "upgrade", "today's program from here on")
+		w.trace.event(b.name, "upgrade", "now runs the current version")
 	}
 	b.device = &Device{
 		volume: b.volume, random: w.streams.Named(fmt.Sprintf("%s's device %d", b.name, b.lives)), plan: w.plan, trace: w.trace, broker: b.name,
 		room: func() int64 { return b.free }, crash: func() int { return b.rate(w.options.DiskCrash) }, fail: func() int { return b.rate(w.options.DiskError) },
 	}
-	w.trace.event(b.name, "start", "life %d", b.lives)
+	w.trace.event(b.name, "start", "start number %d", b.lives)
 	w.kafka.serves(b)
 	err := b.openDisk()
 	if err == nil {
@@ -181,7 +182,7 @@ func (b *Broker) begin() error {
 			b.exit(err)
 			return
 		}
-		w.trace.event(b.name, "ready", "life %d", b.lives)
+		w.trace.event(b.name, "ready", "start number %d", b.lives)
 		b.cluster.founded, b.ready = true, true
 	})
 }
@@ -198,7 +199,7 @@ func (b *Broker) exit(err error) {
 		b.upgrades = true // as the broker's last words say
 	}
 	if !b.world.trouble && !startled && !tooOld {
-		b.world.violate(oracle.NewViolation("not-live", "without any fault the broker gives up: %v", err))
+		b.world.violate(oracle.NewViolation("not-live", "the broker exited although no fault was injected: %v", err))
 	}
 	b.end(false)
 }
@@ -242,7 +243,7 @@ func (b *Broker) die(why string) {
 		return
 	}
 	if chance(b.random, 30) {
-		b.world.trace.event(b.name, "killed", "%s; what the system has in memory survives", why)
+		b.world.trace.event(b.name, "killed", "%s; the page cache survives", why)
 		b.end(false)
 		return
 	}
@@ -273,14 +274,14 @@ func (b *Broker) cutPower() {
 // afterStep ends a life that ended inside the step.
 func (b *Broker) afterStep() {
 	if b.device.dead && !b.life.over {
-		b.die("inside a storage step")
+		b.die("during a storage operation")
 	}
 }
 
 // stop ends a life in order, after handing leadership over as the production program does.
 // Nothing of it may be lost, not even when the power goes right after.
 func (b *Broker) stop() {
-	b.world.trace.event(b.name, "stop", "life %d", b.lives)
+	b.world.trace.event(b.name, "stop", "start number %d", b.lives)
 	b.ready = false
 	stopping := false
 	halt := func() {
@@ -296,7 +297,7 @@ func (b *Broker) stop() {
 // halt stops the node, and then cuts the power.
 func (b *Broker) halt() {
 	b.node.Stop(func() {
-		b.world.trace.event(b.name, "stopped", "life %d", b.lives)
+		b.world.trace.event(b.name, "stopped", "start number %d", b.lives)
 		b.world.marks.count(MarkStop)
 		b.cutPower()
 		b.end(true)

@@ -12,7 +12,7 @@ import (
 )
 
 // errLost is what a client knows of a call whose answer never came: the wire broke, or it waited too long.
-var errLost = errors.New("simulation: no answer")
+var errLost = errors.New("simulation: no response")
 
 // errRefused is what a client knows of a call that never left: there was no broker to connect to.
 var errRefused = errors.New("simulation: connection refused")
@@ -131,7 +131,7 @@ func (c *Client) received(payload []byte) {
 	c.world.trace.mixBytes(payload)
 	header, body, err := protocol.ParseResponse(payload)
 	if err != nil {
-		c.world.violate(oracle.NewViolation("malformed-answer", "%s got a frame it cannot parse: %v", c.name, err))
+		c.world.violate(oracle.NewViolation("malformed-answer", "%s received a frame it cannot parse: %v", c.name, err))
 		return
 	}
 	if !c.open {
@@ -152,7 +152,8 @@ func (c *Client) received(payload []byte) {
 	}
 	response := k.request.API().NewResponse()
 	if err := body.Decode(response); err != nil {
-		c.world.violate(oracle.NewViolation("malformed-answer", "%s cannot decode the answer to %v: %v", c.name, k.request.API(), err))
+		c.world.violate(oracle.NewViolation("malformed-answer", "%s cannot decode the response to %v: %v",
+			c.name, k.request.API(), err))
 		return
 	}
 	k.end(response, nil)

@@ -31,7 +31,7 @@ type Drift struct {
 }
 
 // errInjected is what an actor panics with because the plan of faults says so.
-var errInjected = errors.New("simulation: a panic by plan")
+var errInjected = errors.New("simulation: injected panic")
 
 // burstTimer is the longest timer that a burst shortens.
 const burstTimer = 60 * time.Millisecond

@@ -112,7 +112,7 @@ func (c *Cluster) Trouble() {
 				b.stop()
 			}
 		default:
-			b.crash("at any moment")
+			b.crash("at a random moment")
 		}
 		if chance(c.random, 25) { // a crash loop
 			b.crashWithin(downAtMost + 200*time.Millisecond)

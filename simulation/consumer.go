@@ -135,7 +135,8 @@ func (c *Consumer) hurried() bool {
 		c.since, c.early = now, 0
 	}
 	if c.early++; c.early > mostEarly {
-		c.world.violate(oracle.NewViolation("consumer-hurried", "%s was told %d times within a second that there is nothing new, each time before its wait was over",
+		c.world.violate(oracle.NewViolation("consumer-hurried",
+			"%s received %d empty fetch responses within one second, each before its max wait expired",
 			c.client.name, c.early))
 	}
 	return c.world.load
@@ -168,7 +169,8 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, answ
 		case w.damageMap.sole(p.partition()).Excuses():
 			p.next = min(p.next, answer.Err.Details.LogEnd)
 		default:
-			w.violate(oracle.NewViolation("watermark-fell", "%s read %s/%d up to %d and is told now: %v",
+			w.violate(oracle.NewViolation("watermark-fell",
+				"%s read %s/%d up to offset %d, but its next fetch failed: %v",
 				c.client.name, p.topic.Name, p.number, from, answer.Err))
 		}
 		if !damaged {
@@ -182,7 +184,7 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, answ
 	for _, b := range answer.Batches {
 		records, err := c.decompressor.Decode(nil, b, 1<<20)
 		if err != nil {
-			w.violate(oracle.NewViolation("damage-served", "%s was served a batch of %s/%d that does not verify: %v",
+			w.violate(oracle.NewViolation("damage-served", "%s received a corrupt batch from %s/%d: %v",
 				c.client.name, p.topic.Name, p.number, err))
 			return
 		}
@@ -192,7 +194,8 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, answ
 			}
 			v, ok := oracle.DecodeValue(r.Value)
 			if !ok {
-				w.violate(oracle.NewViolation("damage-served", "offset %d of %s/%d is not what anybody wrote", r.Offset, p.topic.Name, p.number))
+				w.violate(oracle.NewViolation("damage-served",
+					"offset %d of %s/%d holds a record that was never produced", r.Offset, p.topic.Name, p.number))
 				return
 			}
 			poll.Records = append(poll.Records, oracle.Seen{Offset: r.Offset, Value: v, Stamp: r.Timestamp})

@@ -25,7 +25,8 @@ func (n *Network) Trouble(again func(mean time.Duration, f func()), leaders lead
 		if !n.plan.strike(FaultLostLink, letter(i)+" and "+letter(j)) {
 			return
 		}
-		n.trace.event("network", "link lost", "%s and %s, %d frames on their way", letter(i), letter(j), n.flying(i, j))
+		n.trace.event("network", "link lost", "between %s and %s, %d frames in flight",
+			letter(i), letter(j), n.flying(i, j))
 		n.end(i, j)
 	})
 }
@@ -60,8 +61,8 @@ func (n *Network) end(i, j int) {
 func (n *Network) clog() {
 	clogged := n.choose(func(*link) bool { return chance(n.random, 30) })
 	lasts := time.Duration(n.random.Int64N(int64(3 * time.Second)))
-	if n.plan.strike(FaultClog, fmt.Sprintf("%d links, for %v", len(clogged), lasts.Round(time.Millisecond))) {
-		n.trace.event("network", "clog", "%d links", len(clogged))
+	if n.plan.strike(FaultClog, fmt.Sprintf("%d connections, for %v", len(clogged), lasts.Round(time.Millisecond))) {
+		n.trace.event("network", "clog", "%d connections", len(clogged))
 		n.scheduler.At(n.own, lasts, hold(clogged))
 	}
 }
@@ -77,7 +78,7 @@ func (n *Network) clogLeader(leaders leadership) {
 	if !n.plan.strike(FaultClogLeader, letter(slow)) {
 		return
 	}
-	n.trace.event("network", "clog", "%s, which leads", letter(slow))
+	n.trace.event("network", "clog", "%s, a leader", letter(slow))
 	release := hold(n.choose(func(l *link) bool { return l.from.number == slow || both && l.to.number == slow }))
 	own := n.own
 	leaders.succession(slow, func() { n.scheduler.At(own, longer, release) })
@@ -136,11 +137,11 @@ func (n *Network) drawShape(leaders leadership) shape {
 			side[i] = true
 		}
 	case 1:
-		s = shape{kind: FaultCutAlone, what: letter(order[0]) + " alone"}
+		s = shape{kind: FaultCutAlone, what: letter(order[0]) + " isolated"}
 		side[order[0]] = true
 	case 2:
 		l := leaders.leading()
-		s = shape{kind: FaultCutLeader, what: letter(l) + " alone, which leads"}
+		s = shape{kind: FaultCutLeader, what: letter(l) + " (a leader) isolated"}
 		side[l] = true
 	default:
 		bridge = order[0]

@@ -68,13 +68,14 @@ func (b *Broker) hurt(v victim, hit func(path string) (what Fault, low, high int
 	}
 	h := w.damageMap.harm(v.partition, v.owner)
 	h.beside = h.beside || !v.segment()
-	w.trace.event("damage", what.String(), "%s: bytes %d to below %d", path, low, high)
+	w.trace.event("damage", what.String(), "%s: bytes [%d, %d)", path, low, high)
 	if forgotten {
 		w.replicas.pardon(v.owner)
 	}
 	if lost {
 		w.replicas.forget(v.partition)
-		w.trace.event("damage", "unproven", "%v from offset %d on: nothing else tells that it was durable", v.partition, from)
+		w.trace.event("damage", "unproven", "%v from offset %d: no other evidence that the data was durable",
+			v.partition, from)
 	}
 	if lost && from >= 0 && (!h.Lossy || from < h.From) {
 		h.Lossy, h.From = true, from

@@ -30,9 +30,9 @@ const (
 
 func (t *drainTask) purpose() string {
 	if t.until > 0 {
-		return "drained for a while"
+		return "temporary drain"
 	}
-	return "leave for ever"
+	return "decommission"
 }
 
 // start takes on a drainTask, unless there is one about the same broker.
@@ -40,7 +40,7 @@ func (o *Operator) start(t *drainTask) {
 	if o.about(t.node) != nil {
 		return
 	}
-	o.world.trace.event("operator", "drain", "has %v %s", t.node, t.purpose())
+	o.world.trace.event("operator", "drain", "broker %v: %s started", t.node, t.purpose())
 	o.drains = append(o.drains, t)
 	o.look(t)
 }
@@ -61,7 +61,7 @@ func (o *Operator) look(t *drainTask) {
 	o.world.scheduler.At(o.world.cluster.own, lookEvery, func() { o.look(t) })
 	b, s := o.contact(), o.catalog()
 	if s != nil && s.Nodes[t.node] == nil && !slices.ContainsFunc(o.world.cluster.brokers, func(b *Broker) bool { return b.identity == t.node }) {
-		o.end(t, "was never heard of")
+		o.end(t, "never joined the cluster")
 	}
 	if b == nil || s == nil || s.Nodes[t.node] == nil || t.asked && o.world.scheduler.Now() < t.patience {
 		return
@@ -71,7 +71,7 @@ func (o *Operator) look(t *drainTask) {
 	case state == catalog.Gone:
 		o.left(t)
 	case over && state == catalog.Active:
-		o.end(t, "takes replicas again")
+		o.end(t, "accepts replicas again")
 	case over:
 		o.ask(t, func(done func(error)) { b.node.Router().Drain(catalog.Drain{Node: t.node}, done) })
 	case state == catalog.Active && o.world.damageMap.sick(catalog.Partition()) > 0: // it may shrink to what is damaged
@@ -92,7 +92,7 @@ func (o *Operator) ask(t *drainTask, command func(done func(error))) {
 		if errors.Is(err, catalog.ErrNodeInUse) && s != nil && s.Nodes[t.node] != nil && s.Nodes[t.node].State == catalog.Active {
 			t.refused = err
 			o.world.marks.count(MarkSpareless)
-			o.end(t, "cannot be spared")
+			o.end(t, "cannot be removed")
 		}
 	})
 }
@@ -113,15 +113,15 @@ func (o *Operator) end(t *drainTask, how string) {
 
 // left has a broker that was dismissed end. Its machine comes back as another, with an empty disk, at once or when one is to join.
 func (o *Operator) left(t *drainTask) {
-	o.end(t, "has left for ever")
+	o.end(t, "has left the cluster permanently")
 	o.world.marks.count(MarkDismissed)
 	c := o.world.cluster
 	if i := slices.IndexFunc(c.brokers, func(b *Broker) bool { return b.identity == t.node }); i >= 0 {
 		b := c.brokers[i]
-		c.renew(b, "having left the cluster")
+		c.renew(b, "after leaving the cluster")
 		if !o.world.trouble {
 			o.world.healed = o.world.scheduler.Now() // it may have led something
 		}
-		b.absent = !chance(o.random, 60) || !o.world.plan.strike(FaultJoin, b.name+" as another broker")
+		b.absent = !chance(o.random, 60) || !o.world.plan.strike(FaultJoin, b.name+" as a new broker")
 	}
 }

@@ -35,7 +35,9 @@ func (c *Cluster) promised(to string, acks protocol.Acks, p id.Partition, base i
 		}
 	}
 	if holders < quorum {
-		w.violate(oracle.NewViolation("ack-before-durable", "%v acknowledges %s's batch at offset %d, and a power loss of all now would leave it on %d brokers of the %d that must hold it: %s",
+		w.violate(oracle.NewViolation("ack-before-durable",
+			"%v acknowledged %s's batch at offset %d, but it would survive a total power loss on only %d of the %d "+
+				"required brokers: %s",
 			p, to, base, holders, quorum, strings.Join(why, "; ")))
 	}
 }
@@ -63,19 +65,20 @@ func (d *Disk) lacks(t *Twin, base id.Offset, sent []byte) string {
 	}
 	i := t.holding(base)
 	if i == len(t.entries) || t.entries[i].base != base {
-		return fmt.Sprintf("no batch of replica %d begins there", t.owner)
+		return fmt.Sprintf("no batch of replica %d starts at that offset", t.owner)
 	}
 	e := t.entries[i]
 	b := d.device.volume.Synced(t.path(e.segment))
 	if e.at+e.size > int64(len(b)) {
-		return fmt.Sprintf("segment %s is synced up to byte %d, the batch ends at %d", segmentFile(e.segment), len(b), e.at+e.size)
+		return fmt.Sprintf("segment %s is synced up to byte %d, but the batch ends at %d",
+			segmentFile(e.segment), len(b), e.at+e.size)
 	}
 	frame, err := wal.ParseFrame(b[e.at:e.at+e.size], t.owner)
 	if err != nil {
-		return "what is synced there does not verify"
+		return "the synced data at that offset is corrupt"
 	}
 	if !bytes.Equal(frame.Entry.Payload[batch.HeaderSize:], sent[batch.HeaderSize:]) {
-		return "other records are synced there"
+		return "different records are synced at that offset"
 	}
 	return ""
 }

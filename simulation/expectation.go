@@ -27,7 +27,8 @@ func (s *stream) met(b *sending, base id.Offset) {
 	}
 	w := s.producer.world
 	if base != b.Expected {
-		w.violate(oracle.NewViolation("expectation-ignored", "%s wanted its batch at offset %d of %v or nowhere; it was acknowledged at %d",
+		w.violate(oracle.NewViolation("expectation-ignored",
+			"%s required its batch to be written at offset %d of %v, but it was acknowledged at %d",
 			s.producer.client.name, b.Expected, b.Partition, base))
 	}
 	w.marks.count(MarkExpectationMet)
@@ -47,7 +48,7 @@ func (s *stream) mismatch(b *sending, term id.Term, err error) bool {
 	s.term = term
 	w, end := s.producer.world, refused.Details.LogEnd
 	if b.Expected == protocol.NoOffset || end == b.Expected || refused.Details.Asked != b.Expected {
-		w.violate(oracle.NewViolation("expectation-ignored", "%s expected %v to end at %d and is told: %v",
+		w.violate(oracle.NewViolation("expectation-ignored", "%s expected %v to end at offset %d and received: %v",
 			s.producer.client.name, b.Partition, b.Expected, refused))
 	}
 	w.marks.count(MarkExpectationRefused)

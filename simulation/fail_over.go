@@ -93,7 +93,8 @@ func (s *study) run() {
 	s.pass(studyLoad + time.Duration(s.random.Int64N(int64(studyLoad))))
 	leader := s.leader()
 	if w.over() || leader == nil || leader == s.producer.client.home {
-		w.violate(oracle.NewViolation("study", "replica %d leads, which is not where it was", w.replicas.group(s.partition()).leader))
+		w.violate(oracle.NewViolation("study", "the leader, replica %d, is not on the expected broker",
+			w.replicas.group(s.partition()).leader))
 		return
 	}
 	if leader.own.over = true; s.result.Ending == EndingStopped { // it does not come back
@@ -128,9 +129,9 @@ func (s *study) kill(leader *Broker) {
 	w := s.world
 	died, made := w.scheduler.Now(), len(w.history.Sends)
 	if s.result.Ending == EndingPower {
-		leader.losePower("for the study")
+		leader.losePower("for the failover study")
 	} else {
-		w.trace.event(leader.name, "killed", "for the study")
+		w.trace.event(leader.name, "killed", "for the failover study")
 		leader.end(false)
 	}
 	resumed := func() bool {
@@ -138,7 +139,8 @@ func (s *study) kill(leader *Broker) {
 	}
 	w.scheduler.Run(died+studyWatches, func() bool { return w.over() || resumed() })
 	if s.result.Delay = w.scheduler.Now() - died; !resumed() {
-		w.violate(oracle.NewViolation("not-live", "nobody can write %v after the leader's end: %s", studyWatches, w.describe()))
+		w.violate(oracle.NewViolation("not-live", "writes still fail %v after the leader went down: %s",
+			studyWatches, w.describe()))
 	}
 }
 

@@ -68,7 +68,8 @@ func parseFault(name string) (Fault, error) {
 		}
 		names = append(names, kind.String())
 	}
-	return 0, fmt.Errorf("%w %q (nearest: %s); --faults list shows them all", ErrUnknownFault, name, catalog.Nearest(name, names))
+	return 0, fmt.Errorf("%w %q (closest match: %s); use --faults list to see all faults",
+		ErrUnknownFault, name, catalog.Nearest(name, names))
 }
 
 // Has tells whether a kind may happen.

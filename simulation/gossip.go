@@ -123,7 +123,8 @@ func (g *Gossip) err() {
 		if !w.plan.strike(FaultFalseDeath, where) {
 			return
 		}
-		w.trace.event("gossip", "false death", "%s believes for %v that %s is dead", letter(i), lasts, letter(j))
+		w.trace.event("gossip", "false death", "%s considers %s dead for %v",
+			letter(i), letter(j), lasts)
 		wrong()
 		w.scheduler.At(g.own, lasts, right)
 	case 1:
@@ -131,7 +132,7 @@ func (g *Gossip) err() {
 		if !w.plan.strike(FaultFlap, where) {
 			return
 		}
-		w.trace.event("gossip", "flap", "%s sees %s come and go", letter(i), letter(j))
+		w.trace.event("gossip", "flap", "%s sees %s go down and up", letter(i), letter(j))
 		for n := range times {
 			w.scheduler.At(g.own, time.Duration(2*n)*lasts/10, wrong)
 			w.scheduler.At(g.own, time.Duration(2*n+1)*lasts/10, right)
@@ -140,7 +141,7 @@ func (g *Gossip) err() {
 		if !w.plan.strike(FaultStaleView, where) {
 			return
 		}
-		w.trace.event("gossip", "stale view", "%s's, for %v", letter(i), lasts)
+		w.trace.event("gossip", "stale view", "on %s, for %v", letter(i), lasts)
 		f.frozen = true
 		w.scheduler.At(g.own, lasts, func() { f.frozen = false; f.publish() })
 	}

@@ -158,7 +158,8 @@ func (m *Member) refused(err error, again func()) {
 	case errors.Is(err, groups.ErrOtherProtocol) && m.mixed: // the coordinator may not know the feature level yet
 		m.again(again)
 	case errors.Is(err, groups.ErrInvalidRequest), errors.Is(err, groups.ErrOtherProtocol), errors.Is(err, groups.ErrInvalidSession):
-		m.world.violate(oracle.NewViolation("refused", "a correct request of %s to %s is answered: %v", m.member, m.group, err))
+		m.world.violate(oracle.NewViolation("refused", "a valid request from %s to %s failed: %v",
+			m.member, m.group, err))
 	default:
 		m.again(again)
 	}

@@ -122,7 +122,8 @@ func (m *Member) refusedIncremental(resp *kmsg.ConsumerGroupHeartbeatResponse) {
 	case kafkaCoordinatorNotAvailable, kafkaNotCoordinator, kafkaUnreleasedInstance:
 		m.failed(err)
 	default:
-		m.world.violate(oracle.NewViolation("refused", "a correct heartbeat of %s to %s gets %v", m.member, m.group, err))
+		m.world.violate(oracle.NewViolation("refused", "a valid heartbeat from %s to %s failed: %v",
+			m.member, m.group, err))
 	}
 }
 
@@ -138,7 +139,8 @@ func (m *Member) verifyOwned(then func()) {
 		if err != nil {
 			m.client.moveOn()
 		} else if p, found := k.withheld(a.(*protocol.DescribeGroupResponse), member); found {
-			m.world.violate(oracle.NewViolation("partition-unread", "%s holds %v for %s, which does not read it at epoch %d",
+			m.world.violate(oracle.NewViolation("partition-unread",
+				"%s keeps %v assigned to %s, which does not consume it at epoch %d",
 				m.group, p, member, m.epoch))
 		}
 		then()

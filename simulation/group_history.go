@@ -18,12 +18,14 @@ type given struct {
 func (w *World) told(m *Member, before, epoch int32, all []id.Partition) {
 	w.trace.mix(uint64(epoch))
 	if epoch < before {
-		w.violate(oracle.NewViolation("epoch-fell", "%s was told epoch %d of %s, and is told %d now", m.member, before, m.group, epoch))
+		w.violate(oracle.NewViolation("epoch-fell", "%s received epoch %d of %s, and then the lower epoch %d",
+			m.member, before, m.group, epoch))
 	}
 	for _, p := range all {
 		g := given{m.group, p, epoch}
 		if other := w.given[g]; other != "" && other != m.member {
-			w.violate(oracle.NewViolation("two-owners", "%s and %s were both told that they read %v for %s, in epoch %d", other, m.member, p, m.group, epoch))
+			w.violate(oracle.NewViolation("two-owners", "%s and %s were both assigned %v in group %s, epoch %d",
+				other, m.member, p, m.group, epoch))
 		}
 		w.given[g] = m.member
 	}

@@ -147,7 +147,7 @@ func (m *Member) disturb() {
 				m.leave()
 				m.comeBack(away / 4)
 			case draw < 75:
-				m.world.trace.event(m.client.name, "vanish", "from %s without a word", m.group)
+				m.world.trace.event(m.client.name, "vanish", "from %s without leaving the group", m.group)
 				m.member = ""
 				m.comeBack(away)
 			default:
@@ -232,7 +232,7 @@ func (m *Member) failed(err error) {
 		m.epoch = 0
 	case errors.Is(err, protocol.CodeInternal), errors.Is(err, protocol.CodeMalformed), errors.Is(err, protocol.CodeInvalidRequest),
 		errors.Is(err, protocol.CodeInvalidSession), errors.Is(err, protocol.CodeOtherGroupKind), errors.Is(err, protocol.CodeGroupFull):
-		w.violate(oracle.NewViolation("refused", "a correct heartbeat of %s to %s is answered: %v", m.member, m.group, err))
+		w.violate(oracle.NewViolation("refused", "a valid heartbeat from %s to %s failed: %v", m.member, m.group, err))
 	}
 	m.client.moveOn()
 	m.again(m.beat)

@@ -29,7 +29,8 @@ func (w *World) refused(p id.Partition, t *Topic, err error) {
 		return
 	}
 	if !w.damageMap.any(p) {
-		w.violate(oracle.NewViolation("false-damage", "nothing of %v was damaged, and a client of %s is told: %v", p, t.Name, err))
+		w.violate(oracle.NewViolation("false-damage", "%v was not damaged, but a client of %s received: %v",
+			p, t.Name, err))
 		return
 	}
 	if h := w.damageMap.sole(p); h != nil && !h.Told {
@@ -60,7 +61,7 @@ func (w *World) opened(p id.Partition, r id.Replica, found partitions.Recovered,
 
 // damaged notes that an opening has found damage.
 func (w *World) damaged(p id.Partition, r id.Replica, why string) {
-	if w.unharmed(p, r, "an opening", errors.New(why)) {
+	if w.unharmed(p, r, "the recovery", errors.New(why)) {
 		return
 	}
 	w.marks.count(MarkQuarantined)
@@ -72,7 +73,8 @@ func (w *World) unharmed(p id.Partition, r id.Replica, who string, err error) bo
 	if w.damageMap.harmed[r] != nil {
 		return false
 	}
-	w.violate(oracle.NewViolation("false-damage", "nothing was damaged, and %s of replica %d of %v finds: %v", who, r, p, err))
+	w.violate(oracle.NewViolation("false-damage", "no damage was injected, but %s of replica %d of %v reported: %v",
+		who, r, p, err))
 	return true
 }
 
@@ -95,6 +97,7 @@ func (c *Cluster) quarantined(p id.Partition) bool {
 func (c *Client) admitted(p id.Partition, refused *protocol.Error) {
 	w := c.world
 	if w.damageMap.sole(p) != nil && (refused == nil || refused.Outcome() == protocol.Done) && c.broker.disk.quarantined(p) {
-		w.violate(oracle.NewViolation("damage-hidden", "the log of %v is damaged, and an answer from it does not say so", p))
+		w.violate(oracle.NewViolation("damage-hidden",
+			"the log of %v is damaged, but a response from it does not report that", p))
 	}
 }

@@ -59,7 +59,8 @@ func (l *kafkaLink) send(k *kafkaCall) {
 	}
 	newest, known := l.newest[k.request.Key()]
 	if !known {
-		l.client.world.violate(oracle.NewViolation("workload", "%s asks %s for %T, which it does not know", l.client.name, l.broker.name, k.request))
+		l.client.world.violate(oracle.NewViolation("workload", "%s sent %s a %T, which the broker does not support",
+			l.client.name, l.broker.name, k.request))
 		return
 	}
 	k.request.SetVersion(min(k.request.GetVersion(), newest))
@@ -97,10 +98,11 @@ func (l *kafkaLink) received(payload []byte) {
 	w.trace.mixBytes(payload)
 	response, err := k.decode(payload)
 	if number := l.number - int32(len(l.waiting)) + 1; err == nil && binary.BigEndian.Uint32(payload) != uint32(number) {
-		err = fmt.Errorf("it answers request %d, and %d is due", binary.BigEndian.Uint32(payload), number)
+		err = fmt.Errorf("correlation ID is %d, expected %d", binary.BigEndian.Uint32(payload), number)
 	}
 	if err != nil {
-		w.violate(oracle.NewViolation("malformed-answer", "%s got what is no answer to its %T: %v", l.client.name, k.request, err))
+		w.violate(oracle.NewViolation("malformed-answer", "%s received an invalid response to its %T: %v",
+			l.client.name, k.request, err))
 		return
 	}
 	l.waiting = l.waiting[1:]
@@ -119,7 +121,7 @@ func (k *kafkaCall) decode(payload []byte) (kmsg.Response, error) {
 	body := payload[4:]
 	if _, versions := k.request.(*kmsg.ApiVersionsRequest); k.request.IsFlexible() && !versions {
 		if len(body) == 0 || body[0] != 0 {
-			return nil, fmt.Errorf("tagged fields in its header")
+			return nil, fmt.Errorf("unexpected tagged fields in the header")
 		}
 		body = body[1:]
 	}

@@ -41,14 +41,17 @@ func (w *World) routed(l *kafkaLink, m *kmsg.MetadataResponse) {
 	for _, b := range m.Brokers {
 		node, ever := w.kafka.served[listenerOf(b)]
 		if !ever {
-			w.violate(oracle.NewViolation("wrong-address", "%s tells %s that broker %d is at %s:%d, where no broker ever was", l.broker.name, l.client.name, b.NodeID, b.Host, b.Port))
+			w.violate(oracle.NewViolation("wrong-address",
+				"%s reported to %s that broker %d is at %s:%d, an address that no broker ever had",
+				l.broker.name, l.client.name, b.NodeID, b.Host, b.Port))
 			return
 		}
 		if alone {
 			continue
 		}
 		if known, ever := w.kafka.numbers[b.NodeID]; ever && known != node {
-			w.violate(oracle.NewViolation("wrong-address", "%s tells %s that broker %d is at %s:%d, which is %v's; the number is %v's",
+			w.violate(oracle.NewViolation("wrong-address",
+				"%s reported to %s that broker %d is at %s:%d, the address of %v, but that broker ID belongs to %v",
 				l.broker.name, l.client.name, b.NodeID, b.Host, b.Port, node, known))
 			return
 		}
@@ -59,7 +62,8 @@ func (w *World) routed(l *kafkaLink, m *kmsg.MetadataResponse) {
 		for _, p := range t.Partitions {
 			listed := slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == p.Leader })
 			if p.Leader >= 0 && !listed { // real clients look the leader up in this list, and some never ask again
-				w.violate(oracle.NewViolation("unlisted-leader", "%s tells %s that broker %d leads %s/%d, but does not list that broker",
+				w.violate(oracle.NewViolation("unlisted-leader",
+					"%s reported to %s that broker %d is the leader of %s/%d, but did not list that broker",
 					l.broker.name, l.client.name, p.Leader, *t.Topic, p.Partition))
 				return
 			}
@@ -82,7 +86,9 @@ func (w *World) led(l *kafkaLink, m *kmsg.MetadataResponse, p id.Partition, term
 		return w.kafka.numbers[b.NodeID] == w.replicas.nodeOf(leader)
 	})
 	if !ever || listed && w.replicas.nodeOf(leader) != node {
-		w.violate(oracle.NewViolation("false-leader", "%s tells %s that broker %d (%v) leads %v in term %d; in that term replica %d did, on %v",
+		w.violate(oracle.NewViolation("false-leader",
+			"%s reported to %s that broker %d (%v) is the leader of %v in term %d, but that term's leader was "+
+				"replica %d on %v",
 			l.broker.name, l.client.name, number, node, p, term, leader, w.replicas.nodeOf(leader)))
 	}
 }

@@ -140,7 +140,7 @@ func (p *pipeliner) produce(b *burst) {
 	builder.Append(w.scheduler.rightNow()-value.Lag(), nil, value.Encode(filling), nil)
 	records, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 	if err != nil {
-		w.violate(oracle.NewViolation("workload", "building a batch: %v", err))
+		w.violate(oracle.NewViolation("workload", "cannot build a batch: %v", err))
 		return
 	}
 	send := &oracle.Send{

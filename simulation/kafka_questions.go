@@ -97,7 +97,7 @@ func (t *kafkaTranslator) refusal(p id.Partition, code int16) *protocol.Error {
 	case meant == protocol.CodeUnavailable && t.client.world.damageMap.sole(p) != nil:
 		meant = protocol.CodeDamaged // Kafka's clients are told the same of a disk that fails
 	}
-	refused := protocol.NewError(meant, "%s", fmt.Sprintf("error %d of Kafka's", code))
+	refused := protocol.NewError(meant, "%s", fmt.Sprintf("Kafka error code %d", code))
 	if code == kafkaDatedAhead {
 		refused.Details.LatestTime = t.client.world.scheduler.rightNow() // Kafka's answers do not tell it
 	}

@@ -200,7 +200,8 @@ func (t *kafkaTranslator) fetched(asked *protocol.FetchPartition, p *kmsg.FetchR
 	for rest := p.RecordBatches; len(rest) > 0; {
 		header, err := batch.ParseHeader(rest)
 		if err != nil || header.Size() > len(rest) {
-			t.client.world.violate(oracle.NewViolation("damage-served", "%s was served what is no batch of %s/%d: %v", t.client.name, asked.Topic, asked.Partition, err))
+			t.client.world.violate(oracle.NewViolation("damage-served", "%s received an invalid batch from %s/%d: %v",
+				t.client.name, asked.Topic, asked.Partition, err))
 			break
 		}
 		told.Batches, told.NextOffset = append(told.Batches, rest[:header.Size()]), header.NextOffset()

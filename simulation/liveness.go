@@ -39,11 +39,11 @@ func (c *Cluster) dark() {
 			continue
 		}
 		if b.dark = true; dead {
-			w.trace.event(b.name, "dead", "for ever")
-			b.losePower("for ever")
+			w.trace.event(b.name, "dead", "permanently")
+			b.losePower("permanently")
 			continue
 		}
-		w.trace.event(b.name, "cut off", "for ever")
+		w.trace.event(b.name, "cut off", "permanently")
 		for j := range c.brokers {
 			if j != i {
 				c.network.links[i][j].blocked++

@@ -106,7 +106,9 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 			until = found.Terms[i+1].Index
 		}
 		if until < t.Index {
-			d.broker.world.violate(oracle.NewViolation("log-order", "the log of replica %d of %v ends at %d, and has a term from %d on", r, p, found.Last, t.Index))
+			d.broker.world.violate(oracle.NewViolation("log-order",
+				"the log of replica %d of %v ends at entry %d, but has a term that starts at entry %d",
+				r, p, found.Last, t.Index))
 			break
 		}
 		for range until - t.Index {

@@ -44,7 +44,8 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 		if !l.enlisted() {
 			return nil
 		}
-		l.trace.raised = oracle.NewViolation("newer-met", "%s stops at what only a newer program knows: %v", l.broker, err)
+		l.trace.raised = oracle.NewViolation("newer-met", "%s stopped at data that requires a newer version: %v",
+			l.broker, err)
 		return nil
 	}
 	if r.Message == "panic" || strings.HasPrefix(r.Message, "an actor failed") {

@@ -60,10 +60,10 @@ func (o *Operator) takers() (n int) {
 // describe says for a report what is not finished.
 func (o *Operator) describe() (s string) {
 	for _, t := range o.drains {
-		s += fmt.Sprintf("; the operator has %v %s", t.node, t.purpose())
+		s += fmt.Sprintf("; broker %v: %s in progress", t.node, t.purpose())
 	}
 	if state := o.catalog(); len(o.drains) > 0 && state != nil {
-		s += fmt.Sprintf("; by the catalog, at %d,", state.Version)
+		s += fmt.Sprintf("; catalog at version %d:", state.Version)
 		for _, n := range state.NodeIDs() {
 			s += fmt.Sprintf(" %v is %v", n, state.Nodes[n].State)
 		}
@@ -178,7 +178,7 @@ func (o *Operator) decommission(b *Broker) {
 
 // writeOff has a broker leave whose disk and name are lost.
 func (o *Operator) writeOff(b *Broker, lost id.Node) {
-	if chance(o.random, 50) && o.world.plan.strike(FaultDecommission, b.name+" as it was") {
+	if chance(o.random, 50) && o.world.plan.strike(FaultDecommission, b.name+" (its former node ID)") {
 		o.start(&drainTask{node: lost})
 	}
 }

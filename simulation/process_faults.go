@@ -70,7 +70,7 @@ func (c *Cluster) oversleep() {
 		return
 	}
 	w, life := c.world, b.life
-	w.trace.event(b.name, "stands still", "and leads")
+	w.trace.event(b.name, "stands still", "while it is a leader")
 	w.scheduler.Pause(life)
 	c.succession(b.number, func() {
 		longer := time.Duration(b.random.Int64N(int64(1500 * time.Millisecond)))
@@ -95,7 +95,8 @@ func (b *Broker) missetClock() {
 	w := b.world
 	switch b.random.IntN(4) {
 	case 0:
-		if pace := between(b.random, 85, 115); w.plan.strike(FaultClockSkew, fmt.Sprintf("%s, timers take %d %%", b.name, pace)) {
+		if pace := between(b.random, 85, 115); w.plan.strike(FaultClockSkew, fmt.Sprintf(
+			"%s, timer durations scaled to %d %%", b.name, pace)) {
 			b.drift.pace = pace
 		}
 	case 1:
@@ -109,7 +110,7 @@ func (b *Broker) missetClock() {
 		b.drift.pace = 100
 		b.setClock(0)
 	}
-	w.trace.event(b.name, "clock", "%v ahead, timers take %d %%", b.drift.ahead, b.drift.pace)
+	w.trace.event(b.name, "clock", "%v ahead, timer durations scaled to %d %%", b.drift.ahead, b.drift.pace)
 }
 
 // aheadForAMoment sets the broker's clock ahead by up to a month, and soon right again.
@@ -140,7 +141,7 @@ func (c *Cluster) blackout() {
 	}
 	c.world.trace.event("cluster", "blackout", "")
 	for _, b := range c.brokers {
-		b.losePower("of all")
+		b.losePower("on all brokers")
 	}
 }
 

@@ -46,7 +46,8 @@ func (c *Consumer) told(p *position, invoked time.Duration, term id.Term, earlie
 func (c *Consumer) earliest(p *position) {
 	c.offsets(p, protocol.OffsetEarliest, protocol.NoTimestamp, func(invoked time.Duration, l *protocol.ListedOffset) {
 		if l.Offset != l.LogStart || l.Offset > l.HighWatermark {
-			c.world.violate(oracle.NewViolation("inconsistent-answer", "%s asked where %v begins and is told %d, with log start %d and high watermark %d",
+			c.world.violate(oracle.NewViolation("inconsistent-answer",
+				"%s requested the start offset of %v and received %d, with log start %d and high watermark %d",
 				c.client.name, p.partition(), l.Offset, l.LogStart, l.HighWatermark))
 		}
 		c.told(p, invoked, l.Term, l.Offset, l.HighWatermark, c.world.several())
@@ -111,7 +112,8 @@ func (c *Consumer) describe(t *Topic) {
 		}
 		r := m.(*protocol.DescribeTopicResponse)
 		if r.TopicID != t.ID || r.Topic != t.Name || !t.fits(len(r.Partitions), least) {
-			w.violate(oracle.NewViolation("topic-lost", "%s (%v) with %d to %d partitions is described as %+v", t.Name, t.ID, least, t.Wanted, r))
+			w.violate(oracle.NewViolation("topic-lost", "%s (%v) has %d to %d partitions, but is described as %+v",
+				t.Name, t.ID, least, t.Wanted, r))
 			return
 		}
 		for _, d := range r.Partitions {
@@ -156,9 +158,11 @@ func (w *World) compareTopics(r *protocol.MetadataResponse, known []knownTopic) 
 		l, there := listed[t.ID]
 		switch {
 		case t.gone && there:
-			w.violate(oracle.NewViolation("topic-undead", "%s (%v) was deleted and is listed", t.Name, t.ID))
+			w.violate(oracle.NewViolation("topic-undead", "%s (%v) was deleted, but is still listed", t.Name, t.ID))
 		case !t.Deleted && (!there || l.Topic != t.Name || !t.fits(len(l.Partitions), t.least)):
-			w.violate(oracle.NewViolation("topic-lost", "%s (%v) with %d to %d partitions was created and is listed as %+v", t.Name, t.ID, t.least, t.Wanted, l))
+			w.violate(oracle.NewViolation("topic-lost",
+				"%s (%v) was created and has %d to %d partitions, but is listed as %+v",
+				t.Name, t.ID, t.least, t.Wanted, l))
 		}
 	}
 }

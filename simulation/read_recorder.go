@@ -33,7 +33,8 @@ func (r readRecorder) ListOffsets(p id.Partition, l partitions.ListOffsets, done
 // answers demands that a broker shows no answer of a leader whose successor it has heard of.
 func (r readRecorder) answers(p id.Partition, term id.Term, err error) {
 	if _, heard := r.Router.Leader(p); err == nil && term < heard {
-		r.broker.world.violate(oracle.NewViolation("stale-leader", "%s answers a read of %v with what the leader of term %d told, and has heard of term %d",
+		r.broker.world.violate(oracle.NewViolation("stale-leader",
+			"%s served a read of %v from the leader of term %d, although it knows of term %d",
 			r.broker.name, p, term, heard))
 	}
 }

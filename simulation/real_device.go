@@ -111,7 +111,7 @@ func (d *realDevice) write(s wal.Step, do func() error, err error) error {
 // full is a write for which the disk has no room, as the operating system says it.
 func (d *realDevice) full(s wal.Step) error {
 	d.plan.count(FaultNoRoom)
-	d.trace.event("disk", "is full", "in a write of %s", s.Path)
+	d.trace.event("disk", "is full", "during a write to %s", s.Path)
 	return &fs.PathError{Op: "write", Path: s.Path, Err: syscall.ENOSPC}
 }
 

@@ -87,7 +87,8 @@ func (d *RealDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	d.world.opened(p, r, log.Recovered(), doubted)
 	if torn := log.Recovered().Torn; torn > 0 {
 		d.world.marks.count(MarkTearCut)
-		d.world.trace.event("disk", "tear cut", "replica %d of %v: %d bytes behind entry %d", r, p, torn, log.Recovered().Last)
+		d.world.trace.event("disk", "tear cut", "replica %d of %v: %d bytes after entry %d",
+			r, p, torn, log.Recovered().Last)
 	}
 	for _, mark := range unfinished {
 		d.world.marks.count(mark)

@@ -110,7 +110,7 @@ func (l *realLog) ended(err error) error {
 // lacks looks in a replica's directory, as a power loss would leave it, for acknowledged records. It returns why they are not
 // there, or nothing.
 func (p *inode) lacks(owner id.Replica, base id.Offset, sent []byte) string {
-	why := fmt.Sprintf("no batch of replica %d begins there", owner)
+	why := fmt.Sprintf("no batch of replica %d starts at that offset", owner)
 	names := sortedKeys(p.durable)
 	slices.Reverse(names) // the newest segment is the likeliest
 	for _, name := range names {
@@ -131,7 +131,7 @@ func (p *inode) lacks(owner id.Replica, base id.Offset, sent []byte) string {
 			}
 			// The newest one counts: an earlier one was cut off, and only its bytes are left.
 			if held = bytes.Equal(f.Entry.Payload[batch.HeaderSize:], sent[batch.HeaderSize:]); !held {
-				why = "other records are synced there"
+				why = "different records are synced at that offset"
 			}
 		})
 		if held {

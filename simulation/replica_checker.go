@@ -107,7 +107,9 @@ func (l *ReplicaChecker) begun(p id.Partition, r id.Replica, node id.Node) {
 		return
 	}
 	if c.node != node || c.partition != p {
-		l.world.violate(oracle.NewViolation("replica-id-reused", "replica %d of %v is made on node %v; it was of %v on node %v", r, p, node, c.partition, c.node))
+		l.world.violate(oracle.NewViolation("replica-id-reused",
+			"replica %d of %v was created on node %v, but that replica ID belonged to %v on node %v",
+			r, p, node, c.partition, c.node))
 	}
 }
 
@@ -118,14 +120,17 @@ func (l *ReplicaChecker) opened(r id.Replica, found partitions.Recovered) {
 		return
 	}
 	if found.HardState.Commit > found.Last {
-		l.world.violate(oracle.NewViolation("commit-beyond-log", "replica %d of %v opens with entry %d committed, and its log ends at %d",
+		l.world.violate(oracle.NewViolation("commit-beyond-log",
+			"replica %d of %v opened with entry %d committed, but its log ends at %d",
 			r, c.partition, found.HardState.Commit, found.Last))
 	}
 	switch was, is := c.durable, found.HardState; {
 	case is.Term < was.Term:
-		l.world.violate(oracle.NewViolation("term-forgotten", "replica %d of %v was in term %d for sure, and opens in %d", r, c.partition, was.Term, is.Term))
+		l.world.violate(oracle.NewViolation("term-forgotten",
+			"replica %d of %v had persisted term %d, but opened in term %d", r, c.partition, was.Term, is.Term))
 	case is.Term == was.Term && was.Vote != 0 && is.Vote != was.Vote:
-		l.world.violate(oracle.NewViolation("vote-forgotten", "replica %d of %v voted for %d in term %d for sure, and opens with a vote for %d",
+		l.world.violate(oracle.NewViolation("vote-forgotten",
+			"replica %d of %v had persisted a vote for %d in term %d, but opened with a vote for %d",
 			r, c.partition, was.Vote, was.Term, is.Vote))
 	}
 	c.applied = 0
@@ -135,9 +140,11 @@ func (l *ReplicaChecker) opened(r id.Replica, found partitions.Recovered) {
 func (l *ReplicaChecker) stored(r id.Replica, was, is partitions.HardState) {
 	switch {
 	case is.Term < was.Term || is.Commit < was.Commit:
-		l.world.violate(oracle.NewViolation("hard-state-fell", "replica %d goes from %+v to %+v", r, was, is))
+		l.world.violate(oracle.NewViolation("hard-state-fell", "replica %d changed its hard state from %+v to %+v",
+			r, was, is))
 	case is.Term == was.Term && was.Vote != 0 && is.Vote != was.Vote:
-		l.world.violate(oracle.NewViolation("voted-twice", "replica %d votes for %d in term %d, in which it voted for %d", r, is.Vote, is.Term, was.Vote))
+		l.world.violate(oracle.NewViolation("voted-twice",
+			"replica %d voted for %d in term %d, in which it had already voted for %d", r, is.Vote, is.Term, was.Vote))
 	}
 }
 
@@ -175,9 +182,13 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 			l.startProposed(g, e)
 		}
 	case was.sum != sum.sum:
-		l.world.violate(oracle.NewViolation("log-matching", "replica %d of %v holds entry %d of term %d with other bytes than some other replica did", r, p, e.Index, e.Term))
+		l.world.violate(oracle.NewViolation("log-matching",
+			"replica %d of %v holds entry %d of term %d with different bytes than another replica",
+			r, p, e.Index, e.Term))
 	case was.before != 0 && before != 0 && was.before != before:
-		l.world.violate(oracle.NewViolation("log-matching", "replica %d of %v holds entry %d of term %d behind one of term %d; some other replica did behind one of term %d",
+		l.world.violate(oracle.NewViolation("log-matching",
+			"replica %d of %v holds entry %d of term %d after an entry of term %d, but on another replica it "+
+				"followed term %d",
 			r, p, e.Index, e.Term, before, was.before))
 	}
 }
@@ -236,7 +247,9 @@ func (l *ReplicaChecker) applied(log *recordedLog, through id.Index) {
 		if known := g.term(i); known == 0 {
 			l.commit(g, r, i, term)
 		} else if known != term {
-			l.world.violate(oracle.NewViolation("applied-differs", "replica %d of %v applies entry %d of term %d; it was applied with term %d before", r, p, i, term, known))
+			l.world.violate(oracle.NewViolation("applied-differs",
+				"replica %d of %v applied entry %d with term %d, but it was applied earlier with term %d",
+				r, p, i, term, known))
 		}
 	}
 }
@@ -268,14 +281,18 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 		return
 	}
 	if e.time != 0 && e.time < g.time { // raft's own have none
-		l.world.violate(oracle.NewViolation("entry-time-fell", "entry %d of %v, applied by replica %d, has time %d; an earlier one has %d", i, g.partition, r, e.time, g.time))
+		l.world.violate(oracle.NewViolation("entry-time-fell",
+			"entry %d of %v, applied by replica %d, has timestamp %d, but an earlier entry has %d",
+			i, g.partition, r, e.time, g.time))
 	}
 	g.time = max(g.time, e.time)
 	if !e.batch {
 		return
 	}
 	if g.next >= 0 && e.header.BaseOffset != g.next {
-		l.world.violate(oracle.NewViolation("dense-offsets", "entry %d of %v, applied by replica %d, begins at offset %d, due is %d", i, g.partition, r, e.header.BaseOffset, g.next))
+		l.world.violate(oracle.NewViolation("dense-offsets",
+			"entry %d of %v, applied by replica %d, starts at offset %d, expected %d",
+			i, g.partition, r, e.header.BaseOffset, g.next))
 	}
 	g.next = e.header.NextOffset()
 	if e.header.Producer == batch.NoProducer {
@@ -283,7 +300,9 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 	}
 	key := sequence{e.header.Producer, e.header.Epoch, e.header.FirstSequence}
 	if other, twice := g.sequences[key]; twice {
-		l.world.violate(oracle.NewViolation("sequence-twice", "entries %d and %d of %v are both producer %d's sequence %d", other, i, g.partition, key.producer, key.first))
+		l.world.violate(oracle.NewViolation("sequence-twice",
+			"entries %d and %d of %v both have producer ID %d and sequence %d",
+			other, i, g.partition, key.producer, key.first))
 	}
 	g.sequences[key] = i
 	g.write(i, e.header)
@@ -295,7 +314,8 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 	g := l.group(p)
 	if other, known := g.leaders[term]; known {
 		if other != r {
-			l.world.violate(oracle.NewViolation("two-leaders", "replicas %d and %d of %v both lead in term %d", other, r, p, term))
+			l.world.violate(oracle.NewViolation("two-leaders", "replicas %d and %d of %v are both leaders in term %d",
+				other, r, p, term))
 		}
 		return
 	}
@@ -320,7 +340,8 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 		return // it has applied more than that, or what it holds there need not verify
 	}
 	if holds := log.term(last); last > 0 && holds != g.term(last) {
-		l.world.violate(oracle.NewViolation("leader-completeness", "replica %d of %v leads in term %d; entry %d of term %d is committed, and its log holds there one of term %d",
+		l.world.violate(oracle.NewViolation("leader-completeness",
+			"replica %d of %v is the leader in term %d, but where entry %d of term %d is committed its log has term %d",
 			r, p, term, last, g.term(last), holds))
 	}
 }

@@ -32,7 +32,9 @@ func (l *ReplicaChecker) saved(log *recordedLog, c *partitions.Checkpoint) {
 	windows, order := g.windows(c.Index)
 	for _, p := range order {
 		if got, want := known[p].Last, windows[p]; !slices.Equal(got, want) {
-			l.world.violate(oracle.NewViolation("producer-forgotten", "replica %d of %v makes a checkpoint of entry %d that knows of producer %d the batches %+v; committed are %+v",
+			l.world.violate(oracle.NewViolation("producer-forgotten",
+				"replica %d of %v wrote a checkpoint at entry %d in which producer %d has batches %+v, but the "+
+					"committed batches are %+v",
 				log.replica, log.partition, c.Index, p, got, want))
 			return
 		}

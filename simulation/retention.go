@@ -62,10 +62,12 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 	case kept.byAge():
 		c.judgeAges(g, kept, gone, before)
 	case kept.bySize():
-		w.violate(oracle.NewViolation("deleted-too-much", "%v has retention.bytes=%d, and is to begin at %d, which leaves %d bytes",
+		w.violate(oracle.NewViolation("deleted-too-much",
+			"%v has retention.bytes=%d, but was trimmed to offset %d, which leaves only %d bytes",
 			g.partition, kept.bytes, before, left))
 	default:
-		w.violate(oracle.NewViolation("deleted-unasked", "%v is to keep every record (%+v), and is to begin at %d", g.partition, kept, before))
+		w.violate(oracle.NewViolation("deleted-unasked",
+			"%v has no retention limit (%+v), but was trimmed to offset %d", g.partition, kept, before))
 	}
 	w.history.Trims = append(w.history.Trims, &oracle.Trim{Partition: g.partition, Before: before, Invoked: w.scheduler.Now(), Completed: oracle.Never})
 }
@@ -85,10 +87,13 @@ func (c *ReplicaChecker) judgeAges(g *group, kept askedRetention, gone, before i
 		switch young, age := batch.header.MaxTimestamp, w.scheduler.Now()-batch.appended; {
 		case batch.header.NextOffset() <= gone:
 		case latest-young <= id.Timestamp(kept.millis):
-			w.violate(oracle.NewViolation("deleted-young", "%v keeps its records for %d ms, and is to begin at %d; the batch at %d has a record of %v after the beginning, when no clock showed more than %v",
+			w.violate(oracle.NewViolation("deleted-young",
+				"%v has retention.ms=%d and was trimmed to offset %d, but the batch at %d has a timestamp %v into "+
+					"the run, and no clock was past %v",
 				g.partition, kept.millis, before, batch.header.BaseOffset, sinceEpoch(young), sinceEpoch(latest)))
 		case age < grace:
-			w.violate(oracle.NewViolation("deleted-unread", "%v keeps its records for %d ms, and is to begin at %d; the batch at %d was appended only %v ago",
+			w.violate(oracle.NewViolation("deleted-unread",
+				"%v has retention.ms=%d and was trimmed to offset %d, but the batch at %d was appended only %v ago",
 				g.partition, kept.millis, before, batch.header.BaseOffset, age))
 		}
 		g.judged = i

@@ -180,17 +180,18 @@ func (w *World) rest(admin *Admin) {
 	if !w.reach("write", func() bool { return probe.probed && probe.settled() }) {
 		return
 	}
-	w.trace.event("run", "read", "everything, from the start")
+	w.trace.event("run", "read", "all partitions, from the start")
 	reader, kafka := newConsumer(w, len(w.consumers)), w.lastKafkaReader()
 	reader.ReadAll()
 	kafka.ReadAll()
 	admin.Check()
 	if !w.reach("read", func() bool { return admin.checked && reader.settled() && kafka.settled() }) ||
 		!w.reach("groups", func() bool { return w.grouped(reader) }) || !w.reach("level", w.level) ||
-		!w.reach("advertise", w.cluster.advertised) || !w.reach("retention", w.bounded) || !w.reach("users and rules", w.security.everywhere) {
+		!w.reach("advertise", w.cluster.advertised) || !w.reach("retention", w.bounded) || !w.reach("users and ACLs",
+		w.security.everywhere) {
 		return
 	}
-	if w.security.Test(); !w.reach("deletion of users and rules", func() bool { return w.security.tested }) {
+	if w.security.Test(); !w.reach("deletion of users and ACLs", func() bool { return w.security.tested }) {
 		return
 	}
 	w.violate(w.judge(true))
@@ -211,7 +212,8 @@ func (w *World) reach(phase string, settled func() bool) bool {
 	if !w.over() && !settled() {
 		// What went wrong before may be why.
 		w.violate(w.judge(false))
-		w.violate(oracle.NewViolation("not-live", "phase %q is not over %v after it began, %s: %s", phase, patienceAtRest, w.recently(), w.describe()))
+		w.violate(oracle.NewViolation("not-live", "phase %q did not finish within %v, %s: %s",
+			phase, patienceAtRest, w.recently(), w.describe()))
 	}
 	return !w.over()
 }
@@ -222,7 +224,8 @@ func (w *World) describe() string {
 	for _, p := range w.producers {
 		for _, st := range p.streams {
 			for _, b := range st.window {
-				s += fmt.Sprintf("; %s sequence %d of %v has %d tries", p.client.name, b.Sequence, b.Partition, b.Tries)
+				s += fmt.Sprintf("; %s sequence %d of %v has had %d attempts",
+					p.client.name, b.Sequence, b.Partition, b.Tries)
 			}
 		}
 	}
@@ -232,9 +235,9 @@ func (w *World) describe() string {
 // recently says what stood in the way of a phase.
 func (w *World) recently() string {
 	if w.trouble {
-		return "with faults from the first moment"
+		return "with faults injected from the start"
 	}
-	return "without any fault since"
+	return "with no faults injected in that time"
 }
 
 func (w *World) setUp() *Admin {

@@ -92,9 +92,11 @@ func ParseScenario(name, text string) (*Scenario, error) {
 	}
 	switch err := lines.Err(); {
 	case err != nil:
-		return nil, fmt.Errorf("%w %s:%d: a line has at most %d bytes: %w", ErrScenario, name, number+1, longestLine, err)
+		return nil, fmt.Errorf("%w %s:%d: a line must be at most %d bytes: %w",
+			ErrScenario, name, number+1, longestLine, err)
 	case len(s.lines) == 0:
-		return nil, fmt.Errorf("%w %s:%d: nothing happens: no line begins with a time", ErrScenario, name, number)
+		return nil, fmt.Errorf("%w %s:%d: no events: at least one line must start with a time",
+			ErrScenario, name, number)
 	}
 	return s, nil
 }
@@ -105,15 +107,16 @@ func (s *Scenario) read(w *words, number int, text string) error {
 	if first[0] < '0' || first[0] > '9' {
 		return s.set(w)
 	}
-	at, err := w.duration("a time", 0)
+	at, err := w.duration("time", 0)
 	if err != nil {
 		return err
 	}
 	if n := len(s.lines); n > 0 && at < s.lines[n-1].at {
-		return fmt.Errorf("%v is before %v, the time of line %d: lines stand in the order of time", at, s.lines[n-1].at, s.lines[n-1].number)
+		return fmt.Errorf("time %v is earlier than %v on line %d: lines must be in time order",
+			at, s.lines[n-1].at, s.lines[n-1].number)
 	}
 	if len(s.lines) == mostLines {
-		return fmt.Errorf("at most %d lines have a time", mostLines)
+		return fmt.Errorf("too many events: the limit is %d", mostLines)
 	}
 	act, err := w.action()
 	if err != nil {

@@ -25,24 +25,24 @@ func (b *Broker) fall(power bool) error {
 // stop stops a broker in order, and waits until it has.
 func (p *script) stop(b *Broker) error {
 	if !b.Up() {
-		return fmt.Errorf("%s does not run", b.name)
+		return fmt.Errorf("%s is not running", b.name)
 	}
 	life := b.life
 	b.waits = true
 	p.world.plan.count(FaultStop)
 	b.stop()
 	if !p.wait(patience, func() bool { return life.over }) {
-		return fmt.Errorf("%s does not stop: %s", b.name, b.describe())
+		return fmt.Errorf("%s did not stop: %s", b.name, b.describe())
 	}
 	return nil
 }
 
 func (p *script) start(b *Broker) error {
 	if !b.life.over {
-		return fmt.Errorf("%s runs", b.name)
+		return fmt.Errorf("%s is already running", b.name)
 	}
 	if b.absent {
-		return fmt.Errorf("%s is not in the cluster: have it join", b.name)
+		return fmt.Errorf("%s is not in the cluster: use join first", b.name)
 	}
 	b.waits = false
 	b.Start()
@@ -53,7 +53,7 @@ func (p *script) start(b *Broker) error {
 func (p *script) wipe(b *Broker) error {
 	lost, permitted := p.world.cluster.heldBy(b.identity)
 	if !permitted {
-		return fmt.Errorf("without what is on %s some partition has no quorum, or its voters are changing", b.name)
+		return fmt.Errorf("cannot wipe %s: a partition would lose its quorum, or its voters are changing", b.name)
 	}
 	b.waits = true
 	p.world.plan.count(FaultWipedDisk)
@@ -63,7 +63,7 @@ func (p *script) wipe(b *Broker) error {
 
 func (p *script) pause(b *Broker) error {
 	if b.life.over || b.life.paused {
-		return fmt.Errorf("%s does not run", b.name)
+		return fmt.Errorf("%s is not running", b.name)
 	}
 	p.world.plan.count(FaultPause)
 	p.world.trace.event(b.name, "stands still", "")
@@ -73,7 +73,7 @@ func (p *script) pause(b *Broker) error {
 
 func (p *script) resume(b *Broker) error {
 	if !b.life.paused {
-		return fmt.Errorf("%s does not stand still", b.name)
+		return fmt.Errorf("%s is not paused", b.name)
 	}
 	b.resume()
 	return nil

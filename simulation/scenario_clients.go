@@ -16,12 +16,12 @@ func (w *words) producing() (action, error) {
 		return nil, err
 	}
 	if !w.word("every") {
-		return nil, errors.New("how often?")
+		return nil, errors.New("missing \"every DURATION\"")
 	}
-	every, err := w.duration("how often", time.Millisecond)
+	every, err := w.duration("interval", time.Millisecond)
 	lasts, through := mostTime, someone(nil)
 	if err == nil && w.word("for") {
-		lasts, err = w.duration("how long", 0)
+		lasts, err = w.duration("duration", 0)
 	}
 	if err == nil && w.word("through") {
 		through, err = w.broker()
@@ -83,7 +83,7 @@ func (w *words) trimming() (action, error) {
 			}
 			ask()
 			if !p.wait(patience, trimmed) {
-				return fmt.Errorf("nobody trims %v: %s", at, p.world.describe())
+				return fmt.Errorf("cannot trim %v: %s", at, p.world.describe())
 			}
 		}
 		return nil

@@ -40,7 +40,8 @@ func (w *words) expecting() (action, error) {
 	name := w.next()
 	c, ok := conditions[name]
 	if !ok {
-		return nil, fmt.Errorf("nothing that can be expected is called %q (nearest: %s)", name, catalog.Nearest(name, slices.Sorted(maps.Keys(conditions))))
+		return nil, fmt.Errorf("unknown condition %q (closest match: %s)",
+			name, catalog.Nearest(name, slices.Sorted(maps.Keys(conditions))))
 	}
 	so, err := c.read(w)
 	if err != nil {
@@ -48,9 +49,9 @@ func (w *words) expecting() (action, error) {
 	}
 	var within, during time.Duration
 	if w.word("within") {
-		within, err = w.duration("how long it may take", 0)
+		within, err = w.duration("timeout", 0)
 	} else if w.word("for") {
-		during, err = w.duration("how long it must be so", 0)
+		during, err = w.duration("duration", 0)
 	}
 	return func(p *script) error {
 		missing, err := so(p)
@@ -92,9 +93,9 @@ func (w *words) leading() (condition, error) {
 		return func() string {
 			switch leader, _ := p.world.cluster.leads(where.in(p)[0]); {
 			case leader == nil:
-				return "nobody leads"
+				return "the partition has no leader"
 			case wanted != nil && (leader == wanted) == not:
-				return leader.name + " leads"
+				return leader.name + " is the leader"
 			}
 			return ""
 		}, nil
@@ -122,7 +123,8 @@ func (w *words) writing(wanted bool) (condition, error) {
 				}
 			}
 			if wanted && acknowledged < all || !wanted && acknowledged > 0 {
-				return fmt.Sprintf("%d of %d batches sent now are acknowledged: %s", acknowledged, all, p.world.describe())
+				return fmt.Sprintf("%d of %d new batches were acknowledged: %s",
+					acknowledged, all, p.world.describe())
 			}
 			return ""
 		}, nil
@@ -149,7 +151,7 @@ func (w *words) consumed() (condition, error) {
 		return func() string {
 			for _, at := range where.in(p) {
 				if next := p.read(at); next < ends[at] {
-					return fmt.Sprintf("%v is read up to %d, and acknowledged up to %d", at, next, ends[at])
+					return fmt.Sprintf("%v is consumed up to offset %d, but acknowledged up to %d", at, next, ends[at])
 				}
 			}
 			return ""
@@ -190,7 +192,7 @@ func (w *words) holding() (condition, error) {
 			for _, at := range where.in(p) {
 				votes := slices.ContainsFunc(p.world.cluster.voters(at), func(m partitions.Placed) bool { return m.Node == b.identity })
 				if !votes {
-					return fmt.Sprintf("%s is no voter of %v", b.name, at)
+					return fmt.Sprintf("%s is not a voter of %v", b.name, at)
 				}
 				if l := b.logs.of(at); l == nil || l.stands.Applied < committed[at] {
 					return fmt.Sprintf("%s has not applied entry %d of %v", b.name, committed[at], at)
@@ -232,12 +234,13 @@ func (w *words) marked() (condition, error) {
 	i := slices.Index(markNames[:], name)
 	var err error
 	if i < 0 {
-		err = fmt.Errorf("no mark is called %q (nearest: %s); they are %s", name, catalog.Nearest(name, markNames[:]), strings.Join(markNames[:], " "))
+		err = fmt.Errorf("unknown mark %q (closest match: %s): must be one of %s",
+			name, catalog.Nearest(name, markNames[:]), strings.Join(markNames[:], " "))
 	}
 	return func(p *script) (func() string, error) {
 		return func() string {
 			if p.world.marks[i] == p.marks[i] {
-				return "it did not come about"
+				return "the mark was not reached"
 			}
 			return ""
 		}, nil

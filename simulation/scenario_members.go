@@ -26,7 +26,7 @@ func (w *words) joining() (action, error) {
 // join lets a broker come over an empty disk: one that was not there yet, or that has left.
 func (p *script) join(b *Broker) error {
 	if !b.absent {
-		return fmt.Errorf("%s is in the cluster", b.name)
+		return fmt.Errorf("%s is already in the cluster", b.name)
 	}
 	p.world.plan.count(FaultJoin)
 	b.join()
@@ -71,7 +71,7 @@ func (p *script) empty(b *Broker, until time.Duration) error {
 		return t.done || s != nil && s.Nodes[t.node] != nil && s.Nodes[t.node].State != catalog.Active
 	}
 	if !p.wait(patience, known) {
-		return fmt.Errorf("nobody begins to drain %s: %s", b.name, p.world.describe())
+		return fmt.Errorf("cannot drain %s: %s", b.name, p.world.describe())
 	}
 	return t.refused
 }
@@ -84,7 +84,7 @@ func (p *script) refill(b *Broker) error {
 	}
 	t.until = p.world.scheduler.Now()
 	if !p.wait(patience, func() bool { return t.done }) {
-		return fmt.Errorf("nobody lets %s take replicas again: %s", b.name, p.world.describe())
+		return fmt.Errorf("cannot undo the drain of %s: %s", b.name, p.world.describe())
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (p *script) assign(at id.Partition, to []*Broker) error {
 	}
 	w := p.world
 	if len(nodes) < len(w.operator.assignment(at).Replicas) && w.damageMap.sick(at) > 0 {
-		return fmt.Errorf("a replica of %s is damaged or lost, and could be all that is left", p.called(at))
+		return fmt.Errorf("a replica of %s is damaged or lost and could be the last copy", p.called(at))
 	}
 	w.plan.count(FaultMove)
 	answered, refused := false, error(nil)
@@ -133,7 +133,7 @@ func (p *script) assign(at id.Partition, to []*Broker) error {
 	}
 	ask()
 	if !p.wait(patience, func() bool { return answered }) {
-		return fmt.Errorf("nobody assigns %s: %s", p.called(at), w.describe())
+		return fmt.Errorf("cannot reassign %s: %s", p.called(at), w.describe())
 	}
 	return refused
 }

@@ -18,7 +18,7 @@ func (w *words) placed() (condition, error) {
 		return nil, err
 	}
 	if !w.word("on") {
-		return nil, errors.New("on whom?")
+		return nil, errors.New("missing \"on BROKER\"")
 	}
 	who, err := w.everyone()
 	return func(p *script) (func() string, error) {
@@ -46,7 +46,7 @@ func (p *script) misplaced(at id.Partition, wanted []*Broker) string {
 		}
 	}
 	if a.Moving() || len(a.All()) != len(wanted) {
-		return fmt.Sprintf("%s still moves", p.called(at))
+		return fmt.Sprintf("%s is still being reassigned", p.called(at))
 	}
 	return ""
 }
@@ -56,7 +56,7 @@ func (w *words) emptied() (condition, error) {
 	return w.eachIs(func(p *script, b *Broker) string {
 		s := p.world.operator.catalog()
 		if s == nil {
-			return "nobody knows the catalog"
+			return "no broker has the catalog"
 		}
 		if topics := s.Holding(b.identity); len(topics) > 0 {
 			return fmt.Sprintf("%s has replicas of %s", b.name, strings.Join(topics, ", "))
@@ -69,7 +69,7 @@ func (w *words) emptied() (condition, error) {
 func (w *words) departed() (condition, error) {
 	return w.eachIs(func(p *script, b *Broker) string {
 		if !b.absent {
-			return b.name + " is in the cluster" + p.world.operator.describe()
+			return b.name + " is still in the cluster" + p.world.operator.describe()
 		}
 		return ""
 	})
@@ -79,7 +79,7 @@ func (w *words) departed() (condition, error) {
 // is asked again and again, for as long as there is load.
 func (w *words) balanced() (condition, error) {
 	return func(p *script) (func() string, error) {
-		why := "nobody has told what moves"
+		why := "no broker has returned a rebalance plan"
 		var ask func()
 		ask = func() {
 			if !p.world.load {
@@ -101,11 +101,11 @@ func (p *script) uneven(plan partitions.MovePlan, err error) string {
 	}
 	for _, b := range p.world.cluster.present() {
 		if s := p.world.operator.catalog(); s == nil || s.Nodes[b.identity] == nil {
-			return fmt.Sprintf("the catalog does not know %s", b.name)
+			return fmt.Sprintf("%s is not in the catalog", b.name)
 		}
 	}
 	if moving, left := len(plan.Moving), len(plan.Next)+len(plan.Held); moving+left > 0 {
-		return fmt.Sprintf("%d partitions move, %d are still to", moving, left)
+		return fmt.Sprintf("%d reassignments in progress, %d pending", moving, left)
 	}
 	return ""
 }

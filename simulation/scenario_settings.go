@@ -15,12 +15,12 @@ var settings = map[string]struct {
 	set   func(*Scenario, *words) error
 }{
 	"seed": {"seed NUMBER", func(s *Scenario, w *words) error {
-		n, err := w.number("a seed", 0, 1<<62)
+		n, err := w.number("seed", 0, 1<<62)
 		s.Seed = uint64(n)
 		return err
 	}},
 	"brokers": {"brokers NUMBER", func(s *Scenario, w *words) (err error) {
-		s.brokers, err = w.number("how many brokers", 1, mostBrokers)
+		s.brokers, err = w.number("broker count", 1, mostBrokers)
 		s.machines = s.brokers
 		return err
 	}},
@@ -32,7 +32,7 @@ var settings = map[string]struct {
 	}},
 	"scrub": {"scrub BYTES", func(s *Scenario, w *words) (err error) { s.scrub, err = w.number("bytes", 0, 1<<24); return err }},
 	"replace": {"replace DURATION", func(s *Scenario, w *words) (err error) {
-		s.replace, err = w.duration("a duration", time.Second)
+		s.replace, err = w.duration("duration", time.Second)
 		return err
 	}},
 }
@@ -57,14 +57,15 @@ func (s *Scenario) set(w *words) error {
 	name := w.next()
 	setting, ok := settings[name]
 	if !ok {
-		return fmt.Errorf("no setting is called %q (nearest: %s), and a line that something happens in begins with its time, as in 2s or 500ms",
+		return fmt.Errorf(
+			"unknown setting %q (closest match: %s); an event line must start with a time, such as 2s or 500ms",
 			name, catalog.Nearest(name, slices.Sorted(maps.Keys(settings))))
 	}
 	if len(s.lines) > 0 {
-		return fmt.Errorf("%q stands behind a line with a time: what there is comes first", name)
+		return fmt.Errorf("setting %q must come before the first event", name)
 	}
 	if len(s.topics) > 0 && name == "brokers" {
-		return fmt.Errorf("%q stands behind a topic, whose replicas need to know it", name)
+		return fmt.Errorf("setting %q must come before the first topic", name)
 	}
 	return w.wholly(setting.usage, setting.set(s, w))
 }
@@ -73,25 +74,27 @@ func (s *Scenario) set(w *words) error {
 func (s *Scenario) topic(w *words) (err error) {
 	t := layout{name: w.next(), partitions: 1, replicas: s.usualReplicas()}
 	if len(s.topics) == mostTopics {
-		return fmt.Errorf("there are at most %d topics", mostTopics)
+		return fmt.Errorf("too many topics: the limit is %d", mostTopics)
 	}
 	if slices.ContainsFunc(s.topics, func(other layout) bool { return other.name == t.name }) {
-		return fmt.Errorf("there is a topic %q already", t.name)
+		return fmt.Errorf("topic %q already exists", t.name)
 	}
 	if !plain(t.name) {
-		return fmt.Errorf("%q is no name of a topic here: small letters, digits and hyphens, the first a letter", t.name)
+		return fmt.Errorf(
+			"invalid topic name %q: must start with a letter and contain only lower-case letters, digits and hyphens",
+			t.name)
 	}
 	if w.word("partitions") {
-		if t.partitions, err = w.number("how many partitions", 1, mostOf); err != nil {
+		if t.partitions, err = w.number("partition count", 1, mostOf); err != nil {
 			return err
 		}
 	}
 	if w.word("replicas") {
-		if t.replicas, err = w.number("how many replicas", 1, min(5, s.brokers)); err != nil {
+		if t.replicas, err = w.number("replication factor", 1, min(5, s.brokers)); err != nil {
 			return err
 		}
 		if t.replicas%2 == 0 {
-			return fmt.Errorf("%d replicas: a partition has 1, 3 or 5", t.replicas)
+			return fmt.Errorf("invalid replication factor %d: must be 1, 3 or 5", t.replicas)
 		}
 	}
 	s.topics = append(s.topics, t)

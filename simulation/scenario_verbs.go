@@ -52,7 +52,8 @@ func (w *words) action() (action, error) {
 	name := w.next()
 	v, ok := verbs[name]
 	if !ok {
-		return nil, fmt.Errorf("no verb is called %q (nearest: %s)", name, catalog.Nearest(name, slices.Sorted(maps.Keys(verbs))))
+		return nil, fmt.Errorf("unknown action %q (closest match: %s)",
+			name, catalog.Nearest(name, slices.Sorted(maps.Keys(verbs))))
 	}
 	act, err := v.read(w)
 	return act, w.wholly(v.usage, err)
@@ -75,7 +76,10 @@ func each(do func(*script, *Broker) error) func(*words) (action, error) {
 func (w *words) naming() (action, error) {
 	name := w.next()
 	if !plain(name) || len(name) == 1 || name == "leader" || name == "follower" || name == "catalog-leader" || name == "all" || name == "rest" {
-		return nil, fmt.Errorf("%q is no name for a broker: small letters and digits, at least two, and none of leader, follower, catalog-leader, all, rest", name)
+		return nil, fmt.Errorf(
+			"invalid broker name %q: must be two or more lower-case letters or digits, and not leader, follower, "+
+				"catalog-leader, all or rest",
+			name)
 	}
 	who, err := w.broker()
 	w.names[name] = true
@@ -99,9 +103,9 @@ func (w *words) misdating() (action, error) {
 	if w.word("behind") {
 		sign = -1
 	} else if !w.word("ahead") {
-		return nil, errors.New("neither ahead nor behind")
+		return nil, errors.New("expected \"ahead\" or \"behind\"")
 	}
-	by, err := w.duration("how much", 0)
+	by, err := w.duration("clock offset", 0)
 	return func(p *script) error {
 		found, err := who(p)
 		if err != nil {
@@ -121,11 +125,11 @@ func (w *words) parting() (action, error) {
 	}
 	bothWays := w.word("from")
 	if !bothWays && !w.word("to") {
-		return nil, errors.New("neither from nor to")
+		return nil, errors.New("expected \"from\" or \"to\"")
 	}
 	those, err := w.side()
 	if err == nil && these == nil && those == nil {
-		err = errors.New("the rest of whom?")
+		err = errors.New("only one side can be \"rest\"")
 	}
 	return func(p *script) error {
 		one, err := p.side(these)
@@ -203,7 +207,7 @@ func (w *words) corrupting() (action, error) {
 	}
 	how, ok := map[string]Fault{"flip": FaultBitFlip, "zero": FaultZeroPage, "cut": FaultCutFile}[w.next()]
 	if !ok {
-		err = errors.New("neither flip nor zero nor cut")
+		err = errors.New("expected \"flip\", \"zero\" or \"cut\"")
 	}
 	return func(p *script) error {
 		found, err := who(p)
@@ -216,14 +220,16 @@ func (w *words) corrupting() (action, error) {
 
 func (p *script) corrupt(b *Broker, at id.Partition, how Fault) error {
 	if !b.life.over {
-		return fmt.Errorf("%s runs: kill, unplug or stop it first", b.name)
+		return fmt.Errorf("%s is running: kill, unplug or stop it first", b.name)
 	}
 	for _, v := range b.victims() {
 		if v.partition != at || !v.segment() {
 			continue
 		}
 		if !p.world.damageMap.permits(v.partition, v.owner) {
-			return fmt.Errorf("with the replica on %s, as many would be damaged as a quorum has, or the voters are changing", b.name)
+			return fmt.Errorf(
+				"cannot corrupt the replica on %s: a quorum of replicas would be damaged, or the voters are changing",
+				b.name)
 		}
 		hit := func(path string) (Fault, int, int) {
 			f := b.volume.files[path]
@@ -233,11 +239,13 @@ func (p *script) corrupt(b *Broker, at id.Partition, how Fault) error {
 		}
 		noted := func(what Fault, _ string) bool { p.world.plan.count(what); return true }
 		if !b.hurt(v, hit, noted) {
-			return fmt.Errorf("nothing else on %s tells that the middle of %s was durable: it would pass for a tear; write more first", b.name, v.name)
+			return fmt.Errorf(
+				"on %s, corruption in the middle of %s would look like a torn write: produce more records first",
+				b.name, v.name)
 		}
 		return nil
 	}
-	return fmt.Errorf("%s holds no segment of %v", b.name, at)
+	return fmt.Errorf("%s has no segment of %v", b.name, at)
 }
 
 func (p *script) wait(most time.Duration, until func() bool) bool {

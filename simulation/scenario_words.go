@@ -40,7 +40,7 @@ func (w *words) word(wanted string) bool {
 // wholly adds what a line should look like to its error, and makes one of words that are left.
 func (w *words) wholly(usage string, err error) error {
 	if err == nil && len(w.rest) > 0 {
-		err = fmt.Errorf("%q is not expected", strings.Join(w.rest, " "))
+		err = fmt.Errorf("unexpected %q", strings.Join(w.rest, " "))
 	}
 	if err != nil {
 		return fmt.Errorf("%w (usage: %s)", err, usage)
@@ -52,7 +52,7 @@ func (w *words) number(what string, low, high int) (int, error) {
 	text := w.next()
 	n, err := strconv.Atoi(text)
 	if err != nil || n < low || n > high {
-		return 0, fmt.Errorf("%q is not %s: a number from %d to %d", text, what, low, high)
+		return 0, fmt.Errorf("invalid value %q for %s: must be a number from %d to %d", text, what, low, high)
 	}
 	return n, nil
 }
@@ -61,7 +61,8 @@ func (w *words) duration(what string, least time.Duration) (time.Duration, error
 	text := w.next()
 	d, err := time.ParseDuration(text)
 	if err != nil || d < least || d > mostTime {
-		return 0, fmt.Errorf("%q is not %s: a time from %v to %v, as in 2s or 500ms", text, what, least, mostTime)
+		return 0, fmt.Errorf("invalid value %q for %s: must be from %v to %v, such as 2s or 500ms",
+			text, what, least, mostTime)
 	}
 	return d, nil
 }
@@ -82,14 +83,14 @@ func (w *words) partition() (partition, error) {
 	name, number, one := strings.Cut(w.next(), "/")
 	i := slices.IndexFunc(w.scenario.topics, func(t layout) bool { return t.name == name })
 	if i < 0 {
-		return partition{}, fmt.Errorf("no topic is called %q", name)
+		return partition{}, fmt.Errorf("unknown topic %q", name)
 	}
 	if !one {
 		return partition{name, -1}, nil
 	}
 	n, err := strconv.Atoi(number)
 	if count := w.scenario.topics[i].partitions; err != nil || n < 0 || n >= count {
-		return partition{}, fmt.Errorf("topic %s has no partition %q: it has %d, from 0 on", name, number, count)
+		return partition{}, fmt.Errorf("topic %s has no partition %q: it has %d, numbered from 0", name, number, count)
 	}
 	return partition{name, n}, nil
 }
@@ -126,7 +127,7 @@ func (w *words) broker() (someone, error) {
 		return func(s *script) ([]*Broker, error) { return s.world.cluster.brokers[number : number+1], nil }, nil
 	case name == "leader" || name == "follower":
 		if len(w.scenario.topics) == 0 {
-			return nil, fmt.Errorf("nobody is the %s: there is no topic", name)
+			return nil, fmt.Errorf("cannot use %s: the scenario has no topic", name)
 		}
 		return func(s *script) ([]*Broker, error) { return s.role(name == "leader") }, nil
 	case name == "catalog-leader":
@@ -134,7 +135,8 @@ func (w *words) broker() (someone, error) {
 	case w.names[name]:
 		return func(s *script) ([]*Broker, error) { return []*Broker{s.names[name]}, nil }, nil
 	}
-	return nil, fmt.Errorf("no broker is called %q: they are %s, leader, follower and catalog-leader, and what `name` has named before",
+	return nil, fmt.Errorf(
+		"unknown broker %q: must be %s, leader, follower, catalog-leader or a name defined earlier with `name`",
 		name, strings.Join(strings.Split(letters[:w.scenario.machines], ""), " "))
 }
 
@@ -178,13 +180,13 @@ func (p *script) role(leads bool) ([]*Broker, error) {
 			return []*Broker{b}, nil
 		}
 	}
-	return nil, fmt.Errorf("nobody follows in %s/0 now", p.Scenario.topics[0].name)
+	return nil, fmt.Errorf("%s/0 has no follower", p.Scenario.topics[0].name)
 }
 
 func (p *script) leader(at id.Partition) ([]*Broker, error) {
 	leader, _ := p.world.cluster.leads(at)
 	if leader == nil {
-		return nil, fmt.Errorf("nobody leads %s now", p.called(at))
+		return nil, fmt.Errorf("%s has no leader", p.called(at))
 	}
 	return []*Broker{leader}, nil
 }

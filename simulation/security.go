@@ -122,7 +122,8 @@ func (a *securityAdmin) describe() (s string) {
 		now := b.node.Router().Catalog()
 		for _, g := range a.grants {
 			if g.there && !g.ending && !g.in(now.Security) || g.gone && g.in(now.Security) {
-				s += fmt.Sprintf("; %s, which has applied %d of the catalog, does not know that %v", b.name, now.Version, g.put)
+				s += fmt.Sprintf("; %s, at catalog version %d, has not applied the change to %v",
+					b.name, now.Version, g.put)
 			}
 		}
 	}
@@ -201,7 +202,8 @@ func (a *securityAdmin) logIn(users ...string) (all []guest) {
 		for _, name := range users {
 			g := guest{broker: b, identity: (&access.Policy{}).Begin(access.Peer{Encrypted: true}), user: name}
 			if _, failed := g.identity.Login(s, a.world.scheduler.Now(), "PLAIN", []byte("\x00"+name+"\x00"+guestPassword)); failed != nil || !g.may(s) {
-				a.world.violate(oracle.NewViolation("rights-missing", "user %s of %s, who was made, may not read: %v", name, b.name, failed))
+				a.world.violate(oracle.NewViolation("rights-missing",
+					"user %s of %s was created, but is not authorized to read: %v", name, b.name, failed))
 			}
 			all = append(all, g)
 		}
@@ -212,7 +214,8 @@ func (a *securityAdmin) logIn(users ...string) (all []guest) {
 func (a *securityAdmin) examine(guests []guest) {
 	for _, g := range guests {
 		if now := g.broker.node.Router().Catalog(); g.broker.Up() && g.may(now.Security) {
-			a.world.violate(oracle.NewViolation("rights-outlive-deletion", "%v after the deletion, user %q may still read on a connection to %s, which has applied %d",
+			a.world.violate(oracle.NewViolation("rights-outlive-deletion",
+				"%v after deletion, user %q can still read on a connection to %s, at catalog version %d",
 				effectiveWithin, g.user, g.broker.name, id.Offset(now.Version)))
 		}
 	}

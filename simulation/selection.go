@@ -21,7 +21,7 @@ type Selection map[string][]Span
 type Span struct{ First, Last int }
 
 // ErrSelection is what a text is that names no selection.
-var ErrSelection = errors.New("not a selection")
+var ErrSelection = errors.New("not a valid selection")
 
 // The selections that name nothing in particular.
 const (
@@ -45,7 +45,9 @@ func ParseSelection(text string) (Selection, error) {
 		name, numbers, found := strings.Cut(item, ":")
 		span, ok := parseSpan(numbers)
 		if !found || !ok || name == "" {
-			return nil, fmt.Errorf("%q is %w: it wants NAME:NUMBER or NAME:FIRST-LAST, from 1 on, as in crash:1,lost-frame:3-5", item, ErrSelection)
+			return nil, fmt.Errorf(
+				"%q is %w: use NAME:NUMBER or NAME:FIRST-LAST, counting from 1, such as crash:1,lost-frame:3-5",
+				item, ErrSelection)
 		}
 		s[name] = append(s[name], span)
 	}

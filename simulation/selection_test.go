@@ -33,7 +33,7 @@ func TestSelectionIsRefused(t *testing.T) {
 			t.Errorf("%q is read as %v, with error %v", text, s, err)
 		}
 	}
-	if _, err := ParseStrikes("crush:1"); !errors.Is(err, ErrUnknownFault) || !strings.Contains(err.Error(), "nearest: crash") {
+	if _, err := ParseStrikes("crush:1"); !errors.Is(err, ErrUnknownFault) || !strings.Contains(err.Error(), "closest match: crash") {
 		t.Errorf("a fault that is not known is told as %v", err)
 	}
 }
@@ -87,7 +87,7 @@ func TestFaultSetIsReadAndWritten(t *testing.T) {
 	if set, err := ParseFaults("no-room"); err != nil || !set.Has(FaultDiskFull) {
 		t.Errorf("a write that finds no room comes by a full disk, which %v lacks (%v)", set, err)
 	}
-	if _, err := ParseFaults("crash,cut-leadr"); !errors.Is(err, ErrUnknownFault) || !strings.Contains(err.Error(), "nearest: cut-leader") {
+	if _, err := ParseFaults("crash,cut-leadr"); !errors.Is(err, ErrUnknownFault) || !strings.Contains(err.Error(), "closest match: cut-leader") {
 		t.Errorf("a kind that is not known is told as %v", err)
 	}
 }

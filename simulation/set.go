@@ -46,16 +46,17 @@ func (s *Set) Add(r *Report) {
 func (s *Set) Err() error {
 	if len(s.Failed) > 0 {
 		first := s.Failed[0]
-		return fmt.Errorf("%d of %d runs broke a promise; seed %d: %w\nreplay: %s", len(s.Failed), s.Runs, first.Seed, first.Violation, first.Replay())
+		return fmt.Errorf("%d of %d runs violated an invariant; seed %d: %w\nreplay: %s",
+			len(s.Failed), s.Runs, first.Seed, first.Violation, first.Replay())
 	}
 	if s.Runs < enough || s.Chosen {
 		return nil
 	}
 	if missing := s.Faults.Missing(s.Several); len(missing) > 0 {
-		return fmt.Errorf("in %d runs these faults never happened: %v", s.Runs, missing)
+		return fmt.Errorf("in %d runs these faults were never injected: %v", s.Runs, missing)
 	}
 	if missing := s.Marks.Missing(s.Several, s.Single); len(missing) > 0 {
-		return fmt.Errorf("in %d runs these recoveries never happened: %v", s.Runs, missing)
+		return fmt.Errorf("in %d runs these recovery paths were never reached: %v", s.Runs, missing)
 	}
 	return nil
 }

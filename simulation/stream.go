@@ -76,7 +76,7 @@ func (s *stream) send() {
 	}
 	built, err := builder.Build(producer, epoch, sequence)
 	if err != nil {
-		w.violate(oracle.NewViolation("workload", "building a batch: %v", err))
+		w.violate(oracle.NewViolation("workload", "cannot build a batch: %v", err))
 		return
 	}
 	b.bytes, b.number = slices.Clone(built), s.batches
@@ -182,7 +182,8 @@ func (s *stream) refused(b *sending, term id.Term, err error) {
 func (s *stream) checkSequence(b *sending, err error) {
 	if s.forgotten(b, err) && !s.gap && !s.excused() && !s.producer.world.unsettled() {
 		s.producer.world.violate(oracle.NewViolation("sequence-forgotten",
-			"producer %d of %v has everything before sequence %d acknowledged, and is told: %v", b.Producer, b.Partition, b.Sequence, err))
+			"producer %d of %v had every batch before sequence %d acknowledged, but received: %v",
+			b.Producer, b.Partition, b.Sequence, err))
 	}
 }
 
@@ -232,7 +233,8 @@ func (s *stream) giveUp(b *sending, err error) {
 	if !b.maybe {
 		b.Outcome = oracle.OutcomeFailed
 	}
-	s.producer.world.trace.event(s.producer.client.name, "gave up", "%v: %d records from value %d, after %d tries: %v",
+	s.producer.world.trace.event(s.producer.client.name, "gave up",
+		"%v: %d records from value %d, after %d attempts: %v",
 		b.Partition, len(b.Values), b.Values[0], b.Tries, err)
 	s.drop(b)
 }
@@ -282,7 +284,8 @@ func (s *stream) resendAnswered(b *sending) {
 		switch {
 		case s.excused():
 		case err == nil && b.Base >= 0 && answer.BaseOffset != b.Base:
-			w.violate(oracle.NewViolation("duplicate", "producer %d of %v: sequence %d was acknowledged at offset %d; sent again, at %d",
+			w.violate(oracle.NewViolation("duplicate",
+				"producer %d of %v: sequence %d was acknowledged at offset %d, but its retry at %d",
 				b.Producer, b.Partition, b.Sequence, b.Base, answer.BaseOffset))
 		case err == nil:
 			w.marks.count(MarkDuplicateAnswered)
@@ -292,7 +295,8 @@ func (s *stream) resendAnswered(b *sending) {
 			// Kafka's response to a batch that is older than the last five.
 		case w.unsettled():
 		case errors.Is(err, protocol.CodeOutOfOrderSequence) || errors.Is(err, protocol.CodeUnknownProducer):
-			w.violate(oracle.NewViolation("sequence-forgotten", "producer %d of %v: sequence %d was acknowledged at offset %d; sent again: %v",
+			w.violate(oracle.NewViolation("sequence-forgotten",
+				"producer %d of %v: sequence %d was acknowledged at offset %d, but its retry failed: %v",
 				b.Producer, b.Partition, b.Sequence, b.Base, err))
 		}
 	})

@@ -69,13 +69,15 @@ func (t *Trimmer) trim(topic *Topic, number int32, before id.Offset) {
 				err = answer.Err
 			} else {
 				trim.Completed, trim.LogStart = w.scheduler.Now(), answer.LogStart
-				w.trace.event("trimmer", "deleted", "%v below %d: it begins at %d", trim.Partition, before, answer.LogStart)
+				w.trace.event("trimmer", "deleted", "%v below offset %d: log start is %d",
+					trim.Partition, before, answer.LogStart)
 				return
 			}
 		}
 		w.refused(trim.Partition, topic, err)
 		if errors.Is(err, protocol.CodeOffsetOutOfRange) && !topic.Deleted && !w.unsettled() && !w.damageMap.sole(trim.Partition).Excuses() {
-			w.violate(oracle.NewViolation("watermark-fell", "%s/%d was known to reach %d, and a trimmer is told: %v", topic.Name, number, before, err))
+			w.violate(oracle.NewViolation("watermark-fell",
+				"%s/%d was known to reach offset %d, but a trim request failed: %v", topic.Name, number, before, err))
 		}
 	})
 }

@@ -180,7 +180,8 @@ func (t *Twin) dense(base id.Offset) {
 		}
 	}
 	if base != due {
-		t.disk.world.violate(oracle.NewViolation("dense-offsets", "entry %d of %s begins at offset %d, due is %d", t.last()+1, t.directory, base, due))
+		t.disk.world.violate(oracle.NewViolation("dense-offsets", "entry %d of %s starts at offset %d, expected %d",
+			t.last()+1, t.directory, base, due))
 	}
 }
 

@@ -29,7 +29,7 @@ func (t *Twin) Holes() ([]partitions.Hole, error) {
 		from = m.End()
 	}
 	if n := len(holes); n > 0 && holes[n-1].Last > t.state.Commit {
-		return nil, fmt.Errorf("entries from %d to %d, of which only those through %d are known committed: %w",
+		return nil, fmt.Errorf("entries %d to %d are known to be committed only through %d: %w",
 			holes[n-1].First, holes[n-1].Last, t.state.Commit, partitions.ErrDamaged)
 	}
 	return holes, nil
@@ -75,7 +75,8 @@ func (t *Twin) Fill(entries []partitions.Entry) error {
 	terms.Highest = t.state.Term
 	for _, e := range entries {
 		if e.Index > t.state.Commit {
-			return fmt.Errorf("entry %d is not known committed, %d is: %w", e.Index, t.state.Commit, wal.ErrRange)
+			return fmt.Errorf("entry %d is beyond the last known committed entry %d: %w",
+				e.Index, t.state.Commit, wal.ErrRange)
 		}
 		if t.repairing == nil || !t.repairing.Covers(e.Index) {
 			var err error
@@ -84,7 +85,7 @@ func (t *Twin) Fill(entries []partitions.Entry) error {
 			}
 			if t.recovered.Damage == nil && t.repairing.Covers(t.last()) {
 				t.repairing = nil
-				return fmt.Errorf("entry %d is in the segment that is being written to: %w", e.Index, wal.ErrRange)
+				return fmt.Errorf("entry %d is in the active segment: %w", e.Index, wal.ErrRange)
 			}
 		}
 		if err := t.repairing.Put(e, terms); err != nil {

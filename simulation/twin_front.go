@@ -136,5 +136,5 @@ func (t *Twin) finishDrop(leftovers []id.Index) error {
 
 // trimmed is the error for an offset in front of the log.
 func (t *Twin) trimmed(asked id.Offset) error {
-	return fmt.Errorf("offset %d was deleted, the log begins at %d: %w", asked, t.front, partitions.ErrOffsetOutOfRange)
+	return fmt.Errorf("offset %d was deleted, the log starts at %d: %w", asked, t.front, partitions.ErrOffsetOutOfRange)
 }

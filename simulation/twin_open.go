@@ -238,7 +238,7 @@ func (t *Twin) scan(segments []wal.SegmentBytes, last, end int) (unknown *partit
 				if gap && k > 0 && unknown == nil {
 					unknown = &partitions.Damage{
 						Kind: partitions.DamageAmnesia, File: segmentFile(s.First), At: int64(at), Index: frame.Entry.Index,
-						Reason: "a term may begin in bytes that do not verify",
+						Reason: "a term may start in corrupt bytes",
 					}
 				}
 			}
@@ -273,19 +273,21 @@ func (t *Twin) discontinuity(front []wal.SegmentBytes) *partitions.Damage {
 	if first > newest+1 {
 		return &partitions.Damage{
 			Kind: partitions.DamageAmnesia, File: segmentFile(first), Index: newest + 1,
-			Reason: fmt.Sprintf("the log begins at entry %d, and the newest checkpoint that verifies is of %d", first, newest),
+			Reason: fmt.Sprintf("the log starts at entry %d, but the newest valid checkpoint is at entry %d",
+				first, newest),
 		}
 	}
 	if begins := t.begins(); begins != 0 && first > begins+1 || len(t.bases) > 0 && first != begins+1 {
 		return &partitions.Damage{
 			Kind: partitions.DamageHole, File: segmentFile(first), Index: begins + 1,
-			Reason: fmt.Sprintf("the log begins at entry %d, and its front was dropped through %d", first, begins),
+			Reason: fmt.Sprintf("the log starts at entry %d, but it was trimmed through entry %d", first, begins),
 		}
 	}
 	for _, s := range front {
 		if len(s.Bytes) == 0 {
 			return &partitions.Damage{
-				Kind: partitions.DamageHole, File: segmentFile(s.First), Index: s.First, Reason: "a segment is empty, though others follow it",
+				Kind: partitions.DamageHole, File: segmentFile(s.First), Index: s.First, Reason: "a segment other " +
+					"than the last is empty",
 			}
 		}
 	}
@@ -340,7 +342,7 @@ func (t *Twin) repair(segments []wal.SegmentBytes, v wal.Verdict, poisoned bool)
 	}
 	if v.Torn > 0 {
 		t.disk.world.marks.count(MarkTearCut)
-		t.disk.world.trace.event("disk", "tear cut", "%s: %d bytes behind entry %d", t.directory, v.Torn, v.Last)
+		t.disk.world.trace.event("disk", "tear cut", "%s: %d bytes after entry %d", t.directory, v.Torn, v.Last)
 	}
 	return t.rewrite(v)
 }

@@ -24,7 +24,8 @@ func (t *Twin) read(i int) (partitions.Entry, error) {
 	}
 	frame, err := wal.ParseFrame(b[e.at:e.at+e.size], t.owner)
 	if err == nil && frame.Entry.Index != t.first+id.Index(i) {
-		err = fmt.Errorf("entry %d stands where %d belongs: %w", frame.Entry.Index, t.first+id.Index(i), partitions.ErrDamaged)
+		err = fmt.Errorf("found entry %d, expected %d: %w",
+			frame.Entry.Index, t.first+id.Index(i), partitions.ErrDamaged)
 	}
 	return frame.Entry, err
 }
@@ -35,7 +36,8 @@ func (t *Twin) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error
 		return nil, partitions.ErrClosed
 	}
 	if lo < t.first || hi > t.last()+1 || lo >= hi {
-		return nil, fmt.Errorf("entries %d to below %d of %d to %d: %w", lo, hi, t.first, t.last(), wal.ErrRange)
+		return nil, fmt.Errorf("entries [%d, %d) are outside the log's range %d to %d: %w",
+			lo, hi, t.first, t.last(), wal.ErrRange)
 	}
 	var entries []partitions.Entry
 	for bytes := 0; lo < hi; lo++ {

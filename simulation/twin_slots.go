@@ -68,7 +68,8 @@ func (t *Twin) hardState(known *knowledge) (damage *partitions.Damage, err error
 	if errors.Is(err, partitions.ErrDamaged) {
 		known.slot = wal.Slot{Replica: t.owner}
 		return &partitions.Damage{
-			Kind: partitions.DamageAmnesia, File: hardStateFile, Reason: fmt.Sprintf("the hard state cannot be read: %v", err),
+			Kind: partitions.DamageAmnesia, File: hardStateFile, Reason: fmt.Sprintf("cannot read the hard state: %v",
+				err),
 		}, nil
 	}
 	return nil, err

@@ -30,8 +30,8 @@ func (c *Cluster) replace(b *Broker, lost map[id.Partition]id.Replica) {
 	for p, r := range lost { // any order: each is noted alone
 		w.damageMap.harm(p, r)
 	}
-	w.trace.event(b.name, "wiped", "with %d replicas", len(lost))
-	c.renew(b, "with its disk")
+	w.trace.event(b.name, "wiped", "%d replicas lost", len(lost))
+	c.renew(b, "after losing its disk")
 }
 
 // renew ends a broker, and has its machine come back as another, with an empty disk.

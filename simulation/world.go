@@ -181,7 +181,8 @@ func (w *World) newValue() oracle.Value {
 func (w *World) newTopic(name string, topic id.TopicID, partitions int32, replicas int) *Topic {
 	t := &Topic{Name: name, ID: topic, Born: partitions, Partitions: partitions, Wanted: partitions, Replicas: replicas}
 	w.topics = append(w.topics, t)
-	w.trace.event("catalog", "topic", "%s is %v with %d partitions of %d replicas", name, topic, partitions, replicas)
+	w.trace.event("catalog", "topic", "%s is %v with %d partitions, replication factor %d",
+		name, topic, partitions, replicas)
 	return t
 }
 
@@ -199,7 +200,7 @@ const settleTime = 10 * time.Second
 // newProducerID holds the broker to giving each producer id once.
 func (w *World) newProducerID(p id.Producer) {
 	if w.ids[p] {
-		w.violate(oracle.NewViolation("producer-id-reused", "producer id %d was given twice", p))
+		w.violate(oracle.NewViolation("producer-id-reused", "producer ID %d was assigned twice", p))
 	}
 	w.ids[p] = true
 }
@@ -215,7 +216,8 @@ func (w *World) violate(v *oracle.Violation) {
 // acknowledged notes that a client was told that its batch is durable.
 func (w *World) acknowledged(s *oracle.Send) {
 	w.trace.mix(uint64(s.Values[0]))
-	w.trace.event("producer-"+string(rune('a'+s.Client)), "acknowledged", "%v at %d: %d records from value %d, after %d tries",
+	w.trace.event("producer-"+string(rune('a'+s.Client)), "acknowledged",
+		"%v at %d: %d records from value %d, after %d attempts",
 		s.Partition, s.Base, len(s.Values), s.Values[0], s.Tries)
 }
 
@@ -244,13 +246,14 @@ func (w *World) answered(t *Topic, err error) {
 		w.marks.count(MarkSequenceRefused)
 	case errors.Is(err, protocol.CodeUnknownTopic), errors.Is(err, protocol.CodeTopicRecreated):
 		if !t.Deleted && !w.unsettled() {
-			w.violate(oracle.NewViolation("topic-lost", "%s (%v) was created and never deleted, and a client is told: %v", t.Name, t.ID, err))
+			w.violate(oracle.NewViolation("topic-lost",
+				"%s (%v) was created and never deleted, but a client received: %v", t.Name, t.ID, err))
 		}
 	case datedAhead(err) && slices.ContainsFunc(w.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead < -mostAhead }):
 		// Right by a clock that is that far behind.
 	case errors.Is(err, protocol.CodeInternal), errors.Is(err, protocol.CodeMalformed), errors.Is(err, protocol.CodeInvalidRequest),
 		errors.Is(err, protocol.CodeInvalidBatch):
-		w.violate(oracle.NewViolation("refused", "a correct request to %s is answered: %v", t.Name, err))
+		w.violate(oracle.NewViolation("refused", "a valid request to %s failed: %v", t.Name, err))
 	}
 }
 

@@ -62,7 +62,7 @@ func command() *cobra.Command {
 	var f flags
 	c := &cobra.Command{
 		Use:           "troupe-sim",
-		Short:         "Break a simulated broker on purpose and check its promises",
+		Short:         "Inject faults into a simulated cluster and check its invariants",
 		Long:          manual,
 		Example:       examples,
 		Args:          func(c *cobra.Command, arguments []string) error { return wrong(cobra.NoArgs(c, arguments)) },
@@ -111,31 +111,46 @@ func command() *cobra.Command {
 
 // declare names the flags.
 func (f *flags) declare(c *cobra.Command) {
-	c.Flags().Uint64Var(&f.seed, "seed", 0, "the seed of the run, or the first of --seeds")
-	c.Flags().IntVar(&f.seeds, "seeds", 1, "how many seeds to run")
-	c.Flags().DurationVar(&f.length, "length", simulation.DefaultLength, "virtual time under load and faults, per seed")
-	c.Flags().IntVar(&f.nodes, "nodes", 0, "how many brokers; 0: each seed draws it")
-	c.Flags().StringVar(&f.faults, "faults", everything, "which `KINDS` of fault may happen: all, none, or names with commas between them; list prints them")
-	c.Flags().StringVar(&f.only, "only", everything, "which of the faults happen, by kind and number, as in crash:1,lost-frame:3-5")
-	c.Flags().StringVar(&f.operations, "operations", everything, "which operations of clients happen, by client and number, as in producer-a:1-9,trimmer:2")
-	c.Flags().IntVar(&f.shrink, "shrink", 300, "how many runs the search may take for a part of the first broken run that still breaks; 0: none is made. With --json only if it is asked for")
-	c.Flags().StringVar(&f.scenario, "scenario", "", "run the faults and the load that a `FILE` describes, instead of drawn ones; list prints what may stand in it")
-	c.Flags().StringVar(&f.disk, "disk", diskTwin, "where logs are kept: twin, in memory; real, files that the production wal writes, in a directory in memory")
-	c.Flags().BoolVar(&f.trace, "trace", false, "print every event worth seeing")
+	c.Flags().Uint64Var(&f.seed, "seed", 0, "seed of the run, or the first seed with --seeds")
+	c.Flags().IntVar(&f.seeds, "seeds", 1, "number of seeds to run")
+	c.Flags().DurationVar(&f.length, "length", simulation.DefaultLength,
+		"simulated time under load and faults, per seed")
+	c.Flags().IntVar(&f.nodes, "nodes", 0, "number of brokers; 0 lets each seed choose")
+	c.Flags().StringVar(&f.faults, "faults", everything,
+		"fault `KINDS` to inject: all, none or comma-separated names; list prints the names")
+	c.Flags().StringVar(&f.only, "only", everything,
+		"individual faults to inject, by kind and number, such as crash:1,lost-frame:3-5")
+	c.Flags().StringVar(&f.operations, "operations", everything,
+		"client operations to run, by client and number, such as producer-a:1-9,trimmer:2")
+	c.Flags().IntVar(&f.shrink, "shrink", 300,
+		"max runs to spend shrinking the first failing seed; 0 disables shrinking (the default with --json)")
+	c.Flags().StringVar(&f.scenario, "scenario", "",
+		"run the scenario in `FILE` instead of random faults and load; list prints the syntax")
+	c.Flags().StringVar(&f.disk, "disk", diskTwin,
+		"log storage: twin (an in-memory model) or real (the production wal, on an in-memory file system)")
+	c.Flags().BoolVar(&f.trace, "trace", false, "print a trace of events")
 	c.Flags().BoolVar(&f.checkDeterminism, "check-determinism", false, "run every seed twice, in two processes, and compare the hashes")
-	c.Flags().BoolVar(&f.failFast, "fail-fast", false, "stop at the first seed that breaks a promise")
-	c.Flags().BoolVar(&f.json, "json", false, "print reports as JSON, one a line")
-	c.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "how many processes share the seeds")
-	c.Flags().StringVar(&f.study, "study", "", "failover: how long nobody can write when a leader ends, over --seeds seeds and nothing else going wrong")
-	c.Flags().BoolVar(&f.worker, workerFlag, false, "run the seeds that are read from the input")
+	c.Flags().BoolVar(&f.failFast, "fail-fast", false, "stop at the first seed that violates an invariant")
+	c.Flags().BoolVar(&f.json, "json", false, "print reports as JSON, one per line")
+	c.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "number of worker processes")
+	c.Flags().StringVar(&f.study, "study", "",
+		"study to run over --seeds seeds: failover measures write downtime after losing a leader")
+	c.Flags().BoolVar(&f.worker, workerFlag, false, "run the seeds read from standard input")
 	_ = c.Flags().MarkHidden(workerFlag)
-	c.Flags().Float64Var(&f.real, "real", 0, "torture real broker processes for so many `MINUTES` instead; without --seed, with a new one")
-	c.Flags().BoolVar(&f.growth, "growth", false, "have a cluster of real broker processes grow from 3 to 5 and shrink to 3 under load instead")
-	c.Flags().BoolVar(&f.upgrade, "upgrade", false, "have the released program of real broker processes replaced by today's under load instead, one by one, and back and forth")
-	c.Flags().BoolVar(&f.released, "released", false, "with --real and --growth: brokers of the released program and of today's together, each changing to the other whenever it starts")
-	c.Flags().BoolVar(&f.fromLast, "from-last", false, "with --upgrade and --released: the released program is the last release's, not the oldest's")
-	c.Flags().StringVar(&f.program, "troupe", "", "the broker's program for --real, --growth and --upgrade (default: troupe beside this one)")
-	c.Flags().BoolVar(&f.loopback, "loopback", false, "with --real, --growth and --upgrade: no network namespaces, and no cuts, even where they are permitted")
+	c.Flags().Float64Var(&f.real, "real", 0,
+		"inject faults into real broker processes for this many `MINUTES`; uses a random seed unless --seed is set")
+	c.Flags().BoolVar(&f.growth, "growth", false,
+		"grow a cluster of real broker processes from 3 to 5 and shrink it to 3 under load")
+	c.Flags().BoolVar(&f.upgrade, "upgrade", false,
+		"run rolling upgrades and downgrades of real broker processes under load, between a release and this version")
+	c.Flags().BoolVar(&f.released, "released", false,
+		"with --real or --growth, mix a released and the current version; each broker switches at every restart")
+	c.Flags().BoolVar(&f.fromLast, "from-last", false,
+		"with --upgrade or --released, use the latest release instead of the oldest")
+	c.Flags().StringVar(&f.program, "troupe", "",
+		"broker binary for --real, --growth and --upgrade (default: troupe in the same directory as troupe-sim)")
+	c.Flags().BoolVar(&f.loopback, "loopback", false,
+		"with --real, --growth or --upgrade, use loopback only: no network namespaces or network partitions")
 }
 
 // one runs one seed and prints all there is to know.

@@ -37,7 +37,7 @@ func execute(t *testing.T, arguments ...string) string {
 
 func TestOneSeedSaysEverything(t *testing.T) {
 	out := execute(t, "--seed", "3", "--length", "2s", "--check-determinism")
-	for _, want := range []string{"seed       3", "options", "faults", "marks", "hash", "every promise kept"} {
+	for _, want := range []string{"seed       3", "options", "faults", "marks", "hash", "all invariants held"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the report does not say %q:\n%s", want, out)
 		}
@@ -121,7 +121,7 @@ func TestChoiceIsPartOfTheRun(t *testing.T) {
 
 func TestScenario(t *testing.T) {
 	const file = "../../simulation/scenarios/byte_flipped.txt"
-	if out := execute(t, "--scenario", file, "--trace", "--check-determinism"); !strings.Contains(out, "every promise kept") || !strings.Contains(out, "corrupt hurt orders flip") {
+	if out := execute(t, "--scenario", file, "--trace", "--check-determinism"); !strings.Contains(out, "all invariants held") || !strings.Contains(out, "corrupt hurt orders flip") {
 		t.Errorf("the trace does not show the lines of the scenario:\n%s", out[:min(len(out), 3000)])
 	}
 	var r simulation.Report
@@ -138,16 +138,16 @@ func TestScenario(t *testing.T) {
 
 func TestWrongUses(t *testing.T) {
 	for _, c := range []string{
-		"--faults crsh: nearest: crash",
-		"--only crush:1: nearest: crash",
+		"--faults crsh: closest match: crash",
+		"--only crush:1: closest match: crash",
 		"--only crash: NAME:NUMBER",
 		"--operations producer-a: NAME:NUMBER",
-		"--shrink -1: from 0",
+		"--shrink -1: must be from 0",
 		"--nods 3: unknown flag",
-		"--study failover --faults crash: which --study does not run",
+		"--study failover --faults crash: --faults cannot be used with --study",
 		"--scenario nowhere.txt: no such file",
 		"--scenario main.go: main.go:1: ",
-		"--scenario ../../simulation/scenarios/byte_flipped.txt --nodes 5: the scenario says all that happens",
+		"--scenario ../../simulation/scenarios/byte_flipped.txt --nodes 5: the scenario file defines the whole run",
 	} {
 		line, want, _ := strings.Cut(c, ": ")
 		command := command()

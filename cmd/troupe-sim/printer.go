@@ -32,7 +32,8 @@ func (p printer) report(r *simulation.Report, took time.Duration) {
 	p.line("options", "%+v", r.Options)
 	p.line("faults", "%v", r.Faults)
 	p.line("marks", "%v", r.Marks)
-	p.line("clients", "%d batches sent, %d acknowledged, %d unknown; %d records; %d fetches answered", r.Sends, r.Acked, r.Unknown, r.Records, r.Polls)
+	p.line("clients", "%d batches sent, %d acknowledged, %d unknown; %d records; %d fetch responses",
+		r.Sends, r.Acked, r.Unknown, r.Records, r.Polls)
 	p.line("time", "%.1f s simulated in %.2f s, %d steps", r.Simulated.Seconds(), took.Seconds(), r.Steps)
 	p.line("hash", "%s", r.Hash)
 	p.line("verdict", "%s", verdict(r))
@@ -40,9 +41,9 @@ func (p printer) report(r *simulation.Report, took time.Duration) {
 
 func verdict(r *simulation.Report) string {
 	if r.Violation != nil {
-		return "BROKEN " + r.Violation.Invariant
+		return "VIOLATED " + r.Violation.Invariant
 	}
-	return "every promise kept"
+	return "all invariants held"
 }
 
 // progress prints a run that broke a promise, and now and then how far a set has come.
@@ -51,9 +52,9 @@ func (p printer) progress(r *simulation.Report, s *simulation.Set, took time.Dur
 	case p.json:
 		p.encode(r)
 	case r.Violation != nil:
-		p.line("BROKEN", "seed %d: %v\n%-10s %s", r.Seed, r.Violation, "replay", r.Replay())
+		p.line("VIOLATED", "seed %d: %v\n%-10s %s", r.Seed, r.Violation, "replay", r.Replay())
 	case s.Runs%progressEvery == 0 && !last:
-		p.line("progress", "%d seeds, %d broken, %.1f seeds/s", s.Runs, len(s.Failed), float64(s.Runs)/took.Seconds())
+		p.line("progress", "%d seeds, %d failed, %.1f seeds/s", s.Runs, len(s.Failed), float64(s.Runs)/took.Seconds())
 	}
 }
 
@@ -65,9 +66,9 @@ func (p printer) set(s *simulation.Set, took time.Duration) {
 	p.line("faults", "%v", s.Faults)
 	p.line("marks", "%v", s.Marks)
 	p.line("clients", "%d batches sent, %d acknowledged, %d records", s.Sends, s.Acked, s.Records)
-	p.line("time", "%.0f s simulated in %.1f s: %.0f simulated seconds and %.0f events a second",
+	p.line("time", "%.0f s simulated in %.1f s: %.0f times real time, %.0f events/s",
 		s.Simulated.Seconds(), took.Seconds(), s.Simulated.Seconds()/took.Seconds(), float64(s.Steps)/took.Seconds())
-	p.line("verdict", "%d seeds, %d broken", s.Runs, len(s.Failed))
+	p.line("verdict", "%d seeds, %d failed", s.Runs, len(s.Failed))
 }
 
 // shrunk prints the least part of a run that still breaks its promise, and the line that replays it.
@@ -78,7 +79,7 @@ func (p printer) shrunk(s *simulation.Shrunk, took time.Duration) {
 	}
 	enough := ""
 	if s.Spent {
-		enough = "; less might do, with more runs"
+		enough = "; a higher --shrink may reduce it further"
 	}
 	p.line("shrunk", "%d faults to %d and %d operations to %d, in %d runs and %.0f s%s",
 		s.Whole.Struck.Len(), s.Least.Struck.Len(), s.Whole.Done.Len(), s.Least.Done.Len(), s.Runs, took.Seconds(), enough)
@@ -86,7 +87,7 @@ func (p printer) shrunk(s *simulation.Shrunk, took time.Duration) {
 		p.line("fault", "%v", strike)
 	}
 	p.line("operations", "%v", s.Least.Done)
-	p.line("BROKEN", "%v", s.Least.Violation)
+	p.line("VIOLATED", "%v", s.Least.Violation)
 	p.line("replay", "%s", s.Least.Replay())
 }
 
@@ -95,7 +96,7 @@ func (p printer) faults() {
 	for _, kind := range simulation.AllFaults() {
 		several := ""
 		if kind.Several() {
-			several = " (several brokers)"
+			several = " (multi-broker only)"
 		}
 		p.line(fmt.Sprintf("%-17v", kind), "%s%s", kind.Meaning(), several)
 	}

@@ -23,7 +23,8 @@ func (f *flags) readScenario(c *cobra.Command) error {
 	}
 	for _, name := range besideScenario {
 		if c.Flags().Changed(name) {
-			return wrong(fmt.Errorf("--scenario and --%s: the scenario says all that happens", name))
+			return wrong(fmt.Errorf("--scenario cannot be used with --%s: the scenario file defines the whole run",
+				name))
 		}
 	}
 	file, err := os.Open(f.scenario)
@@ -36,7 +37,7 @@ func (f *flags) readScenario(c *cobra.Command) error {
 		return wrong(fmt.Errorf("--scenario: %w", err))
 	}
 	if len(text) > mostScenario {
-		return wrong(fmt.Errorf("--scenario %s: more than %d bytes", f.scenario, mostScenario))
+		return wrong(fmt.Errorf("--scenario %s: the file exceeds the limit of %d bytes", f.scenario, mostScenario))
 	}
 	s, err := simulation.ParseScenario(f.scenario, string(text))
 	if err != nil {

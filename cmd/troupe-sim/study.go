@@ -14,7 +14,7 @@ const studyFailOver = "failover"
 // studied runs a study over many seeds, once for each way in which a leader can end, and holds its figures to their bars.
 func (f *flags) studied(p printer) error {
 	if f.study != studyFailOver {
-		return fmt.Errorf("--study %q: the only study is %q", f.study, studyFailOver)
+		return fmt.Errorf("invalid value %q for --study: must be %q", f.study, studyFailOver)
 	}
 	missed := 0
 	for _, ending := range simulation.Endings() {
@@ -34,14 +34,14 @@ func (f *flags) studied(p printer) error {
 			return err
 		}
 		if last := all[len(all)-1]; last.Violation != nil {
-			return fmt.Errorf("seed %d, the leader is %v: %w", last.Seed, ending, last.Violation)
+			return fmt.Errorf("seed %d, leader failure mode %v: %w", last.Seed, ending, last.Violation)
 		}
 		if !p.distribution(ending, all) {
 			missed++
 		}
 	}
 	if missed > 0 {
-		return fmt.Errorf("%d of %d distributions miss their bars", missed, len(simulation.Endings()))
+		return fmt.Errorf("%d of %d failover distributions exceed their limits", missed, len(simulation.Endings()))
 	}
 	return nil
 }
@@ -53,7 +53,8 @@ func (p printer) distribution(ending simulation.Ending, all []*simulation.FailOv
 	bar, last := ending.Bar(), all[len(all)-1]
 	median, p99 := all[(len(all)-1)/2].Delay, all[(len(all)*99-1)/100].Delay
 	if !p.json {
-		p.line(ending.String(), "%d runs: median %v (bar %v), 99 %% %v (bar %v), longest %v (bar %v; seed %d)", len(all),
+		p.line(ending.String(), "%d runs: median %v (limit %v), p99 %v (limit %v), max %v (limit %v; seed %d)",
+			len(all),
 			rounded(median), bar.Median, rounded(p99), bar.P99, rounded(last.Delay), bar.Most, last.Seed)
 	}
 	return median <= bar.Median && p99 <= bar.P99 && last.Delay <= bar.Most

@@ -19,7 +19,7 @@ import (
 // torture runs real brokers under faults, and prints what became of it.
 func (f *flags) torture(p printer, seeded bool) error {
 	if f.real <= 0 || f.real > mostMinutes {
-		return fmt.Errorf("--real %v: between a moment and %d minutes", f.real, mostMinutes)
+		return fmt.Errorf("invalid value %v for --real: must be above 0 and at most %d minutes", f.real, mostMinutes)
 	}
 	return f.processes(p, seeded, time.Duration(f.real*float64(time.Minute)), real.Run)
 }
@@ -38,7 +38,7 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 		c.Binary = filepath.Join(filepath.Dir(self), "troupe")
 	}
 	if _, err := os.Stat(c.Binary); err != nil {
-		return fmt.Errorf("--troupe %s: %w; `make build` builds it", c.Binary, err)
+		return fmt.Errorf("--troupe %s: %w; run `make build`", c.Binary, err)
 	}
 	if f.trace {
 		c.Trace = p.out
@@ -52,7 +52,7 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 		}
 		var err error
 		if c.Released, err = release.Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade {
-			fmt.Fprintf(p.out, "skipped    no upgrade was tried: %v\n", err) // a shallow clone is no reason to fail
+			fmt.Fprintf(p.out, "skipped    upgrade not tested: %v\n", err) // a shallow clone is no reason to fail
 			return nil
 		} else if err != nil {
 			return err

@@ -34,36 +34,38 @@ const (
 	diskReal = "real"
 )
 
-const manual = `Troupe-sim runs brokers under faults that a seed draws: the production actors on one goroutine, with a simulated clock, network and
-disks. The same seed gives the same run, to the last event, on any machine.
+const manual = `troupe-sim is a deterministic simulator. It runs the production broker code on one goroutine, with a
+simulated clock, network and disks, injects faults chosen by a seed, and checks invariants. The same seed gives
+exactly the same run on any machine.
 
-A run that breaks a promise is shrunk: what the break does not need of the faults and of the clients' operations is left out, a half, a
-quarter, one at a time. What is left is printed with the command that replays it.
+A run that violates an invariant is shrunk: the simulator removes faults and client operations for as long as the
+violation still occurs, then prints the remaining ones and a command to replay them.
 
-Faults are counted by kind, from 1 on in each run, operations by client. --faults, --only and --operations leave out what they do not
-name. What is left out changes what comes after it, so the numbers of a run are those of the same command line.
+Within a run, faults are numbered from 1 per kind, and operations per client. --faults, --only and --operations
+disable everything they do not name. Disabling one event changes the events after it, so the numbers are valid
+only for the same command line.
 
-A scenario is a file with a line for each thing that happens: settings first, then lines that begin with their time. What they say
-happens, and nothing else; then everything heals, and what any run must keep must be kept. --scenario list prints the lines there
-are, simulation/scenarios has examples.
+A scenario file scripts a run: settings first, then one event per line, starting with its time. No other faults
+are injected. After the last line, all faults are healed and the usual invariants are checked. Use --scenario list
+for the syntax, and see simulation/scenarios for examples.
 
-Exit codes: 0 every promise kept, 1 a promise broken or the run failed, 2 the command line was wrong.`
+Exit codes: 0 all invariants held, 1 an invariant was violated or the run failed, 2 invalid command line.`
 
-const examples = `  troupe-sim --seed 7 --trace                         # one run, every event printed
-  troupe-sim --seeds 500 --nodes 3                    # seeds 0 to 499, with three brokers each
-  troupe-sim --seeds 100 --disk real                  # logs in files, written by the production wal
-  troupe-sim --faults list                            # what can go wrong
-  troupe-sim --seeds 100 --faults cut-leader,crash    # nothing else goes wrong
-  troupe-sim --seed 7 --only crash:1,cut-leader:2     # two faults of that seed
+const examples = `  troupe-sim --seed 7 --trace                         # run one seed and print its events
+  troupe-sim --seeds 500 --nodes 3                    # run seeds 0 to 499 with three brokers
+  troupe-sim --seeds 100 --disk real                  # store logs in real files with the production wal
+  troupe-sim --faults list                            # list the fault kinds
+  troupe-sim --seeds 100 --faults cut-leader,crash    # inject only these fault kinds
+  troupe-sim --seed 7 --only crash:1,cut-leader:2     # inject only two of this seed's faults
   troupe-sim --scenario simulation/scenarios/leader_killed.txt --trace
-  troupe-sim --scenario FILE --seeds 100              # the same under other orders, delays and losses`
+  troupe-sim --scenario FILE --seeds 100              # run a scenario with 100 different schedules`
 
 // choose reads what may come to pass.
 func (f *flags) choose(c *cobra.Command) error {
 	for _, choice := range []string{"faults", "only", "operations"} {
 		for _, other := range []string{"study", "real", "growth", "upgrade"} {
 			if c.Flags().Changed(choice) && c.Flags().Changed(other) {
-				return wrong(fmt.Errorf("--%s chooses from what a seed of the simulator draws, which --%s does not run", choice, other))
+				return wrong(fmt.Errorf("--%s cannot be used with --%s", choice, other))
 			}
 		}
 	}
@@ -78,10 +80,10 @@ func (f *flags) choose(c *cobra.Command) error {
 		return wrong(fmt.Errorf("--operations: %w", err))
 	}
 	if f.disk != diskTwin && f.disk != diskReal {
-		return wrong(fmt.Errorf("--disk %q: it is %q or %q", f.disk, diskTwin, diskReal))
+		return wrong(fmt.Errorf("invalid value %q for --disk: must be %q or %q", f.disk, diskTwin, diskReal))
 	}
 	if f.shrink < 0 || f.shrink > mostShrinking {
-		return wrong(fmt.Errorf("--shrink %d: from 0 to %d runs", f.shrink, mostShrinking))
+		return wrong(fmt.Errorf("invalid value %d for --shrink: must be from 0 to %d", f.shrink, mostShrinking))
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func (j job) outOfMemory() *result {
 func newWorker() (*worker, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find this program, to run it several times: %w", err)
+		return nil, fmt.Errorf("cannot find this executable to start workers: %w", err)
 	}
 	w := &worker{process: exec.Command(self, "--"+workerFlag)}
 	w.process.Stderr = os.Stderr
@@ -89,7 +89,7 @@ func newWorker() (*worker, error) {
 	}
 	w.results = json.NewDecoder(out)
 	if err := w.process.Start(); err != nil {
-		return nil, fmt.Errorf("start another process of this program: %w", err)
+		return nil, fmt.Errorf("cannot start a worker process: %w", err)
 	}
 	return w, nil
 }
@@ -97,11 +97,11 @@ func newWorker() (*worker, error) {
 // run has the process do a job, and waits for it.
 func (w *worker) run(j job) (*result, error) {
 	if err := json.NewEncoder(w.jobs).Encode(j); err != nil {
-		return nil, fmt.Errorf("seed %d: its process has died: %w", j.Seed, err)
+		return nil, fmt.Errorf("seed %d: the worker process died: %w", j.Seed, err)
 	}
 	r := &result{}
 	if err := w.results.Decode(r); err != nil {
-		return nil, fmt.Errorf("seed %d: its process has died: %w", j.Seed, err)
+		return nil, fmt.Errorf("seed %d: the worker process died: %w", j.Seed, err)
 	}
 	return r, nil
 }
@@ -135,7 +135,7 @@ func work(in io.Reader, out io.Writer) error {
 			case io.EOF:
 				os.Exit(0)
 			default:
-				fmt.Fprintln(os.Stderr, "troupe-sim: read a job:", err)
+				fmt.Fprintln(os.Stderr, "troupe-sim: cannot read a job:", err)
 				os.Exit(1)
 			}
 		}
@@ -143,7 +143,7 @@ func work(in io.Reader, out io.Writer) error {
 	for j := range jobs {
 		stop := simulation.WatchMemory(func() {
 			if err := results.Encode(j.outOfMemory()); err != nil {
-				fmt.Fprintln(os.Stderr, "troupe-sim: tell a result:", err)
+				fmt.Fprintln(os.Stderr, "troupe-sim: cannot write a result:", err)
 			}
 			os.Exit(1)
 		})
@@ -153,7 +153,7 @@ func work(in io.Reader, out io.Writer) error {
 			return err
 		}
 		if err := results.Encode(r); err != nil {
-			return fmt.Errorf("tell a result: %w", err)
+			return fmt.Errorf("cannot write a result: %w", err)
 		}
 	}
 	return nil

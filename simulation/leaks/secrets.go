@@ -37,11 +37,12 @@ type spelling struct {
 // Add adds a secret; what names it where it is found. One that is too short is refused: a test that used it would prove nothing.
 func (s *Secrets) Add(what string, secret []byte) error {
 	if len(secret) < Shortest {
-		return fmt.Errorf("%s has %d bytes, too few to be found in other text: choose a longer one", what, len(secret))
+		return fmt.Errorf("%s is only %d bytes, too short to search for reliably: choose a longer one",
+			what, len(secret))
 	}
 	s.add(what, string(secret))
 	s.add(what+", quoted", strings.Trim(strconv.Quote(string(secret)), `"`))
-	s.add(what+", for a URL", url.QueryEscape(string(secret)))
+	s.add(what+", URL-encoded", url.QueryEscape(string(secret)))
 	s.add(what+", in hexadecimal", hex.EncodeToString(secret))
 	s.add(what+", in hexadecimal", strings.ToUpper(hex.EncodeToString(secret)))
 	s.add(what+", as numbers", strings.Trim(fmt.Sprint(secret), "[]"))
@@ -71,7 +72,7 @@ func (s *Secrets) In(text []byte) error {
 		for _, known := range s.by[[Shortest]byte(text[at:])] {
 			if bytes.HasPrefix(text[at:], known.text) {
 				line := text[bytes.LastIndexByte(text[:at], '\n')+1 : at]
-				return fmt.Errorf("%s is printed behind %q", known.what, line)
+				return fmt.Errorf("%s is printed after %q", known.what, line)
 			}
 		}
 	}

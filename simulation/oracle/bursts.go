@@ -42,10 +42,12 @@ func (o *Oracle) burstOrder(b *Burst) *Violation {
 				refused = s
 			}
 		case refused != nil:
-			return NewViolation("overtaken", "value %d was refused, and value %d behind it on the connection is at offset %d of %v",
+			return NewViolation("overtaken",
+				"value %d was rejected, but value %d, sent after it on the same connection, is at offset %d of %v",
 				refused.Values[0], s.Values[0], at[0].offset, b.Partition)
 		case at[0].offset < previous:
-			return NewViolation("overtaken", "value %d is at offset %d of %v, and the one before it on the connection at %d",
+			return NewViolation("overtaken",
+				"value %d is at offset %d of %v, but the value sent before it on the same connection is at %d",
 				s.Values[0], at[0].offset, b.Partition, previous)
 		default:
 			previous = at[0].offset
@@ -65,8 +67,10 @@ func (o *Oracle) burstLoss(b *Burst) *Violation {
 	}
 	for _, s := range b.Sends {
 		if at := o.places[s.Values[0]]; len(at) == 0 || at[0].offset >= b.Until {
-			return NewViolation("dropped", "value %d was sent with acks=0 at %s and its connection stayed open, "+
-				"but offsets %d to %d of %v do not hold it", s.Values[0], Moment(s.Invoked), b.From, b.Until, b.Partition)
+			return NewViolation("dropped",
+				"value %d was sent with acks=0 at %s and its connection stayed open, "+
+					"but it is not in offsets %d to %d of %v",
+				s.Values[0], Moment(s.Invoked), b.From, b.Until, b.Partition)
 		}
 	}
 	return nil

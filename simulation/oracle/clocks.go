@@ -33,7 +33,9 @@ func (o *Oracle) stamps() *Violation {
 	for _, p := range o.history.Polls {
 		for _, r := range p.Records {
 			if s := o.values[r.Value]; s != nil && o.Clocks.sinceStart(r.Stamp+r.Value.Lag()) != s.Invoked.Truncate(time.Millisecond) && !o.shown(r.Stamp, s.Invoked, p.Completed) {
-				return NewViolation("time-astray", "offset %d of %v was sent at %s and read at %s; its time is %v after the beginning, which no clock showed then",
+				return NewViolation("time-astray",
+					"offset %d of %v was sent at %s and read at %s, but its timestamp is %v into the run, which "+
+						"matches no clock in that interval",
 					r.Offset, p.Partition, Moment(s.Invoked), Moment(p.Completed), o.Clocks.sinceStart(r.Stamp))
 			}
 		}

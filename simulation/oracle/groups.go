@@ -36,7 +36,9 @@ func (o *Oracle) owners() *Violation {
 		last := tenures[0]
 		for _, t := range tenures[1:] {
 			if t.From < last.Until && t.Member != last.Member {
-				return NewViolation("two-owners", "%v was read for %s by %s from %s to %s, and by %s from %s to %s", s.partition, s.group,
+				return NewViolation("two-owners",
+					"%v was consumed by two members of group %s at once: %s from %s to %s, and %s from %s to %s",
+					s.partition, s.group,
 					last.Member, Moment(last.From), Moment(last.Until), t.Member, Moment(t.From), Moment(t.Until))
 			}
 			if t.Until > last.Until {
@@ -63,13 +65,17 @@ func (o *Oracle) committed() *Violation {
 	for _, a := range o.history.Offsets {
 		s := shared{a.Group, a.Partition}
 		if a.Offset != protocol.NoOffset && !wanted[s][a.Offset] {
-			return NewViolation("commit-invented", "%s is told at %s that it has come to %d in %v, which nobody committed", s.group, Moment(a.Completed), a.Offset, s.partition)
+			return NewViolation("commit-invented",
+				"group %s at %s fetched committed offset %d for %v, which was never committed",
+				s.group, Moment(a.Completed), a.Offset, s.partition)
 		}
 		answers[s] = append(answers[s], told{invoked: a.Invoked, completed: a.Completed, at: max(a.Offset, 0)})
 	}
 	for _, s := range slices.SortedFunc(maps.Keys(answers), shared.compare) {
 		if q, floor := lower(answers[s], 0, func(told) bool { return true }); q != nil && !o.Harmed[s.partition].Excuses() {
-			return NewViolation("commit-fell", "%s had come to %d in %v, and %d was committed or told after that, from %s on", s.group, floor, s.partition, q.at, Moment(q.invoked))
+			return NewViolation("commit-fell",
+				"group %s had committed offset %d for %v, but the offset went back to %d in a request sent at %s",
+				s.group, floor, s.partition, q.at, Moment(q.invoked))
 		}
 	}
 	return nil

@@ -40,7 +40,8 @@ func (o *Oracle) linear() *Violation {
 	}
 	for _, p := range slices.SortedFunc(maps.Keys(history), id.Partition.Compare) {
 		if !porcupine.CheckOperations(endModel(covered[p]), history[p]) {
-			return NewViolation("not-linearizable", "the %d appends to %v and answers about its end fit into no order that respects time", len(history[p]), p)
+			return NewViolation("not-linearizable",
+				"the %d appends to and end offset requests for %v are not linearizable", len(history[p]), p)
 		}
 	}
 	return nil

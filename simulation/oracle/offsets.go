@@ -46,7 +46,7 @@ func (o *Oracle) watermarks() *Violation {
 		}
 	}
 	o.forgive(answers)
-	return fallen("watermark-fell", "known to reach", answers)
+	return fallen("watermark-fell", "high watermark", answers)
 }
 
 // starts checks the same for a partition's beginning.
@@ -66,7 +66,7 @@ func (o *Oracle) starts() *Violation {
 		}
 	}
 	o.forgive(answers)
-	return fallen("log-start-fell", "known to begin at", answers)
+	return fallen("log-start-fell", "log start offset", answers)
 }
 
 // forgive drops the answers about partitions that may have lost their end.
@@ -83,7 +83,9 @@ func fallen(invariant, how string, answers map[id.Partition][]told) *Violation {
 	for _, p := range slices.SortedFunc(maps.Keys(answers), id.Partition.Compare) {
 		all := answers[p]
 		if q, floor := lower(all, 0, func(q told) bool { return !q.weak }); q != nil {
-			return NewViolation(invariant, "%v was %s %d; a question that client %d asked at %s was told %d in term %d", p, how, floor, q.client, Moment(q.invoked), q.at, q.term)
+			return NewViolation(invariant,
+				"%v had %s %d, but a request that client %d sent at %s returned %d in term %d",
+				p, how, floor, q.client, Moment(q.invoked), q.at, q.term)
 		}
 		if v := fallenFor(invariant, how, p, all); v != nil {
 			return v
@@ -126,7 +128,9 @@ func fallenIn(invariant, how string, p id.Partition, answers []told) *Violation 
 	floor := id.Offset(0)
 	for _, term := range slices.Sorted(maps.Keys(terms)) {
 		if q, known := lower(terms[term], floor, func(told) bool { return true }); q != nil {
-			return NewViolation(invariant, "leaders of %v up to term %d told that it is %s %d; a question asked at %s of that of term %d was told %d",
+			return NewViolation(invariant,
+				"leaders of %v up to term %d reported %s %d, but a request sent at %s to the leader of term %d "+
+					"returned %d",
 				p, term, how, known, Moment(q.invoked), term, q.at)
 		}
 		for _, a := range terms[term] {
@@ -145,7 +149,8 @@ func fallenFor(invariant, how string, p id.Partition, asked []told) *Violation {
 			continue
 		}
 		if f, ok := floor[q.client]; ok && f.completed < q.invoked && q.at < f.at {
-			return NewViolation(invariant, "client %d was told at %s that %v is %s %d; a question it asked at %s was told %d",
+			return NewViolation(invariant,
+				"client %d learned at %s that %v has %s %d, but its request sent at %s returned %d",
 				q.client, Moment(f.completed), p, how, f.at, Moment(q.invoked), q.at)
 		}
 		if f, ok := floor[q.client]; !ok || q.at > f.at {
@@ -171,7 +176,9 @@ func (o *Oracle) searches() *Violation {
 	for _, s := range o.history.Searches {
 		seen, gone := records[s.Partition], bound[s.Partition]
 		wrong := func(why string, r Seen) *Violation {
-			return NewViolation("wrong-time", "%v was asked for time %d at %s and tells offset %d (time %d, high watermark %d): %s; offset %d is of time %d",
+			return NewViolation("wrong-time",
+				"%v: the lookup of timestamp %d at %s returned offset %d (timestamp %d, high watermark %d), but %s: "+
+					"offset %d has timestamp %d",
 				s.Partition, s.At, Moment(s.Invoked), s.Offset, s.Time, s.HighWatermark, why, r.Offset, r.Stamp)
 		}
 		below := s.Offset
@@ -181,11 +188,11 @@ func (o *Oracle) searches() *Violation {
 		if s.Time < 0 {
 			below = s.HighWatermark
 		} else if r, ok := seen[s.Offset]; s.Time < s.At || s.Offset >= s.HighWatermark || ok && r.Stamp != s.Time {
-			return wrong("that is no such record", r)
+			return wrong("that record does not match", r)
 		}
 		for at := gone; at < below; at++ {
 			if r, ok := seen[at]; ok && r.Stamp >= s.At {
-				return wrong("something before it is that young", r)
+				return wrong("an earlier record matches", r)
 			}
 		}
 	}

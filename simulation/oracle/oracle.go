@@ -97,12 +97,14 @@ func (o *Oracle) reads() *Violation {
 		next := p.Offset
 		for i, r := range p.Records {
 			if r.Offset != next && !(i == 0 && r.Offset == p.LogStart && p.LogStart > p.Offset) {
-				return NewViolation("poll-skip", "client %d asked %v for %d at %s and got offset %d where %d was due",
+				return NewViolation("poll-skip",
+					"client %d fetched %v from offset %d at %s and received offset %d, expected %d",
 					p.Client, p.Partition, p.Offset, Moment(p.Completed), r.Offset, next)
 			}
 			next = r.Offset + 1
 			if r.Offset >= p.HighWatermark {
-				return NewViolation("uncommitted-read", "client %d got offset %d of %v, at or above the high watermark %d that came with it",
+				return NewViolation("uncommitted-read",
+					"client %d received offset %d of %v, at or above the high watermark %d of the same response",
 					p.Client, r.Offset, p.Partition, p.HighWatermark)
 			}
 			if v := o.hold(place{p.Partition, r.Offset}, r.Value, "read"); v != nil {
@@ -118,7 +120,8 @@ func (o *Oracle) hold(at place, v Value, how string) *Violation {
 	send := o.values[v]
 	switch {
 	case send == nil:
-		return NewViolation("invented", "offset %d of %v holds value %d, which no one sent", at.offset, at.partition, v)
+		return NewViolation("invented", "offset %d of %v holds value %d, which was never sent",
+			at.offset, at.partition, v)
 	case send.Partition != at.partition:
 		return NewViolation("misplaced", "offset %d of %v holds value %d, which was sent to %v", at.offset, at.partition, v, send.Partition)
 	case send.Outcome == OutcomeFailed:
@@ -129,7 +132,8 @@ func (o *Oracle) hold(at place, v Value, how string) *Violation {
 	}
 	if before, ok := o.holds[at]; ok {
 		if before != v {
-			return NewViolation("inconsistent-offsets", "offset %d of %v holds %d (%s) and held %d before", at.offset, at.partition, v, how, before)
+			return NewViolation("inconsistent-offsets", "offset %d of %v holds value %d (%s), but held %d earlier",
+				at.offset, at.partition, v, how, before)
 		}
 		return nil
 	}
@@ -158,7 +162,8 @@ func (o *Oracle) repeats() *Violation {
 	for _, s := range o.history.Sends {
 		for _, v := range s.Values {
 			if at := o.places[v]; len(at) > 1 && !s.Repeats {
-				return NewViolation("duplicate", "value %d (producer %d, sequence %d, %d tries) stands at offsets %d and %d of %v",
+				return NewViolation("duplicate",
+					"value %d (producer %d, sequence %d, %d attempts) is duplicated at offsets %d and %d of %v",
 					v, s.Producer, s.Sequence, s.Tries, at[0].offset, at[1].offset, s.Partition)
 			}
 		}
@@ -181,7 +186,8 @@ func (o *Oracle) order() *Violation {
 		if s.Producer != 0 {
 			k := stream{s.Partition, s.Producer}
 			if p := last[k]; p != nil && (s.Sequence > p.Sequence) != (s.Base > p.Base) {
-				return NewViolation("nonmonotonic-send", "producer %d of %v: sequence %d got offset %d, sequence %d got %d",
+				return NewViolation("nonmonotonic-send",
+					"producer %d of %v: sequence %d has offset %d, but sequence %d has offset %d",
 					s.Producer, s.Partition, p.Sequence, p.Base, s.Sequence, s.Base)
 			}
 			last[k] = s
@@ -228,7 +234,9 @@ func (o *Oracle) losses() *Violation {
 		}
 		for i, v := range s.Values {
 			if at := s.Base + id.Offset(i); at >= bound[s.Partition] && at < o.ends[s.Partition] && !seen[v] {
-				return NewViolation("lost-write", "value %d was acknowledged at offset %d of %v, which was read up to %d without it",
+				return NewViolation("lost-write",
+					"value %d was acknowledged at offset %d of %v, but is missing although the partition was read "+
+						"up to %d",
 					v, at, s.Partition, o.ends[s.Partition])
 			}
 		}
@@ -256,7 +264,9 @@ func (o *Oracle) unseen() *Violation {
 		}
 		for i, v := range s.Values {
 			if !seen[v] && (s.Base < 0 || s.Base+id.Offset(i) >= bound[s.Partition]) {
-				return NewViolation("unseen", "value %d was acknowledged at offset %d of %v at %s; at the end no one found it (read to %d)",
+				return NewViolation("unseen",
+					"value %d was acknowledged at offset %d of %v at %s, but was missing at the end of the run "+
+						"(read up to %d)",
 					v, s.Base, s.Partition, Moment(s.Completed), o.ends[s.Partition])
 			}
 		}

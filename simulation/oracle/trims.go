@@ -16,12 +16,14 @@ func (o *Oracle) trims() *Violation {
 	bound := o.bound()
 	for _, t := range o.history.Trims {
 		if t.Completed != Never && t.LogStart < t.Before {
-			return NewViolation("not-deleted", "%v was to begin at %d, and its answer says %d", t.Partition, t.Before, t.LogStart)
+			return NewViolation("not-deleted", "%v was trimmed to offset %d, but the response has log start %d",
+				t.Partition, t.Before, t.LogStart)
 		}
 	}
 	for _, p := range o.history.Polls {
 		if p.LogStart > bound[p.Partition] {
-			return NewViolation("deleted-unasked", "%v begins at %d, and nobody wanted more deleted than below %d", p.Partition, p.LogStart, bound[p.Partition])
+			return NewViolation("deleted-unasked", "%v starts at offset %d, but deletion was requested only below %d",
+				p.Partition, p.LogStart, bound[p.Partition])
 		}
 	}
 	return nil

@@ -36,7 +36,7 @@ func (a *addresses) watch(ctx context.Context) {
 			if m, err := metadata(ctx, b.kafka); err == nil {
 				a.answers++
 				if wrong := a.judge(b.kafka, m); wrong != "" {
-					a.run.chronicle.violate("wrong-address", b.name+" tells Kafka's clients that "+wrong)
+					a.run.chronicle.violate("wrong-address", b.name+" reported to Kafka clients that "+wrong)
 				}
 			}
 		}
@@ -51,10 +51,10 @@ func (a *addresses) judge(at string, m *kmsg.MetadataResponse) string {
 			return "" // it stands for the cluster, or is all that is left of it
 		}
 		if !slices.ContainsFunc(a.run.brokers, func(b *broker) bool { return b.kafka == address }) {
-			return fmt.Sprintf("broker %d is at %s, where none is", b.NodeID, address)
+			return fmt.Sprintf("broker %d is at %s, which is no broker's address", b.NodeID, address)
 		}
 		if known, ever := a.numbers[b.NodeID]; ever && known != address {
-			return fmt.Sprintf("broker %d is at %s; it was at %s", b.NodeID, address, known)
+			return fmt.Sprintf("broker %d is at %s, but it was at %s earlier", b.NodeID, address, known)
 		}
 		a.numbers[b.NodeID] = address
 	}
@@ -62,7 +62,9 @@ func (a *addresses) judge(at string, m *kmsg.MetadataResponse) string {
 		for _, p := range t.Partitions {
 			epoch := [2]int32{p.Partition, p.LeaderEpoch}
 			if known, ever := a.leaders[epoch]; ever && known != p.Leader {
-				return fmt.Sprintf("broker %d leads partition %d in epoch %d; broker %d did", p.Leader, p.Partition, p.LeaderEpoch, known)
+				return fmt.Sprintf(
+					"broker %d is the leader of partition %d in epoch %d, but that epoch's leader was broker %d",
+					p.Leader, p.Partition, p.LeaderEpoch, known)
 			}
 			if p.LeaderEpoch >= 0 {
 				a.leaders[epoch] = p.Leader
@@ -94,7 +96,7 @@ func metadata(ctx context.Context, address string) (*kmsg.MetadataResponse, erro
 	const most = 1 << 20
 	length := binary.BigEndian.Uint32(header[:])
 	if length < 4 || length > most {
-		return nil, fmt.Errorf("an answer of %d bytes", length)
+		return nil, fmt.Errorf("invalid response size: %d bytes", length)
 	}
 	body := make([]byte, length-4)
 	if _, err := io.ReadFull(connection, body); err != nil {

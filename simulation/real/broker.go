@@ -101,9 +101,10 @@ func (b *broker) await(ctx context.Context) error {
 		}
 		select {
 		case <-b.gone():
-			return fmt.Errorf("%s ended instead of getting ready; its last words: %s", b.name, b.lastWords())
+			return fmt.Errorf("%s exited before it was ready; end of its log: %s", b.name, b.lastWords())
 		case <-ctx.Done():
-			return fmt.Errorf("%s was not ready after %v (%w); its last words: %s", b.name, startPatience, err, b.lastWords())
+			return fmt.Errorf("%s was not ready after %v (%w); end of its log: %s",
+				b.name, startPatience, err, b.lastWords())
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
@@ -165,7 +166,7 @@ func (b *broker) kill() {
 const stopPatience = 45 * time.Second
 
 // errSlowStop: a broker that was asked to stop did not.
-var errSlowStop = errors.New("it does not stop")
+var errSlowStop = errors.New("the process did not stop")
 
 // stop asks the process to end in order, and returns when it has.
 func (b *broker) stop() error {
@@ -175,7 +176,8 @@ func (b *broker) stop() error {
 		return nil
 	case <-time.After(stopPatience):
 		b.kill()
-		return fmt.Errorf("%s, %v after SIGTERM: %w; its last words: %s", b.name, stopPatience, errSlowStop, b.lastWords())
+		return fmt.Errorf("%s, %v after SIGTERM: %w; end of its log: %s",
+			b.name, stopPatience, errSlowStop, b.lastWords())
 	}
 }
 

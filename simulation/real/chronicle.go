@@ -143,7 +143,8 @@ func (c *chronicle) poll(reader int, invoked time.Duration, next id.Offset, f *c
 		r := &f.Records[i]
 		v, ok := valueOf(r.Value)
 		if !ok {
-			c.violate("damage-served", fmt.Sprintf("offset %d of %v is not what anybody wrote", r.Offset, p.Partition))
+			c.violate("damage-served", fmt.Sprintf("offset %d of %v holds a record that was never produced",
+				r.Offset, p.Partition))
 			return next
 		}
 		p.Records = append(p.Records, oracle.Seen{Offset: r.Offset, Value: v})

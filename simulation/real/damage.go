@@ -60,9 +60,9 @@ func (r *run) wipe(ctx context.Context, b *broker) error {
 		return err
 	}
 	if b.node == was {
-		return fmt.Errorf("%s was wiped, and came back as %v, who it was", b.name, was)
+		return fmt.Errorf("%s was wiped, but restarted with its old node ID %v", b.name, was)
 	}
-	r.say(b.name, "comes back as %v", b.node)
+	r.say(b.name, "restarted as %v", b.node)
 	if err := r.replace(ctx); err != nil || r.config.Observe == nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (r *run) flip(ctx context.Context, b *broker) error {
 			continue
 		}
 		at := r.random.Int64N(int64(float64(len(content)) * end))
-		r.say(b.name, "byte %d of %s is flipped", at, path)
+		r.say(b.name, "flipped byte %d of %s", at, path)
 		if err := flipByte(path, at, 1<<r.random.IntN(8)); err != nil {
 			return err
 		}
@@ -119,7 +119,7 @@ func flipByte(path string, at int64, bits byte) error {
 }
 
 // errTwin: a copied directory was let in.
-var errTwin = errors.New("a copy of a broker's directory is let in")
+var errTwin = errors.New("a broker with a copied data directory was admitted to the cluster")
 
 // The ways to copy a directory.
 const (
@@ -145,23 +145,23 @@ func (r *run) twin(ctx context.Context, b *broker) error {
 		return err
 	}
 	defer t.kill()
-	r.say("twin", "a copy of %s (kind %d) is started", b.name, how)
+	r.say("twin", "started a copy of %s (kind %d)", b.name, how)
 	patience := time.NewTimer(twinPatience)
 	defer patience.Stop()
 	for {
 		select {
 		case <-t.gone():
-			r.say("twin", "has ended by itself")
+			r.say("twin", "exited on its own")
 			return nil
 		case <-patience.C:
-			r.say("twin", "has got nowhere in %v", twinPatience)
+			r.say("twin", "was not elected within %v", twinPatience)
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(200 * time.Millisecond):
 		}
 		if led := t.leads(ctx, b.node); len(led) > 0 {
-			return fmt.Errorf("%w: a copy of %s was elected for the partitions %v", errTwin, b.name, led)
+			return fmt.Errorf("%w: a copy of %s was elected leader of partitions %v", errTwin, b.name, led)
 		}
 	}
 }
@@ -190,7 +190,7 @@ func (b *broker) leads(ctx context.Context, as id.Node) (all []int32) {
 // dialOnly connects to this broker and to no other.
 func (b *broker) dialOnly(ctx context.Context, network, address string) (net.Conn, error) {
 	if address != b.gateway {
-		return nil, fmt.Errorf("%s is not %s", address, b.name)
+		return nil, fmt.Errorf("%s is not the address of %s", address, b.name)
 	}
 	return new(net.Dialer).DialContext(ctx, network, address)
 }

@@ -18,7 +18,7 @@ import (
 
 // end heals, demands that everything answers and that all is there, and judges.
 func (r *run) end(ctx context.Context) {
-	r.say("all", "the faults are over")
+	r.say("all", "fault injection finished")
 	early := ctx.Err() != nil // by whoever watches, or a broken promise: a fault may be half done, and cannot be healed
 	var ends map[int32]id.Offset
 	for _, step := range []struct {
@@ -27,10 +27,10 @@ func (r *run) end(ctx context.Context) {
 	}{
 		{"healing", func() error { return r.awaitWhole(ctx) }},
 		{"writing", func() error { return r.writable(ctx) }},
-		{"reading everything", func() (err error) { ends, err = r.readAll(ctx); return err }},
+		{"reading all partitions", func() (err error) { ends, err = r.readAll(ctx); return err }},
 		{"stopping", r.stopAll},
 		{"comparing the replicas", func() error { return r.compare(ends) }},
-		{"looking for secrets", r.secretive},
+		{"checking the logs for secrets", r.secretive},
 	} {
 		if ctx.Err() != nil || step.name == "stopping" && len(r.shape.gateways) > 0 {
 			break // what follows is for brokers of our own
@@ -71,7 +71,8 @@ func (r *run) writable(ctx context.Context) error {
 			break
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("%v after the last fault the partitions %v acknowledge nothing", settlePatience, silent)
+			return fmt.Errorf("%v after the last fault, partitions %v still acknowledge no writes",
+				settlePatience, silent)
 		}
 		rest(ctx, 50*time.Millisecond)
 	}
@@ -129,7 +130,8 @@ func (r *run) readAll(ctx context.Context) (map[int32]id.Offset, error) {
 		case left == 0:
 			return ends, nil
 		case time.Now().After(deadline):
-			return nil, fmt.Errorf("%d of %d partitions were not read to their ends %v in %v; reached is %v", left, len(ends), ends, settlePatience, last.next)
+			return nil, fmt.Errorf("%d of %d partitions were not read to their end offsets %v within %v; reached %v",
+				left, len(ends), ends, settlePatience, last.next)
 		}
 		last.poll(ctx)
 	}
@@ -199,7 +201,8 @@ func (r *run) holdings(b *broker, ends map[int32]id.Offset) (*holdings, error) {
 	}
 	for number, end := range ends {
 		if reached[number] < end {
-			return nil, fmt.Errorf("partition %d ends at offset %d here, and at %d for readers", number, reached[number], end)
+			return nil, fmt.Errorf("partition %d ends at offset %d on disk, but at %d for consumers",
+				number, reached[number], end)
 		}
 	}
 	return &held, nil
@@ -230,7 +233,7 @@ func differ(a, b *holdings) error {
 	for number, held := range *a {
 		for at, x := range held {
 			if y, both := (*b)[number][at]; both && x != y {
-				return fmt.Errorf("at offset %d of partition %d one holds %+v, the other %+v", at, number, x, y)
+				return fmt.Errorf("replicas differ at offset %d of partition %d: %+v and %+v", at, number, x, y)
 			}
 		}
 	}

@@ -83,7 +83,7 @@ func (r *run) strike(ctx context.Context, f *fault, b *broker) error {
 		}
 	}
 	led := r.led(ctx, b)
-	r.say(b.name, "%s; it leads %d partitions", f.name, len(led))
+	r.say(b.name, "%s; leader of %d partitions", f.name, len(led))
 	r.chronicle.falls(f.name, led)
 	r.tell(f.name, b.name)
 	if err := f.strike(r, ctx, b); err != nil {
@@ -94,7 +94,7 @@ func (r *run) strike(ctx context.Context, f *fault, b *broker) error {
 			return err
 		}
 	}
-	r.say(b.name, "%s is over", f.name)
+	r.say(b.name, "%s ended", f.name)
 	return nil
 }
 
@@ -174,7 +174,8 @@ func (r *run) move(ctx context.Context, b *broker) error {
 	if err := r.awaitWhole(ctx); err != nil {
 		return err
 	}
-	r.say(b.name, "has caught up at its new address %v after it was killed", (r.chronicle.now() - killed).Round(time.Millisecond))
+	r.say(b.name, "caught up at its new address %v after it was killed",
+		(r.chronicle.now() - killed).Round(time.Millisecond))
 	return nil
 }
 

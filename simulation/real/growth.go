@@ -38,7 +38,7 @@ func Grow(ctx context.Context, c Config) (*Report, error) {
 }
 
 // errUneven: a cluster was given all the time there is, and some broker holds or leads too much or too little.
-var errUneven = errors.New("not even")
+var errUneven = errors.New("not balanced")
 
 // grow has brokers come and go.
 func (r *run) grow(ctx context.Context) {
@@ -114,13 +114,13 @@ func (r *run) drawn(ctx context.Context, n int) ([]*broker, error) {
 func (r *run) decommission(ctx context.Context, b *broker) error {
 	ctx, cancel := context.WithTimeout(ctx, balancePatience)
 	defer cancel()
-	r.say(b.name, "is decommissioned")
+	r.say(b.name, "decommission started")
 	command := exec.CommandContext(ctx, r.config.Binary, "cluster", "decommission", b.node.String(), "--broker", strings.Join(r.gateways(), ","))
 	said, err := command.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("decommission %s: %w: %s", b.name, err, strings.TrimSpace(string(said)))
 	}
-	r.say(b.name, "has no replicas any more, and is let go")
+	r.say(b.name, "has no replicas left and is removed")
 	return nil
 }
 
@@ -169,7 +169,8 @@ func (r *run) uneven(ctx context.Context, c *client.Client) string {
 	r.report.Stages[len(r.report.Stages)-1].Shares = shares
 	for _, s := range shares {
 		if math.Abs(s.OffReplicas) > mostUneven || math.Abs(s.OffLeaders) > mostUneven {
-			return fmt.Sprintf("broker %v has %d replicas (%+.1f %% of an even share) and leads %d (%+.1f %%)",
+			return fmt.Sprintf(
+				"broker %v has %d replicas (%+.1f %% from an even share) and is the leader of %d (%+.1f %%)",
 				s.Node, s.Replicas, 100*s.OffReplicas, s.Leaders, 100*s.OffLeaders)
 		}
 	}

@@ -35,7 +35,7 @@ func openNetwork(n int, wanted bool) *network {
 	pid := os.Getpid()
 	w := &network{prefix: fmt.Sprintf("tr%d", pid), subnet: fmt.Sprintf("10.%d.%d", 64+pid/256%128, pid%256)}
 	if !wanted {
-		w.why = "not wanted"
+		w.why = "disabled"
 		return w
 	}
 	if err := w.build(n); err != nil {
@@ -85,7 +85,7 @@ func (w *network) build(n int) error {
 
 // close takes the network away.
 func (w *network) close(n int) {
-	if w.why == "not wanted" {
+	if w.why == "disabled" {
 		return
 	}
 	for i := range n {

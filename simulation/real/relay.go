@@ -43,10 +43,12 @@ func relayed(p program, happens func(*run, context.Context) error) func(*run, co
 		lines.Close()
 		sent := <-fed
 		if err != nil {
-			return fmt.Errorf("%w; produce of %s says: %s", err, p.path, problems.String())
+			return fmt.Errorf("%w; produce with %s printed: %s", err, p.path, problems.String())
 		}
 		if out.String() != sent {
-			r.chronicle.violate("relay", fmt.Sprintf("produce and consume of %s: %d bytes went in, %d came out, and they differ", p.path, len(sent), out.Len()))
+			r.chronicle.violate("relay", fmt.Sprintf(
+				"produce and consume with %s: the %d bytes produced differ from the %d bytes consumed",
+				p.path, len(sent), out.Len()))
 		}
 		return nil
 	}

@@ -66,7 +66,7 @@ func (r *Report) Replay() string {
 		return fmt.Sprintf("bin/peers verify --minutes %.3g --seed %d", r.Length.Minutes(), r.Seed)
 	}
 	if r.again == "" {
-		return "what had them run"
+		return "rerun the test or command that started this run"
 	}
 	return fmt.Sprintf("bin/troupe-sim %s --seed %d --trace", r.again, r.Seed)
 }
@@ -90,27 +90,31 @@ func (r *Report) Print(out io.Writer) {
 	for _, name := range slices.Sorted(maps.Keys(r.Skipped)) {
 		line("skipped", "%s: %s", name, r.Skipped[name])
 	}
-	line("clients", "%d records sent, %d acknowledged, %d failed, %d of unknown fate; %d read; %d answers about an end; told of damage %d times",
+	line("clients",
+		"%d records sent, %d acknowledged, %d failed, %d with unknown outcome; %d consumed; %d end offset "+
+			"responses; %d corruption errors",
 		r.Sent, r.Acknowledged, r.Failed, r.Unknown, r.Read, r.Lists, r.Damaged)
 	if v := r.Verifiable; v != nil {
-		line("verifiable", "of these VerifiableProducer sent %d, %d acknowledged, %d failed; never longer than %v without an acknowledgement; %d answers told where brokers are",
+		line("verifiable",
+			"VerifiableProducer sent %d of these: %d acknowledged, %d failed; max time without an acknowledgement "+
+				"%v; %d metadata responses checked",
 			v.Sent, v.Acknowledged, v.Failed, v.Silence.Round(time.Millisecond), v.Answers)
 	}
 	for _, f := range faults {
 		if all := slices.Sorted(slices.Values(r.Failovers[f.name])); len(all) > 0 {
-			line("took over", "%s of a leader, %d times: median %v, worst %v", f.name, len(all),
+			line("failover", "%s (leader), %d times: median %v, max %v", f.name, len(all),
 				all[len(all)/2].Round(time.Millisecond), all[len(all)-1].Round(time.Millisecond))
 		}
 	}
 	switch {
 	case r.Violation != nil:
-		line("verdict", "BROKEN %v", r.Violation)
-		line("kept", "%s has the history, the brokers' logs and their data", r.Kept)
+		line("verdict", "VIOLATED %v", r.Violation)
+		line("kept", "history, broker logs and data are in %s", r.Kept)
 		line("replay", "%s", r.Replay())
 	case r.Early:
-		line("verdict", "interrupted; every promise kept so far")
+		line("verdict", "interrupted; all invariants held so far")
 	default:
-		line("verdict", "every promise kept")
+		line("verdict", "all invariants held")
 	}
 }
 

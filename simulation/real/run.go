@@ -143,12 +143,12 @@ func (c Config) run(ctx context.Context, s shape, happens func(*run, context.Con
 	sweepNetworks()
 	sweepDisks()
 	if err := r.begin(ctx); err != nil {
-		return nil, fmt.Errorf("the cluster does not begin: %w", err)
+		return nil, fmt.Errorf("cannot start the cluster: %w", err)
 	}
 	r.live(ctx, happens)
 	r.end(ctx)
 	if err := r.keep(); err != nil {
-		r.report.Kept = fmt.Sprintf("%s (not all: %v)", r.directory, err)
+		r.report.Kept = fmt.Sprintf("%s (incomplete: %v)", r.directory, err)
 	}
 	return r.report, nil
 }
@@ -249,7 +249,7 @@ func (r *run) broker(place int, name string) (*broker, error) {
 	if err := mountMemory(b.directory, diskSize); err == nil {
 		r.mounted = append(r.mounted, b.directory)
 	} else {
-		r.report.Skipped["full disk"] = "no file system can be mounted: " + err.Error()
+		r.report.Skipped["full disk"] = "cannot mount a file system: " + err.Error()
 	}
 	return b, nil
 }
@@ -342,7 +342,7 @@ func (r *run) watch(ctx context.Context) {
 		}
 		for _, b := range r.members() {
 			if b.died() {
-				r.chronicle.violate("died", b.name+" ended by itself; its last words: "+b.lastWords())
+				r.chronicle.violate("died", b.name+" exited unexpectedly; end of its log: "+b.lastWords())
 				return
 			}
 		}

@@ -29,7 +29,7 @@ func (r *run) secretive() error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		if err := errors.Join(secrets.Add("the secret in "+name, bytes.TrimSpace(text)),
-			secrets.Add("the operator's password by "+name, []byte(parsed[0].OperatorPassword()))); err != nil {
+			secrets.Add("the operator password derived from "+name, []byte(parsed[0].OperatorPassword()))); err != nil {
 			return err
 		}
 	}

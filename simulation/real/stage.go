@@ -73,10 +73,11 @@ func (s *Stage) weigh(h *oracle.History) {
 // print writes a stage for people.
 func (s *Stage) print(line func(name, format string, arguments ...any)) {
 	short := func(d time.Duration) time.Duration { return d.Round(100 * time.Microsecond) }
-	line(s.Name, "%.1f s: %d records acknowledged, %.0f a second, in %v at the median, %v for 99 %%, %v at worst; %d failed, %d of unknown fate",
+	line(s.Name,
+		"%.1f s: %d records acknowledged, %.0f/s, latency p50 %v, p99 %v, max %v; %d failed, %d with unknown outcome",
 		s.Took.Seconds(), s.Acknowledged, s.Rate, short(s.Median), short(s.P99), short(s.Worst), s.Failed, s.Unknown)
 	for _, share := range s.Shares {
-		line("", "broker %v: %3d replicas (%+5.1f %%), leads %2d (%+5.1f %%)",
+		line("", "broker %v: %3d replicas (%+5.1f %%), %2d leaders (%+5.1f %%)",
 			share.Node, share.Replicas, 100*share.OffReplicas, share.Leaders, 100*share.OffLeaders)
 	}
 }

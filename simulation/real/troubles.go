@@ -101,7 +101,7 @@ func (r *run) rot(ctx context.Context, b *broker) error {
 		if len(segments) < 2 {
 			continue
 		}
-		r.say(b.name, "a byte of %s is flipped", segments[0])
+		r.say(b.name, "flipped a byte of %s", segments[0])
 		if err := flipByte(segments[0], 1<<20, 1); err != nil {
 			return err
 		}

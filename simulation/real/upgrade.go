@@ -68,7 +68,8 @@ func (r *run) awaitLevel(ctx context.Context, level id.Level) error {
 			select {
 			case <-time.After(200 * time.Millisecond):
 			case <-ctx.Done():
-				return fmt.Errorf("%s does not say %q after %v, but %q (%w)", b.name, want, settlePatience, said, err)
+				return fmt.Errorf("%s did not print %q within %v; last output: %q (%w)",
+					b.name, want, settlePatience, said, err)
 			}
 		}
 	}
@@ -81,7 +82,7 @@ func replacing(p program, between ...func(*run, context.Context) error) func(*ru
 	return func(r *run, ctx context.Context) error {
 		for _, i := range r.random.Perm(len(r.brokers)) {
 			b := r.brokers[i]
-			r.say(b.name, "is replaced; it leads %d partitions", len(r.led(ctx, b)))
+			r.say(b.name, "restarting with another version; leader of %d partitions", len(r.led(ctx, b)))
 			if err := b.stop(); err != nil {
 				return err
 			}
@@ -138,7 +139,8 @@ func (r *run) converse(ctx context.Context) error {
 					return err
 				}
 				if want := strings.ReplaceAll(c.want, "TOPIC", topic); !strings.Contains(said, want) {
-					return fmt.Errorf("`%s` of %s, asked of %s, says %.2000q, without %.2000q", c.line, p.path, b.name, said, want)
+					return fmt.Errorf("`%s`, run with %s against %s, printed %.2000q, which lacks %.2000q",
+						c.line, p.path, b.name, said, want)
 				}
 			}
 		}
@@ -155,7 +157,7 @@ func (r *run) command(ctx context.Context, p program, in string, gateways []stri
 	command.Stdin, command.Stderr, command.SysProcAttr = strings.NewReader(in), &problems, childAttributes()
 	said, err := command.Output()
 	if err != nil {
-		return "", fmt.Errorf("`%s` of %s: %w: %s%s", line, p.path, err, said, problems.String())
+		return "", fmt.Errorf("`%s`, run with %s: %w: %s%s", line, p.path, err, said, problems.String())
 	}
 	return string(said), nil
 }

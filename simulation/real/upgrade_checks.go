@@ -12,13 +12,14 @@ type step struct{ line, in, want string }
 // script runs commands of a program, which ask one broker.
 func (r *run) script(ctx context.Context, path string, b *broker, steps ...step) error {
 	for _, s := range steps {
-		r.say(b.name, "is asked: %s", s.line)
+		r.say(b.name, "running: %s", s.line)
 		said, err := r.command(ctx, program{path: path}, s.in, []string{b.gateway}, s.line)
 		if err != nil {
 			return err
 		}
 		if !strings.Contains(said, s.want) {
-			return fmt.Errorf("`%s` of %s, asked of %s, prints %.2000q, without %.2000q", s.line, path, b.name, said, s.want)
+			return fmt.Errorf("`%s`, run with %s against %s, printed %.2000q, which lacks %.2000q",
+				s.line, path, b.name, said, s.want)
 		}
 	}
 	return nil
@@ -69,7 +70,7 @@ const createLarge = "topic create large --replicas 3 --set max.message.bytes=33M
 func (r *run) refuseLarge(ctx context.Context) error {
 	_, err := r.command(ctx, program{path: r.config.Binary}, "", r.gateways(), createLarge)
 	if err == nil || !strings.Contains(err.Error(), "feature level") {
-		return fmt.Errorf("`%s` must be refused for the feature level: %w", createLarge, err)
+		return fmt.Errorf("`%s` must fail with a feature level error: %w", createLarge, err)
 	}
 	return nil
 }

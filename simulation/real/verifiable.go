@@ -100,7 +100,7 @@ func (r *run) verify(ctx context.Context, line []string) error {
 	}
 	r.verifiable = v
 	defer v.kill()
-	if err := v.await(ctx, v.begun, "begin to write", log); err != nil {
+	if err := v.await(ctx, v.begun, "start producing", log); err != nil {
 		return err
 	}
 	a := &addresses{run: r, numbers: map[int32]string{}, leaders: map[[2]int32]int32{}}
@@ -115,7 +115,7 @@ func (r *run) verify(ctx context.Context, line []string) error {
 	for n := 0; r.chronicle.now() < r.config.Length && ctx.Err() == nil; n++ {
 		b := r.brokers[n%len(r.brokers)]
 		r.chronicle.falls("kill", r.led(ctx, b))
-		r.say(b.name, "is killed")
+		r.say(b.name, "killed")
 		if err := r.kill(ctx, b); err != nil {
 			return err
 		}
@@ -181,7 +181,7 @@ func (v *verifiable) hear(e *event, c *chronicle) {
 }
 
 // errVerifiable: the producer did not do what it is there for.
-var errVerifiable = errors.New("VerifiableProducer does not")
+var errVerifiable = errors.New("VerifiableProducer did not")
 
 func (v *verifiable) await(ctx context.Context, happens <-chan struct{}, what, log string) error {
 	select {
@@ -198,7 +198,7 @@ func (v *verifiable) await(ctx context.Context, happens <-chan struct{}, what, l
 	default:
 	}
 	said, _ := os.ReadFile(log)
-	return fmt.Errorf("%w %s; its last words: %s", errVerifiable, what, said[max(0, len(said)-1000):])
+	return fmt.Errorf("%w %s; end of its log: %s", errVerifiable, what, said[max(0, len(said)-1000):])
 }
 
 // kill ends the process if it is there yet, and returns when it is gone.

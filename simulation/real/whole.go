@@ -23,7 +23,7 @@ func (r *run) topics() []string {
 }
 
 // errNotWhole: the cluster was given all the time there is, and something is still missing.
-var errNotWhole = errors.New("not whole")
+var errNotWhole = errors.New("not healthy")
 
 // awaitWhole returns when every broker is up, belongs to the others, and every replica has everything.
 func (r *run) awaitWhole(ctx context.Context) error {
@@ -62,7 +62,7 @@ func (r *run) missing(ctx context.Context, c *client.Client) string {
 	nodes := r.nodes()
 	for _, b := range r.brokers {
 		if _, err := b.ask(ctx); err != nil {
-			return fmt.Sprintf("%s does not answer: %v", b.name, err)
+			return fmt.Sprintf("%s does not respond: %v", b.name, err)
 		}
 	}
 	cluster, err := c.DescribeCluster(ctx)
@@ -75,11 +75,11 @@ func (r *run) missing(ctx context.Context, c *client.Client) string {
 		case slices.Contains(nodes, n.Node) && n.Alive && n.State == "active":
 			alive++
 		case n.Alive && !slices.Contains(nodes, n.Node):
-			return fmt.Sprintf("broker %v was wiped, and still counts as alive", n.Node)
+			return fmt.Sprintf("broker %v was wiped, but is still reported as alive", n.Node)
 		}
 	}
 	if alive != len(nodes) {
-		return fmt.Sprintf("%d of %d brokers are alive and enlisted", alive, len(nodes))
+		return fmt.Sprintf("%d of %d brokers are alive and registered", alive, len(nodes))
 	}
 	for _, name := range r.topics() {
 		topic, err := c.DescribeTopic(ctx, name)
@@ -109,9 +109,9 @@ func lacking(p *protocol.DescribedPartition, nodes []id.Node, want int) string {
 	case p.Problem != "":
 		return p.Problem
 	case p.Leader == 0 || !p.Ready:
-		return "it has no leader"
+		return "no leader"
 	case !p.Settled:
-		return "its replicas move"
+		return "reassignment in progress"
 	}
 	var words []string
 	whole := 0
