@@ -11,7 +11,7 @@ import (
 // besideKafka runs a command while Kafka runs on an empty directory, which is removed. Its arguments have Kafka's address where they say KAFKA.
 func besideKafka(ctx context.Context, k *kafka, command []string, out io.Writer) (err error) {
 	if len(command) == 0 {
-		return errors.New("a command has to follow --beside-kafka")
+		return errors.New("--beside-kafka requires a command to run")
 	}
 	directory, err := prepare("")
 	if err != nil {

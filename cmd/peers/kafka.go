@@ -130,7 +130,7 @@ func (k *kafka) fetch(ctx context.Context) (string, error) {
 	_, _, err = run(ctx, filepath.Join(k.cache, "mvn.log"), "mvn", "-q", "-B", "-f", wanted, "dependency:copy-dependencies",
 		"-DincludeScope=runtime", "-DoutputDirectory="+directory)
 	if err != nil {
-		return "", missingf("Kafka's jars could not be fetched: %v", err)
+		return "", missingf("cannot download the Kafka jars: %v", err)
 	}
 	return jars, os.Rename(wanted, complete)
 }

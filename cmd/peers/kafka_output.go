@@ -64,7 +64,7 @@ func parseProducer(text string) (performance, error) {
 // checkConsumed reads the output of ConsoleConsumer, which says how much it has read, and ends without an error where that is too little.
 func checkConsumed(text string, records int) error {
 	if !strings.Contains(text, fmt.Sprintf("Processed a total of %d messages", records)) {
-		return fmt.Errorf("ConsoleConsumer has not read %d records: %s", records, lastLine(text))
+		return fmt.Errorf("ConsoleConsumer did not read %d records: %s", records, lastLine(text))
 	}
 	return nil
 }

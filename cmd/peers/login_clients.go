@@ -31,7 +31,7 @@ func (c *kcatLogin) name() string { return strings.TrimSpace("kcat " + c.version
 func (c *kcatLogin) prepare(ctx context.Context, s *secured) error {
 	c.secured = s
 	if _, err := exec.LookPath("kcat"); err != nil {
-		return missingf("it is not installed; Debian's package is called kcat")
+		return missingf("not installed; install the Debian package kcat")
 	}
 	said, err := c.run(ctx, "", "kcat", "-V")
 	if _, after, found := strings.Cut(said, "Version "); found {
@@ -91,7 +91,7 @@ func (c *pythonLogin) prepare(ctx context.Context, s *secured) (err error) {
 		{"python3", "-m", "venv", filepath.Join(c.cache, "python")}, {c.python(), "-m", "pip", "install", "--quiet", pythonPackage},
 	} {
 		if _, err := c.run(ctx, "", line[0], line[1:]...); err != nil {
-			return missingf("%s cannot be installed: %v", pythonPackage, err)
+			return missingf("cannot install %s: %v", pythonPackage, err)
 		}
 	}
 	return nil

@@ -92,11 +92,11 @@ func (c *javaLogin) tools(ctx context.Context) error {
 		}
 	}
 	if said, err := c.try(ctx, login{scram256, "eve", c.password}); err != nil {
-		return fmt.Errorf("the user that kafka-configs made does not log in: %w: %s", err, lastLine(said))
+		return fmt.Errorf("the user created with kafka-configs cannot log in: %w: %s", err, lastLine(said))
 	}
 	said, err := c.tool(ctx, boss, "", acls, "--command-config", "--list")
 	if err == nil && strings.Contains(said, "User:eve") {
-		err = errors.New("kafka-acls --remove leaves rules")
+		err = errors.New("kafka-acls --remove did not remove all ACLs")
 	}
 	return err
 }
@@ -121,7 +121,7 @@ func (c *javaLogin) words(ctx context.Context) error {
 	}
 	said, err := c.run(ctx, "", "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", c.jars, program, settings, topic, c.file("streams"))
 	if err == nil && (!strings.Contains(said, "cat=2") || !strings.Contains(said, "end=1")) {
-		err = errors.New("the counts are wrong")
+		err = errors.New("the word counts are wrong")
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, lastLine(said))

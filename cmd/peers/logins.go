@@ -48,9 +48,10 @@ const clientTime = 2 * time.Minute
 // write and read a record, and are told why a wrong password lets nobody in.
 func logins(ctx context.Context, arguments []string, out io.Writer) (err error) {
 	flags := flag.NewFlagSet("peers logins", flag.ContinueOnError)
-	troupe := flags.String("troupe", "bin/troupe", "the binary of Troupe")
-	cache := flags.String("cache", "bin", "where Kafka's jars and Python's packages are kept")
-	results := flags.String("out", "", "directory for what the clients print (default: a new one for temporary files, kept if something fails)")
+	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")
+	cache := flags.String("cache", "bin", "cache directory for Kafka jars and Python packages")
+	results := flags.String("out", "",
+		"directory for client output (default: a new temporary directory, kept on failure)")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
@@ -89,7 +90,7 @@ func logins(ctx context.Context, arguments []string, out io.Writer) (err error) 
 		clients = append(clients, c)
 	}
 	if len(clients) == 0 {
-		return errors.New("no client is to be had on this machine: nothing was tried")
+		return errors.New("nothing was tested: no client is available on this machine")
 	}
 	for _, c := range clients {
 		for _, mechanism := range []string{scram256, scram512, plain, certificate} {
@@ -98,7 +99,7 @@ func logins(ctx context.Context, arguments []string, out io.Writer) (err error) 
 		}
 	}
 	if java.jars != "" {
-		tell(java.name(), "kafka-acls, kafka-configs", "make and remove users and rules", java.tools(ctx))
+		tell(java.name(), "kafka-acls, kafka-configs", "create and delete users and ACLs", java.tools(ctx))
 		tell(java.name(), "Kafka Streams", "counts words", java.words(ctx))
 	}
 	for _, c := range clients { // last: whoever fails often has to wait
@@ -108,7 +109,7 @@ func logins(ctx context.Context, arguments []string, out io.Writer) (err error) 
 		}
 	}
 	if failed > 0 {
-		return fmt.Errorf("%d of these failed; what the clients and the broker said is in %s", failed, directory)
+		return fmt.Errorf("%d checks failed; client and broker logs are in %s", failed, directory)
 	}
 	return nil
 }
@@ -122,27 +123,28 @@ func (s *secured) roundTrip(ctx context.Context, c loginClient, l login) (string
 	}
 	said, err := c.write(ctx, l, topic, value)
 	if strings.Contains(said, saysNonceTwice) {
-		return "cannot, and is told to use another mechanism, or a newer librdkafka", nil
+		return "unsupported; the error recommends another mechanism or a newer librdkafka", nil
 	}
 	if err != nil {
 		return "", fmt.Errorf("write: %w", err)
 	}
 	if said, err = c.read(ctx, l, topic); err == nil && !strings.Contains(said, value) {
-		err = fmt.Errorf("it printed %q", lastLine(said))
+		err = fmt.Errorf("the client printed %q", lastLine(said))
 	}
 	if err != nil {
 		return "", fmt.Errorf("read: %w", err)
 	}
-	return "writes and reads", nil
+	return "produces and consumes", nil
 }
 
 // refused has a client log in with a wrong password.
 func refused(ctx context.Context, c loginClient, l login) (string, error) {
 	switch said, err := c.try(ctx, l); {
 	case strings.Contains(said, saysNonceTwice):
-		return "is told of its nonce", nil
+		return "rejected: repeated nonce", nil
 	case !strings.Contains(said, saysWrong):
-		return "", fmt.Errorf("it is not told why (%w): %s", errors.Join(errors.New("a wrong password"), err), lastLine(said))
+		return "", fmt.Errorf("the client did not report the reason (%w): %s",
+			errors.Join(errors.New("wrong password"), err), lastLine(said))
 	}
-	return "is told that " + saysWrong, nil
+	return "rejected: " + saysWrong, nil
 }

@@ -38,7 +38,7 @@ func TestLoginsAreJudged(t *testing.T) {
 		if did, err := s.roundTrip(t.Context(), test.client, l); (err == nil) != test.works || (did != "") != test.works {
 			t.Errorf("%s: %q, %v", name, did, err)
 		}
-		if did, err := refused(t.Context(), test.client, l); (err == nil) != test.refused || err != nil && !strings.Contains(err.Error(), "not told why") {
+		if did, err := refused(t.Context(), test.client, l); (err == nil) != test.refused || err != nil && !strings.Contains(err.Error(), "did not report the reason") {
 			t.Errorf("%s, with a wrong password: %q, %v", name, did, err)
 		}
 	}

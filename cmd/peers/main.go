@@ -47,15 +47,16 @@ type report struct {
 // compare measures every system and prints the table.
 func compare(ctx context.Context, arguments []string, out io.Writer) error {
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
-	troupe := flags.String("troupe", "bin/troupe", "the binary of Troupe")
-	nats := flags.String("nats-server", "bin/nats-server", "the binary of nats-server")
-	cache := flags.String("cache", "bin", "where Kafka's jars are kept")
-	results := flags.String("out", "", "directory for raw results and logs (default: a new one for temporary files)")
-	seconds := flags.Float64("seconds", 8, "length of each run")
-	rate := flags.Float64("rate", 20_000, "records a second at which latencies are measured")
-	rounds := flags.Int("rounds", 1, "how often to measure all systems, one after the other; the medians are told")
-	only := flags.String("only", "", "measure only systems whose name contains this, beside Troupe")
-	beside := flags.Bool("beside-kafka", false, "measure nothing: run the command that follows while Kafka runs, with its address for the word KAFKA")
+	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")
+	nats := flags.String("nats-server", "bin/nats-server", "path to the nats-server binary")
+	cache := flags.String("cache", "bin", "cache directory for Kafka jars")
+	results := flags.String("out", "", "directory for raw results and logs (default: a new temporary directory)")
+	seconds := flags.Float64("seconds", 8, "duration of each run")
+	rate := flags.Float64("rate", 20_000, "records per second for the latency runs")
+	rounds := flags.Int("rounds", 1, "number of rounds over all systems; medians are reported")
+	only := flags.String("only", "", "measure only Troupe and the systems whose name contains this text")
+	beside := flags.Bool("beside-kafka", false,
+		"instead of measuring, start Kafka and run the given command, with the word KAFKA replaced by its address")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
@@ -72,7 +73,8 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 	}
 	e := r.Environment
 	fmt.Fprintf(out, "%s, %d cores, kernel %s, %s on %s, fsync median %.3f ms, load average %.1f\n"+
-		"100 random bytes a record, 6 partitions, batches of 256 KiB, linger 5 ms, acks of all, server and client on loopback\n\n",
+		"records of 100 random bytes, 6 partitions, replication factor 1, 256 KiB batches, linger 5 ms, "+
+		"acks=all, over loopback\n\n",
 		e.CPU, e.Cores, e.Kernel, directory, e.Filesystem, e.Fsync.MedianMS, e.LoadAverage)
 	var systems []system
 	for _, s := range []system{
@@ -111,10 +113,15 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 
 // tell says what the figures mean.
 func tell(out io.Writer, directory string) error {
-	_, err := fmt.Fprintf(out, "\nRatios compare what the same client came to, where there is such a row. Produced and consumed: as fast as possible. Server: processor\n"+
-		"time of its process for each record produced. Latencies: from the time due to the acknowledgement; Kafka's tool counts from the call\n"+
-		"of send, in whole milliseconds, and its rates leave out the first five seconds, in which the JVM warms up. Consumed: what was just\n"+
-		"written; by Kafka's tools from one partition. Raw results: %s\n", directory)
+	_, err := fmt.Fprintf(out, `
+OURS/THEIRS is Troupe's throughput divided by this row's. It uses Troupe's row with the same client if there is one;
+otherwise the clients differ, and the ratio does not compare the servers alone.
+PRODUCED/s and CONSUMED/s are max throughput. SERVER µs is the server's CPU time per record produced.
+Latency runs from the scheduled send time to the acknowledgement. Kafka's tool measures from the call to send, in
+whole milliseconds, and its rates exclude the first five seconds of JVM warm-up.
+Consumers read the records just produced; Kafka's tools read them from one partition.
+Raw results: %s
+`, directory)
 	return err
 }
 

@@ -68,7 +68,7 @@ func (j *jetStream) settings() string {
 // start starts a server on an empty directory.
 func (j *jetStream) start(ctx context.Context, directory string) (*server, string, error) {
 	if _, err := os.Stat(j.binary); err != nil {
-		return nil, "", missingf("%s is not there; `make bench-peers` installs it if the network allows", j.binary)
+		return nil, "", missingf("%s not found; run `make bench-peers` to install it", j.binary)
 	}
 	address, err := freeAddress()
 	if err != nil {

@@ -50,9 +50,9 @@ func startServer(ctx context.Context, directory, address, name string, arguments
 		select {
 		case err := <-s.ended:
 			s.ended <- err
-			return nil, fmt.Errorf("%s ended before it listened at %s (%v); see %s", name, address, err, log.Name())
+			return nil, fmt.Errorf("%s exited before listening on %s (%v); see %s", name, address, err, log.Name())
 		case <-until.Done():
-			return nil, errors.Join(fmt.Errorf("%s does not listen at %s: %w", name, address, until.Err()), s.stop())
+			return nil, errors.Join(fmt.Errorf("%s is not listening on %s: %w", name, address, until.Err()), s.stop())
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

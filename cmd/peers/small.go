@@ -63,23 +63,23 @@ const fewPartitions = 6
 // small compares what systems do with small requests, and prints a table.
 func small(ctx context.Context, arguments []string, out io.Writer) (err error) {
 	flags := flag.NewFlagSet("peers small", flag.ContinueOnError)
-	troupe := flags.String("troupe", "bin/troupe", "the binary of Troupe")
-	nats := flags.String("nats-server", "bin/nats-server", "the binary of nats-server")
-	cache := flags.String("cache", "bin", "where Kafka's jars are kept")
-	results := flags.String("out", "", "directory for raw results and logs (default: a new one for temporary files)")
-	only := flags.String("only", "", "measure only systems whose name and settings contain this, beside Troupe")
+	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")
+	nats := flags.String("nats-server", "bin/nats-server", "path to the nats-server binary")
+	cache := flags.String("cache", "bin", "cache directory for Kafka jars")
+	results := flags.String("out", "", "directory for raw results and logs (default: a new temporary directory)")
+	only := flags.String("only", "", "measure only Troupe and the systems whose name or settings contain this text")
 	var f smallFlags
-	flags.IntVar(&f.clients, "clients", 500, "connections, each with one record under way at a time")
-	flags.IntVar(&f.partitions, "partitions", 1000, "partitions of the large topic; the small one has 6")
-	flags.IntVar(&f.bytes, "record-bytes", 100, "size of a value")
-	flags.IntVar(&f.rounds, "rounds", 3, "how often to measure all systems, in turns; the medians are told")
-	seconds := flags.Float64("seconds", 3, "length of each measurement")
+	flags.IntVar(&f.clients, "clients", 500, "number of connections, each with one record in flight")
+	flags.IntVar(&f.partitions, "partitions", 1000, "partition count of the large topic; the small topic has 6")
+	flags.IntVar(&f.bytes, "record-bytes", 100, "record value size in bytes")
+	flags.IntVar(&f.rounds, "rounds", 3, "number of rounds over all systems; medians are reported")
+	seconds := flags.Float64("seconds", 3, "duration of each measurement")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
 	f.each = time.Duration(*seconds * float64(time.Second))
 	if f.clients < 1 || f.partitions < 1 || f.bytes < 1 || f.rounds < 1 || f.each <= 0 {
-		return errors.New("-clients, -partitions, -record-bytes, -rounds and -seconds are above 0")
+		return errors.New("-clients, -partitions, -record-bytes, -rounds and -seconds must be above 0")
 	}
 	directory, err := prepare(*results)
 	if err != nil {
@@ -171,7 +171,7 @@ func (c *smallContest) begin(ctx context.Context, f *smallFlags) (err error) {
 	}{{"few", fewPartitions}, {"many", f.partitions}} {
 		began := time.Now()
 		if err := c.create(ctx, topic.name, topic.partitions, value); err != nil {
-			return fmt.Errorf("a topic of %d partitions: %w", topic.partitions, err)
+			return fmt.Errorf("topic with %d partitions: %w", topic.partitions, err)
 		}
 		c.row.Created = time.Since(began).Seconds() // the last one stays
 		if c.clients == nil {

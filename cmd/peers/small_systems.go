@@ -218,7 +218,7 @@ func readNats(from *bufio.Reader) ([]byte, error) {
 func checkNats(text string) func([]byte) error {
 	return func(answer []byte) error {
 		if !bytes.Contains(answer, []byte(text)) {
-			return fmt.Errorf("the answer is %q", answer)
+			return fmt.Errorf("unexpected response %q", answer)
 		}
 		return nil
 	}

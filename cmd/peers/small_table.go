@@ -9,7 +9,7 @@ import (
 // writeTable prints the medians of each system's rounds, and how many times as many records Troupe took in the same round by the same protocol, or
 // by its own where no other system speaks it.
 func (f *smallFlags) writeTable(w io.Writer, rows []*smallRow) error {
-	fmt.Fprintf(w, "\n%d clients, each with one record of %d bytes under way at a time\n\n", f.clients, f.bytes)
+	fmt.Fprintf(w, "\n%d clients, each with one %d-byte record in flight\n\n", f.clients, f.bytes)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(t, "SYSTEM\tPROTOCOL\tSETTINGS\tDURABLE\t%d PARTITIONS/s\tOURS/THEIRS\tp50 ms\tp99 ms\tSERVER µs\t%d PARTITIONS/s\tOURS/THEIRS\tCREATED s\n",
 		fewPartitions, f.partitions)

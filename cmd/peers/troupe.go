@@ -23,7 +23,7 @@ const always = "fsync before every ack (always)"
 // startTroupe starts a broker, on ports of its own, and waits until it listens at an address.
 func startTroupe(ctx context.Context, binary, directory, address string, listeners ...string) (*server, error) {
 	if _, err := os.Stat(binary); err != nil {
-		return nil, missingf("%s is not there; `make build` makes it", binary)
+		return nil, missingf("%s not found; run `make build`", binary)
 	}
 	arguments := []string{"serve", "--data", filepath.Join(directory, "data"), "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--http", ""}
 	return startServer(ctx, directory, address, binary, append(arguments, listeners...)...)

@@ -13,16 +13,16 @@ import (
 )
 
 // errBroken: a promise was not kept.
-var errBroken = errors.New("a promise is broken")
+var errBroken = errors.New("an invariant was violated")
 
 // verify has Kafka's own VerifiableProducer write to three brokers while they are killed one after the other, and fails if anything that was
 // acknowledged is lost, doubled or out of order.
 func verify(ctx context.Context, arguments []string, out io.Writer) error {
 	flags := flag.NewFlagSet("peers verify", flag.ContinueOnError)
-	troupe := flags.String("troupe", "bin/troupe", "the binary of Troupe")
-	cache := flags.String("cache", "bin", "where Kafka's jars are kept")
-	minutes := flags.Float64("minutes", 1, "how long brokers are killed")
-	seed := flags.Uint64("seed", rand.Uint64(), "draws what the other clients do")
+	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")
+	cache := flags.String("cache", "bin", "cache directory for Kafka jars")
+	minutes := flags.Float64("minutes", 1, "minutes to keep killing brokers")
+	seed := flags.Uint64("seed", rand.Uint64(), "random seed for the other clients' workload")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}

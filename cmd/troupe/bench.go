@@ -30,31 +30,33 @@ type benchFlags struct {
 var sweepPartitions = []int32{1, 4, 16, 64}
 
 func benchCommand(s *session) *cobra.Command {
-	return noun("bench", "Measure a broker: open loop, percentiles, the machine told", benchProduceCommand(s), benchConsumeCommand(s),
-		benchEndToEndCommand(s), benchFailoverCommand(s), benchCatchUpCommand(s), benchOpenCommand(s), benchIdleCommand(s),
-		benchProtocolsCommand(s), benchManyCommand(s))
+	return noun("bench", "Benchmark throughput and latency", benchProduceCommand(s), benchConsumeCommand(s),
+		benchEndToEndCommand(s), benchFailoverCommand(s), benchCatchUpCommand(s), benchOpenCommand(s),
+		benchIdleCommand(s), benchProtocolsCommand(s), benchManyCommand(s))
 }
 
 func benchProduceCommand(s *session) *cobra.Command {
 	flags := newBenchFlags()
 	command := &cobra.Command{
 		Use:   "produce",
-		Short: "Measure writing: the rate, and the latency to the acknowledgement",
-		Long: `Writes records at a rate, or as fast as possible, and measures from the time each was due to its acknowledgement. A broker
-that stalls shows the stall in every record that was due meanwhile. Without --rate the latencies are mostly the time that
-records wait in the client's full buffer; name a rate to measure latency.`,
-		Example: `  troupe bench produce --data ./troupe-data            # as fast as possible
+		Short: "Measure produce throughput and latency",
+		Long: `Produce records at a fixed rate, or as fast as possible, and report throughput and latency percentiles.
+
+Latency is measured from each record's scheduled send time to its acknowledgement, so a broker stall counts
+against every record scheduled during the stall. Set --rate to measure latency: without it, the result is mostly
+time spent waiting in the client's full buffer.`,
+		Example: `  troupe bench produce --data ./troupe-data             # max throughput
   troupe bench produce --rate 200000 --duration 30s
-  troupe bench produce --rate 1000 --linger 0           # the median, and how many fsyncs that is
+  troupe bench produce --rate 1000 --linger 0           # latency, compared with fsync latency
   troupe bench produce --sweep                          # at 1, 4, 16 and 64 partitions
   troupe bench produce --find-rate --p99 15ms --duration 5s`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
 			case flags.sweep && flags.findRate:
-				return terminal.Usagef("--sweep and --find-rate exclude each other")
+				return terminal.Usagef("--sweep and --find-rate cannot be used together")
 			case flags.sweep && flags.load.Topic != "":
-				return terminal.Usagef("--sweep makes topics of its own; leave --topic out")
+				return terminal.Usagef("--sweep and --topic cannot be used together: --sweep creates its own topics")
 			}
 			return s.bench(c.Context(), flags, func(ctx context.Context, r *bench.Report, tell func(*bench.Result)) error {
 				return benchProduce(ctx, flags, r, tell)
@@ -64,9 +66,9 @@ records wait in the client's full buffer; name a rate to measure latency.`,
 	flags.add(command)
 	flags.addRate(command, 0)
 	f := command.Flags()
-	f.BoolVar(&flags.sweep, "sweep", false, "measure at 1, 4, 16 and 64 partitions, each in a topic of its own")
-	f.BoolVar(&flags.findRate, "find-rate", false, "look for the highest rate whose p99 stays below --p99")
-	f.DurationVar(&flags.p99, "p99", 15*time.Millisecond, "the bound of --find-rate")
+	f.BoolVar(&flags.sweep, "sweep", false, "measure with 1, 4, 16 and 64 partitions, using a new topic for each")
+	f.BoolVar(&flags.findRate, "find-rate", false, "find the highest rate at which p99 latency stays within --p99")
+	f.DurationVar(&flags.p99, "p99", 15*time.Millisecond, "p99 latency limit for --find-rate")
 	return command
 }
 
@@ -94,11 +96,13 @@ func benchConsumeCommand(s *session) *cobra.Command {
 	flags := newBenchFlags()
 	command := &cobra.Command{
 		Use:   "consume",
-		Short: "Measure reading: the rate of several passes over a topic",
-		Long: `Reads a topic from start to end, several times. A topic that is not there is filled first, with --records. To read from a
-broker that has nothing in its memory: keep a topic (--keep), restart the broker, and name the topic.`,
+		Short: "Measure consume throughput",
+		Long: `Consume a topic from start to end several times and report the throughput of each pass.
+
+If the topic does not exist, it is created and filled with --records records first. To measure reads with a cold
+broker cache, run once with --topic and --keep, restart the broker, and run again on the same topic.`,
 		Example: `  troupe bench consume --records 5000000
-  troupe bench consume --topic t --records 5000000 --passes 1 --keep; # restart the broker, then
+  troupe bench consume --topic t --records 5000000 --passes 1 --keep  # restart the broker, then
   troupe bench consume --topic t --keep`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -110,8 +114,8 @@ broker that has nothing in its memory: keep a topic (--keep), restart the broker
 	flags.load.Records = 2_000_000
 	flags.add(command)
 	f := command.Flags()
-	f.IntVar(&flags.load.Passes, "passes", flags.load.Passes, "how often to read everything")
-	f.StringVar(&flags.fetchBytes, "fetch-bytes", "1MiB", "what is fetched ahead for each partition")
+	f.IntVar(&flags.load.Passes, "passes", flags.load.Passes, "number of times to read the topic")
+	f.StringVar(&flags.fetchBytes, "fetch-bytes", "1MiB", "bytes to prefetch per partition")
 	return command
 }
 
@@ -119,7 +123,7 @@ func benchEndToEndCommand(s *session) *cobra.Command {
 	flags := newBenchFlags()
 	command := &cobra.Command{
 		Use:   "end-to-end",
-		Short: "Measure writing and reading at once: the time from being due to being read",
+		Short: "Measure end-to-end latency from producer to consumer",
 		Example: `  troupe bench end-to-end --rate 10000
   troupe bench end-to-end --rate 1000 --linger 0 --duration 1m --output json`,
 		Args: cobra.NoArgs,
@@ -143,27 +147,30 @@ func newBenchFlags() *benchFlags { return &benchFlags{load: bench.DefaultLoad()}
 // add defines the flags that every kind of load has.
 func (flags *benchFlags) add(command *cobra.Command) {
 	l, f := &flags.load, command.Flags()
-	f.StringVar(&l.Topic, "topic", "", "topic to use, made if it is not there (default: a new name)")
-	f.Int32Var(&l.Partitions, "partitions", l.Partitions, "partitions of a topic that is made")
-	f.Int64Var(&l.Records, "records", l.Records, "end after so many records, whatever --duration says")
-	f.DurationVar(&l.Duration, "duration", l.Duration, "end after so long")
-	f.StringVar(&flags.recordSize, "record-bytes", "100", "size of a value: 100, 1KiB")
-	f.StringVar(&flags.payload, "payload", "random", "values: random, which nothing compresses, or zero")
-	f.IntVar(&l.Keys, "keys", l.Keys, "distinct keys, used in turn; 0: none")
-	f.IntVar(&l.Clients, "clients", l.Clients, "clients, each with connections of its own, that share the rate")
-	f.StringVar(&flags.batchBytes, "batch-bytes", "256KiB", "size at which a batch waits no longer")
-	f.DurationVar(&l.Linger, "linger", l.Linger, "how long a batch waits for more records")
-	f.StringVar(&l.Compression, "compression", l.Compression, "none, gzip, snappy, lz4 or zstd")
-	f.StringVar(&l.Acks, "acks", l.Acks, "when a record counts as written: quorum, leader or none")
-	f.BoolVar(&l.Keep, "keep", false, "leave the topic there; otherwise one that was made is deleted")
-	f.StringVar(&flags.data, "data", "", "the broker's data directory, if it is on this machine: its file system is told")
-	f.StringVar(&flags.fsyncDirectory, "fsync-dir", "", "where to measure fsync (default: beside --data, or the directory for temporary files)")
+	f.StringVar(&l.Topic, "topic", "", "topic to use, created if it does not exist (default: a generated name)")
+	f.Int32Var(&l.Partitions, "partitions", l.Partitions, "partition count if the topic is created")
+	f.Int64Var(&l.Records, "records", l.Records, "stop after this many records; overrides --duration")
+	f.DurationVar(&l.Duration, "duration", l.Duration, "how long to run")
+	f.StringVar(&flags.recordSize, "record-bytes", "100", "record value size, such as 100 or 1KiB")
+	f.StringVar(&flags.payload, "payload", "random", "record values: random (incompressible) or zero")
+	f.IntVar(&l.Keys, "keys", l.Keys, "number of distinct keys, used round-robin; 0 for no keys")
+	f.IntVar(&l.Clients, "clients", l.Clients, "number of clients; each has its own connections and a share of --rate")
+	f.StringVar(&flags.batchBytes, "batch-bytes", "256KiB",
+		"batch size at which a batch is sent without waiting for --linger")
+	f.DurationVar(&l.Linger, "linger", l.Linger, "max time a batch waits for more records")
+	f.StringVar(&l.Compression, "compression", l.Compression, "compression codec: none, gzip, snappy, lz4 or zstd")
+	f.StringVar(&l.Acks, "acks", l.Acks, "required acknowledgements: quorum, leader or none")
+	f.BoolVar(&l.Keep, "keep", false, "keep a topic that the benchmark created instead of deleting it")
+	f.StringVar(&flags.data, "data", "", "data directory of a local broker, used to report its file system")
+	f.StringVar(&flags.fsyncDirectory, "fsync-dir", "",
+		"directory in which to measure fsync latency (default: the parent of --data, or the temporary directory)")
 }
 
 // addRate defines the flags of loads that write at a rate.
 func (flags *benchFlags) addRate(command *cobra.Command, rate float64) {
-	command.Flags().Float64Var(&flags.load.Rate, "rate", rate, "records a second; 0: as fast as possible")
-	command.Flags().DurationVar(&flags.load.Warmup, "warmup", flags.load.Warmup, "run at the same rate before, unmeasured")
+	command.Flags().Float64Var(&flags.load.Rate, "rate", rate, "records per second; 0 for unlimited")
+	command.Flags().DurationVar(&flags.load.Warmup, "warmup", flags.load.Warmup,
+		"warm-up time at the same rate, not measured")
 }
 
 // read understands the flags that are text.
@@ -190,7 +197,7 @@ func (flags *benchFlags) read(broker string) error {
 	case "random", "zero":
 		l.Random = flags.payload == "random"
 	default:
-		return terminal.Usagef("--payload is %q; it can be random or zero", flags.payload)
+		return terminal.Usagef("invalid value %q for --payload: must be random or zero", flags.payload)
 	}
 	if _, err := batch.ParseCodec(l.Compression); err != nil {
 		return terminal.Usagef("--compression: %v", err)
@@ -202,7 +209,8 @@ func (flags *benchFlags) read(broker string) error {
 func parseSize(flag, text string, most int64) (int64, error) {
 	n, err := config.ParseBytes(text)
 	if err != nil || n > uint64(most) {
-		return 0, terminal.Usagef("%s %q is no size up to %s; write 100, 64KiB or 1MiB", flag, text, terminal.BytesText(most))
+		return 0, terminal.Usagef("invalid value %q for %s: must be a size up to %s, such as 100, 64KiB or 1MiB",
+			text, flag, terminal.BytesText(most))
 	}
 	return int64(n), nil
 }
@@ -224,7 +232,7 @@ func (s *session) bench(ctx context.Context, flags *benchFlags,
 	r := &bench.Report{Version: terminal.Version(), Environment: bench.Observe(flags.data), Load: flags.load}
 	probe, err := flags.load.ProbeFsync(flags.probeDirectory())
 	if err != nil {
-		return fmt.Errorf("%w; name another directory with --fsync-dir", err)
+		return fmt.Errorf("%w; choose another directory with --fsync-dir", err)
 	}
 	r.Environment.Fsync = probe
 	if s.Output != "json" {

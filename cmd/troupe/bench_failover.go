@@ -23,25 +23,28 @@ func benchFailoverCommand(s *session) *cobra.Command {
 	var flags failoverFlags
 	command := &cobra.Command{
 		Use:   "failover",
-		Short: "Measure how long writes wait when a leader dies, and when it stops in order",
-		Long: `Starts a cluster of its own on this machine, in a temporary directory, and writes to a partition with three replicas, a record
-at a time from each of a few writers. Then it kills the partition's leader with SIGKILL, again and again, and measures the
-longest time without an acknowledgement; each time the broker is started again, and everything has caught up before the next
-one. Afterwards leaders are stopped in order, with SIGTERM, and measured in the same way.`,
+		Short: "Measure failover time after a leader is killed or stopped",
+		Long: `Start a temporary cluster on this machine and produce to a partition with replication factor 3. A few
+producers each send one record at a time.
+
+The benchmark repeatedly kills the partition's leader with SIGKILL and measures the longest time without
+an acknowledgement. After each kill, it restarts the broker and waits until all replicas are in sync. It
+then repeats the measurement with graceful shutdowns (SIGTERM).`,
 		Example: `  troupe bench failover
   troupe bench failover --kills 5 --stops 0 --output json`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if flags.kills < 0 || flags.stops < 0 || flags.nodes < 3 || flags.nodes > local.MostBrokers {
-				return terminal.Usagef("--kills and --stops count, and three replicas need --nodes from 3 to %d", local.MostBrokers)
+				return terminal.Usagef("--kills and --stops must not be negative, and --nodes must be from 3 to %d",
+					local.MostBrokers)
 			}
 			return s.benchFailover(c.Context(), flags)
 		},
 	}
 	f := command.Flags()
-	f.IntVar(&flags.kills, "kills", 20, "leaders to kill")
-	f.IntVar(&flags.stops, "stops", 5, "leaders to stop in order")
-	f.IntVar(&flags.nodes, "nodes", 3, "brokers")
+	f.IntVar(&flags.kills, "kills", 20, "number of times to kill the leader")
+	f.IntVar(&flags.stops, "stops", 5, "number of times to stop the leader gracefully")
+	f.IntVar(&flags.nodes, "nodes", 3, "number of brokers")
 	return command
 }
 
@@ -53,7 +56,7 @@ func (s *session) benchFailover(ctx context.Context, flags failoverFlags) error 
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"nodes": flags.nodes, "kills_ms": inMillis(kills), "stops_ms": inMillis(stops)})
 	}
-	fmt.Fprintln(s.Out, "longest time without an acknowledgement, 3 replicas on one machine")
+	fmt.Fprintln(s.Out, "longest time without an acknowledgement (replication factor 3, one machine)")
 	return errors.Join(s.printWaits("leader killed (SIGKILL)", kills), s.printWaits("leader stopped (SIGTERM)", stops))
 }
 
@@ -62,7 +65,7 @@ func (s *session) printWaits(what string, waits []time.Duration) error {
 		return nil
 	}
 	sorted := slices.Sorted(slices.Values(waits))
-	_, err := fmt.Fprintf(s.Out, "  %-26s %3d times: median %v, worst %v\n", what, len(sorted),
+	_, err := fmt.Fprintf(s.Out, "  %-26s %3d times: median %v, max %v\n", what, len(sorted),
 		sorted[len(sorted)/2].Round(time.Millisecond), sorted[len(sorted)-1].Round(time.Millisecond))
 	return err
 }

@@ -22,9 +22,10 @@ const mostFill = 1 << 40
 // add defines the flags.
 func (flags *fillFlags) add(command *cobra.Command, size string, partitions int32) {
 	f := command.Flags()
-	f.StringVar(&flags.size, "bytes", size, "what to write in all before anything is measured")
-	f.Int32Var(&flags.partitions, "partitions", partitions, "partitions to spread it over")
-	f.StringVar(&flags.in, "in", "", "where to make a temporary directory for the data (default: the one for temporary files)")
+	f.StringVar(&flags.size, "bytes", size, "total bytes to produce before measuring")
+	f.Int32Var(&flags.partitions, "partitions", partitions, "number of partitions")
+	f.StringVar(&flags.in, "in", "",
+		"parent directory for the temporary data (default: the system temporary directory)")
 }
 
 // fill starts a broker and writes to it what the flags ask for. The caller must call Remove.
@@ -34,7 +35,8 @@ func (s *session) fill(ctx context.Context, flags fillFlags) (*experiment.Broker
 		return nil, err
 	}
 	if flags.partitions < 1 || bytes < experiment.RecordBytes {
-		return nil, terminal.Usagef("--bytes %s in --partitions %d; there must be a partition, and a record of %d bytes", flags.size,
+		return nil, terminal.Usagef(
+			"invalid --bytes %s or --partitions %d: need at least one partition and one %d-byte record", flags.size,
 			flags.partitions, experiment.RecordBytes)
 	}
 	own, err := experiment.StartBroker(ctx, flags.in, flags.partitions)

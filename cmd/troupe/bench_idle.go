@@ -17,23 +17,25 @@ func benchIdleCommand(s *session) *cobra.Command {
 	var rest, over time.Duration
 	command := &cobra.Command{
 		Use:   "idle",
-		Short: "Measure what a broker with many partitions takes while nobody asks it for anything",
-		Long: `Starts a broker of its own on this machine, in a temporary directory, fills a topic, leaves the broker alone for a while, and then
-measures its memory, and its processor time over another while.`,
+		Short: "Measure memory and CPU use of an idle broker with many partitions",
+		Long: `Start a temporary broker on this machine, fill a topic, and leave the broker idle for --rest. Then
+measure its memory use and its CPU use over the period given by --over.`,
 		Example: `  troupe bench idle
   troupe bench idle --bytes 100MB --partitions 100 --rest 10s --over 10s --output json`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if rest < 0 || over <= 0 {
-				return terminal.Usagef("--rest %v and --over %v are times, and the second has a length", rest, over)
+				return terminal.Usagef(
+					"invalid --rest %v or --over %v: --rest must not be negative and --over must be above 0",
+					rest, over)
 			}
 			return s.benchIdle(c.Context(), flags, rest, over)
 		},
 	}
 	flags.add(command, "1GB", 1000)
 	f := command.Flags()
-	f.DurationVar(&rest, "rest", time.Minute, "from the last request to the measurement")
-	f.DurationVar(&over, "over", time.Minute, "how long to measure")
+	f.DurationVar(&rest, "rest", time.Minute, "idle time before the measurement starts")
+	f.DurationVar(&over, "over", time.Minute, "duration of the measurement")
 	return command
 }
 
@@ -43,7 +45,7 @@ func (s *session) benchIdle(ctx context.Context, flags fillFlags, rest, over tim
 		return err
 	}
 	defer func() { err = errors.Join(err, own.Remove()) }()
-	fmt.Fprintf(s.Problems, "leaving the broker alone for %v, and %v more\n", rest, over)
+	fmt.Fprintf(s.Problems, "waiting %v, then measuring for %v\n", rest, over)
 	after, share, err := own.AtRest(ctx, rest, over)
 	if err != nil {
 		return err
@@ -52,7 +54,7 @@ func (s *session) benchIdle(ctx context.Context, flags fillFlags, rest, over tim
 		return s.JSON(map[string]any{"partitions": own.Partitions, "records": own.Written, "record_bytes": experiment.RecordBytes,
 			"resident_bytes": after.Bytes, "core_share": share})
 	}
-	fmt.Fprintf(s.Out, "%s of %d bytes in %s, %v after the last request: %s of memory, %.1f %% of a core over %v\n",
+	fmt.Fprintf(s.Out, "%s of %d bytes in %s, idle for %v: %s of memory, %.1f %% of a CPU core over %v\n",
 		terminal.Plural(own.Written, "record"), experiment.RecordBytes, terminal.Plural(int64(own.Partitions), "partition"), rest, terminal.BytesText(after.Bytes), 100*share, over)
 	return nil
 }

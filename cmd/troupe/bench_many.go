@@ -35,23 +35,27 @@ func partNames() (names []string) {
 	return names
 }
 
+const benchManyHelp = `Start temporary brokers on this machine and measure how they scale. Name the parts to run,
+or omit them to run all:
+
+  start       time until every partition of a new topic has a leader and has accepted a record; the same
+              after kill -9, plus the time to the first accepted record; then idle memory, CPU and open files
+  neighbours  produce latency of a small topic while a large topic is created, reopened after kill -9 and
+              deleted, compared with the latency just before
+  topics      creation rate of single-partition topics, comparing the first thousand with the last
+  partitions  produce throughput to many partitions, compared with 16 partitions
+  requests    throughput, latency and broker CPU time when each client sends one record and waits for its
+              acknowledgement, compared with Ping requests on the same connections
+
+A full run takes several minutes. Compare results only from the same, otherwise idle machine. Each part reports
+the load average and CPU steal during its run.`
+
 func benchManyCommand(s *session) *cobra.Command {
 	var flags manyFlags
 	command := &cobra.Command{
 		Use:   "many [PART...]",
-		Short: "Measure a broker with thousands of partitions and hundreds of small clients",
-		Long: `Starts brokers of its own on this machine, in a temporary directory, and measures what many of something costs. The parts, all of
-them unless some are named:
-  start       how long until a new topic's partitions are all led and have each taken a record; the same after kill -9, and the
-              first partition that somebody asks for; then memory, processor time and open files at rest
-  neighbours  how long writes to a small topic take while the partitions of another one are created, opened after kill -9, and
-              deleted, each beside what they took just before
-  topics      the rate at which topics of one partition are created, the first thousand beside the last
-  partitions  how many records a second a client writes to many partitions, beside the same to 16
-  requests    how many records a second clients come to that each send one and wait for its acknowledgement, the time that
-              takes, and the broker's processor time for each; beside the same with Pings, on the same connections
-
-It takes some minutes. Figures of one machine compare with each other, and only while nothing else uses it: each part says what it did.`,
+		Short: "Measure scaling to thousands of partitions and hundreds of clients",
+		Long:  benchManyHelp,
 		Example: `  troupe bench many
   troupe bench many start --partitions 1000
   troupe bench many topics --topics 1000 --brokers 3
@@ -65,17 +69,20 @@ It takes some minutes. Figures of one machine compare with each other, and only 
 		},
 	}
 	f := command.Flags()
-	f.IntVar(&flags.partitions, "partitions", 0, "partitions of the topic (default: 10,000 for start, 8,000 for neighbours, 1,000 for partitions, 6 for requests)")
-	f.IntVar(&flags.Topics, "topics", catalog.MaxTopics, "topics that topics creates")
-	f.IntVar(&flags.Brokers, "brokers", 1, "brokers that topics creates them on; from 3 on each partition has three replicas")
-	f.IntVar(&flags.Clients, "clients", 500, "connections of requests")
-	f.IntVar(&flags.Pairs, "pairs", 3, "how often partitions and requests measure both, in turns; the medians are told")
-	f.Float64Var(&flags.Rate, "rate", 200, "records a second that neighbours are due to write")
-	f.StringVar(&flags.recordSize, "record-bytes", "100", "size of a value: 100, 1KiB")
-	f.DurationVar(&flags.Duration, "duration", 5*time.Second, "how long to measure for one figure, where nothing else decides")
-	f.DurationVar(&flags.Rest, "rest", 40*time.Second, "how long start leaves the broker alone before it looks at what it takes")
-	f.DurationVar(&flags.Patience, "patience", 2*time.Minute, "how long partitions may take to be created, opened or deleted")
-	f.StringVar(&flags.In, "in", "", "where to make a temporary directory for the data (default: the one for temporary files)")
+	f.IntVar(&flags.partitions, "partitions", 0,
+		"partition count (default: 10,000 for start, 8,000 for neighbours, 1,000 for partitions, 6 for requests)")
+	f.IntVar(&flags.Topics, "topics", catalog.MaxTopics, "number of topics to create in the topics part")
+	f.IntVar(&flags.Brokers, "brokers", 1, "number of brokers in the topics part; 3 or more use replication factor 3")
+	f.IntVar(&flags.Clients, "clients", 500, "number of connections in the requests part")
+	f.IntVar(&flags.Pairs, "pairs", 3,
+		"number of measurement pairs in the partitions and requests parts; medians are reported")
+	f.Float64Var(&flags.Rate, "rate", 200, "records per second in the neighbours part")
+	f.StringVar(&flags.recordSize, "record-bytes", "100", "record value size, such as 100 or 1KiB")
+	f.DurationVar(&flags.Duration, "duration", 5*time.Second, "duration of each timed measurement")
+	f.DurationVar(&flags.Rest, "rest", 40*time.Second, "idle time before the start part measures memory and CPU")
+	f.DurationVar(&flags.Patience, "patience", 2*time.Minute, "timeout for creating, opening or deleting partitions")
+	f.StringVar(&flags.In, "in", "",
+		"parent directory for the temporary data (default: the system temporary directory)")
 	return command
 }
 
@@ -90,7 +97,7 @@ const (
 func (flags *manyFlags) check(parts []string, files int) error {
 	for _, part := range parts {
 		if !slices.Contains(partNames(), part) {
-			return terminal.Usagef("%q is no part; there are %s", part, strings.Join(partNames(), ", "))
+			return terminal.Usagef("unknown part %q: must be one of %s", part, strings.Join(partNames(), ", "))
 		}
 	}
 	size, err := parseSize("--record-bytes", flags.recordSize, 1<<20)
@@ -100,19 +107,21 @@ func (flags *manyFlags) check(parts []string, files int) error {
 	flags.RecordBytes, flags.Partitions = int(size), int32(flags.partitions)
 	switch {
 	case flags.partitions < 0 || flags.partitions > catalog.MaxPartitions:
-		return terminal.Usagef("--partitions %d; a topic has 1 to %d", flags.partitions, catalog.MaxPartitions)
+		return terminal.Usagef("invalid value %d for --partitions: must be from 1 to %d",
+			flags.partitions, catalog.MaxPartitions)
 	case flags.Topics < 1 || flags.Topics > catalog.MaxTopics:
-		return terminal.Usagef("--topics %d; a cluster has 1 to %d", flags.Topics, catalog.MaxTopics)
+		return terminal.Usagef("invalid value %d for --topics: must be from 1 to %d", flags.Topics, catalog.MaxTopics)
 	case flags.Brokers < 1 || flags.Brokers > local.MostBrokers:
-		return terminal.Usagef("--brokers %d; between 1 and %d fit on one machine", flags.Brokers, local.MostBrokers)
+		return terminal.Usagef("invalid value %d for --brokers: must be from 1 to %d", flags.Brokers, local.MostBrokers)
 	case flags.Clients < 1 || flags.Clients > mostManyClients:
-		return terminal.Usagef("--clients %d; a broker lets 1 to %d connections in from one machine", flags.Clients, mostManyClients)
+		return terminal.Usagef("invalid value %d for --clients: must be from 1 to %d", flags.Clients, mostManyClients)
 	case flags.Clients+filesBeside > files:
-		return terminal.Usagef("--clients %d need as many open files, and a process may have %d here; raise that with ulimit -n", flags.Clients, files)
+		return terminal.Usagef("--clients %d needs more open files than the limit of %d; raise it with ulimit -n",
+			flags.Clients, files)
 	case flags.Pairs < 1 || flags.Rate <= 0 || flags.Duration <= 0 || flags.Patience <= 0:
-		return terminal.Usagef("--pairs, --rate, --duration and --patience are above 0")
+		return terminal.Usagef("--pairs, --rate, --duration and --patience must be above 0")
 	case flags.Rest < 0:
-		return terminal.Usagef("--rest is %v", flags.Rest)
+		return terminal.Usagef("invalid value %v for --rest: must not be negative", flags.Rest)
 	}
 	return nil
 }
@@ -133,11 +142,11 @@ func (s *session) benchMany(ctx context.Context, flags *manyFlags, parts []strin
 	}
 	environment := bench.Observe(directory)
 	if environment.Fsync, err = bench.ProbeFsync(directory); err != nil {
-		return fmt.Errorf("%w; name another place with --in", err)
+		return fmt.Errorf("%w; choose another directory with --in", err)
 	}
 	if s.Output != "json" {
 		environment.Write(s.Out)
-		fmt.Fprintf(s.Out, "files     a process may have %s open (ulimit -n)\n", humanize.Comma(int64(broker.FileLimit())))
+		fmt.Fprintf(s.Out, "files     open file limit %s (ulimit -n)\n", humanize.Comma(int64(broker.FileLimit())))
 	}
 	flags.Tell = func(format string, values ...any) { s.tell("  "+format, values...) }
 	var results []manyResult

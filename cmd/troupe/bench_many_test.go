@@ -84,7 +84,7 @@ func TestBenchMany(t *testing.T) {
 // TestBenchManyRefuses what cannot be meant, before a broker starts.
 func TestBenchManyRefuses(t *testing.T) {
 	for line, want := range map[string]string{
-		"rest":                "there are start, neighbours",
+		"rest":                "one of start, neighbours",
 		"--partitions 10001":  "1 to 10000",
 		"--partitions -1":     "1 to 10000",
 		"--topics 10001":      "1 to 10000",

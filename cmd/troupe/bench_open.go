@@ -17,24 +17,25 @@ func benchOpenCommand(s *session) *cobra.Command {
 	var rounds int
 	command := &cobra.Command{
 		Use:   "open",
-		Short: "Measure how long a broker takes to start on data that it has",
-		Long: `Starts a broker of its own on this machine, in a temporary directory, and fills a topic. Then it stops the broker in order, with
-SIGTERM, and measures the time from its next start until every partition takes writes; and after that it writes again, kills the
-broker in the midst of it with SIGKILL, and measures the same. Everything acknowledged must be there each time.
+		Short: "Measure broker startup time with existing data",
+		Long: `Start a temporary broker on this machine and fill a topic. Each round then measures the time from broker
+start until every partition accepts writes: once after a graceful shutdown (SIGTERM), and once after
+SIGKILL during writes. The benchmark fails if an acknowledged record is missing.
 
-The system has most of the data in its memory. After a machine's own start the ends of the logs are read from the disk.`,
+Most of the data is in the page cache during this test. After a reboot, the end of each log is read from
+disk.`,
 		Example: `  troupe bench open --in /var/lib
   troupe bench open --bytes 1GB --partitions 1000 --rounds 1 --output json`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if rounds < 1 {
-				return terminal.Usagef("--rounds is %d; each stops and kills the broker once", rounds)
+				return terminal.Usagef("invalid value %d for --rounds: must be at least 1", rounds)
 			}
 			return s.benchOpen(c.Context(), flags, rounds)
 		},
 	}
 	flags.add(command, "10GB", 100)
-	command.Flags().IntVar(&rounds, "rounds", 3, "how often to stop and kill the broker")
+	command.Flags().IntVar(&rounds, "rounds", 3, "number of rounds; each stops the broker once and kills it once")
 	return command
 }
 
@@ -55,13 +56,15 @@ func (s *session) benchOpen(ctx context.Context, flags fillFlags, rounds int) (e
 			return err
 		}
 		stops, kills = append(stops, stopped), append(kills, killed)
-		fmt.Fprintf(s.Problems, "%2d: opened %v after a stop, %v after a kill\n", round+1, stopped.Round(time.Millisecond), killed.Round(time.Millisecond))
+		fmt.Fprintf(s.Problems, "%2d: ready in %v after a graceful stop, in %v after a kill\n",
+			round+1, stopped.Round(time.Millisecond), killed.Round(time.Millisecond))
 	}
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"partitions": own.Partitions, "records": own.Written, "record_bytes": experiment.RecordBytes,
 			"after_stop_ms": inMillis(stops), "after_kill_ms": inMillis(kills)})
 	}
-	fmt.Fprintf(s.Out, "from start to serving, %s of %d bytes in %s\n", terminal.Plural(own.Written, "record"), experiment.RecordBytes,
+	fmt.Fprintf(s.Out, "startup time with %s of %d bytes in %s\n",
+		terminal.Plural(own.Written, "record"), experiment.RecordBytes,
 		terminal.Plural(int64(own.Partitions), "partition"))
-	return errors.Join(s.printWaits("after an orderly stop", stops), s.printWaits("after a kill (SIGKILL)", kills))
+	return errors.Join(s.printWaits("after a graceful stop", stops), s.printWaits("after a kill (SIGKILL)", kills))
 }

@@ -25,10 +25,10 @@ func TestBenchCommands(t *testing.T) {
 		{"sweep", "produce --sweep --warmup 0s --records 200", exitFine, "", "", 4, true},
 		{"consume", "consume --passes 2 " + quick, exitFine, "", "", 2, false},
 		{"end to end", "end-to-end --rate 5000 --warmup 0s " + quick, exitFine, "", "", 1, true},
-		{"two ways at once", "produce --sweep --find-rate", exitUsage, "", "exclude", 0, false},
+		{"two ways at once", "produce --sweep --find-rate", exitUsage, "", "cannot be used together", 0, false},
 		{"no payload", "produce --payload noise", exitUsage, "", "random or zero", 0, false},
 		{"no size", "produce --record-bytes many", exitUsage, "", "--record-bytes", 0, false},
-		{"no number of clients", "produce --clients 0", exitUsage, "", "0 clients", 0, false},
+		{"no number of clients", "produce --clients 0", exitUsage, "", "invalid value 0 for clients", 0, false},
 		{"no directory", "produce --fsync-dir /nowhere/at/all", exitFailed, "", "--fsync-dir", 0, false},
 		{"no kind", "prduce", exitUsage, "", "did you mean produce", 0, false},
 	} {

@@ -22,7 +22,7 @@ func Consume(ctx context.Context, l Load, tell func(*Result)) error {
 	if err != nil {
 		return err
 	}
-	note := "first pass over a topic that was there"
+	note := "first pass, existing topic"
 	if s.records == 0 {
 		note = "first pass, just written"
 		err = s.fill(ctx)
@@ -50,7 +50,7 @@ func (s *scene) fill(ctx context.Context) error {
 		return part.measured()
 	})
 	if err == nil && o.failed > 0 {
-		err = fmt.Errorf("%d of %d records could not be written: %w", o.failed, o.sent, o.first)
+		err = fmt.Errorf("%d of %d records could not be produced: %w", o.failed, o.sent, o.first)
 	}
 	s.records = o.latency.TotalCount()
 	return err
@@ -116,7 +116,7 @@ func (s *scene) read(ctx context.Context, c *client.Client, numbers []int32, lef
 	for len(left) > 0 {
 		fetches := c.Poll(ctx)
 		if err := fetches.Err(); err != nil {
-			return got, fmt.Errorf("read %s: %w", s.topic, err)
+			return got, fmt.Errorf("cannot consume %s: %w", s.topic, err)
 		}
 		for i := range fetches.Partitions {
 			p := &fetches.Partitions[i]

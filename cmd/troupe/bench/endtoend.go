@@ -97,7 +97,7 @@ func (a *attendance) read(ctx context.Context) error {
 		fetches := a.client.Poll(ctx)
 		now := time.Since(a.epoch)
 		if err := fetches.Err(); ctx.Err() == nil && err != nil {
-			return fmt.Errorf("read %s: %w", a.topic, err)
+			return fmt.Errorf("cannot consume %s: %w", a.topic, err)
 		} else if ctx.Err() != nil {
 			return nil
 		}
@@ -129,7 +129,8 @@ func (a *attendance) await(ctx context.Context, records int64) error {
 		case <-a.ended:
 			return cmp.Or(a.err, ctx.Err())
 		case <-ctx.Done():
-			return fmt.Errorf("%d records of %s were acknowledged, %d arrived: %w", records, a.topic, a.seen.Load(), ctx.Err())
+			return fmt.Errorf("%d records of %s were acknowledged, but only %d were consumed: %w",
+				records, a.topic, a.seen.Load(), ctx.Err())
 		}
 	}
 	return nil

@@ -117,7 +117,7 @@ func (l *Load) ProbeFsync(directory string) (*Probe, error) {
 func probeFsync(directory string, writes int) (*Probe, error) {
 	f, err := os.CreateTemp(directory, "fsync-probe-*")
 	if err != nil {
-		return nil, fmt.Errorf("measure fsync: %w", err)
+		return nil, fmt.Errorf("cannot measure fsync latency: %w", err)
 	}
 	defer os.Remove(f.Name())
 	defer f.Close()
@@ -126,10 +126,10 @@ func probeFsync(directory string, writes int) (*Probe, error) {
 	for began := time.Now(); len(took) < writes && (len(took) == 0 || time.Since(began) < probeTime); {
 		start := time.Now()
 		if _, err := f.Write(block); err != nil {
-			return nil, fmt.Errorf("measure fsync: %w", err)
+			return nil, fmt.Errorf("cannot measure fsync latency: %w", err)
 		}
 		if err := f.Sync(); err != nil {
-			return nil, fmt.Errorf("measure fsync: %w", err)
+			return nil, fmt.Errorf("cannot measure fsync latency: %w", err)
 		}
 		took = append(took, time.Since(start))
 	}

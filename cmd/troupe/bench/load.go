@@ -12,7 +12,7 @@ import (
 )
 
 // ErrLoad is wrapped by the error for a load that makes no sense.
-var ErrLoad = errors.New("bench: bad load")
+var ErrLoad = errors.New("bench: invalid load")
 
 // Load says what to do to a broker.
 type Load struct {
@@ -60,17 +60,19 @@ func (l *Load) Check() error {
 		wrong bool
 		what  string
 	}{
-		{l.Partitions < 1, fmt.Sprintf("partitions must be above 0, not %d", l.Partitions)},
-		{l.Rate < 0, fmt.Sprintf("the rate is %g; 0 means as fast as possible", l.Rate)},
-		{l.Records < 0, fmt.Sprintf("records must not be negative, as %d is", l.Records)},
-		{l.Records == 0 && l.Duration <= 0, "neither records nor a duration say when to end"},
-		{l.Warmup < 0, fmt.Sprintf("the warm-up lasts %v", l.Warmup)},
-		{l.RecordBytes < 0 || l.RecordBytes > 4<<20, fmt.Sprintf("records of %d bytes; 0 to 4 MiB are possible", l.RecordBytes)},
-		{l.Keys < 0, fmt.Sprintf("%d keys", l.Keys)},
-		{l.Clients < 1 || l.Clients > 1000, fmt.Sprintf("%d clients; 1 to 1000 are possible", l.Clients)},
-		{l.Passes < 1, fmt.Sprintf("%d passes", l.Passes)},
-		{codecErr != nil, fmt.Sprintf("compression %q: %v", l.Compression, codecErr)},
-		{!acksKnown, fmt.Sprintf("acks are quorum, leader or none, not %q", l.Acks)},
+		{l.Partitions < 1, fmt.Sprintf("invalid value %d for partitions: must be at least 1", l.Partitions)},
+		{l.Rate < 0, fmt.Sprintf("invalid value %g for rate: must be positive, or 0 for unlimited", l.Rate)},
+		{l.Records < 0, fmt.Sprintf("invalid value %d for records: must not be negative", l.Records)},
+		{l.Records == 0 && l.Duration <= 0, "either records or duration must be above 0"},
+		{l.Warmup < 0, fmt.Sprintf("invalid value %v for warmup: must not be negative", l.Warmup)},
+		{l.RecordBytes < 0 || l.RecordBytes > 4<<20, fmt.Sprintf("invalid record size %d: must be from 0 to 4 MiB",
+			l.RecordBytes)},
+		{l.Keys < 0, fmt.Sprintf("invalid value %d for keys: must not be negative", l.Keys)},
+		{l.Clients < 1 || l.Clients > 1000, fmt.Sprintf("invalid value %d for clients: must be from 1 to 1000",
+			l.Clients)},
+		{l.Passes < 1, fmt.Sprintf("invalid value %d for passes: must be at least 1", l.Passes)},
+		{codecErr != nil, fmt.Sprintf("invalid value %q for compression: %v", l.Compression, codecErr)},
+		{!acksKnown, fmt.Sprintf("invalid value %q for acks: must be quorum, leader or none", l.Acks)},
 	} {
 		if c.wrong {
 			return fmt.Errorf("%s: %w", c.what, ErrLoad)

@@ -22,7 +22,7 @@ func Watch() func() Machine {
 
 // String is for people.
 func (m Machine) String() string {
-	return fmt.Sprintf("load average %.1f, %.1f %% of the processors stolen", m.Load, 100*m.Stolen)
+	return fmt.Sprintf("load average %.1f, CPU steal %.1f %%", m.Load, 100*m.Stolen)
 }
 
 // ticks reads the processors' time since the machine started: what was stolen, and all.

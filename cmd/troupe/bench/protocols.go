@@ -173,7 +173,7 @@ func fetchKafka(topic string, from int64, most int32) []byte {
 func decodeKafka(answer []byte, version int16, into kmsg.Response) error {
 	const header = 5
 	if len(answer) < header {
-		return fmt.Errorf("an answer of %d bytes", len(answer))
+		return fmt.Errorf("invalid response size: %d bytes", len(answer))
 	}
 	into.SetVersion(version)
 	return into.ReadFrom(answer[header:])
@@ -201,7 +201,7 @@ func kafkaError(code int16) error {
 	if code == 0 {
 		return nil
 	}
-	return fmt.Errorf("the answer has error code %d", code)
+	return fmt.Errorf("the response has error code %d", code)
 }
 
 // BatchOf makes an uncompressed batch of records as the payload gives them.

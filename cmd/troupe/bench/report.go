@@ -82,7 +82,8 @@ func (r *Report) WriteResults(w io.Writer) error {
 			humanize.Comma(one.Errors), ms(one.Produce, p50), ms(one.Produce, p90), ms(one.Produce, p99), ms(one.Produce, p999),
 			ms(one.Produce, p9999), ms(one.Produce, most), "  "+one.Kind+note(one.Note))
 		if e := one.EndToEnd; e != nil {
-			fmt.Fprintf(t, row, "", "", "", "", "", ms(e, p50), ms(e, p90), ms(e, p99), ms(e, p999), ms(e, p9999), ms(e, most), "  to the reader")
+			fmt.Fprintf(t, row, "", "", "", "", "", ms(e, p50), ms(e, p90), ms(e, p99), ms(e, p999), ms(e, p9999), ms(e, most),
+				"  end-to-end latency")
 		}
 	}
 	if err := t.Flush(); err != nil {
@@ -100,13 +101,14 @@ func (r *Report) writeRest(w io.Writer) {
 	}
 	if len(r.Results) > 0 && r.Results[0].Late != nil {
 		late := r.Results[0].Late
-		fmt.Fprintf(w, "the load generator woke up %.3f ms late in the median, p99 %.3f ms\n", late.P50, late.P99)
+		fmt.Fprintf(w, "load generator delay: median %.3f ms, p99 %.3f ms\n", late.P50, late.P99)
 	}
 	if stolen := r.stolen(); stolen >= toldStolen {
-		fmt.Fprintf(w, "%.0f %% of the processors' time was stolen: other machines on the same hardware held up this one, and whatever was measured on it\n", 100*stolen)
+		fmt.Fprintf(w, "CPU steal was %.0f %%: other virtual machines on this host slowed down the benchmark\n",
+			100*stolen)
 	}
 	if r.MedianFsyncs > 0 && r.Results[0].Offered > 0 {
-		fmt.Fprintf(w, "the median produce latency is %.1f fsyncs\n", r.MedianFsyncs)
+		fmt.Fprintf(w, "median produce latency is %.1f times the median fsync latency\n", r.MedianFsyncs)
 	}
 	if f := r.Found; f != nil {
 		fmt.Fprintf(w, "highest rate tried with p99 at most %g ms: %s records/s\n", f.BoundMS, humanize.Comma(int64(f.Rate)))

@@ -42,7 +42,7 @@ func startCluster(ctx context.Context, in string, brokers int, partitions int32)
 		if in == "" {
 			setting = "TMPDIR"
 		}
-		return nil, fmt.Errorf("%w; name another place with %s", err, setting)
+		return nil, fmt.Errorf("%w; choose another directory with %s", err, setting)
 	}
 	b = &Broker{Temporary: temporary, Partitions: partitions}
 	if b.cluster, err = local.NewCluster(temporary, brokers, 0); err == nil {
@@ -93,7 +93,8 @@ func (b *Broker) write(ctx context.Context, load bench.Load) error {
 // allWritten returns an error if a record of a measurement could not be written.
 func allWritten(result *bench.Result) error {
 	if result.Errors > 0 {
-		return fmt.Errorf("%s could not be written; the first: %s", terminal.Plural(result.Errors, "record"), result.FirstError)
+		return fmt.Errorf("%s could not be produced; first error: %s",
+			terminal.Plural(result.Errors, "record"), result.FirstError)
 	}
 	return nil
 }
@@ -122,7 +123,8 @@ func (b *Broker) awaitRecords(ctx context.Context) error {
 	}
 	if there < b.Written {
 		b.lost = true
-		return fmt.Errorf("%d of %d acknowledged records are there; this is a loss: keep %s and report it", there, b.Written, b.Temporary)
+		return fmt.Errorf("data loss: only %d of %d acknowledged records were found; keep %s and report this as a bug",
+			there, b.Written, b.Temporary)
 	}
 	b.Written = there
 	return nil

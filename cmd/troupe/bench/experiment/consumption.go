@@ -84,7 +84,7 @@ func (b *Broker) consumption(ctx context.Context) (p bench.Process, err error) {
 		}
 	}
 	if found < 2 {
-		return p, fmt.Errorf("the broker's metrics tell nothing of its memory and processor time on this system")
+		return p, fmt.Errorf("the broker does not report memory and CPU metrics on this platform")
 	}
 	return p, nil
 }

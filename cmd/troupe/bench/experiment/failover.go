@@ -43,7 +43,8 @@ func (f Failover) Run(ctx context.Context) (kills, stops []time.Duration, err er
 	if err != nil {
 		return nil, nil, err
 	}
-	stops, err = f.endLeaders(ctx, b.cluster, w, "stopped in order", f.Stops, func(b *local.Broker) error { return b.Drain() })
+	stops, err = f.endLeaders(ctx, b.cluster, w, "stopped gracefully",
+		f.Stops, func(b *local.Broker) error { return b.Drain() })
 	return kills, stops, err
 }
 
@@ -60,7 +61,7 @@ func (f Failover) endLeaders(ctx context.Context, cluster *local.Cluster, w *ste
 			return all, err
 		}
 		all = append(all, waited)
-		f.Tell("%2d: broker %s %s, writes waited %v", i+1, leader.Node, how, waited.Round(time.Millisecond))
+		f.Tell("%2d: broker %s %s, writes stalled for %v", i+1, leader.Node, how, waited.Round(time.Millisecond))
 		if err := leader.Start(ctx); err != nil {
 			return all, err
 		}

@@ -32,15 +32,16 @@ type Interference struct {
 
 // Write prints them for people.
 func (f *NeighbourFigures) Write(w io.Writer) {
-	fmt.Fprintf(w, "  %g writes/s to a topic of one partition, beside %s\n", f.Rate, terminal.Plural(int64(f.Partitions), "partition"))
+	fmt.Fprintf(w, "  %g writes/s to a single-partition topic, next to a topic with %s\n",
+		f.Rate, terminal.Plural(int64(f.Partitions), "partition"))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(t, "  that are\tlasts s\twrites\tp50 ms\tp99 ms\tworst ms\tfailed\tp99 before\ttimes\t\n")
+	fmt.Fprintf(t, "  partitions\tduration s\twrites\tp50 ms\tp99 ms\tmax ms\tfailed\tp99 before\tp99 ratio\t\n")
 	for _, e := range f.Beside {
 		fmt.Fprintf(t, "  %s\t%.1f\t%d\t%.1f\t%.1f\t%.1f\t%d\t%.1f\t%.1f\t\n", e.Event, e.Seconds, e.Latency.Count, e.Latency.P50, e.Latency.P99, e.Latency.Max, e.Errors,
 			e.Before.P99, e.Latency.P99/max(e.Before.P99, 0.001))
 	}
 	t.Flush()
-	fmt.Fprintf(w, "  after kill -9 the small topic has taken a record after %.2f s\n", f.First)
+	fmt.Fprintf(w, "  after kill -9, the small topic accepted its first record in %.2f s\n", f.First)
 }
 
 // neighbourTopic is the small one; it has a single partition.
@@ -75,10 +76,10 @@ func measureNeighbours(ctx context.Context, m *Many) (_ Figures, err error) {
 	} {
 		one, err := m.beside(ctx, load, event.prepare, event.happen)
 		if err != nil {
-			return nil, fmt.Errorf("while partitions are %s: %w", event.name, err)
+			return nil, fmt.Errorf("while partitions were being %s: %w", event.name, err)
 		}
 		one.Event = event.name
-		m.Tell("%s are %s after %.1f s", terminal.Plural(int64(f.Partitions), "partition"), event.name, one.Seconds)
+		m.Tell("%s %s in %.1f s", terminal.Plural(int64(f.Partitions), "partition"), event.name, one.Seconds)
 		f.Beside = append(f.Beside, one)
 	}
 	return f, nil

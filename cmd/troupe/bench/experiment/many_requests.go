@@ -32,10 +32,11 @@ type RequestCost struct {
 
 // Write prints them for people.
 func (f *RequestFigures) Write(w io.Writer) {
-	fmt.Fprintf(w, "  %s with one request at a time, records of %d bytes to %s\n", terminal.Plural(int64(f.Clients), "connection"), f.RecordBytes,
+	fmt.Fprintf(w, "  %s with one request in flight each, %d-byte records to %s\n",
+		terminal.Plural(int64(f.Clients), "connection"), f.RecordBytes,
 		terminal.Plural(int64(f.Partitions), "partition"))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(t, "  \tper second\tp50 ms\tp99 ms\tbroker µs each\t\n")
+	fmt.Fprintf(t, "  \trequests/s\tp50 ms\tp99 ms\tbroker CPU µs/request\t\n")
 	for _, r := range []struct {
 		name string
 		of   RequestCost
@@ -43,7 +44,7 @@ func (f *RequestFigures) Write(w io.Writer) {
 		fmt.Fprintf(t, "  %s\t%.0f\t%.1f\t%.1f\t%.1f\t\n", r.name, r.of.PerSecond, r.of.P50, r.of.P99, r.of.CPU)
 	}
 	t.Flush()
-	fmt.Fprintf(w, "  records come to %.2f times the rate of pings\n", f.Ratio)
+	fmt.Fprintf(w, "  produce requests reach %.2f times the rate of pings\n", f.Ratio)
 }
 
 func measureRequests(ctx context.Context, m *Many) (_ Figures, err error) {

@@ -31,11 +31,15 @@ type ReadyTimes struct {
 
 // Write prints them for people.
 func (f *StartFigures) Write(w io.Writer) {
-	fmt.Fprintf(w, "  %s created, all led after %.1f s, each has taken a record after %.1f s\n", terminal.Plural(int64(f.Partitions), "partition"), f.Created.Led,
+	fmt.Fprintf(w, "  %s created: all had a leader after %.1f s, all had accepted a record after %.1f s\n",
+		terminal.Plural(int64(f.Partitions), "partition"), f.Created.Led,
 		f.Created.Written)
-	fmt.Fprintf(w, "  after kill -9 and a new start: the first asked for has taken a record after %.2f s, all led after %.1f s, each has taken a record after %.1f s\n",
+	fmt.Fprintf(w,
+		"  restart after kill -9: first record accepted after %.2f s, all had a leader after %.1f s, all had "+
+			"accepted a record after %.1f s\n",
 		f.First, f.Restarted.Led, f.Restarted.Written)
-	fmt.Fprintf(w, "  at rest, %.0f s later: %s of memory, %.1f %% of a core, %s\n", f.Rest, terminal.BytesText(f.Resident), 100*f.Core, terminal.Plural(int64(f.Files), "open file"))
+	fmt.Fprintf(w, "  idle for %.0f s: %s of memory, %.1f %% of a CPU core, %s\n",
+		f.Rest, terminal.BytesText(f.Resident), 100*f.Core, terminal.Plural(int64(f.Files), "open file"))
 }
 
 func measureStart(ctx context.Context, m *Many) (_ Figures, err error) {
@@ -78,7 +82,7 @@ func (m *Many) readyTimes(ctx context.Context, b *Broker, begin func(context.Con
 		return times, err
 	}
 	times.Led = time.Since(began).Seconds()
-	m.Tell("%s are led after %.1f s", terminal.Plural(int64(b.Partitions), "partition"), times.Led)
+	m.Tell("%s had a leader after %.1f s", terminal.Plural(int64(b.Partitions), "partition"), times.Led)
 	err = b.writeEach(ctx)
 	times.Written = time.Since(began).Seconds()
 	return times, err

@@ -27,9 +27,12 @@ type TopicFigures struct {
 
 // Write prints them for people.
 func (f *TopicFigures) Write(w io.Writer) {
-	fmt.Fprintf(w, "  %s of one partition made on %s in %.1f s, %d at a time, all led after %.1f s; the slowest answer took %.0f ms\n",
+	fmt.Fprintf(w,
+		"  %s with one partition each created on %s in %.1f s, %d at a time; all had a leader after %.1f s; max "+
+			"request latency %.0f ms\n",
 		terminal.Plural(int64(f.Topics), "topic"), terminal.Plural(int64(f.Brokers), "broker"), f.Created, topicCreators, f.Led, f.Slowest)
-	fmt.Fprintf(w, "  the first %d at %.0f/s, the last at %.0f/s: %.2f times\n", f.Stretch, f.Rates[0], f.Rates[len(f.Rates)-1], f.Ratio)
+	fmt.Fprintf(w, "  creation rate of the first %d: %.0f/s, of the last: %.0f/s, ratio %.2f\n",
+		f.Stretch, f.Rates[0], f.Rates[len(f.Rates)-1], f.Ratio)
 }
 
 const (

@@ -46,7 +46,8 @@ func (b *Broker) awaitLeaders(ctx context.Context, partitions int64) error {
 		return false, pause(ctx, looks.next(time.Now(), partitions-has+leaderless))
 	})
 	if errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
-		return fmt.Errorf("%s of %s are led when --patience is over", humanize.Comma(max(has-leaderless, 0)), terminal.Plural(partitions, "partition"))
+		return fmt.Errorf("only %s of %s had a leader when --patience expired",
+			humanize.Comma(max(has-leaderless, 0)), terminal.Plural(partitions, "partition"))
 	}
 	return err
 }
@@ -92,7 +93,8 @@ func (b *Broker) deleteTopic(ctx context.Context, others int) error {
 			return err
 		}
 		if pause(ctx, looks.next(time.Now(), int64(left-others))) != nil {
-			return fmt.Errorf("%s of the deleted topic are on the disk when --patience is over", terminal.Plural(int64(left-others), "replica"))
+			return fmt.Errorf("%s of the deleted topic remained on disk when --patience expired",
+				terminal.Plural(int64(left-others), "replica"))
 		}
 	}
 }
