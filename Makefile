@@ -17,7 +17,7 @@ BUILT    ?= bin/troupe
 .PHONY: help build install uninstall packages check-packages run demo test check rest race lint released sim planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' Makefile
 
 build: ## build bin/troupe and bin/troupe-sim
 	@mkdir -p bin
@@ -35,7 +35,7 @@ BASH   := $(DESTDIR)$(PREFIX)/share/bash-completion/completions/troupe
 ZSH    := $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_troupe
 FISH   := $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/troupe.fish
 
-install: $(BUILT) ## install troupe, its manual and shell completions below PREFIX=/usr/local; DESTDIR=dir goes before it, for packages
+install: $(BUILT) ## install troupe, man pages and shell completions under PREFIX=/usr/local; DESTDIR=dir stages them
 	@mkdir -p $(dir $(BINARY) $(BASH) $(ZSH) $(FISH))
 	install -m 755 $(BUILT) $(BINARY)
 	@$(BUILT) completion bash > $(BASH)
@@ -43,10 +43,10 @@ install: $(BUILT) ## install troupe, its manual and shell completions below PREF
 	@$(BUILT) completion fish > $(FISH)
 	@$(BUILT) man $(MANUAL)
 
-uninstall: ## remove what install has installed, with the same PREFIX and DESTDIR
+uninstall: ## remove the installed files; use the same PREFIX and DESTDIR
 	rm -f $(BINARY) $(BASH) $(ZSH) $(FISH) $(MANUAL)/troupe.1 $(MANUAL)/troupe-*.1
 
-packages: ## tar.gz, deb, rpm and OCI images for amd64 and arm64, in bin/packages; the same commit gives the same bytes
+packages: ## build reproducible tar.gz, deb, rpm and OCI packages for amd64 and arm64 in bin/packages
 	go run ./cmd/packages -out bin/packages
 
 # The packages for this machine, read by Debian's, rpm's and systemd's own tools, started from an empty root, installed in a fresh Debian;
@@ -54,10 +54,10 @@ packages: ## tar.gz, deb, rpm and OCI images for amd64 and arm64, in bin/package
 check-packages:
 	TROUPE_PACKAGES=1 go test -count=1 -timeout 30m ./cmd/packages ./cmd/troupe/metrics
 
-run: build ## the demo, then the brokers stay up until Ctrl-C with a list of things to try
+run: build ## run the demo and keep its brokers running until Ctrl-C
 	@bin/troupe demo --keep
 
-demo: build ## three brokers, a real web-server log in and out, kill -9 on the way; exits 0 when nothing was lost or doubled
+demo: build ## produce and consume an access log on three brokers while one is killed; fails on loss or duplicates
 	@bin/troupe demo
 
 # The quick packages come first: go test prints a package when it has ended, and not before those that it began with. Two of them run at a time,
@@ -66,15 +66,15 @@ demo: build ## three brokers, a real web-server log in and out, kill -9 on the w
 LONG  := actors simulation/real cmd/troupe simulation
 SPACE := $(subst ,, )
 
-test: ## unit tests, text stories, the README's commands and a short simulation
-	@echo "This takes 6 minutes on 2 quiet cores, most of them in the last packages: $(LONG). Each tells when it has ended."
+test: ## run the unit tests, CLI tests, the README's commands and a short simulation
+	@echo "This takes about 6 minutes on 2 idle cores, mostly in the last packages: $(LONG)."
 	go build ./...
 	@failed=; \
 	  go test -p 2 -timeout 30m $$(go list ./... | grep -vE '/($(subst $(SPACE),|,$(LONG)))$$') || failed=yes; \
 	  go test -p 1 -timeout 30m $(LONG:%=./%) || failed=yes; \
 	  test -z "$$failed"
 
-check: test rest ## everything a change must pass: test, race, gofmt, vet, staticcheck, tidy, a little fuzzing and torture
+check: test rest ## run all checks: tests, race detector, linters, fuzzing, compatibility, torture, upgrade and packages
 
 # What check does beyond test; .ci/run calls the two one after the other.
 rest: lint race fuzz-briefly released torture-briefly upgrade check-packages
@@ -86,84 +86,84 @@ race:
 
 lint: tools
 	@unformatted=$$(gofmt -l actors cmd gateway membership partitions simulation wal); \
-	  if [ -n "$$unformatted" ]; then echo "not formatted, run make fmt:"; echo "$$unformatted"; exit 1; fi
+	  if [ -n "$$unformatted" ]; then echo "these files are not formatted; run make fmt:"; echo "$$unformatted"; exit 1; fi
 	go vet ./...
 	bin/staticcheck ./...
 	go mod tidy -diff
 	go test -run '^Fuzz' ./...
 
-released: ## hold today's program to released ones, built from git; says so where this clone lacks their commits
+released: ## test compatibility with released versions, built from git; skipped if this clone lacks their commits
 	TROUPE_RELEASED=1 go test -count=1 -timeout 15m -v ./cmd/released
 
-sim: build ## run SEEDS=500 seeds of the simulator, and a fifth of them over real files
+sim: build ## run SEEDS=500 simulator seeds, and a fifth of them again with real files
 	bin/troupe-sim --seeds $(SEEDS)
 	bin/troupe-sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --disk real
 
-planted: ## plant bugs, one after the other, and demand that the simulator finds each by the promise it breaks
+planted: ## check that the simulator finds each planted bug through the expected invariant
 	TROUPE_PLANTED=all go test -count=1 -timeout 30m -run '^TestPlantedBugsAreFound$$' -v ./simulation
 
-torture: build ## real brokers under SIGKILL, SIGSTOP, cut links, damaged files: MINUTES=1, judged by the simulator's checker
+torture: build ## test real brokers with SIGKILL, SIGSTOP, network partitions and corrupt files for MINUTES=1
 	bin/troupe-sim --real $(or $(MINUTES),1)
 
 torture-briefly:
 	@$(MAKE) --no-print-directory torture MINUTES=1
 
-growth: build ## real brokers grow from 3 to 5 and shrink to 3 under load: nothing lost or doubled, replicas and leaders even
+growth: build ## grow a real cluster from 3 to 5 brokers and back under load; check for loss, duplicates and balance
 	bin/troupe-sim --growth
 
-upgrade: build ## brokers of the oldest release, then of the last, are replaced by today's one by one under load: nothing lost or doubled, and the feature level rises
+upgrade: build ## test rolling upgrades under load from the oldest and the latest release, including the feature level
 	bin/troupe-sim --upgrade
 	bin/troupe-sim --upgrade --from-last
 
-bench: ## run the Go benchmarks with allocations; BENCH=regexp chooses
+bench: ## run the Go benchmarks with allocation counts; BENCH=regexp selects them
 	go test -run '^$$' -bench '$(BENCH)' -benchmem ./...
 
-bench-failover: build ## how long writes wait when a leader is killed (20 times) and when it stops in order
+bench-failover: build ## measure failover time after a leader is killed (20 times) or stopped gracefully
 	bin/troupe bench failover
 
-bench-catch-up: build ## what a follower that catches up costs those who write: five pairs of measurements
+bench-catch-up: build ## measure produce latency while a follower catches up
 	bin/troupe bench catch-up
 
-bench-open: build ## how long a broker takes to start on 10 GB in 100 partitions, after a stop and after kill -9; IN=dir
+bench-open: build ## measure startup time with 10 GB in 100 partitions, after a stop and after kill -9; data goes in IN=dir
 	bin/troupe bench open $(if $(IN),--in $(IN))
 
-bench-idle: build ## memory and processor time of a broker with 1,000 partitions of 1 MB that nobody uses; IN=dir
+bench-idle: build ## measure memory and CPU of an idle broker with 1,000 partitions of 1 MB; data goes in IN=dir
 	bin/troupe bench idle $(if $(IN),--in $(IN))
 
-bench-protocols: build ## what a record costs the broker through Kafka's protocol, beside the same through msgpack
+bench-protocols: build ## compare broker CPU per record for the Kafka and native protocols
 	bin/troupe bench protocols
 
-bench-many: build ## what thousands of partitions and topics cost, and hundreds of clients that send a record at a time; IN=dir
+bench-many: build ## measure scaling to thousands of partitions and topics and hundreds of clients; data goes in IN=dir
 	bin/troupe bench many $(if $(IN),--in $(IN))
 
-bench-peers: build ## the same load on NATS JetStream and Apache Kafka, if they can run here; RESULTS=dir keeps raw figures
-	@test -x bin/nats-server || GOBIN=$(CURDIR)/bin go install $(NATS_SERVER) || echo "nats-server cannot be installed; going on without"
+bench-peers: build ## compare with NATS JetStream and Apache Kafka, where available; raw results go in RESULTS=dir
+	@test -x bin/nats-server || GOBIN=$(CURDIR)/bin go install $(NATS_SERVER) || echo "cannot install nats-server; continuing without it"
 	cd cmd/peers && go vet -mod=mod . && go test -mod=mod . && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers --out $(RESULTS)
 	bin/peers small --out $(RESULTS)
 
-kafka-answers: ## put the requests of gateway/kafka/answers to a real Kafka, and record what it says: tests hold the broker to that
+kafka-answers: ## record Apache Kafka's responses to the requests in gateway/kafka/answers, which tests compare with Troupe's
 	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers --beside-kafka go test -count=1 ./gateway/kafka/answers -args -record KAFKA
 
 .PHONY: verify-kafka
-verify-kafka: build ## Kafka's VerifiableProducer writes to three brokers that are killed in turn, MINUTES=1: nothing lost or doubled, order kept
+verify-kafka: build ## run Kafka's VerifiableProducer for MINUTES=1 while brokers are killed; check for loss, duplicates and order
 	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers verify --minutes $(or $(MINUTES),1)
 
 .PHONY: verify-logins
-verify-logins: build ## Kafka's Java tools, kcat and Python's confluent-kafka log in by every mechanism, and Kafka Streams counts words; what cannot be installed is skipped
+verify-logins: build ## test every authentication mechanism with Kafka's Java tools, kcat and confluent-kafka, and run Kafka Streams; skips unavailable clients
 	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers logins
 
 INTEROP = bin/interop/interop -scenarios '$(SCENARIOS)' -clients '$(CLIENTS)'
 
 .PHONY: interop interop-kafka interop-briefly interop-check
-interop: build ## real Kafka clients through kills, restarts, overload and topic changes; updates the table in KAFKA.md. SCENARIOS=a,b and CLIENTS=a,b select cells
+interop: build ## test real Kafka clients through kills, restarts, overload and topic changes, and update KAFKA.md; select with SCENARIOS=a,b and CLIENTS=a,b
 	@$(MAKE) --no-print-directory -C cmd/interop clients
 	$(INTEROP) -record
 
-interop-kafka: ## run the same suite against Apache Kafka and record its results, which decide what Troupe must pass
+interop-kafka: ## run the interop suite against Apache Kafka and record the results that Troupe must match
 	@$(MAKE) --no-print-directory -C cmd/interop clients kafka
 	$(INTEROP) -record -system kafka
 
@@ -179,7 +179,7 @@ interop-check: tools
 fuzz-briefly:
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=5000x
 
-fuzz: ## run every fuzz test for FUZZTIME=20s, or MINUTES=10
+fuzz: ## run each fuzz test for FUZZTIME=20s, or for MINUTES=n
 	@grep -rlE --include='*_test.go' '^func Fuzz' . | while read -r file; do \
 	  for name in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' "$$file"); do \
 	    echo "$$(dirname "$$file") $$name"; \
@@ -196,7 +196,7 @@ tools:
 	@mkdir -p bin
 	@GOBIN=$(CURDIR)/bin go install $(STATICCHECK)
 	@npm install --prefix bin --no-save --no-package-lock --ignore-scripts --no-audit --no-fund --silent $(AXE) || \
-	  echo "$(AXE) cannot be installed; the test that looks for barriers in the console's pages is skipped"
+	  echo "cannot install $(AXE); the console accessibility test will be skipped"
 
-clean: ## remove what was built
+clean: ## remove bin/
 	rm -rf bin

@@ -26,9 +26,10 @@ func script(name string) []byte {
 // What packages say of Troupe.
 const (
 	maintainer = "Troupe <troupe@example.org>"
-	summary    = "distributed commit log made of actors"
-	about      = "Programs append records to named, partitioned topics and read them back in order, as often as they like. " +
-		"What is acknowledged is on disk on a majority of the replicas. Brokers find each other; Kafka's clients work unchanged."
+	summary    = "Kafka-compatible distributed commit log"
+	about      = "Applications append records to partitioned topics and read them back in order. With acks=all, an " +
+		"acknowledged " +
+		"record is on disk on a majority of its replicas. Kafka clients work unchanged."
 )
 
 func debName(r release) string { return "troupe_" + r.sortable() + "_" + r.architecture + ".deb" }
@@ -37,7 +38,8 @@ func debName(r release) string { return "troupe_" + r.sortable() + "_" + r.archi
 func writeDeb(r release, files []file) ([]byte, error) {
 	files = append(slices.Clone(files),
 		file{path: documentation + "changelog.gz", mode: 0o644, body: compressed(changelog(r))},
-		file{path: documentation + "copyright", mode: 0o644, body: []byte("The terms of all that is linked into the program stand in the file licences beside this one.\n")},
+		file{path: documentation + "copyright", mode: 0o644, body: []byte(
+			"The licences of all code linked into this program are in the file \"licences\" in this directory.\n")},
 		file{path: "usr/share/lintian/overrides/troupe", mode: 0o644, body: script("deb/lintian-overrides")})
 	var sums, settings bytes.Buffer
 	size := 0

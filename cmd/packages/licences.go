@@ -36,7 +36,8 @@ func licences(ctx context.Context, source string, r release) ([]byte, error) {
 			return nil, err
 		}
 		if len(names) == 0 {
-			return nil, fmt.Errorf("%s has no licence in %q: see what its terms are before it is passed on", module, directory)
+			return nil, fmt.Errorf("%s has no licence file in %q: check its terms before distributing it",
+				module, directory)
 		}
 		for _, name := range names {
 			text, err := os.ReadFile(name)
@@ -49,7 +50,9 @@ func licences(ctx context.Context, source string, r release) ([]byte, error) {
 			owners[string(text)] = append(owners[string(text)], module)
 		}
 	}
-	out := bytes.NewBufferString("Troupe is linked with the modules below under these terms, and with Go's standard library under those of golang.org/x/sys.\n")
+	out := bytes.NewBufferString(
+		"Troupe includes the modules below under the following licences. Go's standard library has the same licence " +
+			"as golang.org/x/sys.\n")
 	for _, text := range texts {
 		slices.Sort(owners[text])
 		fmt.Fprintf(out, "\n%s\n%s\n\n%s\n", strings.Repeat("-", 80), strings.Join(owners[text], "\n"), strings.TrimSpace(text))

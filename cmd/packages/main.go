@@ -16,9 +16,10 @@ import (
 )
 
 func main() {
-	out := flag.String("out", "bin/packages", "directory for the packages")
-	architectures := flag.String("architectures", "amd64,arm64", "what to make them for, as Go calls it")
-	source := flag.String("source", ".", "the checkout of Troupe")
+	out := flag.String("out", "bin/packages", "output directory for the packages")
+	architectures := flag.String("architectures", "amd64,arm64",
+		"comma-separated architectures to build, as GOARCH values")
+	source := flag.String("source", ".", "path to the Troupe source tree")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

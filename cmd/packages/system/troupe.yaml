@@ -1,18 +1,19 @@
-# The broker's configuration. `troupe config show --config /etc/troupe/troupe.yaml` lists every setting, its value and its meaning.
-# As it stands, the broker serves this machine only, and asks for no password.
+# Troupe broker configuration. To list every setting with its value and description, run:
+#   troupe config show --config /etc/troupe/troupe.yaml
+# By default, the broker listens on loopback only and requires no authentication.
 
 data:
   directory: /var/lib/troupe
 
-# For clients on other machines; /usr/share/doc/troupe/OPERATING.md tells how they are let in.
+# Native listener for remote clients. See /usr/share/doc/troupe/SECURITY.md for TLS and authentication.
 #gateway:
 #  address: 0.0.0.0:9642
-# For Kafka clients on other machines. Without a secret file, also set advertise to this machine's HOST:9092.
+# Kafka listener for remote clients. Without a secret file, also set advertise to this machine's HOST:9092.
 #kafka:
 #  address: 0.0.0.0:9092
 
-# For several brokers: the same secret on each, and on all but the first also the address of another.
-# /usr/share/doc/troupe/INSTALL.md has the steps.
+# For a multi-broker cluster, use the same secret on every broker. On all but the first, set join to the address of
+# another broker. See /usr/share/doc/troupe/INSTALL.md for the steps.
 #cluster:
 #  secret_file: /etc/troupe/secret
 #  join: 10.0.0.5
