@@ -40,10 +40,10 @@ func TestCopiedDirectory(t *testing.T) {
 		ended <- execute(ctx, []string{"serve", "--data", copied, "--gateway", "127.0.0.1:0", "--join", members[0].Gossip, "--http", web},
 			strings.NewReader(""), io.Discard, io.Discard)
 	}()
-	other(members, alone).awaitLog(t, 1, "an earlier start of this node is alive elsewhere")
+	other(members, alone).awaitLog(t, 1, "a previous incarnation of this broker is still running elsewhere")
 	await(t, members[0].Gateway, "said why the copy serves nobody", func(*client.Client) (bool, error) {
 		_, reason := get(t, web, "/readyz") // which was open before it gossiped
-		return strings.Contains(reason, "another start of this broker may be alive"), errors.New(reason)
+		return strings.Contains(reason, "whether another instance of this broker is running"), errors.New(reason)
 	})
 	cancel()
 	<-ended
@@ -90,7 +90,7 @@ func TestCopiesStartedTogether(t *testing.T) {
 			ended <- string(said)
 		})
 	}
-	if said := <-ended; !strings.Contains(said, "start this one over an empty data directory, with --join") {
+	if said := <-ended; !strings.Contains(said, "start it with an empty data directory and --join") {
 		t.Errorf("the one that ended does not say what to do:\n%s", said)
 	}
 	awaitCluster(t, members[0].Gateway, "whole with the other", func(c *protocol.DescribeClusterResponse) bool { return allAlive(c, 2) })
@@ -156,7 +156,7 @@ func TestOlderDirectoryInPlace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if said := string(log); !strings.Contains(said, "older than the last that this broker had") {
+	if said := string(log); !strings.Contains(said, "this data directory is a copy or is out of date") {
 		t.Errorf("it ended, and did not say why: %v", restored.Outcome)
 	}
 	keeps.again(t, "--join", behind.Gossip)

@@ -80,14 +80,14 @@ func TestOneAfterTheOther(t *testing.T) {
 				"--bootstrap-expect", "3")
 		})
 		if body := awaitReady(t, at); i == 0 {
-			if !strings.Contains(body, "waits for others to begin a cluster with it, and serves nobody yet: ") {
+			if !strings.Contains(body, "for other brokers to bootstrap the cluster and is not serving clients yet: ") {
 				t.Errorf("the first says %s", body)
 			}
 			c, err := client.New(client.WithBroker(gateway), client.WithRequestTimeout(time.Second))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := c.Ping(t.Context()); err == nil || !strings.Contains(err.Error(), "NOT_READY: the broker waits for others") {
+			if _, err := c.Ping(t.Context()); err == nil || !strings.Contains(err.Error(), "NOT_READY: the broker is waiting for other brokers") {
 				t.Errorf("a client of the first: %v", err)
 			}
 			c.Close()
@@ -127,7 +127,7 @@ func TestForeigners(t *testing.T) {
 	there.Process = processAt(t, there.directory, "127.0.0.1:0")
 	there.Kill()
 	there.again(t, "--join", here.Gossip)
-	there.awaitLog(t, 1, "another cluster")
+	there.awaitLog(t, 1, "different cluster")
 	for _, gateway := range []string{here.Gateway, there.Gateway} {
 		awaitCluster(t, gateway, "alone", func(c *protocol.DescribeClusterResponse) bool { return len(c.Nodes) == 1 })
 	}

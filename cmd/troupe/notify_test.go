@@ -27,7 +27,7 @@ func TestServeNotifies(t *testing.T) {
 	if p = processAt(t, directory, "127.0.0.1:0", "--http", "127.0.0.1:0"); p == nil {
 		t.FailNow()
 	}
-	if said := until("READY=1"); !slices.Contains(said, "STATUS=the broker opens its data") { // the watchdog may hear from it before
+	if said := until("READY=1"); !slices.Contains(said, "STATUS=the broker is opening its data directory") { // the watchdog may hear from it before
 		t.Errorf("heard %q before it was ready", said)
 	}
 	answer, err := http.Get("http://" + p.HTTP + "/readyz")
@@ -102,7 +102,7 @@ func TestServeNotifiesOfDamage(t *testing.T) {
 	enough()
 	writer.Wait()
 	if !slices.ContainsFunc(said, func(s string) bool {
-		return strings.HasPrefix(s, "STATUS=") && strings.HasSuffix(s, "with a replica here not level since this broker was started: no other broker should be stopped until then")
+		return strings.HasPrefix(s, "STATUS=") && strings.HasSuffix(s, "on this broker not yet in sync since startup: do not stop another broker yet")
 	}) {
 		t.Errorf("while a log was mended systemd heard %q", said)
 	}

@@ -29,7 +29,7 @@ func TestSecretRotates(t *testing.T) {
 	must(t, "", "topic", "create", "pets", "--replicas", "1", "--broker", members[0].Gateway)
 	give("too short")
 	for _, m := range members {
-		m.awaitLog(t, 1, "cannot be used; the one before stays in use")
+		m.awaitLog(t, 1, "cannot reload the cluster secret or peer certificates; keeping")
 	}
 	alone := map[string]string{old: filepath.Join(t.TempDir(), "old"), young: filepath.Join(t.TempDir(), "young")}
 	for secret, name := range alone {
@@ -46,7 +46,7 @@ func TestSecretRotates(t *testing.T) {
 			}
 		}
 		for _, m := range members {
-			m.awaitLog(t, i+1, "the secret has changed and is in use")
+			m.awaitLog(t, i+1, "cluster credentials reloaded")
 			for secret, name := range alone {
 				r := troupe(t, "", "user", "list", "--broker", m.Gateway, "--secret-file", name, "--authority", authorities)
 				if (r.code == exitFine) != strings.Contains(secrets, secret) {
@@ -94,7 +94,7 @@ func TestSecretRotates(t *testing.T) {
 		t.Errorf("a broker with an old secret has not said %q", text)
 		return ""
 	}
-	if line := says("waiting for a cluster"); !strings.Contains(line, "another secret") {
+	if line := says("waiting for a cluster"); !strings.Contains(line, "different cluster secret") {
 		t.Error(line)
 	}
 	if err := os.WriteFile(strange, []byte(young), 0o600); err != nil { // whoever started it sees the mistake

@@ -18,7 +18,7 @@ func TestServeRefusals(t *testing.T) {
 		problems  string
 	}{
 		{"port taken", []string{"--data", t.TempDir(), "--gateway", p.Gateway}, exitFailed, "is taken"},
-		{"data in use", []string{"--data", filepath.Join(directory, "data"), "--gateway", "127.0.0.1:0"}, exitFailed, "another broker runs on it"},
+		{"data in use", []string{"--data", filepath.Join(directory, "data"), "--gateway", "127.0.0.1:0"}, exitFailed, "another broker is running on it"},
 		{"a certificate without its key", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--certificate", "a"}, exitUsage, "--key"},
 		{"a certificate that is none", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--certificate", os.DevNull, "--key", os.DevNull}, exitUsage, "cannot be used"},
 		{"gossip off loopback", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--gossip", "0.0.0.0:0"}, exitUsage, "troupe secret new"},
@@ -29,9 +29,9 @@ func TestServeRefusals(t *testing.T) {
 		{"too few expected", []string{"--gateway", "127.0.0.1:0", "--join", "localhost", "--bootstrap-expect", "3"}, exitUsage, "exactly 3 addresses"},
 		{"no secret in the file", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--secret-file", os.DevNull}, exitFailed, "troupe secret new"},
 		{"Kafka everywhere", []string{"--gateway", "127.0.0.1:0", "--insecure", "--kafka", "0.0.0.0:0"}, exitUsage, "--kafka-advertise HOST:PORT"},
-		{"Kafka advertised everywhere", []string{"--gateway", "127.0.0.1:0", "--kafka", "127.0.0.1:0", "--kafka-advertise", "0.0.0.0:9092"}, exitUsage, "names one machine"},
-		{"Kafka advertised at any port", []string{"--gateway", "127.0.0.1:0", "--kafka", "127.0.0.1:0", "--kafka-advertise", "localhost:0"}, exitUsage, "names one machine"},
-		{"Kafka advertised and off", []string{"--gateway", "127.0.0.1:0", "--kafka", "", "--kafka-advertise", "localhost:9092"}, exitUsage, "leave one of them out"},
+		{"Kafka advertised everywhere", []string{"--gateway", "127.0.0.1:0", "--kafka", "127.0.0.1:0", "--kafka-advertise", "0.0.0.0:9092"}, exitUsage, "must be a specific host and port"},
+		{"Kafka advertised at any port", []string{"--gateway", "127.0.0.1:0", "--kafka", "127.0.0.1:0", "--kafka-advertise", "localhost:0"}, exitUsage, "must be a specific host and port"},
+		{"Kafka advertised and off", []string{"--gateway", "127.0.0.1:0", "--kafka", "", "--kafka-advertise", "localhost:9092"}, exitUsage, "remove one of them"},
 		{"no address", []string{"--data", t.TempDir(), "--gateway", "9642"}, exitUsage, "HOST:PORT"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -193,7 +193,7 @@ func TestCollectorThatHangs(t *testing.T) {
 		t.Error(err)
 	}
 	log, err := os.ReadFile(filepath.Join(directory, "broker.log"))
-	if err != nil || !strings.Contains(string(log), "spans of requests do not reach the collector") {
+	if err != nil || !strings.Contains(string(log), "cannot export trace spans") {
 		t.Errorf("the log does not tell that spans are lost: %v", err)
 	}
 }

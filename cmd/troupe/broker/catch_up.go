@@ -50,7 +50,8 @@ func newCatchUp(node *actors.Node, self id.Node) *catchUp {
 // waits asks the leaders, and says what is still waited for; "" for nothing. found: the others have had time to be found.
 func (l *catchUp) waits(ctx context.Context, found bool) string {
 	if left, of := l.node.Opening(); left > 0 {
-		return fmt.Sprintf("%d of %s with a replica here not open yet: no other broker should be stopped until then", left, terminal.Plural(int64(of), "partition"))
+		return fmt.Sprintf("still opening %d of %s on this broker: do not stop another broker yet",
+			left, terminal.Plural(int64(of), "partition"))
 	}
 	type answer struct {
 		partition id.Partition
@@ -81,7 +82,7 @@ func (l *catchUp) waits(ctx context.Context, found bool) string {
 	if len(l.left) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s with a replica here not level since this broker was started: no other broker should be stopped until then",
+	return fmt.Sprintf("%s on this broker not yet in sync since startup: do not stop another broker yet",
 		terminal.Plural(int64(len(l.left)), "partition"))
 }
 

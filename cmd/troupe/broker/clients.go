@@ -57,8 +57,10 @@ func (b *service) ownSecret() error {
 		secrets, err = remote.ParseSecrets(text)
 	}
 	if err != nil {
-		b.log.Warn("the data directory keeps no secret: nobody can log in as the operator, and clients that trust this broker's authority will not after its next start",
-			"reason", err, "next", "make room or correct the file `secret` there, and start the broker again; or give it a --secret-file")
+		b.log.Warn("cannot load or store the broker's secret: operator login is unavailable, and its CA will change "+
+			"at the next restart",
+			"reason", err, "next",
+			"free disk space or fix the file `secret` in the data directory, then restart; or use --secret-file")
 		drawn, err := draw()
 		if err != nil {
 			return err

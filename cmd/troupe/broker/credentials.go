@@ -30,13 +30,16 @@ func readCredentials(c config.Cluster) (creds credentials, err error) {
 		}
 		text, err := os.ReadFile(name)
 		if errors.Is(err, fs.ErrNotExist) && name == c.SecretFile {
-			return credentials{}, fmt.Errorf("--secret-file %s is not there; `(umask 077; troupe secret new > %s)` makes the first broker's, and every other gets a copy", name, name)
+			return credentials{}, fmt.Errorf("--secret-file %s does not exist; create it with `(umask 077; "+
+				"troupe secret new > %s)` on the first broker and copy it to the others", name, name)
 		}
 		if errors.Is(err, fs.ErrPermission) {
-			return credentials{}, fmt.Errorf("%w; the broker runs as %s: `chown %[2]s %s`, as root, lets it read the file", err, runsAs(), name)
+			return credentials{}, fmt.Errorf(
+				"%w; the broker runs as %s: run `chown %[2]s %s` as root to let it read the file", err, runsAs(), name)
 		}
 		if err != nil {
-			return credentials{}, fmt.Errorf("%w; --secret-file and the certificates of `troupe config show` name files that the broker can read", err)
+			return credentials{}, fmt.Errorf("%w; check that the broker can read --secret-file and the certificate "+
+				"files listed by `troupe config show`", err)
 		}
 		creds.text = append(append(creds.text, text...), 0)
 		plain, err := charset.Decode(text)
@@ -48,7 +51,8 @@ func readCredentials(c config.Cluster) (creds credentials, err error) {
 				return credentials{}, errors.New("--secret-file " + name + ": " + strings.TrimSuffix(err.Error(), ": "+remote.ErrSecret.Error()))
 			}
 		} else if err != nil || !bytes.Equal(plain, text) { // a certificate behind a byte-order mark would be passed over
-			return credentials{}, fmt.Errorf("%s is in UTF-16 or begins with a byte-order mark, and PEM is ASCII; save it as UTF-8 without a mark", name)
+			return credentials{}, fmt.Errorf("%s is UTF-16 or starts with a byte-order mark, but PEM files must be "+
+				"ASCII; save it as UTF-8 without a byte-order mark", name)
 		}
 	}
 	if c.Certificate != "" {
@@ -65,7 +69,8 @@ func readCredentials(c config.Cluster) (creds credentials, err error) {
 func (b *service) warnOfOpenSecret() {
 	name := b.config.Cluster.SecretFile
 	if readableByAll(name) {
-		b.log.Warn("every user of this machine can read the cluster's secret, and may do everything with it", "file", name, "next", "chmod o-r "+name)
+		b.log.Warn("cluster secret is world-readable: any local user can get full access to the cluster",
+			"file", name, "next", "chmod o-r "+name)
 	}
 }
 
@@ -118,8 +123,9 @@ func (b *service) renewCredentials() {
 	now, err := readCredentials(b.config.Cluster)
 	if err != nil {
 		if b.credentials.text != nil {
-			b.log.Error("the secret has changed and cannot be used; the one before stays in use", "error", err,
-				"next", "correct the file; it is read again by itself")
+			b.log.Error("cannot reload the cluster secret or peer certificates; keeping the previous ones",
+				"error", err,
+				"next", "fix the file; it is reloaded automatically")
 			b.credentials.text = nil
 		}
 		return
@@ -133,15 +139,17 @@ func (b *service) renewCredentials() {
 	err = errors.Join(err, b.renewLinks(now))
 	b.credentials = now
 	if err != nil {
-		b.log.Error("the changed secret is not in use everywhere", "error", err, "next", "restart this broker")
+		b.log.Error("cluster secret or peer certificates only partly reloaded",
+			"error", err, "next", "restart this broker")
 		return
 	}
 	if len(now.secrets) > 1 && b.config.Gateway.Certificate == "" {
-		b.log.Info("the secret has changed and is in use", "accepted", len(now.secrets),
-			"next", "clients trust the authority of the first secret: before another one comes to the top, give them what `troupe cert authority` prints, which is all of them")
+		b.log.Info("cluster credentials reloaded", "accepted", len(now.secrets),
+			"next", "the first secret in the file determines the CA; before you reorder the secrets, give clients "+
+				"the output of `troupe cert authority`, which includes every CA")
 		return
 	}
-	b.log.Info("the secret has changed and is in use", "accepted", len(now.secrets))
+	b.log.Info("cluster credentials reloaded", "accepted", len(now.secrets))
 }
 
 // renewLinks has the links take over what has changed. Before a broker belongs to a cluster it has none, and they will open with it.

@@ -30,7 +30,7 @@ func TestSecretFilesOfWindows(t *testing.T) {
 			t.Errorf("%s: the same secret: %t, %v", name, slices.Equal(got.secrets, want), err)
 		}
 		_, err = readCredentials(config.Cluster{Authority: file})
-		if marked := name != "CRLF"; marked != (err != nil && strings.Contains(err.Error(), "PEM is ASCII")) {
+		if marked := name != "CRLF"; marked != (err != nil && strings.Contains(err.Error(), "PEM files must be ASCII")) {
 			t.Errorf("%s in the place of a certificate: %v", name, err)
 		}
 	}
@@ -43,7 +43,7 @@ func TestSecretFilesAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for file, want := range map[string]string{
-		short: "line 1: a secret of 5 bytes, shorter than 32, could be guessed; `troupe secret new` makes a good one", short + "-not": "is not there; `(umask 077; troupe secret new > " + short + "-not)` makes",
+		short: "line 1: a secret of 5 bytes, shorter than 32, could be guessed; `troupe secret new` makes a good one", short + "-not": "does not exist; create it with `(umask 077; troupe secret new > " + short + "-not)` on the first broker",
 	} {
 		_, err := readCredentials(config.Cluster{SecretFile: file})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "remote: ") {

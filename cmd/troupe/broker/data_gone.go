@@ -15,6 +15,7 @@ func dataGone(path string, opened os.FileInfo) error {
 	if err == nil && os.SameFile(now, opened) || err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return fmt.Errorf("the data directory %s was deleted, moved or unmounted while the broker ran; it stops, for it could keep nothing that it acknowledges: "+
-		"put the directory back and start it again; if that is lost, start it over an empty one, with --join where there are other brokers", path)
+	return fmt.Errorf("data directory %s was deleted, moved or unmounted; stopping because writes are no longer "+
+		"durable; put the directory back and restart; if it is lost, restart with an empty directory (and --join in "+
+		"a multi-broker cluster)", path)
 }

@@ -34,8 +34,9 @@ func (b *service) startHousekeeping() {
 			known = b.remember(known)
 			b.reviewFiles()
 			if p := b.foreign.Load(); p != nil && b.aloneAndUnused() {
-				b.stop(fmt.Errorf("%w; this broker alone is a cluster of its own, and has no topic: to join the other one, start it "+
-					"over an empty directory, with --join %s", p.Err, p.Member.Gossip))
+				b.stop(fmt.Errorf("%w; this broker formed its own cluster, which has no topics; "+
+					"to join the other cluster, restart it with an empty data directory and --join %s",
+					p.Err, p.Member.Gossip))
 			}
 			select {
 			case <-ticker.C:

@@ -38,7 +38,7 @@ type httpServer struct {
 }
 
 // openingData is the first reason for clients to wait.
-const openingData = "the broker opens its data"
+const openingData = "the broker is opening its data directory"
 
 // headerTime bounds the time for a request's header, so that slow clients cannot hold connections.
 const headerTime = 10 * time.Second
@@ -53,11 +53,12 @@ func openHTTP(ctx context.Context, c config.HTTP, named func(flag string) string
 	}
 	host, _, err := net.SplitHostPort(c.Address)
 	if err != nil {
-		return nil, terminal.Usagef("%s %q is no address; write it as HOST:PORT", named("http"), c.Address)
+		return nil, terminal.Usagef("%s: invalid address %q: must be HOST:PORT", named("http"), c.Address)
 	}
 	if c.Pprof && !isLoopback(host) {
-		return nil, terminal.Usagef("%s shows the process's memory, and %s %s can be reached from other machines; listen on 127.0.0.1 "+
-			"and come through a tunnel", named("pprof"), named("http"), c.Address)
+		return nil, terminal.Usagef(
+			"%s exposes process memory, but %s %s is not a loopback address; listen on 127.0.0.1 and use a tunnel",
+			named("pprof"), named("http"), c.Address)
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", c.Address)
 	if err != nil {
@@ -68,7 +69,8 @@ func openHTTP(ctx context.Context, c config.HTTP, named func(flag string) string
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
 	go func() {
 		if err := s.server.Serve(encrypt(listener)); !errors.Is(err, http.ErrServerClosed) {
-			log.Error("metrics and health are no longer served; restart the broker to have them back", "http", s.address, "error", err)
+			log.Error("HTTP server failed; restart the broker to restore metrics, health checks and the console",
+				"http", s.address, "error", err)
 		}
 	}()
 	return s, nil
@@ -158,7 +160,8 @@ func (s *httpServer) wait(reason string) {
 }
 
 func (s *httpServer) index(w http.ResponseWriter, _ *http.Request) {
-	fmt.Fprintln(w, "/metrics  for Prometheus\n/healthz  is the broker alive\n/readyz   may it be sent traffic\n/cluster  how is the cluster, seen from here")
+	fmt.Fprintln(w, "/metrics  Prometheus metrics\n/healthz  liveness check\n/readyz   readiness check\n/cluster  "+
+		"cluster health as seen by this broker")
 }
 
 // alive answers 200 while the process runs.
@@ -199,7 +202,7 @@ func (s *httpServer) ready(w http.ResponseWriter, _ *http.Request) {
 		r.Problems = append(r.Problems, node.Problems()...)
 		down := health.Assess(gateway.DescribeCluster(node.Router())).Cause()
 		if down != "" && !slices.ContainsFunc(r.Problems, func(p string) bool { return strings.HasPrefix(p, down) }) {
-			r.Problems = append([]string{down + ": `troupe cluster status` tells which, and what to do"}, r.Problems...)
+			r.Problems = append([]string{down + ": run `troupe cluster status` for details"}, r.Problems...)
 		}
 	}
 	status := http.StatusOK

@@ -15,7 +15,7 @@ import (
 // TestNotReady asks a server whose broker has not opened its data yet, and one that stops.
 func TestNotReady(t *testing.T) {
 	s := &httpServer{metrics: metrics.New("test", 1)}
-	for _, reason := range []string{"the broker opens its data", "the broker is stopping"} {
+	for _, reason := range []string{"the broker is opening its data directory", "the broker is stopping"} {
 		s.wait(reason)
 		w := httptest.NewRecorder()
 		s.routes(false, console.Options{Log: slog.New(slog.DiscardHandler)}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/readyz", nil))
@@ -47,7 +47,7 @@ func TestWhoIsServedWhat(t *testing.T) {
 		status             int
 		want               string // part of the answer
 	}{
-		{"127.0.0.1", "/", "*/*", 200, "/metrics  for Prometheus"},
+		{"127.0.0.1", "/", "*/*", 200, "/metrics  Prometheus metrics"},
 		{"127.0.0.1", "/", "text/html,*/*", 503, "<!doctype html>"},
 		{"queue.example:9645", "/topics", "text/html", 503, "opens its data"},
 		{"evil.example", "/topics", "text/html", 403, "gateway.names"},

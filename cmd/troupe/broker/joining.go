@@ -47,11 +47,12 @@ func (b *service) openAndJoin(ctx context.Context) error {
 		if b.directory.Identity().Incarnation == 1 { // a copy's count is above its original's, so this is none
 			return nil
 		}
-		b.http.wait("another start of this broker may be alive elsewhere")
+		b.http.wait("checking whether another instance of this broker is running")
 		if err := b.cluster.AwaitUncontested(ctx); !errors.Is(err, membership.ErrRivalEnded) {
 			return err
 		}
-		b.log.Info("a copy of this data directory was started at the same time, and has ended; this start begins anew, as the later one")
+		b.log.Info("a broker started from a copy of this data directory has exited; " +
+			"restarting with a higher incarnation number")
 		if err := errors.Join(b.cluster.Close(), b.directory.Close()); err != nil {
 			return err
 		}
@@ -102,12 +103,12 @@ func (b *service) join(ctx context.Context) error {
 func (b *service) awaitCluster(ctx context.Context, begins bool) error {
 	ticker := time.NewTicker(housekeepingInterval)
 	defer ticker.Stop()
-	whom := "a cluster to take it in"
+	whom := "to join a cluster"
 	if begins {
-		whom = "others to begin a cluster with it"
+		whom = "for other brokers to bootstrap the cluster"
 	}
 	needs := func() string {
-		return "the broker waits for " + whom + ", and serves nobody yet: " + b.cluster.Waiting()
+		return "the broker is waiting " + whom + " and is not serving clients yet: " + b.cluster.Waiting()
 	}
 	if begins {
 		b.http.expect(needs)
@@ -125,10 +126,11 @@ func (b *service) awaitCluster(ctx context.Context, begins bool) error {
 				continue
 			}
 			waiting := b.cluster.Waiting()
-			next := "start the others, with the same --bootstrap-expect and --join"
+			next := "start the other brokers with the same --bootstrap-expect and --join"
 			if !begins {
-				b.http.wait("the broker waits for a cluster: " + waiting)
-				next = fmt.Sprintf("see that --join names a broker that runs, and the port of its --gossip where that is not %d", membership.DefaultGossipPort)
+				b.http.wait("the broker is waiting to join a cluster: " + waiting)
+				next = fmt.Sprintf("check that --join names a running broker, with its --gossip port if that is not "+
+					"%d", membership.DefaultGossipPort)
 			}
 			b.log.Info("waiting for a cluster", "for", waiting, "gossip", b.cluster.Gossip(), "next", next)
 		}

@@ -46,7 +46,7 @@ func (all kafkaListeners) close() {
 // by another Troupe broker. The operator did not ask for it, so the broker starts without it.
 func (b *service) listenKafka(ctx context.Context) error {
 	if c := b.config.Kafka; c.Address == "" && c.Advertise != "" {
-		return terminal.Usagef("%s %s is the address of a port that %s '' does not open; leave one of them out",
+		return terminal.Usagef("%s %s is set, but %s '' disables the Kafka listener; remove one of them",
 			b.named("kafka-advertise"), c.Advertise, b.named("kafka"))
 	}
 	for _, c := range b.config.Kafka.All() {
@@ -60,8 +60,8 @@ func (b *service) listenKafka(ctx context.Context) error {
 		}
 		knowsOwnHost := b.config.Cluster.Advertise != "" || !isLoopback(hostOf(b.config.Gossip.Address))
 		if everywhere(hostOf(c.Address)) && !advertised.Advertised && !knowsOwnHost {
-			return terminal.Usagef("%s %s%s: this address is advertised to clients, but names no machine; "+
-				"add --%s %sHOST:PORT or --advertise HOST with the one that they reach",
+			return terminal.Usagef("%s %s%s: cannot advertise a wildcard address to clients; "+
+				"add --%s %sHOST:PORT or --advertise HOST with an address that clients can reach",
 				b.named(flag), prefix, c.Address, advertiseFlag, prefix)
 		}
 		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", c.Address)
@@ -69,8 +69,9 @@ func (b *service) listenKafka(ctx context.Context) error {
 		case err == nil:
 			b.kafka = append(b.kafka, kafkaListener{listener, c, advertised})
 		case errors.Is(err, syscall.EADDRINUSE) && c.Name == "" && c.Address == config.DefaultKafka:
-			b.log.Warn("clients that speak Kafka's protocol are not served: the address is taken, perhaps by Kafka or another broker",
-				"address", c.Address, "next", "choose another with --kafka HOST:PORT, or none with --kafka ''")
+			b.log.Warn("Kafka listener disabled: address already in use, possibly by Kafka or another broker",
+				"address", c.Address, "next",
+				"choose another address with --kafka HOST:PORT, or disable the listener with --kafka ''")
 		default:
 			return cannotListen(flag, b.named(flag), prefix+c.Address, err)
 		}
@@ -86,8 +87,8 @@ func parseAdvertised(address string) (catalog.Listener, error) {
 	host, text, err := net.SplitHostPort(address)
 	port, portErr := strconv.ParseUint(text, 10, 16)
 	if err != nil || portErr != nil || port == 0 || everywhere(host) || len(host) > maxHostBytes {
-		return catalog.Listener{}, errors.New("it is advertised to clients, so it names one machine and its port, " +
-			"such as kafka-1.example:9092")
+		return catalog.Listener{}, errors.New(
+			"an advertised address must be a specific host and port, such as kafka-1.example:9092")
 	}
 	return catalog.Listener{Host: host, Port: uint16(port), Advertised: true}, nil
 }

@@ -42,7 +42,7 @@ func (b *service) remember(before []string) []string {
 		err = os.Rename(name+".next", name)
 	}
 	if err != nil {
-		b.log.Debug("whom this broker knows is not written down; --join names them after a restart", "reason", err)
+		b.log.Debug("cannot save peer addresses; use --join at the next restart", "reason", err)
 	}
 	return known
 }

@@ -59,8 +59,8 @@ func (l *links) close() {
 func (b *service) startsMet(self wal.Identity) []remote.Identity {
 	lives, err := b.directory.Met()
 	if err != nil {
-		b.log.Warn("which starts of other brokers were met is not known; the list begins anew: until it is whole again, do not put an "+
-			"older copy of a data directory in place", "reason", err)
+		b.log.Warn("cannot read the recorded peer incarnations; stale copies of a data directory may go undetected "+
+			"until every peer has reconnected", "reason", err)
 	}
 	var all []remote.Identity
 	for _, l := range lives {
@@ -73,7 +73,8 @@ func (b *service) startsMet(self wal.Identity) []remote.Identity {
 // the knowledge by which an older copy of its directory would be refused, should this broker be started again before it.
 func (b *service) recordStart(i remote.Identity) {
 	if err := b.directory.Meet(wal.PeerStart{Node: i.Node, Incarnation: i.Incarnation, Nonce: i.Nonce}); err != nil {
-		b.log.Warn("a start of another broker is not written down", "broker", i.Node.String(), "start", i.Incarnation, "reason", err)
+		b.log.Warn("cannot record a peer's incarnation number",
+			"broker", i.Node.String(), "start", i.Incarnation, "reason", err)
 	}
 }
 
@@ -82,8 +83,9 @@ func (b *service) recordStart(i remote.Identity) {
 // is the copy that came later.
 func (b *service) metNewerStart(err error) {
 	if !b.linked.Load() {
-		b.stop(fmt.Errorf("%w; %w: this data directory is a copy, or older than the last that this broker had: give it the newest it had, or "+
-			"start it over an empty one, with --join", err, membership.ErrTwin))
+		b.stop(fmt.Errorf("%w; %w: this data directory is a copy or is out of date; "+
+			"use the broker's most recent directory, or start it with an empty directory and --join",
+			err, membership.ErrTwin))
 	}
 }
 

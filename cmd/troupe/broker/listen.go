@@ -15,7 +15,8 @@ import (
 func (b *service) listen(ctx context.Context) (net.Listener, error) {
 	named, address := b.named("gateway"), b.config.Gateway.Address
 	if _, _, err := net.SplitHostPort(address); err != nil {
-		return nil, terminal.Usagef("%s %q is no address; write it as HOST:PORT, such as %s", named, address, client.DefaultBroker)
+		return nil, terminal.Usagef("%s: invalid address %q: must be HOST:PORT, such as %s",
+			named, address, client.DefaultBroker)
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
@@ -28,16 +29,19 @@ func (b *service) listen(ctx context.Context) (net.Listener, error) {
 func cannotListen(flag, named, address string, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE) && flag == "http":
-		return fmt.Errorf("%s %s is taken, perhaps by another broker; choose another address, or '' for none", named, address)
+		return fmt.Errorf(
+			"%s %s is taken (address already in use); choose another address, or '' to disable the listener",
+			named, address)
 	case errors.Is(err, syscall.EADDRINUSE) && flag != "gateway":
-		return fmt.Errorf("%s %s is taken, perhaps by another broker; choose another address", named, address)
+		return fmt.Errorf("%s %s is taken (address already in use), possibly by another broker; "+
+			"choose another address", named, address)
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%s %s is taken, perhaps by another broker; ask it with `troupe cluster status --broker %s`, or choose "+
-			"another address", named, address, address)
+		return fmt.Errorf("%s %s is taken (address already in use); check for a running broker with `troupe cluster "+
+			"status --broker %s`, or choose another address", named, address, address)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%s %s: this user may not listen there; choose a port above 1023", named, address)
+		return fmt.Errorf("%s %s: permission denied; choose a port above 1023", named, address)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("%s %s: this machine does not have that address; choose one of its own", named, address)
+		return fmt.Errorf("%s %s: this machine does not have that address; choose a local address", named, address)
 	}
 	return fmt.Errorf("%s %s: %w", named, address, err)
 }
@@ -48,11 +52,12 @@ func (b *service) checkReach() error {
 	for _, one := range []struct{ flag, address string }{{"peer", b.config.Peer.Address}, {"gossip", b.config.Gossip.Address}} {
 		host, _, err := net.SplitHostPort(one.address)
 		if err != nil {
-			return terminal.Usagef("%s %q is no address; write it as HOST:PORT", b.named(one.flag), one.address)
+			return terminal.Usagef("%s: invalid address %q: must be HOST:PORT", b.named(one.flag), one.address)
 		}
 		if !isLoopback(host) && !secret && (one.flag == "gossip" || b.config.Cluster.Certificate == "") {
-			return terminal.Usagef("%s %s can be reached from other machines; make a secret with `troupe secret new` and give it to every broker "+
-				"as --secret-file", b.named(one.flag), one.address)
+			return terminal.Usagef("%s %s is not a loopback address, so a cluster secret is required; "+
+				"create one with `troupe secret new` and pass it to every broker with --secret-file",
+				b.named(one.flag), one.address)
 		}
 	}
 	for _, seed := range b.config.Cluster.Seeds() {
@@ -61,8 +66,9 @@ func (b *service) checkReach() error {
 			host = seed
 		}
 		if ip := net.ParseIP(host); ip != nil && !ip.IsLoopback() && !secret {
-			return terminal.Usagef("%s %s is another machine, and without a secret brokers stay on loopback; make one with `troupe secret new` "+
-				"and give it to every broker as --secret-file", b.named("join"), seed)
+			return terminal.Usagef("%s %s is not a loopback address, so a cluster secret is required; "+
+				"create one with `troupe secret new` and pass it to every broker with --secret-file",
+				b.named("join"), seed)
 		}
 	}
 	return nil

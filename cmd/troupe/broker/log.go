@@ -13,7 +13,7 @@ func newLog(out io.Writer, c config.Log) *slog.Logger {
 	var options slog.HandlerOptions
 	level := new(slog.LevelVar)
 	if err := level.UnmarshalText([]byte(c.Level)); err != nil {
-		panic("config let a log level through that is none: " + c.Level)
+		panic("invalid log level passed validation: " + c.Level)
 	}
 	options.Level = level
 	if c.Format == "text" || c.Format == "auto" && terminal.IsTerminal(out) {

@@ -43,13 +43,13 @@ func limitMemory(allowed func() (uint64, error)) (told string) {
 	case errors.Is(err, memlimit.ErrNoLimit), errors.Is(err, memlimit.ErrNoCgroup), errors.Is(err, memlimit.ErrCgroupsNotSupported):
 		return "none"
 	case err != nil:
-		return fmt.Sprintf("unknown (%v); GOMEMLIMIT sets one", err)
+		return fmt.Sprintf("unknown (%v); set GOMEMLIMIT to choose a limit", err)
 	case most > math.MaxInt64:
 		return "none"
 	}
 	limit := int64(most) / 10 * 9
 	debug.SetMemoryLimit(limit)
-	return fmt.Sprintf("%s of the %s that its control group may use", terminal.BytesText(limit), terminal.BytesText(int64(most)))
+	return fmt.Sprintf("%s of the %s cgroup limit", terminal.BytesText(limit), terminal.BytesText(int64(most)))
 }
 
 // memoryLimited tells how many bytes Go may use; ok is false where it has no limit.

@@ -29,11 +29,11 @@ func TestMemoryIsLimited(t *testing.T) {
 	}{
 		{"no limit", "", 0, memlimit.ErrNoLimit, "", "none", math.MaxInt64, 256 << 20, headroomBytes},
 		{"no control group", "", 0, memlimit.ErrNoCgroup, "", "none", math.MaxInt64, 256 << 20, headroomBytes},
-		{"unreadable", "", 0, errors.New("odd"), "", "unknown (odd); GOMEMLIMIT sets one", math.MaxInt64, 256 << 20, headroomBytes},
-		{"large", "", 10 << 30, nil, "", "9.0 GiB of the 10 GiB that its control group may use", 9 << 30, 256 << 20, 0},
-		{"small", "", 500 << 20, nil, "", "450 MiB of the 500 MiB that its control group may use", 450 << 20, 450 << 20 / 4, 0},
-		{"tiny", "", 100 << 20, nil, "", "90 MiB of the 100 MiB that its control group may use", 90 << 20, 40 << 20, 0},
-		{"set for clients", "", 500 << 20, nil, "200MiB", "450 MiB of the 500 MiB that its control group may use", 450 << 20, 200 << 20, 0},
+		{"unreadable", "", 0, errors.New("odd"), "", "unknown (odd); set GOMEMLIMIT to choose a limit", math.MaxInt64, 256 << 20, headroomBytes},
+		{"large", "", 10 << 30, nil, "", "9.0 GiB of the 10 GiB cgroup limit", 9 << 30, 256 << 20, 0},
+		{"small", "", 500 << 20, nil, "", "450 MiB of the 500 MiB cgroup limit", 450 << 20, 450 << 20 / 4, 0},
+		{"tiny", "", 100 << 20, nil, "", "90 MiB of the 100 MiB cgroup limit", 90 << 20, 40 << 20, 0},
+		{"set for clients", "", 500 << 20, nil, "200MiB", "450 MiB of the 500 MiB cgroup limit", 450 << 20, 200 << 20, 0},
 		{"GOMEMLIMIT", "1GiB", 500 << 20, nil, "", "GOMEMLIMIT=1GiB", math.MaxInt64, 256 << 20, headroomBytes}, // read by the runtime, at its start
 	} {
 		t.Run(c.name, func(t *testing.T) {

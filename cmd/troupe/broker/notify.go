@@ -41,7 +41,8 @@ func newNotifier(environment func(string) string, log *slog.Logger) *notifier {
 	}
 	socket, err := net.Dial("unixgram", name)
 	if err != nil {
-		log.Warn("who has started the broker is not told when it is ready", "NOTIFY_SOCKET", name, "error", err)
+		log.Warn("cannot connect to systemd's notify socket; readiness will not be reported",
+			"NOTIFY_SOCKET", name, "error", err)
 		return n
 	}
 	n.socket = socket
@@ -82,7 +83,7 @@ func (n *notifier) tellReady(ctx context.Context, s *httpServer) {
 	for {
 		var lines []string
 		reasons := s.reasons()
-		if status := cmp.Or(strings.Join(reasons, "; "), s.expected(), "serves clients"); status != last {
+		if status := cmp.Or(strings.Join(reasons, "; "), s.expected(), "serving clients"); status != last {
 			last = status
 			lines = append(lines, "STATUS="+status)
 		}

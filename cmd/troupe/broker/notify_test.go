@@ -56,7 +56,7 @@ func TestNotify(t *testing.T) {
 	s := &httpServer{metrics: metrics.New("test", 1)}
 	s.wait(openingData)
 	n.begin(s)
-	for _, reason := range []string{openingData, "2 of 7 partitions with a replica here not open yet"} {
+	for _, reason := range []string{openingData, "still opening 2 of 7 partitions on this broker"} {
 		s.wait(reason)
 		if said := systemd.until("STATUS="+reason, time.Minute); len(said) == 0 || strings.Contains(strings.Join(said, " "), "READY=1") {
 			t.Fatalf("while %s: %q", reason, said)

@@ -48,7 +48,7 @@ func shareFiles(limit int, c *config.Config, log *slog.Logger) *openFiles {
 	l := &c.Gateway.Limits
 	left := limit - f.kept - 2*f.fewest
 	if most := max(left-mostTurned, left/2, 1); l.Connections > most {
-		log.Warn("this process may open too few files for all the clients that are allowed: fewer are served",
+		log.Warn("open file limit too low; reducing the maximum number of client connections",
 			"limit_of_open_files", limit, "gateway.connections", l.Connections, "served", most, "next", "raise the limit: "+raiseFiles)
 		l.Connections = most
 	}
@@ -57,13 +57,15 @@ func shareFiles(limit int, c *config.Config, log *slog.Logger) *openFiles {
 }
 
 // raiseFiles says how the limit of open files is raised.
-const raiseFiles = "`ulimit -n 131072` before the broker starts, or LimitNOFILE=131072 in its systemd unit"
+const raiseFiles = "run `ulimit -n 131072` before starting the broker, or set LimitNOFILE=131072 in its systemd unit"
 
 // tell logs that there are more partitions than may hold files, if so.
 func (f *openFiles) tell(held int, log *slog.Logger) {
 	if most := f.logs(); held > most {
-		log.Info("more partitions are here than may hold files open: those that were written to longest ago give theirs up for others",
-			"partitions", held, "at_once", most, "limit_of_open_files", f.limit, "next", "if most of them are written to all the time, raise the limit: "+raiseFiles)
+		log.Info("open file limit too low to keep all partitions open; the least recently written ones will close "+
+			"their files",
+			"partitions", held, "at_once", most, "limit_of_open_files", f.limit, "next",
+			"if most partitions are written continuously, raise the limit: "+raiseFiles)
 	}
 }
 

@@ -39,7 +39,7 @@ func tellOpening(node *actors.Node, log *slog.Logger, every time.Duration) (end 
 			if left == 0 && of > 0 {
 				continue
 			}
-			log.Info("still opening the data", "partitions", of, "not_open_yet", left)
+			log.Info("still opening partitions", "partitions", of, "not_open_yet", left)
 		}
 	}()
 	return func() { close(done) }
@@ -51,15 +51,20 @@ func CannotOpen(path string, err error) error {
 	case errors.Is(err, wal.ErrLocked), errors.Is(err, wal.ErrOwner):
 		return err // it says who has the directory, and what to do
 	case errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.EEXIST):
-		return fmt.Errorf("--data %s is a file, not a directory, or lies below one; choose another", path)
+		return fmt.Errorf("--data %s is not a directory, or one of its parents is a file; choose another path", path)
 	case errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("--data %s can only be read here; choose another, or in a systemd unit add ReadWritePaths=%s", path, path)
+		return fmt.Errorf("--data %s is on a read-only file system; "+
+			"choose another directory, or add ReadWritePaths=%s to the systemd unit", path, path)
 	case errors.Is(err, syscall.ENOSPC):
-		return fmt.Errorf("--data %s: the disk is full, and without any room a broker cannot start (%w); free some MB there, or choose another directory", path, err)
+		return fmt.Errorf(
+			"--data %s: cannot start because the disk is full (%w); free a few MB or choose another directory",
+			path, err)
 	case errors.Is(err, os.ErrPermission):
-		return fmt.Errorf("--data %s: this user may not write there (%w); choose another, or change its owner", path, err)
+		return fmt.Errorf("--data %s is not writable by this user (%w); change its owner or choose another directory",
+			path, err)
 	}
-	return fmt.Errorf("--data %s cannot be opened: %w; what is there was not changed; choose another directory if that is not the one that was meant", path, err)
+	return fmt.Errorf("cannot open --data %s: %w; nothing was changed; check that this is the right directory",
+		path, err)
 }
 
 // patientTime is how long clients wait for an answer while the broker opens its data. Then they get the reason.
@@ -96,9 +101,10 @@ func (b *service) lacksCatalog() bool { return !b.node.HoldsCatalog() && b.alone
 // whyNotOpen returns why no client is served yet, and the problems of partitions.
 func (b *service) whyNotOpen() string {
 	if b.lacksCatalog() {
-		return "the broker waits for others that know the catalog, and serves nobody yet: start them"
+		return "the broker has no catalog replica and is not serving clients yet: start the brokers that have one"
 	}
-	return strings.Join(append([]string{"the broker opens its data, and serves nobody yet"}, b.node.Problems()...), "; ")
+	const reason = openingData + " and is not serving clients yet"
+	return strings.Join(append([]string{reason}, b.node.Problems()...), "; ")
 }
 
 // refuseClients refuses all clients with a reason until end is called. They try again, or ask another broker.

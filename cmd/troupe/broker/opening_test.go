@@ -30,7 +30,7 @@ func TestTellOpening(t *testing.T) {
 	line, err := bufio.NewReader(from).ReadString('\n')
 	from.Close() // further lines are nobody's
 	end()
-	if err != nil || !strings.Contains(line, `"still opening the data","partitions":0,"not_open_yet":0`) {
+	if err != nil || !strings.Contains(line, `"still opening partitions","partitions":0,"not_open_yet":0`) {
 		t.Errorf("%q, %v", line, err)
 	}
 }

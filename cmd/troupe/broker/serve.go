@@ -34,7 +34,7 @@ func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
 	case cause != nil && !errors.Is(cause, context.Canceled):
 		err = cause // it has stopped itself
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
-		b.log.Info("stopped before it was ready")
+		b.log.Info("stopped during startup")
 		err = nil
 	}
 	return errors.Join(err, b.close(errors.Is(cause, membership.ErrTwin)))

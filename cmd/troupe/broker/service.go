@@ -134,7 +134,7 @@ func (b *service) start(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		return fmt.Errorf("the broker does not start on %s: %w", b.config.Data.Directory, err)
+		return fmt.Errorf("cannot start the broker on %s: %w", b.config.Data.Directory, err)
 	}
 	return b.directory.SetCluster(cluster, identity.Epoch)
 }
@@ -181,18 +181,19 @@ func (b *service) run(ctx context.Context) error {
 		"http", b.http.address, "console", b.http.page(b.config.Cluster.Advertise), "data", b.config.Data.Directory, "cluster", b.cluster.ID().String(),
 		"node", b.directory.Identity().Node.String(), "version", terminal.Version(), "commit", terminal.ThisBuild().Source(), "pid", os.Getpid(), "memory_limit", b.memory, "after", time.Since(b.began).String())
 	for _, problem := range b.node.Problems() {
-		b.log.Warn("ready, but not whole; see `troupe cluster status`", "problem", problem)
+		b.log.Warn("started with problems; run `troupe cluster status`", "problem", problem)
 	}
 	if known := b.node.Router().Catalog().Nodes[b.directory.Identity().Node]; known != nil && known.State == catalog.Gone {
-		b.log.Warn("the cluster has let this broker go for ever: clients are served, but it never gets a replica again",
-			"next", "stop it; to have it take part again, start it over an empty directory, with --join")
+		b.log.Warn("this broker was decommissioned: it serves clients but will never be assigned replicas",
+			"next", "stop it; to rejoin the cluster, start it with an empty data directory and --join")
 	}
 	select {
 	case <-ctx.Done():
-		b.log.Info("draining; another signal ends it at once", "at_most", (2 * b.config.Serve.DrainTime).String())
+		b.log.Info("shutting down gracefully; send another signal to exit immediately",
+			"at_most", (2 * b.config.Serve.DrainTime).String())
 		return nil
 	case err := <-served:
-		return fmt.Errorf("the gateway stopped accepting: %w", err)
+		return fmt.Errorf("a client listener stopped accepting connections: %w", err)
 	}
 }
 
@@ -213,16 +214,16 @@ func (b *service) close(twin bool) error {
 	}
 	defer b.kafka.close()
 	if b.node != nil && b.server != nil && within(actors.HandOverTime, b.node.HandOver) != nil {
-		b.log.Info("not everything that this broker leads was handed over; others will notice that it is gone")
+		b.log.Info("leadership transfer incomplete at shutdown; the remaining partitions will elect new leaders")
 	}
 	if b.server != nil && within(b.config.Serve.DrainTime, b.server.Close) != nil {
-		problems = append(problems, fmt.Errorf("some clients' requests were not answered within %v and their connections are cut; "+
-			"--drain-time gives more", b.config.Serve.DrainTime))
+		problems = append(problems, fmt.Errorf("some client requests did not finish within %v, so their connections "+
+			"were closed; increase --drain-time to wait longer", b.config.Serve.DrainTime))
 	}
 	b.spans.close()
 	if b.node != nil && within(b.config.Serve.DrainTime, b.node.Shutdown) != nil {
-		problems = append(problems, fmt.Errorf("the logs were not closed within %v; they are repaired when the broker starts, nothing "+
-			"acknowledged is lost; --drain-time gives more", b.config.Serve.DrainTime))
+		problems = append(problems, fmt.Errorf("the logs did not close within %v; they will be recovered at the next "+
+			"start without losing acknowledged writes; increase --drain-time to wait longer", b.config.Serve.DrainTime))
 	}
 	if b.releaseSeams != nil {
 		b.releaseSeams()
@@ -237,7 +238,7 @@ func (b *service) close(twin bool) error {
 			leave = b.cluster.Close
 		}
 		if err := leave(); err != nil {
-			b.log.Debug("the others were not told that this broker leaves; they will notice", "reason", err)
+			b.log.Debug("cannot announce the shutdown to other brokers; they will detect it", "reason", err)
 		}
 	}
 	if b.links != nil {

@@ -57,7 +57,7 @@ func (s *spans) close() {
 		return
 	}
 	if err := within(lastSpansTime, s.provider.Shutdown); err != nil {
-		s.trouble.Handle(fmt.Errorf("the last spans were not taken within %v: %w", lastSpansTime, err))
+		s.trouble.Handle(fmt.Errorf("cannot export the remaining trace spans within %v: %w", lastSpansTime, err))
 	}
 }
 
@@ -113,6 +113,6 @@ func (t *spanTrouble) Handle(err error) {
 		return
 	}
 	t.told = time.Now()
-	t.log.Warn("spans of requests do not reach the collector; requests go on without", "trace.endpoint", t.endpoint, "error", err,
-		"next", "start a collector there that takes OTLP over HTTP, or change trace.endpoint")
+	t.log.Warn("cannot export trace spans; requests are not affected", "trace.endpoint", t.endpoint, "error", err,
+		"next", "start an OTLP/HTTP collector at that address, or change trace.endpoint")
 }

@@ -36,6 +36,8 @@ func (b *service) tellUnfound(u *unfound) {
 	}
 	looked := append(b.config.Cluster.Seeds(), b.remembered()...)
 	slices.Sort(looked)
-	b.log.Warn("none of the cluster's other brokers is found", "brokers", brokers, "looked_at", strings.Join(slices.Compact(looked), ","), "gossip", b.cluster.Gossip(),
-		"next", "start the others, with the same secret; if they have new addresses, restart this broker with "+b.named("join")+" and the gossip address of one of them")
+	b.log.Warn("cannot find any other broker of the cluster",
+		"brokers", brokers, "looked_at", strings.Join(slices.Compact(looked), ","), "gossip", b.cluster.Gossip(),
+		"next", "start the other brokers with the same secret; if their addresses changed, "+
+			"restart this broker with "+b.named("join")+" and the gossip address of one of them")
 }
