@@ -14,7 +14,8 @@ import (
 )
 
 func clusterCommand(s *session) *cobra.Command {
-	return noun("cluster", "Look at the cluster, move partitions, empty brokers", clusterStatusCommand(s), clusterNodesCommand(s), clusterSettingsCommand(s),
+	return noun("cluster", "Inspect the cluster, reassign partitions and remove brokers",
+		clusterStatusCommand(s), clusterNodesCommand(s), clusterSettingsCommand(s),
 		clusterPartitionsCommand(s), clusterVerifyCommand(s), clusterAssignCommand(s), clusterTransferCommand(s), clusterRebalanceCommand(s),
 		clusterDrainCommand(s), clusterDecommissionCommand(s), clusterRecoverCommand(s), clusterAdoptCommand(s))
 }
@@ -22,7 +23,7 @@ func clusterCommand(s *session) *cobra.Command {
 // oneBroker demands the id of a broker, and nothing else.
 func oneBroker(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
-		return fmt.Errorf("`%s` wants one broker's id, of which the first digits are enough, not %d words", c.UseLine(), len(arguments))
+		return fmt.Errorf("`%s` takes one broker ID or unique ID prefix, got %d arguments", c.UseLine(), len(arguments))
 	}
 	return nil
 }
@@ -50,12 +51,14 @@ func findNode(digits string, nodes []protocol.ClusterNode) (id.Node, error) {
 			continue
 		}
 		if found != 0 {
-			return 0, terminal.Usagef("%q: several brokers' ids begin so, %v and %v among them; give more digits", digits, found, n.Node)
+			return 0, terminal.Usagef("broker ID prefix %q is ambiguous: it matches %v and %v; use more digits",
+				digits, found, n.Node)
 		}
 		found = n.Node
 	}
 	if found == 0 {
-		return 0, terminal.Usagef("%q: no broker's id begins so; `troupe cluster status` lists the brokers", digits)
+		return 0, terminal.Usagef("no broker ID starts with %q; run `troupe cluster status` to list the brokers",
+			digits)
 	}
 	return found, nil
 }

@@ -16,22 +16,30 @@ func clusterAdoptCommand(s *session) *cobra.Command {
 	var text string
 	command := &cobra.Command{
 		Use:   "adopt DIR --epoch EPOCH",
-		Short: "Have a stopped broker follow a catalog that was recovered without it",
-		Long: `For a broker that was left when the cluster's catalog was recovered from another one (` + "`troupe cluster recover`" + `): it stops
-when it meets that one, and its log names the epoch, as ` + "`troupe cluster status`" + ` does there. The broker of data directory DIR keeps its
-id and its partitions, with all that they hold; its replica of the lost catalog is moved to aside/ and deleted by nobody.
-What that had and the recovered catalog has not is given up. Whatever interrupts the command, run it again.`,
+		Short: "Switch a stopped broker to a recovered catalog",
+		Long: `Switch a stopped broker to the catalog that was recovered on another broker with
+` + "`troupe cluster recover`" + `.
+Run this on each of the other surviving brokers. Until you do, they shut down when they contact the
+recovered broker.
+
+DIR is the broker's data directory. To find the epoch, check the log of the broker that shut down,
+or run ` + "`troupe cluster status`" + ` against the recovered broker.
+
+The broker keeps its ID, its partitions and their records. Its old catalog replica is moved to
+aside/ and is never deleted automatically. Metadata changes that exist only in the old replica are
+lost. If the command is interrupted, run it again.`,
 		Example: `  troupe cluster adopt ./troupe-data --epoch 1-9c0ffee1d3`,
 		Args:    oneDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			epoch, err := id.ParseEpoch(text)
 			if err != nil {
-				return terminal.Usagef("--epoch %q is none; the log of a broker that stopped names it, and `troupe cluster status` of the cluster", text)
+				return terminal.Usagef("invalid value %q for --epoch; copy the epoch from `troupe cluster status` or "+
+					"from the log of the broker that shut down", text)
 			}
 			return s.adopt(arguments[0], epoch)
 		},
 	}
-	command.Flags().StringVar(&text, "epoch", "", "the `EPOCH` to follow, as cluster recover told it")
+	command.Flags().StringVar(&text, "epoch", "", "`EPOCH` of the recovered catalog, as printed by cluster recover")
 	return command
 }
 
@@ -53,8 +61,9 @@ func (s *session) adopt(path string, epoch id.Epoch) (err error) {
 	}
 	kept := ""
 	if len(aside) > 0 {
-		kept = "; what it had of the old one is kept in " + strings.Join(aside, ", ")
+		kept = "; its old catalog replica was moved to " + strings.Join(aside, ", ")
 	}
-	_, err = fmt.Fprintf(s.Out, "broker %v follows the catalog of epoch %v%s; start it\n", identity.Node, epoch, kept)
+	_, err = fmt.Fprintf(s.Out, "broker %v now uses the catalog of epoch %v%s; start the broker\n",
+		identity.Node, epoch, kept)
 	return err
 }

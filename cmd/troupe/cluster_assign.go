@@ -26,17 +26,21 @@ func clusterAssignCommand(s *session) *cobra.Command {
 	var flags assignFlags
 	command := &cobra.Command{
 		Use:   "assign TOPIC/N --nodes BROKER,...",
-		Short: "Move a partition's replicas to other brokers",
-		Long: `Assigns a partition to 1, 3 or 5 brokers, the preferred leader first. Brokers that have a replica keep it; new ones get one
-that catches up before it counts; those left out let go of theirs when the partition no longer needs them. To cancel a move,
-assign the partition back to where it was.
+		Short: "Reassign a partition's replicas to other brokers",
+		Long: `Assign a partition to 1, 3 or 5 brokers. List the preferred leader first.
 
-It stays there: for balance, other partitions move, first those that were assigned the longest ago. How many replicas a partition has is up to its
-topic: ` + "`troupe topic alter TOPIC --set replicas=N`" + ` changes that, and given fewer brokers here it soon gets more again.
+Listed brokers that already have a replica keep it. A new replica catches up before it counts toward
+the quorum. Replicas on unlisted brokers are removed once the partition no longer needs them. To
+cancel a reassignment, assign the partition back to its previous brokers.
 
-Brokers are named by their ids, of which the first digits are enough where they are clear; ` + "`troupe cluster status`" + ` lists them.`,
+Automatic balancing moves other partitions first, starting with the least recently assigned.
+
+The topic determines the replication factor: if you list too few brokers, the cluster soon adds
+replicas again. To change it, run ` + "`troupe topic alter TOPIC --set replicas=N`" + `.
+
+Specify each broker by its ID or a unique ID prefix. ` + "`troupe cluster status`" + ` lists the IDs.`,
 		Example: `  troupe cluster assign orders/3 --nodes 1f2e,9a0b,c3d4
-  troupe cluster assign orders/3 --nodes 9a0b,1f2e,c3d4 --wait     # 9a0b leads it from now on`,
+  troupe cluster assign orders/3 --nodes 9a0b,1f2e,c3d4 --wait     # make 9a0b the leader`,
 		Args: onePartition,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			topic, number, err := parsePartition(arguments[0])
@@ -44,7 +48,8 @@ Brokers are named by their ids, of which the first digits are enough where they 
 				return err
 			}
 			if len(flags.nodes) == 0 {
-				return terminal.Usagef("say where to with --nodes BROKER,...; `troupe cluster status` lists the brokers")
+				return terminal.Usagef(
+					"--nodes BROKER,... is required; run `troupe cluster status` to list the brokers")
 			}
 			return s.with(c.Context(), func(broker *client.Client) error {
 				return s.assign(c.Context(), broker, topic, number, flags)
@@ -52,10 +57,12 @@ Brokers are named by their ids, of which the first digits are enough where they 
 		},
 	}
 	f := command.Flags()
-	f.StringSliceVar(&flags.nodes, "nodes", nil, "the brokers, the preferred leader first")
-	f.UintSliceVar(&flags.replace, "replace", nil, "ids of replicas that lost their log: they leave for ever, and their broker gets new ones")
-	f.Int64Var(&flags.unless, "if", int64(protocol.AnyAssignment), "only if the partition is assigned in this version (see cluster partitions); -1: whichever")
-	f.BoolVar(&flags.wait, "wait", false, "return when the partition has arrived")
+	f.StringSliceVar(&flags.nodes, "nodes", nil, "target broker IDs, preferred leader first")
+	f.UintSliceVar(&flags.replace, "replace", nil,
+		"IDs of replicas to remove permanently and rebuild on the same broker, such as after a lost log")
+	f.Int64Var(&flags.unless, "if", int64(protocol.AnyAssignment),
+		"reassign only if the assignment has this version (see cluster partitions); -1 for any")
+	f.BoolVar(&flags.wait, "wait", false, "wait until the reassignment is complete")
 	return command
 }
 
@@ -98,10 +105,12 @@ func (s *session) assign(ctx context.Context, broker *client.Client, topic strin
 		return s.JSON(map[string]any{"topic": topic, "partition": number, "assigned": assigned.Assigned, "replicas": nodes, "settled": settled})
 	}
 	if settled {
-		_, err = fmt.Fprintf(s.Out, "%s/%d has arrived on %s\n", topic, number, terminal.Plural(int64(len(assigned.Replicas)), "broker"))
+		_, err = fmt.Fprintf(s.Out, "reassignment of %s/%d to %s is complete\n",
+			topic, number, terminal.Plural(int64(len(assigned.Replicas)), "broker"))
 		return err
 	}
-	_, err = fmt.Fprintf(s.Out, "assigned %s/%d to %s, in version %d; `troupe cluster partitions %s` tells how far it is\n",
+	_, err = fmt.Fprintf(s.Out,
+		"assigned %s/%d to %s (assignment version %d); run `troupe cluster partitions %s` to check progress\n",
 		topic, number, terminal.Plural(int64(len(assigned.Replicas)), "broker"), assigned.Assigned, topic)
 	return err
 }
@@ -113,7 +122,8 @@ func (s *session) noteReplicas(ctx context.Context, broker *client.Client, clust
 		return err
 	}
 	if want := keptReplicas(described, cluster, given); want != given {
-		fmt.Fprintf(s.Problems, "Topic %s has %s of each partition, so %s/%d will not stay at %d; `troupe topic alter %s --set replicas=%d` changes that for all of them.\n",
+		fmt.Fprintf(s.Problems, "Topic %s has %s per partition, so the replica count of %s/%d will not stay at %d. "+
+			"To change the replication factor, run `troupe topic alter %s --set replicas=%d`.\n",
 			topic, terminal.Plural(int64(want), "replica"), topic, number, given, topic, given)
 	}
 	return nil
@@ -145,7 +155,8 @@ func (s *session) awaitAssigned(ctx context.Context, broker *client.Client, topi
 		}
 		p := &described.Partitions[number]
 		if p.Assigned > version {
-			return false, fmt.Errorf("%s/%d was assigned anew meanwhile, in version %d; `troupe cluster partitions %s` shows where to",
+			return false, fmt.Errorf("%s/%d was reassigned again while waiting (assignment version %d); "+
+				"run `troupe cluster partitions %s` to see its replicas",
 				topic, number, p.Assigned, topic)
 		}
 		return p.Assigned == version && p.Settled && p.Ready, nil

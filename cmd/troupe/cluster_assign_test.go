@@ -43,10 +43,10 @@ func TestClusterPartitionsAndAssign(t *testing.T) {
 		out, problems string
 	}{
 		{"partitions", "cluster partitions pets", exitFine, node.Node[:4], ""},
-		{"nothing moves", "cluster partitions --unsettled", exitFine, "", "All of the 3 partitions"},
+		{"nothing moves", "cluster partitions --unsettled", exitFine, "", "No unsettled partitions (3 partitions"},
 		{"no such topic", "cluster partitions dogs", exitFailed, "", "dogs"},
-		{"to where it is", "cluster assign pets/1 --nodes " + node.Node[:4] + " --wait", exitFine, "pets/1 has arrived on 1 broker", ""},
-		{"without waiting", "cluster assign pets/1 --nodes " + node.Node, exitFine, "tells how far it is", ""},
+		{"to where it is", "cluster assign pets/1 --nodes " + node.Node[:4] + " --wait", exitFine, "pets/1 to 1 broker is complete", ""},
+		{"without waiting", "cluster assign pets/1 --nodes " + node.Node, exitFine, "to check progress", ""},
 		{"without brokers", "cluster assign pets/1", exitUsage, "", "--nodes"},
 		{"no partition", "cluster assign pets --nodes " + node.Node, exitUsage, "", "TOPIC/N"},
 		{"a broker nobody knows", "cluster assign pets/1 --nodes xyz", exitUsage, "", "cluster status"},
@@ -126,13 +126,13 @@ func TestReplicasAreShown(t *testing.T) {
 	if err := s.clusterPartitions(&out, &out, []*protocol.DescribeTopicResponse{topic}, 0, down{c: true, d: true}, true); err != nil {
 		t.Fatal(err)
 	}
-	want := `TOPIC  PARTITION  LEADER            REPLICAS                                                    ASSIGNED  STATE
-pets   1          aaaa100000000000  aaaa1 aaaa2 (away) cccc0                                    0         leader, 1 of 3 away
+	want := `TOPIC  PARTITION  LEADER            REPLICAS                                                    VERSION   STATE
+pets   1          aaaa100000000000  aaaa1 aaaa2 (unreachable) cccc0                             0         leader, 1 of 3 unreachable
 pets   2          aaaa200000000000  aaaa2 cccc0 (learner, snapshot) dddd0 (joining) aaaa1 (leaving)  9         leader, moving
 pets   3          none              aaaa1                                                       0         follower, no leader
 pets   4          none              dddd0                                                       0         stopped: a bug
-pets   5          aaaa100000000000  aaaa1 aaaa2 (12,345 behind) cccc0 dddd0 (7 behind)          0         leader, 1 of 4 behind
-pets   6          aaaa100000000000  aaaa1 aaaa2 (1 behind) cccc0 (away, 80 behind)              0         leader, 1 of 3 away, 1 behind
+pets   5          aaaa100000000000  aaaa1 aaaa2 (lag 12,345)    cccc0 dddd0 (lag 7)             0         leader, 1 of 4 lagging
+pets   6          aaaa100000000000  aaaa1 aaaa2 (lag 1) cccc0 (unreachable, lag 80)              0         leader, 1 of 3 unreachable, 1 lagging
 pets   7          none              aaaa1 cccc0 (down) dddd0 (down)                             0         no leader, 2 of 3 down
 pets   8          none              dddd0 (down)                                                0         no leader, 1 of 1 down
 pets   10         none              aaaa1 (joining) dddd0 (leaving, down)                       0         no leader, 1 of 2 down

@@ -14,10 +14,13 @@ func clusterDecommissionCommand(s *session) *cobra.Command {
 	var wait bool
 	command := &cobra.Command{
 		Use:   "decommission BROKER",
-		Short: "Empty a broker and let it go for ever",
-		Long: `Drains a broker, waits until it has no replicas any more, and takes it out of the cluster for ever. Then its process, if it
-still runs, can be stopped and its data directory removed; to have the machine back, start it over an empty directory. Interrupted, it can be
-given again; until the broker is let go, ` + "`troupe cluster drain --undo`" + ` takes it back.`,
+		Short: "Drain a broker and remove it permanently",
+		Long: `Drain a broker, wait until it has no replicas, and remove it from the cluster permanently. You can
+then stop its process and delete its data directory. To add the machine back, start a broker on it
+with an empty data directory.
+
+If the command is interrupted, run it again. Until the broker has been removed, you can cancel with
+` + "`troupe cluster drain BROKER --undo`" + `.`,
 		Example: `  troupe cluster decommission 1f2e`,
 		Args:    oneBroker,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -26,7 +29,8 @@ given again; until the broker is let go, ` + "`troupe cluster drain --undo`" + `
 					return err
 				}
 				if !wait {
-					return s.printNode("broker %v is being drained; give the command again, to let it go when it is empty", node)
+					return s.printNode(
+						"broker %v is draining; run this command again to remove it once it has no replicas", node)
 				}
 				if err := s.awaitEmpty(c.Context(), broker, node); err != nil {
 					return err
@@ -38,11 +42,12 @@ given again; until the broker is let go, ` + "`troupe cluster drain --undo`" + `
 				if err := broker.DismissNode(c.Context(), node); err != nil {
 					return err
 				}
-				return s.printNode("broker %v has left the cluster for ever; "+afterDecommission(cluster, node), node)
+				return s.printNode("broker %v was decommissioned; "+afterDecommission(cluster, node), node)
 			})
 		},
 	}
-	command.Flags().BoolVar(&wait, "wait", true, "wait until it is empty, and let it go; --wait=false only begins to drain it")
+	command.Flags().BoolVar(&wait, "wait", true,
+		"wait for the drain and remove the broker; --wait=false only starts the drain")
 	return command
 }
 
@@ -62,11 +67,13 @@ func afterDecommission(cluster *protocol.DescribeClusterResponse, node id.Node) 
 	}
 	switch {
 	case left.Alive && other.Node != 0:
-		return fmt.Sprintf("stop its process, if it still runs, and remove its data directory: not those of broker %v, which is at the same address", other.Node)
+		return fmt.Sprintf("stop its process if it is still running, and delete its data directory; "+
+			"do not confuse it with broker %v, which has the same address", other.Node)
 	case left.Alive:
-		return "stop its process, and remove its data directory"
+		return "stop its process and delete its data directory"
 	case other.Node != 0:
-		return fmt.Sprintf("it was down, so nothing is left to stop. Another broker, %v, is at its address: leave that one and its data directory alone", other.Node)
+		return fmt.Sprintf("it was already down. Broker %v now has the same address: "+
+			"do not stop that broker or delete its data directory", other.Node)
 	}
-	return "it was down, so nothing is left to stop; its data directory, if there still is one, can be removed"
+	return "it was already down; you can delete its data directory if it still exists"
 }

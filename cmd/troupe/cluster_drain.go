@@ -20,15 +20,18 @@ func clusterDrainCommand(s *session) *cobra.Command {
 	var undo, wait bool
 	command := &cobra.Command{
 		Use:   "drain BROKER",
-		Short: "Move every replica away from a broker",
-		Long: `Has a broker take no more replicas, and moves those it has to others, copy by copy, while everything serves on. The broker
-stays a member; --undo lets it take replicas again. It is refused where too few brokers would be left for some topic.`,
+		Short: "Move all replicas off a broker",
+		Long: `Stop placing replicas on a broker and move its existing replicas to other brokers. Partitions stay
+available during the drain, and the broker stays in the cluster. Use --undo to allow replicas on it
+again.
+
+The drain is rejected if too few brokers would remain for a topic's replication factor.`,
 		Example: `  troupe cluster drain 1f2e --wait
   troupe cluster drain 1f2e --undo`,
 		Args: oneBroker,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if undo && wait {
-				return terminal.Usagef("--undo is done at once; leave --wait out")
+				return terminal.Usagef("--undo takes effect immediately and cannot be combined with --wait")
 			}
 			return s.withNode(c.Context(), arguments[0], func(broker *client.Client, node id.Node) error {
 				if err := broker.DrainNode(c.Context(), node, !undo); err != nil {
@@ -36,20 +39,21 @@ stays a member; --undo lets it take replicas again. It is refused where too few 
 				}
 				switch {
 				case undo:
-					return s.printNode("broker %v takes replicas again", node)
+					return s.printNode("broker %v accepts replicas again", node)
 				case !wait:
-					return s.printNode("broker %v is being drained; `troupe cluster nodes` tells how many replicas are left", node)
+					return s.printNode(
+						"broker %v is draining; run `troupe cluster nodes` to see how many replicas are left", node)
 				}
 				if err := s.awaitEmpty(c.Context(), broker, node); err != nil {
 					return err
 				}
-				return s.printNode("broker %v has no replicas any more", node)
+				return s.printNode("broker %v is drained: it has no replicas", node)
 			})
 		},
 	}
 	f := command.Flags()
-	f.BoolVar(&undo, "undo", false, "let the broker take replicas again")
-	f.BoolVar(&wait, "wait", false, "return when it has none any more")
+	f.BoolVar(&undo, "undo", false, "cancel the drain and allow replicas on the broker again")
+	f.BoolVar(&wait, "wait", false, "wait until the broker has no replicas")
 	return command
 }
 
@@ -68,12 +72,13 @@ func (s *session) awaitEmpty(ctx context.Context, broker *client.Client, node id
 			}
 			left = int64(n.Replicas)
 			if n.State != "draining" {
-				return false, fmt.Errorf("broker %v is %s: somebody else has decided otherwise", node, n.State)
+				return false, fmt.Errorf("broker %v is no longer draining: another command changed its state to %s",
+					node, n.State)
 			}
 		}
 		switch {
 		case left < 0:
-			return false, errors.New("the broker has left the cluster already")
+			return false, errors.New("the broker has already left the cluster")
 		case left == 0:
 			return true, nil
 		case left != last:
@@ -115,16 +120,18 @@ func whyNotEmpty(cluster *protocol.DescribeClusterResponse, node id.Node) string
 	var away []string
 	for _, n := range cluster.Nodes {
 		if n.Node == node && !n.Alive && cluster.Leaderless > 0 {
-			return "it is down itself, and what has no leader without it cannot move; `troupe cluster partitions --unsettled` shows which, " +
-				"`troupe partition recover --help` tells what to do"
+			return "the broker is down, and partitions without a leader cannot be moved; " +
+				"list them with `troupe cluster partitions --unsettled`, and see `troupe partition recover --help`"
 		}
 		if n.Node != node && !n.Alive && n.State == catalog.Active.String() {
 			away = append(away, n.Node.String())
 		}
 	}
 	if len(away) == 0 {
-		return "large ones take their time; `troupe cluster partitions --unsettled` shows how far they are, `troupe cluster status` what is wrong"
+		return "large replicas take longer to move; check progress with `troupe cluster partitions --unsettled` and " +
+			"problems with `troupe cluster status`"
 	}
-	return fmt.Sprintf("broker %s is down, and would have to take them; start it again, let it go with `troupe cluster decommission`, or start another one",
+	return fmt.Sprintf("the replicas need to move to broker %s, which is down; restart it, remove it with `troupe "+
+		"cluster decommission`, or add a broker",
 		strings.Join(away, ", broker "))
 }

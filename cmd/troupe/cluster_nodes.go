@@ -14,11 +14,22 @@ import (
 func clusterNodesCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "nodes",
-		Short: "Show the brokers: state, rack, replicas, leaders",
-		Long: `Shows every broker that the cluster knows: whether the broker asked sees it alive, whether it takes replicas (active) or is
-being emptied (draining), the rack it stands in, and how many replicas it has and leads. PEER is where other brokers reach it, which
-tells on which machine it is. HEARD is how long ago it told the broker asked of itself. NUMBER is how Kafka's clients know the broker
-except in single-address mode, and KAFKA is the address that they are given for its default listener.`,
+		Short: "List brokers with their state, rack, replicas and leaders",
+		Long: `List all brokers in the cluster, as seen by the broker that you connect to.
+
+Columns:
+  BROKER     broker ID
+  KAFKA ID   broker ID that Kafka clients see, except in single-address mode
+  PEER       address for connections from other brokers
+  NATIVE     address of the native listener
+  KAFKA      advertised address of the default Kafka listener
+  RACK       rack or availability zone
+  STATE      active (accepts replicas), draining, or gone (decommissioned)
+  STATUS     alive or down
+  UPDATED    time since the broker last reported its status
+  REPLICAS   number of replicas on the broker
+  LEADERS    number of partitions that the broker leads
+  VERSION    Troupe version`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
@@ -50,5 +61,6 @@ func (s *session) showNodes(cluster *protocol.DescribeClusterResponse) error {
 		}
 		rows = append(rows, []string{n.Node, number, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Rack, "-"), cmp.Or(n.State, "-"), seen, n.Heard(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), cmp.Or(n.Version, "-")})
 	}
-	return s.Table([]string{"BROKER", "NUMBER", "PEER", "GATEWAY", "KAFKA", "RACK", "STATE", "SEEN", "HEARD", "REPLICAS", "LEADERS", "VERSION"}, rows)
+	return s.Table([]string{"BROKER", "KAFKA ID", "PEER", "NATIVE", "KAFKA", "RACK", "STATE", "STATUS", "UPDATED",
+		"REPLICAS", "LEADERS", "VERSION"}, rows)
 }

@@ -62,11 +62,13 @@ func TestRemains(t *testing.T) {
 		{Node: 1, Gateway: "10.0.0.1:9642", Alive: true}, {Node: 2, Gateway: "10.0.0.2:9642"}, {Node: 3, Gateway: "10.0.0.1:9642"}, {Node: 4},
 		{Node: 5, Alive: true}, {Node: 6, Gateway: "10.0.0.6:9642", Alive: true}, {Node: 7, Gateway: "10.0.0.6:9642", Alive: true},
 	}}
-	down := "it was down, so nothing is left to stop; its data directory, if there still is one, can be removed"
+	down := "it was already down; you can delete its data directory if it still exists"
 	want := map[id.Node]string{
-		1: "stop its process, and remove its data directory", 2: down, 4: down, 5: "stop its process, and remove its data directory",
-		3: "it was down, so nothing is left to stop. Another broker, 0000000000000001, is at its address: leave that one and its data directory alone",
-		6: "stop its process, if it still runs, and remove its data directory: not those of broker 0000000000000007, which is at the same address",
+		1: "stop its process and delete its data directory", 2: down, 4: down, 5: "stop its process and delete its data directory",
+		3: "it was already down. Broker 0000000000000001 now has the same address: " +
+			"do not stop that broker or delete its data directory",
+		6: "stop its process if it is still running, and delete its data directory; " +
+			"do not confuse it with broker 0000000000000007, which has the same address",
 	}
 	got := map[id.Node]string{}
 	for node := range want {
@@ -106,7 +108,7 @@ func TestNodeOperations(t *testing.T) {
 		t.Error("who is gone is let go again")
 	}
 	last.again(t)
-	last.awaitLog(t, 1, "has let this broker go for ever")
+	last.awaitLog(t, 1, "this broker was decommissioned")
 	w.awaitAcknowledged(t, 500)
 	w.finish()
 	w.judge(t, members[2].Gateway)

@@ -27,13 +27,19 @@ func clusterPartitionsCommand(s *session) *cobra.Command {
 	var interval time.Duration
 	command := &cobra.Command{
 		Use:   "partitions [TOPIC...]",
-		Short: "Show where partitions live, who leads them, and what moves",
-		Long: `Shows every partition of some topics, or of all of them and of the broker's own: its leader, its replicas (the preferred
-leader first), and the version of its assignment. A replica is joining until it is a member, a learner until it has caught up,
-and leaving until the partition has let go of it; away while its leader hears nothing of it.
+		Short: "List partitions with their leaders, replicas and reassignments",
+		Long: `List the partitions of the given topics, or of all topics including internal ones. Each row shows
+the leader, the replicas (preferred leader first) and the assignment version.
 
-A replica that was away lacks what was written meanwhile: it is so many records behind. The leader sends them at the pace of the
-setting cluster.catch_up_bytes; --watch shows it come closer.`,
+A replica that is not an in-sync voter is marked:
+  joining       assigned, but not yet a member of the partition
+  learner       catching up; does not vote yet
+  leaving       being removed
+  unreachable   not responding to the leader ("away" in JSON output)
+  lag N         N records behind the leader
+
+The setting cluster.catch_up_bytes throttles replicas that are catching up. Use --watch to follow
+their progress.`,
 		Example: `  troupe cluster partitions
   troupe cluster partitions orders --unsettled
   troupe cluster partitions --unsettled --watch
@@ -57,7 +63,7 @@ setting cluster.catch_up_bytes; --watch shows it come closer.`,
 				return ask(c.Context(), s.Out, s.Problems)
 			}
 			if interval <= 0 {
-				return terminal.Usagef("--interval %v is no time to wait between two questions", interval)
+				return terminal.Usagef("invalid value %v for --interval: must be positive", interval)
 			}
 			err := s.repeat(c.Context(), interval, false, func(ctx context.Context, out io.Writer) error { return ask(ctx, out, out) },
 				func(error) bool { return false })
@@ -67,10 +73,11 @@ setting cluster.catch_up_bytes; --watch shows it come closer.`,
 			return err
 		},
 	}
-	command.Flags().BoolVar(&unsettled, "unsettled", false, "only those that move, have no leader, a problem, or a replica that is away or behind")
-	command.Flags().BoolVar(&watch, "watch", false, "ask again and again, until interrupted")
+	command.Flags().BoolVar(&unsettled, "unsettled", false,
+		"show only partitions that are being reassigned, leaderless, under-replicated or failing")
+	command.Flags().BoolVar(&watch, "watch", false, "refresh until interrupted")
 	s.AllFlag(command)
-	command.Flags().DurationVar(&interval, "interval", 2*time.Second, "time between two questions of --watch")
+	command.Flags().DurationVar(&interval, "interval", 2*time.Second, "refresh interval for --watch")
 	return command
 }
 
@@ -178,11 +185,13 @@ func (s *session) clusterPartitions(out, aside io.Writer, topics []*protocol.Des
 	case s.Output == "json":
 		return terminal.WriteJSON(out, all)
 	case len(rows) == 0:
-		_, err := fmt.Fprintf(aside, "All of the %s are as they should be.\n", terminal.Plural(int64(total), "partition"))
+		_, err := fmt.Fprintf(aside, "No unsettled partitions (%s checked).\n",
+			terminal.Plural(int64(total), "partition"))
 		return err
 	}
 	shown := rows[:min(len(rows), s.Rows())]
-	if err := terminal.WriteTable(out, []string{"TOPIC", "PARTITION", "LEADER", "REPLICAS", "ASSIGNED", "STATE"}, shown); err != nil {
+	if err := terminal.WriteTable(out, []string{"TOPIC", "PARTITION", "LEADER", "REPLICAS", "VERSION",
+		"STATE"}, shown); err != nil {
 		return err
 	}
 	return terminal.WriteRest(out, len(rows)+left, len(shown), "partition")

@@ -29,20 +29,24 @@ func clusterRebalanceCommand(s *session) *cobra.Command {
 	var flags rebalanceFlags
 	command := &cobra.Command{
 		Use:   "rebalance",
-		Short: "Show what moves for balance, have it done now, and watch it",
-		Long: `Replicas and leaders spread by themselves, a few partitions at a time; but while a broker is away nothing moves for the sake of
-balance, since it may come back. This has those moves done as well, of partitions whose brokers are all there, and waits until nothing moves
-any more and nothing is left to move.
+		Short: "Rebalance replicas and leaders now, or show the plan",
+		Long: `The cluster balances replicas and leaders automatically, a few partitions at a time. While a broker
+is down, it defers balancing because the broker may come back.
 
-Interrupted, it takes back the moves that it has ordered and that have not arrived. What the cluster does by itself goes on.
+This command starts the deferred reassignments of partitions whose brokers are all up, then waits
+until no reassignment is running or planned. If you interrupt it, it cancels the unfinished
+reassignments that it started. Automatic reassignments continue.
 
---dry-run shows the whole plan, and does nothing: what is on the move, what comes next, and what is held back and for whom.`,
+--dry-run shows the plan without changing anything. Each reassignment is moving (in progress), next
+(planned) or held (deferred). The output also names the brokers that are down.`,
 		Example: `  troupe cluster rebalance --dry-run
   troupe cluster rebalance --moves 2`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if flags.moves < 1 {
-				return terminal.Usagef("--moves %d moves nothing; --dry-run shows what there is", flags.moves)
+				return terminal.Usagef(
+					"invalid value %d for --moves: must be at least 1; use --dry-run to only show the plan",
+					flags.moves)
 			}
 			return s.with(c.Context(), func(broker *client.Client) error {
 				if flags.dryRun {
@@ -62,9 +66,10 @@ Interrupted, it takes back the moves that it has ordered and that have not arriv
 		},
 	}
 	f := command.Flags()
-	f.BoolVar(&flags.dryRun, "dry-run", false, "show the plan, and do nothing")
-	f.BoolVar(&flags.wait, "wait", true, "return when nothing is left to move; --wait=false only orders as many as may be on the move")
-	f.IntVar(&flags.moves, "moves", 4, "order no more while so many partitions are on the move")
+	f.BoolVar(&flags.dryRun, "dry-run", false, "show the plan without changing anything")
+	f.BoolVar(&flags.wait, "wait", true,
+		"wait until balanced; --wait=false starts up to --moves reassignments and exits")
+	f.IntVar(&flags.moves, "moves", 4, "maximum number of concurrent reassignments")
 	return command
 }
 
@@ -95,7 +100,7 @@ func (s *session) showPlan(plan *protocol.PlanMovesResponse, cluster *protocol.D
 		return s.JSON(map[string]any{"moves": all, "away": nodeTexts(plan.Away)})
 	}
 	if len(plan.Away) > 0 {
-		fmt.Fprintf(s.Problems, "away, and perhaps back soon: broker %s\n", strings.Join(nodeTexts(plan.Away), ", broker "))
+		fmt.Fprintf(s.Problems, "down, but may come back: broker %s\n", strings.Join(nodeTexts(plan.Away), ", broker "))
 	}
 	if len(all) == 0 {
 		return s.nothingMoves(cluster)
@@ -108,7 +113,7 @@ func (s *session) showPlan(plan *protocol.PlanMovesResponse, cluster *protocol.D
 	for _, m := range all {
 		rows = append(rows, []string{m.Topic, fmt.Sprint(m.Partition), m.State, shortened(m.From, short), shortened(m.To, short), m.Why})
 	}
-	return s.Table([]string{"TOPIC", "PARTITION", "STATE", "FROM", "TO", "WHY"}, rows)
+	return s.Table([]string{"TOPIC", "PARTITION", "STATE", "FROM", "TO", "REASON"}, rows)
 }
 
 // nothingMoves says that the plan is empty, and of a broker that is drained and has something left why that may be.
@@ -117,13 +122,14 @@ func (s *session) nothingMoves(cluster *protocol.DescribeClusterResponse) error 
 	for _, n := range cluster.Nodes {
 		if n.State == catalog.Draining.String() && n.Replicas > 0 {
 			kept = true
-			fmt.Fprintf(s.Problems, "Nothing moves, though broker %v is drained and has %s left: %s\n", n.Node, terminal.Plural(n.Replicas, "replica"), whyNotEmpty(cluster, n.Node))
+			fmt.Fprintf(s.Problems, "No reassignment is in progress, but draining broker %v still has %s: %s\n",
+				n.Node, terminal.Plural(n.Replicas, "replica"), whyNotEmpty(cluster, n.Node))
 		}
 	}
 	if kept {
 		return nil
 	}
-	_, err := fmt.Fprintln(s.Problems, "Nothing moves, and nothing is to move.")
+	_, err := fmt.Fprintln(s.Problems, "No reassignments are in progress or planned.")
 	return err
 }
 
@@ -174,7 +180,8 @@ func (r *rebalancing) run(ctx context.Context) error {
 		if len(plan.Moving)+left == 0 && len(r.ordered) == 0 || !r.flags.wait {
 			return true, nil
 		}
-		if line := fmt.Sprintf("%s on the move, %d to go", terminal.Plural(int64(max(len(plan.Moving), len(r.ordered))), "partition"), left); line != told {
+		if line := fmt.Sprintf("reassigning %s, %d pending",
+			terminal.Plural(int64(max(len(plan.Moving), len(r.ordered))), "partition"), left); line != told {
 			fmt.Fprintln(r.Problems, line)
 			told = line
 		}
@@ -223,10 +230,10 @@ func (r *rebalancing) takeBack(ctx context.Context, why error) error {
 		o := r.ordered[name]
 		request := &protocol.AssignReplicasRequest{Topic: name.topic, Partition: name.number, Nodes: o.from, If: o.assigned}
 		if _, err := r.broker.AssignReplicas(ctx, request); err != nil {
-			fmt.Fprintf(r.Problems, "%s/%d is still on the move: %v\n", name.topic, name.number, err)
+			fmt.Fprintf(r.Problems, "cannot cancel the reassignment of %s/%d: %v\n", name.topic, name.number, err)
 			continue
 		}
-		fmt.Fprintf(r.Problems, "%s/%d goes back to where it was\n", name.topic, name.number)
+		fmt.Fprintf(r.Problems, "cancelled the reassignment of %s/%d\n", name.topic, name.number)
 	}
 	return why
 }
@@ -236,9 +243,11 @@ func (r *rebalancing) summary() error {
 		return r.JSON(map[string]any{"ordered": r.moved, "settled": len(r.ordered) == 0})
 	}
 	if len(r.ordered) > 0 {
-		_, err := fmt.Fprintf(r.Out, "ordered %s; `troupe cluster rebalance --dry-run` tells how far it is\n", terminal.Plural(int64(r.moved), "move"))
+		_, err := fmt.Fprintf(r.Out, "started %s; run `troupe cluster rebalance --dry-run` to check progress\n",
+			terminal.Plural(int64(r.moved), "reassignment"))
 		return err
 	}
-	_, err := fmt.Fprintf(r.Out, "nothing is left to move; %s ordered\n", terminal.Plural(int64(r.moved), "move"))
+	_, err := fmt.Fprintf(r.Out, "no reassignments remain; this command started %s\n",
+		terminal.Plural(int64(r.moved), "reassignment"))
 	return err
 }

@@ -20,7 +20,8 @@ func TestRebalanceAlone(t *testing.T) {
 	broker, _ := serving(t)
 	for _, arguments := range [][]string{{"--dry-run"}, nil, {"--wait=false", "--output", "json"}} {
 		got := troupe(t, "", append([]string{"cluster", "rebalance", "--broker", broker.Gateway}, arguments...)...)
-		if got.code != exitFine || !strings.Contains(got.out+got.problems, "othing") && !strings.Contains(got.out, `"ordered": 0`) {
+		idle := strings.Contains(strings.ToLower(got.out+got.problems), "no reassignments")
+		if got.code != exitFine || !idle && !strings.Contains(got.out, `"ordered": 0`) {
 			t.Errorf("%v: exit %d\n%s%s", arguments, got.code, got.out, got.problems)
 		}
 	}
@@ -54,7 +55,8 @@ func TestPlanIsShown(t *testing.T) {
 	if err := s.showPlan(&protocol.PlanMovesResponse{}, stuck); err != nil {
 		t.Fatal(err)
 	}
-	if got := problems.String(); !strings.Contains(got, "a000000000000000 is drained and has 2 replicas left: broker b000000000000000 is down, and") {
+	if got := problems.String(); !strings.Contains(got, "draining broker a000000000000000 still has 2 replicas: "+
+		"the replicas need to move to broker b000000000000000, which is down;") {
 		t.Error(got)
 	}
 }
@@ -103,7 +105,7 @@ func TestMovesAreTakenBack(t *testing.T) {
 	if err := r.takeBack(interrupted, interrupted.Err()); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
-	for _, w := range []string{"pets/0 goes back to where it was", "dogs/0 is still on the move: "} {
+	for _, w := range []string{"cancelled the reassignment of pets/0", "cannot cancel the reassignment of dogs/0: "} {
 		if !strings.Contains(problems.String(), w) {
 			t.Errorf("%q is not in\n%s", w, &problems)
 		}

@@ -20,32 +20,42 @@ func clusterRecoverCommand(s *session) *cobra.Command {
 	var acceptLoss bool
 	command := &cobra.Command{
 		Use:   "recover --from DIR --accept-loss",
-		Short: "Go on with the catalog that one stopped broker has, after the others are lost for ever",
-		Long: `For a cluster whose catalog has no leader because a majority of its replicas is lost for ever: their brokers are destroyed, or
-their data. Nothing can be created or moved then, though partitions that still have their own majority go on. The broker whose
-data directory is DIR, stopped, becomes the catalog's only voter, in a new epoch of the cluster; the catalog grows again by itself.
+		Short: "Recover the catalog from one broker after losing its quorum",
+		Long: `Recover the catalog (the cluster metadata) after a majority of its replicas is permanently lost.
+Without a catalog leader, topics cannot be created and partitions cannot be reassigned. Partitions
+that still have their own quorum stay available.
 
-Without --accept-loss it changes nothing that counts, and shows what DIR has: look at every broker that is left, and recover from
-the one whose last entry has the highest term, and of those the highest number. What only the lost ones had is lost: topics and
-settings, moves. Nothing can tell whether there was anything, so make sure that they are lost and not only cut off.
+Metadata changes that only the lost replicas had (topics, settings, reassignments) are lost. Troupe
+cannot detect whether there were any, so make sure that the brokers are lost and not just
+unreachable.
 
-Brokers of two epochs refuse each other, and those of the lower one stop when they meet a higher one. Have each that is left
-follow with ` + "`troupe cluster adopt`" + `: it keeps its partitions, and its old replica of the catalog aside. Empty ones join as always.
-Then let the lost ones go with ` + "`troupe cluster decommission`" + `, and see to partitions that lost their own majority with
-` + "`troupe partition recover`" + `. Whatever interrupts the command, run it again: no broker starts on DIR before it is finished.`,
-		Example: `  troupe cluster recover --from ./troupe-data                  # shows what it has
+  1. Stop the surviving brokers.
+  2. On each one, run this command without --accept-loss to inspect its catalog replica.
+     Choose the broker whose last entry has the highest term, then the highest index.
+  3. On that broker, run it with --accept-loss. The broker becomes the catalog's only voter,
+     in a new cluster epoch. The catalog regains its other replicas automatically.
+  4. On every other survivor, run ` + "`troupe cluster adopt`" + `. It keeps its partitions.
+     Brokers with an empty data directory join as usual.
+  5. Start the brokers. Remove the lost ones with ` + "`troupe cluster decommission`" + `.
+  6. Run ` + "`troupe partition recover`" + ` for each partition that lost its own quorum.
+
+Brokers in different epochs reject each other, and those in the lower epoch shut down. If the
+command is interrupted, run it again: no broker starts on DIR until the recovery is complete.`,
+		Example: `  troupe cluster recover --from ./troupe-data                  # inspect only
   troupe cluster recover --from ./troupe-data --accept-loss`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if from == "" {
-				return terminal.Usagef("--from DIR names the data directory of the broker to go on with")
+				return terminal.Usagef(
+					"--from DIR is required: specify the data directory of the broker to recover from")
 			}
 			return s.recoverCatalog(from, acceptLoss)
 		},
 	}
 	f := command.Flags()
-	f.StringVar(&from, "from", "", "the data directory of the broker to go on with")
-	f.BoolVar(&acceptLoss, "accept-loss", false, "give up what only the lost replicas of the catalog had")
+	f.StringVar(&from, "from", "", "data directory of the stopped broker to recover from")
+	f.BoolVar(&acceptLoss, "accept-loss", false,
+		"accept losing metadata changes that only the lost catalog replicas had")
 	return command
 }
 
@@ -75,8 +85,8 @@ func (s *session) recoverCatalog(path string, accepted bool) (err error) {
 			if err := s.printOfflineCatalog(c); err != nil {
 				return err
 			}
-			return terminal.Usagef("nothing was changed; what only the lost replicas of the catalog had is lost for ever by this, and --accept-loss " +
-				"says that it may be")
+			return terminal.Usagef("nothing was changed: recovery permanently discards metadata changes that only " +
+				"the lost replicas had; add --accept-loss to proceed")
 		}
 	}
 	record, err := c.recover(id.Timestamp(time.Now().UnixMilli()), rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
@@ -98,7 +108,7 @@ func (s *session) printOfflineCatalog(c *offlineCatalog) error {
 		})
 	}
 	_, err := fmt.Fprintf(s.Out, `broker %v of cluster %v, epoch %v, has replica %d of the catalog:
-  last entry %d of term %d, the newest from %s; known to be committed up to %d
+  last entry %d of term %d, last write at %s; known to be committed up to %d
   %s, %s, %s
   voters: %s
 `, c.identity.Node, c.identity.Cluster, c.identity.Epoch, c.replica, c.status.Last, c.status.LastTerm, terminal.TimeText(c.clock), c.status.Applied,
@@ -116,12 +126,13 @@ func (s *session) printRecovery(path string, c *offlineCatalog, record *catalog.
 		})
 	}
 	if record == nil {
-		_, err := fmt.Fprintf(s.Out, "broker %v votes alone for the catalog, in epoch %v: there is nothing left to recover; start it\n",
+		_, err := fmt.Fprintf(s.Out,
+			"broker %v is already the catalog's only voter (epoch %v): nothing to recover; start the broker\n",
 			c.identity.Node, epoch)
 		return err
 	}
-	_, err := fmt.Fprintf(s.Out, `broker %v votes alone for the catalog, in epoch %v; given up: %s
-start it with --data %s; have each other broker that is left follow with
+	_, err := fmt.Fprintf(s.Out, `broker %v is now the catalog's only voter (epoch %v); abandoned replicas: %s
+start it with --data %s; on every other surviving broker, run:
   troupe cluster adopt DIR --epoch %v
 `, c.identity.Node, epoch, strings.Join(nodesText(record.GivenUp), ", "), path, epoch)
 	return err

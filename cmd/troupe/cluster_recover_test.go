@@ -65,7 +65,7 @@ func lostCatalog(t *testing.T) (members []*member, epoch string) {
 	epoch = regexp.MustCompile(`--epoch (\S+)`).FindStringSubmatch(done)[1]
 	t.Log(done)
 	for range 2 { // again: nothing is left to do
-		if again := must(t, "", append(from, "--accept-loss")...); !strings.Contains(again, "nothing left to recover") || !strings.Contains(again, epoch) {
+		if again := must(t, "", append(from, "--accept-loss")...); !strings.Contains(again, "nothing to recover") || !strings.Contains(again, epoch) {
 			t.Fatal(again)
 		}
 	}
@@ -129,7 +129,7 @@ func TestRecoveredCatalogIsFollowed(t *testing.T) {
 		t.Errorf("a mistyped epoch: exit %d\n%s%s", got.code, got.out, got.problems)
 	}
 	adopted := must(t, "", "cluster", "adopt", back.data(), "--epoch", epoch)
-	if kept := regexp.MustCompile(`kept in (\S+);`).FindStringSubmatch(adopted); kept == nil {
+	if kept := regexp.MustCompile(`moved to (\S+);`).FindStringSubmatch(adopted); kept == nil {
 		t.Errorf("what was kept is not told: %s", adopted)
 	} else if _, err := os.Stat(filepath.Join(kept[1], "hardstate")); err != nil {
 		t.Error(err)
@@ -148,7 +148,7 @@ func TestRecoveredCatalogIsFollowed(t *testing.T) {
 	consumed(t, members[2].Gateway, "pets", "cat", "dog", "owl", "bee", "elk")
 	must(t, "", "topic", "create", "new", "--partitions", "1", "--replicas", "3", "--broker", back.Gateway)
 	must(t, "ant\n", "produce", "new", "--broker", back.Gateway)
-	if got := must(t, "", "topic", "describe", "__catalog", "--broker", back.Gateway); !strings.Contains(got, "lost its majority") {
+	if got := must(t, "", "topic", "describe", "__catalog", "--broker", back.Gateway); !strings.Contains(got, "lost its quorum") {
 		t.Errorf("the loss is not shown:\n%s", got)
 	}
 	// Not healthy yet is fine: a replica of the new topic may still be opening.

@@ -12,11 +12,14 @@ func clusterSettingsCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "settings",
 		Short: "Show or change cluster-wide defaults, such as num.partitions",
-		Long: `Shows the cluster-wide settings, after changing those that are named. A change applies at once, also to existing topics
-that do not override it. The default retention and cleanup policy apply only to topics created through the Kafka port.
+		Long: `Show the cluster-wide settings, or change them with --set and --unset. A change applies immediately,
+including to existing topics that do not override the setting. The default retention and cleanup
+policy apply only to topics created through a Kafka listener.
 
-The names are Kafka's; kafka-configs changes the same settings with --entity-type brokers --entity-default.
-The table omits rarely used settings that have their defaults. --output json lists all.
+The names are the same as in Kafka. You can also change these settings with
+kafka-configs --entity-type brokers --entity-default.
+
+The table omits rarely used settings that are at their defaults. Use --output json to list them all.
 
 Settings:
 ` + describeSettings(catalog.ScopeCluster.Settings()),
@@ -47,8 +50,8 @@ Settings:
 			})
 		},
 	}
-	command.Flags().StringArrayVar(&settings, "set", nil, "a setting, name=value; may be given several times")
-	command.Flags().StringArrayVar(&unset, "unset", nil, "a setting to reset to its default; may be given several times")
+	command.Flags().StringArrayVar(&settings, "set", nil, "set a setting, as name=value (repeatable)")
+	command.Flags().StringArrayVar(&unset, "unset", nil, "reset a setting to its default (repeatable)")
 	return command
 }
 
@@ -67,5 +70,5 @@ func (s *session) settingsTable(values []catalog.Value, source string) error {
 		}
 		rows = append(rows, []string{v.Name, v.Value, v.Unit, v.Range, from})
 	}
-	return s.Table([]string{"SETTING", "VALUE", "UNIT", "RANGE", "WHO CHOSE IT"}, rows)
+	return s.Table([]string{"SETTING", "VALUE", "UNIT", "RANGE", "SOURCE"}, rows)
 }

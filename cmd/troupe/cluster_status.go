@@ -41,17 +41,17 @@ func clusterStatusCommand(s *session) *cobra.Command {
 	var flags statusFlags
 	command := &cobra.Command{
 		Use:   "status",
-		Short: "Show the brokers and what is wrong with them",
-		Long: `Shows the brokers of the cluster as the broker asked sees them, and everything that does not serve as it should: partitions
-that are damaged, stopped, restarting or without a leader, disks that are full, brokers that are down. Exits 10 if there is
-anything.
+		Short: "Show cluster health and broker status",
+		Long: `Show the brokers and list the cluster's problems: brokers that are down, full disks, and partitions
+that are damaged, stopped, restarting or without a leader. Exits with status 10 if there are
+problems.
 
-What is said of each broker is what that one last told the broker asked; HEARD says how long ago. Where a broker seems alive and
-has told nothing for long, that is a problem, too.
+The output is the view of the broker that you connect to. UPDATED is the time since each broker last
+reported to it. A broker that is alive but has not reported for a long time counts as a problem.
 
---exit-when-healthy asks until nothing is wrong any more and every partition has all its replicas, and keeps asking where nobody
-answers yet: for scripts that have just started a broker. A cluster that is just beginning does not know how many brokers it will
-have: --brokers says so.`,
+Use --exit-when-healthy in scripts after starting a broker. It polls until there are no problems and
+all replicas are in sync, and retries if no broker responds yet. A new cluster does not know its
+final size, so pass the expected number with --brokers.`,
 		Example: `  troupe cluster status --output json
   troupe cluster status --exit-when-healthy --brokers 3
   troupe cluster status --watch
@@ -59,10 +59,10 @@ have: --brokers says so.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if flags.brokers < 0 {
-				return terminal.Usagef("--brokers %d is no number of brokers", flags.brokers)
+				return terminal.Usagef("invalid value %d for --brokers: must not be negative", flags.brokers)
 			}
 			if flags.interval <= 0 {
-				return terminal.Usagef("--interval %v is no time to wait between two questions", flags.interval)
+				return terminal.Usagef("invalid value %v for --interval: must be positive", flags.interval)
 			}
 			if flags.watch || flags.untilHealthy {
 				return s.watchCluster(c.Context(), flags)
@@ -72,11 +72,13 @@ have: --brokers says so.`,
 	}
 	s.AllFlag(command)
 	f := command.Flags()
-	f.BoolVar(&flags.watch, "watch", false, "ask again and again, until interrupted")
-	f.BoolVar(&flags.untilHealthy, "exit-when-healthy", false, "ask until nothing is wrong any more, then exit 0")
-	f.IntVar(&flags.brokers, "brokers", 0, "not healthy with fewer brokers than this; 0: those that the cluster knows")
-	f.DurationVar(&flags.interval, "interval", 2*time.Second, "time between two questions of --watch and --exit-when-healthy")
-	f.DurationVar(&flags.timeout, "timeout", 0, "exit 10 if it takes --exit-when-healthy longer; 0 waits as long as it takes")
+	f.BoolVar(&flags.watch, "watch", false, "refresh until interrupted")
+	f.BoolVar(&flags.untilHealthy, "exit-when-healthy", false, "poll until the cluster is healthy, then exit 0")
+	f.IntVar(&flags.brokers, "brokers", 0,
+		"minimum number of live brokers for a healthy cluster; 0 means all known brokers")
+	f.DurationVar(&flags.interval, "interval", 2*time.Second, "polling interval for --watch and --exit-when-healthy")
+	f.DurationVar(&flags.timeout, "timeout", 0,
+		"time limit for --exit-when-healthy, after which it exits 10; 0 means no limit")
 	return command
 }
 
@@ -128,7 +130,8 @@ func (s *session) askAll(ctx context.Context, out io.Writer, wanted int) error {
 		if behind == 0 {
 			return nil
 		}
-		problem := terminal.Plural(int64(behind), "partition") + " without all replicas yet; `troupe cluster partitions --unsettled` tells which"
+		problem := terminal.Plural(int64(behind), "partition") + " under-replicated or being reassigned; " +
+			"run `troupe cluster partitions --unsettled` for details"
 		fmt.Fprintf(out, "\n%s\n", problem)
 		return &unhealthyError{problems: []string{problem}}
 	})
@@ -168,5 +171,6 @@ type timeoutError struct {
 
 // Error tells how long it was waited for.
 func (e *timeoutError) Error() string {
-	return fmt.Sprintf("the cluster at %s is not healthy after %v; `troupe cluster status` tells why", e.broker, e.after)
+	return fmt.Sprintf("the cluster at %s is not healthy after %v; run `troupe cluster status` for details",
+		e.broker, e.after)
 }

@@ -21,8 +21,8 @@ func TestUnhealthy(t *testing.T) {
 		{Node: 3, Alive: true},
 		{Node: 4, State: "gone", AgeMillis: 90_000, Problems: []string{"disk full"}},
 	}}
-	want := []string{"NOT HEALTHY, 4 brokers (2 down)", "\n\n2 of 4 brokers are down: 1 partition without a leader, so nothing can be written there", "topic pets, partition 1: quarantined", "broker 0000000000000002 is down; see its log, start it again", "`troupe cluster decommission 0000000000000002`",
-		"broker 5000000000000000 is down, and another, 0000000000000001, is at its address",
+	want := []string{"NOT HEALTHY, 4 brokers (2 down)", "\n\n2 of 4 brokers are down: 1 partition without a leader and unavailable for writes", "topic pets, partition 1: quarantined", "broker 0000000000000002 is down; check its log and restart it", "`troupe cluster decommission 0000000000000002`",
+		"broker 5000000000000000 is down, and broker 0000000000000001 now uses its address",
 		"1.2 s ago", "never", "now", "gone", "-               -"}
 	var out bytes.Buffer
 	s := &session{Session: terminal.Session{Output: "table"}}
@@ -45,16 +45,16 @@ func TestUnhealthy(t *testing.T) {
 	if told.Healthy || len(told.Problems) != 4 || told.Nodes[1].AgeSeconds != nil || *told.Nodes[0].AgeSeconds != 1.234 {
 		t.Errorf("%+v", told)
 	}
-	if strings.Contains(strings.Join(told.Problems, "\n"), "hears of no other") {
+	if strings.Contains(strings.Join(told.Problems, "\n"), "cannot reach any other broker") {
 		t.Errorf("broker 1 was heard of, and it is said: %q", told.Problems)
 	}
 	cluster.Nodes[0].AgeMillis = -1
-	if got := health.Assess(cluster).Problems; !strings.HasPrefix(got[1], "broker 0000000000000003, which was asked, hears of no other") {
+	if got := health.Assess(cluster).Problems; !strings.HasPrefix(got[1], "broker 0000000000000003 cannot reach any other broker") {
 		t.Errorf("of one that hears of no other it is said: %q", got)
 	}
 	cluster.Nodes[0].AgeMillis, cluster.CatalogLeader = 1234, 0
 	got := health.Assess(cluster).Problems
-	if !strings.Contains(got[0], "the catalog has no leader, so nothing can be created") || strings.Contains(strings.Join(got, "\n"), "decommission") {
+	if !strings.Contains(got[0], "the catalog has no leader, so topics cannot be created") || strings.Contains(strings.Join(got, "\n"), "decommission") {
 		t.Errorf("without a leader of the catalog, who could let a broker go, it is said: %q", got)
 	}
 }
@@ -67,12 +67,12 @@ func TestFewerBrokersThanWanted(t *testing.T) {
 	if err := s.clusterStatus(&out, alone, 1); err != nil {
 		t.Errorf("one of one: %v\n%s", err, &out)
 	}
-	if err := s.clusterStatus(&out, alone, 3); err == nil || !strings.Contains(out.String(), "\n1 of 3 brokers that are wanted are there; start the others") {
+	if err := s.clusterStatus(&out, alone, 3); err == nil || !strings.Contains(out.String(), "\nonly 1 of 3 expected brokers are up; start the others") {
 		t.Errorf("one of three: %v\n%s", err, &out)
 	}
 	broker, _ := serving(t)
 	got := troupe(t, "", "cluster", "status", "--exit-when-healthy", "--brokers", "3", "--interval", "1ms", "--timeout", "50ms", "--broker", broker.Gateway)
-	if got.code != exitUnhealthy || !strings.Contains(got.out, "1 of 3 brokers that are wanted") || strings.Count(got.out, "\nfeature level ") > 2 {
+	if got.code != exitUnhealthy || !strings.Contains(got.out, "1 of 3 expected brokers") || strings.Count(got.out, "\nfeature level ") > 2 {
 		t.Errorf("exit %d\n%s%s", got.code, got.out, got.problems)
 	}
 }

@@ -19,10 +19,13 @@ func clusterTransferCommand(s *session) *cobra.Command {
 	var wait bool
 	command := &cobra.Command{
 		Use:   "transfer TOPIC/N --to BROKER",
-		Short: "Have another of a partition's brokers lead it",
-		Long: `Makes a broker that has a replica of a partition its preferred leader. The one that leads hands over to it within seconds, as
-soon as it has caught up; writes wait for milliseconds. The replicas stay where they are. A broker that would lead more than its
-share does not keep it: the cluster spreads leaders evenly.`,
+		Short: "Transfer a partition's leadership to another broker",
+		Long: `Make a broker the preferred leader of a partition. The broker must already have a replica; no
+replicas are moved. Leadership transfers within seconds once that replica is in sync, and writes
+pause for a few milliseconds.
+
+The cluster balances leaders evenly, so it may undo a transfer that gives a broker more than its
+share.`,
 		Example: `  troupe cluster transfer orders/3 --to 9a0b --wait`,
 		Args:    onePartition,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -31,7 +34,8 @@ share does not keep it: the cluster spreads leaders evenly.`,
 				return err
 			}
 			if to == "" {
-				return terminal.Usagef("say to whom with --to BROKER; `troupe cluster partitions` shows who has replicas")
+				return terminal.Usagef(
+					"--to BROKER is required; run `troupe cluster partitions` to see which brokers have a replica")
 			}
 			return s.withNode(c.Context(), to, func(broker *client.Client, node id.Node) error {
 				return s.transfer(c.Context(), broker, topic, number, node, wait)
@@ -39,8 +43,8 @@ share does not keep it: the cluster spreads leaders evenly.`,
 		},
 	}
 	f := command.Flags()
-	f.StringVar(&to, "to", "", "the broker that is to lead")
-	f.BoolVar(&wait, "wait", false, "return when it does")
+	f.StringVar(&to, "to", "", "ID of the broker to become the leader")
+	f.BoolVar(&wait, "wait", false, "wait until the broker is the leader")
 	return command
 }
 
@@ -52,7 +56,8 @@ func (s *session) transfer(ctx context.Context, broker *client.Client, topic str
 	}
 	at := slices.Index(p.Replicas, to)
 	if at < 0 {
-		return terminal.Usagef("broker %v has no replica of %s/%d; `troupe cluster assign` gives it one", to, topic, number)
+		return terminal.Usagef("broker %v has no replica of %s/%d; add one with `troupe cluster assign`",
+			to, topic, number)
 	}
 	if at > 0 {
 		nodes := slices.Insert(slices.Delete(slices.Clone(p.Replicas), at, at+1), 0, to)
@@ -68,9 +73,9 @@ func (s *session) transfer(ctx context.Context, broker *client.Client, topic str
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"topic": topic, "partition": number, "preferred": to.String()})
 	}
-	what := "is to lead"
+	what := "is now the preferred leader of"
 	if wait {
-		what = "leads"
+		what = "is now the leader of"
 	}
 	_, err = fmt.Fprintf(s.Out, "broker %v %s %s/%d\n", to, what, topic, number)
 	return err
@@ -85,8 +90,8 @@ func (s *session) awaitLeader(ctx context.Context, broker *client.Client, topic 
 	return poll(ctx, func() (bool, error) {
 		if !told && time.Since(began) > transferTime {
 			told = true
-			fmt.Fprintf(s.Problems, "broker %v does not lead %s/%d yet: it has to be there, to have caught up, and to have had room on its disk for 10 minutes; "+
-				"`troupe cluster status` tells what is wrong with it\n", node, topic, number)
+			fmt.Fprintf(s.Problems, "broker %v is not the leader of %s/%d yet: it must be up, in sync, and have had "+
+				"enough free disk space for 10 minutes; run `troupe cluster status` to check it\n", node, topic, number)
 		}
 		p, err := describePartition(ctx, broker, topic, number)
 		switch {
@@ -95,8 +100,9 @@ func (s *session) awaitLeader(ctx context.Context, broker *client.Client, topic 
 		case p.Leader == node && p.Ready:
 			return true, nil
 		case len(p.Replicas) > 0 && p.Replicas[0] != node:
-			return false, fmt.Errorf("%s/%d was assigned anew meanwhile, and broker %v is to lead it now: leaders are spread evenly, and a broker "+
-				"that has its share keeps no other; `troupe cluster nodes` counts them", topic, number, p.Replicas[0])
+			return false, fmt.Errorf("%s/%d was reassigned while waiting, and its preferred leader is now broker %v; "+
+				"the cluster undoes transfers that unbalance leaders; run `troupe cluster nodes` to see leader counts",
+				topic, number, p.Replicas[0])
 		}
 		return false, nil
 	})
@@ -109,7 +115,8 @@ func describePartition(ctx context.Context, broker *client.Client, topic string,
 		return nil, err
 	}
 	if int(number) >= len(described.Partitions) {
-		return nil, terminal.Usagef("topic %s has %s, from 0 on; there is no %d", topic, terminal.Plural(int64(len(described.Partitions)), "partition"), number)
+		return nil, terminal.Usagef("topic %s has %s, numbered from 0: partition %d does not exist",
+			topic, terminal.Plural(int64(len(described.Partitions)), "partition"), number)
 	}
 	return &described.Partitions[number], nil
 }

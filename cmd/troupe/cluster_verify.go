@@ -20,16 +20,19 @@ func clusterVerifyCommand(s *session) *cobra.Command {
 	var rate string
 	command := &cobra.Command{
 		Use:   "verify [TOPIC[/N]...]",
-		Short: "Compare the replicas of partitions with each other",
-		Long: `Has the brokers sum up what they have of each partition, of some topics or of all of them and of the broker's own, and holds
-the sums together: from where all replicas begin to what all of them had when it began. Every checksum is verified on the way.
-Nothing is changed, records may be written meanwhile, and each broker reads at most --rate; Ctrl-C ends it at once.
+		Short: "Check that the replicas of each partition are identical",
+		Long: `Compare the replicas of the given topics or partitions, or of all topics including internal ones.
+Each broker verifies its checksums and computes a digest of the range that all replicas had when the
+comparison started.
 
-A replica differs where most others have something else; where there is no majority all of them do, and it cannot be told who is
-right. To have one made anew from the others: ` + "`troupe cluster assign TOPIC/N --nodes ... --replace REPLICA`" + `, with the id that
---output json tells.
+The command is read-only and can run while producers write. Each broker reads no faster than --rate.
+Press Ctrl-C to stop.
 
-Exits 10 if anything differs or could not be compared.`,
+A replica is reported as different if it disagrees with the majority. If there is no majority, all
+replicas are reported. To rebuild a replica from the others, find its ID with --output json and run
+` + "`troupe cluster assign TOPIC/N --nodes ... --replace REPLICA`" + `.
+
+Exits with status 10 if any replica differs or could not be compared.`,
 		Example: `  troupe cluster verify
   troupe cluster verify orders events/3 --rate 4MiB
   troupe cluster verify --output json`,
@@ -37,7 +40,8 @@ Exits 10 if anything differs or could not be compared.`,
 		RunE: func(c *cobra.Command, names []string) error {
 			bytes, err := config.ParseBytes(rate)
 			if err != nil || bytes == 0 {
-				return terminal.Usagef("--rate %q is no number of bytes a second; write it as 16MiB", rate)
+				return terminal.Usagef("invalid value %q for --rate: must be a positive size per second, such as "+
+					"16MiB", rate)
 			}
 			return s.with(c.Context(), func(broker *client.Client) error {
 				all, err := partitionsNamed(c.Context(), broker, names)
@@ -48,7 +52,7 @@ Exits 10 if anything differs or could not be compared.`,
 			})
 		},
 	}
-	command.Flags().StringVar(&rate, "rate", "16MiB", "bytes that each broker reads in a second")
+	command.Flags().StringVar(&rate, "rate", "16MiB", "maximum bytes per second that each broker reads")
 	return command
 }
 
@@ -113,7 +117,7 @@ type differingError struct{ bad, all int }
 
 // Error counts the partitions: the table itself shows them.
 func (e *differingError) Error() string {
-	return fmt.Sprintf("of %s %d differ or could not be compared", terminal.Plural(int64(e.all), "partition"), e.bad)
+	return fmt.Sprintf("%d of %s differ or could not be compared", e.bad, terminal.Plural(int64(e.all), "partition"))
 }
 
 // verify compares the replicas of partitions, one after the other, and shows what was found.

@@ -70,7 +70,7 @@ func TestVerifyShows(t *testing.T) {
 	if !all[0].fine() || all[1].fine() || all[2].fine() || !all[3].fine() {
 		t.Errorf("%+v", all)
 	}
-	if err := (&differingError{2, 4}); err.Error() != "of 4 partitions 2 differ or could not be compared" {
+	if err := (&differingError{2, 4}); err.Error() != "2 of 4 partitions differ or could not be compared" {
 		t.Error(err)
 	}
 }

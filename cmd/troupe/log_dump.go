@@ -30,17 +30,21 @@ func logDumpCommand(s *session) *cobra.Command {
 	var d dumping
 	command := &cobra.Command{
 		Use:   "dump DIR",
-		Short: "Print what is in a log: its frames, hard state and checkpoints",
-		Long: `Prints the logs below a broker's data directory, or one replica's directory, while no broker runs on it, and changes
-nothing: whose directory it is, the hard state's slots, the checkpoints, and every frame. What does not verify is shown as
-such, in its place. Records themselves are not printed: ` + "`troupe consume`" + ` does that. Of the catalog's log the commands are, with the keys of
-users hidden.`,
+		Short: "Print a log's entries, Raft state and checkpoints",
+		Long: `Print the structure of the logs in DIR, which is a broker's data directory or one replica's
+directory. The broker must be stopped. The command is read-only.
+
+The output shows the broker and cluster IDs, the Raft hard state slots, the checkpoints and one row
+per log entry. Corrupt ranges are marked where they occur. For the catalog's log it also shows the
+metadata commands, with user credentials hidden.
+
+Record contents are not printed; use ` + "`troupe consume`" + ` to read them.`,
 		Example: `  troupe log dump ./troupe-data --partition hello/0 -n 20
   troupe log dump ./troupe-data/replicas/t17-p0-r3 --from 1000 --output json`,
 		Args: oneDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			if d.most < 0 {
-				return terminal.Usagef("-n %d: a count is above 0", d.most)
+				return terminal.Usagef("invalid value %d for -n: must not be negative", d.most)
 			}
 			l, err := openLogs("dump", arguments[0], d.partition)
 			if err != nil {
@@ -50,8 +54,8 @@ users hidden.`,
 		},
 	}
 	partitionFlag(command, &d.partition)
-	command.Flags().Uint64Var(&d.from, "from", 0, "the first entry to print, by its index")
-	command.Flags().IntVarP(&d.most, "count", "n", 0, "print so many frames of each log; default: all")
+	command.Flags().Uint64Var(&d.from, "from", 0, "index of the first entry to print")
+	command.Flags().IntVarP(&d.most, "count", "n", 0, "maximum number of entries to print per log (default: all)")
 	return command
 }
 
@@ -214,7 +218,7 @@ func (l *logs) whose() string {
 
 // phaseNotes tell of logs that do not continue from a checkpoint.
 var phaseNotes = map[wal.Phase]string{
-	wal.PhaseEmpty: " (empty, waits for its first snapshot)", wal.PhaseInstalling: " (a snapshot replaces the log)",
+	wal.PhaseEmpty: " (empty, waiting for its first snapshot)", wal.PhaseInstalling: " (installing a snapshot)",
 }
 
 // dumpState prints what is beside the frames.
@@ -232,7 +236,7 @@ func (s *session) dumpState(l *logs, i *wal.Inspection) error {
 		}
 		note := phaseNotes[slot.Slot.Phase]
 		if slot.Stands {
-			note = "stands" + note
+			note = "current" + note
 		}
 		h := slot.Slot.HardState
 		rows = append(rows, []string{strconv.Itoa(place), strconv.FormatUint(slot.Slot.Sequence, 10), strconv.FormatUint(uint64(h.Term), 10),

@@ -24,17 +24,25 @@ func logRepairCommand(s *session) *cobra.Command {
 	var r repairing
 	command := &cobra.Command{
 		Use:   "repair DIR",
-		Short: "Repair the logs in a directory, as far as nothing is lost; or accept a loss",
-		Long: `Does what the start of a broker does: cuts off an end that was never acknowledged. Damage is refused. Where the partition has
-other replicas, start the broker: they send it what is lost. Where it has none, the broker serves what verifies, marked, and takes
-no new records into it.
+		Short: "Truncate torn writes, or discard the corrupt parts of a log",
+		Long: `Repair the logs in DIR. The broker must be stopped. By default this only truncates torn writes that
+were never acknowledged, as a broker does at startup. It does not modify a damaged log.
 
---accept-loss, for one log, gives up what does not verify and makes the log usable again. Its place is recorded as a gap:
-offsets go on behind it, those lost never come again, and readers are told. Where nothing tells how many they were, the gap is
-larger than they can have been. What was found is moved to aside/ in the data directory and deleted by nobody: try a copy, or
-the disk's other side, before.`,
-		Example: `  troupe log repair ./troupe-data                                         # cuts torn ends, touches no damage
-  troupe log repair ./troupe-data --partition hello/0 --accept-loss --dry-run   # tells what would be given up
+If a damaged partition has other replicas, start the broker: it repairs the log from them. If there
+are none, the broker serves the intact records, flags the responses as damaged, and rejects writes
+to the partition.
+
+--accept-loss discards the corrupt entries of one log and makes it writable again. The lost offsets
+are recorded as a gap, are reported to consumers, and are never reused. If the number of lost
+records is unknown, the gap is made large enough to cover them.
+
+The original files are moved to aside/ in the data directory and are never deleted automatically.
+Before you accept a loss, try to restore the files from a backup or a disk mirror.`,
+		Example: `  # Truncate torn writes only
+  troupe log repair ./troupe-data
+
+  # Show which entries would be discarded, then discard them
+  troupe log repair ./troupe-data --partition hello/0 --accept-loss --dry-run
   troupe log repair ./troupe-data --partition hello/0 --accept-loss`,
 		Args: oneDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {
@@ -43,15 +51,16 @@ the disk's other side, before.`,
 				return err
 			}
 			if r.acceptLoss && len(l.Replicas) != 1 {
-				err = terminal.Usagef("--accept-loss is for one log, and %s has %d: name it with --partition, or by its own directory", arguments[0], len(l.Replicas))
+				err = terminal.Usagef("--accept-loss applies to one log, but %s has %d; "+
+					"select one with --partition or pass its replica directory", arguments[0], len(l.Replicas))
 				return errors.Join(err, l.Close())
 			}
 			return errors.Join(s.repairLogs(l, r), l.Close())
 		},
 	}
 	partitionFlag(command, &r.partition)
-	command.Flags().BoolVar(&r.acceptLoss, "accept-loss", false, "give up what does not verify; for one log")
-	command.Flags().BoolVar(&r.rehearse, "dry-run", false, "tell what would be done, change nothing")
+	command.Flags().BoolVar(&r.acceptLoss, "accept-loss", false, "discard the corrupt entries of one log")
+	command.Flags().BoolVar(&r.rehearse, "dry-run", false, "show the repairs without changing anything")
 	return command
 }
 
@@ -108,7 +117,8 @@ func (s *session) repairLogs(l *logs, r repairing) error {
 	case failed != nil:
 		return failed
 	case count > 1:
-		return fmt.Errorf("%d of %s were not repaired, for the reasons above", count, terminal.Plural(int64(len(report)), "log"))
+		return fmt.Errorf("%d of %s could not be repaired; see the errors above",
+			count, terminal.Plural(int64(len(report)), "log"))
 	}
 	return refused
 }
@@ -133,12 +143,13 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 		report.took(loss.Holes)
 		switch {
 		case i.Stored.Partition == catalog.Partition() && !loss.Folded:
-			return refuse(fmt.Errorf("%s: %w: with commands of the catalog gone, ids of topics and replicas could be given twice; put the directory "+
-				"back from a copy", report.Partition, wal.ErrBeyondRepair))
+			return refuse(fmt.Errorf("%s: %w: discarding catalog entries could cause topic and replica IDs to be "+
+				"reused; restore the directory from a backup", report.Partition, wal.ErrBeyondRepair))
 		case l.peers(i.Stored) != "":
 			return refuse(l.leftToPeers(i.Stored, " ("+l.peers(i.Stored)+")"))
 		case !r.acceptLoss:
-			return refuse(fmt.Errorf("%s: %w (%s); nothing was changed; `--partition %s --accept-loss` gives up %s", report.Partition,
+			return refuse(fmt.Errorf(
+				"%s: %w (%s); nothing was changed; use `--partition %s --accept-loss` to discard %s", report.Partition,
 				partitions.ErrDamaged, health, report.Partition, report.loss()))
 		}
 		accepted = loss
@@ -163,7 +174,8 @@ func (l *logs) leftToPeers(s wal.Stored, why string) error {
 	if name != s.Partition.String() { // brokers know topics by name
 		compare = "`troupe cluster verify " + name + "`"
 	}
-	return fmt.Errorf("%s: %w%s; nothing was changed. Start the broker: it has that sent by them; %s compares them then", name, wal.ErrHasPeers, why, compare)
+	return fmt.Errorf("%s: %w%s; nothing was changed; start the broker to repair the log from the other replicas, "+
+		"then check it with %s", name, wal.ErrHasPeers, why, compare)
 }
 
 func (p *repairedLog) took(holes []wal.Hole) {
@@ -186,7 +198,7 @@ func (p *repairedLog) loss() string {
 		case h.Exact:
 			entries += fmt.Sprintf(" (offsets %s)", offsets(h.From, h.Next))
 		default:
-			entries += fmt.Sprintf(" (offsets from %d on; new records begin at %d)", h.From, h.Next)
+			entries += fmt.Sprintf(" (offsets from %d on; new records start at %d)", h.From, h.Next)
 		}
 		parts = append(parts, entries)
 	}
@@ -197,28 +209,29 @@ func (p *repairedLog) loss() string {
 func (l *logs) rehearsal(i *wal.Inspection, p *repairedLog) string {
 	switch {
 	case i.Finishable:
-		return "would finish a repair that was interrupted"
+		return "would finish an interrupted repair"
 	case len(p.Lost) > 0:
-		return "would give up " + p.loss()
+		return "would discard " + p.loss()
 	case i.Torn > 0:
-		return fmt.Sprintf("would cut off %s that were never acknowledged", terminal.Plural(i.Torn, "byte"))
+		return fmt.Sprintf("would truncate a torn write of %s (never acknowledged)", terminal.Plural(i.Torn, "byte"))
 	}
-	return "whole; there is nothing to do"
+	return "intact; nothing to repair"
 }
 
 // sentence is what was done.
 func (p *repairedLog) sentence(done *wal.Repaired, health wal.Health) string {
 	switch {
 	case done.Finished:
-		return "finished a repair that was interrupted"
+		return "finished an interrupted repair"
 	case len(done.Holes) > 0:
-		return fmt.Sprintf("gave up %s; what was there is kept in %s", p.loss(), done.Aside)
+		return fmt.Sprintf("discarded %s; the original files are in %s", p.loss(), done.Aside)
 	case done.Torn > 0:
-		return fmt.Sprintf("cut off %s that were never acknowledged; kept in %s", terminal.Plural(done.Torn, "byte"), done.Aside)
+		return fmt.Sprintf("truncated a torn write of %s (never acknowledged); saved in %s",
+			terminal.Plural(done.Torn, "byte"), done.Aside)
 	case health == wal.HealthSpare:
-		return "nothing is missing; the broker replaces the checkpoint with its next one"
+		return "no data is missing; the broker's next checkpoint will replace the damaged one"
 	}
-	return "whole; there was nothing to do"
+	return "intact; nothing to repair"
 }
 
 // printRepaired tells what was done, a line for each log. One refusal alone is told by the error.

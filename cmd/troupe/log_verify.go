@@ -18,18 +18,21 @@ func logVerifyCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "verify DIR",
 		Short: "Verify every checksum of the logs in a directory",
-		Long: `Reads the logs below a broker's data directory, or one replica's directory, while no broker runs on it, and changes
-nothing. Every checksum is verified, entries and offsets must be without gaps, checkpoints must agree with the log.
+		Long: `Verify the logs in DIR, which is a broker's data directory or one replica's directory. The broker
+must be stopped. The command is read-only. It checks every checksum, that entries and offsets are
+contiguous, and that checkpoints match the log.
 
-What is found:
-  torn               an end that was never acknowledged, as a crash leaves it; the next start cuts it off
-  spare damaged      a checkpoint that another one and the log make up for; nothing is missing
-  damaged: hole      entries are missing, and all around them verifies
-  damaged: amnesia   the end or the hard state is not what it was: more may be missing than can be told
-  contradicts itself what verifies cannot all be true: a bug
-  newer              written by a newer Troupe
+HEALTH is one of:
+  whole                no problems found
+  torn                 a crash left an unacknowledged partial write; the next start truncates it
+  spare damaged        a redundant checkpoint is corrupt; no data is missing
+  damaged: hole        some entries are missing or corrupt; the entries around them are intact
+  damaged: amnesia     the log's tail or Raft state is damaged; the extent of the loss is unknown
+  contradicts itself   checksums are valid but the contents are inconsistent; this is a bug
+  newer                written by a newer version of Troupe
 
-Exits 0 if all is whole or torn, 10 if anything is damaged, 1 if it cannot be told.`,
+Exits with status 0 if every log is whole or torn, 10 if any is damaged, and 1 if the logs could not
+be checked.`,
 		Example: `  troupe log verify ./troupe-data
   troupe log verify ./troupe-data --partition hello/0 --output json
   troupe log verify ./troupe-data/replicas/t17-p0-r3`,
@@ -117,9 +120,11 @@ func (s *session) verifyLogs(l *logs) error {
 	}
 	switch {
 	case worst == wal.HealthNewer:
-		return fmt.Errorf("a newer Troupe has written what this one (%s) cannot judge; nothing was changed", terminal.Version())
+		return fmt.Errorf("cannot verify logs written by a newer version of Troupe (this is %s); nothing was changed",
+			terminal.Version())
 	case problem != nil:
-		return &damagedError{fmt.Sprintf("%s: %v; no broker starts on it; put the file back from a copy", l.Data, problem)}
+		return &damagedError{fmt.Sprintf(
+			"%s: %v; a broker cannot start on this directory; restore the file from a backup", l.Data, problem)}
 	case damaged > 0:
 		return &damagedError{fmt.Sprintf("damage in %d of %s; see `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))}
 	}
@@ -147,7 +152,9 @@ func (s *session) printVerified(l *logs, all []verifiedLog, problem error) error
 	}
 	for _, v := range all {
 		if !v.Registered && l.Data != "" {
-			fmt.Fprintf(s.Out, "\n%s: the register does not list replica %d, so no broker opens it: %s\n", v.Partition, v.Replica, v.Directory)
+			fmt.Fprintf(s.Out,
+				"\n%s: replica %d is not registered in this data directory, so the broker ignores it: %s\n",
+				v.Partition, v.Replica, v.Directory)
 		}
 		for _, f := range v.Findings {
 			fmt.Fprintf(s.Out, "\n%s: %s: %s%s\n", v.Partition, f.Health, f.where(), f.Text)

@@ -18,7 +18,7 @@ import (
 )
 
 func logCommand(s *session) *cobra.Command {
-	return noun("log", "Look at logs on disk, and repair them, while no broker runs on them",
+	return noun("log", "Inspect and repair the logs of a stopped broker",
 		logDumpCommand(s), logVerifyCommand(s), logRepairCommand(s))
 }
 
@@ -33,14 +33,16 @@ type logs struct {
 // oneDirectory demands a directory, and nothing else.
 func oneDirectory(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
-		return fmt.Errorf("`%s` wants one directory, a broker's --data or one replica's below it, not %d words", c.UseLine(), len(arguments))
+		return fmt.Errorf("`%s` takes one data directory or replica directory, got %d arguments",
+			c.UseLine(), len(arguments))
 	}
 	return nil
 }
 
 // partitionFlag registers --partition.
 func partitionFlag(c *cobra.Command, into *string) {
-	c.Flags().StringVar(into, "partition", "", "one partition alone, TOPIC/N: by the topic's name, or its id such as t17")
+	c.Flags().StringVar(into, "partition", "",
+		"select one partition, as TOPIC/N; TOPIC is a name or a topic ID such as t17")
 }
 
 // openOffline locks a directory on which no broker runs, for a command, and lists what it holds.
@@ -48,9 +50,11 @@ func openOffline(verb, directory string) (*wal.Offline, error) {
 	o, err := wal.OpenOffline(directory, holderOf(verb))
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return nil, fmt.Errorf("%s: there is no such directory; name a broker's --data, or one replica's directory below it", directory)
+		return nil, fmt.Errorf(
+			"directory %s does not exist; specify a broker's data directory (--data) or a replica directory in it",
+			directory)
 	case errors.Is(err, wal.ErrNoData):
-		return nil, fmt.Errorf("%w; name a broker's --data, or one replica's directory below it", err)
+		return nil, fmt.Errorf("%w; specify a broker's data directory (--data) or a replica directory in it", err)
 	}
 	return o, err
 }
@@ -70,7 +74,7 @@ func openLogs(verb, directory, partition string) (*logs, error) {
 		err = l.choose(partition)
 	}
 	if err == nil && len(l.Replicas) == 0 && l.Problem() == nil {
-		err = fmt.Errorf("%s holds no log yet", directory)
+		err = fmt.Errorf("%s contains no logs yet", directory)
 	}
 	if err != nil {
 		return nil, errors.Join(err, o.Close())
@@ -82,11 +86,13 @@ func openLogs(verb, directory, partition string) (*logs, error) {
 func (l *logs) choose(partition string) error {
 	slash := strings.LastIndexByte(partition, '/')
 	if slash < 0 {
-		return terminal.Usagef("--partition %q: write it as TOPIC/N, such as hello/0", partition)
+		return terminal.Usagef("invalid value %q for --partition: must be TOPIC/N, such as hello/0", partition)
 	}
 	number, err := strconv.ParseInt(partition[slash+1:], 10, 32)
 	if err != nil || number < 0 {
-		return terminal.Usagef("--partition %q: %q is no partition's number; write it as TOPIC/N, such as hello/0", partition, partition[slash+1:])
+		return terminal.Usagef(
+			"invalid value %q for --partition: %q is not a partition number; use TOPIC/N, such as hello/0",
+			partition, partition[slash+1:])
 	}
 	var chosen []wal.Stored
 	var known []string
@@ -98,11 +104,12 @@ func (l *logs) choose(partition string) error {
 		known = append(known, title)
 	}
 	if len(chosen) == 0 && l.catalog == nil {
-		return fmt.Errorf("--partition %s: the names of topics are not known in %s, which has no catalog that can be read; `troupe topic list` shows "+
-			"the id of each: name the log by that, as one of %s", partition, l.directory, some(known, 8))
+		return fmt.Errorf("--partition %s: cannot resolve topic names because %s has no readable catalog; "+
+			"use the topic ID from `troupe topic list`; available logs: %s", partition, l.directory, some(known, 8))
 	}
 	if len(chosen) == 0 {
-		return fmt.Errorf("--partition %s: %s holds no log of it; there are %s", partition, l.directory, some(known, 8))
+		return fmt.Errorf("--partition %s: no such log in %s; available logs: %s",
+			partition, l.directory, some(known, 8))
 	}
 	l.Replicas = chosen
 	return nil
@@ -159,17 +166,17 @@ func (l *logs) peers(s wal.Stored) string {
 	}
 	switch {
 	case l.catalog == nil:
-		return "no catalog can be read here"
+		return "this directory has no readable catalog"
 	case l.doubtful:
-		return "the catalog here is damaged itself; repair it first"
+		return "the local catalog is also damaged; repair it first"
 	}
 	a, ok := l.catalog.Assignment(s.Partition)
 	if !ok {
-		return "the catalog here does not know the partition"
+		return "the partition is not in the local catalog"
 	}
 	for _, r := range a.All() {
 		if r.Replica != s.Replica {
-			return fmt.Sprintf("the catalog lists replica %d on broker %v, too", r.Replica, r.Node)
+			return fmt.Sprintf("the catalog also lists replica %d on broker %v", r.Replica, r.Node)
 		}
 	}
 	return ""

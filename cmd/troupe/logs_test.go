@@ -68,7 +68,7 @@ func hurtLog(t *testing.T) (directory string) {
 	for _, line := range []string{"first", "second", "third", "fourth"} {
 		must(t, line+"\n", "produce", "hurt", "--broker", p.Gateway)
 	}
-	if r := troupe(t, "", "log", "verify", filepath.Join(directory, "data")); r.code != exitFailed || !strings.Contains(r.problems, "stop that one first") {
+	if r := troupe(t, "", "log", "verify", filepath.Join(directory, "data")); r.code != exitFailed || !strings.Contains(r.problems, "stop that process first") {
 		t.Errorf("while a broker runs: exit %d\n%s", r.code, r.problems)
 	}
 	if err := p.Drain(); err != nil {
@@ -205,12 +205,12 @@ func TestPeersAreAskedFirst(t *testing.T) {
 	alone := state(catalog.Assignment{Replicas: []partitions.Placed{own}})
 	for want, l := range map[string]*logs{
 		"":            {catalog: alone},
-		"no catalog":  {},
+		"no readable": {},
 		"repair it":   {catalog: alone, doubtful: true},
 		"replica 3":   {catalog: state(catalog.Assignment{Replicas: []partitions.Placed{own, other}})},
 		"on broker":   {catalog: state(catalog.Assignment{Replicas: []partitions.Placed{own}, Leaving: []partitions.Placed{other}})},
 		"replica 3 o": {catalog: state(catalog.Assignment{Replicas: []partitions.Placed{other}})},
-		"not know":    {catalog: &catalog.State{}},
+		"is not in":   {catalog: &catalog.State{}},
 	} {
 		if got := l.peers(stored); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
@@ -222,15 +222,15 @@ func TestPeersAreAskedFirst(t *testing.T) {
 func TestNamesAreUnknownWithoutCatalog(t *testing.T) {
 	stored := []wal.Stored{{Partition: id.Partition{Topic: 16, Number: 1}, Replica: 2}, {Partition: id.Partition{Topic: 17}, Replica: 5}}
 	knows := knowing(&catalog.Topic{ID: 16, Name: "pets"}, &catalog.Topic{ID: 17, Name: "big"})
-	without := "--partition big/0: the names of topics are not known in DIR, which has no catalog that can be read; `troupe topic list` shows the id " +
-		"of each: name the log by that, as one of t16/1, t17/0"
+	without := "--partition big/0: cannot resolve topic names because DIR has no readable catalog; " +
+		"use the topic ID from `troupe topic list`; available logs: t16/1, t17/0"
 	for _, c := range []struct {
 		partition string
 		catalog   *catalog.State
 		problem   string
 	}{
 		{"big/0", nil, without}, {"t17/0", nil, ""}, {"big/0", knows, ""}, {"t17/0", knows, ""},
-		{"big/3", knows, "--partition big/3: DIR holds no log of it; there are pets/1, big/0"},
+		{"big/3", knows, "--partition big/3: no such log in DIR; available logs: pets/1, big/0"},
 	} {
 		l := &logs{Offline: &wal.Offline{Replicas: stored}, directory: "DIR", catalog: c.catalog}
 		problem := ""
@@ -263,8 +263,8 @@ func TestRepairIsLeftToPeers(t *testing.T) {
 	}
 	data := filepath.Join(hurt.directory, "data")
 	flip(t, data, "cat")
-	want := "troupe: pets/0: wal: other replicas may hold what is lost here; nothing was changed. Start the broker: it has that sent by them; " +
-		"`troupe cluster verify pets/0` compares them then\n"
+	want := "troupe: pets/0: wal: other replicas may still have the lost data; nothing was changed; " +
+		"start the broker to repair the log from the other replicas, then check it with `troupe cluster verify pets/0`\n"
 	got := troupe(t, "", "log", "repair", data, "--partition", "pets/0", "--accept-loss")
 	if diff := cmp.Diff(result{code: exitFailed, problems: want}, got, cmp.AllowUnexported(result{})); diff != "" {
 		t.Error(diff)
@@ -292,7 +292,7 @@ func TestCatalogIsNotGivenUp(t *testing.T) {
 	if err := os.Remove(newest); err != nil {
 		t.Fatal(err)
 	}
-	if r := troupe(t, "", "log", "repair", log, "--accept-loss"); r.code != exitFailed || !strings.Contains(r.problems, "given twice") {
+	if r := troupe(t, "", "log", "repair", log, "--accept-loss"); r.code != exitFailed || !strings.Contains(r.problems, "IDs to be reused") {
 		t.Errorf("exit %d\n%s%s", r.code, r.out, r.problems)
 	}
 	// With a checkpoint that holds the state behind everything that is lost, nothing of it is.

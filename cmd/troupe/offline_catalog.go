@@ -37,7 +37,8 @@ func openAtRest(verb, path string) (*wal.Directory, error) {
 		return nil, fmt.Errorf("data directory %s: %w", path, err)
 	}
 	if absolute, err := filepath.Abs(path); err != nil || o.Data != absolute || o.Identity.Cluster == 0 {
-		return nil, fmt.Errorf("%s is not the data directory of a broker that belongs to a cluster; name what it has as --data", path)
+		return nil, fmt.Errorf(
+			"%s is not the data directory of a cluster member; specify the broker's --data directory", path)
 	}
 	d, err := wal.OpenDirectory(path, wal.Options{Holder: holderOf(verb), Recovers: true})
 	if err != nil {
@@ -60,7 +61,8 @@ func readOfflineCatalog(d *wal.Directory) (*offlineCatalog, error) {
 		}
 		all = earlier
 	}
-	return nil, fmt.Errorf("it holds no replica of the catalog: %w; recover from a broker that does", partitions.ErrNotRecoverable)
+	return nil, fmt.Errorf("no catalog replica in this directory: %w; recover from a broker that has one",
+		partitions.ErrNotRecoverable)
 }
 
 // read reads the replica's log. Unfinished tells that it is an heir's to one of the earlier replicas.
@@ -97,7 +99,7 @@ func (c *offlineCatalog) read(earlier []id.Replica) (unfinished bool, err error)
 			c.clock = max(c.clock, e.AppendTime)
 			if b, err := batch.ParseHeader(e.Payload); err == nil && e.Type == partitions.EntryBatch && e.Index > c.status.Applied {
 				if err, failed := fold.Apply(b.BaseOffset, e.Payload).(error); failed {
-					return false, fmt.Errorf("%w: %w; run the newer program", partitions.ErrNotRecoverable, err)
+					return false, fmt.Errorf("%w: %w; use a newer version of Troupe", partitions.ErrNotRecoverable, err)
 				}
 			}
 		}
@@ -123,7 +125,7 @@ func (c *offlineCatalog) begun() bool { return c.state.Epoch == c.identity.Epoch
 func (c *offlineCatalog) check() error {
 	_, err := partitions.Survivor([]partitions.Status{c.status}, c.identity.Node)
 	if err == nil && c.state.Cluster != c.identity.Cluster {
-		err = fmt.Errorf("its catalog is of cluster %v: %w", c.state.Cluster, partitions.ErrNotRecoverable)
+		err = fmt.Errorf("its catalog belongs to cluster %v: %w", c.state.Cluster, partitions.ErrNotRecoverable)
 	}
 	return err
 }
@@ -151,7 +153,7 @@ func (c *offlineCatalog) recover(at id.Timestamp, random *rand.Rand) (*catalog.R
 	}
 	a := result.Topic.Partitions[0]
 	if err := actors.Inherit(c.directory, catalog.Partition(), c.replica, a.Replicas[0], bytes); err != nil {
-		return nil, fmt.Errorf("%w; what was there is unchanged, run the command again", err)
+		return nil, fmt.Errorf("%w; the existing data is unchanged; run the command again", err)
 	}
 	if err := c.directory.EndRecovery(); err != nil {
 		return nil, err

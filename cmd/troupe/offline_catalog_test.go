@@ -185,15 +185,15 @@ func TestRecoverIsRefused(t *testing.T) {
 		problem string
 	}{
 		"no directory named": {[]string{"recover"}, exitUsage, "--from"},
-		"no such directory":  {[]string{"recover", "--from", filepath.Join(empty, "none")}, exitFailed, "no such directory"},
-		"an empty one":       {[]string{"recover", "--from", empty}, exitFailed, "no data here"},
+		"no such directory":  {[]string{"recover", "--from", filepath.Join(empty, "none")}, exitFailed, "does not exist"},
+		"an empty one":       {[]string{"recover", "--from", empty}, exitFailed, "no Troupe data found"},
 		"a replica's":        {[]string{"recover", "--from", filepath.Dir(segment)}, exitFailed, "--data"},
 		"a damaged log":      {[]string{"recover", "--from", damaged}, exitFailed, "another broker"},
-		"no catalog there":   {[]string{"recover", "--from", follows}, exitFailed, "no replica of the catalog"},
+		"no catalog there":   {[]string{"recover", "--from", follows}, exitFailed, "no catalog replica"},
 		"nothing accepted":   {[]string{"recover", "--from", catalogOf(t, 3)}, exitUsage, "--accept-loss"},
 		"no epoch":           {[]string{"adopt", follows}, exitUsage, "--epoch"},
 		"a lower epoch":      {[]string{"adopt", follows, "--epoch", id.Epoch(1 << 32).String()}, exitFailed, "cannot go back"},
-		"no directory":       {[]string{"adopt", "--epoch", id.Epoch(1 << 32).String()}, exitUsage, "one directory"},
+		"no directory":       {[]string{"adopt", "--epoch", id.Epoch(1 << 32).String()}, exitUsage, "one data directory"},
 	} {
 		if name != "nothing accepted" && test.line[0] == "recover" {
 			test.line = append(test.line, "--accept-loss")
@@ -206,7 +206,7 @@ func TestRecoverIsRefused(t *testing.T) {
 		t.Errorf("a damaged log was changed: %v", err)
 	}
 	alone := catalogOf(t, 1)
-	if got := must(t, "", "cluster", "recover", "--from", alone, "--accept-loss"); !strings.Contains(got, "nothing left to recover") {
+	if got := must(t, "", "cluster", "recover", "--from", alone, "--accept-loss"); !strings.Contains(got, "nothing to recover") {
 		t.Error(got)
 	}
 	if c := recovered(t, alone); c.identity.Epoch != 0 {

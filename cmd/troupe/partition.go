@@ -16,7 +16,7 @@ import (
 )
 
 func partitionCommand(s *session) *cobra.Command {
-	return noun("partition", "Rescue what is left of a partition", partitionRecoverCommand(s))
+	return noun("partition", "Recover a partition that has lost its quorum", partitionRecoverCommand(s))
 }
 
 // recoverFlags are what the command line of partition recover says.
@@ -29,15 +29,19 @@ func partitionRecoverCommand(s *session) *cobra.Command {
 	var flags recoverFlags
 	command := &cobra.Command{
 		Use:   "recover TOPIC/N --accept-loss",
-		Short: "Go on with what one replica has, after the others are lost for ever",
-		Long: `For a partition that has no leader because a majority of its replicas is lost for ever: their brokers are destroyed, or their
-logs. It goes on with all that one replica has, and grows to its wanted replicas again. What only the lost ones had is lost: the
-offsets of that are left out, in a gap that readers are told of, and given to nothing else. ` + "`troupe topic describe`" + ` shows it ever after.
+		Short: "Recover a partition from one replica after losing its quorum",
+		Long: `Recover a partition that has no leader because a majority of its replicas is permanently lost. The
+partition restarts from one surviving replica and is then re-replicated to its replication factor.
 
-It is refused while the brokers that are there can elect a leader, or have more of the partition than the survivor. Nobody can
-ask those that are not there, so make sure that they are lost and not only cut off: what they took meanwhile is lost as
-well, and the replicas that were given up are removed when their brokers come back. Brokers that never will keep the partition from
-growing where they are counted on: let them go with ` + "`troupe cluster decommission`" + `.`,
+Records that only the lost replicas had are lost. Their offsets become a gap that is reported to
+consumers and never reused. ` + "`troupe topic describe`" + ` shows the recovery permanently.
+
+Recovery is rejected if the reachable replicas can elect a leader, or if one of them has more data
+than the chosen survivor. Troupe cannot check unreachable brokers, so make sure that they are lost
+and not just cut off by the network. If they come back, their replicas are deleted, including any
+records that they accepted in the meantime.
+
+Remove lost brokers with ` + "`troupe cluster decommission`" + `. Until you do, they can block re-replication.`,
 		Example: `  troupe partition recover orders/3 --accept-loss
   troupe partition recover orders/3 --accept-loss --from 9a0b --wait`,
 		Args: onePartition,
@@ -47,7 +51,8 @@ growing where they are counted on: let them go with ` + "`troupe cluster decommi
 				return err
 			}
 			if !flags.acceptLoss {
-				return terminal.Usagef("what only the lost replicas of %s had is lost for ever by this; --accept-loss says that it may be", arguments[0])
+				return terminal.Usagef("recovering %s permanently discards records that only the lost replicas had; "+
+					"add --accept-loss to proceed", arguments[0])
 			}
 			request := &protocol.RecoverPartitionRequest{Topic: topic, Partition: number, AcceptLoss: true}
 			if flags.from == "" {
@@ -62,9 +67,9 @@ growing where they are counted on: let them go with ` + "`troupe cluster decommi
 		},
 	}
 	f := command.Flags()
-	f.BoolVar(&flags.acceptLoss, "accept-loss", false, "give up what only the lost replicas had")
-	f.StringVar(&flags.from, "from", "", "the broker whose replica to go on with; otherwise the one that has most")
-	f.BoolVar(&flags.wait, "wait", false, "return when the partition serves again")
+	f.BoolVar(&flags.acceptLoss, "accept-loss", false, "accept losing records that only the lost replicas had")
+	f.StringVar(&flags.from, "from", "", "broker whose replica to recover from (default: the most up-to-date replica)")
+	f.BoolVar(&flags.wait, "wait", false, "wait until the partition is available again")
 	return command
 }
 
@@ -87,9 +92,9 @@ func (s *session) recover(ctx context.Context, broker *client.Client, request *p
 			"topic": request.Topic, "partition": request.Partition, "recovery": jsonRecoveryOf(done), "settled": wait,
 		})
 	}
-	state := fmt.Sprintf("; `troupe cluster partitions %s` tells how far it is", request.Topic)
+	state := fmt.Sprintf("; run `troupe cluster partitions %s` to check progress", request.Topic)
 	if wait {
-		state = "; it serves again"
+		state = "; the partition is available again"
 	}
 	_, err = fmt.Fprintf(s.Out, "%s/%d %s%s\n", request.Topic, request.Partition, recoveryText(done), state)
 	return err
@@ -102,7 +107,8 @@ func whyNotRecovered(ctx context.Context, broker *client.Client, request *protoc
 	if err != nil || !p.Ready || p.Leader == 0 || p.Problem != "" {
 		return nil
 	}
-	return protocol.NewError(protocol.CodeNotRecoverable, "%s/%d serves, and broker %v leads it: there is nothing to recover",
+	return protocol.NewError(protocol.CodeNotRecoverable,
+		"%s/%d is available and its leader is broker %v: nothing to recover",
 		request.Topic, request.Partition, p.Leader)
 }
 
@@ -124,7 +130,8 @@ func recoveryText(r *protocol.Recovery) string {
 		}
 		given = append(given, word)
 	}
-	return fmt.Sprintf("goes on with what broker %v had (replica %d, now %d); given up: %s", r.Node, uint64(r.Survivor), uint64(r.Heir),
+	return fmt.Sprintf("recovered from broker %v (replica %d, now %d); abandoned replicas: %s",
+		r.Node, uint64(r.Survivor), uint64(r.Heir),
 		strings.Join(given, ", "))
 }
 
@@ -134,7 +141,7 @@ func recoveriesOf(topic *protocol.DescribeTopicResponse) (lines []string) {
 		p := &topic.Partitions[i]
 		for k := range p.Recoveries {
 			r := &p.Recoveries[k]
-			lines = append(lines, fmt.Sprintf("%s/%d lost its majority: since %s it %s", topic.Topic, p.Partition,
+			lines = append(lines, fmt.Sprintf("%s/%d lost its quorum: at %s it was %s", topic.Topic, p.Partition,
 				terminal.TimeText(r.At), recoveryText(r)))
 		}
 	}

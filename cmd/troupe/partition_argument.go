@@ -13,7 +13,7 @@ import (
 // onePartition refuses a command line that does not name one partition.
 func onePartition(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 {
-		return fmt.Errorf("`%s` wants one partition, TOPIC/N, not %d words", c.UseLine(), len(arguments))
+		return fmt.Errorf("`%s` takes one partition as TOPIC/N, got %d arguments", c.UseLine(), len(arguments))
 	}
 	return nil
 }
@@ -27,5 +27,5 @@ func parsePartition(text string) (topic string, number int32, err error) {
 			return text[:at], int32(n), nil
 		}
 	}
-	return "", 0, terminal.Usagef("%q is no partition; write it as TOPIC/N, such as orders/3", text)
+	return "", 0, terminal.Usagef("invalid partition %q: must be TOPIC/N, such as orders/3", text)
 }

@@ -55,8 +55,8 @@ func TestPartitionRecover(t *testing.T) {
 	refused("pets/0", exitUsage, "--accept-loss")
 	refused("pets/0 --accept-loss --from xyz", exitUsage, "cluster status")
 	refused("dogs/0 --accept-loss", exitFailed, "UNKNOWN_TOPIC_OR_PARTITION")
-	refused("pets/0 --accept-loss", exitFailed, "leads it")
-	refused("single/0 --accept-loss", exitFailed, "single/0 serves, and broker "+ledBy(t, at, "single", members).Node+" leads it: there is nothing to recover")
+	refused("pets/0 --accept-loss", exitFailed, "its leader is broker")
+	refused("single/0 --accept-loss", exitFailed, "single/0 is available and its leader is broker "+ledBy(t, at, "single", members).Node+": nothing to recover")
 	refused("__catalog/0 --accept-loss", exitFailed, "NOT_RECOVERABLE")
 
 	survivor, lost := has[0], has[1:]
@@ -65,7 +65,7 @@ func TestPartitionRecover(t *testing.T) {
 	lost[1].Kill()
 	refused("pets/0 --accept-loss --from "+lacks[1].Node, exitFailed, "NOT_RECOVERABLE")
 	got := awaitRecovery(t, func() result { return ask("pets/0 --accept-loss --wait --from " + survivor.Node) })
-	if !strings.Contains(got.out, "goes on with what broker "+survivor.Node+" had") || !strings.Contains(got.out, "it serves again") {
+	if !strings.Contains(got.out, "recovered from broker "+survivor.Node+" (") || !strings.Contains(got.out, "is available again") {
 		t.Errorf("%s%s", got.out, got.problems)
 	}
 	must(t, "cow\n", "produce", "pets", "--broker", lacks[1].Gateway)
@@ -78,7 +78,7 @@ func TestPartitionRecover(t *testing.T) {
 		}
 	}
 	read(lacks[0])
-	if text := must(t, "", "topic", "describe", "pets", "--broker", survivor.Gateway); !strings.Contains(text, "pets/0 lost its majority: since ") {
+	if text := must(t, "", "topic", "describe", "pets", "--broker", survivor.Gateway); !strings.Contains(text, "pets/0 lost its quorum: at ") {
 		t.Errorf("described:\n%s", text)
 	}
 	for _, m := range lost {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,18 +84,21 @@ func replicasText(p *protocol.DescribedPartition, short map[id.Node]string, d do
 
 // stateText says how a replica that is not level is, and how much it lacks where that is known.
 func stateText(m *protocol.DescribedReplica) string {
-	lacks := ""
+	state, lacks := cmp.Or(stateLabels[m.State], m.State), ""
 	if m.Lacks > 0 {
-		lacks = humanize.Comma(m.Lacks) + " behind"
+		lacks = "lag " + humanize.Comma(m.Lacks)
 	}
 	switch {
 	case (m.State == "behind" || m.State == "probe") && lacks != "": // how it is sent entries is of no interest then
 		return lacks
 	case lacks != "":
-		return m.State + ", " + lacks
+		return state + ", " + lacks
 	}
-	return m.State
+	return state
 }
+
+// stateLabels are the words that tables use for the replica states of the protocol.
+var stateLabels = map[string]string{"away": "unreachable", "behind": "lagging"}
 
 // partitionState says in words how a partition is.
 func partitionState(p *protocol.DescribedPartition, d down) string {
@@ -112,11 +116,11 @@ func partitionState(p *protocol.DescribedPartition, d down) string {
 	case len(p.Members) > 0 && !p.Settled:
 		return state + ", moving"
 	case away > 0 && behind > 0:
-		return fmt.Sprintf("%s, %d of %d away, %d behind", state, away, len(p.Members), behind)
+		return fmt.Sprintf("%s, %d of %d unreachable, %d lagging", state, away, len(p.Members), behind)
 	case away > 0:
-		return fmt.Sprintf("%s, %d of %d away", state, away, len(p.Members))
+		return fmt.Sprintf("%s, %d of %d unreachable", state, away, len(p.Members))
 	case behind > 0:
-		return fmt.Sprintf("%s, %d of %d behind", state, behind, len(p.Members))
+		return fmt.Sprintf("%s, %d of %d lagging", state, behind, len(p.Members))
 	}
 	return state
 }

@@ -30,7 +30,7 @@ func (l FeatureLevel) text() string {
 	case l.Next == 0:
 		return fmt.Sprintf("feature level %d", l.Level)
 	case len(l.Behind) == 0:
-		return fmt.Sprintf("feature level %d; %d follows in a moment", l.Level, l.Next)
+		return fmt.Sprintf("feature level %d; upgrading to %d shortly", l.Level, l.Next)
 	}
-	return fmt.Sprintf("feature level %d; %d is held back by %s", l.Level, l.Next, behind)
+	return fmt.Sprintf("feature level %d; upgrade to %d is blocked by %s", l.Level, l.Next, behind)
 }

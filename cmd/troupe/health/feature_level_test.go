@@ -15,11 +15,11 @@ func TestFeatureLevelIsShown(t *testing.T) {
 	older := []string{"broker 2 (10.0.0.7:9642), which runs an older Troupe"}
 	many := append(older[:1:1], "a", "b", "c", "d")
 	for want, cluster := range map[string]protocol.DescribeClusterResponse{
-		"\nfeature level 1\n":                              {}, // a broker of the first release was asked
-		"\nfeature level 2\n":                              {Level: 2},
-		"\nfeature level 1; 2 follows in a moment\n":       {Level: 1, NextLevel: 2},
-		"\nfeature level 1; 2 is held back by " + older[0]: {Level: 1, NextLevel: 2, Behind: older},
-		"older Troupe; by a; by b; and by 2 more\n":        {Level: 1, NextLevel: 2, Behind: many},
+		"\nfeature level 1\n":                                       {}, // a broker of the first release was asked
+		"\nfeature level 2\n":                                       {Level: 2},
+		"\nfeature level 1; upgrading to 2 shortly\n":               {Level: 1, NextLevel: 2},
+		"\nfeature level 1; upgrade to 2 is blocked by " + older[0]: {Level: 1, NextLevel: 2, Behind: older},
+		"older Troupe; by a; by b; and by 2 more\n":                 {Level: 1, NextLevel: 2, Behind: many},
 	} {
 		var out bytes.Buffer
 		if err := Assess(&cluster).Print(&out, 1); err != nil {

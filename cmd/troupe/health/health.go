@@ -129,7 +129,8 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 		default:
 			for _, p := range node.Problems {
 				if strings.Contains(p, ": quarantined, ") {
-					p += "; other replicas mend it where there are any, and else, with the broker stopped, `troupe log repair` does"
+					p += "; it is repaired automatically if the partition has other replicas; " +
+						"otherwise stop the broker and run `troupe log repair`"
 				}
 				if !known(p) {
 					told = append(told, "broker "+node.Node+": "+p)
@@ -146,8 +147,9 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 		h.Problems = append(h.Problems, unled)
 	}
 	if others && !heard {
-		h.Problems = append(h.Problems, "broker "+h.Asked+", which was asked, hears of no other: they are down, or it is cut off itself; its log tells why no link "+
-			"comes about, and --broker asks another one")
+		h.Problems = append(h.Problems, "broker "+h.Asked+" cannot reach any other broker: "+
+			"they are down or it is isolated; check its log for peer connection errors, or query another broker with "+
+			"--broker")
 	}
 	for _, p := range append(down, told...) {
 		if same, _ := partitions.CutBrokersDown(p); cause == "" || same != cause { // or else it is said already
@@ -166,11 +168,13 @@ func leaderless(cluster *protocol.DescribeClusterResponse) (all []string) {
 	n := cluster.Leaderless
 	if cluster.CatalogLeader == 0 {
 		n-- // the catalog's own partition, which has a line of its own
-		all = append(all, "the catalog has no leader, so nothing can be created, altered or moved; `troupe cluster partitions __catalog` "+
-			"shows on whose brokers it waits: start them, or, where most of them are lost for ever, see `troupe cluster recover --help`")
+		all = append(all, "the catalog has no leader, so topics cannot be created, altered or reassigned; "+
+			"start the brokers listed by `troupe cluster partitions __catalog`; if a majority is permanently lost, "+
+			"see `troupe cluster recover --help`")
 	}
 	if n > 0 {
-		all = append(all, terminal.Plural(n, "partition")+" without a leader, so nothing can be written there; `troupe cluster partitions --unsettled` tells which")
+		all = append(all, terminal.Plural(n, "partition")+" without a leader and unavailable for writes; "+
+			"run `troupe cluster partitions --unsettled` for details")
 	}
 	return all
 }
@@ -178,7 +182,8 @@ func leaderless(cluster *protocol.DescribeClusterResponse) (all []string) {
 // Want adds a problem where fewer brokers than an operator wants are there.
 func (h *Cluster) Want(brokers int) {
 	if there := h.Brokers - h.down; there < brokers {
-		h.Problems = append([]string{fmt.Sprintf("%d of %d brokers that are wanted are there; start the others with --join, and see in their logs whom they wait for",
+		h.Problems = append([]string{fmt.Sprintf(
+			"only %d of %d expected brokers are up; start the others with --join and check their logs",
 			there, brokers)}, h.Problems...)
 		h.Healthy = false
 	}
@@ -191,20 +196,21 @@ func downText(down protocol.ClusterNode, cluster *protocol.DescribeClusterRespon
 		what += " (" + strings.Join(down.Problems, "; ") + ")"
 	}
 	if cluster.CatalogLeader == 0 { // which would have to decide to let it go
-		return what + "; see its log, and start it again over its data directory"
+		return what + "; check its log and restart it with the same data directory"
 	}
 	dismiss := "`troupe cluster decommission " + short[down.Node] + "`"
 	if down.State == catalog.Draining.String() && down.Replicas == 0 {
-		return fmt.Sprintf("%s, and was drained: it has no replicas, so let it go with %s, or start it again", what, dismiss)
+		return fmt.Sprintf("%s and has been drained; remove it with %s, or restart it", what, dismiss)
 	}
 	for _, n := range cluster.Nodes {
 		if n.Alive && n.Node != down.Node && n.Gateway != "" && n.Gateway == down.Gateway {
-			return fmt.Sprintf("%s, and another, %v, is at its address, over another data directory; if that of %v is lost, let it go with %s",
+			return fmt.Sprintf("%s, and broker %v now uses its address with a different data directory; "+
+				"if the data of %v is lost, remove that broker with %s",
 				what, short[n.Node], short[down.Node], dismiss)
 		}
 	}
-	return fmt.Sprintf("%s; see its log, start it again over its data directory or, if that is lost, start a new one over an empty "+
-		"directory, with --join, and let this one go with %s", what, dismiss)
+	return fmt.Sprintf("%s; check its log and restart it with the same data directory; "+
+		"if the data is lost, start a new broker with an empty directory and --join, then run %s", what, dismiss)
 }
 
 // Print shows it to people, with so many problems at most.
@@ -215,7 +221,9 @@ func (h Cluster) Print(out io.Writer, most int) error {
 	}
 	name := h.Cluster
 	if h.Epoch != "" {
-		name += fmt.Sprintf(" (epoch %s: its catalog lost its majority, see `troupe topic describe __catalog`)", h.Epoch)
+		name += fmt.Sprintf(
+			" (epoch %s: the catalog was recovered after losing its quorum; see `troupe topic describe __catalog`)",
+			h.Epoch)
 	}
 	brokers := terminal.Plural(int64(h.Brokers), "broker")
 	if h.down > 0 {
@@ -227,7 +235,8 @@ func (h Cluster) Print(out io.Writer, most int) error {
 	for _, n := range h.Nodes {
 		rows = append(rows, []string{n.Node, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Version, "-"), n.seen(), n.Heard(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), fmt.Sprint(len(n.Problems))})
 	}
-	err := terminal.WriteTable(out, []string{"BROKER", "PEER", "GATEWAY", "KAFKA", "VERSION", "STATE", "HEARD", "REPLICAS", "LEADERS", "PROBLEMS"}, rows)
+	err := terminal.WriteTable(out, []string{"BROKER", "PEER", "NATIVE", "KAFKA", "VERSION", "STATE", "UPDATED",
+		"REPLICAS", "LEADERS", "PROBLEMS"}, rows)
 	if err == nil && !h.Healthy {
 		fmt.Fprintf(out, "\n%s\n", strings.Join(h.Problems[:min(len(h.Problems), most)], "\n"))
 		err = terminal.WriteRest(out, len(h.Problems), most, "problem")

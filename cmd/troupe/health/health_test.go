@@ -15,7 +15,7 @@ func TestOneDownIsToldOnce(t *testing.T) {
 		{Node: 2, State: "draining", Problems: []string{"it was stopped, and said so"}}, {Node: 3, Alive: true},
 	}}
 	got := Assess(cluster).Problems
-	if len(got) != 2 || !strings.HasPrefix(got[0], "broker 0000000000000002 is down (it was stopped, and said so), and was drained: ") || !strings.HasSuffix(got[1], ": slow") {
+	if len(got) != 2 || !strings.HasPrefix(got[0], "broker 0000000000000002 is down (it was stopped, and said so) and has been drained; ") || !strings.HasSuffix(got[1], ": slow") {
 		t.Errorf("%q", got)
 	}
 }
