@@ -1,7 +1,6 @@
 package console
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -73,7 +72,7 @@ func (v *visit) brokerRow(n protocol.ClusterNode) brokerRow {
 	row := brokerRow{ClusterNode: n, Short: v.short[n.Node], Asked: n.Node == v.view.Self, Gone: n.State == catalog.Gone.String(), Sign: "good", Word: "alive"}
 	switch {
 	case row.Gone:
-		row.Sign, row.Word = "off", "gone"
+		row.Sign, row.Word = "off", "decommissioned"
 	case !n.Alive:
 		row.Sign, row.Word = "bad", "down"
 	case n.State == catalog.Draining.String():
@@ -128,9 +127,10 @@ func (v *visit) moves() error {
 		return err
 	}
 	p := &movesPage{Away: v.names(plan.Away), Quiet: len(plan.Moving)+len(plan.Next)+len(plan.Held) == 0, Lists: []moveList{
-		{Title: "Moving now", Under: true, Explained: "New replicas are filled first; only then do the old ones go."},
-		{Title: "Next", Explained: "The cluster does these by itself, in this order."},
-		{Title: "Held back", Explained: "For balance only, while a broker is away that may come back. To have them done now: troupe cluster rebalance."},
+		{Title: "In progress", Under: true, Explained: "Old replicas are removed only after the new ones are in sync."},
+		{Title: "Pending", Explained: "The cluster starts these reassignments automatically, in this order."},
+		{Title: "Deferred", Explained: "These reassignments only improve balance, so they wait while a broker is down. " +
+			"To start them now, run troupe cluster rebalance."},
 	}}
 	for i, moves := range [][]protocol.PlannedMove{plan.Moving, plan.Next, plan.Held} {
 		p.Lists[i].More = max(0, len(moves)-mostMoves)
@@ -142,7 +142,9 @@ func (v *visit) moves() error {
 			p.Lists[i].Moves = append(p.Lists[i].Moves, row)
 		}
 	}
-	return v.show("moves", &shown{Title: "Moves", Section: "moves", Command: "cluster rebalance --dry-run", Live: true, Data: p})
+	return v.show("moves", &shown{
+		Title: "Reassignments", Section: "moves", Command: "cluster rebalance --dry-run", Live: true, Data: p,
+	})
 }
 
 // mostMoving is of how many topics on the move the leaders are asked how far they are.
@@ -173,9 +175,9 @@ func (v *visit) lacks(moving []protocol.PlannedMove) (map[id.Partition]string, e
 
 func lacksText(m protocol.DescribedReplica) string {
 	if m.Lacks < 0 {
-		return "begins"
+		return "starting"
 	}
-	return fmt.Sprintf("%s to go", plural(m.Lacks, "record"))
+	return plural(m.Lacks, "record")
 }
 
 // names returns the short names of brokers.

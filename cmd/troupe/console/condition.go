@@ -23,24 +23,26 @@ const mostConditions = 8
 type operator struct{ Name, Shown string }
 
 var operators = []operator{
-	{"is", "="}, {"not", "≠"}, {"has", "contains"}, {"lacks", "does not contain"}, {"begins", "begins with"}, {"less", "<"}, {"more", ">"}, {"there", "is there"}, {"away", "is not there"},
+	{"is", "="}, {"not", "≠"}, {"has", "contains"}, {"lacks", "does not contain"}, {"begins", "starts with"},
+	{"less", "<"}, {"more", ">"}, {"there", "exists"}, {"away", "does not exist"},
 }
 
 // check tells what is wrong with a condition; nil: nothing is.
 func (c condition) check() error {
 	root, _, _ := strings.Cut(c.Field, ".")
 	if root != "key" && root != "value" && root != "header" {
-		return &formError{"a condition is about key, value, value.NAME or header.NAME, not about " + strconv.Quote(oneLine(c.Field, 40))}
+		return &formError{"invalid filter field " + strconv.Quote(oneLine(c.Field, 40)) +
+			": must be key, value, key.NAME, value.NAME or header.NAME"}
 	}
 	if root == "header" && c.Field == root {
-		return &formError{"a condition about a header names it: header.NAME"}
+		return &formError{"a header filter needs the header's name: use header.NAME"}
 	}
 	for _, o := range operators {
 		if o.Name == c.Operator {
 			return nil
 		}
 	}
-	return &formError{"a condition compares in one of the ways of the list"}
+	return &formError{"invalid filter operator: choose one from the list"}
 }
 
 // meets tells whether a record fulfils the condition. A field that a record does not have is neither less nor more than anything, nor equal to it.

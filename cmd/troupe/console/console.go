@@ -83,14 +83,15 @@ func (c *Console) Private(next http.Handler) http.Handler {
 			return
 		}
 		if !c.secure(r) {
-			http.Error(w, "403: this needs an encrypted connection: ask for https://"+r.Host, http.StatusForbidden)
+			http.Error(w, "403: TLS is required: use https://"+r.Host, http.StatusForbidden)
 			return
 		}
 		switch identity := c.who(b, r); {
 		case identity == nil:
 			challenge(w)
 		case !identity.MayCluster(b.Catalog().Security, catalog.OperationDescribe):
-			http.Error(w, "403: user "+strconv.Quote(cmp.Or(identity.User(), catalog.Anonymous))+" has no right to describe the cluster", http.StatusForbidden)
+			http.Error(w, "403: user "+strconv.Quote(cmp.Or(identity.User(), catalog.Anonymous))+
+				" is not authorized to describe the cluster", http.StatusForbidden)
 		default:
 			next.ServeHTTP(w, r)
 		}

@@ -203,15 +203,15 @@ func TestTopicLife(t *testing.T) {
 		want       string // where it leads, or a part of the page
 	}{
 		{"/topics", "name=a+b&partitions=1", 400, "a b"},
-		{"/topics", "name=pets&partitions=many", 400, "no whole number"},
-		{"/topics", "name=pets&partitions=2&settings=retention.ms", 400, "write it as name=value"},
+		{"/topics", "name=pets&partitions=many", 400, "must be a whole number"},
+		{"/topics", "name=pets&partitions=2&settings=retention.ms", 400, "must be name=value"},
 		{"/topics", "name=pets&partitions=2&settings=retention.ms%3D7d", 303, "/topics/pets?done=created"},
 		{"/topics", "name=pets&partitions=2", 400, "exists"},
 		{"/topics/pets/settings", "setting=retention.ms&value=soon", 400, "retention.ms"},
 		{"/topics/pets/settings", "setting=retention.ms&value=", 303, "/topics/pets?done=altered"},
 		{"/topics/pets/partitions", "partitions=1", 400, "partitions"},
 		{"/topics/pets/partitions", "partitions=4", 303, "/topics/pets?done=grown"},
-		{"/topics/pets/delete", "typed=Pets", 400, "nothing was deleted"},
+		{"/topics/pets/delete", "typed=Pets", 400, "topic not deleted"},
 		{"/topics/pets/delete", "typed=pets", 303, "/topics?done=deleted"},
 		{"/topics/pets/delete", "typed=pets", 404, "topic does not exist"},
 	} {
@@ -226,7 +226,7 @@ func TestTopicLife(t *testing.T) {
 func TestOpening(t *testing.T) {
 	w := httptest.NewRecorder()
 	New(Options{Broker: func() exchange.Broker { return nil }, Local: true, Log: slog.New(slog.DiscardHandler)}).Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "http://127.0.0.1/topics", nil))
-	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "opens its data") || w.Header().Get("Refresh") == "" {
+	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "loading its data") || w.Header().Get("Refresh") == "" {
 		t.Errorf("%d %v %s", w.Code, w.Header(), w.Body)
 	}
 }
@@ -247,10 +247,10 @@ func TestGroupReset(t *testing.T) {
 		want   string
 		offset id.Offset
 	}{
-		{"to=", 400, "say where", 8},
-		{"to=yonder", 400, "no place in a topic", 8},
+		{"to=", 400, "missing reset position", 8},
+		{"to=yonder", 400, "invalid position", 8},
 		{"to=by+-3", 200, "<strong>5</strong>", 8},
-		{"to=by+-3&typed=vets", 400, "not the group", 8},
+		{"to=by+-3&typed=vets", 400, "does not match the group name", 8},
 		{"to=by+-3&typed=the+vets", 303, "done=reset", 5},
 		{"to=%2B2&typed=the+vets", 303, "done=reset", 7},
 		{"to=-100&typed=the+vets", 303, "done=reset", 0},
@@ -274,7 +274,7 @@ func TestGroupReset(t *testing.T) {
 
 // TestMovesTellWhatMatters shows moves that have begun with how far they are, and those that wait with their reason.
 func TestMovesTellWhatMatters(t *testing.T) {
-	move := moveRow{PlannedMove: protocol.PlannedMove{Topic: "pets", Why: "the reason"}, Lacks: "12 records to go"}
+	move := moveRow{PlannedMove: protocol.PlannedMove{Topic: "pets", Why: "the reason"}, Lacks: "12 records"}
 	for _, under := range []bool{true, false} {
 		var page strings.Builder
 		must(t, templates.ExecuteTemplate(&page, "moves", &shown{Data: &movesPage{Lists: []moveList{{Under: under, Moves: []moveRow{move}}}}}))

@@ -48,7 +48,7 @@ func (c *conversation) take(r exchange.Reply) {
 func (c *conversation) ask(ctx context.Context, request, answer protocol.Message) error {
 	c.last++
 	if _, err := c.session.Receive(protocol.EncodeRequest(c.last, request).Payload()); err != nil {
-		return fmt.Errorf("ask the broker: %w", err)
+		return fmt.Errorf("cannot send request to the broker: %w", err)
 	}
 	select {
 	case r := <-c.replies:
@@ -56,7 +56,7 @@ func (c *conversation) ask(ctx context.Context, request, answer protocol.Message
 		header, body, err := protocol.ParseResponse(r.Frame().Payload())
 		switch {
 		case err != nil:
-			return fmt.Errorf("read the broker's answer: %w", err)
+			return fmt.Errorf("cannot read the broker's response: %w", err)
 		case header.Err != nil:
 			return header.Err
 		}

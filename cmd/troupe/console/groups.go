@@ -62,7 +62,9 @@ func (v *visit) groups() error {
 		}
 		p.Groups = append(p.Groups, row)
 	}
-	return v.show("groups", &shown{Title: "Groups", Section: "groups", Command: "group list", Live: true, Data: p})
+	return v.show("groups", &shown{
+		Title: "Consumer groups", Section: "groups", Command: "group list", Live: true, Data: p,
+	})
 }
 
 func groupPath(name string) string { return named("/group", name) }
@@ -217,7 +219,7 @@ func (v *visit) resetGroup() error {
 		return v.again(err, func() error { return v.describeGroup(name, to, topic, nil) })
 	}
 	if v.r.PostFormValue("typed") != "" {
-		v.mend(&formError{"nothing was changed: the name that was typed is not the group's"})
+		v.mend(&formError{"offsets not reset: the name you typed does not match the group name"})
 	}
 	return v.describeGroup(name, to, topic, rows)
 }
@@ -225,7 +227,8 @@ func (v *visit) resetGroup() error {
 // targets finds where a group is to go on in each partition that it has read, of one topic or of all.
 func (v *visit) targets(group, to, topic string) ([]*lagRow, error) {
 	if to == "" {
-		return nil, &formError{"say where the group is to go on: start, end, an offset, a time, a time ago, or so many records back or on, such as +100"}
+		return nil, &formError{"missing reset position: enter start, end, an offset, a time such as 14:05 or -1h, " +
+			"or a shift such as -100 or +100"}
 	}
 	rows, err := v.lags(group, nil)
 	if err != nil {
@@ -233,7 +236,7 @@ func (v *visit) targets(group, to, topic string) ([]*lagRow, error) {
 	}
 	rows = slices.DeleteFunc(rows, func(r *lagRow) bool { return topic != "" && r.Topic != topic || r.Committed == protocol.NoOffset })
 	if len(rows) == 0 {
-		return nil, &formError{"the group has committed nothing there"}
+		return nil, &formError{"the group has no committed offsets for the selected topics"}
 	}
 	by, shifts := strings.CutPrefix(to, "by ")
 	if strings.Trim(to[1:], "0123456789") == "" && (to[0] == '+' || to[0] == '-') {
@@ -242,7 +245,7 @@ func (v *visit) targets(group, to, topic string) ([]*lagRow, error) {
 	if shifts {
 		n, err := strconv.ParseInt(strings.TrimSpace(by), 10, 64)
 		if err != nil {
-			return nil, &formError{"by how many records? write it as -100 or +100"}
+			return nil, &formError{"invalid shift: must be a number of records, such as -100 or +100"}
 		}
 		for _, r := range rows {
 			r.To = min(max(r.Committed+id.Offset(n), r.Start), r.End)
@@ -286,7 +289,7 @@ func (v *visit) commit(group string, rows []*lagRow) error {
 // deleteGroup deletes a group whose name was typed.
 func (v *visit) deleteGroup() error {
 	name := v.r.URL.Query().Get("name")
-	err := error(&formError{"nothing was deleted: the name that was typed is not the group's"})
+	err := error(&formError{"group not deleted: the name you typed does not match the group name"})
 	if v.typed(name) {
 		err = v.ask(v.r.Context(), &protocol.DeleteGroupRequest{Group: name}, new(protocol.DeleteGroupResponse))
 	}

@@ -34,7 +34,8 @@ func Guard(hosts []string, next http.Handler) http.Handler {
 			w.Header().Set(name, value)
 		}
 		if !ownHost(r.Host, hosts) {
-			http.Error(w, "403: the broker does not answer to the name "+visible(r.Host)+"; ask for it by its address, or add the name to the setting gateway.names",
+			http.Error(w, "403: host name "+visible(r.Host)+" is not allowed: "+
+				"use the broker's IP address, or add the name to the setting gateway.names",
 				http.StatusForbidden)
 			return
 		}

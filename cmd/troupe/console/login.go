@@ -115,7 +115,7 @@ func (c *Console) checkPassword(b exchange.Broker, r *http.Request, identity *ac
 	defer cancel()
 	end, err := c.options.BeginLogin(ctx, c.peer(r).Host)
 	if err != nil {
-		return &access.Failure{Sentence: "too many logins from this address fail, so that there was no turn for this one; try again in a moment"}
+		return &access.Failure{Sentence: "too many failed logins from this address; try again in a moment"}
 	}
 	failure := identity.Password(b.Catalog().Security, b.Now().Elapsed, name, password)
 	end(failure != nil)
@@ -150,7 +150,7 @@ func (v *visit) askLogin() {
 // challenge tells a program how to log in.
 func challenge(w http.ResponseWriter) {
 	w.Header().Set("WWW-Authenticate", `Basic realm="troupe", charset="UTF-8"`)
-	http.Error(w, "401: log in with a user's name and password", http.StatusUnauthorized)
+	http.Error(w, "401: log in with a username and password", http.StatusUnauthorized)
 }
 
 // logIn shows the form, and takes it. It is served to whoever asks.

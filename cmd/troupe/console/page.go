@@ -90,12 +90,13 @@ func (c *Console) answer(ctx context.Context, w http.ResponseWriter, r *http.Req
 	v := &visit{Console: c, w: w, r: r, broker: c.options.Broker(), activity: seen}
 	switch {
 	case !c.secure(r):
-		v.fail(http.StatusForbidden, "The console needs an encrypted connection", "This broker can be reached from other machines. Ask for https://"+r.Host+
-			" instead, or come through a tunnel to a broker that listens on 127.0.0.1.")
+		v.fail(http.StatusForbidden, "TLS required", "The console requires TLS on a non-loopback address. "+
+			"Open https://"+r.Host+", or use a tunnel to a broker that listens on 127.0.0.1.")
 		return
 	case v.broker == nil:
 		w.Header().Set("Refresh", "2")
-		v.fail(http.StatusServiceUnavailable, "The broker opens its data", "It answers as soon as that is done. This page asks again every two seconds.")
+		v.fail(http.StatusServiceUnavailable, "Broker is starting",
+			"The broker is loading its data. This page reloads every two seconds.")
 		return
 	case r.URL.Path == "/login":
 		_ = v.logIn()
@@ -121,7 +122,7 @@ func (c *Console) answer(ctx context.Context, w http.ResponseWriter, r *http.Req
 
 // refuse shows an error as a page of its own.
 func (v *visit) refuse(err error) {
-	status, title := http.StatusBadGateway, "The broker could not answer"
+	status, title := http.StatusBadGateway, "Request failed"
 	if errors.Is(err, access.ErrNotAuthorized) {
 		err = protocol.NewError(protocol.CodeNotAuthorized, "%v", err)
 	}
@@ -137,13 +138,13 @@ func (v *visit) refuse(err error) {
 func statusOf(e *protocol.Error) (status int, title string) {
 	switch {
 	case e.Code == protocol.CodeOffsetOutOfRange || e.Code == protocol.CodeUnknownTopic || e.Code == protocol.CodeUnknownGroup || e.Code == protocol.CodeUnknownBroker:
-		return http.StatusNotFound, "There is no such thing"
+		return http.StatusNotFound, "Not found"
 	case e.Code == protocol.CodeNotAuthorized:
-		return http.StatusForbidden, "Your user may not do that"
+		return http.StatusForbidden, "Not authorized"
 	case e.Retriable || e.Code == protocol.CodeOutcomeUnknown:
-		return http.StatusServiceUnavailable, "Not now"
+		return http.StatusServiceUnavailable, "Temporarily unavailable"
 	}
-	return http.StatusBadRequest, "That was refused"
+	return http.StatusBadRequest, "Request rejected"
 }
 
 // fail shows a page that only says what is wrong.
@@ -164,9 +165,9 @@ func (v *visit) show(name string, s *shown) error {
 
 // notices tell what was done by the form that led to a page, in words of ours: an address that somebody was sent can only choose among them.
 var notices = map[string]string{
-	"created": "The topic is there.", "altered": "The settings are changed.", "grown": "The partitions are added.",
-	"deleted": "The topic and everything in it are deleted.", "reset": "The group goes on from there.", "group-deleted": "The group is deleted.",
-	"user-deleted": "The user and the rules about it are deleted.", "ruled": "The rule holds from now on.", "unruled": "The rule holds no more.",
+	"created": "Topic created.", "altered": "Setting updated.", "grown": "Partitions added.",
+	"deleted": "Topic deleted.", "reset": "Offsets reset.", "group-deleted": "Group deleted.",
+	"user-deleted": "User and ACLs deleted.", "ruled": "ACL created.", "unruled": "ACL removed.",
 }
 
 // seen describes the cluster, once a page. Those who may not see it get an empty description: they may still see topics.
@@ -199,8 +200,8 @@ func (v *visit) render(name string, s *shown) {
 	}
 	var page bytes.Buffer
 	if err := templates.ExecuteTemplate(&page, name, s); err != nil {
-		v.options.Log.Error("a page of the console cannot be made", "page", name, "error", err)
-		http.Error(v.w, "the page cannot be made; the broker's log says why", http.StatusInternalServerError)
+		v.options.Log.Error("cannot render console page", "page", name, "error", err)
+		http.Error(v.w, "cannot render the page; see the broker log", http.StatusInternalServerError)
 		return
 	}
 	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -237,7 +238,7 @@ func (v *visit) leave(path string) error {
 }
 
 func (v *visit) nowhere() error {
-	v.fail(http.StatusNotFound, "There is no such page", "The pages are linked above.")
+	v.fail(http.StatusNotFound, "Page not found", "Check the URL, or choose a page from the menu.")
 	return nil
 }
 
@@ -258,7 +259,7 @@ func (c *Console) renew(w http.ResponseWriter, r *http.Request, p page) {
 	case c.streams <- struct{}{}:
 		defer func() { <-c.streams }()
 	default:
-		http.Error(w, "too many pages are open; this one is renewed when it is loaded again", http.StatusServiceUnavailable)
+		http.Error(w, "too many console pages are open for live updates; reload to refresh", http.StatusServiceUnavailable)
 		return
 	}
 	w.Header().Set("Content-Type", events)

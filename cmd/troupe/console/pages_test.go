@@ -25,7 +25,7 @@ func TestFirstRecordInABrowser(t *testing.T) {
 	s := serveConsole(t, b)
 	p := own.open(t)
 	p.visit(s.URL)
-	p.until(`document.querySelector("h2").textContent == "There are no topics yet"`)
+	p.until(`document.querySelector("h2").textContent == "No topics yet"`)
 	p.focus(`.first a.button`)
 	p.press("Enter")
 	p.load()
@@ -33,7 +33,7 @@ func TestFirstRecordInABrowser(t *testing.T) {
 	p.press("pets")
 	p.press("Enter")
 	p.load()
-	p.until(`document.querySelector(".notice")?.textContent == "The topic is there."`)
+	p.until(`document.querySelector(".notice")?.textContent == "Topic created."`)
 	record := &client.Record{Topic: "pets", Key: []byte("a"), Value: []byte(`{"n":9007199254740993,"d":-0.10,"e":1e400}`)}
 	must(t, b.Client(t).ProduceSync(t.Context(), record))
 	p.until(`document.querySelector(".facts dd").textContent == "1"`) // it renews itself
@@ -113,7 +113,7 @@ func TestWithoutScript(t *testing.T) {
 		}
 	}
 	p.visit(s.URL + "/topics/numbers/records?field=key&is=is&what=rare")
-	if got := p.eval(`document.querySelectorAll(".records tbody:not(.progress) tr").length + document.querySelector(".end").textContent`); !strings.Contains(got, "3 records found in 3") {
+	if got := p.eval(`document.querySelectorAll(".records tbody:not(.progress) tr").length + document.querySelector(".end").textContent`); !strings.Contains(got, "3 records found, 3") {
 		t.Errorf("the search has found %s", got)
 	}
 	p.do("Page.navigate", map[string]any{"url": s.URL + "/topics/numbers/records?follow=1"}, nil)
@@ -173,8 +173,8 @@ func TestDeleteNeedsTheName(t *testing.T) {
 	s := serveConsole(t, b)
 	p := own.open(t)
 	for _, c := range []struct{ page, name, done string }{
-		{"/group?" + url.Values{"name": {hostile[0]}}.Encode(), hostile[0], "The group is deleted."},
-		{"/topics/pets", "pets", "The topic and everything in it are deleted."},
+		{"/group?" + url.Values{"name": {hostile[0]}}.Encode(), hostile[0], "Group deleted."},
+		{"/topics/pets", "pets", "Topic deleted."},
 	} {
 		p.visit(s.URL + c.page)
 		p.eval(`document.querySelector("details.danger").open = true`)
@@ -236,12 +236,12 @@ func TestProgressOfASearch(t *testing.T) {
 	const seen = `[...document.querySelectorAll(".progress")].filter(row => row.checkVisibility()).map(row => row.innerText.trim()).join()`
 	for _, read := range []int64{10, 20} {
 		parts <- func(v *visit) error { return v.add("progress", &ending{Read: read, Left: 30}) }
-		p.until(fmt.Sprintf(`%s == "Read %d of 30 records, 0 found; it goes on …"`, seen, read))
+		p.until(fmt.Sprintf(`%s == "Scanned %d of 30 records, 0 found so far …"`, seen, read))
 	}
 	parts <- func(v *visit) error { return v.add("records-end", &ending{Searched: true, Read: 30}) }
 	end()
 	p.load()
-	p.until(`document.querySelector(".end").innerText.trim() == "0 records found in 30 records."`)
+	p.until(`document.querySelector(".end").innerText.trim() == "0 records found, 30 scanned."`)
 	if left := p.eval(seen); left != "" {
 		t.Errorf("after the end the page still says %q", left)
 	}

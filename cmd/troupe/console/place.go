@@ -63,6 +63,6 @@ func parsePlace(text string, otherwise protocol.OffsetAt, now time.Time) (place,
 			return at(t)
 		}
 	}
-	return place{}, &formError{strconv.Quote(oneLine(text, 40)) + " is no place in a topic; it can be start, end, an offset such as 42, a time such as 14:05 or " +
-		"2015-05-17T10:05, or a time ago such as -1h or -7d"}
+	return place{}, &formError{"invalid position " + strconv.Quote(oneLine(text, 40)) + ": must be start, end, " +
+		"an offset such as 42, a time such as 14:05 or 2015-05-17T10:05, or a relative time such as -1h or -7d"}
 }

@@ -52,7 +52,8 @@ func (v *visit) download() error {
 }
 
 // errNoRecord is shown where an address names a record that is not there.
-var errNoRecord = protocol.NewError(protocol.CodeOffsetOutOfRange, "there is no record at that place: it was deleted since, or there never was one")
+var errNoRecord = protocol.NewError(protocol.CodeOffsetOutOfRange,
+	"no record at this partition and offset: it was deleted or never existed")
 
 // named reads the record of a topic that an address names by partition and offset, as row.ID does.
 func (v *visit) named(topic, place string) (int32, *batch.Record, error) {

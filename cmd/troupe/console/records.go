@@ -71,7 +71,8 @@ func (v *visit) records() error {
 		refused, err = v.begin(s, p, query.Get("left"))
 	}
 	if err == nil && p.Follows && len(s.left) > mostAskedAtOnce {
-		err = &formError{fmt.Sprintf("a page follows at most %d partitions, and the topic has %d; choose one", mostAskedAtOnce, len(p.Partitions))}
+		err = &formError{fmt.Sprintf("live tail supports at most %d partitions, but the topic has %d; select one",
+			mostAskedAtOnce, len(p.Partitions))}
 	}
 	if err != nil && !v.mend(err) {
 		return err
@@ -86,7 +87,8 @@ func (v *visit) records() error {
 	case <-v.r.Context().Done():
 		return nil
 	case <-time.After(longestWait):
-		return protocol.NewError(protocol.CodeThrottled, "%d searches run on this broker already; try again when one has ended", cap(slots))
+		return protocol.NewError(protocol.CodeThrottled,
+			"too many searches on this broker (limit %d); try again when one has finished", cap(slots))
 	}
 	if err := v.show("records", &shown{Title: t.Topic + " records", Section: "topics", Command: p.command(), Data: p}); err != nil {
 		return err
@@ -137,7 +139,7 @@ func readConditions(query url.Values) ([]condition, error) {
 		all = append(all, c)
 	}
 	if len(all) > mostConditions {
-		return all[:mostConditions], &formError{fmt.Sprintf("a search has at most %d conditions", mostConditions)}
+		return all[:mostConditions], &formError{fmt.Sprintf("too many filters: the limit is %d", mostConditions)}
 	}
 	return all, nil
 }
@@ -160,7 +162,8 @@ func (v *visit) begin(s *search, p *recordsPage, left string) (refused []string,
 	if p.Partition != "" {
 		n, err := strconv.ParseInt(p.Partition, 10, 32)
 		if err != nil || n < 0 || n >= int64(len(p.Partitions)) {
-			return nil, &formError{fmt.Sprintf("there is no partition %s; the topic has 0 to %d", oneLine(p.Partition, 20), len(p.Partitions)-1)}
+			return nil, &formError{fmt.Sprintf("partition %s does not exist: the topic has partitions 0 to %d",
+				oneLine(p.Partition, 20), len(p.Partitions)-1)}
 		}
 		numbers = []int32{int32(n)}
 	}

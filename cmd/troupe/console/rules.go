@@ -68,7 +68,7 @@ func (v *visit) putRule() error {
 // rules reads the form.
 func (f ruleForm) rules() ([]protocol.Rule, error) {
 	if f.User == "" {
-		return nil, &formError{"say about whom the rule is: a user's name, or * for everybody"}
+		return nil, &formError{"missing user: enter a username, or * for all users"}
 	}
 	rights := strings.FieldsFunc(f.Rights, func(r rune) bool { return r == ',' || r == ' ' })
 	made, err := client.ParseRules(f.User, strings.Join(rights, ",")+" "+f.About)
@@ -85,7 +85,7 @@ func (f ruleForm) rules() ([]protocol.Rule, error) {
 func (v *visit) removeRule() error {
 	all := ruleRows(v.broker.Catalog().Security, "")
 	at := slices.IndexFunc(all, func(r ruleRow) bool { return r.ID == v.r.PostFormValue("rule") })
-	err := error(&formError{"nothing was removed: that rule has changed, or is gone"})
+	err := error(&formError{"ACL not removed: it was changed or deleted after the page was loaded"})
 	if at >= 0 {
 		err = v.deleteRules(all[at].Rules())
 	}

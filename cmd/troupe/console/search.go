@@ -179,7 +179,8 @@ func (s *search) past(ctx context.Context, c *conversation, number int32, from, 
 // unread notes a stretch that cannot be read, and why.
 func (s *search) unread(number int32, from, last id.Offset, why error) {
 	if len(s.damaged) < mostUnread {
-		s.damaged = append(s.damaged, fmt.Sprintf("offsets %d to %d of partition %d cannot be read and are left out: %v", from, last, number, why))
+		s.damaged = append(s.damaged,
+			fmt.Sprintf("offsets %d to %d of partition %d cannot be read and were skipped: %v", from, last, number, why))
 	}
 }
 
@@ -206,7 +207,7 @@ func (s *search) look(ctx context.Context, b []byte, number int32, from, until i
 		return !full
 	})
 	if err != nil {
-		return next, false, fmt.Errorf("a record cannot be read: %w", err)
+		return next, false, fmt.Errorf("cannot read record: %w", err)
 	}
 	return next, full, nil
 }
@@ -274,7 +275,7 @@ func readLeft(text string) ([]stretch, error) {
 		a, wrong := strconv.ParseInt(from, 10, 64)
 		b, too := strconv.ParseInt(until, 10, 64)
 		if errors.Join(err, wrong, too) != nil || p < 0 || a < 0 || b < a {
-			return nil, &formError{"the address does not say where to go on; search anew"}
+			return nil, &formError{"invalid search position in the URL; start a new search"}
 		}
 		left = append(left, stretch{Partition: int32(p), From: id.Offset(a), Until: id.Offset(b)})
 	}

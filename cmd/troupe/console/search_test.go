@@ -199,7 +199,7 @@ func TestBurst(t *testing.T) {
 	}
 	write(t, b, "numbers", all, 10)
 	shown, left := 0, 0
-	omitted := regexp.MustCompile(`>([\d\x{202f}]+) records? of partition \d left out`)
+	omitted := regexp.MustCompile(`>([\d\x{202f}]+) records? of partition \d skipped`)
 	for shown+left < all && lines.Scan() {
 		shown += strings.Count(lines.Text(), `class="time"`)
 		if told := omitted.FindStringSubmatch(lines.Text()); told != nil {

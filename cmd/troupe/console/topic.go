@@ -121,17 +121,17 @@ func holds(t *protocol.DescribeTopicResponse, n id.Node) bool {
 func placeOf(m protocol.DescribedReplica, down bool) replicaPlace {
 	switch {
 	case down:
-		return replicaPlace{"down", "on a broker that is down", 0}
+		return replicaPlace{"down", "broker is down", 0}
 	case m.Role == "leader":
 		return replicaPlace{"leader", "leader", 0}
 	case m.State == "away":
-		return replicaPlace{"away", "away: its leader does not hear it", max(0, m.Lacks)}
+		return replicaPlace{"away", "unreachable from the leader", max(0, m.Lacks)}
 	case m.Role == "learner" || m.Role == "joining":
-		return replicaPlace{"learner", m.Role + ": it fills up", max(0, m.Lacks)}
+		return replicaPlace{"learner", m.Role + ": copying records from the leader", max(0, m.Lacks)}
 	case m.Role == "leaving":
-		return replicaPlace{"leaving", "leaving", 0}
+		return replicaPlace{"leaving", "being removed", 0}
 	case m.State == "behind":
-		return replicaPlace{"behind", "behind: it catches up", max(0, m.Lacks)}
+		return replicaPlace{"behind", "catching up", max(0, m.Lacks)}
 	}
 	return replicaPlace{"replica", "replica", 0}
 }
@@ -143,7 +143,7 @@ func settingText(s catalog.Value) string {
 	case err != nil || s.Unit == "count" || s.Unit == "name":
 		return s.Value
 	case n == -1 || n == math.MaxInt64:
-		return "no bound"
+		return "unlimited"
 	case n < 0:
 		return s.Value
 	case s.Unit == "bytes":
@@ -175,7 +175,7 @@ func (v *visit) addPartitions() error {
 // deleteTopic deletes a topic whose name was typed.
 func (v *visit) deleteTopic() error {
 	if !v.typed(v.topicName()) {
-		return v.again(&formError{"nothing was deleted: the name that was typed is not the topic's"}, v.topic)
+		return v.again(&formError{"topic not deleted: the name you typed does not match the topic name"}, v.topic)
 	}
 	err := v.ask(v.r.Context(), &protocol.DeleteTopicRequest{Topic: v.topicName()}, new(protocol.DeleteTopicResponse))
 	if err != nil {

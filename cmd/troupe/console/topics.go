@@ -75,7 +75,7 @@ func (v *visit) listTopics(form topicForm) error {
 		p.Further = topicsFrom(p.Filter, p.Through)
 	}
 	for asked, i := 0, 0; i < len(page); i++ {
-		row := topicRow{Name: page[i].Topic, Partitions: len(page[i].Partitions), Sign: "off", Word: "not asked", Reads: v.rightsOn(catalog.ResourceTopic, page[i].Topic).Read}
+		row := topicRow{Name: page[i].Topic, Partitions: len(page[i].Partitions), Sign: "off", Word: "not checked", Reads: v.rightsOn(catalog.ResourceTopic, page[i].Topic).Read}
 		for _, one := range page[i].Partitions {
 			row.Replicas = max(row.Replicas, len(one.Replicas))
 		}
@@ -141,18 +141,18 @@ func stateOf(p *protocol.DescribedPartition) state {
 	}
 	switch {
 	case p.Leader == 0 || p.Role == "":
-		return state{"bad", "no leader", 5}
+		return state{"bad", "offline", 5}
 	case p.Problem != "":
 		if p.Role == "leader" {
-			return state{"bad", "has a problem", 4}
+			return state{"bad", "unhealthy", 4}
 		}
 		return state{"bad", p.Role, 4}
 	case away > 0:
-		return state{"warn", plural(away, "replica") + " away", 3}
+		return state{"warn", "under-replicated (" + count(away) + " unreachable)", 3}
 	case !p.Settled && len(p.Members) > 0:
-		return state{"busy", "moving", 2}
+		return state{"busy", "reassigning", 2}
 	case behind > 0:
-		return state{"busy", plural(behind, "replica") + " behind", 1}
+		return state{"busy", plural(behind, "replica") + " catching up", 1}
 	}
 	return state{Sign: "good", Word: "healthy"}
 }
@@ -212,7 +212,7 @@ func (v *visit) again(err error, page func() error) error {
 	return page()
 }
 
-var errNoNumber = &formError{"the number of partitions is no whole number"}
+var errNoNumber = &formError{"invalid partition count: must be a whole number"}
 
 // formError says what is wrong with a form.
 type formError struct{ text string }
@@ -229,7 +229,7 @@ func parseSettings(text string) (map[string]string, error) {
 		}
 		name, value, ok := strings.Cut(line, "=")
 		if !ok {
-			return nil, &formError{"the setting " + strconv.Quote(line) + " has no value; write it as name=value"}
+			return nil, &formError{"invalid setting " + strconv.Quote(line) + ": must be name=value"}
 		}
 		settings[strings.TrimSpace(name)] = strings.TrimSpace(value)
 	}

@@ -83,7 +83,7 @@ func (v *visit) listUsers(form userForm, rule ruleForm) error {
 	if p.About != "" {
 		command += " " + shell(p.About)
 	}
-	return v.show("users", &shown{Title: "Users", Section: "users", Command: command, Live: true, Data: p})
+	return v.show("users", &shown{Title: "Users and ACLs", Section: "users", Command: command, Live: true, Data: p})
 }
 
 // userPath leads to the rules about a user.
@@ -115,7 +115,8 @@ func (v *visit) createUser() error {
 func (v *visit) makeUser(form userForm, password string) (*createdUser, error) {
 	security := v.broker.Catalog().Security
 	if security.Users.At(form.Name) != nil {
-		return nil, &formError{"there is a user " + form.Name + " already; `troupe user password " + shell(form.Name) + "` sets another password"}
+		return nil, &formError{"user " + form.Name + " already exists; " +
+			"to change the password, run `troupe user password " + shell(form.Name) + "`"}
 	}
 	made := &createdUser{Name: form.Name, Admin: form.Admin, First: security.Users.Len() == 0, Open: v.options.Open, Path: userPath(form.Name), At: v.at()}
 	for _, r := range security.Rules {
@@ -147,16 +148,17 @@ func (v *visit) makeUser(form userForm, password string) (*createdUser, error) {
 // deleteUser deletes a user whose name was typed, and the rules about it.
 func (v *visit) deleteUser() error {
 	name := v.r.URL.Query().Get("name")
-	err := error(&formError{"nothing was deleted: the name that was typed is not the user's"})
+	err := error(&formError{"user not deleted: the name you typed does not match the username"})
 	switch {
 	case name == "": // as nobody is called
 	case name == v.identity.User():
-		err = &formError{"user " + name + " cannot delete itself, and the rules about it; another administrator can, and whoever has the cluster's secret"}
+		err = &formError{"you cannot delete your own user " + name +
+			"; log in as another administrator, or use the cluster secret"}
 	case v.typed(name):
 		about := listedRules(v.broker.Catalog().Security, name)
 		if err = v.ask(v.r.Context(), &protocol.DeleteUserRequest{User: name}, new(protocol.DeleteUserResponse)); err == nil {
 			if left := v.deleteRules(about); left != nil {
-				err = &formError{"user " + name + " is deleted, and the rules about it are not: " + left.Error()}
+				err = &formError{"user " + name + " was deleted, but the user's ACLs were not: " + left.Error()}
 			}
 		}
 	}

@@ -48,12 +48,12 @@ func TestUserLife(t *testing.T) {
 	if !strings.Contains(body, `href="/users"`) {
 		t.Error("no link leads to the users of a cluster that has none")
 	}
-	if _, body, _ = get(t, s.URL+"/users"); !strings.Contains(body, "from then on every client has to log in") {
+	if _, body, _ = get(t, s.URL+"/users"); !strings.Contains(body, "first user, every client must log in") {
 		t.Errorf("nothing says what the first user changes:\n%s", body)
 	}
 	status, body, _ := ask(t, http.MethodPost, s.URL+"/users", "name=ann&admin=1")
 	made := shownPassword.FindStringSubmatch(body)
-	if status != http.StatusOK || made == nil || !strings.Contains(body, "From now on every client has to log in") {
+	if status != http.StatusOK || made == nil || !strings.Contains(body, "Every client must now log in") {
 		t.Fatalf("the first user: %d %s", status, body)
 	}
 	if status, _, _ := get(t, s.URL+"/users"); status != http.StatusSeeOther {
@@ -65,19 +65,19 @@ func TestUserLife(t *testing.T) {
 		status     int
 		want       string // where it leads, or a part of the page
 	}{
-		{"/users", "name=ann", 400, "there is a user ann already"},
+		{"/users", "name=ann", 400, "user ann already exists"},
 		{"/users", "name=*", 400, "everybody"},
-		{"/users", "name=ben&password=secret+word", 200, "nothing yet"},
+		{"/users", "name=ben&password=secret+word", 200, "no ACLs yet"},
 		{"/users/rules", "user=ben&rights=reed&about=topic:orders", 400, "invalid permission"},
 		{"/users/rules", "user=ben&rights=read&about=orders", 400, "invalid resource"},
-		{"/users/rules", "user=&rights=read&about=topic:orders", 400, "about whom"},
+		{"/users/rules", "user=&rights=read&about=topic:orders", 400, "missing user"},
 		{"/users/rules", "user=ben&rights=read&about=topic:orders&host=here", 400, "it is an address"},
 		{"/users/rules", "user=ben&rights=read,+write&about=topic:ord*+group:billing", 303, "/users?user=ben&done=ruled"},
 		{"/users/rules", "user=ben&rights=write&about=topic:orders&decision=deny&host=10.0.0.7", 303, "done=ruled"},
-		{"/users/rules/remove", "rule=x", 400, "nothing was removed"},
-		{"/users/delete?name=ann", "typed=ann", 400, "cannot delete itself"},
-		{"/users/delete?name=ben", "typed=Ben", 400, "nothing was deleted"},
-		{"/users/delete?name=", "typed=", 400, "nothing was deleted"},
+		{"/users/rules/remove", "rule=x", 400, "ACL not removed"},
+		{"/users/delete?name=ann", "typed=ann", 400, "cannot delete your own user"},
+		{"/users/delete?name=ben", "typed=Ben", 400, "user not deleted"},
+		{"/users/delete?name=", "typed=", 400, "user not deleted"},
 	} {
 		status, body, answer := ask(t, http.MethodPost, s.URL+c.path, c.form, ann...)
 		if got := answer.Header.Get("Location") + body; status != c.status || !strings.Contains(got, c.want) {
