@@ -1,7 +1,7 @@
-# Rules for Prometheus: one for each sentence of "What to watch" in METRICS.md. alerts_test.yml has each of them fire and stay silent.
+# Prometheus alerting rules for Troupe. METRICS.md lists them under "Alerts", and alerts_test.yml tests each one.
 #
-# They take the broker from the labels of the scrape (instance), and its absence from the job's name: call the job troupe.
-# severity: critical is for now, warning is for working hours.
+# Name the scrape job troupe: TroupeBrokerDown selects it by that name. The instance label identifies the broker.
+# Severity: critical needs action now; warning can wait for working hours.
 groups:
   - name: troupe
     rules:
@@ -10,42 +10,42 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus"
-          next: "Ask another broker: `troupe cluster status`. Start this one again: it repairs what was torn, and has all that it ever acknowledged."
+          summary: "Prometheus cannot scrape broker {{ $labels.instance }}"
+          next: "Run `troupe cluster status` against another broker, then restart this one. At startup it repairs torn writes and keeps every record that it had fsynced."
 
       - alert: TroupeProblems
         expr: troupe_actors_problems > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} problems"
-          next: "`troupe cluster status` names each, and what to do about it."
+          summary: "Broker {{ $labels.instance }} reports {{ $value }} problems"
+          next: "Run `troupe cluster status` to see each problem and its remedy."
 
-      # What clients can do nothing about. Other codes tell of requests that were wrong, or of elections, and pass.
+      # Server-side errors only. The other codes mean an invalid request or a leader election in progress.
       - alert: TroupeErrors
         expr: sum by (job, instance, code) (rate(troupe_gateway_errors_total{code=~"INTERNAL|OUTCOME_UNKNOWN|UNAVAILABLE|DAMAGED|DISK_FULL|THROTTLED"}[2m])) > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} tells clients {{ $labels.code }}, {{ $value | humanize }} times a second"
-          next: "`troupe cluster status` names the cause; PROTOCOL.md has the code's meaning. THROTTLED: the clients' messages name the limit."
+          summary: "Broker {{ $labels.instance }} is returning {{ $labels.code }} to clients {{ $value | humanize }} times per second"
+          next: "Run `troupe cluster status` to find the cause. PROTOCOL.md explains the error code. For THROTTLED, the error message that clients receive names the limit."
 
       - alert: TroupeDamagedSegments
         expr: increase(troupe_wal_scrub_damaged_segments_total[2d]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has read old segments that do not verify: its disk loses bytes"
-          next: "Stop the broker and ask `troupe log verify` with its data directory; RECOVERY.md has the rest."
+          summary: "The scrub found corrupt segments on broker {{ $labels.instance }}"
+          next: "Check the disk, and run `troupe cluster status`. A replicated partition is repaired from its peers automatically. With replication factor 1, stop the broker, run `troupe log verify` and follow RECOVERY.md."
 
       - alert: TroupeDiskFull
         expr: troupe_wal_disk_free_bytes < troupe_wal_disk_reserve_bytes
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses batches: its disk has {{ $value | humanize1024 }}B left, less than the reserve"
-          next: "`troupe topic trim` and `troupe topic delete` free room, also on a full disk. Leave the file `spare` where it is."
+          summary: "Broker {{ $labels.instance }} is rejecting writes: free disk space ({{ $value | humanize1024 }}B) is below the disk reserve"
+          next: "Free space with `troupe topic trim` or `troupe topic delete`. Both work on a full disk. Do not delete the file `spare` in the data directory."
 
-      # A straight line through the last six hours. It counts near the reserve only: a large disk that takes much for a while is no news.
+      # Extrapolates the last six hours. Fires only near the reserve, so that a burst on a large disk is ignored.
       - alert: TroupeDiskFills
         expr: |
           predict_linear(troupe_wal_disk_free_bytes[6h], 86400) < troupe_wal_disk_reserve_bytes
@@ -54,45 +54,45 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} will refuse batches within a day: its disk has {{ $value | humanize1024 }}B left"
-          next: "Choose retention for the largest topics (`troupe topic list`), or add brokers: partitions move to them by themselves."
+          summary: "Broker {{ $labels.instance }} is predicted to reach its disk reserve and reject writes within 24 hours"
+          next: "Set retention on the largest topics (see `troupe topic list`), or add brokers. Partitions are moved to new brokers automatically."
 
       - alert: TroupeSlowDisk
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(troupe_wal_sync_duration_seconds_bucket[10m]))) > 0.25
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: one fsync in a hundred takes over {{ $value | humanizeDuration }}, and every acknowledgement waits for one"
-          next: "Look who else uses the disk. On a disk of its own: it fails, or it is too slow for this load."
+          summary: "p99 fsync latency on broker {{ $labels.instance }} is {{ $value | humanizeDuration }}, which delays produce requests"
+          next: "Check whether other processes use the disk. If none does, the disk is failing or is too slow for this load."
 
-      # Each fsync carries what came in during the one before.
+      # Each fsync covers the entries that arrived during the previous one.
       - alert: TroupeCrowdedSyncs
         expr: |
           sum by (job, instance) (rate(troupe_wal_sync_entries_sum[10m])) / sum by (job, instance) (rate(troupe_wal_sync_entries_count[10m])) > 100
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: one fsync carries {{ $value | humanize }} entries: more come in than this disk keeps up with easily"
-          next: "Have clients send larger batches, or add brokers: partitions move to them by themselves."
+          summary: "Broker {{ $labels.instance }} averages {{ $value | humanize }} log entries per fsync: its disk is close to saturation"
+          next: "Configure producers to send larger batches, or add brokers. Partitions are moved to new brokers automatically."
 
-      # resets counts how often a value fell. Where more came in than waits, something was acknowledged: a producer that sends one batch after
-      # the other can have the same number wait at every look.
+      # resets() counts how often the backlog shrank. The last condition excludes a producer that always has one batch
+      # in flight: its backlog looks constant, but more bytes were appended than are waiting.
       - alert: TroupeStuckBatches
         expr: |
           min_over_time(troupe_partitions_uncommitted_bytes[10m]) > 0 and resets(troupe_partitions_uncommitted_bytes[10m]) == 0
             and troupe_partitions_uncommitted_bytes >= increase(troupe_partitions_appended_bytes_total[10m])
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of batches that nobody acknowledges, and they do not get fewer"
-          next: "A majority of the replicas does not answer, or the disk does not keep up: `troupe cluster status` tells which."
+          summary: "Broker {{ $labels.instance }} has {{ $value | humanize1024 }}B of uncommitted batches, and the backlog is not shrinking"
+          next: "Run `troupe cluster status`. Either a majority of the replicas is unreachable, or the disk cannot keep up."
 
       - alert: TroupeMemberDown
         expr: troupe_membership_members{state="down"} > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} sees {{ $value }} brokers down"
-          next: "Start them again. One that is lost for ever: `troupe cluster decommission`, and RECOVERY.md."
+          summary: "Broker {{ $labels.instance }} reports {{ $value }} other brokers as down"
+          next: "Restart the brokers that are down. If one is permanently lost, run `troupe cluster decommission` and see RECOVERY.md."
 
       - alert: TroupeFollowersBehind
         expr: |
@@ -101,21 +101,21 @@ groups:
             and on (job, instance) resets(troupe_partitions_lacked_records[15m]) == 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} followers that do not catch up"
-          next: "Raise the setting cluster.catch_up_bytes. `troupe cluster partitions --unsettled` shows who lacks how much."
+          summary: "Broker {{ $labels.instance }} has {{ $value }} lagging followers that are not catching up"
+          next: "Raise the setting cluster.catch_up_bytes. Run `troupe cluster partitions --unsettled` to see the lag of each replica."
 
       - alert: TroupeLinksMissing
         expr: troupe_actors_peer_links < on (job, instance) troupe_membership_members{state="alive"} - 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has links to {{ $value }} brokers, and gossip reaches more"
-          next: "See that the port of --peer (9643) is open between all brokers, and that --advertise names an address that they reach."
+          summary: "Broker {{ $labels.instance }} has peer connections to only {{ $value }} of the other live brokers"
+          next: "Check that the --peer port (default 9643) is open between all brokers, and that every broker can reach each --advertise address."
 
-      # 0: the broker makes its certificate, and renews it.
+      # The value is 0 if the broker issues and renews its own certificate.
       - alert: TroupeCertificateEnds
         expr: troupe_gateway_certificate_end_timestamp_seconds > 0 and troupe_gateway_certificate_end_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} shows clients a certificate that ends at {{ $value | humanizeTimestamp }}"
-          next: "Put a new one in its place, with its key: the broker reads both again by itself."
+          summary: "The TLS certificate of broker {{ $labels.instance }} expires at {{ $value | humanizeTimestamp }}"
+          next: "Replace the certificate and key files. The broker reloads them automatically."

@@ -1,10 +1,10 @@
-# For `promtool test rules alerts_test.yml`: each rule of alerts.yml beside a broker in trouble (bad), and one that is well (good) though it
-# has something of the kind.
+# Run with `promtool test rules alerts_test.yml`. Each test has a broker that must trigger the alert (bad) and a
+# similar one that must not (good).
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 
 tests:
-  - name: down for longer than a restart takes
+  - name: broker down for longer than a restart
     interval: 1m
     input_series:
       - {series: 'up{job="troupe", instance="bad"}', values: '1 0x9'}
@@ -14,7 +14,7 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeBrokerDown", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
 
-  - name: problems that stay
+  - name: persistent problems
     interval: 1m
     input_series:
       - {series: 'troupe_actors_problems{job="troupe", instance="bad"}', values: '0 2x9'}
@@ -24,7 +24,7 @@ tests:
         eval_time: 8m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeProblems", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
 
-  - name: errors that clients can do nothing about
+  - name: server-side errors
     interval: 1m
     input_series:
       - {series: 'troupe_gateway_errors_total{job="troupe", instance="bad", code="DISK_FULL"}', values: '0+60x20'}
@@ -35,7 +35,7 @@ tests:
         eval_time: 15m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeErrors", alertstate="firing", job="troupe", instance="bad", code="DISK_FULL", severity="warning"}', value: 1}]
 
-  - name: one damaged segment, found hours ago
+  - name: corrupt segment found hours ago
     interval: 1h
     input_series:
       - {series: 'troupe_wal_scrub_damaged_segments_total{job="troupe", instance="bad"}', values: '0x2 1x9'}
@@ -45,7 +45,7 @@ tests:
         eval_time: 10h
         exp_samples: [{labels: 'ALERTS{alertname="TroupeDamagedSegments", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
 
-  - name: a disk below its reserve
+  - name: free space below the disk reserve
     interval: 1m
     input_series:
       - {series: 'troupe_wal_disk_free_bytes{job="troupe", instance="bad"}', values: '900000000x10'}
@@ -57,7 +57,7 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeDiskFull", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
 
-  - name: a disk that is full tomorrow, and one that takes as much and has room
+  - name: disk full within a day, but not a large disk at the same write rate
     interval: 4m
     input_series:
       - {series: 'troupe_wal_disk_free_bytes{job="troupe", instance="bad"}', values: '4000000000-20000000x30'}
@@ -69,7 +69,7 @@ tests:
         eval_time: 100m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeDiskFills", alertstate="firing", job="troupe", instance="bad", severity="warning"}', value: 1}]
 
-  - name: two fsyncs in a hundred take half a second, or one in two hundred
+  - name: slow fsyncs above and below the 99th percentile
     interval: 1m
     input_series:
       - {series: 'troupe_wal_sync_duration_seconds_bucket{job="troupe", instance="bad", le="0.1"}', values: '0+980x40'}
@@ -83,7 +83,7 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeSlowDisk", alertstate="firing", job="troupe", instance="bad", severity="warning"}', value: 1}]
 
-  - name: 200 entries in an fsync, or 20
+  - name: 200 entries per fsync, but not 20
     interval: 1m
     input_series:
       - {series: 'troupe_wal_sync_entries_sum{job="troupe", instance="bad"}', values: '0+200000x40'}
@@ -95,7 +95,7 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeCrowdedSyncs", alertstate="firing", job="troupe", instance="bad", severity="warning"}', value: 1}]
 
-  - name: batches that nobody acknowledges, a steady load, and a producer that always has one batch under way
+  - name: stuck batches, but not steady load or one batch always in flight
     interval: 1m
     input_series:
       - {series: 'troupe_partitions_uncommitted_bytes{job="troupe", instance="bad"}', values: '0 1000+1000x5 6000x20'}
@@ -109,7 +109,7 @@ tests:
         eval_time: 15m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeStuckBatches", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
 
-  - name: a broker that is down, and one that has left
+  - name: broker down, but not one that left
     interval: 1m
     input_series:
       - {series: 'troupe_membership_members{job="troupe", instance="bad", state="down"}', values: '0 1x9'}
@@ -119,7 +119,7 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeMemberDown", alertstate="firing", job="troupe", instance="bad", state="down", severity="critical"}', value: 1}]
 
-  - name: followers that lack more and more, and some that catch up
+  - name: growing follower lag, but not shrinking lag
     interval: 1m
     input_series:
       - {series: 'troupe_partitions_followers{job="troupe", instance="bad", state="behind"}', values: '2x30'}
@@ -131,7 +131,7 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeFollowersBehind", alertstate="firing", job="troupe", instance="bad", state="behind", severity="warning"}', value: 1}]
 
-  - name: three brokers alive and a link to one of them, or to both others
+  - name: peer connection to only one of two other brokers
     interval: 1m
     input_series:
       - {series: 'troupe_actors_peer_links{job="troupe", instance="bad"}', values: '1x9'}
@@ -143,7 +143,7 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeLinksMissing", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
 
-  - name: a certificate that ends in 13 days, one in 15, and one that the broker renews
+  - name: certificate expires in 13 days, but not in 15 or self-issued
     interval: 1m
     input_series:
       - {series: 'troupe_gateway_certificate_end_timestamp_seconds{job="troupe", instance="bad"}', values: '1123200x9'}

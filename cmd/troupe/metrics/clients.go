@@ -19,20 +19,21 @@ type ClientsMeter struct {
 // newClientsMeter names the clients in each metric, and in what is said of it; "" are all.
 func newClientsMeter(name, whose string) *ClientsMeter {
 	gauge := func(of, help string) prometheus.Gauge {
-		return prometheus.NewGauge(prometheus.GaugeOpts{Name: "troupe_gateway_" + name + of, Help: whose + help})
+		return prometheus.NewGauge(prometheus.GaugeOpts{Name: "troupe_gateway_" + name + of, Help: help + whose + "."})
 	}
 	total := func(of, help string) prometheus.Counter {
-		return counter("troupe_gateway_"+name+of+"_total", whose+help)
+		return counter("troupe_gateway_"+name+of+"_total", help+whose+".")
 	}
 	m := &ClientsMeter{
-		connections: gauge("connections", "clients' connections that are open"),
-		inflight:    gauge("inflight_requests", "requests received and not yet answered, parked fetches among them"),
-		accepted:    total("accepted_connections", "connections accepted"),
-		refused:     total("refused_connections", "connections turned away at a limit"),
-		received:    total("received_bytes", "bytes of clients' frames"),
-		sent:        total("sent_bytes", "bytes of answers handed to sockets"),
+		connections: gauge("connections", "Open client connections"),
+		inflight:    gauge("inflight_requests", "Requests in flight, including fetches that are waiting for records"),
+		accepted:    total("accepted_connections", "Client connections accepted"),
+		refused:     total("refused_connections", "Client connections rejected because of a connection limit"),
+		received:    total("received_bytes", "Request bytes received"),
+		sent:        total("sent_bytes", "Response bytes sent"),
 		errors: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "troupe_gateway_" + name + "errors_total",
-			Help: whose + "errors told to clients: of whole requests, or of single partitions in an answer"}, []string{"code"}),
+			Help: "Errors returned for a whole request or for one partition in it" + whose + "."},
+			[]string{"code"}),
 		code: map[protocol.Code]prometheus.Counter{},
 	}
 	for _, kind := range protocol.Kinds() {

@@ -33,9 +33,11 @@ func newGatewayMeter() *GatewayMeter {
 	m := &GatewayMeter{
 		ClientsMeter: newClientsMeter("", ""),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "troupe_gateway_requests_total",
-			Help: "requests answered, refused ones among them"}, []string{"api"}),
+			Help: "Completed requests by API, including rejected requests."}, []string{"api"}),
 		durations: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "troupe_gateway_request_duration_seconds",
-			Help: "from a request's last byte until its answer was made; a fetch's wait for records counts", Buckets: requestBuckets},
+			Help: "Request latency, from the last byte received until the response is ready. " +
+				"Includes the time that a fetch waits for records.",
+			Buckets: requestBuckets},
 			[]string{"api"}),
 		api: map[string]apiMeter{},
 	}

@@ -33,13 +33,19 @@ type Metrics struct {
 // New makes metrics that count from 0. Partitions are not looked at before Watch. series is how many partitions at most have
 // series of their own.
 func New(version string, series int) *Metrics {
-	m := &Metrics{registry: prometheus.NewRegistry(), Actors: newActorsMeter(), Gateway: newGatewayMeter(), Kafka: newClientsMeter("kafka_", "of Kafka's clients: ")}
+	m := &Metrics{
+		registry: prometheus.NewRegistry(), Actors: newActorsMeter(), Gateway: newGatewayMeter(),
+		Kafka: newClientsMeter("kafka_", " (Kafka clients only)"),
+	}
 	m.Peers = newPeersMeter(m.node.Load)
-	m.Displaced = counter("troupe_wal_displaced_logs_total", "times that a log closed its files because others needed files or memory: if it grows steadily, raise the limit of open files, or give the broker more memory")
+	m.Displaced = counter("troupe_wal_displaced_logs_total",
+		"Times that a log closed its files to free file descriptors or memory for other logs. "+
+			"If this grows steadily, raise the open file limit or give the broker more memory.")
 	m.CertificateEnds = prometheus.NewGauge(prometheus.GaugeOpts{Name: "troupe_gateway_certificate_end_timestamp_seconds",
-		Help: "when the operator's certificate for clients ends, in Unix time; 0: the broker makes its own, and renews it"})
+		Help: "Expiry of the TLS certificate configured for the client listeners, in Unix time. " +
+			"0 if the broker issues and renews its own certificate."})
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "troupe_cmd_build_info", Help: "always 1; the label is the program's version",
+		Name: "troupe_cmd_build_info", Help: "Always 1. The version label holds the Troupe version.",
 		ConstLabels: prometheus.Labels{"version": version},
 	})
 	build.Set(1)

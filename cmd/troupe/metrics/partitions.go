@@ -26,26 +26,42 @@ func gauge(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	replicasDesc     = gauge("troupe_partitions_replicas", "replicas on this broker, by what they are doing", "role")
-	parkedDesc       = gauge("troupe_partitions_parked_fetches", "fetches that wait for records")
-	uncommittedDesc  = gauge("troupe_partitions_uncommitted_bytes", "bytes of batches taken and not yet acknowledged")
-	followersDesc    = gauge("troupe_partitions_followers", "voters on other brokers that follow what is led here: level, behind what is in memory, or away", "state")
-	lackedDesc       = gauge("troupe_partitions_lacked_records", "records led here that followers are not known to hold, added up over all of them")
-	groupsDesc       = gauge("troupe_partitions_groups", "consumer groups coordinated here, those without members included")
-	groupMembersDesc = gauge("troupe_partitions_group_members", "members of the consumer groups coordinated here")
-	producersDesc    = gauge("troupe_partitions_producers", "producers remembered, over all partitions")
-	logBytesDesc     = gauge("troupe_wal_log_bytes", "bytes of all logs on disk")
-	segmentsDesc     = gauge("troupe_wal_log_segments", "segment files of all logs")
-	silentDesc       = gauge("troupe_actors_silent_partitions", "partitions that did not answer this scrape within 2 s")
-	problemsDesc     = gauge("troupe_actors_problems", "sentences that `troupe cluster status` shows for this broker; 0 when all is well")
-	freeDesc         = gauge("troupe_wal_disk_free_bytes", "room on the disk of the data directory, when it was last looked at")
-	reserveDesc      = gauge("troupe_wal_disk_reserve_bytes", "with less room than this, batches and new topics are refused")
-	levelDesc        = gauge("troupe_actors_feature_level", "what all brokers of the cluster know, as this one has heard; `troupe cluster status` tells what holds it back")
-	omittedDesc      = gauge("troupe_cmd_omitted_partitions", "partitions without series of their own: see the setting http.partition_series")
+	replicasDesc    = gauge("troupe_partitions_replicas", "Replicas on this broker, by role.", "role")
+	parkedDesc      = gauge("troupe_partitions_parked_fetches", "Fetches that are waiting for new records.")
+	uncommittedDesc = gauge("troupe_partitions_uncommitted_bytes",
+		"Bytes of record batches that are accepted but not yet committed.")
+	followersDesc = gauge("troupe_partitions_followers",
+		"Voting followers of the partitions that this broker leads, by state: level (in sync), behind (catching "+
+			"up from disk) or away (unreachable).", "state")
+	lackedDesc = gauge("troupe_partitions_lacked_records",
+		"Replication lag in records, summed over all followers of the partitions that this broker leads.")
+	groupsDesc = gauge("troupe_partitions_groups",
+		"Consumer groups that this broker coordinates, including empty groups.")
+	groupMembersDesc = gauge("troupe_partitions_group_members",
+		"Members of the consumer groups that this broker coordinates.")
+	producersDesc = gauge("troupe_partitions_producers",
+		"Producer IDs tracked for deduplication, summed over all partitions.")
+	logBytesDesc = gauge("troupe_wal_log_bytes", "Total size of all logs on disk.")
+	segmentsDesc = gauge("troupe_wal_log_segments", "Total number of segment files.")
+	silentDesc   = gauge("troupe_actors_silent_partitions",
+		"Partitions that did not respond to this scrape within 2 s.")
+	problemsDesc = gauge("troupe_actors_problems",
+		"Problems that `troupe cluster status` reports for this broker. 0 when it is healthy.")
+	freeDesc = gauge("troupe_wal_disk_free_bytes",
+		"Free space on the disk of the data directory at the last check.")
+	reserveDesc = gauge("troupe_wal_disk_reserve_bytes",
+		"Disk reserve. While free space is below it, the broker rejects writes and new topics.")
+	levelDesc = gauge("troupe_actors_feature_level",
+		"Feature level of the cluster, as seen by this broker. "+
+			"`troupe cluster status` shows which brokers keep it from rising.")
+	omittedDesc = gauge("troupe_cmd_omitted_partitions",
+		"Partitions that have no per-partition series because of the limit http.partition_series.")
 
-	watermarkDesc = gauge("troupe_partitions_high_watermark_offset", "end of what is acknowledged, of one partition", "topic", "partition")
-	logStartDesc  = gauge("troupe_partitions_log_start_offset", "first offset there is, of one partition", "topic", "partition")
-	sizeDesc      = gauge("troupe_wal_partition_log_bytes", "bytes on disk, of one partition", "topic", "partition")
+	watermarkDesc = gauge("troupe_partitions_high_watermark_offset",
+		"High watermark of the partition: the offset after the last committed record.", "topic", "partition")
+	logStartDesc = gauge("troupe_partitions_log_start_offset",
+		"Log start offset of the partition: the earliest offset available.", "topic", "partition")
+	sizeDesc = gauge("troupe_wal_partition_log_bytes", "Size of the partition's log on disk.", "topic", "partition")
 )
 
 // roles are all values of the label role: each has a series, also at 0, so that an alert on it is never absent.

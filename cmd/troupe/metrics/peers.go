@@ -25,12 +25,13 @@ type PeersMeter struct {
 
 func newPeersMeter(node func() *actors.Node) *PeersMeter {
 	return &PeersMeter{
-		node:           node,
-		sentFrames:     counter("troupe_actors_peer_sent_frames_total", "frames handed to links to other brokers"),
-		sentBytes:      counter("troupe_actors_peer_sent_bytes_total", "bytes of those frames"),
-		refused:        counter("troupe_actors_peer_refused_frames_total", "frames that no link took: none was up, or too much waited for it"),
-		receivedFrames: counter("troupe_actors_peer_received_frames_total", "frames of other brokers"),
-		receivedBytes:  counter("troupe_actors_peer_received_bytes_total", "bytes of those frames"),
+		node:       node,
+		sentFrames: counter("troupe_actors_peer_sent_frames_total", "Frames sent to other brokers."),
+		sentBytes:  counter("troupe_actors_peer_sent_bytes_total", "Bytes sent to other brokers."),
+		refused: counter("troupe_actors_peer_refused_frames_total",
+			"Frames dropped because the peer connection was down or its send queue was full."),
+		receivedFrames: counter("troupe_actors_peer_received_frames_total", "Frames received from other brokers."),
+		receivedBytes:  counter("troupe_actors_peer_received_bytes_total", "Bytes received from other brokers."),
 		up:             map[id.Node]bool{},
 	}
 }
@@ -67,9 +68,11 @@ func (m *PeersMeter) Reachable(node id.Node, up bool) {
 }
 
 var (
-	membersDesc = gauge("troupe_membership_members", "brokers of the cluster as gossip shows them here, this one included", "state")
-	viewDesc    = gauge("troupe_membership_view_version", "how often what gossip shows has changed")
-	linksDesc   = gauge("troupe_actors_peer_links", "links from this broker to others that are up")
+	membersDesc = gauge("troupe_membership_members",
+		"Brokers by gossip state, as seen by this broker and including it.", "state")
+	viewDesc = gauge("troupe_membership_view_version",
+		"Number of changes to this broker's view of the gossip membership.")
+	linksDesc = gauge("troupe_actors_peer_links", "Open peer connections from this broker to other brokers.")
 )
 
 // Describe lists what Collect makes.

@@ -46,7 +46,7 @@ func TestPrometheusFilesNameMetrics(t *testing.T) {
 			}
 		}
 	}
-	_, watch, _ := strings.Cut(about, "**What to watch.**")
+	_, watch, _ := strings.Cut(about, "## Alerts\n\n")
 	watch, _, _ = strings.Cut(watch, "\n\n")
 	names := seriesName.FindAllString(watch, -1)
 	if len(names) < 5 {
@@ -60,6 +60,9 @@ func TestPrometheusFilesNameMetrics(t *testing.T) {
 	for _, alert := range regexp.MustCompile(`(?m)alert: (\w+)$`).FindAllStringSubmatch(text(t, alerts), -1) {
 		if !strings.Contains(text(t, alertsTests), `alertname="`+alert[1]+`"`) {
 			t.Errorf("%s has no test of %s", alertsTests, alert[1])
+		}
+		if !strings.Contains(watch, "| "+alert[1]+" |") {
+			t.Errorf("%s does not list the alert %s", page, alert[1])
 		}
 	}
 }
