@@ -133,7 +133,7 @@ func placeOf(m protocol.DescribedReplica, down bool) replicaPlace {
 	case m.State == "behind":
 		return replicaPlace{"behind", "catching up", max(0, m.Lacks)}
 	}
-	return replicaPlace{"replica", "replica", 0}
+	return replicaPlace{"replica", "follower", 0}
 }
 
 // settingText writes a value with its unit for people, beside the one that programs read.
