@@ -66,12 +66,12 @@ func TestUserLife(t *testing.T) {
 		want       string // where it leads, or a part of the page
 	}{
 		{"/users", "name=ann", 400, "user ann already exists"},
-		{"/users", "name=*", 400, "everybody"},
+		{"/users", "name=*", 400, "matches every user"},
 		{"/users", "name=ben&password=secret+word", 200, "no ACLs yet"},
 		{"/users/rules", "user=ben&rights=reed&about=topic:orders", 400, "invalid permission"},
 		{"/users/rules", "user=ben&rights=read&about=orders", 400, "invalid resource"},
 		{"/users/rules", "user=&rights=read&about=topic:orders", 400, "missing user"},
-		{"/users/rules", "user=ben&rights=read&about=topic:orders&host=here", 400, "it is an address"},
+		{"/users/rules", "user=ben&rights=read&about=topic:orders&host=here", 400, "must be an IP address"},
 		{"/users/rules", "user=ben&rights=read,+write&about=topic:ord*+group:billing", 303, "/users?user=ben&done=ruled"},
 		{"/users/rules", "user=ben&rights=write&about=topic:orders&decision=deny&host=10.0.0.7", 303, "done=ruled"},
 		{"/users/rules/remove", "rule=x", 400, "ACL not removed"},
