@@ -13,7 +13,7 @@ var update = flag.Bool("update", false, "rewrite the reference in CONFIGURATION.
 
 const pagePath = "../CONFIGURATION.md"
 
-// TestConfigurationPage checks the reference in CONFIGURATION.md against the table of settings.
+// TestConfigurationPage checks the reference in cmd/troupe/CONFIGURATION.md against the table of settings.
 // -update rewrites it.
 func TestConfigurationPage(t *testing.T) {
 	const heading = "## Broker settings\n"
@@ -50,7 +50,7 @@ func TestConfigurationPage(t *testing.T) {
 	}
 }
 
-// TestConfigurationPageExample loads the example file in CONFIGURATION.md.
+// TestConfigurationPageExample loads the example file in cmd/troupe/CONFIGURATION.md.
 func TestConfigurationPageExample(t *testing.T) {
 	page, err := os.ReadFile(pagePath)
 	if err != nil {
