@@ -20,7 +20,7 @@ func TestServeRefusals(t *testing.T) {
 		{"port taken", []string{"--data", t.TempDir(), "--gateway", p.Gateway}, exitFailed, "is taken"},
 		{"data in use", []string{"--data", filepath.Join(directory, "data"), "--gateway", "127.0.0.1:0"}, exitFailed, "another broker is running on it"},
 		{"a certificate without its key", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--certificate", "a"}, exitUsage, "--key"},
-		{"a certificate that is none", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--certificate", os.DevNull, "--key", os.DevNull}, exitUsage, "cannot be used"},
+		{"a certificate that is none", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--certificate", os.DevNull, "--key", os.DevNull}, exitUsage, "cannot load TLS certificate"},
 		{"gossip off loopback", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--gossip", "0.0.0.0:0"}, exitUsage, "troupe secret new"},
 		{"peers off loopback", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--peer", ":0"}, exitUsage, "troupe secret new"},
 		{"far seed", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--join", "192.0.2.1"}, exitUsage, "troupe secret new"},
