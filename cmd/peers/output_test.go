@@ -97,7 +97,7 @@ func TestMissingSystemsAreTold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"absent/troupe is not there", "absent/nats-server is not there", "java is not installed", "fsync median"} {
+	for _, want := range []string{"absent/troupe not found", "absent/nats-server not found", "java is not installed", "fsync median"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("lacks %q:\n%s", want, out.String())
 		}

@@ -88,7 +88,7 @@ func TestSmallMissing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"absent/troupe is not there", "absent/nats-server is not there", "java is not installed"} {
+	for _, want := range []string{"absent/troupe not found", "absent/nats-server not found", "java is not installed"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("lacks %q:\n%s", want, out.String())
 		}
