@@ -18,9 +18,8 @@ func clusterAdoptCommand(s *session) *cobra.Command {
 		Use:   "adopt DIR --epoch EPOCH",
 		Short: "Switch a stopped broker to a recovered catalog",
 		Long: `Switch a stopped broker to the catalog that was recovered on another broker with
-` + "`troupe cluster recover`" + `.
-Run this on each of the other surviving brokers. Until you do, they shut down when they contact the
-recovered broker.
+` + "`troupe cluster recover`" + `. Run this on each of the other surviving brokers. Until you do, they shut
+down when they contact the recovered broker.
 
 DIR is the broker's data directory. To find the epoch, check the log of the broker that shut down,
 or run ` + "`troupe cluster status`" + ` against the recovered broker.

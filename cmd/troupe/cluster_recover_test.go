@@ -185,7 +185,7 @@ func TestRecoveredCatalogLacksWhatTheLostOneMade(t *testing.T) {
 	}
 	awaitCluster(t, survivor.Gateway, "what it does not know is shown", func(c *protocol.DescribeClusterResponse) bool {
 		return slices.ContainsFunc(c.Nodes, func(n protocol.ClusterNode) bool {
-			return n.Node.String() != survivor.Node && slices.ContainsFunc(n.Problems, func(p string) bool { return strings.Contains(p, "does not know") })
+			return n.Node.String() != survivor.Node && slices.ContainsFunc(n.Problems, func(p string) bool { return strings.Contains(p, "does not list") })
 		})
 	})
 	must(t, "", "topic", "create", "late", "--partitions", "1", "--replicas", "3", "--broker", survivor.Gateway)

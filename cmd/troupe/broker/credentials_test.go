@@ -43,7 +43,8 @@ func TestSecretFilesAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for file, want := range map[string]string{
-		short: "line 1: a secret of 5 bytes, shorter than 32, could be guessed; `troupe secret new` makes a good one", short + "-not": "does not exist; create it with `(umask 077; troupe secret new > " + short + "-not)` on the first broker",
+		short:          "line 1: the secret has 5 bytes: must be at least 32; create one with `troupe secret new`",
+		short + "-not": "does not exist; create it with `(umask 077; troupe secret new > " + short + "-not)` on the first broker",
 	} {
 		_, err := readCredentials(config.Cluster{SecretFile: file})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "remote: ") {

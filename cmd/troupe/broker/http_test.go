@@ -49,7 +49,7 @@ func TestWhoIsServedWhat(t *testing.T) {
 	}{
 		{"127.0.0.1", "/", "*/*", 200, "/metrics  Prometheus metrics"},
 		{"127.0.0.1", "/", "text/html,*/*", 503, "<!doctype html>"},
-		{"queue.example:9645", "/topics", "text/html", 503, "opens its data"},
+		{"queue.example:9645", "/topics", "text/html", 503, "loading its data"},
 		{"evil.example", "/topics", "text/html", 403, "gateway.names"},
 		{"evil.example", "/cluster", "*/*", 403, "gateway.names"},
 		{"evil.example", "/metrics", "*/*", 200, "go_goroutines"},
