@@ -188,7 +188,7 @@ func end(t *testing.T, broker *exec.Cmd) {
 type step struct{ command, said string }
 
 // quickStartTitle is above the README's commands for one broker on this machine. Those further down name other machines.
-const quickStartTitle = "\n## A broker, a record in, a record out\n"
+const quickStartTitle = "\n## Quick start\n"
 
 // readme returns the commands of the README's quick start but for the one that starts a broker.
 func readme(t *testing.T) (steps []step) {

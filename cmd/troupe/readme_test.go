@@ -21,7 +21,7 @@ type step struct {
 }
 
 // clusterSection is the part of the README that is about several machines: TestReadmeCluster executes it.
-const clusterSection = "## A cluster"
+const clusterSection = "## Run a cluster"
 
 // TestReadme executes the README's console blocks word for word, in order, in one empty directory, the two make commands
 // and the cluster excepted, and compares what they print with what the README shows: loosely, since numbers and times differ from run to
