@@ -41,7 +41,7 @@ var clusterTable = newTable(brokerTable, topicDefaults(), []Setting{
 	{
 		Name: DefaultReplicationFactor, Type: TypeInt, Unit: "count", Range: "1 to 5",
 		Description: "default replication factor of topics created by Kafka clients; " +
-			"if unset, 3, or 1 with fewer than 3 brokers",
+			"if unset, it is 3 (1 in a cluster of fewer than 3 brokers)",
 		Common: true, min: 1, max: MaxReplicas, since: KafkaParity,
 	},
 })

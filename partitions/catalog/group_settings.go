@@ -17,7 +17,7 @@ const (
 // Why a group setting is stored without an effect.
 const (
 	untilShareGroups = "no effect: share groups are not supported yet"
-	noStreamsGroups  = "no effect: Kafka Streams uses the classic group protocol here"
+	noStreamsGroups  = "no effect: with Troupe, Kafka Streams uses the classic group protocol"
 )
 
 // groupTable holds Kafka's group settings. Kafka's operators can widen the ranges of timeouts and

@@ -57,11 +57,11 @@ var topicTable = newTable(activeTopicSettings, storedTopicSettings)
 var activeTopicSettings = []Setting{
 	{
 		Name: CleanupPolicy, Type: TypeList, Unit: "list", Range: "delete, compact, both or none", Default: policyDelete,
-		Description: "retention applies only with delete; compact has no effect, because compaction " +
-			"is not supported yet",
+		Description: "retention limits apply only if the policy includes `delete`; `compact` has no effect, " +
+			"because compaction is not supported yet",
 		Synonym: "log.cleanup.policy", Common: true, words: []string{policyCompact, policyDelete}, since: KafkaParity,
 	},
-	choice(compressionType, "compression codec of stored batches; producer keeps the producer's codec",
+	choice(compressionType, "compression codec of stored batches; the value `producer` keeps the producer's codec",
 		"producer", "uncompressed", "gzip", "snappy", "lz4", "zstd").from("compression.type").common(),
 	integer(gzipLevel, "count", -1, -1, 9, "level for compression.type=gzip; -1 is gzip's default").
 		from("compression.gzip.level").checked(checkGzipLevel),
@@ -92,17 +92,17 @@ var activeTopicSettings = []Setting{
 		Synonym:     "log." + timestampType, Common: true, words: []string{createTime, appendTime},
 	},
 	integer(MinInsyncReplicas, "count", 1, 1, math.MaxInt32,
-		"min replicas that must have a batch before acks=all is acknowledged; "+
+		"minimum number of replicas that must have a batch before acks=all is acknowledged; "+
 			"Troupe always waits for a majority and cannot require more").
 		from(MinInsyncReplicas),
 	{
 		Name: replicas, Type: TypeInt, Unit: "count", Range: "1, 3 or 5",
-		Description: "replication factor; by default 1 in a cluster of fewer than 3 brokers, otherwise 3",
+		Description: "replication factor; the default is 3, or 1 in a cluster of fewer than 3 brokers",
 		Common:      true, min: 1, max: MaxReplicas, check: checkOdd,
 	},
 	{
 		Name: RetentionBytes, Unit: "bytes", Range: "0 or more, or -1 for no limit", Default: unlimited,
-		Description: "min size that each partition retains; older records are deleted in segments of about 4 MiB",
+		Description: "minimum amount of data that each partition keeps; older records are deleted in segments of about 4 MiB",
 		Synonym:     "log." + RetentionBytes, Common: true, min: math.MinInt64, max: math.MaxInt64, since: Retention,
 		released: positiveOrUnlimited,
 	},
@@ -233,7 +233,7 @@ func checkCompactionLags(minLag, maxLag int64) error {
 // in Kafka, a value above the replication factor means all replicas.
 func checkMinInsync(wanted int64, replicas int) error {
 	if majority := replicas/2 + 1; min(wanted, int64(replicas)) > int64(majority) {
-		return fmt.Errorf("%s=%d cannot be honored: a batch is acknowledged once a majority, %d of %d replicas, has fsynced it: %w",
+		return fmt.Errorf("%s=%d cannot be honored: a batch is acknowledged once a majority (%d of %d replicas) has fsynced it: %w",
 			MinInsyncReplicas, wanted, majority, replicas, ErrInvalidSetting)
 	}
 	return nil
