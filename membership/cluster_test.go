@@ -511,7 +511,14 @@ func TestOptionsAreRefused(t *testing.T) {
 }
 
 func TestSeedsOffLoopbackNeedASecret(t *testing.T) {
-	a := open(t, Options{Self: Member{Node: 1, Cluster: ours}, Seeds: []string{"192.0.2.1"}})
+	// 0.0.0.0 is not a loopback address, but without the check it would reach only this listener.
+	own, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer own.Close()
+	seed := strings.Replace(own.Addr().String(), "127.0.0.1", "0.0.0.0", 1)
+	a := open(t, Options{Self: Member{Node: 1, Cluster: ours}, Seeds: []string{seed}})
 	a.awaitProblem(ErrNoSecret)
 }
 

@@ -453,7 +453,7 @@ func TestNewestStreamWins(t *testing.T) {
 
 // TestUnsecuredOffLoopback refuses to listen where others could come in.
 func TestUnsecuredOffLoopback(t *testing.T) {
-	for _, listen := range []string{":0", "0.0.0.0:0", "[::]:0", "192.0.2.1:0", "example.com:0"} {
+	for _, listen := range []string{":0", "0.0.0.0:0", "[::]:0", "192.0.2.1:0", "broker.invalid:0"} {
 		_, err := Open(Options{Listen: listen, Identity: guest, Address: newTown().address, Receive: func(id.Node, []byte) {}})
 		if !errors.Is(err, ErrUnsecured) || !strings.Contains(err.Error(), "--secret-file") {
 			t.Errorf("%s: %v", listen, err)
@@ -464,9 +464,11 @@ func TestUnsecuredOffLoopback(t *testing.T) {
 // TestPlainStaysHere dials no other machine without a secret.
 func TestPlainStaysHere(t *testing.T) {
 	p := newPair(t)
-	p.move(8, "192.0.2.1:9643")
+	// 0.0.0.0 is not a loopback address, but without the check it would reach only this listener.
+	address := strings.Replace(p.b.Addr(), "127.0.0.1", "0.0.0.0", 1)
+	p.move(8, address)
 	p.a.fails(t, 8)
-	p.a.log.says(t, "no encryption", "192.0.2.1:9643", "--secret-file")
+	p.a.log.says(t, "no encryption", address, "--secret-file")
 	p.undisturbed(t)
 }
 

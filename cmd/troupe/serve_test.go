@@ -23,7 +23,7 @@ func TestServeRefusals(t *testing.T) {
 		{"a certificate that is none", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--certificate", os.DevNull, "--key", os.DevNull}, exitUsage, "cannot load TLS certificate"},
 		{"gossip off loopback", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--gossip", "0.0.0.0:0"}, exitUsage, "troupe secret new"},
 		{"peers off loopback", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--peer", ":0"}, exitUsage, "troupe secret new"},
-		{"far seed", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--join", "192.0.2.1"}, exitUsage, "troupe secret new"},
+		{"far seed", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--join", strings.Replace(p.Gossip, "127.0.0.1", "0.0.0.0", 1)}, exitUsage, "troupe secret new"},
 		{"gossip port taken", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--gossip", p.Gossip}, exitFailed, "--gossip " + p.Gossip + " is taken"},
 		{"peer port taken", []string{"--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--peer", p.Peer}, exitFailed, "--peer " + p.Peer + " is taken"},
 		{"too few expected", []string{"--gateway", "127.0.0.1:0", "--join", "localhost", "--bootstrap-expect", "3"}, exitUsage, "exactly 3 addresses"},
