@@ -114,7 +114,7 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 // tell says what the figures mean.
 func tell(out io.Writer, directory string) error {
 	_, err := fmt.Fprintf(out, `
-OURS/THEIRS is Troupe's throughput divided by this row's. It uses Troupe's row with the same client if there is one;
+OURS/THEIRS is Troupe's throughput divided by this row's. It uses Troupe's result with the same client, if any;
 otherwise the clients differ, and the ratio does not compare the servers alone.
 PRODUCED/s and CONSUMED/s are max throughput. SERVER µs is the server's CPU time per record produced.
 Latency runs from the scheduled send time to the acknowledgement. Kafka's tool measures from the call to send, in

@@ -117,7 +117,7 @@ func (f *flags) declare(c *cobra.Command) {
 		"simulated time under load and faults, per seed")
 	c.Flags().IntVar(&f.nodes, "nodes", 0, "number of brokers; 0 lets each seed choose")
 	c.Flags().StringVar(&f.faults, "faults", everything,
-		"fault `KINDS` to inject: all, none or comma-separated names; list prints the names")
+		"fault `KINDS` to inject: all, none or comma-separated names; --faults list prints the names")
 	c.Flags().StringVar(&f.only, "only", everything,
 		"individual faults to inject, by kind and number, such as crash:1,lost-frame:3-5")
 	c.Flags().StringVar(&f.operations, "operations", everything,
@@ -125,7 +125,7 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().IntVar(&f.shrink, "shrink", 300,
 		"max runs to spend shrinking the first failing seed; 0 disables shrinking (the default with --json)")
 	c.Flags().StringVar(&f.scenario, "scenario", "",
-		"run the scenario in `FILE` instead of random faults and load; list prints the syntax")
+		"run the scenario in `FILE` instead of random faults and load; --scenario list prints the syntax")
 	c.Flags().StringVar(&f.disk, "disk", diskTwin,
 		"log storage: twin (an in-memory model) or real (the production wal, on an in-memory file system)")
 	c.Flags().BoolVar(&f.trace, "trace", false, "print a trace of events")
@@ -134,7 +134,7 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().BoolVar(&f.json, "json", false, "print reports as JSON, one per line")
 	c.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "number of worker processes")
 	c.Flags().StringVar(&f.study, "study", "",
-		"study to run over --seeds seeds: failover measures write downtime after losing a leader")
+		"run a study over --seeds seeds; the only study, failover, measures write downtime after a leader fails")
 	c.Flags().BoolVar(&f.worker, workerFlag, false, "run the seeds read from standard input")
 	_ = c.Flags().MarkHidden(workerFlag)
 	c.Flags().Float64Var(&f.real, "real", 0,
@@ -144,7 +144,8 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().BoolVar(&f.upgrade, "upgrade", false,
 		"run rolling upgrades and downgrades of real broker processes under load, between a release and this version")
 	c.Flags().BoolVar(&f.released, "released", false,
-		"with --real or --growth, mix a released and the current version; each broker switches at every restart")
+		"with --real or --growth, mix a release with the current version; "+
+			"each broker switches version when it restarts")
 	c.Flags().BoolVar(&f.fromLast, "from-last", false,
 		"with --upgrade or --released, use the latest release instead of the oldest")
 	c.Flags().StringVar(&f.program, "troupe", "",

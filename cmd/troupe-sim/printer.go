@@ -32,7 +32,7 @@ func (p printer) report(r *simulation.Report, took time.Duration) {
 	p.line("options", "%+v", r.Options)
 	p.line("faults", "%v", r.Faults)
 	p.line("marks", "%v", r.Marks)
-	p.line("clients", "%d batches sent, %d acknowledged, %d unknown; %d records; %d fetch responses",
+	p.line("clients", "%d batches sent, %d acknowledged, %d with unknown outcome; %d records; %d fetch responses",
 		r.Sends, r.Acked, r.Unknown, r.Records, r.Polls)
 	p.line("time", "%.1f s simulated in %.2f s, %d steps", r.Simulated.Seconds(), took.Seconds(), r.Steps)
 	p.line("hash", "%s", r.Hash)
@@ -81,7 +81,7 @@ func (p printer) shrunk(s *simulation.Shrunk, took time.Duration) {
 	if s.Spent {
 		enough = "; a higher --shrink may reduce it further"
 	}
-	p.line("shrunk", "%d faults to %d and %d operations to %d, in %d runs and %.0f s%s",
+	p.line("shrunk", "from %d faults to %d and from %d operations to %d, in %d runs and %.0f s%s",
 		s.Whole.Struck.Len(), s.Least.Struck.Len(), s.Whole.Done.Len(), s.Least.Done.Len(), s.Runs, took.Seconds(), enough)
 	for _, strike := range s.Strikes {
 		p.line("fault", "%v", strike)

@@ -160,7 +160,7 @@ func (flags *benchFlags) add(command *cobra.Command) {
 	f.DurationVar(&l.Linger, "linger", l.Linger, "max time a batch waits for more records")
 	f.StringVar(&l.Compression, "compression", l.Compression, "compression codec: none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&l.Acks, "acks", l.Acks, "required acknowledgements: quorum, leader or none")
-	f.BoolVar(&l.Keep, "keep", false, "keep a topic that the benchmark created instead of deleting it")
+	f.BoolVar(&l.Keep, "keep", false, "do not delete a topic that the benchmark created")
 	f.StringVar(&flags.data, "data", "", "data directory of a local broker, used to report its file system")
 	f.StringVar(&flags.fsyncDirectory, "fsync-dir", "",
 		"directory in which to measure fsync latency (default: the parent of --data, or the temporary directory)")
@@ -170,7 +170,7 @@ func (flags *benchFlags) add(command *cobra.Command) {
 func (flags *benchFlags) addRate(command *cobra.Command, rate float64) {
 	command.Flags().Float64Var(&flags.load.Rate, "rate", rate, "records per second; 0 for unlimited")
 	command.Flags().DurationVar(&flags.load.Warmup, "warmup", flags.load.Warmup,
-		"warm-up time at the same rate, not measured")
+		"time to produce at --rate before the measurement starts")
 }
 
 // read understands the flags that are text.

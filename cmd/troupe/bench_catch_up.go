@@ -34,7 +34,7 @@ catches up.`,
 	}
 	f := command.Flags()
 	f.IntVar(&measured.Pairs, "pairs", 5, "number of measurement pairs")
-	f.Float64Var(&measured.Rate, "rate", 50_000, "100-byte records per second")
+	f.Float64Var(&measured.Rate, "rate", 50_000, "produce rate, in 100-byte records per second")
 	f.DurationVar(&measured.Bulk, "bulk", 8*time.Second, "how long to produce while the broker is down")
 	f.DurationVar(&measured.Duration, "duration", 8*time.Second, "duration of each measurement")
 	return command
@@ -44,8 +44,8 @@ func (s *session) benchCatchUp(ctx context.Context, measured experiment.CatchUp)
 	measured.Tell = func(number int, pair experiment.CatchUpPair) {
 		if s.Output != "json" {
 			fmt.Fprintf(s.Out,
-				"pair %d: p99 %.1f ms in sync; while catching up on %.0f MB, %.1f ms (%.2f times); in sync after "+
-					"%.1f s\n",
+				"pair %d: p99 was %.1f ms with all replicas in sync; during a catch-up of %.0f MB it was %.1f ms "+
+					"(%.2f times as high); the catch-up took %.1f s\n",
 				number, pair.Alone.P99, float64(pair.Missed)/1e6, pair.CatchingUp.P99, pair.Ratio(), pair.Level)
 		}
 	}

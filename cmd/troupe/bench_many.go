@@ -38,7 +38,7 @@ func partNames() (names []string) {
 const benchManyHelp = `Start temporary brokers on this machine and measure how they scale. Name the parts to run,
 or omit them to run all:
 
-  start       time until every partition of a new topic has a leader and has accepted a record; the same
+  start       time until every partition of a new topic has a leader and has accepted a record, measured again
               after kill -9, plus the time to the first accepted record; then idle memory, CPU and open files
   neighbours  produce latency of a small topic while a large topic is created, reopened after kill -9 and
               deleted, compared with the latency just before
@@ -79,7 +79,7 @@ func benchManyCommand(s *session) *cobra.Command {
 	f.Float64Var(&flags.Rate, "rate", 200, "records per second in the neighbours part")
 	f.StringVar(&flags.recordSize, "record-bytes", "100", "record value size, such as 100 or 1KiB")
 	f.DurationVar(&flags.Duration, "duration", 5*time.Second, "duration of each timed measurement")
-	f.DurationVar(&flags.Rest, "rest", 40*time.Second, "idle time before the start part measures memory and CPU")
+	f.DurationVar(&flags.Rest, "rest", 40*time.Second, "idle time before memory and CPU are measured in the start part")
 	f.DurationVar(&flags.Patience, "patience", 2*time.Minute, "timeout for creating, opening or deleting partitions")
 	f.StringVar(&flags.In, "in", "",
 		"parent directory for the temporary data (default: the system temporary directory)")

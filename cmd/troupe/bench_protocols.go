@@ -32,7 +32,7 @@ func benchProtocolsCommand(s *session) *cobra.Command {
 fetching a batch that was just produced.
 
 The results are medians over all pairs of runs. Other load on the machine has little effect on CPU time,
-and less on the ratio within a pair.`,
+and even less on the Kafka/msgpack ratio within a pair. The min and max ratios are those of single pairs.`,
 		Example: `  troupe bench protocols
   troupe bench protocols --records 1 --in-flight 1 --pairs 11 --output json`,
 		Args: cobra.NoArgs,
@@ -67,7 +67,7 @@ func (s *session) benchProtocols(ctx context.Context, flags protocolsFlags) (err
 	defer func() { err = errors.Join(err, own.Remove()) }()
 	var costs []experiment.ProtocolCost
 	for _, records := range flags.records {
-		s.tell("measuring requests of %s of %d bytes", terminal.Plural(int64(records), "record"), size)
+		s.tell("measuring requests with %s (%d bytes per record)", terminal.Plural(int64(records), "record"), size)
 		some, err := own.CompareProtocols(ctx, flags.measured, records)
 		if err != nil {
 			return err
@@ -78,7 +78,8 @@ func (s *session) benchProtocols(ctx context.Context, flags protocolsFlags) (err
 		return s.JSON(map[string]any{"environment": bench.Observe(own.Temporary), "record_bytes": size, "costs": costs})
 	}
 	t := tabwriter.NewWriter(s.Out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(t, "records/batch\tmsgpack µs/record\tkafka µs/record\tkafka/msgpack\tmin\tmax\t \n")
+	fmt.Fprintf(t, "records/batch\tmsgpack µs/record\tkafka µs/record\t"+
+		"median kafka/msgpack ratio\tmin ratio\tmax ratio\t \n")
 	for _, c := range costs {
 		fmt.Fprintf(t, "%d\t%.3f\t%.3f\t%.2f\t%.2f\t%.2f\t  %s\n", c.Records, c.Msgpack, c.Kafka, c.Ratio, c.Least, c.Most, c.Operation)
 	}

@@ -36,7 +36,7 @@ cancel a reassignment, assign the partition back to its previous brokers.
 Automatic balancing moves other partitions first, starting with the least recently assigned.
 
 The topic determines the replication factor: if you list too few brokers, the cluster soon adds
-replicas again. To change it, run ` + "`troupe topic alter TOPIC --set replicas=N`" + `.
+replicas again. To change the factor, run ` + "`troupe topic alter TOPIC --set replicas=N`" + `.
 
 Specify each broker by its ID or a unique ID prefix. ` + "`troupe cluster status`" + ` lists the IDs.`,
 		Example: `  troupe cluster assign orders/3 --nodes 1f2e,9a0b,c3d4
@@ -155,7 +155,7 @@ func (s *session) awaitAssigned(ctx context.Context, broker *client.Client, topi
 		}
 		p := &described.Partitions[number]
 		if p.Assigned > version {
-			return false, fmt.Errorf("%s/%d was reassigned again while waiting (assignment version %d); "+
+			return false, fmt.Errorf("%s/%d was reassigned again during the wait (assignment version %d); "+
 				"run `troupe cluster partitions %s` to see its replicas",
 				topic, number, p.Assigned, topic)
 		}

@@ -180,7 +180,7 @@ func (r *rebalancing) run(ctx context.Context) error {
 		if len(plan.Moving)+left == 0 && len(r.ordered) == 0 || !r.flags.wait {
 			return true, nil
 		}
-		if line := fmt.Sprintf("reassigning %s, %d pending",
+		if line := fmt.Sprintf("reassigning %s, %d more pending",
 			terminal.Plural(int64(max(len(plan.Moving), len(r.ordered))), "partition"), left); line != told {
 			fmt.Fprintln(r.Problems, line)
 			told = line

@@ -78,7 +78,7 @@ final size, so pass the expected number with --brokers.`,
 		"minimum number of live brokers for a healthy cluster; 0 means all known brokers")
 	f.DurationVar(&flags.interval, "interval", 2*time.Second, "polling interval for --watch and --exit-when-healthy")
 	f.DurationVar(&flags.timeout, "timeout", 0,
-		"time limit for --exit-when-healthy, after which it exits 10; 0 means no limit")
+		"time limit for --exit-when-healthy, after which the command exits 10; 0 means no limit")
 	return command
 }
 

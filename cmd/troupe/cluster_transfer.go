@@ -90,8 +90,9 @@ func (s *session) awaitLeader(ctx context.Context, broker *client.Client, topic 
 	return poll(ctx, func() (bool, error) {
 		if !told && time.Since(began) > transferTime {
 			told = true
-			fmt.Fprintf(s.Problems, "broker %v is not the leader of %s/%d yet: it must be up, in sync, and have had "+
-				"enough free disk space for 10 minutes; run `troupe cluster status` to check it\n", node, topic, number)
+			fmt.Fprintf(s.Problems, "broker %v is not the leader of %s/%d yet: it must be up and in sync, "+
+				"and its disk must have had enough free space for 10 minutes; "+
+				"run `troupe cluster status` to check the broker\n", node, topic, number)
 		}
 		p, err := describePartition(ctx, broker, topic, number)
 		switch {
@@ -100,7 +101,7 @@ func (s *session) awaitLeader(ctx context.Context, broker *client.Client, topic 
 		case p.Leader == node && p.Ready:
 			return true, nil
 		case len(p.Replicas) > 0 && p.Replicas[0] != node:
-			return false, fmt.Errorf("%s/%d was reassigned while waiting, and its preferred leader is now broker %v; "+
+			return false, fmt.Errorf("%s/%d was reassigned during the wait, and its preferred leader is now broker %v; "+
 				"the cluster undoes transfers that unbalance leaders; run `troupe cluster nodes` to see leader counts",
 				topic, number, p.Replicas[0])
 		}

@@ -28,7 +28,7 @@ func consumeCommand(s *session) *cobra.Command {
 		Use:   "consume TOPIC",
 		Short: "Consume records from a topic",
 		Long: `Consume records from a topic and print them, in order within each partition.
-The command waits for new records until you press Ctrl-C, --until or -n is reached, or the output pipe is closed.
+The command waits for new records until it reaches --until or -n, its output pipe closes, or you press Ctrl-C.
 
 An offset in --from applies to every partition. A partition that has not reached that offset is read from its end.
 

@@ -46,8 +46,9 @@ func nextStep(err error, broker string) error {
 	case errors.As(err, &unresolved):
 		return fmt.Errorf("cannot resolve broker address %s (%v); check --broker and TROUPE_BROKER", broker, unresolved)
 	case errors.Is(err, client.ErrUnreachable) && errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("the server at %s accepts connections but does not respond: it is a hung broker or not "+
-			"a Troupe broker; check its log, or set another address with --broker or TROUPE_BROKER", broker)
+		return fmt.Errorf("the server at %s accepts connections but does not respond: "+
+			"it is either hung or not a Troupe broker; check its log, "+
+			"or set another address with --broker or TROUPE_BROKER", broker)
 	case errors.Is(err, client.ErrUnreachable):
 		return fmt.Errorf("cannot reach a Troupe broker at %s (%s); check --broker and TROUPE_BROKER", broker,
 			oneLine(err))

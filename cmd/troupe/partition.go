@@ -34,7 +34,7 @@ func partitionRecoverCommand(s *session) *cobra.Command {
 partition restarts from one surviving replica and is then re-replicated to its replication factor.
 
 Records that only the lost replicas had are lost. Their offsets become a gap that is reported to
-consumers and never reused. ` + "`troupe topic describe`" + ` shows the recovery permanently.
+consumers and never reused. ` + "`troupe topic describe`" + ` keeps a record of the recovery.
 
 Recovery is rejected if the reachable replicas can elect a leader, or if one of them has more data
 than the chosen survivor. Troupe cannot check unreachable brokers, so make sure that they are lost
@@ -130,7 +130,7 @@ func recoveryText(r *protocol.Recovery) string {
 		}
 		given = append(given, word)
 	}
-	return fmt.Sprintf("recovered from broker %v (replica %d, now %d); abandoned replicas: %s",
+	return fmt.Sprintf("recovered from broker %v (replica %d, renumbered to %d); abandoned replicas: %s",
 		r.Node, uint64(r.Survivor), uint64(r.Heir),
 		strings.Join(given, ", "))
 }

@@ -115,7 +115,7 @@ func userPasswordCommand(s *session) *cobra.Command {
 		Short: "Set a user's password",
 		Long: `Changes a user's password. A generated password is printed once.
 
-New connections need the new password; open connections stay logged in. To cut those off too, delete the user,
+New connections need the new password; open connections stay logged in. To revoke their access too, delete the user,
 then create the user and its ACLs again.`,
 		Example: `  troupe user password ann
   troupe user password ann --new-password-file ann.txt`,
@@ -244,7 +244,7 @@ func userDeleteCommand(s *session) *cobra.Command {
 		Use:   "delete NAME",
 		Short: "Delete a user and its ACLs",
 		Long: `Deletes a user's password and all of its ACLs, including deny ACLs. Connections that logged in with the
-password are rejected from their next request.
+password can make no further requests.
 
 A client certificate with this name stays valid and keeps the permissions granted to '*'. To block it, run
 ` + "`troupe acl deny NAME all`" + ` after deleting the user.`,

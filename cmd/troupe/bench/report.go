@@ -96,7 +96,7 @@ func (r *Report) WriteResults(w io.Writer) error {
 func (r *Report) writeRest(w io.Writer) {
 	for _, one := range r.Results {
 		if one.FirstError != "" {
-			fmt.Fprintf(w, "first of %s: %s\n", count(one.Errors, "error"), one.FirstError)
+			fmt.Fprintf(w, "%s; the first was: %s\n", count(one.Errors, "error"), one.FirstError)
 		}
 	}
 	if len(r.Results) > 0 && r.Results[0].Late != nil {

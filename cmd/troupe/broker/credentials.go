@@ -139,7 +139,7 @@ func (b *service) renewCredentials() {
 	err = errors.Join(err, b.renewLinks(now))
 	b.credentials = now
 	if err != nil {
-		b.log.Error("cluster secret or peer certificates only partly reloaded",
+		b.log.Error("the cluster secret or peer certificates were only partly reloaded",
 			"error", err, "next", "restart this broker")
 		return
 	}

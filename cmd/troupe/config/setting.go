@@ -21,14 +21,16 @@ var table = []Setting{
 	{"data.directory", "data", Path, "data directory; created if it does not exist", "./troupe-data",
 		func(c *Config) any { return &c.Data.Directory }},
 	{"data.reserve_bytes", "", Reserve,
-		"disk reserve: with less free space, writes and new topics are rejected; auto is 5% of the disk, at most 1 GiB",
+		"disk reserve: free space below which writes and new topics are rejected; " +
+			"auto is 5% of the disk, at most 1 GiB",
 		"auto", func(c *Config) any { return &c.Data.Reserve }},
-	{"data.syncs", "", Count, "max concurrent fsyncs and uncached reads; one syncfs may replace many fsyncs", "8",
+	{"data.syncs", "", Count,
+		"max concurrent fsyncs and uncached reads; the broker may combine many fsyncs into one syncfs call", "8",
 		func(c *Config) any { return &c.Data.Syncs }},
 	{"data.scrub_bytes", "", Rate,
 		"bytes per second that the scrub reads to check old segments for corruption; off disables it",
 		"4MiB", func(c *Config) any { return &c.Data.ScrubBytes }},
-	{"data.scrub_every", "", Duration, "interval between the starts of two scrubs of all old segments", "1d",
+	{"data.scrub_every", "", Duration, "how often the scrub starts a new pass over all old segments", "1d",
 		func(c *Config) any { return &c.Data.ScrubEvery }},
 
 	{"gateway.address", "gateway", Address,
@@ -48,7 +50,8 @@ var table = []Setting{
 			"the console",
 		"", func(c *Config) any { return &c.Gateway.Names }},
 	{"gateway.client_authority_file", "client-authority", OptionalPath,
-		"CA certificates (PEM) that verify mTLS clients; must not also sign brokers' peer certificates",
+		"CA certificates (PEM) that verify mTLS clients; " +
+			"these CAs must not also sign brokers' peer certificates",
 		"", func(c *Config) any { return &c.Gateway.ClientAuthority }},
 	{"gateway.client_certificate_name", "", CertificateName,
 		"client certificate field used as the user name: cn (common name), dn (full subject) or san (subject " +
@@ -150,7 +153,8 @@ var table = []Setting{
 		"create a new cluster once this many brokers are up; --join must list exactly those brokers",
 		"", func(c *Config) any { return &c.Cluster.Expect }},
 	{"cluster.secret_file", "secret-file", OptionalPath,
-		"cluster secret file, one secret per line: the first is used and all are accepted; reloaded on change",
+		"cluster secret file, one secret per line: the broker uses the first and accepts all; " +
+			"reloaded on change",
 		"", func(c *Config) any { return &c.Cluster.SecretFile }},
 	{"cluster.certificate_file", "", OptionalPath,
 		"TLS certificate (PEM) for peer connections, instead of one derived from the cluster secret",
@@ -158,7 +162,7 @@ var table = []Setting{
 	{"cluster.key_file", "", OptionalPath, "private key (PEM) for cluster.certificate_file", "",
 		func(c *Config) any { return &c.Cluster.Key }},
 	{"cluster.authority_file", "", OptionalPath,
-		"CA certificates (PEM) that verify other brokers; must sign only broker certificates",
+		"CA certificates (PEM) that verify other brokers; these CAs must sign only broker certificates",
 		"", func(c *Config) any { return &c.Cluster.Authority }},
 	{"cluster.catch_up_bytes", "", Bytes,
 		"max bytes per second read for lagging followers while producers are writing; raised to 4 times the " +
@@ -191,7 +195,7 @@ var table = []Setting{
 		"", func(c *Config) any { return &c.Trace.Endpoint }},
 
 	{"serve.drain_time", "drain-time", Duration,
-		"graceful shutdown timeout, applied once to client requests and once to closing partitions",
+		"graceful shutdown timeout, applied separately to finishing client requests and to closing partitions",
 		"10s", func(c *Config) any { return &c.Serve.DrainTime }},
 }
 

@@ -31,7 +31,8 @@ func (f *TopicFigures) Write(w io.Writer) {
 		"  %s with one partition each created on %s in %.1f s, %d at a time; all had a leader after %.1f s; max "+
 			"request latency %.0f ms\n",
 		terminal.Plural(int64(f.Topics), "topic"), terminal.Plural(int64(f.Brokers), "broker"), f.Created, topicCreators, f.Led, f.Slowest)
-	fmt.Fprintf(w, "  creation rate of the first %d: %.0f/s, of the last: %.0f/s, ratio %.2f\n",
+	fmt.Fprintf(w,
+		"  creation rate: %.0[2]f/s for the first %[1]d topics, %.0[3]f/s for the last %[1]d, ratio %.2[4]f\n",
 		f.Stretch, f.Rates[0], f.Rates[len(f.Rates)-1], f.Ratio)
 }
 
