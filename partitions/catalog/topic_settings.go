@@ -102,7 +102,7 @@ var activeTopicSettings = []Setting{
 	},
 	{
 		Name: RetentionBytes, Unit: "bytes", Range: "0 or more, or -1 for no limit", Default: unlimited,
-		Description: "minimum amount of data that each partition keeps; older records are deleted in segments of about 4 MiB",
+		Description: "minimum amount of data that each partition keeps; older records are deleted in segments of about 2 MiB",
 		Synonym:     "log." + RetentionBytes, Common: true, min: math.MinInt64, max: math.MaxInt64, since: Retention,
 		released: positiveOrUnlimited,
 	},
@@ -123,7 +123,7 @@ const (
 	withoutTiering  = "no effect without tiered storage"
 	alwaysSynced    = "not needed: every append is fsynced"
 	noIndexFiles    = "not needed: indexes are kept in memory"
-	smallSegments   = "not needed: segments are about 4 MiB, and time-based retention does not wait " +
+	smallSegments   = "not needed: segments are about 2 MiB, and time-based retention does not wait " +
 		"for a segment to roll"
 )
 
