@@ -146,7 +146,7 @@ func TestDrainNeedsBrokersThatAreThere(t *testing.T) {
 	}
 	c.settled("enlisted", func(s *catalog.State) bool { return len(s.Nodes) == 4 })
 	c.brokers[3].kill()
-	if err := drain(); !errors.Is(err, catalog.ErrNodeInUse) || !strings.Contains(err.Error(), "only 2 brokers would remain, too few for the replication factor of t;") {
+	if err := drain(); !errors.Is(err, catalog.ErrNodeInUse) || !strings.Contains(err.Error(), "only 2 brokers would remain, which is too few for the replication factor of t;") {
 		t.Errorf("while broker 4 is away: %v", err)
 	}
 	c.brokers[3].start()

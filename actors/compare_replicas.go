@@ -125,7 +125,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 	case len(fit) < 2:
 		c.leaveAll("there is no other replica to compare it with")
 	case first > applied:
-		c.leaveAll(fmt.Sprintf("the replicas have no entry in common: one starts at %d, and another ends at %d",
+		c.leaveAll(fmt.Sprintf("the replicas have no entry in common: one starts at entry %d, and another ends at entry %d",
 			first, applied))
 	case a.End > applied:
 		c.leaveAll(fmt.Sprintf("cannot compare up to entry %d: one replica now ends at %d", a.End, applied))

@@ -304,7 +304,7 @@ func (p *partition) advice() string {
 		return "nothing was deleted; keep the files and check the disk, then stop the broker and run `troupe log " +
 			"verify` and `troupe log repair`"
 	case errors.Is(p.failure, partitions.ErrDiskFull):
-		return "free disk space, or move replicas with `troupe cluster drain ID`; " +
+		return "free up disk space, or move replicas with `troupe cluster drain ID`; " +
 			"the partition then resumes automatically"
 	case final(p.failure):
 		return "the log is closed and its data is intact; report this as a bug and include the broker's log"

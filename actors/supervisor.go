@@ -76,7 +76,7 @@ func (unlogged) IgnoreDeadLetterLogging() {}
 func (s *shared) spawn(c actor.Context, a actor.Actor, name string) *actor.PID {
 	pid, err := c.SpawnNamed(s.props(a), name)
 	if err != nil {
-		panic(&partitions.InvariantError{Invariant: "an actor's name is given once", Got: name, Want: err})
+		panic(&partitions.InvariantError{Invariant: "actor names must be unique", Got: name, Want: err})
 	}
 	return pid
 }

@@ -23,7 +23,7 @@ var (
 	// ErrCrowd: a host opens more connections to the gossip port than brokers need. The broker closes the rest.
 	ErrCrowd = errors.New("membership: too many connections")
 	// ErrTwin: two starts of one node cannot both be right. Its data directory was copied, or restored from a backup.
-	ErrTwin = errors.New("membership: duplicate broker id, from a copied or restored data directory")
+	ErrTwin = errors.New("membership: duplicate broker id caused by a copied or restored data directory")
 	// ErrContested: a later start of a node has to wait until its earlier one, at another address, is known to be dead.
 	ErrContested = errors.New("membership: a previous incarnation of this broker is still running elsewhere")
 	// ErrRivalEnded: of two starts that began together over copies of one data directory, the other has given way. Open the data directory again,
@@ -51,7 +51,7 @@ func (p Problem) Next() string {
 	case p.Stop:
 		return "this broker is stopping; its final error message has the cause and the remedy"
 	case errors.Is(p.Err, ErrSecret):
-		return "if the peer is a broker of this cluster, give it the same --secret-file as the others; " +
+		return "if the sender is a broker of this cluster, give it the same --secret-file as the others; " +
 			"otherwise block it from this port"
 	case errors.Is(p.Err, ErrForeign):
 		return "to move a broker to the other cluster, start it with an empty data directory and --join; " +
@@ -66,5 +66,5 @@ func (p Problem) Next() string {
 	case errors.Is(p.Err, ErrNewer):
 		return "upgrade this broker"
 	}
-	return "check whether the peer is a broker of this cluster, and which version it runs"
+	return "check whether the sender is a broker of this cluster, and which version it runs"
 }

@@ -20,7 +20,7 @@ func exchangeKeys(ring *memberlist.Keyring, keys [][]byte) error {
 	}
 	use := func(key []byte) {
 		if err := ring.UseKey(key); err != nil {
-			panic("membership: a key that was just added is not on the ring")
+			panic("membership: a gossip key that was just added is missing from the keyring")
 		}
 	}
 	use(keys[0])

@@ -101,7 +101,7 @@ func (o Options) check() error {
 		return fmt.Errorf("a cluster id or Adopt is required: %w", ErrOption)
 	case o.Expect != 0 && o.Self.Cluster == 0 && (o.Expect != len(o.Seeds) || o.Found == nil):
 		return fmt.Errorf("--bootstrap-expect %d requires exactly that many addresses in --join, including this "+
-			"broker's, but it has %d: %w",
+			"broker's, but --join lists %d: %w",
 			o.Expect, len(o.Seeds), ErrOption)
 	}
 	for _, key := range o.Keys {

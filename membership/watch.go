@@ -171,7 +171,7 @@ func (c *Cluster) spread() {
 		c.mu.Unlock()
 		tags, err := encodeTags(self)
 		if err != nil {
-			panic(fmt.Sprintf("membership: own tags, which were checked, do not encode: %v", err))
+			panic(fmt.Sprintf("membership: cannot encode this broker's validated gossip tags: %v", err))
 		}
 		if maps.Equal(tags, c.serf.LocalMember().Tags) {
 			continue

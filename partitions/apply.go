@@ -67,7 +67,7 @@ func (r *Replica) apply(entries []*pb.Entry) {
 	for _, raw := range entries {
 		e := fromRaft(raw)
 		if e.Index != r.applied.index+1 {
-			panic(&InvariantError{"entries are applied one after the other", e.Index, r.applied.index + 1})
+			panic(&InvariantError{"entries must be applied consecutively", e.Index, r.applied.index + 1})
 		}
 		if e.Term != r.applied.term {
 			r.noteEpoch(e.Term, r.applied.next)
@@ -86,7 +86,7 @@ func (r *Replica) apply(entries []*pb.Entry) {
 		case EntryGap:
 			r.applyGap(e)
 		default:
-			panic(&InvariantError{"an entry's type is one this replica can apply", e.Type, EntryBatch})
+			panic(&InvariantError{"an applied entry must have a supported type", e.Type, EntryBatch})
 		}
 	}
 	if r.applied.next > before {
@@ -100,10 +100,10 @@ func (r *Replica) apply(entries []*pb.Entry) {
 func (r *Replica) applyBatch(e Entry) {
 	h, err := batch.ParseHeader(e.Payload)
 	if err != nil {
-		panic(&InvariantError{fmt.Sprintf("entry %d holds a whole batch", e.Index), err, nil})
+		panic(&InvariantError{fmt.Sprintf("entry %d must hold a complete batch", e.Index), err, nil})
 	}
 	if h.BaseOffset != r.applied.next {
-		panic(&InvariantError{"offsets are dense", h.BaseOffset, r.applied.next})
+		panic(&InvariantError{"offsets must be consecutive", h.BaseOffset, r.applied.next})
 	}
 	r.applied.take(h, e.Index)
 	var result any
@@ -150,7 +150,7 @@ func (r *Replica) SaveCheckpoint() {
 // CheckpointSaved tells that the checkpoint at index is durable.
 func (r *Replica) CheckpointSaved(index id.Index) {
 	if index != r.checkpoint.pending {
-		panic(&InvariantError{"the checkpoint that was saved is the one handed out", index, r.checkpoint.pending})
+		panic(&InvariantError{"the saved checkpoint must be the pending one", index, r.checkpoint.pending})
 	}
 	r.checkpoint.saved, r.checkpoint.pending = max(index, r.checkpoint.saved), 0 // a snapshot may have come meanwhile
 	r.counts.Checkpoints++

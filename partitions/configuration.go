@@ -67,7 +67,7 @@ func (a *applied) reconfigure(e Entry) error {
 	}
 	for _, v := range a.configuration.Voters {
 		if len(a.configuration.Outgoing) == 0 && !next.votes(v) {
-			panic(&InvariantError{"voters leave by joint changes alone", next, a.configuration})
+			panic(&InvariantError{"voters must be removed only by joint consensus", next, a.configuration})
 		}
 	}
 	places := slices.Clone(a.nodes)
@@ -158,14 +158,14 @@ func committed(log Log, found Recovered) (proven, changed id.Index, err error) {
 func (r *Replica) applyConfiguration(e Entry) {
 	before, was := r.applied.nodes, r.applied.configuration
 	if err := r.applied.reconfigure(e); err != nil {
-		panic(&InvariantError{"a committed change of the configuration can be applied", err, nil})
+		panic(&InvariantError{"a committed configuration change must apply without error", err, nil})
 	}
 	var change pb.ConfChangeV2
 	if err := proto.Unmarshal(e.Payload, &change); err != nil {
-		panic(&InvariantError{"a change that was read once can be read again", err, nil})
+		panic(&InvariantError{"a configuration change that decoded once must decode again", err, nil})
 	}
 	if got := configurationOf(r.node.ApplyConfChange(&change)); !got.equal(r.applied.configuration) {
-		panic(&InvariantError{"raft's configuration is the applied one", got, r.applied.configuration})
+		panic(&InvariantError{"Raft's configuration must match the applied configuration", got, r.applied.configuration})
 	}
 	if r.role == RoleFollower || r.role == RoleLearner {
 		r.role = r.standing()

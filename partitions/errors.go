@@ -47,9 +47,9 @@ var (
 	// ErrTopicRecreated: the name now means another topic than the id that came with it. Not done.
 	ErrTopicRecreated = errors.New("partitions: topic was deleted and created again")
 	// ErrPoisoned: a log refuses to write after a failed write, until it is opened anew.
-	ErrPoisoned = errors.New("partitions: log poisoned by an earlier failure")
+	ErrPoisoned = errors.New("partitions: the log rejects writes after an earlier failure")
 	// ErrMisplaced: a log was opened for a replica it does not belong to.
-	ErrMisplaced = errors.New("partitions: another replica's log")
+	ErrMisplaced = errors.New("partitions: the log belongs to another replica")
 	// ErrMalformed: bytes that this room encodes do not decode.
 	ErrMalformed = errors.New("partitions: malformed bytes")
 	// ErrNewer: a checksum verifies, but over a version, type or flag that this program does not know. Nothing was

@@ -62,6 +62,6 @@ func (a *applied) skip(e Entry) error {
 // applyGap lets the offsets go on behind what was lost.
 func (r *Replica) applyGap(e Entry) {
 	if err := r.applied.skip(e); err != nil {
-		panic(&InvariantError{"a gap begins where the offsets are", err, nil})
+		panic(&InvariantError{"a gap must start at the log's next offset", err, nil})
 	}
 }

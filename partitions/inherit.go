@@ -121,8 +121,8 @@ func (i *Inheritance) End(batches ...[]byte) (end []Entry, state HardState, err 
 	before := i.from.HardState.Term
 	term := before + InheritedTerms
 	if i.next > math.MaxInt64-InheritedOffsets || term > math.MaxInt32-InheritedTerms {
-		return nil, state, fmt.Errorf("replica %d ends at offset %d in term %d, too close to the max offset or term "+
-			"to be recovered: %w",
+		return nil, state, fmt.Errorf("replica %d ends at offset %d in term %d, which is too close to the largest "+
+			"possible offset or term for a recovery: %w",
 			i.from.Replica, i.next, before, ErrUnavailable)
 	}
 	add := func(t EntryType, at id.Timestamp, payload []byte) {

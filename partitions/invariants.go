@@ -12,21 +12,21 @@ func (r *Replica) Check() {
 		}
 	}
 	a := &r.applied
-	holds(a.index <= r.log.last, "what is applied is in the log", a.index, r.log.last)
-	holds(a.logStart <= a.next, "the log starts before it ends", a.logStart, a.next)
+	holds(a.index <= r.log.last, "applied entries must be in the log", a.index, r.log.last)
+	holds(a.logStart <= a.next, "the log start offset must not exceed the next offset", a.logStart, a.next)
 	holds(r.checkpoint.saved <= a.index && r.checkpoint.pending <= a.index,
-		"a checkpoint holds applied state", r.checkpoint, a.index)
-	holds(!r.ready || r.role == RoleLeader, "only a leader is ready", r.role, RoleLeader)
+		"a checkpoint must cover only applied entries", r.checkpoint, a.index)
+	holds(!r.ready || r.role == RoleLeader, "a replica that is ready must be the leader", r.role, RoleLeader)
 	for _, f := range r.parked {
-		holds(f.Offset >= a.next, "a parked fetch waits at or above the high watermark", f.Offset, a.next)
+		holds(f.Offset >= a.next, "a waiting fetch must be at or above the high watermark", f.Offset, a.next)
 	}
-	holds(r.trimming.base == nil || r.log.first == r.trimming.base.Index+1, "the log continues from its base", r.log.first, r.trimming.base)
+	holds(r.trimming.base == nil || r.log.first == r.trimming.base.Index+1, "the log must start directly after its base checkpoint", r.log.first, r.trimming.base)
 	sequence := r.writes.persisted
 	for _, p := range r.writes.pending {
-		holds(p.sequence == sequence+1, "writes become durable in order", p.sequence, sequence+1)
+		holds(p.sequence == sequence+1, "writes must become durable in order", p.sequence, sequence+1)
 		sequence = p.sequence
 	}
-	holds(sequence == r.writes.handed, "every write is durable or pending", sequence, r.writes.handed)
+	holds(sequence == r.writes.handed, "every write must be durable or pending", sequence, r.writes.handed)
 	r.log.tail.check()
 	a.producers.check()
 	r.checkLeading(holds)
@@ -35,17 +35,17 @@ func (r *Replica) Check() {
 func (r *Replica) checkLeading(holds func(ok bool, rule string, got, want any)) {
 	l := &r.leading
 	if !r.ready {
-		holds(len(l.proposals) == 0, "only a ready leader proposes", len(l.proposals), 0)
+		holds(len(l.proposals) == 0, "a replica with proposals must be a ready leader", len(l.proposals), 0)
 		return
 	}
 	next, bytes, index := r.applied.next, 0, r.applied.index
 	for _, q := range l.proposals {
-		holds(q.base == next, "proposals are dense from the high watermark", q.base, next)
-		holds(q.index > index, "proposals rise with their index", q.index, index)
+		holds(q.base == next, "proposals must have consecutive offsets from the high watermark", q.base, next)
+		holds(q.index > index, "proposals must have increasing indexes", q.index, index)
 		next, index, bytes = q.next, q.index, bytes+q.bytes
 	}
-	holds(l.next == next, "the next offset follows the last proposal", l.next, next)
-	holds(l.clock >= r.applied.clock, "the clock of entries never falls", l.clock, r.applied.clock)
-	holds(l.bytes == bytes, "the bytes in flight are counted", l.bytes, bytes)
-	holds(r.applied.configuration.votes(r.options.Replica), "a leader votes", r.options.Replica, r.applied.configuration)
+	holds(l.next == next, "the next offset must follow the last proposal", l.next, next)
+	holds(l.clock >= r.applied.clock, "entry timestamps must not decrease", l.clock, r.applied.clock)
+	holds(l.bytes == bytes, "the in-flight byte count must match the proposals", l.bytes, bytes)
+	holds(r.applied.configuration.votes(r.options.Replica), "a leader must be a voter", r.options.Replica, r.applied.configuration)
 }

@@ -50,7 +50,7 @@ func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
 func (r *Replica) applyStart(e Entry) {
 	before := r.applied.logStart
 	if err := r.applied.moveStart(e); err != nil {
-		panic(&InvariantError{"a log start can be read", err, nil})
+		panic(&InvariantError{"a log start record must be decodable", err, nil})
 	}
 	if r.applied.logStart > before {
 		r.checkpoint.wanted = true

@@ -86,7 +86,7 @@ func (m Message) String() string {
 	s := fmt.Sprintf("%v from %d to %d, term %d", m.Kind(), m.From, m.To, m.Term())
 	switch m.Kind() {
 	case KindAppend:
-		s += fmt.Sprintf(", %d entries behind %d, commit %d", len(m.raft.Entries), m.raft.GetIndex(), m.raft.GetCommit())
+		s += fmt.Sprintf(", %d entries after index %d, commit %d", len(m.raft.Entries), m.raft.GetIndex(), m.raft.GetCommit())
 	case KindAppendReply:
 		s += fmt.Sprintf(", index %d", m.raft.GetIndex())
 	case KindSnapshot:

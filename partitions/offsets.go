@@ -40,7 +40,7 @@ func (r *Replica) ListOffsets(l ListOffsets) {
 			Time: l.Time, From: r.applied.logStart, Until: r.applied.next, Answer: r.offsetAnswer(l, r.applied.next, nil),
 		})
 	default:
-		panic(&InvariantError{"the offset asked for is one of four", l.At, OffsetEpochEnd})
+		panic(&InvariantError{"an offset query must have a known kind", l.At, OffsetEpochEnd})
 	}
 }
 

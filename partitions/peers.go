@@ -73,7 +73,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 	}
 	// The only possible error concerns answers of peers that have left.
 	if err := r.step(func() error { return r.node.Step(r.voteAfterRemoval(m).raft) }); err != nil && err != raft.ErrStepPeerNotFound {
-		panic(&InvariantError{"raft takes what peers send", err, m.Kind()})
+		panic(&InvariantError{"Raft must accept messages from peers", err, m.Kind()})
 	}
 }
 
@@ -131,7 +131,7 @@ func (r *Replica) post(m *pb.Message) {
 	}
 	out := Message{From: r.options.Replica, To: to, Node: r.home(to), raft: m}
 	if out.Kind() == 0 {
-		panic(&InvariantError{"raft sends peers what they understand", m.GetType(), nil})
+		panic(&InvariantError{"Raft must send only message types that peers support", m.GetType(), nil})
 	}
 	r.outbox.Messages = append(r.outbox.Messages, out)
 }

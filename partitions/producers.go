@@ -148,21 +148,21 @@ func before(a, b int32) bool {
 
 func (p *producers) check() {
 	if len(p.byID) != p.order.Len() || p.order.Len() > p.limit {
-		panic(&InvariantError{"the producer table is whole and bounded", len(p.byID), p.order.Len()})
+		panic(&InvariantError{"the producer table must be consistent and within its limit", len(p.byID), p.order.Len()})
 	}
 	touched := id.Index(0)
 	for e := p.order.Front(); e != nil; e = e.Next() {
 		s := e.Value.(*ProducerState)
 		if s.Touched < touched {
-			panic(&InvariantError{"producers stand in the order they were touched", s.Touched, touched})
+			panic(&InvariantError{"producers must be ordered by last use", s.Touched, touched})
 		}
 		touched = s.Touched
 		if len(s.Last) == 0 || len(s.Last) > WindowBatches {
-			panic(&InvariantError{"a producer's window is bounded", len(s.Last), WindowBatches})
+			panic(&InvariantError{"a producer's window of recent batches must be within its limit", len(s.Last), WindowBatches})
 		}
 		for i := 1; i < len(s.Last); i++ {
 			if got, want := s.Last[i].First, batch.NextSequence(s.Last[i-1].Final, 1); got != want {
-				panic(&InvariantError{"a producer's sequences follow one another", got, want})
+				panic(&InvariantError{"a producer's sequences must be consecutive", got, want})
 			}
 		}
 	}

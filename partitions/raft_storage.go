@@ -142,7 +142,7 @@ func (l *raftLog) term(i id.Index) (id.Term, error) {
 func (l *raftLog) append(entries []*pb.Entry) []Entry {
 	first := id.Index(entries[0].GetIndex())
 	if first > l.last+1 {
-		panic(&InvariantError{"entries handed to the log are consecutive", first, l.last + 1})
+		panic(&InvariantError{"entries passed to the log must be consecutive", first, l.last + 1})
 	}
 	if first <= l.last {
 		l.cut(first)
@@ -213,7 +213,7 @@ func fromRaft(e *pb.Entry) Entry {
 	case len(data) == 0:
 		out.Type = EntryEmpty
 	case len(data) < carriedHeader:
-		panic(&InvariantError{"an entry carries its header", len(data), carriedHeader})
+		panic(&InvariantError{"an entry must include its header", len(data), carriedHeader})
 	default:
 		out.Type = EntryType(data[0])
 		out.AppendTime = id.Timestamp(binary.LittleEndian.Uint64(data[1:]))

@@ -45,14 +45,14 @@ func newTail(first id.Index, limit int) tail {
 // push appends the entry after the last.
 func (t *tail) push(e Entry, raft *pb.Entry) {
 	if want := t.first + id.Index(len(t.items)); e.Index != want {
-		panic(&InvariantError{"the tail grows by consecutive entries", e.Index, want})
+		panic(&InvariantError{"entries added to the log tail must be consecutive", e.Index, want})
 	}
 	item := tailItem{raft: raft, base: t.next, next: t.next}
 	switch e.Type {
 	case EntryBatch:
 		h, err := batch.ParseHeader(e.Payload)
 		if err != nil {
-			panic(&InvariantError{fmt.Sprintf("entry %d holds a whole batch", e.Index), err, nil})
+			panic(&InvariantError{fmt.Sprintf("entry %d must hold a complete batch", e.Index), err, nil})
 		}
 		item.payload, item.base, item.next = e.Payload, h.BaseOffset, h.NextOffset()
 	case EntryGap:
@@ -172,10 +172,10 @@ func (t *tail) check() {
 	size, cached, next := 0, 0, noOffset
 	for i, item := range t.items {
 		if got, want := id.Index(item.raft.GetIndex()), t.first+id.Index(i); got != want {
-			panic(&InvariantError{"the tail's indices are consecutive", got, want})
+			panic(&InvariantError{"indexes in the log tail must be consecutive", got, want})
 		}
 		if item.base < next {
-			panic(&InvariantError{"the tail's offsets rise", item.base, next})
+			panic(&InvariantError{"offsets in the log tail must increase", item.base, next})
 		}
 		size, next = size+len(item.payload), item.next
 		if i < t.applied {
@@ -183,9 +183,9 @@ func (t *tail) check() {
 		}
 	}
 	if cached != t.cached {
-		panic(&InvariantError{"the tail counts its applied bytes", t.cached, cached})
+		panic(&InvariantError{"the log tail's applied byte count must match its entries", t.cached, cached})
 	}
 	if size != t.bytes {
-		panic(&InvariantError{"the tail counts its bytes", t.bytes, size})
+		panic(&InvariantError{"the log tail's byte count must match its entries", t.bytes, size})
 	}
 }

@@ -37,7 +37,7 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 		return // a snapshot has replaced the log meanwhile
 	}
 	if base.Index > r.checkpoint.saved {
-		panic(&InvariantError{"the base is never newer than the newest checkpoint", base.Index, r.checkpoint.saved})
+		panic(&InvariantError{"the base checkpoint must not be newer than the last saved checkpoint", base.Index, r.checkpoint.saved})
 	}
 	r.trimming.base = base
 	r.log.rebase(base)

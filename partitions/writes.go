@@ -61,7 +61,7 @@ func (r *Replica) store(m *pb.Message) {
 func (r *Replica) noteState(m *pb.Message) (elected bool) {
 	state := HardState{Term: id.Term(m.GetTerm()), Vote: id.Replica(m.GetVote()), Commit: id.Index(m.GetCommit())}
 	if state.Commit < r.writes.state.Commit {
-		panic(&InvariantError{"the commit index never falls", state.Commit, r.writes.state.Commit})
+		panic(&InvariantError{"the commit index must not decrease", state.Commit, r.writes.state.Commit})
 	}
 	elected = state.Term != r.writes.state.Term || state.Vote != r.writes.state.Vote
 	r.writes.state = state
@@ -145,7 +145,7 @@ func (r *Replica) Persisted(through uint64) {
 		return
 	}
 	if through > r.writes.handed || through < r.writes.persisted {
-		panic(&InvariantError{"what is persisted was handed over", through, r.writes.handed})
+		panic(&InvariantError{"a write reported as durable must be pending", through, r.writes.handed})
 	}
 	r.writes.persisted = through
 	done := 0
@@ -171,7 +171,7 @@ func (r *Replica) deliver(m *pb.Message) {
 		return
 	}
 	if err := r.node.Step(m); err != nil && err != raft.ErrStepPeerNotFound {
-		panic(&InvariantError{"raft accepts its own responses", err, nil})
+		panic(&InvariantError{"Raft must accept its own responses", err, nil})
 	}
 }
 
@@ -218,7 +218,7 @@ func (r *Replica) drain() {
 // enter notes the term that raft is in.
 func (r *Replica) enter(term id.Term) {
 	if term < r.term {
-		panic(&InvariantError{"the term never falls", term, r.term})
+		panic(&InvariantError{"the term must not decrease", term, r.term})
 	}
 	r.term = term
 }

@@ -183,7 +183,7 @@ func (a *Admin) widen(t *Topic, done func()) {
 		case err == nil:
 			t.Partitions = m.(*protocol.AddPartitionsResponse).Partitions
 			a.world.marks.count(MarkWidened)
-			a.world.trace.event("catalog", "widened", "%s (%v) has %d partitions", t.Name, t.ID, t.Partitions)
+			a.world.trace.event("catalog", "topic expanded", "%s (%v) now has %d partitions", t.Name, t.ID, t.Partitions)
 			done()
 		case errors.Is(err, protocol.CodeInvalidPartitions):
 			done()

@@ -62,7 +62,7 @@ func (n *Network) clog() {
 	clogged := n.choose(func(*link) bool { return chance(n.random, 30) })
 	lasts := time.Duration(n.random.Int64N(int64(3 * time.Second)))
 	if n.plan.strike(FaultClog, fmt.Sprintf("%d connections, for %v", len(clogged), lasts.Round(time.Millisecond))) {
-		n.trace.event("network", "clog", "%d connections", len(clogged))
+		n.trace.event("network", "stall", "%d peer connections", len(clogged))
 		n.scheduler.At(n.own, lasts, hold(clogged))
 	}
 }
@@ -78,7 +78,7 @@ func (n *Network) clogLeader(leaders leadership) {
 	if !n.plan.strike(FaultClogLeader, letter(slow)) {
 		return
 	}
-	n.trace.event("network", "clog", "%s, a leader", letter(slow))
+	n.trace.event("network", "stall", "the peer connections of %s, a leader", letter(slow))
 	release := hold(n.choose(func(l *link) bool { return l.from.number == slow || both && l.to.number == slow }))
 	own := n.own
 	leaders.succession(slow, func() { n.scheduler.At(own, longer, release) })
@@ -145,7 +145,7 @@ func (n *Network) drawShape(leaders leadership) shape {
 		side[l] = true
 	default:
 		bridge = order[0]
-		s = shape{kind: FaultCutBridge, what: letter(bridge) + " is the bridge"}
+		s = shape{kind: FaultCutBridge, what: letter(bridge) + " reaches both sides"}
 		for _, i := range order[1 : 1+max(1, (size-1)/2)] {
 			side[i] = true
 		}
@@ -170,10 +170,10 @@ func (n *Network) cut(s shape) {
 	if !n.plan.strike(s.kind, fmt.Sprintf("%s, for %v", s.what, lasts.Round(time.Millisecond))) {
 		return
 	}
-	n.trace.event("network", "cut", "%s: %s, for %v", s.what, fmt.Sprint(s.pairs), lasts.Round(time.Millisecond))
+	n.trace.event("network", "partition", "%s: %s, for %v", s.what, fmt.Sprint(s.pairs), lasts.Round(time.Millisecond))
 	n.block(s.pairs)
 	n.scheduler.At(n.own, lasts, func() {
-		n.trace.event("network", "cut ends", "%s", s.what)
+		n.trace.event("network", "healed", "%s", s.what)
 		for _, p := range s.pairs {
 			l := n.links[p[0]][p[1]]
 			l.blocked = max(0, l.blocked-1)

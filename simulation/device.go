@@ -40,10 +40,10 @@ func (d *Device) step(what, name string, size int) error {
 		return errPower
 	case d.random.IntN(10_000) < d.crash() && d.plan.strike(FaultCrashInDisk, d.where(what, name)):
 		d.dead = true
-		d.trace.event("disk", "dies", "during %s of %s", what, name)
+		d.trace.event("disk", "crash", "the broker crashes during %s of %s", what, name)
 		return errPower
 	case d.random.IntN(10_000) < d.fail() && d.plan.strike(failing(what), d.where(what, name)):
-		d.trace.event("disk", "fails", "during %s of %s", what, name)
+		d.trace.event("disk", "I/O error", "during %s of %s", what, name)
 		return fmt.Errorf("%s %s: %w", what, name, errInputOutput)
 	}
 	return nil

@@ -139,7 +139,7 @@ func (s *study) kill(leader *Broker) {
 	}
 	w.scheduler.Run(died+studyWatches, func() bool { return w.over() || resumed() })
 	if s.result.Delay = w.scheduler.Now() - died; !resumed() {
-		w.violate(oracle.NewViolation("not-live", "writes still fail %v after the leader went down: %s",
+		w.violate(oracle.NewViolation("not-live", "writes are still failing %v after the leader went down: %s",
 			studyWatches, w.describe()))
 	}
 }

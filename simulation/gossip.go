@@ -118,12 +118,12 @@ func (g *Gossip) err() {
 	wrong := func() { f.hear(about.member(false)) }
 	right := func() { f.hear(about.member(!about.life.over)) }
 	lasts := time.Duration(g.random.Int64N(int64(4 * time.Second)))
-	switch where := fmt.Sprintf("%s about %s, for %v", letter(i), letter(j), lasts.Round(time.Millisecond)); g.random.IntN(3) {
+	switch where := fmt.Sprintf("%s's view of %s, for %v", letter(i), letter(j), lasts.Round(time.Millisecond)); g.random.IntN(3) {
 	case 0:
 		if !w.plan.strike(FaultFalseDeath, where) {
 			return
 		}
-		w.trace.event("gossip", "false death", "%s considers %s dead for %v",
+		w.trace.event("gossip", "presumed dead", "%s considers %s dead for %v",
 			letter(i), letter(j), lasts)
 		wrong()
 		w.scheduler.At(g.own, lasts, right)

@@ -33,7 +33,7 @@ func (w *World) told(m *Member, before, epoch int32, all []id.Partition) {
 
 // tenure begins when a member is given a partition.
 func (w *World) tenure(m *Member, p id.Partition) *oracle.Tenure {
-	w.trace.event(m.client.name, "reads", "%v for %s, in epoch %d", p, m.group, m.epoch)
+	w.trace.event(m.client.name, "assigned", "%v in group %s, epoch %d", p, m.group, m.epoch)
 	t := &oracle.Tenure{Group: m.group, Member: m.member, Partition: p, From: w.scheduler.Now(), Until: w.scheduler.Now()}
 	w.history.Tenures = append(w.history.Tenures, t)
 	return t

@@ -147,7 +147,7 @@ func (m *Member) disturb() {
 				m.leave()
 				m.comeBack(away / 4)
 			case draw < 75:
-				m.world.trace.event(m.client.name, "vanish", "from %s without leaving the group", m.group)
+				m.world.trace.event(m.client.name, "disappeared", "without leaving group %s", m.group)
 				m.member = ""
 				m.comeBack(away)
 			default:
@@ -163,7 +163,7 @@ func (m *Member) comeBack(after time.Duration) { m.world.scheduler.At(m.client.l
 // pause has the member's process stand still: when it goes on, it knows nothing of that.
 func (m *Member) pause(lasts time.Duration) {
 	w := m.world
-	w.trace.event(m.client.name, "pause", "for %v", lasts.Round(time.Millisecond))
+	w.trace.event(m.client.name, "paused", "for %v", lasts.Round(time.Millisecond))
 	w.scheduler.Pause(m.client.life)
 	w.scheduler.Pause(m.reader.client.life)
 	w.scheduler.At(w.cluster.own, lasts, func() {
@@ -174,7 +174,7 @@ func (m *Member) pause(lasts time.Duration) {
 
 // leave takes the member out of the group; whether anybody hears of that does not matter to it.
 func (m *Member) leave() {
-	m.world.trace.event(m.client.name, "leave", "%s", m.group)
+	m.world.trace.event(m.client.name, "leaves", "group %s", m.group)
 	request := &protocol.LeaveGroupRequest{Group: m.group, Members: []protocol.LeavingMember{{Member: m.member}}}
 	m.member = ""
 	m.client.Call(request, memberPatience, func(protocol.Message, error) {})
@@ -240,7 +240,7 @@ func (m *Member) failed(err error) {
 
 // out has the member join as somebody new.
 func (m *Member) out(err error) {
-	m.world.trace.event(m.client.name, "out", "of %s: %v", m.group, err)
+	m.world.trace.event(m.client.name, "removed", "from group %s: %v", m.group, err)
 	m.world.marks.count(MarkMemberOut)
 	m.member = ""
 	m.later(m.world.options.Pace, m.join)

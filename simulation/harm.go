@@ -35,7 +35,7 @@ func (w *World) refused(p id.Partition, t *Topic, err error) {
 	}
 	if h := w.damageMap.sole(p); h != nil && !h.Told {
 		h.Told = true
-		w.trace.event("damage", "told", "%v: %v", p, err)
+		w.trace.event("damage", "reported", "a client of %v received: %v", p, err)
 		if !w.cluster.quarantined(p) {
 			w.marks.count(MarkDamageRead)
 		}

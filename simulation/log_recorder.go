@@ -48,7 +48,7 @@ func (d *logRecorder) leaderless() string {
 	s := ""
 	for _, r := range slices.Sorted(maps.Keys(d.logs)) {
 		if l := d.logs[r]; l.stands.Leader == 0 {
-			s += fmt.Sprintf(", replica %d of %v is %v in term %d of %d voters, applied %d of %d",
+			s += fmt.Sprintf(", replica %d of %v is %v in term %d with %d voters and has applied entry %d of %d",
 				r, l.partition, l.stands.Role, l.stands.Term, l.stands.Voters, l.stands.Applied, l.first+id.Index(len(l.terms))-1)
 		}
 	}

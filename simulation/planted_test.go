@@ -49,7 +49,7 @@ var planted = []bug{
 	{
 		name:    "no check of sequences",
 		changes: []change{{"partitions/append.go", "v, err := r.producer(h.Producer).checkSequence(h)", "v, err := sequenceAnswer{}, error(nil)"}},
-		found:   []string{"replica: a producer's sequences follow one another"},
+		found:   []string{"replica: a producer's sequences must be consecutive"},
 	},
 	{
 		name: "no check of sequences, seen only by clients",

@@ -46,7 +46,7 @@ func (b *Broker) pause() {
 	if !w.plan.strike(FaultPause, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
 		return
 	}
-	w.trace.event(b.name, "stands still", "for %v", lasts)
+	w.trace.event(b.name, "paused", "for %v", lasts)
 	w.scheduler.Pause(life)
 	w.scheduler.At(b.own, lasts, func() {
 		if life.over || !life.paused {
@@ -70,7 +70,7 @@ func (c *Cluster) oversleep() {
 		return
 	}
 	w, life := c.world, b.life
-	w.trace.event(b.name, "stands still", "while it is a leader")
+	w.trace.event(b.name, "paused", "while it is a leader")
 	w.scheduler.Pause(life)
 	c.succession(b.number, func() {
 		longer := time.Duration(b.random.Int64N(int64(1500 * time.Millisecond)))
@@ -85,7 +85,7 @@ func (c *Cluster) oversleep() {
 
 // resume lets the broker go on where it stood still.
 func (b *Broker) resume() {
-	b.world.trace.event(b.name, "goes on", "")
+	b.world.trace.event(b.name, "resumed", "")
 	b.world.scheduler.Resume(b.life)
 	b.cluster.network.dialAll(b.number)
 }
@@ -129,7 +129,7 @@ func (b *Broker) panicSoon() {
 		if !b.world.plan.strike(FaultActorPanic, b.name) {
 			return false
 		}
-		b.world.trace.event(b.name, "panics", "in the tick of a partition")
+		b.world.trace.event(b.name, "panics", "while a partition handles a timer tick")
 		return true
 	}
 }
@@ -139,7 +139,7 @@ func (c *Cluster) blackout() {
 	if !c.world.plan.strike(FaultBlackout, "all brokers") {
 		return
 	}
-	c.world.trace.event("cluster", "blackout", "")
+	c.world.trace.event("cluster", "blackout", "all brokers lose power")
 	for _, b := range c.brokers {
 		b.losePower("on all brokers")
 	}

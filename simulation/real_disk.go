@@ -87,7 +87,7 @@ func (d *RealDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	d.world.opened(p, r, log.Recovered(), doubted)
 	if torn := log.Recovered().Torn; torn > 0 {
 		d.world.marks.count(MarkTearCut)
-		d.world.trace.event("disk", "tear cut", "replica %d of %v: %d bytes after entry %d",
+		d.world.trace.event("disk", "torn write", "replica %d of %v: truncated %d bytes after entry %d",
 			r, p, torn, log.Recovered().Last)
 	}
 	for _, mark := range unfinished {

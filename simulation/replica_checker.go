@@ -341,7 +341,7 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 	}
 	if holds := log.term(last); last > 0 && holds != g.term(last) {
 		l.world.violate(oracle.NewViolation("leader-completeness",
-			"replica %d of %v is the leader in term %d, but where entry %d of term %d is committed its log has term %d",
+			"replica %d of %v is the leader in term %d, but committed entry %d has term %d and the leader's copy has term %d",
 			r, p, term, last, g.term(last), holds))
 	}
 }

@@ -157,7 +157,7 @@ func (w *World) live(length time.Duration) {
 // rest ends load and faults, and demands that everything comes to rest and keeps what it promised.
 func (w *World) rest(admin *Admin) {
 	w.load, w.trouble, w.healed = false, false, w.scheduler.Now()
-	w.trace.event("run", "rest", "no more faults")
+	w.trace.event("run", "settle", "no more faults are injected")
 	w.cluster.Heal()
 	if !w.reach("rest", w.settled) {
 		return
@@ -212,7 +212,7 @@ func (w *World) reach(phase string, settled func() bool) bool {
 	if !w.over() && !settled() {
 		// What went wrong before may be why.
 		w.violate(w.judge(false))
-		w.violate(oracle.NewViolation("not-live", "phase %q did not finish within %v, %s: %s",
+		w.violate(oracle.NewViolation("not-live", "phase %q did not finish within %v (%s): %s",
 			phase, patienceAtRest, w.recently(), w.describe()))
 	}
 	return !w.over()

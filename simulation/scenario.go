@@ -175,7 +175,7 @@ func (p *script) run() {
 		if w.over() {
 			return
 		}
-		w.trace.event("scenario", "line", "%d: %s", l.number, l.text)
+		w.trace.event("scenario", "step", "line %d: %s", l.number, l.text)
 		if err := l.act(p); err != nil {
 			w.violate(oracle.NewViolation("scenario", "%s:%d: %s: %v", p.Name, l.number, l.text, err))
 			return

@@ -66,7 +66,7 @@ func (p *script) pause(b *Broker) error {
 		return fmt.Errorf("%s is not running", b.name)
 	}
 	p.world.plan.count(FaultPause)
-	p.world.trace.event(b.name, "stands still", "")
+	p.world.trace.event(b.name, "paused", "")
 	p.world.scheduler.Pause(b.life)
 	return nil
 }

@@ -22,16 +22,16 @@ var conditions = map[string]struct {
 	usage string
 	read  func(*words) (condition, error)
 }{
-	"leader":   {"leader TOPIC[/NUMBER] [is [not] BROKER]", (*words).leading},
-	"writes":   {"writes TOPIC[/NUMBER]", func(w *words) (condition, error) { return w.writing(true) }},
-	"no-write": {"no-write TOPIC[/NUMBER]", func(w *words) (condition, error) { return w.writing(false) }},
-	"consumed": {"consumed TOPIC[/NUMBER]", (*words).consumed},
-	"holds":    {"holds BROKER TOPIC[/NUMBER]", (*words).holding},
-	"replicas": {"replicas TOPIC[/NUMBER] on BROKER[,BROKER]", (*words).placed},
+	"leader":   {"leader TOPIC[/PARTITION] [is [not] BROKER]", (*words).leading},
+	"writes":   {"writes TOPIC[/PARTITION]", func(w *words) (condition, error) { return w.writing(true) }},
+	"no-write": {"no-write TOPIC[/PARTITION]", func(w *words) (condition, error) { return w.writing(false) }},
+	"consumed": {"consumed TOPIC[/PARTITION]", (*words).consumed},
+	"holds":    {"holds BROKER TOPIC[/PARTITION]", (*words).holding},
+	"replicas": {"replicas TOPIC[/PARTITION] on BROKER[,BROKER]", (*words).placed},
 	"balanced": {"balanced", (*words).balanced},
 	"empty":    {"empty BROKER[,BROKER]", (*words).emptied},
 	"gone":     {"gone BROKER[,BROKER]", (*words).departed},
-	"up":       {"up BROKER[,BROKER]|all", (*words).upright},
+	"up":       {"up (BROKER[,BROKER]|all)", (*words).upright},
 	"mark":     {"mark NAME", (*words).marked},
 }
 
@@ -151,7 +151,7 @@ func (w *words) consumed() (condition, error) {
 		return func() string {
 			for _, at := range where.in(p) {
 				if next := p.read(at); next < ends[at] {
-					return fmt.Sprintf("%v is consumed up to offset %d, but acknowledged up to %d", at, next, ends[at])
+					return fmt.Sprintf("%v is consumed up to offset %d, but writes are acknowledged up to offset %d", at, next, ends[at])
 				}
 			}
 			return ""

@@ -19,32 +19,32 @@ type verb struct {
 
 // verbs are what can happen in a scenario.
 var verbs = map[string]verb{
-	"name":    {"name WORD BROKER", (*words).naming},
-	"produce": {"produce TOPIC[/NUMBER] every DURATION [for DURATION] [through BROKER]", (*words).producing},
+	"name":    {"name ALIAS BROKER", (*words).naming},
+	"produce": {"produce TOPIC[/PARTITION] every DURATION [for DURATION] [through BROKER]", (*words).producing},
 	"consume": {"consume TOPIC", (*words).consuming},
-	"trim":    {"trim TOPIC[/NUMBER]", (*words).trimming},
+	"trim":    {"trim TOPIC[/PARTITION]", (*words).trimming},
 
-	"kill":   {"kill BROKER[,BROKER]|all", each(func(p *script, b *Broker) error { return b.fall(false) })},
-	"unplug": {"unplug BROKER[,BROKER]|all", each(func(p *script, b *Broker) error { return b.fall(true) })},
-	"stop":   {"stop BROKER[,BROKER]|all", each((*script).stop)},
-	"start":  {"start BROKER[,BROKER]|all", each((*script).start)},
+	"kill":   {"kill (BROKER[,BROKER]|all)", each(func(p *script, b *Broker) error { return b.fall(false) })},
+	"unplug": {"unplug (BROKER[,BROKER]|all)", each(func(p *script, b *Broker) error { return b.fall(true) })},
+	"stop":   {"stop (BROKER[,BROKER]|all)", each((*script).stop)},
+	"start":  {"start (BROKER[,BROKER]|all)", each((*script).start)},
 	"wipe":   {"wipe BROKER[,BROKER]", each((*script).wipe)},
-	"pause":  {"pause BROKER[,BROKER]|all", each((*script).pause)},
-	"resume": {"resume BROKER[,BROKER]|all", each((*script).resume)},
+	"pause":  {"pause (BROKER[,BROKER]|all)", each((*script).pause)},
+	"resume": {"resume (BROKER[,BROKER]|all)", each((*script).resume)},
 
 	"join":         {"join BROKER[,BROKER]", (*words).joining},
 	"drain":        {"drain BROKER[,BROKER] [undo]", (*words).draining},
 	"decommission": {"decommission BROKER[,BROKER]", each((*script).decommission)},
-	"assign":       {"assign TOPIC[/NUMBER] BROKER[,BROKER]", (*words).assigning},
+	"assign":       {"assign TOPIC[/PARTITION] BROKER[,BROKER]", (*words).assigning},
 
-	"clock": {"clock BROKER ahead|behind DURATION", (*words).misdating},
+	"clock": {"clock BROKER (ahead|behind) DURATION", (*words).misdating},
 
-	"partition": {"partition BROKER[,BROKER]|rest from|to BROKER[,BROKER]|rest", (*words).parting},
+	"partition": {"partition (BROKER[,BROKER]|rest) (from|to) (BROKER[,BROKER]|rest)", (*words).parting},
 	"heal":      {"heal", func(*words) (action, error) { return (*script).heal, nil }},
-	"fill":      {"fill BROKER[,BROKER]|all [partly]", (*words).filling},
-	"free":      {"free BROKER[,BROKER]|all", each((*script).free)},
-	"corrupt":   {"corrupt BROKER TOPIC[/NUMBER] flip|zero|cut", (*words).corrupting},
-	"expect":    {"expect CONDITION [within DURATION|for DURATION]", (*words).expecting},
+	"fill":      {"fill (BROKER[,BROKER]|all) [partly]", (*words).filling},
+	"free":      {"free (BROKER[,BROKER]|all)", each((*script).free)},
+	"corrupt":   {"corrupt BROKER TOPIC[/PARTITION] (flip|zero|cut)", (*words).corrupting},
+	"expect":    {"expect CONDITION [(within|for) DURATION]", (*words).expecting},
 }
 
 // action reads a line behind its time.
@@ -77,7 +77,7 @@ func (w *words) naming() (action, error) {
 	name := w.next()
 	if !plain(name) || len(name) == 1 || name == "leader" || name == "follower" || name == "catalog-leader" || name == "all" || name == "rest" {
 		return nil, fmt.Errorf(
-			"invalid broker name %q: must be two or more lower-case letters or digits, and not leader, follower, "+
+			"invalid broker name %q: must be two or more lower-case letters or digits, and must not be leader, follower, "+
 				"catalog-leader, all or rest",
 			name)
 	}
@@ -185,7 +185,7 @@ func (p *script) part(one, other []*Broker, bothWays bool) error {
 		kind = FaultCutHalves
 	}
 	p.world.plan.count(kind)
-	p.world.trace.event("network", "cut", "%v", pairs)
+	p.world.trace.event("network", "partition", "%v", pairs)
 	p.world.cluster.network.block(pairs)
 	return nil
 }

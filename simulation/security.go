@@ -215,8 +215,8 @@ func (a *securityAdmin) examine(guests []guest) {
 	for _, g := range guests {
 		if now := g.broker.node.Router().Catalog(); g.broker.Up() && g.may(now.Security) {
 			a.world.violate(oracle.NewViolation("rights-outlive-deletion",
-				"%v after deletion, user %q can still read on a connection to %s, at catalog version %d",
-				effectiveWithin, g.user, g.broker.name, id.Offset(now.Version)))
+				"user %q can still read %v after being deleted, on a connection to %s (catalog version %d)",
+				g.user, effectiveWithin, g.broker.name, id.Offset(now.Version)))
 		}
 	}
 	a.tested = true

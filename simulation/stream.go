@@ -182,7 +182,7 @@ func (s *stream) refused(b *sending, term id.Term, err error) {
 func (s *stream) checkSequence(b *sending, err error) {
 	if s.forgotten(b, err) && !s.gap && !s.excused() && !s.producer.world.unsettled() {
 		s.producer.world.violate(oracle.NewViolation("sequence-forgotten",
-			"producer %d of %v had every batch before sequence %d acknowledged, but received: %v",
+			"producer %d of %v: all batches before sequence %d were acknowledged, but that batch failed: %v",
 			b.Producer, b.Partition, b.Sequence, err))
 	}
 }
@@ -285,7 +285,7 @@ func (s *stream) resendAnswered(b *sending) {
 		case s.excused():
 		case err == nil && b.Base >= 0 && answer.BaseOffset != b.Base:
 			w.violate(oracle.NewViolation("duplicate",
-				"producer %d of %v: sequence %d was acknowledged at offset %d, but its retry at %d",
+				"producer %d of %v: sequence %d was acknowledged at offset %d, but its retry was acknowledged at offset %d",
 				b.Producer, b.Partition, b.Sequence, b.Base, answer.BaseOffset))
 		case err == nil:
 			w.marks.count(MarkDuplicateAnswered)

@@ -125,10 +125,10 @@ func hasEntries(w partitions.Write) bool { return len(w.Entries) > 0 }
 
 func (t *Twin) append(e partitions.Entry) error {
 	if e.Index != t.last()+1 {
-		panic(&partitions.InvariantError{Invariant: "entries are appended without gaps", Got: e.Index, Want: t.last() + 1})
+		panic(&partitions.InvariantError{Invariant: "entries must be appended without gaps", Got: e.Index, Want: t.last() + 1})
 	}
 	if t.phase == wal.PhaseEmpty {
-		panic(&partitions.InvariantError{Invariant: "an empty log begins with a snapshot", Got: e.Index, Want: 0})
+		panic(&partitions.InvariantError{Invariant: "an empty log must begin with a snapshot", Got: e.Index, Want: 0})
 	}
 	s := t.segments[len(t.segments)-1]
 	b := wal.AppendEntry(nil, t.owner, e, t.durable)
@@ -247,7 +247,7 @@ func (t *Twin) slot() wal.Slot {
 // cut removes the entries from index on: the durable index is lowered first, then later segments go, newest first.
 func (t *Twin) cut(index id.Index) error {
 	if index < t.first {
-		panic(&partitions.InvariantError{Invariant: "the log is cut behind its first entry only", Got: index, Want: t.first})
+		panic(&partitions.InvariantError{Invariant: "the log must not be truncated below its first entry", Got: index, Want: t.first})
 	}
 	if t.durable >= index {
 		t.durable = index - 1
@@ -291,7 +291,7 @@ func (t *Twin) SaveCheckpoint(c *partitions.Checkpoint) error {
 		return err
 	}
 	if c.Index > t.durable {
-		panic(&partitions.InvariantError{Invariant: "a checkpoint covers durable entries only", Got: c.Index, Want: t.durable})
+		panic(&partitions.InvariantError{Invariant: "a checkpoint must cover only durable entries", Got: c.Index, Want: t.durable})
 	}
 	if err := t.putBeside(checkpointFile(c.Index), c); err != nil {
 		return err

@@ -35,7 +35,7 @@ func (t *Twin) DropFront(base *partitions.Checkpoint) error {
 		return err
 	}
 	if base.Index > t.durable {
-		panic(&partitions.InvariantError{Invariant: "a base covers durable entries only", Got: base.Index, Want: t.durable})
+		panic(&partitions.InvariantError{Invariant: "a base checkpoint must cover only durable entries", Got: base.Index, Want: t.durable})
 	}
 	firsts := make([]id.Index, len(t.segments))
 	for i, s := range t.segments {
@@ -43,7 +43,7 @@ func (t *Twin) DropFront(base *partitions.Checkpoint) error {
 	}
 	n := wal.FrontSegments(firsts, base.Index)
 	if firsts[n] != base.Index+1 {
-		panic(&partitions.InvariantError{Invariant: "a base ends where a segment ends", Got: base.Index, Want: firsts[n] - 1})
+		panic(&partitions.InvariantError{Invariant: "a base checkpoint must end at a segment boundary", Got: base.Index, Want: firsts[n] - 1})
 	}
 	if err := t.putBeside(baseFile(base.Index), base); err != nil {
 		return err

@@ -61,7 +61,7 @@ func (l *Log) DropFront(base *partitions.Checkpoint) error {
 		return err
 	}
 	if base.Index > l.durable {
-		panic(&partitions.InvariantError{Invariant: "a base covers durable entries only", Got: base.Index, Want: l.durable})
+		panic(&partitions.InvariantError{Invariant: "a base checkpoint must cover only durable entries", Got: base.Index, Want: l.durable})
 	}
 	gone := l.behind(base)
 	if err := l.checkpoints.saveBase(base); err != nil {
@@ -87,7 +87,7 @@ func (l *Log) behind(base *partitions.Checkpoint) []id.Index {
 	}
 	n := FrontSegments(firsts, base.Index)
 	if firsts[n] != base.Index+1 {
-		panic(&partitions.InvariantError{Invariant: "a base ends where a segment ends", Got: base.Index, Want: firsts[n] - 1})
+		panic(&partitions.InvariantError{Invariant: "a base checkpoint must end at a segment boundary", Got: base.Index, Want: firsts[n] - 1})
 	}
 	return firsts[:n]
 }

@@ -130,10 +130,10 @@ func (l *Log) Append(writes []partitions.Write) error {
 		for i := range w.Entries {
 			e := &w.Entries[i]
 			if e.Index != next {
-				panic(&partitions.InvariantError{Invariant: "entries are appended without gaps", Got: e.Index, Want: next})
+				panic(&partitions.InvariantError{Invariant: "entries must be appended without gaps", Got: e.Index, Want: next})
 			}
 			if l.phase == PhaseEmpty {
-				panic(&partitions.InvariantError{Invariant: "an empty log begins with a snapshot", Got: e.Index, Want: 0})
+				panic(&partitions.InvariantError{Invariant: "an empty log must begin with a snapshot", Got: e.Index, Want: 0})
 			}
 			next++
 			l.stage(b, e)
@@ -172,7 +172,7 @@ func (l *Log) writable() error {
 // poisoned notes a failure after which nothing above the durable index can be believed.
 func (l *Log) poisoned(what string, err error) error {
 	l.poison = err
-	return fmt.Errorf("%s of replica %d in %s: %w", what, l.owner, l.directory, full(err))
+	return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, full(err))
 }
 
 // stage makes the frame of an entry.
@@ -322,7 +322,7 @@ func (l *Log) SaveCheckpoint(c *partitions.Checkpoint) error {
 	}
 	if c.Index > l.durable {
 		panic(&partitions.InvariantError{
-			Invariant: "a checkpoint covers durable entries only", Got: c.Index, Want: l.durable})
+			Invariant: "a checkpoint must cover only durable entries", Got: c.Index, Want: l.durable})
 	}
 	if err := l.checkpoints.save(c); err != nil {
 		return l.replacing("checkpoint", err)
@@ -334,7 +334,7 @@ func (l *Log) SaveCheckpoint(c *partitions.Checkpoint) error {
 // has changed, so that a disk without room for a checkpoint costs nothing but the checkpoint; after that, poison.
 func (l *Log) replacing(what string, err error) error {
 	if errors.Is(err, errUnnamed) {
-		return fmt.Errorf("%s of replica %d in %s: %w", what, l.owner, l.directory, err)
+		return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, err)
 	}
 	return l.poisoned(what, err)
 }

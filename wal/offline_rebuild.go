@@ -94,7 +94,7 @@ func (b *rebuilding) fill(before id.Index) error {
 func (b *rebuilding) put(e partitions.Entry, bytes []byte) error {
 	if e.Index != b.next || e.Term < b.term {
 		panic(&partitions.InvariantError{
-			Invariant: "a log is rebuilt entry by entry", Got: fmt.Sprint(e.Index, " of term ", e.Term), Want: fmt.Sprint(b.next, " of term ", b.term)})
+			Invariant: "a log must be rebuilt in entry order", Got: fmt.Sprint(e.Index, " of term ", e.Term), Want: fmt.Sprint(b.next, " of term ", b.term)})
 	}
 	if len(b.bytes) >= defaultSegmentBytes {
 		if err := b.finish(); err != nil {

@@ -138,7 +138,7 @@ func (m *SegmentRepair) check(e partitions.Entry, terms KnownTerms) error {
 		high = min(high, m.entries[m.known].Term)
 	}
 	if e.Term < low || e.Term > high {
-		return fmt.Errorf("its term must be %d to %d", low, high)
+		return fmt.Errorf("its term must be between %d and %d", low, high)
 	}
 	sp, ok := spanOf(&e)
 	if !ok && e.Type == partitions.EntryBatch {

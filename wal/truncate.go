@@ -19,7 +19,7 @@ import (
 func (l *Log) cut(index id.Index) error {
 	if index <= l.state.Commit || index < l.recovered.First {
 		panic(&partitions.InvariantError{
-			Invariant: "only entries that are not committed are replaced", Got: index, Want: l.state.Commit + 1})
+			Invariant: "committed entries must not be replaced", Got: index, Want: l.state.Commit + 1})
 	}
 	if l.durable >= index {
 		l.durable = index - 1
@@ -102,7 +102,7 @@ func (l *Log) checkTail() error {
 		return err
 	}
 	if id.Index(last) != l.last {
-		panic(&partitions.InvariantError{Invariant: "tidwall ends where the log ends", Got: id.Index(last), Want: l.last})
+		panic(&partitions.InvariantError{Invariant: "tidwall/wal must have the same last entry as the log", Got: id.Index(last), Want: l.last})
 	}
 	return nil
 }

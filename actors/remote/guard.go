@@ -41,7 +41,7 @@ func (g *guard) pass(m *remote.RemoteMessage) (charged int, err error) {
 		return 0, nil
 	case *remote.RemoteMessage_MessageBatch:
 		if !g.connected {
-			return 0, fmt.Errorf("messages sent before the connect request: %w", errForeign)
+			return 0, fmt.Errorf("messages were sent before the connect request: %w", errForeign)
 		}
 		return g.passBatch(t.MessageBatch)
 	}
@@ -57,18 +57,18 @@ func (g *guard) passBatch(b *remote.MessageBatch) (charged int, err error) {
 		return 0, fmt.Errorf("unexpected message types %.100q: %w", b.TypeNames, errForeign)
 	}
 	if len(b.Targets) != 1 || b.Targets[0].GetId() != receiverName || b.Targets[0].GetRequestId() != 0 {
-		return 0, fmt.Errorf("message addressed to an actor other than %q: %w", receiverName, errForeign)
+		return 0, fmt.Errorf("the message is addressed to an actor other than %q: %w", receiverName, errForeign)
 	}
 	if len(b.Senders) != 0 {
-		return 0, fmt.Errorf("message with an explicit sender: %w", errForeign)
+		return 0, fmt.Errorf("the message names a sender: %w", errForeign)
 	}
 	for _, e := range b.Envelopes {
 		if e.TypeId != 0 || e.Target != 0 || e.Sender != 0 || e.SerializerId != 0 || e.TargetRequestId != 0 || e.SenderRequestId != 0 || e.MessageHeader != nil {
-			return 0, fmt.Errorf("message with headers or out-of-range indexes: %w", errForeign)
+			return 0, fmt.Errorf("the message has headers or out-of-range indexes: %w", errForeign)
 		}
 		n, ok := frameBytes(e.MessageData)
 		if !ok {
-			return 0, fmt.Errorf("message without a frame: %w", errForeign)
+			return 0, fmt.Errorf("the message has no frame: %w", errForeign)
 		}
 		if n > MaxFrame {
 			return 0, fmt.Errorf("the frame has %d bytes: must be at most %d: %w", n, MaxFrame, errForeign)

@@ -71,7 +71,7 @@ func appendHello(dst []byte, i Identity) []byte {
 func parseHello(b []byte) (Identity, error) {
 	be := binary.BigEndian
 	if len(b) <= 4 || [4]byte(b) != helloMagic {
-		return Identity{}, fmt.Errorf("the peer is not a Troupe broker: %w", errHandshake)
+		return Identity{}, fmt.Errorf("the remote process is not a Troupe broker: %w", errHandshake)
 	}
 	length := helloBytes
 	switch b[4] {

@@ -32,10 +32,10 @@ var nextSteps = []struct {
 	{errWithdrawn, "withdrawn secret", "the peer reconnects automatically; if it does not, give it the same " +
 		"--secret-file as the other brokers"},
 	{errStranger, "wrong secret", "give the peer the same --secret-file as the other brokers, or a certificate from " +
-		"a CA that both trust, and check that the clocks agree; if it is not one of your brokers, " +
-		"block it from this port"},
-	{errPlain, "no encryption", "give all brokers the same --secret-file; if the peer is not a " +
-		"broker, block it from this port"},
+		"a CA that both trust, and check that the clocks agree; if the remote host is not one of " +
+		"your brokers, block it from this port"},
+	{errPlain, "no encryption", "give all brokers the same --secret-file; if the remote host is " +
+		"not a broker, block it from this port"},
 	{errTwin, "copied directory", "a data directory was copied or restored from a backup; " +
 		"stop the broker that runs on the copy, and start it with an empty data directory and --join"},
 	{errContested, "not this start", "this clears once the broker's previous incarnation is detected as down; if its " +
@@ -46,14 +46,14 @@ var nextSteps = []struct {
 		"`troupe cluster adopt` on its data directory"},
 	{errVersion, "incompatible version", "upgrade one broker at a time, without skipping versions; " +
 		"`troupe cluster status` shows the versions"},
-	{errHandshake, "no handshake", "if the peer is not a broker, block it from this port"},
-	{errImpostor, "false name", "give each broker its own certificate; if the peer is not one of your brokers, " +
-		"rotate the cluster secret"},
+	{errHandshake, "no handshake", "if the remote host is not a broker, block it from this port"},
+	{errImpostor, "false name", "give each broker its own certificate; if the remote host is not one of your " +
+		"brokers, rotate the cluster secret"},
 	{errMet, "another broker met", "give each broker its own peer address; if a broker has just changed its address, " +
 		"this clears automatically"},
-	{errForeign, "foreign message", "if the peer is a broker of this version, report this as a bug; " +
-		"otherwise block it from this port"},
-	{errCrowd, "too many", "if the peers are not brokers, block them from this port"},
+	{errForeign, "foreign message", "if the sender is a broker that runs the same Troupe version, report this as a bug; " +
+		"if it is not a broker, block it from this port"},
+	{errCrowd, "too many", "if the remote hosts are not brokers, block them from this port"},
 	{errDisowned, "copied directory", "this broker's data directory is a copy or is out of date; " +
 		"start it with its latest data directory, or with an empty one and --join"},
 	{errRefused, "refused", "see the peer's log for the remedy"},

@@ -131,7 +131,7 @@ func TestScenario(t *testing.T) {
 			t.Errorf("seed %d: %+v, %v", seed, r, err)
 		}
 	}
-	if out := execute(t, "--scenario", "list"); !strings.Contains(out, "TIME corrupt BROKER TOPIC[/NUMBER] flip|zero|cut") {
+	if out := execute(t, "--scenario", "list"); !strings.Contains(out, "TIME corrupt BROKER TOPIC[/PARTITION] (flip|zero|cut)") {
 		t.Errorf("the list does not say how to corrupt:\n%s", out)
 	}
 }

@@ -18,7 +18,7 @@ import (
 func SaltedPassword(m catalog.Mechanism, password string, salt []byte, iterations int32) []byte {
 	key, err := pbkdf2.Key(hashOf(m), password, salt, int(iterations), m.KeyBytes())
 	if err != nil {
-		panic(fmt.Sprintf("access: %v derives no key: %v", m, err)) // impossible with valid lengths
+		panic(fmt.Sprintf("access: cannot derive a %v key: %v", m, err)) // impossible with valid lengths
 	}
 	return key
 }

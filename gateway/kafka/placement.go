@@ -141,7 +141,7 @@ func assignedLists(r *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
 	lists, seen := make([][]int32, len(r.ReplicaAssignment)), make([]bool, len(r.ReplicaAssignment))
 	for _, a := range r.ReplicaAssignment {
 		if a.Partition < 0 || int(a.Partition) >= len(lists) || seen[a.Partition] {
-			return nil, fmt.Errorf("invalid partition %d: the assignment must name each of 0 to %d once: %w",
+			return nil, fmt.Errorf("invalid partition %d: the assignment must name each partition from 0 to %d once: %w",
 				a.Partition, len(lists)-1, catalog.ErrInvalidAssignment)
 		}
 		lists[a.Partition], seen[a.Partition] = a.Replicas, true

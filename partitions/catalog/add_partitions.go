@@ -51,7 +51,7 @@ func (c AddPartitions) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %v: %w", c.Topic, partitions.ErrUnknownTopic)
 	}
 	if t.ID < FirstUserTopic {
-		return Result{}, fmt.Errorf("topic %q is an internal topic: %w", t.Name, ErrInvalidName)
+		return Result{}, fmt.Errorf("topic %q cannot get more partitions: the name is reserved for an internal topic: %w", t.Name, ErrInvalidName)
 	}
 	more, err := t.Missing(c.Partitions)
 	if err != nil || more == 0 {
@@ -62,7 +62,7 @@ func (c AddPartitions) apply(next *State) (Result, error) {
 	}
 	if len(c.Placements) != int(more) { // somebody else added some meanwhile
 		return Result{}, fmt.Errorf("topic %q changed during the request: it needs %d more partitions to reach %d, "+
-			"but %d were placed; try again: %w",
+			"but replicas were assigned for %d; try again: %w",
 			t.Name, more, c.Partitions, len(c.Placements), partitions.ErrNotReady)
 	}
 	if err := next.placeable(t.Name, len(t.Partitions), c.Placements, t.Replicas(), c.Pinned); err != nil {

@@ -60,7 +60,7 @@ func (c AlterTopic) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %v: %w", c.Topic, partitions.ErrUnknownTopic)
 	}
 	if t.ID < FirstUserTopic {
-		return Result{}, fmt.Errorf("topic %q is an internal topic: %w", t.Name, ErrInvalidName)
+		return Result{}, fmt.Errorf("topic %q cannot be altered: the name is reserved for an internal topic: %w", t.Name, ErrInvalidName)
 	}
 	altered, err := t.altered(c.Set, c.Unset, next.Level)
 	if err != nil {

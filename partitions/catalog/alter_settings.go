@@ -105,7 +105,7 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 	case c.Scope == ScopeCluster:
 		err = checkClusterSettings(settings)
 	case stored == nil && settings != nil && s.configured(c.Scope).Len() >= MaxConfigured:
-		err = fmt.Errorf("%d other brokers or groups already have settings, which is the limit; remove some first: %w",
+		err = fmt.Errorf("the limit of %d brokers or groups with their own settings is reached; remove the settings of some first: %w",
 			MaxConfigured, ErrInvalidSetting)
 	case c.Scope == ScopeGroup:
 		err = checkGroupSettings(settings)

@@ -221,7 +221,7 @@ func (c DeleteTopic) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %v: %w", c.Topic, partitions.ErrUnknownTopic)
 	}
 	if t.ID < FirstUserTopic {
-		return Result{}, fmt.Errorf("topic %q is an internal topic: %w", t.Name, ErrInvalidName)
+		return Result{}, fmt.Errorf("topic %q cannot be deleted: the name is reserved for an internal topic: %w", t.Name, ErrInvalidName)
 	}
 	next.remove(t)
 	for n, a := range t.Partitions {

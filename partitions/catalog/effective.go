@@ -142,7 +142,7 @@ func wantedReplicas(settings map[string]string) int {
 func storedNumber(v string) int64 {
 	n, err := strconv.ParseInt(v, 10, 64)
 	if err != nil {
-		panic(&partitions.InvariantError{Invariant: "a stored setting is canonical", Got: v, Want: "a number"})
+		panic(&partitions.InvariantError{Invariant: "a stored setting must be in canonical form", Got: v, Want: "a number"})
 	}
 	return n
 }

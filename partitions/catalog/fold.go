@@ -41,7 +41,7 @@ func Batch(c Command, at id.Timestamp, more ...Command) []byte {
 	}
 	bytes, err := b.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 	if err != nil {
-		panic(&partitions.InvariantError{Invariant: "a batch of uncompressed records can be built", Got: err, Want: nil})
+		panic(&partitions.InvariantError{Invariant: "building a batch of uncompressed records must succeed", Got: err, Want: nil})
 	}
 	return bytes
 }

@@ -208,7 +208,7 @@ func (s *State) Spares(left int) error {
 	if len(topics) == 0 {
 		return nil
 	}
-	return fmt.Errorf("only %d brokers would remain, too few for the replication factor of %s; "+
+	return fmt.Errorf("only %d brokers would remain, which is too few for the replication factor of %s; "+
 		"start another broker first: %w",
 		left, sample(topics), ErrNodeInUse)
 }

@@ -81,7 +81,7 @@ func (c Recover) apply(next *State) (Result, error) {
 	}
 	at := slices.IndexFunc(whole, func(p partitions.Placed) bool { return p.Replica == c.Survivor })
 	if at < 0 {
-		return Result{Topic: t}, fmt.Errorf("partition %v: replica %d does not belong to it or has lost its log: %w",
+		return Result{Topic: t}, fmt.Errorf("partition %v: replica %d does not belong to the partition or has lost its log: %w",
 			c.Partition, c.Survivor, partitions.ErrNotRecoverable)
 	}
 	survivor := whole[at]

@@ -13,7 +13,7 @@ func (f *Fold) Check() {
 	for _, name := range f.names() {
 		g := f.groups[name]
 		if err := g.fault(); err != nil || g.Name != name {
-			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("group %q does not contradict itself", name), Got: err, Want: nil})
+			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the state of group %q must be consistent", name), Got: err, Want: nil})
 		}
 		for _, o := range g.Commits {
 			topics[o.Partition.Topic]++
@@ -21,11 +21,11 @@ func (f *Fold) Check() {
 	}
 	for topic, n := range topics { // any order: each for itself
 		if f.topics[topic] != n {
-			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the commits in topic %v are counted", topic), Got: f.topics[topic], Want: n})
+			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the commit count of topic %v must match its commits", topic), Got: f.topics[topic], Want: n})
 		}
 	}
 	if len(f.topics) != len(topics) {
-		panic(&partitions.InvariantError{Invariant: "only topics with commits are counted", Got: len(f.topics), Want: len(topics)})
+		panic(&partitions.InvariantError{Invariant: "commit counts must exist only for topics with commits", Got: len(f.topics), Want: len(topics)})
 	}
 }
 
@@ -37,29 +37,29 @@ func (g *Group) fault() error {
 	instances, owners := map[string]string{}, map[id.Partition]string{}
 	for i, m := range g.Members {
 		if i > 0 && m.ID <= g.Members[i-1].ID {
-			return fmt.Errorf("member %q follows %q", m.ID, g.Members[i-1].ID)
+			return fmt.Errorf("member %q is out of order after %q", m.ID, g.Members[i-1].ID)
 		}
 		if other, taken := instances[m.Instance]; taken && m.Instance != "" {
-			return fmt.Errorf("members %q and %q hold the place of instance %q", other, m.ID, m.Instance)
+			return fmt.Errorf("members %q and %q both have instance id %q", other, m.ID, m.Instance)
 		}
 		instances[m.Instance] = m.ID
 		for _, p := range m.Owned {
 			if other, taken := owners[p]; taken {
-				return fmt.Errorf("members %q and %q own partition %v", other, m.ID, p)
+				return fmt.Errorf("members %q and %q both own partition %v", other, m.ID, p)
 			}
 			owners[p] = m.ID
 		}
 		if m.Epoch > g.Epoch {
-			return fmt.Errorf("member %q is at epoch %d, its group at %d", m.ID, m.Epoch, g.Epoch)
+			return fmt.Errorf("member %q is at epoch %d, but its group is at epoch %d", m.ID, m.Epoch, g.Epoch)
 		}
 	}
 	for i := 1; i < len(g.Commits); i++ {
 		if !g.Commits[i-1].Partition.Less(g.Commits[i].Partition) {
-			return fmt.Errorf("the commit in %v follows that in %v", g.Commits[i].Partition, g.Commits[i-1].Partition)
+			return fmt.Errorf("the commit for %v is out of order after the commit for %v", g.Commits[i].Partition, g.Commits[i-1].Partition)
 		}
 	}
 	if g.Kind == Classic && len(g.Members) > 0 && g.Member(g.Leader) == nil {
-		return fmt.Errorf("the leader %q is no member", g.Leader)
+		return fmt.Errorf("the leader %q is not a member", g.Leader)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (c *Coordinator) Check() {
 		}
 	}
 	if c.term == 0 {
-		holds(len(c.groups)+len(c.open)+len(c.proposed)+len(c.gathered)+len(c.timers.set) == 0, "who does not lead waits for nothing", c.groups, nil)
+		holds(len(c.groups)+len(c.open)+len(c.proposed)+len(c.gathered)+len(c.timers.set) == 0, "a coordinator that is not the leader must have no pending work", c.groups, nil)
 		return
 	}
 	attendees := 0
@@ -85,11 +85,11 @@ func (c *Coordinator) Check() {
 		}
 		members, missing, offers, bytes := 0, 0, 0, 0
 		for id, a := range g.members { // any order: only sums
-			holds(a.id == id && a.silent.place > 0, "every member's silence ends", id, a.silent)
-			holds(a.member == (now.Member(id) != nil), "the fold's members are attended", id, a.member)
-			holds(a.instance == "" || g.instances[a.instance] == a, "an instance has one place", a.instance, id)
-			holds(a.classic.waits == nil || c.open[a.classic.waits.number] == a.classic.waits, "who waits is not answered", id, a.classic.waits)
-			holds(a.classic.wants == nil || g.classic.joining, "members join while the group does", id, g.classic.joining)
+			holds(a.id == id && a.silent.place > 0, "every member must have a session timer", id, a.silent)
+			holds(a.member == (now.Member(id) != nil), "a session must be marked as a member exactly if the stored group lists it", id, a.member)
+			holds(a.instance == "" || g.instances[a.instance] == a, "an instance id must belong to only one member", a.instance, id)
+			holds(a.classic.waits == nil || c.open[a.classic.waits.number] == a.classic.waits, "a waiting member's request must still be open", id, a.classic.waits)
+			holds(a.classic.wants == nil || g.classic.joining, "join requests must be pending only during the join phase", id, g.classic.joining)
 			if a.member {
 				members++
 				if a.classic.wants == nil {
@@ -101,13 +101,13 @@ func (c *Coordinator) Check() {
 			}
 			bytes += a.classic.bytes
 		}
-		holds(now == nil && members == 0 || now != nil && members == len(now.Members), "every member is attended", members, now)
-		holds(!g.classic.joining || g.classic.missing == missing, "who has not joined is counted", g.classic.missing, missing)
-		holds(!g.classic.joining || g.classic.end.place > 0, "joining ends", name, g.classic.end)
-		holds(g.classic.offers == offers && g.classic.bytes == bytes, "what members offer is counted", g.classic, offers)
+		holds(now == nil && members == 0 || now != nil && members == len(now.Members), "every member must have a session", members, now)
+		holds(!g.classic.joining || g.classic.missing == missing, "the count of members that have not rejoined must be correct", g.classic.missing, missing)
+		holds(!g.classic.joining || g.classic.end.place > 0, "the join phase must have a deadline", name, g.classic.end)
+		holds(g.classic.offers == offers && g.classic.bytes == bytes, "the count and size of the members' protocol lists must be correct", g.classic, offers)
 	}
-	holds(c.attendees == attendees, "members are counted", c.attendees, attendees)
+	holds(c.attendees == attendees, "the coordinator's member count must match its groups", c.attendees, attendees)
 	for _, name := range c.fold.names() {
-		holds(len(c.fold.groups[name].Members) == 0 || c.groups[name] != nil, "every group with members is attended", name, nil)
+		holds(len(c.fold.groups[name].Members) == 0 || c.groups[name] != nil, "the coordinator must track every group that has members", name, nil)
 	}
 }

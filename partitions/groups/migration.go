@@ -243,7 +243,7 @@ func joinedMixed(m *Member) *ClassicJoined {
 func (c *Coordinator) syncMixed(m *Member, q *ClassicSync) Answer {
 	switch {
 	case q.Type != "" && q.Type != consumerType || q.Protocol != "" && !offers(m.Protocols, q.Protocol):
-		return q.Refuse(fmt.Errorf("group %q, member %q did not offer %q of type %q: %w",
+		return q.Refuse(fmt.Errorf("group %q: member %q did not offer protocol %q of type %q: %w",
 			q.Group, m.ID, q.Protocol, q.Type, ErrOtherProtocol))
 	case q.Epoch != m.Epoch:
 		return q.Refuse(ErrRebalancing)

@@ -16,7 +16,7 @@ func (c *Coordinator) propose(k command, then func(err error)) {
 // change proposes another state of a group: a change or an assign. After then, whatever waited for it is done.
 func (c *Coordinator) change(g *attended, k command, then func(err error)) {
 	if g.changing {
-		panic(&partitions.InvariantError{Invariant: fmt.Sprintf("group %q changes once at a time", g.name), Got: k, Want: nil})
+		panic(&partitions.InvariantError{Invariant: fmt.Sprintf("group %q must have only one change in progress", g.name), Got: k, Want: nil})
 	}
 	g.changing = true
 	c.propose(k, func(err error) {
@@ -52,7 +52,7 @@ func (c *Coordinator) Concluded(proposal uint64, a partitions.ProduceAnswer, now
 	delete(c.proposed, proposal)
 	results, applied := a.Result.([]error)
 	if a.Err == nil && (!applied || len(results) != len(all)) {
-		panic(&partitions.InvariantError{Invariant: "the fold answers each command", Got: a.Result, Want: len(all)})
+		panic(&partitions.InvariantError{Invariant: "each group command must have a result", Got: a.Result, Want: len(all)})
 	}
 	for i, p := range all {
 		if a.Err != nil {
@@ -81,7 +81,7 @@ func (c *Coordinator) Outbox() Outbox {
 		}
 		bytes, err := b.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 		if err != nil {
-			panic(&partitions.InvariantError{Invariant: "a batch of uncompressed records can be built", Got: err, Want: nil})
+			panic(&partitions.InvariantError{Invariant: "building a batch of uncompressed records must succeed", Got: err, Want: nil})
 		}
 		c.number++
 		c.proposed[c.number] = c.gathered[:n:n]

@@ -199,7 +199,7 @@ func vote(members [][]Protocol) string {
 		}
 	}
 	if best == "" {
-		panic(&partitions.InvariantError{Invariant: "there is a protocol that all members know", Got: known, Want: len(members)})
+		panic(&partitions.InvariantError{Invariant: "all members must share a protocol", Got: known, Want: len(members)})
 	}
 	return best
 }

@@ -57,7 +57,7 @@ func (c *Coordinator) classicSync(x *asked, q *ClassicSync) {
 		c.answer(x, c.syncMixed(now.Member(a.id), q))
 		return
 	case q.Type != "" && q.Type != now.Type || q.Protocol != "" && q.Protocol != now.Protocol:
-		err = fmt.Errorf("group %q uses protocol %q of type %q, but member %q sent %q of type %q: %w",
+		err = fmt.Errorf("group %q uses protocol %q of type %q, but member %q sent protocol %q of type %q: %w",
 			q.Group, now.Protocol, now.Type, q.Member, q.Protocol, q.Type, ErrOtherProtocol)
 	}
 	if err != nil {

@@ -66,8 +66,8 @@ func (o *Oracle) committed() *Violation {
 		s := shared{a.Group, a.Partition}
 		if a.Offset != protocol.NoOffset && !wanted[s][a.Offset] {
 			return NewViolation("commit-invented",
-				"group %s at %s fetched committed offset %d for %v, which was never committed",
-				s.group, Moment(a.Completed), a.Offset, s.partition)
+				"group %s fetched offset %d for %v at %s, but that offset was never committed",
+				s.group, a.Offset, s.partition, Moment(a.Completed))
 		}
 		answers[s] = append(answers[s], told{invoked: a.Invoked, completed: a.Completed, at: max(a.Offset, 0)})
 	}

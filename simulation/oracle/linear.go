@@ -41,7 +41,7 @@ func (o *Oracle) linear() *Violation {
 	for _, p := range slices.SortedFunc(maps.Keys(history), id.Partition.Compare) {
 		if !porcupine.CheckOperations(endModel(covered[p]), history[p]) {
 			return NewViolation("not-linearizable",
-				"the %d appends to and end offset requests for %v are not linearizable", len(history[p]), p)
+				"the %d operations on %v (appends and end offset requests) are not linearizable", len(history[p]), p)
 		}
 	}
 	return nil

@@ -132,7 +132,7 @@ func (o *Oracle) hold(at place, v Value, how string) *Violation {
 	}
 	if before, ok := o.holds[at]; ok {
 		if before != v {
-			return NewViolation("inconsistent-offsets", "offset %d of %v holds value %d (%s), but held %d earlier",
+			return NewViolation("inconsistent-offsets", "offset %d of %v holds value %d (%s), but held value %d earlier",
 				at.offset, at.partition, v, how, before)
 		}
 		return nil

@@ -176,8 +176,8 @@ func (b *broker) stop() error {
 		return nil
 	case <-time.After(stopPatience):
 		b.kill()
-		return fmt.Errorf("%s, %v after SIGTERM: %w; end of its log: %s",
-			b.name, stopPatience, errSlowStop, b.lastWords())
+		return fmt.Errorf("%s: %w within %v of SIGTERM; end of its log: %s",
+			b.name, errSlowStop, stopPatience, b.lastWords())
 	}
 }
 

@@ -71,8 +71,8 @@ func (r *run) writable(ctx context.Context) error {
 			break
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("%v after the last fault, partitions %v still acknowledge no writes",
-				settlePatience, silent)
+			return fmt.Errorf("partitions %v still acknowledge no writes %v after the last fault",
+				silent, settlePatience)
 		}
 		rest(ctx, 50*time.Millisecond)
 	}

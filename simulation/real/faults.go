@@ -1,6 +1,7 @@
 package real
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"syscall"
@@ -35,6 +36,24 @@ var faults = []fault{
 	{name: "twin", damaging: true, strike: (*run).twin},
 }
 
+// faultLabels are what the text output calls the faults whose names, which are keys in JSON, do not explain themselves.
+var faultLabels = map[string]string{
+	"kill twice":        "double kill",
+	"stop":              "graceful stop",
+	"move":              "address change",
+	"cut":               "network faults",
+	"cut both ways":     "network isolation",
+	"cut what it sends": "outbound packet loss",
+	"cut what it hears": "inbound packet loss",
+	"cut from one":      "single-link failure",
+	"wiped":             "disk wipe",
+	"flipped byte":      "byte corruption",
+	"twin":              "duplicate start",
+}
+
+// label names the fault for people.
+func (f *fault) label() string { return cmp.Or(faultLabels[f.name], f.name) }
+
 // The rest between two faults.
 const restLeast, restMost = 500 * time.Millisecond, 2500 * time.Millisecond
 
@@ -68,7 +87,7 @@ func (r *run) able(of []fault) (able []*fault) {
 func (r *run) harmOne(ctx context.Context, f *fault) bool {
 	b := r.brokers[r.random.IntN(len(r.brokers))]
 	if err := r.strike(ctx, f, b); err != nil {
-		r.fail(ctx, f.name+" of "+b.name, err)
+		r.fail(ctx, f.label()+" of "+b.name, err)
 		return false
 	}
 	r.report.Faults[f.name]++
@@ -83,7 +102,7 @@ func (r *run) strike(ctx context.Context, f *fault, b *broker) error {
 		}
 	}
 	led := r.led(ctx, b)
-	r.say(b.name, "%s; leader of %d partitions", f.name, len(led))
+	r.say(b.name, "%s; the broker leads %d partitions", f.label(), len(led))
 	r.chronicle.falls(f.name, led)
 	r.tell(f.name, b.name)
 	if err := f.strike(r, ctx, b); err != nil {
@@ -94,7 +113,7 @@ func (r *run) strike(ctx context.Context, f *fault, b *broker) error {
 			return err
 		}
 	}
-	r.say(b.name, "%s ended", f.name)
+	r.say(b.name, "%s ended", f.label())
 	return nil
 }
 
@@ -174,7 +193,7 @@ func (r *run) move(ctx context.Context, b *broker) error {
 	if err := r.awaitWhole(ctx); err != nil {
 		return err
 	}
-	r.say(b.name, "caught up at its new address %v after it was killed",
+	r.say(b.name, "caught up at its new address; it was killed %v ago",
 		(r.chronicle.now() - killed).Round(time.Millisecond))
 	return nil
 }

@@ -2,6 +2,7 @@ package real
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -80,7 +81,7 @@ func (r *Report) Print(out io.Writer) {
 	if len(r.Stages) == 0 {
 		var words []string
 		for _, f := range faults {
-			words = append(words, fmt.Sprintf("%s %d", f.name, r.Faults[f.name]))
+			words = append(words, fmt.Sprintf("%d x %s", r.Faults[f.name], f.label()))
 		}
 		line("faults", "%s; %d bytes flipped", strings.Join(words, ", "), r.Flipped)
 	}
@@ -88,7 +89,7 @@ func (r *Report) Print(out io.Writer) {
 		s.print(line)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Skipped)) {
-		line("skipped", "%s: %s", name, r.Skipped[name])
+		line("skipped", "%s: %s", cmp.Or(faultLabels[name], name), r.Skipped[name])
 	}
 	line("clients",
 		"%d records sent, %d acknowledged, %d failed, %d with unknown outcome; %d consumed; %d end offset "+
@@ -96,13 +97,13 @@ func (r *Report) Print(out io.Writer) {
 		r.Sent, r.Acknowledged, r.Failed, r.Unknown, r.Read, r.Lists, r.Damaged)
 	if v := r.Verifiable; v != nil {
 		line("verifiable",
-			"VerifiableProducer sent %d of these: %d acknowledged, %d failed; max time without an acknowledgement "+
+			"VerifiableProducer sent %d of these: %d acknowledged, %d failed; longest wait for an acknowledgement "+
 				"%v; %d metadata responses checked",
 			v.Sent, v.Acknowledged, v.Failed, v.Silence.Round(time.Millisecond), v.Answers)
 	}
 	for _, f := range faults {
 		if all := slices.Sorted(slices.Values(r.Failovers[f.name])); len(all) > 0 {
-			line("failover", "%s (leader), %d times: median %v, max %v", f.name, len(all),
+			line("failover", "%s of a leader, %d times: median time without writes %v, longest %v", f.label(), len(all),
 				all[len(all)/2].Round(time.Millisecond), all[len(all)-1].Round(time.Millisecond))
 		}
 	}
