@@ -1,6 +1,8 @@
 package gateway
 
 import (
+	"maps"
+
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
@@ -31,6 +33,15 @@ func (s *Session) alterTopic(c call, r *protocol.AlterTopicRequest, seen exchang
 			c.refuse(s.refusal(subject(r.Topic), err))
 			return
 		}
-		c.reply(&protocol.AlterTopicResponse{TopicID: t.ID, Settings: t.Settings})
+		resp := &protocol.AlterTopicResponse{TopicID: t.ID, Settings: t.Settings}
+		// Alter-configs implies describe-configs, but a deny ACL can take that away.
+		if !s.identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, r.Topic) {
+			resp.Settings, resp.SettingsHidden = maps.Clone(t.Settings), true
+			maps.DeleteFunc(resp.Settings, func(name, _ string) bool {
+				_, set := r.Settings[name]
+				return !set
+			})
+		}
+		c.reply(resp)
 	})
 }

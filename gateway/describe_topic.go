@@ -38,6 +38,8 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 	}
 	if s.identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, r.Topic) {
 		describeSettings(answer, topic, c.version)
+	} else {
+		answer.SettingsHidden = true
 	}
 	all := exchange.NewGather(len(topic.Partitions), func() { c.reply(answer) })
 	for i := range topic.Partitions {

@@ -121,7 +121,10 @@ func (s *session) noteReplicas(ctx context.Context, broker *client.Client, clust
 	if err != nil {
 		return err
 	}
-	if want := keptReplicas(described, cluster, given); want != given {
+	if described.SettingsHidden {
+		fmt.Fprintf(s.Problems, "Cannot check that %s/%d will keep %s (%s).\n",
+			topic, number, terminal.Plural(int64(given), "replica"), settingsHiddenText(topic))
+	} else if want := keptReplicas(described, cluster, given); want != given {
 		fmt.Fprintf(s.Problems, "Topic %s has %s per partition, so the replica count of %s/%d will not stay at %d. "+
 			"To change the replication factor, run `troupe topic alter %s --set replicas=%d`.\n",
 			topic, terminal.Plural(int64(want), "replica"), topic, number, given, topic, given)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -65,6 +66,9 @@ Settings:
 	return command
 }
 
+// hiddenValue replaces the value of a setting that the user may not read.
+const hiddenValue = "hidden"
+
 // changedSetting is one setting before and after.
 type changedSetting struct {
 	Name   string `json:"name"`
@@ -80,7 +84,10 @@ func (s *session) alterTopic(ctx context.Context, broker *client.Client, name st
 	}
 	before := settingsOf(described)
 	after, err := before.Altered(command.Set, command.Unset)
-	if err != nil {
+	switch {
+	case err != nil && described.SettingsHidden && !rehearse:
+		after = settingsOf(described) // the change may be valid with the hidden values: the broker decides
+	case err != nil:
 		return asUsageError(err)
 	}
 	if !rehearse {
@@ -92,12 +99,19 @@ func (s *session) alterTopic(ctx context.Context, broker *client.Client, name st
 	changes := []changedSetting{}
 	was := before.Values()
 	for i, v := range after.Values() { // the same settings, in the same order
-		if was[i].Value != v.Value || was[i].Chosen != v.Chosen {
+		_, set := command.Set[v.Name]
+		switch {
+		case described.SettingsHidden && set:
+			changes = append(changes, changedSetting{v.Name, hiddenValue, v.Value})
+		case described.SettingsHidden && slices.Contains(command.Unset, v.Name):
+			changes = append(changes, changedSetting{v.Name, hiddenValue, "default"})
+		case !described.SettingsHidden && (was[i].Value != v.Value || was[i].Chosen != v.Chosen):
 			changes = append(changes, changedSetting{v.Name, valueText(was[i]), valueText(v)})
 		}
 	}
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"topic": name, "altered": !rehearse, "settings": changes})
+		return s.JSON(map[string]any{"topic": name, "altered": !rehearse, "settings": changes,
+			"settings_hidden": described.SettingsHidden})
 	}
 	if len(changes) == 0 {
 		_, err := fmt.Fprintf(s.Out, "topic %s already has these settings; nothing changed\n", name)

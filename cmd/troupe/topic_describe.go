@@ -51,12 +51,19 @@ func recordsText(topic *protocol.DescribeTopicResponse) string {
 	return count
 }
 
+// settingsHiddenText replaces the settings of a topic for a user that may not read them.
+func settingsHiddenText(topic string) string {
+	return "settings hidden: requires the describe-configs permission on topic:" + topic
+}
+
 // describeTopic prints a topic for people.
 func (s *session) describeTopic(topic *protocol.DescribeTopicResponse, d down) error {
 	j := jsonTopicOf(topic)
 	fmt.Fprintf(s.Out, "%s (%s), created %s, %s, %s records, %s on disk\n\n", topic.Topic, topic.TopicID, j.Created,
 		terminal.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), terminal.BytesText(j.Bytes))
-	if err := s.settingsTable(settingsOf(topic).Values(), "set for this topic"); err != nil {
+	if topic.SettingsHidden {
+		fmt.Fprintln(s.Out, settingsHiddenText(topic.Topic))
+	} else if err := s.settingsTable(settingsOf(topic).Values(), "set for this topic"); err != nil {
 		return err
 	}
 	fmt.Fprintln(s.Out)

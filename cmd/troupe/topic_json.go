@@ -16,6 +16,8 @@ type jsonTopic struct {
 	Bytes      int64           `json:"bytes"`
 	Settings   []jsonSetting   `json:"settings"`
 	Partitions []jsonPartition `json:"partitions"`
+	// SettingsHidden reports that the user may not read the settings. Settings is then empty.
+	SettingsHidden bool `json:"settings_hidden"`
 }
 
 type jsonSetting struct {
@@ -96,7 +98,10 @@ func jsonPartitionOf(p *protocol.DescribedPartition) jsonPartition {
 func jsonTopicOf(topic *protocol.DescribeTopicResponse) jsonTopic {
 	j := jsonTopic{Topic: topic.Topic, ID: topic.TopicID.String(), Partitions: []jsonPartition{},
 		Created: terminal.TimeText(topic.Created)}
-	j.Settings = jsonSettingsOf(settingsOf(topic).Values())
+	j.Settings, j.SettingsHidden = []jsonSetting{}, topic.SettingsHidden
+	if !topic.SettingsHidden {
+		j.Settings = jsonSettingsOf(settingsOf(topic).Values())
+	}
 	for i := range topic.Partitions {
 		p := &topic.Partitions[i]
 		j.Partitions = append(j.Partitions, jsonPartitionOf(p))

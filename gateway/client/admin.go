@@ -25,8 +25,8 @@ func (c *Client) CreateTopic(ctx context.Context, topic string, partitions int32
 }
 
 // AlterTopic applies the topic settings in set and resets those in unset to their defaults. It
-// returns all of the topic's explicit settings, in canonical form. It is idempotent and retries if
-// a response is lost.
+// returns all of the topic's explicit settings in canonical form, or only those in set if an ACL
+// denies the user describe-configs. It is idempotent and retries if a response is lost.
 //
 // Error codes: UNKNOWN_TOPIC_OR_PARTITION, INVALID_SETTING, and INVALID_TOPIC_NAME for an internal
 // topic.

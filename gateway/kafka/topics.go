@@ -161,6 +161,12 @@ func (s *Session) placeAsAssigned(command *catalog.CreateTopic, r *kmsg.CreateTo
 // created describes a new topic, or one that would be.
 func (s *Session) created(told *kmsg.CreateTopicsResponseTopic, t *catalog.Topic) {
 	told.TopicID, told.NumPartitions = uuidOf(s.terms.Broker.Cluster().Cluster, t.ID), int32(len(t.Partitions))
+	security := s.terms.Broker.Catalog().Security
+	if !s.terms.Identity.May(security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, string(t.Name)) {
+		// As in Kafka, the partition count and the replication factor are hidden with the settings.
+		told.NumPartitions, told.ReplicationFactor, told.ConfigErrorCode = -1, -1, deniedCodes[catalog.ResourceTopic]
+		return
+	}
 	if len(t.Partitions) > 0 {
 		told.ReplicationFactor = int16(len(t.Partitions[0].Replicas))
 	}

@@ -14,6 +14,9 @@ type AlterTopicRequest struct {
 type AlterTopicResponse struct {
 	TopicID  id.TopicID
 	Settings map[string]string // all that somebody chose for the topic, in canonical form
+	// SettingsHidden reports that an ACL denies the user the describe-configs permission on the
+	// topic. Settings then holds only the settings that the request has set.
+	SettingsHidden bool
 }
 
 // API returns APIAlterTopic.
@@ -52,9 +55,10 @@ func (m *AlterTopicRequest) decode(r *reader) {
 }
 
 func (m *AlterTopicResponse) encode(w *writer) {
-	w.fields(2)
+	w.fields(3)
 	w.putUint("topic_id", uint64(m.TopicID))
 	w.putSettings(m.Settings)
+	w.putBool("settings_hidden", m.SettingsHidden)
 }
 
 func (m *AlterTopicResponse) decode(r *reader) {
@@ -65,6 +69,8 @@ func (m *AlterTopicResponse) decode(r *reader) {
 			m.TopicID = r.topicID()
 		case "settings":
 			m.Settings = r.settings()
+		case "settings_hidden":
+			m.SettingsHidden = r.bool()
 		default:
 			return false
 		}

@@ -26,6 +26,9 @@ type DescribeTopicResponse struct {
 	// LegacyPolicy reports that retention.bytes encodes a cleanup policy that was set below feature
 	// level 4 and has not been confirmed since.
 	LegacyPolicy bool
+	// SettingsHidden reports that the user lacks the describe-configs permission on the topic.
+	// Settings and Inherited are then empty, which does not mean that the defaults apply.
+	SettingsHidden bool
 }
 
 // DescribedPartition describes a partition as its leader sees it.
@@ -80,7 +83,7 @@ func (m *DescribeTopicRequest) decode(r *reader) {
 }
 
 func (m *DescribeTopicResponse) encode(w *writer) {
-	w.fields(8)
+	w.fields(9)
 	w.putStr("topic", m.Topic)
 	w.putUint("topic_id", uint64(m.TopicID))
 	w.putInt("created", int64(m.Created))
@@ -89,6 +92,7 @@ func (m *DescribeTopicResponse) encode(w *writer) {
 	putListOf(w, "partitions", m.Partitions)
 	w.putSettingsAs("inherited", m.Inherited)
 	w.putBool("legacy_policy", m.LegacyPolicy)
+	w.putBool("settings_hidden", m.SettingsHidden)
 }
 
 func (m *DescribeTopicResponse) decode(r *reader) {
@@ -107,6 +111,8 @@ func (m *DescribeTopicResponse) decode(r *reader) {
 			m.Inherited = r.settings()
 		case "legacy_policy":
 			m.LegacyPolicy = r.bool()
+		case "settings_hidden":
+			m.SettingsHidden = r.bool()
 		case "level":
 			m.Level = id.Level(r.uint(1<<16 - 1))
 		case "partitions":
