@@ -59,6 +59,12 @@ type inFlight struct {
 // Produce proposes a batch. Its answer comes through an Outbox: refused at once, or when Acks is satisfied. See errors.go
 // for what each refusal means; whatever is answered ErrOutcomeUnknown was proposed.
 func (r *Replica) Produce(p Produce, now Moment) {
+	if p.Restore.Next != 0 {
+		if err := r.proposeRestored(p, now); err != nil && err != errAttached {
+			r.answer(waiter{request: p.Request}, nothing, err, nil)
+		}
+		return
+	}
 	h, err := r.admit(p)
 	if err == nil {
 		err = r.propose(p, h, now)
@@ -73,16 +79,13 @@ func (r *Replica) Produce(p Produce, now Moment) {
 	}
 }
 
-// errAttached tells that a request waits for a proposal made earlier; it never leaves this file.
+// errAttached tells that a request waits for a proposal made earlier; it never leaves this package.
 var errAttached = errors.New("partitions: waiting for a pending duplicate")
 
 // admit checks what can be checked before anything changes.
 func (r *Replica) admit(p Produce) (batch.Header, error) {
-	if err := r.serving(); err != nil {
+	if err := r.writable(); err != nil {
 		return batch.Header{}, err
-	}
-	if r.full != nil {
-		return batch.Header{}, fmt.Errorf("%v: %w", r.options.Partition, r.full)
 	}
 	h, err := batch.ParseHeader(p.Batch)
 	switch {
@@ -101,6 +104,15 @@ func (r *Replica) admit(p Produce) (batch.Header, error) {
 		return h, fmt.Errorf("an idempotent batch needs acks=quorum, an epoch and a sequence: %w", ErrInvalidBatch)
 	}
 	return h, nil
+}
+
+// writable returns nil for a leader that accepts batches.
+func (r *Replica) writable() error {
+	err := r.serving()
+	if err == nil && r.full != nil {
+		err = fmt.Errorf("%v: %w", r.options.Partition, r.full)
+	}
+	return err
 }
 
 // serving returns nil for a leader that answers clients.
@@ -151,7 +163,7 @@ func (r *Replica) append(p Produce, h batch.Header, now Moment) error {
 	}
 	stored := data[carriedHeader:]
 	batch.Stamp(stored, r.leading.next, r.term)
-	if r.options.Settings.AppendTime {
+	if r.options.Settings.AppendTime && p.Restore.Next == 0 {
 		batch.StampAppendTime(stored, now.Time)
 	}
 	if err := r.node.Propose(data); err != nil {

@@ -11,6 +11,8 @@ import (
 // recover`). It is recorded in the log, in the place of each entry that was lost: that is the one way in which a partition's
 // offsets go on behind something else than a record. The offsets in it are never given to other records.
 //
+// A restore (restore.go) also records a gap for offsets that its backup has no records for.
+//
 // The payload of an EntryGap, little endian:
 //
 //	 0       8      16
@@ -64,4 +66,5 @@ func (r *Replica) applyGap(e Entry) {
 	if err := r.applied.skip(e); err != nil {
 		panic(&InvariantError{"a gap must start at the log's next offset", err, nil})
 	}
+	r.settle(e.Index, nil)
 }

@@ -16,8 +16,8 @@ const (
 	// EntryLogStart moves the log start to the offset in its payload (i64, little-endian), if that lies above it and not
 	// above the next offset. It uses no offset.
 	EntryLogStart EntryType = 4
-	// EntryGap stands in the place of an entry that was lost, and skips the offsets that it used: see Gap. No replica proposes
-	// one; a repair writes it into the log.
+	// EntryGap stands in the place of an entry that was lost, and skips the offsets that it used: see Gap. A repair writes one
+	// into the log, and a restore proposes one.
 	EntryGap EntryType = 5
 )
 

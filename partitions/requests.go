@@ -38,6 +38,7 @@ type Produce struct {
 	// Kafka. ErrDuplicate then proves nothing about its older batches, so the caller must not
 	// report that error as a success. It needs a Link, and feature level 4.
 	AnySequence bool
+	Restore     Restore // the zero value is an ordinary produce
 }
 
 // ProduceAnswer is the outcome of a Produce.

@@ -92,6 +92,8 @@ type Topic struct {
 	// Inherited holds the values that State.ClusterSettings supply, by the names of topic settings.
 	// It is derived, and no snapshot holds it.
 	Inherited map[string]string
+	// Restore is zero unless the topic was created from a backup.
+	Restore RestoreState
 }
 
 // empty is the state before the first command.

@@ -41,6 +41,9 @@ import (
 //	25 AlterSettings    scope u8 | name string | settings | unset: as in kind 6
 //	26 AdvertiseKafka   node u64 | listener | setup
 //	28 (pinned)         kind u8: 7, 8, 17 or 24 | the body of that kind, for a command with Pinned set
+//	29 CreateTopic      as kind 7 | inherits retention u8 | backup u64 | level uvarint | legacy policy u8 | inherited: settings
+//	30 AdvanceRestore   topic uvarint | phase u8
+//	31 RestoreUser      as kind 20
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -89,13 +92,19 @@ const (
 	kindAdvertiseKafka   commandKind = 26
 	kindPinned           commandKind = 28
 
-	newestKind = kindPinned
+	kindRestoreTopic   commandKind = 29
+	kindAdvanceRestore commandKind = 30
+	kindRestoreUser    commandKind = 31
+
+	newestKind = kindRestoreUser
 )
 
 // since tells with which feature level a kind of command came: a program that does not know the level does not know the kind. Until the
 // cluster is there it is refused; Raise alone goes before.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindRestoreTopic:
+		return Operations
 	case k >= kindCreateInheriting:
 		return KafkaParity
 	case k >= kindPutCredentials:
@@ -122,7 +131,10 @@ func (Raise) kind() commandKind            { return kindRaise }
 func (Advertise) kind() commandKind        { return kindAdvertise }
 
 func (c CreateTopic) kind() commandKind {
-	if c.InheritsRetention {
+	switch {
+	case c.Origin != nil:
+		return kindRestoreTopic
+	case c.InheritsRetention:
 		return kindCreateInheriting
 	}
 	return kindCreateTopic
@@ -185,6 +197,12 @@ func decodeBody(kind commandKind, r *reader) Command {
 		c.Placements = r.placements()
 		c.At, c.InheritsRetention = id.Timestamp(r.varint()), kind == kindCreateInheriting
 		return c
+	case kindRestoreTopic:
+		return decodeRestoreTopic(r)
+	case kindAdvanceRestore:
+		return AdvanceRestore{Topic: id.TopicID(r.uvarint()), To: RestorePhase(r.byte())}
+	case kindRestoreUser:
+		return RestoreUser{User: r.string(), Credentials: r.credentials()}
 	case kindPinned:
 		return decodePinned(r)
 	case kindAlterSettings:
@@ -249,7 +267,11 @@ func (c CreateTopic) encode(b []byte) []byte {
 	b = appendString(b, string(c.Name))
 	b = binary.AppendVarint(b, int64(c.Partitions))
 	b = appendSettings(b, c.Settings)
-	return binary.AppendVarint(appendPlacements(b, c.Placements), int64(c.At))
+	b = binary.AppendVarint(appendPlacements(b, c.Placements), int64(c.At))
+	if c.Origin != nil {
+		b = c.Origin.encode(appendBool(b, c.InheritsRetention))
+	}
+	return b
 }
 
 func (c DeleteTopic) encode(b []byte) []byte { return binary.AppendUvarint(b, uint64(c.Topic)) }

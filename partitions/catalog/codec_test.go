@@ -105,6 +105,13 @@ var golden = []struct {
 	{Assign{Partition: id.Partition{Topic: 1}, If: 4, Pinned: true}, "011c" + "080100" + "00" + "00" + "08"},
 	{AddPartitions{Topic: 16, Partitions: 1, Pinned: true}, "011c" + "11100200"},
 	{CreateTopic{Name: "a", Partitions: 1, At: -1, InheritsRetention: true, Pinned: true}, "011c" + "18" + "0161" + "02" + "00" + "00" + "01"},
+	{
+		CreateTopic{Name: "a", Partitions: 1, At: -1, InheritsRetention: true,
+			Origin: &Origin{Backup: 7, Level: 3, LegacyPolicy: true, Inherited: map[string]string{"a": "1"}}},
+		"011d" + "0161" + "02" + "00" + "00" + "01" + "01" + "0700000000000000" + "03" + "01" + "01" + "0161" + "0131",
+	},
+	{AdvanceRestore{Topic: 300, To: RestoreLoaded}, "011e" + "ac02" + "02"},
+	{RestoreUser{User: "ann"}, "011f" + "03616e6e" + "00"},
 }
 
 func TestCommandBytes(t *testing.T) {

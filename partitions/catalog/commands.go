@@ -53,6 +53,8 @@ type CreateTopic struct {
 	InheritsRetention bool
 	// Pinned becomes Assignment.Pinned, and allows one node fewer than the setting replicas.
 	Pinned bool
+	// Origin is set if the topic is restored from a backup. It needs Operations, and excludes Pinned.
+	Origin *Origin
 }
 
 // DeleteTopic is a command: the topic of that id is no more. Its name is free at once; its replicas become Doomed.
@@ -183,6 +185,11 @@ func (c CreateTopic) topic(s *State, settings map[string]string, assignments []A
 		t.Level = s.Level
 	}
 	t.Inherited = inheritedFrom(s.ClusterSettings).of(t)
+	if c.Origin != nil {
+		if err := c.Origin.adopt(t, s.Level); err != nil {
+			return t, err
+		}
+	}
 	return t, t.checkSettings()
 }
 

@@ -33,6 +33,8 @@ const (
 	// KafkaParity stores all of Kafka's topic settings, cluster-wide defaults and group settings,
 	// and brings the formats and rules that Kafka's clients need to behave as they do with Kafka.
 	KafkaParity id.Level = 4
+	// Operations restores backups and revokes client certificates.
+	Operations id.Level = 5
 )
 
 // levels says in a few words what each level brings.
@@ -42,6 +44,7 @@ var levels = [...]string{
 		"in new topics, and tracking of each broker's feature level",
 	Access:      "authentication, users and ACLs",
 	KafkaParity: "all of Kafka's topic settings, cluster-wide defaults, group settings, batches above 4 MiB, several Kafka listeners, topic names that begin with two underscores, and online migration of consumer groups",
+	Operations:  "restoring backups, and revoking client certificates",
 }
 
 // NewestLevel is the highest one that this program knows.

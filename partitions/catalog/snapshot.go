@@ -13,10 +13,11 @@ import (
 //
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	| format  | version | cluster | epoch | level   | next topic | next replica | next producer | topics | doomed | nodes |
-//	| u8 = 8  | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
+//	| u8 = 9  | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	topics      uvarint n, n × topic, ids ascending
 //	topic       id uvarint | name string | created varint | level uvarint | inherits retention u8 | legacy policy u8
+//	            | restore phase u8, from format 9 on | backup u64, unless the phase is 0
 //	            | settings | partitions: uvarint n, n × assignment
 //	assignment  founders | replicas | leaving | ruined: uvarint n, n × uvarint replica | version varint | settled varint
 //	            | recoveries: uvarint n, n × recovery | fresh uvarint | pinned u8, from format 8 on
@@ -30,7 +31,8 @@ import (
 //	kafka       per broker u8: 0 or 1 | uvarint n, n × (node u64 | setup), ids ascending; behind the configs
 //	placed      replica uvarint | node u64
 //
-// Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 8 is written from feature level KafkaParity on.
+// Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 9 is written from feature level Operations on,
+// and format 8 from KafkaParity on.
 // Format 7, which ends with the security and lacks a topic's two flags, is written from Access on, and
 // format 6, which has no security, from NodeLevels on. Formats 3 to 5, which have no levels (a topic's neither), numbers or listeners, are
 // written below that: brokers of the first release read them. Format 4 has no fresh, and is written where that is 0 everywhere: while no new
@@ -39,14 +41,15 @@ import (
 // format 2 has no recoveries, and format 1 ends an assignment with replicas, and the snapshot with doomed: its one node is the
 // catalog's founder.
 const (
-	snapshotFormatParity  = 8
-	snapshotFormatAccess  = 7
-	snapshotFormatLevel   = 6
-	snapshotFormatFresh   = 5
-	snapshotFormatEpoch   = 4
-	snapshotFormat        = 3
-	snapshotFormatSettled = 2
-	snapshotFormatOld     = 1
+	snapshotFormatOperations = 9
+	snapshotFormatParity     = 8
+	snapshotFormatAccess     = 7
+	snapshotFormatLevel      = 6
+	snapshotFormatFresh      = 5
+	snapshotFormatEpoch      = 4
+	snapshotFormat           = 3
+	snapshotFormatSettled    = 2
+	snapshotFormatOld        = 1
 )
 
 // Snapshot encodes the state as a fold of it would: Fold.Restore reads it.
@@ -55,6 +58,8 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format is the oldest one that can tell the state.
 func (s *State) format() byte {
 	switch {
+	case s.Level >= Operations:
+		return snapshotFormatOperations
 	case s.Level >= KafkaParity:
 		return snapshotFormatParity
 	case s.Level >= Access:
@@ -126,6 +131,9 @@ func (t *Topic) encode(b []byte, format byte) []byte {
 	if format >= snapshotFormatParity {
 		b = appendBool(appendBool(b, t.InheritsRetention), t.LegacyPolicy)
 	}
+	if format >= snapshotFormatOperations {
+		b = t.Restore.encode(b)
+	}
 	b = appendSettings(b, t.Settings)
 	b = binary.AppendUvarint(b, uint64(len(t.Partitions)))
 	for _, a := range t.Partitions {
@@ -166,18 +174,18 @@ func appendPlaced(b []byte, p partitions.Placed) []byte {
 	return binary.LittleEndian.AppendUint64(binary.AppendUvarint(b, uint64(p.Replica)), uint64(p.Node))
 }
 
+// newestFormat returns the newest format that a program reads that knows the feature levels up to one.
+func newestFormat(knows id.Level) byte {
+	if knows < NodeLevels {
+		return snapshotFormatFresh
+	}
+	return (&State{Level: knows}).format()
+}
+
 // decodeState reads a snapshot as a program does that knows the feature levels up to one.
 func decodeState(b []byte, knows id.Level) (*State, error) {
 	r := &reader{rest: b}
-	format, newest := r.byte(), byte(snapshotFormatParity)
-	switch {
-	case knows < NodeLevels:
-		newest = snapshotFormatFresh
-	case knows < Access:
-		newest = snapshotFormatLevel
-	case knows < KafkaParity:
-		newest = snapshotFormatAccess
-	}
+	format, newest := r.byte(), newestFormat(knows)
 	switch {
 	case !r.bad && format > newest:
 		return nil, fmt.Errorf("unsupported snapshot format %d: this broker reads formats up to %d: %w",
@@ -240,6 +248,9 @@ func decodeTopic(r *reader, format byte) *Topic {
 	}
 	if format >= snapshotFormatParity {
 		t.InheritsRetention, t.LegacyPolicy = r.bool(), r.bool()
+	}
+	if format >= snapshotFormatOperations {
+		t.Restore = r.restoreState()
 	}
 	t.Settings = r.settings()
 	if format < snapshotFormatParity {

@@ -1,0 +1,36 @@
+package batch
+
+import (
+	"encoding/binary"
+	"errors"
+)
+
+// AdmitStored is Validate for a batch that a broker stored earlier, such as one from a backup: it
+// also accepts append time. It then clears the producer fields in place, because producer ids mean
+// nothing outside the cluster that issued them.
+func (d *Decompressor) AdmitStored(b []byte, limits Limits) (Header, error) {
+	h, err := Verify(b)
+	if err != nil {
+		return Header{}, err
+	}
+	for at := atProducer; at < atRecords; at++ {
+		b[at] = 0xff
+	}
+	setAttributes(b[:h.Size()], h.Attributes&^attributeAppendTime)
+	_, err = d.Validate(b, limits)
+	if h.AppendTime() {
+		setAttributes(b[:h.Size()], h.Attributes)
+		if errors.As(err, new(*NewestError)) { // the header has the append time, the records their own
+			err = nil
+		}
+	}
+	if err != nil {
+		return Header{}, err
+	}
+	return ParseHeader(b)
+}
+
+func setAttributes(b []byte, attributes int16) {
+	binary.BigEndian.PutUint16(b[atAttributes:], uint16(attributes))
+	binary.BigEndian.PutUint32(b[atCRC:], checksum(b))
+}

@@ -1,0 +1,75 @@
+package partitions
+
+import (
+	"fmt"
+
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// A partition is restored from a backup by produces with Produce.Restore set. Each covers the
+// offsets from Produce.ExpectEnd to Produce.Restore.Next: with one batch, or with a gap if it has
+// no batch. The batch keeps its timestamps, and the topic's size limit does not apply.
+//
+// All such produces to a partition come from one backup, so equal offsets mean equal content. A
+// produce that the log already covers is acknowledged as a duplicate, which makes retries safe.
+
+// Restore marks a Produce as part of a restore. It needs feature level 5.
+type Restore struct {
+	// Next is the offset that follows the batch or gap. It is 0 in an ordinary produce.
+	Next id.Offset
+}
+
+// proposeRestored proposes a batch or gap from a backup. It returns errAttached for a duplicate.
+func (r *Replica) proposeRestored(p Produce, now Moment) error {
+	if err := r.writable(); err != nil {
+		return err
+	}
+	if err := checkRestored(p); err != nil {
+		return err
+	}
+	switch l := &r.leading; {
+	case p.Restore.Next <= l.next:
+		return r.answerDuplicate(p, p.ExpectEnd)
+	case p.ExpectEnd != l.next:
+		return &RangeError{Err: ErrOffsetMismatch, Asked: p.ExpectEnd, LogStart: r.applied.logStart, LogEnd: l.next}
+	case l.bytes > 0 && l.bytes+len(p.Batch) > r.limits.UncommittedBytes:
+		return fmt.Errorf("%d bytes are waiting for replication: %w", l.bytes, ErrThrottled)
+	case len(p.Batch) == 0:
+		return r.appendGap(p, now)
+	}
+	h, _ := batch.ParseHeader(p.Batch)
+	return r.append(p, h, now)
+}
+
+func checkRestored(p Produce) error {
+	if p.Acks != AcksQuorum || p.ExpectEnd < 0 || p.Restore.Next <= p.ExpectEnd {
+		return fmt.Errorf("restore of offsets %d to %d with acks %d: %w", p.ExpectEnd, p.Restore.Next, p.Acks, ErrInvalidBatch)
+	}
+	if len(p.Batch) == 0 {
+		return nil
+	}
+	h, err := batch.ParseHeader(p.Batch)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrInvalidBatch, err)
+	case h.Size() != len(p.Batch) || h.Idempotent() || h.BaseOffset != p.ExpectEnd || h.NextOffset() != p.Restore.Next:
+		return fmt.Errorf("the batch does not restore offsets %d to %d: %w", p.ExpectEnd, p.Restore.Next, ErrInvalidBatch)
+	}
+	return nil
+}
+
+// appendGap proposes an entry that skips offsets.
+func (r *Replica) appendGap(p Produce, now Moment) error {
+	clock := max(r.leading.clock, r.clock.read(now))
+	gap := Gap{First: p.ExpectEnd, Next: p.Restore.Next}
+	if err := r.node.Propose(carry(nil, EntryGap, clock, gap.AppendTo(nil))); err != nil {
+		return r.dropped(err)
+	}
+	r.leading.proposals = append(r.leading.proposals, proposal{
+		index: r.nextIndex(), base: gap.First, next: gap.Next, time: now.Time, producer: batch.NoProducer,
+		waiting: []waiter{{request: p.Request, acks: p.Acks}},
+	})
+	r.leading.next, r.leading.clock, r.leading.undrained = gap.Next, clock, true
+	return nil
+}
