@@ -19,6 +19,9 @@ func (r *Router) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 	case state.Level < catalog.Access:
 		err = r.plannerInput(state).Below("users and ACLs need", catalog.Access)
 	}
+	if _, restores := c.(catalog.RestoreUser); restores && err == nil {
+		err = r.canRestore()
+	}
 	if err != nil {
 		done(err)
 		return

@@ -25,6 +25,8 @@ import (
 //	8 digest    partition_digest.go
 //	12 linked produce, from feature level 4, answered like 1:
 //	            the body of 1 | stream u64 | number u64 | after u64 | any sequence u8
+//	13 restoring produce, from feature level 5, answered like 1:
+//	            the body of 1, with an empty batch for a gap | next offset u64
 //
 // life counts the sender's starts, number the requests of one life, upwards: so that an answer meets its own question, and
 // a question is not answered twice.
@@ -37,6 +39,7 @@ const (
 	askFold     = 6
 
 	askLinkedProduce = 12
+	askRestore       = 13
 
 	requestHeader = 8 + 8 + partitionBytes + 1
 	numberAt      = frameHeader + 8 // in a frame of a request or of an answer
@@ -84,7 +87,10 @@ func (r *frameReader) question() (peerRequest, error) {
 }
 
 func (q *produceRequest) what() byte {
-	if q.Link.Stream.Number != 0 {
+	switch {
+	case q.Restore.Next != 0:
+		return askRestore
+	case q.Link.Stream.Number != 0:
 		return askLinkedProduce
 	}
 	return askProduce
@@ -99,6 +105,9 @@ func (q *produceRequest) appendTo(b []byte, _ time.Duration) []byte {
 	if l := q.Link; q.what() == askLinkedProduce {
 		b = appendBool(appendNumbers(b, int64(l.Stream.Number), int64(l.Number), int64(l.After)), q.AnySequence)
 	}
+	if q.what() == askRestore {
+		b = appendNumbers(b, int64(q.Restore.Next))
+	}
 	return b
 }
 
@@ -111,6 +120,11 @@ func (r *frameReader) produce(what byte) (partitions.Produce, error) {
 		q.Link = partitions.Link{Stream: partitions.StreamID{Number: r.u64()}, Number: r.u64(), After: r.u64()}
 		q.AnySequence = r.bool()
 		if q.Link.Stream.Number == 0 || q.Link.Number == 0 {
+			return q, r.malformed("produce")
+		}
+	}
+	if what == askRestore {
+		if q.Restore.Next = id.Offset(r.u64()); q.Restore.Next <= 0 {
 			return q, r.malformed("produce")
 		}
 	}

@@ -96,6 +96,11 @@ func sampleFrames(t testing.TB) []namedFrame {
 	}}, 0)
 	setNumber(linked, 0x31)
 	all = append(all, namedFrame{"request 12", linked})
+	restoring := requestFrame(3, p, &produceRequest{Produce: partitions.Produce{
+		Batch: []byte("a batch"), Acks: partitions.AcksQuorum, ExpectEnd: 0x41, Restore: partitions.Restore{Next: 0x42},
+	}}, 0)
+	setNumber(restoring, 0x31)
+	all = append(all, namedFrame{"request 13", restoring})
 	q := peerRequest{incarnation: 3, number: 0x31}
 	ask := func(what byte) peerRequest { q.what = what; return q }
 	newest := func(what byte) peerRequest { q.what, q.level = what, catalog.NewestLevel; return q }
@@ -210,7 +215,7 @@ func requestAgain(r frameReader) ([]byte, error) {
 	}
 	var f forwarded
 	switch q.what {
-	case askProduce, askLinkedProduce:
+	case askProduce, askLinkedProduce, askRestore:
 		p, e := r.produce(q.what)
 		f, err = &produceRequest{Produce: p}, e
 	case askFetch:
@@ -259,7 +264,7 @@ func answerAgain(r frameReader) ([]byte, error) {
 		return nil, err
 	}
 	switch q.what {
-	case askProduce, askLinkedProduce:
+	case askProduce, askLinkedProduce, askRestore:
 		a, err := r.produced()
 		return q.produced(a), err
 	case askFetch:

@@ -90,7 +90,7 @@ func (n *Node) serve(from *peer, r frameReader) error {
 		return nil
 	}
 	switch q.what {
-	case askProduce, askLinkedProduce:
+	case askProduce, askLinkedProduce, askRestore:
 		p, err := r.produce(q.what)
 		if err != nil {
 			return err
@@ -193,7 +193,7 @@ func (n *Node) fold(q peerRequest) []byte {
 // refused encodes an answer that has only an error.
 func (q peerRequest) refused(err error) []byte {
 	switch q.what {
-	case askProduce, askLinkedProduce:
+	case askProduce, askLinkedProduce, askRestore:
 		return q.produced(partitions.ProduceAnswer{Err: err, Base: -1, AppendTime: -1})
 	case askFetch:
 		return q.fetched(partitions.FetchAnswer{Err: err})

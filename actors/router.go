@@ -54,13 +54,16 @@ func (r *Router) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, er
 		done(nil, err)
 		return
 	}
-	if err := r.shared.space.err(); err != nil {
+	err := r.shared.space.err()
+	if err == nil && c.Origin != nil {
+		err = r.canRestore()
+	}
+	if err != nil {
 		done(nil, err)
 		return
 	}
 	if len(c.Placements) == 0 {
 		state := r.Catalog()
-		var err error
 		if c.Placements, err = r.plannerInput(state).PlaceTopic(c); err != nil {
 			done(nil, err)
 			return
