@@ -28,6 +28,7 @@ var apis = arrange(
 	initProducerAPI, produceAPI, fetchAPI, listOffsetsAPI, deleteRecordsAPI,
 	groupHeartbeatAPI, leaveGroupAPI, commitOffsetsAPI, groupOffsetsAPI, describeGroupAPI, listGroupsAPI, deleteGroupAPI, deleteGroupOffsetsAPI,
 	listUsersAPI, putUserAPI, deleteUserAPI, listRulesAPI, putRulesAPI, deleteRulesAPI,
+	exportMetadataAPI, restoreUserAPI, restoreGroupAPI, restoreTopicAPI, restoreRecordsAPI, advanceRestoreAPI,
 )
 
 func arrange(rows ...api) []*api {

@@ -24,21 +24,9 @@ func (s *Session) createTopic(c call, r *protocol.CreateTopicRequest, seen excha
 	command := catalog.CreateTopic{
 		Name: id.Topic(r.Topic), Partitions: r.Partitions, Settings: r.Settings, At: s.broker.Now().Time,
 	}
-	if err := command.Validate(); err != nil {
+	if err := s.checkCreate(command, s.broker.Catalog()); err != nil {
 		c.refuse(s.refusal(subject(r.Topic), err))
 		return
-	}
-	// The catalog itself asks again when it applies the command, against the most that any broker may be set to.
-	if state := s.broker.Catalog(); state.Topic(command.Name) == nil {
-		err := state.Room(r.Partitions, s.limits.Topics, s.limits.Partitions)
-		if int(r.Partitions) > s.limits.TopicPartitions {
-			err = fmt.Errorf("invalid partition count %d: must be between 1 and %d: %w", r.Partitions,
-				s.limits.TopicPartitions, catalog.ErrInvalidPartitions)
-		}
-		if err != nil {
-			c.refuse(s.refusal(subject(r.Topic), err))
-			return
-		}
 	}
 	s.broker.CreateTopic(command, func(t *catalog.Topic, err error) {
 		if err != nil {
@@ -48,4 +36,17 @@ func (s *Session) createTopic(c call, r *protocol.CreateTopicRequest, seen excha
 		c.reply(&protocol.CreateTopicResponse{Topic: string(t.Name), TopicID: t.ID, Partitions: int32(len(t.Partitions)),
 			Catalog: s.broker.Catalog().Version})
 	})
+}
+
+// checkCreate validates a new topic against this broker's limits. The catalog checks again when it
+// applies the command, against the highest limits that a broker can have.
+func (s *Session) checkCreate(command catalog.CreateTopic, state *catalog.State) error {
+	if err := command.Validate(); err != nil || state.Topic(command.Name) != nil {
+		return err
+	}
+	if int(command.Partitions) > s.limits.TopicPartitions {
+		return fmt.Errorf("invalid partition count %d: must be between 1 and %d: %w", command.Partitions,
+			s.limits.TopicPartitions, catalog.ErrInvalidPartitions)
+	}
+	return state.Room(command.Partitions, s.limits.Topics, s.limits.Partitions)
 }

@@ -483,6 +483,8 @@ func (b *fakeBroker) DeleteRecords(p id.Partition, r partitions.DeleteRecords, d
 	b.complete(func() { done(a) })
 }
 
+func (b *fakeBroker) AdvanceRestore(c catalog.AdvanceRestore, done func(error)) { done(b.apply(c).Err) }
+
 func (b *fakeBroker) DiskSpace() partitions.Space { return partitions.Space{} }
 
 func (b *fakeBroker) Producers(_ id.Partition, done func([]partitions.ActiveProducer, error)) {

@@ -54,7 +54,7 @@ func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogV
 		if w.MaxBytes > 0 {
 			p.MostBytes = min(int(w.MaxBytes), f.MaxBytes)
 		}
-		topic, err := seen.ResolvePartition(w.Topic, w.TopicID, w.Partition)
+		topic, err := seen.ResolveRecords(w.Topic, w.TopicID, w.Partition)
 		if err != nil {
 			p.Err = err
 			continue

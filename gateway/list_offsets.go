@@ -43,7 +43,7 @@ func (s *Session) listOffsets(c call, r *protocol.ListOffsetsRequest, seen excha
 			Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition, Offset: protocol.NoOffset,
 			Time: protocol.NoTimestamp, LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
 		}
-		topic, err := seen.ResolvePartition(asked.Topic, asked.TopicID, asked.Partition)
+		topic, err := seen.ResolveRecords(asked.Topic, asked.TopicID, asked.Partition)
 		if err != nil {
 			listed.Err = s.readRefusal(subjectPartition(asked.Topic, asked.Partition), err)
 			all.Done()

@@ -6,6 +6,7 @@ import "troupe/partitions/catalog"
 // the cluster unhealthy. A notice is one line that names the next step, with commands in backquotes.
 // Each source returns a bounded number of them.
 var noticeSources = []func(*catalog.State) []string{
+	restoreNotices,
 	policyNotices,
 	kafkaNotices,
 }

@@ -94,7 +94,7 @@ func (s *Session) refuseBatch(topic string, number int32, err error) *protocol.E
 
 // admit checks a batch, or builds it from single records, and returns it. Errors are sentinels of partitions and batch, or a *protocol.Error.
 func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *catalog.Topic, acks protocol.Acks, wanted *protocol.ProducePartition) ([]byte, error) {
-	if err := seen.Holds(topic, wanted.Partition); err != nil {
+	if err := seen.Serves(topic, wanted.Partition); err != nil {
 		return nil, err
 	}
 	if wanted.Batch == nil {

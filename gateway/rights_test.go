@@ -99,6 +99,12 @@ func everyRequest(t testing.TB) map[protocol.API]asked {
 		protocol.APIListRules:          {&protocol.ListRulesRequest{}, one(cluster(describe))},
 		protocol.APIPutRules:           {&protocol.PutRulesRequest{}, one(cluster(alter))},
 		protocol.APIDeleteRules:        {&protocol.DeleteRulesRequest{}, one(cluster(alter))},
+		protocol.APIExportMetadata:     {&protocol.ExportMetadataRequest{}, one(cluster(alter))},
+		protocol.APIRestoreUser:        {&protocol.RestoreUserRequest{}, one(cluster(alter))},
+		protocol.APIRestoreGroup:       {&protocol.RestoreGroupRequest{}, one(cluster(alter))},
+		protocol.APIRestoreTopic:       {&protocol.RestoreTopicRequest{}, one(cluster(alter))},
+		protocol.APIRestoreRecords:     {&protocol.RestoreRecordsRequest{Topic: "orders"}, one(cluster(alter))},
+		protocol.APIAdvanceRestore:     {&protocol.AdvanceRestoreRequest{Topic: "orders"}, one(cluster(alter))},
 	}
 }
 

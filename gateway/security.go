@@ -49,15 +49,20 @@ var listRulesAPI = api{
 // listRules tells who may do what.
 func (s *Session) listRules(c call, _ *protocol.ListRulesRequest, _ exchange.CatalogView) {
 	s.listSecurity(c, func(now *catalog.Security) protocol.Message {
-		answer := &protocol.ListRulesResponse{Rules: make([]protocol.Rule, len(now.Rules))}
-		for i, r := range now.Rules {
-			answer.Rules[i] = protocol.Rule{
-				User: strings.TrimPrefix(r.Principal, catalog.UserPrincipal), Host: r.Host, Deny: r.Permission == catalog.PermissionDeny,
-				Operation: r.Operation.String(), Resource: r.Resource.String(), Name: r.Name, Prefixed: r.Pattern == catalog.PatternPrefixed,
-			}
-		}
-		return answer
+		return &protocol.ListRulesResponse{Rules: listedRules(now.Rules)}
 	})
+}
+
+// listedRules converts the catalog's ACLs to the protocol's.
+func listedRules(all []catalog.Rule) []protocol.Rule {
+	listed := make([]protocol.Rule, len(all))
+	for i, r := range all {
+		listed[i] = protocol.Rule{
+			User: strings.TrimPrefix(r.Principal, catalog.UserPrincipal), Host: r.Host, Deny: r.Permission == catalog.PermissionDeny,
+			Operation: r.Operation.String(), Resource: r.Resource.String(), Name: r.Name, Prefixed: r.Pattern == catalog.PatternPrefixed,
+		}
+	}
+	return listed
 }
 
 // listSecurity answers from a catalog that is as new as the cluster's: an administrator may have changed it through another broker just now.

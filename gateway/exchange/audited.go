@@ -53,6 +53,17 @@ func (a *audited) AlterSettings(c catalog.AlterSettings, done func(error)) {
 	a.Broker.AlterSettings(c, a.change("settings changed", done, "of", c.String(), "set", c.Set, "unset", c.Unset))
 }
 
+func (a *audited) AdvanceRestore(c catalog.AdvanceRestore, done func(error)) {
+	what, name := "topic restored", ""
+	if c.To == catalog.RestoreConfirmed {
+		what = "topic restore confirmed"
+	}
+	if t := a.Catalog().Topics.At(c.Topic); t != nil {
+		name = string(t.Name)
+	}
+	a.Broker.AdvanceRestore(c, a.change(what, done, "topic", name))
+}
+
 func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
 	name := ""
 	if t := a.Catalog().Topics.At(topic); t != nil {

@@ -39,6 +39,8 @@ type Broker interface {
 	// AlterSettings changes settings of the cluster, a broker or a group, and completes as AlterTopic
 	// does. Its error is catalog.ErrLevel below catalog.KafkaParity.
 	AlterSettings(c catalog.AlterSettings, done func(error))
+	// AdvanceRestore moves a restored topic to its next phase, and completes as AlterTopic does.
+	AdvanceRestore(c catalog.AdvanceRestore, done func(error))
 	// Assign proposes other replicas for a partition. They move after its completion.
 	Assign(c catalog.Assign, done func(*catalog.Topic, error))
 	// Recover first asks all brokers that may hold a replica. The survivor's broker carries it out after its completion.

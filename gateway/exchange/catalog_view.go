@@ -80,6 +80,24 @@ func (s CatalogView) ResolvePartition(name string, topic id.TopicID, number int3
 	return t, s.Holds(t, number)
 }
 
+// ResolveRecords is ResolvePartition for requests that read the partition's records or offsets.
+func (s CatalogView) ResolveRecords(name string, topic id.TopicID, number int32) (*catalog.Topic, error) {
+	t, err := s.Resolve(name, topic)
+	if err != nil {
+		return nil, err
+	}
+	return t, s.Serves(t, number)
+}
+
+// Serves is Holds for requests that read or write records. A topic that is still being restored
+// serves none: a write would take a restored record's offset, and a consumer could skip records.
+func (s CatalogView) Serves(t *catalog.Topic, number int32) error {
+	if t.Restore.Phase == catalog.RestoreLoading {
+		return fmt.Errorf("the topic is being restored from a backup: %w", partitions.ErrNotReady)
+	}
+	return s.Holds(t, number)
+}
+
 // Holds returns an error if a topic has no partition of that number.
 func (s CatalogView) Holds(t *catalog.Topic, number int32) error {
 	if number < 0 || int(number) >= len(t.Partitions) {

@@ -36,7 +36,7 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 		for j := range t.Partitions {
 			asked := &t.Partitions[j]
 			p := exchange.FetchPart{Offset: id.Offset(asked.FetchOffset), MostBytes: min(int(max(asked.PartitionMaxBytes, 1)), most)}
-			topic, err := seen.ResolvePartition(t.Topic, 0, asked.Partition)
+			topic, err := seen.ResolveRecords(t.Topic, 0, asked.Partition)
 			if p.Err = cmp.Or(unknown, err); p.Err == nil {
 				p.Partition = id.Partition{Topic: topic.ID, Number: asked.Partition}
 				p.Err = s.fenced(p.Partition, asked.CurrentLeaderEpoch)

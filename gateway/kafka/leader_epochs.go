@@ -43,7 +43,7 @@ func (s *Session) offsetForLeaderEpoch(c *call, r *kmsg.OffsetForLeaderEpochRequ
 func (s *Session) epochEnd(seen exchange.CatalogView, topic string, req kmsg.OffsetForLeaderEpochRequestTopicPartition,
 	done func(epoch int32, end id.Offset, err error),
 ) {
-	t, err := seen.ResolvePartition(topic, 0, req.Partition)
+	t, err := seen.ResolveRecords(topic, 0, req.Partition)
 	if err != nil {
 		done(-1, -1, err)
 		return

@@ -53,7 +53,7 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, as
 		done()
 		return
 	}
-	topic, err := seen.ResolvePartition(name, 0, asked.Partition)
+	topic, err := seen.ResolveRecords(name, 0, asked.Partition)
 	var p id.Partition
 	if err == nil {
 		p = id.Partition{Topic: topic.ID, Number: asked.Partition}

@@ -67,7 +67,7 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 		for j := range asked.Partitions {
 			err := missing
 			if err == nil {
-				err = seen.Holds(topic, asked.Partitions[j].Partition)
+				err = seen.Serves(topic, asked.Partitions[j].Partition)
 			}
 			p.append(topic, err, &asked.Partitions[j], &told.Partitions[j])
 		}

@@ -80,6 +80,8 @@ func (m mute) Describe(_ id.Partition, done func(partitions.Status)) {
 
 func (m mute) DescribeHere(_ id.Partition, done func(partitions.Status)) { done(partitions.Status{}) }
 
+func (m mute) AdvanceRestore(_ catalog.AdvanceRestore, done func(error)) { done(m.err) }
+
 func (m mute) DiskSpace() partitions.Space { return partitions.Space{} }
 
 func (m mute) Producers(_ id.Partition, done func([]partitions.ActiveProducer, error)) {

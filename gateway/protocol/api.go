@@ -43,6 +43,12 @@ const (
 	APIListRules          API = 43
 	APIPutRules           API = 44
 	APIDeleteRules        API = 45
+	APIExportMetadata     API = 50
+	APIRestoreUser        API = 51
+	APIRestoreGroup       API = 52
+	APIRestoreTopic       API = 53
+	APIRestoreRecords     API = 54
+	APIAdvanceRestore     API = 55
 )
 
 // apis is the one table of APIs, in the order of their numbers. Each exists in versions 1 to max.
@@ -89,6 +95,12 @@ var apis = []struct {
 	{APIListRules, "ListRules", 1, func() Message { return new(ListRulesRequest) }, func() Message { return new(ListRulesResponse) }},
 	{APIPutRules, "PutRules", 1, func() Message { return new(PutRulesRequest) }, func() Message { return new(PutRulesResponse) }},
 	{APIDeleteRules, "DeleteRules", 1, func() Message { return new(DeleteRulesRequest) }, func() Message { return new(DeleteRulesResponse) }},
+	{APIExportMetadata, "ExportMetadata", 1, func() Message { return new(ExportMetadataRequest) }, func() Message { return new(ExportMetadataResponse) }},
+	{APIRestoreUser, "RestoreUser", 1, func() Message { return new(RestoreUserRequest) }, func() Message { return new(RestoreUserResponse) }},
+	{APIRestoreGroup, "RestoreGroup", 1, func() Message { return new(RestoreGroupRequest) }, func() Message { return new(RestoreGroupResponse) }},
+	{APIRestoreTopic, "RestoreTopic", 1, func() Message { return new(RestoreTopicRequest) }, func() Message { return new(RestoreTopicResponse) }},
+	{APIRestoreRecords, "RestoreRecords", 1, func() Message { return new(RestoreRecordsRequest) }, func() Message { return new(RestoreRecordsResponse) }},
+	{APIAdvanceRestore, "AdvanceRestore", 1, func() Message { return new(AdvanceRestoreRequest) }, func() Message { return new(AdvanceRestoreResponse) }},
 }
 
 // String returns the API's name, or its number if it has none.

@@ -88,12 +88,16 @@ func (m *CreateTopicResponse) decode(r *reader) {
 func (w *writer) putSettings(settings map[string]string) { w.putSettingsAs("settings", settings) }
 
 func (w *writer) putSettingsAs(key string, settings map[string]string) {
+	w.str(key)
+	w.settings(settings)
+}
+
+func (w *writer) settings(settings map[string]string) {
 	names := make([]string, 0, len(settings))
 	for name := range settings {
 		names = append(names, name)
 	}
 	sort.Strings(names)
-	w.str(key)
 	w.fields(len(names))
 	for _, name := range names {
 		w.putStr(name, settings[name])

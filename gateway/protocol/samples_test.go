@@ -32,6 +32,24 @@ func sampleLeader() *Error {
 	return e
 }
 
+func sampleExportedTopic() ExportedTopic {
+	return ExportedTopic{
+		Topic: "orders", TopicID: 16, Created: 1700000000123, Partitions: 6, Settings: map[string]string{"replicas": "3"},
+		Inherited: map[string]string{"retention.ms": "1000"}, Level: 4, InheritsRetention: true, LegacyPolicy: true,
+		Backup: 0xb1, Phase: RestoreLoaded,
+	}
+}
+
+func sampleExportedGroup() ExportedGroup {
+	return ExportedGroup{Group: "team", Settings: map[string]string{"consumer.session.timeout.ms": "50000"}}
+}
+
+func sampleExportedUser() ExportedUser {
+	return ExportedUser{User: "ann", Credentials: []StoredCredential{
+		{Mechanism: "SCRAM-SHA-256", Iterations: 4096, Salt: []byte("s"), StoredKey: Secret("k"), ServerKey: Secret("v")},
+	}}
+}
+
 func sampleLimits() (l Limits) {
 	for i, f := range l.Fields() {
 		*f.Value = int64(i + 1)
@@ -166,6 +184,23 @@ func samples() []sample {
 		{"PutRulesResponse", &PutRulesResponse{}},
 		{"DeleteRulesRequest", &DeleteRulesRequest{Rules: []Rule{sampleRule()}}},
 		{"DeleteRulesResponse", &DeleteRulesResponse{}},
+		{"ExportMetadataRequest", &ExportMetadataRequest{Credentials: true}},
+		{"ExportMetadataResponse", &ExportMetadataResponse{
+			Cluster: 0xc1, Settings: map[string]string{"num.partitions": "6"}, Topics: []ExportedTopic{sampleExportedTopic()},
+			Groups: []ExportedGroup{sampleExportedGroup()}, Users: []ExportedUser{sampleExportedUser()}, Rules: []Rule{sampleRule()},
+		}},
+		{"RestoreUserRequest", &RestoreUserRequest{sampleExportedUser()}},
+		{"RestoreUserResponse", &RestoreUserResponse{Kept: true}},
+		{"RestoreGroupRequest", &RestoreGroupRequest{sampleExportedGroup()}},
+		{"RestoreGroupResponse", &RestoreGroupResponse{}},
+		{"RestoreTopicRequest", &RestoreTopicRequest{sampleExportedTopic()}},
+		{"RestoreTopicResponse", &RestoreTopicResponse{TopicID: 17, Phase: RestoreLoading}},
+		{"RestoreRecordsRequest", &RestoreRecordsRequest{
+			Topic: "orders", TopicID: 17, Partition: 3, From: 5, Next: 9, Batches: [][]byte{[]byte("a batch")},
+		}},
+		{"RestoreRecordsResponse", &RestoreRecordsResponse{HighWatermark: 9}},
+		{"AdvanceRestoreRequest", &AdvanceRestoreRequest{Topic: "orders", TopicID: 17, Phase: RestoreLoaded}},
+		{"AdvanceRestoreResponse", &AdvanceRestoreResponse{}},
 		{"DeleteRecordsRequest", &DeleteRecordsRequest{Partitions: []DeletePartition{
 			{Topic: "orders", TopicID: 17, Partition: 3, Before: 60},
 			{Topic: "orders", Partition: 4, Before: EverythingSoFar}}}},

@@ -1,0 +1,74 @@
+package gateway
+
+import (
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+)
+
+// Backup and restore need the permission to alter the cluster. A user that has it can grant itself
+// every other permission, so these requests hide nothing from it but the stored credentials.
+var administrator = access.Needs{Cluster: catalog.OperationAlter}
+
+// exportedItemBytes estimates what a topic, group or user takes in the response.
+const exportedItemBytes = 1 << 10
+
+var exportMetadataAPI = api{
+	number: protocol.APIExportMetadata, needs: administrator, run: by((*Session).exportMetadata),
+	size: sized(func(_ *Session, _ *protocol.ExportMetadataRequest, state *catalog.State) int {
+		items := state.Topics.Len() + state.GroupSettings.Len() + state.Security.Users.Len()
+		return items*exportedItemBytes + len(state.Security.Rules)*listedRuleBytes
+	}),
+}
+
+func (s *Session) exportMetadata(c call, r *protocol.ExportMetadataRequest, _ exchange.CatalogView) {
+	s.broker.Refresh(func(err error) {
+		if err != nil {
+			c.refuse(s.refusal("export metadata", err))
+			return
+		}
+		state := s.broker.Catalog()
+		if r.Credentials && state.Security.Users.Len() > 0 {
+			if s.identity.User() != catalog.Operator {
+				c.refuse(protocol.NewError(protocol.CodeNotAuthorized, "exporting credentials requires the cluster "+
+					"secret; use --secret-file, or leave the users out with --no-credentials"))
+				return
+			}
+			s.identity.TellChange("credentials exported", "users", state.Security.Users.Len())
+		}
+		c.replyWith(func() (protocol.Message, *protocol.Error) { return exported(state, r.Credentials), nil })
+	})
+}
+
+func exported(state *catalog.State, credentials bool) *protocol.ExportMetadataResponse {
+	resp := &protocol.ExportMetadataResponse{
+		Cluster: state.Cluster, Settings: state.ClusterSettings, Rules: listedRules(state.Security.Rules),
+	}
+	for t := range state.Topics.Values() {
+		if !exchange.Internal(t) {
+			resp.Topics = append(resp.Topics, protocol.ExportedTopic{
+				Topic: string(t.Name), TopicID: t.ID, Created: t.Created, Partitions: int32(len(t.Partitions)),
+				Settings: t.Settings, Inherited: t.Inherited, Level: int32(t.Level),
+				InheritsRetention: t.InheritsRetention, LegacyPolicy: t.LegacyPolicy,
+				Backup: t.Restore.Backup, Phase: restorePhases[t.Restore.Phase],
+			})
+		}
+	}
+	for group, settings := range state.GroupSettings.All() {
+		resp.Groups = append(resp.Groups, protocol.ExportedGroup{Group: group, Settings: settings})
+	}
+	for u := range state.Security.Users.Values() {
+		user := protocol.ExportedUser{User: u.Name}
+		if credentials {
+			for _, one := range u.Credentials {
+				user.Credentials = append(user.Credentials, protocol.StoredCredential{
+					Mechanism: one.Mechanism.String(), Iterations: one.Iterations, Salt: one.Salt,
+					StoredKey: protocol.Secret(one.StoredKey), ServerKey: protocol.Secret(one.ServerKey),
+				})
+			}
+		}
+		resp.Users = append(resp.Users, user)
+	}
+	return resp
+}

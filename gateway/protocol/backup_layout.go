@@ -1,0 +1,202 @@
+package protocol
+
+import "fmt"
+
+// hexField is a 64-bit id, written as 16 hexadecimal digits.
+func hexField[T ~uint64](key string, v *T) field {
+	return field{
+		key:   key,
+		write: func(w *writer) { w.str(fmt.Sprintf("%016x", uint64(*v))) },
+		read:  func(r *reader) { *v = T(r.hex()) },
+	}
+}
+
+func settingsField(key string, v *map[string]string) field {
+	return field{key: key, write: func(w *writer) { w.settings(*v) }, read: func(r *reader) { *v = r.settings() }}
+}
+
+// batchesField is a list of record batches, which are not copied.
+func batchesField(v *[][]byte, limit int) field {
+	return field{
+		key:   "batches",
+		write: func(w *writer) { writeAll(w, *v, w.bin) },
+		read: func(r *reader) {
+			*v = nil
+			r.list(limit, func(int) { *v = append(*v, r.bin()) })
+		},
+	}
+}
+
+func (m *ExportMetadataRequest) layout() []field {
+	return []field{boolField("credentials", &m.Credentials)}
+}
+
+func (m *ExportMetadataResponse) layout() []field {
+	return []field{
+		hexField("cluster", &m.Cluster), settingsField("settings", &m.Settings),
+		listField("topics", &m.Topics, maxAnswers), listField("groups", &m.Groups, maxAnswers),
+		listField("users", &m.Users, maxSecurity), listField("rules", &m.Rules, maxSecurity),
+	}
+}
+
+func (m *ExportedTopic) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(), topicIDField(&m.TopicID), intField("created", &m.Created, 0),
+		intField("partitions", &m.Partitions, 0).required(), settingsField("settings", &m.Settings),
+		settingsField("inherited_settings", &m.Inherited), intField("level", &m.Level, 0),
+		boolField("inherits_retention", &m.InheritsRetention), boolField("legacy_policy", &m.LegacyPolicy),
+		hexField("backup", &m.Backup), textField("phase", &m.Phase),
+	}
+}
+
+func (m *ExportedGroup) layout() []field {
+	return []field{textField("group", &m.Group).required(), settingsField("settings", &m.Settings)}
+}
+
+func (m *ExportedUser) layout() []field {
+	return []field{textField("user", &m.User).required(), listField("credentials", &m.Credentials, MaxCredentials)}
+}
+
+func (m *StoredCredential) layout() []field {
+	return []field{
+		textField("mechanism", &m.Mechanism).required(), intField("iterations", &m.Iterations, 0).required(),
+		bytesField("salt", &m.Salt).required(), bytesField("stored_key", &m.StoredKey).required(),
+		bytesField("server_key", &m.ServerKey).required(),
+	}
+}
+
+func (m *RestoreUserResponse) layout() []field {
+	return []field{boolField("kept", &m.Kept)}
+}
+
+func (m *RestoreTopicResponse) layout() []field {
+	return []field{topicIDField(&m.TopicID), textField("phase", &m.Phase)}
+}
+
+func (m *RestoreRecordsRequest) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(), topicIDField(&m.TopicID).required(),
+		intField("partition", &m.Partition, 0).required(), intField("from", &m.From, 0), intField("next", &m.Next, 0),
+		batchesField(&m.Batches, MaxRestoreBatches),
+	}
+}
+
+func (m *RestoreRecordsResponse) layout() []field {
+	return []field{intField("high_watermark", &m.HighWatermark, 0)}
+}
+
+func (m *AdvanceRestoreRequest) layout() []field {
+	return []field{textField("topic", &m.Topic).required(), topicIDField(&m.TopicID), textField("phase", &m.Phase).required()}
+}
+
+// API returns APIExportMetadata.
+func (*ExportMetadataRequest) API() API { return APIExportMetadata }
+
+func (m *ExportMetadataRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *ExportMetadataRequest) decode(r *reader) {
+	*m = ExportMetadataRequest{}
+	r.get(m.layout())
+}
+
+// API returns APIExportMetadata.
+func (*ExportMetadataResponse) API() API { return APIExportMetadata }
+
+func (m *ExportMetadataResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *ExportMetadataResponse) decode(r *reader) {
+	*m = ExportMetadataResponse{}
+	r.get(m.layout())
+}
+
+// API returns APIRestoreUser.
+func (*RestoreUserRequest) API() API { return APIRestoreUser }
+
+func (m *RestoreUserRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *RestoreUserRequest) decode(r *reader) {
+	*m = RestoreUserRequest{}
+	r.get(m.layout())
+}
+
+// API returns APIRestoreUser.
+func (*RestoreUserResponse) API() API { return APIRestoreUser }
+
+func (m *RestoreUserResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *RestoreUserResponse) decode(r *reader) {
+	*m = RestoreUserResponse{}
+	r.get(m.layout())
+}
+
+// API returns APIRestoreGroup.
+func (*RestoreGroupRequest) API() API { return APIRestoreGroup }
+
+func (m *RestoreGroupRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *RestoreGroupRequest) decode(r *reader) {
+	*m = RestoreGroupRequest{}
+	r.get(m.layout())
+}
+
+// API returns APIRestoreGroup.
+func (*RestoreGroupResponse) API() API { return APIRestoreGroup }
+
+func (*RestoreGroupResponse) encode(w *writer) { w.fields(0) }
+func (*RestoreGroupResponse) decode(r *reader) { r.get(nil) }
+
+// API returns APIRestoreTopic.
+func (*RestoreTopicRequest) API() API { return APIRestoreTopic }
+
+func (m *RestoreTopicRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *RestoreTopicRequest) decode(r *reader) {
+	*m = RestoreTopicRequest{}
+	r.get(m.layout())
+}
+
+// API returns APIRestoreTopic.
+func (*RestoreTopicResponse) API() API { return APIRestoreTopic }
+
+func (m *RestoreTopicResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *RestoreTopicResponse) decode(r *reader) {
+	*m = RestoreTopicResponse{}
+	r.get(m.layout())
+}
+
+// API returns APIRestoreRecords.
+func (*RestoreRecordsRequest) API() API { return APIRestoreRecords }
+
+func (m *RestoreRecordsRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *RestoreRecordsRequest) decode(r *reader) {
+	*m = RestoreRecordsRequest{}
+	r.get(m.layout())
+}
+
+// API returns APIRestoreRecords.
+func (*RestoreRecordsResponse) API() API { return APIRestoreRecords }
+
+func (m *RestoreRecordsResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *RestoreRecordsResponse) decode(r *reader) {
+	*m = RestoreRecordsResponse{}
+	r.get(m.layout())
+}
+
+// API returns APIAdvanceRestore.
+func (*AdvanceRestoreRequest) API() API { return APIAdvanceRestore }
+
+func (m *AdvanceRestoreRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *AdvanceRestoreRequest) decode(r *reader) {
+	*m = AdvanceRestoreRequest{}
+	r.get(m.layout())
+}
+
+// API returns APIAdvanceRestore.
+func (*AdvanceRestoreResponse) API() API { return APIAdvanceRestore }
+
+func (*AdvanceRestoreResponse) encode(w *writer) { w.fields(0) }
+func (*AdvanceRestoreResponse) decode(r *reader) { r.get(nil) }

@@ -1,0 +1,162 @@
+package gateway
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// restorePhases holds the protocol's name of each catalog.RestorePhase.
+var restorePhases = []string{"", protocol.RestoreLoading, protocol.RestoreLoaded, protocol.RestoreConfirmed}
+
+// restoreError returns the client's error for a failed step of a restore.
+func (s *Session) restoreError(subject string, err error) *protocol.Error {
+	if errors.Is(err, catalog.ErrLevel) { // retries would not help
+		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", spoken(err.Error(), catalog.ErrLevel))
+	}
+	return s.refusal(subject, err)
+}
+
+var restoreUserAPI = api{number: protocol.APIRestoreUser, needs: administrator, run: by((*Session).restoreUser)}
+
+func (s *Session) restoreUser(c call, r *protocol.RestoreUserRequest, _ exchange.CatalogView) {
+	command := catalog.RestoreUser{User: r.User}
+	for _, one := range r.Credentials {
+		command.Credentials = append(command.Credentials, catalog.Credential{
+			Mechanism: catalog.MechanismNamed(one.Mechanism), Iterations: one.Iterations, Salt: bytes.Clone(one.Salt),
+			StoredKey: catalog.Key(bytes.Clone(one.StoredKey)), ServerKey: catalog.Key(bytes.Clone(one.ServerKey)),
+		})
+	}
+	s.broker.ChangeSecurity(command, func(err error) {
+		if err != nil {
+			c.refuse(s.restoreError("restore user", err))
+			return
+		}
+		// Salts are random, so they identify a credential without revealing anything about its keys.
+		stored, _ := s.broker.Catalog().Security.Users.At(r.User).Credential(command.Credentials[0].Mechanism)
+		c.reply(&protocol.RestoreUserResponse{Kept: !bytes.Equal(stored.Salt, command.Credentials[0].Salt)})
+	})
+}
+
+var restoreGroupAPI = api{number: protocol.APIRestoreGroup, needs: administrator, run: by((*Session).restoreGroup)}
+
+func (s *Session) restoreGroup(c call, r *protocol.RestoreGroupRequest, _ exchange.CatalogView) {
+	done := func(err error) {
+		if err != nil {
+			c.refuse(s.restoreError("group "+quote(r.Group), err))
+			return
+		}
+		c.reply(&protocol.RestoreGroupResponse{})
+	}
+	s.broker.Refresh(func(err error) {
+		state := s.broker.Catalog()
+		command := catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: r.Group, Set: r.Settings}
+		if err == nil {
+			err = command.Check(state)
+		}
+		if err != nil || state.GroupSettings.At(r.Group) != nil {
+			done(err)
+			return
+		}
+		s.broker.AlterSettings(command, done)
+	})
+}
+
+var restoreTopicAPI = api{number: protocol.APIRestoreTopic, needs: administrator, run: by((*Session).restoreTopic)}
+
+func (s *Session) restoreTopic(c call, r *protocol.RestoreTopicRequest, seen exchange.CatalogView) {
+	command := catalog.CreateTopic{
+		Name: id.Topic(r.Topic), Partitions: r.Partitions, Settings: r.Settings, InheritsRetention: r.InheritsRetention,
+		Origin: &catalog.Origin{
+			Backup: r.Backup, Level: id.Level(min(r.Level, math.MaxUint16)), LegacyPolicy: r.LegacyPolicy, Inherited: r.Inherited,
+		},
+	}
+	done := func(t *catalog.Topic, err error) {
+		if errors.Is(err, catalog.ErrTopicExists) {
+			if t = s.broker.Catalog().Topic(command.Name); t != nil && r.Backup != 0 && t.Restore.Backup == r.Backup {
+				err = nil
+			}
+		}
+		if err != nil {
+			c.refuse(s.restoreError(subject(r.Topic), err))
+			return
+		}
+		c.reply(&protocol.RestoreTopicResponse{TopicID: t.ID, Phase: restorePhases[t.Restore.Phase]})
+	}
+	if err := s.checkCreate(command, seen.State); err != nil {
+		done(nil, err)
+		return
+	}
+	s.broker.CreateTopic(command, done)
+}
+
+var advanceRestoreAPI = api{
+	number: protocol.APIAdvanceRestore, needs: administrator, run: by((*Session).advanceRestore),
+}
+
+func (s *Session) advanceRestore(c call, r *protocol.AdvanceRestoreRequest, seen exchange.CatalogView) {
+	to := slices.Index(restorePhases, r.Phase)
+	if to < int(catalog.RestoreLoaded) {
+		c.refuse(protocol.NewError(protocol.CodeInvalidRequest, "invalid phase %s: must be %s or %s",
+			quote(r.Phase), protocol.RestoreLoaded, protocol.RestoreConfirmed))
+		return
+	}
+	done := func(err error) {
+		if err != nil {
+			c.refuse(s.restoreError(subject(r.Topic), err))
+			return
+		}
+		c.reply(&protocol.AdvanceRestoreResponse{})
+	}
+	s.broker.Refresh(func(err error) { // another broker may have advanced the topic
+		var t *catalog.Topic
+		if err == nil {
+			seen.State = s.broker.Catalog()
+			t, err = seen.Resolve(r.Topic, r.TopicID)
+		}
+		if err != nil {
+			done(err)
+			return
+		}
+		s.broker.AdvanceRestore(catalog.AdvanceRestore{Topic: t.ID, To: catalog.RestorePhase(to)}, done)
+	})
+}
+
+// restoreNotices reports restores that are unfinished or unconfirmed.
+func restoreNotices(state *catalog.State) (all []string) {
+	var loading, loaded []string
+	for t := range state.Topics.Values() {
+		switch t.Restore.Phase {
+		case catalog.RestoreLoading:
+			loading = append(loading, string(t.Name))
+		case catalog.RestoreLoaded:
+			loaded = append(loaded, string(t.Name))
+		}
+	}
+	if len(loading) > 0 {
+		all = append(all, "clients cannot use topics that are being restored ("+someNames(loading)+
+			"): if the restore was interrupted, run `troupe restore` again")
+	}
+	if len(loaded) > 0 {
+		all = append(all, "retention is suspended for restored topics ("+someNames(loaded)+
+			"): check their records, then run `troupe restore confirm`")
+	}
+	return all
+}
+
+// someNames lists the first few names, and counts the rest.
+func someNames(names []string) string {
+	const shown = 5
+	if len(names) <= shown {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+}
