@@ -1,0 +1,225 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+)
+
+// defaultSegmentBytes is the size at which a segment is finished. An interrupted backup loses at
+// most this much work per partition in progress.
+const defaultSegmentBytes = 64 << 20
+
+// CreateOptions configure Create.
+type CreateOptions struct {
+	Selection
+	NoCredentials bool  // leave out the users' credentials
+	Rate          int64 // max bytes per second; 0 is no limit
+	Observer      Observer
+
+	segmentBytes int64 // 0 is defaultSegmentBytes
+}
+
+// creation is a backup in progress.
+type creation struct {
+	CreateOptions
+	client   *client.Client
+	dir      *Directory
+	throttle throttle
+	// known holds the segments of the previous backup, by their path within the directory.
+	known map[string]Segment
+
+	mu      sync.Mutex
+	deleted map[string]bool // topics that were deleted during the backup
+}
+
+// Create adds a backup of a running cluster to the directory at path, which it creates if necessary.
+// It reads only records that the directory lacks, so it also resumes an interrupted backup.
+func Create(ctx context.Context, c *client.Client, path string, o CreateOptions) (*Manifest, error) {
+	started := time.Now().UTC()
+	exported, err := c.ExportMetadata(ctx, !o.NoCredentials)
+	if err != nil {
+		return nil, err
+	}
+	o.segmentBytes = cmp.Or(o.segmentBytes, defaultSegmentBytes)
+	b := &creation{CreateOptions: o, client: c, throttle: throttle{rate: o.Rate}, deleted: map[string]bool{}}
+	m, err := b.describe(exported)
+	if err != nil {
+		return nil, err
+	}
+	m.Started = started
+	if err := makeDir(path); err != nil {
+		return nil, err
+	}
+	unlock, err := lock(path)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	if b.dir, err = initialize(path, m.Cluster); err != nil {
+		return nil, err
+	}
+	if m.Number, err = b.loadPrevious(); err != nil {
+		return nil, err
+	}
+	if m.Groups, err = b.readGroups(ctx, exported.Groups, m.Topics); err != nil {
+		return nil, err
+	}
+	if err := b.copyTopics(ctx, m.Topics); err != nil {
+		return nil, err
+	}
+	m.Topics = slices.DeleteFunc(m.Topics, func(t Topic) bool { return b.deleted[t.Name] })
+	for _, g := range pointers(m.Groups) {
+		g.Offsets = slices.DeleteFunc(g.Offsets, func(o GroupOffset) bool { return b.deleted[o.Topic] })
+	}
+	m.Groups = slices.DeleteFunc(m.Groups, func(g Group) bool { return len(g.Settings)+len(g.Offsets) == 0 })
+	return m, b.dir.commit(m)
+}
+
+// describe returns a manifest that lacks offsets and segments.
+func (b *creation) describe(e *protocol.ExportMetadataResponse) (*Manifest, error) {
+	m := &Manifest{Format: formatVersion, ID: rand.Uint64() | 1, Cluster: e.Cluster.String(), Settings: e.Settings}
+	topics, err := choose(b.Selection, e.Topics, func(t protocol.ExportedTopic) string { return t.Topic }, "the cluster")
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range topics {
+		if t.Phase == protocol.RestoreLoading {
+			b.Observer.Warn(fmt.Sprintf("topic %s is not included, because it is being restored", t.Topic))
+			continue
+		}
+		m.Topics = append(m.Topics, Topic{
+			Name: t.Topic, ID: t.TopicID, Created: t.Created, Settings: t.Settings, Inherited: t.Inherited, Level: t.Level,
+			InheritsRetention: t.InheritsRetention, LegacyPolicy: t.LegacyPolicy, Partitions: make([]Partition, t.Partitions),
+		})
+	}
+	for _, u := range e.Users {
+		user := User{Name: u.User}
+		for _, c := range u.Credentials {
+			user.Credentials = append(user.Credentials, Credential{c.Mechanism, c.Iterations, c.Salt, c.StoredKey, c.ServerKey})
+		}
+		m.Users = append(m.Users, user)
+	}
+	for _, r := range e.Rules {
+		m.ACLs = append(m.ACLs, ACL(r))
+	}
+	return m, nil
+}
+
+// loadPrevious fills b.known, and returns the number of the new backup.
+func (b *creation) loadPrevious() (int, error) {
+	numbers, err := b.dir.Numbers()
+	if err != nil || len(numbers) == 0 {
+		return 1, err
+	}
+	last := numbers[len(numbers)-1]
+	previous, err := b.dir.Manifest(last)
+	if errors.As(err, new(*DamageError)) {
+		b.Observer.Warn(err.Error() + "; its segments are verified before they are reused")
+		return last + 1, nil
+	} else if err != nil {
+		return 0, err
+	}
+	b.known = previous.segments()
+	return last + 1, nil
+}
+
+// readGroups returns the groups' settings, and their offsets in the given topics.
+func (b *creation) readGroups(ctx context.Context, configured []protocol.ExportedGroup, topics []Topic) ([]Group, error) {
+	listed, err := b.client.ListGroups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	byName := map[string]Group{}
+	for _, g := range listed {
+		byName[g.Group] = Group{Name: g.Group}
+	}
+	for _, g := range configured {
+		byName[g.Group] = Group{Name: g.Group, Settings: g.Settings}
+	}
+	all := slices.SortedFunc(maps.Values(byName), func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
+	partitions := map[client.TopicID]int{}
+	for _, t := range topics {
+		partitions[t.ID] = len(t.Partitions)
+	}
+	return all, forEach(ctx, pointers(all), func(ctx context.Context, g *Group) error {
+		offsets, err := b.client.GroupOffsets(ctx, g.Name, nil)
+		for _, o := range offsets {
+			if o.Offset >= 0 && int(o.Partition) < partitions[o.TopicID] {
+				g.Offsets = append(g.Offsets, GroupOffset{o.Topic, o.Partition, o.Offset, []byte(o.Metadata)})
+			}
+		}
+		return err
+	})
+}
+
+// copyTopics fixes the offsets that the backup covers, and then copies the missing records.
+func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
+	err := forEach(ctx, pointers(topics), func(ctx context.Context, t *Topic) error {
+		return b.unlessDeleted(t, b.readBounds(ctx, t))
+	})
+	if err != nil {
+		return err
+	}
+	var copies []*partitionCopy
+	var missing int64
+	for _, ref := range partitionsOf(pointers(topics)...) {
+		if b.deleted[ref.topic.Name] {
+			continue
+		}
+		p, err := b.plan(ref)
+		if err != nil {
+			return err
+		}
+		copies, missing = append(copies, p), missing+p.missing()
+	}
+	b.Observer.Begin("copying", missing)
+	return forEach(ctx, copies, func(ctx context.Context, p *partitionCopy) error {
+		return b.unlessDeleted(p.topic, p.run(ctx))
+	})
+}
+
+// readBounds sets each partition's Start and End.
+func (b *creation) readBounds(ctx context.Context, t *Topic) error {
+	listed, err := b.client.ListOffsets(ctx, t.Name, client.FromEnd())
+	if err != nil {
+		return err
+	}
+	if len(listed) < len(t.Partitions) {
+		return protocol.CodeTopicRecreated
+	}
+	for i := range t.Partitions {
+		switch l := listed[i]; {
+		case l.TopicID != t.ID:
+			return protocol.CodeTopicRecreated
+		case l.Err != nil:
+			return fmt.Errorf("cannot back up %s/%d; repair it, or use --exclude-topic: %w", t.Name, i, l.Err)
+		default:
+			t.Partitions[i] = Partition{Start: l.LogStart, End: l.Offset}
+		}
+	}
+	return nil
+}
+
+// unlessDeleted returns err, unless it means that the topic was deleted during the backup.
+func (b *creation) unlessDeleted(t *Topic, err error) error {
+	if !errors.Is(err, protocol.CodeUnknownTopic) && !errors.Is(err, protocol.CodeTopicRecreated) {
+		return err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.deleted[t.Name] {
+		b.deleted[t.Name] = true
+		b.Observer.Warn(fmt.Sprintf("topic %s is not included, because it was deleted during the backup", t.Name))
+	}
+	return nil
+}

@@ -1,0 +1,21 @@
+// Package backup copies a running cluster to a directory, and restores such a copy into a cluster.
+// It is a client: it needs no access to the brokers' disks.
+//
+// A directory holds any number of backups of one cluster, which share their segment files:
+//
+//	troupe-backup.json                               format version and cluster ID
+//	manifests/NUMBER-CRC.json                        one for each complete backup (manifest.go)
+//	topics/ID-CREATED/PARTITION/FIRST-NEXT-CRC.log   record batches (segment.go)
+//
+// CRC is the CRC-32C of the whole file, in hexadecimal.
+//
+// Invariants:
+//   - A file is written under a temporary name, synced and renamed. It never changes afterwards.
+//   - A manifest is written after all its segments are durable, and removed before any of them.
+//   - Group offsets are read before the end offsets, so a backup has every record that its offsets
+//     point behind.
+//   - A restore changes nothing in the cluster until it has verified every file that it needs.
+//   - A restore keeps its state in the cluster's catalog and never writes to the directory.
+//
+// Start reading at create.go and restore.go.
+package backup

@@ -1,0 +1,160 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"troupe/partitions/id"
+)
+
+// formatVersion is the version of the directory's layout and of its files. A reader rejects a
+// higher one, so any field that a restore must not ignore needs a new version.
+const formatVersion = 1
+
+// Manifest describes one complete backup. It is stored as JSON.
+type Manifest struct {
+	Format int `json:"format"`
+	// Number counts the backups of a directory from 1.
+	Number int `json:"number"`
+	// ID is random and not 0. Restored topics carry it, so that a restore recognizes its own.
+	ID      uint64 `json:"id,string"`
+	Cluster string `json:"cluster"`
+	// Started is the time before which every acknowledged record is included.
+	Started  time.Time         `json:"started"`
+	Settings map[string]string `json:"settings,omitempty"`
+	Users    []User            `json:"users,omitempty"`
+	ACLs     []ACL             `json:"acls,omitempty"`
+	Topics   []Topic           `json:"topics"`
+	Groups   []Group           `json:"groups,omitempty"`
+}
+
+// User is a user. It has no credentials if the backup was created without them.
+type User struct {
+	Name        string       `json:"name"`
+	Credentials []Credential `json:"credentials,omitempty"`
+}
+
+// Credential holds the SCRAM keys that are derived from a password.
+type Credential struct {
+	Mechanism  string `json:"mechanism"`
+	Iterations int32  `json:"iterations"`
+	Salt       []byte `json:"salt"`
+	StoredKey  []byte `json:"stored_key"`
+	ServerKey  []byte `json:"server_key"`
+}
+
+// ACL has the fields of protocol.Rule.
+type ACL struct {
+	User      string `json:"user"`
+	Host      string `json:"host"`
+	Deny      bool   `json:"deny,omitempty"`
+	Operation string `json:"operation"`
+	Resource  string `json:"resource"`
+	Name      string `json:"name"`
+	Prefixed  bool   `json:"prefixed,omitempty"`
+}
+
+// Topic is a topic with its records. protocol.ExportedTopic describes the fields.
+type Topic struct {
+	Name              string            `json:"name"`
+	ID                id.TopicID        `json:"id"`
+	Created           id.Timestamp      `json:"created"`
+	Settings          map[string]string `json:"settings,omitempty"`
+	Inherited         map[string]string `json:"inherited_settings,omitempty"`
+	Level             int32             `json:"feature_level"`
+	InheritsRetention bool              `json:"inherits_retention,omitempty"`
+	LegacyPolicy      bool              `json:"legacy_policy,omitempty"`
+	Partitions        []Partition       `json:"partitions"`
+}
+
+// Partition holds the offsets from Start to End. Its segments are contiguous: the first begins at
+// or below Start, and the last ends at End. There are none if Start equals End.
+type Partition struct {
+	Start    id.Offset `json:"start"`
+	End      id.Offset `json:"end"`
+	Segments []Segment `json:"segments,omitempty"`
+}
+
+// Group holds a consumer group's settings and committed offsets.
+type Group struct {
+	Name     string            `json:"name"`
+	Settings map[string]string `json:"settings,omitempty"`
+	Offsets  []GroupOffset     `json:"offsets,omitempty"`
+}
+
+// GroupOffset is a committed offset.
+type GroupOffset struct {
+	Topic     string    `json:"topic"`
+	Partition int32     `json:"partition"`
+	Offset    id.Offset `json:"offset"`
+	Metadata  []byte    `json:"metadata,omitempty"`
+}
+
+// Totals counts the contents of segments. A partition's first segment can include records below its
+// log start offset.
+type Totals struct {
+	Files   int64 `json:"files"`
+	Records int64 `json:"records"`
+	Bytes   int64 `json:"bytes"`
+}
+
+// TotalsOf adds up the segments of topics.
+func TotalsOf(topics []Topic) (sum Totals) {
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			for _, s := range p.Segments {
+				sum.Files++
+				sum.Records += s.Records
+				sum.Bytes += s.Bytes
+			}
+		}
+	}
+	return sum
+}
+
+// partitionDir returns the folder of a partition's segments. It consists of numbers only, so a
+// manifest cannot refer to files outside the directory.
+func (t *Topic) partitionDir(partition int) string {
+	return filepath.Join(topicsDir, fmt.Sprintf("%d-%d", uint64(t.ID), t.Created), strconv.Itoa(partition))
+}
+
+// validate checks the invariants that a restore relies on.
+func (m *Manifest) validate() error {
+	if m.ID == 0 {
+		return errors.New("the backup ID is missing")
+	}
+	partitions := map[string]int{}
+	for _, t := range m.Topics {
+		if partitions[t.Name] != 0 || len(t.Partitions) == 0 {
+			return fmt.Errorf("topic %q is listed twice or has no partitions", t.Name)
+		}
+		partitions[t.Name] = len(t.Partitions)
+		for i, p := range t.Partitions {
+			if !p.contiguous() {
+				return fmt.Errorf("the segments of %s/%d do not cover offsets %d to %d", t.Name, i, p.Start, p.End)
+			}
+		}
+	}
+	for _, g := range m.Groups {
+		for _, o := range g.Offsets {
+			if o.Partition < 0 || int(o.Partition) >= partitions[o.Topic] {
+				return fmt.Errorf("group %q has an offset for the unknown partition %s/%d", g.Name, o.Topic, o.Partition)
+			}
+		}
+	}
+	return nil
+}
+
+func (p *Partition) contiguous() bool {
+	at := p.Start
+	for i, s := range p.Segments {
+		if s.First < 0 || s.First > at || i > 0 && s.First != at || s.Next <= at {
+			return false
+		}
+		at = s.Next
+	}
+	return p.Start >= 0 && at == p.End
+}

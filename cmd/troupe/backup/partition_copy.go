@@ -1,0 +1,182 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"troupe/gateway/protocol"
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// partitionCopy brings one partition's segments up to the partition's End.
+type partitionCopy struct {
+	*creation
+	partitionRef
+	path string // of the folder with its segments
+	// existing are the usable segments in the folder that end above the partition's Start, ordered
+	// by First. They can overlap.
+	existing []Segment
+}
+
+// plan finds the segments that a partition has already. It trusts those of the previous backup if
+// their size is right, verifies those of an interrupted one, and removes unfinished files.
+func (b *creation) plan(ref partitionRef) (*partitionCopy, error) {
+	dir := ref.topic.partitionDir(ref.number)
+	p := &partitionCopy{creation: b, partitionRef: ref, path: filepath.Join(b.dir.path, dir)}
+	entries, err := os.ReadDir(p.path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	for _, e := range entries {
+		path := filepath.Join(p.path, e.Name())
+		if strings.HasPrefix(e.Name(), tempPrefix) {
+			os.Remove(path)
+		}
+		s, ok := parseSegmentName(e.Name())
+		if !ok || s.Next <= ref.partition().Start {
+			continue
+		}
+		known, trusted := b.known[filepath.Join(dir, e.Name())]
+		if info, err := e.Info(); err == nil && trusted && info.Size() == known.Bytes {
+			p.existing = append(p.existing, known)
+			continue
+		}
+		switch s, err = readSegment(path, s, func(batch.Header, []byte) error { return nil }); {
+		case errors.As(err, new(*DamageError)):
+			b.Observer.Warn(err.Error() + "; its records are copied again")
+		case err != nil:
+			return nil, err
+		default:
+			p.existing = append(p.existing, s)
+		}
+	}
+	return p, nil
+}
+
+// missing estimates the number of records to copy.
+func (p *partitionCopy) missing() int64 {
+	bounds := p.partition()
+	n := bounds.End - bounds.Start
+	for _, s := range p.existing {
+		n -= s.Next - max(s.First, bounds.Start)
+	}
+	return max(int64(n), 0)
+}
+
+// run chains existing and new segments from the partition's Start to its End.
+func (p *partitionCopy) run(ctx context.Context) error {
+	if err := p.checkHistory(ctx); err != nil {
+		return err
+	}
+	bounds := p.partition()
+	for at := bounds.Start; at < bounds.End; {
+		for len(p.existing) > 0 && (p.existing[0].Next <= at || p.existing[0].First < at && len(bounds.Segments) > 0) {
+			p.existing = p.existing[1:]
+		}
+		until := bounds.End
+		if len(p.existing) > 0 {
+			until = p.existing[0].First
+		}
+		if until <= at {
+			bounds.Segments, at = append(bounds.Segments, p.existing[0]), p.existing[0].Next
+			continue
+		}
+		s, err := p.copySegment(ctx, at, until)
+		var refusal *protocol.Error
+		switch {
+		case errors.As(err, &refusal) && refusal.Code == protocol.CodeOffsetOutOfRange && refusal.Details.LogStart > at:
+			// The cluster has deleted the oldest records during the backup.
+			at = min(refusal.Details.LogStart, bounds.End)
+			bounds.Start, bounds.Segments = at, nil
+		case err != nil:
+			return err
+		default:
+			bounds.Segments, at = append(bounds.Segments, s), s.Next
+		}
+	}
+	return nil
+}
+
+// checkHistory fails if the cluster has other records than the existing segments at the same
+// offsets. That happens if its data directories were rolled back to a snapshot.
+func (p *partitionCopy) checkHistory(ctx context.Context) error {
+	diverged := func(offset id.Offset) error {
+		return fmt.Errorf("%v in the cluster differs from the backups in %s at offset %d; "+
+			"if the brokers' data was rolled back, back up to a new directory", p.partitionRef, p.dir.path, offset)
+	}
+	bounds := p.partition()
+	if slices.ContainsFunc(p.existing, func(s Segment) bool { return s.Next > bounds.End }) {
+		return diverged(bounds.End)
+	}
+	for _, s := range slices.Backward(p.existing) {
+		if s.Bytes == 0 {
+			continue
+		}
+		fetched, err := p.fetch(ctx, s.LastBase, 1)
+		if errors.Is(err, protocol.CodeOffsetOutOfRange) || err == nil && len(fetched.Batches) == 0 {
+			return nil // the cluster no longer has the batch
+		} else if err != nil {
+			return err
+		}
+		h, err := batch.Verify(fetched.Batches[0])
+		if err == nil && (h.BaseOffset < s.LastBase || h.BaseOffset == s.LastBase && h.CRC != s.LastCRC) {
+			return diverged(s.LastBase)
+		}
+		return err
+	}
+	return nil
+}
+
+func (p *partitionCopy) fetch(ctx context.Context, at id.Offset, maxBytes int) (*protocol.FetchedPartition, error) {
+	return p.client.FetchBatches(ctx, p.topic.Name, p.topic.ID, int32(p.number), at, int32(maxBytes))
+}
+
+// copySegment writes a segment that begins at from and ends at until, or earlier if it is full.
+func (p *partitionCopy) copySegment(ctx context.Context, from, until id.Offset) (Segment, error) {
+	w, err := createSegment(p.path, from)
+	if err != nil {
+		return Segment{}, err
+	}
+	for w.Next < until && w.Bytes < p.segmentBytes {
+		if err := p.copyChunk(ctx, w, until); err != nil {
+			discard(w.file)
+			return Segment{}, err
+		}
+	}
+	return w.Segment, w.finish()
+}
+
+// copyChunk appends the batches of one fetch to a segment.
+func (p *partitionCopy) copyChunk(ctx context.Context, w *segmentWriter, until id.Offset) error {
+	before := w.Segment
+	fetched, err := p.fetch(ctx, w.Next, min(p.throttle.chunkBytes(), int(p.segmentBytes)))
+	if err != nil {
+		return err
+	}
+	for _, b := range fetched.Batches {
+		h, err := batch.Verify(b)
+		if err != nil {
+			return fmt.Errorf("%v: %w", p.partitionRef, err)
+		}
+		if h.BaseOffset >= until {
+			break
+		}
+		if err := w.write(h, b); err != nil {
+			return err
+		}
+	}
+	w.Next = max(w.Next, min(fetched.NextOffset, until)) // skips a gap
+	if w.Next == before.Next {
+		return fmt.Errorf("%v: the broker returned no records at offset %d, below the end offset %d",
+			p.partitionRef, w.Next, until)
+	}
+	p.Observer.Add(w.Records-before.Records, w.Bytes-before.Bytes)
+	return p.throttle.wait(ctx, int(w.Bytes-before.Bytes))
+}

@@ -1,0 +1,106 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"troupe/gateway/protocol"
+)
+
+// groups returns the groups to restore, with the offsets to commit for them.
+//
+// A consumer without a valid offset starts at the end by default, and would skip records. So each
+// offset is moved into the restored range, and a group that has offsets in a topic gets the log
+// start offset for the topic's other partitions.
+func (r *restoration) groups() (all []Group) {
+	topics := map[string]*Topic{}
+	for _, t := range pointers(r.topics) {
+		topics[t.Name] = t
+	}
+	for _, g := range r.manifest.Groups {
+		byTopic := map[string][]GroupOffset{}
+		for _, o := range g.Offsets {
+			t := topics[o.Topic]
+			if t == nil {
+				continue
+			}
+			if byTopic[o.Topic] == nil {
+				for i, p := range t.Partitions {
+					byTopic[o.Topic] = append(byTopic[o.Topic], GroupOffset{Topic: o.Topic, Partition: int32(i), Offset: p.Start})
+				}
+			}
+			p := t.Partitions[o.Partition]
+			o.Offset = min(max(o.Offset, p.Start), p.End)
+			byTopic[o.Topic][o.Partition] = o
+		}
+		g.Offsets = nil
+		for _, name := range slices.Sorted(maps.Keys(byTopic)) {
+			g.Offsets = append(g.Offsets, byTopic[name]...)
+		}
+		if len(g.Offsets) > 0 || len(g.Settings) > 0 && len(r.Topics) == 0 {
+			all = append(all, g)
+		}
+	}
+	return all
+}
+
+// restoreGroup stores the settings and offsets that a group does not have in the cluster.
+func (r *restoration) restoreGroup(ctx context.Context, g Group) error {
+	if len(g.Settings) > 0 {
+		if err := r.client.RestoreGroup(ctx, protocol.ExportedGroup{Group: g.Name, Settings: g.Settings}); err != nil {
+			return err
+		}
+	}
+	commits, err := r.missingOffsets(ctx, g)
+	if err != nil {
+		return err
+	}
+	// A commit of this size fits a batch of the groups' log even with the longest metadata.
+	const perCommit = 256
+	for some := range slices.Chunk(commits, perCommit) {
+		results, err := r.client.CommitGroupOffsets(ctx, g.Name, some)
+		if errors.Is(err, protocol.CodeGroupInUse) || errors.Is(err, protocol.CodeUnknownMember) {
+			return fmt.Errorf("cannot restore the offsets of group %q, because it has members; "+
+				"stop its consumers and run the restore again", g.Name)
+		} else if err != nil {
+			return err
+		}
+		for _, o := range results {
+			if o.Err != nil {
+				return fmt.Errorf("restore the offset of group %q for %s/%d: %w", g.Name, o.Topic, o.Partition, o.Err)
+			}
+		}
+	}
+	return nil
+}
+
+// missingOffsets returns the commits for the partitions in which a group has no offset yet.
+func (r *restoration) missingOffsets(ctx context.Context, g Group) (commits []protocol.OffsetCommit, err error) {
+	current, err := r.client.GroupOffsets(ctx, g.Name, nil)
+	if err != nil {
+		return nil, err
+	}
+	type key struct {
+		topic     string
+		partition int32
+	}
+	existing := map[key]protocol.GroupOffset{}
+	for _, o := range current {
+		existing[key{o.Topic, o.Partition}] = o
+	}
+	for _, o := range g.Offsets {
+		switch there, found := existing[key{o.Topic, o.Partition}]; {
+		case !found:
+			commits = append(commits, protocol.OffsetCommit{
+				Topic: o.Topic, TopicID: r.ids[o.Topic], Partition: o.Partition, Offset: o.Offset, Metadata: string(o.Metadata),
+			})
+		case there.Offset != o.Offset:
+			r.Observer.Warn(fmt.Sprintf("group %q keeps its offset %d for %s/%d; the backup has %d",
+				g.Name, there.Offset, o.Topic, o.Partition, o.Offset))
+		}
+	}
+	return commits, nil
+}

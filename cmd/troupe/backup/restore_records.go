@@ -1,0 +1,108 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+
+	"troupe/gateway/protocol"
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// loadRecords restores the records and the log start offsets of all topics.
+func (r *restoration) loadRecords(ctx context.Context) error {
+	var loads []*partitionLoad
+	for _, ref := range partitionsOf(pointers(r.topics)...) {
+		if ref.partition().End > 0 {
+			loads = append(loads, &partitionLoad{restoration: r, partitionRef: ref})
+		}
+	}
+	if err := forEach(ctx, loads, func(ctx context.Context, l *partitionLoad) error { return l.resume(ctx) }); err != nil {
+		return err
+	}
+	var missing int64
+	for _, l := range loads {
+		missing += int64(l.partition().End - max(l.from, l.partition().Start))
+	}
+	r.Observer.Begin("restoring", missing)
+	if err := forEach(ctx, loads, func(ctx context.Context, l *partitionLoad) error { return l.run(ctx) }); err != nil {
+		return err
+	}
+	return forEach(ctx, r.topics, func(ctx context.Context, t Topic) error {
+		starts := map[int32]id.Offset{}
+		for i, p := range t.Partitions {
+			if p.Start > 0 {
+				starts[int32(i)] = p.Start
+			}
+		}
+		if len(starts) == 0 {
+			return nil
+		}
+		_, err := r.client.DeleteRecords(ctx, t.Name, starts)
+		return err
+	})
+}
+
+// partitionLoad sends one partition's batches to the cluster.
+type partitionLoad struct {
+	*restoration
+	partitionRef
+	from id.Offset // the cluster has the offsets below
+	// pending are the batches of the next request, with their records and bytes.
+	pending        [][]byte
+	records, bytes int
+}
+
+func (l *partitionLoad) request(next id.Offset) *protocol.RestoreRecordsRequest {
+	return &protocol.RestoreRecordsRequest{
+		Topic: l.topic.Name, TopicID: l.ids[l.topic.Name], Partition: int32(l.number),
+		From: l.from, Next: next, Batches: l.pending,
+	}
+}
+
+// resume finds out how far an earlier run has come.
+func (l *partitionLoad) resume(ctx context.Context) (err error) {
+	l.from, err = l.client.RestoreRecords(ctx, l.request(0))
+	return err
+}
+
+func (l *partitionLoad) run(ctx context.Context) error {
+	p := l.partition()
+	skip, next := max(l.from, p.Start), l.from
+	for _, s := range p.Segments {
+		if s.Next <= skip {
+			continue
+		}
+		_, err := readSegment(l.dir.segmentPath(l.partitionRef, s), s, func(h batch.Header, b []byte) error {
+			if h.NextOffset() <= skip {
+				return nil
+			}
+			if n := len(l.pending); n == protocol.MaxRestoreBatches || n > 0 && l.bytes+len(b) > l.throttle.chunkBytes() {
+				if err := l.send(ctx, next); err != nil {
+					return err
+				}
+			}
+			l.pending, next = append(l.pending, bytes.Clone(b)), h.NextOffset()
+			l.records, l.bytes = l.records+int(h.Records), l.bytes+len(b)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return l.send(ctx, p.End)
+}
+
+// send restores the offsets up to next with the pending batches.
+func (l *partitionLoad) send(ctx context.Context, next id.Offset) error {
+	if next == l.from {
+		return nil
+	}
+	if _, err := l.client.RestoreRecords(ctx, l.request(next)); err != nil {
+		return err
+	}
+	sent := l.bytes
+	l.Observer.Add(int64(l.records), int64(sent))
+	l.from, l.pending, l.records, l.bytes = next, nil, 0, 0
+	return l.throttle.wait(ctx, sent)
+}

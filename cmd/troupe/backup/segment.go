@@ -1,0 +1,160 @@
+package backup
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// A segment file holds the record batches of a range of offsets, as the broker stored them. This is
+// also the layout of Kafka's .log files:
+//
+//	+----------------+----------------+-----+
+//	| RecordBatch v2 | RecordBatch v2 | ... |
+//	+----------------+----------------+-----+
+//
+// Base offsets rise. Offsets may be missing between batches, within a batch and at both ends of the
+// range, so a file can be empty.
+const segmentName = "%020d-%020d-%08x.log"
+
+// Segment describes the file that covers the offsets from First to Next.
+type Segment struct {
+	First   id.Offset `json:"first"`
+	Next    id.Offset `json:"next"`
+	CRC     uint32    `json:"crc32c"`
+	Bytes   int64     `json:"bytes"`
+	Records int64     `json:"records"`
+	// LastBase and LastCRC identify the last batch, if there is one. The next backup compares them
+	// with the cluster's.
+	LastBase id.Offset `json:"last_base"`
+	LastCRC  uint32    `json:"last_crc32c"`
+}
+
+func (s Segment) name() string { return fmt.Sprintf(segmentName, s.First, s.Next, s.CRC) }
+
+// parseSegmentName returns the range and checksum in a file name.
+func parseSegmentName(name string) (s Segment, ok bool) {
+	_, err := fmt.Sscanf(name, "%d-%d-%x.log", &s.First, &s.Next, &s.CRC)
+	return s, err == nil && s.name() == name && 0 <= s.First && s.First < s.Next
+}
+
+// add counts a batch that is appended to the segment.
+func (s *Segment) add(h batch.Header, b []byte) {
+	s.CRC = crc32.Update(s.CRC, castagnoli, b)
+	s.Bytes += int64(len(b))
+	s.Records += int64(h.Records)
+	s.LastBase, s.LastCRC = h.BaseOffset, h.CRC
+}
+
+// ioBytes is the size of the buffers between small batches and files.
+const ioBytes = 64 << 10
+
+// segmentWriter writes one segment file.
+type segmentWriter struct {
+	Segment
+	file *os.File
+	out  *bufio.Writer
+}
+
+func createSegment(dir string, first id.Offset) (*segmentWriter, error) {
+	if err := makeDir(dir); err != nil {
+		return nil, err
+	}
+	f, err := os.CreateTemp(dir, tempPrefix)
+	if err != nil {
+		return nil, err
+	}
+	return &segmentWriter{Segment: Segment{First: first, Next: first}, file: f, out: bufio.NewWriterSize(f, ioBytes)}, nil
+}
+
+// write appends a batch. Only the first one may begin below the segment's range, which it extends.
+func (w *segmentWriter) write(h batch.Header, b []byte) error {
+	w.add(h, b)
+	w.First, w.Next = min(w.First, h.BaseOffset), h.NextOffset()
+	_, err := w.out.Write(b)
+	return err
+}
+
+// finish makes the segment durable under its final name.
+func (w *segmentWriter) finish() error {
+	if err := w.out.Flush(); err != nil {
+		discard(w.file)
+		return err
+	}
+	return publish(w.file, w.name())
+}
+
+// readSegment checks a segment file against the range and checksum of want, and returns its full
+// description. It calls each for every batch, which is valid only during the call. A file's
+// checksum is known only after its last batch.
+func readSegment(path string, want Segment, each func(batch.Header, []byte) error) (Segment, error) {
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Segment{}, damaged(path, "missing")
+	} else if err != nil {
+		return Segment{}, err
+	}
+	defer f.Close()
+	return scanSegment(path, bufio.NewReaderSize(f, ioBytes), want, each)
+}
+
+func scanSegment(path string, in io.Reader, want Segment, each func(batch.Header, []byte) error) (Segment, error) {
+	got := Segment{First: want.First, Next: want.Next}
+	var b []byte
+	for at := want.First; ; {
+		var h batch.Header
+		var err error
+		if b, err = readBatch(in, b); err == io.EOF {
+			break
+		} else if err == nil {
+			h, err = batch.Verify(b)
+		}
+		switch {
+		case errors.As(err, new(*fs.PathError)):
+			return got, err
+		case errors.Is(err, io.ErrUnexpectedEOF):
+			return got, damaged(path, "truncated in the batch at byte %d", got.Bytes)
+		case err != nil:
+			return got, damaged(path, "corrupt batch at byte %d: %v", got.Bytes, err)
+		case h.BaseOffset < at || h.BaseOffset >= want.Next || int64(h.LastOffsetDelta) >= int64(want.Next-h.BaseOffset):
+			return got, damaged(path, "corrupt: the batch at byte %d has offset %d", got.Bytes, h.BaseOffset)
+		}
+		got.add(h, b)
+		at = h.NextOffset()
+		if err := each(h, b); err != nil {
+			return got, err
+		}
+	}
+	if got.CRC != want.CRC {
+		return got, damaged(path, "corrupt or truncated: the checksum of its %d bytes is %08x", got.Bytes, got.CRC)
+	}
+	return got, nil
+}
+
+// readBatch reads the next batch into buf. It returns io.EOF at the end of the input.
+func readBatch(in io.Reader, buf []byte) ([]byte, error) {
+	const prefix = 12 // base offset and length
+	buf = slices.Grow(buf[:0], prefix)[:prefix]
+	if _, err := io.ReadFull(in, buf); err != nil {
+		return buf, err
+	}
+	length := int(binary.BigEndian.Uint32(buf[8:]))
+	if length < batch.HeaderSize-prefix || length > batch.MaxBytes {
+		return buf, fmt.Errorf("invalid length %d", length)
+	}
+	buf = slices.Grow(buf, length)[:prefix+length]
+	_, err := io.ReadFull(in, buf[prefix:])
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	return buf, err
+}

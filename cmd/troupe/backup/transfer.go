@@ -1,0 +1,134 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+// workers is the number of partitions that are processed concurrently.
+const workers = 8
+
+// Observer follows a backup, restore or verification. Its methods are called concurrently.
+type Observer interface {
+	// Begin announces a step, such as "copying", and estimates the number of its records.
+	Begin(step string, records int64)
+	// Add counts records and bytes that the step has processed.
+	Add(records, bytes int64)
+	// Warn reports something that was left out or left unchanged.
+	Warn(message string)
+}
+
+// Selection chooses topics by name.
+type Selection struct {
+	Topics  []string // all if empty
+	Exclude []string
+}
+
+// choose returns the selected items. It fails if Topics names one that does not exist.
+func choose[T any](s Selection, all []T, name func(T) string, where string) (chosen []T, err error) {
+	for _, want := range s.Topics {
+		if !slices.ContainsFunc(all, func(t T) bool { return name(t) == want }) {
+			return nil, fmt.Errorf("topic %q does not exist in %s", want, where)
+		}
+	}
+	for _, t := range all {
+		if (len(s.Topics) == 0 || slices.Contains(s.Topics, name(t))) && !slices.Contains(s.Exclude, name(t)) {
+			chosen = append(chosen, t)
+		}
+	}
+	return chosen, nil
+}
+
+// forEach calls f for the items concurrently, and stops at the first error.
+func forEach[T any](ctx context.Context, items []T, f func(context.Context, T) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var running sync.WaitGroup
+	slots := make(chan struct{}, workers)
+	for _, item := range items {
+		if slots <- struct{}{}; ctx.Err() != nil {
+			break
+		}
+		running.Go(func() {
+			if err := f(ctx, item); err != nil {
+				cancel(err)
+			}
+			<-slots
+		})
+	}
+	running.Wait()
+	return context.Cause(ctx)
+}
+
+// pointers returns the address of each item.
+func pointers[T any](items []T) []*T {
+	all := make([]*T, len(items))
+	for i := range items {
+		all[i] = &items[i]
+	}
+	return all
+}
+
+// partitionRef is one partition of a topic.
+type partitionRef struct {
+	topic  *Topic
+	number int
+}
+
+func (r partitionRef) partition() *Partition { return &r.topic.Partitions[r.number] }
+func (r partitionRef) String() string        { return fmt.Sprintf("%s/%d", r.topic.Name, r.number) }
+
+func partitionsOf(topics ...*Topic) (all []partitionRef) {
+	for _, t := range topics {
+		for number := range t.Partitions {
+			all = append(all, partitionRef{t, number})
+		}
+	}
+	return all
+}
+
+// throttle limits the bytes per second of all workers together.
+type throttle struct {
+	rate int64 // 0 is no limit
+
+	mu   sync.Mutex
+	paid time.Time // when the bytes so far are within the rate
+}
+
+// chunkBytes returns how much to transfer per request: less at low rates, to avoid long bursts.
+func (t *throttle) chunkBytes() int {
+	const largest = 2 << 20
+	if t.rate == 0 {
+		return largest
+	}
+	return int(min(max(t.rate/(4*workers), 16<<10), largest))
+}
+
+// delay accounts for n bytes that were transferred, and returns how long to pause.
+func (t *throttle) delay(now time.Time, n int) time.Duration {
+	// The time that the transfer itself took counts, but idle time earns no more credit than this.
+	const burst = 100 * time.Millisecond
+	if t.rate == 0 {
+		return 0
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if earliest := now.Add(-burst); t.paid.Before(earliest) {
+		t.paid = earliest
+	}
+	t.paid = t.paid.Add(time.Duration(float64(n) / float64(t.rate) * float64(time.Second)))
+	return max(t.paid.Sub(now), 0)
+}
+
+func (t *throttle) wait(ctx context.Context, n int) error {
+	if d := t.delay(time.Now(), n); d > 0 {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}

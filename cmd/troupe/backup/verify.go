@@ -1,0 +1,74 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"troupe/partitions/batch"
+)
+
+// maxReported limits the damaged files that Verify names.
+const maxReported = 20
+
+// segments returns all segments of a backup, by their path within the directory.
+func (m *Manifest) segments() map[string]Segment {
+	all := map[string]Segment{}
+	for _, ref := range partitionsOf(pointers(m.Topics)...) {
+		for _, s := range ref.partition().Segments {
+			all[filepath.Join(ref.topic.partitionDir(ref.number), s.name())] = s
+		}
+	}
+	return all
+}
+
+func (d *Directory) segmentPath(ref partitionRef, s Segment) string {
+	return filepath.Join(d.path, ref.topic.partitionDir(ref.number), s.name())
+}
+
+// Verify reads every segment of the topics, and checks its batches and checksums. Its error joins a
+// *DamageError for each of the first damaged files.
+func (d *Directory) Verify(ctx context.Context, topics []Topic, o Observer) error {
+	o.Begin("verifying", TotalsOf(topics).Records)
+	var mu sync.Mutex
+	var damage []error
+	err := forEach(ctx, partitionsOf(pointers(topics)...), func(ctx context.Context, ref partitionRef) error {
+		for _, s := range ref.partition().Segments {
+			path := d.segmentPath(ref, s)
+			got, err := readSegment(path, s, func(batch.Header, []byte) error { return ctx.Err() })
+			if err == nil && got != s {
+				err = damaged(path, "it has %d records in %d bytes, but the manifest lists %d in %d",
+					got.Records, got.Bytes, s.Records, s.Bytes)
+			}
+			if errors.As(err, new(*DamageError)) {
+				mu.Lock()
+				damage = append(damage, err)
+				mu.Unlock()
+			} else if err != nil {
+				return err
+			}
+			o.Add(s.Records, s.Bytes)
+		}
+		return nil
+	})
+	slices.SortFunc(damage, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
+	return errors.Join(append(damage[:min(len(damage), maxReported)], err)...)
+}
+
+// HasNewerRecords reports whether the directory holds records beyond a backup's end offsets. For the
+// newest backup this means that a later one is running, was interrupted or has lost its manifest.
+func (d *Directory) HasNewerRecords(m *Manifest) bool {
+	for _, ref := range partitionsOf(pointers(m.Topics)...) {
+		entries, _ := os.ReadDir(filepath.Join(d.path, ref.topic.partitionDir(ref.number)))
+		for _, e := range entries {
+			if s, ok := parseSegmentName(e.Name()); ok && s.Next > ref.partition().End {
+				return true
+			}
+		}
+	}
+	return false
+}
