@@ -161,6 +161,9 @@ func takeLock(path, holder string) (lock *os.File, held string, err error) {
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		defer f.Close()
 		if errors.Is(err, unix.EWOULDBLOCK) {
+			if unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) == nil { // readers leave no note
+				return nil, " (`troupe log verify` or `troupe log dump`)", ErrLocked
+			}
 			return nil, heldBy(f), ErrLocked
 		}
 		return nil, "", fmt.Errorf("cannot lock %s: %w", path, err)
@@ -168,6 +171,26 @@ func takeLock(path, holder string) (lock *os.File, held string, err error) {
 	// The note is a courtesy to people: that it cannot be written is no reason not to start.
 	if f.Truncate(0) == nil {
 		_, _ = f.WriteAt([]byte(holder), 0)
+	}
+	return f, "", nil
+}
+
+// takeSharedLock excludes brokers and repairs without writing anything. It returns a nil lock if
+// there is no lock file: a process that had the directory open would have created one.
+func takeSharedLock(path string) (lock *os.File, held string, err error) {
+	f, err := os.Open(filepath.Join(path, lockName))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, "", nil
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	if err := unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB); err != nil {
+		defer f.Close()
+		if errors.Is(err, unix.EWOULDBLOCK) {
+			return nil, heldBy(f), ErrLocked
+		}
+		return nil, "", fmt.Errorf("cannot lock %s: %w", path, err)
 	}
 	return f, "", nil
 }

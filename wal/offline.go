@@ -15,8 +15,8 @@ import (
 // ErrNoData: a path is neither a data directory nor a replica's.
 var ErrNoData = errors.New("wal: no Troupe data found")
 
-// Offline is a data directory, or one replica's, that nobody runs on: its logs can be looked at, and repaired. Looking
-// changes nothing but the note in the lock file.
+// Offline is a data directory, or one replica's, that nobody runs on: its logs can be inspected, and
+// repaired unless it was opened with OpenReadOnly.
 type Offline struct {
 	// Data is the data directory, locked; "" where a replica's directory stands alone, as a copy does.
 	Data string
@@ -29,8 +29,9 @@ type Offline struct {
 	// Replicas are those that the path holds, ordered by partition and replica; All are those of its data directory.
 	Replicas, All []Stored
 
-	lock *os.File
-	sys  system
+	lock     *os.File // nil if a read-only directory has no lock file
+	readOnly bool
+	sys      system
 }
 
 // Stored is one replica's directory.
@@ -47,7 +48,13 @@ func (s Stored) String() string { return replicaName(s.Partition, s.Replica) }
 
 // OpenOffline locks and lists what path holds: a data directory, or one replica's directory in one or on its own. It returns
 // ErrLocked while a broker runs on it, and ErrNoData where there is neither.
-func OpenOffline(path, holder string) (*Offline, error) {
+func OpenOffline(path, holder string) (*Offline, error) { return openOffline(path, holder, false) }
+
+// OpenReadOnly is OpenOffline for inspection only. It writes nothing, not even the lock file, so it
+// works on a snapshot or a read-only mount. Several readers may have a directory open at once.
+func OpenReadOnly(path string) (*Offline, error) { return openOffline(path, "", true) }
+
+func openOffline(path, holder string, readOnly bool) (*Offline, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return nil, err
@@ -55,7 +62,7 @@ func OpenOffline(path, holder string) (*Offline, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
-	o := &Offline{sys: disk{}}
+	o := &Offline{sys: disk{}, readOnly: readOnly}
 	alone := !holds(path, identityName, registerName, replicasName)
 	data := path
 	if alone {
@@ -117,7 +124,11 @@ func namesIn(directory string) ([]string, error) {
 
 // claim locks a data directory and reads what it says of itself.
 func (o *Offline) claim(data, holder string) error {
-	lock, held, err := takeLock(data, holder)
+	take := func() (*os.File, string, error) { return takeLock(data, holder) }
+	if o.readOnly {
+		take = func() (*os.File, string, error) { return takeSharedLock(data) }
+	}
+	lock, held, err := take()
 	if errors.Is(err, ErrLocked) {
 		return fmt.Errorf("%s: %w%s; stop that process first: logs can only be inspected or repaired offline",
 			data, err, held)

@@ -40,6 +40,9 @@ type Repaired struct {
 
 // Repair makes a log usable. A tear is cut as an opening would cut it. Damage is only repaired with a loss that was accepted; with nil it returns partitions.ErrDamaged.
 func (o *Offline) Repair(i *Inspection, accepted *Loss) (*Repaired, error) {
+	if o.readOnly {
+		return nil, fmt.Errorf("cannot repair %s: it was opened read-only", i.Stored.Path)
+	}
 	if o.Data == "" {
 		return nil, fmt.Errorf("%s is outside a data directory: %w: repair the replica in its data directory",
 			i.Stored.Path, ErrBeyondRepair)

@@ -47,7 +47,11 @@ func partitionFlag(c *cobra.Command, into *string) {
 
 // openOffline locks a directory on which no broker runs, for a command, and lists what it holds.
 func openOffline(verb, directory string) (*wal.Offline, error) {
-	o, err := wal.OpenOffline(directory, holderOf(verb))
+	open := func(path string) (*wal.Offline, error) { return wal.OpenOffline(path, holderOf(verb)) }
+	if verb == "log verify" || verb == "log dump" {
+		open = wal.OpenReadOnly
+	}
+	o, err := open(directory)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf(
