@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/config"
@@ -37,6 +38,9 @@ defaults. Sizes and durations take units: 512KiB, 8MiB, 50ms, 10s, 7d.`,
 			effective, err := flags.load(c)
 			if err != nil {
 				return err
+			}
+			for _, name := range effective.Ignored {
+				fmt.Fprintf(s.Problems, "troupe: warning: ignoring environment variable %s: not a setting\n", name)
 			}
 			return s.showConfig(effective)
 		},

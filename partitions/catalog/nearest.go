@@ -5,15 +5,15 @@ package catalog
 func Nearest(name string, among []string) string {
 	best, least := "", int(^uint(0)>>1)
 	for _, candidate := range among {
-		if d := edits(name, candidate); d < least {
+		if d := EditDistance(name, candidate); d < least {
 			best, least = candidate, d
 		}
 	}
 	return best
 }
 
-// edits counts the insertions, deletions and replacements of bytes between a and b (Levenshtein), of a's first 64 bytes.
-func edits(a, b string) int {
+// EditDistance counts the insertions, deletions and replacements of bytes between a and b (Levenshtein), of a's first 64 bytes.
+func EditDistance(a, b string) int {
 	a = a[:min(len(a), 64)]
 	row := make([]int, len(b)+1)
 	for j := range row {

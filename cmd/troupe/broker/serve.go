@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -25,6 +26,9 @@ func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
 	defer stop(nil)
 	go keepMemory(ctx) // before partitions open: they need the headroom, too
 	b := &service{config: c.Config, named: c.Named, log: newLog(problems, c.Log), memory: memory, began: time.Now(), nonce: rand.Uint64(), stop: stop}
+	if len(c.Ignored) > 0 {
+		b.log.Warn("ignoring environment variables that are not settings", "variables", strings.Join(c.Ignored, ","))
+	}
 	err := b.open(ctx)
 	if err == nil {
 		err = b.run(ctx)

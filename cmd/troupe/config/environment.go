@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"troupe/partitions/catalog"
 )
 
 const environmentPrefix = "TROUPE_"
@@ -11,23 +13,73 @@ const environmentPrefix = "TROUPE_"
 // otherVariables have our prefix and another meaning: they belong to commands that talk to a broker, or name the file.
 var otherVariables = []string{"TROUPE_AUTHORITY", "TROUPE_BROKER", "TROUPE_CONFIG", "TROUPE_LOGIN", "TROUPE_PASSWORD", "TROUPE_USER"}
 
-// injected are the variables that Kubernetes sets in every container for a service named troupe or troupe-something. Whoever
-// runs a broker there has not chosen them.
+// injected matches the variables that Kubernetes sets in every container for a Service named troupe
+// or troupe-something. They may resemble settings, but the operator did not choose them.
 var injected = regexp.MustCompile(`_SERVICE_(HOST|PORT)(_[A-Z0-9_]+)?$|_PORT(_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?$`)
 
-// readEnvironment reads the variables TROUPE_SECTION_KEY. An empty one counts: it sets the empty text.
-func readEnvironment(environment []string) ([]Assignment, error) {
-	var found []Assignment
+// readEnvironment reads the variables TROUPE_SECTION_KEY. An empty variable sets the empty value.
+// An unknown variable is an error if it resembles a setting. The others are returned in ignored.
+func readEnvironment(environment []string) (found []Assignment, ignored []string, err error) {
 	for _, pair := range environment {
 		name, value, _ := strings.Cut(pair, "=")
-		if !strings.HasPrefix(name, environmentPrefix) || slices.Contains(otherVariables, name) || injected.MatchString(name) {
+		if !strings.HasPrefix(name, environmentPrefix) || slices.Contains(otherVariables, name) {
 			continue
 		}
-		i := slices.IndexFunc(table, func(s Setting) bool { return s.Environment() == name })
-		if i < 0 {
-			return nil, wrong("environment "+name, "unknown setting; the closest match is %s", nearestVariable(name))
+		if i := slices.IndexFunc(table, func(s Setting) bool { return s.Environment() == name }); i >= 0 {
+			found = append(found, Assignment{Name: table[i].Name, Value: value, From: "environment " + name})
+			continue
 		}
-		found = append(found, Assignment{Name: table[i].Name, Value: value, From: "environment " + name})
+		if match := resembledVariable(name); match != "" && !injected.MatchString(name) {
+			return nil, nil, wrong("environment "+name, "unknown setting; the closest match is %s", match)
+		}
+		ignored = append(ignored, name)
 	}
-	return found, nil
+	slices.Sort(ignored)
+	return found, ignored, nil
+}
+
+// resembledVariable returns the variable that an unknown one was probably meant to be, or "" if it
+// is unrelated. A name is related if it is in a section of the settings, or if it is, up to a typing
+// error, a known variable, a flag, or a key without its section.
+func resembledVariable(name string) string {
+	typed := strings.ToUpper(strings.TrimPrefix(name, environmentPrefix))
+	best, minDistance := "", 0
+	consider := func(variable, spelling string) {
+		spelling = strings.ToUpper(strings.NewReplacer("-", "_", ".", "_").Replace(spelling))
+		if d := catalog.EditDistance(typed, spelling); isTypo(typed, spelling, d) && (best == "" || d < minDistance) {
+			best, minDistance = variable, d
+		}
+	}
+	for _, s := range table {
+		if s.Flag != "" {
+			consider(s.Environment(), s.Flag)
+		}
+	}
+	var inSection []string
+	for _, s := range table {
+		section, key, _ := strings.Cut(s.Name, ".")
+		consider(s.Environment(), s.Name)
+		consider(s.Environment(), key)
+		if strings.HasPrefix(typed+"_", strings.ToUpper(section)+"_") {
+			inSection = append(inSection, s.Environment())
+		}
+	}
+	for _, variable := range otherVariables {
+		consider(variable, strings.TrimPrefix(variable, environmentPrefix))
+	}
+	if best != "" {
+		return best
+	}
+	if i := slices.IndexFunc(inSection, func(v string) bool { return strings.HasPrefix(v, name) }); i >= 0 {
+		return inSection[i] // an abbreviation, such as TROUPE_DATA_DIR
+	}
+	return catalog.Nearest(name, inSection)
+}
+
+// isTypo reports whether typed is a plausible misspelling of a word at the given edit distance. Two
+// edits turn a short word into an unrelated one, unless they only swap letters.
+func isTypo(typed, word string, distance int) bool {
+	const shortWord = 5
+	letters := func(s string) []byte { return slices.Sorted(slices.Values([]byte(s))) }
+	return distance <= 1 || distance == 2 && (len(word) > shortWord || slices.Equal(letters(typed), letters(word)))
 }

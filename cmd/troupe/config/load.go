@@ -47,6 +47,8 @@ type Assignment struct {
 type Effective struct {
 	Config
 	Values []Value // in the order of Settings
+	// Ignored lists the TROUPE_ variables that neither name nor resemble a setting, sorted.
+	Ignored []string
 }
 
 // Value is a setting in effect.
@@ -67,13 +69,13 @@ func Load(sources Sources) (*Effective, error) {
 		}
 		given = append(given, inFile...)
 	}
-	inEnvironment, err := readEnvironment(sources.Environment)
+	inEnvironment, ignored, err := readEnvironment(sources.Environment)
 	if err != nil {
 		return nil, err
 	}
 	given = append(append(given, inEnvironment...), sources.Flags...)
 
-	var e Effective
+	e := Effective{Ignored: ignored}
 	from := make(map[string]string, len(given))
 	for _, a := range given {
 		s, ok := find(a.Name)
@@ -155,18 +157,6 @@ func nearest(name string) string {
 	names := make([]string, len(table))
 	for i, s := range table {
 		names[i] = s.Name
-	}
-	return catalog.Nearest(name, names)
-}
-
-func nearestVariable(name string) string {
-	names := append([]string(nil), otherVariables...)
-	flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, environmentPrefix), "_", "-"))
-	for _, s := range table {
-		if s.Flag == flag {
-			return s.Environment()
-		}
-		names = append(names, s.Environment())
 	}
 	return catalog.Nearest(name, names)
 }

@@ -197,6 +197,11 @@ func TestEnvironment(t *testing.T) {
 		{"the client's", "TROUPE_BROCKER=x", "closest match is TROUPE_BROKER"},
 		{"the flag's name", "TROUPE_SECRET_FILE=x", "closest match is TROUPE_CLUSTER_SECRET_FILE"},
 		{"a section that is a flag, too", "TROUPE_GATEWAY=x", "closest match is TROUPE_GATEWAY_ADDRESS"},
+		{"an abbreviation", "TROUPE_DATA_DIR=x", "closest match is TROUPE_DATA_DIRECTORY"},
+		{"a key without its section", "TROUPE_RESERVE_BYTES=x", "closest match is TROUPE_DATA_RESERVE_BYTES"},
+		{"a misspelt flag", "TROUPE_JION=x", "closest match is TROUPE_CLUSTER_JOIN"},
+		{"lower case", "TROUPE_log_level=x", "closest match is TROUPE_LOG_LEVEL"},
+		{"an unknown key in a section", "TROUPE_CLUSTER_SEEDS=x", "closest match is TROUPE_CLUSTER_"},
 		{"a value that is none", "TROUPE_LOG_LEVEL=loud", "environment TROUPE_LOG_LEVEL: invalid value \"loud\" for log.level"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -210,6 +215,16 @@ func TestEnvironment(t *testing.T) {
 
 		"TROUPE_SERVICE_HOST=10.0.0.1", "TROUPE_SERVICE_PORT_CLIENTS=9642", "TROUPE_PORT=tcp://10.0.0.1:9642",
 		"TROUPE_PORT_9642_TCP=tcp://10.0.0.1:9642", "TROUPE_GATEWAY_PORT_9642_TCP_ADDR=10.0.0.1", "TROUPE_GATEWAY_SERVICE_PORT=1"}})
+}
+
+func TestUnrelatedVariablesAreIgnored(t *testing.T) {
+	for _, name := range []string{"TROUPE_VERSION", "TROUPE_HOME", "TROUPE_IMAGE", "TROUPE_TAG", "TROUPE_ENV", "TROUPE_UID",
+		"TROUPE_HOST", "TROUPE_SERVICE_HOST", "TROUPE_KAFKA_PORT", "TROUPE_KAFKA_PORT_9092_TCP_ADDR"} {
+		e := load(t, Sources{Environment: []string{name + "=1", "TROUPE_BROKER=x", "TROUPE_LOG_LEVEL=warn"}})
+		if len(e.Ignored) != 1 || e.Ignored[0] != name || e.Log.Level != "warn" {
+			t.Errorf("%s: ignored %q, log level %q", name, e.Ignored, e.Log.Level)
+		}
+	}
 }
 
 // TestSecretOpensPorts gives a broker a secret: what no one has chosen then listens on all interfaces.
