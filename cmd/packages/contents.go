@@ -40,6 +40,7 @@ var sources = []struct{ path, from string }{
 	{"usr/lib/tmpfiles.d/troupe.conf", "cmd/packages/system/tmpfiles.conf"},
 	{settingsPath, "cmd/packages/system/troupe.yaml"},
 	{shared + "troupe.yaml", "cmd/packages/system/troupe.yaml"},
+	{shared + "compose.yaml", "cmd/packages/system/compose.yaml"},
 	{shared + "alerts.yml", "cmd/troupe/metrics/alerts.yml"},
 	{shared + "dashboard.json", "cmd/troupe/metrics/dashboard.json"},
 	{documentation + "INSTALL.md", "cmd/packages/INSTALL.md"},

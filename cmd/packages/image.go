@@ -75,7 +75,11 @@ func writeImage(r release, files []file) ([]byte, error) {
 		"schemaVersion": 2, "mediaType": ociKind + "manifest.v1+json", "config": config, "layers": []descriptor{layer},
 	}))
 	manifest.Platform = map[string]string{"architecture": r.architecture, "os": "linux"}
-	manifest.Annotations = map[string]string{"org.opencontainers.image.ref.name": r.tag()}
+	manifest.Annotations = map[string]string{
+		"org.opencontainers.image.ref.name": r.tag(),
+		// podman and containerd name the image after this. It is the full form of troupe:VERSION.
+		"io.containerd.image.name": "docker.io/library/troupe:" + r.tag(),
+	}
 	l = append(l,
 		file{path: "index.json", mode: 0o644, body: encoded(map[string]any{
 			"schemaVersion": 2, "mediaType": ociKind + "index.v1+json", "manifests": []descriptor{manifest},
