@@ -23,7 +23,7 @@ func TestUnhealthy(t *testing.T) {
 	}}
 	want := []string{"NOT HEALTHY, 4 brokers (2 down)", "\n\n2 of 4 brokers are down: 1 partition without a leader and unavailable for writes", "topic pets, partition 1: quarantined", "broker 0000000000000002 is down; check its log and restart it", "`troupe cluster decommission 0000000000000002`",
 		"broker 5000000000000000 is down, and broker 0000000000000001 now uses its address",
-		"1.2 s ago", "never", "now", "gone", "-               -"}
+		"1.2 s ago", "never", "now", "-               -"}
 	var out bytes.Buffer
 	s := &session{Session: terminal.Session{Output: "table"}}
 	err := s.clusterStatus(&out, cluster, 0)
@@ -35,6 +35,15 @@ func TestUnhealthy(t *testing.T) {
 			t.Errorf("%q is not in\n%s", w, &out)
 		}
 	}
+	if strings.Contains(out.String(), "gone") {
+		t.Errorf("the table lists a decommissioned broker that has stopped:\n%s", &out)
+	}
+	out.Reset()
+	cluster.Nodes[4].Alive = true
+	if _ = s.clusterStatus(&out, cluster, 0); !strings.Contains(out.String(), "gone") {
+		t.Errorf("the table omits a decommissioned broker that still runs:\n%s", &out)
+	}
+	cluster.Nodes[4].Alive = false
 	out.Reset()
 	s.Output = "json"
 	if err := s.clusterStatus(&out, cluster, 0); err == nil {
@@ -42,7 +51,7 @@ func TestUnhealthy(t *testing.T) {
 	}
 	var told health.Cluster
 	decode(t, out.String(), &told)
-	if told.Healthy || len(told.Problems) != 4 || told.Nodes[1].AgeSeconds != nil || *told.Nodes[0].AgeSeconds != 1.234 {
+	if told.Healthy || len(told.Nodes) != 5 || len(told.Problems) != 4 || told.Nodes[1].AgeSeconds != nil || *told.Nodes[0].AgeSeconds != 1.234 {
 		t.Errorf("%+v", told)
 	}
 	if strings.Contains(strings.Join(told.Problems, "\n"), "cannot reach any other broker") {

@@ -233,6 +233,9 @@ func (h Cluster) Print(out io.Writer, most int) error {
 		terminal.Plural(h.Topics, "topic"), terminal.Plural(h.Partitions, "partition"), h.FeatureLevel.text())
 	var rows [][]string
 	for _, n := range h.Nodes {
+		if n.gone() && !n.Alive {
+			continue // a decommissioned broker is listed only until its process has stopped
+		}
 		rows = append(rows, []string{n.Node, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Version, "-"), n.seen(), n.Heard(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), fmt.Sprint(len(n.Problems))})
 	}
 	err := terminal.WriteTable(out, []string{"BROKER", "PEER", "NATIVE", "KAFKA", "VERSION", "STATE", "UPDATED",
