@@ -141,6 +141,7 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 		},
 	}
 	root.SetFlagErrorFunc(nearFlag)
+	addVersionFlag(root, s)
 	broker := os.Getenv("TROUPE_BROKER")
 	if broker == "" {
 		broker = client.DefaultBroker

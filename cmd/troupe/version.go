@@ -16,3 +16,15 @@ func versionCommand(s *session) *cobra.Command {
 		},
 	}
 }
+
+// addVersionFlag makes `troupe --version` the same as `troupe version`. Cobra's own flag would
+// ignore --output.
+func addVersionFlag(root *cobra.Command, s *session) {
+	version := root.Flags().Bool("version", false, "print the version and build commit")
+	root.RunE = func(c *cobra.Command, _ []string) error {
+		if *version {
+			return s.PrintVersion(terminal.ThisBuild())
+		}
+		return c.Help()
+	}
+}

@@ -105,6 +105,7 @@ func caughtUp(s partitions.Status, assigned []partitions.Placed, absent func(id.
 
 // reportCatchUp has /readyz say that this broker is ready as soon as it is level, and returns what ends that.
 func (b *service) reportCatchUp(ctx context.Context) (end func()) {
+	b.http.serving.Store(true)
 	l := newCatchUp(b.node, b.directory.Identity().Node)
 	if left, _ := b.node.Opening(); left == 0 && len(l.left) == 0 {
 		b.http.wait("")

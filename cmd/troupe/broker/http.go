@@ -34,6 +34,7 @@ type httpServer struct {
 	server  *http.Server
 	node    atomic.Pointer[actors.Node]   // nil until the data is open
 	waiting atomic.Pointer[string]        // why clients must wait; nil if they need not
+	serving atomic.Bool                   // the broker has begun to serve clients
 	expects atomic.Pointer[func() string] // names the brokers that must start before this one can go on; nil: none
 }
 
@@ -104,20 +105,21 @@ func (s *httpServer) routes(profiles bool, o console.Options) http.Handler {
 	return routes
 }
 
-// page returns the console's address as a link; "" if there is none, or no host is known under which others reach this machine.
-func (s *httpServer) page(advertised string) string {
+// page returns the console's URL, or "" if HTTP is disabled. For a wildcard listener it uses the
+// host that the broker advertises, which is loopback if the broker is not on a network.
+func (s *httpServer) page(advertised string, insecure bool) string {
 	host, port, err := net.SplitHostPort(s.address)
-	switch {
-	case err != nil:
+	if err != nil {
 		return ""
-	case isLoopback(host):
-		return "http://" + s.address + "/"
-	case !everywhere(host):
-		return "https://" + s.address + "/"
-	case advertised != "":
-		return "https://" + net.JoinHostPort(advertised, port) + "/"
 	}
-	return ""
+	scheme := "https://"
+	if insecure || isLoopback(host) {
+		scheme = "http://"
+	}
+	if everywhere(host) {
+		host = advertised
+	}
+	return scheme + net.JoinHostPort(host, port) + "/"
 }
 
 // asked returns the broker that the console asks; nil until the data is open.

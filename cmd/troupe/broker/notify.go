@@ -89,7 +89,7 @@ func (n *notifier) tellReady(ctx context.Context, s *httpServer) {
 		}
 		switch {
 		case ready:
-		case len(reasons) == 0:
+		case len(reasons) == 0 || servesOnFullDisk(s):
 			ready = true
 			lines = append(lines, "READY=1")
 			ticker.Reset(calmInterval)
@@ -104,6 +104,13 @@ func (n *notifier) tellReady(ctx context.Context, s *httpServer) {
 			return
 		}
 	}
+}
+
+// servesOnFullDisk reports whether startup has gone as far as it can on a full disk. The broker
+// serves reads and deletions, but cannot become ready or catch up until an operator frees space.
+func servesOnFullDisk(s *httpServer) bool {
+	node := s.node.Load()
+	return s.serving.Load() && node != nil && node.Full() != ""
 }
 
 func (n *notifier) tellAlive(ctx context.Context, s *httpServer) {

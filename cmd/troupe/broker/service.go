@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -177,8 +178,9 @@ func (b *service) run(ctx context.Context) error {
 	b.serveKafka(served)
 	defer b.reportCatchUp(ctx)()
 	kafka, _ := b.kafkaAdvertised()
+	console := b.http.page(cmp.Or(b.config.Cluster.Advertise, hostOf(b.cluster.Gossip())), b.config.Gateway.Insecure)
 	b.log.Info(terminal.ReadyMessage, "gateway", b.listener.Addr().String(), "kafka", b.kafka.defaultAddress(), "kafka_told", kafka.String(), "peer", b.reached(b.links.address()), "gossip", b.cluster.Gossip(),
-		"http", b.http.address, "console", b.http.page(b.config.Cluster.Advertise), "data", b.config.Data.Directory, "cluster", b.cluster.ID().String(),
+		"http", b.http.address, "console", console, "data", b.config.Data.Directory, "cluster", b.cluster.ID().String(),
 		"node", b.directory.Identity().Node.String(), "version", terminal.Version(), "commit", terminal.ThisBuild().Source(), "pid", os.Getpid(), "memory_limit", b.memory, "after", time.Since(b.began).String())
 	for _, problem := range b.node.Problems() {
 		b.log.Warn("started with problems; run `troupe cluster status`", "problem", problem)
