@@ -121,6 +121,7 @@ type HTTP struct {
 	Address         string // host:port; "" for none
 	PartitionSeries int    // partitions that have metrics of their own
 	Pprof           bool
+	TrustedProxies  string // IP[/BITS],...
 }
 
 // Log is what a broker says of itself.

@@ -27,6 +27,7 @@ const (
 	OptionalURL     Kind = "[URL]"
 	Host            Kind = "HOST"
 	Hosts           Kind = "HOST,..."
+	Networks        Kind = "IP[/BITS],..."
 	Seeds           Kind = "HOST[:PORT],..."
 	Listeners       Kind = "NAME=HOST:PORT,..."
 	Name            Kind = "NAME"
@@ -90,6 +91,10 @@ func (k Kind) readText(text string, into *string) error {
 		text = strings.Join(seeds, ",")
 	case Listeners:
 		if _, err := parseListeners(text); err != nil {
+			return err
+		}
+	case Networks:
+		if _, err := parseNetworks(text); err != nil {
 			return err
 		}
 	case OptionalPath, Name:

@@ -181,6 +181,9 @@ var table = []Setting{
 		func(c *Config) any { return &c.HTTP.PartitionSeries }},
 	{"http.pprof", "pprof", Switch, "serve Go profiles at /debug/pprof/; requires a loopback --http address", "false",
 		func(c *Config) any { return &c.HTTP.Pprof }},
+	{"http.trusted_proxies", "", Networks,
+		"IP addresses or networks of reverse proxies whose X-Forwarded-For and X-Forwarded-Proto headers the console uses",
+		"", func(c *Config) any { return &c.HTTP.TrustedProxies }},
 
 	{"log.level", "log-level", Level, "minimum log level", "info",
 		func(c *Config) any { return &c.Log.Level }},
