@@ -35,6 +35,7 @@ const frameVersion = 1
 //	9 full       nothing: the disk of the sender is full, as its next health tells for people
 //	10 clock     peer_clocks.go; from feature level 2 on
 //	11 large     peer_large_request.go; from feature level 4 on
+//	12 usage     peer_usage.go; from feature level 5 on
 //
 //	partition    topic u64 | number u32
 const (
@@ -50,6 +51,7 @@ const (
 	frameClock    = 10
 
 	frameLargeRequest = 11
+	frameUsage        = 12
 
 	frameHeader    = 2
 	partitionBytes = 8 + 4

@@ -71,6 +71,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 		{"health", healthFrame([]string{"topic t, partition 0: quarantined", "the disk is full"})},
 		{"full", startFrame(frameFull, 0)},
 		{"clock", clockFrame(0x0102030405060708)},
+		{"usage", usageFrame(partitions.Usage{DiskFree: 1, DiskTotal: 2, DiskReserve: 3, UnderReplicated: 4})},
 		{"piece", chunk{number: 7, size: 100, at: 90, bytes: []byte("ten bytes.")}.frame()},
 	}
 	requests := []forwarded{
@@ -196,6 +197,9 @@ func again(b []byte) ([]byte, error) {
 	case frameHealth:
 		problems, err := r.health()
 		return healthFrame(problems), err
+	case frameUsage:
+		u, err := r.usage()
+		return usageFrame(u), err
 	case frameFull:
 		return startFrame(frameFull, 0), r.end("full")
 	case frameClock:

@@ -32,6 +32,8 @@ type peer struct {
 	fullAt     atomic.Int64             // when it last said so, by the monotonic clock; 0: never
 	clock      atomic.Pointer[toldTime] // nil: not told yet
 
+	lastUsage atomic.Pointer[partitions.Usage] // nil until it reports one
+
 	dropped    atomic.Int64 // frames of it that could not be read, since that was last told
 	complained atomic.Int64 // when that was, by the monotonic clock; 0: never
 
@@ -219,6 +221,12 @@ func (n *Node) receive(from *peer, frame []byte) error {
 			if told.full {
 				from.fullAt.Store(max(1, int64(told.at)))
 			}
+		}
+		return err
+	case frameUsage:
+		usage, err := body.usage()
+		if err == nil {
+			from.lastUsage.Store(&usage)
 		}
 		return err
 	case frameFull:

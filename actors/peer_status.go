@@ -123,12 +123,15 @@ func (h *statusBroadcast) refreshProblems() bool {
 	return true
 }
 
-// sendHealth sends a broker the problems.
+// sendHealth sends a broker the problems and the usage.
 func (h *statusBroadcast) sendHealth(p *peer) {
 	if h.space.err() != nil {
 		p.post(encodedFrame(startFrame(frameFull, 0)))
 	}
 	p.post(encodedFrame(healthFrame(h.problems)))
+	if h.level() >= catalog.Operations {
+		p.post(encodedFrame(usageFrame(h.usage(h.routing))))
+	}
 }
 
 // sendTime sends a broker this one's wall clock now and then, if its program knows that frame.

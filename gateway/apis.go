@@ -27,6 +27,7 @@ var apis = arrange(
 	createTopicAPI, deleteTopicAPI, describeTopicAPI, alterTopicAPI, addPartitionsAPI, assignReplicasAPI, recoverPartitionAPI, compareReplicasAPI,
 	initProducerAPI, produceAPI, fetchAPI, listOffsetsAPI, deleteRecordsAPI,
 	groupHeartbeatAPI, leaveGroupAPI, commitOffsetsAPI, groupOffsetsAPI, describeGroupAPI, listGroupsAPI, deleteGroupAPI, deleteGroupOffsetsAPI,
+	groupLagAPI,
 	listUsersAPI, putUserAPI, deleteUserAPI, listRulesAPI, putRulesAPI, deleteRulesAPI,
 	exportMetadataAPI, restoreUserAPI, restoreGroupAPI, restoreTopicAPI, restoreRecordsAPI, advanceRestoreAPI,
 )

@@ -36,7 +36,7 @@ func DescribeCluster(b Broker) *protocol.DescribeClusterResponse {
 		}
 	}
 	answer.Nodes = clusterNodes(state, view)
-	answer.Leaderless = count(b, state, answer.Nodes)
+	answer.Leaderless, answer.UnderReplicated = count(b, state, answer.Nodes)
 	leader, _ := b.Leader(catalog.Partition())
 	if slices.ContainsFunc(answer.Nodes, func(n protocol.ClusterNode) bool { return n.Node == leader && n.Alive }) {
 		answer.CatalogLeader = leader
@@ -48,9 +48,15 @@ func DescribeCluster(b Broker) *protocol.DescribeClusterResponse {
 func clusterNodes(state *catalog.State, view partitions.ClusterView) []protocol.ClusterNode {
 	var nodes []protocol.ClusterNode
 	for _, n := range view.Nodes {
-		nodes = append(nodes, protocol.ClusterNode{
+		node := protocol.ClusterNode{
 			Node: n.Node, Gateway: n.Gateway, Peer: n.Peer, Version: n.Version, Alive: n.Alive, Problems: n.Problems, AgeMillis: n.AgeMillis, Number: -1,
-		})
+			UnderReplicated: -1,
+		}
+		if u := n.Usage; u != nil {
+			node.DiskFree, node.DiskTotal, node.DiskReserve = u.DiskFree, u.DiskTotal, u.DiskReserve
+			node.UnderReplicated = u.UnderReplicated
+		}
+		nodes = append(nodes, node)
 	}
 	for _, n := range state.NodeIDs() {
 		known := state.Nodes[n]
@@ -59,7 +65,7 @@ func clusterNodes(state *catalog.State, view partitions.ClusterView) []protocol.
 			if known.State == catalog.Gone {
 				continue
 			}
-			nodes, at = append(nodes, protocol.ClusterNode{Node: n, AgeMillis: -1, Number: -1}), len(nodes)
+			nodes, at = append(nodes, protocol.ClusterNode{Node: n, AgeMillis: -1, Number: -1, UnderReplicated: -1}), len(nodes)
 		}
 		nodes[at].State, nodes[at].Rack, nodes[at].Kafka = known.State.String(), known.Rack, known.Kafka.String()
 		if state.Level >= catalog.NodeLevels {
@@ -70,12 +76,17 @@ func clusterNodes(state *catalog.State, view partitions.ClusterView) []protocol.
 	return nodes
 }
 
-// count adds up what each broker holds and leads, and returns how many partitions none that lives is known to lead.
-func count(b Broker, state *catalog.State, nodes []protocol.ClusterNode) (leaderless int64) {
+// count adds up what each broker holds and leads. It returns the number of partitions that have no
+// known live leader, and the number that are under-replicated.
+func count(b Broker, state *catalog.State, nodes []protocol.ClusterNode) (leaderless, underReplicated int64) {
 	at := make(map[id.Node]*protocol.ClusterNode, len(nodes))
 	for i := range nodes {
 		at[nodes[i].Node] = &nodes[i]
 	}
+	// A leader's report lags by seconds, and there is none below feature level 5. Replicas on brokers
+	// that are down can be counted here.
+	degraded := map[id.Node]int64{}
+	down := func(p partitions.Placed) bool { return at[p.Node] == nil || !at[p.Node].Alive }
 	for t := range state.Topics.Values() {
 		for number, a := range t.Partitions {
 			for _, p := range a.All() { // those that leave are still there
@@ -86,10 +97,21 @@ func count(b Broker, state *catalog.State, nodes []protocol.ClusterNode) (leader
 			leader, _ := b.Leader(id.Partition{Topic: t.ID, Number: int32(number)})
 			if n := at[leader]; n != nil && n.Alive {
 				n.Leaders++
+				if len(a.Leaving) == 0 && slices.ContainsFunc(a.Replicas, down) {
+					degraded[leader]++
+				}
 			} else {
 				leaderless++
 			}
 		}
 	}
-	return leaderless
+	for i := range nodes {
+		n := &nodes[i]
+		total := min(max(n.UnderReplicated, degraded[n.Node]), n.Leaders)
+		if n.UnderReplicated >= 0 {
+			n.UnderReplicated = total
+		}
+		underReplicated += total
+	}
+	return leaderless, underReplicated
 }

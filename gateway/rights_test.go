@@ -91,6 +91,7 @@ func everyRequest(t testing.TB) map[protocol.API]asked {
 		protocol.APIGroupOffsets:       {&protocol.GroupOffsetsRequest{Group: "team", Partitions: offset}, one(group(describe), topic(describe))},
 		protocol.APIDescribeGroup:      {&protocol.DescribeGroupRequest{Group: "team"}, one(group(describe))},
 		protocol.APIListGroups:         {&protocol.ListGroupsRequest{}, [][]right{{group(describe)}, {cluster(describe)}}},
+		protocol.APIGroupLag:           {&protocol.GroupLagRequest{}, one(group(describe))},
 		protocol.APIDeleteGroup:        {&protocol.DeleteGroupRequest{Group: "team"}, one(group(remove))},
 		protocol.APIDeleteGroupOffsets: {&protocol.DeleteGroupOffsetsRequest{Group: "team", Partitions: offset}, one(group(remove), topic(read))},
 		protocol.APIListUsers:          {&protocol.ListUsersRequest{}, one(cluster(describe))},
@@ -170,6 +171,9 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 			}
 			got := !slices.Contains(codes, protocol.CodeNotAuthorized)
 			if l, ok := a.message.(*protocol.ListGroupsResponse); ok {
+				got = len(l.Groups) > 0
+			}
+			if l, ok := a.message.(*protocol.GroupLagResponse); ok {
 				got = len(l.Groups) > 0
 			}
 			if got != want {

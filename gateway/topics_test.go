@@ -157,8 +157,8 @@ func TestMetadataAndCluster(t *testing.T) {
 	if diff := cmp.Diff(&protocol.DescribeClusterResponse{Cluster: testCluster, Self: testNode, Catalog: 3, Topics: 2, Partitions: 3, CatalogLeader: testNode,
 		Level: 1, NextLevel: 2, Behind: []string{"broker 00000000000000b2, which is away"},
 		Nodes: []protocol.ClusterNode{
-			{Node: testNode, Gateway: "127.0.0.1:9642", Peer: "127.0.0.1:9643", Version: "1.2.3", Alive: true, Problems: []string{"t16/0 is slow"}, State: "active", Replicas: 4, Leaders: 4, Number: -1},
-			{Node: 0xb2, Gateway: "127.0.0.1:9742", Version: "1.2.3", Number: -1}}}, cluster); diff != "" {
+			{Node: testNode, Gateway: "127.0.0.1:9642", Peer: "127.0.0.1:9643", Version: "1.2.3", Alive: true, Problems: []string{"t16/0 is slow"}, State: "active", Replicas: 4, Leaders: 4, Number: -1, UnderReplicated: -1},
+			{Node: 0xb2, Gateway: "127.0.0.1:9742", Version: "1.2.3", Number: -1, UnderReplicated: -1}}}, cluster); diff != "" {
 		t.Error(diff)
 	}
 	if now := as[*protocol.PingResponse](t, c.ask(&protocol.PingRequest{})).Now; now != testStart {

@@ -48,6 +48,17 @@ type NodeView struct {
 	Problems []string
 	// AgeMillis is how long ago that was; -1: it never did. 0 for the broker whose view it is.
 	AgeMillis int64
+	// Usage is what the broker last reported. It is nil if the broker is down or has reported none.
+	Usage *Usage
+}
+
+// Usage holds the numbers that a broker reports about itself for monitoring.
+type Usage struct {
+	// DiskFree, DiskTotal and DiskReserve are in bytes. DiskTotal is 0 until the disk is measured.
+	DiskFree, DiskTotal, DiskReserve int64
+	// UnderReplicated counts the partitions that the broker leads and that have a voter that is
+	// unreachable or catching up.
+	UnderReplicated int64
 }
 
 // BrokersDown says how many of a cluster's brokers are down: the first words of whatever that is the cause of. "" where none is.

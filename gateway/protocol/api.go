@@ -49,6 +49,7 @@ const (
 	APIRestoreTopic       API = 53
 	APIRestoreRecords     API = 54
 	APIAdvanceRestore     API = 55
+	APIGroupLag           API = 56
 )
 
 // apis is the one table of APIs, in the order of their numbers. Each exists in versions 1 to max.
@@ -62,7 +63,7 @@ var apis = []struct {
 	{APIHello, "Hello", 1, func() Message { return new(HelloRequest) }, func() Message { return new(HelloResponse) }},
 	{APIPing, "Ping", 1, func() Message { return new(PingRequest) }, func() Message { return new(PingResponse) }},
 	{APIMetadata, "Metadata", 2, func() Message { return new(MetadataRequest) }, func() Message { return new(MetadataResponse) }},
-	{APIDescribeCluster, "DescribeCluster", 6, func() Message { return new(DescribeClusterRequest) }, func() Message { return new(DescribeClusterResponse) }},
+	{APIDescribeCluster, "DescribeCluster", 7, func() Message { return new(DescribeClusterRequest) }, func() Message { return new(DescribeClusterResponse) }},
 	{APIDrainNode, "DrainNode", 1, func() Message { return new(DrainNodeRequest) }, func() Message { return new(DrainNodeResponse) }},
 	{APIDismissNode, "DismissNode", 1, func() Message { return new(DismissNodeRequest) }, func() Message { return new(DismissNodeResponse) }},
 	{APIPlanMoves, "PlanMoves", 1, func() Message { return new(PlanMovesRequest) }, func() Message { return new(PlanMovesResponse) }},
@@ -101,6 +102,7 @@ var apis = []struct {
 	{APIRestoreTopic, "RestoreTopic", 1, func() Message { return new(RestoreTopicRequest) }, func() Message { return new(RestoreTopicResponse) }},
 	{APIRestoreRecords, "RestoreRecords", 1, func() Message { return new(RestoreRecordsRequest) }, func() Message { return new(RestoreRecordsResponse) }},
 	{APIAdvanceRestore, "AdvanceRestore", 1, func() Message { return new(AdvanceRestoreRequest) }, func() Message { return new(AdvanceRestoreResponse) }},
+	{APIGroupLag, "GroupLag", 1, func() Message { return new(GroupLagRequest) }, func() Message { return new(GroupLagResponse) }},
 }
 
 // String returns the API's name, or its number if it has none.

@@ -28,6 +28,9 @@ type DescribeClusterResponse struct {
 	// Notices are advice for the administrator. Unlike problems, they do not make the cluster
 	// unhealthy.
 	Notices []string
+	// UnderReplicated counts the partitions, including internal ones, that have a live leader and a
+	// replica that is down or catching up. It is a lower bound if a leader's own count is unknown.
+	UnderReplicated int64
 }
 
 // ClusterNode describes one broker.
@@ -49,6 +52,11 @@ type ClusterNode struct {
 	Number int64
 	Kafka  string // host:port of the Kafka listener; empty if it is off or unknown
 	Peer   string // host:port for peer connections; empty if unknown
+	// DiskFree, DiskTotal and DiskReserve describe the disk of the data directory, in bytes. All are 0
+	// if unknown: the broker is down, or is not the responding one and the feature level is below 5.
+	DiskFree, DiskTotal, DiskReserve int64
+	// UnderReplicated counts the under-replicated partitions that the broker leads, or is -1 if unknown.
+	UnderReplicated int64
 }
 
 // API returns APIDescribeCluster.
@@ -62,7 +70,7 @@ func (m *DescribeClusterRequest) encode(w *writer) { w.fields(0) }
 func (m *DescribeClusterRequest) decode(r *reader) { r.fields(func(string) bool { return false }) }
 
 func (m *DescribeClusterResponse) encode(w *writer) {
-	w.fields(13)
+	w.fields(14)
 	w.putStr("cluster", m.Cluster.String())
 	w.putStr("epoch", m.Epoch)
 	w.putNode("self", m.Self)
@@ -75,9 +83,10 @@ func (m *DescribeClusterResponse) encode(w *writer) {
 	w.putInt("next_level", m.NextLevel)
 	w.putStrings("behind", m.Behind)
 	w.putStrings("notices", m.Notices)
+	w.putInt("under_replicated", m.UnderReplicated)
 	w.putList("nodes", len(m.Nodes))
 	for _, n := range m.Nodes {
-		w.fields(13)
+		w.fields(17)
 		w.putNode("node", n.Node)
 		w.putStr("gateway", n.Gateway)
 		w.putStr("version", n.Version)
@@ -91,6 +100,10 @@ func (m *DescribeClusterResponse) encode(w *writer) {
 		w.putInt("number", n.Number)
 		w.putStr("kafka", n.Kafka)
 		w.putStr("peer", n.Peer)
+		w.putInt("disk_free", n.DiskFree)
+		w.putInt("disk_total", n.DiskTotal)
+		w.putInt("disk_reserve", n.DiskReserve)
+		w.putInt("under_replicated", n.UnderReplicated)
 	}
 }
 
@@ -122,6 +135,8 @@ func (m *DescribeClusterResponse) decode(r *reader) {
 			m.Behind = r.strings(maxAnswers)
 		case "notices":
 			m.Notices = r.strings(maxAnswers)
+		case "under_replicated":
+			m.UnderReplicated = r.int(0, maxInt64)
 		case "nodes":
 			m.Nodes = listOf[ClusterNode](r, maxAnswers)
 		default:
@@ -132,7 +147,7 @@ func (m *DescribeClusterResponse) decode(r *reader) {
 }
 
 func (n *ClusterNode) decode(r *reader) {
-	n.Number = -1
+	n.Number, n.UnderReplicated = -1, -1
 	r.fields(func(key string) bool {
 		switch key {
 		case "node":
@@ -161,6 +176,14 @@ func (n *ClusterNode) decode(r *reader) {
 			n.Kafka = r.str()
 		case "peer":
 			n.Peer = r.str()
+		case "disk_free":
+			n.DiskFree = r.int(0, maxInt64)
+		case "disk_total":
+			n.DiskTotal = r.int(0, maxInt64)
+		case "disk_reserve":
+			n.DiskReserve = r.int(0, maxInt64)
+		case "under_replicated":
+			n.UnderReplicated = r.int(-1, maxInt64)
 		default:
 			return false
 		}

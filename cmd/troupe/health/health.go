@@ -24,6 +24,8 @@ type Cluster struct {
 	Topics     int64  `json:"topics"`
 	Partitions int64  `json:"partitions"`
 	Leaderless int64  `json:"leaderless"`
+	// UnderReplicated is a lower bound if the count of a live broker that leads partitions is null.
+	UnderReplicated int64 `json:"under_replicated"`
 	FeatureLevel
 	Nodes    []Node   `json:"nodes"`
 	Problems []string `json:"problems"`
@@ -49,12 +51,19 @@ type Node struct {
 	Leaders    int64    `json:"leaders"`
 	Asked      bool     `json:"asked"`
 	Problems   []string `json:"problems"`
+
+	Disk            *Disk  `json:"disk"`             // null if unknown
+	UnderReplicated *int64 `json:"under_replicated"` // of the partitions that it leads; null if unknown
 }
 
 func nodeOf(n protocol.ClusterNode, asked bool) Node {
 	one := Node{
 		Node: n.Node.String(), Gateway: n.Gateway, Peer: n.Peer, Kafka: n.Kafka, Version: n.Version, Alive: n.Alive, State: n.State, Rack: n.Rack, RackBase64: terminal.CodedText(n.Rack),
 		Replicas: n.Replicas, Leaders: n.Leaders, Asked: asked, Problems: append([]string{}, n.Problems...),
+	}
+	one.Disk = diskOf(n)
+	if n.UnderReplicated >= 0 {
+		one.UnderReplicated = &n.UnderReplicated
 	}
 	if n.Number >= 0 {
 		one.Number = &n.Number
@@ -97,7 +106,7 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 	h := Cluster{
 		Cluster: cluster.Cluster.String(), Epoch: cluster.Epoch, Asked: cluster.Self.String(), Topics: cluster.Topics, Partitions: cluster.Partitions,
 		Leaderless: cluster.Leaderless, FeatureLevel: featureLevelOf(cluster), Nodes: []Node{}, Problems: []string{},
-		Notices: append([]string{}, cluster.Notices...),
+		Notices: append([]string{}, cluster.Notices...), UnderReplicated: cluster.UnderReplicated,
 	}
 	var all []id.Node
 	others, heard := false, false
@@ -229,17 +238,18 @@ func (h Cluster) Print(out io.Writer, most int) error {
 	if h.down > 0 {
 		brokers += fmt.Sprintf(" (%d down)", h.down)
 	}
-	fmt.Fprintf(out, "cluster %s: %s, %s, %s, %s\n%s\n\n", name, health, brokers,
+	fmt.Fprintf(out, "cluster %s: %s, %s, %s, %s\n%s\n", name, health, brokers,
 		terminal.Plural(h.Topics, "topic"), terminal.Plural(h.Partitions, "partition"), h.FeatureLevel.text())
+	fmt.Fprintf(out, "partitions: %s under-replicated, %d offline\n\n", h.UnderReplicatedText(), h.Leaderless)
 	var rows [][]string
 	for _, n := range h.Nodes {
 		if n.gone() && !n.Alive {
 			continue // a decommissioned broker is listed only until its process has stopped
 		}
-		rows = append(rows, []string{n.Node, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Version, "-"), n.seen(), n.Heard(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), fmt.Sprint(len(n.Problems))})
+		rows = append(rows, []string{n.Node, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Version, "-"), n.seen(), n.Heard(), n.Disk.String(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), fmt.Sprint(len(n.Problems))})
 	}
 	err := terminal.WriteTable(out, []string{"BROKER", "PEER", "NATIVE", "KAFKA", "VERSION", "STATE", "UPDATED",
-		"REPLICAS", "LEADERS", "PROBLEMS"}, rows)
+		"DISK", "REPLICAS", "LEADERS", "PROBLEMS"}, rows)
 	if err == nil && !h.Healthy {
 		fmt.Fprintf(out, "\n%s\n", strings.Join(h.Problems[:min(len(h.Problems), most)], "\n"))
 		err = terminal.WriteRest(out, len(h.Problems), most, "problem")

@@ -1,0 +1,39 @@
+package gateway
+
+import (
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+)
+
+var groupLagAPI = api{
+	number: protocol.APIGroupLag, run: by((*Session).groupLag),
+	needs: access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe},
+	knows: knowing(func(seen exchange.CatalogView, req *protocol.GroupLagRequest) bool {
+		return req.Topic == "" || seen.Knows(req.Topic, 0, 0)
+	}),
+}
+
+// groupLag returns the lag of the groups and topics that the client may describe.
+func (s *Session) groupLag(c call, req *protocol.GroupLagRequest, seen exchange.CatalogView) {
+	if req.Topic != "" {
+		if _, err := seen.Resolve(req.Topic, 0); err != nil {
+			c.refuse(s.readRefusal(subject(req.Topic), err))
+			return
+		}
+	}
+	query := LagQuery{GroupLagRequest: *req, ShowGroup: seen.ListsGroup, ShowTopic: seen.Lists}
+	MeasureLag(s.broker, query, func(report *LagReport) {
+		c.replyWith(func() (protocol.Message, *protocol.Error) {
+			if n := report.rows(); n > protocol.MaxLagRows {
+				return nil, protocol.NewError(protocol.CodeInvalidRequest,
+					"GroupLag: the response would list %d groups, topics and partitions: must be at most %d; "+
+						"request fewer groups, or one topic", n, protocol.MaxLagRows)
+			}
+			resp := report.Response()
+			resp.Err = s.readRefusal("the lag of some groups is unknown", report.Err())
+			return resp, nil
+		})
+	})
+}

@@ -1,0 +1,42 @@
+package groups
+
+import (
+	"slices"
+
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// TopicsRead returns the topics of s that the group reads, ordered by ID: those in which it has a
+// commit, and those that a member subscribes to or is assigned.
+func (g *Group) TopicsRead(s *catalog.State) []id.TopicID {
+	read := map[id.TopicID]bool{}
+	add := func(topic id.TopicID) {
+		if !read[topic] && s.Topics.At(topic) != nil {
+			read[topic] = true
+		}
+	}
+	for _, c := range g.Commits {
+		add(c.Partition.Topic)
+	}
+	for i := range g.Members {
+		m := &g.Members[i]
+		// A subscription by pattern has no names, so assignments count too.
+		names, assigned := m.Topics, slices.Concat(m.Owned, m.Target)
+		if g.Kind == Classic && g.Type == consumerType {
+			if at := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return p.Name == g.Protocol }); at >= 0 {
+				names, _ = consumerTopics(m.Protocols[at].Metadata)
+			}
+			assigned, _, _ = decodeAssignment(m.Assignment, s)
+		}
+		for _, name := range names {
+			if t := s.Topic(name); t != nil {
+				add(t.ID)
+			}
+		}
+		for _, p := range assigned {
+			add(p.Topic)
+		}
+	}
+	return sorted(read)
+}
