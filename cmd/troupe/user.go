@@ -96,7 +96,7 @@ func (s *session) createUser(ctx context.Context, broker *client.Client, name st
 	}); err != nil {
 		return err
 	}
-	if len(before) > 0 && !admin {
+	if len(before) > 0 && !admin || slices.ContainsFunc(before, func(r client.Rule) bool { return r.Deny }) {
 		fmt.Fprintf(s.Problems, "user %s inherits %s; see `troupe acl list %s`\n",
 			name, terminal.Plural(int64(len(before)), "existing ACL"), name)
 	}
@@ -237,46 +237,6 @@ func (s *session) listedUsers(users []client.ListedUser, rules []client.Rule) er
 		return nil
 	}
 	return s.Table([]string{"USER", "MECHANISMS", "ACLS"}, rows)
-}
-
-func userDeleteCommand(s *session) *cobra.Command {
-	return &cobra.Command{
-		Use:   "delete NAME",
-		Short: "Delete a user and its ACLs",
-		Long: `Deletes a user's password and all of its ACLs, including deny ACLs. Connections that logged in with the
-password can make no further requests.
-
-A client certificate with this name stays valid and keeps the permissions granted to '*'. To block it, run
-` + "`troupe acl deny NAME all`" + ` after deleting the user.`,
-		Args: oneUser, ValidArgsFunction: s.userNames,
-		RunE: func(c *cobra.Command, arguments []string) error {
-			return s.with(c.Context(), func(broker *client.Client) error {
-				name := arguments[0]
-				if name == s.user.User {
-					return fmt.Errorf("cannot delete user %s while logged in as that user; log in as another "+
-						"administrator or with --secret-file", name)
-				}
-				rules, err := rulesAbout(c.Context(), broker, name)
-				if err != nil {
-					return err
-				}
-				if err := broker.DeleteUser(c.Context(), name); err != nil {
-					return err
-				}
-				if len(rules) > 0 {
-					if err := broker.DeleteRules(c.Context(), rules); err != nil {
-						return fmt.Errorf("deleted user %s, but cannot delete its %s: %w",
-							name, terminal.Plural(int64(len(rules)), "ACL"), err)
-					}
-				}
-				if s.Output == "json" {
-					return s.JSON(map[string]any{"user": name, "rules": len(rules)})
-				}
-				_, err = fmt.Fprintf(s.Out, "deleted user %s and %s\n", name, terminal.Plural(int64(len(rules)), "ACL"))
-				return err
-			})
-		},
-	}
 }
 
 func isUser(users []client.ListedUser, name string) bool {

@@ -145,7 +145,8 @@ func (v *visit) makeUser(form userForm, password string) (*createdUser, error) {
 	return made, v.ask(v.r.Context(), &protocol.PutUserRequest{User: form.Name, Credentials: credentials}, new(protocol.PutUserResponse))
 }
 
-// deleteUser deletes a user whose name was typed, and the rules about it.
+// deleteUser deletes a user whose name was typed, and its allow ACLs. Deny ACLs stay, because a
+// client certificate with the same name is still valid.
 func (v *visit) deleteUser() error {
 	name := v.r.URL.Query().Get("name")
 	err := error(&formError{"user not deleted: the name you typed does not match the username"})
@@ -155,10 +156,10 @@ func (v *visit) deleteUser() error {
 		err = &formError{"you cannot delete your own user " + name +
 			"; log in as another administrator, or use the cluster secret"}
 	case v.typed(name):
-		about := listedRules(v.broker.Catalog().Security, name)
+		about := slices.DeleteFunc(listedRules(v.broker.Catalog().Security, name), func(r protocol.Rule) bool { return r.Deny })
 		if err = v.ask(v.r.Context(), &protocol.DeleteUserRequest{User: name}, new(protocol.DeleteUserResponse)); err == nil {
 			if left := v.deleteRules(about); left != nil {
-				err = &formError{"user " + name + " was deleted, but the user's ACLs were not: " + left.Error()}
+				err = &formError{"user " + name + " was deleted, but the user's allow ACLs were not: " + left.Error()}
 			}
 		}
 	}

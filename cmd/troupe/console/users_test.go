@@ -95,17 +95,17 @@ func TestUserLife(t *testing.T) {
 	if len(rule) != 3 {
 		t.Fatalf("%d rules are shown, want 3:\n%s", len(rule), body)
 	}
-	if status, _, _ := ask(t, http.MethodPost, s.URL+"/users/rules/remove", "rule="+url.QueryEscape(rule[0][1]), ann...); status != http.StatusSeeOther {
+	if status, _, _ := ask(t, http.MethodPost, s.URL+"/users/rules/remove", "rule="+url.QueryEscape(rule[1][1]), ann...); status != http.StatusSeeOther {
 		t.Errorf("a rule is not removed: %d", status)
 	}
-	if _, body, _ = get(t, s.URL+"/users?user=ben", ann...); len(ruleIDs.FindAllString(body, -1)) != 2 || strings.Contains(body, rule[0][1]) {
+	if _, body, _ = get(t, s.URL+"/users?user=ben", ann...); len(ruleIDs.FindAllString(body, -1)) != 2 || strings.Contains(body, rule[1][1]) {
 		t.Errorf("another rule was removed:\n%s", body)
 	}
 	if status, body, _ := ask(t, http.MethodPost, s.URL+"/users/delete?name=ben", "typed=ben", ann...); status != http.StatusSeeOther {
 		t.Errorf("a user is not deleted: %d %s", status, body)
 	}
 	security := b.Inside().Catalog().Security
-	if security.Users.Len() != 1 || len(listedRules(security, "ben")) != 0 || len(listedRules(security, "ann")) != 4 {
+	if kept := listedRules(security, "ben"); security.Users.Len() != 1 || len(kept) != 1 || !kept[0].Deny || len(listedRules(security, "ann")) != 4 {
 		t.Errorf("left are %d users and %v", security.Users.Len(), security.Rules)
 	}
 	for _, want := range []string{`audit.user="" `, "audit.user=ann ", "ben"} {

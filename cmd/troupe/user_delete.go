@@ -1,0 +1,71 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+)
+
+func userDeleteCommand(s *session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "delete NAME",
+		Short: "Delete a user and its allow ACLs",
+		Long: `Deletes a user's password and allow ACLs. Connections that logged in with the password can make no further
+requests. Clients must still log in after you delete the last user.
+
+Client certificates with this name stay valid and keep the permissions granted to '*', so the user's deny ACLs are
+kept. To revoke the certificates, run ` + "`troupe cert revoke --name NAME`" + `.`,
+		Args: oneUser, ValidArgsFunction: s.userNames,
+		RunE: func(c *cobra.Command, arguments []string) error {
+			return s.with(c.Context(), func(broker *client.Client) error {
+				return s.deleteUser(c.Context(), broker, arguments[0])
+			})
+		},
+	}
+}
+
+func (s *session) deleteUser(ctx context.Context, broker *client.Client, name string) error {
+	if name == s.user.User {
+		return fmt.Errorf("cannot delete user %s while logged in as that user; log in as another "+
+			"administrator or with --secret-file", name)
+	}
+	users, err := broker.ListUsers(ctx)
+	if err != nil {
+		return err
+	}
+	rules, err := rulesAbout(ctx, broker, name)
+	if err != nil {
+		return err
+	}
+	total := len(rules)
+	allow := slices.DeleteFunc(rules, func(r client.Rule) bool { return r.Deny })
+	deleted, kept := terminal.Plural(int64(len(allow)), "ACL"), total-len(allow)
+	if err := broker.DeleteUser(ctx, name); err != nil {
+		return err
+	}
+	if err := broker.DeleteRules(ctx, allow); err != nil {
+		return fmt.Errorf("deleted user %s, but cannot delete its %s: %w", name, deleted, err)
+	}
+
+	switch {
+	case s.Output == "json":
+		err = s.JSON(map[string]any{"user": name, "rules": len(allow), "kept_deny_rules": kept})
+	case kept > 0:
+		_, err = fmt.Fprintf(s.Out, "deleted user %s and %s; kept %s\n", name, deleted,
+			terminal.Plural(int64(kept), "deny ACL"))
+	default:
+		_, err = fmt.Fprintf(s.Out, "deleted user %s and %s\n", name, deleted)
+	}
+	fmt.Fprintf(s.Problems, "Client certificates for %[1]s, if any, remain valid. Revoke them with "+
+		"`troupe cert revoke --name %[1]s`.\n", name)
+	if len(users) == 1 {
+		fmt.Fprintln(s.Problems, "That was the last user. Clients must still log in; use --secret-file to create "+
+			"another user.")
+	}
+	return err
+}
