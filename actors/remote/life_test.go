@@ -1,16 +1,13 @@
 package remote
 
 import (
-	"bytes"
 	"crypto/ed25519"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
-	"encoding/pem"
 	"errors"
 	"math/rand/v2"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -526,16 +523,15 @@ func TestOptions(t *testing.T) {
 
 // TestOwnCertificates links brokers by an operator's certificates, which name hosts.
 func TestOwnCertificates(t *testing.T) {
-	folder := t.TempDir()
 	here := net.IPv4(127, 0, 0, 1)
-	ours := writeCertificates(t, folder, "ours", here)
+	ours := newCertificates(t, "ours", here)
 	own := func(c Certificates) func(*Options) { return func(o *Options) { o.Certificates = &c } }
 	p := newPair(t, own(ours))
-	theirs := p.open(t, 3, own(writeCertificates(t, folder, "theirs", here)))
+	theirs := p.open(t, 3, own(newCertificates(t, "theirs", here)))
 	theirs.fails(t, 1)
 	theirs.log.says(t, "wrong secret")
 	p.undisturbed(t)
-	p.open(t, 4, own(writeCertificates(t, folder, "ours", net.IPv4(192, 0, 2, 1)))) // whose certificate was carried here
+	p.open(t, 4, own(newCertificates(t, "ours", net.IPv4(192, 0, 2, 1)))) // whose certificate was carried here
 	p.a.fails(t, 4)
 	p.a.log.says(t, "wrong secret", "192.0.2.1")
 	p.undisturbed(t)
@@ -546,13 +542,10 @@ func TestOwnCertificates(t *testing.T) {
 		t.Error(err)
 	}
 	p.undisturbed(t)
-	if _, err := ReadCertificates("no", "such", "file"); !errors.Is(err, ErrCertificates) {
-		t.Errorf("files that are not there: %v", err)
-	}
 }
 
-// writeCertificates makes an authority, by its name, and a certificate for a host, writes them as an operator would, and reads them.
-func writeCertificates(t *testing.T, folder, name string, host net.IP) Certificates {
+// newCertificates makes an authority, by its name, and a certificate for a host.
+func newCertificates(t *testing.T, name string, host net.IP) Certificates {
 	t.Helper()
 	a, err := newAuthority(Secret{name + "-is-not-known-to-the-brokers-0001"})
 	if err != nil {
@@ -569,24 +562,7 @@ func writeCertificates(t *testing.T, folder, name string, host net.IP) Certifica
 	if err != nil {
 		t.Fatal(err)
 	}
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	write := func(suffix, kind string, der []byte) string {
-		var text bytes.Buffer
-		if err := pem.Encode(&text, &pem.Block{Type: kind, Bytes: der}); err != nil {
-			t.Fatal(err)
-		}
-		file := filepath.Join(folder, name+suffix)
-		if err := os.WriteFile(file, text.Bytes(), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return file
-	}
-	c, err := ReadCertificates(write(".crt", "CERTIFICATE", leaf.Raw), write(".key", "PRIVATE KEY", der), write(".ca", "CERTIFICATE", a.certificate.Raw))
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := Certificates{Own: tls.Certificate{Certificate: [][]byte{leaf.Raw}, PrivateKey: key, Leaf: leaf}, Roots: x509.NewCertPool()}
+	c.Roots.AddCert(a.certificate)
 	return c
 }

@@ -5,13 +5,13 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"time"
 
+	"troupe/gateway/certfile"
 	"troupe/gateway/protocol"
 )
 
@@ -27,7 +27,7 @@ func WithTLS(config *tls.Config) Option {
 	}
 }
 
-// WithAuthority enables TLS and trusts the given PEM-encoded CA certificates instead of the
+// WithAuthority enables TLS and trusts the given CA certificates, in PEM or DER, instead of the
 // system's root CAs. Pass the output of "troupe cert authority", or several CA certificates
 // concatenated.
 //
@@ -36,23 +36,15 @@ func WithTLS(config *tls.Config) Option {
 // must be valid for the host name that the client connects to.
 func WithAuthority(authorities []byte) Option {
 	return func(s *settings) {
-		roots, own := x509.NewCertPool(), true
-		count := 0
-		for block, rest := pem.Decode(authorities); block != nil; block, rest = pem.Decode(rest) {
-			if block.Type != "CERTIFICATE" {
-				continue
-			}
-			one, err := x509.ParseCertificate(block.Bytes)
-			if err != nil {
-				s.wrong = fmt.Errorf("cannot parse CA certificate %d: %w", count+1, err)
-				return
-			}
-			roots.AddCert(one)
-			own = own && strings.HasPrefix(one.Subject.CommonName, clusterAuthority)
-			count++
+		certificates, err := certfile.Authorities(certfile.File{Data: authorities, Label: "the argument of WithAuthority"})
+		if err != nil {
+			s.wrong = err
+			return
 		}
-		if count == 0 {
-			s.wrong = errors.New("no PEM-encoded CA certificate found")
+		roots, own := x509.NewCertPool(), true
+		for _, c := range certificates {
+			roots.AddCert(c)
+			own = own && strings.HasPrefix(c.Subject.CommonName, clusterAuthority)
 		}
 		config := s.useTLS()
 		if config.RootCAs = roots; own && config.ServerName == "" {
@@ -69,10 +61,11 @@ const (
 )
 
 // WithCertificate enables TLS and authenticates with a client certificate (mTLS). The certificate
-// and key are PEM-encoded; "troupe cert client" prints both.
+// and key are in PEM or DER, and may be the same bytes; "troupe cert client" prints both.
 func WithCertificate(certificate, key []byte) Option {
 	return func(s *settings) {
-		pair, err := tls.X509KeyPair(certificate, key)
+		pair, err := certfile.KeyPair(certfile.File{Data: certificate, Label: "the certificate argument"},
+			certfile.File{Data: key, Label: "the key argument"})
 		if err != nil {
 			s.wrong = fmt.Errorf("cannot load the client certificate and key: %w", err)
 		}

@@ -13,6 +13,7 @@ import (
 	"troupe/actors/remote"
 	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/config"
+	"troupe/gateway/certfile"
 )
 
 // credentials is what this broker shows to others and whom it believes. Empty, it stays on loopback.
@@ -20,15 +21,17 @@ type credentials struct {
 	text         []byte // of all files, to see a change
 	secrets      []remote.Secret
 	certificates *remote.Certificates // nil unless an operator has given some
+	warnings     []error              // problems that do not prevent using the peer certificates
 }
 
 // readCredentials reads the files that are configured.
 func readCredentials(c config.Cluster) (creds credentials, err error) {
+	files := map[string]certfile.File{}
 	for _, name := range []string{c.SecretFile, c.Certificate, c.Key, c.Authority} {
 		if name == "" {
 			continue
 		}
-		text, err := os.ReadFile(name)
+		file, err := certfile.Read(name)
 		if errors.Is(err, fs.ErrNotExist) && name == c.SecretFile {
 			return credentials{}, fmt.Errorf("--secret-file %s does not exist; create it with `(umask 077; "+
 				"troupe secret new > %s)` on the first broker and copy it to the others", name, name)
@@ -41,28 +44,21 @@ func readCredentials(c config.Cluster) (creds credentials, err error) {
 			return credentials{}, fmt.Errorf("%w; check that the broker can read --secret-file and the certificate "+
 				"files listed by `troupe config show`", err)
 		}
-		creds.text = append(append(creds.text, text...), 0)
-		plain, err := charset.Decode(text)
-		if name == c.SecretFile {
-			if err == nil {
-				creds.secrets, err = remote.ParseSecrets(plain)
-			}
-			if err != nil {
-				return credentials{}, errors.New("--secret-file " + name + ": " + strings.TrimSuffix(err.Error(), ": "+remote.ErrSecret.Error()))
-			}
-		} else if err != nil || !bytes.Equal(plain, text) { // a certificate behind a byte-order mark would be passed over
-			return credentials{}, fmt.Errorf("%s is UTF-16 or starts with a byte-order mark, but PEM files must be "+
-				"ASCII; save it as UTF-8 without a byte-order mark", name)
+		creds.text, files[name] = append(append(creds.text, file.Data...), 0), file
+	}
+	if c.SecretFile != "" {
+		plain, err := charset.Decode(files[c.SecretFile].Data)
+		if err == nil {
+			creds.secrets, err = remote.ParseSecrets(plain)
+		}
+		if err != nil {
+			return credentials{}, errors.New("--secret-file " + c.SecretFile + ": " + strings.TrimSuffix(err.Error(), ": "+remote.ErrSecret.Error()))
 		}
 	}
 	if c.Certificate != "" {
-		own, err := remote.ReadCertificates(c.Certificate, c.Key, c.Authority)
-		if err != nil {
-			return credentials{}, err
-		}
-		creds.certificates = &own
+		creds.certificates, creds.warnings, err = loadPeerCertificates(files[c.Certificate], files[c.Key], files[c.Authority])
 	}
-	return creds, nil
+	return creds, err
 }
 
 // warnOfOpenSecret logs that all users of this machine can read the secret: with it everybody is an administrator.
@@ -121,6 +117,9 @@ func (b *service) renewCredentials() {
 		return
 	}
 	now, err := readCredentials(b.config.Cluster)
+	if err == nil {
+		err = checkReplacement(b.config.Cluster.Certificate, b.credentials.certificates, now.certificates)
+	}
 	if err != nil {
 		if b.credentials.text != nil {
 			b.log.Error("cannot reload the cluster secret or peer certificates; keeping the previous ones",
@@ -138,6 +137,7 @@ func (b *service) renewCredentials() {
 	}
 	err = errors.Join(err, b.renewLinks(now))
 	b.credentials = now
+	b.warnOfPeerCertificates()
 	if err != nil {
 		b.log.Error("the cluster secret or peer certificates were only partly reloaded",
 			"error", err, "next", "restart this broker")

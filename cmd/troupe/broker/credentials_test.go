@@ -29,10 +29,6 @@ func TestSecretFilesOfWindows(t *testing.T) {
 		if err != nil || !slices.Equal(got.secrets, want) {
 			t.Errorf("%s: the same secret: %t, %v", name, slices.Equal(got.secrets, want), err)
 		}
-		_, err = readCredentials(config.Cluster{Authority: file})
-		if marked := name != "CRLF"; marked != (err != nil && strings.Contains(err.Error(), "PEM files must be ASCII")) {
-			t.Errorf("%s in the place of a certificate: %v", name, err)
-		}
 	}
 }
 

@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
-	"os"
 	"slices"
 	"time"
+
+	"troupe/gateway/certfile"
 )
 
-// Files are an operator's own, in PEM; each may be "".
+// Files are an operator's own; each may be "".
 type Files struct {
 	Certificate, Key string // shown to clients
 	Clients          string // authorities that sign clients' certificates
@@ -22,47 +22,60 @@ type Files struct {
 type contents struct {
 	own     *tls.Certificate    // nil: there is none
 	clients []*x509.Certificate // authorities
+	// damage has an error for each file with a PEM block that was skipped.
+	damage []error
 }
 
 // read reads the files. Its errors are sentences that name the file.
 func (f Files) read() (c contents, err error) {
 	if f.Certificate != "" {
-		own, err := tls.LoadX509KeyPair(f.Certificate, f.Key)
-		if err != nil {
-			return contents{}, fmt.Errorf("cannot load TLS certificate %s with key %s: %w", f.Certificate, f.Key, err)
+		if c.own, err = c.readKeyPair(f.Certificate, f.Key); err != nil {
+			return contents{}, fmt.Errorf("cannot load TLS certificate: %w", err)
 		}
-		c.own = &own
 	}
 	if f.Clients == "" {
 		return c, nil
 	}
-	if c.clients, err = readAuthorities(f.Clients); err != nil || f.Brokers == "" {
+	if c.clients, err = c.readAuthorities(f.Clients); err != nil || f.Brokers == "" {
 		return c, err
 	}
-	brokers, err := readAuthorities(f.Brokers)
+	brokers, err := new(contents).readAuthorities(f.Brokers)
 	if err != nil {
 		return contents{}, err
 	}
 	return c, f.apart(c.clients, brokers)
 }
 
-func readAuthorities(name string) (all []*x509.Certificate, err error) {
-	text, err := os.ReadFile(name)
+func (c *contents) readFile(path string) (certfile.File, error) {
+	file, err := certfile.Read(path)
+	if damage := certfile.Damage(file); damage != nil {
+		c.damage = append(c.damage, damage)
+	}
+	return file, err
+}
+
+func (c *contents) readKeyPair(chainPath, keyPath string) (*tls.Certificate, error) {
+	chain, err := c.readFile(chainPath)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read CA certificates: %w", err)
+		return nil, err
 	}
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" {
-			continue
+	key := chain // one read, because the file may be replaced between two
+	if keyPath != chainPath {
+		if key, err = c.readFile(keyPath); err != nil {
+			return nil, err
 		}
-		one, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("%s: certificate %d: %w", name, len(all)+1, err)
-		}
-		all = append(all, one)
 	}
-	if len(all) == 0 {
-		return nil, fmt.Errorf("%s contains no PEM certificate", name)
+	pair, err := certfile.KeyPair(chain, key)
+	return &pair, err
+}
+
+func (c *contents) readAuthorities(path string) (all []*x509.Certificate, err error) {
+	file, err := c.readFile(path)
+	if err == nil {
+		all, err = certfile.Authorities(file)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot load CA certificates: %w", err)
 	}
 	return all, nil
 }
@@ -103,10 +116,9 @@ func (c contents) equal(other contents) bool {
 }
 
 // inTime refuses an operator's certificate that clients would refuse for its time.
-func (c contents) inTime(now time.Time) error {
-	if c.own == nil || !now.Before(c.own.Leaf.NotBefore) && now.Before(c.own.Leaf.NotAfter) {
+func (c contents) inTime(path string, now time.Time) error {
+	if c.own == nil {
 		return nil
 	}
-	return fmt.Errorf("the TLS certificate is expired or not yet valid (valid from %s to %s)",
-		c.own.Leaf.NotBefore.UTC().Format(time.RFC3339), c.own.Leaf.NotAfter.UTC().Format(time.RFC3339))
+	return certfile.CheckValidity(path, now, c.own.Leaf)
 }

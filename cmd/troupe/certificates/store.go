@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"troupe/actors/remote"
+	"troupe/gateway/certfile"
 )
 
 // How long a certificate made from the secret is valid: before now, for clients whose clock is behind, and after; and when it is made anew.
@@ -61,7 +62,18 @@ func Open(o Options, secrets []remote.Secret) (*Store, error) {
 	if s.contents, err = o.Files.read(); err != nil {
 		return nil, err
 	}
+	s.warn()
 	return s, s.SetSecrets(secrets)
+}
+
+// warn logs the problems that do not prevent using the files that were just loaded.
+func (s *Store) warn() {
+	for _, err := range s.damage {
+		s.Log.Warn("skipped part of a certificate file", "error", err)
+	}
+	if err := certfile.CheckValidity(s.Files.Clients, s.Now(), s.clients...); err != nil {
+		s.Log.Warn("client CA is not valid; certificates that it signed are rejected", "error", err, "next", nextStep)
+	}
 }
 
 // SetSecrets takes secrets in place of those before: the first one's authority signs, and clients of all are taken.
@@ -133,11 +145,12 @@ func (s *Store) Review() {
 	defer s.mu.Unlock()
 	now := s.Now()
 	if err == nil {
-		err = found.inTime(now)
+		err = found.inTime(s.Files.Certificate, now)
 	}
 	changed := err == nil && !found.equal(s.contents)
 	if changed {
 		s.contents, s.warned = found, time.Time{}
+		s.warn()
 	}
 	if changed || s.own == nil && s.shown != nil && (!now.Before(s.renew) || !slices.Equal(hosts, s.hosts)) {
 		err = s.show(hosts)

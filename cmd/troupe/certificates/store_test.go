@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"troupe/actors/remote"
+	"troupe/gateway/certfile"
 )
 
 // fixture is a store over files of a test, under a clock of its own.
@@ -217,6 +218,32 @@ func TestReplacedCertificates(t *testing.T) {
 	shows("three", "")
 }
 
+// Files in other encodings are loaded at startup and on reload. Unusable ones are reported with their cause.
+func TestFileFormats(t *testing.T) {
+	at, later := t.TempDir(), start.Add(365*24*time.Hour)
+	files := Files{Certificate: filepath.Join(at, "c"), Key: filepath.Join(at, "k"), Clients: filepath.Join(at, "ca")}
+	ca := sign(t, nil, "ca", later, true)
+	one, two := sign(t, ca, "one", later, false), sign(t, ca, "two", later, false)
+	one.write(files.Key, files.Certificate) // swapped
+	write(t, files.Clients, ca.certificate.Raw)
+	f := open(t, files)
+
+	two.write(files.Certificate, files.Key)
+	chain := certfile.EncodeAuthorities([]*x509.Certificate{ca.certificate, two.certificate})
+	write(t, files.Certificate, slices.Concat([]byte("\ufeff"), chain, chain[:100]))
+	f.store.Review()
+	if c, _ := f.shakes(anyone()); !c.Equal(two.certificate) || !strings.Contains(f.log.String(), "END line is missing") {
+		t.Errorf("the broker presents %v and logged:\n%s", c.Subject, &f.log)
+	}
+
+	write(t, files.Key, []byte("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n"))
+	f.store.Review()
+	f.store.Review()
+	if got := strings.Join(f.store.Problems(), "\n"); !strings.Contains(got, "openssl pkey -in "+files.Key) {
+		t.Errorf("problems: %q", got)
+	}
+}
+
 // Two weeks before the end the log warns, once a day.
 func TestTheEndIsWarnedOf(t *testing.T) {
 	at := t.TempDir()
@@ -257,7 +284,7 @@ func TestClientsAreNoBrokers(t *testing.T) {
 		"the same one": brokers, "one below it": sign(t, brokers, "clients", later, true), "": sign(t, nil, "clients", later, true),
 	} {
 		clients.write(files.Clients, "")
-		_, err := Open(Options{Files: files, Hosts: func() []string { return nil }}, open(t, Files{}).secrets())
+		_, err := Open(Options{Files: files, Hosts: func() []string { return nil }, Log: slog.New(slog.DiscardHandler)}, open(t, Files{}).secrets())
 		if (err == nil) != (name == "") {
 			t.Errorf("%s: %v", name, err)
 		}
