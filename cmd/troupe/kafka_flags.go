@@ -58,3 +58,21 @@ func kafkaHint(c *cobra.Command, name string) string {
 	}
 	return ""
 }
+
+const (
+	acksValues = "quorum (or all, -1), leader (or 1) or none (or 0)"
+	acksUsage  = "required acknowledgements: " + acksValues
+)
+
+// acksName translates a value of Kafka's acks property, and returns any other value unchanged.
+func acksName(value string) string {
+	switch value {
+	case "all", "-1":
+		return "quorum"
+	case "1":
+		return "leader"
+	case "0":
+		return "none"
+	}
+	return value
+}

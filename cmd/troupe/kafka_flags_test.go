@@ -62,3 +62,14 @@ func TestKafkaFlagsAreNotOurs(t *testing.T) {
 		}
 	}
 }
+
+func TestKafkaAcksValues(t *testing.T) {
+	ready, _ := serving(t)
+	must(t, "", "topic", "create", "pets", "--partitions", "1", "--broker", ready.Gateway)
+	for value, name := range map[string]string{"all": "quorum", "-1": "quorum", "1": "leader", "0": "none"} {
+		if got := acksName(value); got != name {
+			t.Errorf("--acks %s is %s, want %s", value, got, name)
+		}
+		must(t, "cat\n", "produce", "pets", "--acks", value, "--broker", ready.Gateway)
+	}
+}

@@ -67,7 +67,7 @@ records only at LF.`,
 	f.BoolVar(&flags.raw, "raw", false, "split records only at LF and keep all other bytes unchanged")
 	f.StringVar(&nullValue, "null-value", "", "send a null value (tombstone) when the value equals this text")
 	f.StringVar(&flags.compression, "compression", "none", "compression codec: none, gzip, snappy, lz4 or zstd")
-	f.StringVar(&flags.acks, "acks", "quorum", "required acknowledgements: quorum (like acks=all), leader or none")
+	f.StringVar(&flags.acks, "acks", "quorum", acksUsage)
 	f.Int32Var(&flags.partition, "partition", -1, "partition to produce to, regardless of the key")
 	f.Int64Var(&flags.expectEnd, "expect-end", -1,
 		"produce all lines as one batch, only if the partition ends at this offset (requires --partition)")
@@ -84,6 +84,7 @@ func (s *session) produce(ctx context.Context, topic string, files []string, fla
 	if err != nil {
 		return err
 	}
+	flags.acks = acksName(flags.acks)
 	options, err := producerOptions(flags)
 	if err != nil {
 		return err
@@ -139,7 +140,7 @@ func producerOptions(flags produceFlags) ([]client.Option, error) {
 	acks := map[string]protocol.Acks{"none": protocol.AcksNone, "leader": protocol.AcksLeader, "quorum": protocol.AcksQuorum}
 	chosen, ok := acks[flags.acks]
 	if !ok {
-		return nil, terminal.Usagef("invalid value %q for --acks: must be quorum, leader or none", flags.acks)
+		return nil, terminal.Usagef("invalid value %q for --acks: must be %s", flags.acks, acksValues)
 	}
 	return []client.Option{client.WithCompression(codec), client.WithAcks(chosen), client.WithDeliveryTimeout(deliveryTime),
 		client.WithBufferBytes(bufferBytes), client.WithMaxRecordBytes(batch.MaxBytes)}, nil

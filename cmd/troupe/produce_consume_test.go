@@ -144,7 +144,7 @@ func TestStreamRefusals(t *testing.T) {
 		{"no pattern", "produce pets --key-regex (", "", exitUsage, "--key-regex"},
 		{"no header", "produce pets -H x", "", exitUsage, "key:value"},
 		{"no codec", "produce pets --compression rar", "", exitUsage, "zstd"},
-		{"no acks", "produce pets --acks all", "", exitUsage, "quorum"},
+		{"no acks", "produce pets --acks 2", "", exitUsage, "quorum"},
 		{"no position", "consume pets --from yesterday", "", exitUsage, "-1h"},
 		{"no bound", "consume pets --until later", "", exitUsage, "end or an offset"},
 		{"no field", "consume pets --format %z", "", exitUsage, "%z"},
