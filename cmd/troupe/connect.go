@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"time"
@@ -30,7 +32,8 @@ func brokerAddresses(text string) ([]string, error) {
 
 // identify finds the user's login, once. If no broker was named, it uses the one in the login file.
 func (s *session) identify(ctx context.Context) (*login.Login, error) {
-	if s.user != nil {
+	// A command that polls may reach its broker later. A named user is not prompted twice.
+	if s.user != nil && (!s.user.Provisional || s.user.User != "") {
 		return s.user, nil
 	}
 	named := ""
@@ -43,6 +46,11 @@ func (s *session) identify(ctx context.Context) (*login.Login, error) {
 	}
 	if user.Broker != "" {
 		s.broker = user.Broker
+	}
+	if s.user == nil {
+		for _, warning := range user.Warnings {
+			fmt.Fprintln(s.Problems, "warning: "+warning)
+		}
 	}
 	s.user = user
 	return user, nil
@@ -69,8 +77,12 @@ func (s *session) with(ctx context.Context, use func(*client.Client) error, opti
 		return err
 	}
 	defer broker.Close()
-	if _, err := broker.Ping(ctx); err != nil {
-		return err
+	if _, err = broker.Ping(ctx); err == nil {
+		err = use(broker)
 	}
-	return use(broker)
+	rejected := errors.Is(err, client.ErrTLS) || errors.Is(err, client.ErrLogin) || errors.Is(err, client.CodeLoginRequired)
+	if rejected && user.Hint != "" {
+		return fmt.Errorf("%w (%s)", err, user.Hint)
+	}
+	return err
 }

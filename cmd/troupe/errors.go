@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -40,6 +41,8 @@ func nextStep(err error, broker string) error {
 		return explainTLS(err)
 	case errors.As(err, &refused):
 		return explainRefusal(err, refused)
+	case errors.Is(err, client.ErrUnreachable) && strings.Contains(broker, ","):
+		return explainAllDown(err, broker)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("no broker is listening at %s; start one with `troupe serve`, "+
 			"or set another address with --broker or TROUPE_BROKER", broker)
@@ -58,6 +61,36 @@ func nextStep(err error, broker string) error {
 		return errors.New("interrupted")
 	}
 	return err
+}
+
+// explainAllDown lists every broker of a comma-separated list with the reason why it is unreachable.
+func explainAllDown(err error, brokers string) error {
+	attempts := strings.Split(err.Error(), "\n") // the client joins the errors of its attempts
+	var listed []string
+	for address := range strings.SplitSeq(strings.ReplaceAll(brokers, " ", ""), ",") {
+		about := func(line string) bool {
+			return strings.Contains(line, " "+address+":") || strings.Contains(line, " "+address+" ")
+		}
+		if i := slices.IndexFunc(attempts, about); i >= 0 {
+			address += " (" + rootCause(attempts[i]) + ")"
+		}
+		listed = append(listed, address)
+	}
+	return fmt.Errorf("cannot reach any of the brokers: %s; check that they are running, or set other addresses "+
+		"with --broker or TROUPE_BROKER", strings.Join(listed, ", "))
+}
+
+// rootCause shortens the text of a failed attempt to connect.
+func rootCause(attempt string) string {
+	for _, cause := range []string{"connection refused", "no such host", "no route to host", "network is unreachable"} {
+		if strings.Contains(attempt, cause) {
+			return cause
+		}
+	}
+	if strings.Contains(attempt, "timeout") || strings.Contains(attempt, context.DeadlineExceeded.Error()) {
+		return "timeout"
+	}
+	return strings.TrimPrefix(attempt, client.ErrUnreachable.Error()+": ")
 }
 
 // explainTLS adds the next step to an error of encryption.

@@ -4,6 +4,7 @@
 //   - A password is never a flag: others on the machine see command lines.
 //   - No error repeats a password, a key or a secret.
 //   - A file with a password in it counts only if nobody but its owner can read it.
+//   - The default login is used for a broker that it does not list only if that broker is in the same cluster.
 //
-// Start reading at flags.go; file.go has the login file.
+// Start reading at flags.go; file.go has the login file, and same_cluster.go the check of unlisted brokers.
 package login

@@ -2,6 +2,7 @@ package login
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -45,7 +46,7 @@ func shownDefault() string {
 }
 
 // saved reads the login file, if there is one.
-func (f *Flags) saved(broker string) (*Login, error) {
+func (f *Flags) saved(ctx context.Context, broker string) (*Login, error) {
 	if f.file != "" {
 		l, err := ReadFile("--login", f.file)
 		if err == nil && l.empty() {
@@ -61,15 +62,28 @@ func (f *Flags) saved(broker string) (*Login, error) {
 	case err != nil:
 		return nil, err
 	case broker != "" && l.Broker != "" && !anyOf(broker, l.Broker):
-		return &Login{}, nil // it is for other brokers
+		return f.forUnlisted(ctx, l, broker), nil
 	}
 	return l, nil
 }
 
+// source names the login file.
+func (f *Flags) source() string {
+	if f.file != "" {
+		return "--login " + f.file
+	}
+	return "the login file " + Default()
+}
+
+// empty tells whether nothing is known of a login.
+func (l *Login) empty() bool {
+	return l.Broker == "" && l.User == "" && l.Password == "" && l.Authority == nil && !l.System && l.Certificate == nil
+}
+
 // anyOf tells whether two lists of addresses have one in common.
 func anyOf(a, b string) bool {
-	theirs := strings.Split(strings.ReplaceAll(b, " ", ""), ",")
-	return slices.ContainsFunc(strings.Split(strings.ReplaceAll(a, " ", ""), ","), func(one string) bool { return slices.Contains(theirs, one) })
+	theirs := splitAddresses(b)
+	return slices.ContainsFunc(splitAddresses(a), func(one string) bool { return slices.Contains(theirs, one) })
 }
 
 // unknownKey is what the YAML decoder says of a key that there is not.

@@ -48,12 +48,12 @@ func (f *Flags) Register(flags *pflag.FlagSet) {
 type Prompt func(ctx context.Context, user string) (string, error)
 
 // Load finds out who logs in. Flags come before the environment, and that before the login file. broker is the address that was named, or
-// empty; the default login file is for its own brokers, and does not count where others are named. A nil prompt asks nobody.
+// empty; the default login file counts only for brokers of its own cluster, which Load may connect to. A nil prompt asks nobody.
 func (f *Flags) Load(ctx context.Context, broker string, ask Prompt) (*Login, error) {
 	if f.secretFile != "" {
 		return f.operator(broker)
 	}
-	l, err := f.saved(broker)
+	l, err := f.saved(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
@@ -61,17 +61,10 @@ func (f *Flags) Load(ctx context.Context, broker string, ask Prompt) (*Login, er
 	if user := cmp.Or(f.user, os.Getenv(userVariable)); user != "" && user != l.User {
 		l.User, l.Password = user, ""
 	}
-	if f.authority != "" {
-		if err := l.trust(f.authority); err != nil {
-			return nil, err
-		}
+	if err := f.loadAuthority(l); err != nil {
+		return nil, err
 	}
-	if f.certificate != "" {
-		if l.Certificate, err = read("--certificate", f.certificate); err != nil {
-			return nil, err
-		}
-	}
-	if err := f.usable(l); err != nil {
+	if err := f.loadCertificate(l); err != nil {
 		return nil, err
 	}
 	return l, f.findPassword(ctx, l, ask)
@@ -88,7 +81,11 @@ func (f *Flags) findPassword(ctx context.Context, l *Login, ask Prompt) (err err
 	case l.User == "":
 		return nil
 	case f.passwordFile != "":
-		l.Password, err = ReadPassword("--password-file", f.passwordFile)
+		var trimmed bool
+		if l.Password, trimmed, err = ReadPasswordFile("--password-file", f.passwordFile); trimmed {
+			l.Hint = "the spaces around the password in " + f.passwordFile + " were ignored; if they are part of it, " +
+				"pass it in " + passwordVariable
+		}
 	case given != "":
 		l.Password = given
 	case l.Password == "" && l.Certificate == nil && ask != nil:
@@ -96,18 +93,6 @@ func (f *Flags) findPassword(ctx context.Context, l *Login, ask Prompt) (err err
 	}
 	return err
 }
-
-// trust takes the authority that --authority names.
-func (l *Login) trust(name string) (err error) {
-	l.System = name == systemAuthority
-	if l.Authority = nil; !l.System {
-		l.Authority, err = read("--authority", name)
-	}
-	return err
-}
-
-// systemAuthority stands for the authorities that the machine trusts.
-const systemAuthority = "system"
 
 // read reads a text file in whatever encoding it was saved.
 func read(flag, name string) ([]byte, error) {
@@ -122,18 +107,25 @@ func read(flag, name string) ([]byte, error) {
 	return text, nil
 }
 
-// ReadPassword reads the one line of a password file. White space around it does not count: editors and shells leave some.
-func ReadPassword(flag, name string) (string, error) {
+// ReadPasswordFile reads the one line of a password file and removes the white space around it, which
+// editors and shells leave. trimmed reports whether that was more than line breaks.
+func ReadPasswordFile(flag, name string) (_ string, trimmed bool, err error) {
 	text, err := read(flag, name)
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 	password := bytes.TrimSpace(text)
 	if lines := bytes.Count(password, []byte("\n")) + 1; len(password) == 0 || lines > 1 {
-		return "", terminal.Usagef("%s %s has %s; it must contain the password on a single line",
+		return "", false, terminal.Usagef("%s %s has %s; it must contain the password on a single line",
 			flag, name, counted(password, lines))
 	}
-	return string(password), nil
+	return string(password), len(bytes.Trim(text, "\r\n")) > len(password), nil
+}
+
+// ReadPassword is ReadPasswordFile for callers that need only the password.
+func ReadPassword(flag, name string) (string, error) {
+	password, _, err := ReadPasswordFile(flag, name)
+	return password, err
 }
 
 func counted(password []byte, lines int) string {

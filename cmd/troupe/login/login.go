@@ -20,6 +20,14 @@ type Login struct {
 	Authority   []byte // in PEM; nil: that of the machine, where it matters
 	System      bool   // TLS is wanted, with the authorities of the machine
 	Certificate []byte // with its key, in PEM; nil: none
+
+	// Warnings are problems with the files that did not prevent loading them.
+	Warnings []string
+	// Hint is a likely cause to add to the error if the broker rejects the connection or the login.
+	Hint string
+	// Provisional is set if the default login was skipped because the broker could not be reached
+	// to identify it. Loading again may give another result.
+	Provisional bool
 }
 
 // Options are what a client needs to connect as this login. Who logs in at another machine speaks TLS.
@@ -75,7 +83,7 @@ func (f *Flags) operator(broker string) (*Login, error) {
 	}
 	l := &Login{Broker: broker, User: operatorName, Password: secrets[0].OperatorPassword()}
 	if f.authority != "" { // the brokers have a certificate of somebody else's
-		return l, l.trust(f.authority)
+		return l, f.loadAuthority(l)
 	}
 	var problems []error
 	for _, s := range secrets {

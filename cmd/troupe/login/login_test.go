@@ -76,6 +76,34 @@ func TestPasswordFiles(t *testing.T) {
 	}
 }
 
+func TestPasswordFileReportsTrimmedSpaces(t *testing.T) {
+	for text, want := range map[string]bool{
+		"pa ss": false, "\npa ss\r\n\n": false, wide("pa ss\r\n"): false, "pa ss \n": true, "\tpa ss": true,
+		"pa ss\u00a0": true,
+	} {
+		if got, trimmed, err := ReadPasswordFile("", write(t, "password", text)); got != "pa ss" || trimmed != want {
+			t.Errorf("%q: got %q, trimmed %t, error %v", text, got, trimmed, err)
+		}
+	}
+}
+
+func TestAddBrokers(t *testing.T) {
+	advertised := []string{"10.0.0.5:1", "127.0.0.1:2", "", "0.0.0.0:3", "[fe80::1]:4", "b.example:5"}
+	for _, c := range []struct {
+		login Login
+		want  string
+	}{
+		{Login{Broker: "b.example:5", Authority: []byte("CA")}, "b.example:5,10.0.0.5:1"},
+		{Login{Broker: "lb:1, lb:2", System: true}, "lb:1,lb:2,10.0.0.5:1,b.example:5"},
+		{Login{Broker: "localhost:1", Authority: []byte("CA")}, "localhost:1,10.0.0.5:1,127.0.0.1:2,b.example:5"},
+		{Login{Broker: "localhost:1"}, "localhost:1,127.0.0.1:2"},
+	} {
+		if c.login.AddBrokers(advertised); c.login.Broker != c.want {
+			t.Errorf("got %s, want %s", c.login.Broker, c.want)
+		}
+	}
+}
+
 // A login comes from the flags, then the environment, then the file. No password goes to another user than it is for.
 func TestWhereALoginComesFrom(t *testing.T) {
 	home(t)
@@ -110,16 +138,16 @@ func TestWhereALoginComesFrom(t *testing.T) {
 	}
 }
 
-// The login file at its usual place is for its own brokers: whoever names another gets there as if it were not there.
+// A default login without a CA is used only for the brokers that it lists.
 func TestDefaultLoginFile(t *testing.T) {
 	home(t)
 	if err := os.MkdirAll(filepath.Dir(Default()), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := (&Login{Broker: "a:1,b:1", User: "ann", Password: "anns"}).WriteFile(Default()); err != nil {
+	if err := (&Login{Broker: "localhost:1,localhost:2", User: "ann", Password: "anns"}).WriteFile(Default()); err != nil {
 		t.Fatal(err)
 	}
-	for broker, user := range map[string]string{"": "ann", "b:1": "ann", "127.0.0.1:9642": ""} {
+	for broker, user := range map[string]string{"": "ann", "localhost:2": "ann", "localhost:3": ""} {
 		if l, err := load(t, broker, nil); err != nil || l.User != user {
 			t.Errorf("for broker %q: user %q, %v", broker, l.User, err)
 		}
@@ -139,8 +167,8 @@ func TestLoginFilesThatAreRefused(t *testing.T) {
 		"a password alone":   {write(t, "login.yaml", "hush\n"), "not valid YAML"},
 		"empty":              {write(t, "login.yaml", "# user: ann\n"), "is empty"},
 		"no user":            {write(t, "login.yaml", "user:\npassword: hush\n"), "no user"},
-		"half an authority":  {write(t, "login.yaml", "user: ann\nauthority: |\n  -----BEGIN CERTIFICATE-----\n"), "login.yaml contains no complete CA certificate"},
-		"a key alone":        {write(t, "login.yaml", "certificate: |\n  -----BEGIN PRIVATE KEY-----\n"), "login.yaml must contain both"},
+		"half an authority":  {write(t, "login.yaml", "user: ann\nauthority: |\n  -----BEGIN CERTIFICATE-----\n"), "login.yaml contains a damaged CERTIFICATE block"},
+		"a key alone":        {write(t, "login.yaml", "certificate: |\n  -----BEGIN PRIVATE KEY-----\n"), "login.yaml contains a damaged PRIVATE KEY block"},
 		"not there":          {filepath.Join(t.TempDir(), "none"), "no such file"},
 	} {
 		_, err := load(t, "", nil, "--login", test.file)
@@ -156,9 +184,9 @@ func TestFilesWithoutCertificates(t *testing.T) {
 	empty := write(t, "nothing.pem", "")
 	damaged := write(t, "damaged.pem", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
 	for _, test := range []struct{ flag, file, says string }{
-		{"--authority", empty, "no complete CA certificate"},
+		{"--authority", empty, "is empty; it must contain a CA certificate"},
 		{"--authority", damaged, "damaged"},
-		{"--certificate", empty, "must contain both"},
+		{"--certificate", empty, "is empty; it must contain a certificate"},
 	} {
 		_, err := load(t, "", nil, test.flag, test.file)
 		if !errors.As(err, new(*terminal.UsageError)) || !strings.Contains(err.Error(), test.flag+" "+test.file) || !strings.Contains(err.Error(), test.says) {
