@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"errors"
 	"fmt"
 
 	"troupe/partitions"
@@ -51,7 +52,7 @@ func survey(log partitions.Log, reason error) *quarantine {
 
 // amnesic tells that the replica may have forgotten a vote, or what it acknowledged: under its id it never takes part again.
 func (q *quarantine) amnesic() bool {
-	if q.log == nil {
+	if q.log == nil || errors.Is(q.reason, partitions.ErrLostEntries) {
 		return true
 	}
 	d := q.log.Recovered().Damage

@@ -59,6 +59,10 @@ func (r *Replica) Step(from id.Node, m Message) {
 		r.counts.Strays++
 		return
 	}
+	if err := r.checkCommit(m); err != nil {
+		r.fail(err)
+		return
+	}
 	if home == 0 {
 		r.meet(Placed{Replica: m.From, Node: from})
 	}

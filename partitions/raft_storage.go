@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -267,9 +266,5 @@ func (raftLogger) Panic(v ...any)            { raftPanic(fmt.Sprint(v...)) }
 func (raftLogger) Panicf(f string, v ...any) { raftPanic(fmt.Sprintf(f, v...)) }
 
 func raftPanic(message string) {
-	if strings.HasPrefix(message, "tocommit(") {
-		message += " This log is missing entries that it had acknowledged to the leader. If the data directory was " +
-			"restored from a copy or a backup, stop this broker and start it with an empty data directory and --join"
-	}
 	panic(&InvariantError{"raft: " + message, errors.New("panic"), "none"})
 }

@@ -1,0 +1,22 @@
+package partitions
+
+import (
+	"fmt"
+
+	"troupe/partitions/id"
+)
+
+// ErrLostEntries means that a log lacks entries that it has acknowledged: it was restored from a
+// copy, or its disk lost synced writes. It may have lost votes too, so the replica must be replaced.
+var ErrLostEntries = fmt.Errorf("%w: the log is missing acknowledged entries", ErrDamaged)
+
+// checkCommit returns ErrLostEntries for a heartbeat that commits beyond the end of the log, on which
+// raft would panic. A leader never sends a commit index above what the follower has acknowledged.
+func (r *Replica) checkCommit(m Message) error {
+	commit := id.Index(m.raft.GetCommit())
+	if commit <= r.log.last || m.Kind() != KindHeartbeat || m.Term() < r.term {
+		return nil
+	}
+	return fmt.Errorf("%w: it ends at entry %d, but had acknowledged entry %d; the data directory is an outdated "+
+		"copy, or the disk lost synced writes", ErrLostEntries, r.log.last, commit)
+}
