@@ -180,6 +180,9 @@ func (n *Node) Stop(done func()) { n.shared.send(n.pid, halt{done: done}) }
 // is empty when all is well.
 func (n *Node) Problems() []string {
 	var all []string
+	if fenced := n.Fenced(); fenced != "" {
+		all = append(all, fenced)
+	}
 	if full := n.Full(); full != "" {
 		all = append(all, full)
 	}

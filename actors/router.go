@@ -127,13 +127,19 @@ func (r *Router) InitProducer(done func(id.Producer, int16, error)) {
 }
 
 func (r *Router) askCatalog(o catalogRequest) {
-	if err := r.orders.push(o); err != nil {
+	if err := r.shared.fence.check(o); err != nil {
+		o.refuse(err)
+	} else if err := r.orders.push(o); err != nil {
 		o.refuse(err)
 	}
 }
 
 // Produce appends a batch to a partition.
 func (r *Router) Produce(p id.Partition, q partitions.Produce, done func(partitions.ProduceAnswer)) {
+	if err := r.shared.fence.err(); err != nil {
+		(&produceRequest{Produce: q, done: done}).refuse(err)
+		return
+	}
 	a := r.find(p)
 	if a.leading() && a.route.order.idle() {
 		q.Request = a.next()
@@ -169,6 +175,10 @@ func (r *Router) DeleteRecords(p id.Partition, q partitions.DeleteRecords, done 
 	d := &deleteRequest{DeleteRecords: q, done: done}
 	if p.Topic < catalog.FirstUserTopic {
 		d.refuse(fmt.Errorf("partition %v belongs to an internal topic: %w", p, catalog.ErrInvalidName))
+		return
+	}
+	if err := r.shared.fence.err(); err != nil {
+		d.refuse(err)
 		return
 	}
 	r.send(p, d)

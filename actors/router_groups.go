@@ -23,6 +23,8 @@ func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp 
 	g := &groupRequest{asked: q, parked: r.Now().Elapsed + r.shared.limits.parks(q), done: done}
 	w := &routedRequest{router: r, partition: q.At()}
 	switch state := r.Catalog(); {
+	case g.commits() && r.shared.fence.err() != nil:
+		g.refuse(r.shared.fence.err())
 	case state.Topics.At(groups.TopicID) != nil:
 		// A commit must not overtake those that still wait for the topic's creation to complete.
 		if !g.commits() || !r.groups.queueIfCreating(r, g, w) {

@@ -31,6 +31,7 @@ type shared struct {
 	catchUp     *catchUpQuota
 	throttle    moveThrottle
 	clocks      clocks
+	fence       fence
 	inflate     inflater
 	diskMonitor *actor.PID
 	// openings are for partitions that open, births for those whose logs are made, removals for those whose bytes are deleted.

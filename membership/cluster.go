@@ -122,6 +122,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	}
 	t, err := listen(config.MemberlistConfig, c.crowd)
 	if err == nil {
+		t.notice = c.receiveNotice
 		if c.serf, err = serf.Create(config); err != nil {
 			err = errors.Join(err, t.Shutdown())
 		}

@@ -10,14 +10,17 @@
 //   - A cluster has one catalog. Brokers of another epoch of it are refused. When two epochs meet, the brokers of the lower one stop.
 //   - A node has one living start. Of two starts the one with the lower incarnation is refused. A higher one at another address waits until the
 //     earlier start is dead: gossip has found that out, or nothing listens at its address any more (moved_broker.go). So a copy of a data directory
-//     cannot push out the original. If two copies start together, both apply the same rule and one ends (duplicate_rule.go).
+//     cannot push out the original. If two copies start together, both apply the same rule and one ends (duplicate_rule.go). A copy
+//     that finds its original running ends (running_original.go), and a start that Options.CheckStart rejects is never a member.
 //   - Nothing leaves this machine without a key. Any program with the key can gossip anything, so a decision based on gossip must be harmless if it
 //     is wrong.
+//   - Notices (notice.go) are an exception: a wrong one can stop a broker or fence a new cluster until an operator acts, but it deletes nothing.
 //   - Serf receives only what brokers send (filter.go). Connections and messages of strangers are bounded (transport.go).
 //   - Events only cause another look. A View is read from serf's whole state, so late, doubled and lost events change nothing.
 //
 // Placement is a pure function of whole numbers: no clock, no randomness, no floating point, no map order. Goroutines, clocks and the network are in
-// cluster.go, watch.go, rejoin.go, moved_broker.go, merge_delegate.go, addresses.go and transport.go; simulations feed Views instead.
+// cluster.go, watch.go, rejoin.go, moved_broker.go, merge_delegate.go, notice.go, running_original.go,
+// addresses.go and transport.go; simulations feed Views instead.
 //
 // Start reading at view.go and cluster.go. The pure rules that gossip asks are in admission.go, duplicate_rule.go, filter.go, bootstrap.go, flapping.go and
 // tags.go. Placement is in placement.go, over ring.go and balance.go.

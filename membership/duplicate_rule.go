@@ -24,13 +24,11 @@ func (r duplicateRule) problem(self, heard Member) (p Problem, found bool) {
 		return Problem{}, false
 	case here:
 		return Problem{Member: heard, Stop: true, Err: fmt.Errorf("broker %v previously ran at this address as "+
-			"incarnation %d, but has now started as incarnation %d: %w; "+
-			"start it with its latest data directory, or with an empty one",
+			"incarnation %d, but has now started as incarnation %d: %w",
 			heard.Node, heard.Incarnation, self.Incarnation, ErrTwin)}, true
 	case same && r.yields(self, heard), !same && !later && r.lasting:
 		return Problem{Member: heard, Stop: true, Err: fmt.Errorf("broker %v is running at %s as incarnation %d, and "+
-			"here as incarnation %d: %w; this broker is stopping; start it with an empty data directory and --join, "+
-			"or, if the other broker is the copy, stop that one permanently and restart this one",
+			"here as incarnation %d: %w",
 			heard.Node, heard.Gossip, heard.Incarnation, self.Incarnation, ErrTwin)}, true
 	case same:
 		return Problem{Member: heard, Err: fmt.Errorf("broker %v was started both here and at %s as incarnation %d: "+
@@ -42,8 +40,7 @@ func (r duplicateRule) problem(self, heard Member) (p Problem, found bool) {
 			heard.Node, self.Incarnation, heard.Gossip, heard.Incarnation, ErrContested)}, true
 	}
 	return Problem{Member: heard, Err: fmt.Errorf("broker %v is running here as incarnation %d, and was also started "+
-		"at %s as incarnation %d: %w; the other brokers reject the copy; "+
-		"stop the copy and start it with an empty data directory",
+		"at %s as incarnation %d: %w; the other brokers reject the one that started later",
 		heard.Node, self.Incarnation, heard.Gossip, heard.Incarnation, ErrTwin)}, true
 }
 

@@ -18,6 +18,7 @@ type ownStarts struct {
 
 	// What was heard since AwaitUncontested last asked.
 	elsewhere []string // other addresses, each once, at most mostElsewhere
+	served    []Member // starts at those addresses that have served, at most one for each
 	confirmed bool     // another broker knows this very start
 }
 
@@ -40,6 +41,8 @@ const confirmations = 5
 // directory may be a copy. So it must lead nothing and acknowledge nothing, because the original would never hear of it. A broker that has only
 // moved is let on as soon as nothing listens at its old address, or the others have found its earlier start dead.
 //
+// If the other start has served and is running, this one gives way: see yieldToOriginal.
+//
 // It asks the seeds and all known members. Where none answers, the broker goes on by itself: it may be the first to come back.
 //
 // It returns ErrRivalEnded if this start has to begin anew, or the context's error. For a start that must not go on at all it never returns nil;
@@ -47,12 +50,15 @@ const confirmations = 5
 func (c *Cluster) AwaitUncontested(ctx context.Context) error {
 	for asked := 1; ; asked++ {
 		c.mu.Lock()
-		c.own.elsewhere, c.own.confirmed = nil, false
+		c.own.elsewhere, c.own.served, c.own.confirmed = nil, nil, false
 		c.mu.Unlock()
 		answered := c.hearsOfItself(ctx)
 		c.mu.Lock()
-		elsewhere, confirmed := c.own.elsewhere, c.own.confirmed
+		elsewhere, served, confirmed := c.own.elsewhere, c.own.served, c.own.confirmed
 		c.mu.Unlock()
+		for _, other := range served {
+			c.yieldToOriginal(other)
+		}
 		living := slices.IndexFunc(elsewhere, func(address string) bool { return !nobodyListens(address) })
 		pause := c.options.Timing.Probe
 		switch {
@@ -163,12 +169,17 @@ func (c *Cluster) noteOwnNode(self, heard Member) {
 		if len(own.elsewhere) < mostElsewhere && !slices.Contains(own.elsewhere, heard.Gossip) {
 			own.elsewhere = append(own.elsewhere, heard.Gossip)
 		}
+		listed := slices.ContainsFunc(own.served, func(m Member) bool { return m.Gossip == heard.Gossip })
+		if heard.Peer != "" && !listed && len(own.served) < mostElsewhere {
+			own.served = append(own.served, heard)
+		}
 	}
 	rule := duplicateRule{serves: own.outcome == serves, lasting: now.Sub(own.first) >= patience, young: own.first.Sub(c.began) < patience}
 	p, found := rule.problem(self, heard)
 	if !found {
 		return
 	}
+	p.Copy = p.Stop && heard.Peer != "" && heard.Incarnation >= self.Incarnation
 	if p.Stop && own.outcome != serves {
 		own.outcome = givesWay
 	} else if own.outcome != serves && heard.Incarnation == c.self.Incarnation {

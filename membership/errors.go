@@ -37,6 +37,8 @@ type Problem struct {
 	Member Member // that it concerns, as far as known; for ErrSecret and ErrCrowd only Gossip is set
 	// Stop says that this broker must not go on: its data directory is a copy of one that lives elsewhere, or follows a catalog that was given up.
 	Stop bool
+	// Copy is set with Stop if it is certain that another directory has taken this one's place.
+	Copy bool
 }
 
 // Error names the problem.
@@ -62,7 +64,7 @@ func (p Problem) Next() string {
 		return "find out which process on that host is connecting; a broker needs only a few connections"
 	case errors.Is(p.Err, ErrTwin), errors.Is(p.Err, ErrContested):
 		return "this clears once the previous incarnation is detected as down; " +
-			"if a data directory was copied, stop the copy and start it with an empty data directory and --join"
+			"if there is a copy of its data directory, run the broker on its most recent directory only, and delete neither"
 	case errors.Is(p.Err, ErrNewer):
 		return "upgrade this broker"
 	}

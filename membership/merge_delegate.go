@@ -2,6 +2,7 @@ package membership
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/hashicorp/serf/serf"
 )
@@ -39,6 +40,11 @@ func (c *Cluster) admit(s serf.Member, alone bool) error {
 		c.noteOwnNode(a.self, heard)
 		return nil // memberlist itself refutes what is wrong about this node
 	}
+	if alone {
+		if err := c.checkStart(a.known, heard); err != nil {
+			return err
+		}
+	}
 	if err := a.start(heard); err != nil && alone && !c.succeeded(heard) {
 		switch {
 		case errors.Is(err, ErrContested):
@@ -60,4 +66,18 @@ func (c *Cluster) admit(s serf.Member, alone bool) error {
 		signal(c.look)
 	}
 	return nil
+}
+
+// checkStart refuses a new start of a node that Options.CheckStart rejects, so that a stale copy never
+// displaces the original in gossip. The caller holds mu.
+func (c *Cluster) checkStart(known *View, heard Member) error {
+	current, found := known.Member(heard.Node)
+	if c.options.CheckStart == nil || found && heard.Incarnation <= current.Incarnation {
+		return nil
+	}
+	err := c.options.CheckStart(heard.Node, heard.Incarnation, heard.Nonce)
+	if err != nil && found { // otherwise it may be a rumor of a start that has ended
+		c.doubt(heard, fmt.Errorf("rejected the broker at %s: %w: %w", heard.Gossip, err, ErrTwin))
+	}
+	return err
 }

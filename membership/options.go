@@ -48,8 +48,16 @@ type Options struct {
 	// Problem is called with what gossip meets and refuses, once an hour for each. The log has it, too. Like Adopt and Found it may
 	// block, and must not call Leave or Close. It may be nil.
 	Problem func(Problem)
-	Timing  Timing
-	Log     *slog.Logger // nil: none
+
+	// CheckStart returns an error for a start of another broker that runs on an outdated data directory.
+	// Reservation and MissingBroker receive the notices of other brokers. None of the three may block
+	// or call the Cluster, and each may be nil.
+	CheckStart    func(node id.Node, incarnation, nonce uint64) error
+	Reservation   func(Reservation)
+	MissingBroker func(MissingBroker)
+
+	Timing Timing
+	Log    *slog.Logger // nil: none
 }
 
 // Timing says how fast gossip notices and spreads. The zero value suits a local network: the others notice a dead broker in about six

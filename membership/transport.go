@@ -25,6 +25,7 @@ var errLongStream = errors.New("membership: gossip stream exceeds the size limit
 type transport struct {
 	*memberlist.NetTransport
 	begin   func()
+	notice  func([]byte)      // called for each notice; set it before begin
 	crowd   func(host string) // called for each refused connection
 	streams chan net.Conn
 	closing chan struct{} // closed by close: memberlist takes no more connections
@@ -58,9 +59,10 @@ func listen(m *memberlist.Config, crowd func(host string)) (*transport, error) {
 			m.AdvertisePort = m.BindPort
 		}
 		t := &transport{
-			NetTransport: inner, begin: sync.OnceFunc(func() { m.Delegate = filter{m.Delegate} }), crowd: crowd,
+			NetTransport: inner, crowd: crowd,
 			streams: make(chan net.Conn), closing: make(chan struct{}), closed: make(chan struct{}), hosts: map[string]int{},
 		}
+		t.begin = sync.OnceFunc(func() { m.Delegate = noticeDelegate{filter{m.Delegate}, t.notice} })
 		t.close, t.ended = sync.OnceFunc(func() { close(t.closing) }), sync.OnceFunc(func() { close(t.closed) })
 		go t.accept()
 		m.Transport = t

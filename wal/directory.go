@@ -52,6 +52,8 @@ const defaultSegmentBytes = 2 << 20
 //	identity                    node, cluster, incarnation, epoch
 //	register                    every replica id ever started here
 //	lives                       in which start every other broker was met last
+//	reservations                the incarnations that other brokers have reserved: reservations.go
+//	founded, fenced, refused    decisions about the whole directory: markers.go
 //	spare                       room for what frees a full disk: spare.go
 //	secret                      for who logs in, where the cluster has none: secret.go
 //	replicas/t7-p0-r12/         one replica's log: topic id, partition, replica id
@@ -81,6 +83,10 @@ type Directory struct {
 	open       map[id.Replica]bool   // logs open now, or being opened or removed
 	// doubts remembers logs that saw a write or fsync fail, in use or while they opened.
 	doubts map[id.Replica]doubt
+
+	// storedMu orders writes of the identity file. It is taken after mu, or alone.
+	storedMu sync.Mutex
+	stored   Identity // stored is identity with the highest reserved incarnation.
 }
 
 // OpenDirectory opens a data directory, or makes it where there is none, locks it against other processes, and counts its
@@ -283,8 +289,10 @@ func (d *Directory) sweep() error {
 }
 
 func (d *Directory) setIdentity(i Identity) error {
-	if err := replaceFile(d.options.system, filepath.Join(d.path, identityName), i.AppendTo(nil)); err != nil {
-		return fmt.Errorf("%s: %w", identityName, err)
+	d.storedMu.Lock()
+	defer d.storedMu.Unlock()
+	if err := d.storeIdentity(i); err != nil {
+		return err
 	}
 	d.identity = i
 	return nil

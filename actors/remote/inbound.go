@@ -127,6 +127,9 @@ func (l *Link) recognise(given metadata.MD, c *secureConn) (Identity, error) {
 	if err := c.vouch(i); err != nil {
 		return Identity{}, err
 	}
+	if err := l.options.CheckStart(i.Node, i.Incarnation, i.Nonce); err != nil {
+		return Identity{}, fmt.Errorf("%w: %w", err, errTwin)
+	}
 	if err := l.options.Admit(i); err != nil {
 		return Identity{}, fmt.Errorf("%w: %w", errContested, err)
 	}

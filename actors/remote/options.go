@@ -37,6 +37,9 @@ type Options struct {
 	// Admit tells whether gossip lets a peer be this start of its node: its error keeps a copied data directory out, which claims
 	// to be a later start of a broker that lives. It must not block. nil: any start later than those met.
 	Admit func(Identity) error
+	// CheckStart returns an error for a peer that runs on an outdated data directory. That peer's
+	// Disowned is called. It must not block, and may be nil.
+	CheckStart func(node id.Node, incarnation, nonce uint64) error
 	// Left tells whether a node has said farewell and is not back: that there is no link to it is nobody's trouble. It must not
 	// block. nil: nobody ever has.
 	Left func(id.Node) bool
@@ -94,6 +97,9 @@ func (o *Options) complete() (host string, port int, err error) {
 	}
 	if o.Admit == nil {
 		o.Admit = func(Identity) error { return nil }
+	}
+	if o.CheckStart == nil {
+		o.CheckStart = func(id.Node, uint64, uint64) error { return nil }
 	}
 	if o.Left == nil {
 		o.Left = func(id.Node) bool { return false }

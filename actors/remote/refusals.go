@@ -37,9 +37,9 @@ var nextSteps = []struct {
 	{errPlain, "no encryption", "give all brokers the same --secret-file; if the remote host is " +
 		"not a broker, block it from this port"},
 	{errTwin, "copied directory", "a data directory was copied or restored from a backup; " +
-		"stop the broker that runs on the copy, and start it with an empty data directory and --join"},
+		"run the broker on its most recent directory only, and delete neither"},
 	{errContested, "not this start", "this clears once the broker's previous incarnation is detected as down; if its " +
-		"data directory was copied, stop the copy and start it with an empty data directory and --join"},
+		"data directory was copied, run the broker on its most recent directory only, and delete neither"},
 	{errCluster, "another cluster", "a data directory belongs to one cluster permanently; " +
 		"correct --join, or start the broker with an empty data directory"},
 	{errEpoch, "another epoch", "the cluster's catalog was recovered; stop the broker with the lower epoch and run " +
@@ -55,7 +55,7 @@ var nextSteps = []struct {
 		"if it is not a broker, block it from this port"},
 	{errCrowd, "too many", "if the remote hosts are not brokers, block them from this port"},
 	{errDisowned, "copied directory", "this broker's data directory is a copy or is out of date; " +
-		"start it with its latest data directory, or with an empty one and --join"},
+		"run the broker on its most recent directory only, and delete neither"},
 	{errRefused, "refused", "see the peer's log for the remedy"},
 	{errSilent, "no answer", "check that the peer is running and that its peer port is reachable from this broker"},
 	{errBroken, "not reached", "check that the peer is running and that its peer port is reachable from this broker"},

@@ -17,7 +17,8 @@ func clusterCommand(s *session) *cobra.Command {
 	return noun("cluster", "Inspect the cluster, reassign partitions and remove brokers",
 		clusterStatusCommand(s), clusterNodesCommand(s), clusterSettingsCommand(s),
 		clusterPartitionsCommand(s), clusterVerifyCommand(s), clusterAssignCommand(s), clusterTransferCommand(s), clusterRebalanceCommand(s),
-		clusterDrainCommand(s), clusterDecommissionCommand(s), clusterRecoverCommand(s), clusterAdoptCommand(s))
+		clusterDrainCommand(s), clusterDecommissionCommand(s), clusterRecoverCommand(s), clusterAdoptCommand(s),
+		clusterReadmitCommand(s))
 }
 
 // oneBroker demands the id of a broker, and nothing else.

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
+	"time"
 
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
@@ -19,39 +20,112 @@ import (
 	"troupe/wal"
 )
 
-// TestCopiedDirectory starts a copy of a living broker's data directory. It serves nobody, not even what its original has for itself
-// alone, and the original goes on.
+// snapshot copies a running broker's data directory at one instant, as a volume snapshot does.
+func (m *member) snapshot(t *testing.T) *member {
+	t.Helper()
+	if err := syscall.Kill(m.PID(), syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	defer syscall.Kill(m.PID(), syscall.SIGCONT)
+	var status syscall.WaitStatus
+	if _, err := syscall.Wait4(m.PID(), &status, syscall.WUNTRACED, nil); err != nil {
+		t.Fatal(err)
+	}
+	copied := &member{directory: t.TempDir()}
+	if err := os.CopyFS(copied.data(), os.DirFS(m.data())); err != nil {
+		t.Fatal(err)
+	}
+	return copied
+}
+
+// startRefused starts a broker on free ports, and checks that it exits as a copy for a reason.
+func (m *member) startRefused(t *testing.T, reason string, more ...string) {
+	t.Helper()
+	log := filepath.Join(t.TempDir(), "broker.log")
+	if p, err := local.StartProcess(t.Context(), m.data(), "127.0.0.1:0", log, more...); err == nil {
+		defer p.Kill()
+		select {
+		case <-p.Exited:
+		case <-time.After(testPatience):
+		}
+	}
+	text, _ := os.ReadFile(log)
+	_, message, _ := strings.Cut(string(text), "troupe: this data directory is a copy or is out of date")
+	if !strings.Contains(message, reason) || strings.Contains(message, "empty") {
+		t.Fatalf("the copy did not exit because of %q:\n%s", reason, text)
+	}
+}
+
+// againTogether restarts brokers that need each other to become ready.
+func againTogether(t *testing.T, members ...*member) {
+	t.Helper()
+	var starting sync.WaitGroup
+	for _, m := range members {
+		starting.Go(func() { m.again(t) })
+	}
+	if starting.Wait(); t.Failed() {
+		t.FailNow()
+	}
+}
+
+// TestCopiedDirectory takes two snapshots of a running broker. One is started beside the original. The
+// other is started only after the original has acknowledged more and the whole cluster has stopped.
 func TestCopiedDirectory(t *testing.T) {
 	if !besideOthers(t) {
 		return
 	}
 	members := cluster(t, 3)
 	must(t, "", "topic", "create", "pets", "--replicas", "3", "--broker", members[0].Gateway)
-	must(t, "", "topic", "create", "solo", "--replicas", "1", "--broker", members[0].Gateway)
+	must(t, "", "topic", "create", "solo", "--partitions", "1", "--replicas", "1", "--broker", members[0].Gateway)
 	awaitTopic(t, members[0].Gateway, "pets", "settled", whole)
-	alone := ledBy(t, members[0].Gateway, "solo", members)
-	copied := filepath.Join(t.TempDir(), "data")
-	if err := os.CopyFS(copied, os.DirFS(filepath.Join(alone.directory, "data"))); err != nil {
+	awaitTopic(t, members[0].Gateway, string(catalog.Name), "settled", whole)
+	original := ledBy(t, members[0].Gateway, "solo", members)
+	others := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return m == original })
+	beside, unseen := original.snapshot(t), original.snapshot(t)
+	beside.startRefused(t, "is already running at "+original.Gossip, "--join", others[0].Gossip)
+	must(t, "cat\n", "produce", "solo", "--broker", original.Gateway)
+
+	for _, m := range append([]*member{original}, others...) {
+		if err := m.Drain(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	beside.startRefused(t, "at an earlier start")
+	againTogether(t, others...)
+	unseen.startRefused(t, "had already reached", "--join", others[0].Gossip)
+	unseen.startRefused(t, "at an earlier start")
+
+	// The original returns at another path and address.
+	moved := &member{directory: t.TempDir()}
+	if err := os.Rename(original.data(), moved.data()); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended, web := make(chan int, 1), freeAddress(t)
-	go func() {
-		ended <- execute(ctx, []string{"serve", "--data", copied, "--gateway", "127.0.0.1:0", "--join", members[0].Gossip, "--http", web},
-			strings.NewReader(""), io.Discard, io.Discard)
-	}()
-	other(members, alone).awaitLog(t, 1, "a previous incarnation of this broker is still running elsewhere")
-	await(t, members[0].Gateway, "said why the copy serves nobody", func(*client.Client) (bool, error) {
-		_, reason := get(t, web, "/readyz") // which was open before it gossiped
-		return strings.Contains(reason, "whether another instance of this broker is running"), errors.New(reason)
-	})
-	cancel()
-	<-ended
-	must(t, "cat\n", "produce", "pets", "--broker", members[1].Gateway)
-	awaitTopic(t, members[0].Gateway, "pets", "whole with the original", whole)
-	alone.Kill()
-	alone.again(t)
-	awaitTopic(t, other(members, alone).Gateway, "pets", "whole after a restart of the original", whole)
+	if moved.Process = processAt(t, moved.directory, "127.0.0.1:0", "--join", others[0].Gossip); t.Failed() {
+		t.FailNow()
+	}
+	awaitTopic(t, others[0].Gateway, "pets", "whole with the original", whole)
+	if out := must(t, "", "consume", "solo", "--until", "end", "--broker", others[0].Gateway); out != "cat\n" {
+		t.Errorf("consumed %q", out)
+	}
+
+	// A readmitted copy lacks entries that the leaders know it had, so its replicas are rebuilt.
+	must(t, "dog\n", "produce", "pets", "--broker", others[0].Gateway)
+	if err := moved.Drain(); err != nil {
+		t.Fatal(err)
+	}
+	if r := troupe(t, "", "cluster", "readmit", unseen.data()); r.code != exitUsage {
+		t.Errorf("readmit without --accept-loss: %+v", r)
+	}
+	must(t, "", "cluster", "readmit", unseen.data(), "--accept-loss")
+	if unseen.Process = processAt(t, unseen.directory, "127.0.0.1:0", "--join", others[0].Gossip); t.Failed() {
+		t.FailNow()
+	}
+	awaitTopic(t, unseen.Gateway, "pets", "whole with the copy", whole)
+	must(t, "", "cluster", "status", "--exit-when-healthy", "--brokers", "3", "--interval", "50ms", "--timeout", "1m",
+		"--broker", unseen.Gateway)
+	if out := must(t, "", "consume", "pets", "--until", "end", "--broker", unseen.Gateway); out != "dog\n" {
+		t.Errorf("consumed %q", out)
+	}
 }
 
 // TestCopiesStartedTogether starts a broker and a copy of its data directory at the same moment: one of them ends, and says what to do,
@@ -90,7 +164,7 @@ func TestCopiesStartedTogether(t *testing.T) {
 			ended <- string(said)
 		})
 	}
-	if said := <-ended; !strings.Contains(said, "start it with an empty data directory and --join") {
+	if said := <-ended; !strings.Contains(said, "run the broker on its most recent directory only") {
 		t.Errorf("the one that ended does not say what to do:\n%s", said)
 	}
 	awaitCluster(t, members[0].Gateway, "whole with the other", func(c *protocol.DescribeClusterResponse) bool { return allAlive(c, 2) })

@@ -212,8 +212,8 @@ func (l *logs) whose() string {
 	if l.Identity.Cluster != 0 {
 		cluster = "cluster " + l.Identity.Cluster.String()
 	}
-	return fmt.Sprintf("node %v, %s, opened %s, %s registered", l.Identity.Node, cluster,
-		terminal.Plural(int64(l.Identity.Incarnation), "time"), terminal.Plural(int64(len(l.Register)), "change"))
+	return fmt.Sprintf("node %v, %s, incarnation %d, %s registered", l.Identity.Node, cluster,
+		l.Identity.Incarnation, terminal.Plural(int64(len(l.Register)), "change"))
 }
 
 // phaseNotes tell of logs that do not continue from a checkpoint.

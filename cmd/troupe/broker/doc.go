@@ -7,6 +7,8 @@
 //     is opened and after it was closed, so that a slow start and a slow end can be seen.
 //   - What other machines can reach is refused to other brokers without a secret or certificates, and to clients that neither encrypt nor log
 //     in, unless --insecure says otherwise (clients.go).
+//   - A cluster that starts at the address of another cluster's missing broker rejects writes (second_cluster.go). A data directory that is
+//     older than what its peers know never joins (reservations.go), and stays refused (stale_copy.go).
 //   - Configuration that cannot work is a terminal.UsageError, before anything was written.
 //
 // Start reading at Serve in serve.go, then service.go.

@@ -14,7 +14,9 @@ const housekeepingInterval = time.Second
 // its next start, and whether its secret has changed.
 func (b *service) startHousekeeping() {
 	ctx, cancel := context.WithCancel(context.Background())
-	b.endHousekeeping = cancel
+	b.endHousekeeping, b.housekeepingDone = cancel, ctx.Done()
+	b.members = newKnownMembers(b.remembered())
+	b.housekeeping.Go(func() { b.announceMissing(ctx) })
 	b.housekeeping.Add(1)
 	go func() {
 		defer b.housekeeping.Done()
@@ -35,8 +37,9 @@ func (b *service) startHousekeeping() {
 			b.reviewFiles()
 			if p := b.foreign.Load(); p != nil && b.aloneAndUnused() {
 				b.stop(fmt.Errorf("%w; this broker formed its own cluster, which has no topics; "+
-					"to join the other cluster, restart it with an empty data directory and --join %s",
-					p.Err, p.Member.Gossip))
+					"to join the other cluster, restart it with an empty data directory and --join %s; "+
+					"to keep this cluster, restart it with %s",
+					p.Err, p.Member.Gossip, b.named("new-cluster")))
 			}
 			select {
 			case <-ticker.C:
@@ -52,5 +55,8 @@ func (b *service) startHousekeeping() {
 func (b *service) aloneAndUnused() bool {
 	state := b.node.Router().Catalog()
 	topics, _ := state.Count()
+	if b.config.Cluster.New || b.node.Fenced() != "" || len(state.Nodes) > 1 {
+		return false
+	}
 	return state.Cluster != 0 && topics == 0 && len(b.cluster.View().Members()) == 1 && !isLoopback(hostOf(b.cluster.Gossip()))
 }

@@ -185,6 +185,9 @@ func (s *httpServer) reasons() []string {
 		reasons = append(reasons, *waiting)
 	}
 	if node := s.node.Load(); node != nil {
+		if fenced := node.Fenced(); fenced != "" {
+			reasons = append(reasons, fenced)
+		}
 		if full := node.Full(); full != "" {
 			reasons = append(reasons, full)
 		}

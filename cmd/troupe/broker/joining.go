@@ -28,6 +28,10 @@ func (b *service) openAndJoin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := b.checkInitialized(); err != nil {
+		return err
+	}
+	b.missingNotices = make(chan membership.MissingBroker, 1)
 	for {
 		b.directory, err = wal.OpenDirectory(data, wal.Options{
 			Syncs:     b.config.Data.Syncs,
@@ -38,6 +42,10 @@ func (b *service) openAndJoin(ctx context.Context) error {
 		if err != nil {
 			return CannotOpen(b.config.Data.Directory, err)
 		}
+		if err := b.checkNotRefused(); err != nil {
+			return err
+		}
+		b.loadReservations()
 		if err := b.ownSecret(); err != nil {
 			return err
 		}
@@ -86,6 +94,7 @@ func (b *service) join(ctx context.Context) error {
 			founded := id.Cluster(identity.Node)
 			return founded, b.directory.SetCluster(founded, 0)
 		},
+		CheckStart: b.reservations.check, Reservation: b.reservations.record, MissingBroker: b.noteMissingBroker,
 		Problem: b.gossipProblem,
 		Log:     b.log,
 	})
@@ -140,6 +149,8 @@ func (b *service) awaitCluster(ctx context.Context, begins bool) error {
 // gossipProblem handles what gossip has met and refused. Gossip has logged it.
 func (b *service) gossipProblem(p membership.Problem) {
 	switch {
+	case p.Stop && errors.Is(p.Err, membership.ErrTwin):
+		b.stopAsCopy(p.Err, p.Copy)
 	case p.Stop:
 		b.stop(p.Err)
 	case errors.Is(p.Err, membership.ErrForeign):

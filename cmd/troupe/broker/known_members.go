@@ -6,6 +6,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+
+	"troupe/membership"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // membersName is the file in the data directory that lists the gossip addresses of the cluster's other brokers, as they were
@@ -26,13 +31,7 @@ func (b *service) remembered() []string {
 
 // remember keeps whom this broker knows, if that has changed, and returns it. Those who died are kept: they may come back.
 func (b *service) remember(before []string) []string {
-	var known []string
-	for _, m := range b.cluster.View().Members() {
-		if m.Node != b.directory.Identity().Node && m.Gossip != "" {
-			known = append(known, m.Gossip)
-		}
-	}
-	slices.Sort(known)
+	known := b.members.update(b.directory.Identity().Node, b.cluster.View(), b.node.Router().Catalog())
 	if len(known) == 0 || slices.Equal(known, before) {
 		return before
 	}
@@ -45,4 +44,57 @@ func (b *service) remember(before []string) []string {
 		b.log.Debug("cannot save peer addresses; use --join at the next restart", "reason", err)
 	}
 	return known
+}
+
+// maxUnmatched limits the remembered addresses that belong to no member in gossip.
+const maxUnmatched = 64
+
+// knownMembers keeps the addresses of members that gossip has forgotten, because they have been down
+// for a day or since before this broker started. It is safe for concurrent use.
+type knownMembers struct {
+	mu        sync.Mutex
+	last      []membership.Member // last has the members of the previous view.
+	unmatched []string            // unmatched is never modified in place.
+}
+
+func newKnownMembers(remembered []string) *knownMembers { return &knownMembers{unmatched: remembered} }
+
+// update returns the sorted addresses of the other members. It drops the unmatched addresses once
+// gossip knows every broker in the catalog.
+func (k *knownMembers) update(self id.Node, view *membership.View, state *catalog.State) []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	unmatched := slices.Clone(k.unmatched)
+	for _, m := range k.last {
+		if _, found := view.Member(m.Node); !found {
+			unmatched = append(unmatched, m.Gossip)
+		}
+	}
+	complete := len(state.Nodes) > 0
+	for node, n := range state.Nodes { // any order
+		_, found := view.Member(node)
+		complete = complete && (found || n.State == catalog.Gone)
+	}
+	if complete {
+		unmatched = nil
+	}
+	var known []string
+	k.last = view.Members()
+	for _, m := range k.last {
+		unmatched = slices.DeleteFunc(unmatched, func(address string) bool { return address == m.Gossip })
+		gone := !m.Alive && state.Nodes[m.Node] != nil && state.Nodes[m.Node].State == catalog.Gone
+		if m.Node != self && m.Gossip != "" && !gone {
+			known = append(known, m.Gossip)
+		}
+	}
+	k.unmatched = unmatched[max(0, len(unmatched)-maxUnmatched):]
+	known = append(known, k.unmatched...)
+	slices.Sort(known)
+	return known
+}
+
+func (k *knownMembers) unmatchedAddresses() []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.unmatched
 }

@@ -2,15 +2,14 @@ package broker
 
 import (
 	"errors"
-	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"troupe/actors"
 	"troupe/actors/remote"
 	"troupe/cmd/troupe/metrics"
 	"troupe/cmd/troupe/terminal"
-	"troupe/membership"
 	"troupe/partitions/id"
 	"troupe/wal"
 )
@@ -18,8 +17,34 @@ import (
 // links carries the node's frames to other brokers, and counts them. It implements actors.Peers: the node is there before its
 // links are, and sends nothing meanwhile.
 type links struct {
-	link  atomic.Pointer[remote.Link]
-	meter *metrics.PeersMeter
+	link    atomic.Pointer[remote.Link]
+	meter   *metrics.PeersMeter
+	up      sync.Map      // up has an entry for each id.Node to which a link is up.
+	changed chan struct{} // changed buffers one signal that a link has gone down.
+}
+
+func newLinks(meter *metrics.PeersMeter) *links {
+	return &links{meter: meter, changed: make(chan struct{}, 1)}
+}
+
+// reachable records that the link to a node has come up or gone down.
+func (l *links) reachable(node id.Node, up bool) {
+	l.meter.Reachable(node, up)
+	if up {
+		l.up.Store(node, true)
+		return
+	}
+	l.up.Delete(node)
+	select {
+	case l.changed <- struct{}{}:
+	default:
+	}
+}
+
+// connected reports whether the link to a node is up.
+func (l *links) connected(node id.Node) bool {
+	_, up := l.up.Load(node)
+	return up
 }
 
 // Send hands a frame to the link to a node.
@@ -83,9 +108,7 @@ func (b *service) recordStart(i remote.Identity) {
 // is the copy that came later.
 func (b *service) metNewerStart(err error) {
 	if !b.linked.Load() {
-		b.stop(fmt.Errorf("%w; %w: this data directory is a copy or is out of date; "+
-			"use the broker's most recent directory, or start it with an empty directory and --join",
-			err, membership.ErrTwin))
+		b.stopAsCopy(err, true)
 	}
 }
 
@@ -101,7 +124,8 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 			m, found := b.cluster.View().Member(n)
 			return m.Peer, found && m.Peer != ""
 		},
-		Admit: func(i remote.Identity) error { return b.cluster.Admits(i.Node, i.Incarnation, i.Nonce) },
+		Admit:      func(i remote.Identity) error { return b.cluster.Admits(i.Node, i.Incarnation, i.Nonce) },
+		CheckStart: b.reservations.check,
 		Left: func(n id.Node) bool {
 			m, _ := b.cluster.View().Member(n)
 			return m.Left
@@ -114,7 +138,7 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 			b.node.Receive(from, frame)
 		},
 		Reachable: func(n id.Node, up bool) {
-			b.links.meter.Reachable(n, up)
+			b.links.reachable(n, up)
 			if up {
 				b.linked.Store(true)
 			}

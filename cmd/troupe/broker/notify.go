@@ -89,7 +89,7 @@ func (n *notifier) tellReady(ctx context.Context, s *httpServer) {
 		}
 		switch {
 		case ready:
-		case len(reasons) == 0 || servesOnFullDisk(s):
+		case len(reasons) == 0 || needsOperator(s):
 			ready = true
 			lines = append(lines, "READY=1")
 			ticker.Reset(calmInterval)
@@ -106,11 +106,11 @@ func (n *notifier) tellReady(ctx context.Context, s *httpServer) {
 	}
 }
 
-// servesOnFullDisk reports whether startup has gone as far as it can on a full disk. The broker
-// serves reads and deletions, but cannot become ready or catch up until an operator frees space.
-func servesOnFullDisk(s *httpServer) bool {
+// needsOperator reports whether startup has gone as far as it can, because the disk is full or the
+// broker is fenced. It serves reads, but cannot become ready until an operator acts.
+func needsOperator(s *httpServer) bool {
 	node := s.node.Load()
-	return s.serving.Load() && node != nil && node.Full() != ""
+	return s.serving.Load() && node != nil && (node.Full() != "" || node.Fenced() != "")
 }
 
 func (n *notifier) tellAlive(ctx context.Context, s *httpServer) {

@@ -32,26 +32,32 @@ type service struct {
 	nonce  uint64                  // tells this start from that of a copied directory
 	stop   context.CancelCauseFunc // ends the broker for a reason of its own
 
-	listener     net.Listener
-	kafka        kafkaListeners
-	http         *httpServer
-	notifier     *notifier
-	files        *openFiles
-	credentials  credentials
-	clients      *clients
-	directory    *wal.Directory
-	cluster      *membership.Cluster
-	founders     []membership.Member // the brokers that begin the cluster, if this one has just founded it
-	releaseSeams func()              // see actors.RealSeams; nil before start
-	node         *actors.Node
-	links        *links
-	server       *gateway.Server
-	spans        *spans // nil: none are collected
+	listener      net.Listener
+	kafka         kafkaListeners
+	http          *httpServer
+	notifier      *notifier
+	files         *openFiles
+	credentials   credentials
+	clients       *clients
+	directory     *wal.Directory
+	reservations  *peerReservations
+	cluster       *membership.Cluster
+	founders      []membership.Member // the brokers that begin the cluster, if this one has just founded it
+	releaseSeams  func()              // see actors.RealSeams; nil before start
+	node          *actors.Node
+	links         *links
+	members       *knownMembers
+	stopReserving func() // nil before start
+	server        *gateway.Server
+	spans         *spans // nil: none are collected
 
-	linked          atomic.Bool                        // another broker has accepted this start
-	foreign         atomic.Pointer[membership.Problem] // a broker of another cluster that has this one's secret
-	housekeeping    sync.WaitGroup
-	endHousekeeping context.CancelFunc // ends the work beside the rooms; nil before it begins
+	linked           atomic.Bool                        // another broker has accepted this start
+	foreign          atomic.Pointer[membership.Problem] // a broker of another cluster that has this one's secret
+	stale            atomic.Pointer[staleCopyError]     // why the directory is to be marked as a copy
+	missingNotices   chan membership.MissingBroker      // buffers one notice
+	housekeeping     sync.WaitGroup
+	housekeepingDone <-chan struct{}    // closed by endHousekeeping
+	endHousekeeping  context.CancelFunc // ends the work beside the rooms; nil before it begins
 }
 
 // open opens everything, and returns when the node is ready.
@@ -92,7 +98,8 @@ func (b *service) open(ctx context.Context) (err error) {
 func (b *service) start(ctx context.Context) error {
 	identity, cluster := b.directory.Identity(), b.cluster.ID()
 	b.files.tell(len(b.directory.Held()), b.log)
-	b.links = &links{meter: b.http.metrics.Peers}
+	b.links = newLinks(b.http.metrics.Peers)
+	founding := b.bootstraps(cluster)
 	seams, release := actors.RealSeams(b.directory, b.config.Data.Syncs, b.links)
 	b.releaseSeams = release
 	kafka, kafkaSetup := b.kafkaAdvertised()
@@ -104,7 +111,7 @@ func (b *service) start(ctx context.Context) error {
 		Incarnation: identity.Incarnation,
 		Members:     b.cluster,
 		Version:     terminal.Version(),
-		Bootstrap:   b.bootstraps(cluster),
+		Bootstrap:   founding,
 		Level:       b.firstLevel(),
 		Kafka:       kafka,
 		KafkaSetup:  kafkaSetup,
@@ -120,6 +127,10 @@ func (b *service) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	probation, err := b.loadProbation(node, founding)
+	if err != nil {
+		return CannotOpen(b.config.Data.Directory, err)
+	}
 	ready := make(chan error, 1)
 	if err := node.Start(func(err error) { ready <- err }); err != nil {
 		return err
@@ -130,6 +141,7 @@ func (b *service) start(ctx context.Context) error {
 		return err
 	}
 	b.startHousekeeping()
+	b.stopReserving = b.startReserving()
 	defer tellOpening(node, b.log, openingInterval)()
 	switch err := b.opened(ctx, ready); {
 	case ctx.Err() != nil:
@@ -137,7 +149,11 @@ func (b *service) start(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("cannot start the broker on %s: %w", b.config.Data.Directory, err)
 	}
-	return b.directory.SetCluster(cluster, identity.Epoch)
+	if err := b.directory.SetCluster(cluster, identity.Epoch); err != nil {
+		return err
+	}
+	b.watchProbation(ctx, probation)
+	return nil
 }
 
 // bootstraps tells whether this directory begins a cluster's catalog. It does so once, which its register remembers.
@@ -204,6 +220,7 @@ func (b *service) run(ctx context.Context) error {
 // orderly end. A twin says no farewell, since the others would take it for that of the broker that it is a copy of.
 func (b *service) close(twin bool) error {
 	var problems []error
+	b.markIfCopy()
 	if b.http != nil {
 		b.http.wait("the broker is stopping")
 		defer b.http.close()
@@ -226,6 +243,9 @@ func (b *service) close(twin bool) error {
 	if b.node != nil && within(b.config.Serve.DrainTime, b.node.Shutdown) != nil {
 		problems = append(problems, fmt.Errorf("the logs did not close within %v; they will be recovered at the next "+
 			"start without losing acknowledged writes; increase --drain-time to wait longer", b.config.Serve.DrainTime))
+	}
+	if b.stopReserving != nil {
+		b.stopReserving()
 	}
 	if b.releaseSeams != nil {
 		b.releaseSeams()

@@ -31,6 +31,8 @@ type Data struct {
 	// ScrubBytes is how much of old segments is verified in a second, 0 none; ScrubEvery the time between two rounds.
 	ScrubBytes int
 	ScrubEvery time.Duration
+	// RequireInitialized refuses an empty directory instead of making it a new broker's.
+	RequireInitialized bool
 }
 
 // Gateway is how clients reach a broker, and what they can make it hold.
@@ -88,6 +90,8 @@ type Cluster struct {
 	CatchUpBytes int
 	// HoldFeatureLevel keeps the way back to the earlier program open.
 	HoldFeatureLevel bool
+	// New confirms that a cluster that this broker has started is intended.
+	New bool
 }
 
 // Seeds are the addresses to join.

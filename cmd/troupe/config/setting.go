@@ -20,6 +20,9 @@ type Setting struct {
 var table = []Setting{
 	{"data.directory", "data", Path, "data directory; created if it does not exist", "./troupe-data",
 		func(c *Config) any { return &c.Data.Directory }},
+	{"data.require_initialized", "require-initialized", Switch,
+		"refuse to start on an empty or missing data directory; run 'troupe init' before the first start",
+		"false", func(c *Config) any { return &c.Data.RequireInitialized }},
 	{"data.reserve_bytes", "", Reserve,
 		"disk reserve: free space below which writes and new topics are rejected; " +
 			"auto is 5% of the disk, at most 1 GiB",
@@ -152,6 +155,10 @@ var table = []Setting{
 	{"cluster.bootstrap_expect", "bootstrap-expect", OptionalCount,
 		"create a new cluster once this many brokers are up; --join must list exactly those brokers",
 		"", func(c *Config) any { return &c.Cluster.Expect }},
+	{"cluster.new_cluster", "new-cluster", Switch,
+		"confirm that this broker's new cluster is intended, although another cluster had a broker at this " +
+			"address; needed for one start only",
+		"false", func(c *Config) any { return &c.Cluster.New }},
 	{"cluster.secret_file", "secret-file", OptionalPath,
 		"cluster secret file, one secret per line: the broker uses the first and accepts all; " +
 			"reloaded on change",

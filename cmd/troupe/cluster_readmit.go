@@ -1,0 +1,58 @@
+package main
+
+import (
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/wal"
+)
+
+// readmitIncarnations exceeds what a broker reserves in 30 years of continuous writes.
+const readmitIncarnations = 1_000_000_000_000
+
+func clusterReadmitCommand(s *session) *cobra.Command {
+	var acceptLoss bool
+	command := &cobra.Command{
+		Use:   "readmit DIR --accept-loss",
+		Short: "Make the cluster accept a data directory that it refused as a copy",
+		Long: `Make the cluster accept a stopped broker's data directory that it refused as a copy or as out of
+date. Once the broker has rejoined, the cluster refuses that broker's other directories instead.
+
+Use this only as a last resort. If the broker's most recent directory exists, start the broker on
+that. If it is lost and the other brokers have a majority of every partition, keep DIR and add a
+new broker instead: an empty directory and --join lose nothing.
+
+Records that the broker acknowledged after DIR was copied are lost from partitions with one replica,
+and can be lost from other partitions unless all their other replicas are running. First stop any
+broker that runs on another copy of DIR. The command does not change any log.`,
+		Example: `  troupe cluster readmit /var/lib/troupe --accept-loss`,
+		Args:    oneDirectory,
+		RunE: func(_ *cobra.Command, arguments []string) error {
+			if !acceptLoss {
+				return terminal.Usagef("readmitting an outdated directory can lose acknowledged records; " +
+					"pass --accept-loss to confirm")
+			}
+			return s.readmit(arguments[0])
+		},
+	}
+	command.Flags().BoolVar(&acceptLoss, "accept-loss", false,
+		"accept that records acknowledged after DIR was copied can be lost")
+	return command
+}
+
+func (s *session) readmit(path string) (err error) {
+	d, err := openAtRest("cluster readmit", path)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	if _, err := d.Reserve(readmitIncarnations); err != nil {
+		return err
+	}
+	if err := d.ClearMarker(wal.Refused); err != nil {
+		return err
+	}
+	return s.printNode("broker %v will be accepted with this data directory; start the broker", d.Identity().Node)
+}

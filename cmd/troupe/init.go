@@ -1,0 +1,50 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/broker"
+	"troupe/wal"
+)
+
+func initCommand(s *session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "init DIR",
+		Short: "Initialize the data directory of a new broker",
+		Long: `Initialize DIR as the data directory of a new broker, and print the broker's ID. This is required
+only for a broker with --require-initialized, which does not start on an empty directory.
+
+Run it once, as the user that runs the broker, after you have mounted the disk: before the first
+start, and after replacing a disk. Do not run it from a startup script, because it would also
+initialize the mount point of a disk that failed to mount.
+
+The broker joins a cluster, or starts one, at its first start. A directory that is already
+initialized is left unchanged, and the command fails.`,
+		Example: `  sudo -u troupe troupe init /var/lib/troupe`,
+		Args:    oneDirectory,
+		RunE:    func(_ *cobra.Command, arguments []string) error { return s.initDirectory(arguments[0]) },
+	}
+}
+
+func (s *session) initDirectory(path string) error {
+	switch initialized, err := wal.Initialized(path); {
+	case err != nil:
+		return broker.CannotOpen(path, err)
+	case initialized:
+		return fmt.Errorf("%s is already a broker's data directory; nothing was changed", path)
+	}
+	d, err := wal.OpenDirectory(path, wal.Options{
+		Holder: holderOf("init"), Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+	})
+	if err != nil {
+		return broker.CannotOpen(path, err)
+	}
+	node := d.Identity().Node
+	if err := d.Close(); err != nil {
+		return err
+	}
+	return s.printNode("initialized the data directory of broker %v", node)
+}

@@ -1,0 +1,135 @@
+package membership
+
+import (
+	"encoding/binary"
+	"net/netip"
+
+	"github.com/hashicorp/memberlist"
+
+	"troupe/partitions/id"
+)
+
+// A notice is one UDP packet from a broker to one gossip address. It is encrypted like all gossip,
+// is not relayed, and may be lost. Brokers send notices only from feature level 5. Big endian:
+//
+//	 0      1         9      17         25      33
+//	+------+---------+------+----------+-------+
+//	| 0x80 | cluster | node | reserved | nonce |    Reservation
+//	+------+---------+------+----------+-------+
+//	| 0x81 | cluster | node | sender's ip:port ...  MissingBroker
+//	+------+---------+------+-----------------
+//
+// Serf's own messages start with a byte below 0x80.
+const (
+	reservationNotice   = 0x80
+	missingBrokerNotice = 0x81
+	noticeHeaderBytes   = 17
+	reservationBytes    = 33
+)
+
+// Reservation announces that the next start of a broker will have an incarnation above Reserved. Any
+// other start of that broker up to Reserved runs on an outdated copy of its data directory.
+type Reservation struct {
+	Cluster  id.Cluster
+	Node     id.Node
+	Reserved uint64
+	Nonce    uint64 // Nonce identifies the start that made the reservation.
+}
+
+// MissingBroker announces that another cluster is missing a broker at the recipient's address.
+type MissingBroker struct {
+	Cluster id.Cluster
+	Node    id.Node // Node is the missing broker, or 0 if the sender knows only its address.
+	From    string  // From is the sender's gossip address.
+}
+
+func noticeHeader(kind byte, cluster id.Cluster, node id.Node) []byte {
+	be := binary.BigEndian
+	return be.AppendUint64(be.AppendUint64([]byte{kind}, uint64(cluster)), uint64(node))
+}
+
+func (r Reservation) encode() []byte {
+	be := binary.BigEndian
+	return be.AppendUint64(be.AppendUint64(noticeHeader(reservationNotice, r.Cluster, r.Node), r.Reserved), r.Nonce)
+}
+
+func (m MissingBroker) encode() []byte {
+	return append(noticeHeader(missingBrokerNotice, m.Cluster, m.Node), m.From...)
+}
+
+// decodeNotice returns a Reservation, a MissingBroker, or nil if b is not a valid notice.
+func decodeNotice(b []byte) any {
+	be := binary.BigEndian
+	if len(b) < noticeHeaderBytes || be.Uint64(b[1:]) == 0 {
+		return nil
+	}
+	cluster, node := id.Cluster(be.Uint64(b[1:])), id.Node(be.Uint64(b[9:]))
+	switch {
+	case b[0] == reservationNotice && len(b) == reservationBytes:
+		return Reservation{Cluster: cluster, Node: node, Reserved: be.Uint64(b[17:]), Nonce: be.Uint64(b[25:])}
+	case b[0] == missingBrokerNotice && len(b) <= noticeHeaderBytes+MaxAddressBytes:
+		from := string(b[noticeHeaderBytes:])
+		if at, err := netip.ParseAddrPort(from); err == nil && at.Addr().Zone() == "" {
+			return MissingBroker{Cluster: cluster, Node: node, From: from}
+		}
+	}
+	return nil
+}
+
+// AnnounceReservation sends this broker's highest reserved incarnation to every live member. The
+// reservation must be durable.
+func (c *Cluster) AnnounceReservation(reserved uint64) {
+	self := c.options.Self
+	notice := Reservation{Cluster: c.ID(), Node: self.Node, Reserved: reserved, Nonce: self.Nonce}.encode()
+	for _, m := range c.known.Load().Members() {
+		if m.Alive && m.Node != self.Node {
+			c.sendNotice(m.Gossip, notice)
+		}
+	}
+}
+
+// AnnounceMissing sends a MissingBroker notice to the last gossip address of a member.
+func (c *Cluster) AnnounceMissing(node id.Node, address string) {
+	c.sendNotice(address, MissingBroker{Cluster: c.ID(), Node: node, From: c.Gossip()}.encode())
+}
+
+func (c *Cluster) sendNotice(address string, notice []byte) {
+	if c.keys == nil && !onLoopback(address) {
+		return
+	}
+	if err := c.serf.Memberlist().SendToAddress(memberlist.Address{Addr: address}, notice); err != nil {
+		c.log.Debug("cannot send a gossip notice", "address", address, "reason", err)
+	}
+}
+
+// receiveNotice passes on reservations of the admitted start of a member, and MissingBroker notices
+// of other clusters.
+func (c *Cluster) receiveNotice(b []byte) {
+	switch n := decodeNotice(b).(type) {
+	case Reservation:
+		m, found := c.known.Load().Member(n.Node)
+		admitted := found && m.Nonce == n.Nonce && m.Incarnation <= n.Reserved
+		if admitted && n.Cluster == c.ID() && c.options.Reservation != nil {
+			c.options.Reservation(n)
+		}
+	case MissingBroker:
+		if n.Cluster != c.ID() && c.options.MissingBroker != nil {
+			c.options.MissingBroker(n)
+		}
+	}
+}
+
+// noticeDelegate takes notices out of the messages for serf.
+type noticeDelegate struct {
+	memberlist.Delegate
+	receive func([]byte)
+}
+
+// NotifyMsg implements memberlist.Delegate.
+func (d noticeDelegate) NotifyMsg(message []byte) {
+	if len(message) > 0 && message[0] >= reservationNotice {
+		d.receive(message)
+		return
+	}
+	d.Delegate.NotifyMsg(message)
+}
