@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"troupe/cmd/troupe/backup"
 	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -68,7 +69,8 @@ func run(ctx context.Context, arguments []string, in io.Reader, out, problems io
 	case !s.started || errors.As(err, &wrong):
 		fmt.Fprintf(problems, "troupe: %s\nSee `%s --help`.\n", usageText(err), command.CommandPath())
 		return exitUsage
-	case errors.As(err, &unhealthy), errors.As(err, &late), errors.As(err, &damaged), errors.As(err, &differing):
+	case errors.As(err, &unhealthy), errors.As(err, &late), errors.As(err, &damaged), errors.As(err, &differing),
+		errors.As(err, new(*backup.DamageError)):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
 		return exitUnhealthy
 	default:
@@ -153,7 +155,7 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 	root.PersistentFlags().StringVar(&s.Output, "output", "table", "output format: table or json")
 	root.AddCommand(serveCommand(s), devCommand(s), topicCommand(s), produceCommand(s), consumeCommand(s), groupCommand(s), clusterCommand(s), partitionCommand(s), logCommand(s), configCommand(s), secretCommand(s), certCommand(s),
 		demoCommand(s), benchCommand(s), versionCommand(s), manCommand(), exitCodesTopic())
-	root.AddCommand(initCommand(s), userCommand(s), aclCommand(s))
+	root.AddCommand(initCommand(s), userCommand(s), aclCommand(s), backupCommand(s), restoreCommand(s))
 	return root
 }
 

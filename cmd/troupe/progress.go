@@ -16,6 +16,9 @@ type progress struct {
 	out   io.Writer
 	began time.Time
 	live  bool
+	// With a title, lines also show the percentage of total, the expected number of records.
+	title string
+	total int64
 
 	mu      sync.Mutex
 	records int64
@@ -68,7 +71,12 @@ func (p *progress) finish() string {
 	return p.sentence(time.Since(p.began))
 }
 
-func (p *progress) sentence(d time.Duration) string { return rateText(p.records, p.bytes, d) }
+func (p *progress) sentence(d time.Duration) string {
+	if p.title == "" {
+		return rateText(p.records, p.bytes, d)
+	}
+	return fmt.Sprintf("%s: %d%%, %s", p.title, min(100*p.records/max(p.total, 1), 100), rateText(p.records, p.bytes, d))
+}
 
 // rateText tells how much was done, in what time, and how fast that is.
 func rateText(records, bytes int64, d time.Duration) string {

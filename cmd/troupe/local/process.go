@@ -28,7 +28,7 @@ type Process struct {
 type ReadyEvent struct {
 	Msg                               string
 	Gateway, Peer, Gossip, HTTP, Data string
-	Node                              string
+	Kafka, Node                       string
 }
 
 // StartTimeout bounds how long a broker may take from its start, recovery included, until it is ready, where the context has no deadline.

@@ -1,0 +1,236 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/backup"
+	"troupe/cmd/troupe/config"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+)
+
+const backupHelp = `Copy a running cluster to a directory: records with their offsets and timestamps, settings, consumer group
+offsets, users and ACLs.
+
+Run the command again with the same directory to add a backup, or to resume an interrupted one. It reads only
+records that the directory does not have. Files never change once written, so any tool can sync the directory to
+object storage.
+
+If the cluster has users, exporting their credentials requires --secret-file.`
+
+// backupPatience is how long a backup or restore retries a request, for example during a failover.
+const backupPatience = time.Minute
+
+func backupCommand(s *session) *cobra.Command {
+	var o backup.CreateOptions
+	var rate string
+	command := &cobra.Command{
+		Use:   "backup DIR",
+		Short: "Back up a running cluster to a directory",
+		Long:  backupHelp,
+		Example: `  troupe backup /mnt/backups/prod --secret-file secret
+  troupe backup /mnt/backups/orders --topic orders --rate 50MiB --no-credentials
+  troupe backup verify /mnt/backups/prod`,
+		Args: oneBackupDirectory,
+		RunE: func(c *cobra.Command, arguments []string) (err error) {
+			if o.Rate, err = parseRate(rate); err != nil {
+				return err
+			}
+			return s.with(c.Context(), func(broker *client.Client) error {
+				observer := &backupProgress{out: s.Problems}
+				o.Observer = observer
+				m, err := backup.Create(c.Context(), broker, arguments[0], o)
+				copied := observer.finish()
+				if err != nil {
+					return explainBackup(c, err)
+				}
+				return s.showBackup(m, "created", "copied", copied)
+			}, client.WithRequestTimeout(backupPatience))
+		},
+	}
+	transferFlags(command, &o.Selection, &rate)
+	command.Flags().BoolVar(&o.NoCredentials, "no-credentials", false, "leave out the users' credentials")
+	command.AddCommand(backupVerifyCommand(s), backupListCommand(s), backupPruneCommand(s))
+	return command
+}
+
+func oneBackupDirectory(_ *cobra.Command, arguments []string) error {
+	if len(arguments) != 1 || arguments[0] == "" {
+		return fmt.Errorf("expected one backup directory, got %q", arguments)
+	}
+	return nil
+}
+
+// transferFlags adds the flags that backup and restore share.
+func transferFlags(command *cobra.Command, topics *backup.Selection, rate *string) {
+	flags := command.Flags()
+	flags.StringSliceVar(&topics.Topics, "topic", nil, "include only this `TOPIC` (repeatable)")
+	flags.StringSliceVar(&topics.Exclude, "exclude-topic", nil, "leave out this `TOPIC` (repeatable)")
+	flags.StringVar(rate, "rate", "", "max throughput in bytes per second, such as 50MiB (default: no limit)")
+}
+
+func parseRate(text string) (int64, error) {
+	if text == "" {
+		return 0, nil
+	}
+	n, err := config.ParseBytes(text)
+	if err != nil || n == 0 || n > math.MaxInt64 {
+		return 0, terminal.Usagef("invalid value %q for --rate: must be bytes per second, such as 50MiB", text)
+	}
+	return int64(n), nil
+}
+
+// explainBackup adds the remedy to errors that backup and restore share.
+func explainBackup(c *cobra.Command, err error) error {
+	switch {
+	case c.Context().Err() != nil:
+		return errors.New("interrupted; run the same command again to resume")
+	case errors.Is(err, protocol.CodeUnknownAPI):
+		return errors.New("the broker runs a version that does not support backups; upgrade the cluster")
+	}
+	return err
+}
+
+// backupSummary describes a backup in JSON output.
+type backupSummary struct {
+	Number  int       `json:"number"`
+	Cluster string    `json:"cluster"`
+	Started time.Time `json:"started"`
+	Topics  int       `json:"topics"`
+	Groups  int       `json:"groups"`
+	Users   int       `json:"users"`
+	ACLs    int       `json:"acls"`
+	backup.Totals
+}
+
+func summarizeBackup(m *backup.Manifest) backupSummary {
+	return backupSummary{
+		Number: m.Number, Cluster: m.Cluster, Started: m.Started, Totals: backup.TotalsOf(m.Topics),
+		Topics: len(m.Topics), Groups: len(m.Groups), Users: len(m.Users), ACLs: len(m.ACLs),
+	}
+}
+
+// showBackup prints a backup's contents, and the work that the command did.
+func (s *session) showBackup(m *backup.Manifest, verb, work string, done transferred) error {
+	b := summarizeBackup(m)
+	if s.Output == "json" {
+		return s.JSON(map[string]any{"backup": b, work: done})
+	}
+	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s, %s\n%s %v\n",
+		verb, b.Number, b.Cluster, b.Started.Format(time.RFC3339), terminal.Plural(int64(b.Topics), "topic"),
+		terminal.BytesText(b.Bytes), terminal.Plural(int64(b.Groups), "group"), terminal.Plural(int64(b.Users), "user"),
+		terminal.Plural(int64(b.ACLs), "ACL"), work, done)
+	return nil
+}
+
+// openBackup reads the manifest of a backup, or of the newest one if number is 0.
+func openBackup(path string, number int, o backup.Observer) (*backup.Directory, *backup.Manifest, error) {
+	d, err := backup.Open(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	m, err := d.Manifest(number)
+	if err == nil && number == 0 && d.HasNewerRecords(m) {
+		o.Warn(fmt.Sprintf("using backup %d; a later one has no manifest, "+
+			"because it is running, was interrupted or is not fully copied", m.Number))
+	}
+	return d, m, err
+}
+
+func backupVerifyCommand(s *session) *cobra.Command {
+	var number int
+	command := &cobra.Command{
+		Use:   "verify DIR",
+		Short: "Check that a backup is complete and undamaged",
+		Long: `Read every file of a backup and check its checksums. No broker is needed, and the directory can be read-only.
+
+Exits with status 10 and names the files if any are missing or corrupt. To repair the newest backup, delete those
+files and run "troupe backup" again.`,
+		Example: "  troupe backup verify /mnt/backups/prod",
+		Args:    oneBackupDirectory,
+		RunE: func(c *cobra.Command, arguments []string) error {
+			observer := &backupProgress{out: s.Problems}
+			d, m, err := openBackup(arguments[0], number, observer)
+			if err == nil {
+				err = d.Verify(c.Context(), m.Topics, observer)
+			}
+			read := observer.finish()
+			if err != nil {
+				return err
+			}
+			return s.showBackup(m, "verified", "read", read)
+		},
+	}
+	command.Flags().IntVar(&number, "number", 0, "backup to verify (default: the newest)")
+	return command
+}
+
+func backupListCommand(s *session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "list DIR",
+		Short:   "List the backups in a directory",
+		Example: "  troupe backup list /mnt/backups/prod",
+		Args:    oneBackupDirectory,
+		RunE: func(_ *cobra.Command, arguments []string) error {
+			d, err := backup.Open(arguments[0])
+			if err != nil {
+				return err
+			}
+			numbers, failed := d.Numbers()
+			all, rows := []backupSummary{}, [][]string{}
+			for _, number := range numbers {
+				m, err := d.Manifest(number)
+				if failed = errors.Join(failed, err); err != nil {
+					continue
+				}
+				b := summarizeBackup(m)
+				all, rows = append(all, b), append(rows, []string{strconv.Itoa(b.Number), b.Started.Format(time.RFC3339),
+					strconv.Itoa(b.Topics), humanize.Comma(b.Records), terminal.BytesText(b.Bytes), strconv.Itoa(b.Groups)})
+			}
+			if s.Output == "json" {
+				return errors.Join(s.JSON(all), failed)
+			}
+			return errors.Join(s.Table([]string{"NUMBER", "STARTED", "TOPICS", "RECORDS", "SIZE", "GROUPS"}, rows), failed)
+		},
+	}
+}
+
+func backupPruneCommand(s *session) *cobra.Command {
+	var keep int
+	command := &cobra.Command{
+		Use:     "prune DIR --keep N",
+		Short:   "Delete old backups",
+		Long:    "Delete all but the newest N backups, and the files that no remaining backup uses.",
+		Example: "  troupe backup prune /mnt/backups/prod --keep 7",
+		Args:    oneBackupDirectory,
+		RunE: func(_ *cobra.Command, arguments []string) error {
+			if keep < 1 {
+				return terminal.Usagef("--keep is required and must be at least 1")
+			}
+			d, err := backup.Open(arguments[0])
+			if err != nil {
+				return err
+			}
+			pruned, err := d.Prune(keep)
+			if err != nil {
+				return err
+			}
+			if s.Output == "json" {
+				return s.JSON(pruned)
+			}
+			fmt.Fprintf(s.Out, "deleted %s and %s, %s\n", terminal.Plural(int64(pruned.Backups), "backup"),
+				terminal.Plural(pruned.Files, "segment file"), terminal.BytesText(pruned.Bytes))
+			return nil
+		},
+	}
+	command.Flags().IntVar(&keep, "keep", 0, "number of backups to keep")
+	return command
+}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestBackupAndRestoreWithUsers(t *testing.T) {
+	t.Parallel()
+	home, sourceDir, targetDir := t.TempDir(), t.TempDir(), t.TempDir()
+	source, target := brokerAt(t, sourceDir, "127.0.0.1:0"), brokerAt(t, targetDir, "127.0.0.1:0")
+	password := filepath.Join(home, "password")
+	if err := os.WriteFile(password, []byte("correct horse\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expand := strings.NewReplacer(
+		"OLD_OPERATOR", "--broker "+source.Gateway+" --secret-file "+filepath.Join(sourceDir, "data", "secret"),
+		"NEW_OPERATOR", "--broker "+target.Gateway+" --secret-file "+filepath.Join(targetDir, "data", "secret"),
+		"OLD", "--broker "+source.Gateway, "NEW", "--broker "+target.Gateway,
+		"ANN", "--user ann --password-file "+password, "BEN", "--user ben --password-file "+password,
+		"PASSWORD", password, "DIR", filepath.Join(home, "backups"), "BARE", filepath.Join(home, "bare"),
+	)
+	step := func(line string, code int, want string) {
+		t.Helper()
+		r := troupe(t, "one\ntwo\nthree\n", strings.Fields(expand.Replace(line))...)
+		if r.code != code || !strings.Contains(r.out+r.problems, want) {
+			t.Fatalf("troupe %s: exit %d\n%s%swant exit %d with %q", line, r.code, r.out, r.problems, code, want)
+		}
+	}
+	step("OLD topic create orders --partitions 1", exitFine, "")
+	step("OLD topic create salaries --partitions 1", exitFine, "")
+	step("OLD produce orders", exitFine, "")
+	step("OLD produce salaries", exitFine, "")
+	step("OLD consume orders --group billing -n 1", exitFine, "one")
+	step("OLD backup DIR", exitFine, "created backup 1")
+	step("OLD_OPERATOR user create ann --admin --new-password-file PASSWORD", exitFine, "")
+	step("OLD_OPERATOR user create ben --new-password-file PASSWORD", exitFine, "")
+	step("OLD_OPERATOR acl allow ben read topic:* group:billing", exitFine, "")
+	step("OLD_OPERATOR acl deny ben read topic:salaries", exitFine, "")
+
+	step("OLD BEN backup BARE --no-credentials", exitFailed, "NOT_AUTHORIZED")
+	step("OLD ANN backup DIR", exitFailed, "requires the cluster secret")
+	step("OLD ANN backup BARE --no-credentials", exitFine, "2 users")
+	step("NEW restore BARE --dry-run", exitFine, "no credentials for 2 of its users")
+	step("OLD_OPERATOR backup DIR --rate fast", exitUsage, "--rate")
+	step("OLD_OPERATOR backup DIR", exitFine, "copied 0 records")
+	step("backup verify DIR", exitFine, "verified backup 2")
+	step("backup prune DIR", exitUsage, "--keep")
+	step("backup prune DIR --keep 1", exitFine, "deleted 1 backup and 0 segment files")
+	step("backup list DIR --output json", exitFine, `"number": 2`)
+
+	step("NEW restore DIR --number 1", exitFailed, "has no backup 1")
+	step("NEW restore DIR", exitFailed, "use --secret-file")
+	step("NEW_OPERATOR restore DIR --replicas 3", exitFailed, "use --replicas")
+	step("NEW_OPERATOR user password ann", exitFine, "")
+	step("NEW_OPERATOR restore DIR", exitFine, `user "ann" exists and keeps its current password`)
+	step("NEW ANN topic list", exitFailed, "invalid user name or password")
+	step("NEW BEN consume orders --group billing -n 1", exitFine, "two")
+	step("NEW BEN consume salaries --until end", exitFailed, "NOT_AUTHORIZED")
+	step("NEW_OPERATOR user delete ben", exitFine, "")
+	step("NEW_OPERATOR restore DIR", exitFine, "already restored from backup 2: 2 topics")
+	step("NEW BEN topic list", exitFailed, "invalid user name or password")
+	step("NEW_OPERATOR cluster status", exitFine, "retention is suspended for restored topics (orders, salaries)")
+	step("NEW_OPERATOR restore confirm", exitFine, "resumed retention for orders, salaries")
+
+	segments, _ := filepath.Glob(filepath.Join(home, "backups/topics/*/0/*.log"))
+	if err := os.Truncate(segments[0], 20); err != nil {
+		t.Fatal(err)
+	}
+	step("backup verify DIR", exitUnhealthy, segments[0]+": truncated")
+}

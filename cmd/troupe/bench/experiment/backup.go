@@ -1,0 +1,74 @@
+package experiment
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"troupe/cmd/troupe/bench"
+	"troupe/cmd/troupe/local"
+)
+
+// Transfer is one pass over a topic's records.
+type Transfer struct {
+	Records int64   `json:"records"`
+	Seconds float64 `json:"seconds"`
+	// PeakBytes is the largest resident memory of the command's process, or 0 if it was not measured.
+	PeakBytes int64 `json:"peak_resident_bytes,omitempty"`
+}
+
+// Consume reads the whole topic with the Go client.
+func (b *Broker) Consume(ctx context.Context) (t Transfer, err error) {
+	load := b.load()
+	load.Passes = 1
+	err = bench.Consume(ctx, load, func(r *bench.Result) { t = Transfer{Records: r.Records, Seconds: r.Seconds} })
+	return t, err
+}
+
+// BackupDir returns the directory that Backup writes to.
+func (b *Broker) BackupDir() string { return filepath.Join(b.Temporary, "backup") }
+
+// Backup runs `troupe backup` in a process of its own, and returns what it copied.
+func (b *Broker) Backup(ctx context.Context) (Transfer, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return Transfer{}, err
+	}
+	var out, problems bytes.Buffer
+	command := exec.CommandContext(ctx, self, "backup", b.BackupDir(), "--broker", b.Gateway, "--output", "json")
+	command.Stdout, command.Stderr, command.SysProcAttr = &out, &problems, local.ChildAttributes()
+	began := time.Now()
+	peak, err := runWatched(command)
+	if err != nil {
+		return Transfer{}, fmt.Errorf("troupe backup: %w: %s", err, &problems)
+	}
+	var report struct{ Copied Transfer }
+	err = json.Unmarshal(out.Bytes(), &report)
+	return Transfer{Records: report.Copied.Records, Seconds: time.Since(began).Seconds(), PeakBytes: peak}, err
+}
+
+// runWatched runs a command and samples its resident memory. The kernel's own maximum would include
+// the memory of this process, from before the exec.
+func runWatched(command *exec.Cmd) (peak int64, err error) {
+	if err := command.Start(); err != nil {
+		return 0, err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- command.Wait() }()
+	samples := time.NewTicker(20 * time.Millisecond)
+	defer samples.Stop()
+	for {
+		select {
+		case err := <-ended:
+			return peak, err
+		case <-samples.C:
+			process, _ := bench.LookAt(command.Process.Pid)
+			peak = max(peak, process.Bytes)
+		}
+	}
+}

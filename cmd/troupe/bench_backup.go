@@ -1,0 +1,94 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/bench/experiment"
+	"troupe/cmd/troupe/terminal"
+)
+
+func benchBackupCommand(s *session) *cobra.Command {
+	var flags fillFlags
+	var rounds int
+	command := &cobra.Command{
+		Use:   "backup",
+		Short: "Compare backup throughput with consume throughput",
+		Long: `Start a temporary broker on this machine and fill a topic. Each round consumes the topic and then takes a
+full backup to the same disk. Finally, 1% more records are written and an incremental backup is taken.
+
+The disk needs room for the data twice.`,
+		Example: "  troupe bench backup --bytes 1GB --in /var/lib",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if rounds < 1 {
+				return terminal.Usagef("invalid value %d for --rounds: must be at least 1", rounds)
+			}
+			return s.benchBackup(c.Context(), flags, rounds)
+		},
+	}
+	flags.add(command, "10GB", 6)
+	command.Flags().IntVar(&rounds, "rounds", 3, "number of rounds")
+	return command
+}
+
+// backupResults is the report of `troupe bench backup`.
+type backupResults struct {
+	Consume     []experiment.Transfer `json:"consume"`
+	Backup      []experiment.Transfer `json:"backup"`
+	Added       int64                 `json:"added_records"`
+	Incremental experiment.Transfer   `json:"incremental"`
+}
+
+func (s *session) benchBackup(ctx context.Context, flags fillFlags, rounds int) (err error) {
+	own, err := s.fill(ctx, flags)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, own.Remove()) }()
+	var r backupResults
+	for range rounds {
+		if err := os.RemoveAll(own.BackupDir()); err != nil {
+			return err
+		}
+		consumed, err := own.Consume(ctx)
+		if err != nil {
+			return err
+		}
+		copied, err := own.Backup(ctx)
+		if err != nil {
+			return err
+		}
+		r.Consume, r.Backup = append(r.Consume, consumed), append(r.Backup, copied)
+	}
+	r.Added = max(own.Written/100, 1)
+	if err := own.Fill(ctx, r.Added*experiment.RecordBytes); err != nil {
+		return err
+	}
+	if r.Incremental, err = own.Backup(ctx); err != nil {
+		return err
+	}
+	return s.showBackupResults(r)
+}
+
+func (s *session) showBackupResults(r backupResults) error {
+	if s.Output == "json" {
+		return s.JSON(r)
+	}
+	rate := func(t experiment.Transfer) float64 { return float64(t.Records) * experiment.RecordBytes / t.Seconds }
+	var rows [][]string
+	for i, b := range r.Backup {
+		c := r.Consume[i]
+		rows = append(rows, []string{fmt.Sprint(i + 1), terminal.BytesText(int64(rate(c))) + "/s",
+			terminal.BytesText(int64(rate(b))) + "/s", fmt.Sprintf("%.2f", rate(b)/rate(c)), terminal.BytesText(b.PeakBytes)})
+	}
+	err := s.Table([]string{"ROUND", "CONSUME", "BACKUP", "BACKUP/CONSUME", "BACKUP MEMORY"}, rows)
+	fmt.Fprintf(s.Out, "\nafter %s more records, the next backup copied %s in %.2f s\n",
+		humanize.Comma(r.Added), humanize.Comma(r.Incremental.Records), r.Incremental.Seconds)
+	return err
+}

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/backup"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+)
+
+const restoreHelp = `Restore a backup into a running cluster. Records keep their offsets and timestamps.
+
+The backup is verified first. Then users and ACLs are restored, followed by topics and consumer group offsets.
+Existing topics, users and group offsets are never replaced. With --topic, only the ACLs of those topics are
+restored, and no users, unless you add --all-access.
+
+Clients cannot use a topic until its restore has finished. Run the same command again to resume an interrupted
+restore. Retention stays suspended until you run "troupe restore confirm".`
+
+func restoreCommand(s *session) *cobra.Command {
+	var o backup.RestoreOptions
+	var rate string
+	var number int
+	command := &cobra.Command{
+		Use:   "restore DIR",
+		Short: "Restore a backup into a cluster",
+		Long:  restoreHelp,
+		Example: `  troupe restore /mnt/backups/prod --secret-file secret
+  troupe restore /mnt/backups/prod --topic orders --replicas 1
+  troupe restore confirm`,
+		Args: oneBackupDirectory,
+		RunE: func(c *cobra.Command, arguments []string) (err error) {
+			if o.Rate, err = parseRate(rate); err != nil {
+				return err
+			}
+			if r := o.Replicas; r != 0 && r != 1 && r != 3 && r != 5 {
+				return terminal.Usagef("invalid value %d for --replicas: must be 1, 3 or 5", r)
+			}
+			observer := &backupProgress{out: s.Problems}
+			d, m, err := openBackup(arguments[0], number, observer)
+			if err != nil {
+				return err
+			}
+			return s.with(c.Context(), func(broker *client.Client) error {
+				o.Observer, o.Authenticated = observer, s.user.User != "" || s.user.Certificate != nil
+				done, err := d.Restore(c.Context(), broker, m, o)
+				written := observer.finish()
+				if err != nil {
+					return explainBackup(c, err)
+				}
+				return s.showRestore(m, done, written, o.DryRun)
+			}, client.WithRequestTimeout(backupPatience))
+		},
+	}
+	transferFlags(command, &o.Selection, &rate)
+	flags := command.Flags()
+	flags.IntVar(&number, "number", 0, "backup to restore (default: the newest)")
+	flags.IntVar(&o.Replicas, "replicas", 0, "replication factor of the restored topics (default: as in the backup)")
+	flags.BoolVar(&o.AllAccess, "all-access", false, "with --topic, also restore all users and ACLs")
+	flags.BoolVar(&o.DryRun, "dry-run", false, "verify the backup and check for existing topics, but change nothing")
+	command.AddCommand(restoreConfirmCommand(s))
+	return command
+}
+
+func (s *session) showRestore(m *backup.Manifest, r *backup.Restored, written transferred, dryRun bool) error {
+	verb := "restored"
+	if dryRun {
+		verb, written = "would restore", transferred{}
+	}
+	if s.Output == "json" {
+		return s.JSON(map[string]any{"backup": summarizeBackup(m), "dry_run": dryRun, "restored": r, "written": written})
+	}
+	if len(r.Finished) > 0 {
+		fmt.Fprintf(s.Out, "already restored from backup %d: %s\n", m.Number, terminal.Plural(int64(len(r.Finished)), "topic"))
+		if len(r.Topics) == 0 {
+			return nil
+		}
+	}
+	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s\n", verb, m.Number, m.Cluster,
+		m.Started.Format(time.RFC3339), terminal.Plural(int64(len(r.Topics)), "topic"),
+		terminal.Plural(int64(r.Groups), "group"), terminal.Plural(int64(r.Users), "user"), terminal.Plural(int64(r.ACLs), "ACL"))
+	if !dryRun && len(r.Topics) > 0 {
+		fmt.Fprintf(s.Out, "wrote %v\nRetention is suspended. Check the records, then run `troupe restore confirm`.\n", written)
+	}
+	return nil
+}
+
+func restoreConfirmCommand(s *session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "confirm [TOPIC...]",
+		Short: "Resume retention for restored topics",
+		Long: `Resume retention for the named topics, or for all restored topics.
+
+Records that are older than a topic's retention are then deleted within minutes. To keep them, first raise
+retention.ms with "troupe topic alter".`,
+		Example: `  troupe restore confirm
+  troupe restore confirm orders`,
+		ValidArgsFunction: s.topicNames,
+		RunE: func(c *cobra.Command, topics []string) error {
+			return s.with(c.Context(), func(broker *client.Client) error {
+				confirmed, err := backup.Confirm(c.Context(), broker, topics)
+				switch {
+				case err != nil:
+					return explainBackup(c, err)
+				case s.Output == "json":
+					return s.JSON(map[string]any{"confirmed": confirmed})
+				case len(confirmed) == 0:
+					fmt.Fprintln(s.Out, "no restored topic is waiting for confirmation")
+				default:
+					fmt.Fprintf(s.Out, "resumed retention for %s\n", strings.Join(confirmed, ", "))
+				}
+				return nil
+			})
+		},
+	}
+}
