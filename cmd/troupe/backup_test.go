@@ -62,6 +62,8 @@ func TestBackupAndRestoreWithUsers(t *testing.T) {
 	step("NEW_OPERATOR user delete ben", exitFine, "")
 	step("NEW_OPERATOR restore DIR", exitFine, "already restored from backup 2: 2 topics")
 	step("NEW BEN topic list", exitFailed, "invalid user name or password")
+	step("NEW_OPERATOR restore DIR --topic orders --all-access", exitFine, "2 users")
+	step("NEW BEN topic list", exitFine, "orders")
 	step("NEW_OPERATOR cluster status", exitFine, "retention is suspended for restored topics (orders, salaries)")
 	step("NEW_OPERATOR restore confirm", exitFine, "resumed retention for orders, salaries")
 

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
@@ -16,51 +18,63 @@ import (
 func benchBackupCommand(s *session) *cobra.Command {
 	var flags fillFlags
 	var rounds int
+	var to string
 	command := &cobra.Command{
 		Use:   "backup",
 		Short: "Compare backup throughput with consume throughput",
 		Long: `Start a temporary broker on this machine and fill a topic. Each round consumes the topic and then takes a
-full backup to the same disk. Finally, 1% more records are written and an incremental backup is taken.
+full backup. Finally, 1% more records are written and an incremental backup is taken.
 
-The disk needs room for the data twice.`,
+A backup cannot be faster than its disk, so the disk's write throughput is measured too.`,
 		Example: "  troupe bench backup --bytes 1GB --in /var/lib",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if rounds < 1 {
 				return terminal.Usagef("invalid value %d for --rounds: must be at least 1", rounds)
 			}
-			return s.benchBackup(c.Context(), flags, rounds)
+			return s.benchBackup(c.Context(), flags, rounds, to)
 		},
 	}
 	flags.add(command, "10GB", 6)
 	command.Flags().IntVar(&rounds, "rounds", 3, "number of rounds")
+	command.Flags().StringVar(&to, "to", "", "parent directory for the backup (default: next to the broker's data)")
 	return command
 }
 
 // backupResults is the report of `troupe bench backup`.
 type backupResults struct {
+	Disk experiment.Transfer `json:"disk"`
 	Consume     []experiment.Transfer `json:"consume"`
 	Backup      []experiment.Transfer `json:"backup"`
 	Added       int64                 `json:"added_records"`
 	Incremental experiment.Transfer   `json:"incremental"`
 }
 
-func (s *session) benchBackup(ctx context.Context, flags fillFlags, rounds int) (err error) {
+func (s *session) benchBackup(ctx context.Context, flags fillFlags, rounds int, to string) (err error) {
 	own, err := s.fill(ctx, flags)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, own.Remove()) }()
+	parent, err := os.MkdirTemp(cmp.Or(to, own.Temporary), "troupe-bench-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(parent)
+	dir := filepath.Join(parent, "backup")
 	var r backupResults
+	if r.Disk, err = experiment.WriteFile(parent, min(own.Written, 2_000_000)); err != nil {
+		return err
+	}
 	for range rounds {
-		if err := os.RemoveAll(own.BackupDir()); err != nil {
+		if err := os.RemoveAll(dir); err != nil {
 			return err
 		}
 		consumed, err := own.Consume(ctx)
 		if err != nil {
 			return err
 		}
-		copied, err := own.Backup(ctx)
+		copied, err := own.Backup(ctx, dir)
 		if err != nil {
 			return err
 		}
@@ -70,7 +84,7 @@ func (s *session) benchBackup(ctx context.Context, flags fillFlags, rounds int) 
 	if err := own.Fill(ctx, r.Added*experiment.RecordBytes); err != nil {
 		return err
 	}
-	if r.Incremental, err = own.Backup(ctx); err != nil {
+	if r.Incremental, err = own.Backup(ctx, dir); err != nil {
 		return err
 	}
 	return s.showBackupResults(r)
@@ -88,7 +102,8 @@ func (s *session) showBackupResults(r backupResults) error {
 			terminal.BytesText(int64(rate(b))) + "/s", fmt.Sprintf("%.2f", rate(b)/rate(c)), terminal.BytesText(b.PeakBytes)})
 	}
 	err := s.Table([]string{"ROUND", "CONSUME", "BACKUP", "BACKUP/CONSUME", "BACKUP MEMORY"}, rows)
-	fmt.Fprintf(s.Out, "\nafter %s more records, the next backup copied %s in %.2f s\n",
+	fmt.Fprintf(s.Out, "\nthe backup's disk writes and syncs one file at %s/s\n", terminal.BytesText(int64(rate(r.Disk))))
+	fmt.Fprintf(s.Out, "after %s more records, the next backup copied %s in %.2f s\n",
 		humanize.Comma(r.Added), humanize.Comma(r.Incremental.Records), r.Incremental.Seconds)
 	return err
 }

@@ -60,7 +60,7 @@ func restoreCommand(s *session) *cobra.Command {
 	flags := command.Flags()
 	flags.IntVar(&number, "number", 0, "backup to restore (default: the newest)")
 	flags.IntVar(&o.Replicas, "replicas", 0, "replication factor of the restored topics (default: as in the backup)")
-	flags.BoolVar(&o.AllAccess, "all-access", false, "with --topic, also restore all users and ACLs")
+	flags.BoolVar(&o.AllAccess, "all-access", false, "restore all users and ACLs, even with --topic")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "verify the backup and check for existing topics, but change nothing")
 	command.AddCommand(restoreConfirmCommand(s))
 	return command
@@ -76,7 +76,7 @@ func (s *session) showRestore(m *backup.Manifest, r *backup.Restored, written tr
 	}
 	if len(r.Finished) > 0 {
 		fmt.Fprintf(s.Out, "already restored from backup %d: %s\n", m.Number, terminal.Plural(int64(len(r.Finished)), "topic"))
-		if len(r.Topics) == 0 {
+		if len(r.Topics)+r.Users+r.ACLs == 0 {
 			return nil
 		}
 	}

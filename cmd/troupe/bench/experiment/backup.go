@@ -3,11 +3,12 @@ package experiment
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"time"
 
 	"troupe/cmd/troupe/bench"
@@ -30,17 +31,14 @@ func (b *Broker) Consume(ctx context.Context) (t Transfer, err error) {
 	return t, err
 }
 
-// BackupDir returns the directory that Backup writes to.
-func (b *Broker) BackupDir() string { return filepath.Join(b.Temporary, "backup") }
-
-// Backup runs `troupe backup` in a process of its own, and returns what it copied.
-func (b *Broker) Backup(ctx context.Context) (Transfer, error) {
+// Backup runs `troupe backup` to a directory in a process of its own, and returns what it copied.
+func (b *Broker) Backup(ctx context.Context, dir string) (Transfer, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return Transfer{}, err
 	}
 	var out, problems bytes.Buffer
-	command := exec.CommandContext(ctx, self, "backup", b.BackupDir(), "--broker", b.Gateway, "--output", "json")
+	command := exec.CommandContext(ctx, self, "backup", dir, "--broker", b.Gateway, "--output", "json")
 	command.Stdout, command.Stderr, command.SysProcAttr = &out, &problems, local.ChildAttributes()
 	began := time.Now()
 	peak, err := runWatched(command)
@@ -71,4 +69,23 @@ func runWatched(command *exec.Cmd) (peak int64, err error) {
 			peak = max(peak, process.Bytes)
 		}
 	}
+}
+
+// WriteFile measures a disk: it writes as many bytes as the given records have to a new file in a
+// directory, syncs the file and removes it.
+func WriteFile(dir string, records int64) (Transfer, error) {
+	f, err := os.CreateTemp(dir, "probe-")
+	if err != nil {
+		return Transfer{}, err
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	chunk := make([]byte, 1<<20)
+	rand.Read(chunk)
+	began := time.Now()
+	for left := records * RecordBytes; left > 0 && err == nil; left -= int64(len(chunk)) {
+		_, err = f.Write(chunk[:min(left, int64(len(chunk)))])
+	}
+	err = errors.Join(err, f.Sync())
+	return Transfer{Records: records, Seconds: time.Since(began).Seconds()}, err
 }
