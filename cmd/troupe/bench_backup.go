@@ -43,7 +43,7 @@ A backup cannot be faster than its disk, so the disk's write throughput is measu
 
 // backupResults is the report of `troupe bench backup`.
 type backupResults struct {
-	Disk experiment.Transfer `json:"disk"`
+	Disk        experiment.Transfer   `json:"disk"`
 	Consume     []experiment.Transfer `json:"consume"`
 	Backup      []experiment.Transfer `json:"backup"`
 	Added       int64                 `json:"added_records"`

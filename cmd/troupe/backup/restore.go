@@ -16,7 +16,7 @@ import (
 // RestoreOptions configure Restore.
 type RestoreOptions struct {
 	Selection
-	// AllAccess restores all users and ACLs although Selection.Topics names topics.
+	// AllAccess restores all users and ACLs, even with Selection.Topics or if all topics are restored.
 	AllAccess bool
 	// Authenticated reports whether the client has logged in. The first user locks out other clients.
 	Authenticated bool
@@ -54,7 +54,7 @@ type restoration struct {
 func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, o RestoreOptions) (*Restored, error) {
 	r := &restoration{RestoreOptions: o, client: c, dir: d, manifest: m, throttle: throttle{rate: o.Rate}}
 	done, err := r.plan(ctx)
-	if err != nil || len(done.Topics) == 0 && len(done.Finished) > 0 {
+	if err != nil || len(done.Topics) == 0 && len(done.Finished) > 0 && !o.AllAccess {
 		return done, err // repeating a finished restore must not bring back deleted users
 	}
 	users, acls, groups := r.users(), r.acls(), r.groups()
