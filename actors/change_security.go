@@ -18,6 +18,15 @@ func (r *Router) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 		err = fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady)
 	case state.Level < catalog.Access:
 		err = r.plannerInput(state).Below("users and ACLs need", catalog.Access)
+	case state.Level < catalog.Operations:
+		switch c := c.(type) {
+		case catalog.RevokeCertificates, catalog.UnrevokeCertificates:
+			err = r.plannerInput(state).Below("certificate revocation needs", catalog.Operations)
+		case catalog.DeleteCredentials:
+			if c.DeletesLastUser(state.Security) { // at this level, that would turn logins off on loopback
+				err = r.plannerInput(state).Below("deleting the last user needs", catalog.Operations)
+			}
+		}
 	}
 	if _, restores := c.(catalog.RestoreUser); restores && err == nil {
 		err = r.canRestore()

@@ -57,3 +57,37 @@ func TestUsersAreKnownToEveryBroker(t *testing.T) {
 		t.Errorf("an unknown user, asked of another broker: %v", err)
 	}
 }
+
+func TestRevocationAndDeletingTheLastUserWaitForTheUpgrade(t *testing.T) {
+	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.Operations-1)
+	change := func(b *testBroker, command catalog.SecurityCommand, want error) {
+		t.Helper()
+		var answers []error
+		b.node.Router().ChangeSecurity(command, func(err error) { answers = append(answers, err) })
+		c.until("a response", func() bool { return len(answers) > 0 })
+		if err := answers[0]; !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), "first upgrade") {
+			t.Fatalf("%v: %v, want %v", command, err, want)
+		}
+	}
+	first := c.brokers[0]
+	revoke := catalog.RevokeCertificates{Revocations: []catalog.Revocation{{Serial: "0A"}}}
+	c.until("the previous level", func() bool { return first.level() == catalog.Operations-1 })
+	change(first, testUser("ann"), nil)
+	change(first, testUser("ben"), nil)
+	change(first, catalog.DeleteCredentials{User: "ben"}, nil)
+	change(first, catalog.DeleteCredentials{User: "ann"}, catalog.ErrLevel)
+	change(first, revoke, catalog.ErrLevel)
+
+	c.brokers[2].upgrade(catalog.NewestLevel)
+	c.until("the new level", func() bool { return first.level() >= catalog.Operations })
+	c.brokers[2].kill()
+	change(first, catalog.DeleteCredentials{User: "ann"}, nil)
+	change(first, revoke, nil)
+	c.brokers[2].start()
+	for _, b := range c.brokers {
+		c.until("both changes on every broker", func() bool {
+			s := b.node.Router().Catalog().Security
+			return len(s.Revocations) == 1 && s.Users.Len() == 0 && s.RequiresLogin()
+		})
+	}
+}

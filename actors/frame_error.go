@@ -92,12 +92,16 @@ var sentinels = [...]error{
 	65: catalog.ErrInvalidRule,
 	66: catalog.ErrTooManyUsers,
 	67: catalog.ErrTooManyRules,
+	68: catalog.ErrInvalidRevocation,
+	69: catalog.ErrTooManyRevocations,
 }
 
 // sentinelSince is the feature level from which on a number may travel: a broker that does not know one cannot read the whole answer.
 // 0: it always may.
 func sentinelSince(number int) id.Level {
 	switch {
+	case number >= 68:
+		return catalog.Operations
 	case number >= 62:
 		return catalog.Access
 	case number >= 44:

@@ -44,6 +44,8 @@ import (
 //	29 CreateTopic      as kind 7 | inherits retention u8 | backup u64 | level uvarint | legacy policy u8 | inherited: settings
 //	30 AdvanceRestore   topic uvarint | phase u8
 //	31 RestoreUser      as kind 20
+//	32 RevokeCertificates   revocations
+//	33 UnrevokeCertificates revocations
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -54,6 +56,8 @@ import (
 //	setup      addressing u8 | machine string | uvarint n, n × (name string | listener), names ascending
 //	credentials uvarint n, n × (mechanism u8 | salt string | stored key string | server key string | iterations uvarint)
 //	rules      uvarint n, n × (resource u8 | pattern u8 | name string | principal string | host string | operation u8 | permission u8)
+//	revocations uvarint n, n × (serial string | issuer string | subject string | expires varint
+//	           | user string | issued before varint | at varint)
 //
 // Fixed numbers are little-endian. Nothing may follow the body. A command has exactly one encoding.
 const commandVersion = 1
@@ -96,7 +100,10 @@ const (
 	kindAdvanceRestore commandKind = 30
 	kindRestoreUser    commandKind = 31
 
-	newestKind = kindRestoreUser
+	kindRevokeCertificates   commandKind = 32
+	kindUnrevokeCertificates commandKind = 33
+
+	newestKind = kindUnrevokeCertificates
 )
 
 // since tells with which feature level a kind of command came: a program that does not know the level does not know the kind. Until the
@@ -203,6 +210,10 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return AdvanceRestore{Topic: id.TopicID(r.uvarint()), To: RestorePhase(r.byte())}
 	case kindRestoreUser:
 		return RestoreUser{User: r.string(), Credentials: r.credentials()}
+	case kindRevokeCertificates:
+		return RevokeCertificates{Revocations: r.revocations()}
+	case kindUnrevokeCertificates:
+		return UnrevokeCertificates{Revocations: r.revocations()}
 	case kindPinned:
 		return decodePinned(r)
 	case kindAlterSettings:

@@ -103,6 +103,11 @@ var golden = []struct {
 		"0119" + "03" + "0167" + "01" + "0161" + "0131" + "01" + "0162",
 	},
 	{Assign{Partition: id.Partition{Topic: 1}, If: 4, Pinned: true}, "011c" + "080100" + "00" + "00" + "08"},
+	{
+		RevokeCertificates{Revocations: []Revocation{{Serial: "0A", Issuer: "i", Subject: "s", Expires: 1, At: 2}, {User: "u", IssuedBefore: 3}}},
+		"0120" + "02" + "023041" + "0169" + "0173" + "02" + "00" + "00" + "04" + "00000000" + "0175" + "06" + "00",
+	},
+	{UnrevokeCertificates{Revocations: []Revocation{{User: "u"}}}, "0121" + "01" + "00000000" + "0175" + "0000"},
 	{AddPartitions{Topic: 16, Partitions: 1, Pinned: true}, "011c" + "11100200"},
 	{CreateTopic{Name: "a", Partitions: 1, At: -1, InheritsRetention: true, Pinned: true}, "011c" + "18" + "0161" + "02" + "00" + "00" + "01"},
 	{

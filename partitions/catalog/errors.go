@@ -42,6 +42,10 @@ var (
 	ErrTooManyUsers = errors.New("catalog: too many users")
 	// ErrTooManyRules: there are as many rules as there may be.
 	ErrTooManyRules = errors.New("catalog: too many rules")
+	// ErrInvalidRevocation: a field of the certificate revocation is missing or has an invalid value.
+	ErrInvalidRevocation = errors.New("catalog: invalid revocation")
+	// ErrTooManyRevocations: the command would exceed MaxRevocations.
+	ErrTooManyRevocations = errors.New("catalog: too many revocations")
 )
 
 // What only the broker itself can cause.

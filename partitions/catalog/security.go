@@ -29,7 +29,15 @@ const Operator = "_operator"
 type Security struct {
 	Users sorted.Map[string, *User] // by name
 	Rules []Rule                    // in the order of Rule.Compare, distinct
+	// Revocations are distinct and sorted by Revocation.Compare. There are none below Operations.
+	Revocations []Revocation
+	// LastUserDeleted is set for good when the last user is deleted, from Operations on.
+	LastUserDeleted bool
 }
+
+// RequiresLogin reports whether loopback listeners require a login. They do from the first user on.
+// Deleting all users does not open them again.
+func (s *Security) RequiresLogin() bool { return s.Users.Len() > 0 || s.LastUserDeleted }
 
 // User is somebody who can log in with a password.
 type User struct {
@@ -182,6 +190,12 @@ func (c DeleteCredentials) change(s *Security, _ id.Offset) (*Security, error) {
 	return &next, nil
 }
 
+// DeletesLastUser reports whether the command would leave s without users.
+func (c DeleteCredentials) DeletesLastUser(s *Security) bool {
+	next, err := c.change(s, 0)
+	return err == nil && next.Users.Len() == 0
+}
+
 // applySecurity applies a command that changes who may do what.
 func applySecurity(c SecurityCommand, next *State) (Result, error) {
 	if err := c.Validate(); err != nil {
@@ -190,6 +204,9 @@ func applySecurity(c SecurityCommand, next *State) (Result, error) {
 	changed, err := c.change(next.Security, next.Version)
 	if err != nil {
 		return Result{}, err
+	}
+	if next.Level >= Operations && next.Security.Users.Len() > 0 && changed.Users.Len() == 0 {
+		changed.LastUserDeleted = true // changed is a copy, because it has other users
 	}
 	next.Security = changed
 	return Result{}, nil

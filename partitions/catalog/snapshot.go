@@ -29,6 +29,7 @@ import (
 //	security    uvarint n, n × (name string | since varint | credentials), names ascending | rules, ascending; behind the nodes
 //	configs     cluster: settings | brokers, groups: uvarint n, n × (name string | settings), names ascending; behind the security
 //	kafka       per broker u8: 0 or 1 | uvarint n, n × (node u64 | setup), ids ascending; behind the configs
+//	revoked     last user deleted u8: 0 or 1 | revocations, ascending; behind kafka, from format 9 on
 //	placed      replica uvarint | node u64
 //
 // Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 9 is written from feature level Operations on,
@@ -117,6 +118,9 @@ func (s *State) encode() []byte {
 	}
 	if format >= snapshotFormatParity {
 		b = s.Kafka.encode(s.encodeSettings(b))
+	}
+	if format >= snapshotFormatOperations {
+		b = s.Security.encodeRevoked(b)
 	}
 	return b
 }
@@ -231,6 +235,9 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 	if format >= snapshotFormatParity {
 		s.decodeSettings(r)
 		s.Kafka = decodeKafkaState(r, s.Nodes)
+	}
+	if format >= snapshotFormatOperations {
+		s.Security.decodeRevoked(r)
 	}
 	if format > snapshotFormatSettled && s.format() != format { // what an older one can tell has one encoding
 		r.fail()
