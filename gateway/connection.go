@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bufio"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -58,7 +59,9 @@ func newConnection(s *Server, conn net.Conn, from *port) *connection {
 // begin starts the conversation. It is called again if TLS shows who the client is before the first request.
 func (c *connection) begin() {
 	s, client := c.server, c.port.policy.Begin(c.peer())
-	client.TellCertificate(s.broker.Now().Elapsed)
+	if client.Revoked(s.broker.Catalog().Security) == nil {
+		client.TellCertificate(s.broker.Now().Elapsed)
+	}
 	session := c.port.language.Begin(exchange.Terms{
 		Broker: exchange.Audited(s.broker, client), Limits: s.limits, Shared: s.shared, Client: c.address, Identity: client,
 		Send: c.queue, HangUp: c.hangUp, Run: func(f func()) { go f() }, Began: func() time.Time { return c.began },
@@ -74,11 +77,18 @@ func (c *connection) begin() {
 
 // peer returns what is known of the client before its first request. A certificate names its user.
 func (c *connection) peer() access.Peer {
-	p := access.Peer{Host: c.address, Encrypted: c.secure != nil}
-	if p.Encrypted {
-		if chains := c.secure.ConnectionState().VerifiedChains; len(chains) > 0 {
-			p.Certificate, p.Unnamed = c.port.policy.CertificateName.User(chains[0][0])
-		}
+	if c.secure == nil {
+		return access.Peer{Host: c.address}
+	}
+	return c.securePeer(c.secure.ConnectionState())
+}
+
+// securePeer is peer for a TLS connection.
+func (c *connection) securePeer(state tls.ConnectionState) access.Peer {
+	p := access.Peer{Host: c.address, Encrypted: true}
+	if len(state.VerifiedChains) > 0 {
+		p.Leaf = state.VerifiedChains[0][0]
+		p.Certificate, p.Unnamed = c.port.policy.CertificateName.User(p.Leaf)
 	}
 	return p
 }

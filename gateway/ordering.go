@@ -19,6 +19,7 @@ func orderingOf(request protocol.Message, known bool) exchange.Ordering {
 	case protocol.APIDeleteTopic, protocol.APIAlterTopic, protocol.APIAssignReplicas, protocol.APIDrainNode,
 		protocol.APIDismissNode, protocol.APIPutUser, protocol.APIDeleteUser, protocol.APIPutRules,
 		protocol.APIDeleteRules, protocol.APIDeleteRecords, protocol.APILeaveGroup, protocol.APIDeleteGroup,
+		protocol.APIRevokeCertificates, protocol.APIUnrevokeCertificates,
 		protocol.APIDeleteGroupOffsets, protocol.APIClusterSettings:
 		o = exchange.Ordering{Is: exchange.Changes, After: exchange.AllEffects &^ exchange.Creates}
 	case protocol.APIProduce:

@@ -140,13 +140,18 @@ func rules(all []protocol.Rule) []catalog.Rule {
 
 func (s *Session) changeSecurity(c call, command catalog.SecurityCommand, answer protocol.Message) {
 	s.broker.ChangeSecurity(command, func(err error) {
-		switch {
-		case errors.Is(err, catalog.ErrLevel): // it would be said again and again until the brokers are upgraded
-			c.refuse(protocol.NewError(protocol.CodeUpgradeNeeded, "%s", strings.TrimSuffix(err.Error(), ": "+catalog.ErrLevel.Error())))
-		case err != nil:
-			c.refuse(s.refusal("users and ACLs", err))
-		default:
-			c.reply(answer)
+		if err != nil {
+			c.refuse(s.securityRefusal("users and ACLs", err))
+			return
 		}
+		c.reply(answer)
 	})
+}
+
+// securityRefusal returns the error for a failed ChangeSecurity.
+func (s *Session) securityRefusal(subject string, err error) *protocol.Error {
+	if errors.Is(err, catalog.ErrLevel) { // not retriable: it lasts until the brokers are upgraded
+		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", strings.TrimSuffix(err.Error(), ": "+catalog.ErrLevel.Error()))
+	}
+	return s.refusal(subject, err)
 }

@@ -104,7 +104,8 @@ func (s *Session) FrameLimit() int {
 // Receive takes a frame without its length field. The session keeps the memory: batches in it go to the broker without a copy.
 //
 // It returns how many bytes the request holds until its reply has been written. After an error the connection must be closed once its replies are
-// written; the client has been told the reason. The error is protocol.ErrMalformed, protocol.ErrFrameTooLarge or errHelloRequired.
+// written; the client has been told the reason. The error is protocol.ErrMalformed, protocol.ErrFrameTooLarge, errHelloRequired
+// or *access.Revoked.
 func (s *Session) Receive(payload []byte) (reserved int, err error) {
 	return s.Take(payload, s.shared.Bytes.Hold(), time.Time{})
 }
@@ -129,6 +130,12 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 		return c.reserved, errHelloRequired
 	}
 	state := s.broker.Catalog()
+	if header.API != protocol.APIHello {
+		if err := s.identity.RejectRevoked(state.Security, s.broker); err != nil {
+			c.refuse(protocol.NewError(protocol.CodeLoginFailed, "%v", err))
+			return c.reserved, err
+		}
+	}
 	if !beforeLogin(header.API) && !s.identity.Admitted(state.Security) {
 		c.refuse(protocol.NewError(protocol.CodeLoginRequired, "%v: %s", header.API, s.missingLogin(header.API)))
 		return c.reserved, nil

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/gateway/access"
 	"troupe/gateway/protocol"
 )
 
@@ -68,7 +69,7 @@ func (c *connection) enter() (*bufio.Reader, error) {
 	if err := errors.Join(c.hurry(until), c.conn.SetWriteDeadline(until.at)); err != nil {
 		return nil, err
 	}
-	if c.secure, err = encrypt(c.conn, from, c.port.TLS, c.port.turns); err != nil {
+	if c.secure, err = encrypt(c.conn, from, c.tlsConfig(), c.port.turns); err != nil {
 		c.server.logins.fails(c.address)
 		c.server.warnOfHandshake(c.conn, err)
 		return nil, fmt.Errorf("TLS handshake: %w", err)
@@ -110,6 +111,8 @@ func (s *Server) warnOfHandshake(client net.Conn, err error) {
 	switch {
 	case ignoreEnd(err) == nil, errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &failed) && (failed.Op == "read" || failed.Op == "write"):
 		return
+	case errors.As(err, new(*access.Revoked)):
+		return // already in the audit log
 	case strings.Contains(err.Error(), "remote error: tls: "): // an alert with the client's reason
 		next = "make the client trust the CA that signed this broker's certificate (`troupe cert authority` " +
 			"prints the cluster's CA certificate) and connect to a host name listed in the certificate"

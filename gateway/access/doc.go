@@ -6,6 +6,7 @@
 //   - Where no login is required, a client without one may do everything that no rule denies. No rule
 //     applies to the operator, who can therefore always remove one.
 //   - A login is valid as long as the catalog has the very user that logged in. Each request checks this by comparing one pointer.
+//   - A connection that has presented a revoked certificate may do nothing, however it has logged in.
 //   - Neither the bytes nor the duration of a failed login tell whether the user exists.
 //   - No error and no log line contains a password, a proof or a key.
 //

@@ -34,6 +34,7 @@ type standing struct {
 	all       bool // the connection may do everything
 	anonymous bool // the connection is admitted without a login
 	rules     []*rules
+	revoked   *Revoked // if set, the connection is not admitted
 }
 
 // standing returns what the connection may do by state s.
@@ -42,8 +43,9 @@ func (i *Identity) standing(s *catalog.Security) *standing {
 	if now := i.newest.Load(); now != nil && now.of == s && now.user == user {
 		return now
 	}
-	now := &standing{of: s, user: user}
+	now := &standing{of: s, user: user, revoked: CheckRevocation(s, i.peer.Leaf)}
 	switch known := s.Users.At(user.name); {
+	case now.revoked != nil:
 	case user.name == "":
 		if i.policy.anonymous(s) {
 			now.admitAnonymous(i.policy.rules(s), i.peer.Host)

@@ -33,6 +33,7 @@ type Denied struct {
 	Gone      bool              // the user was deleted after its login
 	Forbidden bool              // a rule denies it, so no further permission helps
 	SomeTopic catalog.Operation // a right on any topic that would suffice, too; 0: none
+	Revoked   *Revoked          // set if the client's certificate is revoked
 }
 
 // Error names the missing right, and the command that gives it.
@@ -42,6 +43,8 @@ func (d *Denied) Error() string {
 		of, typed = "the cluster", "cluster"
 	}
 	switch {
+	case d.Revoked != nil:
+		return d.Revoked.Error()
 	case d.Gone:
 		return fmt.Sprintf("user %q was deleted after this client logged in; recreate it with `troupe user create`",
 			d.User)
@@ -121,5 +124,6 @@ func (i *Identity) denied(s *catalog.Security, op catalog.Operation, of catalog.
 	now := i.standing(s)
 	return &Denied{
 		User: i.User(), Operation: op, Resource: of, Name: name, Gone: !now.admitted && i.User() != "", Forbidden: now.grants(of, name).deny.has(op),
+		Revoked: now.revoked,
 	}
 }

@@ -2,6 +2,7 @@ package access
 
 import (
 	"crypto/rand"
+	"crypto/x509"
 	"sync"
 	"sync/atomic"
 
@@ -15,6 +16,9 @@ type Peer struct {
 	// Certificate is the user's name from a verified client certificate; "": there is none.
 	Certificate string
 	Unnamed     error // why a verified certificate names no user; nil: it does, or there is none
+	// Leaf is the verified client certificate, or nil. If it is revoked, the client may do nothing,
+	// however it logs in.
+	Leaf *x509.Certificate
 }
 
 // Policy is what one listener demands of its clients. Its fields do not change after its first use.
@@ -22,7 +26,7 @@ type Policy struct {
 	// Open requires no login. Only deny rules apply to clients without one; all rules apply to
 	// clients that log in.
 	Open bool
-	// Loopback is Open while the cluster has no users.
+	// Loopback is Open until the cluster gets its first user.
 	Loopback bool
 	// Operators returns the credentials of catalog.Operator, as OperatorCredentials makes them; nil: there is no such user.
 	Operators func() []catalog.Credential
@@ -83,7 +87,7 @@ func (p *Policy) key() []byte {
 
 // anonymous reports whether clients are admitted without a login.
 func (p *Policy) anonymous(s *catalog.Security) bool {
-	return p.Open || p.Loopback && s.Users.Len() == 0
+	return p.Open || p.Loopback && !s.RequiresLogin()
 }
 
 // rules returns the index of a state's rules.

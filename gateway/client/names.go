@@ -144,6 +144,8 @@ const (
 	CodeInvalidCredential  = protocol.CodeInvalidCredential
 	CodeInvalidRule        = protocol.CodeInvalidRule
 	CodeTooManyUsers       = protocol.CodeTooManyUsers
+	CodeInvalidRevocation  = protocol.CodeInvalidRevocation
+	CodeTooManyRevocations = protocol.CodeTooManyRevocations
 	CodeTooManyRules       = protocol.CodeTooManyRules
 	CodeLoginRequired      = protocol.CodeLoginRequired
 	CodeLoginFailed        = protocol.CodeLoginFailed

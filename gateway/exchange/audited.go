@@ -95,7 +95,12 @@ func (a *audited) Dismiss(c catalog.Dismiss, done func(error)) {
 }
 
 func (a *audited) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
-	a.Broker.ChangeSecurity(c, a.change("users or ACLs changed", done, "change", c.String()))
+	what := "users or ACLs changed"
+	switch c.(type) {
+	case catalog.RevokeCertificates, catalog.UnrevokeCertificates:
+		what = "certificate revocations changed"
+	}
+	a.Broker.ChangeSecurity(c, a.change(what, done, "change", c.String()))
 }
 
 // texts writes brokers as every command shows them.

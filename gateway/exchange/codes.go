@@ -65,6 +65,8 @@ var Codes = []struct {
 	{catalog.ErrInvalidRule, protocol.CodeInvalidRule},
 	{catalog.ErrTooManyUsers, protocol.CodeTooManyUsers},
 	{catalog.ErrTooManyRules, protocol.CodeTooManyRules},
+	{catalog.ErrInvalidRevocation, protocol.CodeInvalidRevocation},
+	{catalog.ErrTooManyRevocations, protocol.CodeTooManyRevocations},
 
 	{groups.ErrInvalidGroup, protocol.CodeInvalidGroup},
 	{groups.ErrGroupInUse, protocol.CodeGroupInUse},

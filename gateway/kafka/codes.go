@@ -89,6 +89,8 @@ var codes = map[protocol.Code]int16{
 	protocol.CodeInvalidCredential:  codeUnacceptableCredential,
 	protocol.CodeInvalidRule:        codeInvalidRequest,
 	protocol.CodeTooManyUsers:       codePolicyViolation,
+	protocol.CodeInvalidRevocation:  codeInvalidRequest,
+	protocol.CodeTooManyRevocations: codePolicyViolation,
 	protocol.CodeTooManyRules:       codePolicyViolation,
 }
 

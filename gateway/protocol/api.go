@@ -43,13 +43,18 @@ const (
 	APIListRules          API = 43
 	APIPutRules           API = 44
 	APIDeleteRules        API = 45
-	APIExportMetadata     API = 50
-	APIRestoreUser        API = 51
-	APIRestoreGroup       API = 52
-	APIRestoreTopic       API = 53
-	APIRestoreRecords     API = 54
-	APIAdvanceRestore     API = 55
-	APIGroupLag           API = 56
+
+	APIListRevocations      API = 46
+	APIRevokeCertificates   API = 47
+	APIUnrevokeCertificates API = 48
+
+	APIExportMetadata API = 50
+	APIRestoreUser    API = 51
+	APIRestoreGroup   API = 52
+	APIRestoreTopic   API = 53
+	APIRestoreRecords API = 54
+	APIAdvanceRestore API = 55
+	APIGroupLag       API = 56
 )
 
 // apis is the one table of APIs, in the order of their numbers. Each exists in versions 1 to max.
@@ -96,6 +101,9 @@ var apis = []struct {
 	{APIListRules, "ListRules", 1, func() Message { return new(ListRulesRequest) }, func() Message { return new(ListRulesResponse) }},
 	{APIPutRules, "PutRules", 1, func() Message { return new(PutRulesRequest) }, func() Message { return new(PutRulesResponse) }},
 	{APIDeleteRules, "DeleteRules", 1, func() Message { return new(DeleteRulesRequest) }, func() Message { return new(DeleteRulesResponse) }},
+	{APIListRevocations, "ListRevocations", 1, func() Message { return new(ListRevocationsRequest) }, func() Message { return new(ListRevocationsResponse) }},
+	{APIRevokeCertificates, "RevokeCertificates", 1, func() Message { return new(RevokeCertificatesRequest) }, func() Message { return new(RevokeCertificatesResponse) }},
+	{APIUnrevokeCertificates, "UnrevokeCertificates", 1, func() Message { return new(UnrevokeCertificatesRequest) }, func() Message { return new(UnrevokeCertificatesResponse) }},
 	{APIExportMetadata, "ExportMetadata", 1, func() Message { return new(ExportMetadataRequest) }, func() Message { return new(ExportMetadataResponse) }},
 	{APIRestoreUser, "RestoreUser", 1, func() Message { return new(RestoreUserRequest) }, func() Message { return new(RestoreUserResponse) }},
 	{APIRestoreGroup, "RestoreGroup", 1, func() Message { return new(RestoreGroupRequest) }, func() Message { return new(RestoreGroupResponse) }},

@@ -27,6 +27,8 @@ type ExportMetadataResponse struct {
 	Groups   []ExportedGroup   // the groups that have settings
 	Users    []ExportedUser
 	Rules    []Rule
+
+	Revocations []Revocation
 }
 
 // ExportedTopic is a topic without its records and its placement.

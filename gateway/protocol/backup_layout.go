@@ -36,6 +36,7 @@ func (m *ExportMetadataResponse) layout() []field {
 		hexField("cluster", &m.Cluster), settingsField("settings", &m.Settings),
 		listField("topics", &m.Topics, maxAnswers), listField("groups", &m.Groups, maxAnswers),
 		listField("users", &m.Users, maxSecurity), listField("rules", &m.Rules, maxSecurity),
+		listField("revocations", &m.Revocations, maxSecurity),
 	}
 }
 

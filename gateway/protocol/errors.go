@@ -76,13 +76,15 @@ const (
 	CodeNotAuthorized Code = 72
 	CodeTLSRequired   Code = 73
 
-	CodeUnknownUser       Code = 80
-	CodeInvalidUser       Code = 81
-	CodeInvalidCredential Code = 82
-	CodeInvalidRule       Code = 83
-	CodeTooManyUsers      Code = 84
-	CodeTooManyRules      Code = 85
-	CodeUpgradeNeeded     Code = 86
+	CodeUnknownUser        Code = 80
+	CodeInvalidUser        Code = 81
+	CodeInvalidCredential  Code = 82
+	CodeInvalidRule        Code = 83
+	CodeTooManyUsers       Code = 84
+	CodeTooManyRules       Code = 85
+	CodeUpgradeNeeded      Code = 86
+	CodeInvalidRevocation  Code = 87
+	CodeTooManyRevocations Code = 88
 )
 
 // Outcome reports whether a failed request took effect.
@@ -274,6 +276,11 @@ var kinds = []ErrorKind{
 		"The cluster has reached its limit on ACLs. Delete unused ACLs.", detailsNone},
 	{CodeUpgradeNeeded, "UPGRADE_NEEDED", false, NotDone,
 		"Some brokers run an older version that does not support this request. The message names them.",
+		detailsNone},
+	{CodeInvalidRevocation, "INVALID_REVOCATION", false, NotDone,
+		"A field of the certificate revocation is missing or invalid. The message names the field.", detailsNone},
+	{CodeTooManyRevocations, "TOO_MANY_REVOCATIONS", false, NotDone,
+		"The cluster has reached its limit on certificate revocations. Remove those of expired certificates.",
 		detailsNone},
 }
 

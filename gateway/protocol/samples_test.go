@@ -194,6 +194,7 @@ func samples() []sample {
 		{"ExportMetadataResponse", &ExportMetadataResponse{
 			Cluster: 0xc1, Settings: map[string]string{"num.partitions": "6"}, Topics: []ExportedTopic{sampleExportedTopic()},
 			Groups: []ExportedGroup{sampleExportedGroup()}, Users: []ExportedUser{sampleExportedUser()}, Rules: []Rule{sampleRule()},
+			Revocations: sampleRevocations(),
 		}},
 		{"RestoreUserRequest", &RestoreUserRequest{sampleExportedUser()}},
 		{"RestoreUserResponse", &RestoreUserResponse{Kept: true}},
@@ -207,12 +208,25 @@ func samples() []sample {
 		{"RestoreRecordsResponse", &RestoreRecordsResponse{HighWatermark: 9}},
 		{"AdvanceRestoreRequest", &AdvanceRestoreRequest{Topic: "orders", TopicID: 17, Phase: RestoreLoaded}},
 		{"AdvanceRestoreResponse", &AdvanceRestoreResponse{}},
+		{"ListRevocationsRequest", &ListRevocationsRequest{}},
+		{"ListRevocationsResponse", &ListRevocationsResponse{Revocations: sampleRevocations()}},
+		{"RevokeCertificatesRequest", &RevokeCertificatesRequest{Revocations: sampleRevocations()}},
+		{"RevokeCertificatesResponse", &RevokeCertificatesResponse{Revocations: sampleRevocations()}},
+		{"UnrevokeCertificatesRequest", &UnrevokeCertificatesRequest{Revocations: sampleRevocations()}},
+		{"UnrevokeCertificatesResponse", &UnrevokeCertificatesResponse{}},
 		{"DeleteRecordsRequest", &DeleteRecordsRequest{Partitions: []DeletePartition{
 			{Topic: "orders", TopicID: 17, Partition: 3, Before: 60},
 			{Topic: "orders", Partition: 4, Before: EverythingSoFar}}}},
 		{"DeleteRecordsResponse", &DeleteRecordsResponse{Partitions: []DeletedRecords{
 			{Topic: "orders", TopicID: 17, Partition: 3, LogStart: 60, HighWatermark: 75, Term: 2},
 			{Topic: "orders", Partition: 4, Err: sampleRange(), LogStart: NoOffset, HighWatermark: NoOffset}}}},
+	}
+}
+
+func sampleRevocations() []Revocation {
+	return []Revocation{
+		{Serial: "0A1B", Issuer: "CN=Example CA", Subject: "CN=ann", Expires: 1800000000000, At: 1700000000000},
+		{User: "ben", IssuedBefore: 1700000001000, At: 1700000000500},
 	}
 }
 

@@ -1,0 +1,38 @@
+package gateway
+
+import (
+	"cmp"
+	"crypto/tls"
+)
+
+// tlsConfig returns the configuration for this connection's handshake.
+//
+// Kafka's protocol has no error for a revoked certificate, and its clients reconnect indefinitely
+// when a connection is merely closed. They do report a failed handshake, so that is where such a
+// listener rejects the certificate. The native protocol returns an error with the reason instead.
+func (c *connection) tlsConfig() *tls.Config {
+	base := c.port.TLS
+	if _, native := c.port.language.(own); native {
+		return base
+	}
+	config := base.Clone()
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (current *tls.Config, err error) {
+		if base.GetConfigForClient != nil {
+			if current, err = base.GetConfigForClient(hello); err != nil {
+				return nil, err
+			}
+		}
+		current = cmp.Or(current, base).Clone()
+		verify := current.VerifyConnection
+		current.VerifyConnection = func(state tls.ConnectionState) error { // also called for resumed sessions
+			broker := c.server.broker
+			err := c.port.policy.Begin(c.securePeer(state)).RejectRevoked(broker.Catalog().Security, broker)
+			if err == nil && verify != nil {
+				err = verify(state)
+			}
+			return err
+		}
+		return current, nil
+	}
+	return config
+}
