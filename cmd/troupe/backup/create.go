@@ -112,6 +112,9 @@ func (b *creation) describe(e *protocol.ExportMetadataResponse) (*Manifest, erro
 	for _, r := range e.Rules {
 		m.ACLs = append(m.ACLs, ACL(r))
 	}
+	for _, r := range e.Revocations {
+		m.Revocations = append(m.Revocations, Revocation(r))
+	}
 	return m, nil
 }
 

@@ -41,7 +41,11 @@ func writeSample(dir string) {
 		Settings: settings{"message.max.bytes": "5000"},
 		Users:    []User{{"ann", []Credential{{"SCRAM-SHA-256", 4096, []byte("eight by"), key, key}}}},
 		ACLs:     []ACL{{"ann", "*", true, "read", "topic", "secret-", true}},
-		Groups:   []Group{{"g", settings{"consumer.session.timeout.ms": "50000"}, []GroupOffset{{"t", 0, 121, []byte("m")}}}},
+		Revocations: []Revocation{
+			{Serial: "0A1B", Issuer: "CN=Example CA", Subject: "CN=ann", Expires: 1800000000000, At: 1700000000000},
+			{User: "ben", IssuedBefore: 1700000001000, At: 1700000000500},
+		},
+		Groups: []Group{{"g", settings{"consumer.session.timeout.ms": "50000"}, []GroupOffset{{"t", 0, 121, []byte("m")}}}},
 	}))
 }
 

@@ -29,6 +29,8 @@ type Manifest struct {
 	ACLs     []ACL             `json:"acls,omitempty"`
 	Topics   []Topic           `json:"topics"`
 	Groups   []Group           `json:"groups,omitempty"`
+
+	Revocations []Revocation `json:"revocations,omitempty"`
 }
 
 // User is a user. It has no credentials if the backup was created without them.
@@ -55,6 +57,17 @@ type ACL struct {
 	Resource  string `json:"resource"`
 	Name      string `json:"name"`
 	Prefixed  bool   `json:"prefixed,omitempty"`
+}
+
+// Revocation has the fields of protocol.Revocation.
+type Revocation struct {
+	Serial       string       `json:"serial,omitempty"`
+	Issuer       string       `json:"issuer,omitempty"`
+	Subject      string       `json:"subject,omitempty"`
+	Expires      id.Timestamp `json:"expires,omitempty"`
+	User         string       `json:"user,omitempty"`
+	IssuedBefore id.Timestamp `json:"issued_before,omitempty"`
+	At           id.Timestamp `json:"at"`
 }
 
 // Topic is a topic with its records. protocol.ExportedTopic describes the fields.

@@ -53,7 +53,31 @@ func (a ACL) protects(t Topic) bool {
 	return a.Name == t.Name || a.Deny && a.Name == "*"
 }
 
+// revocations returns the certificate revocations to restore.
+func (r *restoration) revocations() []protocol.Revocation {
+	var all []protocol.Revocation
+	for _, one := range r.manifest.Revocations {
+		all = append(all, protocol.Revocation(one))
+	}
+	if r.allAccess() {
+		return all
+	}
+	present := make(map[protocol.Revocation]bool)
+	for _, one := range r.target.Revocations {
+		present[one] = true
+	}
+	if slices.ContainsFunc(all, func(one protocol.Revocation) bool { return !present[one] }) {
+		r.Observer.Warn("the backup has certificate revocations that differ from the cluster's; " +
+			"with --topic, they are restored only if you add --all-access")
+	}
+	return nil
+}
+
+// restoreAccess applies revocations first, so that a revoked certificate never has a restored ACL.
 func (r *restoration) restoreAccess(ctx context.Context, users []User, acls []protocol.Rule) error {
+	if _, err := r.client.RevokeCertificates(ctx, r.revocations()); err != nil {
+		return err
+	}
 	if err := r.client.PutRules(ctx, acls); err != nil {
 		return err
 	}
