@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/pem"
+	"fmt"
 	"os"
 	"strings"
 	"time"
@@ -12,12 +13,13 @@ import (
 	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/access"
 	"troupe/partitions/catalog"
 )
 
 func certCommand(s *session) *cobra.Command {
-	return noun("cert", "Print the CA certificate and issue client certificates",
-		certAuthorityCommand(s), certClientCommand(s))
+	return noun("cert", "Print the CA certificate, and issue and revoke client certificates",
+		certAuthorityCommand(s), certClientCommand(s), certRevokeCommand(s), certRevokedCommand(s), certUnrevokeCommand(s))
 }
 
 // secretFlag adds the flag for the secret that certificates come from.
@@ -99,8 +101,8 @@ func certClientCommand(s *session) *cobra.Command {
 		Long: `Prints a new client certificate and its private key in PEM format. A client that presents it is
 authenticated as user NAME. The name needs ACLs (see ` + "`troupe acl`" + `), but you do not have to create the user.
 
-Keep the file private: it is valid until it expires, even if the user is deleted. If it leaks, block the name with
-` + "`troupe acl deny NAME all`" + `. Removing the user's ACLs is not enough, because ACLs for '*' still apply.
+Keep the file private: it is valid until it expires, even if the user is deleted. If it leaks, revoke it with
+` + "`troupe cert revoke`" + `. The serial number for that command is printed to standard error.
 
 Pass the file to troupe commands with --certificate, to Kafka's Java clients as ssl.keystore.location with
 ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ssl.key.location.`,
@@ -124,7 +126,7 @@ ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ss
 				return err
 			}
 			now := time.Now()
-			made, err := a.MintClient(arguments[0], now.Add(-time.Hour), now.Add(lasts)) // brokers' clocks may be behind
+			made, err := a.MintClient(arguments[0], now.Add(-access.Backdating), now.Add(lasts))
 			if err != nil {
 				return err
 			}
@@ -132,7 +134,19 @@ ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ss
 			if err != nil {
 				return err
 			}
-			return s.printPEM("certificate", text)
+			issued := access.RevocationOf(made.Leaf)
+			serial, expires := issued.Serial, terminal.TimeText(issued.Expires)
+			if s.Output == "json" {
+				return s.JSON(map[string]string{
+					"certificate": string(text), "user": arguments[0], "serial": serial, "expires": expires,
+				})
+			}
+			if _, err := s.Out.Write(text); err != nil {
+				return err
+			}
+			fmt.Fprintf(s.Problems, "issued a certificate for user %s, valid until %s\n"+
+				"to revoke it: troupe cert revoke --serial %s\n", arguments[0], expires, serial)
+			return nil
 		},
 	}
 	secretFlag(command, &secretFile)

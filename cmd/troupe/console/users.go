@@ -19,6 +19,7 @@ type usersPage struct {
 	MoreUsers int
 	MoreRules int
 	None      bool // the cluster has no users
+	Closed    bool // loopback listeners require a login
 	Open      bool // and the broker asks for no login, whatever users there are
 	Alters    bool // the visitor may change all this
 	At        string
@@ -58,7 +59,8 @@ func (v *visit) listUsers(form userForm, rule ruleForm) error {
 		return err
 	}
 	p := &usersPage{
-		About: v.r.URL.Query().Get("user"), None: security.Users.Len() == 0, Open: v.options.Open, Alters: v.identity.MayCluster(security, catalog.OperationAlter),
+		About: v.r.URL.Query().Get("user"), None: security.Users.Len() == 0, Closed: security.RequiresLogin(),
+		Open: v.options.Open, Alters: v.identity.MayCluster(security, catalog.OperationAlter),
 		At: v.at(), Form: form, Rule: rule,
 	}
 	about := map[string]int{}
@@ -118,7 +120,7 @@ func (v *visit) makeUser(form userForm, password string) (*createdUser, error) {
 		return nil, &formError{"user " + form.Name + " already exists; " +
 			"to change the password, run `troupe user password " + shell(form.Name) + "`"}
 	}
-	made := &createdUser{Name: form.Name, Admin: form.Admin, First: security.Users.Len() == 0, Open: v.options.Open, Path: userPath(form.Name), At: v.at()}
+	made := &createdUser{Name: form.Name, Admin: form.Admin, First: !security.RequiresLogin(), Open: v.options.Open, Path: userPath(form.Name), At: v.at()}
 	for _, r := range security.Rules {
 		if r.Principal == catalog.UserPrincipal+form.Name {
 			made.Before++

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"math/big"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/charset"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/access"
+	"troupe/gateway/client"
+	"troupe/partitions/catalog"
+)
+
+// certSelection holds the arguments that select certificates to revoke or unrevoke.
+type certSelection struct{ serials, names []string }
+
+func (f *certSelection) register(c *cobra.Command) {
+	c.Flags().StringArrayVar(&f.serials, "serial", nil, "serial number of a certificate, in `HEX` (repeatable)")
+	c.Flags().StringArrayVar(&f.names, "name", nil, "user `NAME` in the certificates (repeatable)")
+}
+
+// parse returns a revocation for each certificate in files and for each flag, and the certificates.
+func (f *certSelection) parse(files []string) (all []client.Revocation, certificates []*x509.Certificate, _ error) {
+	for _, file := range files {
+		found, err := readClientCertificates(file)
+		if errors.Is(err, os.ErrNotExist) {
+			return nil, nil, terminal.Usagef("%v; for a user name or a serial number, use --name or --serial", err)
+		} else if err != nil {
+			return nil, nil, terminal.Usagef("%s: %v", file, err)
+		}
+		for _, c := range found {
+			all = append(all, client.Revocation(access.RevocationOf(c)))
+		}
+		certificates = append(certificates, found...)
+	}
+	for _, text := range f.serials {
+		serial, err := parseSerial(text)
+		if err != nil {
+			return nil, nil, terminal.Usagef("invalid value %q for --serial: %v", text, err)
+		}
+		all = append(all, client.Revocation{Serial: serial})
+	}
+	for _, name := range f.names {
+		if err := catalog.ValidUser(name); err != nil {
+			return nil, nil, asUsageError(err)
+		}
+		all = append(all, client.Revocation{User: name})
+	}
+	return all, certificates, nil
+}
+
+// parseSerial reads a serial number in hex as openssl, keytool and browsers print it.
+func parseSerial(text string) (string, error) {
+	digits := strings.TrimPrefix(strings.ToLower(strings.TrimSpace(text)), "serial=")
+	digits = strings.NewReplacer(":", "", " ", "").Replace(strings.TrimPrefix(digits, "0x"))
+	if digits == "" || strings.Trim(digits, "0123456789abcdef") != "" || len(digits) > catalog.MaxSerialDigits {
+		return "", fmt.Errorf("must be 1 to %d hex digits, as printed by `openssl x509 -noout -serial`",
+			catalog.MaxSerialDigits)
+	}
+	if len(digits) == 64 {
+		return "", errors.New("this looks like a SHA-256 fingerprint; pass the certificate file, or the " +
+			"serial number printed by `openssl x509 -noout -serial`")
+	}
+	serial, _ := new(big.Int).SetString(digits, 16)
+	return access.SerialText(serial), nil
+}
+
+const maxCertificateFileBytes = 4 << 20
+
+// readClientCertificates returns the certificates in a PEM or DER file, except those of CAs.
+func readClientCertificates(name string) ([]*x509.Certificate, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	data, err := io.ReadAll(io.LimitReader(file, maxCertificateFileBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > maxCertificateFileBytes {
+		return nil, fmt.Errorf("the file is larger than %s", terminal.BytesText(maxCertificateFileBytes))
+	}
+	all, err := x509.ParseCertificates(data)
+	if err != nil {
+		if all, err = parsePEMCertificates(data); err != nil {
+			return nil, err
+		}
+	}
+	var leaves []*x509.Certificate
+	for _, c := range all {
+		if !c.IsCA {
+			leaves = append(leaves, c)
+		}
+	}
+	switch {
+	case len(all) == 0:
+		return nil, errors.New("the file has no certificate in PEM or DER format; convert a PKCS#12 file " +
+			"with `openssl pkcs12 -in FILE -nokeys -out certificate.pem`")
+	case len(leaves) == 0:
+		return nil, fmt.Errorf("the file has only CA certificates; to stop trusting a CA, remove it from "+
+			"--client-authority or rotate the cluster secret; if a client logs in with this certificate itself, "+
+			"use --serial %s", access.SerialText(all[0].SerialNumber))
+	}
+	return leaves, nil
+}
+
+func parsePEMCertificates(data []byte) (all []*x509.Certificate, _ error) {
+	if text, err := charset.Decode(data); err == nil {
+		data = text
+	}
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			c, err := x509.ParseCertificate(block.Bytes)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, c)
+		}
+	}
+	// pem.Decode skips a damaged block, whose certificate would silently stay valid.
+	if strings.Count(string(data), "-----BEGIN CERTIFICATE-----") != len(all) {
+		return nil, errors.New("a PEM certificate in the file is damaged or indented")
+	}
+	return all, nil
+}
