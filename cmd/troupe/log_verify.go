@@ -19,8 +19,8 @@ func logVerifyCommand(s *session) *cobra.Command {
 		Use:   "verify DIR",
 		Short: "Verify every checksum of the logs in a directory",
 		Long: `Verify the logs in DIR, which is a broker's data directory or one replica's directory. The broker
-must be stopped. The command is read-only. It verifies every checksum, and checks that entries and offsets are
-contiguous and that checkpoints match the log.
+must be stopped. The command writes nothing, so DIR may be a read-only copy. It verifies every
+checksum, and checks that entries and offsets are contiguous and that checkpoints match the log.
 
 HEALTH is one of:
   whole                no problems found
