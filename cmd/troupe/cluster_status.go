@@ -14,10 +14,12 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// clusterStatus prints a cluster, and returns an error that counts its problems. Fewer brokers than wanted are a problem.
-func (s *session) clusterStatus(out io.Writer, cluster *protocol.DescribeClusterResponse, wanted int) error {
+// clusterStatus prints a cluster, and returns an error that counts its problems. Fewer brokers than wanted are a problem,
+// and so is each string in more.
+func (s *session) clusterStatus(out io.Writer, cluster *protocol.DescribeClusterResponse, wanted int, more ...string) error {
 	h := health.Assess(cluster)
 	h.Want(wanted)
+	h.Problems, h.Healthy = append(h.Problems, more...), h.Healthy && len(more) == 0
 	var err error
 	if s.Output == "json" {
 		err = terminal.WriteJSON(out, h)
@@ -49,9 +51,10 @@ problems.
 The output is the view of the broker that you connect to. UPDATED is the time since each broker last
 reported to it. A broker that is alive but has not reported for a long time counts as a problem.
 
-Use --exit-when-healthy in scripts after starting a broker. It polls until there are no problems and
-all replicas are in sync, and retries if no broker responds yet. A new cluster does not know its
-final size, so pass the expected number with --brokers.`,
+Use --exit-when-healthy in scripts after starting a broker. When it exits 0, the next broker may be
+stopped: there are no problems, and every partition, including the catalog, has all its replicas in
+sync. It retries if no broker responds yet. A new cluster does not know its final size, so pass
+the expected number with --brokers.`,
 		Example: `  troupe cluster status --output json
   troupe cluster status --exit-when-healthy --brokers 3
   troupe cluster status --watch
@@ -108,35 +111,6 @@ func (s *session) askCluster(ctx context.Context, out io.Writer, wanted int) err
 	})
 }
 
-// askAll is askCluster, but if no broker reports a problem it also asks the partitions' leaders. Brokers take seconds to notice that another has died
-// or come back, and a script that restarts them one by one is faster.
-func (s *session) askAll(ctx context.Context, out io.Writer, wanted int) error {
-	if err := s.askCluster(ctx, out, wanted); err != nil {
-		return err
-	}
-	return s.with(ctx, func(broker *client.Client) error {
-		topics, err := describeAll(ctx, broker, nil)
-		if err != nil {
-			return err
-		}
-		behind := 0
-		for _, t := range topics {
-			for i := range t.Partitions {
-				if p := &t.Partitions[i]; !atRest(p) || !level(p) {
-					behind++
-				}
-			}
-		}
-		if behind == 0 {
-			return nil
-		}
-		problem := terminal.Plural(int64(behind), "partition") + " under-replicated or being reassigned; " +
-			"run `troupe cluster partitions --unsettled` for details"
-		fmt.Fprintf(out, "\n%s\n", problem)
-		return &unhealthyError{problems: []string{problem}}
-	})
-}
-
 // watchCluster prints the cluster repeatedly.
 func (s *session) watchCluster(ctx context.Context, flags statusFlags) error {
 	deadline := ctx
@@ -147,7 +121,7 @@ func (s *session) watchCluster(ctx context.Context, flags statusFlags) error {
 	}
 	ask := s.askCluster
 	if flags.untilHealthy {
-		ask = s.askAll
+		ask = (&restartGate{session: s, began: time.Now()}).ask
 	}
 	show := func(ctx context.Context, out io.Writer) error { return ask(ctx, out, flags.brokers) }
 	news := flags.untilHealthy && s.Output == "table" && !terminal.IsTerminal(s.Out)

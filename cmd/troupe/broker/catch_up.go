@@ -10,120 +10,256 @@ import (
 	"troupe/actors"
 	"troupe/cmd/troupe/terminal"
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// catchUp is what a broker does between its start and the moment when another one may be stopped: it waits until all of its
-// partitions have opened, and the replicas of every partition that it has a part in are level with their leaders, so that a majority
-// stays whoever is next. It serves meanwhile. A rolling update looks at /readyz for that.
+// catchUp decides when, after this broker's start, the next broker may be stopped: once every
+// partition in the cluster has been seen with all the voters that it should have, in sync. The
+// broker serves clients meanwhile. A rolling update reads the result from /readyz.
 //
-// Brokers that are not there are not waited for once they have had time to be found: they may be started only when this one is ready.
+// Brokers that are down are waited for only during findTime. After an outage, a StatefulSet starts
+// them only when this broker is ready, and a broker that is down fails its own readiness check. The
+// exception is a broker that will never return; see newMember.
 type catchUp struct {
 	node *actors.Node
-	left map[id.Partition]bool // partitions with a replica here that were not seen to be level
+	self id.Node
+	// synced holds the assignment version at which each partition was seen in sync.
+	synced map[id.Partition]id.Offset
 }
 
 const (
 	catchUpInterval = 250 * time.Millisecond
 	// findTime is how long a broker that has just started may take to find the others.
 	findTime = 10 * time.Second
+	// doNotStop ends every reason why the next broker must wait.
+	doNotStop = ": do not stop another broker yet"
 )
 
-// newCatchUp lists the replicas that a broker has, as far as its catalog shows.
-func newCatchUp(node *actors.Node, self id.Node) *catchUp {
-	l := &catchUp{node: node, left: map[id.Partition]bool{}}
-	for t := range node.Router().Catalog().Topics.Values() {
-		for n, a := range t.Partitions {
-			if len(a.Replicas) < 2 {
-				continue // it has nobody to be level with
-			}
-			for _, r := range a.Replicas {
-				if r.Node == self {
-					l.left[id.Partition{Topic: t.ID, Number: int32(n)}] = true
-				}
-			}
-		}
+// waits returns why the next broker must not be stopped yet, or "" if it may. found reports whether
+// findTime has passed.
+func (c *catchUp) waits(ctx context.Context, found bool) string {
+	if left, of := c.node.Opening(); left > 0 {
+		return fmt.Sprintf("still opening %d of %s on this broker", left, terminal.Plural(int64(of), "partition")) + doNotStop
 	}
-	return l
+	router, view := c.node.Router(), c.node.Cluster().Nodes
+	absent := func(n id.Node) bool { return found && !isAlive(view, n) }
+	if why := c.unsynced(ctx, absent); why != "" {
+		return why
+	}
+	if a, _ := router.Catalog().Assignment(catalog.Partition()); lacksMajority(a, absent) {
+		return "" // nothing can be registered or reassigned until more brokers start
+	}
+	if err := result(ctx, router.Refresh); err != nil {
+		return "this broker's copy of the catalog is not up to date" + doNotStop
+	}
+	state := router.Catalog()
+	switch {
+	case state.Nodes[c.self] == nil:
+		return "this broker is not registered in the catalog yet" + doNotStop
+	case !found && !allConnected(state, view):
+		return "still connecting to the other brokers" + doNotStop
+	}
+	// Until a reassignment starts, only the plan shows that a partition is to get more replicas.
+	var plan partitions.MovePlan
+	if err := result(ctx, func(done func(error)) {
+		router.Plan(func(p partitions.MovePlan, err error) { plan = p; done(err) })
+	}); err != nil {
+		return "cannot get the reassignment plan" + doNotStop
+	}
+	if i := slices.IndexFunc(plan.Next, func(m partitions.Move) bool { return len(m.To) > len(m.From) }); i >= 0 {
+		m := plan.Next[i]
+		return fmt.Sprintf("%s has %d of its %d replicas", state.Name(m.Partition), len(m.From), len(m.To)) + doNotStop
+	}
+	return c.unsynced(ctx, absent) // the catalog may have changed meanwhile
 }
 
-// waits asks the leaders, and says what is still waited for; "" for nothing. found: the others have had time to be found.
-func (l *catchUp) waits(ctx context.Context, found bool) string {
-	if left, of := l.node.Opening(); left > 0 {
-		return fmt.Sprintf("still opening %d of %s on this broker: do not stop another broker yet",
-			left, terminal.Plural(int64(of), "partition"))
+// result calls an asynchronous function and waits for its error.
+func result(ctx context.Context, call func(done func(error))) error {
+	done := make(chan error, 1)
+	call(func(err error) { done <- err })
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
 	}
-	type answer struct {
-		partition id.Partition
-		status    partitions.Status
-	}
-	answers := make(chan answer, len(l.left))
-	for p := range l.left { // any order
-		l.node.Router().Describe(p, func(s partitions.Status) { answers <- answer{p, s} })
-	}
-	absent := func(id.Node) bool { return false }
-	if found {
-		view := l.node.Cluster().Nodes
-		absent = func(n id.Node) bool {
-			return !slices.ContainsFunc(view, func(seen partitions.NodeView) bool { return seen.Node == n && seen.Alive })
+}
+
+func isAlive(view []partitions.NodeView, n id.Node) bool {
+	return slices.ContainsFunc(view, func(v partitions.NodeView) bool { return v.Node == n && v.Alive })
+}
+
+// hasReported reports whether a broker has sent this one a health report since this one started.
+func hasReported(view []partitions.NodeView, n id.Node) bool {
+	return slices.ContainsFunc(view, func(v partitions.NodeView) bool { return v.Node == n && v.AgeMillis >= 0 })
+}
+
+// allConnected reports whether every live broker is registered and every active broker has
+// reported. Before that, the reassignment plan may be incomplete.
+func allConnected(state *catalog.State, view []partitions.NodeView) bool {
+	for n, node := range state.Nodes {
+		if node.State == catalog.Active && !hasReported(view, n) {
+			return false
 		}
 	}
-	for range len(l.left) {
+	return !slices.ContainsFunc(view, func(v partitions.NodeView) bool { return v.Alive && state.Nodes[v.Node] == nil })
+}
+
+// unsynced queries the replicated partitions that have not been seen in sync at their current
+// assignment. It returns a reason if any is still out of sync, and otherwise "".
+func (c *catchUp) unsynced(ctx context.Context, absent func(id.Node) bool) string {
+	type response struct {
+		partition id.Partition
+		status    partitions.Status
+		local     bool
+	}
+	router := c.node.Router()
+	state := router.Catalog()
+	var pending []id.Partition
+	for _, p := range state.Partitions() {
+		a, _ := state.Assignment(p)
+		if version, ok := c.synced[p]; len(a.Replicas) > 1 && (!ok || version != a.Version) {
+			pending = append(pending, p)
+		}
+	}
+	responses := make(chan response, 2*len(pending))
+	for _, p := range pending {
+		router.Describe(p, func(s partitions.Status) { responses <- response{p, s, false} })
+		router.DescribeHere(p, func(s partitions.Status) { responses <- response{p, s, true} })
+	}
+	leaders, locals := map[id.Partition]partitions.Status{}, map[id.Partition]partitions.Status{}
+	for range cap(responses) {
 		select {
-		case a := <-answers:
-			assigned, _ := l.node.Router().Catalog().Assignment(a.partition)
-			if caughtUp(a.status, assigned.Replicas, absent) {
-				delete(l.left, a.partition)
+		case r := <-responses:
+			if r.local {
+				locals[r.partition] = r.status
+			} else {
+				leaders[r.partition] = r.status
 			}
 		case <-ctx.Done():
 			return ctx.Err().Error()
 		}
 	}
-	if len(l.left) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%s on this broker not yet in sync since startup: do not stop another broker yet",
-		terminal.Plural(int64(len(l.left)), "partition"))
-}
-
-// caughtUp tells whether a partition's leader has all that vote level with it, but for those whose broker is absent; or has no leader
-// because too many are absent.
-func caughtUp(s partitions.Status, assigned []partitions.Placed, absent func(id.Node) bool) bool {
-	if !s.Ready || s.Role != partitions.RoleLeader {
-		gone := 0
-		for _, r := range assigned {
-			if absent(r.Node) {
-				gone++
-			}
+	here, elsewhere := 0, 0
+	for _, p := range pending {
+		a, _ := state.Assignment(p)
+		held := slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return r.Node == c.self })
+		switch {
+		case caughtUp(leaders[p], a, absent) && (!held || follows(locals[p], leaders[p])):
+			c.synced[p] = a.Version
+		case held:
+			here++
+		default:
+			elsewhere++
 		}
-		return 2*gone > len(assigned)
 	}
-	return !slices.ContainsFunc(s.Peers, func(p partitions.PeerStatus) bool {
-		return !p.Learner && !(p.Active && p.State == "replicate") && !absent(p.Node)
-	})
+	switch {
+	case here > 0:
+		return terminal.Plural(int64(here), "partition") + " on this broker not yet in sync since startup" + doNotStop
+	case elsewhere > 0:
+		return terminal.Plural(int64(elsewhere), "partition") + " on other brokers not in sync" + doNotStop
+	}
+	return ""
 }
 
-// reportCatchUp has /readyz say that this broker is ready as soon as it is level, and returns what ends that.
+func isLeader(s partitions.Status) bool { return s.Ready && s.Role == partitions.RoleLeader }
+
+// follows reports whether the local replica works and knows the leader, if there is one. After a
+// quick restart, the leader may still report the state of the previous process.
+func follows(local, leader partitions.Status) bool {
+	return !isLeader(leader) || local.Problem == "" && local.Leader == leader.Replica && local.Term == leader.Term
+}
+
+// caughtUp reports whether a partition has as many voters as it is assigned replicas, all in sync
+// according to its leader. Replicas on absent brokers are not required, and neither is a leader if
+// those replicas prevent an election.
+func caughtUp(s partitions.Status, a catalog.Assignment, absent func(id.Node) bool) bool {
+	if !isLeader(s) {
+		return lacksMajority(a, absent)
+	}
+	inSync := 1
+	for _, p := range s.Peers {
+		switch {
+		case p.Learner || absent(p.Node):
+		case p.Active && p.State == "replicate":
+			inSync++
+		default:
+			return false
+		}
+	}
+	if gainsVoters(a) && countAbsent(a.All(), absent) == 0 {
+		return false // the old voters are needed until the new ones know that the change is committed
+	}
+	return inSync+countAbsent(a.All(), absent) >= len(a.Replicas)
+}
+
+// gainsVoters reports whether a running reassignment ends with more intact replicas than it began with.
+func gainsVoters(a catalog.Assignment) bool {
+	before := slices.DeleteFunc(a.All(), func(r partitions.Placed) bool {
+		return r.Replica >= a.Fresh || slices.Contains(a.Ruined, r.Replica)
+	})
+	return a.Moving() && a.Fresh != 0 && len(before) < len(a.Replicas)
+}
+
+// lacksMajority reports whether absent brokers may prevent a partition from electing a leader.
+// During a reassignment the catalog does not show which replicas vote, so any of them may.
+func lacksMajority(a catalog.Assignment, absent func(id.Node) bool) bool {
+	n := countAbsent(a.All(), absent)
+	return n > 0 && (a.Moving() || 2*n >= len(a.Replicas))
+}
+
+func countAbsent(replicas []partitions.Placed, absent func(id.Node) bool) (n int) {
+	for _, r := range replicas {
+		if absent(r.Node) {
+			n++
+		}
+	}
+	return n
+}
+
+// standsAlone reports whether this broker is the only one in its cluster.
+func (b *service) standsAlone() bool {
+	for n, node := range b.node.Router().Catalog().Nodes {
+		if n != b.directory.Identity().Node && node.State != catalog.Gone {
+			return false
+		}
+	}
+	return b.node.HoldsCatalog() && b.alone()
+}
+
+// reportCatchUp keeps /readyz failing until the next broker may be stopped. The returned function
+// stops the reporting.
 func (b *service) reportCatchUp(ctx context.Context) (end func()) {
 	b.http.serving.Store(true)
-	l := newCatchUp(b.node, b.directory.Identity().Node)
-	if left, _ := b.node.Opening(); left == 0 && len(l.left) == 0 {
+	if left, _ := b.node.Opening(); left == 0 && b.standsAlone() {
 		b.http.wait("")
 		return func() {}
 	}
+	identity := b.directory.Identity()
+	c := &catchUp{node: b.node, self: identity.Node, synced: map[id.Partition]id.Offset{}}
+	member := loadNewMember(b.config.Data.Directory, identity.Incarnation == 1, b.log)
 	ctx, cancel := context.WithCancel(ctx)
-	var levels sync.WaitGroup
-	levels.Go(func() {
+	var reporting sync.WaitGroup
+	reporting.Go(func() {
 		defer tellOpening(b.node, b.log, openingInterval)()
 		ticker := time.NewTicker(catchUpInterval)
 		defer ticker.Stop()
-		for began := time.Now(); ctx.Err() == nil; {
-			why := l.waits(ctx, time.Since(began) > findTime)
+		for began, ready := time.Now(), false; ctx.Err() == nil; {
+			why, decided := member.waits(b.node.Router().Catalog(), b.node.Cluster().Nodes)
+			if why == "" && !ready {
+				why = c.waits(ctx, time.Since(began) > findTime)
+			}
 			if ctx.Err() != nil {
 				return
 			}
+			if why == "" && !ready {
+				ready = true // check the predecessor again: the catalog was refreshed
+				continue
+			}
 			b.http.wait(why)
-			if why == "" {
+			if ready = why == ""; ready && decided {
+				member.finish()
 				return
 			}
 			select {
@@ -134,6 +270,6 @@ func (b *service) reportCatchUp(ctx context.Context) (end func()) {
 	})
 	return func() {
 		cancel()
-		levels.Wait()
+		reporting.Wait()
 	}
 }

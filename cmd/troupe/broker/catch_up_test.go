@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -13,18 +14,26 @@ func TestCaughtUp(t *testing.T) {
 	peer := func(n id.Node, state string, active, learner bool) partitions.PeerStatus {
 		return partitions.PeerStatus{Placed: partitions.Placed{Node: n}, State: state, Active: active, Learner: learner}
 	}
-	assigned := []partitions.Placed{{Node: 1}, {Node: 2}, {Node: 3}}
+	three := []partitions.Placed{{Replica: 1, Node: 1}, {Replica: 2, Node: 2}, {Replica: 3, Node: 3}}
+	inSync := []partitions.PeerStatus{peer(2, "replicate", true, false), peer(3, "replicate", true, false)}
+	growing := catalog.Assignment{Replicas: three, Version: 1, Fresh: 2}
+	moving := catalog.Assignment{Replicas: append(three[:2:2], partitions.Placed{Replica: 4, Node: 4}), Leaving: three[2:], Version: 1, Fresh: 4}
 	for name, c := range map[string]struct {
 		ready  bool
 		peers  []partitions.PeerStatus
-		absent string // nodes
+		moves  catalog.Assignment // three settled replicas if empty
+		absent string             // nodes
 		want   bool
 	}{
 		"all level":                     {ready: true, peers: []partitions.PeerStatus{peer(2, "replicate", true, false), peer(3, "replicate", true, false)}, want: true},
 		"one behind":                    {ready: true, peers: []partitions.PeerStatus{peer(2, "replicate", true, false), peer(3, partitions.StateBehind, true, false)}},
 		"one silent":                    {ready: true, peers: []partitions.PeerStatus{peer(2, "replicate", true, false), peer(3, "replicate", false, false)}},
 		"one absent":                    {ready: true, peers: []partitions.PeerStatus{peer(2, "replicate", true, false), peer(3, "probe", false, false)}, absent: "3", want: true},
-		"a learner":                     {ready: true, peers: []partitions.PeerStatus{peer(2, "replicate", true, false), peer(4, "snapshot", true, true)}, want: true},
+		"a learner":                     {ready: true, peers: []partitions.PeerStatus{peer(2, "replicate", true, false), peer(3, "snapshot", true, true)}},
+		"new replicas have not joined":  {ready: true},
+		"growth is not complete":        {ready: true, peers: inSync, moves: growing},
+		"a move for balance":            {ready: true, peers: append(inSync[:2:2], peer(4, "snapshot", true, true)), moves: moving, want: true},
+		"the only old voter is absent":  {moves: growing, absent: "1", want: true},
 		"no leader yet":                 {absent: "3"},
 		"no leader, for want of others": {absent: "23", want: true},
 	} {
@@ -33,9 +42,30 @@ func TestCaughtUp(t *testing.T) {
 			if c.ready {
 				s.Role = partitions.RoleLeader
 			}
-			if got := caughtUp(s, assigned, func(n id.Node) bool { return strings.Contains(c.absent, n.String()[15:]) }); got != c.want {
+			if c.moves.Replicas == nil {
+				c.moves.Replicas = three
+			}
+			if got := caughtUp(s, c.moves, func(n id.Node) bool { return strings.Contains(c.absent, n.String()[15:]) }); got != c.want {
 				t.Errorf("%v", got)
 			}
 		})
+	}
+}
+
+// After a quick restart the leader may report a replica as in sync that has not opened its log.
+func TestFollows(t *testing.T) {
+	leader := partitions.Status{Ready: true, Role: partitions.RoleLeader, Replica: 1, Term: 3}
+	for _, c := range []struct {
+		local partitions.Status
+		want  bool
+	}{
+		{partitions.Status{Leader: 1, Term: 3}, true},
+		{partitions.Status{Term: 3}, false},
+		{partitions.Status{Leader: 1, Term: 2}, false},
+		{partitions.Status{Leader: 1, Term: 3, Problem: "quarantined"}, false},
+	} {
+		if got := follows(c.local, leader); got != c.want {
+			t.Errorf("%+v: got %v", c.local, got)
+		}
 	}
 }
