@@ -34,6 +34,10 @@ var faults = []fault{
 	{name: "wiped", damaging: true, strike: (*run).wipe},
 	{name: "flipped byte", damaging: true, strike: (*run).flip},
 	{name: "twin", damaging: true, strike: (*run).twin},
+	{name: "rolling restart", damaging: true, needs: currentOnly, strike: (*run).roll},
+	{name: "rolling wipe", damaging: true, needs: currentOnly, strike: (*run).rollWithWipe},
+	{name: "unmounted disk", damaging: true, needs: currentOnly, strike: (*run).startOnEmptyDirectory},
+	{name: "stale copy", damaging: true, needs: currentOnly, strike: (*run).startStaleCopy},
 }
 
 // faultLabels are what the text output calls the faults whose names, which are keys in JSON, do not explain themselves.
@@ -53,6 +57,9 @@ var faultLabels = map[string]string{
 
 // label names the fault for people.
 func (f *fault) label() string { return cmp.Or(faultLabels[f.name], f.name) }
+
+// currentOnly is the need of faults that earlier releases do not withstand.
+const currentOnly = "readiness and identity checks"
 
 // The rest between two faults.
 const restLeast, restMost = 500 * time.Millisecond, 2500 * time.Millisecond
@@ -130,6 +137,10 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 		invariant = "uneven"
 	case errors.Is(err, errSlowStop):
 		invariant = "slow-stop"
+	case errors.Is(err, errMajorityLost):
+		invariant = "majority-lost"
+	case errors.Is(err, errSecondCluster):
+		invariant = "second-cluster"
 	case errors.Is(err, errTwin):
 		invariant = "twin-let-in"
 	}

@@ -197,6 +197,9 @@ func (r *run) begin(ctx context.Context) error {
 	if !r.network.namespaces {
 		r.report.Skipped["cut"] = "no network namespaces: " + r.network.why
 	}
+	if r.config.Released != "" {
+		r.report.Skipped[currentOnly] = "some brokers run an earlier release"
+	}
 	if err := r.secure(); err != nil {
 		return err
 	}
@@ -232,7 +235,7 @@ func (r *run) broker(place int, name string) (*broker, error) {
 	if b.gateway, b.peer, b.gossip, err = b.site.addresses(0); err != nil {
 		return nil, err
 	}
-	if r.config.Observe != nil {
+	if r.config.Released == "" {
 		if b.http, _, _, err = b.site.addresses(farMoves); err != nil {
 			return nil, err
 		}

@@ -1,0 +1,37 @@
+package real
+
+import (
+	"context"
+	"flag"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var chosenFaults = flag.String("faults", "", "comma-separated names of the faults that TestChosenFaults injects, in order")
+
+// TestChosenFaults injects the faults named by -faults, for work on one of them.
+func TestChosenFaults(t *testing.T) {
+	if *chosenFaults == "" {
+		t.Skip("-faults names the faults to inject")
+	}
+	var chosen []*fault
+	for name := range strings.SplitSeq(*chosenFaults, ",") {
+		i := slices.IndexFunc(faults, func(f fault) bool { return f.name == name })
+		if i < 0 {
+			t.Fatalf("unknown fault %q", name)
+		}
+		chosen = append(chosen, &faults[i])
+	}
+	tried(t, func(ctx context.Context, c Config) (*Report, error) {
+		s := shape{places: brokers + 1, partitions: 6, rate: 200, filling: 200}
+		return c.run(ctx, s, func(r *run, ctx context.Context) {
+			for _, f := range chosen {
+				if !r.harmOne(ctx, f) {
+					return
+				}
+			}
+		})
+	}, time.Minute)
+}

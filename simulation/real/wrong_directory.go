@@ -1,0 +1,94 @@
+package real
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"troupe/gateway/client"
+)
+
+// errSecondCluster means that a member that lost its directory went on as a cluster of its own.
+var errSecondCluster = errors.New("a broker on an empty directory runs a second cluster")
+
+// startOnEmptyDirectory restarts a broker without --join and without its data, as if its disk were
+// not mounted. It must become unready and reject writes. Then it gets its data back.
+func (r *run) startOnEmptyDirectory(ctx context.Context, b *broker) error {
+	if err := b.stop(); err != nil {
+		return err
+	}
+	unmounted := b.data() + "-unmounted"
+	if err := os.Rename(b.data(), unmounted); err != nil {
+		return err
+	}
+	if err := b.spawn(); err != nil {
+		return err
+	}
+	if err := b.awaitFenced(ctx); err != nil {
+		return fmt.Errorf("%w: %w", errSecondCluster, err)
+	}
+	r.say(b.name, "rejects writes on the empty directory")
+	rest(ctx, r.lasting(5*time.Second)) // clients still connect to it
+	b.kill()
+	if err := errors.Join(os.RemoveAll(b.data()), os.Rename(unmounted, b.data())); err != nil {
+		return err
+	}
+	return b.start(ctx)
+}
+
+// awaitFenced returns when the broker reports that it started a second cluster, and rejects a write.
+func (b *broker) awaitFenced(ctx context.Context) error {
+	err := b.pollReadiness(ctx, "fenced", func(status int, body string) (bool, error) {
+		return status == http.StatusServiceUnavailable && strings.Contains(body, "second cluster"), nil
+	})
+	if err != nil {
+		return err
+	}
+	c, err := client.New(client.WithBroker(b.gateway), client.WithDialer(b.dialOnly), client.WithRequestTimeout(2*time.Second))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if _, err := c.CreateTopic(ctx, topicName, 1, nil); err == nil {
+		return errors.New("it created a topic")
+	}
+	return nil
+}
+
+// startStaleCopy starts an outdated copy of a broker's directory, as a restore test would, and
+// restarts the original meanwhile. The copy must exit, and the original must return.
+func (r *run) startStaleCopy(ctx context.Context, b *broker) error {
+	stale, err := r.broker(brokers, "stale-copy")
+	if err != nil {
+		return err
+	}
+	defer r.unmount(stale)
+	if err := r.copied(ctx, b, stale, r.random.IntN(copies)); err != nil {
+		return err
+	}
+	if err := r.awaitWhole(ctx); err != nil {
+		return err
+	}
+	rest(ctx, 2*time.Second) // the original acknowledges writes that the copy lacks
+	if err := stale.spawn(); err != nil {
+		return err
+	}
+	defer stale.kill()
+	rest(ctx, r.between(0, 2*time.Second))
+	if err := r.restart(ctx, b); err != nil {
+		return fmt.Errorf("the original did not restart beside its copy: %w", err)
+	}
+	select {
+	case <-stale.gone():
+		r.say(stale.name, "exited: %s", stale.lastWords())
+		return nil
+	case <-time.After(settlePatience):
+		return fmt.Errorf("%w: the copy of %s still runs after %v", errTwin, b.name, settlePatience)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
