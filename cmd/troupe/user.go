@@ -40,7 +40,7 @@ func (f *passwordFlags) register(c *cobra.Command) {
 	c.Flags().StringVar(&f.file, "new-password-file", "",
 		"read the new password from `FILE` instead of generating a random 128-bit password")
 	c.Flags().StringVar(&f.save, "save", "",
-		"write a login `FILE` (broker address, user, password, CA certificate) instead of printing the password")
+		"write a login `FILE` (broker addresses, user, password, CA certificate) instead of printing the password")
 }
 
 func userCreateCommand(s *session) *cobra.Command {
@@ -81,7 +81,7 @@ func (s *session) createUser(ctx context.Context, broker *client.Client, name st
 	if err != nil {
 		return err
 	}
-	if err := s.givePassword(name, flags, func(credentials []client.Credential) (string, error) {
+	if err := s.givePassword(ctx, broker, name, flags, func(credentials []client.Credential) (string, error) {
 		if !admin {
 			return "created user " + name, broker.PutUser(ctx, name, credentials)
 		}
@@ -131,7 +131,7 @@ then create the user and its ACLs again.`,
 					return fmt.Errorf("user %s does not exist; create it with `troupe user create %s`",
 						arguments[0], arguments[0])
 				}
-				return s.givePassword(arguments[0], password, func(credentials []client.Credential) (string, error) {
+				return s.givePassword(c.Context(), broker, arguments[0], password, func(credentials []client.Credential) (string, error) {
 					return "set the password of user " + arguments[0], broker.PutUser(c.Context(), arguments[0], credentials)
 				})
 			})
@@ -142,11 +142,12 @@ then create the user and its ACLs again.`,
 }
 
 // givePassword finds a new password for a user, has put tell the brokers, and tells the person, or a file, what it is. put returns what it did.
-func (s *session) givePassword(name string, flags passwordFlags, put func([]client.Credential) (string, error)) (err error) {
+func (s *session) givePassword(ctx context.Context, broker *client.Client, name string, flags passwordFlags,
+	put func([]client.Credential) (string, error)) (err error) {
 	password, iterations := rand.Text(), client.LeastIterations
 	if flags.file != "" {
 		iterations = client.MostIterations // it may be one that can be guessed
-		if password, err = login.ReadPassword("--new-password-file", flags.file); err != nil {
+		if password, err = s.readNewPassword(flags.file); err != nil {
 			return err
 		}
 	}
@@ -155,8 +156,7 @@ func (s *session) givePassword(name string, flags passwordFlags, put func([]clie
 		return err
 	}
 	if flags.save != "" { // first: a password that cannot be kept is lost
-		saved := login.Login{Broker: s.broker, User: name, Password: password, Authority: s.user.Authority, System: s.user.System}
-		if err := saved.WriteFile(flags.save); err != nil {
+		if err := s.saveLogin(ctx, broker, flags.save, name, password); err != nil {
 			return fmt.Errorf("--save: %w; nothing was changed", err)
 		}
 	}

@@ -82,7 +82,7 @@ func (f *Flags) findPassword(ctx context.Context, l *Login, ask Prompt) (err err
 		return nil
 	case f.passwordFile != "":
 		var trimmed bool
-		if l.Password, trimmed, err = ReadPasswordFile("--password-file", f.passwordFile); trimmed {
+		if l.Password, trimmed, err = ReadPassword("--password-file", f.passwordFile); trimmed {
 			l.Hint = "the spaces around the password in " + f.passwordFile + " were ignored; if they are part of it, " +
 				"pass it in " + passwordVariable
 		}
@@ -107,9 +107,9 @@ func read(flag, name string) ([]byte, error) {
 	return text, nil
 }
 
-// ReadPasswordFile reads the one line of a password file and removes the white space around it, which
+// ReadPassword reads the one line of a password file and removes the white space around it, which
 // editors and shells leave. trimmed reports whether that was more than line breaks.
-func ReadPasswordFile(flag, name string) (_ string, trimmed bool, err error) {
+func ReadPassword(flag, name string) (_ string, trimmed bool, err error) {
 	text, err := read(flag, name)
 	if err != nil {
 		return "", false, err
@@ -120,12 +120,6 @@ func ReadPasswordFile(flag, name string) (_ string, trimmed bool, err error) {
 			flag, name, counted(password, lines))
 	}
 	return string(password), len(bytes.Trim(text, "\r\n")) > len(password), nil
-}
-
-// ReadPassword is ReadPasswordFile for callers that need only the password.
-func ReadPassword(flag, name string) (string, error) {
-	password, _, err := ReadPasswordFile(flag, name)
-	return password, err
 }
 
 func counted(password []byte, lines int) string {

@@ -81,7 +81,7 @@ func TestPasswordFileReportsTrimmedSpaces(t *testing.T) {
 		"pa ss": false, "\npa ss\r\n\n": false, wide("pa ss\r\n"): false, "pa ss \n": true, "\tpa ss": true,
 		"pa ss\u00a0": true,
 	} {
-		if got, trimmed, err := ReadPasswordFile("", write(t, "password", text)); got != "pa ss" || trimmed != want {
+		if got, trimmed, err := ReadPassword("", write(t, "password", text)); got != "pa ss" || trimmed != want {
 			t.Errorf("%q: got %q, trimmed %t, error %v", text, got, trimmed, err)
 		}
 	}

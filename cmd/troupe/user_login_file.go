@@ -1,0 +1,39 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"troupe/cmd/troupe/login"
+	"troupe/gateway/client"
+)
+
+// readNewPassword reads --new-password-file. It trims the password as logins do, so that the same
+// file works for them, and warns because other clients do not trim.
+func (s *session) readNewPassword(path string) (string, error) {
+	password, trimmed, err := login.ReadPassword("--new-password-file", path)
+	if trimmed {
+		fmt.Fprintf(s.Problems, "warning: the spaces around the password in %s are not part of the password; omit "+
+			"them in TROUPE_PASSWORD and in the configuration of Kafka clients\n", path)
+	}
+	return password, err
+}
+
+// saveLogin writes a login file that lists the brokers of the command line, then all others.
+func (s *session) saveLogin(ctx context.Context, broker *client.Client, path, user, password string) error {
+	l := login.Login{Broker: s.broker, User: user, Password: password, Authority: s.user.Authority, System: s.user.System}
+	cluster, err := broker.DescribeCluster(ctx)
+	if err != nil {
+		fmt.Fprintf(s.Problems, "warning: %s lists only %s; add the other brokers to its `broker:` key (%s)\n",
+			path, s.broker, oneLine(err))
+		return l.WriteFile(path)
+	}
+	var advertised []string
+	for _, n := range cluster.Nodes {
+		if n.State != "gone" {
+			advertised = append(advertised, n.Gateway)
+		}
+	}
+	l.AddBrokers(advertised)
+	return l.WriteFile(path)
+}
