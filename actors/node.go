@@ -242,14 +242,15 @@ func (n *Node) Cluster() partitions.ClusterView {
 	for _, m := range n.options.Members.View().Members() {
 		node := partitions.NodeView{Node: m.Node, Gateway: m.Gateway, Peer: m.Peer, Version: m.Version, Alive: m.Alive}
 		if m.Node == n.options.Node {
-			node.Problems = n.Problems()
+			node.Problems, node.Usage = n.Problems(), new(n.shared.usage(n.routing))
 			v.Nodes = append(v.Nodes, node)
 			continue
 		}
 		p := n.shared.peers.to(m.Node)
 		node.Problems, node.AgeMillis = p.health(now)
+		node.Usage = p.lastUsage.Load()
 		if why := p.absence(m); why != "" {
-			node.Alive, node.Problems = false, []string{why} // what it told before may be true no more
+			node.Alive, node.Problems, node.Usage = false, []string{why}, nil // what it told before may be true no more
 		} else if old := n.shared.limits.outdated(node.AgeMillis); old != "" {
 			node.Problems = append(slices.Clone(node.Problems), old)
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/health"
+	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 )
@@ -27,9 +28,15 @@ Columns:
   STATE      active (accepts replicas), draining, or gone (decommissioned)
   STATUS     alive or down
   UPDATED    time since the broker last reported its status
+  DISK       used and total space on the disk of the data directory
+  RESERVE    free space below which the broker rejects writes
+  URP        under-replicated partitions among those that the broker leads
   REPLICAS   number of replicas on the broker
   LEADERS    number of partitions that the broker leads
-  VERSION    Troupe version`,
+  VERSION    Troupe version
+
+DISK, RESERVE and URP are "-" for a broker that is down. Below feature level 5, only the broker that
+you connect to has them.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
@@ -59,8 +66,13 @@ func (s *session) showNodes(cluster *protocol.DescribeClusterResponse) error {
 		if n.Number != nil {
 			number = fmt.Sprint(*n.Number)
 		}
-		rows = append(rows, []string{n.Node, number, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Rack, "-"), cmp.Or(n.State, "-"), seen, n.Heard(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), cmp.Or(n.Version, "-")})
+		reserve := "-"
+		if n.Disk != nil {
+			reserve = terminal.BytesText(n.Disk.Reserve)
+		}
+		rows = append(rows, []string{n.Node, number, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Rack, "-"), cmp.Or(n.State, "-"), seen, n.Heard(),
+			n.Disk.String(), reserve, n.UnderReplicatedText(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), cmp.Or(n.Version, "-")})
 	}
 	return s.Table([]string{"BROKER", "KAFKA ID", "PEER", "NATIVE", "KAFKA", "RACK", "STATE", "STATUS", "UPDATED",
-		"REPLICAS", "LEADERS", "VERSION"}, rows)
+		"DISK", "RESERVE", "URP", "REPLICAS", "LEADERS", "VERSION"}, rows)
 }

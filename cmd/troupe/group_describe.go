@@ -1,11 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,7 +25,11 @@ func groupDescribeCommand(s *session) *cobra.Command {
   END        end offset (high watermark) reported by the partition leader
   LAG        number of records that the group has not consumed yet
   TIME LAG   age of the oldest record that the group has not consumed yet
-  MEMBER     group member that the partition is assigned to`,
+  MEMBER     group member that the partition is assigned to
+
+Every partition of each topic that the group reads is listed. In a partition without a committed
+offset, all records count as lag. Records that retention has deleted do not count. END and LAG are
+"-" if the partition's leader does not respond.`,
 		Args:              oneGroup,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -45,7 +48,8 @@ type lagRow struct {
 	Committed id.Offset     `json:"committed"` // -1: nothing
 	Start     id.Offset     `json:"log_start"`
 	End       id.Offset     `json:"high_watermark"`
-	Lag       int64         `json:"lag"`       // -1: nothing is committed, or the topic is no more
+	Lag       int64         `json:"lag"`       // Unread, but -1 if nothing is committed, as released
+	Unread    int64         `json:"unread"`    // the column LAG; -1 if the end is unknown
 	Behind    int64         `json:"behind_ms"` // -1: there is nothing to read
 	Member    string        `json:"member,omitempty"`
 	age       time.Duration // as Behind
@@ -56,39 +60,42 @@ func (s *session) describeGroup(ctx context.Context, broker *client.Client, grou
 	if err != nil {
 		return err
 	}
-	offsets, err := broker.GroupOffsets(ctx, group, nil)
+	lag, err := partitionLags(ctx, broker, group, described.Members)
 	if err != nil {
 		return err
 	}
-	rows := lagRows(described, offsets)
-	if err := measureLag(ctx, broker, rows); err != nil {
+	rows, total := lagRows(lag, described.Members), jsonLagOf(lag)
+	if err := measureTimeLag(ctx, broker, rows); err != nil {
 		return err
 	}
 	if s.Output == "json" {
-		return s.JSON(map[string]any{
-			"group": group, "kind": described.Kind, "state": described.State, "members": len(described.Members), "partitions": rows,
-		})
+		return s.JSON(struct {
+			Group      string    `json:"group"`
+			Kind       string    `json:"kind"`
+			Members    int       `json:"members"`
+			Partitions []*lagRow `json:"partitions"`
+			State      string    `json:"state"`
+			jsonLag
+		}{group, described.Kind, len(described.Members), rows, described.State, total})
 	}
-	total, unknown, table := int64(0), 0, [][]string{}
-	for _, r := range rows {
-		total += max(r.Lag, 0)
-		committed, behind := "-", "-"
-		if r.Committed != noOffset {
-			committed = strconv.FormatInt(int64(r.Committed), 10)
-		} else {
-			unknown++
+	offset := func(o id.Offset) string {
+		if o == noOffset {
+			return "-"
 		}
+		return strconv.FormatInt(int64(o), 10)
+	}
+	var table [][]string
+	for _, r := range rows {
+		behind := "-"
 		if r.Behind >= 0 {
 			behind = shortDuration(r.age)
 		}
-		table = append(table, []string{r.Topic, strconv.Itoa(int(r.Partition)), committed, strconv.FormatInt(int64(r.End), 10), lagText(r.Lag), behind, printable(r.Member)})
+		table = append(table, []string{r.Topic, strconv.Itoa(int(r.Partition)), offset(r.Committed), offset(r.End),
+			lagText(r.Unread), behind, printable(r.Member)})
 	}
-	besides := ""
-	if unknown > 0 { // where it begins there is up to its members
-		besides = fmt.Sprintf(", excluding %s with no committed offset", terminal.Plural(int64(unknown), "partition"))
-	}
-	fmt.Fprintf(s.Out, "group %s is %s, with %s; total lag is %s%s\n", printable(group), described.State,
-		terminal.Plural(int64(len(described.Members)), "member"), terminal.Plural(total, "record"), besides)
+	fmt.Fprintf(s.Out, "group %s is %s, with %s; total lag is %s%s\n%s", printable(group), described.State,
+		terminal.Plural(int64(len(described.Members)), "member"), total.bound(), terminal.Plural(lag.Lag, "record"),
+		total.notes())
 	if len(rows) == 0 {
 		return nil
 	}
@@ -96,78 +103,45 @@ func (s *session) describeGroup(ctx context.Context, broker *client.Client, grou
 	return s.Table([]string{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "TIME LAG", "MEMBER"}, table)
 }
 
-// lagRows lists every partition that the group has committed in, or that a member reads.
-func lagRows(d *protocol.DescribeGroupResponse, offsets []protocol.GroupOffset) []*lagRow {
-	type place struct {
-		topic     string
-		partition int32
-	}
-	known := map[place]*lagRow{}
-	rows := []*lagRow{}
-	at := func(topic string, partition int32) *lagRow {
-		p := place{topic, partition}
-		if known[p] == nil {
-			known[p] = &lagRow{Topic: topic, Partition: partition, Committed: noOffset, Start: noOffset, End: noOffset, Lag: -1, Behind: -1}
-			rows = append(rows, known[p])
-		}
-		return known[p]
-	}
-	for _, o := range offsets {
-		at(o.Topic, o.Partition).Committed = o.Offset
-	}
-	for _, m := range d.Members {
-		for _, p := range m.Partitions {
-			for _, number := range p.Partitions {
-				if r := at(p.Topic, number); m.Instance != "" {
-					r.Member = m.Instance
-				} else {
-					r.Member = m.Member
-				}
+// lagRows returns a row for each partition, with the member that it is assigned to.
+func lagRows(lag *protocol.GroupLag, members []protocol.GroupMember) []*lagRow {
+	owners := map[topicPartition]string{}
+	for _, m := range members {
+		for _, assigned := range m.Partitions {
+			for _, number := range assigned.Partitions {
+				owners[topicPartition{assigned.Topic, number}] = cmp.Or(m.Instance, m.Member)
 			}
 		}
 	}
-	slices.SortFunc(rows, func(a, b *lagRow) int {
-		if a.Topic != b.Topic {
-			return strings.Compare(a.Topic, b.Topic)
+	rows := []*lagRow{}
+	for _, t := range lag.Topics {
+		for _, p := range t.Partitions {
+			r := &lagRow{
+				Topic: t.Topic, Partition: p.Partition, Committed: p.Committed, Start: p.LogStart, End: p.HighWatermark,
+				Lag: -1, Unread: p.Lag(), Behind: -1, Member: owners[topicPartition{t.Topic, p.Partition}],
+			}
+			if p.Committed != noOffset {
+				r.Lag = r.Unread
+			}
+			rows = append(rows, r)
 		}
-		return int(a.Partition - b.Partition)
-	})
+	}
 	return rows
 }
 
-// measureLag asks the leaders where the partitions end, and looks at the first record that each has for the group.
-func measureLag(ctx context.Context, broker *client.Client, rows []*lagRow) error {
+// measureTimeLag fetches the oldest unread record of each partition and sets its age in the row.
+func measureTimeLag(ctx context.Context, broker *client.Client, rows []*lagRow) error {
 	waiting := map[string]map[int32]*lagRow{}
-	for len(rows) > 0 {
-		topic := rows[0].Topic
-		n := slices.IndexFunc(rows, func(r *lagRow) bool { return r.Topic != topic })
-		if n < 0 {
-			n = len(rows)
+	for _, r := range rows {
+		if r.Unread <= 0 {
+			continue
 		}
-		numbers, byNumber := []int32{}, map[int32]*lagRow{}
-		for _, r := range rows[:n] {
-			numbers = append(numbers, r.Partition)
-			byNumber[r.Partition] = r
+		if waiting[r.Topic] == nil {
+			waiting[r.Topic] = map[int32]*lagRow{}
 		}
-		rows = rows[n:]
-		ends, err := broker.ListOffsets(ctx, topic, client.FromEnd(), numbers...)
-		if err != nil {
+		waiting[r.Topic][r.Partition] = r
+		if err := broker.Consume(ctx, r.Topic, client.FromOffset(max(r.Committed, r.Start)), r.Partition); err != nil {
 			return err
-		}
-		waiting[topic] = map[int32]*lagRow{}
-		for _, e := range ends {
-			r := byNumber[e.Partition]
-			if r.Start, r.End = e.LogStart, e.HighWatermark; r.Committed == noOffset {
-				continue
-			}
-			next := max(r.Committed, r.Start)
-			if r.Lag = max(int64(r.End-next), 0); r.Lag == 0 {
-				continue
-			}
-			waiting[topic][r.Partition] = r
-			if err := broker.Consume(ctx, topic, client.FromOffset(next), r.Partition); err != nil {
-				return err
-			}
 		}
 	}
 	return lookBehind(ctx, broker, waiting)

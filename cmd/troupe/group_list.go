@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -13,16 +15,22 @@ import (
 func groupListCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
-		Short: "List consumer groups",
-		Long:  "List all consumer groups, including those of Kafka clients.",
-		Args:  onlyVerbs,
+		Short: "List consumer groups and their lag",
+		Long: `List all consumer groups, including those of Kafka clients.
+
+  LAG        number of records that the group has not consumed yet, in all topics that it reads
+  NO COMMIT  number of partitions without a committed offset; all their records count as lag
+
+LAG says "at least" if a partition is offline or you may not describe one of the topics. It is "-"
+if you may not describe the group.`,
+		Args: onlyVerbs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				listed, err := broker.ListGroups(c.Context())
 				if err != nil {
 					return err
 				}
-				return s.listedGroups(listed)
+				return s.listedGroups(listed, s.lagByGroup(c.Context(), broker, listed))
 			})
 		},
 	}
@@ -34,13 +42,38 @@ type groupRow struct {
 	Kind    string `json:"kind"`
 	State   string `json:"state"`
 	Members int32  `json:"members"`
+	jsonLag
 }
 
-func (s *session) listedGroups(listed []protocol.ListedGroup) error {
+// groupsPerRequest keeps the response for groups with many topics below protocol.MaxLagRows.
+const groupsPerRequest = 1000
+
+// lagByGroup returns the lag of the listed groups, as far as it can be read.
+func (s *session) lagByGroup(ctx context.Context, broker *client.Client,
+	listed []protocol.ListedGroup) map[string]jsonLag {
+	byGroup := make(map[string]jsonLag, len(listed))
+	for chunk := range slices.Chunk(listed, groupsPerRequest) {
+		var req protocol.GroupLagRequest
+		for _, g := range chunk {
+			req.Groups = append(req.Groups, g.Group)
+		}
+		lags, complete := s.groupLags(ctx, broker, req)
+		if !complete && len(lags) == 0 {
+			break // the next request would fail in the same way
+		}
+		for i := range lags {
+			byGroup[lags[i].Group] = jsonLagOf(&lags[i])
+		}
+	}
+	return byGroup
+}
+
+func (s *session) listedGroups(listed []protocol.ListedGroup, lags map[string]jsonLag) error {
 	rows, all := [][]string{}, []groupRow{}
 	for _, g := range listed {
-		all = append(all, groupRow(g))
-		rows = append(rows, []string{printable(g.Group), g.State, strconv.Itoa(int(g.Members)), g.Kind})
+		all = append(all, groupRow{g.Group, g.Kind, g.State, g.Members, lags[g.Group]})
+		row := []string{printable(g.Group), g.State, strconv.Itoa(int(g.Members)), g.Kind}
+		rows = append(rows, append(row, lags[g.Group].cells()...))
 	}
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"groups": all})
@@ -49,5 +82,5 @@ func (s *session) listedGroups(listed []protocol.ListedGroup) error {
 		fmt.Fprintln(s.Out, "no groups found; create one with `troupe consume TOPIC --group NAME`")
 		return nil
 	}
-	return s.Table([]string{"GROUP", "STATE", "MEMBERS", "KIND"}, rows)
+	return s.Table([]string{"GROUP", "STATE", "MEMBERS", "KIND", "LAG", "NO COMMIT"}, rows)
 }

@@ -17,7 +17,7 @@ import (
 func topicDescribeCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:               "describe TOPIC",
-		Short:             "Show a topic's settings and partitions",
+		Short:             "Show a topic's settings, partitions and consumer lag",
 		Example:           "  troupe topic describe hello",
 		Args:              oneTopic,
 		ValidArgsFunction: s.topicNames,
@@ -28,13 +28,19 @@ func topicDescribeCommand(s *session) *cobra.Command {
 					return err
 				}
 				if s.Output == "json" {
-					return s.JSON(jsonTopicOf(topic))
+					return s.JSON(struct {
+						jsonTopic
+						topicMonitoring
+					}{jsonTopicOf(topic), s.monitorTopic(c.Context(), broker, topic)})
 				}
 				cluster, err := clusterAsTold(c.Context(), broker)
 				if err != nil {
 					return err
 				}
-				return s.describeTopic(topic, downIn(cluster))
+				if err := s.describeTopic(topic, downIn(cluster)); err != nil {
+					return err
+				}
+				return s.printTopicMonitoring(s.monitorTopic(c.Context(), broker, topic))
 			})
 		},
 	}

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+)
+
+// topicMonitoring is the replication state of a topic and the lag of the groups that read it.
+type topicMonitoring struct {
+	UnderReplicated int          `json:"under_replicated"`
+	Offline         int          `json:"offline"`
+	Groups          []topicGroup `json:"groups"`
+	GroupsComplete  bool         `json:"groups_complete"` // false if groups may be missing
+}
+
+// topicGroup is a group with its lag in one topic.
+type topicGroup struct {
+	Group   string `json:"group"`
+	State   string `json:"state"`
+	Members int32  `json:"members"`
+	jsonLag
+}
+
+func (s *session) monitorTopic(ctx context.Context, broker *client.Client,
+	topic *protocol.DescribeTopicResponse) topicMonitoring {
+	lags, complete := s.groupLags(ctx, broker, protocol.GroupLagRequest{Topic: topic.Topic})
+	m := topicMonitoring{Groups: []topicGroup{}, GroupsComplete: complete}
+	for i, g := range lags {
+		m.Groups = append(m.Groups, topicGroup{g.Group, g.State, g.Members, jsonLagOf(&lags[i])})
+	}
+	for i := range topic.Partitions {
+		switch p := &topic.Partitions[i]; {
+		case p.Offline():
+			m.Offline++
+		case p.UnderReplicated():
+			m.UnderReplicated++
+		}
+	}
+	return m
+}
+
+func (s *session) printTopicMonitoring(m topicMonitoring) error {
+	fmt.Fprintf(s.Out, "\npartitions: %d under-replicated, %d offline\n", m.UnderReplicated, m.Offline)
+	if len(m.Groups) == 0 {
+		return nil
+	}
+	var rows [][]string
+	for _, g := range m.Groups {
+		rows = append(rows, append([]string{printable(g.Group), g.State, strconv.Itoa(int(g.Members))}, g.cells()...))
+	}
+	fmt.Fprintln(s.Out)
+	return terminal.WriteList(s.Out, []string{"GROUP", "STATE", "MEMBERS", "LAG", "NO COMMIT"}, rows, s.Rows(), "group")
+}
