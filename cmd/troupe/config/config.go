@@ -124,6 +124,7 @@ func (c Cluster) validate() error {
 type HTTP struct {
 	Address         string // host:port; "" for none
 	PartitionSeries int    // partitions that have metrics of their own
+	GroupSeries     int    // pairs of group and topic that have their own lag metrics
 	Pprof           bool
 	TrustedProxies  string // IP[/BITS],...
 }

@@ -186,6 +186,8 @@ var table = []Setting{
 		"127.0.0.1:9645", func(c *Config) any { return &c.HTTP.Address }},
 	{"http.partition_series", "", Count, "max partitions that export per-partition metrics", "1000",
 		func(c *Config) any { return &c.HTTP.PartitionSeries }},
+	{"http.group_series", "", Count, "max pairs of consumer group and topic that export their own lag metrics", "1000",
+		func(c *Config) any { return &c.HTTP.GroupSeries }},
 	{"http.pprof", "pprof", Switch, "serve Go profiles at /debug/pprof/; requires a loopback --http address", "false",
 		func(c *Config) any { return &c.HTTP.Pprof }},
 	{"http.trusted_proxies", "", Networks,

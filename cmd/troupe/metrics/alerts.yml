@@ -57,6 +57,14 @@ groups:
           summary: "Broker {{ $labels.instance }} is predicted to reach its disk reserve and reject writes within 24 hours"
           next: "Set retention on the largest topics (see `troupe topic list`), or add brokers. Partitions are moved to new brokers automatically."
 
+      - alert: TroupeDiskUsageHigh
+        expr: 1 - troupe_wal_disk_free_bytes / troupe_wal_disk_total_bytes > 0.85
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of broker {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          next: "Run `troupe cluster nodes` to compare the brokers. Set retention on the largest topics (see `troupe topic list`), enlarge the disk, or add brokers."
+
       - alert: TroupeSlowDisk
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(troupe_wal_sync_duration_seconds_bucket[10m]))) > 0.25
         for: 15m
@@ -84,7 +92,38 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Broker {{ $labels.instance }} has {{ $value | humanize1024 }}B of uncommitted batches, and the backlog is not shrinking"
-          next: "Run `troupe cluster status`. Either a majority of the replicas is unreachable, or the disk cannot keep up."
+          next: "Run `troupe cluster status`. The disk of this broker, or those of its followers, cannot keep up."
+
+      # A leader that loses its majority steps down within seconds and drops its backlog, so TroupeStuckBatches does not
+      # cover that case. This alert does, with or without traffic.
+      - alert: TroupePartitionsOffline
+        expr: troupe_partitions_offline > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.instance }} knows no leader for {{ $value }} partitions: a majority of their replicas is down or unreachable"
+          next: "Run `troupe cluster status` and restart the brokers that are down. If only one broker reports this, it may be cut off from the others. If a majority is permanently lost, see RECOVERY.md."
+
+      # Summed over brokers, so that a change of leaders does not restart the wait.
+      - alert: TroupeUnderReplicated
+        expr: sum by (job) (troupe_partitions_under_replicated) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions have a replica that is down or catching up"
+          next: "Run `troupe cluster partitions --unsettled` to see the replicas. Do not stop another broker until they are in sync."
+
+      # Fires if the lag has been above that of 15 minutes earlier for 15 minutes in a row. A single burst, a constant lag
+      # and a backlog that is shrinking stay silent. The sum follows a group to its next coordinator.
+      - alert: TroupeConsumerLagGrowing
+        expr: |
+          min_over_time(sum by (job, group, topic) (troupe_partitions_group_lag_records)[5m:1m]) > 100
+            > max_over_time(sum by (job, group, topic) (troupe_partitions_group_lag_records)[5m:1m] offset 15m)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value | humanize }} records behind in topic {{ $labels.topic }}, and its lag keeps growing"
+          next: "Run `troupe group describe` to find the partitions. Restart or add consumers. If the group is no longer used, run `troupe group delete`. For the group (other), run `troupe group list`."
 
       - alert: TroupeMemberDown
         expr: troupe_membership_members{state="down"} > 0

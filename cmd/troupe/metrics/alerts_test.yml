@@ -153,3 +153,64 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 5m
         exp_samples: [{labels: 'ALERTS{alertname="TroupeCertificateEnds", alertstate="firing", job="troupe", instance="bad", severity="warning"}', value: 1}]
+
+  - name: disk 90% full, but not 80%, briefly 90% or not measured
+    interval: 1m
+    input_series:
+      - {series: 'troupe_wal_disk_free_bytes{job="troupe", instance="bad"}', values: '100x20'}
+      - {series: 'troupe_wal_disk_total_bytes{job="troupe", instance="bad"}', values: '1000x20'}
+      - {series: 'troupe_wal_disk_free_bytes{job="troupe", instance="good"}', values: '200x20'}
+      - {series: 'troupe_wal_disk_total_bytes{job="troupe", instance="good"}', values: '1000x20'}
+      - {series: 'troupe_wal_disk_free_bytes{job="troupe", instance="brief"}', values: '200x10 100x9'}
+      - {series: 'troupe_wal_disk_total_bytes{job="troupe", instance="brief"}', values: '1000x20'}
+      - {series: 'troupe_wal_disk_free_bytes{job="troupe", instance="starting"}', values: '0x20'}
+      - {series: 'troupe_wal_disk_total_bytes{job="troupe", instance="starting"}', values: '0x20'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 20m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeDiskUsageHigh", alertstate="firing", job="troupe", instance="bad", severity="warning"}', value: 1}]
+
+  - name: majority lost, but not an election
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_offline{job="troupe", instance="bad"}', values: '0 0 7x8'}
+      - {series: 'troupe_partitions_offline{job="troupe", instance="good"}', values: '0 7 0 7 0x6'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupePartitionsOffline", alertstate="firing", job="troupe", instance="bad", severity="critical"}', value: 1}]
+      - expr: count_over_time(ALERTS{alertstate="firing", instance="good"}[10m])
+        eval_time: 10m
+        exp_samples: []
+
+  - name: under-replicated across a change of leaders, but not during a restart
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_under_replicated{job="bad", instance="a"}', values: '0 4x5 0x9'}
+      - {series: 'troupe_partitions_under_replicated{job="bad", instance="b"}', values: '0x6 4x9'}
+      - {series: 'troupe_partitions_under_replicated{job="good", instance="c"}', values: '0 4x5 0x9'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 12m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeUnderReplicated", alertstate="firing", job="bad", severity="warning"}', value: 1}]
+      - expr: count_over_time(ALERTS{alertstate="firing", job="good"}[16m])
+        eval_time: 16m
+        exp_samples: []
+
+  - name: growing lag across a change of coordinators, but not a burst, a backlog, noise or a trickle
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_group_lag_records{job="troupe", instance="a", group="bad", topic="orders"}', values: '0+1000x24 stale'}
+      - {series: 'troupe_partitions_group_lag_records{job="troupe", instance="b", group="bad", topic="orders"}', values: '_x25 25000+1000x35'}
+      - {series: 'troupe_partitions_group_lag_records{job="troupe", instance="a", group="burst", topic="orders"}', values: '0x20 900000x40'}
+      - {series: 'troupe_partitions_group_lag_records{job="troupe", instance="a", group="draining", topic="orders"}', values: '0x20 900000-10000x40'}
+      - {series: 'troupe_partitions_group_lag_records{job="troupe", instance="a", group="constant", topic="orders"}', values: '50000x60'}
+      - {series: 'troupe_partitions_group_lag_records{job="troupe", instance="a", group="noisy", topic="orders"}', values: '5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000 5000 9000 2000 7000'}
+      - {series: 'troupe_partitions_group_lag_records{job="troupe", instance="a", group="trickle", topic="orders"}', values: '0+1x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 35m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeConsumerLagGrowing", alertstate="firing", job="troupe", group="bad", topic="orders", severity="warning"}', value: 1}]
+      - expr: count_over_time(ALERTS{alertstate="firing", group!="bad"}[60m])
+        eval_time: 60m
+        exp_samples: []

@@ -51,11 +51,18 @@ func New(version string, series int) *Metrics {
 	build.Set(1)
 	m.registry.MustRegister(build, m.Displaced, m.CertificateEnds, &partitionsCollector{node: m.node.Load, series: series},
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m.registry.MustRegister(&replicationCollector{node: m.node.Load})
 	m.registry.MustRegister(m.Actors.collectors()...)
 	m.registry.MustRegister(m.Gateway.collectors()...)
 	m.registry.MustRegister(m.Kafka.collectors()...)
 	m.registry.MustRegister(m.Peers.collectors()...)
 	return m
+}
+
+// ExportLag adds consumer lag to every scrape. At most series pairs of group and topic get their own
+// series. It may be called once.
+func (m *Metrics) ExportLag(series int) {
+	m.registry.MustRegister(&lagCollector{node: m.node.Load, series: series})
 }
 
 // Watch has every scrape look at a broker's partitions, and at whom it sees.

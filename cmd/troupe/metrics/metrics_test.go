@@ -66,7 +66,7 @@ func running(t *testing.T, m *Metrics) *actors.Node {
 	}
 	node, err := actors.NewNode(actors.Options{
 		Seams:   actors.Seams{Clock: actors.RealClock{}, Disk: directory, Pool: actors.NewPool(2), Stopwatch: actors.NewStopwatch()},
-		Cluster: 1, Node: directory.Identity().Node, Bootstrap: true, Meter: m.Actors,
+		Cluster: 1, Node: directory.Identity().Node, Bootstrap: true, Meter: m.Actors, Level: catalog.NewestLevel,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -238,7 +238,8 @@ func rows(t *testing.T) []row {
 	m := New("test", 3)
 	node := running(t, m)
 	m.Watch(node, membership.Single(membership.Member{Node: 1}))
-	create(t, node, "orders", 1)
+	m.ExportLag(1)
+	commit(t, node, "billing", id.Partition{Topic: create(t, node, "orders", 1).ID}, 0)
 	families, err := m.registry.Gather()
 	if err != nil {
 		t.Fatal(err)

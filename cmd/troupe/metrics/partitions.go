@@ -49,6 +49,7 @@ var (
 		"Problems that `troupe cluster status` reports for this broker. 0 when it is healthy.")
 	freeDesc = gauge("troupe_wal_disk_free_bytes",
 		"Free space on the disk of the data directory at the last check.")
+	totalDesc   = gauge("troupe_wal_disk_total_bytes", "Size of the disk of the data directory.")
 	reserveDesc = gauge("troupe_wal_disk_reserve_bytes",
 		"Disk reserve. While free space is below it, the broker rejects writes and new topics.")
 	levelDesc = gauge("troupe_actors_feature_level",
@@ -73,7 +74,7 @@ var roles = []partitions.Role{
 // Describe lists what Collect makes.
 func (c *partitionsCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{replicasDesc, followersDesc, lackedDesc, parkedDesc, uncommittedDesc, producersDesc, groupsDesc, groupMembersDesc, logBytesDesc, segmentsDesc,
-		silentDesc, problemsDesc, freeDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc} {
+		silentDesc, problemsDesc, freeDesc, totalDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc} {
 		to <- d
 	}
 }
@@ -120,6 +121,7 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	send(problemsDesc, float64(len(seen.Problems)))
 	room, reserve := node.Space()
 	send(freeDesc, float64(room.Free))
+	send(totalDesc, float64(room.Total))
 	send(reserveDesc, float64(reserve))
 	send(levelDesc, float64(node.Router().Catalog().Level))
 	send(omittedDesc, float64(c.each(seen.Partitions, node.Router().Catalog(), send)))

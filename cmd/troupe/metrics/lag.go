@@ -1,0 +1,117 @@
+package metrics
+
+import (
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"troupe/actors"
+	"troupe/gateway"
+	"troupe/gateway/protocol"
+	"troupe/partitions/id"
+)
+
+var (
+	lagDesc = gauge("troupe_partitions_group_lag_records",
+		"Consumer lag: records of the topic that the group has yet to read. Exported by the group's coordinator.",
+		"group", "topic")
+	uncommittedPartitionsDesc = gauge("troupe_partitions_group_uncommitted_partitions",
+		"Partitions of the topic in which the group has no committed offset. All their records count as lag.",
+		"group", "topic")
+	unknownPartitionsDesc = gauge("troupe_partitions_group_unknown_partitions",
+		"Partitions of the topic that are missing from the group's lag because their leader did not respond.",
+		"group", "topic")
+	lagCompleteDesc = gauge("troupe_partitions_group_lag_complete",
+		"1 if this scrape read every group that this broker coordinates, otherwise 0.")
+	omittedGroupsDesc = gauge("troupe_cmd_omitted_groups",
+		"Consumer groups that are summed under the label (other) because of the limit http.group_series.")
+)
+
+const (
+	// otherLabel is the group and topic of the series that sums the omitted groups. It is not a valid
+	// topic name, so that series cannot collide with another.
+	otherLabel = "(other)"
+	// abandonedAfter is how long a group must have had no members and no commits before other groups
+	// take precedence over it. A group whose consumers have just crashed keeps its series.
+	abandonedAfter = 24 * time.Hour
+)
+
+// lagCollector measures the lag of the groups that a broker coordinates, at every scrape.
+type lagCollector struct {
+	node   func() *actors.Node // returns nil until the data is open
+	series int                 // max pairs of group and topic that have their own series
+}
+
+// Describe implements prometheus.Collector.
+func (c *lagCollector) Describe(to chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{
+		lagDesc, uncommittedPartitionsDesc, unknownPartitionsDesc, lagCompleteDesc, omittedGroupsDesc,
+	} {
+		to <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
+	node := c.node()
+	if node == nil {
+		return
+	}
+	router, measured := node.Router(), make(chan *gateway.LagReport, 1)
+	query := gateway.LagQuery{Coordinator: router.Cluster().Self, Timeout: patience}
+	gateway.MeasureLag(router, query, func(r *gateway.LagReport) { measured <- r })
+	report := <-measured
+
+	send := func(d *prometheus.Desc, v int64, labels ...string) {
+		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(v), labels...)
+	}
+	sendSum := func(s protocol.LagSum, group, topic string) {
+		send(lagDesc, s.Lag, group, topic)
+		send(uncommittedPartitionsDesc, int64(s.Uncommitted), group, topic)
+		send(unknownPartitionsDesc, int64(s.Unknown), group, topic)
+	}
+	shown, omitted := selectGroups(report.Response().Groups, report.IdleSince(), router.Now().Time, c.series)
+	for _, g := range shown {
+		for _, t := range g.Topics {
+			sendSum(t.LagSum, g.Group, t.Topic)
+		}
+	}
+	if len(omitted) > 0 {
+		var other protocol.LagSum
+		for _, g := range omitted {
+			other.Add(g.LagSum)
+		}
+		sendSum(other, otherLabel, otherLabel)
+	}
+	send(omittedGroupsDesc, int64(len(omitted)))
+	complete := int64(0)
+	if report.Err() == nil {
+		complete = 1
+	}
+	send(lagCompleteDesc, complete)
+}
+
+// selectGroups chooses the groups that get their own series, for at most limit topics in total.
+// A group gets series for all its topics or none, so that its sum is right. Groups are taken in the
+// given order, abandoned ones last. The choice ignores lag, which would replace series constantly.
+func selectGroups(all []protocol.GroupLag, idleSince map[string]id.Timestamp, now id.Timestamp,
+	limit int) (shown, omitted []protocol.GroupLag) {
+	var active, abandoned []protocol.GroupLag
+	for _, g := range all {
+		if since, idle := idleSince[g.Group]; idle && int64(now-since) > abandonedAfter.Milliseconds() {
+			abandoned = append(abandoned, g)
+		} else {
+			active = append(active, g)
+		}
+	}
+	for _, g := range slices.Concat(active, abandoned) {
+		if len(g.Topics) > limit {
+			omitted = append(omitted, g)
+			continue
+		}
+		limit -= len(g.Topics)
+		shown = append(shown, g)
+	}
+	return shown, omitted
+}

@@ -1,0 +1,46 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"troupe/actors"
+	"troupe/gateway"
+)
+
+var (
+	underReplicatedDesc = gauge("troupe_partitions_under_replicated",
+		"Partitions that this broker leads and that have a replica that is down or catching up. Sum over brokers.")
+	offlineDesc = gauge("troupe_partitions_offline",
+		"Partitions of the whole cluster for which this broker knows no live leader. Take the max over brokers.")
+)
+
+// replicationCollector exports the partition counts of `troupe cluster status`. It sends no
+// requests, so it works without a majority.
+type replicationCollector struct {
+	node func() *actors.Node // returns nil until the data is open
+}
+
+// Describe implements prometheus.Collector.
+func (c *replicationCollector) Describe(to chan<- *prometheus.Desc) {
+	to <- underReplicatedDesc
+	to <- offlineDesc
+}
+
+// Collect implements prometheus.Collector.
+func (c *replicationCollector) Collect(to chan<- prometheus.Metric) {
+	node := c.node()
+	if node == nil {
+		return
+	}
+	cluster := gateway.DescribeCluster(node.Router())
+	offline := cluster.Leaderless
+	if cluster.CatalogLeader == 0 {
+		offline = max(offline, 1) // a broker that has not loaded the catalog knows no other partition
+	}
+	to <- prometheus.MustNewConstMetric(offlineDesc, prometheus.GaugeValue, float64(offline))
+	for _, n := range cluster.Nodes {
+		if n.Node == cluster.Self {
+			to <- prometheus.MustNewConstMetric(underReplicatedDesc, prometheus.GaugeValue, float64(n.UnderReplicated))
+		}
+	}
+}
