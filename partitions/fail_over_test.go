@@ -2,9 +2,7 @@ package partitions_test
 
 import (
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -416,8 +414,9 @@ func TestWhoIsThere(t *testing.T) {
 	}
 }
 
-// TestRestoredLogSaysWhatToDo: a log that was put back in place from an older copy lacks what its replica has acknowledged. The replica stops.
-func TestRestoredLogSaysWhatToDo(t *testing.T) {
+// TestRestoredLogFails: a log that was put back in place from an older copy lacks what its replica has acknowledged. The replica fails
+// without a panic.
+func TestRestoredLogFails(t *testing.T) {
 	g := newGroup(t, 13, 3)
 	g.assign(1, 1, 2, 3)
 	leader := g.lead()
@@ -431,12 +430,16 @@ func TestRestoredLogSaysWhatToDo(t *testing.T) {
 	}
 	g.crash(follower)
 	g.members[follower].log = &backup
-	defer func() {
-		if said := fmt.Sprint(recover()); !strings.Contains(said, "--join") {
-			t.Errorf("it says %q", said)
-		}
-	}()
 	g.start(follower)
-	g.tick(100)
-	t.Error("it goes on")
+	for range partitions.HeartbeatTicks {
+		g.members[leader].replica.Tick(moment(g.now).Elapsed)
+	}
+	for _, m := range g.members[leader].replica.Outbox().Messages {
+		if m.To == follower {
+			g.members[follower].replica.Step(nodeOf(leader), m)
+		}
+	}
+	if err := g.members[follower].replica.Outbox().Failed; !errors.Is(err, partitions.ErrLostEntries) {
+		t.Errorf("the replica failed with %v, want ErrLostEntries", err)
+	}
 }

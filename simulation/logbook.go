@@ -48,6 +48,10 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 			l.broker, err)
 		return nil
 	}
+	// No fault rolls a log back, so this is a bug, even though the broker recovers from it.
+	if strings.Contains(b.String(), partitions.ErrLostEntries.Error()) {
+		l.trace.raised = oracle.NewViolation("entries-lost", "%s:%s", l.broker, b.String())
+	}
 	if r.Message == "panic" || strings.HasPrefix(r.Message, "an actor failed") {
 		l.trace.raised = raised(reason)
 	}
