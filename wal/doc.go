@@ -114,5 +114,5 @@
 // them.
 //
 // directory.go and replicas.go hold the logs of a broker; register.go and identity.go what must outlive them; epoch.go is for the day on which the
-// catalog is lost.
+// catalog is lost. reservations.go and markers.go keep a copy of a directory from replacing the original.
 package wal

@@ -85,8 +85,13 @@ func TestCopiedDirectory(t *testing.T) {
 	beside.startRefused(t, "is already running at "+original.Gossip, "--join", others[0].Gossip)
 	must(t, "cat\n", "produce", "solo", "--broker", original.Gateway)
 
+	var cold []*member
 	for _, m := range append([]*member{original}, others...) {
 		if err := m.Drain(); err != nil {
+			t.Fatal(err)
+		}
+		cold = append(cold, &member{Process: m.Process, directory: t.TempDir()})
+		if err := os.CopyFS(cold[len(cold)-1].data(), os.DirFS(m.data())); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -124,6 +129,16 @@ func TestCopiedDirectory(t *testing.T) {
 	must(t, "", "cluster", "status", "--exit-when-healthy", "--brokers", "3", "--interval", "50ms", "--timeout", "1m",
 		"--broker", unseen.Gateway)
 	if out := must(t, "", "consume", "pets", "--until", "end", "--broker", unseen.Gateway); out != "dog\n" {
+		t.Errorf("consumed %q", out)
+	}
+
+	// Copies of all directories of the stopped cluster are consistent with each other.
+	for _, m := range append(others, unseen) {
+		m.Kill()
+	}
+	againTogether(t, cold...)
+	awaitTopic(t, cold[1].Gateway, "pets", "whole after a restore", whole)
+	if out := must(t, "", "consume", "solo", "--until", "end", "--broker", cold[1].Gateway); out != "cat\n" {
 		t.Errorf("consumed %q", out)
 	}
 }

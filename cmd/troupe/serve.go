@@ -19,7 +19,8 @@ from its data directory with every record that it acknowledged with acks=all.
 
 With --join, the broker joins the cluster of the given brokers and retries until it reaches them. Without --join,
 a broker with an empty data directory starts a new single-broker cluster that others can join. A data directory
-belongs to its first cluster permanently.
+belongs to its first cluster permanently. In production, use --require-initialized, so that a broker whose disk is
+not mounted exits instead of starting with an empty directory (see ` + "`troupe init`" + `).
 
 The brokers of a cluster share a cluster secret (see ` + "`troupe secret new`" + `). Without one, they communicate
 only over loopback. The broker reloads --secret-file when the file changes.

@@ -4,6 +4,9 @@
 
 data:
   directory: /var/lib/troupe
+  # In production, uncomment this once the broker has started: it then exits if the directory is empty, such as when
+  # its disk is not mounted. For a new or replaced disk, run: sudo -u troupe troupe init /var/lib/troupe
+  #require_initialized: true
 
 # Native listener for remote clients. See /usr/share/doc/troupe/SECURITY.md for TLS and authentication.
 #gateway:
