@@ -112,6 +112,7 @@ func (b *service) pages() console.Options {
 	return console.Options{
 		Hosts: append(strings.Split(b.config.Gateway.Names, ","), b.config.Cluster.Advertise), Local: isLoopback(hostOf(address)), Open: b.config.Gateway.Insecure,
 		Policy: func() *access.Policy { return b.policy(address) }, BeginLogin: b.clients.rates.Begin, Log: b.log,
+		TrustedProxies: b.config.HTTP.Proxies(), Limits: b.config.Gateway.Limits, Settings: b.shown,
 	}
 }
 

@@ -32,6 +32,7 @@ type httpServer struct {
 	address string // host:port; "" when the server is turned off
 	metrics *metrics.Metrics
 	server  *http.Server
+	console *console.Console
 	node    atomic.Pointer[actors.Node]   // nil until the data is open
 	waiting atomic.Pointer[string]        // why clients must wait; nil if they need not
 	serving atomic.Bool                   // the broker has begun to serve clients
@@ -68,7 +69,10 @@ func openHTTP(ctx context.Context, c config.HTTP, named func(flag string) string
 	s.address = listener.Addr().String()
 	s.server = &http.Server{Handler: s.routes(c.Pprof, o), ReadHeaderTimeout: headerTime,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
+	sampling, stop := context.WithCancel(ctx)
+	go s.console.Sample(sampling)
 	go func() {
+		defer stop()
 		if err := s.server.Serve(encrypt(listener)); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("HTTP server failed; restart the broker to restore metrics, health checks and the console",
 				"http", s.address, "error", err)
@@ -82,6 +86,7 @@ func (s *httpServer) routes(profiles bool, o console.Options) http.Handler {
 	routes := http.NewServeMux()
 	o.Broker, o.Written = s.asked, s.metrics.Actors.Written
 	own := console.New(o)
+	s.console = own
 	pages := own.Handler()
 	routes.Handle("/", pages)
 	routes.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
@@ -102,7 +107,7 @@ func (s *httpServer) routes(profiles bool, o console.Options) http.Handler {
 		routes.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 		routes.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	}
-	return routes
+	return own.RejectRevoked(routes)
 }
 
 // page returns the console's URL, or "" if HTTP is disabled. For a wildcard listener it uses the

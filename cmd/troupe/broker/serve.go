@@ -26,6 +26,7 @@ func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
 	defer stop(nil)
 	go keepMemory(ctx) // before partitions open: they need the headroom, too
 	b := &service{config: c.Config, named: c.Named, log: newLog(problems, c.Log), memory: memory, began: time.Now(), nonce: rand.Uint64(), stop: stop}
+	b.shown = consoleSettings(c)
 	if len(c.Ignored) > 0 {
 		b.log.Warn("ignoring environment variables that are not settings", "variables", strings.Join(c.Ignored, ","))
 	}

@@ -14,6 +14,7 @@ import (
 
 	"troupe/actors"
 	"troupe/cmd/troupe/config"
+	"troupe/cmd/troupe/console"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway"
 	"troupe/membership"
@@ -26,6 +27,7 @@ import (
 type service struct {
 	config config.Config
 	named  func(flag string) string // the setting behind a flag, in the operator's words: see config.Effective
+	shown  []console.Setting        // see consoleSettings
 	log    *slog.Logger
 	memory string // the limit of Go's memory, in words
 	began  time.Time

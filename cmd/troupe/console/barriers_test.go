@@ -84,7 +84,13 @@ type inspector struct {
 func inspect(t *testing.T, own *browser, b *troupetest.Broker, axe string, seen map[string]bool) *inspector {
 	t.Helper()
 	i := &inspector{axe: axe, toured: map[string]bool{}, seen: seen}
-	pages := New(Options{Broker: b.Inside, Local: true, Log: slog.New(slog.DiscardHandler)}).Handler()
+	c := New(Options{Broker: b.Inside, Local: true, Log: slog.New(slog.DiscardHandler), Settings: []Setting{
+		{Name: "cluster.rack", Value: "zone-a", Source: "flag --rack"}, {Name: "log.level", Value: "info", Source: "default"},
+	}})
+	for sampler, n := (&sampler{Console: c}), int64(0); n < 3; n++ { // enough for charts
+		sampleAt(t, sampler, 10*n)
+	}
+	pages := c.Handler()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		pages.ServeHTTP(w, r)
 		i.mu.Lock()
@@ -161,7 +167,8 @@ func TestNoBarriers(t *testing.T) {
 		i := inspect(t, own, c.Broker(0), axe, seen)
 		search := "/topics/numbers/records?" + url.Values{"field": {"key"}, "is": {"is"}, "what": {"rare"}}.Encode()
 		i.pages("/", "/moves", "/topics", "/topics?q=nothing", "/topics/pets", "/topics/pets/records", "/topics/numbers/records/0-0", search,
-			"/topics/pets/records?from=yonder", "/groups", "/group?name=readers", "/users", "/users?user=*", "/nowhere", "/topics/none")
+			"/topics/pets/records?from=yonder", "/groups", "/group?name=readers", "/users", "/users?user=*", "/nowhere", "/topics/none",
+			"/topics/pets/produce?produced=0-0", brokerPath(c.Broker(0).Inside().Cluster().Self))
 		i.visit(i.address + "/topics")
 		i.submit("/topics", "name", "a b")
 		i.visit(i.address + "/group?name=idle")

@@ -43,7 +43,7 @@ type answer struct {
 const patience = 30 * time.Second
 
 // browse starts a browser that ends with the test. Without one on this machine the test is skipped.
-func browse(t *testing.T) *browser {
+func browse(t *testing.T, extraFlags ...string) *browser {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("a browser takes long to start")
@@ -63,7 +63,7 @@ func browse(t *testing.T) *browser {
 	if os.Geteuid() == 0 {
 		flags = append(flags, "--no-sandbox") // it does not start as root with one
 	}
-	command := exec.Command(program, flags...)
+	command := exec.Command(program, append(flags, extraFlags...)...)
 	theirs, to, err := os.Pipe()
 	from, ours, wrong := os.Pipe()
 	if err := errors.Join(err, wrong); err != nil {

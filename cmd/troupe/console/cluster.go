@@ -16,15 +16,15 @@ type clusterPage struct {
 	Problems     []string
 	Brokers      []brokerRow
 	Alive, Known int
-	Full         int64 // replicas of the broker that has most
 	Racks        bool
 	Empty        bool // nobody has made a topic yet
 	First        string
 	Busiest      []busyTopic
 	Records      int64
-	Written      string // records a second; "" while that is not known
 	MostRecords  int64
-	Line         string
+	// UnderReplicatedText is the count, with "at least" if a broker has not reported its share.
+	UnderReplicatedText string
+	Charts              []*chart
 }
 
 // brokerRow is one broker.
@@ -32,6 +32,7 @@ type brokerRow struct {
 	protocol.ClusterNode
 	Short, Heard, Sign, Word string
 	Asked, Gone              bool
+	Disk                     *health.Disk // nil if the broker has not reported it
 }
 
 func (v *visit) cluster() error {
@@ -42,7 +43,11 @@ func (v *visit) cluster() error {
 	if view.Self == 0 { // nothing of it may be seen
 		return v.leave("/topics")
 	}
-	p := &clusterPage{DescribeClusterResponse: view, Problems: health.Assess(view).Problems, Empty: view.Topics == 0}
+	assessed := health.Assess(view)
+	p := &clusterPage{
+		DescribeClusterResponse: view, Problems: assessed.Problems, Empty: view.Topics == 0,
+		UnderReplicatedText: assessed.UnderReplicatedText(),
+	}
 	for _, n := range view.Nodes {
 		row := v.brokerRow(n)
 		p.Brokers = append(p.Brokers, row)
@@ -52,7 +57,7 @@ func (v *visit) cluster() error {
 		if n.Alive && !row.Gone {
 			p.Alive++
 		}
-		p.Full, p.Racks = max(p.Full, n.Replicas), p.Racks || n.Rack != ""
+		p.Racks = p.Racks || n.Rack != ""
 	}
 	if p.Busiest, p.Records, err = v.busiest(); err != nil {
 		return err
@@ -60,8 +65,11 @@ func (v *visit) cluster() error {
 	for _, t := range p.Busiest {
 		p.MostRecords = max(p.MostRecords, t.Records)
 	}
-	if n := len(v.activity.rates); n > 0 {
-		p.Written, p.Line = count(v.activity.rates[n-1]), v.activity.line()
+	if !p.Empty {
+		p.Charts = []*chart{v.throughputChart("")}
+		if lag := v.lagChart("", ""); lag.Path != "" || lag.OverLimit {
+			p.Charts = append(p.Charts, lag)
+		}
 	}
 	p.First = "troupe topic create hello --partitions 3" + v.at()
 	return v.show("cluster", &shown{Title: "Cluster", Section: "cluster", Command: "cluster status", Live: true, Data: p})
@@ -70,6 +78,9 @@ func (v *visit) cluster() error {
 // brokerRow tells in a sign and a word how a broker is.
 func (v *visit) brokerRow(n protocol.ClusterNode) brokerRow {
 	row := brokerRow{ClusterNode: n, Short: v.short[n.Node], Asked: n.Node == v.view.Self, Gone: n.State == catalog.Gone.String(), Sign: "good", Word: "alive"}
+	if n.DiskTotal > 0 {
+		row.Disk = &health.Disk{Used: max(0, n.DiskTotal-n.DiskFree), Free: n.DiskFree, Total: n.DiskTotal, Reserve: n.DiskReserve}
+	}
 	switch {
 	case row.Gone:
 		row.Sign, row.Word = "off", "decommissioned"
@@ -93,9 +104,10 @@ func (v *visit) brokerRow(n protocol.ClusterNode) brokerRow {
 
 // movesPage tells what is on its way, what comes next, and what waits for whom.
 type movesPage struct {
-	Lists []moveList
-	Quiet bool // there are no moves of any kind
-	Away  []string
+	Lists    []moveList
+	Quiet    bool        // there are no moves of any kind
+	Deferred bool        // some moves wait for a broker that is down
+	Down     []brokerRow // brokers that are down and still have replicas assigned
 }
 
 type moveList struct {
@@ -126,12 +138,17 @@ func (v *visit) moves() error {
 	if err != nil {
 		return err
 	}
-	p := &movesPage{Away: v.names(plan.Away), Quiet: len(plan.Moving)+len(plan.Next)+len(plan.Held) == 0, Lists: []moveList{
+	p := &movesPage{Deferred: len(plan.Held) > 0, Quiet: len(plan.Moving)+len(plan.Next)+len(plan.Held) == 0, Lists: []moveList{
 		{Title: "In progress", Under: true, Explained: "Old replicas are removed only after the new ones are in sync."},
 		{Title: "Pending", Explained: "The cluster starts these reassignments automatically, in this order."},
 		{Title: "Deferred", Explained: "These reassignments only improve balance, so they wait while a broker is down. " +
 			"To start them now, run troupe cluster rebalance."},
 	}}
+	for _, n := range v.view.Nodes {
+		if !n.Alive && n.Replicas > 0 {
+			p.Down = append(p.Down, v.brokerRow(n))
+		}
+	}
 	for i, moves := range [][]protocol.PlannedMove{plan.Moving, plan.Next, plan.Held} {
 		p.Lists[i].More = max(0, len(moves)-mostMoves)
 		for _, m := range moves[:min(len(moves), mostMoves)] {

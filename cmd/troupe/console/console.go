@@ -3,12 +3,15 @@ package console
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"embed"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
@@ -33,7 +36,13 @@ type Options struct {
 	// Written counts what the broker has written to its logs, for clients and for other brokers. While that grows, searches are held back. nil: they
 	// never are more than they always are.
 	Written func() uint64
-	Log     *slog.Logger
+	// TrustedProxies are the reverse proxies whose X-Forwarded-For and X-Forwarded-Proto headers are used.
+	TrustedProxies []netip.Prefix
+	// Limits are the broker's configured limits. Those on batches and topics apply to the console too.
+	Limits exchange.Limits
+	// Settings are this broker's static settings, without secrets.
+	Settings []Setting
+	Log      *slog.Logger
 }
 
 // Console serves the pages.
@@ -47,6 +56,13 @@ type Console struct {
 	pace    *pace         // of all searches
 	logins  logins
 	open    *access.Policy // evaluates the rules for requests without a login
+
+	throughput history // records per second, by topic
+	lag        history // by group and topic
+
+	crossOrigin *http.CrossOriginProtection
+	formKey     []byte        // signs form tokens; new at each start
+	slotWait    time.Duration // how long a request waits for a place in pages, streams or scans
 }
 
 // Bounds of what all browsers together can make the broker do at a time. What is more is asked to come back.
@@ -66,11 +82,16 @@ func New(o Options) *Console {
 	if o.BeginLogin == nil {
 		o.BeginLogin = func(context.Context, string) (func(bool), error) { return func(bool) {}, nil }
 	}
-	limits := exchange.Limits{InflightBytesInAll: mostBytes}.WithDefaults()
+	limits := exchange.Limits{
+		InflightBytesInAll: mostBytes, BatchBytes: o.Limits.BatchBytes, BatchHeaders: o.Limits.BatchHeaders,
+		RecordHeaders: o.Limits.RecordHeaders, Topics: o.Limits.Topics, TopicPartitions: o.Limits.TopicPartitions,
+		Partitions: o.Limits.Partitions,
+	}.WithDefaults()
 	return &Console{
 		options: o, limits: limits, shared: exchange.NewShared(limits, 2),
 		pages: make(chan struct{}, mostPages), streams: make(chan struct{}, mostStreams), scans: make(chan struct{}, mostScans), pace: newPace(o.Written),
 		logins: logins{all: map[string]*login{}}, open: &access.Policy{Open: true},
+		crossOrigin: http.NewCrossOriginProtection(), formKey: []byte(rand.Text()), slotWait: 5 * time.Second,
 	}
 }
 
@@ -101,7 +122,7 @@ func (c *Console) Private(next http.Handler) http.Handler {
 // public reports whether a request may describe the cluster without a login: none is required, and
 // no rule denies it.
 func (c *Console) public(s *catalog.Security, r *http.Request) bool {
-	return (c.options.Open || s.Users.Len() == 0) && c.open.Begin(c.peer(r)).MayCluster(s, catalog.OperationDescribe)
+	return (c.options.Open || !s.RequiresLogin()) && c.open.Begin(c.peer(r)).MayCluster(s, catalog.OperationDescribe)
 }
 
 // Wanted tells whether whoever asks for the first page is a browser: programs are told in plain text what there is.
@@ -116,6 +137,9 @@ var assets embed.FS
 // routes are the pages, by what asks for them.
 var routes = map[string]page{
 	"GET /{$}":                          (*visit).cluster,
+	"GET /brokers/{broker}":             (*visit).describeBroker,
+	"GET /topics/{topic}/produce":       (*visit).produce,
+	produceRoute:                        (*visit).produceRecord,
 	"GET /moves":                        (*visit).moves,
 	"GET /topics":                       (*visit).topics,
 	"POST /topics":                      (*visit).createTopic,

@@ -6,5 +6,6 @@
 // them. Nothing from the cluster is ever markup: no template.HTML, no query language, no interpreter.
 //
 // Start reading at console.go (the routes), then page.go (how a page is answered, and renewed), conversation.go (how it asks the broker) and
-// search.go (how records are found without disturbing who writes them).
+// search.go (how records are found without disturbing who writes them). form.go protects forms against other sites, proxy.go
+// identifies clients behind a reverse proxy, and sampler.go fills the bounded history that charts show.
 package console

@@ -44,6 +44,9 @@ func (v *visit) follow(s *search) error {
 			rows, err = v.arrived(s, i, &answer.Partitions[i])
 			found += rows
 		}
+		if err == nil && found == before {
+			err = send(v.w, "\n") // proxies close a response that stays silent; nginx does after 60 s
+		}
 		if found == before && time.Since(asked) < followPause { // a partition without a leader is answered for at once
 			pause(v.r, followPause)
 		}

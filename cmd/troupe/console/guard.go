@@ -21,7 +21,14 @@ var headers = map[string]string{
 
 // guard sees to it that a browser asks for itself, and not for a page of somebody else.
 func (c *Console) guard(next http.Handler) http.Handler {
-	return Guard(c.options.Hosts, http.NewCrossOriginProtection().Handler(next))
+	protected := c.crossOrigin.Handler(next)
+	return Guard(c.options.Hosts, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost && r.Header.Get("Sec-Fetch-Site") == "" {
+			next.ServeHTTP(w, r) // visit.checkOrigin decides, once the form has been parsed
+			return
+		}
+		protected.ServeHTTP(w, r)
+	}))
 }
 
 // Guard refuses requests that name another host than those that are surely meant for this broker, and puts the security headers on every answer.

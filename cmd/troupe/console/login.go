@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -75,14 +74,9 @@ func (l *logins) end(token string) {
 // cookie is the name of the browser's cookie. Cookies do not know ports: each broker of a machine has one of its own.
 func cookie(b exchange.Broker) string { return "troupe-" + b.Cluster().Self.String() }
 
-// secure tells whether a password may travel with a request: nobody else reads it, or the operator has said that this is no matter.
-func (c *Console) secure(r *http.Request) bool {
-	return r.TLS != nil || c.options.Local || c.options.Open
-}
-
-func (c *Console) peer(r *http.Request) access.Peer {
-	host, _, _ := net.SplitHostPort(r.RemoteAddr)
-	return access.Peer{Host: host, Encrypted: c.secure(r)}
+// anonymous reports whether a request is admitted without a login.
+func (c *Console) anonymous(b exchange.Broker, r *http.Request) bool {
+	return c.options.Open || c.originOf(r).local && !b.Catalog().Security.RequiresLogin()
 }
 
 // who returns on whose behalf a request is made: by the cookie of a login, or by a name and a password of its own, as scripts send it. nil: the
@@ -100,7 +94,8 @@ func (c *Console) who(b exchange.Broker, r *http.Request) *access.Identity {
 			return nil
 		}
 	}
-	if !identity.Admitted(users) {
+	// A loopback listener admits anonymous clients, but a trusted proxy may report a remote one.
+	if !identity.Admitted(users) || identity.User() == "" && !c.anonymous(b, r) {
 		return nil
 	}
 	return identity
@@ -160,6 +155,7 @@ func (v *visit) logIn() error {
 		if v.who(v.broker, v.r) != nil { // nobody needs to log in, or has
 			return v.leave(p.To)
 		}
+		v.ensureFormCookie()
 		v.render("login", &shown{Title: "Log in", Data: p})
 		return nil
 	}
@@ -169,9 +165,7 @@ func (v *visit) logIn() error {
 		v.render("login", &shown{Title: "Log in", Problem: failure.Sentence, Data: p})
 		return nil
 	}
-	http.SetCookie(v.w, &http.Cookie{
-		Name: cookie(v.broker), Value: v.logins.add(identity), Path: "/", HttpOnly: true, Secure: v.r.TLS != nil, SameSite: http.SameSiteStrictMode,
-	})
+	http.SetCookie(v.w, v.newCookie(cookie(v.broker), v.logins.add(identity)))
 	return v.leave(p.To)
 }
 
@@ -179,7 +173,9 @@ func (v *visit) logOut() error {
 	if sent, err := v.r.Cookie(cookie(v.broker)); err == nil {
 		v.logins.end(sent.Value)
 	}
-	http.SetCookie(v.w, &http.Cookie{Name: cookie(v.broker), Path: "/", MaxAge: -1, HttpOnly: true, Secure: v.r.TLS != nil, SameSite: http.SameSiteStrictMode})
+	expired := v.newCookie(cookie(v.broker), "")
+	expired.MaxAge = -1
+	http.SetCookie(v.w, expired)
 	return v.leave("/login")
 }
 

@@ -31,10 +31,10 @@ type visit struct {
 	broker   exchange.Broker
 	view     *protocol.DescribeClusterResponse // see seen
 	short    map[id.Node]string
-	gateway  string    // see at
-	problem  string    // what was wrong with a form that was sent, told on the page where it can be mended
-	status   int       // 0: 200
-	activity *activity // what the page has seen since it was opened
+	gateway  string        // see at
+	problem  string        // what was wrong with a form that was sent, told on the page where it can be mended
+	status   int           // 0: 200
+	slot     chan struct{} // Console.pages while the visit holds a place in it, otherwise nil
 }
 
 // shown is what every page has, and Data its own.
@@ -47,6 +47,7 @@ type shown struct {
 	Notice  string
 	Cluster *clusterHead // nil: the visitor may not see it
 	User    string       // who has logged in; "": nobody needs to
+	Token   string       // for POST forms: see formToken
 	Data    any
 
 	Known     bool // the visitor may see pages
@@ -77,21 +78,19 @@ func (c *Console) serve(p page) http.Handler {
 			c.renew(w, r, p)
 			return
 		}
-		r.Body = http.MaxBytesReader(w, r.Body, mostForm)
-		c.answer(r.Context(), w, r, p, new(activity))
+		c.answer(r.Context(), w, r, p)
 	})
 }
 
-// mostForm is how much a form may send.
-const mostForm = 64 << 10
-
 // answer makes one page.
-func (c *Console) answer(ctx context.Context, w http.ResponseWriter, r *http.Request, p page, seen *activity) {
-	v := &visit{Console: c, w: w, r: r, broker: c.options.Broker(), activity: seen}
+func (c *Console) answer(ctx context.Context, w http.ResponseWriter, r *http.Request, p page) {
+	v := &visit{Console: c, w: w, r: r, broker: c.options.Broker()}
 	switch {
 	case !c.secure(r):
 		v.fail(http.StatusForbidden, "TLS required", "The console requires TLS on a non-loopback address. "+
-			"Open https://"+r.Host+", or use a tunnel to a broker that listens on 127.0.0.1.")
+			"Open https://"+r.Host+", or use a tunnel to a broker that listens on 127.0.0.1. "+
+			"If a reverse proxy terminates TLS, add its address to the setting http.trusted_proxies "+
+			"and have it send X-Forwarded-Proto.")
 		return
 	case v.broker == nil:
 		w.Header().Set("Refresh", "2")
@@ -99,16 +98,29 @@ func (c *Console) answer(ctx context.Context, w http.ResponseWriter, r *http.Req
 			"The broker is loading its data. This page reloads every two seconds.")
 		return
 	case r.URL.Path == "/login":
-		_ = v.logIn()
+		if v.acceptForm() {
+			_ = v.logIn()
+		}
 		return
 	case r.URL.Path == "/logout":
-		_ = v.logOut()
+		if v.acceptForm() {
+			_ = v.logOut()
+		}
 		return
 	}
 	if v.identity = c.who(v.broker, r); v.identity == nil {
 		v.askLogin()
 		return
 	}
+	if !v.acceptForm() {
+		return
+	}
+	if err := v.acquire(c.pages, "pages are loading"); err != nil {
+		v.refuse(err)
+		return
+	}
+	v.slot = c.pages
+	defer v.release()
 	conversation, err := converse(ctx, exchange.Terms{Broker: exchange.Audited(v.broker, v.identity), Limits: c.limits, Shared: c.shared, Client: c.peer(r).Host, Identity: v.identity})
 	if err == nil {
 		v.conversation = conversation
@@ -118,6 +130,36 @@ func (c *Console) answer(ctx context.Context, w http.ResponseWriter, r *http.Req
 	if err != nil && ctx.Err() == nil {
 		v.refuse(err)
 	}
+}
+
+// acquire waits for a place in slots. The error names the limit, with what as its subject.
+func (v *visit) acquire(slots chan struct{}, what string) error {
+	timeout := time.NewTimer(v.slotWait)
+	defer timeout.Stop()
+	select {
+	case slots <- struct{}{}:
+		return nil
+	case <-v.r.Context().Done():
+		return v.r.Context().Err()
+	case <-timeout.C:
+		return protocol.NewError(protocol.CodeThrottled, "too many %s on this broker (limit %d); try again in a moment",
+			what, cap(slots))
+	}
+}
+
+// release gives up the visit's place in Console.pages. It is called before the response is written,
+// so that slow browsers and long searches do not block other pages.
+func (v *visit) release() {
+	if v.slot != nil {
+		<-v.slot
+		v.slot = nil
+	}
+}
+
+// rejected reports whether the broker responded with an error. The conversation is still usable then.
+func rejected(err error) bool {
+	var refusal *protocol.Error
+	return errors.As(err, &refusal)
 }
 
 // refuse shows an error as a page of its own.
@@ -167,7 +209,9 @@ func (v *visit) show(name string, s *shown) error {
 var notices = map[string]string{
 	"created": "Topic created.", "altered": "Setting updated.", "grown": "Partitions added.",
 	"deleted": "Topic deleted.", "reset": "Offsets reset.", "group-deleted": "Group deleted.",
-	"user-deleted": "User and ACLs deleted.", "ruled": "ACL created.", "unruled": "ACL removed.",
+	"user-deleted": "User and allow ACLs deleted. Deny ACLs are kept. Client certificates with this name stay valid " +
+		"until you revoke them with troupe cert revoke --name.",
+	"ruled": "ACL created.", "unruled": "ACL removed.",
 }
 
 // seen describes the cluster, once a page. Those who may not see it get an empty description: they may still see topics.
@@ -198,8 +242,11 @@ func (v *visit) render(name string, s *shown) {
 	if s.Command != "" {
 		s.Command = "troupe " + s.Command + v.at()
 	}
+	s.Token = v.formToken()
 	var page bytes.Buffer
-	if err := templates.ExecuteTemplate(&page, name, s); err != nil {
+	err := templates.ExecuteTemplate(&page, name, s)
+	v.release()
+	if err != nil {
 		v.options.Log.Error("cannot render console page", "page", name, "error", err)
 		http.Error(v.w, "cannot render the page; see the broker log", http.StatusInternalServerError)
 		return
@@ -247,10 +294,11 @@ const events = "text/event-stream"
 
 // Times of pages that renew themselves.
 const (
-	renewEvery = time.Second      // at most
-	renewShare = 20               // making a page takes at most one part in so many of the time
-	keepAlive  = 15 * time.Second // between two signs of life, while nothing changes
-	writeTime  = 10 * time.Second // for a browser to take what is written
+	renewEvery    = time.Second      // at most
+	renewShare    = 20               // making a page takes at most one part in so many of the time
+	maxRenewPause = 10 * time.Second // a page that was slow because a broker is down must still be renewed soon
+	keepAlive     = 15 * time.Second // between two signs of life, while nothing changes
+	writeTime     = 10 * time.Second // for a browser to take what is written
 )
 
 // renew sends a page again whenever it has changed, until the browser goes.
@@ -263,11 +311,12 @@ func (c *Console) renew(w http.ResponseWriter, r *http.Request, p page) {
 		return
 	}
 	w.Header().Set("Content-Type", events)
-	last, told, seen := "", time.Now(), new(activity)
+	unbuffered(w)
+	last, told := "", time.Now()
 	for {
 		began := time.Now()
 		made := &recorder{header: http.Header{}}
-		c.answer(r.Context(), made, r, p, seen)
+		c.answer(r.Context(), made, r, p)
 		text := ": nothing new\n\n"
 		if now := fingerprint(made.Bytes()); now != last {
 			last, text = now, event(made.Bytes())
@@ -278,7 +327,7 @@ func (c *Console) renew(w http.ResponseWriter, r *http.Request, p page) {
 			}
 			told = time.Now()
 		}
-		rest := time.NewTimer(max(renewEvery, renewShare*time.Since(began)))
+		rest := time.NewTimer(max(renewEvery, min(renewShare*time.Since(began), maxRenewPause)))
 		select {
 		case <-rest.C:
 		case <-r.Context().Done():

@@ -80,7 +80,7 @@ func TestHostileTextsInABrowser(t *testing.T) {
 		check(page)
 	}
 	for _, text := range []string{hostile[2], hostile[4]} { // what ends an attribute, and what ends everything else
-		for _, form := range [][2]string{{"/topics", "name"}, {"/topics/pets/settings", "value"}, {"/group/reset?name=readers", "to"}, {"/users/rules", "about"}, {"/login", "user"}} {
+		for _, form := range [][2]string{{"/topics", "name"}, {"/topics/pets/settings", "value"}, {"/topics/pets/produce", "key"}, {"/group/reset?name=readers", "to"}, {"/users/rules", "about"}, {"/login", "user"}} {
 			p.eval(fmt.Sprintf(`(() => {
 				const form = document.createElement("form"), field = document.createElement("textarea");
 				[form.method, form.action, field.name, field.value] = ["post", %q, %q, %q];

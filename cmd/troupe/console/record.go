@@ -47,6 +47,7 @@ func (v *visit) download() error {
 	v.w.Header().Set("Content-Type", "application/octet-stream")
 	v.w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s-%d"`, name, r.Offset))
 	v.w.Header().Set("Content-Length", strconv.Itoa(len(sent)))
+	v.release()
 	_, _ = v.w.Write(sent) // the browser may be gone
 	return nil
 }

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 // recordsPage is the form by which records are looked for. The records follow it, as they are found.
@@ -24,6 +24,7 @@ type recordsPage struct {
 	Operators                    []operator
 	Follows                      bool
 	Searches                     bool // there are conditions
+	MayWrite                     bool
 }
 
 // ending is what stands below the records.
@@ -59,6 +60,7 @@ func (v *visit) records() error {
 	p := &recordsPage{
 		Topic: t.Topic, Path: topicPath(t.Topic), Operators: operators, Partition: query.Get("partition"), From: query.Get("from"), Until: query.Get("until"),
 		Sort: cmp.Or(query.Get("sort"), "newest"), Follows: query.Get("follow") != "",
+		MayWrite: !internal(t.TopicID) && v.rightsOn(catalog.ResourceTopic, t.Topic).Write,
 	}
 	for i := range t.Partitions {
 		p.Partitions = append(p.Partitions, int32(i))
@@ -77,19 +79,16 @@ func (v *visit) records() error {
 	if err != nil && !v.mend(err) {
 		return err
 	}
-	slots := v.scans
+	slots, what := v.scans, "searches are running"
 	if p.Follows {
-		slots = v.streams
+		slots, what = v.streams, "live pages are open"
 	}
-	select {
-	case slots <- struct{}{}:
-		defer func() { <-slots }()
-	case <-v.r.Context().Done():
-		return nil
-	case <-time.After(longestWait):
-		return protocol.NewError(protocol.CodeThrottled,
-			"too many searches on this broker (limit %d); try again when one has finished", cap(slots))
+	v.release()
+	if err := v.acquire(slots, what); err != nil {
+		return err
 	}
+	defer func() { <-slots }()
+	unbuffered(v.w)
 	if err := v.show("records", &shown{Title: t.Topic + " records", Section: "topics", Command: p.command(), Data: p}); err != nil {
 		return err
 	}
@@ -104,9 +103,6 @@ func (v *visit) records() error {
 	}
 	return v.find(s, refused)
 }
-
-// longestWait is how long a search waits for another one to end.
-const longestWait = 5 * time.Second
 
 // command is what does about the same in a shell.
 func (p *recordsPage) command() string {
@@ -160,12 +156,11 @@ func (v *visit) begin(s *search, p *recordsPage, left string) (refused []string,
 	}
 	numbers := p.Partitions
 	if p.Partition != "" {
-		n, err := strconv.ParseInt(p.Partition, 10, 32)
-		if err != nil || n < 0 || n >= int64(len(p.Partitions)) {
-			return nil, &formError{fmt.Sprintf("partition %s does not exist: the topic has partitions 0 to %d",
-				oneLine(p.Partition, 20), len(p.Partitions)-1)}
+		n, err := parsePartition(p.Partition, len(p.Partitions))
+		if err != nil {
+			return nil, err
 		}
-		numbers = []int32{int32(n)}
+		numbers = []int32{n}
 	}
 	begins, err := v.offsets(p.Topic, numbers, from)
 	if err != nil {

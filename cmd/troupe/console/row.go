@@ -70,5 +70,8 @@ func (r *row) ID() string { return fmt.Sprintf("%d-%d", r.Partition, r.Offset) }
 
 // Plain tells whether the line shows all there is.
 func (r *row) Plain() bool {
-	return len(r.Headers) == 0 && len(r.Value.Line) <= plainBytes && !r.Value.Cut && r.Value.Kind != asJSON && r.Value.Kind != packed && len(r.Value.Tokens) == 1 && r.Value.Tokens[0].Text == r.Value.Line
+	return !r.LongKey() && len(r.Headers) == 0 && len(r.Value.Line) <= plainBytes && !r.Value.Cut && r.Value.Kind != asJSON && r.Value.Kind != packed && len(r.Value.Tokens) == 1 && r.Value.Tokens[0].Text == r.Value.Line
 }
+
+// LongKey reports whether the key is too long for its line, so that the row's details must show it.
+func (r *row) LongKey() bool { return strings.HasSuffix(r.Key.Line, "…") }

@@ -15,14 +15,17 @@ import (
 // topicPage shows a topic, partition by partition.
 type topicPage struct {
 	*protocol.DescribeTopicResponse
-	Path, At       string
-	May            rights
-	Records, Bytes int64
-	Most           int64 // records of the partition that has most
-	Brokers        []placeColumn
-	Rows           []partitionRow
-	More           int
-	Settings       []settingRow
+	Path, At                 string
+	May                      rights
+	Records, Bytes           int64
+	Most                     int64 // records of the partition that has most
+	Brokers                  []placeColumn
+	Rows                     []partitionRow
+	More                     int
+	Settings                 []settingRow
+	UnderReplicated, Offline int
+	Charts                   []*chart
+	Readers                  groupTable
 }
 
 // placeColumn is a broker on which some partition has a replica.
@@ -71,6 +74,15 @@ func (v *visit) topic() error {
 	if internal(t.TopicID) { // the broker's own, for reading only
 		p.May = rights{Read: p.May.Read}
 	}
+	if p.Readers, err = v.topicGroups(t.Topic); err != nil {
+		return err
+	}
+	if !internal(t.TopicID) {
+		p.Charts = []*chart{v.throughputChart(t.Topic)}
+	}
+	if len(p.Readers.Groups) > 0 {
+		p.Charts = append(p.Charts, v.lagChart("", t.Topic))
+	}
 	at := map[id.Node]int{}
 	for _, n := range view.Nodes {
 		if len(p.Brokers) < mostColumns && holds(t, n.Node) {
@@ -82,6 +94,11 @@ func (v *visit) topic() error {
 		one := &t.Partitions[i]
 		records := max(0, partitions.Between(one.LogStart, one.HighWatermark))
 		p.Records, p.Bytes, p.Most = p.Records+records, p.Bytes+one.Bytes, max(p.Most, records)
+		if one.Offline() {
+			p.Offline++
+		} else if one.UnderReplicated() {
+			p.UnderReplicated++
+		}
 		p.Rows = append(p.Rows, partitionRow{DescribedPartition: *one, state: stateOf(one), Records: records})
 	}
 	if p.More = max(0, len(p.Rows)-mostRows); p.More > 0 {
@@ -98,7 +115,7 @@ func (v *visit) topic() error {
 		}
 	}
 	for _, s := range settingsOf(t) {
-		if s.Common || s.Chosen || s.Inherited {
+		if !t.SettingsHidden && (s.Common || s.Chosen || s.Inherited) {
 			p.Settings = append(p.Settings, settingRow{s, settingText(s)})
 		}
 	}

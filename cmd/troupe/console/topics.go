@@ -35,6 +35,7 @@ type topicRow struct {
 	Partitions, Replicas int
 	Known                bool
 	Records, Bytes       int64
+	UnderReplicated      int
 	Sign, Word           string
 	Reads                bool // the visitor may read its records
 }
@@ -110,6 +111,9 @@ func (v *visit) measure(row *topicRow) error {
 		one := &t.Partitions[i]
 		row.Records += max(0, partitions.Between(one.LogStart, one.HighWatermark))
 		row.Bytes += one.Bytes
+		if one.UnderReplicated() {
+			row.UnderReplicated++
+		}
 		if s := stateOf(one); s.rank > worst {
 			worst, row.Sign, row.Word = s.rank, s.Sign, s.Word
 		}

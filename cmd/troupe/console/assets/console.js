@@ -1,4 +1,5 @@
 // Renews the parts of a page that have changed, copies commands, and knows two keys. Every page is whole without it.
+// It is loaded with async, not defer: a live tail is a page that never finishes loading.
 "use strict";
 
 // busy tells whether somebody is at work in a part of the page: it is left alone until they are done.
@@ -24,7 +25,7 @@ let events;
 function listen() {
   events?.close();
   events = undefined;
-  if (document.hidden || !("live" in document.body.dataset)) return;
+  if (document.hidden || !document.body?.hasAttribute("data-live")) return;
   events = new EventSource(location.pathname + location.search);
   events.onmessage = e => { document.body.classList.remove("stale"); renew(e.data); };
   events.onerror = () => document.body.classList.add("stale");
@@ -51,7 +52,6 @@ document.addEventListener("click", async e => {
   e.target.textContent = "Copied";
   setTimeout(() => { e.target.textContent = "Copy"; }, 1500);
 });
-addCopies(document);
 
 // "/" goes to the field that finds things.
 document.addEventListener("keydown", e => {
@@ -60,8 +60,27 @@ document.addEventListener("keydown", e => {
   if (field) { e.preventDefault(); field.focus(); }
 });
 
-// A page that follows a topic keeps its newest records, so that it can stay open.
-const followed = document.querySelector(".follow table");
-if (followed) new MutationObserver(() => {
-  while (followed.tBodies.length > 500) followed.tBodies[0].remove();
-}).observe(followed, { childList: true });
+/** maxTailRows is the number of rows that a live tail keeps, so that it can stay open. */
+const maxTailRows = 1000;
+
+/**
+ * update handles the markup that has been parsed so far.
+ * @returns {void}
+ */
+function update() {
+  addCopies(document);
+  const rows = document.querySelectorAll(".follow .records > tbody > tr");
+  for (let i = 0; i < rows.length - maxTailRows; i++) {
+    const body = rows[i].parentElement;
+    rows[i].remove();
+    if (body.childElementCount === 0) body.remove();
+  }
+}
+update();
+if (document.readyState === "loading") {
+  const parsing = new MutationObserver(update);
+  parsing.observe(document, { childList: true, subtree: true });
+  document.addEventListener("DOMContentLoaded", () => { parsing.disconnect(); update(); });
+} else if (document.readyState === "complete") {
+  listen(); // pageshow has already fired
+}

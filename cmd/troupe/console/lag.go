@@ -1,0 +1,126 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"troupe/gateway/protocol"
+	"troupe/partitions/id"
+)
+
+// lagRow is the position of a group in one partition.
+type lagRow struct {
+	Topic string
+	protocol.PartitionLag
+	Member string // the consumer that the partition is assigned to
+	When   id.Timestamp
+	To     id.Offset // the new offset, in the preview of a reset
+}
+
+// groupLag returns the lag of a group, with a row for every partition of the topics that it reads.
+func (v *visit) groupLag(group string, members []protocol.GroupMember) (protocol.GroupLag, []*lagRow, error) {
+	offsets, resp := new(protocol.GroupOffsetsResponse), new(protocol.GroupLagResponse)
+	err := v.ask(v.r.Context(), &protocol.GroupOffsetsRequest{Group: group}, offsets)
+	if err == nil {
+		err = v.ask(v.r.Context(), &protocol.GroupLagRequest{Groups: []string{group}, Partitions: true}, resp)
+	}
+	if err == nil && resp.Err != nil {
+		err = resp.Err
+	}
+	if err != nil || len(resp.Groups) == 0 {
+		return protocol.GroupLag{}, nil, err
+	}
+	type key struct {
+		topic     string
+		partition int32
+	}
+	var rows []*lagRow
+	index := map[key]*lagRow{}
+	for _, t := range resp.Groups[0].Topics {
+		for _, p := range t.Partitions {
+			row := &lagRow{Topic: t.Topic, PartitionLag: p, When: protocol.NoTimestamp}
+			rows, index[key{t.Topic, p.Partition}] = append(rows, row), row
+		}
+	}
+	for _, o := range offsets.Offsets {
+		if row := index[key{o.Topic, o.Partition}]; row != nil {
+			row.When = o.Time
+		}
+	}
+	for _, m := range members {
+		for _, t := range m.Partitions {
+			for _, partition := range t.Partitions {
+				if row := index[key{t.Topic, partition}]; row != nil {
+					row.Member = cmp.Or(m.Instance, m.Client, m.Member)
+				}
+			}
+		}
+	}
+	return resp.Groups[0], rows, nil
+}
+
+// groupTable is a list of groups with their lag.
+type groupTable struct {
+	Groups  []groupRow
+	More    int    // groups that are not listed
+	Most    int64  // highest lag
+	Missing string // why groups may be missing, or ""
+}
+
+type groupRow struct {
+	protocol.GroupLag
+	Kind  string // "" in a topic's list
+	Known bool   // the lag was measured
+}
+
+// Path returns the URL of the group's page.
+func (r groupRow) Path() string { return groupPath(r.Group) }
+
+// Sign returns the symbol for the group's state.
+func (r groupRow) Sign() string { return groupSign(r.State) }
+
+func groupSign(state string) string {
+	return cmp.Or(map[string]string{"stable": "good", "empty": "off"}[state], "busy")
+}
+
+// topicGroups lists the groups that read a topic, highest lag first.
+func (v *visit) topicGroups(topic string) (groupTable, error) {
+	var table groupTable
+	resp := new(protocol.GroupLagResponse)
+	if err := v.ask(v.r.Context(), &protocol.GroupLagRequest{Topic: topic}, resp); err != nil && !errors.As(err, &resp.Err) {
+		return table, err
+	}
+	if resp.Err != nil {
+		table.Missing = resp.Err.Message
+	}
+	slices.SortStableFunc(resp.Groups, func(a, b protocol.GroupLag) int { return cmp.Compare(b.Lag, a.Lag) })
+	table.More = max(0, len(resp.Groups)-groupsShown)
+	for _, g := range resp.Groups[:min(len(resp.Groups), groupsShown)] {
+		table.Groups, table.Most = append(table.Groups, groupRow{GroupLag: g, Known: true}), max(table.Most, g.Lag)
+	}
+	return table, nil
+}
+
+// addLag fills in the lag of the listed groups.
+func (v *visit) addLag(table *groupTable) error {
+	if len(table.Groups) == 0 {
+		return nil
+	}
+	req, resp := &protocol.GroupLagRequest{}, new(protocol.GroupLagResponse)
+	for _, g := range table.Groups {
+		req.Groups = append(req.Groups, g.Group)
+	}
+	if err := v.ask(v.r.Context(), req, resp); err != nil && !errors.As(err, &resp.Err) {
+		return err
+	}
+	if resp.Err != nil {
+		table.Missing = resp.Err.Message
+	}
+	for _, g := range resp.Groups {
+		if i := slices.Index(req.Groups, g.Group); i >= 0 {
+			table.Groups[i].GroupLag, table.Groups[i].Known, table.Most = g, true, max(table.Most, g.Lag)
+		}
+	}
+	return nil
+}

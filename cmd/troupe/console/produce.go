@@ -1,0 +1,193 @@
+package console
+
+import (
+	"encoding/base64"
+	"encoding/hex"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+
+	"troupe/gateway/protocol"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+)
+
+const produceRoute = "POST /topics/{topic}/produce"
+
+// producePage is the form that produces one record.
+type producePage struct {
+	Topic, Path string
+	Partitions  []string
+	Formats     []string
+	Form        produceForm
+	Produced    *row // position of the record that was just produced, or nil
+	MayRead     bool
+}
+
+// produceForm holds the fields as the user entered them.
+type produceForm struct {
+	Key, KeyFormat, Value, ValueFormat, Headers, Partition string
+}
+
+// formats are the ways to enter a key or a value.
+var formats = []string{"text", "hex", "base64", "null"}
+
+func (v *visit) produce() error { return v.showProduce(produceForm{}) }
+
+func (v *visit) showProduce(form produceForm) error {
+	t, err := v.writableTopic()
+	if err != nil {
+		return err
+	}
+	p := &producePage{
+		Topic: t.Topic, Path: topicPath(t.Topic), Formats: formats, Form: form,
+		MayRead: v.rightsOn(catalog.ResourceTopic, t.Topic).Read,
+	}
+	for i := range t.Partitions {
+		p.Partitions = append(p.Partitions, strconv.Itoa(i))
+	}
+	var at row
+	if n, _ := fmt.Sscanf(v.r.URL.Query().Get("produced"), "%d-%d", &at.Partition, &at.Offset); n == 2 {
+		p.Produced = &at
+	}
+	return v.show("produce", &shown{
+		Title: "Produce to " + t.Topic, Section: "topics", Command: "produce " + shell(t.Topic), Data: p,
+	})
+}
+
+// writableTopic returns the topic in the URL if the user may produce to it.
+func (v *visit) writableTopic() (*protocol.MetadataTopic, error) {
+	resp := new(protocol.MetadataResponse)
+	if err := v.ask(v.r.Context(), &protocol.MetadataRequest{Topics: []string{v.topicName()}}, resp); err != nil {
+		return nil, err
+	}
+	t := &resp.Topics[0]
+	switch {
+	case t.Err != nil:
+		return nil, t.Err
+	case internal(t.TopicID):
+		return nil, protocol.NewError(protocol.CodeInvalidRequest, "topic %s is internal and read-only", t.Topic)
+	}
+	return t, v.identity.Require(v.broker.Catalog().Security, catalog.OperationWrite, catalog.ResourceTopic, t.Topic)
+}
+
+// produceRecord appends the record in the form, and redirects so that a reload does not repeat it.
+func (v *visit) produceRecord() error {
+	t, err := v.writableTopic()
+	if err != nil {
+		return err
+	}
+	field := func(name string) string { // browsers send every line break as CRLF
+		return strings.ReplaceAll(v.r.PostFormValue(name), "\r\n", "\n")
+	}
+	form := produceForm{
+		Key: field("key"), KeyFormat: v.form("key-format"), Value: field("value"), ValueFormat: v.form("value-format"),
+		Headers: field("headers"), Partition: v.form("partition"),
+	}
+	produced, err := v.append(t, form)
+	if err != nil {
+		return v.again(err, func() error { return v.showProduce(form) })
+	}
+	return v.leave(fmt.Sprintf("%s/produce?produced=%d-%d", topicPath(t.Topic), produced.Partition, produced.BaseOffset))
+}
+
+// append sends one produce request. It never retries: without a producer ID, that could write the
+// record twice.
+func (v *visit) append(t *protocol.MetadataTopic, form produceForm) (*protocol.ProducedPartition, error) {
+	if !v.r.PostForm.Has("value") && form.ValueFormat != "null" {
+		return nil, &formError{"missing field value: the form must be URL-encoded"}
+	}
+	record, err := form.record()
+	if err != nil {
+		return nil, err
+	}
+	partition, err := form.partition(record.Key, int32(len(t.Partitions)))
+	if err != nil {
+		return nil, err
+	}
+	records := protocol.NewRecordsWriter()
+	records.Append(record)
+	req := &protocol.ProduceRequest{
+		Topic: t.Topic, TopicID: t.TopicID, Acks: protocol.AcksQuorum,
+		Partitions: []protocol.ProducePartition{{Partition: partition, Records: records.Records(), ExpectEnd: protocol.NoOffset}},
+	}
+	resp := new(protocol.ProduceResponse)
+	if err := v.ask(v.r.Context(), req, resp); err != nil {
+		return nil, err
+	}
+	if err := resp.Partitions[0].Err; err != nil {
+		return nil, err
+	}
+	return &resp.Partitions[0], nil
+}
+
+func (f produceForm) record() (r protocol.Record, err error) {
+	r.Timestamp = protocol.NoTimestamp
+	if r.Key, err = decodeField("key", f.Key, f.KeyFormat); err != nil {
+		return r, err
+	}
+	if len(r.Key) == 0 {
+		r.Key = nil
+	}
+	if r.Value, err = decodeField("value", f.Value, f.ValueFormat); err != nil {
+		return r, err
+	}
+	for line := range strings.SplitSeq(f.Headers, "\n") {
+		if strings.TrimSpace(line) == "" {
+			continue
+		}
+		name, value, ok := strings.Cut(line, ":")
+		if !ok || name == "" {
+			return r, &formError{"invalid header " + strconv.Quote(oneLine(line, 40)) + ": must be name:value"}
+		}
+		if len(r.Headers) == protocol.MaxHeaders {
+			return r, &formError{fmt.Sprintf("too many headers: the limit is %d", protocol.MaxHeaders)}
+		}
+		r.Headers = append(r.Headers, protocol.Header{Name: name, Value: []byte(strings.TrimPrefix(value, " "))})
+	}
+	return r, nil
+}
+
+// decodeField returns the bytes of a key or value. They are nil only for the format null.
+func decodeField(name, text, format string) ([]byte, error) {
+	decoded, err := []byte(text), error(nil)
+	switch format {
+	case "", "text":
+	case "hex":
+		decoded, err = hex.DecodeString(strings.Join(strings.Fields(text), ""))
+	case "base64":
+		decoded, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.Join(strings.Fields(text), ""), "="))
+	case "null":
+		if text != "" {
+			return nil, &formError{"the " + name + " must be empty when its format is null"}
+		}
+		return nil, nil
+	default:
+		return nil, &formError{"invalid " + name + " format: must be one of " + strings.Join(formats, ", ")}
+	}
+	if err != nil {
+		return nil, &formError{"the " + name + " is not valid " + format + ": " + strings.TrimPrefix(err.Error(), "encoding/hex: ")}
+	}
+	return append([]byte{}, decoded...), nil
+}
+
+// partition returns the selected partition, or the one that Kafka's default partitioner uses for the key.
+func (f produceForm) partition(key []byte, partitions int32) (int32, error) {
+	switch {
+	case f.Partition != "":
+		return parsePartition(f.Partition, int(partitions))
+	case key != nil:
+		return batch.PartitionFor(key, partitions), nil
+	}
+	return rand.Int32N(partitions), nil
+}
+
+func parsePartition(text string, partitions int) (int32, error) {
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || n < 0 || n >= int64(partitions) {
+		return 0, &formError{fmt.Sprintf("partition %s does not exist: the topic has partitions 0 to %d",
+			oneLine(text, 20), partitions-1)}
+	}
+	return int32(n), nil
+}

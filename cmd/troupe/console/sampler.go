@@ -1,0 +1,130 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+const (
+	sampleInterval = 10 * time.Second
+	// overLimitPause is how long a metric is not sampled after the cluster proved too large for it.
+	overLimitPause = 5 * time.Minute
+)
+
+// Sample records throughput and consumer lag for the charts until ctx is done.
+func (c *Console) Sample(ctx context.Context) {
+	s := &sampler{Console: c}
+	ticker := time.NewTicker(sampleInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			s.sample(ctx, time.Now)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// sampler measures the whole cluster. Pages filter its samples by the user's permissions.
+type sampler struct {
+	*Console
+	ends map[id.Partition]endOffset // last known, of the partitions that exist
+	// A metric is not sampled before these times: see overLimitPause.
+	nextThroughput, nextLag time.Time
+}
+
+type endOffset struct {
+	offset id.Offset
+	time   time.Time
+}
+
+// sample adds one sample to each history. A measurement that fails leaves a gap.
+func (s *sampler) sample(ctx context.Context, clock func() time.Time) {
+	b := s.options.Broker()
+	if b == nil {
+		return
+	}
+	if now := clock(); !now.Before(s.nextThroughput) && !s.sampleThroughput(ctx, b, now) {
+		s.nextThroughput = now.Add(overLimitPause)
+	}
+	if now := clock(); !now.Before(s.nextLag) && !s.sampleLag(ctx, b, now) {
+		s.nextLag = now.Add(overLimitPause)
+	}
+}
+
+// measure runs f with a session of its own, for at most one sample interval.
+func (s *sampler) measure(ctx context.Context, b exchange.Broker, f func(context.Context, *conversation) error) error {
+	ctx, cancel := context.WithTimeout(ctx, sampleInterval)
+	defer cancel()
+	session, err := converse(ctx, exchange.Terms{Broker: b, Limits: s.limits, Shared: s.shared, Identity: access.Anybody()})
+	if err != nil {
+		return err
+	}
+	defer session.close()
+	return f(ctx, session)
+}
+
+// sampleThroughput records how fast the end offsets grow. It returns false if the cluster is too large.
+func (s *sampler) sampleThroughput(ctx context.Context, b exchange.Broker, now time.Time) bool {
+	if _, n := b.Catalog().Count(); n > maxMeasuredPartitions {
+		s.ends = nil
+		s.throughput.overflow()
+		return false
+	}
+	var offsets []protocol.ListedOffset
+	err := s.measure(ctx, b, func(ctx context.Context, c *conversation) (err error) {
+		offsets, err = allOffsets(ctx, c)
+		return err
+	})
+	if err != nil {
+		return s.throughput.add(now, nil, false)
+	}
+	rates, ends := map[seriesKey]float64{}, make(map[id.Partition]endOffset, len(offsets))
+	for _, o := range offsets {
+		p := id.Partition{Topic: o.TopicID, Number: o.Partition}
+		last, known := s.ends[p]
+		switch {
+		case o.HighWatermark != protocol.NoOffset:
+			ends[p] = endOffset{o.HighWatermark, now}
+		case known: // it is offline, and takes no writes
+			ends[p] = last
+		}
+		if known {
+			written := max(0, partitions.Between(last.offset, ends[p].offset))
+			rates[seriesKey{topic: o.Topic}] += float64(written) / now.Sub(last.time).Seconds()
+		}
+	}
+	s.ends = ends
+	return s.throughput.add(now, rates, true)
+}
+
+// sampleLag records the lag of each group in each topic. It returns false if there are too many.
+func (s *sampler) sampleLag(ctx context.Context, b exchange.Broker, now time.Time) bool {
+	resp := new(protocol.GroupLagResponse)
+	err := s.measure(ctx, b, func(ctx context.Context, c *conversation) error {
+		return c.ask(ctx, &protocol.GroupLagRequest{}, resp)
+	})
+	if errors.Is(err, protocol.CodeInvalidRequest) { // beyond protocol.MaxLagRows
+		s.lag.overflow()
+		return false
+	}
+	lags := map[seriesKey]float64{}
+	for _, g := range resp.Groups {
+		for _, t := range g.Topics {
+			key := seriesKey{g.Group, t.Topic}
+			if lags[key] = float64(t.Lag); t.Unknown > 0 {
+				lags[key] = math.NaN()
+			}
+		}
+	}
+	return s.lag.add(now, lags, err == nil && resp.Err == nil)
+}
