@@ -60,7 +60,7 @@ func restoreCommand(s *session) *cobra.Command {
 	flags := command.Flags()
 	flags.IntVar(&number, "number", 0, "backup to restore (default: the newest)")
 	flags.IntVar(&o.Replicas, "replicas", 0, "replication factor of the restored topics (default: as in the backup)")
-	flags.BoolVar(&o.AllAccess, "all-access", false, "restore all users and ACLs, even with --topic")
+	flags.BoolVar(&o.AllAccess, "all-access", false, "restore all users, ACLs and certificate revocations, even with --topic")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "verify the backup and check for existing topics, but change nothing")
 	command.AddCommand(restoreConfirmCommand(s))
 	return command
