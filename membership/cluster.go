@@ -51,6 +51,7 @@ type Cluster struct {
 	met           id.Cluster // the cluster that this broker has adopted; self.Cluster has it once it is durable
 	metEpoch      id.Epoch   // likewise
 	bootstrapping bool       // Found is running, so no other cluster may be adopted
+	triedSeeds    bool       // every seed has been tried at least once
 	seeds         []seed
 	waiting       string
 	problems      []Problem
@@ -217,6 +218,16 @@ func (c *Cluster) Waiting() string {
 	}
 	return c.waiting
 }
+
+// FoundNoCluster reports whether every seed has been tried and no existing cluster was found.
+func (c *Cluster) FoundNoCluster() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.triedSeeds && c.met == 0
+}
+
+// NewMember reports whether this broker had no cluster when it started.
+func (c *Cluster) NewMember() bool { return c.options.Self.Cluster == 0 }
 
 // SetCatalog tells the others whether this broker holds a replica of the catalog. They know soon after it returns.
 func (c *Cluster) SetCatalog(holds bool) {

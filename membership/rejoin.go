@@ -85,6 +85,7 @@ func (c *Cluster) missing(ctx context.Context) (addresses []string, problems []e
 func (c *Cluster) tried(problems []error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.triedSeeds = true
 	var texts []string
 	for _, err := range problems {
 		texts = append(texts, err.Error())

@@ -19,6 +19,8 @@ const (
 	Founded Marker = "founded"
 	// Fenced marks a cluster that was started by accident and rejects writes. It holds the reason.
 	Fenced Marker = "fenced"
+	// NewMember marks a broker that joined on an empty directory and has not been ready yet.
+	NewMember Marker = "new-member"
 )
 
 // Marker returns a marker's text, and reports whether the marker is set.

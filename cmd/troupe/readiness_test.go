@@ -1,12 +1,17 @@
 package main
 
 import (
+	"context"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
+	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
 )
 
@@ -33,10 +38,10 @@ func assertReplicated(t *testing.T, gateway, when string) {
 }
 
 // awaitUnready polls /readyz until its reason contains a text, and fails if the broker is ever ready.
-func awaitUnready(t *testing.T, m *member, reason string) {
+func awaitUnready(t *testing.T, address, reason string) {
 	t.Helper()
-	await(t, m.Gateway, "unready because of "+reason, func(*client.Client) (bool, error) {
-		status, body := get(t, m.HTTP, "/readyz")
+	await(t, address, "unready because of "+reason, func(*client.Client) (bool, error) {
+		status, body := get(t, address, "/readyz")
 		if status == http.StatusOK {
 			t.Fatalf("the broker is ready: %s", body)
 		}
@@ -74,16 +79,17 @@ func TestReadyOnlyWithAllVoters(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(third.directory, "data")); err != nil {
 		t.Fatal(err)
 	}
+	must(t, "", "init", filepath.Join(third.directory, "data"))
 	if third.Process = processAt(t, third.directory, "127.0.0.1:0", "--join", first.Gossip, "--http", "127.0.0.1:0"); third.Process == nil {
 		t.FailNow()
 	}
 	advice := "troupe cluster decommission " + lost + "` if its data is lost"
-	awaitUnready(t, third, advice)
+	awaitUnready(t, third.HTTP, advice)
 	third.Kill()
 	if third.again(t, "--join", first.Gossip, "--http", "127.0.0.1:0"); third.Process == nil {
 		t.FailNow()
 	}
-	awaitUnready(t, third, advice)
+	awaitUnready(t, third.HTTP, advice)
 
 	must(t, "", "cluster", "decommission", lost, "--wait=false", "--broker", first.Gateway)
 	awaitReady(t, third.HTTP)
@@ -105,4 +111,35 @@ func TestHealthyOnlyWithAllVoters(t *testing.T) {
 	if got := troupe(t, "", append(wait, "--timeout", "1200ms")...); got.code != exitUnhealthy {
 		t.Errorf("just after a kill: exit %d\n%s", got.code, got.out)
 	}
+}
+
+// A pod that lost its volume has the flags of a founder. It must not be ready as one before it has
+// looked for the existing cluster.
+func TestFounderIsReadyOnlyAfterLookingForCluster(t *testing.T) {
+	if !besideOthers(t) {
+		return
+	}
+	slow, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer slow.Close()
+	web, gossip := freeAddress(t), freeAddress(t)
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	running.Go(func() { // it never serves clients, so this returns when ctx ends
+		_, _ = local.StartProcess(ctx, t.TempDir(), "127.0.0.1:0", filepath.Join(t.TempDir(), "log"), "--http", web, "--gossip", gossip,
+			"--join", strings.Join([]string{gossip, slow.Addr().String(), freeAddress(t)}, ","), "--bootstrap-expect", "3")
+	})
+	_ = slow.(*net.TCPListener).SetDeadline(time.Now().Add(testPatience))
+	joining, err := slow.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	awaitUnready(t, web, "looking for an existing cluster")
+	joining.Close()
+	slow.Close()
+	awaitReady(t, web)
 }

@@ -84,7 +84,7 @@ func (r *run) startStaleCopy(ctx context.Context, b *broker) error {
 	}
 	select {
 	case <-stale.gone():
-		r.say(stale.name, "exited: %s", stale.lastWords())
+		r.say(stale.name, "exited on its own")
 		return nil
 	case <-time.After(settlePatience):
 		return fmt.Errorf("%w: the copy of %s still runs after %v", errTwin, b.name, settlePatience)

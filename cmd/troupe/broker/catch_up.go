@@ -236,9 +236,8 @@ func (b *service) reportCatchUp(ctx context.Context) (end func()) {
 		b.http.wait("")
 		return func() {}
 	}
-	identity := b.directory.Identity()
-	c := &catchUp{node: b.node, self: identity.Node, synced: map[id.Partition]id.Offset{}}
-	member := loadNewMember(b.config.Data.Directory, identity.Incarnation == 1, b.log)
+	c := &catchUp{node: b.node, self: b.directory.Identity().Node, synced: map[id.Partition]id.Offset{}}
+	member := loadNewMember(b.directory, b.cluster.NewMember(), b.log)
 	ctx, cancel := context.WithCancel(ctx)
 	var reporting sync.WaitGroup
 	reporting.Go(func() {

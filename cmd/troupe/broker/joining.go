@@ -120,7 +120,8 @@ func (b *service) awaitCluster(ctx context.Context, begins bool) error {
 		return "the broker is waiting " + whom + " and is not serving clients yet: " + b.cluster.Waiting()
 	}
 	if begins {
-		b.http.expect(needs)
+		// Not ready yet: a member that lost its disk has the same flags as a founder.
+		b.http.wait("the broker is looking for an existing cluster among the brokers in --join")
 	}
 	defer b.refuseClients(ctx, needs)()
 	for looks := 0; ; looks++ {
@@ -131,6 +132,9 @@ func (b *service) awaitCluster(ctx context.Context, begins bool) error {
 			return ctx.Err()
 		case <-ticker.C:
 			b.reviewFiles()
+			if begins && b.cluster.FoundNoCluster() {
+				b.http.expect(needs)
+			}
 			if looks%waitingLooks != 0 {
 				continue
 			}

@@ -1,21 +1,15 @@
 package broker
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 
 	"troupe/cmd/troupe/terminal"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/wal"
 )
-
-// newMemberName is an empty file in the data directory. It carries a newMember's wait over a
-// restart, and is removed when the wait is over.
-const newMemberName = "new-member"
 
 // newMember keeps a broker that joined on an empty directory unready until its predecessor's
 // replicas have been replaced. A broker that lost its disk returns under a new ID, so all processes
@@ -28,19 +22,18 @@ const newMemberName = "new-member"
 //
 // A nil *newMember belongs to an established broker, and never waits.
 type newMember struct {
-	marker string // path of the file newMemberName
-	saved  bool   // the file exists, or creating it has failed
-	log    *slog.Logger
+	directory *wal.Directory
+	saved     bool // wal.NewMember, which carries the wait over a restart, is set or cannot be
+	log       *slog.Logger
 }
 
-// loadNewMember returns nil unless this is the directory's first start or an earlier wait is unfinished.
-func loadNewMember(directory string, firstStart bool, log *slog.Logger) *newMember {
-	marker := filepath.Join(directory, newMemberName)
-	_, err := os.Stat(marker)
-	if err != nil && !firstStart {
+// loadNewMember returns nil unless the broker has just joined, or an earlier wait is unfinished.
+func loadNewMember(directory *wal.Directory, justJoined bool, log *slog.Logger) *newMember {
+	_, set, err := directory.Marker(wal.NewMember)
+	if !justJoined && !set && err == nil {
 		return nil
 	}
-	return &newMember{marker: marker, saved: err == nil, log: log}
+	return &newMember{directory: directory, saved: set, log: log}
 }
 
 // waits returns why the next broker must not be stopped, or "". decided reports that no broker can
@@ -51,7 +44,7 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 	}
 	if !m.saved && state.Level >= catalog.Operations {
 		m.saved = true
-		if err := os.WriteFile(m.marker, nil, 0o600); err != nil {
+		if err := m.directory.SetMarker(wal.NewMember, "this broker has joined and has not been ready yet"); err != nil {
 			m.log.Warn("cannot record that this broker is new; after a restart it may be ready too early", "error", err)
 		}
 	}
@@ -87,7 +80,7 @@ func (m *newMember) finish() {
 	if m == nil {
 		return
 	}
-	if err := os.Remove(m.marker); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := m.directory.ClearMarker(wal.NewMember); err != nil {
 		m.log.Warn("cannot record that this broker has finished joining", "error", err)
 	}
 }

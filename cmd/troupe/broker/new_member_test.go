@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 
@@ -29,7 +28,7 @@ func TestNewMember(t *testing.T) {
 		"an outage":                        {[]partitions.NodeView{up(1)}, "", false},
 		"a predecessor, then an outage":    {[]partitions.NodeView{up(1), {Node: 2}}, "", false},
 	} {
-		why, decided := loadNewMember(t.TempDir(), true, slog.New(slog.DiscardHandler)).waits(state, c.view)
+		why, decided := new(newMember).waits(state, c.view)
 		if !strings.Contains(why, c.why) || (why == "") != (c.why == "") || decided != c.decided {
 			t.Errorf("%s: %q, decided %v", name, why, decided)
 		}
