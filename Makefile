@@ -53,6 +53,7 @@ packages: ## build reproducible tar.gz, deb, rpm and OCI packages for amd64 and 
 # and Prometheus on a running cluster; the last release's, built from git, replaced by them under load. Tests whose tool is missing say so.
 check-packages:
 	TROUPE_PACKAGES=1 go test -count=1 -timeout 30m ./cmd/packages ./cmd/troupe/metrics
+	TROUPE_PACKAGES=1 go test -count=1 ./cmd/troupe -run TestPrometheusAlerts
 
 run: build ## run the demo and keep its brokers running until Ctrl-C
 	@bin/troupe demo --keep

@@ -18,9 +18,9 @@ const (
 	// defaultLagTimeout is the default of LagQuery.Timeout.
 	defaultLagTimeout = 4 * time.Second
 	// groupsInFlight is the max number of requests that a measurement has pending at a coordinator,
-	// and partitionsInFlight at a broker. Both are far below the queue limits that clients share.
-	groupsInFlight     = 16
-	partitionsInFlight = 128
+	// and partitionsInFlight at a broker. Both are well below the queue limits that clients share.
+	groupsInFlight     = 64
+	partitionsInFlight = 512
 )
 
 // LagQuery selects what MeasureLag measures. The zero value selects all groups and topics.
