@@ -129,6 +129,9 @@ func explainRefusal(err error, refused *protocol.Error) error {
 		return fmt.Errorf("%w; another producer may have written to the partition: read the new records, "+
 			"and if your write still applies, retry with --expect-end %d", err, refused.Details.LogEnd)
 	}
+	if refused.Code == protocol.CodeLoginFailed && !errors.Is(err, client.ErrLogin) {
+		return err // a revoked certificate: no password is involved, and the message has the next step
+	}
 	if step, ok := nextSteps[refused.Code]; ok {
 		return fmt.Errorf("%w; %s", err, step)
 	}

@@ -67,8 +67,8 @@ func TestSecretRotates(t *testing.T) {
 		must(t, "", "user", "create", "ann", "--admin", "--broker", m.Gateway, "--secret-file", file)
 		must(t, "", "user", "delete", "ann", "--broker", members[(n+1)%len(members)].Gateway, "--secret-file", file)
 	}
-	must(t, "cat\n", "produce", "pets", "--broker", members[1].Gateway)
-	if got := must(t, "", "consume", "pets", "--until", "end", "--broker", members[0].Gateway); got != "cat\n" {
+	must(t, "cat\n", "produce", "pets", "--broker", members[1].Gateway, "--secret-file", file)
+	if got := must(t, "", "consume", "pets", "--until", "end", "--broker", members[0].Gateway, "--secret-file", file); got != "cat\n" {
 		t.Errorf("%q", got)
 	}
 

@@ -83,6 +83,9 @@ func (c *Console) anonymous(b exchange.Broker, r *http.Request) bool {
 // client must log in first.
 func (c *Console) who(b exchange.Broker, r *http.Request) *access.Identity {
 	users := b.Catalog().Security
+	if access.CheckRevocation(users, clientCertificate(r)) != nil {
+		return nil // live updates call this again for a request that began before the revocation
+	}
 	if sent, err := r.Cookie(cookie(b)); err == nil {
 		if known := c.logins.find(sent.Value); known != nil && known.Admitted(users) {
 			return known
