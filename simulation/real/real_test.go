@@ -32,7 +32,7 @@ func TestRun(t *testing.T) {
 	if happened == 0 || report.Lists == 0 {
 		t.Errorf("too little happened: %+v", report)
 	}
-	if !strings.Contains(printed, "skipped    cut: no network namespaces: disabled") {
+	if !strings.Contains(printed, "skipped    network faults: no network namespaces: disabled") {
 		t.Error("what could not be done is not named")
 	}
 }
