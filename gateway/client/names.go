@@ -40,7 +40,11 @@ type (
 	DescribeClusterResponse = protocol.DescribeClusterResponse
 	DescribeTopicResponse   = protocol.DescribeTopicResponse
 	DescribeGroupResponse   = protocol.DescribeGroupResponse
+	GroupLag                = protocol.GroupLag
+	GroupLagRequest         = protocol.GroupLagRequest
+	GroupLagResponse        = protocol.GroupLagResponse
 	GroupOffset             = protocol.GroupOffset
+	LagSum                  = protocol.LagSum
 	LeavingMember           = protocol.LeavingMember
 	LeftMember              = protocol.LeftMember
 	ListedCredential        = protocol.ListedCredential
@@ -48,6 +52,8 @@ type (
 	ListedOffset            = protocol.ListedOffset
 	ListedUser              = protocol.ListedUser
 	MetadataTopic           = protocol.MetadataTopic
+	PartitionLag            = protocol.PartitionLag
+	TopicLag                = protocol.TopicLag
 	PlanMovesResponse       = protocol.PlanMovesResponse
 	RecoverPartitionRequest = protocol.RecoverPartitionRequest
 	Recovery                = protocol.Recovery

@@ -13,6 +13,7 @@ const housekeepingInterval = time.Second
 // startHousekeeping begins to look after what no room does by itself: what the others are told of this broker, whom it will look for after
 // its next start, and whether its secret has changed.
 func (b *service) startHousekeeping() {
+	b.http.metrics.ExportLag(b.config.HTTP.GroupSeries)
 	ctx, cancel := context.WithCancel(context.Background())
 	b.endHousekeeping, b.housekeepingDone = cancel, ctx.Done()
 	b.members = newKnownMembers(b.remembered())
