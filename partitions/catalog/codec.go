@@ -208,12 +208,6 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return decodeRestoreTopic(r)
 	case kindAdvanceRestore:
 		return AdvanceRestore{Topic: id.TopicID(r.uvarint()), To: RestorePhase(r.byte())}
-	case kindRestoreUser:
-		return RestoreUser{User: r.string(), Credentials: r.credentials()}
-	case kindRevokeCertificates:
-		return RevokeCertificates{Revocations: r.revocations()}
-	case kindUnrevokeCertificates:
-		return UnrevokeCertificates{Revocations: r.revocations()}
 	case kindPinned:
 		return decodePinned(r)
 	case kindAlterSettings:
@@ -246,14 +240,6 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return Advertise{Node: id.Node(r.fixed()), Kafka: r.listener()}
 	case kindCreateInternal:
 		return decodeCreateInternal(r)
-	case kindPutCredentials:
-		return PutCredentials{User: r.string(), Credentials: r.credentials()}
-	case kindDeleteCredentials:
-		return decodeDeleteCredentials(r)
-	case kindPutRules:
-		return PutRules{Rules: r.rules()}
-	case kindDeleteRules:
-		return DeleteRules{Rules: r.rules()}
 	case kindAdvertiseKafka:
 		return decodeAdvertiseKafka(r)
 	case kindDrain:
@@ -264,6 +250,27 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return Recover{Partition: r.partition(), Survivor: id.Replica(r.uvarint()), If: id.Offset(r.varint()), At: id.Timestamp(r.varint())}
 	case kindSucceed:
 		return Succeed{Epoch: id.Epoch(r.fixed()), Survivor: id.Replica(r.uvarint()), At: id.Timestamp(r.varint())}
+	}
+	return decodeSecurityBody(kind, r)
+}
+
+// decodeSecurityBody is decodeBody for security commands. It returns nil for other kinds.
+func decodeSecurityBody(kind commandKind, r *reader) Command {
+	switch kind {
+	case kindPutCredentials:
+		return PutCredentials{User: r.string(), Credentials: r.credentials()}
+	case kindDeleteCredentials:
+		return decodeDeleteCredentials(r)
+	case kindPutRules:
+		return PutRules{Rules: r.rules()}
+	case kindDeleteRules:
+		return DeleteRules{Rules: r.rules()}
+	case kindRestoreUser:
+		return RestoreUser{User: r.string(), Credentials: r.credentials()}
+	case kindRevokeCertificates:
+		return RevokeCertificates{Revocations: r.revocations()}
+	case kindUnrevokeCertificates:
+		return UnrevokeCertificates{Revocations: r.revocations()}
 	}
 	return nil
 }
