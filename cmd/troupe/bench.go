@@ -159,7 +159,7 @@ func (flags *benchFlags) add(command *cobra.Command) {
 		"batch size at which a batch is sent without waiting for --linger")
 	f.DurationVar(&l.Linger, "linger", l.Linger, "max time a batch waits for more records")
 	f.StringVar(&l.Compression, "compression", l.Compression, "compression codec: none, gzip, snappy, lz4 or zstd")
-	f.StringVar(&l.Acks, "acks", l.Acks, "required acknowledgements: quorum, leader or none")
+	f.StringVar(&l.Acks, "acks", l.Acks, acksUsage)
 	f.BoolVar(&l.Keep, "keep", false, "do not delete a topic that the benchmark created")
 	f.StringVar(&flags.data, "data", "", "data directory of a local broker, used to report its file system")
 	f.StringVar(&flags.fsyncDirectory, "fsync-dir", "",
@@ -176,7 +176,7 @@ func (flags *benchFlags) addRate(command *cobra.Command, rate float64) {
 // read understands the flags that are text.
 func (flags *benchFlags) read(broker string) error {
 	l := &flags.load
-	l.Broker = broker
+	l.Broker, l.Acks = broker, acksName(l.Acks)
 	for _, size := range []struct {
 		name, text string
 		into       *int

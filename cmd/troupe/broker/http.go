@@ -31,6 +31,7 @@ import (
 type httpServer struct {
 	address string // host:port; "" when the server is turned off
 	metrics *metrics.Metrics
+	private bool // /metrics requires a login
 	server  *http.Server
 	console *console.Console
 	node    atomic.Pointer[actors.Node]   // nil until the data is open
@@ -48,7 +49,7 @@ const headerTime = 10 * time.Second
 // openHTTP opens the port and serves it in the background. With an empty address the server is turned off. encrypt returns a listener that accepts
 // encrypted connections, too.
 func openHTTP(ctx context.Context, c config.HTTP, named func(flag string) string, o console.Options, encrypt func(net.Listener) net.Listener, log *slog.Logger) (*httpServer, error) {
-	s := &httpServer{metrics: metrics.New(terminal.Version(), c.PartitionSeries)}
+	s := &httpServer{metrics: metrics.New(terminal.Version(), c.PartitionSeries), private: c.MetricsLogin}
 	s.wait(openingData)
 	if c.Address == "" {
 		return s, nil
@@ -96,7 +97,11 @@ func (s *httpServer) routes(profiles bool, o console.Options) http.Handler {
 		}
 		s.index(w, r)
 	})
-	routes.Handle("GET /metrics", s.metrics.Handler())
+	scrape := s.metrics.Handler()
+	if s.private {
+		scrape = own.RequireMetricsLogin(scrape)
+	}
+	routes.Handle("GET /metrics", scrape)
 	routes.HandleFunc("GET /healthz", s.alive)
 	routes.HandleFunc("GET /readyz", s.ready)
 	routes.Handle("GET /cluster", own.Private(http.HandlerFunc(s.cluster)))

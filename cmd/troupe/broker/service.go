@@ -71,6 +71,7 @@ func (b *service) open(ctx context.Context) (err error) {
 		return err
 	}
 	b.warnOfOpenSecret()
+	b.warnOfPeerCertificates()
 	if err := b.openClients(); err != nil {
 		return err
 	}

@@ -35,7 +35,8 @@ const (
 	Reserve         Kind = "auto|BYTES"
 	Rate            Kind = "off|BYTES"
 	Duration        Kind = "DURATION" // 50ms, 10s, 7d
-	Millis          Kind = "TIME"     // a Duration in whole milliseconds
+	Threshold       Kind = "off|DURATION"
+	Millis          Kind = "TIME" // a Duration in whole milliseconds
 	Count           Kind = "COUNT"
 	OptionalCount   Kind = "[COUNT]"
 	Switch          Kind = "true|false"
@@ -217,6 +218,26 @@ const day = 24 * time.Hour
 func ParseDuration(text string) (d time.Duration, err error) {
 	err = readDuration(text, &d)
 	return d, err
+}
+
+// readTime reads a duration. A Threshold may also be off or zero, and is then stored as 0.
+func (k Kind) readTime(text string, into *time.Duration) error {
+	if k != Threshold {
+		return readDuration(text, into)
+	}
+	if d, err := time.ParseDuration(text); text == "off" || err == nil && d == 0 {
+		*into = 0
+	} else if readDuration(text, into) != nil {
+		return errors.New("must be off or a positive duration, such as 50ms or 10s")
+	}
+	return nil
+}
+
+func (k Kind) timeText(d time.Duration) string {
+	if k == Threshold && d == 0 {
+		return "off"
+	}
+	return durationText(d)
 }
 
 // readDuration reads Go's durations, and whole days: 7d.

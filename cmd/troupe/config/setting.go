@@ -184,6 +184,9 @@ var table = []Setting{
 	{"http.address", "http", OptionalAddress,
 		"listen address for the console, /metrics, /healthz and /readyz; empty disables HTTP",
 		"127.0.0.1:9645", func(c *Config) any { return &c.HTTP.Address }},
+	{"http.metrics_login", "", Switch,
+		"require a login with the describe permission on the cluster for /metrics, and TLS off loopback",
+		"false", func(c *Config) any { return &c.HTTP.MetricsLogin }},
 	{"http.partition_series", "", Count, "max partitions that export per-partition metrics", "1000",
 		func(c *Config) any { return &c.HTTP.PartitionSeries }},
 	{"http.group_series", "", Count, "max pairs of consumer group and topic that export their own lag metrics", "1000",
@@ -198,8 +201,8 @@ var table = []Setting{
 		func(c *Config) any { return &c.Log.Level }},
 	{"log.format", "log-format", Format, "log format; auto is text on a terminal and json otherwise", "auto",
 		func(c *Config) any { return &c.Log.Format }},
-	{"log.slow_request", "", Duration, "log requests slower than this, with a latency breakdown", "1s",
-		func(c *Config) any { return &c.Log.SlowRequest }},
+	{"log.slow_request", "", Threshold, "log requests slower than this, with a latency breakdown; off disables it",
+		"1s", func(c *Config) any { return &c.Log.SlowRequest }},
 
 	{"trace.endpoint", "", OptionalURL,
 		"OpenTelemetry collector URL (OTLP/HTTP) for spans of requests that carry a trace context; empty " +
@@ -236,7 +239,7 @@ func (s Setting) set(c *Config, text string) error {
 	case *bool:
 		return readSwitch(text, field)
 	case *time.Duration:
-		return readDuration(text, field)
+		return s.Kind.readTime(text, field)
 	case *int:
 		return s.Kind.readNumber(text, field)
 	}
@@ -251,7 +254,7 @@ func (s Setting) text(c *Config) string {
 	case *bool:
 		return switchText(*field)
 	case *time.Duration:
-		return durationText(*field)
+		return s.Kind.timeText(*field)
 	case *int:
 		return s.Kind.numberText(*field)
 	}
