@@ -130,11 +130,10 @@ func (s *Session) Take(payload []byte, held *exchange.Hold, arrived time.Time) (
 		return c.reserved, errHelloRequired
 	}
 	state := s.broker.Catalog()
-	if header.API != protocol.APIHello {
-		if err := s.identity.RejectRevoked(state.Security, s.broker); err != nil {
-			c.refuse(protocol.NewError(protocol.CodeLoginFailed, "%v", err))
-			return c.reserved, err
-		}
+	if revoked := s.identity.Revoked(state.Security); revoked != nil && header.API != protocol.APIHello {
+		s.identity.AuditRevoked(s.broker.Now().Elapsed, revoked)
+		c.refuse(protocol.NewError(protocol.CodeLoginFailed, "%v", revoked))
+		return c.reserved, revoked
 	}
 	if !beforeLogin(header.API) && !s.identity.Admitted(state.Security) {
 		c.refuse(protocol.NewError(protocol.CodeLoginRequired, "%v: %s", header.API, s.missingLogin(header.API)))

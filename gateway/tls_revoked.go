@@ -25,12 +25,15 @@ func (c *connection) tlsConfig() *tls.Config {
 		current = cmp.Or(current, base).Clone()
 		verify := current.VerifyConnection
 		current.VerifyConnection = func(state tls.ConnectionState) error { // also called for resumed sessions
-			broker := c.server.broker
-			err := c.port.policy.Begin(c.securePeer(state)).RejectRevoked(broker.Catalog().Security, broker)
-			if err == nil && verify != nil {
-				err = verify(state)
+			broker, client := c.server.broker, c.port.policy.Begin(c.securePeer(state))
+			if revoked := client.Revoked(broker.Catalog().Security); revoked != nil {
+				client.AuditRevoked(broker.Now().Elapsed, revoked)
+				return revoked
 			}
-			return err
+			if verify != nil {
+				return verify(state)
+			}
+			return nil
 		}
 		return current, nil
 	}

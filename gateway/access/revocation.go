@@ -9,7 +9,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -112,17 +111,7 @@ func (i *Identity) Revoked(s *catalog.Security) *Revoked {
 	return i.standing(s).revoked
 }
 
-// Clock returns the time for the audit log. A broker is one.
-type Clock interface{ Now() partitions.Moment }
-
-// RejectRevoked returns *Revoked, and writes to the audit log, if the client's certificate is
-// revoked in s. The caller must then close the connection.
-func (i *Identity) RejectRevoked(s *catalog.Security, clock Clock) error {
-	revoked := i.Revoked(s)
-	if revoked == nil {
-		return nil
-	}
-	e := i.event("revoked certificate rejected")
-	i.policy.Audit.count(clock.Now().Elapsed, e, slog.LevelWarn, "serial", revoked.Serial)
-	return revoked
+// AuditRevoked logs that the client was rejected because its certificate is revoked.
+func (i *Identity) AuditRevoked(now time.Duration, r *Revoked) {
+	i.policy.Audit.count(now, i.event("revoked certificate rejected"), slog.LevelWarn, "serial", r.Serial)
 }

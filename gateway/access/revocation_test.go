@@ -80,7 +80,7 @@ func TestRevokedCertificateHasNoPermissions(t *testing.T) {
 	}
 
 	other := (&Policy{}).Begin(Peer{Certificate: "ben", Leaf: leaf(t, "A", "ben", 11, time.Unix(1, 0))})
-	if n := testing.AllocsPerRun(100, func() { _ = other.RejectRevoked(revoked, nil) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { _ = other.Revoked(revoked) }); n != 0 {
 		t.Errorf("checking a valid certificate allocates %v times per request", n)
 	}
 }

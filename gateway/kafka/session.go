@@ -115,8 +115,9 @@ func (s *Session) serve(c *call, payload []byte) error {
 		s.refuseVersion(c)
 		return nil
 	}
-	if err := s.terms.Identity.RejectRevoked(s.terms.Broker.Catalog().Security, s.terms.Broker); err != nil {
-		return err
+	if revoked := s.terms.Identity.Revoked(s.terms.Broker.Catalog().Security); revoked != nil {
+		s.terms.Identity.AuditRevoked(s.terms.Broker.Now().Elapsed, revoked)
+		return revoked
 	}
 	if !c.api.beforeLogin() && !s.admitted() {
 		s.terms.Identity.TellMissingLogin(s.terms.Broker.Now().Elapsed, c.api.told)

@@ -19,9 +19,11 @@ func clientCertificate(r *http.Request) *x509.Certificate {
 func (c *Console) RejectRevoked(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if b := c.options.Broker(); b != nil && clientCertificate(r) != nil {
-			if err := c.options.Policy().Begin(c.peer(r)).RejectRevoked(b.Catalog().Security, b); err != nil {
+			client := c.options.Policy().Begin(c.peer(r))
+			if revoked := client.Revoked(b.Catalog().Security); revoked != nil {
+				client.AuditRevoked(b.Now().Elapsed, revoked)
 				w.Header().Set("Connection", "close")
-				http.Error(w, "403: "+err.Error(), http.StatusForbidden)
+				http.Error(w, "403: "+revoked.Error(), http.StatusForbidden)
 				return
 			}
 		}
