@@ -224,20 +224,12 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		}
 		return err
 	case frameUsage:
-		usage, err := body.usage()
-		if err == nil {
-			from.lastUsage.Store(&usage)
-		}
-		return err
+		return from.receiveUsage(&body)
 	case frameFull:
 		from.full.Store(true)
 		return body.end("full")
 	case frameClock:
-		shown, err := body.clock()
-		if err == nil {
-			from.clock.Store(&toldTime{time: shown, at: n.shared.seams.Clock.Now().Elapsed})
-		}
-		return err
+		return from.receiveClock(&body)
 	case frameChunk:
 		whole, err := from.chunks.add(body, n.shared.limits.ChunkedBytes)
 		if err != nil || whole == nil {
@@ -246,4 +238,12 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		return n.receive(from, whole)
 	}
 	return fmt.Errorf("unknown frame kind %d: %w", kind, partitions.ErrMalformed)
+}
+
+func (p *peer) receiveClock(body *frameReader) error {
+	shown, err := body.clock()
+	if err == nil {
+		p.clock.Store(&toldTime{time: shown, at: p.shared.seams.Clock.Now().Elapsed})
+	}
+	return err
 }

@@ -24,6 +24,14 @@ func (r *frameReader) usage() (partitions.Usage, error) {
 	return u, r.end("usage")
 }
 
+func (p *peer) receiveUsage(body *frameReader) error {
+	usage, err := body.usage()
+	if err == nil {
+		p.lastUsage.Store(&usage)
+	}
+	return err
+}
+
 // usage returns this broker's usage. A follower counts as out of sync once watchFollowers has seen
 // that twice in a row.
 func (s *shared) usage(routing *routingTable) partitions.Usage {
