@@ -206,9 +206,10 @@ func backupListCommand(s *session) *cobra.Command {
 func backupPruneCommand(s *session) *cobra.Command {
 	var keep int
 	command := &cobra.Command{
-		Use:     "prune DIR --keep N",
-		Short:   "Delete old backups",
-		Long:    "Delete all but the newest N backups, and the files that no remaining backup uses.",
+		Use:   "prune DIR --keep N",
+		Short: "Delete old backups",
+		Long: `Delete all but the newest N backups, and the files that no remaining backup uses. Backups that were taken with
+different --topic or --exclude-topic flags are counted separately.`,
 		Example: "  troupe backup prune /mnt/backups/prod --keep 7",
 		Args:    oneBackupDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {

@@ -15,8 +15,8 @@ import (
 const restoreHelp = `Restore a backup into a running cluster. Records keep their offsets and timestamps.
 
 The backup is verified first. Then users and ACLs are restored, followed by topics and consumer group offsets.
-Existing topics, users and group offsets are never replaced. With --topic, only the ACLs of those topics are
-restored, and no users, unless you add --all-access.
+Existing topics, users and group offsets are never replaced. With --topic, or in a cluster that is in use,
+users and most ACLs are left out unless you add --all-access.
 
 Clients cannot use a topic until its restore has finished. Run the same command again to resume an interrupted
 restore. Retention stays suspended until you run "troupe restore confirm".`
@@ -60,7 +60,8 @@ func restoreCommand(s *session) *cobra.Command {
 	flags := command.Flags()
 	flags.IntVar(&number, "number", 0, "backup to restore (default: the newest)")
 	flags.IntVar(&o.Replicas, "replicas", 0, "replication factor of the restored topics (default: as in the backup)")
-	flags.BoolVar(&o.AllAccess, "all-access", false, "restore all users, ACLs and certificate revocations, even with --topic")
+	flags.BoolVar(&o.AllAccess, "all-access", false,
+		"restore all users, ACLs and certificate revocations, even with --topic or into a cluster in use")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "verify the backup and check for existing topics, but change nothing")
 	command.AddCommand(restoreConfirmCommand(s))
 	return command

@@ -56,7 +56,7 @@ func Create(ctx context.Context, c *client.Client, path string, o CreateOptions)
 	if err != nil {
 		return nil, err
 	}
-	m.Started = started
+	m.Started, m.Selection = started, o.Selection
 	if err := makeDir(path); err != nil {
 		return nil, err
 	}

@@ -94,9 +94,16 @@ func TestRecordsAreDeletedDuringTheBackup(t *testing.T) {
 	c, dir := source(t, 12)
 	trim := &recorder{onAdd: func(string, int64) { must(c.DeleteRecords(t.Context(), "t", map[int32]id.Offset{0: 85})) }}
 	m := must(Create(t.Context(), c, dir, CreateOptions{Observer: trim, segmentBytes: 2000}))
-	if p := m.Topics[0].Partitions[0]; p.Start != 85 || p.End != 120 {
-		t.Errorf("the backup has offsets %d to %d", p.Start, p.End)
+	// The batch that holds the new log start is copied whole.
+	if got := TotalsOf(m.Topics).Records; got != 10+40 || !trim.warned("offsets 10 to 84 were deleted") {
+		t.Errorf("the backup has %d records, with warnings %q", got, trim.warnings)
 	}
+	target := troupetest.Start(t).Client(t)
+	must(restore(t.Context(), target, dir, RestoreOptions{}))
+	if got := contents(t, target, "t"); len(got) != 1+50 || got[0] != "t/0: 0 to 120" {
+		t.Errorf("restored %d records in %s", len(got)-1, got[0])
+	}
+	create(t, c, dir)
 	restoresTo(t, dir, c)
 }
 
@@ -160,6 +167,27 @@ func TestPruneKeepsWhatRemainingBackupsNeed(t *testing.T) {
 		t.Errorf("removed %+v, leaving %d files for %d segments", pruned, len(files(dir)), len(m.segments()))
 	}
 	restoresTo(t, dir, c)
+}
+
+func TestPruneKeepsFullAndInterruptedBackups(t *testing.T) {
+	c, dir := source(t, 2)
+	create(t, c, dir)
+	must(c.CreateTopic(t.Context(), "other", 1, nil))
+	must(Create(t.Context(), c, dir, CreateOptions{Observer: new(recorder), Selection: Selection{Topics: []string{"other"}}}))
+	r := new(recorder)
+	must(restore(t.Context(), troupetest.Start(t).Client(t), dir, RestoreOptions{Observer: r, DryRun: true}))
+	if !r.warned("backup 2 is partial: it was taken with --topic other") {
+		t.Errorf("warnings: %q", r.warnings)
+	}
+	produce(t, c, "other", 0, 8)
+	ctx, r := interruptAt(t, "copying", 60)
+	if _, err := Create(ctx, c, dir, CreateOptions{Observer: r, segmentBytes: 2000}); err == nil {
+		t.Fatal("the backup was not interrupted")
+	}
+	d := must(Open(dir))
+	if pruned := must(d.Prune(1)); pruned != (Pruned{}) || !d.HasNewerRecords(must(d.Manifest(0))) {
+		t.Errorf("removed %+v", pruned)
+	}
 }
 
 func TestDamagedBackupIsRefusedByName(t *testing.T) {

@@ -23,12 +23,14 @@ type Manifest struct {
 	ID      uint64 `json:"id,string"`
 	Cluster string `json:"cluster"`
 	// Started is the time before which every acknowledged record is included.
-	Started  time.Time         `json:"started"`
-	Settings map[string]string `json:"settings,omitempty"`
-	Users    []User            `json:"users,omitempty"`
-	ACLs     []ACL             `json:"acls,omitempty"`
-	Topics   []Topic           `json:"topics"`
-	Groups   []Group           `json:"groups,omitempty"`
+	Started time.Time `json:"started"`
+	// Selection is how the topics were chosen.
+	Selection Selection         `json:"selection,omitzero"`
+	Settings  map[string]string `json:"settings,omitempty"`
+	Users     []User            `json:"users,omitempty"`
+	ACLs      []ACL             `json:"acls,omitempty"`
+	Topics    []Topic           `json:"topics"`
+	Groups    []Group           `json:"groups,omitempty"`
 
 	Revocations []Revocation `json:"revocations,omitempty"`
 }

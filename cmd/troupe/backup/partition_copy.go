@@ -89,12 +89,10 @@ func (p *partitionCopy) run(ctx context.Context) error {
 			continue
 		}
 		s, err := p.copySegment(ctx, at, until)
-		var refusal *protocol.Error
-		switch {
-		case errors.As(err, &refusal) && refusal.Code == protocol.CodeOffsetOutOfRange && refusal.Details.LogStart > at:
-			// The cluster has deleted the oldest records during the backup.
-			at = min(refusal.Details.LogStart, bounds.End)
-			bounds.Start, bounds.Segments = at, nil
+		switch start := deletedUpTo(err); {
+		case start > at: // nothing was copied yet, so the partition just starts later
+			at = min(start, bounds.End)
+			bounds.Start = at
 		case err != nil:
 			return err
 		default:
@@ -102,6 +100,15 @@ func (p *partitionCopy) run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// deletedUpTo returns the log start offset in a fetch's OFFSET_OUT_OF_RANGE, or 0 for other errors.
+func deletedUpTo(err error) id.Offset {
+	var refusal *protocol.Error
+	if errors.As(err, &refusal) && refusal.Code == protocol.CodeOffsetOutOfRange {
+		return refusal.Details.LogStart
+	}
+	return 0
 }
 
 // checkHistory fails if the cluster has other records than the existing segments at the same
@@ -156,7 +163,19 @@ func (p *partitionCopy) copySegment(ctx context.Context, from, until id.Offset) 
 // copyChunk appends the batches of one fetch to a segment.
 func (p *partitionCopy) copyChunk(ctx context.Context, w *segmentWriter, until id.Offset) error {
 	before := w.Segment
-	fetched, err := p.fetch(ctx, w.Next, min(p.throttle.chunkBytes(), int(p.segmentBytes)))
+	maxBytes := min(p.throttle.chunkBytes(), int(p.segmentBytes))
+	fetched, err := p.fetch(ctx, w.Next, maxBytes)
+	// If the cluster deletes records faster than they are copied, keep what was copied, with a gap.
+	for at := w.Next; deletedUpTo(err) > at && (w.Bytes > 0 || len(p.partition().Segments) > 0); {
+		at = deletedUpTo(err)
+		p.Observer.Warn(fmt.Sprintf("%v: offsets %d to %d were deleted from the cluster before they were copied",
+			p.partitionRef, w.Next, min(at, until)-1))
+		if at >= until {
+			w.Next = until
+			return nil
+		}
+		fetched, err = p.fetch(ctx, at, maxBytes)
+	}
 	if err != nil {
 		return err
 	}

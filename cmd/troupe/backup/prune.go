@@ -1,12 +1,16 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
+
+	"troupe/partitions/id"
 )
 
 // Pruned is what Prune removed.
@@ -16,8 +20,9 @@ type Pruned struct {
 	Bytes   int64 `json:"bytes"`
 }
 
-// Prune removes all but the newest keep backups, and the segments that no remaining backup uses. It
-// removes nothing if a remaining backup has a damaged manifest or lacks a file.
+// Prune removes all but the newest keep backups of each selection of topics, and the segments that
+// no remaining backup uses. It keeps the segments of an interrupted backup. It removes nothing if a
+// remaining backup lacks a file, or if any manifest is damaged.
 func (d *Directory) Prune(keep int) (Pruned, error) {
 	unlock, err := lock(d.path)
 	if err != nil {
@@ -31,10 +36,20 @@ func (d *Directory) Prune(keep int) (Pruned, error) {
 	if keep < 1 || len(files) == 0 {
 		return Pruned{}, fmt.Errorf("pruning %s would leave no complete backup", d.path)
 	}
-	old := files[:max(len(files)-keep, 0)]
-	used, err := d.usedSegments(files[len(old):])
-	if err != nil {
-		return Pruned{}, err
+	var old []manifestFile
+	var newest *Manifest
+	kept, used := map[string]int{}, map[string]bool{}
+	for _, f := range slices.Backward(files) {
+		m, err := d.Manifest(f.number)
+		if err != nil {
+			return Pruned{}, err
+		}
+		newest = cmp.Or(newest, m)
+		if kept[m.Selection.String()]++; kept[m.Selection.String()] > keep {
+			old = append(old, f)
+		} else if err := d.markUsed(m, used); err != nil {
+			return Pruned{}, err
+		}
 	}
 	for _, f := range old {
 		if err := os.Remove(filepath.Join(d.path, manifestsDir, f.name())); err != nil {
@@ -44,45 +59,65 @@ func (d *Directory) Prune(keep int) (Pruned, error) {
 	if err := syncDir(filepath.Join(d.path, manifestsDir)); err != nil {
 		return Pruned{}, err
 	}
-	pruned := Pruned{Backups: len(old)}
-	return pruned, d.sweep(used, &pruned)
+	pruned, follows := Pruned{Backups: len(old)}, newest.followedBy()
+	err = d.sweep(func(name string, s Segment) bool { return used[name] || follows(name, s) }, &pruned)
+	return pruned, err
 }
 
-// usedSegments returns the paths of the segments of some backups, and checks that they exist.
-func (d *Directory) usedSegments(files []manifestFile) (map[string]bool, error) {
-	used := map[string]bool{}
-	for _, f := range files {
-		m, err := d.Manifest(f.number)
-		if err != nil {
-			return nil, err
+// markUsed adds a backup's segments to used, and checks that they exist.
+func (d *Directory) markUsed(m *Manifest, used map[string]bool) error {
+	for name, s := range m.segments() {
+		if used[name] {
+			continue
 		}
-		for name, s := range m.segments() {
-			path := filepath.Join(d.path, name)
-			if used[path] {
-				continue
-			}
-			if info, err := os.Stat(path); err != nil || info.Size() != s.Bytes {
-				return nil, damaged(path, "missing or truncated, and backup %d needs it", m.Number)
-			}
-			used[path] = true
+		path := filepath.Join(d.path, name)
+		if info, err := os.Stat(path); err != nil || info.Size() != s.Bytes {
+			return damaged(path, "missing or truncated, and backup %d needs it", m.Number)
 		}
+		used[name] = true
 	}
-	return used, nil
+	return nil
 }
 
-// sweep removes unused segments and the folders that become empty.
-func (d *Directory) sweep(used map[string]bool, pruned *Pruned) error {
+// followedBy returns a function that reports whether a segment, named by its path within the
+// directory, holds records that are newer than the backup.
+func (m *Manifest) followedBy() func(name string, s Segment) bool {
+	topics, lastID := map[id.TopicID]*Topic{}, id.TopicID(0)
+	for _, t := range pointers(m.Topics) {
+		topics[t.ID], lastID = t, max(lastID, t.ID)
+	}
+	return func(name string, s Segment) bool {
+		var topic id.TopicID
+		var created id.Timestamp
+		var partition uint
+		if _, err := fmt.Sscanf(filepath.ToSlash(name), topicsDir+"/%d-%d/%d/", &topic, &created, &partition); err != nil {
+			return false
+		}
+		t := topics[topic]
+		if t == nil {
+			return created >= id.Timestamp(m.Started.Add(-maxClockSkew).UnixMilli()) && topic > lastID
+		}
+		return partition >= uint(len(t.Partitions)) || s.Next > t.Partitions[partition].End
+	}
+}
+
+// maxClockSkew is the assumed limit between the clocks of the brokers and of the backup's machine.
+const maxClockSkew = time.Minute
+
+// sweep removes the segments that are not needed, and the folders that become empty.
+func (d *Directory) sweep(needed func(name string, s Segment) bool, pruned *Pruned) error {
 	var dirs []string
-	err := filepath.WalkDir(filepath.Join(d.path, topicsDir), func(path string, e fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(d.path), topicsDir, func(name string, e fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		} else if err != nil {
 			return err
 		}
+		path := filepath.Join(d.path, name)
 		if e.IsDir() {
 			dirs = append(dirs, path)
 		}
-		if _, segment := parseSegmentName(e.Name()); !segment || used[path] {
+		if s, ok := parseSegmentName(e.Name()); !ok || needed(name, s) {
 			return nil
 		}
 		info, err := e.Info()

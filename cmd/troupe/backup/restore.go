@@ -16,7 +16,7 @@ import (
 // RestoreOptions configure Restore.
 type RestoreOptions struct {
 	Selection
-	// AllAccess restores all users and ACLs, even with Selection.Topics or if all topics are restored.
+	// AllAccess restores all users and ACLs, even where a restore would leave them out.
 	AllAccess bool
 	// Authenticated reports whether the client has logged in. The first user locks out other clients.
 	Authenticated bool
@@ -95,6 +95,9 @@ func (r *restoration) plan(ctx context.Context) (*Restored, error) {
 	if r.target, err = r.client.ExportMetadata(ctx, false); err != nil {
 		return nil, err
 	}
+	if s := r.manifest.Selection.String(); s != "" {
+		r.Observer.Warn(fmt.Sprintf("backup %d is partial: it was taken with %s", r.manifest.Number, s))
+	}
 	existing := map[string]protocol.ExportedTopic{}
 	for _, t := range r.target.Topics {
 		existing[t.Topic] = t
@@ -129,7 +132,7 @@ func (r *restoration) restoreSettings(ctx context.Context) error {
 	if len(settings) == 0 || len(r.Topics) > 0 {
 		return nil
 	}
-	if slices.ContainsFunc(r.target.Topics, func(t protocol.ExportedTopic) bool { return t.Backup != r.manifest.ID }) {
+	if r.hasOtherTopics() {
 		r.Observer.Warn("cluster settings are not restored, because they would affect the cluster's other topics: " +
 			strings.Join(slices.Sorted(maps.Keys(settings)), ", "))
 		return nil

@@ -9,18 +9,45 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// allAccess reports whether all users and ACLs are restored. Restoring single topics into a live
-// cluster must not bring back users and permissions that were removed after the backup.
-func (r *restoration) allAccess() bool { return len(r.Topics) == 0 || r.AllAccess }
+// allAccess reports whether all users and ACLs are restored. A restore into a cluster that is in use
+// must not bring back users and permissions that were removed after the backup.
+func (r *restoration) allAccess() bool {
+	inUse := r.sameCluster() || r.hasOtherTopics() && len(r.target.Users) > 0
+	return r.AllAccess || len(r.Topics) == 0 && !inUse
+}
+
+func (r *restoration) sameCluster() bool { return r.target.Cluster.String() == r.manifest.Cluster }
+
+// hasOtherTopics reports whether the cluster has topics that are not from this backup.
+func (r *restoration) hasOtherTopics() bool {
+	return slices.ContainsFunc(r.target.Topics, func(t protocol.ExportedTopic) bool { return t.Backup != r.manifest.ID })
+}
+
+// missingUsers returns the names of the backup's users that the cluster does not have.
+func (r *restoration) missingUsers() map[string]bool {
+	missing := map[string]bool{}
+	for _, u := range r.manifest.Users {
+		missing[u.Name] = true
+	}
+	for _, u := range r.target.Users {
+		delete(missing, u.User)
+	}
+	return missing
+}
 
 // users returns the users to restore.
 func (r *restoration) users() []User {
 	if !r.allAccess() {
+		if n := len(r.missingUsers()); n > 0 {
+			r.Observer.Warn(fmt.Sprintf("the cluster lacks %d of the backup's users; "+
+				"they are restored only if you add --all-access", n))
+		}
 		return nil
 	}
 	users := slices.DeleteFunc(slices.Clone(r.manifest.Users), func(u User) bool { return len(u.Credentials) == 0 })
 	if n := len(r.manifest.Users) - len(users); n > 0 {
-		r.Observer.Warn(fmt.Sprintf("the backup has no credentials for %d of its users; create them with `troupe user create`", n))
+		r.Observer.Warn(fmt.Sprintf("the backup has no credentials for %d of its users; create them with "+
+			"`troupe user create` (loopback listeners require no login until the cluster has a user)", n))
 	}
 	return users
 }
@@ -28,29 +55,40 @@ func (r *restoration) users() []User {
 // acls returns the ACLs to restore, with those that deny first, so that an interrupted restore never
 // allows more than the backup did.
 func (r *restoration) acls() []protocol.Rule {
+	acls := r.manifest.ACLs
+	if !r.allAccess() {
+		acls = r.topicACLs()
+	}
 	var deny, allow []protocol.Rule
-	for _, acl := range r.manifest.ACLs {
-		switch {
-		case !r.allAccess() && !slices.ContainsFunc(r.topics, acl.protects):
-		case acl.Deny:
+	for _, acl := range acls {
+		if acl.Deny {
 			deny = append(deny, protocol.Rule(acl))
-		default:
+		} else {
 			allow = append(allow, protocol.Rule(acl))
 		}
 	}
 	return append(deny, allow...)
 }
 
-// protects reports whether an ACL is restored with a single topic: if it names exactly that topic,
-// or denies access to it.
-func (a ACL) protects(t Topic) bool {
-	switch {
-	case a.Resource != "topic":
-		return false
-	case a.Prefixed:
-		return a.Deny && strings.HasPrefix(t.Name, a.Name)
+// topicACLs returns ACLs that concern only the restored topics: denials, narrowed to those topics,
+// and permissions that name one of them, except for users that are not restored. The original cluster
+// needs none, because deleting a topic leaves its ACLs in place.
+func (r *restoration) topicACLs() (acls []ACL) {
+	if r.sameCluster() {
+		return nil
 	}
-	return a.Name == t.Name || a.Deny && a.Name == "*"
+	missing := r.missingUsers()
+	for _, t := range r.topics {
+		for _, a := range r.manifest.ACLs {
+			named := !a.Prefixed && a.Name == t.Name
+			covers := named || a.Prefixed && strings.HasPrefix(t.Name, a.Name) || !a.Prefixed && a.Name == "*"
+			if a.Resource == "topic" && (a.Deny && covers || named && !missing[a.User]) {
+				a.Name, a.Prefixed = t.Name, false
+				acls = append(acls, a)
+			}
+		}
+	}
+	return acls
 }
 
 // revocations returns the certificate revocations to restore.
@@ -68,7 +106,7 @@ func (r *restoration) revocations() []protocol.Revocation {
 	}
 	if slices.ContainsFunc(all, func(one protocol.Revocation) bool { return !present[one] }) {
 		r.Observer.Warn("the backup has certificate revocations that differ from the cluster's; " +
-			"with --topic, they are restored only if you add --all-access")
+			"they are restored only if you add --all-access")
 	}
 	return nil
 }

@@ -222,26 +222,36 @@ func TestRestoreLeavesOtherTopicsAlone(t *testing.T) {
 	}
 }
 
-func TestWhichACLsAreRestored(t *testing.T) {
-	acl := func(deny bool, resource, name string, prefixed bool) ACL {
-		return ACL{Deny: deny, Resource: resource, Name: name, Prefixed: prefixed}
+func TestWhichUsersAndACLsAreRestored(t *testing.T) {
+	acl := func(user string, deny bool, name string, prefixed bool) ACL {
+		return ACL{User: user, Deny: deny, Resource: "topic", Name: name, Prefixed: prefixed}
 	}
-	r := restoration{topics: []Topic{{Name: "orders"}}, manifest: &Manifest{Users: []User{{"ann", make([]Credential, 1)}}, ACLs: []ACL{
-		acl(false, "topic", "orders", false), acl(false, "topic", "*", false), acl(false, "topic", "orders", true),
-		acl(false, "group", "orders", false), acl(true, "topic", "*", false), acl(true, "topic", "or", true),
-		acl(true, "topic", "pay", true),
-	}}}
-	order := func(indexes ...int) (rules []protocol.Rule) {
-		for _, i := range indexes {
-			rules = append(rules, protocol.Rule(r.manifest.ACLs[i]))
+	m := &Manifest{ID: 1, Cluster: id.Cluster(7).String(), ACLs: []ACL{
+		acl("ann", false, "orders", false), acl("gone", false, "orders", false), acl("ann", false, "*", false),
+		acl("ben", true, "*", false), acl("cat", true, "or", true), acl("dan", true, "pay", true),
+	}, Users: []User{{"ann", make([]Credential, 1)}, {"gone", make([]Credential, 1)}}}
+	all := "2 users: ben * cat or dan pay ann orders gone orders ann *"
+	narrow := "0 users: ben orders cat orders ann orders"
+	ann, other := []protocol.ExportedUser{{User: "ann"}}, []protocol.ExportedTopic{{Topic: "other"}}
+	for name, test := range map[string]struct {
+		target  protocol.ExportMetadataResponse
+		options RestoreOptions
+		want    string
+	}{
+		"new cluster":  {protocol.ExportMetadataResponse{Users: ann}, RestoreOptions{}, all},
+		"one topic":    {protocol.ExportMetadataResponse{Users: ann}, RestoreOptions{Selection: Selection{Topics: []string{"orders"}}}, narrow},
+		"in use":       {protocol.ExportMetadataResponse{Users: ann, Topics: other}, RestoreOptions{}, narrow},
+		"same cluster": {protocol.ExportMetadataResponse{Cluster: 7}, RestoreOptions{}, "0 users:"},
+		"all access":   {protocol.ExportMetadataResponse{Cluster: 7}, RestoreOptions{AllAccess: true}, all},
+	} {
+		r := restoration{RestoreOptions: test.options, manifest: m, target: &test.target, topics: []Topic{{Name: "orders"}}}
+		r.Observer = new(recorder)
+		got := fmt.Sprint(len(r.users()), " users:")
+		for _, a := range r.acls() {
+			got += " " + a.User + " " + a.Name
 		}
-		return rules
-	}
-	if diff := cmp.Diff(order(4, 5, 6, 0, 1, 2, 3), r.acls()); diff != "" || len(r.users()) != 1 {
-		t.Errorf("a full restore has %d users; -want +got:\n%s", len(r.users()), diff)
-	}
-	r.Topics = []string{"orders"}
-	if diff := cmp.Diff(order(4, 5, 0), r.acls()); diff != "" || len(r.users()) != 0 {
-		t.Errorf("a restore of one topic has %d users; -want +got:\n%s", len(r.users()), diff)
+		if got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
 	}
 }

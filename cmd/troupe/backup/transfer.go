@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -23,8 +24,20 @@ type Observer interface {
 
 // Selection chooses topics by name.
 type Selection struct {
-	Topics  []string // all if empty
-	Exclude []string
+	Topics  []string `json:"topics,omitempty"` // all if empty
+	Exclude []string `json:"exclude,omitempty"`
+}
+
+// String returns the selection as flags, in a canonical order. It is empty for all topics.
+func (s Selection) String() string {
+	var flags []string
+	for flag, names := range map[string][]string{"--topic ": s.Topics, "--exclude-topic ": s.Exclude} {
+		if len(names) > 0 {
+			flags = append(flags, flag+strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ","))
+		}
+	}
+	slices.Sort(flags)
+	return strings.Join(flags, " ")
 }
 
 // choose returns the selected items. It fails if Topics names one that does not exist.

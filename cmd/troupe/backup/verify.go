@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -62,13 +63,13 @@ func (d *Directory) Verify(ctx context.Context, topics []Topic, o Observer) erro
 // HasNewerRecords reports whether the directory holds records beyond a backup's end offsets. For the
 // newest backup this means that a later one is running, was interrupted or has lost its manifest.
 func (d *Directory) HasNewerRecords(m *Manifest) bool {
-	for _, ref := range partitionsOf(pointers(m.Topics)...) {
-		entries, _ := os.ReadDir(filepath.Join(d.path, ref.topic.partitionDir(ref.number)))
-		for _, e := range entries {
-			if s, ok := parseSegmentName(e.Name()); ok && s.Next > ref.partition().End {
-				return true
-			}
+	found, follows := false, m.followedBy()
+	_ = fs.WalkDir(os.DirFS(d.path), topicsDir, func(name string, e fs.DirEntry, err error) error {
+		if err == nil {
+			s, ok := parseSegmentName(e.Name())
+			found = found || ok && follows(name, s)
 		}
-	}
-	return false
+		return err
+	})
+	return found
 }
