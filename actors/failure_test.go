@@ -190,7 +190,8 @@ func TestMessagesOfAnEarlierLifeAreDropped(t *testing.T) {
 	w.run()
 	for _, m := range []any{
 		persisted{instance: 0, through: 99}, saved{instance: 0, index: 99}, failed{instance: 0, err: errDisk},
-		closed{instance: 0}, opened{instance: 0, err: errDisk}, reopen{instance: 0}, fetched{instance: 0}, searched{instance: 0},
+		closed{instance: 0}, opened{instance: 0, err: errDisk}, reopen{instance: 0},
+		jobEnded{instance: 0, done: func(error) { t.Error("a job of an earlier life was completed") }},
 		opened{instance: 1, err: errDisk}, closed{instance: 1}, reopen{instance: 1}, // of this life, but not now
 	} {
 		w.node.shared.send(a.pid, m)
@@ -236,7 +237,9 @@ func TestReadsEndBeforeTheLogCloses(t *testing.T) {
 	if m.open != 1 {
 		t.Fatal("the log was closed while the pool read from it")
 	}
+	m.onRead = func() error { t.Error("a canceled job read the log"); return nil }
 	read()
+	m.onRead = nil
 	w.run()
 	if m.open != 0 {
 		t.Fatal("the log stays open after the read")

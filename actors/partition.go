@@ -77,7 +77,7 @@ type partition struct {
 	phase    phase
 	instance uint64 // number of the newest life
 	life     *life
-	jobs     int   // reads and scrubs of this life that are on the pool
+	jobs     jobs
 	tries    int   // attempts to open since the partition last served
 	failure  error // why it closes, waits or is stopped
 	// damage is what ended an earlier life: damage in a log that had opened. Opening reads only the end of a log, and the next life would fail in the
@@ -163,8 +163,8 @@ func (p *partition) Receive(c actor.Context) {
 		if p.running() {
 			p.life.replica.DropCache()
 		}
-	case retain, surveyed:
-		p.retain(m)
+	case retain:
+		p.retain()
 	case hurry:
 		p.hurry()
 	case reopen:
@@ -191,7 +191,7 @@ func (p *partition) Receive(c actor.Context) {
 // open begins a life. Messages about an earlier one are recognised by its number.
 func (p *partition) open() {
 	p.instance++
-	p.phase, p.jobs, p.ticks, p.saving = phaseQueued, 0, 0, 0
+	p.phase, p.jobs, p.ticks, p.saving = phaseQueued, jobs{}, 0, 0
 	p.logRepair, p.aside, p.coordination = logRepair{}, nil, coordination{}
 	if p.slots = p.openings; p.spec.create && p.spec.survivor == 0 && !p.seams.Disk.Registered(p.replica) {
 		p.slots = p.births
@@ -262,11 +262,11 @@ func (p *partition) configureReplica() {
 	p.life.replica.Assign(p.assignment)
 }
 
-func (p *partition) quarantined(q *quarantine) {
+func (p *partition) quarantined(q *partitions.Quarantine) {
 	p.phase = phaseQuarantined
 	p.alone.Store(true)
-	p.failure = q.reason
-	p.complain("quarantined, read-only: " + q.reason.Error() + q.kind())
+	p.failure = q.Reason
+	p.complain("quarantined, read-only: " + q.String())
 	p.settle()
 	p.handleHeld()
 	p.repairNext()
@@ -322,6 +322,7 @@ func (p *partition) fail(err error) {
 		p.damage = err
 	}
 	p.failure, p.phase = err, phaseEnding
+	p.jobs.cancel()
 	p.slots.release(p.replica)
 	p.ticking.Store(false)
 	p.cached.Store(0)
@@ -361,7 +362,7 @@ func (p *partition) refusal() error {
 
 // close asks the storage child to close the log, once the pool has no job of this life left.
 func (p *partition) close() {
-	if p.phase == phaseEnding && p.jobs == 0 {
+	if p.phase == phaseEnding && p.jobs.running == 0 {
 		p.phase = phaseClosing
 		p.startStorage()
 		p.send(p.storage, closeOrder{instance: p.instance, discard: p.leaving() && p.removes})

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"time"
@@ -61,14 +62,6 @@ func (q *digestRequest) readAnswer(r *frameReader, _ answerContext) error {
 	return nil
 }
 
-// digested tells a partition that the pool has summed up entries.
-type digested struct {
-	unlogged
-	instance uint64
-	request  *digestRequest
-	answer   partitions.Digest
-}
-
 // digestAtOnce is how much of a log is in memory while its sum is made.
 const digestAtOnce = 1 << 20
 
@@ -83,18 +76,20 @@ func (p *partition) sumEntries(q *digestRequest) {
 		q.refuse(err)
 		return
 	}
-	p.jobs++
-	s, log, self, instance, hi := p.shared, p.life.log, p.self, p.instance, min(q.hi, known+1)
-	s.seams.Pool.Run(WorkBackground, func() {
-		m := digested{instance: instance, request: q, answer: partitions.Digest{Offset: -1}}
-		defer func() { s.send(self, m) }()
-		defer s.rescue("sum up entries", func(err error) { m.answer.Err = err })
-		for lo := q.lo; lo < hi && m.answer.Err == nil && (q.most == 0 || m.answer.Bytes < int64(q.most)); lo = m.answer.Through + 1 {
+	sum, hi := partitions.Digest{Offset: -1}, min(q.hi, known+1)
+	p.runJob(WorkBackground, "sum up entries", func(j job) (err error) {
+		for lo := q.lo; lo < hi && err == nil && (q.most == 0 || sum.Bytes < int64(q.most)); lo = sum.Through + 1 {
 			var entries []partitions.Entry
-			entries, m.answer.Err = log.Entries(lo, hi, digestAtOnce)
+			entries, err = j.log.Entries(lo, hi, digestAtOnce)
 			for _, e := range entries {
-				m.answer.Add(e)
+				sum.Add(e)
 			}
+			err = cmp.Or(err, j.err())
 		}
+		return err
+	}, func(err error) {
+		sum.Err = err
+		q.answer(sum)
+		p.note(err)
 	})
 }

@@ -107,23 +107,8 @@ func (p *partition) work(message any) {
 		}
 	case scrub:
 		p.scrub(m)
-	case scrubbed:
-		if m.instance == p.instance {
-			p.jobs--
-			p.scrubbed(m)
-			p.close()
-		}
-	case fetched:
-		if m.instance == p.instance {
-			p.jobs--
-			m.answer.Err = p.answerDamage(m.answer.Err)
-			p.answerFetch(p.bounded(m.answer))
-			p.close()
-		}
-	case producersScanned:
-		p.answerProducers(m)
-	case searched:
-		p.answerSearch(m)
+	case jobEnded:
+		p.jobEnded(m)
 	default:
 		p.workOnRepair(message)
 	}
@@ -291,24 +276,10 @@ func (p *partition) answerFetch(a partitions.FetchAnswer) {
 func (p *partition) bounded(a partitions.FetchAnswer) partitions.FetchAnswer {
 	q, ok := p.waiting[a.Request].(*fetchRequest)
 	if ok && p.running() && errors.Is(a.Err, partitions.ErrOffsetOutOfRange) {
-		s := p.life.replica.Status()
-		a.LogStart, a.HighWatermark = s.LogStart, s.HighWatermark
-		a.Err = &partitions.RangeError{Err: partitions.ErrOffsetOutOfRange, Asked: q.Offset, LogStart: s.LogStart, LogEnd: s.HighWatermark}
+		b := p.life.replica.Bounds()
+		return b.FetchAnswer(a.Request, b.OutOfRange(q.Offset))
 	}
 	return a
-}
-
-func (p *partition) answerSearch(m searched) {
-	if m.instance != p.instance {
-		return
-	}
-	p.jobs--
-	m.answer.Err = p.answerDamage(m.answer.Err)
-	if m.answer.Found() && p.phase == phaseServing {
-		m.answer.Epoch = p.life.replica.EpochAt(m.answer.Offset)
-	}
-	p.answerOffsets(m.answer)
-	p.close()
 }
 
 func (p *partition) answerOffsets(a partitions.OffsetAnswer) {
@@ -331,7 +302,7 @@ func (p *partition) status() partitions.Status {
 			s.Groups, s.Members = c.Size()
 		}
 	case p.phase == phaseQuarantined:
-		s = p.life.quarantine.status(s)
+		s = p.life.quarantine.Status(s)
 	case p.phase == phaseStopped || p.leaving():
 		s.Role = partitions.RoleStopped
 	default:

@@ -28,7 +28,7 @@ type replicaSpec struct {
 type life struct {
 	log        partitions.Log // nil in quarantine when there is nothing to read from
 	replica    *partitions.Replica
-	quarantine *quarantine
+	quarantine *partitions.Quarantine
 }
 
 // openLog opens the replica's log, having made it if this is its birth. It returns partitions.ErrDamaged when nothing of
@@ -69,7 +69,7 @@ func (p *replicaSpec) createLog(s *shared) error {
 func (p *replicaSpec) start(s *shared, log partitions.Log, o openOrder) (*life, error) {
 	l := &life{log: log}
 	if o.damage != nil {
-		l.quarantine = survey(log, o.damage)
+		l.quarantine = partitions.NewQuarantine(log, o.damage)
 		return l, nil
 	}
 	var err error
@@ -79,7 +79,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openOrder) (*life, 
 		Prove: o.again, Congested: s.congested,
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {
-		l.replica, l.quarantine = nil, survey(log, err)
+		l.replica, l.quarantine = nil, partitions.NewQuarantine(log, err)
 		return l, nil
 	}
 	return l, err

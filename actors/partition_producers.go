@@ -98,15 +98,6 @@ func serveProducers(from *peer, q peerRequest, a *address, r frameReader) error 
 	return nil
 }
 
-// producersScanned is the result of a partitions.ProducerScan.
-type producersScanned struct {
-	unlogged
-	instance  uint64
-	request   partitions.Request
-	producers []partitions.ActiveProducer
-	err       error
-}
-
 // scanProducers runs a waiting request on the pool.
 func (p *partition) scanProducers(q *producersRequest) {
 	scan, err := p.life.replica.ScanProducers()
@@ -114,23 +105,13 @@ func (p *partition) scanProducers(q *producersRequest) {
 		p.finish(q.request).refuse(err)
 		return
 	}
-	p.jobs++
-	s, log, self := p.shared, p.life.log, p.self
-	m := producersScanned{instance: p.instance, request: q.request}
-	s.seams.Pool.Run(WorkBackground, func() {
-		defer func() { s.send(self, m) }()
-		defer s.rescue("list producers", func(err error) { m.err = err })
-		m.producers = scan.Run(log)
+	var producers []partitions.ActiveProducer
+	p.runJob(WorkBackground, "list producers", func(j job) error {
+		producers = scan.Run(j.log)
+		return nil
+	}, func(err error) {
+		if p.finish(q.request) != nil {
+			q.answer(producers, err)
+		}
 	})
-}
-
-func (p *partition) answerProducers(m producersScanned) {
-	if m.instance != p.instance {
-		return
-	}
-	p.jobs--
-	if q, ok := p.finish(m.request).(*producersRequest); ok {
-		q.answer(m.producers, m.err)
-	}
-	p.close()
 }

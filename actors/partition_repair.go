@@ -39,15 +39,8 @@ func (p *partition) others() []id.Node {
 	return all
 }
 
-// Steps of a repair, and what is read for peers.
+// Steps of a repair.
 type (
-	// holesFound: the pool has read the whole log.
-	holesFound struct {
-		unlogged
-		instance uint64
-		holes    []partitions.Hole
-		err      error
-	}
 	// given: a peer has answered with entries.
 	given struct {
 		unlogged
@@ -67,23 +60,11 @@ type (
 		unlogged
 		instance uint64
 	}
-	// supplied: the pool has read entries for a peer.
-	supplied struct {
-		unlogged
-		instance uint64
-		request  *entriesRequest
-		entries  []partitions.Entry
-		err      error
-	}
 )
 
-// workOnRepair handles the messages of a repair, of the partition's own log or of a peer's, and of a comparison with theirs.
+// workOnRepair handles the messages of a repair.
 func (p *partition) workOnRepair(message any) {
 	switch m := message.(type) {
-	case holesFound:
-		if m.instance == p.instance {
-			p.holesFound(m)
-		}
 	case given:
 		if m.instance == p.instance {
 			p.entriesGiven(m)
@@ -96,19 +77,6 @@ func (p *partition) workOnRepair(message any) {
 		if m.instance == p.instance {
 			p.repairNext()
 		}
-	case supplied:
-		m.request.answer(m.entries, m.err)
-		if m.instance == p.instance {
-			p.jobs--
-			p.close()
-		}
-	case digested:
-		m.request.answer(m.answer)
-		if m.instance == p.instance {
-			p.jobs--
-			p.note(m.answer.Err)
-			p.close()
-		}
 	}
 }
 
@@ -118,7 +86,7 @@ func (p *partition) repairNext() {
 	if p.phase != phaseQuarantined || m.busy || p.seams.Peers == nil || len(p.others()) == 0 {
 		return
 	}
-	if p.life.quarantine.amnesic() {
+	if p.life.quarantine.Amnesic() {
 		p.send(p.catalog, forgotten{replica: p.replica})
 		return
 	}
@@ -132,35 +100,30 @@ func (p *partition) repairNext() {
 
 // findHoles reads the whole log for what is missing.
 func (p *partition) findHoles() {
-	p.jobs++
-	s, log, self, instance := p.shared, p.life.log, p.self, p.instance
-	s.seams.Pool.Run(WorkBackground, func() {
-		m := holesFound{instance: instance}
-		defer func() { s.send(self, m) }()
-		defer s.rescue("look for holes", func(err error) { m.err = err })
-		m.holes, m.err = log.Holes()
-	})
+	var holes []partitions.Hole
+	p.runJob(WorkBackground, "look for holes", func(j job) (err error) {
+		holes, err = j.log.Holes()
+		return err
+	}, func(err error) { p.holesFound(holes, err) })
 }
 
-func (p *partition) holesFound(m holesFound) {
-	p.jobs--
+func (p *partition) holesFound(holes []partitions.Hole, err error) {
 	p.logRepair.busy = false
 	switch {
-	case errors.Is(m.err, partitions.ErrDamaged):
-		p.complain("quarantined, and cannot be repaired: " + m.err.Error())
+	case errors.Is(err, partitions.ErrDamaged):
+		p.complain("quarantined, and cannot be repaired: " + err.Error())
 		p.send(p.catalog, forgotten{replica: p.replica})
-	case m.err != nil:
+	case err != nil:
 		p.repairLater()
-	case len(m.holes) == 0:
+	case len(holes) == 0:
 		p.damage = nil
 		p.fail(errRepaired)
 	default:
 		p.log.Info("repairing damaged log from peers",
-			"partition", p.title(p.partition), "holes", len(m.holes), "first", uint64(m.holes[0].First))
-		p.logRepair.holes = m.holes
+			"partition", p.title(p.partition), "holes", len(holes), "first", uint64(holes[0].First))
+		p.logRepair.holes = holes
 		p.repairNext()
 	}
-	p.close()
 }
 
 // errRepaired ends the life of a quarantine whose log is whole again.
@@ -253,12 +216,9 @@ func (p *partition) supplyEntries(q *entriesRequest) {
 		q.refuse(err)
 		return
 	}
-	p.jobs++
-	s, log, self, instance, hi := p.shared, p.life.log, p.self, p.instance, min(q.hi, known+1)
-	s.seams.Pool.Run(WorkBackground, func() {
-		m := supplied{instance: instance, request: q}
-		defer func() { s.send(self, m) }()
-		defer s.rescue("read entries for a peer", func(err error) { m.err = err })
-		m.entries, m.err = log.Entries(q.lo, hi, entriesAtOnce)
-	})
+	var entries []partitions.Entry
+	p.runJob(WorkBackground, "read entries for a peer", func(j job) (err error) {
+		entries, err = j.log.Entries(q.lo, min(q.hi, known+1), entriesAtOnce)
+		return err
+	}, func(err error) { q.answer(entries, err) })
 }

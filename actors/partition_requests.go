@@ -91,7 +91,7 @@ func (p *partition) askQuarantined(q request) {
 	z := p.life.quarantine
 	switch q := q.(type) {
 	case *fetchRequest:
-		a, read := z.fetch(q.Fetch)
+		a, read := z.Fetch(q.Fetch)
 		if read == nil {
 			q.answer(a)
 			return
@@ -99,7 +99,7 @@ func (p *partition) askQuarantined(q request) {
 		p.waiting[q.number()] = q
 		p.read(*read)
 	case *offsetsRequest:
-		a, search := z.offsets(q.ListOffsets)
+		a, search := z.ListOffsets(q.ListOffsets)
 		if search == nil {
 			q.answer(a)
 			return
@@ -107,7 +107,7 @@ func (p *partition) askQuarantined(q request) {
 		p.waiting[q.number()] = q
 		p.search(*search)
 	default:
-		q.refuse(z.mark(nil))
+		q.refuse(z.Err())
 	}
 }
 
@@ -140,8 +140,7 @@ func (p *partition) answerEmpty(q *fetchRequest) {
 	n := q.number()
 	p.life.replica.Cancel(n)
 	delete(p.waiting, n)
-	s := p.life.replica.Status()
-	q.answer(p.route.fetched(partitions.FetchAnswer{Request: n, LogStart: s.LogStart, HighWatermark: s.HighWatermark, Term: s.Term}))
+	q.answer(p.route.fetched(p.life.replica.Bounds().FetchAnswer(n, nil)))
 }
 
 // numbers returns the numbers of the waiting requests, in order.

@@ -36,15 +36,12 @@ type (
 		unlogged
 		turn uint64
 	}
-	// scrubbed: the pool has verified a segment. The partition is told first, and tells the scrubber, then without instance.
+	// scrubbed: a partition has verified a segment.
 	scrubbed struct {
 		unlogged
-		instance uint64
-		to       *actor.PID
-		turn     uint64
-		next     id.Index // 0: there is no more
-		bytes    int64
-		err      error
+		turn  uint64
+		next  id.Index // 0: there is no more
+		bytes int64
 	}
 )
 
@@ -113,30 +110,29 @@ func (p *partition) scrub(m scrub) {
 		p.send(m.to, scrubbed{turn: m.turn})
 		return
 	}
-	p.jobs++
-	s, log, self, instance := p.shared, p.life.log, p.self, p.instance
-	s.seams.Pool.Run(WorkBackground, func() {
-		r := scrubbed{instance: instance, to: m.to, turn: m.turn}
-		defer func() { s.send(self, r) }()
-		defer s.rescue("scrub", func(err error) { r.err = err })
-		r.next, r.bytes, r.err = log.Scrub(m.from)
+	r := scrubbed{turn: m.turn}
+	p.runJob(WorkBackground, "scrub", func(j job) (err error) {
+		r.next, r.bytes, err = j.log.Scrub(m.from)
+		return err
+	}, func(err error) {
+		p.scrubbed(r.bytes, err)
+		p.send(m.to, r)
 	})
 }
 
 // scrubbed shows what the scrubber met, as reads show what they meet. A replica alone goes on: other ranges are whole. One
 // with peers steps aside and is mended.
-func (p *partition) scrubbed(m scrubbed) {
-	damaged := errors.Is(m.err, partitions.ErrDamaged)
-	p.meter.Scrubbed(m.bytes, damaged)
-	if m.err != nil && p.running() && p.readProblem() == "" {
+func (p *partition) scrubbed(bytes int64, err error) {
+	damaged := errors.Is(err, partitions.ErrDamaged)
+	p.meter.Scrubbed(bytes, damaged)
+	if err != nil && p.running() && p.readProblem() == "" {
 		what := "serving, but its old segments cannot be read: "
 		if damaged {
 			what = "serving, but the scrub found damaged data: "
 		}
-		p.complain(fmt.Sprint(what, m.err))
+		p.complain(fmt.Sprint(what, err))
 	}
 	if damaged {
-		p.stepAside(m.err)
+		p.stepAside(err)
 	}
-	p.send(m.to, scrubbed{turn: m.turn, next: m.next, bytes: m.bytes})
 }

@@ -336,7 +336,7 @@ func (s *storage) open(o openOrder) (d done) {
 	})
 	log, err := s.spec.openLog(s.shared)
 	if errors.Is(err, partitions.ErrDamaged) {
-		d.report = opened{instance: o.instance, life: &life{quarantine: &quarantine{reason: err}}}
+		d.report = opened{instance: o.instance, life: &life{quarantine: partitions.NewQuarantine(nil, err)}}
 		return d
 	}
 	if err != nil {

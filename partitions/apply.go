@@ -43,12 +43,25 @@ func (a *applied) checkpoint() *Checkpoint {
 	}
 }
 
-// take appends a batch's records to the state.
-func (a *applied) take(h batch.Header, index id.Index) {
-	a.next = h.NextOffset()
-	if h.Idempotent() {
-		a.producers.apply(h, index)
+// step applies the next entry. It is the only state transition: a running replica, a restart and a
+// trim all use it. The error unwraps to ErrDamaged if the entry is invalid or cannot follow.
+func (a *applied) step(e Entry) (err error) {
+	if a.next, err = e.advance(a.next); err != nil {
+		return err
 	}
+	a.index, a.term, a.clock = e.Index, e.Term, max(a.clock, e.AppendTime)
+	switch e.Type {
+	case EntryBatch:
+		// A gap leaves the producers alone: a retried batch is still a duplicate after it.
+		if h, _ := batch.ParseHeader(e.Payload); h.Idempotent() {
+			a.producers.apply(h, e.Index)
+		}
+	case EntryLogStart:
+		return a.moveStart(e)
+	case EntryConfiguration:
+		return a.reconfigure(e)
+	}
+	return nil
 }
 
 // moveStart applies a log start. What the entry asks for is bounded by what is applied, so that every replica agrees.
@@ -72,22 +85,7 @@ func (r *Replica) apply(entries []*pb.Entry) {
 		if e.Term != r.applied.term {
 			r.noteEpoch(e.Term, r.applied.next)
 		}
-		r.applied.index, r.applied.term = e.Index, e.Term
-		r.applied.clock = max(r.applied.clock, e.AppendTime)
-		switch e.Type {
-		case EntryEmpty:
-			r.becomeReady(e.Term)
-		case EntryBatch:
-			r.applyBatch(e)
-		case EntryLogStart:
-			r.applyStart(e)
-		case EntryConfiguration:
-			r.applyConfiguration(e)
-		case EntryGap:
-			r.applyGap(e)
-		default:
-			panic(&InvariantError{"an applied entry must have a supported type", e.Type, EntryBatch})
-		}
+		r.applyEntry(e)
 	}
 	if r.applied.next > before {
 		r.wake() // before anything leaves the tail: who waits at the end is served from memory
@@ -97,18 +95,31 @@ func (r *Replica) apply(entries []*pb.Entry) {
 	r.considerCheckpoint()
 }
 
-func (r *Replica) applyBatch(e Entry) {
-	h, err := batch.ParseHeader(e.Payload)
-	if err != nil {
-		panic(&InvariantError{fmt.Sprintf("entry %d must hold a complete batch", e.Index), err, nil})
+// applyEntry advances the applied state, and then does what a running replica adds to that.
+func (r *Replica) applyEntry(e Entry) {
+	a := &r.applied
+	base, start, nodes, configuration := a.next, a.logStart, a.nodes, a.configuration
+	if err := a.step(e); err != nil {
+		panic(&InvariantError{"a committed entry must apply without error", err, nil})
 	}
-	if h.BaseOffset != r.applied.next {
-		panic(&InvariantError{"offsets must be consecutive", h.BaseOffset, r.applied.next})
+	switch e.Type {
+	case EntryEmpty:
+		r.becomeReady(e.Term)
+	case EntryBatch:
+		r.applyBatch(e, base)
+	case EntryLogStart:
+		r.applyStart(e, start)
+	case EntryConfiguration:
+		r.applyConfiguration(e, nodes, configuration)
+	case EntryGap:
+		r.settle(e.Index, nil)
 	}
-	r.applied.take(h, e.Index)
+}
+
+func (r *Replica) applyBatch(e Entry, base id.Offset) {
 	var result any
 	if r.fold != nil {
-		result = r.fold.Apply(h.BaseOffset, e.Payload)
+		result = r.fold.Apply(base, e.Payload)
 		if err, failed := result.(error); failed {
 			panic(err) // of a newer Troupe: nothing may be decided, told or saved without it
 		}

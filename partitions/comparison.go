@@ -5,7 +5,6 @@ import (
 	"hash/crc32"
 	"hash/crc64"
 
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -80,10 +79,8 @@ func (d *Digest) Add(e Entry) {
 	le.PutUint32(b[25:], crc32.Checksum(e.Payload, castagnoli))
 	d.Sum = crc64.Update(d.Sum, crc64ECMA, b[:])
 	d.Through, d.Bytes = e.Index, d.Bytes+int64(len(e.Payload))
-	if e.Type == EntryBatch {
-		if h, err := batch.ParseHeader(e.Payload); err == nil {
-			d.Offset = h.BaseOffset
-		}
+	if s, ok, _ := e.Span(); ok && e.Type == EntryBatch {
+		d.Offset = s.First
 	}
 }
 

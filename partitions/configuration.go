@@ -154,12 +154,9 @@ func committed(log Log, found Recovered) (proven, changed id.Index, err error) {
 	return proven, changed, nil
 }
 
-// applyConfiguration applies a change to the state and to raft.
-func (r *Replica) applyConfiguration(e Entry) {
-	before, was := r.applied.nodes, r.applied.configuration
-	if err := r.applied.reconfigure(e); err != nil {
-		panic(&InvariantError{"a committed configuration change must apply without error", err, nil})
-	}
+// applyConfiguration passes an applied change on to raft. before and was are the members and the
+// configuration that it replaced.
+func (r *Replica) applyConfiguration(e Entry, before []Placed, was Configuration) {
 	var change pb.ConfChangeV2
 	if err := proto.Unmarshal(e.Payload, &change); err != nil {
 		panic(&InvariantError{"a configuration change that decoded once must decode again", err, nil})

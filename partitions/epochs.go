@@ -6,7 +6,6 @@ import (
 	"maps"
 	"sort"
 
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -66,13 +65,8 @@ func firstOffset(log Log, lo, hi id.Index) (at id.Offset, found bool, err error)
 			return 0, false, err
 		}
 		for _, e := range entries {
-			switch e.Type {
-			case EntryBatch:
-				h, err := batch.ParseHeader(e.Payload)
-				return h.BaseOffset, err == nil, err
-			case EntryGap:
-				g, err := ParseGap(e.Payload)
-				return g.First, err == nil, err
+			if s, ok, err := e.Span(); ok || err != nil {
+				return s.First, ok, err
 			}
 		}
 		lo += id.Index(len(entries))

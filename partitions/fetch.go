@@ -11,9 +11,7 @@ func (r *Replica) Fetch(f Fetch, now time.Duration) {
 		return
 	}
 	if f.Offset < r.applied.logStart || f.Offset > r.leading.next {
-		r.answerFetch(f, nil, &RangeError{
-			Err: ErrOffsetOutOfRange, Asked: f.Offset, LogStart: r.applied.logStart, LogEnd: r.applied.next,
-		})
+		r.answerFetch(f, nil, r.Bounds().OutOfRange(f.Offset))
 		return
 	}
 	if f.Offset < r.applied.next {
@@ -53,10 +51,9 @@ func (r *Replica) answerFetch(f Fetch, batches [][]byte, err error) {
 }
 
 func (r *Replica) fetchAnswer(f Fetch, batches [][]byte, err error) FetchAnswer {
-	return FetchAnswer{
-		Request: f.Request, Err: err, Batches: batches,
-		LogStart: r.applied.logStart, HighWatermark: r.applied.next, Term: r.term,
-	}
+	a := r.Bounds().FetchAnswer(f.Request, err)
+	a.Batches = batches
+	return a
 }
 
 // wake answers the parked fetches that the high watermark has passed.

@@ -45,26 +45,3 @@ func ParseGap(b []byte) (Gap, error) {
 	}
 	return g, nil
 }
-
-// skip moves the next offset over a gap. What producers wrote before it stays known: a batch that comes again is still a
-// duplicate, and one that follows a lost one still is out of order.
-func (a *applied) skip(e Entry) error {
-	g, err := ParseGap(e.Payload)
-	if err != nil {
-		return fmt.Errorf("entry %d: %w: %w", e.Index, err, ErrDamaged)
-	}
-	if g.First != a.next {
-		return fmt.Errorf("entry %d: a gap starts at offset %d, but the log is at %d: %w",
-			e.Index, g.First, a.next, ErrDamaged)
-	}
-	a.next = g.Next
-	return nil
-}
-
-// applyGap lets the offsets go on behind what was lost.
-func (r *Replica) applyGap(e Entry) {
-	if err := r.applied.skip(e); err != nil {
-		panic(&InvariantError{"a gap must start at the log's next offset", err, nil})
-	}
-	r.settle(e.Index, nil)
-}

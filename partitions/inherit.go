@@ -89,20 +89,11 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 				i.from.Replica, e.Index, i.last, ErrDamaged)
 		}
 		i.last, i.clock = e.Index, max(i.clock, e.AppendTime)
-		switch e.Type {
-		case EntryBatch:
-			h, err := batch.ParseHeader(e.Payload)
-			if err != nil || h.BaseOffset != i.next {
-				return nil, fmt.Errorf("replica %d, entry %d: no batch at offset %d (%v): %w", i.from.Replica, e.Index, i.next, err, ErrDamaged)
-			}
-			i.next = h.NextOffset()
-		case EntryGap:
-			g, err := ParseGap(e.Payload)
-			if err != nil || g.First != i.next {
-				return nil, fmt.Errorf("replica %d, entry %d: no gap at offset %d (%v): %w", i.from.Replica, e.Index, i.next, err, ErrDamaged)
-			}
-			i.next = g.Next
-		case EntryConfiguration:
+		var err error
+		if i.next, err = e.advance(i.next); err != nil {
+			return nil, fmt.Errorf("replica %d: %w", i.from.Replica, err)
+		}
+		if e.Type == EntryConfiguration {
 			*e = Entry{Index: e.Index, Term: e.Term, Type: EntryEmpty}
 		}
 	}

@@ -30,7 +30,7 @@ func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
 		before = r.applied.next
 	}
 	if before < 0 || before > r.applied.next {
-		return &RangeError{Err: ErrOffsetOutOfRange, Asked: before, LogStart: r.applied.logStart, LogEnd: r.applied.next}
+		return r.Bounds().OutOfRange(before)
 	}
 	if before <= r.applied.logStart && d.Before != EverythingSoFar {
 		return nil
@@ -46,12 +46,8 @@ func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
 	return nil
 }
 
-// applyStart moves the log start, and wants a checkpoint that knows of it: only then may bytes leave the disk.
-func (r *Replica) applyStart(e Entry) {
-	before := r.applied.logStart
-	if err := r.applied.moveStart(e); err != nil {
-		panic(&InvariantError{"a log start record must be decodable", err, nil})
-	}
+// applyStart wants a checkpoint that knows of a new log start: only then may bytes leave the disk.
+func (r *Replica) applyStart(e Entry, before id.Offset) {
 	if r.applied.logStart > before {
 		r.checkpoint.wanted = true
 	}

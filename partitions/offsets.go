@@ -88,8 +88,5 @@ func (r *Replica) answerOffsets(l ListOffsets, at id.Offset, err error) {
 }
 
 func (r *Replica) offsetAnswer(l ListOffsets, at id.Offset, err error) OffsetAnswer {
-	return OffsetAnswer{
-		Request: l.Request, Err: err, Offset: at, Time: -1,
-		LogStart: r.applied.logStart, HighWatermark: r.applied.next, Term: r.term,
-	}
+	return r.Bounds().OffsetAnswer(l.Request, at, err)
 }

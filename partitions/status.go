@@ -6,7 +6,6 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
 
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -195,8 +194,8 @@ func (r *Replica) lacking(p PeerStatus) id.Offset {
 		if err != nil {
 			return noOffset // a reader of these entries will report the damage
 		}
-		if h, err := batch.ParseHeader(read[0].Payload); err == nil && read[0].Type == EntryBatch {
-			return h.BaseOffset
+		if s, ok, _ := read[0].Span(); ok {
+			return s.First
 		}
 	}
 	if next < r.log.tail.first {

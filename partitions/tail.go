@@ -1,12 +1,10 @@
 package partitions
 
 import (
-	"fmt"
 	"sort"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -48,17 +46,15 @@ func (t *tail) push(e Entry, raft *pb.Entry) {
 		panic(&InvariantError{"entries added to the log tail must be consecutive", e.Index, want})
 	}
 	item := tailItem{raft: raft, base: t.next, next: t.next}
-	switch e.Type {
-	case EntryBatch:
-		h, err := batch.ParseHeader(e.Payload)
+	s, ok, err := e.Span()
+	if ok {
+		item.base, item.next = s.First, s.Next
+	}
+	if e.Type == EntryBatch {
 		if err != nil {
-			panic(&InvariantError{fmt.Sprintf("entry %d must hold a complete batch", e.Index), err, nil})
+			panic(&InvariantError{"a batch entry must hold a complete batch", err, nil})
 		}
-		item.payload, item.base, item.next = e.Payload, h.BaseOffset, h.NextOffset()
-	case EntryGap:
-		if g, err := ParseGap(e.Payload); err == nil {
-			item.base, item.next = g.First, g.Next
-		}
+		item.payload = e.Payload
 	}
 	t.items = append(t.items, item)
 	t.bytes += len(item.payload)

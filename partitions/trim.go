@@ -3,7 +3,6 @@ package partitions
 import (
 	"fmt"
 
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -84,7 +83,7 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 		}
 		for _, e := range entries {
 			at := a.next
-			if err := a.replay(e); err != nil {
+			if err := a.step(e); err != nil {
 				return nil, err
 			}
 			if fold != nil && e.Type == EntryBatch {
@@ -99,24 +98,4 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 		c.Fold = fold.Snapshot()
 	}
 	return c, nil
-}
-
-// replay applies one entry to the state alone, without a replica around it.
-func (a *applied) replay(e Entry) error {
-	a.index, a.term, a.clock = e.Index, e.Term, max(a.clock, e.AppendTime)
-	switch e.Type {
-	case EntryBatch:
-		h, err := batch.ParseHeader(e.Payload)
-		if err != nil || h.BaseOffset != a.next {
-			return fmt.Errorf("entry %d is not the batch at offset %d: %w", e.Index, a.next, ErrDamaged)
-		}
-		a.take(h, e.Index)
-	case EntryLogStart:
-		return a.moveStart(e)
-	case EntryConfiguration:
-		return a.reconfigure(e)
-	case EntryGap:
-		return a.skip(e)
-	}
-	return nil
 }

@@ -46,7 +46,7 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name:    "a watermark one too high",
-		changes: []change{{"partitions/fetch.go", "HighWatermark: r.applied.next, Term", "HighWatermark: r.applied.next + 1, Term"}},
+		changes: []change{{"partitions/fetch.go", "a.Batches = batches", "a.Batches, a.HighWatermark = batches, r.applied.next+1"}},
 		found:   []string{"watermark-fell", "uncommitted-read"},
 		nodes:   "3",
 	},

@@ -84,7 +84,7 @@ var plantedInReplicas = []bug{
 		changes: []change{
 			{"partitions/fetch.go", "if f.Offset < r.applied.next {\n		r.read(f)", "if f.Offset < r.leading.next {\n		r.read(f)"},
 			{"partitions/fetch.go", "r.log.tail.batches(f.Offset, r.applied.next, f.MaxBytes)", "r.log.tail.batches(f.Offset, r.leading.next, f.MaxBytes)"},
-			{"partitions/fetch.go", "HighWatermark: r.applied.next, Term", "HighWatermark: max(r.applied.next, r.leading.next), Term"},
+			{"partitions/fetch.go", "a.Batches = batches", "a.Batches, a.HighWatermark = batches, max(r.applied.next, r.leading.next)"},
 		},
 		found: []string{"watermark-fell", "inconsistent-offsets"},
 		nodes: "3",
@@ -105,10 +105,10 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name: "a peer gives back other entries",
-		changes: []change{{"actors/partition_repair.go", "m.entries, m.err = log.Entries(q.lo, hi, entriesAtOnce)", `m.entries, m.err = log.Entries(q.lo, hi, entriesAtOnce)
-		for i := range m.entries {
-			m.entries[i].Type = partitions.EntryEmpty
-			m.entries[i].Payload = nil
+		changes: []change{{"actors/partition_repair.go", "entries, err = j.log.Entries(q.lo, min(q.hi, known+1), entriesAtOnce)", `entries, err = j.log.Entries(q.lo, min(q.hi, known+1), entriesAtOnce)
+		for i := range entries {
+			entries[i].Type = partitions.EntryEmpty
+			entries[i].Payload = nil
 		}`}},
 		found:  []string{"log-matching"},
 		nodes:  "3",

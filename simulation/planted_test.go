@@ -73,7 +73,7 @@ var planted = []bug{
 	},
 	{
 		name:    "serve a damaged log without saying so",
-		changes: []change{{"actors/partition_quarantine.go", "Request: f.Request, Err: q.mark(nil), Verified: true, LogStart", "Request: f.Request, LogStart"}},
+		changes: []change{{"partitions/quarantine.go", "	a.Verified = true\n	if f.Offset ==", "	a.Err = nil\n	if f.Offset =="}},
 		// A log that lost its end ends earlier than clients know, and does not say why.
 		found: []string{"damage-hidden", "watermark-fell"},
 		nodes: "1",

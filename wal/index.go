@@ -46,11 +46,8 @@ func spanOf(e *partitions.Entry) (s span, ok bool) {
 	if e.Type != partitions.EntryGap {
 		return batchSpan(e)
 	}
-	g, err := partitions.ParseGap(e.Payload)
-	if err != nil || g.First == g.Next {
-		return span{}, false
-	}
-	return span{base: g.First, next: g.Next, newest: math.MinInt64}, true
+	gap, ok, _ := e.Span()
+	return span{base: gap.First, next: gap.Next, newest: math.MinInt64}, ok && gap.First < gap.Next
 }
 
 // batchSpan tells what offsets and times an entry holds; ok is false when it is no batch.

@@ -1,0 +1,114 @@
+package partitions
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Quarantine replaces the Replica of a damaged log. It takes no part in replication, and serves what
+// still verifies up to the known commit index. Every answer carries ErrDamaged, so that no reader
+// takes the log for complete.
+type Quarantine struct {
+	Reason error
+	log    Log    // nil if nothing can be read
+	bounds Bounds // of what is known to be committed; there may be holes within
+}
+
+// quarantineScanBytes is how much of the log is read at once to find its bounds.
+const quarantineScanBytes = 1 << 20
+
+// NewQuarantine finds the range that a damaged log may serve: up to the last readable entry at or
+// below the commit index. The log may be nil.
+func NewQuarantine(log Log, reason error) *Quarantine {
+	q := &Quarantine{Reason: reason, log: log}
+	if log == nil {
+		return q
+	}
+	found := log.Recovered()
+	var seen applied // only its offsets are used
+	at := found.First
+	if c := found.Newest; c != nil {
+		seen.logStart, seen.next, at = c.LogStart, c.NextOffset, c.Index+1
+	}
+	for commit := min(found.HardState.Commit, found.Last); at <= commit; {
+		entries, err := log.Entries(at, commit+1, quarantineScanBytes)
+		if err != nil || len(entries) == 0 {
+			at++ // a hole: what follows it is still committed
+			continue
+		}
+		for _, e := range entries {
+			if s, ok, _ := e.Span(); ok {
+				seen.next = s.Next
+			} else if e.Type == EntryLogStart {
+				_ = seen.moveStart(e) // an invalid one deletes nothing
+			}
+		}
+		at = entries[len(entries)-1].Index + 1
+	}
+	q.bounds = Bounds{LogStart: seen.logStart, HighWatermark: seen.next, Term: found.HardState.Term}
+	return q
+}
+
+// Amnesic reports whether the replica may have forgotten a vote or an acknowledged entry. It must
+// then never take part again under its id.
+func (q *Quarantine) Amnesic() bool {
+	if q.log == nil || errors.Is(q.Reason, ErrLostEntries) {
+		return true
+	}
+	d := q.log.Recovered().Damage
+	return d != nil && d.Kind == DamageAmnesia
+}
+
+// String returns the reason, and the kind of damage if opening the log found it.
+func (q *Quarantine) String() string {
+	if q.log == nil || q.log.Recovered().Damage == nil {
+		return q.Reason.Error()
+	}
+	return fmt.Sprintf("%v (%v)", q.Reason, q.log.Recovered().Damage.Kind)
+}
+
+// Err returns the error that every answer carries.
+func (q *Quarantine) Err() error { return fmt.Errorf("%w: read-only: %w", ErrDamaged, q.Reason) }
+
+// Fetch answers a fetch, or returns the Read that does.
+func (q *Quarantine) Fetch(f Fetch) (FetchAnswer, *Read) {
+	a := q.bounds.FetchAnswer(f.Request, q.Err())
+	if f.Offset < q.bounds.LogStart || f.Offset > q.bounds.HighWatermark {
+		a.Err = fmt.Errorf("%w: %w", a.Err, q.bounds.OutOfRange(f.Offset))
+		return a, nil
+	}
+	a.Verified = true
+	if f.Offset == q.bounds.HighWatermark {
+		return a, nil
+	}
+	return a, &Read{From: f.Offset, Until: q.bounds.HighWatermark, MaxBytes: f.MaxBytes, Answer: a}
+}
+
+// ListOffsets answers a request for an offset, or returns the Search that does.
+func (q *Quarantine) ListOffsets(l ListOffsets) (OffsetAnswer, *Search) {
+	a := q.bounds.OffsetAnswer(l.Request, q.bounds.HighWatermark, q.Err())
+	a.Verified = true
+	switch {
+	case l.At == OffsetEarliest:
+		a.Offset = q.bounds.LogStart
+	case l.At == OffsetAtTime && q.log != nil:
+		return a, &Search{Time: l.Time, From: q.bounds.LogStart, Until: q.bounds.HighWatermark, Answer: a}
+	}
+	return a, nil
+}
+
+// Status adds what is known of the log to a status.
+func (q *Quarantine) Status(s Status) Status {
+	s.Role, s.Forgotten = RoleQuarantined, q.Amnesic()
+	s.Term, s.LogStart, s.HighWatermark = q.bounds.Term, q.bounds.LogStart, q.bounds.HighWatermark
+	if q.log != nil {
+		found := q.log.Recovered()
+		s.Last, s.Log = found.Last, q.log.Size()
+		if n := len(found.Terms); n > 0 {
+			s.LastTerm = found.Terms[n-1].Term
+		} else if found.Base != nil {
+			s.LastTerm = found.Base.Term
+		}
+	}
+	return s
+}

@@ -1,0 +1,50 @@
+package partitions
+
+import (
+	"fmt"
+
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// Span is the range of offsets that an entry uses: from First to below Next. It is empty only for a
+// gap that replaces a lost entry without records.
+type Span struct {
+	First, Next id.Offset
+}
+
+// Span returns the offsets of a batch or a gap. ok is false for the other types, which use none.
+// The error unwraps to ErrDamaged if the payload is invalid or the type is unknown.
+func (e *Entry) Span() (s Span, ok bool, err error) {
+	switch e.Type {
+	case EntryEmpty, EntryConfiguration, EntryLogStart:
+		return Span{}, false, nil
+	case EntryBatch:
+		var h batch.Header
+		h, err = batch.ParseHeader(e.Payload)
+		s = Span{h.BaseOffset, h.NextOffset()}
+	case EntryGap:
+		var g Gap
+		g, err = ParseGap(e.Payload)
+		s = Span(g)
+	default:
+		err = fmt.Errorf("unknown type %d", e.Type)
+	}
+	if err != nil {
+		return Span{}, false, fmt.Errorf("entry %d: %v: %w", e.Index, err, ErrDamaged)
+	}
+	return s, true, nil
+}
+
+// advance returns the next offset after the entry, in a log whose next offset before it is given.
+// The error unwraps to ErrDamaged if the entry cannot follow.
+func (e *Entry) advance(next id.Offset) (id.Offset, error) {
+	s, ok, err := e.Span()
+	switch {
+	case !ok:
+		return next, err
+	case s.First != next:
+		return next, fmt.Errorf("entry %d starts at offset %d, but the log is at %d: %w", e.Index, s.First, next, ErrDamaged)
+	}
+	return s.Next, nil
+}
