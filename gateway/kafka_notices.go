@@ -44,22 +44,22 @@ func listenerNotices(state *catalog.State, name string) (all []string) {
 	const single = " see this cluster as a single broker, so some of them do not fail over: "
 	if slices.ContainsFunc(wanted, func(e catalog.KafkaEndpoint) bool { return !e.PerBroker }) {
 		return []string{clients + single + "the cluster kept single-address mode when it was upgraded. " +
-			"To advertise every broker, restart each with `--kafka-addressing per-broker` " +
-			"or its own `--kafka-advertise`. " +
+			"To advertise every broker, restart each broker with `--kafka-addressing per-broker` " +
+			"or with a unique `--kafka-advertise`. " +
 			"To keep this mode and hide this notice, use `--kafka-addressing single`"}
 	}
 	main, listed := bestConnected(wanted)
 	if listed == 0 && len(wanted) > 1 {
 		return []string{clients + single + "the brokers listen on loopback on different machines, " +
 			"or all advertise the same address. " +
-			"To advertise every broker, give each an address that clients can reach, with " +
+			"To advertise every broker, give each broker an address that clients can reach, using " +
 			bind + " or " + advertise +
 			". To keep single-address mode and hide this notice, use `--kafka-addressing single`"}
 	}
 	for _, e := range endpoints {
 		if reason := unlistedReason(state, main, e, wanted); reason != "" && len(all) < maxUnlistedNotices {
 			all = append(all, fmt.Sprintf("%s cannot connect directly to broker %v, "+
-				"so other brokers forward their requests: %s; check its %s and %s",
+				"so their requests are forwarded by other brokers: %s; check %s and %s on the unreachable broker",
 				clients, e.Node, reason, bind, advertise))
 		}
 	}

@@ -22,9 +22,9 @@ func policyNotices(state *catalog.State) (all []string) {
 			more++
 		default:
 			policy := t.KafkaSettings()[catalog.CleanupPolicy]
-			all = append(all, fmt.Sprintf("topic %s reports cleanup.policy=%s because it sets retention.bytes, "+
-				"and will never be compacted; "+
-				"confirm the policy with `troupe topic alter %[1]s --set cleanup.policy=%[2]s`, or set it to delete", t.Name, policy))
+			all = append(all, fmt.Sprintf("topic %s reports cleanup.policy=%s because it sets retention.bytes; the "+
+				"topic will never be compacted; confirm the policy with `troupe topic alter %[1]s --set "+
+				"cleanup.policy=%[2]s`, or set cleanup.policy=delete", t.Name, policy))
 		}
 	}
 	if more > 0 {

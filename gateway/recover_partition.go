@@ -19,7 +19,7 @@ var recoverPartitionAPI = api{
 func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, known exchange.CatalogView) {
 	if !r.AcceptLoss {
 		c.refuse(protocol.NewError(protocol.CodeInvalidRequest,
-			"%s: recovery permanently discards records that only the lost replicas had; set accept_loss to confirm",
+			"%s: recovery permanently discards records stored only on the lost replicas; set accept_loss to confirm",
 			subjectPartition(r.Topic, r.Partition)))
 		return
 	}

@@ -85,7 +85,7 @@ func (s *Session) restoredRange(r *protocol.RestoreRecordsRequest) ([]partitions
 			return nil, fmt.Errorf("batch after offset %d: %w", at, err)
 		}
 		if h.BaseOffset < at || h.NextOffset() <= h.BaseOffset || h.NextOffset() > r.Next {
-			return nil, fmt.Errorf("the batch at offset %d is outside the offsets %d to %d: %w",
+			return nil, fmt.Errorf("the batch at offset %d is outside the expected offset range %d to %d: %w",
 				h.BaseOffset, at, r.Next, partitions.ErrInvalidBatch)
 		}
 		extend(h.BaseOffset, nil)

@@ -20,8 +20,8 @@ func (a admission) cluster(heard Member) error {
 	}
 	if a.superseded(heard) {
 		return fmt.Errorf("broker %v at %s has epoch %v, but this broker has epoch %v: %w; the catalog was recovered "+
-			"without this broker; run `troupe cluster adopt` with --epoch %v on this broker's data directory, or, if "+
-			"the recovery was a mistake, stop the other broker permanently",
+			"without this broker; run `troupe cluster adopt` with --epoch %v on this broker's data directory; if the "+
+			"recovery was a mistake, stop the other broker permanently instead",
 			heard.Node, heard.Gossip, heard.Epoch, a.self.Epoch, ErrEpoch, heard.Epoch)
 	}
 	return fmt.Errorf("broker %v at %s has epoch %v, but this broker has epoch %v: %w; "+

@@ -40,7 +40,7 @@ func (r duplicateRule) problem(self, heard Member) (p Problem, found bool) {
 			heard.Node, self.Incarnation, heard.Gossip, heard.Incarnation, ErrContested)}, true
 	}
 	return Problem{Member: heard, Err: fmt.Errorf("broker %v is running here as incarnation %d, and was also started "+
-		"at %s as incarnation %d: %w; the other brokers reject the one that started later",
+		"at %s as incarnation %d: %w; the other brokers reject the incarnation that started later",
 		heard.Node, self.Incarnation, heard.Gossip, heard.Incarnation, ErrTwin)}, true
 }
 

@@ -57,16 +57,17 @@ func (p Problem) Next() string {
 			"otherwise block it from this port"
 	case errors.Is(p.Err, ErrForeign):
 		return "to move a broker to the other cluster, start it with an empty data directory and --join; " +
-			"to keep the clusters apart, give each its own cluster secret"
+			"to keep the clusters apart, give them different cluster secrets"
 	case errors.Is(p.Err, ErrEpoch):
 		return "run `troupe cluster adopt` on the data directory of the broker with the lower epoch"
 	case errors.Is(p.Err, ErrCrowd):
-		return "find out which process on that host is connecting; a broker needs only a few connections"
+		return "find out which process on the remote host is opening the connections; a broker needs only a few " +
+			"connections"
 	case errors.Is(p.Err, ErrTwin), errors.Is(p.Err, ErrContested):
-		return "this clears once the previous incarnation is detected as down; " +
-			"if there is a copy of its data directory, run the broker on its most recent directory only, and delete neither"
+		return "this problem clears once the previous incarnation is detected as down; if the data directory was " +
+			"copied, run the broker only on the most recently used directory, and do not delete either directory"
 	case errors.Is(p.Err, ErrNewer):
 		return "upgrade this broker"
 	}
-	return "check whether the sender is a broker of this cluster, and which version it runs"
+	return "check that the sender is a broker of this cluster, and check its Troupe version"
 }

@@ -9,8 +9,8 @@ import (
 // TestProblemsHaveANextStep tells operators what to do about what gossip met, and of one that ends the broker where that stands.
 func TestProblemsHaveANextStep(t *testing.T) {
 	for err, want := range map[error]string{
-		ErrSecret: "--secret-file", ErrForeign: "its own cluster secret", ErrEpoch: "troupe cluster adopt", ErrCrowd: "few connections", ErrTwin: "copy",
-		ErrContested: "previous incarnation", ErrNewer: "upgrade", ErrTags: "which version",
+		ErrSecret: "--secret-file", ErrForeign: "different cluster secrets", ErrEpoch: "troupe cluster adopt", ErrCrowd: "few connections", ErrTwin: "was copied",
+		ErrContested: "previous incarnation", ErrNewer: "upgrade", ErrTags: "its Troupe version",
 	} {
 		p := Problem{Err: fmt.Errorf("from somewhere: %w", err)}
 		if got := p.Next(); !strings.Contains(got, want) {

@@ -92,7 +92,7 @@ func (r *Replica) admit(p Produce) (batch.Header, error) {
 	case err != nil:
 		return h, fmt.Errorf("%w: %w", ErrInvalidBatch, err)
 	case h.Size() != len(p.Batch):
-		return h, fmt.Errorf("the batch has %d bytes, but the request carries %d: %w",
+		return h, fmt.Errorf("the batch header declares %d bytes, but the batch has %d: %w",
 			h.Size(), len(p.Batch), ErrInvalidBatch)
 	case h.Records <= 0 || h.LastOffsetDelta != h.Records-1:
 		return h, fmt.Errorf("the record count %d does not match the last offset delta %d: %w",
@@ -299,7 +299,8 @@ func (r *Replica) answer(w waiter, q proposal, err error, result any) {
 func (r *Replica) resign(err error) {
 	for _, q := range r.leading.proposals {
 		for _, w := range q.waiting {
-			r.answer(w, nothing, fmt.Errorf("leadership of term %d was lost: %w", r.term, ErrOutcomeUnknown), nil)
+			r.answer(w, nothing, fmt.Errorf("this replica is no longer the leader of term %d: %w", r.term,
+				ErrOutcomeUnknown), nil)
 		}
 	}
 	r.leading, r.ready, r.log.unserved = leading{}, false, false

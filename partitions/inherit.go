@@ -112,8 +112,8 @@ func (i *Inheritance) End(batches ...[]byte) (end []Entry, state HardState, err 
 	before := i.from.HardState.Term
 	term := before + InheritedTerms
 	if i.next > math.MaxInt64-InheritedOffsets || term > math.MaxInt32-InheritedTerms {
-		return nil, state, fmt.Errorf("replica %d ends at offset %d in term %d, which is too close to the largest "+
-			"possible offset or term for a recovery: %w",
+		return nil, state, fmt.Errorf("replica %d ends at offset %d in term %d; a recovery would overflow the offset "+
+			"or the term: %w",
 			i.from.Replica, i.next, before, ErrUnavailable)
 	}
 	add := func(t EntryType, at id.Timestamp, payload []byte) {

@@ -16,7 +16,7 @@ func (r *Replica) Check() {
 	holds(a.logStart <= a.next, "the log start offset must not exceed the next offset", a.logStart, a.next)
 	holds(r.checkpoint.saved <= a.index && r.checkpoint.pending <= a.index,
 		"a checkpoint must cover only applied entries", r.checkpoint, a.index)
-	holds(!r.ready || r.role == RoleLeader, "a replica that is ready must be the leader", r.role, RoleLeader)
+	holds(!r.ready || r.role == RoleLeader, "only the leader may be ready to serve requests", r.role, RoleLeader)
 	for _, f := range r.parked {
 		holds(f.Offset >= a.next, "a waiting fetch must be at or above the high watermark", f.Offset, a.next)
 	}
@@ -40,12 +40,13 @@ func (r *Replica) checkLeading(holds func(ok bool, rule string, got, want any)) 
 	}
 	next, bytes, index := r.applied.next, 0, r.applied.index
 	for _, q := range l.proposals {
-		holds(q.base == next, "proposals must have consecutive offsets from the high watermark", q.base, next)
+		holds(q.base == next, "proposals must have consecutive offsets, starting at the high watermark", q.base, next)
 		holds(q.index > index, "proposals must have increasing indexes", q.index, index)
 		next, index, bytes = q.next, q.index, bytes+q.bytes
 	}
 	holds(l.next == next, "the next offset must follow the last proposal", l.next, next)
 	holds(l.clock >= r.applied.clock, "entry timestamps must not decrease", l.clock, r.applied.clock)
-	holds(l.bytes == bytes, "the in-flight byte count must match the proposals", l.bytes, bytes)
+	holds(l.bytes == bytes, "the in-flight byte count must equal the total size of the pending proposals", l.bytes,
+		bytes)
 	holds(r.applied.configuration.votes(r.options.Replica), "a leader must be a voter", r.options.Replica, r.applied.configuration)
 }

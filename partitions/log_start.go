@@ -65,7 +65,8 @@ func (r *Replica) answerDelete(q Request, err error) {
 
 func (r *Replica) abandonStarts() {
 	for _, s := range r.starts {
-		r.answerDelete(s.request, fmt.Errorf("leadership of term %d was lost: %w", r.term, ErrOutcomeUnknown))
+		r.answerDelete(s.request, fmt.Errorf("this replica is no longer the leader of term %d: %w", r.term,
+			ErrOutcomeUnknown))
 	}
 	r.starts = nil
 }

@@ -17,6 +17,7 @@ func (r *Replica) checkCommit(m Message) error {
 	if commit <= r.log.last || m.Kind() != KindHeartbeat || m.Term() < r.term {
 		return nil
 	}
-	return fmt.Errorf("%w: it ends at entry %d, but had acknowledged entry %d; the data directory is an outdated "+
+	return fmt.Errorf("%w: the log ends at entry %d, but the replica had acknowledged entry %d; the data directory "+
+		"is an outdated "+
 		"copy, or the disk lost synced writes", ErrLostEntries, r.log.last, commit)
 }

@@ -97,7 +97,8 @@ func New(o Options, now Moment) (*Replica, error) {
 	}
 	commit, changed, err := committed(o.Log, found)
 	if err != nil {
-		return nil, fmt.Errorf("replica %d of %v: entries above %d: %w", o.Replica, o.Partition, found.HardState.Commit, err)
+		return nil, fmt.Errorf("replica %d of %v: cannot read the entries after entry %d: %w", o.Replica,
+			o.Partition, found.HardState.Commit, err)
 	}
 	found.HardState.Commit = commit
 	r := &Replica{

@@ -44,7 +44,8 @@ func (r *Replica) proposeRestored(p Produce, now Moment) error {
 
 func checkRestored(p Produce) error {
 	if p.Acks != AcksQuorum || p.ExpectEnd < 0 || p.Restore.Next <= p.ExpectEnd {
-		return fmt.Errorf("restore of offsets %d to %d with acks %d: %w", p.ExpectEnd, p.Restore.Next, p.Acks, ErrInvalidBatch)
+		return fmt.Errorf("cannot restore offsets %d to %d with acks %d: a restore needs acks=quorum and a valid "+
+			"offset range: %w", p.ExpectEnd, p.Restore.Next, p.Acks, ErrInvalidBatch)
 	}
 	if len(p.Batch) == 0 {
 		return nil
@@ -54,7 +55,8 @@ func checkRestored(p Produce) error {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrInvalidBatch, err)
 	case h.Size() != len(p.Batch) || h.Idempotent() || h.BaseOffset != p.ExpectEnd || h.NextOffset() != p.Restore.Next:
-		return fmt.Errorf("the batch does not restore offsets %d to %d: %w", p.ExpectEnd, p.Restore.Next, ErrInvalidBatch)
+		return fmt.Errorf("a restored batch must cover exactly offsets %d to %d and have no producer id: %w",
+			p.ExpectEnd, p.Restore.Next, ErrInvalidBatch)
 	}
 	return nil
 }

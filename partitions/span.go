@@ -44,7 +44,8 @@ func (e *Entry) advance(next id.Offset) (id.Offset, error) {
 	case !ok:
 		return next, err
 	case s.First != next:
-		return next, fmt.Errorf("entry %d starts at offset %d, but the log is at %d: %w", e.Index, s.First, next, ErrDamaged)
+		return next, fmt.Errorf("entry %d starts at offset %d, but the log's next offset is %d: %w",
+			e.Index, s.First, next, ErrDamaged)
 	}
 	return s.Next, nil
 }

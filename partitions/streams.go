@@ -30,7 +30,7 @@ type Link struct {
 
 // ErrPredecessor refuses a batch whose Link.After does not hold. The sender retries once it knows
 // the outcome of the earlier batch.
-var ErrPredecessor = fmt.Errorf("the previous batch of the connection was not appended: %w", ErrThrottled)
+var ErrPredecessor = fmt.Errorf("the previous batch on this connection was not appended: %w", ErrThrottled)
 
 // Limits of one generation of a streamTable.
 const (

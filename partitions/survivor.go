@@ -27,8 +27,8 @@ func Survivor(there []Status, from id.Node) (Status, error) {
 		case s.Role == RoleOpening:
 			return Status{}, fmt.Errorf("replica %d on broker %v is still opening: %w", s.Replica, s.Node, ErrNotReady)
 		case s.Role == RoleStopped:
-			return Status{}, fmt.Errorf("broker %v is up but does not report the state of its replica %d (%s); "+
-				"fix that problem, or stop the broker: %w",
+			return Status{}, fmt.Errorf("broker %v is up but does not report the state of replica %d (%s); fix the "+
+				"cause, or stop the broker: %w",
 				s.Node, s.Replica, s.Problem, ErrNotRecoverable)
 		case s.Role == RoleLeader && s.Ready:
 			return Status{}, fmt.Errorf("the partition has a leader, on broker %v: %w", s.Node, ErrNotRecoverable)
@@ -36,8 +36,8 @@ func Survivor(there []Status, from id.Node) (Status, error) {
 		able = append(able, s)
 	}
 	if quorum := elects(able); quorum {
-		return Status{}, fmt.Errorf("%d of its replicas are available (%s), which is a majority "+
-			"that can elect a leader: %w", len(able), homes(able), ErrNotRecoverable)
+		return Status{}, fmt.Errorf("%d of the partition's replicas are available (%s); they are a majority and can "+
+			"elect a leader: %w", len(able), homes(able), ErrNotRecoverable)
 	}
 	var chosen *Status
 	for i := range able {
@@ -50,12 +50,12 @@ func Survivor(there []Status, from id.Node) (Status, error) {
 	}
 	for i := range able {
 		if s := &able[i]; s.exceeds(chosen) {
-			next := "to give up the extra entries, stop the broker that has them"
+			next := "to discard the extra entries, stop the broker that has them"
 			if s.survives() {
 				next = "recover from the replica with more entries"
 			}
 			return Status{}, fmt.Errorf("replica %d on broker %v has entries up to %d (term %d), but replica %d on "+
-				"broker %v only up to %d (term %d); %s: %w",
+				"broker %v has entries only up to %d (term %d); %s: %w",
 				s.Replica, s.Node, s.Last, s.LastTerm, chosen.Replica, chosen.Node, chosen.Last, chosen.LastTerm, next, ErrNotRecoverable)
 		}
 	}

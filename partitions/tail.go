@@ -179,9 +179,10 @@ func (t *tail) check() {
 		}
 	}
 	if cached != t.cached {
-		panic(&InvariantError{"the log tail's applied byte count must match its entries", t.cached, cached})
+		panic(&InvariantError{"the log tail's applied byte count must equal the total size of its applied entries",
+			t.cached, cached})
 	}
 	if size != t.bytes {
-		panic(&InvariantError{"the log tail's byte count must match its entries", t.bytes, size})
+		panic(&InvariantError{"the log tail's byte count must equal the total size of its entries", t.bytes, size})
 	}
 }

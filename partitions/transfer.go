@@ -15,7 +15,8 @@ func (r *Replica) TransferTo(to id.Replica) (leads bool, err error) {
 		return err == nil, err
 	}
 	if !slices.Contains(r.applied.configuration.Voters, to) || !slices.Contains(r.fit(), to) || !r.hasRoom(to) {
-		return false, fmt.Errorf("replica %d is not an in-sync voter with free disk space: %w", to, ErrUnavailable)
+		return false, fmt.Errorf("replica %d cannot become the leader: it must be an in-sync voter and have free "+
+			"disk space: %w", to, ErrUnavailable)
 	}
 	r.handOver([]id.Replica{to})
 	return false, nil

@@ -145,7 +145,7 @@ func (r *Replica) Persisted(through uint64) {
 		return
 	}
 	if through > r.writes.handed || through < r.writes.persisted {
-		panic(&InvariantError{"a write reported as durable must be pending", through, r.writes.handed})
+		panic(&InvariantError{"only a pending write can be reported as durable", through, r.writes.handed})
 	}
 	r.writes.persisted = through
 	done := 0
@@ -171,7 +171,7 @@ func (r *Replica) deliver(m *pb.Message) {
 		return
 	}
 	if err := r.node.Step(m); err != nil && err != raft.ErrStepPeerNotFound {
-		panic(&InvariantError{"Raft must accept its own responses", err, nil})
+		panic(&InvariantError{"Raft must accept the responses to its storage requests", err, nil})
 	}
 }
 

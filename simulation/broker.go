@@ -104,7 +104,7 @@ func (b *Broker) describe() string {
 	if b.life.over {
 		return b.name + " is down"
 	}
-	return fmt.Sprintf("%s: start number %d, ready %v, problems %q%s",
+	return fmt.Sprintf("%s: started %d times, ready %v, problems %q%s",
 		b.name, b.lives, b.ready, b.node.Problems(), b.logs.leaderless())
 }
 

@@ -78,7 +78,7 @@ func (n *Network) clogLeader(leaders leadership) {
 	if !n.plan.strike(FaultClogLeader, letter(slow)) {
 		return
 	}
-	n.trace.event("network", "stall", "the peer connections of %s, a leader", letter(slow))
+	n.trace.event("network", "stall", "the peer connections of leader %s", letter(slow))
 	release := hold(n.choose(func(l *link) bool { return l.from.number == slow || both && l.to.number == slow }))
 	own := n.own
 	leaders.succession(slow, func() { n.scheduler.At(own, longer, release) })

@@ -74,7 +74,8 @@ func (b *Broker) hurt(v victim, hit func(path string) (what Fault, low, high int
 	}
 	if lost {
 		w.replicas.forget(v.partition)
-		w.trace.event("damage", "undetectable", "%v from offset %d: nothing else shows that the damaged data was durable",
+		w.trace.event("damage", "undetectable", "%v from offset %d: no evidence remains that the damaged data was "+
+			"ever fsynced",
 			v.partition, from)
 	}
 	if lost && from >= 0 && (!h.Lossy || from < h.From) {

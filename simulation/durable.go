@@ -36,8 +36,8 @@ func (c *Cluster) promised(to string, acks protocol.Acks, p id.Partition, base i
 	}
 	if holders < quorum {
 		w.violate(oracle.NewViolation("ack-before-durable",
-			"%v acknowledged %s's batch at offset %d, but it would survive a total power loss on only %d of the %d "+
-				"required brokers: %s",
+			"%v acknowledged %s's batch at offset %d, but the batch is durable on only %d of the %d required "+
+				"brokers: %s",
 			p, to, base, holders, quorum, strings.Join(why, "; ")))
 	}
 }

@@ -140,7 +140,7 @@ func (m *Member) verifyOwned(then func()) {
 			m.client.moveOn()
 		} else if p, found := k.withheld(a.(*protocol.DescribeGroupResponse), member); found {
 			m.world.violate(oracle.NewViolation("partition-unread",
-				"%s keeps %v assigned to %s, which does not consume it at epoch %d",
+				"group %s keeps %v assigned to member %s, but that member (at epoch %d) does not consume the partition",
 				m.group, p, member, m.epoch))
 		}
 		then()

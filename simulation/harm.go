@@ -98,6 +98,6 @@ func (c *Client) admitted(p id.Partition, refused *protocol.Error) {
 	w := c.world
 	if w.damageMap.sole(p) != nil && (refused == nil || refused.Outcome() == protocol.Done) && c.broker.disk.quarantined(p) {
 		w.violate(oracle.NewViolation("damage-hidden",
-			"the log of %v is damaged, but a response from it does not report that", p))
+			"the log of %v is damaged, but a response for that partition does not report the damage", p))
 	}
 }

@@ -69,7 +69,8 @@ func (o *Operator) describe() (s string) {
 		}
 		for t, topic := range state.Topics.All() {
 			for n, a := range topic.Partitions {
-				s += fmt.Sprintf(", %v/%d is assigned %v leaving %v moving %v", t, n, a.Replicas, a.Leaving, a.Moving())
+				s += fmt.Sprintf(", %v/%d has replicas %v (leaving: %v, moving: %v)", t, n, a.Replicas, a.Leaving,
+					a.Moving())
 			}
 		}
 	}

@@ -17,7 +17,8 @@ func (b *Broker) fill() {
 		free = partitions.DefaultReserve(simulatedBytes) / 2
 	}
 	lasts := time.Duration(b.random.Int64N(int64(4 * time.Second)))
-	if !b.world.plan.strike(FaultDiskFull, fmt.Sprintf("%s, %d bytes are free, for %v", b.name, free, lasts.Round(time.Millisecond))) {
+	if !b.world.plan.strike(FaultDiskFull, fmt.Sprintf("%s has %d free bytes for the next %v", b.name, free,
+		lasts.Round(time.Millisecond))) {
 		return
 	}
 	b.free = free
@@ -193,6 +194,6 @@ func (b *Broker) Heal() {
 	}
 	b.waits = false
 	if again := chance(b.random, 50); b.disk.refusing() || again && !b.life.over && b.world.plan.strike(FaultCrash, b.name) {
-		b.die("for the last time")
+		b.die("for the last time in this run")
 	}
 }

@@ -112,7 +112,8 @@ func (c *Consumer) describe(t *Topic) {
 		}
 		r := m.(*protocol.DescribeTopicResponse)
 		if r.TopicID != t.ID || r.Topic != t.Name || !t.fits(len(r.Partitions), least) {
-			w.violate(oracle.NewViolation("topic-lost", "%s (%v) has %d to %d partitions, but is described as %+v",
+			w.violate(oracle.NewViolation("topic-lost", "%s (%v) should have %d to %d partitions, but is described "+
+				"as %+v",
 				t.Name, t.ID, least, t.Wanted, r))
 			return
 		}
@@ -161,7 +162,7 @@ func (w *World) compareTopics(r *protocol.MetadataResponse, known []knownTopic) 
 			w.violate(oracle.NewViolation("topic-undead", "%s (%v) was deleted, but is still listed", t.Name, t.ID))
 		case !t.Deleted && (!there || l.Topic != t.Name || !t.fits(len(l.Partitions), t.least)):
 			w.violate(oracle.NewViolation("topic-lost",
-				"%s (%v) was created and has %d to %d partitions, but is listed as %+v",
+				"%s (%v) was created and should have %d to %d partitions, but is listed as %+v",
 				t.Name, t.ID, t.least, t.Wanted, l))
 		}
 	}

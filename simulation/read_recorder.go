@@ -34,7 +34,7 @@ func (r readRecorder) ListOffsets(p id.Partition, l partitions.ListOffsets, done
 func (r readRecorder) answers(p id.Partition, term id.Term, err error) {
 	if _, heard := r.Router.Leader(p); err == nil && term < heard {
 		r.broker.world.violate(oracle.NewViolation("stale-leader",
-			"%s served a read of %v from the leader of term %d, although it knows of term %d",
+			"%s served a read of %v from the leader of term %d, although it already knew of the later term %d",
 			r.broker.name, p, term, heard))
 	}
 }

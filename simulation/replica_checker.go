@@ -140,7 +140,8 @@ func (l *ReplicaChecker) opened(r id.Replica, found partitions.Recovered) {
 func (l *ReplicaChecker) stored(r id.Replica, was, is partitions.HardState) {
 	switch {
 	case is.Term < was.Term || is.Commit < was.Commit:
-		l.world.violate(oracle.NewViolation("hard-state-fell", "replica %d changed its hard state from %+v to %+v",
+		l.world.violate(oracle.NewViolation("hard-state-fell", "replica %d lowered its term or commit index: its "+
+			"hard state changed from %+v to %+v",
 			r, was, is))
 	case is.Term == was.Term && was.Vote != 0 && is.Vote != was.Vote:
 		l.world.violate(oracle.NewViolation("voted-twice",
@@ -183,12 +184,12 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 		}
 	case was.sum != sum.sum:
 		l.world.violate(oracle.NewViolation("log-matching",
-			"replica %d of %v holds entry %d of term %d with different bytes than another replica",
+			"replica %d of %v holds entry %d of term %d, but another replica has different bytes for that entry",
 			r, p, e.Index, e.Term))
 	case was.before != 0 && before != 0 && was.before != before:
 		l.world.violate(oracle.NewViolation("log-matching",
-			"replica %d of %v holds entry %d of term %d after an entry of term %d, but on another replica it "+
-				"followed term %d",
+			"replica %d of %v holds entry %d of term %d after an entry of term %d, but on another replica the "+
+				"preceding entry has term %d",
 			r, p, e.Index, e.Term, before, was.before))
 	}
 }

@@ -88,8 +88,8 @@ func (c *ReplicaChecker) judgeAges(g *group, kept askedRetention, gone, before i
 		case batch.header.NextOffset() <= gone:
 		case latest-young <= id.Timestamp(kept.millis):
 			w.violate(oracle.NewViolation("deleted-young",
-				"%v has retention.ms=%d and was trimmed to offset %d, but the batch at %d has a timestamp %v into "+
-					"the run, and no broker's clock had passed %v",
+				"%v has retention.ms=%d and was trimmed to offset %d, but the batch at offset %d had not expired: "+
+					"its timestamp is %v into the run, and no broker's clock had passed %v",
 				g.partition, kept.millis, before, batch.header.BaseOffset, sinceEpoch(young), sinceEpoch(latest)))
 		case age < grace:
 			w.violate(oracle.NewViolation("deleted-unread",

@@ -224,7 +224,7 @@ func (w *World) describe() string {
 	for _, p := range w.producers {
 		for _, st := range p.streams {
 			for _, b := range st.window {
-				s += fmt.Sprintf("; %s sequence %d of %v has had %d attempts",
+				s += fmt.Sprintf("; %s has sent sequence %d of %v %d times",
 					p.client.name, b.Sequence, b.Partition, b.Tries)
 			}
 		}

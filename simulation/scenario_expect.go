@@ -240,7 +240,7 @@ func (w *words) marked() (condition, error) {
 	return func(p *script) (func() string, error) {
 		return func() string {
 			if p.world.marks[i] == p.marks[i] {
-				return "the mark was not reached"
+				return "the simulation did not reach the marked code path"
 			}
 			return ""
 		}, nil

@@ -115,7 +115,8 @@ func (p *script) assign(at id.Partition, to []*Broker) error {
 	}
 	w := p.world
 	if len(nodes) < len(w.operator.assignment(at).Replicas) && w.damageMap.sick(at) > 0 {
-		return fmt.Errorf("a replica of %s is damaged or lost and could be the last copy", p.called(at))
+		return fmt.Errorf("cannot reduce the replicas of %s while one of them is damaged or lost: the last intact "+
+			"copy could be removed", p.called(at))
 	}
 	w.plan.count(FaultMove)
 	answered, refused := false, error(nil)

@@ -129,7 +129,7 @@ func (w *words) parting() (action, error) {
 	}
 	those, err := w.side()
 	if err == nil && these == nil && those == nil {
-		err = errors.New("only one side can be \"rest\"")
+		err = errors.New("only one side of the network partition can be \"rest\"")
 	}
 	return func(p *script) error {
 		one, err := p.side(these)
@@ -173,7 +173,7 @@ func (p *script) part(one, other []*Broker, bothWays bool) error {
 	for _, a := range one {
 		for _, b := range other {
 			if a == b {
-				return fmt.Errorf("%s is on both sides", a.name)
+				return fmt.Errorf("%s cannot be on both sides of the network partition", a.name)
 			}
 			if pairs = append(pairs, [2]int{a.number, b.number}); bothWays {
 				pairs = append(pairs, [2]int{b.number, a.number})
@@ -240,7 +240,8 @@ func (p *script) corrupt(b *Broker, at id.Partition, how Fault) error {
 		noted := func(what Fault, _ string) bool { p.world.plan.count(what); return true }
 		if !b.hurt(v, hit, noted) {
 			return fmt.Errorf(
-				"on %s, corruption in the middle of %s would look like a torn write: produce more records first",
+				"on %s, %s is too short to corrupt, because the damage would look like a torn write: produce more "+
+					"records first",
 				b.name, v.name)
 		}
 		return nil

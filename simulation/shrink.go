@@ -43,7 +43,8 @@ func Shrink(r *Report, most, width int, run func([]Config) ([]*Report, error)) (
 	}
 	least := Run(configOf(s.least))
 	if least.Hash != s.least.Hash {
-		return nil, fmt.Errorf("seed %d is not deterministic: hash %s, then %s: %s", r.Seed, s.least.Hash, least.Hash, least.Replay())
+		return nil, fmt.Errorf("seed %d is not deterministic: one run had hash %s and the next had %s; replay: %s",
+			r.Seed, s.least.Hash, least.Hash, least.Replay())
 	}
 	return &Shrunk{Whole: r, Least: least, Runs: s.runs, Spent: s.runs >= s.most, Strikes: least.strikes}, nil
 }

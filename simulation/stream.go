@@ -182,7 +182,8 @@ func (s *stream) refused(b *sending, term id.Term, err error) {
 func (s *stream) checkSequence(b *sending, err error) {
 	if s.forgotten(b, err) && !s.gap && !s.excused() && !s.producer.world.unsettled() {
 		s.producer.world.violate(oracle.NewViolation("sequence-forgotten",
-			"producer %d of %v: all batches before sequence %d were acknowledged, but that batch failed: %v",
+			"producer %d of %v: all batches before sequence %d were acknowledged, but the batch with that sequence "+
+				"failed: %v",
 			b.Producer, b.Partition, b.Sequence, err))
 	}
 }

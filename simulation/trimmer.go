@@ -69,7 +69,7 @@ func (t *Trimmer) trim(topic *Topic, number int32, before id.Offset) {
 				err = answer.Err
 			} else {
 				trim.Completed, trim.LogStart = w.scheduler.Now(), answer.LogStart
-				w.trace.event("trimmer", "deleted", "%v below offset %d: log start is %d",
+				w.trace.event("trimmer", "deleted", "records of %v before offset %d; the log now starts at offset %d",
 					trim.Partition, before, answer.LogStart)
 				return
 			}
@@ -77,7 +77,8 @@ func (t *Trimmer) trim(topic *Topic, number int32, before id.Offset) {
 		w.refused(trim.Partition, topic, err)
 		if errors.Is(err, protocol.CodeOffsetOutOfRange) && !topic.Deleted && !w.unsettled() && !w.damageMap.sole(trim.Partition).Excuses() {
 			w.violate(oracle.NewViolation("watermark-fell",
-				"%s/%d was known to reach offset %d, but a trim request failed: %v", topic.Name, number, before, err))
+				"%s/%d had already reached offset %d, but trimming to that offset failed: %v", topic.Name, number,
+				before, err))
 		}
 	})
 }

@@ -15,7 +15,8 @@ func (t *Twin) install(w *partitions.Write) error {
 	c := w.Snapshot
 	if c.Index <= t.state.Commit {
 		panic(&partitions.InvariantError{
-			Invariant: "a snapshot must be above the commit index", Got: c.Index, Want: t.state.Commit + 1})
+			Invariant: "a snapshot's index must be greater than the commit index", Got: c.Index,
+			Want: t.state.Commit + 1})
 	}
 	if err := t.device.replace(t.file(snapshotFile(c.Index)), wal.AppendCheckpoint(nil, t.owner, c)); err != nil {
 		return err

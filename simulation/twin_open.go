@@ -238,7 +238,7 @@ func (t *Twin) scan(segments []wal.SegmentBytes, last, end int) (unknown *partit
 				if gap && k > 0 && unknown == nil {
 					unknown = &partitions.Damage{
 						Kind: partitions.DamageAmnesia, File: segmentFile(s.First), At: int64(at), Index: frame.Entry.Index,
-						Reason: "a term may start in corrupt bytes",
+						Reason: "the corrupt bytes may contain the first entry of a term",
 					}
 				}
 			}
@@ -273,21 +273,22 @@ func (t *Twin) discontinuity(front []wal.SegmentBytes) *partitions.Damage {
 	if first > newest+1 {
 		return &partitions.Damage{
 			Kind: partitions.DamageAmnesia, File: segmentFile(first), Index: newest + 1,
-			Reason: fmt.Sprintf("the log starts at entry %d, but the newest valid checkpoint is at entry %d",
+			Reason: fmt.Sprintf("entries are missing: the log starts at entry %d, but the newest valid checkpoint is "+
+				"at entry %d",
 				first, newest),
 		}
 	}
 	if begins := t.begins(); begins != 0 && first > begins+1 || len(t.bases) > 0 && first != begins+1 {
 		return &partitions.Damage{
 			Kind: partitions.DamageHole, File: segmentFile(first), Index: begins + 1,
-			Reason: fmt.Sprintf("the log starts at entry %d, but it was trimmed through entry %d", first, begins),
+			Reason: fmt.Sprintf("the log starts at entry %d, but was only trimmed up to entry %d", first, begins),
 		}
 	}
 	for _, s := range front {
 		if len(s.Bytes) == 0 {
 			return &partitions.Damage{
-				Kind: partitions.DamageHole, File: segmentFile(s.First), Index: s.First, Reason: "a segment other " +
-					"than the last is empty",
+				Kind: partitions.DamageHole, File: segmentFile(s.First), Index: s.First,
+				Reason: "a segment is empty, but is not the last segment",
 			}
 		}
 	}

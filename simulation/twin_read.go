@@ -20,7 +20,8 @@ func (t *Twin) read(i int) (partitions.Entry, error) {
 		return partitions.Entry{}, err
 	}
 	if e.at+e.size > int64(len(b)) {
-		return partitions.Entry{}, fmt.Errorf("segment %s ends within entry %d: %w", segmentFile(e.segment), t.first+id.Index(i), partitions.ErrDamaged)
+		return partitions.Entry{}, fmt.Errorf("segment %s ends in the middle of entry %d: %w",
+			segmentFile(e.segment), t.first+id.Index(i), partitions.ErrDamaged)
 	}
 	frame, err := wal.ParseFrame(b[e.at:e.at+e.size], t.owner)
 	if err == nil && frame.Entry.Index != t.first+id.Index(i) {

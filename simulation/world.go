@@ -181,7 +181,7 @@ func (w *World) newValue() oracle.Value {
 func (w *World) newTopic(name string, topic id.TopicID, partitions int32, replicas int) *Topic {
 	t := &Topic{Name: name, ID: topic, Born: partitions, Partitions: partitions, Wanted: partitions, Replicas: replicas}
 	w.topics = append(w.topics, t)
-	w.trace.event("catalog", "topic", "%s is %v with %d partitions, replication factor %d",
+	w.trace.event("catalog", "topic", "%s has ID %v, %d partitions and replication factor %d",
 		name, topic, partitions, replicas)
 	return t
 }

@@ -236,7 +236,8 @@ func (d *Directory) load() error {
 	}
 	d.register, err = openRegister(sys, d.path)
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("the register file is missing, so it is unknown which replicas have voted on this broker: %w",
+		return fmt.Errorf("the register file is missing, so this broker cannot tell which of its replicas have voted "+
+			"in elections: %w",
 			partitions.ErrDamaged)
 	}
 	if err != nil {

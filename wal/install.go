@@ -32,7 +32,8 @@ func (l *Log) install(w *partitions.Write) error {
 	c := w.Snapshot
 	if c.Index <= l.state.Commit {
 		panic(&partitions.InvariantError{
-			Invariant: "a snapshot must be above the commit index", Got: c.Index, Want: l.state.Commit + 1})
+			Invariant: "a snapshot's index must be greater than the commit index", Got: c.Index,
+			Want: l.state.Commit + 1})
 	}
 	if l.tail != nil {
 		err := l.tail.Close()

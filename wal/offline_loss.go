@@ -79,13 +79,13 @@ func (i *Inspection) beyondRepair() error {
 	case health == HealthNewer:
 		return refuse("it was written by a newer version of Troupe; use that version")
 	case i.Stored.Missing:
-		return refuse("its directory is missing, so the offsets already assigned are unknown; " +
+		return refuse("the replica's directory is missing, so its end offset is unknown; " +
 			"restore the directory from a backup, or delete the topic and create a new one")
 	case i.newest == nil:
 		return refuse("no valid checkpoint exists, so the voters are unknown; " +
 			"restore a checkpoint from a backup of the directory, or delete and recreate the topic")
 	case health == HealthWrong:
-		return refuse("its checksums are valid but its data is inconsistent, which is not a disk fault; " +
+		return refuse("the log is inconsistent although its checksums are valid, so the disk is not the cause; " +
 			"keep the files and report this as a bug")
 	}
 	if i.slot.Phase == PhaseInstalling {

@@ -71,7 +71,8 @@ func (i *Inspection) decideFront() {
 	first := i.First
 	if first > i.newest.Index+1 {
 		i.found(Finding{Health: HealthAmnesia, File: segmentName(first), Index: i.newest.Index + 1,
-			Text: fmt.Sprintf("the log starts at entry %d, but the newest valid checkpoint is at entry %d",
+			Text: fmt.Sprintf("entries are missing: the log starts at entry %d, but the newest valid checkpoint is "+
+				"at entry %d",
 				first, i.newest.Index)})
 		return
 	}
@@ -84,7 +85,7 @@ func (i *Inspection) decideFront() {
 		if c := &i.contents[n]; c.anchored && c.base <= i.newest.LogStart {
 			i.found(Finding{Health: HealthSpare, Index: first - 1, Text: fmt.Sprintf(
 				"the log starts at entry %d without a base checkpoint; "+
-					"no records after the log start offset are missing", first)})
+					"all records from the log start offset onwards are present", first)})
 			return
 		}
 	}

@@ -200,7 +200,8 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 	if want := index + 1; o.firsts[0] > want {
 		return &partitions.Damage{
 			Kind: partitions.DamageAmnesia, File: segmentName(o.firsts[0]), Index: want,
-			Reason: fmt.Sprintf("the log starts at entry %d, but the newest valid checkpoint is at entry %d",
+			Reason: fmt.Sprintf("entries are missing: the log starts at entry %d, but the newest valid checkpoint is "+
+				"at entry %d",
 				o.firsts[0], want-1),
 		}, nil
 	}

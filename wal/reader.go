@@ -91,7 +91,7 @@ func (l *Log) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error)
 		return nil, l.damaged(view{first: first}, 0, lo)
 	}
 	if lo < first || hi > last+1 || lo >= hi {
-		return nil, fmt.Errorf("cannot read entries %d to %d (exclusive): replica %d has %d to %d: %w",
+		return nil, fmt.Errorf("cannot read entries %d to %d (exclusive): replica %d has entries %d to %d: %w",
 			lo, hi, l.owner, first, last, ErrRange)
 	}
 	var entries []partitions.Entry

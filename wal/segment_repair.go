@@ -107,7 +107,7 @@ func joined(holes []partitions.Hole, next partitions.Hole) []partitions.Hole {
 // one that was here.
 func (m *SegmentRepair) Put(e partitions.Entry, terms KnownTerms) error {
 	if at := m.first + id.Index(m.next); at >= m.want || e.Index != at {
-		return fmt.Errorf("entry %d does not fill a hole: expected entry %d of the range %d to %d (exclusive): %w",
+		return fmt.Errorf("cannot use entry %d for the repair: expected entry %d of the range %d to %d (exclusive): %w",
 			e.Index, at, m.first, m.want, ErrRange)
 	}
 	if err := m.check(e, terms); err != nil {
@@ -147,7 +147,8 @@ func (m *SegmentRepair) check(e partitions.Entry, terms KnownTerms) error {
 	for j := m.next - 1; j >= 0 && ok; j-- { // everything before it is there
 		if before, holds := spanOf(&m.entries[j]); holds {
 			if before.next != sp.base {
-				return fmt.Errorf("it starts at offset %d, but the previous entry ends at %d", sp.base, before.next)
+				return fmt.Errorf("the entry starts at offset %d, but the previous entry ends at %d", sp.base,
+					before.next)
 			}
 			break
 		}
@@ -155,7 +156,7 @@ func (m *SegmentRepair) check(e partitions.Entry, terms KnownTerms) error {
 	for j := m.next + 1; j < len(m.frames) && m.frames[j] != nil && ok; j++ {
 		if after, holds := spanOf(&m.entries[j]); holds {
 			if after.base != sp.next {
-				return fmt.Errorf("it ends at offset %d, but the next entry starts at %d", sp.next, after.base)
+				return fmt.Errorf("the entry ends at offset %d, but the next entry starts at %d", sp.next, after.base)
 			}
 			break
 		}

@@ -29,19 +29,19 @@ func partitionRecoverCommand(s *session) *cobra.Command {
 	var flags recoverFlags
 	command := &cobra.Command{
 		Use:   "recover TOPIC/N --accept-loss",
-		Short: "Recover a partition from one replica after losing its quorum",
+		Short: "Recover a partition from one surviving replica",
 		Long: `Recover a partition that has no leader because a majority of its replicas is permanently lost. The
 partition restarts from one surviving replica and is then re-replicated to its replication factor.
 
-Records that only the lost replicas had are lost. Their offsets become a gap that is reported to
-consumers and never reused. ` + "`troupe topic describe`" + ` keeps a record of the recovery.
+Records stored only on the lost replicas are gone. Their offsets become a gap that is reported to
+consumers and never reused. ` + "`troupe topic describe`" + ` lists past recoveries.
 
 Recovery is rejected if the reachable replicas can elect a leader, or if one of them has more data
 than the chosen survivor. Troupe cannot check unreachable brokers, so make sure that they are lost
-and not just cut off by the network. If they come back, their replicas are deleted, including any
+and not just cut off by the network. If those brokers return, their replicas are deleted, including any
 records that they accepted in the meantime.
 
-Remove lost brokers with ` + "`troupe cluster decommission`" + `. Until you do, they can block re-replication.`,
+Remove lost brokers with ` + "`troupe cluster decommission`" + `. Otherwise they can block re-replication.`,
 		Example: `  troupe partition recover orders/3 --accept-loss
   troupe partition recover orders/3 --accept-loss --from 9a0b --wait`,
 		Args: onePartition,
@@ -51,7 +51,7 @@ Remove lost brokers with ` + "`troupe cluster decommission`" + `. Until you do, 
 				return err
 			}
 			if !flags.acceptLoss {
-				return terminal.Usagef("recovering %s permanently discards records that only the lost replicas had; "+
+				return terminal.Usagef("recovering %s permanently discards records stored only on the lost replicas; "+
 					"add --accept-loss to proceed", arguments[0])
 			}
 			request := &protocol.RecoverPartitionRequest{Topic: topic, Partition: number, AcceptLoss: true}
@@ -67,8 +67,9 @@ Remove lost brokers with ` + "`troupe cluster decommission`" + `. Until you do, 
 		},
 	}
 	f := command.Flags()
-	f.BoolVar(&flags.acceptLoss, "accept-loss", false, "accept losing records that only the lost replicas had")
-	f.StringVar(&flags.from, "from", "", "broker whose replica to recover from (default: the most up-to-date replica)")
+	f.BoolVar(&flags.acceptLoss, "accept-loss", false, "accept losing records stored only on the lost replicas")
+	f.StringVar(&flags.from, "from", "", "recover from the replica on this broker (default: the most up-to-date "+
+		"replica)")
 	f.BoolVar(&flags.wait, "wait", false, "wait until the partition is available again")
 	return command
 }
@@ -141,7 +142,7 @@ func recoveriesOf(topic *protocol.DescribeTopicResponse) (lines []string) {
 		p := &topic.Partitions[i]
 		for k := range p.Recoveries {
 			r := &p.Recoveries[k]
-			lines = append(lines, fmt.Sprintf("%s/%d lost its quorum: at %s it was %s", topic.Topic, p.Partition,
+			lines = append(lines, fmt.Sprintf("%s/%d lost its quorum. At %s, it was %s", topic.Topic, p.Partition,
 				terminal.TimeText(r.At), recoveryText(r)))
 		}
 	}

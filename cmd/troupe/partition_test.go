@@ -78,7 +78,7 @@ func TestPartitionRecover(t *testing.T) {
 		}
 	}
 	read(lacks[0])
-	if text := must(t, "", "topic", "describe", "pets", "--broker", survivor.Gateway); !strings.Contains(text, "pets/0 lost its quorum: at ") {
+	if text := must(t, "", "topic", "describe", "pets", "--broker", survivor.Gateway); !strings.Contains(text, "pets/0 lost its quorum. At ") {
 		t.Errorf("described:\n%s", text)
 	}
 	for _, m := range lost {

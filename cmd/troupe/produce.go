@@ -60,9 +60,11 @@ records only at LF.`,
 	}
 	f := command.Flags()
 	f.StringVar(&flags.keyDelimiter, "key-delimiter", "",
-		"split each line into key and value at the first occurrence of this text, even in quotes (\\t for tab)")
+		"split each line into key and value at the first occurrence of this text, even inside a quoted field (\\t "+
+			"for tab)")
 	f.StringVar(&flags.keyRegex, "key-regex", "",
-		"regular expression whose first group (or whole match) is the key; the value is the whole line")
+		"regular expression that extracts the key: the first capture group, or else the whole match; the value is "+
+			"the whole line")
 	f.StringArrayVarP(&flags.headers, "header", "H", nil, "header to add to every record, as key:value (repeatable)")
 	f.BoolVar(&flags.raw, "raw", false, "split records only at LF and keep all other bytes unchanged")
 	f.StringVar(&nullValue, "null-value", "", "send a null value (tombstone) when the value equals this text")

@@ -15,8 +15,8 @@ import (
 const restoreHelp = `Restore a backup into a running cluster. Records keep their offsets and timestamps.
 
 The backup is verified first. Then users and ACLs are restored, followed by topics and consumer group offsets.
-Existing topics, users and group offsets are never replaced. With --topic, or in a cluster that is in use,
-users and most ACLs are left out unless you add --all-access.
+Existing topics, users and group offsets are never replaced. Users and most ACLs are skipped if you use --topic
+or if the cluster is already in use. Add --all-access to restore them anyway.
 
 Clients cannot use a topic until its restore has finished. Run the same command again to resume an interrupted
 restore. Retention stays suspended until you run "troupe restore confirm".`

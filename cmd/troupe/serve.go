@@ -19,13 +19,13 @@ from its data directory with every record that it acknowledged with acks=all.
 
 With --join, the broker joins the cluster of the given brokers and retries until it reaches them. Without --join,
 a broker with an empty data directory starts a new single-broker cluster that others can join. A data directory
-belongs to its first cluster permanently. In production, use --require-initialized, so that a broker whose disk is
-not mounted exits instead of starting with an empty directory (see ` + "`troupe init`" + `).
+belongs to its first cluster permanently. In production, use --require-initialized: if the disk is not mounted,
+the broker then exits instead of starting with an empty directory (see ` + "`troupe init`" + `).
 
-The brokers of a cluster share a cluster secret (see ` + "`troupe secret new`" + `). Without one, they communicate
+The brokers of a cluster share a cluster secret (see ` + "`troupe secret new`" + `). Without a secret, they communicate
 only over loopback. The broker reloads --secret-file when the file changes.
 
-Local clients do not need TLS, and do not need to log in until the first user is created. Remote clients must use
+Local clients never need TLS. They must log in only after the first user is created. Remote clients must use
 TLS and log in, unless --insecure is set. The broker generates its own certificate. Use the cluster secret to log
 in as the first administrator.
 

@@ -103,7 +103,7 @@ func (s *session) createUser(ctx context.Context, broker *client.Client, name st
 	if len(users) == 0 {
 		fmt.Fprintln(s.Problems,
 			"All clients must now log in. You can always log in as the operator with --secret-file.\n"+
-				"A broker started without a cluster secret stores its own as DATA_DIR/secret.")
+				"A broker started without a cluster secret generates one in DATA_DIR/secret.")
 	}
 	return nil
 }

@@ -128,14 +128,14 @@ func (l Limits) Validate() error {
 	}{
 		{"the Hello frame size", protocol.HelloFrameBytes, "frame_bytes", l.FrameBytes},
 		{"frame_bytes", l.FrameBytes, "the maximum frame size", protocol.MaxFrameBytes},
-		{"batch_bytes plus 2 MiB of frame overhead", l.BatchBytes + Headroom, "frame_bytes", l.FrameBytes},
+		{"the sum of batch_bytes and 2 MiB (frame overhead)", l.BatchBytes + Headroom, "frame_bytes", l.FrameBytes},
 		{"batch_bytes", l.BatchBytes, "decompressed_bytes", l.DecompressedBytes},
 		{"record_headers", l.RecordHeaders, "the maximum per record", protocol.MaxHeaders},
 		{"record_headers", l.RecordHeaders, "batch_headers", l.BatchHeaders},
 		// A connection below inflight_bytes may read one more frame of any size.
 		{"the frame size", min(l.FrameBytes, protocol.DefaultFrameBytes), "inflight_bytes", l.InflightBytes},
 		{"inflight_bytes", l.InflightBytes, "inflight_bytes_in_all", l.InflightBytesInAll},
-		{"frame_bytes plus 32 MiB for the largest response", l.FrameBytes + longestAnswerBytes,
+		{"the sum of frame_bytes and 32 MiB (reserved for the largest response)", l.FrameBytes + longestAnswerBytes,
 			"inflight_bytes_in_all", l.InflightBytesInAll},
 		{"parked_fetches", l.ParkedFetches, "parked_fetches_in_all", l.ParkedFetchesInAll},
 		{"topics", l.Topics, "the maximum per cluster", catalog.MaxTopics},
@@ -145,7 +145,7 @@ func (l Limits) Validate() error {
 		{"connections_per_address", min(l.ConnectionsPerAddress, l.Connections), "connections", l.Connections},
 	} {
 		if rule.lowest > rule.highest {
-			return fmt.Errorf("%s (%d) must not exceed %s (%d): %w", rule.low, rule.lowest, rule.high, rule.highest,
+			return fmt.Errorf("%s is %d, but must not exceed %s (%d): %w", rule.low, rule.lowest, rule.high, rule.highest,
 				ErrLimits)
 		}
 	}

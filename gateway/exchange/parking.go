@@ -18,7 +18,7 @@ func (e *LimitError) Error() string { return e.Sentence + " (" + e.Limit + ")" }
 // The limits that requests meet.
 var (
 	ErrBytesInAll = &LimitError{"inflight_bytes_in_all",
-		"the broker's memory limit for in-flight requests is reached"}
+		"the broker has reached its memory limit for in-flight requests"}
 	errParked        = &LimitError{"parked_fetches", "too many fetches are waiting for records on this connection"}
 	errParkedInAll   = &LimitError{"parked_fetches_in_all", "too many fetches are waiting for records on this broker"}
 	errNobodyToServe = errors.New("gateway: connection is closing")

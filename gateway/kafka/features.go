@@ -92,6 +92,6 @@ func whyNotUpdated(all []feature, name string, level int16) string {
 	case level < f.level:
 		return fmt.Sprintf("the cluster is at level %d, and features cannot be downgraded", f.level)
 	}
-	return "the level rises automatically once every broker supports it; " +
-		"run `troupe cluster status` to see which brokers do not"
+	return "the feature level rises automatically once all brokers support the new level; run `troupe cluster " +
+		"status` to see which brokers need an upgrade"
 }

@@ -153,7 +153,8 @@ var kinds = []ErrorKind{
 		"The topic id in the request is out of date: the topic was deleted and created again.", detailsNone},
 	{CodeTopicExists, "TOPIC_EXISTS", false, NotDone, "A topic with this name already exists.", detailsNone},
 	{CodeInvalidTopicName, "INVALID_TOPIC_NAME", false, NotDone,
-		"A topic name must be 1 to 249 characters from a-z A-Z 0-9 . _ -. It must not be \".\", \"..\" or an " +
+		"A topic name must be 1 to 249 ASCII letters, digits, periods, underscores or hyphens. It must not be \".\", " +
+			"\"..\" or an " +
 			"internal name such as \"__catalog\". Below feature level 4 it must not start with \"__\".", detailsNone},
 	{CodeInvalidSetting, "INVALID_SETTING", false, NotDone,
 		"The setting is unknown or not implemented, or its value is out of range.", detailsNone},
@@ -178,8 +179,8 @@ var kinds = []ErrorKind{
 		"The partition is still opening, its new leader is not ready, or the broker cannot yet determine whether " +
 			"the topic exists.", detailsNone},
 	{CodeThrottled, "THROTTLED", true, NotDone,
-		"The broker has reached the limit named in the details. Retry after wait_ms. A new connection that is " +
-			"throttled is closed.", detailsWait},
+		"The broker has reached the limit named in the details. Retry after wait_ms. If the broker throttles a new " +
+			"connection, it closes that connection.", detailsWait},
 	{CodeOutcomeUnknown, "OUTCOME_UNKNOWN", false, Unknown,
 		"The request was submitted for replication, but its result is unknown. Only an idempotent producer can " +
 			"safely resend a batch.", detailsNone},
@@ -193,13 +194,14 @@ var kinds = []ErrorKind{
 		"The response came from a former leader and was discarded because it may be out of date.", detailsNone},
 
 	{CodeOffsetOutOfRange, "OFFSET_OUT_OF_RANGE", false, NotDone,
-		"The offset is below the log start offset or above the log end offset. The details contain both.",
+		"The offset is below the log start offset or above the log end offset. The details contain both offsets.",
 		detailsRange},
 	{CodeOffsetMismatch, "OFFSET_MISMATCH", false, NotDone,
 		"The partition's end offset is not expect_end_offset. The details contain the actual end offset.",
 		detailsRange},
 	{CodeDuplicate, "DUPLICATE", false, Done,
-		"The batch is already in the log, but was written too long ago for its offset to be known.", detailsNone},
+		"The batch is already in the log. It was written so long ago that the broker no longer knows its offset.",
+		detailsNone},
 	{CodeOutOfOrderSequence, "OUT_OF_ORDER_SEQUENCE", false, NotDone,
 		"An earlier batch from this producer is missing.", detailsNone},
 	{CodeUnknownProducer, "UNKNOWN_PRODUCER", false, NotDone,
@@ -209,7 +211,7 @@ var kinds = []ErrorKind{
 	{CodeInvalidBatch, "INVALID_BATCH", false, NotDone,
 		"The batch is malformed or fails its checksum, or a record's timestamp is too far from the broker's " +
 			"clock. If a timestamp is too far in the future, the details identify the record and the latest accepted " +
-			"timestamp. The batch can be resent without such records.", detailsTimes},
+			"timestamp. Remove such records and resend the batch.", detailsTimes},
 	{CodeBatchTooLarge, "BATCH_TOO_LARGE", false, NotDone,
 		"The batch exceeds the topic's max.message.bytes or one of these limits in the Hello response: " +
 			"batch_bytes, batch_records, batch_headers, record_headers, decompressed_bytes.", detailsNone},
@@ -217,7 +219,7 @@ var kinds = []ErrorKind{
 	{CodeUnknownBroker, "UNKNOWN_BROKER", false, NotDone,
 		"The cluster has no broker with this id, or the broker has been decommissioned.", detailsNone},
 	{CodeBrokerInUse, "BROKER_IN_USE", false, NotDone,
-		"The broker still has replicas, or too few other brokers remain to take them.", detailsNone},
+		"The broker still has replicas, or too few brokers would remain without it.", detailsNone},
 	{CodeMoveUnderWay, "MOVE_UNDER_WAY", false, NotDone,
 		"A reassignment of the partition is in progress. Wait for it to finish, or cancel it by assigning the " +
 			"original brokers.", detailsNone},
@@ -280,7 +282,7 @@ var kinds = []ErrorKind{
 	{CodeInvalidRevocation, "INVALID_REVOCATION", false, NotDone,
 		"A field of the certificate revocation is missing or invalid. The message names the field.", detailsNone},
 	{CodeTooManyRevocations, "TOO_MANY_REVOCATIONS", false, NotDone,
-		"The cluster has reached its limit on certificate revocations. Remove those of expired certificates.",
+		"The cluster has reached its limit on certificate revocations. Remove the revocations of expired certificates.",
 		detailsNone},
 }
 
@@ -421,7 +423,7 @@ func (r *reader) error() *Error {
 	}
 	n := r.arrayLen()
 	if r.err == nil && n < 4 {
-		r.fail("an error must have at least 4 elements, got %d", n)
+		r.fail("an error array must have at least 4 elements, got %d", n)
 	}
 	e := &Error{Code: Code(r.uint(1<<16 - 1)), Name: r.str(), Message: r.str(), Retriable: r.bool()}
 	if n > 4 {

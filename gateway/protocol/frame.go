@@ -198,7 +198,7 @@ func ParseRequest(payload []byte) (RequestHeader, Body, error) {
 	r := newReader(payload)
 	defer r.release()
 	if n := r.arrayLen(); r.err == nil && n != 4 {
-		r.fail("a request must have 4 elements, got %d", n)
+		r.fail("a request array must have 4 elements, got %d", n)
 	}
 	api := r.uint(1<<16 - 1)
 	version := r.uint(1<<16 - 1)
@@ -218,7 +218,7 @@ func ParseResponse(payload []byte) (ResponseHeader, Body, error) {
 	r := newReader(payload)
 	defer r.release()
 	if n := r.arrayLen(); r.err == nil && n != 3 {
-		r.fail("a response must have 3 elements, got %d", n)
+		r.fail("a response array must have 3 elements, got %d", n)
 	}
 	h.Correlation = r.uint(1<<64 - 1)
 	h.Err = r.error()

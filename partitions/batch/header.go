@@ -105,7 +105,7 @@ func NextSequence(s, n int32) int32 { return int32((int64(s) + int64(n)) & math.
 // the whole batch lies in b, but neither the checksum nor the records. It returns ErrMalformed, wrapped.
 func ParseHeader(b []byte) (Header, error) {
 	if len(b) < HeaderSize {
-		return Header{}, fmt.Errorf("%d bytes are too short for a batch header: %w", len(b), ErrMalformed)
+		return Header{}, fmt.Errorf("the batch has only %d bytes, too few for its header: %w", len(b), ErrMalformed)
 	}
 	if b[atMagic] != magic {
 		return Header{}, fmt.Errorf("unsupported magic byte %d: must be %d: %w", b[atMagic], magic, ErrMalformed)

@@ -40,7 +40,7 @@ func (s *State) CanAddPartitions() error {
 	if s.Level >= NodeLevels {
 		return nil
 	}
-	return fmt.Errorf("adding partitions needs feature level %d, the cluster is at %d; "+
+	return fmt.Errorf("adding partitions needs feature level %d, but the cluster is at level %d; "+
 		"run `troupe cluster status` to see what blocks the upgrade: %w",
 		NodeLevels, s.Level, ErrInvalidPartitions)
 }

@@ -15,7 +15,7 @@ func TestAddPartitions(t *testing.T) {
 	first := s.want(topic("orders", 2), nil).Topic
 	add := AddPartitions{Topic: first.ID, Partitions: 4, Placements: PlaceOn(2, 7)}
 	s.want(add, ErrLevel)
-	if err := s.fold.State().CanAddPartitions(); err == nil || !strings.Contains(err.Error(), "the cluster is at 1") {
+	if err := s.fold.State().CanAddPartitions(); err == nil || !strings.Contains(err.Error(), "the cluster is at level 1") {
 		t.Errorf("at the first level: %v", err)
 	}
 	s.want(Raise{Level: NodeLevels}, nil)

@@ -171,8 +171,8 @@ func decode(b []byte, knows id.Level) (Command, error) {
 	r := reader{rest: b}
 	version, kind := r.byte(), commandKind(r.byte())
 	if !r.bad && (version > commandVersion || version == commandVersion && (kind > newestKind || kind.since() > knows)) {
-		return nil, fmt.Errorf("unsupported command (version %d, kind %d): this broker supports version %d up to "+
-			"feature level %d: %w",
+		return nil, fmt.Errorf("unsupported command (version %d, kind %d): this broker supports command version %d "+
+			"and feature levels up to %d: %w",
 			version, kind, commandVersion, knows, partitions.ErrNewer)
 	}
 	if !r.bad && version != commandVersion {

@@ -146,7 +146,8 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 		return Result{}, err
 	}
 	if len(c.Placements) != int(c.Partitions) {
-		return Result{}, fmt.Errorf("topic %q: replicas were assigned for %d partitions, but it has %d: %w",
+		return Result{}, fmt.Errorf("topic %q: replicas were assigned for %d partitions, but the topic has %d "+
+			"partitions: %w",
 			c.Name, len(c.Placements), c.Partitions, ErrInvalidCommand)
 	}
 	if err := next.placeable(c.Name, 0, c.Placements, wantedReplicas(settings), c.Pinned); err != nil {

@@ -83,7 +83,7 @@ func (c Credential) validate() error {
 		return fmt.Errorf("unsupported %v: must be %v or %v: %w",
 			c.Mechanism, ScramSHA256, ScramSHA512, ErrInvalidCredential)
 	case len(c.StoredKey) != size || len(c.ServerKey) != size:
-		return fmt.Errorf("the %v keys have %d and %d bytes: both must have %d: %w",
+		return fmt.Errorf("the %v stored key has %d bytes and the server key has %d: both must have %d bytes: %w",
 			c.Mechanism, len(c.StoredKey), len(c.ServerKey), size, ErrInvalidCredential)
 	case c.Iterations < MinIterations || c.Iterations > MaxIterations:
 		return fmt.Errorf("invalid %v iteration count %d: must be %d to %d: %w",

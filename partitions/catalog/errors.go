@@ -21,7 +21,7 @@ var (
 	// ErrAssignmentChanged: the partition's assignment is not, or no longer, the one that the command is about.
 	ErrAssignmentChanged = errors.New("catalog: assignment changed")
 	// ErrMoveUnderWay: the partition is still moving from an earlier assignment.
-	ErrMoveUnderWay = errors.New("catalog: move under way")
+	ErrMoveUnderWay = errors.New("catalog: reassignment in progress")
 	// ErrUnknownNode: no broker of that id was ever in the cluster, or it is gone for ever.
 	ErrUnknownNode = errors.New("catalog: unknown broker")
 	// ErrNodeInUse: the broker still has replicas, or others could not take them.
@@ -41,7 +41,7 @@ var (
 	// ErrTooManyUsers: there are as many users as there may be.
 	ErrTooManyUsers = errors.New("catalog: too many users")
 	// ErrTooManyRules: there are as many rules as there may be.
-	ErrTooManyRules = errors.New("catalog: too many rules")
+	ErrTooManyRules = errors.New("catalog: too many ACLs")
 	// ErrInvalidRevocation: a field of the certificate revocation is missing or has an invalid value.
 	ErrInvalidRevocation = errors.New("catalog: invalid revocation")
 	// ErrTooManyRevocations: the command would exceed MaxRevocations.
@@ -51,7 +51,7 @@ var (
 // What only the broker itself can cause.
 var (
 	// ErrBootstrapped: the cluster has a beginning already; a second one changes nothing.
-	ErrBootstrapped = errors.New("catalog: cluster exists already")
+	ErrBootstrapped = errors.New("catalog: cluster already exists")
 	// ErrInvalidCommand: the record is no command of this version, or contradicts itself.
 	ErrInvalidCommand = errors.New("catalog: invalid command")
 	// ErrInvalidSnapshot: the bytes are no snapshot of this version.

@@ -97,5 +97,5 @@ func (s *State) needs(l id.Level, what string) error {
 	if s.Level >= l {
 		return nil
 	}
-	return fmt.Errorf("%s needs feature level %d, the cluster is at %d: %w", what, l, s.Level, ErrLevel)
+	return fmt.Errorf("%s needs feature level %d, but the cluster is at level %d: %w", what, l, s.Level, ErrLevel)
 }

@@ -119,7 +119,7 @@ func TestSettingWaitsForItsLevel(t *testing.T) {
 	if err := create.Validate(); err != nil {
 		t.Fatalf("some state takes it: %v", err)
 	}
-	if r := s.want(create, ErrInvalidSetting); !strings.Contains(r.Err.Error(), "needs feature level 2, the cluster is at 1") {
+	if r := s.want(create, ErrInvalidSetting); !strings.Contains(r.Err.Error(), "needs feature level 2, but the cluster is at level 1") {
 		t.Errorf("%v", r.Err)
 	}
 	s.want(topic("orders", 1), nil)

@@ -39,7 +39,8 @@ func validName(name id.Topic, level id.Level) error {
 	case Reserved(name):
 		return fmt.Errorf("topic %q: the name is reserved for an internal topic: %w", name, ErrInvalidName)
 	case level < KafkaParity && strings.HasPrefix(string(name), internalPrefix):
-		return fmt.Errorf("topic %q: names that begin with %q need feature level %d, the cluster is at %d: %w",
+		return fmt.Errorf("topic %q: names that begin with %q need feature level %d, but the cluster is at level %d: "+
+			"%w",
 			name, internalPrefix, KafkaParity, level, ErrInvalidName)
 	}
 	for _, r := range string(name) {

@@ -132,8 +132,9 @@ func (s *State) known(n id.Node) (*Node, error) {
 func (c Enlist) apply(next *State) (Result, error) {
 	switch {
 	case c.Node == 0 || len(c.Rack) > MaxRackBytes:
-		return Result{}, fmt.Errorf("cannot register broker %v with a rack name of %d bytes: the id must not be 0, "+
-			"and the name must be at most %d bytes: %w", c.Node, len(c.Rack), MaxRackBytes, ErrInvalidCommand)
+		return Result{}, fmt.Errorf("cannot register broker %v with a rack name of %d bytes: the broker id must not "+
+			"be 0, and the rack name must be at most %d bytes: %w", c.Node, len(c.Rack), MaxRackBytes,
+			ErrInvalidCommand)
 	case next.Nodes[c.Node] == nil && len(next.Nodes) >= maxNodes:
 		return Result{}, fmt.Errorf("the cluster has reached its limit of %d brokers, including removed ones: %w",
 			len(next.Nodes), ErrTooMany)

@@ -78,7 +78,7 @@ func (r Revocation) validateKey() error {
 		return invalidRevocation("invalid serial number %q: must be upper-case hex in whole bytes, "+
 			"without leading zero bytes", r.Serial)
 	case len(r.Issuer) > MaxNameBytes || !utf8.ValidString(r.Issuer):
-		return invalidRevocation("the issuer must be at most %d bytes of UTF-8", MaxNameBytes)
+		return invalidRevocation("the certificate issuer must be at most %d bytes of UTF-8", MaxNameBytes)
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (r Revocation) validate() error {
 	case err != nil:
 		return err
 	case len(r.Subject) > MaxNameBytes || !utf8.ValidString(r.Subject):
-		return invalidRevocation("the subject must be at most %d bytes of UTF-8", MaxNameBytes)
+		return invalidRevocation("the certificate subject must be at most %d bytes of UTF-8", MaxNameBytes)
 	case min(r.Expires, r.IssuedBefore, r.At) < 0:
 		return invalidRevocation("the times of a revocation must not be negative")
 	case r.User != "" && (r.IssuedBefore == 0 || r.Subject != "" || r.Expires != 0):

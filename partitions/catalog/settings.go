@@ -104,7 +104,8 @@ func (t settingTable) find(name string, level id.Level) (*Setting, error) {
 }
 
 func needsLevel(what string, needed, level id.Level) error {
-	return fmt.Errorf("%s needs feature level %d, the cluster is at %d; run `troupe cluster status` to see what "+
+	return fmt.Errorf("%s needs feature level %d, but the cluster is at level %d; run `troupe cluster status` to see "+
+		"what "+
 		"blocks the upgrade: %w",
 		what, needed, level, ErrInvalidSetting)
 }

@@ -92,7 +92,7 @@ var activeTopicSettings = []Setting{
 		Synonym:     "log." + timestampType, Common: true, words: []string{createTime, appendTime},
 	},
 	integer(MinInsyncReplicas, "count", 1, 1, math.MaxInt32,
-		"minimum number of replicas that must have a batch before acks=all is acknowledged; "+
+		"minimum number of replicas that must store a batch before a write with acks=all succeeds; "+
 			"Troupe always waits for a majority and cannot require more").
 		from(MinInsyncReplicas),
 	{
@@ -102,13 +102,15 @@ var activeTopicSettings = []Setting{
 	},
 	{
 		Name: RetentionBytes, Unit: "bytes", Range: "0 or more, or -1 for no limit", Default: unlimited,
-		Description: "minimum amount of data that each partition keeps; older records are deleted in segments of about 2 MiB",
-		Synonym:     "log." + RetentionBytes, Common: true, min: math.MinInt64, max: math.MaxInt64, since: Retention,
+		Description: "amount of data that each partition keeps before it deletes old records; records are deleted in " +
+			"segments of about 2 MiB",
+		Synonym: "log." + RetentionBytes, Common: true, min: math.MinInt64, max: math.MaxInt64, since: Retention,
 		released: positiveOrUnlimited,
 	},
 	{
 		Name: RetentionMillis, Unit: "ms", Range: "0 or more, such as 3600000 or 7d, or -1 for no limit", Default: unlimited,
-		Description: "how long records are kept, by their timestamps; deletion stops at the first record that has " +
+		Description: "how long records are kept, measured from their timestamps; deletion stops at the first record " +
+			"that has " +
 			"not expired",
 		Synonym: "log." + RetentionMillis, Common: true, min: -1, max: math.MaxInt64, since: Retention,
 		released: positiveOrUnlimited,
@@ -150,7 +152,8 @@ var storedTopicSettings = []Setting{
 		"no effect: an out-of-sync replica becomes the leader only through `troupe partition recover`").
 		from("unclean.leader.election.enable"),
 	boolean("preallocate", false, "not needed: files are small and grow as they are written").from("log.preallocate"),
-	long("file.delete.delay.ms", "ms", 60_000, 0, "not needed: a file is deleted once no read uses it").from("log.segment.delete.delay.ms"),
+	long("file.delete.delay.ms", "ms", 60_000, 0, "not needed: a file is deleted as soon as it is no longer being "+
+		"read").from("log.segment.delete.delay.ms"),
 	long("flush.messages", "count", math.MaxInt64, 1, alwaysSynced).from("log.flush.interval.messages"),
 	long("flush.ms", "ms", math.MaxInt64, 0, alwaysSynced).from("log.flush.interval.ms"),
 	integer("index.interval.bytes", "bytes", 4096, 0, math.MaxInt32, noIndexFiles).from("log.index.interval.bytes"),
@@ -233,7 +236,8 @@ func checkCompactionLags(minLag, maxLag int64) error {
 // in Kafka, a value above the replication factor means all replicas.
 func checkMinInsync(wanted int64, replicas int) error {
 	if majority := replicas/2 + 1; min(wanted, int64(replicas)) > int64(majority) {
-		return fmt.Errorf("%s=%d cannot be honored: a batch is acknowledged once a majority (%d of %d replicas) has fsynced it: %w",
+		return fmt.Errorf("%s=%d is too high: Troupe always acknowledges a batch once a majority (%d of %d replicas) "+
+			"has fsynced it: %w",
 			MinInsyncReplicas, wanted, majority, replicas, ErrInvalidSetting)
 	}
 	return nil

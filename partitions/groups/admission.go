@@ -76,7 +76,8 @@ func (l *Limits) beat(q *Beat) error {
 			q.Assignor, AssignSticky, AssignRange, AssignRoundRobin, ErrInvalidRequest)
 	}
 	if q.Member == "" || q.Epoch < 0 || q.Rebalance < 0 {
-		return fmt.Errorf("invalid member id %q, epoch %d or rebalance timeout %d ms: %w",
+		return fmt.Errorf("the member id (%q) must not be empty, and the epoch (%d) and rebalance timeout (%d ms) "+
+			"must not be negative: %w",
 			q.Member, q.Epoch, q.Rebalance, ErrInvalidRequest)
 	}
 	return nil
@@ -94,8 +95,8 @@ func (c *Coordinator) roomForReader(r *revision, m *Member, q *report) error {
 			}
 		}
 		if n := len(r.now.Members) + r.joined; n >= c.limits.Members || c.attendees+r.joined >= c.limits.AllMembers {
-			return fmt.Errorf("member limit reached: the group has %d members, and its "+
-				"coordinator has %d in all groups: %w", n, c.attendees, ErrGroupFull)
+			return fmt.Errorf("member limit reached: the group has %d members, and its coordinator has %d members "+
+				"across all groups: %w", n, c.attendees, ErrGroupFull)
 		}
 	} else {
 		before := *m

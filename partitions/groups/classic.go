@@ -219,8 +219,8 @@ func (c *Coordinator) roomForMember(g *attended, a *attendee, q *ClassicJoin) er
 			}
 		}
 		if len(g.members) >= c.limits.Members || c.attendees >= c.limits.AllMembers {
-			return fmt.Errorf("member limit reached: group %q has %d members, and its "+
-				"coordinator has %d in all groups: %w", q.Group, len(g.members), c.attendees, ErrGroupFull)
+			return fmt.Errorf("member limit reached: group %q has %d members, and its coordinator has %d members "+
+				"across all groups: %w", q.Group, len(g.members), c.attendees, ErrGroupFull)
 		}
 	} else {
 		before = a.classic.bytes

@@ -116,7 +116,8 @@ func (c *convert) apply(f *Fold, _ id.Timestamp) error {
 	g := f.groups[c.Group]
 	switch {
 	case g == nil || len(g.Members) == 0 || g.Epoch != c.Epoch || g.Kind == c.Kind:
-		return fmt.Errorf("group %q has changed since its conversion at epoch %d was proposed: %w", c.Group, c.Epoch, ErrRebalancing)
+		return fmt.Errorf("group %q has changed since its protocol conversion was proposed at epoch %d: %w",
+			c.Group, c.Epoch, ErrRebalancing)
 	case c.Kind != Classic && c.Kind != Heartbeat:
 		return fmt.Errorf("group %q: cannot convert to unknown kind %d: %w", c.Group, c.Kind, ErrInvalidRequest)
 	}

@@ -167,7 +167,8 @@ func (c *Coordinator) committable(o *Commit) error {
 		return fmt.Errorf("the commit metadata has %d bytes: must be at most %d: %w",
 			len(o.Metadata), c.limits.MetadataBytes, ErrMetadataTooLong)
 	case o.Offset < 0 && !c.atLevel(catalog.KafkaParity): // older brokers would pass it to native clients
-		return fmt.Errorf("negative offset %d needs feature level %d: %w", o.Offset, catalog.KafkaParity, ErrInvalidRequest)
+		return fmt.Errorf("committing the negative offset %d needs feature level %d: %w", o.Offset,
+			catalog.KafkaParity, ErrInvalidRequest)
 	case !c.exists(o.Partition):
 		return fmt.Errorf("%v: %w", o.Partition, partitions.ErrUnknownTopic)
 	}

@@ -17,7 +17,7 @@ var (
 	ErrMemberNamed     = errors.New("groups: rejoin with the member id in this response")
 	ErrFencedInstance  = errors.New("groups: another member has taken over this instance id")
 	ErrInstanceInUse   = errors.New("groups: another member is using this instance id")
-	ErrStaleEpoch      = errors.New("groups: the member is not at the group's epoch")
+	ErrStaleEpoch      = errors.New("groups: the member's epoch differs from the group's epoch")
 	ErrHeartbeatDue    = errors.New("groups: the next heartbeat returns the current epoch") // beside ErrStaleEpoch, in heartbeat groups
 	ErrFencedMember    = errors.New("groups: the member was removed from the group; give up all partitions and rejoin")
 	ErrRebalancing     = errors.New("groups: the group is rebalancing: join again")

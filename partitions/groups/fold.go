@@ -46,7 +46,7 @@ func (f *Fold) Apply(base id.Offset, bytes []byte) any {
 	commands, results := make([]command, len(records)), make([]error, len(records))
 	for i, r := range records {
 		if commands[i], results[i] = decodeCommand(r.Value); errors.Is(results[i], partitions.ErrNewer) {
-			return fmt.Errorf("group log at offset %d: %w", r.Offset, results[i])
+			return fmt.Errorf("cannot decode the group command at offset %d: %w", r.Offset, results[i])
 		}
 	}
 	for i, c := range commands {

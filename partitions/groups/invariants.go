@@ -21,23 +21,26 @@ func (f *Fold) Check() {
 	}
 	for topic, n := range topics { // any order: each for itself
 		if f.topics[topic] != n {
-			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the commit count of topic %v must match its commits", topic), Got: f.topics[topic], Want: n})
+			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the counter for topic %v must equal the number "+
+				"of committed offsets stored for that topic", topic), Got: f.topics[topic], Want: n})
 		}
 	}
 	if len(f.topics) != len(topics) {
-		panic(&partitions.InvariantError{Invariant: "commit counts must exist only for topics with commits", Got: len(f.topics), Want: len(topics)})
+		panic(&partitions.InvariantError{Invariant: "a topic without committed offsets must not have an offset " +
+			"counter", Got: len(f.topics), Want: len(topics)})
 	}
 }
 
 // fault returns in what a group contradicts itself, or nil.
 func (g *Group) fault() error {
 	if g.Name == "" || g.Epoch < 0 || g.Kind > Heartbeat || len(g.Members) > 0 && (g.Kind == Offsets || g.Epoch == 0 || g.Emptied != 0) {
-		return fmt.Errorf("kind %v, epoch %d, %d members, empty since %d", g.Kind, g.Epoch, len(g.Members), g.Emptied)
+		return fmt.Errorf("invalid group state: kind %v, epoch %d, %d members, empty since timestamp %d", g.Kind,
+			g.Epoch, len(g.Members), g.Emptied)
 	}
 	instances, owners := map[string]string{}, map[id.Partition]string{}
 	for i, m := range g.Members {
 		if i > 0 && m.ID <= g.Members[i-1].ID {
-			return fmt.Errorf("member %q is out of order after %q", m.ID, g.Members[i-1].ID)
+			return fmt.Errorf("members are not sorted: %q is listed after %q", m.ID, g.Members[i-1].ID)
 		}
 		if other, taken := instances[m.Instance]; taken && m.Instance != "" {
 			return fmt.Errorf("members %q and %q both have instance id %q", other, m.ID, m.Instance)
@@ -55,7 +58,8 @@ func (g *Group) fault() error {
 	}
 	for i := 1; i < len(g.Commits); i++ {
 		if !g.Commits[i-1].Partition.Less(g.Commits[i].Partition) {
-			return fmt.Errorf("the commit for %v is out of order after the commit for %v", g.Commits[i].Partition, g.Commits[i-1].Partition)
+			return fmt.Errorf("committed offsets are not sorted: %v is listed after %v", g.Commits[i].Partition,
+				g.Commits[i-1].Partition)
 		}
 	}
 	if g.Kind == Classic && len(g.Members) > 0 && g.Member(g.Leader) == nil {
@@ -86,7 +90,8 @@ func (c *Coordinator) Check() {
 		members, missing, offers, bytes := 0, 0, 0, 0
 		for id, a := range g.members { // any order: only sums
 			holds(a.id == id && a.silent.place > 0, "every member must have a session timer", id, a.silent)
-			holds(a.member == (now.Member(id) != nil), "a session must be marked as a member exactly if the stored group lists it", id, a.member)
+			holds(a.member == (now.Member(id) != nil), "a session and the stored group must agree on whether the "+
+				"client is a member", id, a.member)
 			holds(a.instance == "" || g.instances[a.instance] == a, "an instance id must belong to only one member", a.instance, id)
 			holds(a.classic.waits == nil || c.open[a.classic.waits.number] == a.classic.waits, "a waiting member's request must still be open", id, a.classic.waits)
 			holds(a.classic.wants == nil || g.classic.joining, "join requests must be pending only during the join phase", id, g.classic.joining)
@@ -104,9 +109,11 @@ func (c *Coordinator) Check() {
 		holds(now == nil && members == 0 || now != nil && members == len(now.Members), "every member must have a session", members, now)
 		holds(!g.classic.joining || g.classic.missing == missing, "the count of members that have not rejoined must be correct", g.classic.missing, missing)
 		holds(!g.classic.joining || g.classic.end.place > 0, "the join phase must have a deadline", name, g.classic.end)
-		holds(g.classic.offers == offers && g.classic.bytes == bytes, "the count and size of the members' protocol lists must be correct", g.classic, offers)
+		holds(g.classic.offers == offers && g.classic.bytes == bytes, "the cached count and size of the members' "+
+			"protocol lists must be up to date", g.classic, offers)
 	}
-	holds(c.attendees == attendees, "the coordinator's member count must match its groups", c.attendees, attendees)
+	holds(c.attendees == attendees, "the coordinator's member count must equal the total over all its groups",
+		c.attendees, attendees)
 	for _, name := range c.fold.names() {
 		holds(len(c.fold.groups[name].Members) == 0 || c.groups[name] != nil, "the coordinator must track every group that has members", name, nil)
 	}

@@ -101,7 +101,8 @@ func (c *Coordinator) mayMix(now *Group, protocolType string) error {
 	case now.coordinatorAssigns() && slices.ContainsFunc(now.Members, func(m Member) bool { return m.UsesClassic() }):
 		return nil // this broker's catalog is behind
 	}
-	return fmt.Errorf("a group with members of both protocols needs feature level %d, the cluster is at %d: %w",
+	return fmt.Errorf("a group with members of both protocols needs feature level %d, but the cluster is at level "+
+		"%d: %w",
 		catalog.KafkaParity, c.topics.Level, ErrOtherProtocol)
 }
 
@@ -149,7 +150,8 @@ func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
 		case !valid:
 			return nil, fmt.Errorf("member %q has a malformed subscription or assignment: %w", m.ID, ErrOtherProtocol)
 		case len(userData) > 0:
-			return nil, fmt.Errorf("assignor %q uses user data, which server-side assignment does not support: %w",
+			return nil, fmt.Errorf("assignor %q relies on custom user data, which server-side assignment does not "+
+				"support: %w",
 				now.Protocol, ErrOtherProtocol)
 		}
 		m.Topics, m.Epoch, m.Assignment = subscriptions[i].topics, now.Epoch, nil

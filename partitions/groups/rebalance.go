@@ -199,7 +199,8 @@ func vote(members [][]Protocol) string {
 		}
 	}
 	if best == "" {
-		panic(&partitions.InvariantError{Invariant: "all members must share a protocol", Got: known, Want: len(members)})
+		panic(&partitions.InvariantError{Invariant: "all members must have at least one protocol in common",
+			Got: known, Want: len(members)})
 	}
 	return best
 }

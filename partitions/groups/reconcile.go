@@ -244,7 +244,8 @@ func (g *Group) mayCommitTo(m *Member, epoch int32, offsets []Commit) error {
 			continue
 		}
 		if own || epoch != m.Epoch || slices.ContainsFunc(g.Members, func(other Member) bool { _, owns := other.owns(o.Partition); return owns }) {
-			return fmt.Errorf("group %q: member %q committed to %v with epoch %d, but is at epoch %d: %w",
+			return fmt.Errorf("group %q: member %q committed an offset for %v with epoch %d, but the member is at "+
+				"epoch %d: %w",
 				g.Name, m.ID, o.Partition, epoch, m.Epoch, m.staleCommit(epoch))
 		}
 	}

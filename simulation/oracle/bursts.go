@@ -47,7 +47,8 @@ func (o *Oracle) burstOrder(b *Burst) *Violation {
 				refused.Values[0], s.Values[0], at[0].offset, b.Partition)
 		case at[0].offset < previous:
 			return NewViolation("overtaken",
-				"value %d is at offset %d of %v, but the value sent before it on the same connection is at %d",
+				"value %d is at offset %d of %v, but the previous value on the same connection is at the later "+
+					"offset %d",
 				s.Values[0], at[0].offset, b.Partition, previous)
 		default:
 			previous = at[0].offset

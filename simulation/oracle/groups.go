@@ -37,7 +37,7 @@ func (o *Oracle) owners() *Violation {
 		for _, t := range tenures[1:] {
 			if t.From < last.Until && t.Member != last.Member {
 				return NewViolation("two-owners",
-					"%v was consumed by two members of group %s at once: %s from %s to %s, and %s from %s to %s",
+					"%v was consumed by two members of group %s at once: %s (from %s to %s) and %s (from %s to %s)",
 					s.partition, s.group,
 					last.Member, Moment(last.From), Moment(last.Until), t.Member, Moment(t.From), Moment(t.Until))
 			}
@@ -74,7 +74,8 @@ func (o *Oracle) committed() *Violation {
 	for _, s := range slices.SortedFunc(maps.Keys(answers), shared.compare) {
 		if q, floor := lower(answers[s], 0, func(told) bool { return true }); q != nil && !o.Harmed[s.partition].Excuses() {
 			return NewViolation("commit-fell",
-				"group %s had committed offset %d for %v, but the offset went back to %d in a request sent at %s",
+				"group %s had committed offset %d for %v, but the lower offset %d was returned for a later request, "+
+					"sent at %s",
 				s.group, floor, s.partition, q.at, Moment(q.invoked))
 		}
 	}

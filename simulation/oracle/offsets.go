@@ -84,7 +84,7 @@ func fallen(invariant, how string, answers map[id.Partition][]told) *Violation {
 		all := answers[p]
 		if q, floor := lower(all, 0, func(q told) bool { return !q.weak }); q != nil {
 			return NewViolation(invariant,
-				"%v had %s %d, but a request that client %d sent at %s returned %d in term %d",
+				"%v had %s %d, but a later request (sent by client %d at %s) returned the lower offset %d in term %d",
 				p, how, floor, q.client, Moment(q.invoked), q.at, q.term)
 		}
 		if v := fallenFor(invariant, how, p, all); v != nil {
@@ -129,8 +129,8 @@ func fallenIn(invariant, how string, p id.Partition, answers []told) *Violation 
 	for _, term := range slices.Sorted(maps.Keys(terms)) {
 		if q, known := lower(terms[term], floor, func(told) bool { return true }); q != nil {
 			return NewViolation(invariant,
-				"leaders of %v up to term %d reported %s %d, but a request sent at %s to the leader of term %d "+
-					"returned %d",
+				"the leaders of %v up to term %d reported %s %d, but a later request (sent at %s to the leader of "+
+					"term %d) returned the lower offset %d",
 				p, term, how, known, Moment(q.invoked), term, q.at)
 		}
 		for _, a := range terms[term] {
@@ -150,7 +150,8 @@ func fallenFor(invariant, how string, p id.Partition, asked []told) *Violation {
 		}
 		if f, ok := floor[q.client]; ok && f.completed < q.invoked && q.at < f.at {
 			return NewViolation(invariant,
-				"client %d learned at %s that %v has %s %d, but its request sent at %s returned %d",
+				"client %d learned at %s that %v has %s %d, but its later request (sent at %s) returned the lower "+
+					"offset %d",
 				q.client, Moment(f.completed), p, how, f.at, Moment(q.invoked), q.at)
 		}
 		if f, ok := floor[q.client]; !ok || q.at > f.at {
@@ -188,7 +189,7 @@ func (o *Oracle) searches() *Violation {
 		if s.Time < 0 {
 			below = s.HighWatermark
 		} else if r, ok := seen[s.Offset]; s.Time < s.At || s.Offset >= s.HighWatermark || ok && r.Stamp != s.Time {
-			return wrong("that record does not match", r)
+			return wrong("the record at that offset does not match the lookup", r)
 		}
 		for at := gone; at < below; at++ {
 			if r, ok := seen[at]; ok && r.Stamp >= s.At {

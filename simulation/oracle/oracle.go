@@ -187,7 +187,8 @@ func (o *Oracle) order() *Violation {
 			k := stream{s.Partition, s.Producer}
 			if p := last[k]; p != nil && (s.Sequence > p.Sequence) != (s.Base > p.Base) {
 				return NewViolation("nonmonotonic-send",
-					"producer %d of %v: sequence %d has offset %d, but sequence %d has offset %d",
+					"producer %d of %v: batches are out of order: sequence %d has offset %d, but sequence %d has "+
+						"offset %d",
 					s.Producer, s.Partition, p.Sequence, p.Base, s.Sequence, s.Base)
 			}
 			last[k] = s

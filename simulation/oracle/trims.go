@@ -16,13 +16,15 @@ func (o *Oracle) trims() *Violation {
 	bound := o.bound()
 	for _, t := range o.history.Trims {
 		if t.Completed != Never && t.LogStart < t.Before {
-			return NewViolation("not-deleted", "%v was trimmed to offset %d, but the response has log start %d",
+			return NewViolation("not-deleted", "%v was trimmed to offset %d, but the response has the lower log "+
+				"start offset %d",
 				t.Partition, t.Before, t.LogStart)
 		}
 	}
 	for _, p := range o.history.Polls {
 		if p.LogStart > bound[p.Partition] {
-			return NewViolation("deleted-unasked", "%v starts at offset %d, but deletion was requested only below %d",
+			return NewViolation("deleted-unasked", "%v starts at offset %d, but clients only asked to delete records "+
+				"before offset %d",
 				p.Partition, p.LogStart, bound[p.Partition])
 		}
 	}

@@ -51,7 +51,7 @@ func (a *addresses) judge(at string, m *kmsg.MetadataResponse) string {
 			return "" // it stands for the cluster, or is all that is left of it
 		}
 		if !slices.ContainsFunc(a.run.brokers, func(b *broker) bool { return b.kafka == address }) {
-			return fmt.Sprintf("broker %d is at %s, which is no broker's address", b.NodeID, address)
+			return fmt.Sprintf("broker %d is at %s, but no broker has that address", b.NodeID, address)
 		}
 		if known, ever := a.numbers[b.NodeID]; ever && known != address {
 			return fmt.Sprintf("broker %d is at %s, but it was at %s earlier", b.NodeID, address, known)

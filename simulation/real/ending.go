@@ -71,7 +71,7 @@ func (r *run) writable(ctx context.Context) error {
 			break
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("partitions %v still acknowledge no writes %v after the last fault",
+			return fmt.Errorf("partitions %v did not acknowledge any write within %v of the last fault",
 				silent, settlePatience)
 		}
 		rest(ctx, 50*time.Millisecond)

@@ -103,7 +103,8 @@ func (r *Report) Print(out io.Writer) {
 	}
 	for _, f := range faults {
 		if all := slices.Sorted(slices.Values(r.Failovers[f.name])); len(all) > 0 {
-			line("failover", "%s of a leader, %d times: median time without writes %v, longest %v", f.label(), len(all),
+			line("failover", "%s of a leader (%d times): writes were unavailable for %v (median), %v (max)",
+				f.label(), len(all),
 				all[len(all)/2].Round(time.Millisecond), all[len(all)-1].Round(time.Millisecond))
 		}
 	}

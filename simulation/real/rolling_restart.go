@@ -78,7 +78,7 @@ func (r *run) awaitQuorums(ctx context.Context, stopped *broker) error {
 	since := r.chronicle.now()
 	return r.until(ctx, settlePatience, errMajorityLost, func(ctx context.Context, c *client.Client) string {
 		if silent := r.silent(since); len(silent) > 0 {
-			return fmt.Sprintf("partitions %v acknowledge no writes", silent)
+			return fmt.Sprintf("partitions %v do not acknowledge any writes", silent)
 		}
 		topic, err := c.DescribeTopic(ctx, string(catalog.Name))
 		if err != nil {

@@ -139,7 +139,8 @@ func (r *run) converse(ctx context.Context) error {
 					return err
 				}
 				if want := strings.ReplaceAll(c.want, "TOPIC", topic); !strings.Contains(said, want) {
-					return fmt.Errorf("`%s`, run with %s against %s, printed %.2000q, which lacks %.2000q",
+					return fmt.Errorf("`%s`, run with %s against %s, printed %.2000q; expected the output to contain "+
+						"%.2000q",
 						c.line, p.path, b.name, said, want)
 				}
 			}

@@ -18,7 +18,7 @@ func (r *run) script(ctx context.Context, path string, b *broker, steps ...step)
 			return err
 		}
 		if !strings.Contains(said, s.want) {
-			return fmt.Errorf("`%s`, run with %s against %s, printed %.2000q, which lacks %.2000q",
+			return fmt.Errorf("`%s`, run with %s against %s, printed %.2000q; expected the output to contain %.2000q",
 				s.line, path, b.name, said, s.want)
 		}
 	}

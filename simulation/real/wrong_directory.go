@@ -13,7 +13,7 @@ import (
 )
 
 // errSecondCluster means that a member that lost its directory went on as a cluster of its own.
-var errSecondCluster = errors.New("a broker on an empty directory runs a second cluster")
+var errSecondCluster = errors.New("a broker restarted with an empty data directory and formed a second cluster")
 
 // startOnEmptyDirectory restarts a broker without --join and without its data, as if its disk were
 // not mounted. It must become unready and reject writes. Then it gets its data back.
@@ -80,7 +80,7 @@ func (r *run) startStaleCopy(ctx context.Context, b *broker) error {
 	defer stale.kill()
 	rest(ctx, r.between(0, 2*time.Second))
 	if err := r.restart(ctx, b); err != nil {
-		return fmt.Errorf("the original did not restart beside its copy: %w", err)
+		return fmt.Errorf("the original broker did not restart while its copy was running: %w", err)
 	}
 	select {
 	case <-stale.gone():

@@ -55,7 +55,8 @@ func newActorsMeter() *ActorsMeter {
 			"Rebalances of the consumer groups that this broker coordinates."),
 		commits: counter("troupe_partitions_group_commits_total", "Successful offset commit requests."),
 		syncTime: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "troupe_wal_sync_duration_seconds",
-			Help:    "Latency of the fsync of a group commit. A commit without entries returns immediately.",
+			Help: "Latency of each batched fsync (group commit). A group commit without entries returns " +
+				"immediately.",
 			Buckets: diskBuckets}),
 		syncEntries: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "troupe_wal_sync_entries",
 			Help:    "Log entries (mostly record batches) made durable by each group commit.",

@@ -20,12 +20,13 @@ var (
 		"Partitions of the topic in which the group has no committed offset. All their records count as lag.",
 		"group", "topic")
 	unknownPartitionsDesc = gauge("troupe_partitions_group_unknown_partitions",
-		"Partitions of the topic that are missing from the group's lag because their leader did not respond.",
+		"Partitions of the topic that are not counted in the group's lag because their leader did not respond.",
 		"group", "topic")
 	lagCompleteDesc = gauge("troupe_partitions_group_lag_complete",
-		"1 if this scrape read every group that this broker coordinates, otherwise 0.")
+		"1 if this scrape read all consumer groups coordinated by this broker, otherwise 0.")
 	omittedGroupsDesc = gauge("troupe_cmd_omitted_groups",
-		"Consumer groups that are summed under the label (other) because of the limit http.group_series.")
+		"Consumer groups reported together under the label value (other) because the limit http.group_series was "+
+			"reached.")
 )
 
 const (

@@ -39,11 +39,11 @@ func New(version string, series int) *Metrics {
 	}
 	m.Peers = newPeersMeter(m.node.Load)
 	m.Displaced = counter("troupe_wal_displaced_logs_total",
-		"Times that a log closed its files to free file descriptors or memory for other logs. "+
+		"Number of times that a log closed its files to free file descriptors or memory for other logs. "+
 			"If this grows steadily, raise the open file limit or give the broker more memory.")
 	m.CertificateEnds = prometheus.NewGauge(prometheus.GaugeOpts{Name: "troupe_gateway_certificate_end_timestamp_seconds",
-		Help: "Expiry of the TLS certificate configured for the client listeners, in Unix time. " +
-			"0 if the broker issues and renews its own certificate."})
+		Help: "Expiry time of the TLS certificate configured for the client listeners, as a Unix timestamp. The " +
+			"value is 0 if the broker issues and renews its own certificate."})
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "troupe_cmd_build_info", Help: "Always 1. The version label holds the Troupe version.",
 		ConstLabels: prometheus.Labels{"version": version},

@@ -46,7 +46,7 @@ var (
 	silentDesc   = gauge("troupe_actors_silent_partitions",
 		"Partitions that did not respond to this scrape within 2 s.")
 	problemsDesc = gauge("troupe_actors_problems",
-		"Problems that `troupe cluster status` reports for this broker. 0 when it is healthy.")
+		"Number of problems that `troupe cluster status` reports for this broker. 0 means healthy.")
 	freeDesc = gauge("troupe_wal_disk_free_bytes",
 		"Free space on the disk of the data directory at the last check.")
 	totalDesc   = gauge("troupe_wal_disk_total_bytes", "Size of the disk of the data directory.")
@@ -54,9 +54,9 @@ var (
 		"Disk reserve. While free space is below it, the broker rejects writes and new topics.")
 	levelDesc = gauge("troupe_actors_feature_level",
 		"Feature level of the cluster, as seen by this broker. "+
-			"`troupe cluster status` shows which brokers keep it from rising.")
+			"`troupe cluster status` shows which brokers block an upgrade to the next level.")
 	omittedDesc = gauge("troupe_cmd_omitted_partitions",
-		"Partitions that have no per-partition series because of the limit http.partition_series.")
+		"Partitions left out of the per-partition metrics because the limit http.partition_series was reached.")
 
 	watermarkDesc = gauge("troupe_partitions_high_watermark_offset",
 		"High watermark of the partition: the offset after the last committed record.", "topic", "partition")

@@ -69,7 +69,7 @@ func (m *PeersMeter) Reachable(node id.Node, up bool) {
 
 var (
 	membersDesc = gauge("troupe_membership_members",
-		"Brokers by gossip state, as seen by this broker and including it.", "state")
+		"Brokers by gossip state, as seen by this broker. The count includes this broker.", "state")
 	viewDesc = gauge("troupe_membership_view_version",
 		"Number of changes to this broker's view of the gossip membership.")
 	linksDesc = gauge("troupe_actors_peer_links", "Open peer connections from this broker to other brokers.")
