@@ -301,7 +301,7 @@ func (p *partition) advice() string {
 	case p.aside != nil, p.phase == phaseQuarantined && p.seams.Peers != nil && len(p.others()) > 0:
 		return "no action needed: the replica will be repaired or rebuilt from its peers; check the disk if this recurs"
 	case p.phase == phaseQuarantined || p.phase == phaseServing:
-		return "nothing was deleted; keep the files and check the disk, then stop the broker and run `troupe log " +
+		return "nothing was deleted; keep the files and check the disk; then stop the broker and run `troupe log " +
 			"verify` and `troupe log repair`"
 	case errors.Is(p.failure, partitions.ErrDiskFull):
 		return "free up disk space, or move replicas with `troupe cluster drain ID`; " +

@@ -120,7 +120,7 @@ func (p *partition) resigned(s partitions.Standing) error {
 	case p.leaving():
 		return p.leaveReason()
 	case s.Role == partitions.RoleLeader:
-		return fmt.Errorf("the coordinator of term %d is not ready: %w", s.Term, partitions.ErrNotReady)
+		return fmt.Errorf("the group coordinator is not ready in term %d: %w", s.Term, partitions.ErrNotReady)
 	}
 	return &partitions.NotLeaderError{Leader: s.LeaderNode, Term: s.Term}
 }

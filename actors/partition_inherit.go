@@ -91,7 +91,7 @@ func (s *shared) letGo(log partitions.Log) {
 
 // survivorLost keeps damage of the survivor's from passing for damage of the heir's.
 func survivorLost(err error) error {
-	return fmt.Errorf("%w: %v; its files are kept", partitions.ErrUnavailable, err)
+	return fmt.Errorf("%w: %v; the surviving replica's files are kept", partitions.ErrUnavailable, err)
 }
 
 func copyEntries(i *partitions.Inheritance, from, to partitions.Log, batches [][]byte) error {

@@ -200,7 +200,7 @@ func (p *partition) committed(lo id.Index) (known id.Index, err error) {
 	}
 	switch {
 	case lo < first:
-		return 0, fmt.Errorf("%s: entry %d is below the first entry of the log, %d: %w",
+		return 0, fmt.Errorf("%s: entry %d is not in the log, which starts at entry %d: %w",
 			p.name, lo, first, partitions.ErrOffsetOutOfRange)
 	case lo > known:
 		return 0, fmt.Errorf("%s: entry %d is above the last known committed entry %d: %w",

@@ -131,8 +131,8 @@ func disagreement(others []id.Timestamp) string {
 	case hours >= 2:
 		lasts = fmt.Sprintf("%d h", hours)
 	}
-	return fmt.Sprintf("this broker's clock is %s %s the other brokers, so time-based retention is paused; "+
-		"correct the clock that is wrong", lasts, where)
+	return fmt.Sprintf("this broker's clock is %s %s the other brokers, so time-based retention is paused; correct "+
+		"whichever clock is wrong", lasts, where)
 }
 
 // median orders what it is given, which is not empty.

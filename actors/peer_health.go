@@ -120,7 +120,7 @@ func (p *peer) absence(m membership.Member) string {
 	case m.Peer == "":
 		return "it is starting and has not opened its data directory yet"
 	}
-	return fmt.Sprintf("no response for %d s: it has crashed, is stalled, or its peer port is "+
+	return fmt.Sprintf("no response for %d s: it has crashed or stalled, or its peer port is "+
 		"unreachable from this broker", p.quiet.Load()*tick/1000)
 }
 

@@ -137,7 +137,7 @@ func (o *recoverOrder) conclude(c *catalogActor, r catalog.Result, err error) {
 	if err == nil {
 		all := r.Topic.Partitions[o.partition.Number].Recoveries
 		last := all[len(all)-1]
-		c.log.Warn("partition recovered from a single replica after losing its majority",
+		c.log.Warn("partition had lost its majority and was recovered from a single replica",
 			"partition", c.state.Name(o.partition),
 			"survivor", uint64(last.Survivor.Replica), "broker", last.Survivor.Node.String(), "heir", uint64(last.Heir), "given up", len(last.GivenUp))
 	}

@@ -46,7 +46,7 @@ func (w *routedRequest) send(q forwarded) {
 		w.noTarget(q, ordered)
 		return
 	case ordered && !w.place.begin(&r.shared.leaders.route(w.partition).order, target):
-		q.refuse(fmt.Errorf("%v: the leader changed or was unknown, and earlier requests are still pending: %w",
+		q.refuse(fmt.Errorf("%v: earlier requests are still pending after a leader change or leader lookup: %w",
 			w.partition, partitions.ErrNotReady))
 		return
 	}

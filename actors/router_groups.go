@@ -33,7 +33,7 @@ func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp 
 	case state.Cluster == 0:
 		g.refuse(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
 	case state.Level < catalog.Groups:
-		g.refuse(fmt.Errorf("consumer groups need feature level %d, the cluster is at %d; "+
+		g.refuse(fmt.Errorf("consumer groups need feature level %d, but the cluster is at %d; "+
 			"run `troupe cluster status` to see what blocks the upgrade: %w",
 			catalog.Groups, state.Level, catalog.ErrLevel))
 	case begins(q):

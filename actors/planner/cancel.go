@@ -22,7 +22,7 @@ func (p *Planner) cancel(in *Input) []Step {
 		}
 		all = append(all, Step{
 			catalog.Assign{Partition: at, Nodes: nodesOf(stay), If: a.Version, Pinned: a.Pinned},
-			fmt.Sprintf("%v stays on its brokers (reassignment cancelled): %s", in.State.Name(at), why),
+			fmt.Sprintf("%v stays on its current brokers (reassignment cancelled): %s", in.State.Name(at), why),
 		})
 	}
 	return all

@@ -66,11 +66,11 @@ func (in *Input) behind(l id.Level) []string {
 
 // Below is the error for what needs a feature level that the cluster has not reached: it says which brokers are to be upgraded first.
 func (in *Input) Below(what string, l id.Level) error {
-	next := "the level is raised automatically within a minute; try again then"
+	next := "the feature level is raised automatically within a minute; try again then"
 	if behind := in.behind(l); len(behind) > 0 {
 		next = "first upgrade these brokers, or decommission those that are lost: " + strings.Join(behind, "; ")
 	}
-	return fmt.Errorf("%s feature level %d, the cluster is at %d; %s: %w",
+	return fmt.Errorf("%s feature level %d, but the cluster is at %d; %s: %w",
 		what, l, in.State.Level, next, catalog.ErrLevel)
 }
 

@@ -60,7 +60,7 @@ func (g *guard) passBatch(b *remote.MessageBatch) (charged int, err error) {
 		return 0, fmt.Errorf("the message is addressed to an actor other than %q: %w", receiverName, errForeign)
 	}
 	if len(b.Senders) != 0 {
-		return 0, fmt.Errorf("the message names a sender: %w", errForeign)
+		return 0, fmt.Errorf("the message has a sender field: %w", errForeign)
 	}
 	for _, e := range b.Envelopes {
 		if e.TypeId != 0 || e.Target != 0 || e.Sender != 0 || e.SerializerId != 0 || e.TargetRequestId != 0 || e.SenderRequestId != 0 || e.MessageHeader != nil {

@@ -187,7 +187,8 @@ func (l *Link) renew(life Identity) {
 // where links are plain or have an operator's certificates.
 func (l *Link) SetSecrets(secrets []Secret) error {
 	if !l.keys.secured() || l.options.Certificates != nil {
-		return fmt.Errorf("this broker was started without a cluster secret; restart it to use one: %w", ErrOptions)
+		return fmt.Errorf("this broker was started without a cluster secret; restart the broker to use a secret: %w",
+			ErrOptions)
 	}
 	if err := l.keys.setSecrets(secrets); err != nil {
 		return err
@@ -200,7 +201,8 @@ func (l *Link) SetSecrets(secrets []Secret) error {
 // authority is gone end, and begin anew. It returns ErrCertificates, or ErrOptions where there were none before.
 func (l *Link) SetCertificates(c Certificates) error {
 	if l.options.Certificates == nil {
-		return fmt.Errorf("this broker was started without certificates; restart it to use them: %w", ErrOptions)
+		return fmt.Errorf("this broker was started without certificates; restart the broker to use certificates: %w",
+			ErrOptions)
 	}
 	if err := l.keys.setCertificates(c); err != nil {
 		return err

@@ -12,11 +12,11 @@ var (
 	errPlain     = errors.New("TLS is not in use")
 	errCrowd     = errors.New("limit reached")
 	errForeign   = errors.New("not permitted on a peer connection")
-	errContested = errors.New("incarnation differs from the one in gossip")
+	errContested = errors.New("the peer's incarnation differs from the incarnation announced in gossip")
 	errImpostor  = errors.New("identity does not match the certificate")
 	errMet       = errors.New("wrong broker at this address")
 	errReplaced  = errors.New("replaced by a newer peer connection")
-	errWithdrawn = errors.New("the peer's cluster secret was removed")
+	errWithdrawn = errors.New("the cluster secret that the peer uses is no longer accepted")
 	errSilent    = errors.New("timed out")
 	errDisowned  = errors.New("the peer has seen a newer incarnation or a duplicate of this broker")
 	errRefused   = errors.New("rejected by the peer")
@@ -29,33 +29,34 @@ var nextSteps = []struct {
 	err         error
 	cause, next string
 }{
-	{errWithdrawn, "withdrawn secret", "the peer reconnects automatically; if it does not, give it the same " +
+	{errWithdrawn, "withdrawn secret", "the peer reconnects automatically; if that fails, give the peer the same " +
 		"--secret-file as the other brokers"},
 	{errStranger, "wrong secret", "give the peer the same --secret-file as the other brokers, or a certificate from " +
-		"a CA that both trust, and check that the clocks agree; if the remote host is not one of " +
+		"a CA that all brokers trust; check that the brokers' clocks agree; if the remote host is not one of " +
 		"your brokers, block it from this port"},
 	{errPlain, "no encryption", "give all brokers the same --secret-file; if the remote host is " +
 		"not a broker, block it from this port"},
 	{errTwin, "copied directory", "a data directory was copied or restored from a backup; " +
-		"run the broker on its most recent directory only, and delete neither"},
-	{errContested, "not this start", "this clears once the broker's previous incarnation is detected as down; if its " +
-		"data directory was copied, run the broker on its most recent directory only, and delete neither"},
-	{errCluster, "another cluster", "a data directory belongs to one cluster permanently; " +
+		"run the broker on its most recent directory only, and keep both directories"},
+	{errContested, "not this start", "this error clears once the broker's previous incarnation is detected as down; " +
+		"if the data directory was copied, run the broker on its most recent directory only, and keep both " +
+		"directories"},
+	{errCluster, "another cluster", "a data directory cannot move to another cluster; " +
 		"correct --join, or start the broker with an empty data directory"},
 	{errEpoch, "another epoch", "the cluster's catalog was recovered; stop the broker with the lower epoch and run " +
 		"`troupe cluster adopt` on its data directory"},
 	{errVersion, "incompatible version", "upgrade one broker at a time, without skipping versions; " +
 		"`troupe cluster status` shows the versions"},
 	{errHandshake, "no handshake", "if the remote host is not a broker, block it from this port"},
-	{errImpostor, "false name", "give each broker its own certificate; if the remote host is not one of your " +
+	{errImpostor, "false name", "give each broker a separate certificate; if the remote host is not one of your " +
 		"brokers, rotate the cluster secret"},
-	{errMet, "another broker met", "give each broker its own peer address; if a broker has just changed its address, " +
-		"this clears automatically"},
-	{errForeign, "foreign message", "if the sender is a broker that runs the same Troupe version, report this as a bug; " +
-		"if it is not a broker, block it from this port"},
+	{errMet, "another broker met", "give each broker a separate peer address; if a broker has just changed its " +
+		"address, this error clears automatically"},
+	{errForeign, "foreign message", "if the sender is a broker that runs the same Troupe version, report this as a " +
+		"bug; if the sender is not a broker, block it from this port"},
 	{errCrowd, "too many", "if the remote hosts are not brokers, block them from this port"},
 	{errDisowned, "copied directory", "this broker's data directory is a copy or is out of date; " +
-		"run the broker on its most recent directory only, and delete neither"},
+		"run the broker on its most recent directory only, and keep both directories"},
 	{errRefused, "refused", "see the peer's log for the remedy"},
 	{errSilent, "no answer", "check that the peer is running and that its peer port is reachable from this broker"},
 	{errBroken, "not reached", "check that the peer is running and that its peer port is reachable from this broker"},

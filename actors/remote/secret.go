@@ -62,7 +62,7 @@ func ParseSecrets(file []byte) ([]Secret, error) {
 			all = append(all, s)
 		}
 		if len(all) > mostSecrets {
-			return nil, fmt.Errorf("the file has more than %d secrets; remove those that no broker uses: %w",
+			return nil, fmt.Errorf("the file has more than %d secrets; remove the secrets that no broker uses: %w",
 				mostSecrets, ErrSecret)
 		}
 	}

@@ -56,7 +56,8 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 	rounds := flags.Int("rounds", 1, "number of rounds over all systems; medians are reported")
 	only := flags.String("only", "", "measure only Troupe and the systems whose name contains this text")
 	beside := flags.Bool("beside-kafka", false,
-		"instead of measuring, start Kafka and run the given command, with the word KAFKA replaced by its address")
+		"start Kafka and run the given command instead of measuring; the word KAFKA in the command is replaced by "+
+			"Kafka's address")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
@@ -114,8 +115,8 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 // tell says what the figures mean.
 func tell(out io.Writer, directory string) error {
 	_, err := fmt.Fprintf(out, `
-OURS/THEIRS is Troupe's throughput divided by this row's. It uses Troupe's result with the same client, if any;
-otherwise the clients differ, and the ratio does not compare the servers alone.
+OURS/THEIRS is Troupe's throughput divided by this row's. It uses Troupe's result with the same client.
+If there is no such result, the ratio also reflects the difference between the clients.
 PRODUCED/s and CONSUMED/s are max throughput. SERVER µs is the server's CPU time per record produced.
 Latency runs from the scheduled send time to the acknowledgement. Kafka's tool measures from the call to send, in
 whole milliseconds, and its rates exclude the first five seconds of JVM warm-up.

@@ -92,7 +92,8 @@ func (f *flags) lane(jobs []job, todo <-chan int, done chan<- outcome, over <-ch
 		if err == nil && f.checkDeterminism {
 			var again *result
 			if again, err = once(&crew[1], jobs[n], over); err == nil && again.hash() != r.hash() {
-				err = fmt.Errorf("seed %d is not deterministic: hash %s, then %s in another process", jobs[n].Seed, r.hash(), again.hash())
+				err = fmt.Errorf("seed %d is not deterministic: its hash was %s in one process and %s in another",
+					jobs[n].Seed, r.hash(), again.hash())
 			}
 		}
 		select {

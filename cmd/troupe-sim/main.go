@@ -119,11 +119,11 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().StringVar(&f.faults, "faults", everything,
 		"fault `KINDS` to inject: all, none or comma-separated names; --faults list prints the names")
 	c.Flags().StringVar(&f.only, "only", everything,
-		"individual faults to inject, by kind and number, such as crash:1,lost-frame:3-5")
+		"individual faults to inject, as KIND:NUMBERS, such as crash:1,lost-frame:3-5")
 	c.Flags().StringVar(&f.operations, "operations", everything,
-		"client operations to run, by client and number, such as producer-a:1-9,trimmer:2")
+		"client operations to run, as CLIENT:NUMBERS, such as producer-a:1-9,trimmer:2")
 	c.Flags().IntVar(&f.shrink, "shrink", 300,
-		"max runs to spend shrinking the first failing seed; 0 disables shrinking (the default with --json)")
+		"max runs to spend shrinking the first failing seed; 0 disables shrinking and is the default with --json")
 	c.Flags().StringVar(&f.scenario, "scenario", "",
 		"run the scenario in `FILE` instead of random faults and load; --scenario list prints the syntax")
 	c.Flags().StringVar(&f.disk, "disk", diskTwin,
@@ -134,7 +134,8 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().BoolVar(&f.json, "json", false, "print reports as JSON, one per line")
 	c.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "number of worker processes")
 	c.Flags().StringVar(&f.study, "study", "",
-		"run a study over --seeds seeds; the only study, failover, measures write downtime after a leader fails")
+		"run the named study on as many seeds as --seeds specifies; the only study is failover, which measures write "+
+			"downtime after a leader fails")
 	c.Flags().BoolVar(&f.worker, workerFlag, false, "run the seeds read from standard input")
 	_ = c.Flags().MarkHidden(workerFlag)
 	c.Flags().Float64Var(&f.real, "real", 0,
@@ -142,9 +143,10 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().BoolVar(&f.growth, "growth", false,
 		"grow a cluster of real broker processes from 3 to 5 and shrink it to 3 under load")
 	c.Flags().BoolVar(&f.upgrade, "upgrade", false,
-		"run rolling upgrades and downgrades of real broker processes under load, between a release and this version")
+		"run rolling upgrades and downgrades between a release and this version, using real broker processes under "+
+			"load")
 	c.Flags().BoolVar(&f.released, "released", false,
-		"with --real or --growth, mix a release with the current version; "+
+		"with --real or --growth, run a mix of a released version and the current version; "+
 			"each broker switches version when it restarts")
 	c.Flags().BoolVar(&f.fromLast, "from-last", false,
 		"with --upgrade or --released, use the latest release instead of the oldest")
@@ -180,7 +182,8 @@ func (f *flags) one(p printer) error {
 		case err != nil:
 			return err
 		case hash != r.Hash:
-			return fmt.Errorf("seed %d is not deterministic: hash %s, then %s in another process", f.seed, r.Hash, hash)
+			return fmt.Errorf("seed %d is not deterministic: its hash was %s in one process and %s in another",
+				f.seed, r.Hash, hash)
 		}
 	}
 	if r.Violation == nil {

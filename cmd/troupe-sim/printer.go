@@ -79,9 +79,9 @@ func (p printer) shrunk(s *simulation.Shrunk, took time.Duration) {
 	}
 	enough := ""
 	if s.Spent {
-		enough = "; a higher --shrink may reduce it further"
+		enough = "; a higher --shrink may reduce the run further"
 	}
-	p.line("shrunk", "from %d faults to %d and from %d operations to %d, in %d runs and %.0f s%s",
+	p.line("shrunk", "from %d faults to %d and from %d operations to %d; took %d runs and %.0f s%s",
 		s.Whole.Struck.Len(), s.Least.Struck.Len(), s.Whole.Done.Len(), s.Least.Done.Len(), s.Runs, took.Seconds(), enough)
 	for _, strike := range s.Strikes {
 		p.line("fault", "%v", strike)

@@ -12,7 +12,7 @@ func (f *flags) shrunk(p printer, r *simulation.Report) error {
 		return nil
 	}
 	if !p.json {
-		p.line("shrinking", "seed %d, in at most %d runs (--shrink)", r.Seed, f.shrink)
+		p.line("shrinking", "seed %d, using at most %d runs (set by --shrink)", r.Seed, f.shrink)
 	}
 	begun := time.Now()
 	crew := make([]*worker, max(1, f.jobs))

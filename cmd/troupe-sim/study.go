@@ -53,7 +53,8 @@ func (p printer) distribution(ending simulation.Ending, all []*simulation.FailOv
 	bar, last := ending.Bar(), all[len(all)-1]
 	median, p99 := all[(len(all)-1)/2].Delay, all[(len(all)*99-1)/100].Delay
 	if !p.json {
-		p.line(ending.String(), "%d runs: median %v (limit %v), p99 %v (limit %v), max %v (limit %v; seed %d)",
+		p.line(ending.String(), "%d runs: median %v (limit %v), p99 %v (limit %v), max %v (limit %v); the slowest "+
+			"run had seed %d",
 			len(all),
 			rounded(median), bar.Median, rounded(p99), bar.P99, rounded(last.Delay), bar.Most, last.Seed)
 	}

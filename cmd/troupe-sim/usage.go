@@ -38,16 +38,16 @@ const manual = `troupe-sim is a deterministic simulator. It runs the production 
 simulated clock, network and disks, injects faults chosen by a seed, and checks invariants. The same seed gives
 exactly the same run on any machine.
 
-A run that violates an invariant is shrunk: the simulator removes faults and client operations for as long as the
-violation still occurs, then prints the remaining ones and a command to replay them.
+If a run violates an invariant, the simulator shrinks the run: it removes the faults and client operations that
+are not needed to reproduce the violation. It then prints what remains and a command to replay it.
 
-Within a run, faults are numbered from 1 per kind, and operations per client. --faults, --only and --operations
-disable everything they do not name. Disabling one event changes the events after it, so the numbers are valid
-only for the same command line.
+Within a run, the faults of each kind are numbered from 1, and so are the operations of each client. --faults,
+--only and --operations disable everything they do not name. Disabling one event changes the events after it,
+so the numbers are valid only for the same command line.
 
-A scenario file scripts a run: settings first, then one event per line, starting with its time. No other faults
-are injected. After the last line, all faults are healed and the usual invariants are checked. Use --scenario list
-for the syntax, and see simulation/scenarios for examples.
+A scenario file defines a run. It lists the settings first, then one event per line. Each event starts with its
+time. No other faults are injected. After the last line, all faults are healed and the usual invariants are
+checked. Use --scenario list for the syntax, and see simulation/scenarios for examples.
 
 Exit codes: 0 all invariants held, 1 an invariant was violated or the run failed, 2 invalid command line.`
 

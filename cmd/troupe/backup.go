@@ -20,9 +20,9 @@ import (
 const backupHelp = `Copy a running cluster to a directory: records with their offsets and timestamps, settings, consumer group
 offsets, users and ACLs.
 
-Run the command again with the same directory to add a backup, or to resume an interrupted one. It reads only
-records that the directory does not have. Files never change once written, so any tool can sync the directory to
-object storage.
+Run the command again with the same directory to add a backup, or to resume an interrupted one. The command
+reads only records that are not in the directory yet. Files never change once written, so any tool can sync the
+directory to object storage.
 
 If the cluster has users, exporting their credentials requires --secret-file.`
 
@@ -139,8 +139,8 @@ func openBackup(path string, number int, o backup.Observer) (*backup.Directory, 
 	}
 	m, err := d.Manifest(number)
 	if err == nil && number == 0 && d.HasNewerRecords(m) {
-		o.Warn(fmt.Sprintf("using backup %d; a later one has no manifest, "+
-			"because it is running, was interrupted or is not fully copied", m.Number))
+		o.Warn(fmt.Sprintf("using backup %d; a later backup has no manifest (it is still running, was interrupted, "+
+			"or was only partly copied)", m.Number))
 	}
 	return d, m, err
 }
@@ -208,8 +208,8 @@ func backupPruneCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "prune DIR --keep N",
 		Short: "Delete old backups",
-		Long: `Delete all but the newest N backups, and the files that no remaining backup uses. Backups that were taken with
-different --topic or --exclude-topic flags are counted separately.`,
+		Long: `Keep the newest N backups and delete the others, along with any files that are no longer used. Backups that
+were taken with different --topic or --exclude-topic flags are counted separately.`,
 		Example: "  troupe backup prune /mnt/backups/prod --keep 7",
 		Args:    oneBackupDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {

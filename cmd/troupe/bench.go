@@ -43,8 +43,8 @@ func benchProduceCommand(s *session) *cobra.Command {
 		Long: `Produce records at a fixed rate, or as fast as possible, and report throughput and latency percentiles.
 
 Latency is measured from each record's scheduled send time to its acknowledgement, so a broker stall counts
-against every record scheduled during the stall. Set --rate to measure latency: without it, the result is mostly
-time spent waiting in the client's full buffer.`,
+against every record scheduled during the stall. Set --rate to measure latency. Without --rate, the reported
+latency is mostly time spent waiting in the client's full buffer.`,
 		Example: `  troupe bench produce --data ./troupe-data             # max throughput
   troupe bench produce --rate 200000 --duration 30s
   troupe bench produce --rate 1000 --linger 0           # latency, compared with fsync latency
@@ -100,7 +100,8 @@ func benchConsumeCommand(s *session) *cobra.Command {
 		Long: `Consume a topic from start to end several times and report the throughput of each pass.
 
 If the topic does not exist, it is created and filled with --records records first. To measure reads with a cold
-broker cache, run once with --topic and --keep, restart the broker, and run again on the same topic.`,
+broker cache, run the benchmark with --topic and --keep. Then restart the broker and run it again on the same
+topic.`,
 		Example: `  troupe bench consume --records 5000000
   troupe bench consume --topic t --records 5000000 --passes 1 --keep  # restart the broker, then
   troupe bench consume --topic t --keep`,

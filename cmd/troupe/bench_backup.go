@@ -102,8 +102,9 @@ func (s *session) showBackupResults(r backupResults) error {
 			terminal.BytesText(int64(rate(b))) + "/s", fmt.Sprintf("%.2f", rate(b)/rate(c)), terminal.BytesText(b.PeakBytes)})
 	}
 	err := s.Table([]string{"ROUND", "CONSUME", "BACKUP", "BACKUP/CONSUME", "BACKUP MEMORY"}, rows)
-	fmt.Fprintf(s.Out, "\nthe backup's disk writes and syncs one file at %s/s\n", terminal.BytesText(int64(rate(r.Disk))))
-	fmt.Fprintf(s.Out, "after %s more records, the next backup copied %s in %.2f s\n",
+	fmt.Fprintf(s.Out, "\nwrite throughput of the backup disk (one file, with fsync): %s/s\n",
+		terminal.BytesText(int64(rate(r.Disk))))
+	fmt.Fprintf(s.Out, "after %s more records were produced, the next backup copied %s records in %.2f s\n",
 		humanize.Comma(r.Added), humanize.Comma(r.Incremental.Records), r.Incremental.Seconds)
 	return err
 }

@@ -19,9 +19,9 @@ func benchCatchUpCommand(s *session) *cobra.Command {
 		Use:   "catch-up",
 		Short: "Measure produce latency while a follower catches up",
 		Long: `Start a temporary three-broker cluster on this machine and measure produce latency at a fixed rate, in
-pairs of runs. In the first run of a pair, all replicas are in sync. Then one broker is killed, records
-are produced as fast as possible for --bulk, and the second run is measured while the restarted broker
-catches up.`,
+pairs of runs. In the first run of a pair, all replicas are in sync. Then one broker is killed, and
+records are produced as fast as possible for the duration of --bulk. The second run is measured while
+the restarted broker catches up.`,
 		Example: `  troupe bench catch-up
   troupe bench catch-up --pairs 1 --bulk 2s --output json`,
 		Args: cobra.NoArgs,
@@ -57,7 +57,8 @@ func (s *session) benchCatchUp(ctx context.Context, measured experiment.CatchUp)
 		return s.JSON(map[string]any{"rate": measured.Rate, "pairs": pairs})
 	}
 	slices.SortFunc(pairs, func(a, b experiment.CatchUpPair) int { return cmp.Compare(a.Ratio(), b.Ratio()) })
-	_, err = fmt.Fprintf(s.Out, "p99 latency during catch-up, relative to normal: median %.2f times, max %.2f times\n",
+	_, err = fmt.Fprintf(s.Out, "p99 latency during catch-up, as a multiple of normal p99 latency: median %.2f, max "+
+		"%.2f\n",
 		pairs[len(pairs)/2].Ratio(), pairs[len(pairs)-1].Ratio())
 	return err
 }

@@ -35,11 +35,11 @@ func partNames() (names []string) {
 	return names
 }
 
-const benchManyHelp = `Start temporary brokers on this machine and measure how they scale. Name the parts to run,
-or omit them to run all:
+const benchManyHelp = `Start temporary brokers on this machine and measure how they scale.
+Name the parts to run. By default, all parts run:
 
-  start       time until every partition of a new topic has a leader and has accepted a record, measured again
-              after kill -9, plus the time to the first accepted record; then idle memory, CPU and open files
+  start       time until every partition of a new topic has a leader and has accepted a record; the same time
+              after kill -9; time to the first accepted record after kill -9; idle memory, CPU and open files
   neighbours  produce latency of a small topic while a large topic is created, reopened after kill -9 and
               deleted, compared with the latency just before
   topics      creation rate of single-partition topics, comparing the first thousand with the last
@@ -47,8 +47,8 @@ or omit them to run all:
   requests    throughput, latency and broker CPU time when each client sends one record and waits for its
               acknowledgement, compared with Ping requests on the same connections
 
-A full run takes several minutes. Compare results only from the same, otherwise idle machine. Each part reports
-the load average and CPU steal during its run.`
+A full run takes several minutes. Compare results only if they come from the same machine, with no other load.
+Each part reports the load average and CPU steal during its run.`
 
 func benchManyCommand(s *session) *cobra.Command {
 	var flags manyFlags
@@ -72,7 +72,8 @@ func benchManyCommand(s *session) *cobra.Command {
 	f.IntVar(&flags.partitions, "partitions", 0,
 		"partition count (default: 10,000 for start, 8,000 for neighbours, 1,000 for partitions, 6 for requests)")
 	f.IntVar(&flags.Topics, "topics", catalog.MaxTopics, "number of topics to create in the topics part")
-	f.IntVar(&flags.Brokers, "brokers", 1, "number of brokers in the topics part; 3 or more use replication factor 3")
+	f.IntVar(&flags.Brokers, "brokers", 1, "number of brokers in the topics part; with 3 or more brokers, the "+
+		"replication factor is 3")
 	f.IntVar(&flags.Clients, "clients", 500, "number of connections in the requests part")
 	f.IntVar(&flags.Pairs, "pairs", 3,
 		"number of measurement pairs in the partitions and requests parts; medians are reported")

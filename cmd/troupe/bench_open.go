@@ -18,9 +18,9 @@ func benchOpenCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "open",
 		Short: "Measure broker startup time with existing data",
-		Long: `Start a temporary broker on this machine and fill a topic. Each round then measures the time from broker
-start until every partition accepts writes: once after a graceful shutdown (SIGTERM), and once after
-SIGKILL during writes. The benchmark fails if an acknowledged record is missing.
+		Long: `Start a temporary broker on this machine and fill a topic. Each round restarts the broker twice: after a
+graceful shutdown (SIGTERM), and after SIGKILL during writes. It measures the time from broker start
+until every partition accepts writes. The benchmark fails if an acknowledged record is missing.
 
 Most of the data is in the page cache during this test. After a reboot, the end of each log is read from
 disk.`,

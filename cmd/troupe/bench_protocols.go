@@ -27,12 +27,13 @@ func benchProtocolsCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "protocols",
 		Short: "Compare broker CPU per record for the native and Kafka protocols",
-		Long: `Start a temporary broker on this machine, send it the same batches alternately over the native protocol
-(msgpack) and the Kafka protocol, and measure the broker's CPU time per record. Then do the same for
-fetching a batch that was just produced.
+		Long: `Start a temporary broker on this machine and measure its CPU time per record. The benchmark produces
+the same batches alternately over the native protocol (msgpack) and the Kafka protocol. It then
+compares the protocols again by fetching a batch that was just produced.
 
 The results are medians over all pairs of runs. Other load on the machine has little effect on CPU time,
-and even less on the Kafka/msgpack ratio within a pair. The min and max ratios are those of single pairs.`,
+and even less on the Kafka/msgpack ratio within a pair. The columns "min ratio" and "max ratio" show the
+lowest and highest ratio of any pair.`,
 		Example: `  troupe bench protocols
   troupe bench protocols --records 1 --in-flight 1 --pairs 11 --output json`,
 		Args: cobra.NoArgs,

@@ -25,14 +25,14 @@ func certCommand(s *session) *cobra.Command {
 // secretFlag adds the flag for the secret that certificates come from.
 func secretFlag(c *cobra.Command, into *string) {
 	c.Flags().StringVar(into, "secret-file", "",
-		"cluster secret `FILE`; a broker started without one stores its own as DATA_DIR/secret")
+		"cluster secret `FILE`; a broker started without --secret-file generates a secret in DATA_DIR/secret")
 }
 
 // readSecrets reads the secrets of the file that the flag names.
 func readSecrets(name string) ([]remote.Secret, error) {
 	if name == "" {
 		return nil, terminal.Usagef("--secret-file is required: certificates are derived from the cluster secret; a " +
-			"broker started without one stores its own as DATA_DIR/secret")
+			"broker started without --secret-file generates a secret in DATA_DIR/secret")
 	}
 	text, err := os.ReadFile(name)
 	if err == nil {
@@ -69,7 +69,7 @@ Pass the file to troupe commands with --authority, to Kafka's Java clients as ss
 ssl.truststore.type=PEM, and to librdkafka as ssl.ca.location.
 
 The output has one CA certificate for each secret in the secret file. When you rotate the secret, give clients all
-of them before you move the new secret to the first line.`,
+of these certificates before you move the new secret to the first line.`,
 		Example: `  troupe cert authority --secret-file /etc/troupe/secret > authority.pem
   troupe topic list --broker 10.0.0.5:9642 --authority authority.pem --user ann`,
 		Args: cobra.NoArgs,
@@ -98,11 +98,12 @@ func certClientCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "client NAME",
 		Short: "Issue a client certificate for mTLS",
-		Long: `Prints a new client certificate and its private key in PEM format. A client that presents it is
-authenticated as user NAME. The name needs ACLs (see ` + "`troupe acl`" + `), but you do not have to create the user.
+		Long: `Prints a new client certificate and its private key in PEM format. A client that presents the certificate
+is authenticated as user NAME. NAME needs ACLs (see ` + "`troupe acl`" + `), but you do not have to create the user.
 
-Keep the file private: it is valid until it expires, even if the user is deleted. If it leaks, revoke it with
-` + "`troupe cert revoke`" + `. The serial number for that command is printed to standard error.
+Keep the file private: the certificate is valid until it expires, even if the user is deleted.
+If the file leaks, revoke the certificate with ` + "`troupe cert revoke`" + `.
+The serial number for that command is printed to standard error.
 
 Pass the file to troupe commands with --certificate, to Kafka's Java clients as ssl.keystore.location with
 ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ssl.key.location.`,

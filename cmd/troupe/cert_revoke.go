@@ -24,12 +24,12 @@ func certRevokeCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "revoke [FILE...]",
 		Short: "Revoke client certificates",
-		Long: `Revokes client certificates on all brokers. Connections that have presented one are closed at their next
-request. This also works for certificates signed by a CA in --client-authority.
+		Long: `Revokes client certificates on all brokers. A connection that uses a revoked certificate is closed at
+its next request. This also works for certificates signed by a CA in --client-authority.
 
-FILE revokes the client certificates in a PEM or DER file. --serial revokes a serial number, for every CA.
---name revokes all certificates issued so far for a user name; those issued later are valid. A password of that
-user stays valid.
+Pass FILE to revoke the client certificates in a PEM or DER file. Use --serial to revoke a serial number,
+regardless of the CA. Use --name to revoke all certificates issued so far for a user name. Certificates issued
+later are valid, and so is the user's password.
 
 List revocations with ` + "`troupe cert revoked`" + `, and undo them with ` + "`troupe cert unrevoke`" + `.`,
 		Example: `  troupe cert revoke billing.pem
@@ -56,7 +56,7 @@ List revocations with ` + "`troupe cert revoked`" + `, and undo them with ` + "`
 	}
 	selection.register(command)
 	command.Flags().StringVar(&issuedBefore, "issued-before", "",
-		"with --name, revoke only certificates issued before `TIME` (RFC 3339) instead of all so far")
+		"with --name, revoke only certificates issued before `TIME` (RFC 3339); the default is now")
 	return command
 }
 
@@ -118,7 +118,7 @@ func nameNotes(ctx context.Context, broker *client.Client, wanted []client.Revoc
 	}
 	for _, r := range byName {
 		if isUser(users, r.User) {
-			notes = append(notes, fmt.Sprintf("User %s can still log in with its password.", r.User))
+			notes = append(notes, fmt.Sprintf("User %s can still log in with a password.", r.User))
 		} else if !slices.ContainsFunc(rules, func(rule client.Rule) bool { return rule.User == r.User }) {
 			notes = append(notes, fmt.Sprintf("No user or ACL has the name %s; check that it is spelled correctly.", r.User))
 		}
@@ -137,8 +137,8 @@ func (s *session) awaitCutoff(ctx context.Context, effective []client.Revocation
 	}
 	wait := time.Until(time.UnixMilli(int64(cutoff)))
 	if wait > maxCutoffWait {
-		fmt.Fprintf(s.Problems, "The revocation is dated %v ahead of this machine's clock. Certificates that you "+
-			"issue here within that time are also revoked.\n", wait.Round(time.Second))
+		fmt.Fprintf(s.Problems, "The revocation time is %v ahead of this machine's clock. Certificates that you "+
+			"issue on this machine before that time will also be revoked.\n", wait.Round(time.Second))
 		return
 	}
 	select {
@@ -153,8 +153,9 @@ func certUnrevokeCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "unrevoke [FILE...]",
 		Short: "Undo the revocation of client certificates",
-		Long: `Removes revocations, which makes their certificates valid again. Select them in the same way as for
-` + "`troupe cert revoke`" + `. --name removes only the revocation by that name, not those by file or serial number.`,
+		Long: `Removes revocations, so that the certificates are valid again. Select certificates in the same way as for
+` + "`troupe cert revoke`" + `. --name removes only a revocation that was made with --name.
+Revocations made by file or serial number remain.`,
 		Example: `  troupe cert unrevoke billing.pem
   troupe cert unrevoke --name billing
   troupe cert unrevoke --expired`,
@@ -204,11 +205,12 @@ func (s *session) unrevoke(ctx context.Context, broker *client.Client, selected 
 	}
 	for _, c := range certificates {
 		if still := access.CheckRevocation(&kept, c); still != nil {
-			fmt.Fprintf(s.Problems, "Serial %s stays revoked by the revocation for %v.\n", still.Serial, still.By)
+			fmt.Fprintf(s.Problems, "Serial %s is still revoked, because the revocation for %v also covers it.\n",
+				still.Serial, still.By)
 		}
 	}
 	if len(removed) == 0 && s.Output != "json" {
-		_, err := fmt.Fprintln(s.Out, "no revoked certificate is known to have expired; nothing changed")
+		_, err := fmt.Fprintln(s.Out, "no revoked certificate is known to have expired; nothing was changed")
 		return err
 	}
 	return s.printRevocations("unrevoked", removed)

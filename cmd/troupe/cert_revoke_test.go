@@ -202,7 +202,7 @@ func TestCertificateRevocation(t *testing.T) {
 	}
 	use(third, false)
 
-	admin("cert unrevoke "+first, true, "stays revoked")
+	admin("cert unrevoke "+first, true, "is still revoked")
 	admin("cert unrevoke --name billing --serial 99", false, "no revocation for serial 99; nothing was changed")
 	use(first, false)
 	admin("cert unrevoke --name billing --expired", true, "CN=ben")

@@ -107,7 +107,7 @@ func readClientCertificates(name string) ([]*x509.Certificate, error) {
 			"with `openssl pkcs12 -in FILE -nokeys -out certificate.pem`")
 	case len(leaves) == 0:
 		return nil, fmt.Errorf("the file has only CA certificates; to stop trusting a CA, remove it from "+
-			"--client-authority or rotate the cluster secret; if a client logs in with this certificate itself, "+
+			"--client-authority or rotate the cluster secret; if a client logs in with the CA certificate itself, "+
 			"use --serial %s", access.SerialText(all[0].SerialNumber))
 	}
 	return leaves, nil

@@ -18,13 +18,13 @@ func clusterAdoptCommand(s *session) *cobra.Command {
 		Use:   "adopt DIR --epoch EPOCH",
 		Short: "Switch a stopped broker to a recovered catalog",
 		Long: `Switch a stopped broker to the catalog that was recovered on another broker with
-` + "`troupe cluster recover`" + `. Run this on each of the other surviving brokers. Until you do, they shut
-down when they contact the recovered broker.
+` + "`troupe cluster recover`" + `. Run this command on every surviving broker except the recovered broker.
+A broker that has not been switched shuts down when it contacts the recovered broker.
 
 DIR is the broker's data directory. To find the epoch, check the log of the broker that shut down,
 or run ` + "`troupe cluster status`" + ` against the recovered broker.
 
-The broker keeps its ID, its partitions and their records. Its old catalog replica is moved to
+The broker keeps its ID, its partitions and their records. The old catalog replica is moved to
 aside/ and is never deleted automatically. Metadata changes that exist only in the old replica are
 lost. If the command is interrupted, run it again.`,
 		Example: `  troupe cluster adopt ./troupe-data --epoch 1-9c0ffee1d3`,

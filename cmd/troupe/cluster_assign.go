@@ -33,7 +33,8 @@ Listed brokers that already have a replica keep it. A new replica catches up bef
 the quorum. Replicas on unlisted brokers are removed once the partition no longer needs them. To
 cancel a reassignment, assign the partition back to its previous brokers.
 
-Automatic balancing moves other partitions first, starting with the least recently assigned.
+Automatic balancing moves the least recently assigned partitions first, so it moves this partition
+last.
 
 The topic determines the replication factor: if you list too few brokers, the cluster soon adds
 replicas again. To change the factor, run ` + "`troupe topic alter TOPIC --set replicas=N`" + `.
@@ -59,9 +60,9 @@ Specify each broker by its ID or a unique ID prefix. ` + "`troupe cluster status
 	f := command.Flags()
 	f.StringSliceVar(&flags.nodes, "nodes", nil, "target broker IDs, preferred leader first")
 	f.UintSliceVar(&flags.replace, "replace", nil,
-		"IDs of replicas to remove permanently and rebuild on the same broker, such as after a lost log")
+		"IDs of replicas to delete permanently and rebuild on the same broker, for example after a log is lost")
 	f.Int64Var(&flags.unless, "if", int64(protocol.AnyAssignment),
-		"reassign only if the assignment has this version (see cluster partitions); -1 for any")
+		"reassign only if the assignment has this version (see cluster partitions); -1 accepts any version")
 	f.BoolVar(&flags.wait, "wait", false, "wait until the reassignment is complete")
 	return command
 }
@@ -122,7 +123,7 @@ func (s *session) noteReplicas(ctx context.Context, broker *client.Client, clust
 		return err
 	}
 	if described.SettingsHidden {
-		fmt.Fprintf(s.Problems, "Cannot check that %s/%d will keep %s (%s).\n",
+		fmt.Fprintf(s.Problems, "Cannot check whether %s/%d will keep %s (%s).\n",
 			topic, number, terminal.Plural(int64(given), "replica"), settingsHiddenText(topic))
 	} else if want := keptReplicas(described, cluster, given); want != given {
 		fmt.Fprintf(s.Problems, "Topic %s has %s per partition, so the replica count of %s/%d will not stay at %d. "+

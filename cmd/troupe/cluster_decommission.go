@@ -30,7 +30,8 @@ If the command is interrupted, run it again. Until the broker has been removed, 
 				}
 				if !wait {
 					return s.printNode(
-						"broker %v is draining; run this command again to remove it once it has no replicas", node)
+						"broker %v is draining; once it has no replicas, run this command again to remove the broker",
+						node)
 				}
 				if err := s.awaitEmpty(c.Context(), broker, node); err != nil {
 					return err
@@ -68,7 +69,7 @@ func afterDecommission(cluster *protocol.DescribeClusterResponse, node id.Node) 
 	switch {
 	case left.Alive && other.Node != 0:
 		return fmt.Sprintf("stop its process if it is still running, and delete its data directory; "+
-			"do not confuse it with broker %v, which has the same address", other.Node)
+			"do not confuse the removed broker with broker %v, which has the same address", other.Node)
 	case left.Alive:
 		return "stop its process and delete its data directory"
 	case other.Node != 0:

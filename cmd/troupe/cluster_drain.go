@@ -86,7 +86,8 @@ func (s *session) awaitEmpty(ctx context.Context, broker *client.Client, node id
 			last = left
 		}
 		if still.stalled(left) {
-			fmt.Fprintf(s.Problems, "%s still left on broker %v: %s\n", terminal.Plural(left, "replica"), node, whyNotEmpty(cluster, node))
+			fmt.Fprintf(s.Problems, "%s remaining on broker %v: %s\n",
+				terminal.Plural(left, "replica"), node, whyNotEmpty(cluster, node))
 		}
 		return false, nil
 	})

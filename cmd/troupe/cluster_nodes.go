@@ -35,8 +35,8 @@ Columns:
   LEADERS    number of partitions that the broker leads
   VERSION    Troupe version
 
-DISK, RESERVE and URP are "-" for a broker that is down. Below feature level 5, only the broker that
-you connect to has them.`,
+DISK, RESERVE and URP are "-" for a broker that is down. Below feature level 5, these columns are
+filled in only for the broker that you connect to.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {

@@ -68,7 +68,7 @@ func TestRemains(t *testing.T) {
 		3: "it was already down. Broker 0000000000000001 now has the same address: " +
 			"do not stop that broker or delete its data directory",
 		6: "stop its process if it is still running, and delete its data directory; " +
-			"do not confuse it with broker 0000000000000007, which has the same address",
+			"do not confuse the removed broker with broker 0000000000000007, which has the same address",
 	}
 	got := map[id.Node]string{}
 	for node := range want {

@@ -23,24 +23,24 @@ func clusterRecoverCommand(s *session) *cobra.Command {
 		Short: "Recover the catalog from one broker after losing its quorum",
 		Long: `Recover the catalog (the cluster metadata) after a majority of its replicas is permanently lost.
 Without a catalog leader, topics cannot be created and partitions cannot be reassigned. Partitions
-that still have their own quorum stay available.
+that still have a quorum stay available.
 
-Metadata changes that only the lost replicas had (topics, settings, reassignments) are lost. Troupe
-cannot detect whether there were any, so make sure that the brokers are lost and not just
-unreachable.
+Recovery discards metadata changes (topics, settings, reassignments) that were stored only on the
+lost replicas. Troupe cannot detect whether such changes exist, so make sure that the brokers are
+lost and not just unreachable.
 
   1. Stop the surviving brokers.
   2. On each one, run this command without --accept-loss to inspect its catalog replica.
-     Choose the broker whose last entry has the highest term, then the highest index.
-  3. On that broker, run it with --accept-loss. The broker becomes the catalog's only voter,
+     Choose the broker whose last entry has the highest term. Break ties by the highest index.
+  3. On that broker, add --accept-loss. The broker becomes the catalog's only voter,
      in a new cluster epoch. The catalog regains its other replicas automatically.
-  4. On every other survivor, run ` + "`troupe cluster adopt`" + `. It keeps its partitions.
+  4. On every other survivor, run ` + "`troupe cluster adopt`" + `. Its partitions are kept.
      Brokers with an empty data directory join as usual.
-  5. Start the brokers. Remove the lost ones with ` + "`troupe cluster decommission`" + `.
-  6. Run ` + "`troupe partition recover`" + ` for each partition that lost its own quorum.
+  5. Start the brokers. Remove the lost brokers with ` + "`troupe cluster decommission`" + `.
+  6. Run ` + "`troupe partition recover`" + ` for each partition that has also lost its quorum.
 
-Brokers in different epochs reject each other, and those in the lower epoch shut down. If the
-command is interrupted, run it again: no broker starts on DIR until the recovery is complete.`,
+Brokers in different epochs reject each other, and the brokers in the lower epoch shut down. If the
+command is interrupted, run it again. No broker can start on DIR until the recovery is complete.`,
 		Example: `  troupe cluster recover --from ./troupe-data                  # inspect only
   troupe cluster recover --from ./troupe-data --accept-loss`,
 		Args: cobra.NoArgs,
@@ -55,7 +55,7 @@ command is interrupted, run it again: no broker starts on DIR until the recovery
 	f := command.Flags()
 	f.StringVar(&from, "from", "", "data directory of the stopped broker to recover from")
 	f.BoolVar(&acceptLoss, "accept-loss", false,
-		"accept losing metadata changes that only the lost catalog replicas had")
+		"accept the loss of metadata changes that were stored only on the lost catalog replicas")
 	return command
 }
 
@@ -85,8 +85,8 @@ func (s *session) recoverCatalog(path string, accepted bool) (err error) {
 			if err := s.printOfflineCatalog(c); err != nil {
 				return err
 			}
-			return terminal.Usagef("nothing was changed: recovery permanently discards metadata changes that only " +
-				"the lost replicas had; add --accept-loss to proceed")
+			return terminal.Usagef("nothing was changed: recovery permanently discards metadata changes that were " +
+				"stored only on the lost replicas; add --accept-loss to proceed")
 		}
 	}
 	record, err := c.recover(id.Timestamp(time.Now().UnixMilli()), rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))

@@ -50,7 +50,7 @@ Settings:
 			})
 		},
 	}
-	command.Flags().StringArrayVar(&settings, "set", nil, "set a setting, as name=value (repeatable)")
+	command.Flags().StringArrayVar(&settings, "set", nil, "change a setting, given as name=value (repeatable)")
 	command.Flags().StringArrayVar(&unset, "unset", nil, "reset a setting to its default (repeatable)")
 	return command
 }

@@ -48,13 +48,14 @@ func clusterStatusCommand(s *session) *cobra.Command {
 that are damaged, stopped, restarting or without a leader. Exits with status 10 if there are
 problems.
 
-The output is the view of the broker that you connect to. UPDATED is the time since each broker last
-reported to it. A broker that is alive but has not reported for a long time counts as a problem.
+The output shows the cluster as seen by the broker that you connect to. UPDATED is the time since
+that broker last received a report from the listed broker. A broker that is alive but has not
+reported for a long time counts as a problem.
 
-Use --exit-when-healthy in scripts after starting a broker. When it exits 0, the next broker may be
-stopped: there are no problems, and every partition, including the catalog, has all its replicas in
-sync. It retries if no broker responds yet. A new cluster does not know its final size, so pass
-the expected number with --brokers.`,
+Use --exit-when-healthy in scripts after starting a broker. Exit status 0 means that there are no
+problems and that all replicas are in sync, including the catalog's. You can then stop the next
+broker. The command retries if no broker responds yet. A new cluster does not know its final size,
+so pass the expected number of brokers with --brokers.`,
 		Example: `  troupe cluster status --output json
   troupe cluster status --exit-when-healthy --brokers 3
   troupe cluster status --watch

@@ -21,8 +21,8 @@ func clusterTransferCommand(s *session) *cobra.Command {
 		Use:   "transfer TOPIC/N --to BROKER",
 		Short: "Transfer a partition's leadership to another broker",
 		Long: `Make a broker the preferred leader of a partition. The broker must already have a replica; no
-replicas are moved. Leadership transfers within seconds once that replica is in sync, and writes
-pause for a few milliseconds.
+replicas are moved. Once that replica is in sync, leadership moves within seconds. Writes pause for
+a few milliseconds during the transfer.
 
 The cluster balances leaders evenly, so it may undo a transfer that gives a broker more than its
 share.`,
@@ -90,8 +90,8 @@ func (s *session) awaitLeader(ctx context.Context, broker *client.Client, topic 
 	return poll(ctx, func() (bool, error) {
 		if !told && time.Since(began) > transferTime {
 			told = true
-			fmt.Fprintf(s.Problems, "broker %v is not the leader of %s/%d yet: it must be up and in sync, "+
-				"and its disk must have had enough free space for 10 minutes; "+
+			fmt.Fprintf(s.Problems, "broker %v is not the leader of %s/%d yet: the broker must be up and in sync, "+
+				"and its disk must not have been full in the last 10 minutes; "+
 				"run `troupe cluster status` to check the broker\n", node, topic, number)
 		}
 		p, err := describePartition(ctx, broker, topic, number)

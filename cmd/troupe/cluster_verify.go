@@ -22,8 +22,8 @@ func clusterVerifyCommand(s *session) *cobra.Command {
 		Use:   "verify [TOPIC[/N]...]",
 		Short: "Check that the replicas of each partition are identical",
 		Long: `Compare the replicas of the given topics or partitions, or of all topics including internal ones.
-Each broker verifies its checksums and computes a digest of the range that all replicas had when the
-comparison started.
+Each broker verifies its checksums and computes a digest of its replica. The digest covers the
+entries that all replicas had when the comparison started.
 
 The command is read-only and can run while producers write. Each broker reads no faster than --rate.
 Press Ctrl-C to stop.

@@ -27,10 +27,10 @@ func consumeCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "consume TOPIC",
 		Short: "Consume records from a topic",
-		Long: `Consume records from a topic and print them, in order within each partition.
-The command waits for new records until it reaches --until or -n, its output pipe closes, or you press Ctrl-C.
+		Long: `Consume records from a topic and print them, in order within each partition. The command waits for new records
+until it reaches --until or -n. It also stops if its output pipe closes or you press Ctrl-C.
 
-An offset in --from applies to every partition. A partition that has not reached that offset is read from its end.
+An offset in --from applies to every partition. If a partition ends before that offset, reading starts at its end.
 
 With --group, the command joins a consumer group and accepts more than one topic. Members share the partitions
 and resume from the group's committed offsets. --from applies only to partitions without a committed offset.`,
@@ -67,7 +67,7 @@ and resume from the group's committed offsets. --from applies only to partitions
 	f.Int64VarP(&flags.most, "count", "n", 0, "stop after this many records")
 	f.StringVar(&flags.format, "format", `%v\n`, formatHelp+"; --output json implies json")
 	f.StringVar(&flags.null, "null-value", "",
-		"text that %v prints for a null value (by default, null prints as empty)")
+		"text that %v in --format prints for a null value (default: an empty string)")
 	return command
 }
 

@@ -149,7 +149,7 @@ func TestOwnCertificates(t *testing.T) {
 	}
 	awaitCluster(t, first.Gateway, "linked with the third", func(c *protocol.DescribeClusterResponse) bool { return activeIn(c, late) })
 	trustOnly(t, trusted, ours)
-	first.awaitLog(t, 1, "the peer's cluster secret was removed")
+	first.awaitLog(t, 1, "the cluster secret that the peer uses is no longer accepted")
 	must(t, "cat\n", "produce", "pets", "--broker", second.Gateway)
 }
 

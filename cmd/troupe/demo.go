@@ -45,7 +45,8 @@ func demoCommand(s *session) *cobra.Command {
 times, producing through one broker and consuming through another. Halfway through, the demo kills the broker that
 leads the most partitions with SIGKILL, and later restarts it.
 
-The demo exits 0 only if every line was acknowledged and consumed exactly once, in order for each client address.`,
+The demo exits 0 only if every line was acknowledged and consumed exactly once, and the lines of each client
+address arrived in order.`,
 		Example: `  troupe demo
   troupe demo --keep    # leave the brokers running afterwards`,
 		Args: cobra.NoArgs,
@@ -217,7 +218,8 @@ func (d *demo) report(context.Context) error {
 	case s.acknowledged != s.sent:
 		return fmt.Errorf("%d of %d records were not acknowledged", s.sent-s.acknowledged, s.sent)
 	}
-	fmt.Fprintf(d.Out, "\nEvery line was consumed exactly once, in order for each of the %s client addresses.\n",
+	fmt.Fprintf(d.Out, "\nEvery line was consumed exactly once. Lines arrived in order for each of the %s client "+
+		"addresses.\n",
 		humanize.Comma(int64(s.keys)))
 	return nil
 }

@@ -17,12 +17,12 @@ func initCommand(s *session) *cobra.Command {
 		Long: `Initialize DIR as the data directory of a new broker, and print the broker's ID. This is required
 only for a broker with --require-initialized, which does not start on an empty directory.
 
-Run it once, as the user that runs the broker, after you have mounted the disk: before the first
-start, and after replacing a disk. Do not run it from a startup script, because it would also
-initialize the mount point of a disk that failed to mount.
+Run this command before the broker's first start, and again after replacing a disk. Mount the disk
+first, and run the command as the user that runs the broker. Do not run it from a startup script: if
+the disk failed to mount, the script would initialize the empty mount point.
 
-The broker joins a cluster, or starts one, at its first start. A directory that is already
-initialized is left unchanged, and the command fails.`,
+The broker joins or creates a cluster when it first starts. If DIR is already initialized, the
+command fails and changes nothing.`,
 		Example: `  sudo -u troupe troupe init /var/lib/troupe`,
 		Args:    oneDirectory,
 		RunE:    func(_ *cobra.Command, arguments []string) error { return s.initDirectory(arguments[0]) },

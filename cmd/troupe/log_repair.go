@@ -28,9 +28,9 @@ func logRepairCommand(s *session) *cobra.Command {
 		Long: `Repair the logs in DIR. The broker must be stopped. By default this only truncates torn writes that
 were never acknowledged, as a broker does at startup. It does not modify a damaged log.
 
-If a damaged partition has other replicas, start the broker: it repairs the log from them. If there
-are none, the broker serves the intact records, flags the responses as damaged, and rejects writes
-to the partition.
+If a damaged partition has other replicas, start the broker: it repairs the log from those replicas.
+If there is no other replica, the broker serves the intact records, flags the responses as damaged,
+and rejects writes to the partition.
 
 --accept-loss discards the corrupt entries of one log and makes it writable again. The lost offsets
 are recorded as a gap, are reported to consumers, and are never reused. If the number of lost
@@ -198,7 +198,7 @@ func (p *repairedLog) loss() string {
 		case h.Exact:
 			entries += fmt.Sprintf(" (offsets %s)", offsets(h.From, h.Next))
 		default:
-			entries += fmt.Sprintf(" (offsets from %d on; new records start at %d)", h.From, h.Next)
+			entries += fmt.Sprintf(" (offset %d and later; new records start at offset %d)", h.From, h.Next)
 		}
 		parts = append(parts, entries)
 	}

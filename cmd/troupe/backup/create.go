@@ -127,7 +127,7 @@ func (b *creation) loadPrevious() (int, error) {
 	last := numbers[len(numbers)-1]
 	previous, err := b.dir.Manifest(last)
 	if errors.As(err, new(*DamageError)) {
-		b.Observer.Warn(err.Error() + "; its segments are verified before they are reused")
+		b.Observer.Warn(err.Error() + "; the segments of that backup will be verified before they are reused")
 		return last + 1, nil
 	} else if err != nil {
 		return 0, err

@@ -125,7 +125,7 @@ func TestBackupRejectsAnotherHistory(t *testing.T) {
 			check(os.RemoveAll(filepath.Join(dir, topicsDir)))
 			writeSegment(dir, &m.Topics[0], 0, next, batchAt(0, 10))
 			_, err := Create(t.Context(), c, dir, CreateOptions{Observer: new(recorder)})
-			wantError(t, err, "t/0 in the cluster differs")
+			wantError(t, err, "t/0: the cluster and the backups in")
 		})
 	}
 }

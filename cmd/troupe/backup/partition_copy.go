@@ -50,7 +50,7 @@ func (b *creation) plan(ref partitionRef) (*partitionCopy, error) {
 		}
 		switch s, err = readSegment(path, s, func(batch.Header, []byte) error { return nil }); {
 		case errors.As(err, new(*DamageError)):
-			b.Observer.Warn(err.Error() + "; its records are copied again")
+			b.Observer.Warn(err.Error() + "; the records in this file will be copied again")
 		case err != nil:
 			return nil, err
 		default:
@@ -115,7 +115,7 @@ func deletedUpTo(err error) id.Offset {
 // offsets. That happens if its data directories were rolled back to a snapshot.
 func (p *partitionCopy) checkHistory(ctx context.Context) error {
 	diverged := func(offset id.Offset) error {
-		return fmt.Errorf("%v in the cluster differs from the backups in %s at offset %d; "+
+		return fmt.Errorf("%v: the cluster and the backups in %s have different records at offset %d; "+
 			"if the brokers' data was rolled back, back up to a new directory", p.partitionRef, p.dir.path, offset)
 	}
 	bounds := p.partition()

@@ -60,8 +60,9 @@ func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, 
 	users, acls, groups := r.users(), r.acls(), r.groups()
 	done.Users, done.ACLs, done.Groups = len(users), len(acls), len(groups)
 	if len(users) > 0 && len(r.target.Users) == 0 && !o.Authenticated {
-		return nil, errors.New("the backup has users, and the cluster requires a login once the first one exists; " +
-			"use --secret-file (a broker without a cluster secret has the file `secret` in its data directory)")
+		return nil, errors.New("the backup has users, and the cluster will require a login as soon as a user is " +
+			"restored; use --secret-file (for a broker started without that flag, pass the file `secret` from its " +
+			"data directory)")
 	}
 	if err := d.Verify(ctx, r.topics, o.Observer); err != nil || o.DryRun {
 		return done, err

@@ -39,14 +39,14 @@ func (r *restoration) missingUsers() map[string]bool {
 func (r *restoration) users() []User {
 	if !r.allAccess() {
 		if n := len(r.missingUsers()); n > 0 {
-			r.Observer.Warn(fmt.Sprintf("the cluster lacks %d of the backup's users; "+
-				"they are restored only if you add --all-access", n))
+			r.Observer.Warn(fmt.Sprintf("the cluster lacks %d of the backup's users; add --all-access to restore them",
+				n))
 		}
 		return nil
 	}
 	users := slices.DeleteFunc(slices.Clone(r.manifest.Users), func(u User) bool { return len(u.Credentials) == 0 })
 	if n := len(r.manifest.Users) - len(users); n > 0 {
-		r.Observer.Warn(fmt.Sprintf("the backup has no credentials for %d of its users; create them with "+
+		r.Observer.Warn(fmt.Sprintf("the backup has no credentials for %d of its users; create those users with "+
 			"`troupe user create` (loopback listeners require no login until the cluster has a user)", n))
 	}
 	return users
@@ -105,8 +105,8 @@ func (r *restoration) revocations() []protocol.Revocation {
 		present[one] = true
 	}
 	if slices.ContainsFunc(all, func(one protocol.Revocation) bool { return !present[one] }) {
-		r.Observer.Warn("the backup has certificate revocations that differ from the cluster's; " +
-			"they are restored only if you add --all-access")
+		r.Observer.Warn("the backup has certificate revocations that differ from the cluster's; add --all-access to " +
+			"restore them")
 	}
 	return nil
 }

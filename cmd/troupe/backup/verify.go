@@ -42,7 +42,8 @@ func (d *Directory) Verify(ctx context.Context, topics []Topic, o Observer) erro
 			path := d.segmentPath(ref, s)
 			got, err := readSegment(path, s, func(batch.Header, []byte) error { return ctx.Err() })
 			if err == nil && got != s {
-				err = damaged(path, "it has %d records in %d bytes, but the manifest lists %d in %d",
+				err = damaged(path, "the file has %d records in %d bytes, but the manifest lists %d records in %d "+
+					"bytes",
 					got.Records, got.Bytes, s.Records, s.Bytes)
 			}
 			if errors.As(err, new(*DamageError)) {

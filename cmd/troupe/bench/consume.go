@@ -24,7 +24,7 @@ func Consume(ctx context.Context, l Load, tell func(*Result)) error {
 	}
 	note := "first pass, existing topic"
 	if s.records == 0 {
-		note = "first pass, just written"
+		note = "first pass, newly written records"
 		err = s.fill(ctx)
 	}
 	for pass := 1; pass <= l.Passes && err == nil; pass++ {

@@ -129,7 +129,7 @@ func (a *attendance) await(ctx context.Context, records int64) error {
 		case <-a.ended:
 			return cmp.Or(a.err, ctx.Err())
 		case <-ctx.Done():
-			return fmt.Errorf("%d records of %s were acknowledged, but only %d were consumed: %w",
+			return fmt.Errorf("%d records in topic %s were acknowledged, but only %d were consumed: %w",
 				records, a.topic, a.seen.Load(), ctx.Err())
 		}
 	}

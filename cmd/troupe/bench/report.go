@@ -111,7 +111,8 @@ func (r *Report) writeRest(w io.Writer) {
 		fmt.Fprintf(w, "median produce latency is %.1f times the median fsync latency\n", r.MedianFsyncs)
 	}
 	if f := r.Found; f != nil {
-		fmt.Fprintf(w, "highest rate tried with p99 at most %g ms: %s records/s\n", f.BoundMS, humanize.Comma(int64(f.Rate)))
+		fmt.Fprintf(w, "highest tested rate that kept p99 latency within %g ms: %s records/s\n",
+			f.BoundMS, humanize.Comma(int64(f.Rate)))
 	}
 }
 

@@ -16,6 +16,6 @@ func dataGone(path string, opened os.FileInfo) error {
 		return nil
 	}
 	return fmt.Errorf("data directory %s was deleted, moved or unmounted; stopping because writes are no longer "+
-		"durable; put the directory back and restart; if it is lost, restart with an empty directory (and --join in "+
-		"a multi-broker cluster)", path)
+		"durable; put the directory back and restart; if the directory is lost, restart with an empty directory (and "+
+		"--join in a multi-broker cluster)", path)
 }

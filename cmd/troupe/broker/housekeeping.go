@@ -38,8 +38,8 @@ func (b *service) startHousekeeping() {
 			b.reviewFiles()
 			if p := b.foreign.Load(); p != nil && b.aloneAndUnused() {
 				b.stop(fmt.Errorf("%w; this broker formed its own cluster, which has no topics; "+
-					"to join the other cluster, restart it with an empty data directory and --join %s; "+
-					"to keep this cluster, restart it with %s",
+					"to join the other cluster, restart the broker with an empty data directory and --join %s; to "+
+					"keep this cluster, restart the broker with %s",
 					p.Err, p.Member.Gossip, b.named("new-cluster")))
 			}
 			select {

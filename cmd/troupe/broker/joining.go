@@ -59,8 +59,8 @@ func (b *service) openAndJoin(ctx context.Context) error {
 		if err := b.cluster.AwaitUncontested(ctx); !errors.Is(err, membership.ErrRivalEnded) {
 			return err
 		}
-		b.log.Info("a broker started from a copy of this data directory has exited; " +
-			"restarting with a higher incarnation number")
+		b.log.Info("another broker was running on a copy of this data directory and has exited; restarting with a " +
+			"higher incarnation number")
 		if err := errors.Join(b.cluster.Close(), b.directory.Close()); err != nil {
 			return err
 		}

@@ -49,7 +49,7 @@ func limitMemory(allowed func() (uint64, error)) (told string) {
 	}
 	limit := int64(most) / 10 * 9
 	debug.SetMemoryLimit(limit)
-	return fmt.Sprintf("%s of the %s cgroup limit", terminal.BytesText(limit), terminal.BytesText(int64(most)))
+	return fmt.Sprintf("%s (the cgroup limit is %s)", terminal.BytesText(limit), terminal.BytesText(int64(most)))
 }
 
 // memoryLimited tells how many bytes Go may use; ok is false where it has no limit.

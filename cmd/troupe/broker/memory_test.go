@@ -30,10 +30,10 @@ func TestMemoryIsLimited(t *testing.T) {
 		{"no limit", "", 0, memlimit.ErrNoLimit, "", "none", math.MaxInt64, 256 << 20, headroomBytes},
 		{"no control group", "", 0, memlimit.ErrNoCgroup, "", "none", math.MaxInt64, 256 << 20, headroomBytes},
 		{"unreadable", "", 0, errors.New("odd"), "", "unknown (odd); set GOMEMLIMIT to choose a limit", math.MaxInt64, 256 << 20, headroomBytes},
-		{"large", "", 10 << 30, nil, "", "9.0 GiB of the 10 GiB cgroup limit", 9 << 30, 256 << 20, 0},
-		{"small", "", 500 << 20, nil, "", "450 MiB of the 500 MiB cgroup limit", 450 << 20, 450 << 20 / 4, 0},
-		{"tiny", "", 100 << 20, nil, "", "90 MiB of the 100 MiB cgroup limit", 90 << 20, 40 << 20, 0},
-		{"set for clients", "", 500 << 20, nil, "200MiB", "450 MiB of the 500 MiB cgroup limit", 450 << 20, 200 << 20, 0},
+		{"large", "", 10 << 30, nil, "", "9.0 GiB (the cgroup limit is 10 GiB)", 9 << 30, 256 << 20, 0},
+		{"small", "", 500 << 20, nil, "", "450 MiB (the cgroup limit is 500 MiB)", 450 << 20, 450 << 20 / 4, 0},
+		{"tiny", "", 100 << 20, nil, "", "90 MiB (the cgroup limit is 100 MiB)", 90 << 20, 40 << 20, 0},
+		{"set for clients", "", 500 << 20, nil, "200MiB", "450 MiB (the cgroup limit is 500 MiB)", 450 << 20, 200 << 20, 0},
 		{"GOMEMLIMIT", "1GiB", 500 << 20, nil, "", "GOMEMLIMIT=1GiB", math.MaxInt64, 256 << 20, headroomBytes}, // read by the runtime, at its start
 	} {
 		t.Run(c.name, func(t *testing.T) {

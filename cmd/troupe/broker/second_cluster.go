@@ -120,15 +120,16 @@ func (b *service) fenceFor(m membership.MissingBroker) {
 		return
 	}
 	if err := b.directory.SetMarker(wal.Fenced, reason); err != nil {
-		b.log.Error("cannot save the fence; after a restart, the broker accepts writes until the other cluster "+
-			"contacts it", "reason", err)
+		b.log.Error("cannot record that this broker is fenced; after a restart, it will accept writes until the "+
+			"other cluster contacts it", "reason", err)
 	}
 }
 
 func (b *service) fence(node *actors.Node, reason string) {
 	const problem = "this broker started a second cluster on an empty data directory and rejects writes"
-	next := fmt.Sprintf("copy out any records that it has acknowledged (reads still work), stop it, and move %s "+
-		"aside; then mount the original disk, or, if that is lost, start with an empty directory and %s; if this "+
+	next := fmt.Sprintf("copy out any records that this broker has acknowledged (reads still work), stop it, and "+
+		"move %s aside; then mount the original disk; if that disk is lost, start with an empty directory and %s; if "+
+		"this "+
 		"new cluster is intended, restart with %s", b.config.Data.Directory, b.named("join"), b.named("new-cluster"))
 	node.Fence(problem + ": " + reason + "; " + next)
 	b.log.Error(problem, "reason", reason, "next", next)

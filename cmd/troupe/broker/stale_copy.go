@@ -19,8 +19,8 @@ type staleCopyError struct {
 // operator regards as the original, so the remedy never discards one.
 func (e *staleCopyError) Error() string {
 	return fmt.Sprintf("this data directory is a copy or is out of date: %s; its records are unchanged; run the "+
-		"broker on its most recent directory only; if %s is the most recent one, or the others are lost, keep it and "+
-		"see `troupe cluster readmit --help`", e.reason, e.directory)
+		"broker on its most recent directory only; if %s is the most recent directory or the only one left, keep it "+
+		"and see `troupe cluster readmit --help`", e.reason, e.directory)
 }
 
 // Unwrap returns membership.ErrTwin.
@@ -49,7 +49,8 @@ func (b *service) markIfCopy() {
 		return
 	}
 	if err := b.directory.SetMarker(wal.Refused, stale.reason); err != nil {
-		b.log.Error("cannot mark the data directory as a copy; do not start it again", "reason", err)
+		b.log.Error("cannot mark the data directory as a copy; do not start a broker on this directory again", "reason",
+			err)
 	}
 }
 

@@ -25,13 +25,13 @@ var table = []Setting{
 		"false", func(c *Config) any { return &c.Data.RequireInitialized }},
 	{"data.reserve_bytes", "", Reserve,
 		"disk reserve: free space below which writes and new topics are rejected; " +
-			"auto is 5% of the disk, at most 1 GiB",
+			"auto means 5% of the disk, up to 1 GiB",
 		"auto", func(c *Config) any { return &c.Data.Reserve }},
 	{"data.syncs", "", Count,
 		"max concurrent fsyncs and uncached reads; the broker may combine many fsyncs into one syncfs call", "8",
 		func(c *Config) any { return &c.Data.Syncs }},
 	{"data.scrub_bytes", "", Rate,
-		"bytes per second that the scrub reads to check old segments for corruption; off disables it",
+		"bytes per second that the scrub reads to check old segments for corruption; off disables the scrub",
 		"4MiB", func(c *Config) any { return &c.Data.ScrubBytes }},
 	{"data.scrub_every", "", Duration, "how often the scrub starts a new pass over all old segments", "1d",
 		func(c *Config) any { return &c.Data.ScrubEvery }},
@@ -43,8 +43,8 @@ var table = []Setting{
 		"accept clients without TLS or authentication on every listener; TLS and logins still work",
 		"false", func(c *Config) any { return &c.Gateway.Insecure }},
 	{"gateway.certificate_file", "certificate", OptionalPath,
-		"TLS certificate (PEM) for client listeners, instead of one derived from the cluster secret; reloaded on " +
-			"change",
+		"TLS certificate (PEM) for client listeners; replaces the certificate derived from the cluster secret; " +
+			"reloaded on change",
 		"", func(c *Config) any { return &c.Gateway.Certificate }},
 	{"gateway.key_file", "key", OptionalPath, "private key (PEM) for --certificate", "",
 		func(c *Config) any { return &c.Gateway.Key }},
@@ -65,7 +65,7 @@ var table = []Setting{
 	{"gateway.frame_bytes", "", Bytes, "max size of a request or response frame after the handshake", "",
 		func(c *Config) any { return &c.Gateway.Limits.FrameBytes }},
 	{"gateway.batch_bytes", "", Bytes,
-		"max record batch size, regardless of topic settings; the default shrinks to fit the other limits",
+		"max record batch size, regardless of topic settings; the default is reduced if other size limits require it",
 		"", func(c *Config) any { return &c.Gateway.Limits.BatchBytes }},
 	{"gateway.batch_records", "", Count, "max records per batch", "",
 		func(c *Config) any { return &c.Gateway.Limits.BatchRecords }},
@@ -114,57 +114,56 @@ var table = []Setting{
 	{"gateway.write_time", "", Duration, "timeout for writing a response to a client", "",
 		func(c *Config) any { return &c.Gateway.Limits.WriteTime }},
 	{"gateway.linger_time", "", Duration,
-		"time a client has to read its last responses before the broker closes the connection",
+		"how long the broker waits for a client to read its last responses before closing the connection",
 		"", func(c *Config) any { return &c.Gateway.Limits.LingerTime }},
 
 	{"kafka.address", "kafka", OptionalAddress,
 		"listen address for Kafka clients; empty disables the listener",
 		DefaultKafka, func(c *Config) any { return &c.Kafka.Address }},
 	{"kafka.advertise", "kafka-advertise", OptionalAddress,
-		"advertised listener address for Kafka clients; defaults to --kafka, with a wildcard host replaced by " +
-			"--advertise",
+		"address advertised to Kafka clients; defaults to --kafka, using the --advertise host in place of a wildcard " +
+			"host",
 		"", func(c *Config) any { return &c.Kafka.Advertise }},
 	{"kafka.listeners", "kafka-listeners", Listeners,
 		"additional named Kafka listeners, for clients on other networks; use the same names on every broker",
 		"", func(c *Config) any { return &c.Kafka.Listeners }},
 	{"kafka.advertise_listeners", "kafka-advertise-listeners", Listeners,
-		"advertised addresses of the listeners in --kafka-listeners; each defaults to its listen address, with a " +
-			"wildcard host replaced by --advertise",
+		"advertised addresses of the listeners in --kafka-listeners; each defaults to its listen address, using the " +
+			"--advertise host in place of a wildcard host",
 		"", func(c *Config) any { return &c.Kafka.AdvertiseListeners }},
 	{"kafka.addressing", "kafka-addressing", Addressing,
-		"whether Kafka clients see every broker (per-broker) or one address (single); auto is per-broker, except " +
-			"that an upgraded cluster keeps its mode",
+		"whether Kafka clients see every broker (per-broker) or one address (single); auto selects per-broker for a " +
+			"new cluster and keeps the current mode of an upgraded cluster",
 		"auto", func(c *Config) any { return &c.Kafka.Addressing }},
 	{"kafka.create_topics", "", Switch,
 		"automatically create missing topics that Kafka clients produce or subscribe to",
 		"true", func(c *Config) any { return &c.Kafka.CreateTopics }},
 
 	{"peer.address", "peer", OptionalAddress,
-		"listen address for peer connections from other brokers; the default is all interfaces if a cluster " +
-			"secret is set",
+		"listen address for peer connections from other brokers; with a cluster secret, the default is all interfaces",
 		"", func(c *Config) any { return &c.Peer.Address }},
 	{"gossip.address", "gossip", OptionalAddress,
-		"listen address for gossip (TCP and UDP); the default is all interfaces if a cluster secret is set",
+		"listen address for gossip (TCP and UDP); with a cluster secret, the default is all interfaces",
 		"", func(c *Config) any { return &c.Gossip.Address }},
 	{"cluster.advertise", "advertise", Host,
 		"host name or IP address at which other brokers and clients reach this broker; detected automatically if empty",
 		"", func(c *Config) any { return &c.Cluster.Advertise }},
 	{"cluster.join", "join", Seeds,
-		"gossip addresses of brokers in the cluster to join; without it, a new broker starts a single-broker cluster",
+		"gossip addresses of brokers in the cluster to join; if empty, a new broker starts a single-broker cluster",
 		"", func(c *Config) any { return &c.Cluster.Join }},
 	{"cluster.bootstrap_expect", "bootstrap-expect", OptionalCount,
 		"create a new cluster once this many brokers are up; --join must list exactly those brokers",
 		"", func(c *Config) any { return &c.Cluster.Expect }},
 	{"cluster.new_cluster", "new-cluster", Switch,
-		"confirm that this broker's new cluster is intended, although another cluster had a broker at this " +
-			"address; needed for one start only",
+		"confirm that you intend to start a new cluster at an address that a broker of another cluster has used; " +
+			"required only once",
 		"false", func(c *Config) any { return &c.Cluster.New }},
 	{"cluster.secret_file", "secret-file", OptionalPath,
-		"cluster secret file, one secret per line: the broker uses the first and accepts all; " +
+		"cluster secret file, one secret per line: the broker uses the first secret and accepts any of them; " +
 			"reloaded on change",
 		"", func(c *Config) any { return &c.Cluster.SecretFile }},
 	{"cluster.certificate_file", "", OptionalPath,
-		"TLS certificate (PEM) for peer connections, instead of one derived from the cluster secret",
+		"TLS certificate (PEM) for peer connections; replaces the certificate derived from the cluster secret",
 		"", func(c *Config) any { return &c.Cluster.Certificate }},
 	{"cluster.key_file", "", OptionalPath, "private key (PEM) for cluster.certificate_file", "",
 		func(c *Config) any { return &c.Cluster.Key }},
@@ -172,8 +171,8 @@ var table = []Setting{
 		"CA certificates (PEM) that verify other brokers; these CAs must sign only broker certificates",
 		"", func(c *Config) any { return &c.Cluster.Authority }},
 	{"cluster.catch_up_bytes", "", Bytes,
-		"max bytes per second read for lagging followers while producers are writing; raised to 4 times the " +
-			"write rate if that is higher",
+		"max bytes per second that a leader reads for lagging followers while producers are writing; the effective " +
+			"limit is at least 4 times the write rate",
 		"40MiB", func(c *Config) any { return &c.Cluster.CatchUpBytes }},
 	{"cluster.hold_feature_level", "", Switch,
 		"keep the cluster's feature level from rising, so that brokers can be rolled back to the older version",
@@ -185,32 +184,35 @@ var table = []Setting{
 		"listen address for the console, /metrics, /healthz and /readyz; empty disables HTTP",
 		"127.0.0.1:9645", func(c *Config) any { return &c.HTTP.Address }},
 	{"http.metrics_login", "", Switch,
-		"require a login with the describe permission on the cluster for /metrics, and TLS off loopback",
+		"require a login for /metrics; the user needs the describe permission on the cluster, and non-loopback " +
+			"addresses require TLS",
 		"false", func(c *Config) any { return &c.HTTP.MetricsLogin }},
 	{"http.partition_series", "", Count, "max partitions that export per-partition metrics", "1000",
 		func(c *Config) any { return &c.HTTP.PartitionSeries }},
-	{"http.group_series", "", Count, "max pairs of consumer group and topic that export their own lag metrics", "1000",
+	{"http.group_series", "", Count, "max (consumer group, topic) pairs for which lag metrics are exported", "1000",
 		func(c *Config) any { return &c.HTTP.GroupSeries }},
 	{"http.pprof", "pprof", Switch, "serve Go profiles at /debug/pprof/; requires a loopback --http address", "false",
 		func(c *Config) any { return &c.HTTP.Pprof }},
 	{"http.trusted_proxies", "", Networks,
-		"IP addresses or networks of reverse proxies whose X-Forwarded-For and X-Forwarded-Proto headers the console uses",
+		"IP addresses or networks of trusted reverse proxies; the console uses their X-Forwarded-For and " +
+			"X-Forwarded-Proto headers",
 		"", func(c *Config) any { return &c.HTTP.TrustedProxies }},
 
 	{"log.level", "log-level", Level, "minimum log level", "info",
 		func(c *Config) any { return &c.Log.Level }},
-	{"log.format", "log-format", Format, "log format; auto is text on a terminal and json otherwise", "auto",
+	{"log.format", "log-format", Format, "log format; auto selects text on a terminal and json otherwise", "auto",
 		func(c *Config) any { return &c.Log.Format }},
-	{"log.slow_request", "", Threshold, "log requests slower than this, with a latency breakdown; off disables it",
+	{"log.slow_request", "", Threshold, "requests that take longer than this are logged with a latency breakdown; " +
+		"off disables this logging",
 		"1s", func(c *Config) any { return &c.Log.SlowRequest }},
 
 	{"trace.endpoint", "", OptionalURL,
-		"OpenTelemetry collector URL (OTLP/HTTP) for spans of requests that carry a trace context; empty " +
+		"OpenTelemetry collector URL (OTLP/HTTP); spans are exported for requests that carry a trace context; empty " +
 			"disables tracing",
 		"", func(c *Config) any { return &c.Trace.Endpoint }},
 
 	{"serve.drain_time", "drain-time", Duration,
-		"graceful shutdown timeout, applied separately to finishing client requests and to closing partitions",
+		"timeout for each of the two steps of a graceful shutdown: finishing client requests and closing partitions",
 		"10s", func(c *Config) any { return &c.Serve.DrainTime }},
 }
 

@@ -209,8 +209,8 @@ func (v *visit) show(name string, s *shown) error {
 var notices = map[string]string{
 	"created": "Topic created.", "altered": "Setting updated.", "grown": "Partitions added.",
 	"deleted": "Topic deleted.", "reset": "Offsets reset.", "group-deleted": "Group deleted.",
-	"user-deleted": "User and allow ACLs deleted. Deny ACLs are kept. Client certificates with this name stay valid " +
-		"until you revoke them with troupe cert revoke --name.",
+	"user-deleted": "The user was deleted, along with the user's allow ACLs. Deny ACLs are kept. Client certificates with " +
+		"this name stay valid until you revoke them with troupe cert revoke --name.",
 	"ruled": "ACL created.", "unruled": "ACL removed.",
 }
 

@@ -83,7 +83,7 @@ func (f resetForm) selected(rows []*lagRow) ([]*lagRow, error) {
 	case f.Partitions == "":
 		return rows, nil
 	case rows[0].Topic != rows[len(rows)-1].Topic:
-		return nil, &formError{"select a topic to reset some of its partitions"}
+		return nil, &formError{"to reset specific partitions, first select a topic"}
 	}
 	wanted := map[int32]bool{}
 	for field := range strings.SplitSeq(f.Partitions, ",") {

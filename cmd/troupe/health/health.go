@@ -138,8 +138,8 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 		default:
 			for _, p := range node.Problems {
 				if strings.Contains(p, ": quarantined, ") {
-					p += "; it is repaired automatically if the partition has other replicas; " +
-						"otherwise stop the broker and run `troupe log repair`"
+					p += "; if the partition has other replicas, the repair is automatic; otherwise stop the broker " +
+						"and run `troupe log repair`"
 				}
 				if !known(p) {
 					told = append(told, "broker "+node.Node+": "+p)
@@ -157,8 +157,8 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 	}
 	if others && !heard {
 		h.Problems = append(h.Problems, "broker "+h.Asked+" cannot reach any other broker: "+
-			"they are down or it is isolated; check its log for peer connection errors, or query another broker with "+
-			"--broker")
+			"either the others are down or this broker is isolated; check its log for peer connection errors, or "+
+			"query another broker with --broker")
 	}
 	for _, p := range append(down, told...) {
 		if same, _ := partitions.CutBrokersDown(p); cause == "" || same != cause { // or else it is said already
@@ -178,8 +178,8 @@ func leaderless(cluster *protocol.DescribeClusterResponse) (all []string) {
 	if cluster.CatalogLeader == 0 {
 		n-- // the catalog's own partition, which has a line of its own
 		all = append(all, "the catalog has no leader, so topics cannot be created, altered or reassigned; "+
-			"start the brokers listed by `troupe cluster partitions __catalog`; if a majority is permanently lost, "+
-			"see `troupe cluster recover --help`")
+			"start the brokers listed by `troupe cluster partitions __catalog`; if a majority of those brokers is "+
+			"permanently lost, see `troupe cluster recover --help`")
 	}
 	if n > 0 {
 		all = append(all, terminal.Plural(n, "partition")+" without a leader and unavailable for writes; "+
@@ -214,7 +214,7 @@ func downText(down protocol.ClusterNode, cluster *protocol.DescribeClusterRespon
 	for _, n := range cluster.Nodes {
 		if n.Alive && n.Node != down.Node && n.Gateway != "" && n.Gateway == down.Gateway {
 			return fmt.Sprintf("%s, and broker %v now uses its address with a different data directory; "+
-				"if the data of %v is lost, remove that broker with %s",
+				"if the data of broker %v is lost, remove that broker with %s",
 				what, short[n.Node], short[down.Node], dismiss)
 		}
 	}

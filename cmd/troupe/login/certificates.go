@@ -50,7 +50,8 @@ func (f *Flags) loadCertificate(l *Login) error {
 	}
 	// Only the broker's clock decides, so this is a warning and not an error.
 	if err := certfile.CheckValidity(file.String(), time.Now(), pair.Leaf); err != nil {
-		l.Warnings = append(l.Warnings, err.Error()+"; get a new one from your CA or with `troupe cert client NAME`")
+		l.Warnings = append(l.Warnings, err.Error()+"; get a new certificate from your CA or with `troupe cert "+
+			"client NAME`")
 	}
 	l.Certificate, err = remote.EncodePEM(&pair)
 	return err

@@ -43,7 +43,7 @@ func (f *Flags) checkSameCluster(ctx context.Context, l *Login, addresses []stri
 		return errors.New("--certificate selects another login")
 	}
 	if l.Authority == nil && !l.System && (l.User == "" || onLoopback(l.Broker)) {
-		return errors.New("it has no CA certificate with which to verify other brokers")
+		return errors.New("it has no CA certificate to verify other brokers")
 	}
 	trust, authorities := client.WithTLS(nil), []*x509.Certificate(nil)
 	if l.Authority != nil {
@@ -62,7 +62,7 @@ func (f *Flags) checkSameCluster(ctx context.Context, l *Login, addresses []stri
 	})
 	switch {
 	case errors.Is(err, client.ErrTLS):
-		return errors.New("the broker has no certificate from its CA")
+		return errors.New("the broker has no certificate from that login's CA")
 	case err != nil:
 		return errUnreachable
 	}
@@ -95,11 +95,12 @@ func checkAdvertised(ctx context.Context, l *Login, addresses []string) error {
 		return err
 	})
 	if err != nil {
-		return errors.New("its brokers did not confirm that the address is in their cluster")
+		return errors.New("that login's brokers did not confirm that the requested address is in their cluster")
 	}
 	for _, address := range addresses {
 		if !slices.Contains(members, address) {
-			return fmt.Errorf("its cluster does not advertise %s; pass the file with --login to use it anyway", address)
+			return fmt.Errorf("that login's cluster does not advertise %s; to use the login anyway, pass its file "+
+				"with --login", address)
 		}
 	}
 	return nil

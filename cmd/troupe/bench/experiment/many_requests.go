@@ -32,7 +32,7 @@ type RequestCost struct {
 
 // Write prints them for people.
 func (f *RequestFigures) Write(w io.Writer) {
-	fmt.Fprintf(w, "  %s with one request in flight each, %d-byte records to %s\n",
+	fmt.Fprintf(w, "  %s, each with one request in flight, producing %d-byte records to %s\n",
 		terminal.Plural(int64(f.Clients), "connection"), f.RecordBytes,
 		terminal.Plural(int64(f.Partitions), "partition"))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
@@ -44,7 +44,7 @@ func (f *RequestFigures) Write(w io.Writer) {
 		fmt.Fprintf(t, "  %s\t%.0f\t%.1f\t%.1f\t%.1f\t\n", r.name, r.of.PerSecond, r.of.P50, r.of.P99, r.of.CPU)
 	}
 	t.Flush()
-	fmt.Fprintf(w, "  produce requests reach %.2f times the rate of pings\n", f.Ratio)
+	fmt.Fprintf(w, "  the produce request rate is %.2f times the ping rate\n", f.Ratio)
 }
 
 func measureRequests(ctx context.Context, m *Many) (_ Figures, err error) {

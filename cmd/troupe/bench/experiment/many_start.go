@@ -35,8 +35,8 @@ func (f *StartFigures) Write(w io.Writer) {
 		terminal.Plural(int64(f.Partitions), "partition"), f.Created.Led,
 		f.Created.Written)
 	fmt.Fprintf(w,
-		"  restart after kill -9: first record accepted after %.2f s, all had a leader after %.1f s, all had "+
-			"accepted a record after %.1f s\n",
+		"  restart after kill -9: first record accepted after %.2f s, all partitions had a leader after %.1f s, "+
+			"all had accepted a record after %.1f s\n",
 		f.First, f.Restarted.Led, f.Restarted.Written)
 	fmt.Fprintf(w, "  idle for %.0f s: %s of memory, %.1f %% of a CPU core, %s\n",
 		f.Rest, terminal.BytesText(f.Resident), 100*f.Core, terminal.Plural(int64(f.Files), "open file"))

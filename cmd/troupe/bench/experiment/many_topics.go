@@ -28,7 +28,7 @@ type TopicFigures struct {
 // Write prints them for people.
 func (f *TopicFigures) Write(w io.Writer) {
 	fmt.Fprintf(w,
-		"  %s with one partition each created on %s in %.1f s, %d at a time; all had a leader after %.1f s; max "+
+		"  created %s with one partition each on %s in %.1f s, %d at a time; all had a leader after %.1f s; max "+
 			"request latency %.0f ms\n",
 		terminal.Plural(int64(f.Topics), "topic"), terminal.Plural(int64(f.Brokers), "broker"), f.Created, topicCreators, f.Led, f.Slowest)
 	fmt.Fprintf(w,
