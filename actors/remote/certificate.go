@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"math/big"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -29,6 +30,23 @@ type Certificates struct {
 	Own tls.Certificate
 	// Roots sign the certificates of brokers, and nothing else: whoever they sign for is let in.
 	Roots *x509.CertPool
+}
+
+// ReadCertificates reads PEM files. Its errors unwrap to ErrCertificates.
+func ReadCertificates(certificate, key, authorities string) (Certificates, error) {
+	own, err := tls.LoadX509KeyPair(certificate, key)
+	if err != nil {
+		return Certificates{}, fmt.Errorf("certificate %s with key %s: %w: %w", certificate, key, ErrCertificates, err)
+	}
+	text, err := os.ReadFile(authorities)
+	if err != nil {
+		return Certificates{}, fmt.Errorf("cannot read CA certificates: %w: %w", ErrCertificates, err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(text) {
+		return Certificates{}, fmt.Errorf("CA file %s contains no certificate: %w", authorities, ErrCertificates)
+	}
+	return Certificates{Own: own, Roots: roots}, nil
 }
 
 // How long a minted certificate is valid: before now, for brokers whose clock is behind, and after.
