@@ -19,7 +19,7 @@ const (
 	Founded Marker = "founded"
 	// Fenced marks a cluster that was started by accident and rejects writes. It holds the reason.
 	Fenced Marker = "fenced"
-	// NewMember marks a broker that joined on an empty directory and has not been ready yet.
+	// NewMember marks a broker that joined on an empty directory and may be replacing a lost one.
 	NewMember Marker = "new-member"
 )
 

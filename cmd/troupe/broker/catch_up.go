@@ -245,7 +245,7 @@ func (b *service) reportCatchUp(ctx context.Context) (end func()) {
 		ticker := time.NewTicker(catchUpInterval)
 		defer ticker.Stop()
 		for began, ready := time.Now(), false; ctx.Err() == nil; {
-			why, decided := member.waits(b.node.Router().Catalog(), b.node.Cluster().Nodes)
+			why, decided := member.check(b.node.Router(), func() error { return result(ctx, b.node.Router().Refresh) })
 			if why == "" && !ready {
 				why = c.waits(ctx, time.Since(began) > findTime)
 			}

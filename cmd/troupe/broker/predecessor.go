@@ -24,6 +24,7 @@ import (
 type newMember struct {
 	directory *wal.Directory
 	saved     bool // wal.NewMember, which carries the wait over a restart, is set or cannot be
+	finished  bool // there is no predecessor, and the marker is cleared
 	log       *slog.Logger
 }
 
@@ -39,12 +40,12 @@ func loadNewMember(directory *wal.Directory, justJoined bool, log *slog.Logger) 
 // waits returns why the next broker must not be stopped, or "". decided reports that no broker can
 // turn out to be the predecessor any more.
 func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why string, decided bool) {
-	if m == nil {
+	if m == nil || m.finished {
 		return "", true
 	}
 	if !m.saved && state.Level >= catalog.Operations {
 		m.saved = true
-		if err := m.directory.SetMarker(wal.NewMember, "this broker has joined and has not been ready yet"); err != nil {
+		if err := m.directory.SetMarker(wal.NewMember, "this broker may be replacing a lost broker"); err != nil {
 			m.log.Warn("cannot record that this broker is new; after a restart it may be ready too early", "error", err)
 		}
 	}
@@ -75,11 +76,31 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 	return why + doNotStop, false
 }
 
+// check is like waits, and finishes as soon as a refreshed catalog shows no predecessor. It does not
+// wait for readiness: after an outage, a leftover marker would make this broker wait for the last
+// broker to start, which a StatefulSet starts only when this one is ready.
+func (m *newMember) check(c clusterSource, refresh func() error) (why string, decided bool) {
+	why, decided = m.waits(c.Catalog(), c.Cluster().Nodes)
+	if decided && m != nil && !m.finished && refresh() == nil {
+		if why, decided = m.waits(c.Catalog(), c.Cluster().Nodes); decided {
+			m.finish()
+		}
+	}
+	return why, decided
+}
+
+// clusterSource is the part of actors.Router that newMember reads.
+type clusterSource interface {
+	Catalog() *catalog.State
+	Cluster() partitions.ClusterView
+}
+
 // finish records that the broker is established.
 func (m *newMember) finish() {
-	if m == nil {
+	if m == nil || m.finished {
 		return
 	}
+	m.finished = true
 	if err := m.directory.ClearMarker(wal.NewMember); err != nil {
 		m.log.Warn("cannot record that this broker has finished joining", "error", err)
 	}
