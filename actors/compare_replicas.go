@@ -68,20 +68,7 @@ func (c *comparing) await(n int, then func()) (arrived func()) {
 }
 
 // pose asks the broker of a replica about it.
-func (c *comparing) pose(p partitions.Placed, q forwarded) {
-	r := c.router
-	if p.Node != r.shared.node {
-		r.shared.peers.to(p.Node).request(c.partition, q)
-		return
-	}
-	a := r.find(c.partition)
-	if a == nil {
-		q.refuse(errors.New("the replica is not running on this broker"))
-		return
-	}
-	q.renumber(a.next())
-	a.ask(q)
-}
+func (c *comparing) pose(p partitions.Placed, q forwarded) { c.router.askReplica(c.partition, p, q) }
 
 // survey asks how the replicas are.
 func (c *comparing) survey() {

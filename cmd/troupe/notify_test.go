@@ -102,7 +102,7 @@ func TestServeNotifiesOfDamage(t *testing.T) {
 	enough()
 	writer.Wait()
 	if !slices.ContainsFunc(said, func(s string) bool {
-		return strings.HasPrefix(s, "STATUS=") && strings.HasSuffix(s, "on this broker not yet in sync since startup: do not stop another broker yet")
+		return strings.HasPrefix(s, "STATUS=") && strings.Contains(s, "on this broker not yet in sync since startup, including ")
 	}) {
 		t.Errorf("while a log was mended systemd heard %q", said)
 	}

@@ -141,26 +141,61 @@ func (c *catchUp) unsynced(ctx context.Context, absent func(id.Node) bool) strin
 			return ctx.Err().Error()
 		}
 	}
-	here, elsewhere := 0, 0
+	var here, elsewhere []id.Partition
 	for _, p := range pending {
 		a, _ := state.Assignment(p)
 		held := slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return r.Node == c.self })
 		switch {
 		case caughtUp(leaders[p], a, absent) && (!held || follows(locals[p], leaders[p])):
 			c.synced[p] = a.Version
+		case len(here)+len(elsewhere) == 0 && !isLeader(leaders[p]) &&
+			waitIsFutile(a, held, absent, func(r partitions.Placed) bool { return c.quarantined(ctx, p, r) }):
+			// Queried only while nothing else is out of sync, which bounds the requests at startup.
 		case held:
-			here++
+			here = append(here, p)
 		default:
-			elsewhere++
+			elsewhere = append(elsewhere, p)
 		}
 	}
+	reason := func(list []id.Partition, what string) string {
+		return fmt.Sprintf("%s %s, including %s", terminal.Plural(int64(len(list)), "partition"), what,
+			state.Name(list[0])) + doNotStop
+	}
 	switch {
-	case here > 0:
-		return terminal.Plural(int64(here), "partition") + " on this broker not yet in sync since startup" + doNotStop
-	case elsewhere > 0:
-		return terminal.Plural(int64(elsewhere), "partition") + " on other brokers not in sync" + doNotStop
+	case len(here) > 0:
+		return reason(here, "on this broker not yet in sync since startup")
+	case len(elsewhere) > 0:
+		return reason(elsewhere, "on other brokers not in sync")
 	}
 	return ""
+}
+
+// quarantined reports whether a replica responds that it is quarantined.
+func (c *catchUp) quarantined(ctx context.Context, p id.Partition, r partitions.Placed) bool {
+	role := make(chan partitions.Role, 1)
+	c.node.Router().DescribeReplica(p, r, func(s partitions.Status) { role <- s.Role })
+	select {
+	case got := <-role:
+		return got == partitions.RoleQuarantined
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// waitIsFutile reports whether readiness ignores a leaderless partition because too many of its
+// replicas are quarantined or absent for an election. A broker that holds a replica still waits,
+// unless an absent broker, which may start only when this one is ready, has another.
+func waitIsFutile(a catalog.Assignment, held bool, absent func(id.Node) bool, quarantined func(partitions.Placed) bool) bool {
+	if held && countAbsent(a.All(), absent) == 0 {
+		return false
+	}
+	unusable := 0
+	for _, r := range a.All() {
+		if absent(r.Node) || quarantined(r) {
+			unusable++
+		}
+	}
+	return 2*unusable >= len(a.Replicas)
 }
 
 func isLeader(s partitions.Status) bool { return s.Ready && s.Role == partitions.RoleLeader }

@@ -69,3 +69,25 @@ func TestFollows(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitIsFutile(t *testing.T) {
+	a := catalog.Assignment{Replicas: []partitions.Placed{{Node: 1}, {Node: 2}, {Node: 3}}}
+	for name, c := range map[string]struct {
+		held                bool
+		absent, quarantined string // nodes
+		want                bool
+	}{
+		"an election":                       {},
+		"one quarantined":                   {quarantined: "1"},
+		"two quarantined, on other brokers": {quarantined: "12", want: true},
+		"two quarantined, with a replica":   {held: true, quarantined: "12"},
+		"one quarantined, after an outage":  {held: true, quarantined: "1", absent: "3", want: true},
+		"an election after an outage":       {held: true, absent: "3"},
+	} {
+		absent := func(n id.Node) bool { return strings.Contains(c.absent, n.String()[15:]) }
+		quarantined := func(r partitions.Placed) bool { return strings.Contains(c.quarantined, r.Node.String()[15:]) }
+		if got := waitIsFutile(a, c.held, absent, quarantined); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
