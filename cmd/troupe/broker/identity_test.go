@@ -113,3 +113,14 @@ func TestPeerReservations(t *testing.T) {
 		}
 	}
 }
+
+// A copy may link to a peer that has been down since the copy was made before another refuses it.
+func TestRefusedStartStopsReserving(t *testing.T) {
+	b := &service{stop: func(err error) { t.Errorf("a linked broker stopped: %v", err) }}
+	if b.linked.Store(true); !b.mayReserve() {
+		t.Error("an accepted start may not reserve")
+	}
+	if b.metNewerStart(errors.New("outdated")); b.mayReserve() {
+		t.Error("a refused start may reserve")
+	}
+}

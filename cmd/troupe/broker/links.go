@@ -105,8 +105,10 @@ func (b *service) recordStart(i remote.Identity) {
 
 // metNewerStart is told that another broker has met a later start of this one. As long as nobody has taken this start in, it ends:
 // its data directory is older than what it has acknowledged, or a copy. One that was taken in goes on without that other broker: it
-// is the copy that came later.
+// is the copy that came later, or knows a reservation of this broker's other directory. The refusal does not show which
+// directory is the copy, so this start only stops reserving.
 func (b *service) metNewerStart(err error) {
+	b.disowned.Store(true)
 	if !b.linked.Load() {
 		b.stopAsCopy(err, true)
 	}

@@ -103,11 +103,14 @@ type reserver struct {
 	written  uint64 // written is the number of group commits that reserved covers.
 }
 
-// reserve makes and announces a reservation if one is due, and reports whether it tried to. A start
-// that no peer has accepted reserves nothing, because it may be a copy.
+// mayReserve reports whether a peer has accepted this start and none has refused it. Any other start
+// may be a copy, which must not overtake the original.
+func (b *service) mayReserve() bool { return b.linked.Load() && !b.disowned.Load() }
+
+// reserve makes and announces a reservation if one is due, and reports whether it tried to.
 func (r *reserver) reserve() bool {
 	written := r.http.metrics.Actors.Written()
-	if r.reserved != 0 && written == r.written || !r.linked.Load() ||
+	if r.reserved != 0 && written == r.written || !r.mayReserve() ||
 		r.node.Router().Catalog().Level < catalog.Operations {
 		return false
 	}

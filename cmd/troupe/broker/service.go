@@ -54,6 +54,7 @@ type service struct {
 	spans         *spans // nil: none are collected
 
 	linked           atomic.Bool                        // another broker has accepted this start
+	disowned         atomic.Bool                        // another broker has refused this start as a copy
 	foreign          atomic.Pointer[membership.Problem] // a broker of another cluster that has this one's secret
 	stale            atomic.Pointer[staleCopyError]     // why the directory is to be marked as a copy
 	missingNotices   chan membership.MissingBroker      // buffers one notice
