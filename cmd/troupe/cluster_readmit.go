@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -48,7 +49,10 @@ func (s *session) readmit(path string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	if _, err := d.Reserve(readmitIncarnations); err != nil {
+	// The clock puts this readmission above any earlier one of another copy of the same snapshot.
+	current := d.Identity().Incarnation
+	next := max(current+readmitIncarnations, uint64(max(time.Now().UnixNano(), 0)))
+	if _, err := d.Reserve(next - current); err != nil {
 		return err
 	}
 	if err := d.ClearMarker(wal.Refused); err != nil {
