@@ -29,6 +29,7 @@ type Cluster struct {
 	keys    *memberlist.Keyring // nil without encryption
 	serf    *serf.Serf
 	began   time.Time
+	pings   pingCounter
 
 	view  atomic.Pointer[View] // members of this cluster, as published
 	known atomic.Pointer[View] // all members that serf has, of any cluster; admission judges by them
@@ -116,6 +117,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	config.Tags, config.EventCh, config.Merge = tags, events, mergeDelegate{c}
 	config.Logger = log.New(serfLog{log: o.Log, stranger: c.stranger}, "", 0)
 	config.MemberlistConfig.Logger = config.Logger
+	config.MemberlistConfig.Ping = &c.pings // serf replaces it only if coordinates are enabled
 	c.publish([]Member{c.self})
 	c.known.Store(c.view.Load())
 	if c.self.Cluster != 0 {

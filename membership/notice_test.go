@@ -83,7 +83,7 @@ func TestRejectedStartIsNoMember(t *testing.T) {
 }
 
 // TestOnlyTheOriginalEndsACopy checks that a start gives way to its running original, but not to
-// another broker at the original's address.
+// another broker, or to itself, at the original's address.
 func TestOnlyTheOriginalEndsACopy(t *testing.T) {
 	t.Parallel()
 	a := member(t, 1)
@@ -93,8 +93,9 @@ func TestOnlyTheOriginalEndsACopy(t *testing.T) {
 
 	moved := open(t, Options{Self: Member{Node: 3, Incarnation: 2, Cluster: ours}})
 	moved.yieldToOriginal(Member{Node: 3, Incarnation: 1, Gossip: original.Gossip(), Peer: self.Peer})
+	moved.yieldToOriginal(Member{Node: 3, Incarnation: 1, Gossip: moved.Gossip(), Peer: self.Peer})
 	if goesOn, err := moved.letOn(); !goesOn || err != nil {
-		t.Errorf("a moved broker gave way to another broker at its old address: %v", err)
+		t.Errorf("a moved broker gave way to another broker, or to itself, at its old address: %v", err)
 	}
 
 	twin := open(t, Options{Self: Member{Node: 2, Incarnation: 6, Nonce: 60, Cluster: ours}, Seeds: []string{a.Gossip()}})

@@ -4,24 +4,32 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/memberlist"
 )
 
 // yieldToOriginal ends this start if another start of its node, which has served, is running.
 //
 // The decision is permanent, so it needs proof: a reply to a ping that names this node. An open port
 // or a timeout is not proof, because the old address of a moved broker may now belong to another
-// broker, or to a machine that is off.
+// broker, or to a machine that is off. Neither is a reply that this broker may have sent itself: the
+// old address can lead here, through another interface or a published container port.
 func (c *Cluster) yieldToOriginal(other Member) {
 	at, err := netip.ParseAddrPort(other.Gossip)
-	if err != nil || c.keys == nil && !onLoopback(other.Gossip) || c.listensAt(at) {
+	if err != nil || c.keys == nil && !onLoopback(other.Gossip) {
 		return
 	}
 	if nobodyListens(other.Gossip) {
 		return // spares a moved broker the ping's timeout
 	}
+	answered := c.pings.answered.Load()
 	if _, err := c.serf.Memberlist().Ping(nodeName(other.Node), net.UDPAddrFromAddrPort(at)); err != nil {
 		return
+	}
+	if c.pings.answered.Load() != answered {
+		return // if that was another broker's ping, AwaitUncontested tries again
 	}
 	// Exchange state, so that the original logs the copy, and a restart of the original is noticed.
 	_, _ = c.serf.Memberlist().Join([]string{other.Gossip})
@@ -35,17 +43,14 @@ func (c *Cluster) yieldToOriginal(other Member) {
 		Err: fmt.Errorf("broker %v is already running at %s: %w", other.Node, other.Gossip, ErrTwin)})
 }
 
-// listensAt reports whether a packet to an address may reach this broker itself, which listens on all
-// interfaces and used to advertise another one of them.
-func (c *Cluster) listensAt(at netip.AddrPort) bool {
-	host, _, _ := net.SplitHostPort(c.options.Bind)
-	own, _ := netip.ParseAddrPort(c.Gossip())
-	if at.Port() != own.Port() || host != "" && !net.ParseIP(host).IsUnspecified() {
-		return false
-	}
-	local, err := net.InterfaceAddrs()
-	return err != nil || at.Addr().IsLoopback() || slices.ContainsFunc(local, func(a net.Addr) bool {
-		network, ok := a.(*net.IPNet)
-		return ok && network.IP.Equal(at.Addr().AsSlice())
-	})
+// pingCounter is a memberlist.PingDelegate that counts the pings that this broker answers.
+type pingCounter struct{ answered atomic.Uint64 }
+
+// AckPayload is called before each reply is sent.
+func (p *pingCounter) AckPayload() []byte {
+	p.answered.Add(1)
+	return nil
 }
+
+// NotifyPingComplete does nothing.
+func (*pingCounter) NotifyPingComplete(*memberlist.Node, time.Duration, []byte) {}
