@@ -191,13 +191,14 @@ var kinds = []ErrorKind{
 	{CodeDiskFull, "DISK_FULL", true, NotDone,
 		"The broker's free disk space is below the disk reserve. Reads still work.", detailsNone},
 	{CodeStaleLeader, "STALE_LEADER", true, NotDone,
-		"The response came from a former leader and was discarded because it may be out of date.", detailsNone},
+		"The broker forwarded the request, but a former leader responded. The broker discarded that response " +
+			"because it may be out of date.", detailsNone},
 
 	{CodeOffsetOutOfRange, "OFFSET_OUT_OF_RANGE", false, NotDone,
 		"The offset is below the log start offset or above the log end offset. The details contain both offsets.",
 		detailsRange},
 	{CodeOffsetMismatch, "OFFSET_MISMATCH", false, NotDone,
-		"The partition's end offset is not expect_end_offset. The details contain the actual end offset.",
+		"The partition's end offset differs from expect_end_offset. The details contain the actual end offset.",
 		detailsRange},
 	{CodeDuplicate, "DUPLICATE", false, Done,
 		"The batch is already in the log. It was written so long ago that the broker no longer knows its offset.",

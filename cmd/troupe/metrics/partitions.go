@@ -51,7 +51,7 @@ var (
 		"Free space on the disk of the data directory at the last check.")
 	totalDesc   = gauge("troupe_wal_disk_total_bytes", "Size of the disk of the data directory.")
 	reserveDesc = gauge("troupe_wal_disk_reserve_bytes",
-		"Disk reserve. While free space is below it, the broker rejects writes and new topics.")
+		"Disk reserve. The broker rejects writes and new topics while free disk space is below this value.")
 	levelDesc = gauge("troupe_actors_feature_level",
 		"Feature level of the cluster, as seen by this broker. "+
 			"`troupe cluster status` shows which brokers block an upgrade to the next level.")
