@@ -115,7 +115,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 		c.leaveAll(fmt.Sprintf("the replicas have no entry in common: one starts at entry %d, and another ends at entry %d",
 			first, applied))
 	case a.End > applied:
-		c.leaveAll(fmt.Sprintf("cannot compare up to entry %d: one replica now ends at %d", a.End, applied))
+		c.leaveAll(fmt.Sprintf("cannot compare up to entry %d: one replica now ends at entry %d", a.End, applied))
 	case a.From <= a.End:
 		c.first()
 		return

@@ -17,17 +17,20 @@ func clusterReadmitCommand(s *session) *cobra.Command {
 	var acceptLoss bool
 	command := &cobra.Command{
 		Use:   "readmit DIR --accept-loss",
-		Short: "Make the cluster accept a data directory that it refused as a copy",
-		Long: `Make the cluster accept a stopped broker's data directory that it refused as a copy or as out of
-date. Once the broker has rejoined, the cluster refuses that broker's other directories instead.
+		Short: "Make the cluster accept a data directory that was rejected as a copy",
+		Long: `Make the cluster accept a data directory that was rejected as a copy or as out of date. The broker
+must be stopped. Once the broker has rejoined, the cluster rejects all other copies of the
+directory.
 
 Use this only as a last resort. If the broker's most recent directory exists, start the broker on
-that. If it is lost and the other brokers have a majority of every partition, keep DIR and add a
-new broker instead: an empty directory and --join lose nothing.
+that directory. If that directory is lost, check whether the other brokers have a quorum for every
+partition. If so, keep DIR and start a new broker with an empty directory and --join. No records are
+lost that way.
 
-Records that the broker acknowledged after DIR was copied are lost from partitions with one replica,
-and can be lost from other partitions unless all their other replicas are running. First stop any
-broker that runs on another copy of DIR. The command does not change any log.`,
+DIR lacks the records that the broker acknowledged after DIR was copied. A partition with one
+replica loses those records. A replicated partition can also lose them, unless all its other
+replicas are running. First stop any broker that runs on another copy of DIR. The command does not
+change any log.`,
 		Example: `  troupe cluster readmit /var/lib/troupe --accept-loss`,
 		Args:    oneDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {
@@ -39,7 +42,7 @@ broker that runs on another copy of DIR. The command does not change any log.`,
 		},
 	}
 	command.Flags().BoolVar(&acceptLoss, "accept-loss", false,
-		"accept that records acknowledged after DIR was copied can be lost")
+		"accept the possible loss of records that were acknowledged after DIR was copied")
 	return command
 }
 

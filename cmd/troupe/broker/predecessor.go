@@ -46,7 +46,8 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 	if !m.saved && state.Level >= catalog.Operations {
 		m.saved = true
 		if err := m.directory.SetMarker(wal.NewMember, "this broker may be replacing a lost broker"); err != nil {
-			m.log.Warn("cannot record that this broker is new; after a restart it may be ready too early", "error", err)
+			m.log.Warn("cannot record that this broker is new; after a restart, it may report ready too early", "error",
+				err)
 		}
 	}
 	unseen := map[id.Node]int64{} // replicas on each
@@ -69,8 +70,8 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 		if !down(n) {
 			return "still connecting to the other brokers" + doNotStop, false
 		}
-		why = fmt.Sprintf("this broker joined with an empty data directory, and broker %v is down with %s that "+
-			"must be replaced; restart that broker, or run `troupe cluster decommission %v` if its data is lost",
+		why = fmt.Sprintf("this broker joined with an empty data directory; broker %v is down and has %s that must "+
+			"be replaced; restart that broker, or run `troupe cluster decommission %v` if its data is lost",
 			n, terminal.Plural(replicas, "replica"), n)
 	}
 	return why + doNotStop, false

@@ -207,7 +207,7 @@ func (b *service) run(ctx context.Context) error {
 	}
 	if known := b.node.Router().Catalog().Nodes[b.directory.Identity().Node]; known != nil && known.State == catalog.Gone {
 		b.log.Warn("this broker was decommissioned: it serves clients but will never be assigned replicas",
-			"next", "stop it; to rejoin the cluster, start it with an empty data directory and --join")
+			"next", "stop this broker; to rejoin the cluster, start it with an empty data directory and --join")
 	}
 	select {
 	case <-ctx.Done():
