@@ -93,7 +93,7 @@ var activeTopicSettings = []Setting{
 	},
 	integer(MinInsyncReplicas, "count", 1, 1, math.MaxInt32,
 		"minimum number of replicas that must store a batch before a write with acks=all succeeds; "+
-			"Troupe always waits for a majority and cannot require more").
+			"Troupe always waits for a majority, and this setting cannot require more than that").
 		from(MinInsyncReplicas),
 	{
 		Name: replicas, Type: TypeInt, Unit: "count", Range: "1, 3 or 5",
