@@ -17,6 +17,7 @@ import (
 	"troupe/gateway"
 	"troupe/gateway/protocol"
 	"troupe/membership"
+	"troupe/partitions/id"
 	"troupe/wal"
 )
 
@@ -95,8 +96,17 @@ func (b *service) opened(ctx context.Context, ready <-chan error) error {
 	}
 }
 
-// lacksCatalog tells whether this broker has no catalog, and no other broker is there to learn it from.
-func (b *service) lacksCatalog() bool { return !b.node.HoldsCatalog() && b.alone() }
+// lacksCatalog reports whether neither this broker nor any live one has a catalog replica. One replica
+// is enough to open: a broker fetches its state even if the catalog has no leader.
+func (b *service) lacksCatalog() bool {
+	return !b.node.HoldsCatalog() && !peerHoldsCatalog(b.cluster.View(), b.directory.Identity().Node)
+}
+
+func peerHoldsCatalog(view *membership.View, self id.Node) bool {
+	return slices.ContainsFunc(view.Members(), func(m membership.Member) bool {
+		return m.Alive && m.Catalog && m.Node != self
+	})
+}
 
 // whyNotOpen returns why no client is served yet, and the problems of partitions.
 func (b *service) whyNotOpen() string {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"troupe/actors"
+	"troupe/membership"
 	"troupe/wal"
 )
 
@@ -32,5 +33,19 @@ func TestTellOpening(t *testing.T) {
 	end()
 	if err != nil || !strings.Contains(line, `"still opening partitions","partitions":0,"not_open_yet":0`) {
 		t.Errorf("%q, %v", line, err)
+	}
+}
+
+// After an outage, the first two pods may both lack a catalog replica. They must not wait for each other.
+func TestPeerHoldsCatalog(t *testing.T) {
+	for peer, want := range map[membership.Member]bool{
+		{Node: 2, Alive: true, Catalog: true}: true,
+		{Node: 2, Alive: true}:                false,
+		{Node: 2, Catalog: true}:              false,
+	} {
+		view := membership.NewView(1, []membership.Member{{Node: 1, Alive: true, Catalog: true}, peer})
+		if got := peerHoldsCatalog(view, 1); got != want {
+			t.Errorf("%+v: got %v", peer, got)
+		}
 	}
 }
