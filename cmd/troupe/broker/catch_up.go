@@ -183,7 +183,7 @@ func (c *catchUp) quarantined(ctx context.Context, p id.Partition, r partitions.
 }
 
 // waitIsFutile reports whether readiness ignores a leaderless partition because too many of its
-// replicas are quarantined or absent for an election. A broker that holds a replica still waits,
+// replicas are quarantined, lost or absent for an election. A broker that holds a replica still waits,
 // unless an absent broker, which may start only when this one is ready, has another.
 func waitIsFutile(a catalog.Assignment, held bool, absent func(id.Node) bool, quarantined func(partitions.Placed) bool) bool {
 	if held && countAbsent(a.All(), absent) == 0 {
@@ -191,7 +191,7 @@ func waitIsFutile(a catalog.Assignment, held bool, absent func(id.Node) bool, qu
 	}
 	unusable := 0
 	for _, r := range a.All() {
-		if absent(r.Node) || quarantined(r) {
+		if absent(r.Node) || slices.Contains(a.Ruined, r.Replica) || quarantined(r) {
 			unusable++
 		}
 	}

@@ -90,4 +90,10 @@ func TestWaitIsFutile(t *testing.T) {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
+
+	// The catalog has given up two quarantined replicas, and their replacements cannot join.
+	a.Leaving, a.Ruined = []partitions.Placed{{Replica: 4, Node: 1}, {Replica: 5, Node: 2}}, []id.Replica{4, 5}
+	if !waitIsFutile(a, false, func(id.Node) bool { return false }, func(partitions.Placed) bool { return false }) {
+		t.Error("a broker without a replica waits for a partition with two lost replicas")
+	}
 }
