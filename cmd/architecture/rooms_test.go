@@ -95,7 +95,7 @@ var house = []room{
 	{folder: "simulation/real", rooms: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "actors/remote"}, everyRoom...), doors: []string{"github.com/twmb/franz-go/pkg/kmsg"}},
 	{folder: "cmd/troupe",
 		rooms: []string{"cmd/troupe/accesslog", "cmd/troupe/backup", "cmd/troupe/bench", "cmd/troupe/bench/experiment", "cmd/troupe/broker", "cmd/troupe/charset", "cmd/troupe/config", "cmd/troupe/health", "cmd/troupe/local", "cmd/troupe/login",
-			"cmd/troupe/rules", "cmd/troupe/terminal", "actors", "actors/remote", "gateway/access", "gateway/client", "gateway/protocol", "partitions", "partitions/batch", "partitions/catalog",
+			"cmd/troupe/rules", "cmd/troupe/terminal", "actors", "actors/remote", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol", "partitions", "partitions/batch", "partitions/catalog",
 			"partitions/groups", "partitions/id", "wal"},
 		doors: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}, tests: []string{"cmd/released", "cmd/released/kafkaview", "gateway/troupetest", "simulation/leaks", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},
 	{folder: "cmd/troupe/accesslog", banned: []string{"os", "net"}},

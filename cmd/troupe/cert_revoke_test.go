@@ -229,7 +229,7 @@ func TestCertRevokeRejectsBadInput(t *testing.T) {
 		"--name ann --issued-before 2999-01-01T00:00:00Z":                         "in the past",
 		"--serial 0A --issued-before 2020-01-01T00:00:00Z":                        "requires --name",
 		publicFile(t, "ca.pem", certificatePEM(ca)):                               "only CA certificates",
-		publicFile(t, "client.p12", []byte{0x30, 0x82, 0, 1}):                     "openssl pkcs12",
+		publicFile(t, "client.bin", []byte{0x30, 0x82, 0, 1}):                     "contains no certificate",
 		publicFile(t, "cut.pem", []byte(string(good)+string(good[:len(good)/2]))): "damaged",
 	} {
 		expectOutput(t, "cert revoke --broker "+freeAddress(t)+" "+arguments, false, want)

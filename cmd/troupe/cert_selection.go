@@ -2,19 +2,17 @@ package main
 
 import (
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
 	"math/big"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/charset"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/access"
+	"troupe/gateway/certfile"
 	"troupe/gateway/client"
 	"troupe/partitions/catalog"
 )
@@ -34,7 +32,7 @@ func (f *certSelection) parse(files []string) (all []client.Revocation, certific
 		if errors.Is(err, os.ErrNotExist) {
 			return nil, nil, terminal.Usagef("%v; for a user name or a serial number, use --name or --serial", err)
 		} else if err != nil {
-			return nil, nil, terminal.Usagef("%s: %v", file, err)
+			return nil, nil, terminal.Usagef("%v", err)
 		}
 		for _, c := range found {
 			all = append(all, client.Revocation(access.RevocationOf(c)))
@@ -73,27 +71,19 @@ func parseSerial(text string) (string, error) {
 	return access.SerialText(serial), nil
 }
 
-const maxCertificateFileBytes = 4 << 20
-
 // readClientCertificates returns the certificates in a PEM or DER file, except those of CAs.
 func readClientCertificates(name string) ([]*x509.Certificate, error) {
-	file, err := os.Open(name)
+	file, err := certfile.Read(name)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, maxCertificateFileBytes+1))
-	if err != nil {
+	// A damaged block would be skipped, and its certificate would silently stay valid.
+	if err := certfile.Damage(file); err != nil {
 		return nil, err
 	}
-	if len(data) > maxCertificateFileBytes {
-		return nil, fmt.Errorf("the file is larger than %s", terminal.BytesText(maxCertificateFileBytes))
-	}
-	all, err := x509.ParseCertificates(data)
+	all, err := certfile.Certificates(file)
 	if err != nil {
-		if all, err = parsePEMCertificates(data); err != nil {
-			return nil, err
-		}
+		return nil, err
 	}
 	var leaves []*x509.Certificate
 	for _, c := range all {
@@ -101,34 +91,10 @@ func readClientCertificates(name string) ([]*x509.Certificate, error) {
 			leaves = append(leaves, c)
 		}
 	}
-	switch {
-	case len(all) == 0:
-		return nil, errors.New("the file has no certificate in PEM or DER format; convert a PKCS#12 file " +
-			"with `openssl pkcs12 -in FILE -nokeys -out certificate.pem`")
-	case len(leaves) == 0:
-		return nil, fmt.Errorf("the file has only CA certificates; to stop trusting a CA, remove it from "+
+	if len(leaves) == 0 {
+		return nil, fmt.Errorf("%s has only CA certificates; to stop trusting a CA, remove it from "+
 			"--client-authority or rotate the cluster secret; if a client logs in with the CA certificate itself, "+
-			"use --serial %s", access.SerialText(all[0].SerialNumber))
+			"use --serial %s", name, access.SerialText(all[0].SerialNumber))
 	}
 	return leaves, nil
-}
-
-func parsePEMCertificates(data []byte) (all []*x509.Certificate, _ error) {
-	if text, err := charset.Decode(data); err == nil {
-		data = text
-	}
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "CERTIFICATE" {
-			c, err := x509.ParseCertificate(block.Bytes)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, c)
-		}
-	}
-	// pem.Decode skips a damaged block, whose certificate would silently stay valid.
-	if strings.Count(string(data), "-----BEGIN CERTIFICATE-----") != len(all) {
-		return nil, errors.New("a PEM certificate in the file is damaged or indented")
-	}
-	return all, nil
 }

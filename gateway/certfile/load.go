@@ -114,10 +114,15 @@ func order(leaf *x509.Certificate, all []*x509.Certificate) (chain [][]byte) {
 
 // Authorities loads CA certificates. If only some of them can be parsed, it returns those and an
 // error. It ignores private keys and damaged PEM blocks beside a certificate; see [Damage].
-func Authorities(f File) ([]*x509.Certificate, error) {
+func Authorities(f File) ([]*x509.Certificate, error) { return loadAll(f, wantAuthority) }
+
+// Certificates is [Authorities] for a file of any certificates.
+func Certificates(f File) ([]*x509.Certificate, error) { return loadAll(f, wantCertificate) }
+
+func loadAll(f File, w want) ([]*x509.Certificate, error) {
 	items := scan(f.Data)
 	if len(filter(items, certificate)) == 0 {
-		return nil, explain(f, items, wantAuthority)
+		return nil, explain(f, items, w)
 	}
 	parsed, _, err := parseCertificates(f, items)
 	return parsed, err
