@@ -161,7 +161,7 @@ func (r *Replica) SaveCheckpoint() {
 // CheckpointSaved tells that the checkpoint at index is durable.
 func (r *Replica) CheckpointSaved(index id.Index) {
 	if index != r.checkpoint.pending {
-		panic(&InvariantError{"a checkpoint reported as saved must be the checkpoint that was being written", index,
+		panic(&InvariantError{"the saved checkpoint's index must match the pending checkpoint's index", index,
 			r.checkpoint.pending})
 	}
 	r.checkpoint.saved, r.checkpoint.pending = max(index, r.checkpoint.saved), 0 // a snapshot may have come meanwhile

@@ -236,8 +236,7 @@ func (d *Directory) load() error {
 	}
 	d.register, err = openRegister(sys, d.path)
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("the register file is missing, so this broker cannot tell which of its replicas have voted "+
-			"in elections: %w",
+		return fmt.Errorf("the list of this broker's replicas (the file `register`) is missing: %w",
 			partitions.ErrDamaged)
 	}
 	if err != nil {

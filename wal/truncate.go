@@ -102,7 +102,7 @@ func (l *Log) checkTail() error {
 		return err
 	}
 	if id.Index(last) != l.last {
-		panic(&partitions.InvariantError{Invariant: "tidwall/wal must have the same last entry as the log", Got: id.Index(last), Want: l.last})
+		panic(&partitions.InvariantError{Invariant: "the segment files must end at the last entry of the log", Got: id.Index(last), Want: l.last})
 	}
 	return nil
 }

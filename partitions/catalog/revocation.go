@@ -90,7 +90,7 @@ func (r Revocation) validate() error {
 	case len(r.Subject) > MaxNameBytes || !utf8.ValidString(r.Subject):
 		return invalidRevocation("the certificate subject must be at most %d bytes of UTF-8", MaxNameBytes)
 	case min(r.Expires, r.IssuedBefore, r.At) < 0:
-		return invalidRevocation("the times of a revocation must not be negative")
+		return invalidRevocation("a revocation's timestamps must not be negative")
 	case r.User != "" && (r.IssuedBefore == 0 || r.Subject != "" || r.Expires != 0):
 		return invalidRevocation("a revocation by user name must have an issue time, and no subject or expiry")
 	case r.Serial != "" && r.IssuedBefore != 0:

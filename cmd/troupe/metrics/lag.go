@@ -25,8 +25,7 @@ var (
 	lagCompleteDesc = gauge("troupe_partitions_group_lag_complete",
 		"1 if this scrape read all consumer groups coordinated by this broker, otherwise 0.")
 	omittedGroupsDesc = gauge("troupe_cmd_omitted_groups",
-		"Consumer groups reported together under the label value (other) because the limit http.group_series was "+
-			"reached.")
+		`Number of consumer groups beyond the http.group_series limit. They share the label value "(other)".`)
 )
 
 const (
