@@ -19,10 +19,10 @@ func (a admission) cluster(heard Member) error {
 		return nil
 	}
 	if a.superseded(heard) {
-		return fmt.Errorf("broker %v at %s has epoch %v, but this broker has epoch %v: %w; the catalog was recovered "+
-			"without this broker; run `troupe cluster adopt` with --epoch %v on this broker's data directory; if the "+
+		return fmt.Errorf("the catalog was recovered without this broker (catalog epoch %v here, %v on broker %v at %s): "+
+			"%w; to rejoin, run `troupe cluster adopt` with --epoch %v on this broker's data directory; if the "+
 			"recovery was a mistake, stop the other broker permanently instead",
-			heard.Node, heard.Gossip, heard.Epoch, a.self.Epoch, ErrEpoch, heard.Epoch)
+			a.self.Epoch, heard.Epoch, heard.Node, heard.Gossip, ErrEpoch, heard.Epoch)
 	}
 	return fmt.Errorf("broker %v at %s has epoch %v, but this broker has epoch %v: %w; "+
 		"stop the other broker and run `troupe cluster adopt` with --epoch %v on its data directory",

@@ -151,7 +151,7 @@ func (o *opening) readState() (*partitions.Damage, error) {
 // the one that was written last.
 func (o *opening) untouched() error {
 	if len(o.firsts) != 1 || o.firsts[0] != 1 || len(o.checkpoints.indices)+len(o.checkpoints.bases) > 0 {
-		return fmt.Errorf("%s is waiting for its first snapshot, but has segments %v and checkpoints %v: %w",
+		return fmt.Errorf("%s must be empty until its first snapshot arrives, but has segments %v and checkpoints %v: %w",
 			o.directory, o.firsts, slices.Concat(o.checkpoints.indices, o.checkpoints.bases), partitions.ErrDamaged)
 	}
 	info, err := os.Stat(filepath.Join(o.directory, segmentName(1)))

@@ -97,7 +97,7 @@ func TestCopiedDirectory(t *testing.T) {
 	}
 	beside.startRefused(t, "at an earlier start")
 	againTogether(t, others...)
-	unseen.startRefused(t, "had already reached", "--join", others[0].Gossip)
+	unseen.startRefused(t, "the cluster has already seen", "--join", others[0].Gossip)
 	unseen.startRefused(t, "at an earlier start")
 
 	// The original returns at another path and address.

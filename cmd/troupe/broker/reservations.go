@@ -57,7 +57,8 @@ func (p *peerReservations) check(node id.Node, incarnation, nonce uint64) error 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if r := p.byNode[node]; incarnation <= r.Incarnation && nonce != r.Nonce {
-		return fmt.Errorf("broker %v started as incarnation %d, but its data directory had already reached %d",
+		return fmt.Errorf("broker %v started on an outdated copy of its data directory "+
+			"(incarnation %d; the cluster has already seen %d)",
 			node, incarnation, r.Incarnation)
 	}
 	return nil
