@@ -24,7 +24,7 @@ func (a admission) cluster(heard Member) error {
 			"recovery was a mistake, stop the other broker permanently instead",
 			a.self.Epoch, heard.Epoch, heard.Node, heard.Gossip, ErrEpoch, heard.Epoch)
 	}
-	return fmt.Errorf("broker %v at %s has epoch %v, but this broker has epoch %v: %w; "+
+	return fmt.Errorf("broker %v at %s has catalog epoch %v, but this broker has catalog epoch %v: %w; "+
 		"stop the other broker and run `troupe cluster adopt` with --epoch %v on its data directory",
 		heard.Node, heard.Gossip, heard.Epoch, a.self.Epoch, ErrEpoch, a.self.Epoch)
 }

@@ -32,7 +32,7 @@ func (r duplicateRule) problem(self, heard Member) (p Problem, found bool) {
 			heard.Node, heard.Gossip, heard.Incarnation, self.Incarnation, ErrTwin)}, true
 	case same:
 		return Problem{Member: heard, Err: fmt.Errorf("broker %v was started both here and at %s as incarnation %d: "+
-			"%w; the other broker will stop automatically",
+			"%w; the process at the other address will stop automatically",
 			heard.Node, heard.Gossip, heard.Incarnation, ErrTwin)}, true
 	case !later:
 		return Problem{Member: heard, Err: fmt.Errorf("broker %v has started here as incarnation %d, but gossip "+

@@ -28,7 +28,7 @@ var (
 	ErrContested = errors.New("membership: a previous incarnation of this broker is still running elsewhere")
 	// ErrRivalEnded: of two starts that began together over copies of one data directory, the other has given way. Open the data directory again,
 	// which raises the incarnation, and then gossip.
-	ErrRivalEnded = errors.New("membership: a duplicate of this broker started at the same time and has stopped")
+	ErrRivalEnded = errors.New("membership: a duplicate started at the same time as this broker, and the duplicate has stopped")
 )
 
 // Problem is something that gossip met and refused. The broker goes on, unless Stop says that it must not.
@@ -59,7 +59,7 @@ func (p Problem) Next() string {
 		return "to move a broker to the other cluster, start it with an empty data directory and --join; " +
 			"to keep the clusters apart, give them different cluster secrets"
 	case errors.Is(p.Err, ErrEpoch):
-		return "run `troupe cluster adopt` on the data directory of the broker with the lower epoch"
+		return "run `troupe cluster adopt` on the data directory of the broker with the lower catalog epoch"
 	case errors.Is(p.Err, ErrCrowd):
 		return "find out which process on the remote host is opening the connections; a broker needs only a few " +
 			"connections"

@@ -106,7 +106,7 @@ func (o Options) check() error {
 		return fmt.Errorf("invalid broker id %v or incarnation %d: neither may be 0: %w",
 			o.Self.Node, o.Self.Incarnation, ErrOption)
 	case o.Self.Cluster == 0 && o.Adopt == nil:
-		return fmt.Errorf("a cluster id or Adopt is required: %w", ErrOption)
+		return fmt.Errorf("either a cluster id or Options.Adopt must be set: %w", ErrOption)
 	case o.Expect != 0 && o.Self.Cluster == 0 && (o.Expect != len(o.Seeds) || o.Found == nil):
 		return fmt.Errorf("--bootstrap-expect %d requires exactly that many addresses in --join, including this "+
 			"broker's, but --join lists %d: %w",

@@ -92,7 +92,7 @@ func decodeTags(tags map[string]string) (Member, error) {
 	}
 	switch holds, found := tags["k"]; {
 	case found && holds != "1":
-		return Member{}, fmt.Errorf("tag k has the invalid value %.20q: %w", holds, ErrTags)
+		return Member{}, fmt.Errorf("tag `k` has the invalid value %.20q: %w", holds, ErrTags)
 	case found:
 		m.Catalog = true
 	}
@@ -100,7 +100,7 @@ func decodeTags(tags map[string]string) (Member, error) {
 		number, holds := strings.CutSuffix(text, levelHeld)
 		level, _ := strconv.ParseUint(number, 16, 16)
 		if m.Level, m.HoldsLevel = id.Level(level), holds; level == 0 || levelTag(m) != text {
-			return Member{}, fmt.Errorf("tag l has the invalid value %.20q: %w", text, ErrTags)
+			return Member{}, fmt.Errorf("tag `l` has the invalid value %.20q: %w", text, ErrTags)
 		}
 	}
 	if err := checkTexts(m); err != nil {

@@ -80,7 +80,7 @@ func (r *Replica) Produce(p Produce, now Moment) {
 }
 
 // errAttached tells that a request waits for a proposal made earlier; it never leaves this package.
-var errAttached = errors.New("partitions: waiting for a pending duplicate")
+var errAttached = errors.New("partitions: the batch is a retry and waits for the original write")
 
 // admit checks what can be checked before anything changes.
 func (r *Replica) admit(p Produce) (batch.Header, error) {
@@ -101,7 +101,7 @@ func (r *Replica) admit(p Produce) (batch.Header, error) {
 		return h, fmt.Errorf("batch of %d bytes exceeds max.message.bytes (%d): %w",
 			h.Size(), r.options.Settings.MaxBatchBytes, ErrBatchTooLarge)
 	case h.Idempotent() && (p.Acks != AcksQuorum || h.FirstSequence < 0 || h.Epoch < 0):
-		return h, fmt.Errorf("an idempotent batch needs acks=quorum, an epoch and a sequence: %w", ErrInvalidBatch)
+		return h, fmt.Errorf("an idempotent batch needs acks=quorum, a producer epoch and a sequence number: %w", ErrInvalidBatch)
 	}
 	return h, nil
 }

@@ -67,7 +67,7 @@ func (a *applied) step(e Entry) (err error) {
 // moveStart applies a log start. What the entry asks for is bounded by what is applied, so that every replica agrees.
 func (a *applied) moveStart(e Entry) error {
 	if len(e.Payload) != 8 {
-		return fmt.Errorf("entry %d: invalid log start record of %d bytes: %w", e.Index, len(e.Payload), ErrDamaged)
+		return fmt.Errorf("entry %d sets the log start offset, but has an invalid size (%d bytes): %w", e.Index, len(e.Payload), ErrDamaged)
 	}
 	asked := id.Offset(binary.LittleEndian.Uint64(e.Payload))
 	a.logStart = max(a.logStart, min(asked, a.next))

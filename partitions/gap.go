@@ -37,7 +37,7 @@ func (g Gap) AppendTo(dst []byte) []byte {
 // ParseGap reads the payload of an EntryGap. It returns ErrMalformed for bytes that are none.
 func ParseGap(b []byte) (Gap, error) {
 	if len(b) != gapBytes {
-		return Gap{}, fmt.Errorf("invalid gap record of %d bytes: %w", len(b), ErrMalformed)
+		return Gap{}, fmt.Errorf("an entry that marks an offset gap has an invalid size (%d bytes): %w", len(b), ErrMalformed)
 	}
 	g := Gap{First: id.Offset(binary.LittleEndian.Uint64(b)), Next: id.Offset(binary.LittleEndian.Uint64(b[8:]))}
 	if g.First < 0 || g.Next < g.First {

@@ -106,7 +106,7 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 // The last entry alone is of the heir's own term: once it is durable, so is everything before it, and the term tells that.
 func (i *Inheritance) End(batches ...[]byte) (end []Entry, state HardState, err error) {
 	if i.last != i.from.Last {
-		return nil, state, fmt.Errorf("replica %d has entries up to %d, but only %d were copied: %w",
+		return nil, state, fmt.Errorf("replica %d has entries up to %d, but the copy ends at entry %d: %w",
 			i.from.Replica, i.from.Last, i.last, ErrDamaged)
 	}
 	before := i.from.HardState.Term

@@ -18,7 +18,7 @@ func (r *Replica) Check() {
 		"a checkpoint must cover only applied entries", r.checkpoint, a.index)
 	holds(!r.ready || r.role == RoleLeader, "only the leader may be ready to serve requests", r.role, RoleLeader)
 	for _, f := range r.parked {
-		holds(f.Offset >= a.next, "a waiting fetch must be at or above the high watermark", f.Offset, a.next)
+		holds(f.Offset >= a.next, "the offset of a waiting fetch must be at or above the high watermark", f.Offset, a.next)
 	}
 	holds(r.trimming.base == nil || r.log.first == r.trimming.base.Index+1, "the log must start directly after its base checkpoint", r.log.first, r.trimming.base)
 	sequence := r.writes.persisted
@@ -35,7 +35,7 @@ func (r *Replica) Check() {
 func (r *Replica) checkLeading(holds func(ok bool, rule string, got, want any)) {
 	l := &r.leading
 	if !r.ready {
-		holds(len(l.proposals) == 0, "a replica with proposals must be a ready leader", len(l.proposals), 0)
+		holds(len(l.proposals) == 0, "only a leader that is ready to serve requests may have proposals", len(l.proposals), 0)
 		return
 	}
 	next, bytes, index := r.applied.next, 0, r.applied.index
@@ -44,7 +44,7 @@ func (r *Replica) checkLeading(holds func(ok bool, rule string, got, want any)) 
 		holds(q.index > index, "proposals must have increasing indexes", q.index, index)
 		next, index, bytes = q.next, q.index, bytes+q.bytes
 	}
-	holds(l.next == next, "the next offset must follow the last proposal", l.next, next)
+	holds(l.next == next, "the next offset must equal the end offset of the last proposal", l.next, next)
 	holds(l.clock >= r.applied.clock, "entry timestamps must not decrease", l.clock, r.applied.clock)
 	holds(l.bytes == bytes, "the in-flight byte count must equal the total size of the pending proposals", l.bytes,
 		bytes)

@@ -162,7 +162,7 @@ func (r *Replica) restore(found Recovered) error {
 			if !errors.Is(err, ErrNewer) {
 				err = fmt.Errorf("%w: %w", err, ErrDamaged)
 			}
-			return fmt.Errorf("replica %d of %v: cannot restore the state in checkpoint %d: %w",
+			return fmt.Errorf("replica %d of %v: cannot restore the state from the checkpoint at entry %d: %w",
 				r.options.Replica, r.options.Partition, c.Index, err)
 		}
 	}

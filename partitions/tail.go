@@ -179,7 +179,7 @@ func (t *tail) check() {
 		}
 	}
 	if cached != t.cached {
-		panic(&InvariantError{"the log tail's applied byte count must equal the total size of its applied entries",
+		panic(&InvariantError{"the count of applied bytes must equal the total size of the applied entries in the log tail",
 			t.cached, cached})
 	}
 	if size != t.bytes {

@@ -72,7 +72,7 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 		fold = t.fold()
 		if t.Base.Fold != nil {
 			if err := fold.Restore(t.Base.Fold); err != nil {
-				return nil, fmt.Errorf("cannot restore the state in base checkpoint %d: %w", t.Base.Index, err)
+				return nil, fmt.Errorf("cannot restore the state from the base checkpoint at entry %d: %w", t.Base.Index, err)
 			}
 		}
 	}

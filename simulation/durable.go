@@ -36,7 +36,7 @@ func (c *Cluster) promised(to string, acks protocol.Acks, p id.Partition, base i
 	}
 	if holders < quorum {
 		w.violate(oracle.NewViolation("ack-before-durable",
-			"%v acknowledged %s's batch at offset %d, but the batch is durable on only %d of the %d required "+
+			"partition %v acknowledged %s's batch at offset %d, but the batch is durable on only %d of the %d required "+
 				"brokers: %s",
 			p, to, base, holders, quorum, strings.Join(why, "; ")))
 	}
@@ -65,7 +65,7 @@ func (d *Disk) lacks(t *Twin, base id.Offset, sent []byte) string {
 	}
 	i := t.holding(base)
 	if i == len(t.entries) || t.entries[i].base != base {
-		return fmt.Sprintf("no batch of replica %d starts at that offset", t.owner)
+		return fmt.Sprintf("replica %d has no batch that starts at that offset", t.owner)
 	}
 	e := t.entries[i]
 	b := d.device.volume.Synced(t.path(e.segment))

@@ -44,7 +44,7 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 		if !l.enlisted() {
 			return nil
 		}
-		l.trace.raised = oracle.NewViolation("newer-met", "%s stopped at data that requires a newer version: %v",
+		l.trace.raised = oracle.NewViolation("newer-met", "%s stopped because it read data that requires a newer version: %v",
 			l.broker, err)
 		return nil
 	}

@@ -94,7 +94,7 @@ var plantedInReplicas = []bug{
 		changes: []change{{"partitions/writes.go", "		r.counts.Elections++", `		r.counts.Elections++
 		r.ready = true
 		r.leading = leading{next: r.applied.next, clock: r.applied.clock, producers: map[id.Producer]*inFlight{}}`}},
-		found: []string{"watermark-fell", "dense-offsets", "replica: offsets must be consecutive", "replica: the next offset must follow the last proposal"},
+		found: []string{"watermark-fell", "dense-offsets", "replica: offsets must be consecutive", "replica: the next offset must equal the end offset of the last proposal"},
 		nodes: "3",
 	},
 	{

@@ -110,7 +110,7 @@ func (l *realLog) ended(err error) error {
 // lacks looks in a replica's directory, as a power loss would leave it, for acknowledged records. It returns why they are not
 // there, or nothing.
 func (p *inode) lacks(owner id.Replica, base id.Offset, sent []byte) string {
-	why := fmt.Sprintf("no batch of replica %d starts at that offset", owner)
+	why := fmt.Sprintf("replica %d has no batch that starts at that offset", owner)
 	names := sortedKeys(p.durable)
 	slices.Reverse(names) // the newest segment is the likeliest
 	for _, name := range names {

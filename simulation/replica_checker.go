@@ -188,8 +188,8 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 			r, p, e.Index, e.Term))
 	case was.before != 0 && before != 0 && was.before != before:
 		l.world.violate(oracle.NewViolation("log-matching",
-			"replica %d of %v holds entry %d of term %d after an entry of term %d, but on another replica the "+
-				"preceding entry has term %d",
+			"replica %d of %v holds entry %d of term %d, and the preceding entry has term %d on this replica "+
+				"but term %d on another",
 			r, p, e.Index, e.Term, before, was.before))
 	}
 }
@@ -342,7 +342,8 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 	}
 	if holds := log.term(last); last > 0 && holds != g.term(last) {
 		l.world.violate(oracle.NewViolation("leader-completeness",
-			"replica %d of %v is the leader in term %d, but committed entry %d has term %d and the leader's copy has term %d",
+			"replica %d of %v is the leader in term %d, but lacks committed entry %d of term %d: "+
+				"its entry at that index has term %d",
 			r, p, term, last, g.term(last), holds))
 	}
 }

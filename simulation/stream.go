@@ -235,7 +235,7 @@ func (s *stream) giveUp(b *sending, err error) {
 		b.Outcome = oracle.OutcomeFailed
 	}
 	s.producer.world.trace.event(s.producer.client.name, "gave up",
-		"%v: %d records from value %d, after %d attempts: %v",
+		"%v: %d records starting with value %d, after %d attempts: %v",
 		b.Partition, len(b.Values), b.Values[0], b.Tries, err)
 	s.drop(b)
 }

@@ -217,7 +217,7 @@ func (w *World) violate(v *oracle.Violation) {
 func (w *World) acknowledged(s *oracle.Send) {
 	w.trace.mix(uint64(s.Values[0]))
 	w.trace.event("producer-"+string(rune('a'+s.Client)), "acknowledged",
-		"%v at %d: %d records from value %d, after %d attempts",
+		"%v at offset %d: %d records starting with value %d, after %d attempts",
 		s.Partition, s.Base, len(s.Values), s.Values[0], s.Tries)
 }
 
@@ -229,7 +229,7 @@ func (w *World) polled(p *oracle.Poll) {
 	if p.Completed-p.Invoked > 50*time.Millisecond {
 		w.marks.count(MarkParked)
 	}
-	w.trace.event("consumer-"+string(rune('a'+p.Client)), "read", "%v from %d: %d records, high watermark %d",
+	w.trace.event("consumer-"+string(rune('a'+p.Client)), "read", "%v from offset %d: %d records, high watermark %d",
 		p.Partition, p.Offset, len(p.Records), p.HighWatermark)
 }
 

@@ -27,7 +27,7 @@ func (d *Directory) BeginRecovery(e id.Epoch) error {
 	defer d.mu.Unlock()
 	next := d.identity
 	if next.Recovering || e.Number() <= next.Epoch.Number() {
-		return fmt.Errorf("data directory %s has epoch %v and cannot advance to epoch %v: %w",
+		return fmt.Errorf("data directory %s has catalog epoch %v and cannot advance to epoch %v: %w",
 			d.path, next.Epoch, e, ErrEpoch)
 	}
 	next.Epoch, next.Recovering = e, true
@@ -52,7 +52,7 @@ func (d *Directory) Adopt(e id.Epoch, catalog id.Partition) (aside []string, err
 		return nil, nil
 	}
 	if own.Recovering || e.Number() < own.Epoch.Number() {
-		return nil, fmt.Errorf("data directory %s has epoch %v and cannot go back to epoch %v: %w",
+		return nil, fmt.Errorf("data directory %s has catalog epoch %v and cannot go back to epoch %v: %w",
 			d.path, own.Epoch, e, ErrEpoch)
 	}
 	for _, r := range d.Replicas(catalog) {

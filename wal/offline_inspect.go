@@ -237,7 +237,7 @@ func (i *Inspection) inspectCheckpoints(names []string) error {
 		}
 		c, err := ParseCheckpoint(b, i.Stored.Replica)
 		if err == nil && c.Index != index[0] {
-			c, err = nil, fmt.Errorf("the file name does not match its content, the checkpoint of entry %d: %w",
+			c, err = nil, fmt.Errorf("the file holds the checkpoint of entry %d, which does not match the file name: %w",
 				c.Index, partitions.ErrDamaged)
 		}
 		i.Checkpoints = append(i.Checkpoints, CheckpointFound{Name: name, Bytes: int64(len(b)), Checkpoint: c, Err: err})

@@ -53,7 +53,7 @@ func (i *Inspection) Loss() (*Loss, error) {
 	l := &Loss{}
 	if l.begin(i); l.base == nil && i.headless || !l.founded(i) {
 		return nil, fmt.Errorf("%s: %w: both the first segments and the base checkpoint are missing; "+
-			"restore either from a backup of the directory, or delete and recreate the topic",
+			"restore one of the two from a backup of the directory, or delete and recreate the topic",
 			i.Stored, ErrBeyondRepair)
 	}
 	forgotten := l.findHoles(i)
@@ -94,7 +94,7 @@ func (i *Inspection) beyondRepair() error {
 	}
 	c := i.newest.Configuration
 	if i.changed > i.newest.Index || len(c.Voters) != 1 || c.Voters[0] != i.Stored.Replica || len(c.Outgoing)+len(c.Learners)+len(c.LearnersNext) > 0 {
-		return fmt.Errorf("%s: the partition has or had other replicas: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
+		return fmt.Errorf("%s: the partition has other replicas, or had them earlier: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func (l *Loss) place(i *Inspection, forgotten bool) error {
 			at = next // in front of everything that is known: nobody reads there
 		}
 		if next < at {
-			return fmt.Errorf("%s: %w: the offset after entry %d is %d, but the offset before entry %d is %d; "+
+			return fmt.Errorf("%s: %w: offsets decrease: entry %d ends at offset %d, but entry %d starts at offset %d; "+
 				"keep the files and report this as a bug",
 				i.Stored, ErrBeyondRepair, h.To, next, h.From, at)
 		}

@@ -44,7 +44,7 @@ func (o *Offline) Repair(i *Inspection, accepted *Loss) (*Repaired, error) {
 		return nil, fmt.Errorf("cannot repair %s: it was opened read-only", i.Stored.Path)
 	}
 	if o.Data == "" {
-		return nil, fmt.Errorf("%s is outside a data directory: %w: repair the replica in its data directory",
+		return nil, fmt.Errorf("%s is outside a data directory: %w here; run the repair on the replica in its data directory",
 			i.Stored.Path, ErrBeyondRepair)
 	}
 	if err := o.Problem(); err != nil {

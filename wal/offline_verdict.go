@@ -60,7 +60,7 @@ func (i *Inspection) decide(w *surveyor) {
 		}
 		if next, known := i.next[c.Checkpoint.Index]; known && next != c.Checkpoint.NextOffset {
 			i.found(Finding{Health: HealthWrong, File: c.Name, Index: c.Checkpoint.Index,
-				Text: fmt.Sprintf("the checkpoint records offset %d after entry %d, but the log has offset %d there",
+				Text: fmt.Sprintf("the checkpoint has next offset %d after entry %d, but in the log the next offset is %d",
 					c.Checkpoint.NextOffset, c.Checkpoint.Index, next)})
 		}
 	}

@@ -86,8 +86,8 @@ func (w *surveyor) decide(known Known) (v Verdict, believed []run) {
 		if r.first > v.Last && r.first-1 <= known.Commit && v.lastTerm() != 0 && v.lastTerm() == r.terms[0].Term {
 			kind = partitions.DamageHole
 		}
-		v.damage(kind, w.firsts[v.Segment], fmt.Sprintf("entries %d to %d (exclusive) are corrupt, although the log "+
-			"was fsynced up to entry %d",
+		v.damage(kind, w.firsts[v.Segment], fmt.Sprintf("entries %d to %d (exclusive) are corrupt; this is not a torn write, "+
+			"because the log was fsynced up to entry %d",
 			v.Last+1, r.first, v.Durable))
 		if r.first <= v.Last {
 			break // a segment that repeats indices: nothing behind it can be placed

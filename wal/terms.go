@@ -140,6 +140,6 @@ func (t *termFinder) damaged(i int, w walker, kind partitions.DamageKind) {
 	}
 	t.damage = &partitions.Damage{
 		Kind: kind, File: segmentName(t.firsts[i]), At: int64(w.at), Index: t.firsts[i],
-		Reason: fmt.Sprintf("segment %s is corrupt before byte %d", segmentName(t.firsts[i]), w.at),
+		Reason: fmt.Sprintf("segment %s has corrupt data before byte %d", segmentName(t.firsts[i]), w.at),
 	}
 }

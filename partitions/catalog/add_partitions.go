@@ -62,7 +62,7 @@ func (c AddPartitions) apply(next *State) (Result, error) {
 	}
 	if len(c.Placements) != int(more) { // somebody else added some meanwhile
 		return Result{}, fmt.Errorf("topic %q changed during the request: it needs %d more partitions to reach %d, "+
-			"but replicas were assigned for %d; try again: %w",
+			"but the request assigns replicas for %d partitions; try again: %w",
 			t.Name, more, c.Partitions, len(c.Placements), partitions.ErrNotReady)
 	}
 	if err := next.placeable(t.Name, len(t.Partitions), c.Placements, t.Replicas(), c.Pinned); err != nil {

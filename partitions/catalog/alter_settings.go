@@ -88,7 +88,7 @@ func (c AlterSettings) Check(s *State) error {
 // result returns the settings that the command leaves.
 func (c AlterSettings) result(s *State) (map[string]string, error) {
 	if !validScope(c.Scope, c.Name) {
-		return nil, fmt.Errorf("%q is not a valid broker number or group name: %w", c.Name, ErrInvalidSetting)
+		return nil, fmt.Errorf("%q is not a valid Kafka broker ID or group name: %w", c.Name, ErrInvalidSetting)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
 		if c.Scope == ScopeBroker && brokerTable.lookup(name) == nil && clusterTable.lookup(name) != nil {

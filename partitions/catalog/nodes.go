@@ -132,8 +132,8 @@ func (s *State) known(n id.Node) (*Node, error) {
 func (c Enlist) apply(next *State) (Result, error) {
 	switch {
 	case c.Node == 0 || len(c.Rack) > MaxRackBytes:
-		return Result{}, fmt.Errorf("cannot register broker %v with a rack name of %d bytes: the broker id must not "+
-			"be 0, and the rack name must be at most %d bytes: %w", c.Node, len(c.Rack), MaxRackBytes,
+		return Result{}, fmt.Errorf("cannot register broker %v: either its id is 0, or its rack name (%d bytes) "+
+			"exceeds the limit of %d bytes: %w", c.Node, len(c.Rack), MaxRackBytes,
 			ErrInvalidCommand)
 	case next.Nodes[c.Node] == nil && len(next.Nodes) >= maxNodes:
 		return Result{}, fmt.Errorf("the cluster has reached its limit of %d brokers, including removed ones: %w",
@@ -164,7 +164,7 @@ func (s *State) number(n *Node) error {
 		return nil
 	}
 	if s.NextNumber > MostNumber {
-		return fmt.Errorf("all %d broker numbers have been used: %w", s.NextNumber, ErrTooMany)
+		return fmt.Errorf("all %d Kafka broker IDs have been used: %w", s.NextNumber, ErrTooMany)
 	}
 	n.Number = s.NextNumber
 	s.NextNumber++

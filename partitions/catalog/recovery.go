@@ -62,8 +62,8 @@ func (s *State) Recoverable(p id.Partition) error {
 		return fmt.Errorf("partition %v holds the catalog, which must be recovered with `troupe cluster recover`: %w",
 			p, partitions.ErrNotRecoverable)
 	case len(a.Whole()) < 2:
-		return fmt.Errorf("partition %v has a single replica, on broker %v; restart that broker; "+
-			"if its data directory is lost, the records are lost too and the topic can only be deleted: %w",
+		return fmt.Errorf("partition %v has a single replica, on broker %v: restart that broker; "+
+			"if its data directory is lost, the records cannot be recovered and you can only delete the topic: %w",
 			p, a.Replicas[0].Node, partitions.ErrNotRecoverable)
 	}
 	return nil

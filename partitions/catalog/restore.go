@@ -48,8 +48,8 @@ type Origin struct {
 // the two clusters have different defaults, is set on the topic.
 func (o *Origin) adopt(t *Topic, level id.Level) error {
 	if o.Backup == 0 || o.Level > level {
-		return fmt.Errorf("cannot restore topic %q from backup %x (feature level %d): the backup id is 0, or the "+
-			"cluster is at a lower level: %w", t.Name, o.Backup, o.Level, ErrInvalidSetting)
+		return fmt.Errorf("cannot restore topic %q from backup %x: either the backup id is 0, or the backup's "+
+			"feature level (%d) is above the cluster's: %w", t.Name, o.Backup, o.Level, ErrInvalidSetting)
 	}
 	inherited, err := canonical(o.Inherited, level)
 	if err != nil {

@@ -79,12 +79,12 @@ var activeTopicSettings = []Setting{
 	},
 	{
 		Name: mostAhead, Unit: "ms", Range: "0 or more, such as 1h, or -1 for no limit", Default: strconv.Itoa(defaultMostAhead),
-		Description: "how far a record's timestamp may be ahead of the broker's clock; not checked with " + appendTime,
+		Description: "how far a record's timestamp may be ahead of the broker's clock; ignored if the timestamp type is " + appendTime,
 		Synonym:     "log." + mostAhead, Common: true, min: -1, max: math.MaxInt64, since: RecordTimes, released: positiveOrUnlimited,
 		changed: RecordTimes, earlier: unlimited,
 	},
 	long(mostBehind, "ms", math.MaxInt64, 0,
-		"how far a record's timestamp may be behind the broker's clock; not checked with "+appendTime).
+		"how far a record's timestamp may be behind the broker's clock; ignored if the timestamp type is "+appendTime).
 		from("log.message.timestamp.before.max.ms"),
 	{
 		Name: timestampType, Type: TypeString, Unit: "name", Range: createTime + " or " + appendTime, Default: createTime,
@@ -93,7 +93,7 @@ var activeTopicSettings = []Setting{
 	},
 	integer(MinInsyncReplicas, "count", 1, 1, math.MaxInt32,
 		"minimum number of replicas that must store a batch before a write with acks=all succeeds; "+
-			"Troupe always waits for a majority, and this setting cannot require more than that").
+			"Troupe always waits for a majority, and rejects a value that requires more than a majority").
 		from(MinInsyncReplicas),
 	{
 		Name: replicas, Type: TypeInt, Unit: "count", Range: "1, 3 or 5",
@@ -236,8 +236,8 @@ func checkCompactionLags(minLag, maxLag int64) error {
 // in Kafka, a value above the replication factor means all replicas.
 func checkMinInsync(wanted int64, replicas int) error {
 	if majority := replicas/2 + 1; min(wanted, int64(replicas)) > int64(majority) {
-		return fmt.Errorf("%s=%d is too high: Troupe always acknowledges a batch once a majority (%d of %d replicas) "+
-			"has fsynced it: %w",
+		return fmt.Errorf("%s=%d is too high: Troupe waits for a majority (%d of %d replicas) to fsync a batch, "+
+			"and cannot wait for more replicas: %w",
 			MinInsyncReplicas, wanted, majority, replicas, ErrInvalidSetting)
 	}
 	return nil

@@ -197,7 +197,7 @@ func (c *removeOffsets) apply(f *Fold, _ id.Timestamp) error {
 	case g == nil:
 		return unknownGroup(c.Group)
 	case g.Epoch != c.Epoch:
-		return fmt.Errorf("group %q is at epoch %d, but its subscriptions were checked at epoch %d: %w",
+		return fmt.Errorf("group %q has changed to epoch %d since its subscriptions were checked at epoch %d: %w",
 			c.Group, g.Epoch, c.Epoch, ErrRebalancing)
 	}
 	for _, p := range c.Partitions {

@@ -178,7 +178,7 @@ func (o *Oracle) searches() *Violation {
 		seen, gone := records[s.Partition], bound[s.Partition]
 		wrong := func(why string, r Seen) *Violation {
 			return NewViolation("wrong-time",
-				"%v: the lookup of timestamp %d at %s returned offset %d (timestamp %d, high watermark %d), but %s: "+
+				"%v: the lookup of timestamp %d, sent at %s, returned offset %d (timestamp %d, high watermark %d), but %s: "+
 					"offset %d has timestamp %d",
 				s.Partition, s.At, Moment(s.Invoked), s.Offset, s.Time, s.HighWatermark, why, r.Offset, r.Stamp)
 		}

@@ -216,7 +216,8 @@ func realTime(sends []*Send) *Violation {
 	for i := len(byOffset) - 1; i >= 0; i-- {
 		s := byOffset[i]
 		if earliest.completed < s.Invoked {
-			return NewViolation("order", "offset %d of %v was sent at %s, after offset %d had been acknowledged at %s",
+			return NewViolation("order", "the batch at offset %d of %v was sent at %s, "+
+				"after the higher offset %d had already been acknowledged at %s",
 				s.Base, s.Partition, Moment(s.Invoked), earliest.send.Base, Moment(earliest.completed))
 		}
 		if s.Completed < earliest.completed {
@@ -267,7 +268,7 @@ func (o *Oracle) unseen() *Violation {
 			if !seen[v] && (s.Base < 0 || s.Base+id.Offset(i) >= bound[s.Partition]) {
 				return NewViolation("unseen",
 					"value %d was acknowledged at offset %d of %v at %s, but was missing at the end of the run "+
-						"(read up to %d)",
+						"(the partition was read up to offset %d)",
 					v, s.Base, s.Partition, Moment(s.Completed), o.ends[s.Partition])
 			}
 		}

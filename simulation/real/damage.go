@@ -145,7 +145,11 @@ func (r *run) twin(ctx context.Context, b *broker) error {
 		return err
 	}
 	defer t.kill()
-	r.say("twin", "started a copy of %s (kind %d)", b.name, how)
+	r.say("twin", "started a copy of %s (%s)", b.name, [copies]string{
+		copyStopped: "copied while stopped",
+		copyOlder:   "copied before its last restart",
+		copyRunning: "copied while running",
+	}[how])
 	patience := time.NewTimer(twinPatience)
 	defer patience.Stop()
 	for {

@@ -170,7 +170,7 @@ func (r *run) uneven(ctx context.Context, c *client.Client) string {
 	for _, s := range shares {
 		if math.Abs(s.OffReplicas) > mostUneven || math.Abs(s.OffLeaders) > mostUneven {
 			return fmt.Sprintf(
-				"broker %v has %d replicas (%+.1f %% from an even share) and is the leader of %d (%+.1f %%)",
+				"broker %v has %d replicas (%+.1f %% from an even share) and leads %d partitions (%+.1f %% from an even share)",
 				s.Node, s.Replicas, 100*s.OffReplicas, s.Leaders, 100*s.OffLeaders)
 		}
 	}

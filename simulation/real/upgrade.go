@@ -82,7 +82,7 @@ func replacing(p program, between ...func(*run, context.Context) error) func(*ru
 	return func(r *run, ctx context.Context) error {
 		for _, i := range r.random.Perm(len(r.brokers)) {
 			b := r.brokers[i]
-			r.say(b.name, "restarting with another version; leader of %d partitions", len(r.led(ctx, b)))
+			r.say(b.name, "restarting with another version; the broker leads %d partitions", len(r.led(ctx, b)))
 			if err := b.stop(); err != nil {
 				return err
 			}

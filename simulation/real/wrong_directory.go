@@ -31,7 +31,7 @@ func (r *run) startOnEmptyDirectory(ctx context.Context, b *broker) error {
 	if err := b.awaitFenced(ctx); err != nil {
 		return fmt.Errorf("%w: %w", errSecondCluster, err)
 	}
-	r.say(b.name, "rejects writes on the empty directory")
+	r.say(b.name, "started with an empty data directory and rejects writes")
 	rest(ctx, r.lasting(5*time.Second)) // clients still connect to it
 	b.kill()
 	if err := errors.Join(os.RemoveAll(b.data()), os.Rename(unmounted, b.data())); err != nil {
