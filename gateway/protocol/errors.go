@@ -195,7 +195,7 @@ var kinds = []ErrorKind{
 			"because it may be out of date.", detailsNone},
 
 	{CodeOffsetOutOfRange, "OFFSET_OUT_OF_RANGE", false, NotDone,
-		"The offset is below the log start offset or above the log end offset. The details contain both offsets.",
+		"The offset is below the log start offset or above the log end offset. The details give the valid range.",
 		detailsRange},
 	{CodeOffsetMismatch, "OFFSET_MISMATCH", false, NotDone,
 		"The partition's end offset differs from expect_end_offset. The details contain the actual end offset.",
