@@ -20,8 +20,8 @@ const noThreadPools = "not needed: brokers use all CPUs"
 
 // brokerTable holds the settings that can be set for the cluster or for one broker.
 var brokerTable = newTable([]Setting{
-	long(LeaderThrottledRate, "bytes", math.MaxInt64, 0, "bytes per second that a leader sends to throttled replicas"),
-	long(FollowerThrottledRate, "bytes", math.MaxInt64, 0, "bytes per second that throttled replicas receive"),
+	long(LeaderThrottledRate, "bytes", math.MaxInt64, 0, "max bytes per second that a leader sends to throttled replicas"),
+	long(FollowerThrottledRate, "bytes", math.MaxInt64, 0, "max bytes per second that throttled replicas receive"),
 	long("replica.alter.log.dirs.io.max.bytes.per.second", "bytes", math.MaxInt64, 0, "not needed: a broker has one data directory"),
 	integer("background.threads", "count", 10, 1, math.MaxInt32, noThreadPools),
 	integer("num.io.threads", "count", 8, 1, math.MaxInt32, noThreadPools),

@@ -54,7 +54,7 @@ func TestSettingsAreRefusedWithASentence(t *testing.T) {
 		{"retention.ms", "-2", "or -1 for no limit"},
 		{"retention.ms", "7 years", "or -1 for no limit"},
 		{"segment.bytes", "1048575", "1MiB or more"},
-		{"cleanup.policy", "compact,", "delete, compact, both or none"},
+		{"cleanup.policy", "compact,", `"delete", "compact", "compact,delete" or empty`},
 		{"compression.gzip.level", "0", "1 to 9, or -1"},
 		{"min.cleanable.dirty.ratio", "NaN", "0 to 1"},
 		{"preallocate", "yes", "true or false"},

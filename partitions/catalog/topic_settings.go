@@ -56,7 +56,8 @@ var topicTable = newTable(activeTopicSettings, storedTopicSettings)
 // activeTopicSettings have an effect.
 var activeTopicSettings = []Setting{
 	{
-		Name: CleanupPolicy, Type: TypeList, Unit: "list", Range: "delete, compact, both or none", Default: policyDelete,
+		Name: CleanupPolicy, Type: TypeList, Unit: "list", Default: policyDelete,
+		Range: `"delete", "compact", "compact,delete" or empty`,
 		Description: "retention limits apply only if the policy includes `delete`; `compact` has no effect, " +
 			"because compaction is not supported yet",
 		Synonym: "log.cleanup.policy", Common: true, words: []string{policyCompact, policyDelete}, since: KafkaParity,

@@ -55,8 +55,8 @@ func newActorsMeter() *ActorsMeter {
 			"Rebalances of the consumer groups that this broker coordinates."),
 		commits: counter("troupe_partitions_group_commits_total", "Successful offset commit requests."),
 		syncTime: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "troupe_wal_sync_duration_seconds",
-			Help: "Latency of each batched fsync (group commit). A group commit without entries returns " +
-				"immediately.",
+			Help: "Latency of each batched fsync of the logs. Includes syncs that have no entries to write, " +
+				"which return immediately.",
 			Buckets: diskBuckets}),
 		syncEntries: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "troupe_wal_sync_entries",
 			Help:    "Number of log entries (mostly record batches) that each fsync makes durable.",
