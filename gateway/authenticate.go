@@ -20,7 +20,7 @@ func (s *Session) missingLogin(request protocol.API) string {
 		return fmt.Sprintf("user %s was deleted after this connection logged in; log in again", quote(user))
 	}
 	if err := s.identity.Unnamed(); err != nil {
-		return fmt.Sprintf("this listener requires a login: %v (see gateway.client_certificate_name)", err)
+		return fmt.Sprintf("this listener requires a login, and certificate login failed: %v (see gateway.client_certificate_name)", err)
 	}
 	return "this listener requires a login; send Authenticate with a user name and password first"
 }

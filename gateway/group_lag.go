@@ -28,7 +28,7 @@ func (s *Session) groupLag(c call, req *protocol.GroupLagRequest, seen exchange.
 		c.replyWith(func() (protocol.Message, *protocol.Error) {
 			if n := report.rows(); n > protocol.MaxLagRows {
 				return nil, protocol.NewError(protocol.CodeInvalidRequest,
-					"GroupLag: the response would list %d groups, topics and partitions: must be at most %d; "+
+					"GroupLag: the response would have %d rows (groups, topics and partitions), but the limit is %d; "+
 						"request fewer groups, or one topic", n, protocol.MaxLagRows)
 			}
 			resp := report.Response()

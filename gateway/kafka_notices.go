@@ -41,7 +41,7 @@ func listenerNotices(state *catalog.State, name string) (all []string) {
 		clients, bind, advertise = "Kafka clients on listener "+name, "`--kafka-listeners`",
 			"`--kafka-advertise-listeners`"
 	}
-	const single = " see this cluster as a single broker, so some of them do not fail over: "
+	const single = " see this cluster as a single broker, so some clients cannot fail over: "
 	if slices.ContainsFunc(wanted, func(e catalog.KafkaEndpoint) bool { return !e.PerBroker }) {
 		return []string{clients + single + "the cluster kept single-address mode when it was upgraded. " +
 			"To advertise every broker, restart each broker with `--kafka-addressing per-broker` " +
@@ -58,8 +58,8 @@ func listenerNotices(state *catalog.State, name string) (all []string) {
 	}
 	for _, e := range endpoints {
 		if reason := unlistedReason(state, main, e, wanted); reason != "" && len(all) < maxUnlistedNotices {
-			all = append(all, fmt.Sprintf("%s cannot connect directly to broker %v, "+
-				"so their requests are forwarded by other brokers: %s; check %s and %s on the unreachable broker",
+			all = append(all, fmt.Sprintf("%s cannot connect directly to broker %v "+
+				"because %s; other brokers forward their requests; check %s and %s on the unreachable broker",
 				clients, e.Node, reason, bind, advertise))
 		}
 	}

@@ -23,8 +23,8 @@ func TestKafkaNotices(t *testing.T) {
 		"upgraded":            {hosts: [3]string{"a", "b", "c"}, upgraded: true, want: "`--kafka-addressing per-broker`"},
 		"chosen":              {hosts: [3]string{"a", "b", "c"}, upgraded: true, mode: single},
 		"all on loopback":     {hosts: [3]string{lo, lo, lo}, mode: auto, want: "loopback on different machines"},
-		"one on loopback":     {hosts: [3]string{"a", lo, "c"}, want: "broker 00000000000000b2, so their requests are forwarded by other brokers: it advertises 127.0.0.1:9092"},
-		"one without":         {hosts: [3]string{"a", "b", ""}, want: "broker 00000000000000b3, so their requests are forwarded by other brokers: it does not have"},
+		"one on loopback":     {hosts: [3]string{"a", lo, "c"}, want: "broker 00000000000000b2 because it advertises 127.0.0.1:9092"},
+		"one without":         {hosts: [3]string{"a", "b", ""}, want: "broker 00000000000000b3 because it does not have this listener; other brokers forward their requests"},
 		"one address twice":   {hosts: [3]string{"a", "b", "b"}, want: "broker 00000000000000b2 has the same address, b:9092"},
 		"named one missing":   {hosts: [3]string{"a", "b", "c"}, named: 2, want: "listener out cannot connect directly to broker 00000000000000b3"},
 	} {

@@ -22,13 +22,13 @@ func policyNotices(state *catalog.State) (all []string) {
 			more++
 		default:
 			policy := t.KafkaSettings()[catalog.CleanupPolicy]
-			all = append(all, fmt.Sprintf("topic %s reports cleanup.policy=%s because it sets retention.bytes; the "+
-				"topic will never be compacted; confirm the policy with `troupe topic alter %[1]s --set "+
+			all = append(all, fmt.Sprintf("topic %s reports cleanup.policy=%s because older versions stored that policy "+
+				"as the maximum retention.bytes; Troupe never compacts topics; confirm the policy with `troupe topic alter %[1]s --set "+
 				"cleanup.policy=%[2]s`, or set cleanup.policy=delete", t.Name, policy))
 		}
 	}
 	if more > 0 {
-		all = append(all, fmt.Sprintf("%d more topics have an unconfirmed cleanup.policy", more))
+		all = append(all, fmt.Sprintf("%d more topics need their cleanup.policy confirmed", more))
 	}
 	return all
 }

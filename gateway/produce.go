@@ -128,7 +128,7 @@ func build(records *protocol.Records, admission *exchange.Admission) (built []by
 	var headers []batch.RecordHeader
 	for rec := range records.All() {
 		if total += len(rec.Headers); len(rec.Headers) > limits.RecordHeaders || total > limits.Headers {
-			return nil, 0, fmt.Errorf("too many headers: record %d of %d has %d headers, which brings the batch to %d; "+
+			return nil, 0, fmt.Errorf("too many headers: record %d of %d has %d headers, which brings the total to %d; "+
 				"the limits are %d per record and %d per batch: %w", builder.Count(), records.Len(),
 				len(rec.Headers), total, limits.RecordHeaders, limits.Headers, batch.ErrTooLarge)
 		}

@@ -63,7 +63,7 @@ func (d *Denied) Error() string {
 	said := fmt.Sprintf("user %q has no %v permission on %s; ask an administrator to run `troupe acl allow %s %v %s`",
 		d.User, d.Operation, of, shellWord(d.User), d.Operation, shellWord(typed))
 	if d.Operation == catalog.OperationDescribe && d.Resource == catalog.ResourceTopic {
-		said += " (read and write also include describe)" // a client that writes to a topic looks it up first
+		said += " (the read and write permissions each include describe)" // a client that writes to a topic looks it up first
 	}
 	return said
 }

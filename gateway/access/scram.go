@@ -14,8 +14,8 @@ import (
 var hashes = map[catalog.Mechanism]scram.HashGeneratorFcn{catalog.ScramSHA256: scram.SHA256, catalog.ScramSHA512: scram.SHA512}
 
 // errNonceTwice: librdkafka before 2.6.1 puts its part of the nonce before the whole of it. Who takes that checks no nonce.
-var errNonceTwice = errors.New("the client repeats its SCRAM nonce, a bug in librdkafka before 2.6.1; upgrade to " +
-	"2.6.1 or later, or use SASL/PLAIN over TLS or a client certificate")
+var errNonceTwice = errors.New("the client repeats its SCRAM nonce, which is a bug in librdkafka before 2.6.1; " +
+	"upgrade librdkafka, use a client certificate, or use SASL/PLAIN over TLS")
 
 // scramLogin is a login by SCRAM: RFC 5802 and 7677.
 //

@@ -47,7 +47,7 @@ func explain(f File, items []item, w want) error {
 		if items[0].label == "" {
 			show = "openssl x509 -inform DER -in "
 		}
-		return fmt.Errorf("%v contains a certificate but no private key; combine them with "+
+		return fmt.Errorf("%v contains a certificate but no private key; combine the certificate and its key with "+
 			"`(umask 077; { %s && openssl pkey -in KEY_FILE; } > %s)`", f, show+f.input(), f.output())
 	case w == wantCertificate && len(filter(items, signingRequest)) > 0:
 		return fmt.Errorf("%v is a certificate signing request (CSR), not a certificate; send it to your CA, or sign "+

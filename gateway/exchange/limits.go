@@ -130,7 +130,7 @@ func (l Limits) Validate() error {
 		{"frame_bytes", l.FrameBytes, "the maximum frame size", protocol.MaxFrameBytes},
 		{"the sum of batch_bytes and 2 MiB (frame overhead)", l.BatchBytes + Headroom, "frame_bytes", l.FrameBytes},
 		{"batch_bytes", l.BatchBytes, "decompressed_bytes", l.DecompressedBytes},
-		{"record_headers", l.RecordHeaders, "the maximum per record", protocol.MaxHeaders},
+		{"record_headers", l.RecordHeaders, "the maximum number of headers per record", protocol.MaxHeaders},
 		{"record_headers", l.RecordHeaders, "batch_headers", l.BatchHeaders},
 		// A connection below inflight_bytes may read one more frame of any size.
 		{"the frame size", min(l.FrameBytes, protocol.DefaultFrameBytes), "inflight_bytes", l.InflightBytes},
@@ -138,9 +138,9 @@ func (l Limits) Validate() error {
 		{"the sum of frame_bytes and 32 MiB (reserved for the largest response)", l.FrameBytes + longestAnswerBytes,
 			"inflight_bytes_in_all", l.InflightBytesInAll},
 		{"parked_fetches", l.ParkedFetches, "parked_fetches_in_all", l.ParkedFetchesInAll},
-		{"topics", l.Topics, "the maximum per cluster", catalog.MaxTopics},
-		{"topic_partitions", l.TopicPartitions, "the maximum per topic", catalog.MaxPartitions},
-		{"cluster_partitions", l.Partitions, "the maximum per cluster", catalog.MaxPartitionsInAll},
+		{"topics", l.Topics, "the maximum number of topics per cluster", catalog.MaxTopics},
+		{"topic_partitions", l.TopicPartitions, "the maximum number of partitions per topic", catalog.MaxPartitions},
+		{"cluster_partitions", l.Partitions, "the maximum number of partitions per cluster", catalog.MaxPartitionsInAll},
 		{"topic_partitions", min(l.TopicPartitions, l.Partitions), "cluster_partitions", l.Partitions},
 		{"connections_per_address", min(l.ConnectionsPerAddress, l.Connections), "connections", l.Connections},
 	} {

@@ -34,7 +34,7 @@ func (e *TimesError) Error() string {
 	if e.First < e.Now {
 		direction, setting, limit = "behind", "before", e.Now-e.Earliest
 	}
-	return fmt.Sprintf("record %d of %d has timestamp %s, too far %s the broker's time %s%s; "+
+	return fmt.Sprintf("record %d of %d has timestamp %s, which is too far %s the broker's time of %s%s; "+
 		"check the producer and broker clocks, or raise the topic's message.timestamp.%s.max.ms (currently %d)",
 		e.Records[0], e.Count, date(e.First), direction, date(e.Now), all, setting, limit)
 }

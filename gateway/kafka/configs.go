@@ -205,7 +205,7 @@ func clusterConfigs(state *catalog.State) (all []config) {
 // brokerConfigs lists the settings of the broker that answers, by Kafka's names.
 func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config, _ error) {
 	if own := s.ownNumber(); name != own {
-		return nil, fmt.Errorf("broker %s cannot describe broker %q: send the request to that broker: %w",
+		return nil, fmt.Errorf("broker %s cannot describe broker %q: each broker describes only itself: %w",
 			own, name, errInvalidRequest)
 	}
 	for _, setting := range catalog.ScopeCluster.Settings() {

@@ -56,7 +56,7 @@ func (s *Session) listProducers(c *call, queue []producersQuery, done func()) {
 	result := queue[0].result
 	s.terms.Broker.Producers(queue[0].partition, func(all []partitions.ActiveProducer, err error) {
 		if len(all) > 0 && !c.hold.Try(len(all)*activeProducerBytes) {
-			all, err = nil, fmt.Errorf("not enough request memory to list %d producers: %w",
+			all, err = nil, fmt.Errorf("not enough memory to list %d producers: %w",
 				len(all), partitions.ErrThrottled)
 		}
 		result.ErrorCode, result.ErrorMessage = c.refusal(err)

@@ -46,7 +46,7 @@ func (p *placer) place(numbers []int32, current []partitions.Placed) ([]id.Node,
 		switch node := p.state.Nodes[n]; {
 		case !known && !p.named() && len(p.view.Nodes) > 1:
 			return nil, fmt.Errorf("broker %d does not exist: in single-address mode the cluster appears as broker %d; "+
-				"use `troupe cluster assign`, or switch modes as `troupe cluster status` describes: %w", number, p.view.Brokers[0].Number, catalog.ErrInvalidAssignment)
+				"use `troupe cluster assign`, or switch to per-broker mode (see `troupe cluster status`): %w", number, p.view.Brokers[0].Number, catalog.ErrInvalidAssignment)
 		case !known:
 			return nil, fmt.Errorf("broker %d does not exist: %w", number, catalog.ErrInvalidAssignment)
 		case slices.Contains(nodes, n):
@@ -105,7 +105,7 @@ func holds(replicas []partitions.Placed, n id.Node) int {
 func (p *placer) placeAll(lists [][]int32) (placements [][]id.Node, err error) {
 	for _, numbers := range lists {
 		if len(numbers) != len(lists[0]) {
-			return nil, fmt.Errorf("replica lists have %d and %d brokers: all must have the same length: %w",
+			return nil, fmt.Errorf("one replica list has %d brokers and another has %d: all must have the same length: %w",
 				len(lists[0]), len(numbers), catalog.ErrInvalidAssignment)
 		}
 		nodes, err := p.place(numbers, nil)

@@ -61,7 +61,7 @@ func NewSession(t exchange.Terms, l Language) *Session {
 // What ends a connection beside malformed requests.
 var (
 	errUnknownAPI = errors.New("kafka: unknown API or version")
-	errNoRoom     = errors.New("kafka: not enough request memory")
+	errNoRoom     = errors.New("kafka: not enough memory for the request")
 )
 
 // mostFrameBytes is how long a request may be at most. Clients put the batches of many partitions into one Produce: franz-go and Sarama up to
