@@ -133,9 +133,9 @@ pets   3          none              aaaa1                                       
 pets   4          none              dddd0                                                       0         stopped: a bug
 pets   5          aaaa100000000000  aaaa1 aaaa2 (lag 12,345)    cccc0 dddd0 (lag 7)             0         leader, 1 of 4 lagging
 pets   6          aaaa100000000000  aaaa1 aaaa2 (lag 1) cccc0 (unreachable, lag 80)              0         leader, 1 of 3 unreachable, 1 lagging
-pets   7          none              aaaa1 cccc0 (down) dddd0 (down)                             0         no leader, 2 of 3 down
-pets   8          none              dddd0 (down)                                                0         no leader, 1 of 1 down
-pets   10         none              aaaa1 (joining) dddd0 (leaving, down)                       0         no leader, 1 of 2 down
+pets   7          none              aaaa1 cccc0 (down) dddd0 (down)                             0         no leader, 2 of 3 replicas down
+pets   8          none              dddd0 (down)                                                0         no leader, 1 of 1 replicas down
+pets   10         none              aaaa1 (joining) dddd0 (leaving, down)                       0         no leader, 1 of 2 replicas down
 pets   9          none              aaaa2                                                       0         no leader: broker b cannot be reached
 `
 	squeeze := func(text string) []string {

@@ -103,7 +103,7 @@ func (s *session) consume(ctx context.Context, topic string, flags consumeFlags)
 		scan.tell = func(f *client.Fetched, lost client.Gap) {
 			// Nothing tells which of the two it was, nor how many: a gap is larger than what can have been there.
 			fmt.Fprintf(s.Problems, "troupe: topic %s, partition %d: "+
-				"records from offset %d may have been lost to corruption or permanent broker failure; "+
+				"records starting at offset %d may have been lost to corruption or permanent broker failure; "+
 				"resuming at offset %d\n",
 				f.Topic, f.Partition, lost.First, lost.Next)
 		}

@@ -198,7 +198,7 @@ func (p *repairedLog) loss() string {
 		case h.Exact:
 			entries += fmt.Sprintf(" (offsets %s)", offsets(h.From, h.Next))
 		default:
-			entries += fmt.Sprintf(" (offset %d and later; new records start at offset %d)", h.From, h.Next)
+			entries += fmt.Sprintf(" (an unknown number of records from offset %d; new records start at offset %d)", h.From, h.Next)
 		}
 		parts = append(parts, entries)
 	}
@@ -226,7 +226,7 @@ func (p *repairedLog) sentence(done *wal.Repaired, health wal.Health) string {
 	case len(done.Holes) > 0:
 		return fmt.Sprintf("discarded %s; the original files are in %s", p.loss(), done.Aside)
 	case done.Torn > 0:
-		return fmt.Sprintf("truncated a torn write of %s (never acknowledged); saved in %s",
+		return fmt.Sprintf("truncated a torn write of %s (never acknowledged); a copy is in %s",
 			terminal.Plural(done.Torn, "byte"), done.Aside)
 	case health == wal.HealthSpare:
 		return "no data is missing; the broker's next checkpoint will replace the damaged one"

@@ -124,9 +124,9 @@ func (s *session) verifyLogs(l *logs) error {
 			terminal.Version())
 	case problem != nil:
 		return &damagedError{fmt.Sprintf(
-			"%s: %v; a broker cannot start on this directory; restore the file from a backup", l.Data, problem)}
+			"%s: %v; a broker cannot start on this directory until you restore that file from a backup", l.Data, problem)}
 	case damaged > 0:
-		return &damagedError{fmt.Sprintf("damage in %d of %s; see `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))}
+		return &damagedError{fmt.Sprintf("found damage in %d of %s; see `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))}
 	}
 	return nil
 }

@@ -119,7 +119,7 @@ func TestLogCommands(t *testing.T) {
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	for from, want := range map[string]string{"0": "0 first\n2 third\n3 fourth\n", "1": "2 third\n3 fourth\n"} {
 		r := troupe(t, "", "consume", "hurt", "--from", from, "--until", "end", "--format", `%o %v\n`, "--broker", p.Gateway)
-		if r.out != want || r.code != exitFine || !strings.Contains(r.problems, "records from offset 1 may have been "+
+		if r.out != want || r.code != exitFine || !strings.Contains(r.problems, "records starting at offset 1 may have been "+
 			"lost to corruption or permanent broker failure; resuming at offset 2\n") {
 			t.Errorf("from %s: exit %d\n%s%s", from, r.code, r.out, r.problems)
 		}

@@ -125,7 +125,7 @@ func (c *offlineCatalog) begun() bool { return c.state.Epoch == c.identity.Epoch
 func (c *offlineCatalog) check() error {
 	_, err := partitions.Survivor([]partitions.Status{c.status}, c.identity.Node)
 	if err == nil && c.state.Cluster != c.identity.Cluster {
-		err = fmt.Errorf("its catalog belongs to cluster %v: %w", c.state.Cluster, partitions.ErrNotRecoverable)
+		err = fmt.Errorf("the catalog in this directory belongs to another cluster (%v): %w", c.state.Cluster, partitions.ErrNotRecoverable)
 	}
 	return err
 }

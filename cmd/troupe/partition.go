@@ -131,7 +131,7 @@ func recoveryText(r *protocol.Recovery) string {
 		}
 		given = append(given, word)
 	}
-	return fmt.Sprintf("recovered from broker %v (replica %d, renumbered to %d); abandoned replicas: %s",
+	return fmt.Sprintf("recovered from broker %v (its replica ID changed from %d to %d); abandoned replicas: %s",
 		r.Node, uint64(r.Survivor), uint64(r.Heir),
 		strings.Join(given, ", "))
 }

@@ -73,7 +73,7 @@ func TestPartitionRecover(t *testing.T) {
 		t.Helper()
 		got := troupe(t, "", "consume", "pets", "--until", "end", "--broker", m.Gateway)
 		if got.code != exitFine || got.out != "cat\ndog\ncow\n" || !strings.Contains(got.problems,
-			"records from offset 2 may have been lost") {
+			"records starting at offset 2 may have been lost") {
 			t.Errorf("read %q, exit %d\n%s", got.out, got.code, got.problems)
 		}
 	}

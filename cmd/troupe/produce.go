@@ -303,7 +303,7 @@ func (p *production) end(ctx context.Context, s *session, broker *client.Client,
 func (p *production) outcome(stopped error) error {
 	switch {
 	case p.unknown > 0 && p.failed > 0:
-		return fmt.Errorf("%s may or may not have been written, %s not written: %s",
+		return fmt.Errorf("%s may or may not have been written, and %s could not be written: %s",
 			terminal.Plural(p.unknown, "record"), terminal.Plural(p.failed, "record"), oneLine(p.doubt))
 	case p.unknown > 0:
 		return fmt.Errorf("%s may or may not have been written: %s", terminal.Plural(p.unknown, "record"),

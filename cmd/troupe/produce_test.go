@@ -30,7 +30,7 @@ func TestProduceOutcome(t *testing.T) {
 		{"ended before", []error{closed}, "1 record not written: the command stopped before a broker accepted them"},
 		{"nobody knows", []error{unknown}, "1 record may or may not have been written: produce: OUTCOME_UNKNOWN"},
 		{"both", []error{closed, unknown, closed},
-			"1 record may or may not have been written, 2 records not written: produce: OUTCOME_UNKNOWN"},
+			"1 record may or may not have been written, and 2 records could not be written: produce: OUTCOME_UNKNOWN"},
 	} {
 		var p production
 		for _, err := range c.notes {

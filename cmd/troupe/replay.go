@@ -266,7 +266,7 @@ func (r *replay) killHalfway(ctx context.Context) error {
 			return err
 		}
 	}
-	r.view.say(factLine("failed over", "its partitions accept writes again after %s", durationText(r.failover)))
+	r.view.say(factLine("failed over", "the killed broker's partitions accept writes again after %s", durationText(r.failover)))
 	if err := victim.Start(ctx); err != nil {
 		return err
 	}
@@ -280,7 +280,7 @@ func (r *replay) killHalfway(ctx context.Context) error {
 		return err == nil && local.FullyReplicated(topic), err
 	})
 	if err == nil {
-		r.view.say(factLine("caught up", "its replicas are in sync after %s", durationText(time.Since(began))))
+		r.view.say(factLine("caught up", "the restarted broker is in sync after %s", durationText(time.Since(began))))
 	}
 	return err
 }
@@ -334,8 +334,8 @@ func (r *replay) killBroker(victim *local.Broker, led []int32) *brokerKill {
 	acknowledged, flying := r.acknowledged, f.first-r.acknowledged
 	r.mu.Unlock()
 	close(r.killed)
-	r.view.say(factLine("kill -9", "process %d in pass %d, leader of %s; %s records acknowledged, %s in flight",
-		victim.PID(), f.first/len(r.demo.lines)+1, terminal.Plural(int64(len(led)), "partition"),
+	r.view.say(factLine("kill -9", "process %d (leader of %s) during pass %d; %s records acknowledged, %s in flight",
+		victim.PID(), terminal.Plural(int64(len(led)), "partition"), f.first/len(r.demo.lines)+1,
 		humanize.Comma(int64(acknowledged)), humanize.Comma(int64(flying))))
 	return f
 }

@@ -108,7 +108,7 @@ func partitionState(p *protocol.DescribedPartition, d down) string {
 	case p.Problem != "" && p.Role != "":
 		return state + ": " + strings.TrimPrefix(p.Problem, p.Role+", ")
 	case p.Leader == 0 && lost > 0:
-		return fmt.Sprintf("no leader, %d of %d down", lost, of)
+		return fmt.Sprintf("no leader, %d of %d replicas down", lost, of)
 	case p.Role == "":
 		return "no leader: " + p.Problem
 	case p.Leader == 0:

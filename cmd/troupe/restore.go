@@ -15,8 +15,9 @@ import (
 const restoreHelp = `Restore a backup into a running cluster. Records keep their offsets and timestamps.
 
 The backup is verified first. Then users and ACLs are restored, followed by topics and consumer group offsets.
-Existing topics, users and group offsets are never replaced. Users and most ACLs are skipped if you use --topic
-or if the cluster is already in use. Add --all-access to restore them anyway.
+Existing topics, users and group offsets are never replaced. If you use --topic or the cluster is already in use,
+no users are restored, and the only ACLs restored are for the restored topics. Add --all-access to restore all
+users and ACLs.
 
 Clients cannot use a topic until its restore has finished. Run the same command again to resume an interrupted
 restore. Retention stays suspended until you run "troupe restore confirm".`

@@ -19,7 +19,7 @@ func userDeleteCommand(s *session) *cobra.Command {
 requests. Clients must still log in after you delete the last user.
 
 Client certificates with this name stay valid and keep the permissions granted to '*'. The user's deny ACLs are
-kept so that they still restrict those certificates. To revoke them, run ` + "`troupe cert revoke --name NAME`" + `.`,
+kept and still restrict those certificates. To revoke the certificates, run ` + "`troupe cert revoke --name NAME`" + `.`,
 		Args: oneUser, ValidArgsFunction: s.userNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {

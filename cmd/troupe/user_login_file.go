@@ -13,7 +13,7 @@ import (
 func (s *session) readNewPassword(path string) (string, error) {
 	password, trimmed, err := login.ReadPassword("--new-password-file", path)
 	if trimmed {
-		fmt.Fprintf(s.Problems, "warning: the spaces around the password in %s are not part of the password; omit "+
+		fmt.Fprintf(s.Problems, "warning: the spaces around the password in %s were ignored; omit "+
 			"them in TROUPE_PASSWORD and in the configuration of Kafka clients\n", path)
 	}
 	return password, err
@@ -24,8 +24,8 @@ func (s *session) saveLogin(ctx context.Context, broker *client.Client, path, us
 	l := login.Login{Broker: s.broker, User: user, Password: password, Authority: s.user.Authority, System: s.user.System}
 	cluster, err := broker.DescribeCluster(ctx)
 	if err != nil {
-		fmt.Fprintf(s.Problems, "warning: %s lists only %s; add the other brokers to its `broker:` key (%s)\n",
-			path, s.broker, oneLine(err))
+		fmt.Fprintf(s.Problems, "warning: cannot list the brokers (%s), so %s names only %s; "+
+			"add the others to its `broker:` key\n", oneLine(err), path, s.broker)
 		return l.WriteFile(path)
 	}
 	var advertised []string

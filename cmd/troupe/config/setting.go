@@ -65,7 +65,7 @@ var table = []Setting{
 	{"gateway.frame_bytes", "", Bytes, "max size of a request or response frame after the handshake", "",
 		func(c *Config) any { return &c.Gateway.Limits.FrameBytes }},
 	{"gateway.batch_bytes", "", Bytes,
-		"max record batch size, regardless of topic settings; the default is reduced if other size limits require it",
+		"max record batch size, regardless of topic settings; the default shrinks to fit the other size limits",
 		"", func(c *Config) any { return &c.Gateway.Limits.BatchBytes }},
 	{"gateway.batch_records", "", Count, "max records per batch", "",
 		func(c *Config) any { return &c.Gateway.Limits.BatchRecords }},
@@ -155,8 +155,8 @@ var table = []Setting{
 		"create a new cluster once this many brokers are up; --join must list exactly those brokers",
 		"", func(c *Config) any { return &c.Cluster.Expect }},
 	{"cluster.new_cluster", "new-cluster", Switch,
-		"confirm that you intend to start a new cluster at an address that a broker of another cluster has used; " +
-			"required only once",
+		"start a new cluster even though a broker of another cluster has used this address; " +
+			"needed for one start only",
 		"false", func(c *Config) any { return &c.Cluster.New }},
 	{"cluster.secret_file", "secret-file", OptionalPath,
 		"cluster secret file, one secret per line: the broker uses the first secret and accepts any of them; " +
@@ -171,8 +171,8 @@ var table = []Setting{
 		"CA certificates (PEM) that verify other brokers; these CAs must sign only broker certificates",
 		"", func(c *Config) any { return &c.Cluster.Authority }},
 	{"cluster.catch_up_bytes", "", Bytes,
-		"max bytes per second that a leader reads for lagging followers while producers are writing; the effective " +
-			"limit is at least 4 times the write rate",
+		"max bytes per second that a leader reads for lagging followers while producers are writing; if 4 times " +
+			"the write rate is higher, that is the limit",
 		"40MiB", func(c *Config) any { return &c.Cluster.CatchUpBytes }},
 	{"cluster.hold_feature_level", "", Switch,
 		"keep the cluster's feature level from rising, so that brokers can be rolled back to the older version",
@@ -187,7 +187,7 @@ var table = []Setting{
 		"require a login for /metrics; the user needs the describe permission on the cluster, and non-loopback " +
 			"addresses require TLS",
 		"false", func(c *Config) any { return &c.HTTP.MetricsLogin }},
-	{"http.partition_series", "", Count, "max partitions that export per-partition metrics", "1000",
+	{"http.partition_series", "", Count, "max partitions for which per-partition metrics are exported", "1000",
 		func(c *Config) any { return &c.HTTP.PartitionSeries }},
 	{"http.group_series", "", Count, "max (consumer group, topic) pairs for which lag metrics are exported", "1000",
 		func(c *Config) any { return &c.HTTP.GroupSeries }},
@@ -228,7 +228,7 @@ func (s Setting) Environment() string {
 func (s Setting) Default() string {
 	e, err := Load(Sources{})
 	if err != nil {
-		panic("config: the table's defaults: " + err.Error())
+		panic("config: invalid default value: " + err.Error())
 	}
 	return s.text(&e.Config)
 }
@@ -245,7 +245,7 @@ func (s Setting) set(c *Config, text string) error {
 	case *int:
 		return s.Kind.readNumber(text, field)
 	}
-	panic("config: the field of " + s.Name + " has a type that no kind reads")
+	panic("config: cannot parse setting " + s.Name + ": its field has an unsupported type")
 }
 
 // text writes the setting's field the way set reads it.
@@ -260,7 +260,7 @@ func (s Setting) text(c *Config) string {
 	case *int:
 		return s.Kind.numberText(*field)
 	}
-	panic("config: the field of " + s.Name + " has a type that no kind writes")
+	panic("config: cannot format setting " + s.Name + ": its field has an unsupported type")
 }
 
 // complete fills in the defaults that belong to the rooms, of which some follow from other settings.

@@ -214,7 +214,7 @@ func downText(down protocol.ClusterNode, cluster *protocol.DescribeClusterRespon
 	for _, n := range cluster.Nodes {
 		if n.Alive && n.Node != down.Node && n.Gateway != "" && n.Gateway == down.Gateway {
 			return fmt.Sprintf("%s, and broker %v now uses its address with a different data directory; "+
-				"if the data of broker %v is lost, remove that broker with %s",
+				"if broker %v has lost its data, remove it with %s",
 				what, short[n.Node], short[down.Node], dismiss)
 		}
 	}

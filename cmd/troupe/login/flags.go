@@ -83,8 +83,8 @@ func (f *Flags) findPassword(ctx context.Context, l *Login, ask Prompt) (err err
 	case f.passwordFile != "":
 		var trimmed bool
 		if l.Password, trimmed, err = ReadPassword("--password-file", f.passwordFile); trimmed {
-			l.Hint = "the spaces around the password in " + f.passwordFile + " were ignored; if they are part of it, " +
-				"pass it in " + passwordVariable
+			l.Hint = "the spaces around the password in " + f.passwordFile + " were ignored; to keep them, " +
+				"pass the password in " + passwordVariable
 		}
 	case given != "":
 		l.Password = given

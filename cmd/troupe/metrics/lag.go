@@ -25,7 +25,7 @@ var (
 	lagCompleteDesc = gauge("troupe_partitions_group_lag_complete",
 		"1 if this scrape read all consumer groups coordinated by this broker, otherwise 0.")
 	omittedGroupsDesc = gauge("troupe_cmd_omitted_groups",
-		`Number of consumer groups beyond the http.group_series limit. They share the label value "(other)".`)
+		`Number of consumer groups beyond the http.group_series limit. Their lag is exported under the label value "(other)".`)
 )
 
 const (
