@@ -121,15 +121,15 @@ var table = []Setting{
 		"listen address for Kafka clients; empty disables the listener",
 		DefaultKafka, func(c *Config) any { return &c.Kafka.Address }},
 	{"kafka.advertise", "kafka-advertise", OptionalAddress,
-		"address advertised to Kafka clients; defaults to --kafka, using the --advertise host in place of a wildcard " +
-			"host",
+		"address advertised to Kafka clients; defaults to the --kafka address, with a wildcard host replaced by " +
+			"the --advertise host",
 		"", func(c *Config) any { return &c.Kafka.Advertise }},
 	{"kafka.listeners", "kafka-listeners", Listeners,
 		"additional named Kafka listeners, for clients on other networks; use the same names on every broker",
 		"", func(c *Config) any { return &c.Kafka.Listeners }},
 	{"kafka.advertise_listeners", "kafka-advertise-listeners", Listeners,
-		"advertised addresses of the listeners in --kafka-listeners; each defaults to its listen address, using the " +
-			"--advertise host in place of a wildcard host",
+		"advertised addresses of the listeners in --kafka-listeners; each defaults to its listen address, with a " +
+			"wildcard host replaced by the --advertise host",
 		"", func(c *Config) any { return &c.Kafka.AdvertiseListeners }},
 	{"kafka.addressing", "kafka-addressing", Addressing,
 		"whether Kafka clients see every broker (per-broker) or one address (single); auto selects per-broker for a " +
