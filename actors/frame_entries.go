@@ -76,7 +76,8 @@ func (q *entriesRequest) readAnswer(r *frameReader, _ answerContext) error {
 		return err
 	}
 	if id.Index(len(entries)) > q.hi-q.lo {
-		return fmt.Errorf("received %d entries, but requested %d: %w", len(entries), q.hi-q.lo, partitions.ErrMalformed)
+		return fmt.Errorf("received %d entries, but requested only %d: %w",
+			len(entries), q.hi-q.lo, partitions.ErrMalformed)
 	}
 	q.answer(entries, refused)
 	return nil

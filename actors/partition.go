@@ -299,7 +299,8 @@ func (p *partition) advice() string {
 	case errors.Is(p.failure, partitions.ErrNewer):
 		return "run the newer version of Troupe that wrote this data; nothing was changed"
 	case p.aside != nil, p.phase == phaseQuarantined && p.seams.Peers != nil && len(p.others()) > 0:
-		return "no action needed: the replica will be repaired or rebuilt from its peers; check the disk if this recurs"
+		return "no action needed: the replica will be repaired or rebuilt from other replicas; check the disk if " +
+			"this recurs"
 	case p.phase == phaseQuarantined || p.phase == phaseServing:
 		return "nothing was deleted; keep the files and check the disk; then stop the broker and run `troupe log " +
 			"verify` and `troupe log repair`"

@@ -157,7 +157,8 @@ func (p *partition) answerDamage(err error) error {
 	if p.aside == nil || !errors.Is(err, partitions.ErrDamaged) {
 		return err
 	}
-	return fmt.Errorf("%w: the log is damaged and is being repaired from its peers: %v", partitions.ErrNotReady, err)
+	return fmt.Errorf("%w: the log is damaged and is being repaired from other replicas: %v",
+		partitions.ErrNotReady, err)
 }
 
 // stepAside repairs a damaged replica from the others as soon as it no longer leads.

@@ -83,8 +83,8 @@ func (c *catalogActor) present(n id.Node) bool {
 func statusRequest(at id.Partition, p partitions.Placed, done func(partitions.Status)) *describeRequest {
 	return &describeRequest{partition: at, replica: p.Replica, done: func(s partitions.Status) {
 		if s.Replica != p.Replica {
-			s = partitions.Status{Replica: p.Replica, Role: partitions.RoleStopped, Problem: fmt.Sprintf("the broker "+
-				"has replica %d instead", s.Replica)}
+			s = partitions.Status{Replica: p.Replica, Role: partitions.RoleStopped, Problem: fmt.Sprintf("expected "+
+				"replica ID %d on this broker, but found replica ID %d", p.Replica, s.Replica)}
 		}
 		s.Node = p.Node
 		done(s)

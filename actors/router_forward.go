@@ -46,7 +46,8 @@ func (w *routedRequest) send(q forwarded) {
 		w.noTarget(q, ordered)
 		return
 	case ordered && !w.place.begin(&r.shared.leaders.route(w.partition).order, target):
-		q.refuse(fmt.Errorf("%v: earlier requests are still pending after a leader change or leader lookup: %w",
+		q.refuse(fmt.Errorf("%v: the leader has just changed or been looked up, and earlier requests must finish "+
+			"first: %w",
 			w.partition, partitions.ErrNotReady))
 		return
 	}

@@ -17,7 +17,7 @@ var (
 	ErrForeign = errors.New("membership: different cluster")
 	// ErrEpoch: a broker of this cluster follows its catalog of another epoch: one that was recovered from a survivor after it
 	// had lost its majority for ever, or the lost one.
-	ErrEpoch = errors.New("membership: different cluster epoch")
+	ErrEpoch = errors.New("membership: different catalog epoch")
 	// ErrSecret: a program that does not have this cluster's secret talks to the gossip port, or answers at a seed's address.
 	ErrSecret = errors.New("membership: different cluster secret")
 	// ErrCrowd: a host opens more connections to the gossip port than brokers need. The broker closes the rest.

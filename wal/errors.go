@@ -12,7 +12,7 @@ var (
 	ErrRecovering = errors.New("wal: catalog recovery was interrupted in this data directory; " +
 		"run `troupe cluster recover` on it again")
 	// ErrEpoch: a data directory follows another epoch of its cluster, which it cannot leave for the one named.
-	ErrEpoch = errors.New("wal: different cluster epoch")
+	ErrEpoch = errors.New("wal: different catalog epoch")
 	// ErrOpen: the replica's log is open already; a log has one owner.
 	ErrOpen = errors.New("wal: log is already open")
 	// ErrNotRegistered: no replica of that id was ever created in this data directory.

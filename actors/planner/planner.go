@@ -118,7 +118,7 @@ func (p *Planner) repair(in *Input) []Step {
 		}
 		all = append(all, Step{
 			catalog.Assign{Partition: at, Nodes: nodesOf(a.Replicas), Replace: lost, If: a.Version, Pinned: a.Pinned},
-			fmt.Sprintf("replicas %v of %v have lost their logs", lost, in.State.Name(at)),
+			fmt.Sprintf("%v has replicas that lost their logs (replica IDs %v)", in.State.Name(at), lost),
 		})
 	}
 	return all

@@ -60,11 +60,11 @@ func (g *guard) passBatch(b *remote.MessageBatch) (charged int, err error) {
 		return 0, fmt.Errorf("the message is addressed to an actor other than %q: %w", receiverName, errForeign)
 	}
 	if len(b.Senders) != 0 {
-		return 0, fmt.Errorf("the message has a sender field: %w", errForeign)
+		return 0, fmt.Errorf("the message must not have a sender field: %w", errForeign)
 	}
 	for _, e := range b.Envelopes {
 		if e.TypeId != 0 || e.Target != 0 || e.Sender != 0 || e.SerializerId != 0 || e.TargetRequestId != 0 || e.SenderRequestId != 0 || e.MessageHeader != nil {
-			return 0, fmt.Errorf("the message has headers or out-of-range indexes: %w", errForeign)
+			return 0, fmt.Errorf("the message must not have headers or out-of-range indexes: %w", errForeign)
 		}
 		n, ok := frameBytes(e.MessageData)
 		if !ok {

@@ -25,7 +25,7 @@ var (
 	errHandshake = errors.New("invalid peer handshake")
 	errVersion   = errors.New("incompatible version")
 	errCluster   = errors.New("different cluster")
-	errEpoch     = errors.New("different cluster epoch")
+	errEpoch     = errors.New("different catalog epoch")
 	errTwin      = errors.New("stale or duplicate broker incarnation")
 )
 

@@ -34,7 +34,7 @@ func (k *knownPeers) admit(i Identity) error {
 		return fmt.Errorf("the peer has this broker's own id %v: %w", i.Node, errTwin)
 	}
 	if i.Epoch != k.self.Epoch {
-		return fmt.Errorf("broker %v has cluster epoch %v, but this broker has %v: %w",
+		return fmt.Errorf("broker %v has catalog epoch %v, but this broker has %v: %w",
 			i.Node, i.Epoch, k.self.Epoch, errEpoch)
 	}
 	k.mu.Lock()

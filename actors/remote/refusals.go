@@ -18,7 +18,7 @@ var (
 	errReplaced  = errors.New("replaced by a newer peer connection")
 	errWithdrawn = errors.New("the cluster secret that the peer uses is no longer accepted")
 	errSilent    = errors.New("timed out")
-	errDisowned  = errors.New("the peer has seen a newer incarnation or a duplicate of this broker")
+	errDisowned  = errors.New("the peer has seen a duplicate or a newer incarnation of this broker")
 	errRefused   = errors.New("rejected by the peer")
 	errBroken    = errors.New("peer connection failed")
 )
@@ -39,8 +39,8 @@ var nextSteps = []struct {
 	{errTwin, "copied directory", "a data directory was copied or restored from a backup; " +
 		"start the broker on its most recent directory, and do not delete either copy"},
 	{errContested, "not this start", "this error clears once the broker's previous incarnation is detected as down; " +
-		"if the data directory was copied, run the broker on its most recent directory only, and keep both " +
-		"directories"},
+		"if the data directory was copied, run the broker on its most recent directory only, and do not delete " +
+		"either copy"},
 	{errCluster, "another cluster", "a data directory cannot move to another cluster; " +
 		"correct --join, or start the broker with an empty data directory"},
 	{errEpoch, "another epoch", "the cluster's catalog was recovered; stop the broker with the lower epoch and run " +
