@@ -123,7 +123,7 @@ func (s *secured) roundTrip(ctx context.Context, c loginClient, l login) (string
 	}
 	said, err := c.write(ctx, l, topic, value)
 	if strings.Contains(said, saysNonceTwice) {
-		return "unsupported; the error recommends another mechanism or a newer librdkafka", nil
+		return "unsupported; the broker's error recommends another SASL mechanism or a newer librdkafka", nil
 	}
 	if err != nil {
 		return "", fmt.Errorf("write: %w", err)

@@ -115,8 +115,8 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 // tell says what the figures mean.
 func tell(out io.Writer, directory string) error {
 	_, err := fmt.Fprintf(out, `
-OURS/THEIRS is Troupe's throughput divided by this row's. It uses Troupe's result with the same client.
-If there is no such result, the ratio also reflects the difference between the clients.
+OURS/THEIRS is Troupe's throughput divided by this row's, measured with the same client where possible.
+Where the clients differ, the ratio also reflects the difference between the clients.
 PRODUCED/s and CONSUMED/s are max throughput. SERVER µs is the server's CPU time per record produced.
 Latency runs from the scheduled send time to the acknowledgement. Kafka's tool measures from the call to send, in
 whole milliseconds, and its rates exclude the first five seconds of JVM warm-up.

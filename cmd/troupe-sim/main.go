@@ -123,7 +123,7 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().StringVar(&f.operations, "operations", everything,
 		"client operations to run, as CLIENT:NUMBERS, such as producer-a:1-9,trimmer:2")
 	c.Flags().IntVar(&f.shrink, "shrink", 300,
-		"max runs to spend shrinking the first failing seed; 0 disables shrinking and is the default with --json")
+		"max runs to spend shrinking the first failing seed; 0 disables shrinking (with --json, the default is 0)")
 	c.Flags().StringVar(&f.scenario, "scenario", "",
 		"run the scenario in `FILE` instead of random faults and load; --scenario list prints the syntax")
 	c.Flags().StringVar(&f.disk, "disk", diskTwin,
@@ -134,14 +134,13 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().BoolVar(&f.json, "json", false, "print reports as JSON, one per line")
 	c.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "number of worker processes")
 	c.Flags().StringVar(&f.study, "study", "",
-		"run the named study on as many seeds as --seeds specifies; the only study is failover, which measures write "+
-			"downtime after a leader fails")
+		"measurement to take across --seeds seeds; the only choice is failover (write downtime after a leader fails)")
 	c.Flags().BoolVar(&f.worker, workerFlag, false, "run the seeds read from standard input")
 	_ = c.Flags().MarkHidden(workerFlag)
 	c.Flags().Float64Var(&f.real, "real", 0,
 		"inject faults into real broker processes for this many `MINUTES`; uses a random seed unless --seed is set")
 	c.Flags().BoolVar(&f.growth, "growth", false,
-		"grow a cluster of real broker processes from 3 to 5 and shrink it to 3 under load")
+		"under load, grow a cluster from 3 to 5 real broker processes and shrink it back to 3")
 	c.Flags().BoolVar(&f.upgrade, "upgrade", false,
 		"run rolling upgrades and downgrades between a release and this version, using real broker processes under "+
 			"load")

@@ -41,7 +41,8 @@ func (f *flags) studied(p printer) error {
 		}
 	}
 	if missed > 0 {
-		return fmt.Errorf("%d of %d failover distributions exceed their limits", missed, len(simulation.Endings()))
+		return fmt.Errorf("failover times exceed their limits for %d of %d leader failure modes",
+			missed, len(simulation.Endings()))
 	}
 	return nil
 }

@@ -100,8 +100,8 @@ func benchConsumeCommand(s *session) *cobra.Command {
 		Long: `Consume a topic from start to end several times and report the throughput of each pass.
 
 If the topic does not exist, it is created and filled with --records records first. To measure reads with a cold
-broker cache, run the benchmark with --topic and --keep. Then restart the broker and run it again on the same
-topic.`,
+broker cache, run the benchmark with --topic and --keep. Then restart the broker and repeat the benchmark
+on the same topic.`,
 		Example: `  troupe bench consume --records 5000000
   troupe bench consume --topic t --records 5000000 --passes 1 --keep  # restart the broker, then
   troupe bench consume --topic t --keep`,
@@ -162,7 +162,8 @@ func (flags *benchFlags) add(command *cobra.Command) {
 	f.StringVar(&l.Compression, "compression", l.Compression, "compression codec: none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&l.Acks, "acks", l.Acks, acksUsage)
 	f.BoolVar(&l.Keep, "keep", false, "do not delete a topic that the benchmark created")
-	f.StringVar(&flags.data, "data", "", "data directory of a local broker, used to report its file system")
+	f.StringVar(&flags.data, "data", "",
+		"data directory of a local broker; the report shows the directory's file system")
 	f.StringVar(&flags.fsyncDirectory, "fsync-dir", "",
 		"directory in which to measure fsync latency (default: the parent of --data, or the temporary directory)")
 }

@@ -33,7 +33,7 @@ the restarted broker catches up.`,
 		},
 	}
 	f := command.Flags()
-	f.IntVar(&measured.Pairs, "pairs", 5, "number of measurement pairs")
+	f.IntVar(&measured.Pairs, "pairs", 5, "number of times to compare normal latency with latency during catch-up")
 	f.Float64Var(&measured.Rate, "rate", 50_000, "produce rate, in 100-byte records per second")
 	f.DurationVar(&measured.Bulk, "bulk", 8*time.Second, "how long to produce while the broker is down")
 	f.DurationVar(&measured.Duration, "duration", 8*time.Second, "duration of each measurement")

@@ -54,8 +54,8 @@ func (s *session) benchIdle(ctx context.Context, flags fillFlags, rest, over tim
 		return s.JSON(map[string]any{"partitions": own.Partitions, "records": own.Written, "record_bytes": experiment.RecordBytes,
 			"resident_bytes": after.Bytes, "core_share": share})
 	}
-	fmt.Fprintf(s.Out, "%s of %d bytes in %s, idle for %v: the broker used %s of memory and %.1f %% of a CPU core "+
-		"(measured over %v)\n",
+	fmt.Fprintf(s.Out, "with %s (%d bytes each) in %s, after idling for %v, the broker used %s of memory and %.1f %% "+
+		"of a CPU core (measured over %v)\n",
 		terminal.Plural(own.Written, "record"), experiment.RecordBytes, terminal.Plural(int64(own.Partitions), "partition"), rest, terminal.BytesText(after.Bytes), 100*share, over)
 	return nil
 }

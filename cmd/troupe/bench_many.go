@@ -36,10 +36,10 @@ func partNames() (names []string) {
 }
 
 const benchManyHelp = `Start temporary brokers on this machine and measure how they scale.
-Name the parts to run. By default, all parts run:
+Each PART names one of these tests. By default, all tests run:
 
-  start       time until every partition of a new topic has a leader and has accepted a record; the same time
-              after kill -9; time to the first accepted record after kill -9; idle memory, CPU and open files
+  start       time until every partition has a leader and has accepted a record, after topic creation and after
+              kill -9; time to the first accepted record after kill -9; idle memory, CPU and open files
   neighbours  produce latency of a small topic while a large topic is created, reopened after kill -9 and
               deleted, compared with the latency just before
   topics      creation rate of single-partition topics, comparing the first thousand with the last
@@ -48,7 +48,7 @@ Name the parts to run. By default, all parts run:
               acknowledgement, compared with Ping requests on the same connections
 
 A full run takes several minutes. Compare results only if they come from the same machine, with no other load.
-Each part reports the load average and CPU steal during its run.`
+Each test reports the load average and CPU steal during its run.`
 
 func benchManyCommand(s *session) *cobra.Command {
 	var flags manyFlags
@@ -70,17 +70,18 @@ func benchManyCommand(s *session) *cobra.Command {
 	}
 	f := command.Flags()
 	f.IntVar(&flags.partitions, "partitions", 0,
-		"partition count (default: 10,000 for start, 8,000 for neighbours, 1,000 for partitions, 6 for requests)")
-	f.IntVar(&flags.Topics, "topics", catalog.MaxTopics, "number of topics to create in the topics part")
-	f.IntVar(&flags.Brokers, "brokers", 1, "number of brokers in the topics part; with 3 or more brokers, the "+
+		"partition count (default by test: start 10000, neighbours 8000, partitions 1000, requests 6)")
+	f.IntVar(&flags.Topics, "topics", catalog.MaxTopics, "number of topics to create in the 'topics' test")
+	f.IntVar(&flags.Brokers, "brokers", 1, "number of brokers in the 'topics' test; with 3 or more brokers, the "+
 		"replication factor is 3")
-	f.IntVar(&flags.Clients, "clients", 500, "number of connections in the requests part")
+	f.IntVar(&flags.Clients, "clients", 500, "number of connections in the 'requests' test")
 	f.IntVar(&flags.Pairs, "pairs", 3,
-		"number of measurement pairs in the partitions and requests parts; medians are reported")
-	f.Float64Var(&flags.Rate, "rate", 200, "records per second in the neighbours part")
+		"number of times to run the comparison in the 'partitions' and 'requests' tests; medians are reported")
+	f.Float64Var(&flags.Rate, "rate", 200, "records per second in the 'neighbours' test")
 	f.StringVar(&flags.recordSize, "record-bytes", "100", "record value size, such as 100 or 1KiB")
 	f.DurationVar(&flags.Duration, "duration", 5*time.Second, "duration of each timed measurement")
-	f.DurationVar(&flags.Rest, "rest", 40*time.Second, "idle time before memory and CPU are measured in the start part")
+	f.DurationVar(&flags.Rest, "rest", 40*time.Second,
+		"idle time before memory and CPU are measured in the 'start' test")
 	f.DurationVar(&flags.Patience, "patience", 2*time.Minute, "timeout for creating, opening or deleting partitions")
 	f.StringVar(&flags.In, "in", "",
 		"parent directory for the temporary data (default: the system temporary directory)")
@@ -98,7 +99,7 @@ const (
 func (flags *manyFlags) check(parts []string, files int) error {
 	for _, part := range parts {
 		if !slices.Contains(partNames(), part) {
-			return terminal.Usagef("unknown part %q: must be one of %s", part, strings.Join(partNames(), ", "))
+			return terminal.Usagef("unknown test %q: must be one of %s", part, strings.Join(partNames(), ", "))
 		}
 	}
 	size, err := parseSize("--record-bytes", flags.recordSize, 1<<20)

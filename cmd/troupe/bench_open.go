@@ -63,7 +63,7 @@ func (s *session) benchOpen(ctx context.Context, flags fillFlags, rounds int) (e
 		return s.JSON(map[string]any{"partitions": own.Partitions, "records": own.Written, "record_bytes": experiment.RecordBytes,
 			"after_stop_ms": inMillis(stops), "after_kill_ms": inMillis(kills)})
 	}
-	fmt.Fprintf(s.Out, "startup time with %s of %d bytes in %s\n",
+	fmt.Fprintf(s.Out, "startup time with %s (%d bytes each) in %s\n",
 		terminal.Plural(own.Written, "record"), experiment.RecordBytes,
 		terminal.Plural(int64(own.Partitions), "partition"))
 	return errors.Join(s.printWaits("after a graceful stop", stops), s.printWaits("after a kill (SIGKILL)", kills))

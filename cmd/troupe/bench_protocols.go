@@ -31,9 +31,9 @@ func benchProtocolsCommand(s *session) *cobra.Command {
 the same batches alternately over the native protocol (msgpack) and the Kafka protocol. It then
 compares the protocols again by fetching a batch that was just produced.
 
-The results are medians over all pairs of runs. Other load on the machine has little effect on CPU time,
-and even less on the Kafka/msgpack ratio within a pair. The columns "min ratio" and "max ratio" show the
-lowest and highest ratio of any pair.`,
+Runs are made in pairs, one run per protocol, and the results are medians over all pairs. Other load on
+the machine has little effect on CPU time, and even less on the Kafka/msgpack ratio within a pair. The
+columns "min ratio" and "max ratio" show the lowest and highest ratio of any pair.`,
 		Example: `  troupe bench protocols
   troupe bench protocols --records 1 --in-flight 1 --pairs 11 --output json`,
 		Args: cobra.NoArgs,
@@ -47,7 +47,7 @@ lowest and highest ratio of any pair.`,
 	f := command.Flags()
 	f.StringVar(&flags.recordSize, "record-bytes", "100", "record value size, such as 100 or 1KiB")
 	f.IntSliceVar(&flags.records, "records", []int{1, 100, 2000}, "records per batch; each request has one batch")
-	f.IntVar(&flags.measured.Pairs, "pairs", 5, "number of measurement pairs")
+	f.IntVar(&flags.measured.Pairs, "pairs", 5, "number of times to measure each protocol")
 	f.IntVar(&flags.measured.InFlight, "in-flight", 8, "requests in flight on the single connection")
 	f.DurationVar(&flags.measured.Duration, "duration", time.Second, "duration of each measurement")
 	f.StringVar(&flags.in, "in", "",

@@ -137,8 +137,8 @@ func (s *session) awaitCutoff(ctx context.Context, effective []client.Revocation
 	}
 	wait := time.Until(time.UnixMilli(int64(cutoff)))
 	if wait > maxCutoffWait {
-		fmt.Fprintf(s.Problems, "The revocation time is %v ahead of this machine's clock. Certificates that you "+
-			"issue on this machine before that time will also be revoked.\n", wait.Round(time.Second))
+		fmt.Fprintf(s.Problems, "The revocation cutoff is %v ahead of this machine's clock. Certificates that you "+
+			"issue on this machine before the cutoff will also be revoked.\n", wait.Round(time.Second))
 		return
 	}
 	select {

@@ -33,8 +33,8 @@ Listed brokers that already have a replica keep it. A new replica catches up bef
 the quorum. Replicas on unlisted brokers are removed once the partition no longer needs them. To
 cancel a reassignment, assign the partition back to its previous brokers.
 
-Automatic balancing moves the least recently assigned partitions first, so it moves this partition
-last.
+Automatic balancing may move the partition again later, but it prefers to move partitions with
+older assignments.
 
 The topic determines the replication factor: if you list too few brokers, the cluster soon adds
 replicas again. To change the factor, run ` + "`troupe topic alter TOPIC --set replicas=N`" + `.
@@ -62,7 +62,8 @@ Specify each broker by its ID or a unique ID prefix. ` + "`troupe cluster status
 	f.UintSliceVar(&flags.replace, "replace", nil,
 		"IDs of replicas to delete permanently and rebuild on the same broker, for example after a log is lost")
 	f.Int64Var(&flags.unless, "if", int64(protocol.AnyAssignment),
-		"reassign only if the assignment has this version (see cluster partitions); -1 accepts any version")
+		"reassign only if the current assignment has this version, as shown by 'troupe cluster partitions'; -1 "+
+			"accepts any version")
 	f.BoolVar(&flags.wait, "wait", false, "wait until the reassignment is complete")
 	return command
 }

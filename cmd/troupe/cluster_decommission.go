@@ -73,8 +73,8 @@ func afterDecommission(cluster *protocol.DescribeClusterResponse, node id.Node) 
 	case left.Alive:
 		return "stop its process and delete its data directory"
 	case other.Node != 0:
-		return fmt.Sprintf("it was already down. Broker %v now has the same address: "+
-			"do not stop that broker or delete its data directory", other.Node)
+		return fmt.Sprintf("the removed broker was already down. Another broker, %v, now has the same address: do "+
+			"not stop that broker or delete its data directory", other.Node)
 	}
 	return "it was already down; you can delete its data directory if it still exists"
 }

@@ -65,7 +65,7 @@ func TestRemains(t *testing.T) {
 	down := "it was already down; you can delete its data directory if it still exists"
 	want := map[id.Node]string{
 		1: "stop its process and delete its data directory", 2: down, 4: down, 5: "stop its process and delete its data directory",
-		3: "it was already down. Broker 0000000000000001 now has the same address: " +
+		3: "the removed broker was already down. Another broker, 0000000000000001, now has the same address: " +
 			"do not stop that broker or delete its data directory",
 		6: "stop its process if it is still running, and delete its data directory; " +
 			"do not confuse the removed broker with broker 0000000000000007, which has the same address",

@@ -24,12 +24,14 @@ directory.
 
 Use this only as a last resort. If the broker's most recent directory exists, start the broker on
 that directory. If that directory is lost, check whether the other brokers have a quorum for every
-partition. If so, keep DIR and start a new broker with an empty directory and --join. No records are
-lost that way.
+partition. If so, leave DIR unused and start a new broker with an empty directory and --join. No
+records are lost that way.
 
 DIR lacks the records that the broker acknowledged after DIR was copied. A partition with one
 replica loses those records. A replicated partition can also lose them, unless all its other
-replicas are running. First stop any broker that runs on another copy of DIR. The command does not
+replicas are running.
+
+Before you run this command, stop any broker that runs on another copy of DIR. The command does not
 change any log.`,
 		Example: `  troupe cluster readmit /var/lib/troupe --accept-loss`,
 		Args:    oneDirectory,

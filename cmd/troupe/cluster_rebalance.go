@@ -33,9 +33,9 @@ func clusterRebalanceCommand(s *session) *cobra.Command {
 		Long: `The cluster balances replicas and leaders automatically, a few partitions at a time. While a broker
 is down, the cluster defers balancing because the broker may come back.
 
-This command starts the deferred reassignments, except for partitions with a broker that is down. It
-then waits until no reassignment is running or planned. If you interrupt the command, it cancels the
-unfinished reassignments that it started. Automatic reassignments continue.
+This command starts the deferred reassignments now. It moves only partitions whose brokers are all
+up. It then waits until no reassignment is running or planned. If you interrupt the command, it
+cancels the unfinished reassignments that it started. Automatic reassignments continue.
 
 --dry-run shows the plan without changing anything. Each reassignment is moving (in progress), next
 (planned) or held (deferred). The output also names the brokers that are down.`,

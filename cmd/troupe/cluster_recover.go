@@ -20,7 +20,7 @@ func clusterRecoverCommand(s *session) *cobra.Command {
 	var acceptLoss bool
 	command := &cobra.Command{
 		Use:   "recover --from DIR --accept-loss",
-		Short: "Recover the catalog from one broker after losing its quorum",
+		Short: "Recover a catalog that has lost its quorum, using one surviving broker",
 		Long: `Recover the catalog (the cluster metadata) after a majority of its replicas is permanently lost.
 Without a catalog leader, topics cannot be created and partitions cannot be reassigned. Partitions
 that still have a quorum stay available.
@@ -31,9 +31,10 @@ lost and not just unreachable.
 
   1. Stop the surviving brokers.
   2. On each one, run this command without --accept-loss to inspect its catalog replica.
-     Choose the broker whose last entry has the highest term. Break ties by the highest index.
+     Choose the broker whose last entry has the highest term. If several tie, choose the one
+     with the highest entry number.
   3. On that broker, add --accept-loss. The broker becomes the catalog's only voter,
-     in a new cluster epoch. The catalog regains its other replicas automatically.
+     in a new catalog epoch. The catalog regains its other replicas automatically.
   4. On every other survivor, run ` + "`troupe cluster adopt`" + `. Its partitions are kept.
      Brokers with an empty data directory join as usual.
   5. Start the brokers. Remove the lost brokers with ` + "`troupe cluster decommission`" + `.
@@ -107,7 +108,7 @@ func (s *session) printOfflineCatalog(c *offlineCatalog) error {
 			"voters": nodesText(c.status.Voters), "brokers": len(c.state.Nodes), "recovered": false,
 		})
 	}
-	_, err := fmt.Fprintf(s.Out, `broker %v of cluster %v, epoch %v, has replica %d of the catalog:
+	_, err := fmt.Fprintf(s.Out, `broker %v of cluster %v, epoch %v, has a catalog replica (replica ID %d):
   last entry %d of term %d, last write at %s; entries up to %d are known to be committed
   %s, %s, %s
   voters: %s

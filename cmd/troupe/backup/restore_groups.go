@@ -70,7 +70,8 @@ func (r *restoration) restoreGroup(ctx context.Context, g Group) error {
 		}
 		for _, o := range results {
 			if o.Err != nil {
-				return fmt.Errorf("restore the offset of group %q for %s/%d: %w", g.Name, o.Topic, o.Partition, o.Err)
+				return fmt.Errorf("cannot restore the offset of group %q for %s/%d: %w",
+					g.Name, o.Topic, o.Partition, o.Err)
 			}
 		}
 	}
@@ -98,7 +99,8 @@ func (r *restoration) missingOffsets(ctx context.Context, g Group) (commits []pr
 				Topic: o.Topic, TopicID: r.ids[o.Topic], Partition: o.Partition, Offset: o.Offset, Metadata: string(o.Metadata),
 			})
 		case there.Offset != o.Offset:
-			r.Observer.Warn(fmt.Sprintf("group %q keeps its offset %d for %s/%d; the backup has %d",
+			r.Observer.Warn(fmt.Sprintf("group %q keeps its offset %d for %s/%d; the backup's offset %d is not "+
+				"restored",
 				g.Name, there.Offset, o.Topic, o.Partition, o.Offset))
 		}
 	}

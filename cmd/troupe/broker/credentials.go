@@ -146,7 +146,7 @@ func (b *service) renewCredentials() {
 	if len(now.secrets) > 1 && b.config.Gateway.Certificate == "" {
 		b.log.Info("cluster credentials reloaded", "accepted", len(now.secrets),
 			"next", "the first secret in the file determines the CA; before you reorder the secrets, give clients "+
-				"the output of `troupe cert authority`, which includes every CA")
+				"the output of `troupe cert authority`, which includes the CA for each secret")
 		return
 	}
 	b.log.Info("cluster credentials reloaded", "accepted", len(now.secrets))

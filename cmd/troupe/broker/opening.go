@@ -111,7 +111,8 @@ func peerHoldsCatalog(view *membership.View, self id.Node) bool {
 // whyNotOpen returns why no client is served yet, and the problems of partitions.
 func (b *service) whyNotOpen() string {
 	if b.lacksCatalog() {
-		return "the broker has no catalog replica and is not serving clients yet: start the brokers that have one"
+		return "the broker has no catalog replica and is not serving clients yet: start the brokers that store the " +
+			"catalog"
 	}
 	const reason = openingData + " and is not serving clients yet"
 	return strings.Join(append([]string{reason}, b.node.Problems()...), "; ")

@@ -46,8 +46,8 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 	if !m.saved && state.Level >= catalog.Operations {
 		m.saved = true
 		if err := m.directory.SetMarker(wal.NewMember, "this broker may be replacing a lost broker"); err != nil {
-			m.log.Warn("cannot record that this broker is new; after a restart, it may report ready too early", "error",
-				err)
+			m.log.Warn("cannot record that this broker is new; after a restart, it may report that it is ready "+
+				"before it has caught up", "error", err)
 		}
 	}
 	unseen := map[id.Node]int64{} // replicas on each

@@ -91,8 +91,8 @@ func (p *peerReservations) save(store func([]wal.PeerStart) error) error {
 func (b *service) loadReservations() {
 	stored, err := b.directory.Reservations()
 	if err != nil {
-		b.log.Warn("cannot read the peers' reserved incarnations; stale copies of a data directory may go "+
-			"undetected until every peer has reconnected", "reason", err)
+		b.log.Warn("cannot read the incarnation numbers that peers have reserved; stale copies of a data directory "+
+			"may go undetected until every peer has reconnected", "reason", err)
 	}
 	b.reservations = newPeerReservations(stored)
 }
@@ -131,7 +131,7 @@ func (r *reserver) sync() {
 		r.cluster.AnnounceReservation(r.reserved)
 	}
 	if err := r.reservations.save(r.directory.SetReservations); err != nil {
-		r.log.Debug("cannot save the peers' reserved incarnations", "reason", err)
+		r.log.Debug("cannot save the incarnation numbers that peers have reserved", "reason", err)
 	}
 }
 

@@ -113,7 +113,8 @@ func (b *service) fenceFor(m membership.MissingBroker) {
 	if m.Node != 0 {
 		member = "broker " + m.Node.String()
 	}
-	reason := fmt.Sprintf("%s was the address of %s of cluster %v, which is still running at %s",
+	reason := fmt.Sprintf("this broker's address %s previously belonged to %s of cluster %v; that cluster is still "+
+		"running at %s",
 		b.cluster.Gossip(), member, m.Cluster, m.From)
 	b.fence(b.node, reason)
 	if b.node.Router().Catalog().Level < catalog.Operations {
@@ -127,10 +128,10 @@ func (b *service) fenceFor(m membership.MissingBroker) {
 
 func (b *service) fence(node *actors.Node, reason string) {
 	const problem = "this broker started a second cluster on an empty data directory and rejects writes"
-	next := fmt.Sprintf("copy out any records that this broker has acknowledged (reads still work), stop it, and "+
-		"move %s aside; then mount the original disk; if that disk is lost, start with an empty directory and %s; if "+
-		"this "+
-		"new cluster is intended, restart with %s", b.config.Data.Directory, b.named("join"), b.named("new-cluster"))
+	next := fmt.Sprintf("copy out any records that this broker has acknowledged (reads still work), stop the broker, "+
+		"and move %s aside; then mount the original disk, or, if that disk is lost, start with an empty directory "+
+		"and %s; to keep the new cluster instead, restart with %s",
+		b.config.Data.Directory, b.named("join"), b.named("new-cluster"))
 	node.Fence(problem + ": " + reason + "; " + next)
 	b.log.Error(problem, "reason", reason, "next", next)
 }

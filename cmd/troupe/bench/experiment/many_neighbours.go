@@ -32,10 +32,10 @@ type Interference struct {
 
 // Write prints them for people.
 func (f *NeighbourFigures) Write(w io.Writer) {
-	fmt.Fprintf(w, "  %g writes/s to a single-partition topic, on a broker that also has a topic with %s\n",
+	fmt.Fprintf(w, "  %g writes/s to a single-partition topic, on a broker that also has a large topic with %s\n",
 		f.Rate, terminal.Plural(int64(f.Partitions), "partition"))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(t, "  partitions\tduration s\twrites\tp50 ms\tp99 ms\tmax ms\tfailed\tp99 before\tp99 ratio\t\n")
+	fmt.Fprintf(t, "  large topic\tduration s\twrites\tp50 ms\tp99 ms\tmax ms\tfailed\tp99 before\tp99 ratio\t\n")
 	for _, e := range f.Beside {
 		fmt.Fprintf(t, "  %s\t%.1f\t%d\t%.1f\t%.1f\t%.1f\t%d\t%.1f\t%.1f\t\n", e.Event, e.Seconds, e.Latency.Count, e.Latency.P50, e.Latency.P99, e.Latency.Max, e.Errors,
 			e.Before.P99, e.Latency.P99/max(e.Before.P99, 0.001))
