@@ -445,7 +445,7 @@ func (p *partition) hurry() {
 // removed handles the deletion of a replica's bytes, or its failure.
 func (p *partition) removed(m removed) {
 	if m.err != nil {
-		p.complain("cannot delete its files: " + m.err.Error())
+		p.complain("cannot delete the replica's files: " + m.err.Error())
 	}
 	p.end(m.err == nil)
 }

@@ -198,7 +198,7 @@ func (p *repairedLog) loss() string {
 		case h.Exact:
 			entries += fmt.Sprintf(" (offsets %s)", offsets(h.From, h.Next))
 		default:
-			entries += fmt.Sprintf(" (an unknown number of records from offset %d; new records start at offset %d)", h.From, h.Next)
+			entries += fmt.Sprintf(" (an unknown number of records from offset %d; writing resumes at offset %d)", h.From, h.Next)
 		}
 		parts = append(parts, entries)
 	}

@@ -60,9 +60,8 @@ func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, 
 	users, acls, groups := r.users(), r.acls(), r.groups()
 	done.Users, done.ACLs, done.Groups = len(users), len(acls), len(groups)
 	if len(users) > 0 && len(r.target.Users) == 0 && !o.Authenticated {
-		return nil, errors.New("the backup has users, and the cluster will require a login as soon as a user is " +
-			"restored; use --secret-file (for a broker started without that flag, pass the file `secret` from its " +
-			"data directory)")
+		return nil, errors.New("restoring the backup's users makes logins mandatory, so use --secret-file; " +
+			"a broker that generated its own secret stores it in DATA_DIR/secret")
 	}
 	if err := d.Verify(ctx, r.topics, o.Observer); err != nil || o.DryRun {
 		return done, err
