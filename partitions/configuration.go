@@ -36,7 +36,7 @@ func (a Assignment) appendTo(dst []byte) []byte {
 func parseAssignment(b []byte) (a Assignment, err error) {
 	d := decoder{rest: b}
 	if v := d.u8(); !d.short && v != contextVersion {
-		return a, fmt.Errorf("unsupported configuration context version %d: this broker supports %d: %w",
+		return a, fmt.Errorf("the replica assignment has format version %d, but this broker supports only %d: %w",
 			v, contextVersion, ErrNewer)
 	}
 	a.Version = id.Offset(d.u64())

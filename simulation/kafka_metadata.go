@@ -51,7 +51,7 @@ func (w *World) routed(l *kafkaLink, m *kmsg.MetadataResponse) {
 		}
 		if known, ever := w.kafka.numbers[b.NodeID]; ever && known != node {
 			w.violate(oracle.NewViolation("wrong-address",
-				"%s reported to %s that broker %d is at %s:%d, the address of %v, but that broker ID belongs to %v",
+				"%s gave %s the wrong address for broker %d: %s:%d belongs to node %v, expected node %v",
 				l.broker.name, l.client.name, b.NodeID, b.Host, b.Port, node, known))
 			return
 		}

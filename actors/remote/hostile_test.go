@@ -254,7 +254,7 @@ func TestCopiedDirectory(t *testing.T) {
 	p.move(2, original)
 	twin.fails(t, 1)
 	twin.log.says(t, "cause=\"copied directory\"", "two brokers have the id 0000000000000002")
-	p.a.log.says(t, "copied directory", "most recent directory", "do not delete")
+	p.a.log.says(t, "copied directory", "most up-to-date copy", "do not delete")
 	p.undisturbed(t)
 }
 

@@ -37,7 +37,7 @@ var nextSteps = []struct {
 	{errPlain, "no encryption", "give all brokers the same --secret-file; if the remote host is " +
 		"not a broker, block it from this port"},
 	{errTwin, "copied directory", "a data directory was copied or restored from a backup; " +
-		"start the broker on its most recent directory, and do not delete either copy"},
+		"start the broker on the most up-to-date copy, and do not delete either copy"},
 	{errContested, "not this start", "this error clears once the broker's previous incarnation is detected as down; " +
 		"if the data directory was copied, run the broker on its most recent directory only, and do not delete " +
 		"either copy"},
@@ -56,7 +56,7 @@ var nextSteps = []struct {
 		"bug; if the sender is not a broker, block it from this port"},
 	{errCrowd, "too many", "if the remote hosts are not brokers, block them from this port"},
 	{errDisowned, "copied directory", "this broker's data directory is a copy or is out of date; " +
-		"start the broker on its most recent directory, and do not delete either copy"},
+		"start the broker on the most up-to-date copy, and do not delete either copy"},
 	{errRefused, "refused", "see the peer's log for the remedy"},
 	{errSilent, "no answer", "check that the peer is running and that its peer port is reachable from this broker"},
 	{errBroken, "not reached", "check that the peer is running and that its peer port is reachable from this broker"},

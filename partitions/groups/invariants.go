@@ -90,8 +90,8 @@ func (c *Coordinator) Check() {
 		members, missing, offers, bytes := 0, 0, 0, 0
 		for id, a := range g.members { // any order: only sums
 			holds(a.id == id && a.silent.place > 0, "every member must have a session timer", id, a.silent)
-			holds(a.member == (now.Member(id) != nil), "a session must be marked as a member exactly when "+
-				"the stored group lists that member", id, a.member)
+			holds(a.member == (now.Member(id) != nil), "a session's member flag must match the "+
+				"stored group's member list", id, a.member)
 			holds(a.instance == "" || g.instances[a.instance] == a, "an instance id must belong to only one member", a.instance, id)
 			holds(a.classic.waits == nil || c.open[a.classic.waits.number] == a.classic.waits, "a waiting member's request must still be open", id, a.classic.waits)
 			holds(a.classic.wants == nil || g.classic.joining, "join requests must be pending only during the join phase", id, g.classic.joining)

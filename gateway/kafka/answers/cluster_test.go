@@ -10,10 +10,10 @@ const futureVersion = 99
 
 func clusterScene() scene {
 	return scene{name: "cluster", asks: []ask{
-		{"what there is", span(0, 5), versions("answers", "1.0")},
-		{"in a version of tomorrow", []int16{futureVersion}, versions("answers", "1.0")},
+		{"supported APIs", span(0, 5), versions("answers", "1.0")},
+		{"with an unsupported version", []int16{futureVersion}, versions("answers", "1.0")},
 		{"without a name", span(3, 5), versions("", "")},
-		{"with a name that is none", span(3, 5), versions("a b", "1")},
+		{"with an invalid name", span(3, 5), versions("a b", "1")},
 
 		{"the brokers", span(0, 2), describeCluster(false, 1)},
 		{"what may be done", span(0, 2), describeCluster(true, 1)},

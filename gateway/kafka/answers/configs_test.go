@@ -66,7 +66,7 @@ func configsScene() scene {
 		{"adds to a list", []int16{1}, changeConfigs(true, ofTopic, "pets", change(add, "cleanup.policy", "delete"))},
 		{"subtracts from a list", []int16{1}, changeConfigs(true, ofTopic, "pets", change(subtract, "cleanup.policy", "compact"))},
 		{"adds to what is no list", span(0, 1), changeConfigs(false, ofTopic, "pets", change(add, "max.message.bytes", "1"))},
-		{"does what there is not", []int16{1}, changeConfigs(true, ofTopic, "pets", change(7, "max.message.bytes", "4096"))},
+		{"an unknown operation", []int16{1}, changeConfigs(true, ofTopic, "pets", change(7, "max.message.bytes", "4096"))},
 		{"sets one twice", span(0, 1), changeConfigs(true, ofTopic, "pets", change(set, "max.message.bytes", "4096"), change(set, "max.message.bytes", "8192"))},
 		{"sets and deletes one", []int16{1}, changeConfigs(true, ofTopic, "pets", change(set, "max.message.bytes", "4096"), change(unset, "max.message.bytes", ""))},
 		{"of a topic that is not there", span(0, 1), changeConfigs(false, ofTopic, "nowhere", change(set, "max.message.bytes", "4096"))},

@@ -17,7 +17,7 @@ func groupsScene() scene {
 		{"with a session too long", span(0, 9), joinTimes(joinGroup("g", "", "consumer", "range"), 1<<30)},
 		{"without a protocol", span(0, 9), joinGroup("refused", "", "consumer")},
 		{"without a type", span(0, 9), joinGroup("refused", "", "", "range")},
-		{"one whose only join was refused", []int16{2}, deleteGroups("refused")},
+		{"a group whose only join failed", []int16{2}, deleteGroups("refused")},
 		{"as a member that is not there", span(0, 9), joinGroup("g", "nobody", "consumer", "range")},
 		{"of a group that is not there", span(0, 4), heartbeat("g", "nobody", 1)},
 		{"of a group that is not there", span(0, 5), syncGroup("g", "nobody", 1, "range")},

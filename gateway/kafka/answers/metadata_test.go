@@ -21,10 +21,10 @@ func metadataScene() scene {
 		{"a name of 249 letters", []int16{12}, metadata(strings.Repeat("n", 249))},
 		{"a name of 250 letters", []int16{12}, metadata(strings.Repeat("n", 250))},
 		{"a topic by its id", span(10, 13), metadataOf(idOf("orders"))},
-		{"an id that is nobody's", span(10, 13), metadataOf([16]byte{15: 7})},
+		{"an unknown topic id", span(10, 13), metadataOf([16]byte{15: 7})},
 		{"what may be done", span(8, 13), operations(metadata("orders"))},
-		{"a topic that is made", []int16{0, 3}, creating(metadata("made-0"))},
-		{"another topic that is made", []int16{12}, creating(metadata("made-12"))},
+		{"a topic that is auto-created", []int16{0, 3}, creating(metadata("made-0"))},
+		{"another topic that is auto-created", []int16{12}, creating(metadata("made-12"))},
 		{"a topic that cannot be made", span(4, 13), creating(metadata("not a name"))},
 		{"a topic that has been made", []int16{0, 12}, metadata("made-0")},
 	}}

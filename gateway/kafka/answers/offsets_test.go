@@ -25,7 +25,7 @@ func offsetsScene() scene {
 		{"of a partition that is not there", span(1, 11), listOffsets("orders", at(2, -1))},
 		{"of a topic that is not there", span(1, 11), listOffsets("nowhere", at(0, -1))},
 		{"of nothing", span(1, 11), listOffsets("orders")},
-		{"for a leader of tomorrow", span(4, 11), listOffsets("orders", askedOf(at(0, -1), 1000))},
+		{"with a future leader epoch", span(4, 11), listOffsets("orders", askedOf(at(0, -1), 1000))},
 
 		{"of a partition", span(0, 5), logDirs("orders", 0)},
 		{"of a partition that is not there", span(0, 5), logDirs("orders", 7)},
@@ -36,12 +36,12 @@ func offsetsScene() scene {
 
 func deleteRecordsScene() scene {
 	return scene{name: "delete-records", topics: []topic{written()}, asks: []ask{
-		{"behind the end", span(0, 2), deleteRecords("orders", before(0, 6))},
+		{"beyond the end", span(0, 2), deleteRecords("orders", before(0, 6))},
 		{"below -1", span(0, 2), deleteRecords("orders", before(0, -2))},
 		{"none", span(0, 2), deleteRecords("orders", before(0, 0))},
 		{"one", span(0, 2), deleteRecords("orders", before(0, 1))},
 		{"fewer than are gone", span(0, 2), deleteRecords("orders", before(0, 0))},
-		{"what is gone", span(4, 18), fetch(0, 1<<20, "orders", from(0, 0, 1<<20))},
+		{"deleted records", span(4, 18), fetch(0, 1<<20, "orders", from(0, 0, 1<<20))},
 		{"what is left", []int16{4, 12}, fetch(0, 1<<20, "orders", from(0, 1, 1<<20))},
 		{"the beginning", []int16{1, 8}, listOffsets("orders", at(0, -2))},
 		{"the oldest time", []int16{1, 8}, listOffsets("orders", at(0, 0))},

@@ -76,7 +76,7 @@ func securityScene() scene {
 		{"none", []int16{0}, users()},
 		{"one", []int16{0}, passwords(password("ann", 1, 4096))},
 		{"another of the same user", []int16{0}, passwords(password("ann", 2, 8192))},
-		{"two of one user", []int16{0}, passwords(password("ann", 1, 4096), password("ann", 2, 8192))},
+		{"two mechanisms for one user", []int16{0}, passwords(password("ann", 1, 4096), password("ann", 2, 8192))},
 		{"with too few iterations", []int16{0}, passwords(password("bob", 1, 4095))},
 		{"with too many iterations", []int16{0}, passwords(password("bob", 1, 16385))},
 		{"by an unknown mechanism", []int16{0}, passwords(password("bob", 3, 4096))},
