@@ -172,7 +172,7 @@ func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 			balance = append(balance, Step{command, fmt.Sprintf("%v gets broker %v as its preferred leader, to "+
 				"balance leadership", name, to.Nodes[0])})
 		default:
-			balance = append(balance, Step{command, fmt.Sprintf("%v is reassigned to balance replicas", name)})
+			balance = append(balance, Step{command, fmt.Sprintf("%v is reassigned to even out replica counts", name)})
 		}
 	}
 	if len(present) < len(sites) {

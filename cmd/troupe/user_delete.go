@@ -14,9 +14,9 @@ import (
 func userDeleteCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete NAME",
-		Short: "Delete a user and its allow ACLs",
-		Long: `Deletes a user's password and allow ACLs. Connections that logged in with the password can make no further
-requests. Clients must still log in after you delete the last user.
+		Short: "Delete a user and the ACLs that grant it access",
+		Long: `Delete a user's password and the ACLs that grant it access. Connections that logged in with the password can
+make no further requests. Authentication stays enabled even if you delete the last user.
 
 Client certificates with this name stay valid and keep the permissions granted to '*'. The user's deny ACLs are
 kept and still restrict those certificates. To revoke the certificates, run ` + "`troupe cert revoke --name NAME`" + `.`,

@@ -99,7 +99,7 @@ func (r Repeat) take(from *bufio.Reader, got *Repeated) error {
 	}
 	bytes, err := r.Protocol.fetched(answer)
 	if err == nil && (bytes == 0 || bytes%int64(len(r.Batch)) != 0) {
-		err = fmt.Errorf("fetched %d bytes, but a batch has %d", bytes, len(r.Batch))
+		err = fmt.Errorf("fetched %d bytes; expected whole batches of %d bytes each", bytes, len(r.Batch))
 	}
 	got.Batches += bytes / int64(len(r.Batch))
 	return err
