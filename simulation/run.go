@@ -224,7 +224,7 @@ func (w *World) describe() string {
 	for _, p := range w.producers {
 		for _, st := range p.streams {
 			for _, b := range st.window {
-				s += fmt.Sprintf("; %s has sent sequence %d of %v %d times",
+				s += fmt.Sprintf("; %s sent the batch with sequence %d to partition %v (%d attempts)",
 					p.client.name, b.Sequence, b.Partition, b.Tries)
 			}
 		}

@@ -70,7 +70,8 @@ func benchManyCommand(s *session) *cobra.Command {
 	}
 	f := command.Flags()
 	f.IntVar(&flags.partitions, "partitions", 0,
-		"partition count (default by test: start 10000, neighbours 8000, partitions 1000, requests 6)")
+		"partition count (default: 10000 for the 'start' test, 8000 for 'neighbours', 1000 for 'partitions', "+
+			"6 for 'requests')")
 	f.IntVar(&flags.Topics, "topics", catalog.MaxTopics, "number of topics to create in the 'topics' test")
 	f.IntVar(&flags.Brokers, "brokers", 1, "number of brokers in the 'topics' test; with 3 or more brokers, the "+
 		"replication factor is 3")

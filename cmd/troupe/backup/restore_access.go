@@ -46,9 +46,8 @@ func (r *restoration) users() []User {
 	}
 	users := slices.DeleteFunc(slices.Clone(r.manifest.Users), func(u User) bool { return len(u.Credentials) == 0 })
 	if n := len(r.manifest.Users) - len(users); n > 0 {
-		r.Observer.Warn(fmt.Sprintf("the backup has no credentials for %d of its users; create those users with "+
-			"`troupe user create`; until the cluster has a user, clients can connect to loopback listeners without "+
-			"logging in", n))
+		r.Observer.Warn(fmt.Sprintf("the backup has no credentials for %d of its users, so they are not restored; "+
+			"create them with `troupe user create` (loopback listeners require no login until a user exists)", n))
 	}
 	return users
 }
