@@ -61,18 +61,18 @@ run: build ## run the demo and keep its brokers running until Ctrl-C
 demo: build ## produce and consume an access log on three brokers while one is killed; fails on loss or duplicates
 	@bin/troupe demo
 
-# The quick packages come first: go test prints a package when it has ended, and not before those that it began with. Two of them run at a time,
-# since most wait more than they work. The long ones run brokers or worlds for all processors; side by side they would need twice the memory, and
-# be late for each other. They run whatever became of the quick ones, so that one run tells everything.
-LONG  := actors simulation/real cmd/troupe simulation
+# The quick packages come first, because go test prints a package only after all that started before it. Three run at a
+# time, since most wait more than they work. The long ones run two at a time, which keeps the total under 2 GB. They run
+# even if a quick one failed, so that one run reports everything.
+LONG  := cmd/troupe simulation simulation/real actors
 SPACE := $(subst ,, )
 
 test: ## run the unit tests, CLI tests, the README's commands and a short simulation
-	@echo "This takes about 6 minutes on 2 idle cores, mostly in the last packages: $(LONG)."
+	@echo "This takes about 7 minutes on 2 idle cores, mostly in the last packages: $(LONG)."
 	go build ./...
 	@failed=; \
-	  go test -p 2 -timeout 30m $$(go list ./... | grep -vE '/($(subst $(SPACE),|,$(LONG)))$$') || failed=yes; \
-	  go test -p 1 -timeout 30m $(LONG:%=./%) || failed=yes; \
+	  go test -p 3 -timeout 30m $$(go list ./... | grep -vE '/($(subst $(SPACE),|,$(LONG)))$$') || failed=yes; \
+	  go test -p 2 -timeout 30m $(LONG:%=./%) || failed=yes; \
 	  test -z "$$failed"
 
 check: test rest ## run all checks: tests, race detector, linters, fuzzing, compatibility, torture, upgrade and packages
