@@ -65,7 +65,7 @@ func (p Problem) Next() string {
 			"connections"
 	case errors.Is(p.Err, ErrTwin), errors.Is(p.Err, ErrContested):
 		return "this problem clears once the previous incarnation is detected as down; if the data directory was " +
-			"copied, run the broker only on the most recently used directory, and do not delete either directory"
+			"copied, run the broker on its most recent directory only, and do not delete either directory"
 	case errors.Is(p.Err, ErrNewer):
 		return "upgrade this broker"
 	}

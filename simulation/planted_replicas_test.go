@@ -99,7 +99,7 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name:    "what a deposed leader proposed is told as not done",
-		changes: []change{{"partitions/append.go", "r.term, ErrOutcomeUnknown), nil)", "r.term, ErrNotReady), nil)"}},
+		changes: []change{{"partitions/append.go", "ErrOutcomeUnknown), nil)", "ErrNotReady), nil)"}},
 		found:   []string{"aborted-read"},
 		nodes:   "3",
 	},

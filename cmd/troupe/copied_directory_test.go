@@ -179,7 +179,7 @@ func TestCopiesStartedTogether(t *testing.T) {
 			ended <- string(said)
 		})
 	}
-	if said := <-ended; !strings.Contains(said, "run the broker only on the most recently used directory") {
+	if said := <-ended; !strings.Contains(said, "run the broker on its most recent directory only") {
 		t.Errorf("the one that ended does not say what to do:\n%s", said)
 	}
 	awaitCluster(t, members[0].Gateway, "whole with the other", func(c *protocol.DescribeClusterResponse) bool { return allAlive(c, 2) })
