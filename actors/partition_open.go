@@ -50,7 +50,7 @@ func (p *replicaSpec) openLog(s *shared) (partitions.Log, error) {
 func (p *replicaSpec) createLog(s *shared) error {
 	at, replica := p.address.partition, p.address.replica
 	if !p.create {
-		return fmt.Errorf("replica %d was never created in this data directory: %w", replica, partitions.ErrUnavailable)
+		return fmt.Errorf("this data directory has no log for replica %d: %w", replica, partitions.ErrUnavailable)
 	}
 	var birth *partitions.Checkpoint // nil: everything comes with the first snapshot
 	var state partitions.HardState

@@ -205,7 +205,7 @@ func (t *topic) numbers(chosen []int32) []int32 {
 // listOffsets asks until every partition has answered, the context ends or the request timeout is over. A partition whose
 // leader is not ready is asked again.
 func (c *Client) listOffsets(ctx context.Context, t *topic, at Position, numbers []int32) ([]protocol.ListedOffset, error) {
-	action := fmt.Sprintf("list offsets of topic %s at %v", t.name, at)
+	action := fmt.Sprintf("list offsets (%v) of topic %s", at, t.name)
 	listed := make([]protocol.ListedOffset, len(numbers))
 	missing := make([]int, len(numbers)) // indexes into numbers
 	for i := range missing {

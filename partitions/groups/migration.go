@@ -101,7 +101,7 @@ func (c *Coordinator) mayMix(now *Group, protocolType string) error {
 	case now.coordinatorAssigns() && slices.ContainsFunc(now.Members, func(m Member) bool { return m.UsesClassic() }):
 		return nil // this broker's catalog is behind
 	}
-	return fmt.Errorf("a group with members of both protocols needs feature level %d, but the cluster is at level "+
+	return fmt.Errorf("mixing the classic and consumer group protocols needs feature level %d, but the cluster is at level "+
 		"%d: %w",
 		catalog.KafkaParity, c.topics.Level, ErrOtherProtocol)
 }

@@ -126,7 +126,7 @@ func scanSegment(path string, in io.Reader, want Segment, each func(batch.Header
 		case err != nil:
 			return got, damaged(path, "corrupt batch at byte %d: %v", got.Bytes, err)
 		case h.BaseOffset < at || h.BaseOffset >= want.Next || int64(h.LastOffsetDelta) >= int64(want.Next-h.BaseOffset):
-			return got, damaged(path, "corrupt: the batch at byte %d has offset %d", got.Bytes, h.BaseOffset)
+			return got, damaged(path, "corrupt batch at byte %d: offset %d is out of range", got.Bytes, h.BaseOffset)
 		}
 		got.add(h, b)
 		at = h.NextOffset()
