@@ -235,3 +235,34 @@ func TestThrottle(t *testing.T) {
 		}
 	}
 }
+
+// These edits leave every file well formed, so only the checksum in its name can reveal them.
+func TestFileChecksumsCoverWellFormedChanges(t *testing.T) {
+	c, original := source(t, 4)
+	create(t, c, original)
+	target := troupetest.Start(t).Client(t)
+	edits := map[string]func(string) []byte{
+		".json": func(s string) []byte { return []byte(strings.Replace(s, `"t"`, `"u"`, 1)) },
+		// Byte 13 is in the first batch's leader epoch, which the batch's own CRC does not cover.
+		".log": func(s string) []byte { b := []byte(s); b[13] ^= 1; return b },
+	}
+	edited := map[string]bool{}
+	for name, content := range files(original) {
+		edit := edits[filepath.Ext(name)]
+		if edit == nil || name == markerFile {
+			continue
+		}
+		edited[filepath.Ext(name)] = true
+		dir := filepath.Join(t.TempDir(), "copy")
+		check(os.CopyFS(dir, os.DirFS(original)))
+		path := filepath.Join(dir, name)
+		check(os.WriteFile(path, edit(content), 0o600))
+		_, err := restore(t.Context(), target, dir, RestoreOptions{})
+		if err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "wrong checksum") {
+			t.Errorf("%s: got %v, want a checksum error that names the file", name, err)
+		}
+	}
+	if len(edited) != len(edits) {
+		t.Errorf("edited only these kinds of file: %v", edited)
+	}
+}
