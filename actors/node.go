@@ -250,7 +250,7 @@ func (n *Node) Cluster() partitions.ClusterView {
 		node.Problems, node.AgeMillis = p.health(now)
 		node.Usage = p.lastUsage.Load()
 		if why := p.absence(m); why != "" {
-			node.Alive, node.Problems, node.Usage = false, []string{why}, nil // what it told before may be true no more
+			node.Alive, node.Problems, node.Usage = false, []string{why}, nil // its last report may be stale
 		} else if old := n.shared.limits.outdated(node.AgeMillis); old != "" {
 			node.Problems = append(slices.Clone(node.Problems), old)
 		}

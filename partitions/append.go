@@ -79,7 +79,7 @@ func (r *Replica) Produce(p Produce, now Moment) {
 	}
 }
 
-// errAttached tells that a request waits for a proposal made earlier; it never leaves this package.
+// errAttached reports that a request waits for a proposal made earlier; it never leaves this package.
 var errAttached = errors.New("partitions: the batch is a retry and waits for the original write")
 
 // admit checks what can be checked before anything changes.

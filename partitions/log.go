@@ -16,8 +16,8 @@ const (
 	// EntryLogStart moves the log start to the offset in its payload (i64, little-endian), if that lies above it and not
 	// above the next offset. It uses no offset.
 	EntryLogStart EntryType = 4
-	// EntryGap stands in the place of an entry that was lost, and skips the offsets that it used: see Gap. A repair writes one
-	// into the log, and a restore proposes one.
+	// EntryGap skips a range of offsets: see Gap. A repair writes one in place of a lost entry,
+	// and a restore proposes one for offsets that the backup does not have.
 	EntryGap EntryType = 5
 )
 

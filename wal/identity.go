@@ -34,7 +34,8 @@ var identityMagic = [4]byte{0xF5, 'T', 'R', 'I'}
 type Identity struct {
 	Node    id.Node
 	Cluster id.Cluster // 0: none yet
-	// Incarnation is 1 at the first opening, and higher at each later one (see Reserve). It tells a node from a stale copy of it.
+	// Incarnation is 1 at the first opening, and higher at each later one (see Reserve).
+	// It distinguishes a broker from a stale copy of its directory.
 	Incarnation uint64
 	// Epoch is that of the cluster: whose catalog is followed. It never falls.
 	Epoch id.Epoch

@@ -31,7 +31,7 @@ type RestoreState struct {
 	Phase  RestorePhase
 }
 
-// SuspendsRetention reports whether the topic must keep all its records for now.
+// SuspendsRetention reports whether an unconfirmed restore suspends the topic's retention.
 func (r RestoreState) SuspendsRetention() bool {
 	return r.Phase == RestoreLoading || r.Phase == RestoreLoaded
 }

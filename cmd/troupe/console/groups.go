@@ -63,7 +63,7 @@ type groupPage struct {
 	Charts      []*chart
 	Topics      []string
 	Form        resetForm
-	Rehearsed   bool // Rows tell where a reset would lead
+	Rehearsed   bool // Rows show the result of a dry run
 	MemberTexts []memberRow
 	May         rights
 }

@@ -32,7 +32,7 @@ type visit struct {
 	view     *protocol.DescribeClusterResponse // see seen
 	short    map[id.Node]string
 	gateway  string        // see at
-	problem  string        // what was wrong with a form that was sent, told on the page where it can be mended
+	problem  string        // error in the submitted form, shown on the form's page
 	status   int           // 0: 200
 	slot     chan struct{} // Console.pages while the visit holds a place in it, otherwise nil
 }

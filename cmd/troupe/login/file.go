@@ -75,7 +75,7 @@ func (f *Flags) source() string {
 	return "the login file " + Default()
 }
 
-// empty tells whether nothing is known of a login.
+// empty reports whether no field of the login is set.
 func (l *Login) empty() bool {
 	return l.Broker == "" && l.User == "" && l.Password == "" && l.Authority == nil && !l.System && l.Certificate == nil
 }
