@@ -35,7 +35,7 @@ func (s *Session) reassign(c *call, r *kmsg.AlterPartitionAssignmentsRequest) {
 			answer.Topics = append(answer.Topics, told)
 			n += len(told.Partitions)
 		}
-		all, placer := exchange.NewGather(n, func() { c.reply(answer) }), s.newPlacer()
+		all, placer := exchange.NewGather(n, func() { c.reply(withControllerError(answer)) }), s.newPlacer()
 		keepFactor := r.Version >= 1 && !r.AllowReplicationFactorChange
 		for i := range r.Topics {
 			for k := range r.Topics[i].Partitions {
@@ -56,6 +56,20 @@ func (s *Session) reassign(c *call, r *kmsg.AlterPartitionAssignmentsRequest) {
 			}
 		}
 	})
+}
+
+// withControllerError copies a partition's NOT_CONTROLLER to the top level of the response. Kafka's
+// admin client retries only on the top-level code.
+func withControllerError(r *kmsg.AlterPartitionAssignmentsResponse) *kmsg.AlterPartitionAssignmentsResponse {
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == codeNotController {
+				r.ErrorCode, r.ErrorMessage = p.ErrorCode, p.ErrorMessage
+				return r
+			}
+		}
+	}
+	return r
 }
 
 // move proposes a reassignment. A new replication factor becomes the topic's setting, which later

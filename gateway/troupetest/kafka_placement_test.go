@@ -33,9 +33,13 @@ func reassign(t *testing.T, l *kafkaLine, topic string, replicas ...int32) {
 	r.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
 		Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}},
 	}}
-	if got := l.ask(r).(*kmsg.AlterPartitionAssignmentsResponse).Topics[0].Partitions[0]; got.ErrorCode != 0 {
-		t.Fatalf("%+v", got)
-	}
+	untilLed(t, func() int16 {
+		got := l.ask(r).(*kmsg.AlterPartitionAssignmentsResponse)
+		if got.ErrorCode == 41 { // NOT_CONTROLLER: retry, as admin clients do
+			return 6
+		}
+		return got.Topics[0].Partitions[0].ErrorCode
+	})
 }
 
 // A partition is created on named brokers, and each broker in turn is made its preferred leader.
@@ -55,7 +59,7 @@ func TestKafkaAssignsAndElects(t *testing.T) {
 			switch code := l.ask(elect).(*kmsg.ElectLeadersResponse).Topics[0].Partitions[0].ErrorCode; code {
 			case 84: // the leader has handed over by itself
 				return 0
-			case 7, 80: // the preferred replica is slow
+			case 7, 41, 80: // the preferred replica is slow, or the catalog is electing a leader
 				return 6
 			default:
 				return code
