@@ -28,12 +28,12 @@ Columns:
   STATE      active (accepts replicas), draining, or gone (decommissioned)
   STATUS     alive or down
   UPDATED    time since the broker last reported its status
-  REPLICAS   number of replicas on the broker
-  LEADERS    number of partitions that the broker leads
-  VERSION    Troupe version
   DISK       used and total space on the disk of the data directory
   RESERVE    free space below which the broker rejects writes
   URP        under-replicated partitions among those that the broker leads
+  REPLICAS   number of replicas on the broker
+  LEADERS    number of partitions that the broker leads
+  VERSION    Troupe version
 
 DISK, RESERVE and URP are "-" for a broker that is down. Below feature level 5, these columns are
 filled in only for the broker that you connect to.`,
@@ -71,9 +71,8 @@ func (s *session) showNodes(cluster *protocol.DescribeClusterResponse) error {
 			reserve = terminal.BytesText(n.Disk.Reserve)
 		}
 		rows = append(rows, []string{n.Node, number, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Rack, "-"), cmp.Or(n.State, "-"), seen, n.Heard(),
-			fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), cmp.Or(n.Version, "-"),
-			n.Disk.String(), reserve, n.UnderReplicatedText()})
+			n.Disk.String(), reserve, n.UnderReplicatedText(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), cmp.Or(n.Version, "-")})
 	}
 	return s.Table([]string{"BROKER", "KAFKA ID", "PEER", "NATIVE", "KAFKA", "RACK", "STATE", "STATUS", "UPDATED",
-		"REPLICAS", "LEADERS", "VERSION", "DISK", "RESERVE", "URP"}, rows)
+		"DISK", "RESERVE", "URP", "REPLICAS", "LEADERS", "VERSION"}, rows)
 }

@@ -118,11 +118,11 @@ func TestMonitoring(t *testing.T) {
 	awaitPatterns(t, first, "group describe g0 --output json", `"total_lag": 110`, `"lag": -1,\s+"unread": 50`)
 	awaitPatterns(t, first, "topic describe orders", `0 under-replicated, 0 offline`, `g7 empty 0 110 2\n`)
 	awaitPatterns(t, first, "topic describe orders --output json", `"total_lag": 110`, `"groups_complete": true`)
-	// New columns follow the released ones, so that scripts can select those by position.
-	awaitPatterns(t, first, "cluster nodes",
-		`UPDATED REPLICAS LEADERS VERSION DISK RESERVE URP\n(.*iB \(\d+%\) .*iB 0\n){3}`)
-	awaitPatterns(t, first, "cluster status", `partitions: 0 under-replicated, 0 offline`,
-		`UPDATED REPLICAS LEADERS PROBLEMS DISK\n(.*iB \(\d+%\)\n){3}`)
+	// UPDATED has a variable number of words, so scripts count the columns before it from the left
+	// and those after it from the right. New columns go directly after it, which moves neither.
+	awaitPatterns(t, first, "cluster status", `STATE UPDATED DISK REPLICAS LEADERS PROBLEMS\n`)
+	awaitPatterns(t, first, "cluster nodes", `UPDATED DISK RESERVE URP REPLICAS LEADERS VERSION\n(.*iB \(\d+%\) .*iB 0 .*\n){3}`)
+	awaitPatterns(t, first, "cluster status", `partitions: 0 under-replicated, 0 offline`, `(.*iB \(\d+%\) .*\n){3}`)
 
 	var coordinator id.Node
 	await(t, first.Gateway, "the same lag without GroupLag", func(c *client.Client) (bool, error) {
@@ -140,7 +140,7 @@ func TestMonitoring(t *testing.T) {
 	const partitions = 3 + 16 + 1 // orders, __groups and __catalog
 	sums["troupe_partitions_group_lag_complete"], sums["troupe_partitions_under_replicated"] = 2, partitions
 	awaitSums(t, members, sums)
-	awaitPatterns(t, members[0], "cluster status", `partitions: 20 under-replicated, 0 offline`, `down .* ago 20 \d+ \d+ -\n`)
+	awaitPatterns(t, members[0], "cluster status", `partitions: 20 under-replicated, 0 offline`, `down .* ago - 20 `)
 	awaitPatterns(t, members[0], "topic describe orders", `3 under-replicated, 0 offline`, `g0 empty 0 110 2\n`)
 
 	members[1].Kill()

@@ -246,11 +246,10 @@ func (h Cluster) Print(out io.Writer, most int) error {
 		if n.gone() && !n.Alive {
 			continue // a decommissioned broker is listed only until its process has stopped
 		}
-		rows = append(rows, []string{n.Node, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Version, "-"), n.seen(), n.Heard(),
-			fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), fmt.Sprint(len(n.Problems)), n.Disk.String()})
+		rows = append(rows, []string{n.Node, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Version, "-"), n.seen(), n.Heard(), n.Disk.String(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), fmt.Sprint(len(n.Problems))})
 	}
 	err := terminal.WriteTable(out, []string{"BROKER", "PEER", "NATIVE", "KAFKA", "VERSION", "STATE", "UPDATED",
-		"REPLICAS", "LEADERS", "PROBLEMS", "DISK"}, rows)
+		"DISK", "REPLICAS", "LEADERS", "PROBLEMS"}, rows)
 	if err == nil && !h.Healthy {
 		fmt.Fprintf(out, "\n%s\n", strings.Join(h.Problems[:min(len(h.Problems), most)], "\n"))
 		err = terminal.WriteRest(out, len(h.Problems), most, "problem")
