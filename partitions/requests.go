@@ -198,6 +198,7 @@ type Settings struct {
 	MaxBatchBytes int  // max.message.bytes
 	AppendTime    bool // message.timestamp.type = LogAppendTime: the leader stamps each batch
 	Retention     Retention
+	Compaction    CompactionSettings
 
 	// The gateway applies the rest, because a replica does not decode records.
 
