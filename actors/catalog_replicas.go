@@ -2,7 +2,6 @@ package actors
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"troupe/partitions"
@@ -69,7 +68,7 @@ func (c *catalogActor) hostTopic(was, now *catalog.Topic) (unwanted []id.Replica
 	if now == nil {
 		now = &catalog.Topic{}
 	}
-	altered := !maps.Equal(was.Settings, now.Settings) || !maps.Equal(was.Inherited, now.Inherited)
+	altered := was.Effective() != now.Effective()
 	for n, a := range now.Partitions {
 		if n < len(was.Partitions) && !altered && sameReplicas(was.Partitions[n], a) {
 			continue

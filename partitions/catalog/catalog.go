@@ -94,6 +94,9 @@ type Topic struct {
 	Inherited map[string]string
 	// Restore is zero unless the topic was created from a backup.
 	Restore RestoreState
+	// Compactable is set for user topics from feature level Compaction on. It is derived, and no
+	// snapshot holds it.
+	Compactable bool
 }
 
 // empty is the state before the first command.

@@ -181,6 +181,7 @@ func (c CreateTopic) topic(s *State, settings map[string]string, assignments []A
 	t := &Topic{
 		ID: s.NextTopic, Name: c.Name, Created: c.At, Settings: settings, Partitions: assignments,
 		InheritsRetention: c.InheritsRetention, LegacyPolicy: s.Level < KafkaParity && hasSentinel(settings),
+		Compactable: s.Level >= Compaction,
 	}
 	if s.Level >= RecordTimes {
 		t.Level = s.Level

@@ -32,6 +32,9 @@ func (t *Topic) Effective() partitions.Settings {
 		e.MaxRecordBytes = int(storedNumber(v))
 	}
 	e.Compression, e.Recompress = t.compression()
+	if t.Compacted() && !t.Restore.SuspendsRetention() {
+		e.Compaction = t.compaction()
+	}
 	if strings.Contains(t.value(CleanupPolicy), policyDelete) && !t.Restore.SuspendsRetention() {
 		if n := t.number(RetentionMillis); n >= 0 {
 			e.Retention.ByAge, e.Retention.Millis = true, n

@@ -35,6 +35,8 @@ const (
 	KafkaParity id.Level = 4
 	// Operations restores backups and revokes client certificates.
 	Operations id.Level = 5
+	// Compaction compacts topics whose cleanup.policy includes compact.
+	Compaction id.Level = 6
 )
 
 // levels says in a few words what each level brings.
@@ -45,6 +47,7 @@ var levels = [...]string{
 	Access:      "authentication, users and ACLs",
 	KafkaParity: "all of Kafka's topic settings, cluster-wide defaults, group settings, batches above 4 MiB, several Kafka listeners, topic names that begin with two underscores, and online migration of consumer groups",
 	Operations:  "restoring backups, and revoking client certificates",
+	Compaction:  "log compaction",
 }
 
 // NewestLevel is the highest one that this program knows.
@@ -89,6 +92,9 @@ func (c Raise) apply(next *State) (Result, error) {
 		next.Nodes[n] = &now
 	}
 	next.raiseKafka(from)
+	if from < Compaction {
+		next.allowCompaction()
+	}
 	return Result{}, nil
 }
 

@@ -218,6 +218,7 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 			r.fail()
 		}
 		last = t.ID
+		t.Compactable = s.compactable(t)
 		s.add(t)
 	}
 	s.Doomed = list(r, 11, func() Doomed {

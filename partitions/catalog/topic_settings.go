@@ -19,6 +19,8 @@ const (
 	RetentionMillis   = "retention.ms"
 
 	compressionType      = "compression.type"
+	deleteRetention      = "delete.retention.ms"
+	dirtyRatio           = "min.cleanable.dirty.ratio"
 	gzipLevel            = "compression.gzip.level"
 	lz4Level             = "compression.lz4.level"
 	zstdLevel            = "compression.zstd.level"
@@ -29,6 +31,8 @@ const (
 	mostAhead            = "message.timestamp.after.max.ms"
 	mostBehind           = "message.timestamp.before.max.ms"
 	replicas             = "replicas"
+	segmentBytes         = "segment.bytes"
+	segmentMillis        = "segment.ms"
 	timestampType        = "message.timestamp.type"
 )
 
@@ -132,11 +136,11 @@ const (
 
 // storedTopicSettings are validated, stored and read back, so that Kafka's topic definitions apply.
 var storedTopicSettings = []Setting{
-	long("delete.retention.ms", "ms", day, 0, untilCompaction).from("log.cleaner.delete.retention.ms"),
+	long(deleteRetention, "ms", day, 0, untilCompaction).from("log.cleaner.delete.retention.ms"),
 	long(maxCompactionLag, "ms", math.MaxInt64, 1, untilCompaction).from("log.cleaner." + maxCompactionLag),
 	long(minCompactionLag, "ms", 0, 0, untilCompaction).from("log.cleaner." + minCompactionLag),
 	{
-		Name: "min.cleanable.dirty.ratio", Type: TypeDouble, Unit: "ratio", Range: "0 to 1", Default: "0.5",
+		Name: dirtyRatio, Type: TypeDouble, Unit: "ratio", Range: "0 to 1", Default: "0.5",
 		Description: untilCompaction, Synonym: "log.cleaner.min.cleanable.ratio", max: 1, since: KafkaParity,
 	},
 
@@ -161,12 +165,12 @@ var storedTopicSettings = []Setting{
 	integer("segment.index.bytes", "bytes", 10<<20, 4, math.MaxInt32, noIndexFiles).from("log.index.size.max.bytes"),
 	long("segment.jitter.ms", "ms", 0, 0, smallSegments).from("log.roll.jitter.ms"),
 	{
-		Name: "segment.bytes", Type: TypeInt, Unit: "bytes", Range: "1MiB or more", Default: strconv.Itoa(1 << 30),
+		Name: segmentBytes, Type: TypeInt, Unit: "bytes", Range: "1MiB or more", Default: strconv.Itoa(1 << 30),
 		Description: smallSegments, Synonym: "log.segment.bytes", Common: true, min: 1 << 20, max: math.MaxInt64, since: Retention,
 		released: &releasedRange{min: 4 << 20, max: math.MaxInt64},
 	},
 	{
-		Name: "segment.ms", Unit: "ms", Range: "1 or more, such as 1h", Default: strconv.Itoa(7 * day),
+		Name: segmentMillis, Unit: "ms", Range: "1 or more, such as 1h", Default: strconv.Itoa(7 * day),
 		Description: smallSegments, Synonym: "log.roll.ms", Common: true, min: 1, max: math.MaxInt64, since: Retention,
 		released: &releasedRange{min: 60_000, max: math.MaxInt64},
 	},
