@@ -40,7 +40,7 @@ func (w *World) askedRetention(topic string) askedRetention {
 		a.millis, a.bytes = min(a.millis, 0), min(a.bytes, 0)
 	}
 	if a.viaKafka {
-		a.policy = []string{"", "delete", "compact", "compact,delete"}[r.IntN(4)]
+		a.policy = []string{"", "delete"}[r.IntN(2)]
 	}
 	return a
 }
