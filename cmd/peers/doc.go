@@ -16,6 +16,8 @@
 // With the word small it puts hundreds of clients on them instead that each send one record and wait for its acknowledgement (small.go). All
 // servers run at once and are measured in turns, by the same program, which sends bytes that it made before.
 //
+// With the word compact it times Troupe's log compaction and Kafka's log cleaner on the same records (compact.go).
+//
 // With the word verify it measures nothing: Kafka's VerifiableProducer writes to brokers of Troupe that are killed meanwhile (verify.go).
 // With the word logins Kafka's clients log in at a broker of Troupe by every mechanism (logins.go).
 // With -beside-kafka it measures nothing, and runs a command while Kafka runs.

@@ -18,6 +18,7 @@ type kafka struct {
 	cache   string // where the jars are, or will be
 	durable bool   // log.flush.interval.messages=1: an fsync for every append; otherwise the default, none
 	rules   bool   // it keeps ACLs, and everybody may do everything
+	extra   string // more lines for server.properties
 }
 
 func (k *kafka) name() string {
@@ -141,7 +142,7 @@ func (k *kafka) configure(ctx context.Context, jars, address string, p plan) (st
 	if err != nil {
 		return "", err
 	}
-	text := fmt.Sprintf(properties, address, controller, filepath.Join(p.directory, "data"))
+	text := fmt.Sprintf(properties, address, controller, filepath.Join(p.directory, "data")) + k.extra
 	if k.durable {
 		text += "log.flush.interval.messages=1\n"
 	}

@@ -27,6 +27,8 @@ func main() {
 			does, arguments = verify, arguments[1:]
 		case "logins":
 			does, arguments = logins, arguments[1:]
+		case "compact":
+			does, arguments = compact, arguments[1:]
 		case "small":
 			does, arguments = small, arguments[1:]
 		}

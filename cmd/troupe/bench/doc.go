@@ -16,5 +16,7 @@
 // What the broker itself spends is another question, for which one request is sent over and over: see repeat.go, and connections.go
 // for many clients that do so. What needs brokers that are started, stopped and killed for it is in the package experiment.
 //
+// keyed_log.go is the workload of the compaction benchmarks, for Troupe and Kafka alike.
+//
 // Start reading at load.go for what can be asked, produce.go and generator.go for how it is done, report.go for what is told.
 package bench
