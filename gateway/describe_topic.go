@@ -19,7 +19,7 @@ var describeTopicAPI = api{
 	}),
 	size: sized(func(_ *Session, r *protocol.DescribeTopicRequest, state *catalog.State) int {
 		if t := state.Topic(id.Topic(r.Topic)); t != nil {
-			return describedBytes(t)
+			return describedBytes(t, r)
 		}
 		return 0
 	}),
@@ -32,21 +32,23 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 		c.refuse(s.readRefusal(subject(r.Topic), err))
 		return
 	}
+	first, selected := selectedPartitions(topic, r)
 	answer := &protocol.DescribeTopicResponse{
 		Topic: string(topic.Name), TopicID: topic.ID, Created: topic.Created, Level: topic.Level,
-		Partitions: make([]protocol.DescribedPartition, len(topic.Partitions)),
+		Partitions: make([]protocol.DescribedPartition, len(selected)),
+		Compacted:  topic.Compacted(), PartitionCount: int32(len(topic.Partitions)),
 	}
 	if s.identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, r.Topic) {
 		describeSettings(answer, topic, c.version)
 	} else {
 		answer.SettingsHidden = true
 	}
-	all := exchange.NewGather(len(topic.Partitions), func() { c.reply(answer) })
-	for i := range topic.Partitions {
-		s.broker.Describe(id.Partition{Topic: topic.ID, Number: int32(i)}, func(st partitions.Status) {
-			a := topic.Partitions[i]
-			answer.Partitions[i] = protocol.DescribedPartition{
-				Partition: int32(i), Leader: st.LeaderNode, Role: roleText(st), Ready: st.Ready, Term: st.Term,
+	all := exchange.NewGather(len(selected), func() { c.reply(answer) })
+	for i, a := range selected {
+		at, p := id.Partition{Topic: topic.ID, Number: int32(first + i)}, &answer.Partitions[i]
+		s.broker.Describe(at, func(st partitions.Status) {
+			*p = protocol.DescribedPartition{
+				Partition: at.Number, Leader: st.LeaderNode, Role: roleText(st), Ready: st.Ready, Term: st.Term,
 				LogStart: st.LogStart, HighWatermark: st.HighWatermark, Bytes: st.Log.Bytes, Segments: int64(st.Log.Segments),
 				Replicas: nodesOf(a), Problem: st.Problem, Assigned: a.Version, Settled: st.Settled && len(a.Leaving) == 0,
 				Members: members(a, st), Recoveries: recoveries(a),
@@ -54,6 +56,16 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 			all.Done()
 		})
 	}
+}
+
+// selectedPartitions returns the partitions that a request asks for, and the number of the first.
+func selectedPartitions(t *catalog.Topic, r *protocol.DescribeTopicRequest) (int, []catalog.Assignment) {
+	first := min(int(r.First), len(t.Partitions))
+	selected := t.Partitions[first:]
+	if r.Limit > 0 {
+		selected = selected[:min(int(r.Limit), len(selected))]
+	}
+	return first, selected
 }
 
 // inheritedVersion is the first version of DescribeTopic with inherited settings.
@@ -78,13 +90,14 @@ func roleText(st partitions.Status) string {
 }
 
 // describedBytes bounds what the answer takes.
-func describedBytes(t *catalog.Topic) int {
-	n := answerBytes * len(t.Partitions)
+func describedBytes(t *catalog.Topic, r *protocol.DescribeTopicRequest) int {
+	_, selected := selectedPartitions(t, r)
+	n, perMember := answerBytes*len(selected), memberBytes
 	for name, value := range t.Settings {
 		n += len(name) + len(value)
 	}
-	for i := range t.Partitions {
-		n += memberBytes * (len(t.Partitions[i].Replicas) + len(t.Partitions[i].Leaving) + 2*len(t.Partitions[i].Recoveries))
+	for _, a := range selected {
+		n += perMember*(len(a.Replicas)+len(a.Leaving)) + memberBytes*2*len(a.Recoveries)
 	}
 	return n
 }

@@ -82,11 +82,7 @@ func (c *Client) DeleteTopic(ctx context.Context, topic string) error {
 
 // DescribeTopic returns the state of a topic and each of its partitions.
 func (c *Client) DescribeTopic(ctx context.Context, topic string) (*protocol.DescribeTopicResponse, error) {
-	answer := new(protocol.DescribeTopicResponse)
-	if err := c.cluster.look(ctx, "describe topic "+topic, &protocol.DescribeTopicRequest{Topic: topic}, answer); err != nil {
-		return nil, err
-	}
-	return answer, nil
+	return c.describe(ctx, protocol.DescribeTopicRequest{Topic: topic}, nil)
 }
 
 // AssignReplicas starts a reassignment of a partition to 1, 3 or 5 brokers, with the preferred

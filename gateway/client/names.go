@@ -33,6 +33,7 @@ type (
 	// Argument and result types of the admin methods. See package protocol for their fields.
 	AssignReplicasRequest   = protocol.AssignReplicasRequest
 	AssignReplicasResponse  = protocol.AssignReplicasResponse
+	CompactionState         = protocol.CompactionState
 	CompareReplicasResponse = protocol.CompareReplicasResponse
 	CreateTopicResponse     = protocol.CreateTopicResponse
 	Credential              = protocol.Credential
@@ -132,6 +133,7 @@ const (
 	CodeBrokerInUse        = protocol.CodeBrokerInUse
 	CodeMoveUnderWay       = protocol.CodeMoveUnderWay
 	CodeNotRecoverable     = protocol.CodeNotRecoverable
+	CodeNotCompacted       = protocol.CodeNotCompacted
 	CodeInvalidGroup       = protocol.CodeInvalidGroup
 	CodeUnknownGroup       = protocol.CodeUnknownGroup
 	CodeGroupInUse         = protocol.CodeGroupInUse

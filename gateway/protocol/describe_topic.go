@@ -10,6 +10,11 @@ import (
 type DescribeTopicRequest struct {
 	Topic   string
 	TopicID id.TopicID // 0: whichever the name means
+	// First and Limit select up to Limit partitions, starting at number First. A Limit of 0 means no
+	// limit. Brokers without version 7 describe all partitions.
+	First, Limit int32
+	// Replicas also asks each replica for its state of compaction.
+	Replicas bool
 }
 
 // DescribeTopicResponse describes a topic.
@@ -29,6 +34,10 @@ type DescribeTopicResponse struct {
 	// SettingsHidden reports that the user lacks the describe-configs permission on the topic.
 	// Settings and Inherited are then empty, which does not mean that the defaults apply.
 	SettingsHidden bool
+	// Compacted reports that compaction is enabled for the topic, even if its settings are hidden.
+	Compacted bool
+	// PartitionCount is the topic's number of partitions, or 0 from a broker without version 7.
+	PartitionCount int32
 }
 
 // DescribedPartition describes a partition as its leader sees it.
@@ -48,6 +57,9 @@ type DescribedPartition struct {
 	Settled       bool      // whether Members matches the assignment, so no reassignment is in progress
 	Members       []DescribedReplica
 	Recoveries    []Recovery // oldest first
+	// Compaction is the state of compaction on the replica that responded. It is nil if none did, or
+	// if the topic is not compacted and never was.
+	Compaction *CompactionState
 }
 
 // DescribedReplica describes a replica that is assigned to a partition or is still a member of its
@@ -63,6 +75,8 @@ type DescribedReplica struct {
 	State string
 	Match id.Index // last log entry that the replica is known to have, or 0 if unknown
 	Lacks int64    // replica lag in records below the high watermark, or -1 if unknown
+	// Compaction is set if DescribeTopicRequest.Replicas is, and the replica responded.
+	Compaction *CompactionState
 }
 
 // API returns APIDescribeTopic.
@@ -71,19 +85,25 @@ func (*DescribeTopicRequest) API() API { return APIDescribeTopic }
 // API returns APIDescribeTopic.
 func (*DescribeTopicResponse) API() API { return APIDescribeTopic }
 
-func (m *DescribeTopicRequest) encode(w *writer) {
-	w.fields(2)
-	w.putStr("topic", m.Topic)
-	w.putUint("topic_id", uint64(m.TopicID))
+func (m *DescribeTopicRequest) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(),
+		topicIDField(&m.TopicID),
+		intField("first", &m.First, 0),
+		intField("limit", &m.Limit, 0),
+		boolField("replicas", &m.Replicas),
+	}
 }
+
+func (m *DescribeTopicRequest) encode(w *writer) { w.put(m.layout()) }
 
 func (m *DescribeTopicRequest) decode(r *reader) {
 	*m = DescribeTopicRequest{}
-	r.namedTopic(&m.Topic, &m.TopicID)
+	r.get(m.layout())
 }
 
 func (m *DescribeTopicResponse) encode(w *writer) {
-	w.fields(9)
+	w.fields(11)
 	w.putStr("topic", m.Topic)
 	w.putUint("topic_id", uint64(m.TopicID))
 	w.putInt("created", int64(m.Created))
@@ -93,6 +113,8 @@ func (m *DescribeTopicResponse) encode(w *writer) {
 	w.putSettingsAs("inherited", m.Inherited)
 	w.putBool("legacy_policy", m.LegacyPolicy)
 	w.putBool("settings_hidden", m.SettingsHidden)
+	w.putBool("compacted", m.Compacted)
+	w.putInt("partition_count", int64(m.PartitionCount))
 }
 
 func (m *DescribeTopicResponse) decode(r *reader) {
@@ -113,6 +135,10 @@ func (m *DescribeTopicResponse) decode(r *reader) {
 			m.LegacyPolicy = r.bool()
 		case "settings_hidden":
 			m.SettingsHidden = r.bool()
+		case "compacted":
+			m.Compacted = r.bool()
+		case "partition_count":
+			m.PartitionCount = int32(r.int(0, math.MaxInt32))
 		case "level":
 			m.Level = id.Level(r.uint(1<<16 - 1))
 		case "partitions":
@@ -125,7 +151,7 @@ func (m *DescribeTopicResponse) decode(r *reader) {
 }
 
 func (p *DescribedPartition) encode(w *writer) {
-	w.fields(15)
+	w.fieldsWithCompaction(15, p.Compaction)
 	w.putInt("partition", int64(p.Partition))
 	w.putNode("leader", p.Leader)
 	w.putStr("role", p.Role)
@@ -141,7 +167,7 @@ func (p *DescribedPartition) encode(w *writer) {
 	w.putBool("settled", p.Settled)
 	w.putList("members", len(p.Members))
 	for _, m := range p.Members {
-		w.fields(6)
+		w.fieldsWithCompaction(6, m.Compaction)
 		w.putUint("replica", uint64(m.Replica))
 		w.putNode("node", m.Node)
 		w.putStr("role", m.Role)
@@ -184,6 +210,8 @@ func (p *DescribedPartition) decode(r *reader) {
 			p.Settled = r.bool()
 		case "members":
 			p.Members = listOf[DescribedReplica](r, maxAnswers)
+		case "compaction":
+			p.Compaction = r.compaction()
 		case "recoveries":
 			p.Recoveries = listOf[Recovery](r, maxAnswers)
 		default:
@@ -207,6 +235,8 @@ func (m *DescribedReplica) decode(r *reader) {
 			m.State = r.str()
 		case "match":
 			m.Match = id.Index(r.uint(math.MaxUint64))
+		case "compaction":
+			m.Compaction = r.compaction()
 		case "lacks":
 			m.Lacks = r.int(-1, maxInt64)
 		default:

@@ -57,6 +57,7 @@ const (
 	CodeBrokerInUse    Code = 41
 	CodeMoveUnderWay   Code = 42
 	CodeNotRecoverable Code = 43
+	CodeNotCompacted   Code = 44
 
 	CodeInvalidGroup    Code = 50
 	CodeUnknownGroup    Code = 51
@@ -227,6 +228,8 @@ var kinds = []ErrorKind{
 	{CodeNotRecoverable, "NOT_RECOVERABLE", false, NotDone,
 		"The partition cannot be recovered: a majority of its replicas may still be available, or no replica is " +
 			"suitable to recover from.", detailsNone},
+	{CodeNotCompacted, "TOPIC_NOT_COMPACTED", false, NotDone,
+		"Compaction is not enabled for the topic. The message gives the reason.", detailsNone},
 
 	{CodeInvalidGroup, "INVALID_GROUP", false, NotDone,
 		"The group name is empty, too long or not valid text.", detailsNone},

@@ -108,13 +108,13 @@ func samples() []sample {
 		{"ClusterSettingsResponse", &ClusterSettingsResponse{Settings: map[string]string{"num.partitions": "6"}}},
 		{"DeleteTopicRequest", &DeleteTopicRequest{Topic: "orders", TopicID: 17}},
 		{"DeleteTopicResponse", &DeleteTopicResponse{TopicID: 17}},
-		{"DescribeTopicRequest", &DescribeTopicRequest{Topic: "orders", TopicID: 17}},
+		{"DescribeTopicRequest", &DescribeTopicRequest{Topic: "orders", TopicID: 17, First: 1, Limit: 2, Replicas: true}},
 		{"DescribeTopicResponse", &DescribeTopicResponse{Topic: "orders", TopicID: 17, Created: 1700000000000, Level: 2,
-			Inherited: map[string]string{"flush.ms": "1"}, LegacyPolicy: true, SettingsHidden: true,
+			Inherited: map[string]string{"flush.ms": "1"}, LegacyPolicy: true, SettingsHidden: true, Compacted: true, PartitionCount: 2,
 			Settings: map[string]string{"retention.ms": "7d"},
 			Partitions: []DescribedPartition{{Partition: 1, Leader: node, Role: "leader", Ready: true, Term: 3, LogStart: 4, HighWatermark: 500,
-				Bytes: 9000, Segments: 2, Replicas: []id.Node{node}, Problem: "none really",
-				Assigned: 11, Settled: true, Members: []DescribedReplica{{Replica: 6, Node: node, Role: "voter", State: "behind", Match: 77, Lacks: 423}}, Recoveries: []Recovery{recovery}}}}},
+				Bytes: 9000, Segments: 2, Replicas: []id.Node{node}, Problem: "none really", Compaction: sampleCompaction(),
+				Assigned: 11, Settled: true, Members: []DescribedReplica{{Replica: 6, Node: node, Role: "voter", State: "behind", Match: 77, Lacks: 423, Compaction: sampleCompaction()}}, Recoveries: []Recovery{recovery}}}}},
 		{"CompareReplicasRequest", &CompareReplicasRequest{Topic: "orders", TopicID: 17, Partition: 3, From: 5, End: 900}},
 		{"CompareReplicasResponse", &CompareReplicasResponse{TopicID: 17, From: 5, Through: 80, End: 900, LogStart: 4, HighWatermark: 890, Offset: 70, Bytes: 4096,
 			Replicas: []ComparedReplica{{Node: node, Replica: 6, Verdict: "differs", Index: 80, Offset: 70}, {Node: other, Replica: 7, Verdict: "uncompared", Offset: NoOffset, Reason: "away"}}}},
@@ -220,6 +220,13 @@ func samples() []sample {
 		{"DeleteRecordsResponse", &DeleteRecordsResponse{Partitions: []DeletedRecords{
 			{Topic: "orders", TopicID: 17, Partition: 3, LogStart: 60, HighWatermark: 75, Term: 2},
 			{Topic: "orders", Partition: 4, Err: sampleRange(), LogStart: NoOffset, HighWatermark: NoOffset}}}},
+	}
+}
+
+func sampleCompaction() *CompactionState {
+	return &CompactionState{
+		Point: 400, Purged: 100, Settled: 200, End: 300, Records: 40, Bytes: 2000, Segments: 1,
+		Running: true, Percent: 60, LastPass: 1700000001000, LastMillis: 25, Waiting: "no disk space",
 	}
 }
 

@@ -1,0 +1,57 @@
+package protocol
+
+import "troupe/partitions/id"
+
+// CompactionState is the state of log compaction on one replica.
+type CompactionState struct {
+	// Point is the compaction point: the leader has asked all replicas to compact below this offset.
+	Point id.Offset
+	// Tombstones below Purged may have been removed. Records that were superseded below Settled are
+	// no longer served by any leader. Purged <= Settled <= Point, and none of them ever decreases.
+	Purged, Settled id.Offset
+	// End is the compacted end: this replica has compacted its log below this offset.
+	End id.Offset
+	// Records, Bytes and Segments describe the compacted segments, which hold the log below End.
+	Records, Bytes, Segments int64
+
+	Running    bool         // whether a compaction pass is in progress
+	Percent    int32        // progress of that pass
+	LastPass   id.Timestamp // when the last pass finished, or NoTimestamp if none has since the replica opened
+	LastMillis int64        // duration of the last pass
+	Waiting    string       // why compaction cannot proceed, or empty
+}
+
+func (s *CompactionState) layout() []field {
+	return []field{
+		intField("point", &s.Point, 0),
+		intField("purged", &s.Purged, 0),
+		intField("settled", &s.Settled, 0),
+		intField("end", &s.End, 0),
+		intField("records", &s.Records, 0),
+		intField("bytes", &s.Bytes, 0),
+		intField("segments", &s.Segments, 0),
+		boolField("running", &s.Running),
+		intField("percent", &s.Percent, 0),
+		intField("last_pass", &s.LastPass, -1),
+		intField("last_ms", &s.LastMillis, 0),
+		textField("waiting", &s.Waiting),
+	}
+}
+
+// fieldsWithCompaction starts a map of n more keys, and writes the key "compaction" if s is not nil.
+// A nil value for every replica would take the largest topics above MaxElements.
+func (w *writer) fieldsWithCompaction(n int, s *CompactionState) {
+	if s == nil {
+		w.fields(n)
+		return
+	}
+	w.fields(n + 1)
+	w.str("compaction")
+	w.put(s.layout())
+}
+
+func (r *reader) compaction() *CompactionState {
+	s := &CompactionState{LastPass: NoTimestamp}
+	r.get(s.layout())
+	return s
+}
