@@ -132,6 +132,9 @@ func build(records *protocol.Records, admission *exchange.Admission) (built []by
 				"the limits are %d per record and %d per batch: %w", builder.Count(), records.Len(),
 				len(rec.Headers), total, limits.RecordHeaders, limits.Headers, batch.ErrTooLarge)
 		}
+		if limits.RequireKey && rec.Key == nil {
+			return nil, 0, &batch.MissingKeyError{Records: []int32{int32(builder.Count())}, Count: int32(records.Len())}
+		}
 		headers = headers[:0]
 		for _, h := range rec.Headers {
 			headers = append(headers, batch.RecordHeader{Key: h.Name, Value: h.Value})

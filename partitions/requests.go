@@ -212,6 +212,9 @@ type Settings struct {
 	Compression batch.Compression
 	// MaxRecordBytes bounds each record of a compressed batch (max.decompressed.message.bytes), unless it is 0.
 	MaxRecordBytes int
+	// RequireKey rejects new records without a key. It is set for compacted topics, even while a
+	// restore suspends their compaction.
+	RequireKey bool
 }
 
 // Fold is the state machine of an internal partition: a pure function of the partition's records.

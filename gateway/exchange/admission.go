@@ -21,7 +21,9 @@ type Admission struct {
 
 // Admission returns the checks for batches that are produced to a topic now.
 func (s *Shared) Admission(limits *Limits, topic partitions.Settings, now id.Timestamp) Admission {
-	return Admission{Limits: limits.Batches(topic.MaxBatchBytes), Now: now, topic: topic, shared: s}
+	a := Admission{Limits: limits.Batches(topic.MaxBatchBytes), Now: now, topic: topic, shared: s}
+	a.Limits.RequireKey = topic.RequireKey
+	return a
 }
 
 // Check validates a client's batch, which it may change: see batch.Decompressor.Admit. With
@@ -32,6 +34,9 @@ func (a *Admission) Check(b []byte, fixNewest bool) (batch.Header, error) {
 	}
 	header, err := a.shared.Inflate.Admit(b, a.Limits)
 	if err != nil {
+		if keyless := (*batch.MissingKeyError)(nil); errors.As(err, &keyless) {
+			return header, a.rejectKeyless(b, keyless)
+		}
 		newest := (*batch.NewestError)(nil)
 		if !fixNewest || !errors.As(err, &newest) {
 			return header, err
@@ -47,6 +52,16 @@ func (a *Admission) Check(b []byte, fixNewest bool) (batch.Header, error) {
 		}
 	}
 	return header, a.CheckTimes(b, header.MaxTimestamp)
+}
+
+// rejectKeyless returns the error for a batch with records that have no key. As in Kafka, invalid
+// timestamps in its other records take precedence.
+func (a *Admission) rejectKeyless(b []byte, keyless *batch.MissingKeyError) error {
+	if times := (*TimesError)(nil); errors.As(a.CheckTimes(b, keyless.Newest), &times) {
+		times.Keyless = keyless.Records
+		return times
+	}
+	return keyless
 }
 
 func (a *Admission) checkRecordSizes(b []byte) (err error) {

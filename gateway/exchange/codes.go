@@ -96,6 +96,7 @@ var Codes = []struct {
 	{batch.ErrMalformed, protocol.CodeInvalidBatch},
 	{batch.ErrChecksum, protocol.CodeInvalidBatch},
 	{batch.ErrCodec, protocol.CodeInvalidBatch},
+	{batch.ErrMissingKey, protocol.CodeInvalidBatch},
 	{batch.ErrTooLarge, protocol.CodeBatchTooLarge},
 }
 

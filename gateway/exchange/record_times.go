@@ -9,19 +9,18 @@ import (
 	"troupe/partitions/id"
 )
 
-// mostNamed is how many records a TimesError names: an answer is not to be longer than what was refused.
-const mostNamed = 1000
-
 // TimesError refuses a batch for records whose timestamps are further from the broker's clock than their topic allows. The others of the batch
 // may be sent again without them.
 type TimesError struct {
-	Records []int32      // their places in the batch, from 0 on: mostNamed at most
+	Records []int32      // their places in the batch, from 0 on: batch.MaxRecordErrors at most
 	First   id.Timestamp // the time of the first of them
 	Count   int32        // records of the batch
 	Now     id.Timestamp // what the clock shows
 	// If First is after Now, Latest is the newest time that is accepted, and Earliest is 0. Otherwise
 	// Earliest is the oldest, and Latest is 0.
 	Earliest, Latest id.Timestamp
+	// Keyless lists the records that lack a required key. Their timestamps are not checked.
+	Keyless []int32
 }
 
 // Error names the first of the records, and both clocks: either may be the wrong one.
@@ -68,7 +67,8 @@ func (a *Admission) findTimes(b []byte) (err error) {
 	refusal := &TimesError{Now: a.Now}
 	a.shared.Inflate.With(func(one *batch.Decompressor) {
 		err = one.Walk(b, a.Limits.Decompressed, a.Limits.RecordHeaders, func(r *batch.Record) bool {
-			if (a.tooLate(r.Timestamp) || a.tooEarly(r.Timestamp)) && len(refusal.Records) < mostNamed {
+			keyless, invalid := a.Limits.RequireKey && r.Key == nil, a.tooLate(r.Timestamp) || a.tooEarly(r.Timestamp)
+			if invalid && !keyless && len(refusal.Records) < batch.MaxRecordErrors {
 				if refusal.Records == nil {
 					refusal.First = r.Timestamp
 				}

@@ -44,6 +44,11 @@ func (s *Session) deleteBefore(c *call, seen exchange.CatalogView, topic string,
 	if err == nil {
 		err = seen.Holds(t, asked.Partition)
 	}
+	if err == nil && t.CompactOnly() {
+		told.ErrorCode = codePolicyViolation // as in Kafka; the native DeleteRecords can still free a full disk
+		done()
+		return
+	}
 	if err == nil && asked.Offset < int64(partitions.EverythingSoFar) {
 		err = fmt.Errorf("invalid offset %d: %w", asked.Offset, partitions.ErrOffsetOutOfRange)
 	}

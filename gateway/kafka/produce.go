@@ -149,13 +149,7 @@ func (p *produced) batch(partition id.Partition, records []byte, header batch.He
 func (p *produced) refuse(told *kmsg.ProduceResponseTopicPartition, code int16, err error) {
 	sentence := err.Error()
 	told.ErrorCode, told.ErrorMessage = code, &sentence
-	if times := (*exchange.TimesError)(nil); errors.As(err, &times) {
-		for _, record := range times.Records {
-			told.ErrorRecords = append(told.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{
-				RelativeOffset: record, ErrorMessage: new("the timestamp is outside the range that the topic accepts"),
-			})
-		}
-	}
+	told.ErrorRecords = recordErrors(err)
 	p.all.Done()
 }
 

@@ -17,7 +17,28 @@ var (
 	ErrTooLarge = errors.New("batch: too large")
 	// ErrCodec: the compression is not known.
 	ErrCodec = errors.New("batch: unknown codec")
+	// ErrMissingKey: a record has no key, and Limits.RequireKey is set.
+	ErrMissingKey = errors.New("batch: missing key")
 )
+
+// MaxRecordErrors limits how many records an error lists, which bounds the size of a response.
+const MaxRecordErrors = 1000
+
+// MissingKeyError is ErrMissingKey with the records that have no key.
+type MissingKeyError struct {
+	Records []int32      // their indexes in the batch, ascending; at most MaxRecordErrors
+	Count   int32        // records in the batch
+	Newest  id.Timestamp // the max timestamp of all records
+}
+
+// Error names the first record without a key.
+func (e *MissingKeyError) Error() string {
+	return fmt.Sprintf("record %d of %d has no key, but the topic is compacted; give every record a key, "+
+		"or set cleanup.policy=delete", e.Records[0], e.Count)
+}
+
+// Unwrap returns ErrMissingKey.
+func (e *MissingKeyError) Unwrap() error { return ErrMissingKey }
 
 // NewestError is ErrMalformed for a batch that is well formed but for the MaxTimestamp of its header: StampNewest mends it.
 type NewestError struct {

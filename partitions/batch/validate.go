@@ -14,6 +14,8 @@ type Limits struct {
 	Records       int
 	Headers       int // over all records: whoever decodes the batch makes one value of each
 	RecordHeaders int // of one record
+	// RequireKey rejects records without a key. An empty key is a key.
+	RequireKey bool
 }
 
 // Validate checks all that a broker must know of a client's batch before it is logged. b must be exactly one batch within
@@ -21,7 +23,8 @@ type Limits struct {
 // bits clear, its times the producer's own, and every record well formed, with the offset deltas 0, 1, 2… and the maximum of
 // its timestamps as the header says it.
 //
-// It returns ErrMalformed, ErrChecksum, ErrTooLarge or ErrCodec, wrapped; a *NewestError only for a batch that has no other fault.
+// It returns ErrMalformed, ErrChecksum, ErrTooLarge or ErrCodec, wrapped; a *MissingKeyError only
+// for a batch with well-formed records; a *NewestError only for a batch that has no other fault.
 // An uncompressed batch costs no allocation. A compressed one makes a Decompressor: who validates many keeps one and calls its
 // Validate.
 func Validate(b []byte, limits Limits) (Header, error) {
@@ -108,6 +111,7 @@ func validateRecords(h Header, body []byte, limits Limits) error {
 		ok      bool
 		newest  = int64(math.MinInt64)
 		records = h.Records
+		keyless []int32
 	)
 	for i := range records {
 		if body, ok = readRecord(body, &v); !ok {
@@ -129,9 +133,15 @@ func validateRecords(h Header, body []byte, limits Limits) error {
 				v.timestampDelta, h.FirstTimestamp, ErrMalformed)
 		}
 		newest = max(newest, timestamp)
+		if limits.RequireKey && v.key == nil && len(keyless) < MaxRecordErrors {
+			keyless = append(keyless, i)
+		}
 	}
 	if len(body) != 0 {
 		return fmt.Errorf("%d bytes follow the last of %d records: %w", len(body), records, ErrMalformed)
+	}
+	if keyless != nil {
+		return &MissingKeyError{Records: keyless, Count: records, Newest: id.Timestamp(newest)}
 	}
 	if id.Timestamp(newest) != h.MaxTimestamp {
 		return &NewestError{Newest: id.Timestamp(newest), Header: h.MaxTimestamp}

@@ -15,6 +15,9 @@ func (t *Topic) Compacted() bool {
 	return t.Compactable && !t.LegacyPolicy && strings.Contains(policy, policyCompact)
 }
 
+// CompactOnly reports whether the topic is compacted and its cleanup.policy does not include delete.
+func (t *Topic) CompactOnly() bool { return t.Compacted() && t.value(CleanupPolicy) == policyCompact }
+
 // compaction returns the compaction settings of a compacted topic.
 func (t *Topic) compaction() partitions.CompactionSettings {
 	ratio, err := strconv.ParseFloat(t.value(dirtyRatio), 64)

@@ -32,7 +32,8 @@ func (t *Topic) Effective() partitions.Settings {
 		e.MaxRecordBytes = int(storedNumber(v))
 	}
 	e.Compression, e.Recompress = t.compression()
-	if t.Compacted() && !t.Restore.SuspendsRetention() {
+	e.RequireKey = t.Compacted()
+	if e.RequireKey && !t.Restore.SuspendsRetention() {
 		e.Compaction = t.compaction()
 	}
 	if strings.Contains(t.value(CleanupPolicy), policyDelete) && !t.Restore.SuspendsRetention() {

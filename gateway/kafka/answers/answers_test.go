@@ -50,7 +50,7 @@ func scenes() []scene {
 	return []scene{
 		clusterScene(), metadataScene(), topicsScene(), partitionsScene(), reassignmentsScene(), configsScene(),
 		produceScene(), producersScene(), fetchScene(), offsetsScene(), deleteRecordsScene(), securityScene(),
-		adminScene(),
+		adminScene(), compactionScene(),
 		coordinatorsScene(), groupsScene(), consumersScene(), // last: until then Kafka has no topics of its own
 	}
 }

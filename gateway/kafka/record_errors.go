@@ -1,0 +1,34 @@
+package kafka
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/exchange"
+	"troupe/partitions/batch"
+)
+
+type recordError = kmsg.ProduceResponseTopicPartitionErrorRecord
+
+// recordErrors lists the records that caused a batch to be rejected, in the order of the batch.
+func recordErrors(err error) (all []recordError) {
+	add := func(records []int32, message string) {
+		for _, i := range records {
+			all = append(all, recordError{RelativeOffset: i, ErrorMessage: &message})
+		}
+	}
+	// Kafka's text, which the Java producer passes on to the application.
+	const missingKey = "Compacted topic cannot accept message without key"
+	if keyless := (*batch.MissingKeyError)(nil); errors.As(err, &keyless) {
+		add(keyless.Records, missingKey)
+	}
+	if times := (*exchange.TimesError)(nil); errors.As(err, &times) {
+		add(times.Records, "the timestamp is outside the range that the topic accepts")
+		add(times.Keyless, missingKey)
+	}
+	slices.SortFunc(all, func(a, b recordError) int { return cmp.Compare(a.RelativeOffset, b.RelativeOffset) })
+	return all
+}
