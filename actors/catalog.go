@@ -281,7 +281,7 @@ func (c *catalogActor) advance() {
 			state.Cluster, c.cluster, partitions.ErrMisplaced))
 		return
 	case state.Epoch.Number() < c.epoch.Number(): // a log that is replayed, and has not come to where the epoch begins
-		sentence := fmt.Sprintf("the local catalog is at epoch %v; waiting for it to reach epoch %v",
+		sentence := fmt.Sprintf("this broker's copy of the catalog is at epoch %v; waiting for it to reach epoch %v",
 			state.Epoch, c.epoch)
 		c.routing.problem.Store(&sentence)
 		return

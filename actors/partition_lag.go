@@ -81,13 +81,13 @@ func (b *routingTable) lags(down, answers func(id.Node) bool) []string {
 				"run `troupe cluster partitions --unsettled` to see the lag",
 				l.node, several(counts[l])))
 		case answers(l.node):
-			all = append(all, fmt.Sprintf("broker %v is up but not yet replicating %s that this broker leads: that "+
-				"broker has just started, or its replicas are unhealthy",
+			all = append(all, fmt.Sprintf("broker %v is up but not yet replicating %s that this broker leads: the "+
+				"follower has just started, or its replicas are unhealthy",
 				l.node, several(counts[l])))
 		case !down(l.node):
 			// Health checks of released versions match "broker ID does not answer".
-			all = append(all, fmt.Sprintf("broker %v does not answer requests for %s that this broker leads: that "+
-				"broker has stalled or just crashed, or its peer port is unreachable", l.node, several(counts[l])))
+			all = append(all, fmt.Sprintf("broker %v does not answer requests for %s that this broker leads: the "+
+				"follower has stalled or just crashed, or its peer port is unreachable", l.node, several(counts[l])))
 		}
 	}
 	return all

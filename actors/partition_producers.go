@@ -29,8 +29,7 @@ func (r *Router) Producers(p id.Partition, done func([]partitions.ActiveProducer
 		q.request = a.next()
 		a.ask(q)
 	default:
-		q.refuse(fmt.Errorf("until the cluster reaches feature level %d, only the leader of %v can list its "+
-			"producers: %w",
+		q.refuse(fmt.Errorf("below feature level %d, only the leader of %v can list that partition's producers: %w",
 			catalog.KafkaParity, p, catalog.ErrLevel))
 	}
 }

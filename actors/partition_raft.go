@@ -147,8 +147,8 @@ func (p *partition) flaw() string {
 	if found.Base != nil || found.Newest == nil || p.seams.Peers == nil || len(p.others()) == 0 {
 		return ""
 	}
-	return "serving, but the base checkpoint is damaged, so this replica cannot bring a new replica up to date; it " +
-		"will transfer leadership if that is needed"
+	return "serving, but the base checkpoint is damaged; if a new replica needs that checkpoint to catch up, this " +
+		"replica will transfer leadership"
 }
 
 // handOver tells that a stopping partition still leads replicas that could go on without it, having asked one of them to.

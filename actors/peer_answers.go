@@ -65,7 +65,8 @@ func (r *route) deleted(a partitions.DeleteAnswer) partitions.DeleteAnswer {
 func (r *route) stale(term id.Term, err error) error {
 	tells := err == nil || term != 0 && (errors.Is(err, partitions.ErrOffsetOutOfRange) || errors.Is(err, partitions.ErrOffsetMismatch))
 	if seen := id.Term(r.seen.Load()); tells && term < seen {
-		return fmt.Errorf("%v: the response is from term %d, but the newer term %d has started: %w",
+		return fmt.Errorf("%v: the response came from the leader of term %d, but the partition is already in term "+
+			"%d: %w",
 			r.partition, term, seen, partitions.ErrStaleLeader)
 	}
 	return nil

@@ -96,7 +96,8 @@ func (p *slots) request(replica id.Replica, pid *actor.PID, u urgency) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.known[replica] != nil {
-		panic(&partitions.InvariantError{Invariant: "a partition must request only one slot at a time", Got: replica, Want: nil})
+		panic(&partitions.InvariantError{Invariant: "a partition must have at most one pending request for a slot to " +
+			"open or delete its log", Got: replica, Want: nil})
 	}
 	c := &slotRequest{pid: pid, replica: replica, urgency: u}
 	p.known[replica] = c

@@ -59,7 +59,7 @@ func listenerNotices(state *catalog.State, name string) (all []string) {
 	for _, e := range endpoints {
 		if reason := unlistedReason(state, main, e, wanted); reason != "" && len(all) < maxUnlistedNotices {
 			all = append(all, fmt.Sprintf("%s cannot connect directly to broker %v "+
-				"because %s; other brokers forward their requests; check %s and %s on the unreachable broker",
+				"because %s; other brokers forward these clients' requests. Check %s and %s on the unreachable broker",
 				clients, e.Node, reason, bind, advertise))
 		}
 	}

@@ -24,9 +24,10 @@ func TestKafkaNotices(t *testing.T) {
 		"chosen":              {hosts: [3]string{"a", "b", "c"}, upgraded: true, mode: single},
 		"all on loopback":     {hosts: [3]string{lo, lo, lo}, mode: auto, want: "loopback on different machines"},
 		"one on loopback":     {hosts: [3]string{"a", lo, "c"}, want: "broker 00000000000000b2 because it advertises 127.0.0.1:9092"},
-		"one without":         {hosts: [3]string{"a", "b", ""}, want: "broker 00000000000000b3 because it does not have this listener; other brokers forward their requests"},
-		"one address twice":   {hosts: [3]string{"a", "b", "b"}, want: "broker 00000000000000b2 has the same address, b:9092"},
-		"named one missing":   {hosts: [3]string{"a", "b", "c"}, named: 2, want: "listener out cannot connect directly to broker 00000000000000b3"},
+		"one without": {hosts: [3]string{"a", "b", ""}, want: "broker 00000000000000b3 because it does not " +
+			"have this listener; other brokers forward these clients' requests"},
+		"one address twice": {hosts: [3]string{"a", "b", "b"}, want: "broker 00000000000000b2 has the same address, b:9092"},
+		"named one missing": {hosts: [3]string{"a", "b", "c"}, named: 2, want: "listener out cannot connect directly to broker 00000000000000b3"},
 	} {
 		fold, nodes := catalog.NewFold(), []id.Node{0xb1, 0xb2, 0xb3}
 		commands := []catalog.Command{catalog.Bootstrap{Cluster: 1, Node: nodes[0]}}

@@ -28,7 +28,7 @@ func policyNotices(state *catalog.State) (all []string) {
 		}
 	}
 	if more > 0 {
-		all = append(all, fmt.Sprintf("%d more topics need their cleanup.policy confirmed", more))
+		all = append(all, fmt.Sprintf("confirm the cleanup.policy of %d more topics in the same way", more))
 	}
 	return all
 }

@@ -128,8 +128,8 @@ func build(records *protocol.Records, admission *exchange.Admission) (built []by
 	var headers []batch.RecordHeader
 	for rec := range records.All() {
 		if total += len(rec.Headers); len(rec.Headers) > limits.RecordHeaders || total > limits.Headers {
-			return nil, 0, fmt.Errorf("too many headers: record %d of %d has %d headers, which brings the total to %d; "+
-				"the limits are %d per record and %d per batch: %w", builder.Count(), records.Len(),
+			return nil, 0, fmt.Errorf("too many headers: record %d of %d has %d headers, and the batch has %d "+
+				"headers so far; the limits are %d per record and %d per batch: %w", builder.Count(), records.Len(),
 				len(rec.Headers), total, limits.RecordHeaders, limits.Headers, batch.ErrTooLarge)
 		}
 		if limits.RequireKey && rec.Key == nil {
@@ -145,7 +145,7 @@ func build(records *protocol.Records, admission *exchange.Admission) (built []by
 		newest = max(newest, rec.Timestamp)
 		builder.Append(rec.Timestamp, rec.Key, rec.Value, headers)
 		if builder.Size() > limits.Bytes {
-			return nil, 0, admission.TooLarge(fmt.Sprintf("batch is %d bytes after the first %d of %d records",
+			return nil, 0, admission.TooLarge(fmt.Sprintf("batch is already %d bytes with only %d of its %d records",
 				builder.Size(), builder.Count(), records.Len()))
 		}
 	}

@@ -19,9 +19,10 @@ func (a admission) cluster(heard Member) error {
 		return nil
 	}
 	if a.superseded(heard) {
-		return fmt.Errorf("the catalog was recovered without this broker (catalog epoch %v here, %v on broker %v at %s): "+
-			"%w; to rejoin, run `troupe cluster adopt` with --epoch %v on this broker's data directory; if the "+
-			"recovery was a mistake, stop the other broker permanently instead",
+		return fmt.Errorf("the catalog was recovered without this broker (this broker has catalog epoch %v, but "+
+			"epoch %v is in use on broker %v at %s): %w. To rejoin, run `troupe cluster adopt` with --epoch %v on "+
+			"this broker's data directory. If the recovery was a mistake, shut down the recovered broker permanently "+
+			"instead",
 			a.self.Epoch, heard.Epoch, heard.Node, heard.Gossip, ErrEpoch, heard.Epoch)
 	}
 	return fmt.Errorf("broker %v at %s has catalog epoch %v, but this broker has catalog epoch %v: %w; "+

@@ -31,12 +31,12 @@ func (r duplicateRule) problem(self, heard Member) (p Problem, found bool) {
 			"here as incarnation %d: %w",
 			heard.Node, heard.Gossip, heard.Incarnation, self.Incarnation, ErrTwin)}, true
 	case same:
-		return Problem{Member: heard, Err: fmt.Errorf("broker %v was started both here and at %s as incarnation %d: "+
-			"%w; the process at the other address will stop automatically",
+		return Problem{Member: heard, Err: fmt.Errorf("broker %v was started twice, here and at %s, with the same "+
+			"incarnation %d: %w; the process at the other address will stop automatically",
 			heard.Node, heard.Gossip, heard.Incarnation, ErrTwin)}, true
 	case !later:
 		return Problem{Member: heard, Err: fmt.Errorf("broker %v has started here as incarnation %d, but gossip "+
-			"still shows it at %s as incarnation %d: %w",
+			"reports that it is still running at %s as incarnation %d: %w",
 			heard.Node, self.Incarnation, heard.Gossip, heard.Incarnation, ErrContested)}, true
 	}
 	return Problem{Member: heard, Err: fmt.Errorf("broker %v is running here as incarnation %d, and was also started "+

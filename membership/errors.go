@@ -28,7 +28,7 @@ var (
 	ErrContested = errors.New("membership: a previous incarnation of this broker is still running elsewhere")
 	// ErrRivalEnded: of two starts that began together over copies of one data directory, the other has given way. Open the data directory again,
 	// which raises the incarnation, and then gossip.
-	ErrRivalEnded = errors.New("membership: a duplicate started at the same time as this broker, and the duplicate has stopped")
+	ErrRivalEnded = errors.New("membership: a duplicate of this broker started at the same time and has since stopped")
 )
 
 // Problem is something that gossip met and refused. The broker goes on, unless Stop says that it must not.
@@ -64,7 +64,7 @@ func (p Problem) Next() string {
 		return "find out which process on the remote host is opening the connections; a broker needs only a few " +
 			"connections"
 	case errors.Is(p.Err, ErrTwin), errors.Is(p.Err, ErrContested):
-		return "this problem clears once the previous incarnation is detected as down; if the data directory was " +
+		return "this problem clears once the previous incarnation is detected as down. If the data directory was " +
 			"copied, run the broker on its most recent directory only, and do not delete either directory"
 	case errors.Is(p.Err, ErrNewer):
 		return "upgrade this broker"

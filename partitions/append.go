@@ -80,7 +80,7 @@ func (r *Replica) Produce(p Produce, now Moment) {
 }
 
 // errAttached reports that a request waits for a proposal made earlier; it never leaves this package.
-var errAttached = errors.New("partitions: the batch is a retry and waits for the original write")
+var errAttached = errors.New("partitions: the batch is a retry, and the original write is still in progress")
 
 // admit checks what can be checked before anything changes.
 func (r *Replica) admit(p Produce) (batch.Header, error) {

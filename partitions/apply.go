@@ -161,7 +161,8 @@ func (r *Replica) SaveCheckpoint() {
 // CheckpointSaved tells that the checkpoint at index is durable.
 func (r *Replica) CheckpointSaved(index id.Index) {
 	if index != r.checkpoint.pending {
-		panic(&InvariantError{"the saved checkpoint's index must match the pending checkpoint's index", index,
+		panic(&InvariantError{"the checkpoint that was saved must have the index of the checkpoint that was requested",
+			index,
 			r.checkpoint.pending})
 	}
 	r.checkpoint.saved, r.checkpoint.pending = max(index, r.checkpoint.saved), 0 // a snapshot may have come meanwhile

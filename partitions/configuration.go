@@ -159,7 +159,7 @@ func committed(log Log, found Recovered) (proven, changed id.Index, err error) {
 func (r *Replica) applyConfiguration(e Entry, before []Placed, was Configuration) {
 	var change pb.ConfChangeV2
 	if err := proto.Unmarshal(e.Payload, &change); err != nil {
-		panic(&InvariantError{"a configuration change that decoded once must decode again", err, nil})
+		panic(&InvariantError{"decoding a previously validated configuration change must succeed", err, nil})
 	}
 	if got := configurationOf(r.node.ApplyConfChange(&change)); !got.equal(r.applied.configuration) {
 		panic(&InvariantError{"Raft's configuration must match the applied configuration", got, r.applied.configuration})

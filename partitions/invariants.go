@@ -35,7 +35,8 @@ func (r *Replica) Check() {
 func (r *Replica) checkLeading(holds func(ok bool, rule string, got, want any)) {
 	l := &r.leading
 	if !r.ready {
-		holds(len(l.proposals) == 0, "only a leader that is ready to serve requests may have proposals", len(l.proposals), 0)
+		holds(len(l.proposals) == 0, "a replica must not have pending proposals unless it is the leader and is ready "+
+			"to serve requests", len(l.proposals), 0)
 		return
 	}
 	next, bytes, index := r.applied.next, 0, r.applied.index

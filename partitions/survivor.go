@@ -27,8 +27,8 @@ func Survivor(there []Status, from id.Node) (Status, error) {
 		case s.Role == RoleOpening:
 			return Status{}, fmt.Errorf("replica %d on broker %v is still opening: %w", s.Replica, s.Node, ErrNotReady)
 		case s.Role == RoleStopped:
-			return Status{}, fmt.Errorf("broker %v is up but does not report the state of replica %d (%s); fix the "+
-				"cause, or stop the broker to recover without that replica: %w",
+			return Status{}, fmt.Errorf("broker %v is up but does not report the state of replica %d (%s); fix that "+
+				"problem, or stop the broker so that the recovery can proceed without its replica: %w",
 				s.Node, s.Replica, s.Problem, ErrNotRecoverable)
 		case s.Role == RoleLeader && s.Ready:
 			return Status{}, fmt.Errorf("the partition has a leader, on broker %v: %w", s.Node, ErrNotRecoverable)

@@ -179,7 +179,7 @@ func (t *tail) check() {
 		}
 	}
 	if cached != t.cached {
-		panic(&InvariantError{"the count of applied bytes must equal the total size of the applied entries in the log tail",
+		panic(&InvariantError{"the cached size of the applied entries in the log tail must match their actual size",
 			t.cached, cached})
 	}
 	if size != t.bytes {

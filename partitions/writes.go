@@ -145,7 +145,7 @@ func (r *Replica) Persisted(through uint64) {
 		return
 	}
 	if through > r.writes.handed || through < r.writes.persisted {
-		panic(&InvariantError{"only a pending write can be reported as durable", through, r.writes.handed})
+		panic(&InvariantError{"a write that is reported as durable must have been pending", through, r.writes.handed})
 	}
 	r.writes.persisted = through
 	done := 0

@@ -28,7 +28,8 @@ func (w *World) boundSteps() {
 	most := initialSteps + stepsPerSecond*uint64(w.scheduler.Now()/time.Second)
 	if w.trace.steps > most {
 		w.violate(oracle.NewViolation(invariantSteps,
-			"the run has not ended after %d steps in %v: the limit is %d steps plus %d per simulated second",
+			"the run took too many steps (%d in %v of simulated time): the limit is %d steps plus %d per simulated "+
+				"second",
 			w.trace.steps, w.scheduler.Now(),
 			initialSteps, stepsPerSecond))
 	}

@@ -70,7 +70,7 @@ func (d *Disk) lacks(t *Twin, base id.Offset, sent []byte) string {
 	e := t.entries[i]
 	b := d.device.volume.Synced(t.path(e.segment))
 	if e.at+e.size > int64(len(b)) {
-		return fmt.Sprintf("segment %s is synced up to byte %d, but the batch ends at %d",
+		return fmt.Sprintf("segment %s is synced only up to byte %d, but the batch ends at byte %d",
 			segmentFile(e.segment), len(b), e.at+e.size)
 	}
 	frame, err := wal.ParseFrame(b[e.at:e.at+e.size], t.owner)
@@ -78,7 +78,7 @@ func (d *Disk) lacks(t *Twin, base id.Offset, sent []byte) string {
 		return "the synced data at that offset is corrupt"
 	}
 	if !bytes.Equal(frame.Entry.Payload[batch.HeaderSize:], sent[batch.HeaderSize:]) {
-		return "different records are synced at that offset"
+		return "the disk has different records at that offset"
 	}
 	return ""
 }

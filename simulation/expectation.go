@@ -28,7 +28,7 @@ func (s *stream) met(b *sending, base id.Offset) {
 	w := s.producer.world
 	if base != b.Expected {
 		w.violate(oracle.NewViolation("expectation-ignored",
-			"%s required its batch to be written at offset %d of %v, but it was acknowledged at %d",
+			"%s required its batch to be written at offset %d of %v, but the batch was acknowledged at offset %d",
 			s.producer.client.name, b.Expected, b.Partition, base))
 	}
 	w.marks.count(MarkExpectationMet)
@@ -49,7 +49,7 @@ func (s *stream) mismatch(b *sending, term id.Term, err error) bool {
 	w, end := s.producer.world, refused.Details.LogEnd
 	if b.Expected == protocol.NoOffset || end == b.Expected || refused.Details.Asked != b.Expected {
 		w.violate(oracle.NewViolation("expectation-ignored", "%s produced to %v with the expected end offset %d, "+
-			"but the rejection contradicts that request: %v",
+			"but the offset mismatch error is inconsistent with that offset: %v",
 			s.producer.client.name, b.Partition, b.Expected, refused))
 	}
 	w.marks.count(MarkExpectationRefused)

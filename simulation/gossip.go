@@ -132,7 +132,7 @@ func (g *Gossip) err() {
 		if !w.plan.strike(FaultFlap, where) {
 			return
 		}
-		w.trace.event("gossip", "flap", "%s sees %s go down and up", letter(i), letter(j))
+		w.trace.event("gossip", "flap", "%s sees %s repeatedly go down and come back", letter(i), letter(j))
 		for n := range times {
 			w.scheduler.At(g.own, time.Duration(2*n)*lasts/10, wrong)
 			w.scheduler.At(g.own, time.Duration(2*n+1)*lasts/10, right)

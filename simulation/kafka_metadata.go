@@ -63,7 +63,8 @@ func (w *World) routed(l *kafkaLink, m *kmsg.MetadataResponse) {
 			listed := slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == p.Leader })
 			if p.Leader >= 0 && !listed { // real clients look the leader up in this list, and some never ask again
 				w.violate(oracle.NewViolation("unlisted-leader",
-					"%s reported to %s that broker %d is the leader of %s/%d, but did not list that broker",
+					"%s reported to %s that broker %d is the leader of %s/%d, but omitted that broker from the "+
+						"broker list",
 					l.broker.name, l.client.name, p.Leader, *t.Topic, p.Partition))
 				return
 			}

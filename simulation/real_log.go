@@ -131,7 +131,7 @@ func (p *inode) lacks(owner id.Replica, base id.Offset, sent []byte) string {
 			}
 			// The newest one counts: an earlier one was cut off, and only its bytes are left.
 			if held = bytes.Equal(f.Entry.Payload[batch.HeaderSize:], sent[batch.HeaderSize:]); !held {
-				why = "different records are synced at that offset"
+				why = "the disk has different records at that offset"
 			}
 		})
 		if held {

@@ -85,7 +85,7 @@ func (w *words) filling() (action, error) {
 	act, err := each(func(p *script, b *Broker) error {
 		p.world.plan.count(FaultDiskFull)
 		b.free = free
-		p.world.trace.event(b.name, "disk full", "by the scenario; %d bytes are free", free)
+		p.world.trace.event(b.name, "disk full", "filled by the scenario; %d bytes are free", free)
 		return nil
 	})(w)
 	if w.word("partly") {

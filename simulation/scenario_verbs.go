@@ -240,8 +240,8 @@ func (p *script) corrupt(b *Broker, at id.Partition, how Fault) error {
 		noted := func(what Fault, _ string) bool { p.world.plan.count(what); return true }
 		if !b.hurt(v, hit, noted) {
 			return fmt.Errorf(
-				"on %s, %s is too short to corrupt, because the damage would look like a torn write: produce more "+
-					"records first",
+				"cannot corrupt the replica on %s: %s is too short, so the damage would look like a torn write; "+
+					"produce more records first",
 				b.name, v.name)
 		}
 		return nil

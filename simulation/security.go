@@ -203,7 +203,7 @@ func (a *securityAdmin) logIn(users ...string) (all []guest) {
 			g := guest{broker: b, identity: (&access.Policy{}).Begin(access.Peer{Encrypted: true}), user: name}
 			if _, failed := g.identity.Login(s, a.world.scheduler.Now(), "PLAIN", []byte("\x00"+name+"\x00"+guestPassword)); failed != nil || !g.may(s) {
 				a.world.violate(oracle.NewViolation("rights-missing",
-					"user %s was created, but is not authorized to read on %s: %v", name, b.name, failed))
+					"user %s was created, but %s does not authorize that user to read: %v", name, b.name, failed))
 			}
 			all = append(all, g)
 		}

@@ -29,8 +29,8 @@ func (t *Twin) Holes() ([]partitions.Hole, error) {
 		from = m.End()
 	}
 	if n := len(holes); n > 0 && holes[n-1].Last > t.state.Commit {
-		return nil, fmt.Errorf("entries %d to %d are damaged and cannot be repaired, because the last known "+
-			"committed entry is %d: %w",
+		return nil, fmt.Errorf("cannot repair the damaged entries %d to %d, because only entries up to %d are known "+
+			"to be committed: %w",
 			holes[n-1].First, holes[n-1].Last, t.state.Commit, partitions.ErrDamaged)
 	}
 	return holes, nil

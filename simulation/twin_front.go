@@ -43,7 +43,8 @@ func (t *Twin) DropFront(base *partitions.Checkpoint) error {
 	}
 	n := wal.FrontSegments(firsts, base.Index)
 	if firsts[n] != base.Index+1 {
-		panic(&partitions.InvariantError{Invariant: "a base checkpoint must end at a segment boundary", Got: base.Index, Want: firsts[n] - 1})
+		panic(&partitions.InvariantError{Invariant: "a base checkpoint must be taken at a segment boundary",
+			Got: base.Index, Want: firsts[n] - 1})
 	}
 	if err := t.putBeside(baseFile(base.Index), base); err != nil {
 		return err

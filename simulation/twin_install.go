@@ -93,7 +93,8 @@ func (t *Twin) finishInstall(found *knowledge, firsts []id.Index) ([]id.Index, e
 	}
 	b, _ := t.device.volume.ReadFile(t.file(name))
 	if c, err := wal.ParseCheckpoint(b, t.owner); err != nil || c.Index != index {
-		return nil, fmt.Errorf("%s was being installed and is corrupt: %w", name, partitions.ErrDamaged)
+		return nil, fmt.Errorf("cannot finish installing snapshot %s: the snapshot is corrupt: %w",
+			name, partitions.ErrDamaged)
 	}
 	if found.kept < 0 || found.doubted { // the slot was read, which does not make it durable
 		if err := t.restoreSlots(found, found.slot); err != nil {

@@ -238,7 +238,7 @@ func (t *Twin) scan(segments []wal.SegmentBytes, last, end int) (unknown *partit
 				if gap && k > 0 && unknown == nil {
 					unknown = &partitions.Damage{
 						Kind: partitions.DamageAmnesia, File: segmentFile(s.First), At: int64(at), Index: frame.Entry.Index,
-						Reason: "the corrupt bytes may contain the first entry of a term",
+						Reason: "the corrupt bytes may hide the start of a new Raft term",
 					}
 				}
 			}
@@ -281,7 +281,8 @@ func (t *Twin) discontinuity(front []wal.SegmentBytes) *partitions.Damage {
 	if begins := t.begins(); begins != 0 && first > begins+1 || len(t.bases) > 0 && first != begins+1 {
 		return &partitions.Damage{
 			Kind: partitions.DamageHole, File: segmentFile(first), Index: begins + 1,
-			Reason: fmt.Sprintf("the log starts at entry %d, but was only trimmed up to entry %d", first, begins),
+			Reason: fmt.Sprintf("entries are missing: the log starts at entry %d, but was only trimmed up to entry %d",
+				first, begins),
 		}
 	}
 	for _, s := range front {

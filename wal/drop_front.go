@@ -87,7 +87,8 @@ func (l *Log) behind(base *partitions.Checkpoint) []id.Index {
 	}
 	n := FrontSegments(firsts, base.Index)
 	if firsts[n] != base.Index+1 {
-		panic(&partitions.InvariantError{Invariant: "a base checkpoint must end at a segment boundary", Got: base.Index, Want: firsts[n] - 1})
+		panic(&partitions.InvariantError{Invariant: "a base checkpoint must be taken at a segment boundary",
+			Got: base.Index, Want: firsts[n] - 1})
 	}
 	return firsts[:n]
 }

@@ -38,8 +38,8 @@ func (l *Log) Holes() ([]partitions.Hole, error) {
 			holes = joined(holes, h)
 		}
 		if n := len(holes); n > 0 && holes[n-1].Last > commit {
-			return nil, fmt.Errorf("replica %d: entries %d to %d are damaged and cannot be repaired, because the "+
-				"last known committed entry is %d: %w",
+			return nil, fmt.Errorf("replica %d: cannot repair the damaged entries %d to %d, because only entries up "+
+				"to %d are known to be committed: %w",
 				l.owner, holes[n-1].First, holes[n-1].Last, commit, partitions.ErrDamaged)
 		}
 		l.mu.Lock()

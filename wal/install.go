@@ -142,7 +142,7 @@ func (o *opening) finishInstall() error {
 		return err
 	}
 	if found == nil {
-		return fmt.Errorf("snapshot %s of %s was being installed and is corrupt: %w",
+		return fmt.Errorf("cannot finish installing snapshot %s in %s: the snapshot is corrupt: %w",
 			name, o.directory, partitions.ErrDamaged)
 	}
 	if o.kept < 0 || o.doubted { // the slot was read, which does not make it durable

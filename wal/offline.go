@@ -214,7 +214,7 @@ func (o *Offline) listOne(path string) error {
 	}
 	last, known := o.registered(s.Replica)
 	if known && last.Removed {
-		return fmt.Errorf("%s: %w; its files are no longer needed", path, ErrRemoved)
+		return fmt.Errorf("%s: %w; the replica's files are no longer needed", path, ErrRemoved)
 	}
 	s.Registered = known && last.Partition == s.Partition
 	o.Replicas = []Stored{s}

@@ -160,7 +160,7 @@ func (i *Inspection) inspectEmpty(names []string) error {
 		}
 	}
 	i.found(Finding{Health: HealthAmnesia, File: hardStateName,
-		Text: fmt.Sprintf("the hard state marks the replica as waiting for its first snapshot, but it has segments "+
+		Text: fmt.Sprintf("the replica is marked as waiting for its first snapshot, but it already has segments "+
 			"%v and %d checkpoints", firsts, len(i.Checkpoints))})
 	return nil
 }

@@ -60,7 +60,8 @@ func (i *Inspection) decide(w *surveyor) {
 		}
 		if next, known := i.next[c.Checkpoint.Index]; known && next != c.Checkpoint.NextOffset {
 			i.found(Finding{Health: HealthWrong, File: c.Name, Index: c.Checkpoint.Index,
-				Text: fmt.Sprintf("the checkpoint has next offset %d after entry %d, but in the log the next offset is %d",
+				Text: fmt.Sprintf("the checkpoint says that offset %d follows entry %d, but the log continues at "+
+					"offset %d",
 					c.Checkpoint.NextOffset, c.Checkpoint.Index, next)})
 		}
 	}
@@ -84,8 +85,7 @@ func (i *Inspection) decideFront() {
 	for n := range i.believed {
 		if c := &i.contents[n]; c.anchored && c.base <= i.newest.LogStart {
 			i.found(Finding{Health: HealthSpare, Index: first - 1, Text: fmt.Sprintf(
-				"the log starts at entry %d without a base checkpoint; "+
-					"all records from the log start offset onwards are present", first)})
+				"the log starts at entry %d without a base checkpoint, but no retained records are missing", first)})
 			return
 		}
 	}

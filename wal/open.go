@@ -209,7 +209,8 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 	if begins != 0 && o.firsts[0] > begins+1 || dropped != 0 && o.firsts[0] != dropped+1 {
 		return &partitions.Damage{
 			Kind: partitions.DamageHole, File: segmentName(o.firsts[0]), Index: begins + 1,
-			Reason: fmt.Sprintf("the log starts at entry %d, but was only trimmed up to entry %d", o.firsts[0], begins),
+			Reason: fmt.Sprintf("entries are missing: the log starts at entry %d, but was only trimmed up to entry %d",
+				o.firsts[0], begins),
 		}, nil
 	}
 	if damage, err := o.headless(); damage != nil || err != nil {

@@ -74,7 +74,8 @@ func ParseRegister(b []byte) ([]Registration, error) {
 		}
 	}
 	if bad >= 0 && bad+recordBytes < len(b) {
-		return records, fmt.Errorf("the record at byte %d is corrupt and is not the last record: %w",
+		return records, fmt.Errorf("the record at byte %d is corrupt; this is not a torn write, because more records "+
+			"follow: %w",
 			bad, partitions.ErrDamaged)
 	}
 	return records, nil

@@ -107,7 +107,7 @@ func joined(holes []partitions.Hole, next partitions.Hole) []partitions.Hole {
 // one that was here.
 func (m *SegmentRepair) Put(e partitions.Entry, terms KnownTerms) error {
 	if at := m.first + id.Index(m.next); at >= m.want || e.Index != at {
-		return fmt.Errorf("cannot use entry %d for the repair: expected entry %d while repairing entries %d to %d (exclusive): %w",
+		return fmt.Errorf("received entry %d instead of entry %d while repairing entries %d to %d (exclusive): %w",
 			e.Index, at, m.first, m.want, ErrRange)
 	}
 	if err := m.check(e, terms); err != nil {

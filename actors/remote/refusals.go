@@ -18,9 +18,10 @@ var (
 	errReplaced  = errors.New("replaced by a newer peer connection")
 	errWithdrawn = errors.New("the cluster secret that the peer uses is no longer accepted")
 	errSilent    = errors.New("timed out")
-	errDisowned  = errors.New("the peer has seen a duplicate or a newer incarnation of this broker")
-	errRefused   = errors.New("rejected by the peer")
-	errBroken    = errors.New("peer connection failed")
+	errDisowned  = errors.New("the peer has seen another process run as this broker (a duplicate or a newer " +
+		"incarnation)")
+	errRefused = errors.New("rejected by the peer")
+	errBroken  = errors.New("peer connection failed")
 )
 
 // nextSteps are what an operator can do about each, and the word that the log tells it by. The first that an error unwraps to
@@ -32,14 +33,14 @@ var nextSteps = []struct {
 	{errWithdrawn, "withdrawn secret", "the peer reconnects automatically; if that fails, give the peer the same " +
 		"--secret-file as the other brokers"},
 	{errStranger, "wrong secret", "give the peer the same --secret-file as the other brokers, or a certificate from " +
-		"a CA that all brokers trust; check that the brokers' clocks agree; if the remote host is not one of " +
+		"a CA that all brokers trust. Also check that the brokers' clocks agree. If the remote host is not one of " +
 		"your brokers, block it from this port"},
 	{errPlain, "no encryption", "give all brokers the same --secret-file; if the remote host is " +
 		"not a broker, block it from this port"},
 	{errTwin, "copied directory", "a data directory was copied or restored from a backup; " +
 		"start the broker on the most up-to-date copy, and do not delete either copy"},
-	{errContested, "not this start", "this error clears once the broker's previous incarnation is detected as down; " +
-		"if the data directory was copied, run the broker on its most recent directory only, and do not delete " +
+	{errContested, "not this start", "this error clears once the broker's previous incarnation is detected as down. " +
+		"If the data directory was copied, run the broker on its most recent directory only, and do not delete " +
 		"either copy"},
 	{errCluster, "another cluster", "a data directory cannot move to another cluster; " +
 		"correct --join, or start the broker with an empty data directory"},
@@ -52,8 +53,8 @@ var nextSteps = []struct {
 		"brokers, rotate the cluster secret"},
 	{errMet, "another broker met", "give each broker a separate peer address; if a broker has just changed its " +
 		"address, this error clears automatically"},
-	{errForeign, "foreign message", "if the sender is a broker that runs the same Troupe version, report this as a " +
-		"bug; if the sender is not a broker, block it from this port"},
+	{errForeign, "foreign message", "if the sender is not a broker, block it from this port; if it is a broker with " +
+		"the same Troupe version, report this as a bug"},
 	{errCrowd, "too many", "if the remote hosts are not brokers, block them from this port"},
 	{errDisowned, "copied directory", "this broker's data directory is a copy or is out of date; " +
 		"start the broker on the most up-to-date copy, and do not delete either copy"},

@@ -31,9 +31,9 @@ RIGHTS is a comma-separated list of permissions: read, write, create, delete, al
 alter-configs, cluster-action, idempotent-write or all. Allowing read, write, delete or alter also allows describe.
 
 RESOURCE is topic:NAME, group:NAME, transactional-id:NAME or cluster. 'topic:PREFIX*' matches topics by prefix, and
-'topic:*' matches all topics. Each permission is applied to the listed resources that support it.
+'topic:*' matches all topics. A permission is skipped for any resource that does not support it.
 
-A consumer in a group needs read on both the topic and the group: read topic:NAME group:NAME.`
+A consumer in a group needs the read permission on both the topic and the group, as in "read topic:NAME group:NAME".`
 
 // userAndRights demands a user, and rights with what they are for.
 func userAndRights(c *cobra.Command, arguments []string) error {
@@ -208,8 +208,8 @@ func aclListCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "list [USER]",
 		Short: "List ACLs",
-		Long: `Lists all ACLs, or those that apply to one user, including ACLs for '*'.
-An operation that no ACL allows is denied, and a deny ACL overrides any allow ACL.`,
+		Long: `Lists all ACLs. With USER, lists only the ACLs for that user and for all users ('*'). An operation
+that no ACL allows is denied, and a deny ACL overrides any allow ACL.`,
 		ValidArgsFunction: s.userNames,
 		Args:              cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, arguments []string) error {

@@ -17,8 +17,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-const backupHelp = `Copy a running cluster to a directory: records with their offsets and timestamps, settings, consumer group
-offsets, users and ACLs.
+const backupHelp = `Copy a running cluster to a directory. The backup contains the records (with their offsets and timestamps),
+settings, consumer group offsets, users and ACLs.
 
 Run the command again with the same directory to add a backup, or to resume an interrupted one. The command
 reads only records that are not in the directory yet. Files never change once written, so any tool can sync the
@@ -139,8 +139,8 @@ func openBackup(path string, number int, o backup.Observer) (*backup.Directory, 
 	}
 	m, err := d.Manifest(number)
 	if err == nil && number == 0 && d.HasNewerRecords(m) {
-		o.Warn(fmt.Sprintf("using backup %d; a later backup has no manifest (it is still running, was interrupted, "+
-			"or was only partly copied)", m.Number))
+		o.Warn(fmt.Sprintf("using backup %d, because a newer backup is incomplete (it is still running, was "+
+			"interrupted, or was only partly copied)", m.Number))
 	}
 	return d, m, err
 }
@@ -208,8 +208,8 @@ func backupPruneCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "prune DIR --keep N",
 		Short: "Delete old backups",
-		Long: `Keep the newest N backups and delete the others, along with any files that are no longer used. Backups that
-were taken with different --topic or --exclude-topic flags are counted separately.`,
+		Long: `Keep the newest N backups and delete the others, along with any files that are no longer used. If
+backups cover different sets of topics (--topic or --exclude-topic), N backups of each set are kept.`,
 		Example: "  troupe backup prune /mnt/backups/prod --keep 7",
 		Args:    oneBackupDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {

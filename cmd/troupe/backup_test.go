@@ -52,7 +52,7 @@ func TestBackupAndRestoreWithUsers(t *testing.T) {
 	step("backup list DIR --output json", exitFine, `"number": 2`)
 
 	step("NEW restore DIR --number 1", exitFailed, "has no backup 1")
-	step("NEW restore DIR", exitFailed, "use --secret-file")
+	step("NEW restore DIR", exitFailed, "--secret-file is required")
 	step("NEW_OPERATOR restore DIR --replicas 3", exitFailed, "use --replicas")
 	step("NEW_OPERATOR user password ann", exitFine, "")
 	step("NEW_OPERATOR restore DIR", exitFine, `user "ann" exists and keeps its current password`)

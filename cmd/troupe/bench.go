@@ -42,8 +42,8 @@ func benchProduceCommand(s *session) *cobra.Command {
 		Short: "Measure produce throughput and latency",
 		Long: `Produce records at a fixed rate, or as fast as possible, and report throughput and latency percentiles.
 
-Latency is measured from each record's scheduled send time to its acknowledgement, so a broker stall counts
-against every record scheduled during the stall. Set --rate to measure latency. Without --rate, the reported
+Latency is measured from each record's scheduled send time to its acknowledgement, so a broker stall raises the
+latency of every record that was due during the stall. Set --rate to measure latency. Without --rate, the reported
 latency is mostly time spent waiting in the client's full buffer.`,
 		Example: `  troupe bench produce --data ./troupe-data             # max throughput
   troupe bench produce --rate 200000 --duration 30s
@@ -99,9 +99,9 @@ func benchConsumeCommand(s *session) *cobra.Command {
 		Short: "Measure consume throughput",
 		Long: `Consume a topic from start to end several times and report the throughput of each pass.
 
-If the topic does not exist, it is created and filled with --records records first. To measure reads with a cold
-broker cache, run the benchmark with --topic and --keep. Then restart the broker and repeat the benchmark
-on the same topic.`,
+If the topic does not exist, it is created and filled with --records records first. To measure reads
+with a cold cache, first run with --topic and --keep. Then restart the broker and run again on the
+same topic.`,
 		Example: `  troupe bench consume --records 5000000
   troupe bench consume --topic t --records 5000000 --passes 1 --keep  # restart the broker, then
   troupe bench consume --topic t --keep`,
@@ -155,7 +155,8 @@ func (flags *benchFlags) add(command *cobra.Command) {
 	f.StringVar(&flags.recordSize, "record-bytes", "100", "record value size, such as 100 or 1KiB")
 	f.StringVar(&flags.payload, "payload", "random", "record values: random (incompressible) or zero")
 	f.IntVar(&l.Keys, "keys", l.Keys, "number of distinct keys, used round-robin; 0 for no keys")
-	f.IntVar(&l.Clients, "clients", l.Clients, "number of clients; each has its own connections and a share of --rate")
+	f.IntVar(&l.Clients, "clients", l.Clients, "number of clients, each with its own connections; --rate is divided "+
+		"among them")
 	f.StringVar(&flags.batchBytes, "batch-bytes", "256KiB",
 		"batch size at which a batch is sent without waiting for --linger")
 	f.DurationVar(&l.Linger, "linger", l.Linger, "max time a batch waits for more records")
@@ -163,7 +164,7 @@ func (flags *benchFlags) add(command *cobra.Command) {
 	f.StringVar(&l.Acks, "acks", l.Acks, acksUsage)
 	f.BoolVar(&l.Keep, "keep", false, "do not delete a topic that the benchmark created")
 	f.StringVar(&flags.data, "data", "",
-		"data directory of a local broker; the report shows the directory's file system")
+		"data directory of a local broker, so that the report can name its file system type")
 	f.StringVar(&flags.fsyncDirectory, "fsync-dir", "",
 		"directory in which to measure fsync latency (default: the parent of --data, or the temporary directory)")
 }
@@ -172,7 +173,7 @@ func (flags *benchFlags) add(command *cobra.Command) {
 func (flags *benchFlags) addRate(command *cobra.Command, rate float64) {
 	command.Flags().Float64Var(&flags.load.Rate, "rate", rate, "records per second; 0 for unlimited")
 	command.Flags().DurationVar(&flags.load.Warmup, "warmup", flags.load.Warmup,
-		"time to produce at --rate before the measurement starts")
+		"warm-up time before the measurement starts, during which records are produced at --rate")
 }
 
 // read understands the flags that are text.

@@ -19,9 +19,9 @@ func benchCatchUpCommand(s *session) *cobra.Command {
 		Use:   "catch-up",
 		Short: "Measure produce latency while a follower catches up",
 		Long: `Start a temporary three-broker cluster on this machine and measure produce latency at a fixed rate, in
-pairs of runs. In the first run of a pair, all replicas are in sync. Then one broker is killed, and
-records are produced as fast as possible for the duration of --bulk. The second run is measured while
-the restarted broker catches up.`,
+pairs of runs. In the first run of a pair, all replicas are in sync. The benchmark then kills one broker, builds up
+a backlog for the time set by --bulk, and restarts the broker. The second run is measured while that broker catches
+up.`,
 		Example: `  troupe bench catch-up
   troupe bench catch-up --pairs 1 --bulk 2s --output json`,
 		Args: cobra.NoArgs,
@@ -44,8 +44,8 @@ func (s *session) benchCatchUp(ctx context.Context, measured experiment.CatchUp)
 	measured.Tell = func(number int, pair experiment.CatchUpPair) {
 		if s.Output != "json" {
 			fmt.Fprintf(s.Out,
-				"pair %d: p99 was %.1f ms with all replicas in sync; during a catch-up of %.0f MB it was %.1f ms "+
-					"(%.2f times as high); the catch-up took %.1f s\n",
+				"pair %d: normal p99 latency was %.1f ms. While a follower caught up on %.0f MB, p99 was %.1f ms "+
+					"(%.2f times normal). The catch-up took %.1f s.\n",
 				number, pair.Alone.P99, float64(pair.Missed)/1e6, pair.CatchingUp.P99, pair.Ratio(), pair.Level)
 		}
 	}

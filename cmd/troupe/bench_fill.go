@@ -36,7 +36,8 @@ func (s *session) fill(ctx context.Context, flags fillFlags) (*experiment.Broker
 	}
 	if flags.partitions < 1 || bytes < experiment.RecordBytes {
 		return nil, terminal.Usagef(
-			"invalid --bytes %s or --partitions %d: need at least one partition and one %d-byte record", flags.size,
+			"invalid --bytes %s or --partitions %d: --partitions must be at least 1, and --bytes at least %d (one "+
+				"record)", flags.size,
 			flags.partitions, experiment.RecordBytes)
 	}
 	own, err := experiment.StartBroker(ctx, flags.in, flags.partitions)

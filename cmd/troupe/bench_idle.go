@@ -18,8 +18,8 @@ func benchIdleCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "idle",
 		Short: "Measure memory and CPU use of an idle broker with many partitions",
-		Long: `Start a temporary broker on this machine, fill a topic, and leave the broker idle for --rest. Then
-measure the broker's memory and CPU use for the duration set by --over.`,
+		Long: `Start a temporary broker on this machine, fill a topic, and measure the idle broker's memory and CPU
+use. --rest sets the wait before the measurement, and --over sets its duration.`,
 		Example: `  troupe bench idle
   troupe bench idle --bytes 100MB --partitions 100 --rest 10s --over 10s --output json`,
 		Args: cobra.NoArgs,
@@ -54,8 +54,8 @@ func (s *session) benchIdle(ctx context.Context, flags fillFlags, rest, over tim
 		return s.JSON(map[string]any{"partitions": own.Partitions, "records": own.Written, "record_bytes": experiment.RecordBytes,
 			"resident_bytes": after.Bytes, "core_share": share})
 	}
-	fmt.Fprintf(s.Out, "with %s (%d bytes each) in %s, after idling for %v, the broker used %s of memory and %.1f %% "+
-		"of a CPU core (measured over %v)\n",
+	fmt.Fprintf(s.Out, "the broker holds %s (%d bytes each) in %s\nafter idling for %v, it used %s of memory and "+
+		"%.1f %% of a CPU core (measured over %v)\n",
 		terminal.Plural(own.Written, "record"), experiment.RecordBytes, terminal.Plural(int64(own.Partitions), "partition"), rest, terminal.BytesText(after.Bytes), 100*share, over)
 	return nil
 }

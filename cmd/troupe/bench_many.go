@@ -73,11 +73,11 @@ func benchManyCommand(s *session) *cobra.Command {
 		"partition count (default: 10000 for the 'start' test, 8000 for 'neighbours', 1000 for 'partitions', "+
 			"6 for 'requests')")
 	f.IntVar(&flags.Topics, "topics", catalog.MaxTopics, "number of topics to create in the 'topics' test")
-	f.IntVar(&flags.Brokers, "brokers", 1, "number of brokers in the 'topics' test; with 3 or more brokers, the "+
-		"replication factor is 3")
+	f.IntVar(&flags.Brokers, "brokers", 1, "number of brokers in the 'topics' test; 3 or more brokers use "+
+		"replication factor 3")
 	f.IntVar(&flags.Clients, "clients", 500, "number of connections in the 'requests' test")
 	f.IntVar(&flags.Pairs, "pairs", 3,
-		"number of times to run the comparison in the 'partitions' and 'requests' tests; medians are reported")
+		"number of repetitions of the 'partitions' and 'requests' tests; medians are reported")
 	f.Float64Var(&flags.Rate, "rate", 200, "records per second in the 'neighbours' test")
 	f.StringVar(&flags.recordSize, "record-bytes", "100", "record value size, such as 100 or 1KiB")
 	f.DurationVar(&flags.Duration, "duration", 5*time.Second, "duration of each timed measurement")

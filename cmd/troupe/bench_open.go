@@ -18,12 +18,12 @@ func benchOpenCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "open",
 		Short: "Measure broker startup time with existing data",
-		Long: `Start a temporary broker on this machine and fill a topic. Each round restarts the broker twice: after a
-graceful shutdown (SIGTERM), and after SIGKILL during writes. It measures the time from broker start
-until every partition accepts writes. The benchmark fails if an acknowledged record is missing.
+		Long: `Start a temporary broker on this machine and fill a topic. Each round restarts the broker twice: once after a
+graceful shutdown (SIGTERM), and once after a SIGKILL during writes. The benchmark measures the time from broker
+start until every partition accepts writes. The benchmark fails if an acknowledged record is missing.
 
-Most of the data is in the page cache during this test. After a reboot, the end of each log is read from
-disk.`,
+This test runs with most of the data in the page cache. Startup after a reboot can be slower, because the end of
+each log must be read from disk.`,
 		Example: `  troupe bench open --in /var/lib
   troupe bench open --bytes 1GB --partitions 1000 --rounds 1 --output json`,
 		Args: cobra.NoArgs,

@@ -28,12 +28,12 @@ func benchProtocolsCommand(s *session) *cobra.Command {
 		Use:   "protocols",
 		Short: "Compare broker CPU per record for the native and Kafka protocols",
 		Long: `Start a temporary broker on this machine and measure its CPU time per record. The benchmark produces
-the same batches alternately over the native protocol (msgpack) and the Kafka protocol. It then
-compares the protocols again by fetching a batch that was just produced.
+the same batches alternately over the native protocol (msgpack) and the Kafka protocol. It then compares fetches in
+the same way, reading a batch that was just produced.
 
-Runs are made in pairs, one run per protocol, and the results are medians over all pairs. Other load on
-the machine has little effect on CPU time, and even less on the Kafka/msgpack ratio within a pair. The
-columns "min ratio" and "max ratio" show the lowest and highest ratio of any pair.`,
+Runs are made in pairs, one run per protocol, and the results are medians over all pairs. Each pair gives a ratio:
+Kafka CPU time divided by msgpack CPU time. Other load on the machine has little effect on CPU time, and even less
+on this ratio. The columns "min ratio" and "max ratio" show the lowest and highest ratio of any pair.`,
 		Example: `  troupe bench protocols
   troupe bench protocols --records 1 --in-flight 1 --pairs 11 --output json`,
 		Args: cobra.NoArgs,

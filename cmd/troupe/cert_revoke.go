@@ -27,9 +27,10 @@ func certRevokeCommand(s *session) *cobra.Command {
 		Long: `Revokes client certificates on all brokers. A connection that uses a revoked certificate is closed at
 its next request. This also works for certificates signed by a CA in --client-authority.
 
-Pass FILE to revoke the client certificates in a PEM or DER file. Use --serial to revoke a serial number,
-regardless of the CA. Use --name to revoke all certificates issued so far for a user name. Certificates issued
-later are valid, and so is the user's password.
+Pass FILE to revoke the client certificates in a PEM or DER file. Use --serial to revoke a
+certificate by its serial number, whichever CA issued it. Use --name to revoke all of a user's
+existing certificates. --name does not affect the user's password, or certificates that are issued
+later.
 
 List revocations with ` + "`troupe cert revoked`" + `, and undo them with ` + "`troupe cert unrevoke`" + `.`,
 		Example: `  troupe cert revoke billing.pem
@@ -137,8 +138,8 @@ func (s *session) awaitCutoff(ctx context.Context, effective []client.Revocation
 	}
 	wait := time.Until(time.UnixMilli(int64(cutoff)))
 	if wait > maxCutoffWait {
-		fmt.Fprintf(s.Problems, "The revocation cutoff is %v ahead of this machine's clock. Certificates that you "+
-			"issue on this machine before the cutoff will also be revoked.\n", wait.Round(time.Second))
+		fmt.Fprintf(s.Problems, "This machine's clock is %v behind the time of the revocation. Certificates that you "+
+			"issue on this machine during that period will also be revoked.\n", wait.Round(time.Second))
 		return
 	}
 	select {
@@ -154,8 +155,8 @@ func certUnrevokeCommand(s *session) *cobra.Command {
 		Use:   "unrevoke [FILE...]",
 		Short: "Undo the revocation of client certificates",
 		Long: `Removes revocations, so that the certificates are valid again. Select certificates in the same way as for
-` + "`troupe cert revoke`" + `. --name removes only a revocation that was made with --name.
-Revocations made by file or serial number remain.`,
+` + "`troupe cert revoke`" + `. --name only undoes an earlier --name: certificates that were revoked by file or serial number stay
+revoked.`,
 		Example: `  troupe cert unrevoke billing.pem
   troupe cert unrevoke --name billing
   troupe cert unrevoke --expired`,
@@ -210,7 +211,7 @@ func (s *session) unrevoke(ctx context.Context, broker *client.Client, selected 
 		}
 	}
 	if len(removed) == 0 && s.Output != "json" {
-		_, err := fmt.Fprintln(s.Out, "no revoked certificate is known to have expired; nothing was changed")
+		_, err := fmt.Fprintln(s.Out, "found no revocations of expired certificates; nothing was changed")
 		return err
 	}
 	return s.printRevocations("unrevoked", removed)

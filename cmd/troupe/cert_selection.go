@@ -92,9 +92,9 @@ func readClientCertificates(name string) ([]*x509.Certificate, error) {
 		}
 	}
 	if len(leaves) == 0 {
-		return nil, fmt.Errorf("%s has only CA certificates; to stop trusting a CA, remove it from "+
-			"--client-authority or rotate the cluster secret; if a client logs in with the CA certificate itself, "+
-			"use --serial %s", name, access.SerialText(all[0].SerialNumber))
+		return nil, fmt.Errorf("%s has only CA certificates. To stop trusting a CA, remove it from "+
+			"--client-authority or rotate the cluster secret. If a client uses this CA certificate as its client "+
+			"certificate, revoke it with --serial %s", name, access.SerialText(all[0].SerialNumber))
 	}
 	return leaves, nil
 }

@@ -33,8 +33,8 @@ Listed brokers that already have a replica keep it. A new replica catches up bef
 the quorum. Replicas on unlisted brokers are removed once the partition no longer needs them. To
 cancel a reassignment, assign the partition back to its previous brokers.
 
-Automatic balancing may move the partition again later, but it prefers to move partitions with
-older assignments.
+Automatic balancing may move the partition again later. However, it first moves the partitions that
+have gone longest without a reassignment.
 
 The topic determines the replication factor: if you list too few brokers, the cluster soon adds
 replicas again. To change the factor, run ` + "`troupe topic alter TOPIC --set replicas=N`" + `.
@@ -62,8 +62,8 @@ Specify each broker by its ID or a unique ID prefix. ` + "`troupe cluster status
 	f.UintSliceVar(&flags.replace, "replace", nil,
 		"IDs of replicas to delete permanently and rebuild on the same broker, for example after a log is lost")
 	f.Int64Var(&flags.unless, "if", int64(protocol.AnyAssignment),
-		"reassign only if the current assignment has this version, as shown by 'troupe cluster partitions'; -1 "+
-			"accepts any version")
+		"reassign only if the partition's assignment version (see 'troupe cluster partitions') equals this number; "+
+			"-1 skips the check")
 	f.BoolVar(&flags.wait, "wait", false, "wait until the reassignment is complete")
 	return command
 }
@@ -127,8 +127,9 @@ func (s *session) noteReplicas(ctx context.Context, broker *client.Client, clust
 		fmt.Fprintf(s.Problems, "Cannot check whether %s/%d will keep %s (%s).\n",
 			topic, number, terminal.Plural(int64(given), "replica"), settingsHiddenText(topic))
 	} else if want := keptReplicas(described, cluster, given); want != given {
-		fmt.Fprintf(s.Problems, "Topic %s has %s per partition, so the replica count of %s/%d will not stay at %d. "+
-			"To change the replication factor, run `troupe topic alter %s --set replicas=%d`.\n",
+		fmt.Fprintf(s.Problems, "Topic %s is configured for %s per partition, so the cluster will soon change the "+
+			"replica count of %s/%d from %d back to that number. To change the replication factor, run `troupe topic "+
+			"alter %s --set replicas=%d`.\n",
 			topic, terminal.Plural(int64(want), "replica"), topic, number, given, topic, given)
 	}
 	return nil

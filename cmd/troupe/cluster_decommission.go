@@ -48,7 +48,7 @@ If the command is interrupted, run it again. Until the broker has been removed, 
 		},
 	}
 	command.Flags().BoolVar(&wait, "wait", true,
-		"wait for the drain and remove the broker; --wait=false only starts the drain")
+		"wait until the broker is drained, then remove it; --wait=false only starts the drain")
 	return command
 }
 
@@ -68,8 +68,8 @@ func afterDecommission(cluster *protocol.DescribeClusterResponse, node id.Node) 
 	}
 	switch {
 	case left.Alive && other.Node != 0:
-		return fmt.Sprintf("stop its process if it is still running, and delete its data directory; "+
-			"do not confuse the removed broker with broker %v, which has the same address", other.Node)
+		return fmt.Sprintf("stop its process if it is still running, and delete its data directory. Take care not to "+
+			"stop broker %v, which has the same address", other.Node)
 	case left.Alive:
 		return "stop its process and delete its data directory"
 	case other.Node != 0:

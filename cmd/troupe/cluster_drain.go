@@ -121,7 +121,7 @@ func whyNotEmpty(cluster *protocol.DescribeClusterResponse, node id.Node) string
 	var away []string
 	for _, n := range cluster.Nodes {
 		if n.Node == node && !n.Alive && cluster.Leaderless > 0 {
-			return "the broker is down, and some partitions have no leader, so they cannot be moved; list them with " +
+			return "the broker is down, and partitions without a leader cannot be moved; list them with " +
 				"`troupe cluster partitions --unsettled`, and see `troupe partition recover --help`"
 		}
 		if n.Node != node && !n.Alive && n.State == catalog.Active.String() {

@@ -67,8 +67,8 @@ func TestRemains(t *testing.T) {
 		1: "stop its process and delete its data directory", 2: down, 4: down, 5: "stop its process and delete its data directory",
 		3: "the removed broker was already down. Another broker, 0000000000000001, now has the same address: " +
 			"do not stop that broker or delete its data directory",
-		6: "stop its process if it is still running, and delete its data directory; " +
-			"do not confuse the removed broker with broker 0000000000000007, which has the same address",
+		6: "stop its process if it is still running, and delete its data directory. Take care not to stop broker " +
+			"0000000000000007, which has the same address",
 	}
 	got := map[id.Node]string{}
 	for node := range want {

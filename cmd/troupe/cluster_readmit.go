@@ -22,14 +22,14 @@ func clusterReadmitCommand(s *session) *cobra.Command {
 must be stopped. Once the broker has rejoined, the cluster rejects all other copies of the
 directory.
 
-Use this only as a last resort. If the broker's most recent directory exists, start the broker on
-that directory. If that directory is lost, check whether the other brokers have a quorum for every
-partition. If so, leave DIR unused and start a new broker with an empty directory and --join. No
-records are lost that way.
+Use this only as a last resort. If you still have the broker's most recent data directory, use that
+instead of DIR. Otherwise, check whether every partition has a quorum on the other brokers. If it
+does, you can avoid losing records: leave DIR unused, and start a new broker with an empty directory
+and --join.
 
 DIR lacks the records that the broker acknowledged after DIR was copied. A partition with one
-replica loses those records. A replicated partition can also lose them, unless all its other
-replicas are running.
+replica loses those records. A replicated partition can lose them too if any of its other replicas
+is down.
 
 Before you run this command, stop any broker that runs on another copy of DIR. The command does not
 change any log.`,

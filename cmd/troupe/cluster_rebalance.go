@@ -33,12 +33,12 @@ func clusterRebalanceCommand(s *session) *cobra.Command {
 		Long: `The cluster balances replicas and leaders automatically, a few partitions at a time. While a broker
 is down, the cluster defers balancing because the broker may come back.
 
-This command starts the deferred reassignments now. It moves only partitions whose brokers are all
-up. It then waits until no reassignment is running or planned. If you interrupt the command, it
-cancels the unfinished reassignments that it started. Automatic reassignments continue.
+This command starts the deferred reassignments now, except those that involve a broker that is down.
+It then waits until no reassignment is running or planned. If you interrupt the command, it cancels
+the unfinished reassignments that it started. Automatic reassignments continue.
 
---dry-run shows the plan without changing anything. Each reassignment is moving (in progress), next
-(planned) or held (deferred). The output also names the brokers that are down.`,
+--dry-run shows the plan without changing anything. Each reassignment is labelled "moving" (in
+progress), "next" (planned) or "held" (deferred). The output also names the brokers that are down.`,
 		Example: `  troupe cluster rebalance --dry-run
   troupe cluster rebalance --moves 2`,
 		Args: cobra.NoArgs,
@@ -247,7 +247,7 @@ func (r *rebalancing) summary() error {
 			terminal.Plural(int64(r.moved), "reassignment"))
 		return err
 	}
-	_, err := fmt.Fprintf(r.Out, "no reassignments remain; this command started %s\n",
+	_, err := fmt.Fprintf(r.Out, "rebalance complete: no reassignments remain; this command started %s\n",
 		terminal.Plural(int64(r.moved), "reassignment"))
 	return err
 }

@@ -40,8 +40,9 @@ lost and not just unreachable.
   5. Start the brokers. Remove the lost brokers with ` + "`troupe cluster decommission`" + `.
   6. Run ` + "`troupe partition recover`" + ` for each partition that has also lost its quorum.
 
-Brokers in different epochs reject each other, and the brokers in the lower epoch shut down. If the
-command is interrupted, run it again. No broker can start on DIR until the recovery is complete.`,
+Brokers with different catalog epochs reject each other, and those with the older epoch shut down.
+If the command is interrupted, run it again. No broker can start on DIR until the recovery is
+complete.`,
 		Example: `  troupe cluster recover --from ./troupe-data                  # inspect only
   troupe cluster recover --from ./troupe-data --accept-loss`,
 		Args: cobra.NoArgs,

@@ -12,9 +12,9 @@ func clusterSettingsCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "settings",
 		Short: "Show or change cluster-wide defaults, such as num.partitions",
-		Long: `Show the cluster-wide settings, or change them with --set and --unset. A change applies immediately,
-including to existing topics that do not override the setting. However, only topics that were created
-by a Kafka client inherit the retention and cleanup policy settings.
+		Long: `Show the cluster-wide settings, or change them with --set and --unset. A change applies immediately
+to new and existing topics, unless a topic overrides the setting. The retention and cleanup policy
+settings apply only to topics that were created by a Kafka client.
 
 The names are the same as in Kafka. You can also change these settings with
 kafka-configs --entity-type brokers --entity-default.

@@ -44,9 +44,9 @@ func clusterStatusCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "status",
 		Short: "Show cluster health and broker status",
-		Long: `Show the brokers and list the cluster's problems: brokers that are down, full disks, and partitions
-that are damaged, stopped, restarting or without a leader. Exits with status 10 if there are
-problems.
+		Long: `Show the brokers and list the cluster's problems, such as brokers that are down and full disks. A
+partition is a problem if it is damaged, stopped, restarting or without a leader. Exits with status
+10 if there are problems.
 
 The output shows the cluster as seen by the broker that you connect to. UPDATED is the time since
 that broker last received a report from the listed broker. A broker that is alive but has not
@@ -54,8 +54,8 @@ reported for a long time counts as a problem.
 
 Use --exit-when-healthy in scripts after starting a broker. Exit status 0 means that there are no
 problems and that all replicas are in sync, including the catalog's. You can then stop the next
-broker. The command retries if no broker responds yet. A new cluster does not know its final size,
-so pass the expected number of brokers with --brokers.`,
+broker. The command retries if no broker responds yet. For a new cluster, pass --brokers N so that
+the command waits for all N brokers to join.`,
 		Example: `  troupe cluster status --output json
   troupe cluster status --exit-when-healthy --brokers 3
   troupe cluster status --watch
@@ -82,7 +82,7 @@ so pass the expected number of brokers with --brokers.`,
 		"minimum number of live brokers for a healthy cluster; 0 means all known brokers")
 	f.DurationVar(&flags.interval, "interval", 2*time.Second, "polling interval for --watch and --exit-when-healthy")
 	f.DurationVar(&flags.timeout, "timeout", 0,
-		"time limit for --exit-when-healthy, after which the command exits 10; 0 means no limit")
+		"with --exit-when-healthy, give up after this time and exit with status 10; 0 means no limit")
 	return command
 }
 

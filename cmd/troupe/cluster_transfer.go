@@ -24,8 +24,8 @@ func clusterTransferCommand(s *session) *cobra.Command {
 replicas are moved. Once that replica is in sync, leadership moves within seconds. Writes pause for
 a few milliseconds during the transfer.
 
-The cluster balances leaders evenly, so it may undo a transfer that gives a broker more than its
-share.`,
+Automatic balancing may undo the transfer if the broker ends up leading more than its share of
+partitions.`,
 		Example: `  troupe cluster transfer orders/3 --to 9a0b --wait`,
 		Args:    onePartition,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -90,9 +90,9 @@ func (s *session) awaitLeader(ctx context.Context, broker *client.Client, topic 
 	return poll(ctx, func() (bool, error) {
 		if !told && time.Since(began) > transferTime {
 			told = true
-			fmt.Fprintf(s.Problems, "broker %v is not the leader of %s/%d yet: the broker must be up and in sync, "+
-				"and its disk must not have been full in the last 10 minutes; "+
-				"run `troupe cluster status` to check the broker\n", node, topic, number)
+			fmt.Fprintf(s.Problems, "broker %v is not the leader of %s/%d yet: it may be down or out of sync, or its "+
+				"disk may have been full in the last 10 minutes; run `troupe cluster status` to check the broker\n",
+				node, topic, number)
 		}
 		p, err := describePartition(ctx, broker, topic, number)
 		switch {
@@ -101,8 +101,9 @@ func (s *session) awaitLeader(ctx context.Context, broker *client.Client, topic 
 		case p.Leader == node && p.Ready:
 			return true, nil
 		case len(p.Replicas) > 0 && p.Replicas[0] != node:
-			return false, fmt.Errorf("%s/%d was reassigned during the wait, and its preferred leader is now broker %v; "+
-				"the cluster undoes transfers that unbalance leaders; run `troupe cluster nodes` to see leader counts",
+			return false, fmt.Errorf("%s/%d was reassigned during the wait, and its preferred leader is now broker "+
+				"%v; automatic balancing undoes a transfer that gives a broker too many leaders; run `troupe cluster "+
+				"nodes` to see leader counts",
 				topic, number, p.Replicas[0])
 		}
 		return false, nil

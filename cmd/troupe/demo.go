@@ -41,12 +41,12 @@ func demoCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "demo",
 		Short: "Run a failover demo on three local brokers",
-		Long: `Start three brokers in a temporary directory and replay a 10,000-line web server access log several
-times, producing through one broker and consuming through another. Halfway through, the demo kills the broker that
-leads the most partitions with SIGKILL, and later restarts it.
+		Long: `Start three brokers in a temporary directory and replay a 10,000-line web server access log several times. The demo
+produces through one broker and consumes through another. Halfway through, it sends SIGKILL to the broker that leads
+the most partitions, and later restarts that broker.
 
-The demo exits 0 only if every line was acknowledged and consumed exactly once, and the lines of each client
-address arrived in order.`,
+The demo exits 0 only if every line was acknowledged and consumed exactly once, and lines with the same key (the
+client address) arrived in order.`,
 		Example: `  troupe demo
   troupe demo --keep    # leave the brokers running afterwards`,
 		Args: cobra.NoArgs,

@@ -50,7 +50,8 @@ broker writes its log messages to broker.log, next to its data directory.`,
 	f := command.Flags()
 	f.IntVar(&flags.nodes, "nodes", 3, "number of brokers")
 	f.IntVar(&flags.port, "port", 9642,
-		"native protocol port of the first broker; each further broker adds 10; 0 picks free ports")
+		"native protocol port of the first broker; the other brokers use this port plus 10, plus 20 and so on; 0 "+
+			"picks free ports")
 	f.StringVar(&flags.data, "data", "./troupe-dev", "directory for the brokers' data and logs")
 	return command
 }

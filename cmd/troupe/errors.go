@@ -101,7 +101,8 @@ func explainTLS(err error) error {
 		next = "; provide the cluster's CA certificate with --authority, --login or --secret-file (to print it, " +
 			"run `troupe cert authority` on a broker host)"
 	case errors.As(err, new(x509.HostnameError)):
-		next = "; use one of these names in --broker, or install a broker certificate that includes the name you used"
+		next = "; use a name from the certificate in --broker, or install a broker certificate that includes the " +
+			"name you used"
 	case errors.As(err, new(x509.CertificateInvalidError)):
 		next = "; check this machine's clock, and if it is correct, replace the broker's certificate"
 	case errors.As(err, new(tls.RecordHeaderError)):
@@ -126,8 +127,8 @@ func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", ";
 // explainRefusal adds the next step to a broker's refusal.
 func explainRefusal(err error, refused *protocol.Error) error {
 	if refused.Code == protocol.CodeOffsetMismatch {
-		return fmt.Errorf("%w; another producer may have written to the partition: read the new records, "+
-			"and if your write still applies, retry with --expect-end %d", err, refused.Details.LogEnd)
+		return fmt.Errorf("%w; another producer may have written to the partition. Check the new records; to append "+
+			"after them, retry with --expect-end %d", err, refused.Details.LogEnd)
 	}
 	if refused.Code == protocol.CodeLoginFailed && !errors.Is(err, client.ErrLogin) {
 		return err // a revoked certificate: no password is involved, and the message has the next step

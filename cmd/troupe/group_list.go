@@ -21,8 +21,8 @@ func groupListCommand(s *session) *cobra.Command {
   LAG        number of records that the group has not consumed yet, in all topics that it reads
   NO COMMIT  number of partitions without a committed offset; all their records count as lag
 
-LAG says "at least" if a partition is offline or you lack permission to describe one of the topics.
-LAG is "-" if you lack permission to describe the group.`,
+LAG is a lower bound, shown as "at least", if a partition is offline or you lack permission to
+describe one of the topics. LAG is "-" if you lack permission to describe the group.`,
 		Args: onlyVerbs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {

@@ -14,8 +14,9 @@ func initCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "init DIR",
 		Short: "Initialize the data directory of a new broker",
-		Long: `Initialize DIR as the data directory of a new broker, and print the broker's ID. This is required
-only for a broker with --require-initialized, which does not start on an empty directory.
+		Long: `Initialize DIR as the data directory of a new broker, and print the broker's ID. You need this
+command only if the broker runs with --require-initialized, which makes it refuse an empty
+directory.
 
 Run this command before the broker's first start, and again after replacing a disk. Mount the disk
 first, and run the command as the user that runs the broker. Do not run it from a startup script: if

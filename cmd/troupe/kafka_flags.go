@@ -30,10 +30,11 @@ var kafkaFlags = []kafkaFlag{
 
 	{"key k", "produce", "use --key-delimiter TEXT or --key-regex PATTERN to take the key from each line"},
 	{"property reader-property line-reader K", "produce",
-		"use --key-delimiter TEXT for parse.key and key.separator, and --null-value TEXT for null.marker"},
+		"use --key-delimiter TEXT instead of parse.key and key.separator, and --null-value TEXT instead of " +
+			"null.marker"},
 	{"compression-codec z", "produce", "use --compression"},
 	{"request-required-acks producer-property", "produce",
-		"use --acks for acks, and --compression for compression.type"},
+		"use the flags --acks and --compression instead of the properties acks and compression.type"},
 
 	{"create list describe alter delete", "topic", "use the subcommand: troupe topic FLAG"},
 	{"replication-factor", "create", "use --replicas NUMBER"},

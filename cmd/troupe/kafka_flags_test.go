@@ -22,7 +22,7 @@ func TestKafkaFlags(t *testing.T) {
 		"produce --topic pets": "pass the topic as an argument: " +
 			"troupe produce TOPIC [FILE...]",
 		"produce pets --key dog": "--key-delimiter TEXT",
-		"produce pets --property parse.key=true": "--key-delimiter TEXT for parse.key and " +
+		"produce pets --property parse.key=true": "--key-delimiter TEXT instead of parse.key and " +
 			"key.separator",
 		"topic --create --topic pets": "unknown flag: --create; use the subcommand: " +
 			"troupe topic create",

@@ -34,9 +34,9 @@ func logDumpCommand(s *session) *cobra.Command {
 		Long: `Print the structure of the logs in DIR, which is a broker's data directory or one replica's
 directory. The broker must be stopped. The command is read-only.
 
-The output shows the broker and cluster IDs, the Raft hard state slots, the checkpoints and one row
-per log entry. Corrupt ranges are marked where they occur. For the catalog's log it also shows the
-metadata commands, with user credentials hidden.
+The output shows the broker and cluster IDs, the stored Raft term and vote (hard state), the
+checkpoints and one row per log entry. Corrupt ranges are marked where they occur. For the catalog's
+log it also shows the metadata commands, with user credentials hidden.
 
 Record contents are not printed; use ` + "`troupe consume`" + ` to read them.`,
 		Example: `  troupe log dump ./troupe-data --partition hello/0 -n 20

@@ -25,16 +25,17 @@ func logRepairCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "repair DIR",
 		Short: "Truncate torn writes, or discard the corrupt parts of a log",
-		Long: `Repair the logs in DIR. The broker must be stopped. By default this only truncates torn writes that
-were never acknowledged, as a broker does at startup. It does not modify a damaged log.
+		Long: `Repair the logs in DIR. The broker must be stopped. By default, the command only truncates torn
+writes: incomplete writes that were never acknowledged. A broker does the same at startup. Corrupt
+logs are left unchanged unless you pass --accept-loss.
 
 If a damaged partition has other replicas, start the broker: it repairs the log from those replicas.
-If there is no other replica, the broker serves the intact records, flags the responses as damaged,
-and rejects writes to the partition.
+If there is no other replica, the partition is read-only: the broker serves the intact records, and
+reports the damage in its responses.
 
---accept-loss discards the corrupt entries of one log and makes it writable again. The lost offsets
-are recorded as a gap, are reported to consumers, and are never reused. If the number of lost
-records is unknown, the gap is made large enough to cover them.
+--accept-loss discards the corrupt entries of one log and makes it writable again. The lost records
+leave a gap in the offsets, which is reported to consumers. These offsets are never reused. If the
+number of lost records is unknown, the gap covers the largest possible number.
 
 The original files are moved to aside/ in the data directory and are never deleted automatically.
 Before you accept a loss, try to restore the files from a backup or a disk mirror.`,

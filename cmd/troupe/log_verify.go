@@ -19,8 +19,9 @@ func logVerifyCommand(s *session) *cobra.Command {
 		Use:   "verify DIR",
 		Short: "Verify every checksum of the logs in a directory",
 		Long: `Verify the logs in DIR, which is a broker's data directory or one replica's directory. The broker
-must be stopped. The command writes nothing, so DIR may be a read-only copy. It verifies every
-checksum, and checks that entries and offsets are contiguous and that checkpoints match the log.
+must be stopped. The command writes nothing, so DIR may be a read-only copy. It checks every
+checksum. It also checks that no entries or offsets are missing, and that the checkpoints match the
+log.
 
 HEALTH is one of:
   whole                no problems found
@@ -31,8 +32,8 @@ HEALTH is one of:
   contradicts itself   checksums are valid but the contents are inconsistent; this is a bug
   newer                written by a newer version of Troupe
 
-Exits with status 0 if every log is whole or torn, 10 if any is damaged, and 1 if the logs could not
-be checked.`,
+Exits with status 0 if every log's HEALTH is "whole" or "torn", 10 if any is damaged, and 1 if the
+logs could not be checked.`,
 		Example: `  troupe log verify ./troupe-data
   troupe log verify ./troupe-data --partition hello/0 --output json
   troupe log verify ./troupe-data/replicas/t17-p0-r3`,

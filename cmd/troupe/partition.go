@@ -36,10 +36,10 @@ partition restarts from one surviving replica and is then re-replicated to its r
 Records stored only on the lost replicas are gone. Their offsets become a gap that is reported to
 consumers and never reused. ` + "`troupe topic describe`" + ` lists past recoveries.
 
-Recovery is rejected if the reachable replicas can elect a leader, or if one of them has more data
-than the chosen survivor. Troupe cannot check unreachable brokers, so make sure that they are lost
-and not just cut off by the network. If those brokers return, their replicas are deleted, including any
-records that they accepted in the meantime.
+Recovery is rejected if the reachable replicas can elect a leader, or if one of them has more data than the replica
+that you recover from. Troupe cannot check unreachable brokers, so make sure that they are lost and not just cut off
+by the network. If those brokers return, their replicas are deleted, including any records that they accepted in the
+meantime.
 
 Remove lost brokers with ` + "`troupe cluster decommission`" + `. Otherwise they can block re-replication.`,
 		Example: `  troupe partition recover orders/3 --accept-loss
@@ -131,7 +131,8 @@ func recoveryText(r *protocol.Recovery) string {
 		}
 		given = append(given, word)
 	}
-	return fmt.Sprintf("recovered from broker %v (its replica ID changed from %d to %d); abandoned replicas: %s",
+	return fmt.Sprintf("recovered from the replica on broker %v (old replica ID %d, new replica ID %d); abandoned "+
+		"replicas: %s",
 		r.Node, uint64(r.Survivor), uint64(r.Heir),
 		strings.Join(given, ", "))
 }

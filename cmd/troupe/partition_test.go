@@ -65,7 +65,7 @@ func TestPartitionRecover(t *testing.T) {
 	lost[1].Kill()
 	refused("pets/0 --accept-loss --from "+lacks[1].Node, exitFailed, "NOT_RECOVERABLE")
 	got := awaitRecovery(t, func() result { return ask("pets/0 --accept-loss --wait --from " + survivor.Node) })
-	if !strings.Contains(got.out, "recovered from broker "+survivor.Node+" (") || !strings.Contains(got.out, "is available again") {
+	if !strings.Contains(got.out, "recovered from the replica on broker "+survivor.Node+" (") || !strings.Contains(got.out, "is available again") {
 		t.Errorf("%s%s", got.out, got.problems)
 	}
 	must(t, "cow\n", "produce", "pets", "--broker", lacks[1].Gateway)

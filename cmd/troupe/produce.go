@@ -60,11 +60,11 @@ records only at LF.`,
 	}
 	f := command.Flags()
 	f.StringVar(&flags.keyDelimiter, "key-delimiter", "",
-		"split each line into key and value at the first occurrence of this text, even inside a quoted field (\\t "+
-			"for tab)")
+		"split each line into key and value at the first occurrence of this text (use \\t for a tab); quotes in the "+
+			"line are not special")
 	f.StringVar(&flags.keyRegex, "key-regex", "",
-		"regular expression that extracts the key: the first capture group, or else the whole match; the value is "+
-			"the whole line")
+		"regular expression that finds the key in each line; the key is the first capture group, or the whole match "+
+			"if there is no group; the record value is the whole line")
 	f.StringArrayVarP(&flags.headers, "header", "H", nil, "header to add to every record, as key:value (repeatable)")
 	f.BoolVar(&flags.raw, "raw", false, "split records only at LF and keep all other bytes unchanged")
 	f.StringVar(&nullValue, "null-value", "", "send a null value (tombstone) when the value equals this text")
@@ -72,7 +72,8 @@ records only at LF.`,
 	f.StringVar(&flags.acks, "acks", "quorum", acksUsage)
 	f.Int32Var(&flags.partition, "partition", -1, "partition to produce to, regardless of the key")
 	f.Int64Var(&flags.expectEnd, "expect-end", -1,
-		"produce all lines as one batch, only if the partition ends at this offset (requires --partition)")
+		"produce only if the partition's end offset equals this number; all lines are sent as one batch (requires "+
+			"--partition)")
 	return command
 }
 
@@ -226,8 +227,8 @@ func (p *production) sendExpected(ctx context.Context, s *session, broker *clien
 	size := 0
 	err := lines.each(func(key, value []byte) error {
 		if size += len(key) + len(value); size > mostExpected {
-			return fmt.Errorf("input exceeds the batch limit of %d bytes; --expect-end sends one batch, "+
-				"so send fewer lines at a time", mostExpected)
+			return fmt.Errorf("input exceeds the batch limit of %d bytes, and --expect-end must send all lines as "+
+				"one batch; send fewer lines at a time", mostExpected)
 		}
 		records = append(records, &client.Record{Topic: topic, Key: bytes.Clone(key), Value: bytes.Clone(value), Headers: headers})
 		return ctx.Err()

@@ -15,8 +15,8 @@ import (
 const restoreHelp = `Restore a backup into a running cluster. Records keep their offsets and timestamps.
 
 The backup is verified first. Then users and ACLs are restored, followed by topics and consumer group offsets.
-Existing topics, users and group offsets are never replaced. If you use --topic or the cluster is already in use,
-no users are restored, and the only ACLs restored are for the restored topics. Add --all-access to restore all
+Existing topics, users and group offsets are never replaced. If you pass --topic, or if the cluster is already in
+use, the restore skips users and restores only the ACLs for the restored topics. Add --all-access to restore all
 users and ACLs.
 
 Clients cannot use a topic until its restore has finished. Run the same command again to resume an interrupted
@@ -62,7 +62,7 @@ func restoreCommand(s *session) *cobra.Command {
 	flags.IntVar(&number, "number", 0, "backup to restore (default: the newest)")
 	flags.IntVar(&o.Replicas, "replicas", 0, "replication factor of the restored topics (default: as in the backup)")
 	flags.BoolVar(&o.AllAccess, "all-access", false,
-		"restore all users, ACLs and certificate revocations, even with --topic or into a cluster in use")
+		"restore all users, ACLs and certificate revocations, even if --topic is set or the cluster is already in use")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "verify the backup and check for existing topics, but change nothing")
 	command.AddCommand(restoreConfirmCommand(s))
 	return command

@@ -18,16 +18,16 @@ A second signal kills it immediately. After any stop, including kill -9 or a pow
 from its data directory with every record that it acknowledged with acks=all.
 
 With --join, the broker joins the cluster of the given brokers and retries until it reaches them. Without --join,
-a broker with an empty data directory starts a new single-broker cluster that others can join. A data directory
-belongs to its first cluster permanently. In production, use --require-initialized: if the disk is not mounted,
-the broker then exits instead of starting with an empty directory (see ` + "`troupe init`" + `).
+a broker with an empty data directory starts a new single-broker cluster that others can join. A data directory can
+never move to another cluster. In production, use --require-initialized: if the disk is not mounted, the broker then
+exits instead of starting with an empty directory (see ` + "`troupe init`" + `).
 
 The brokers of a cluster share a cluster secret (see ` + "`troupe secret new`" + `). Without a secret, they communicate
 only over loopback. The broker reloads --secret-file when the file changes.
 
-Local clients never need TLS. They need no login until the first user is created. Remote clients must use
-TLS and log in, unless --insecure is set. The broker generates its own certificate. Use the cluster secret to log
-in as the first administrator.
+Local clients never need TLS, and need to log in only after the first user has been created. Remote clients must use
+TLS and log in, unless --insecure is set. The broker generates its own certificate. Use the cluster secret to log in
+as the first administrator.
 
 Each setting can be given in a YAML file, in the environment or on the command line. To list all settings, run
 ` + "`troupe config show`" + `.`,

@@ -97,7 +97,7 @@ func (s *session) createUser(ctx context.Context, broker *client.Client, name st
 		return err
 	}
 	if len(before) > 0 && !admin || slices.ContainsFunc(before, func(r client.Rule) bool { return r.Deny }) {
-		fmt.Fprintf(s.Problems, "user %s inherits %s; see `troupe acl list %s`\n",
+		fmt.Fprintf(s.Problems, "user %s is already covered by %s; see `troupe acl list %s`\n",
 			name, terminal.Plural(int64(len(before)), "existing ACL"), name)
 	}
 	if len(users) == 0 {
@@ -115,8 +115,8 @@ func userPasswordCommand(s *session) *cobra.Command {
 		Short: "Set a user's password",
 		Long: `Changes a user's password. A generated password is printed once.
 
-New connections need the new password; open connections stay logged in. To revoke their access too, delete the user,
-then create the user and its ACLs again.`,
+New connections need the new password, but open connections stay logged in. To log out open
+connections, delete the user, then create the user and its ACLs again.`,
 		Example: `  troupe user password ann
   troupe user password ann --new-password-file ann.txt`,
 		Args:              oneUser,

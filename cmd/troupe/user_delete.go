@@ -18,8 +18,9 @@ func userDeleteCommand(s *session) *cobra.Command {
 		Long: `Delete a user's password and the ACLs that grant it access. Connections that logged in with the password can
 make no further requests. Authentication stays enabled even if you delete the last user.
 
-Client certificates with this name stay valid and keep the permissions granted to '*'. The user's deny ACLs are
-kept and still restrict those certificates. To revoke the certificates, run ` + "`troupe cert revoke --name NAME`" + `.`,
+Client certificates with the user's name stay valid, and still have the permissions that are granted to all users
+('*'). To keep restricting those certificates, the command keeps the user's deny ACLs. To revoke the certificates,
+run ` + "`troupe cert revoke --name NAME`" + `.`,
 		Args: oneUser, ValidArgsFunction: s.userNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {

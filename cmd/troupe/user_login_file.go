@@ -24,8 +24,8 @@ func (s *session) saveLogin(ctx context.Context, broker *client.Client, path, us
 	l := login.Login{Broker: s.broker, User: user, Password: password, Authority: s.user.Authority, System: s.user.System}
 	cluster, err := broker.DescribeCluster(ctx)
 	if err != nil {
-		fmt.Fprintf(s.Problems, "warning: cannot list the brokers (%s), so %s names only %s; "+
-			"add the others to its `broker:` key\n", oneLine(err), path, s.broker)
+		fmt.Fprintf(s.Problems, "warning: cannot list the brokers (%s), so the login file %s lists only %s; add the "+
+			"other brokers to its `broker:` key\n", oneLine(err), path, s.broker)
 		return l.WriteFile(path)
 	}
 	var advertised []string

@@ -106,7 +106,8 @@ func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *group
 		return nil, codeInvalidPattern, err.Error()
 	}
 	if !s.subscribe(q, r, seen) {
-		return nil, codeCoordinatorNotAvailable, "the subscription is unknown on this connection: send a full heartbeat"
+		return nil, codeCoordinatorNotAvailable, "the broker has not received the member's subscription on this " +
+			"connection: send a heartbeat with all fields set"
 	}
 	for _, t := range r.Topics {
 		if topic, ours := topicOf(seen.Cluster, t.TopicID); ours {

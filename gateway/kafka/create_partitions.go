@@ -88,7 +88,7 @@ func (s *Session) placeAdded(t *catalog.Topic, more int32, assignment []kmsg.Cre
 		lists[i] = a.Replicas
 	}
 	if placements, err = p.placeAll(lists); placements != nil && len(placements[0])|1 != replicas|1 {
-		err = fmt.Errorf("replica lists have %d brokers, but the topic's replication factor is %d: %w",
+		err = fmt.Errorf("each replica list has %d brokers, but the topic's replication factor is %d: %w",
 			len(lists[0]), replicas, catalog.ErrInvalidAssignment)
 	}
 	return placements, p.pins(), err

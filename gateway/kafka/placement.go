@@ -45,8 +45,9 @@ func (p *placer) place(numbers []int32, current []partitions.Placed) ([]id.Node,
 		n, known := p.view.node(number)
 		switch node := p.state.Nodes[n]; {
 		case !known && !p.named() && len(p.view.Nodes) > 1:
-			return nil, fmt.Errorf("broker %d does not exist: in single-address mode the cluster appears as broker %d; "+
-				"use `troupe cluster assign`, or switch to per-broker mode (see `troupe cluster status`): %w", number, p.view.Brokers[0].Number, catalog.ErrInvalidAssignment)
+			return nil, fmt.Errorf("broker %d does not exist: in single-address mode, Kafka clients see only broker "+
+				"%d. To choose brokers, use `troupe cluster assign` or switch to per-broker mode (see `troupe "+
+				"cluster status`): %w", number, p.view.Brokers[0].Number, catalog.ErrInvalidAssignment)
 		case !known:
 			return nil, fmt.Errorf("broker %d does not exist: %w", number, catalog.ErrInvalidAssignment)
 		case slices.Contains(nodes, n):
@@ -113,7 +114,8 @@ func (p *placer) placeAll(lists [][]int32) (placements [][]id.Node, err error) {
 			return nil, err
 		}
 		if p.named() && !slices.ContainsFunc(nodes, p.view.alive) {
-			return nil, fmt.Errorf("all assigned brokers %v are down: %w", numbers, catalog.ErrInvalidAssignment)
+			return nil, fmt.Errorf("all brokers in the replica list %v are down: %w",
+				numbers, catalog.ErrInvalidAssignment)
 		}
 		if p.named() {
 			placements = append(placements, nodes)

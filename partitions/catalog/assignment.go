@@ -252,8 +252,8 @@ func (c Moved) apply(next *State) (Result, error) {
 	to.Leaving, to.Ruined = nil, nil
 	for _, p := range a.Replicas {
 		if slices.Contains(c.Gone, p.Replica) {
-			return Result{Topic: t}, fmt.Errorf("partition %v: cannot mark replica %d as removed while it is "+
-				"assigned: %w", c.Partition, p.Replica, ErrInvalidCommand)
+			return Result{Topic: t}, fmt.Errorf("partition %v: cannot mark replica %d as removed, because it is "+
+				"still in the partition's assignment: %w", c.Partition, p.Replica, ErrInvalidCommand)
 		}
 	}
 	for _, p := range a.Leaving {

@@ -25,7 +25,8 @@ const (
 var groupTable = newTable([]Setting{
 	sessionTimeout("consumer", "time without a heartbeat after which a member with group.protocol=consumer is removed").common(),
 	heartbeatInterval("consumer", "heartbeat interval of members with group.protocol=consumer").common(),
-	assignmentInterval("consumer", "min interval between recomputations of the group's assignment; applies only if set explicitly"),
+	assignmentInterval("consumer", "min time between two computations of the group's partition assignment; the "+
+		"default value is not enforced"),
 
 	sessionTimeout("share", untilShareGroups),
 	heartbeatInterval("share", untilShareGroups),

@@ -41,7 +41,7 @@ const (
 
 // levels says in a few words what each level brings.
 var levels = [...]string{
-	FirstLevel: "the features of the first version",
+	FirstLevel: "the features of Troupe's first release",
 	NodeLevels: "Kafka clients, consumer groups, adding partitions, retention limits, a limit on future timestamps " +
 		"in new topics, and tracking of each broker's feature level",
 	Access:      "authentication, users and ACLs",

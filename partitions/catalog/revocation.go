@@ -92,9 +92,9 @@ func (r Revocation) validate() error {
 	case min(r.Expires, r.IssuedBefore, r.At) < 0:
 		return invalidRevocation("a revocation's timestamps must not be negative")
 	case r.User != "" && (r.IssuedBefore == 0 || r.Subject != "" || r.Expires != 0):
-		return invalidRevocation("a revocation by user name must have an issue time and must not have a subject or expiry")
+		return invalidRevocation("a revocation by user name needs issued_before, and must not have a subject or expiry")
 	case r.Serial != "" && r.IssuedBefore != 0:
-		return invalidRevocation("a revocation by serial number must not have an issue time")
+		return invalidRevocation("a revocation by serial number must not have an issued_before time")
 	}
 	return nil
 }

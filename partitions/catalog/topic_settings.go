@@ -97,8 +97,8 @@ var activeTopicSettings = []Setting{
 		Synonym:     "log." + timestampType, Common: true, words: []string{createTime, appendTime},
 	},
 	integer(MinInsyncReplicas, "count", 1, 1, math.MaxInt32,
-		"minimum number of replicas that must store a batch before a write with acks=all succeeds; "+
-			"Troupe always waits for a majority, and rejects a value that requires more than a majority").
+		"min replicas that must store a batch before an acks=all write succeeds; Troupe always waits for a majority, "+
+			"so a lower value has no effect and a higher value is rejected").
 		from(MinInsyncReplicas),
 	{
 		Name: replicas, Type: TypeInt, Unit: "count", Range: "1, 3 or 5",

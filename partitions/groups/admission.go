@@ -25,7 +25,8 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 	case holder != nil && holder != m && q.join == nil && !holder.UsesClassic() && c.present(g, g.members[holder.ID]):
 		if a := g.members[holder.ID]; q.incremental && a != nil && a.reader.inherited {
 			// ErrInstanceInUse is fatal to Kafka's consumers, and the holder may be gone.
-			return fmt.Errorf("instance id %q belongs to another member; waiting to see whether it is still active: %w",
+			return fmt.Errorf("instance id %q belongs to another member; the coordinator is checking whether that "+
+				"member is still active: %w",
 				q.Instance, partitions.ErrNotReady)
 		}
 		return fmt.Errorf("instance %q: %w", q.Instance, ErrInstanceInUse)

@@ -200,7 +200,7 @@ func (c *Coordinator) joins(g *attended, q *ClassicJoin) (*attendee, error) {
 		return nil, fmt.Errorf("group %q, member %q: %w", q.Group, q.Member, ErrUnknownMember)
 	}
 	if !g.agrees(a, q.Type, q.Protocols) {
-		return nil, fmt.Errorf("group %q: no protocol of type %q is supported by all members: %w",
+		return nil, fmt.Errorf("group %q: the members have no protocol in common (protocol type %q): %w",
 			q.Group, q.Type, ErrOtherProtocol)
 	}
 	if a != nil && now.coordinatorAssigns() {

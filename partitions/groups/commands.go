@@ -116,7 +116,7 @@ func (c *convert) apply(f *Fold, _ id.Timestamp) error {
 	g := f.groups[c.Group]
 	switch {
 	case g == nil || len(g.Members) == 0 || g.Epoch != c.Epoch || g.Kind == c.Kind:
-		return fmt.Errorf("group %q has changed since its protocol conversion was proposed at epoch %d: %w",
+		return fmt.Errorf("cannot switch the protocol of group %q, because the group has changed since epoch %d: %w",
 			c.Group, c.Epoch, ErrRebalancing)
 	case c.Kind != Classic && c.Kind != Heartbeat:
 		return fmt.Errorf("group %q: cannot convert to unknown kind %d: %w", c.Group, c.Kind, ErrInvalidRequest)
@@ -197,7 +197,8 @@ func (c *removeOffsets) apply(f *Fold, _ id.Timestamp) error {
 	case g == nil:
 		return unknownGroup(c.Group)
 	case g.Epoch != c.Epoch:
-		return fmt.Errorf("group %q has changed to epoch %d since its subscriptions were checked at epoch %d: %w",
+		return fmt.Errorf("group %q changed during the request: it is at epoch %d, but its subscriptions were "+
+			"checked at epoch %d: %w",
 			c.Group, g.Epoch, c.Epoch, ErrRebalancing)
 	}
 	for _, p := range c.Partitions {

@@ -21,13 +21,13 @@ func (f *Fold) Check() {
 	}
 	for topic, n := range topics { // any order: each for itself
 		if f.topics[topic] != n {
-			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the counter for topic %v must equal the number "+
-				"of committed offsets stored for that topic", topic), Got: f.topics[topic], Want: n})
+			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the cached count of committed offsets for topic "+
+				"%v must match the stored offsets", topic), Got: f.topics[topic], Want: n})
 		}
 	}
 	if len(f.topics) != len(topics) {
-		panic(&partitions.InvariantError{Invariant: "a topic without committed offsets must not have an offset " +
-			"counter", Got: len(f.topics), Want: len(topics)})
+		panic(&partitions.InvariantError{Invariant: "a topic without committed offsets must not have a cached count " +
+			"of offsets", Got: len(f.topics), Want: len(topics)})
 	}
 }
 
@@ -90,10 +90,11 @@ func (c *Coordinator) Check() {
 		members, missing, offers, bytes := 0, 0, 0, 0
 		for id, a := range g.members { // any order: only sums
 			holds(a.id == id && a.silent.place > 0, "every member must have a session timer", id, a.silent)
-			holds(a.member == (now.Member(id) != nil), "a session's member flag must match the "+
-				"stored group's member list", id, a.member)
+			holds(a.member == (now.Member(id) != nil), "a session must be marked as a member if and only if the "+
+				"stored group lists that member", id, a.member)
 			holds(a.instance == "" || g.instances[a.instance] == a, "an instance id must belong to only one member", a.instance, id)
-			holds(a.classic.waits == nil || c.open[a.classic.waits.number] == a.classic.waits, "a waiting member's request must still be open", id, a.classic.waits)
+			holds(a.classic.waits == nil || c.open[a.classic.waits.number] == a.classic.waits, "a waiting member's "+
+				"request must not have been answered yet", id, a.classic.waits)
 			holds(a.classic.wants == nil || g.classic.joining, "join requests must be pending only during the join phase", id, g.classic.joining)
 			if a.member {
 				members++
@@ -109,8 +110,8 @@ func (c *Coordinator) Check() {
 		holds(now == nil && members == 0 || now != nil && members == len(now.Members), "every member must have a session", members, now)
 		holds(!g.classic.joining || g.classic.missing == missing, "the count of members that have not rejoined must be correct", g.classic.missing, missing)
 		holds(!g.classic.joining || g.classic.end.place > 0, "the join phase must have a deadline", name, g.classic.end)
-		holds(g.classic.offers == offers && g.classic.bytes == bytes, "the cached count and size of the members' "+
-			"protocol lists must be up to date", g.classic, offers)
+		holds(g.classic.offers == offers && g.classic.bytes == bytes, "the cached totals (count and size) must match "+
+			"the members' protocol lists", g.classic, offers)
 	}
 	holds(c.attendees == attendees, "the coordinator's member count must equal the total over all its groups",
 		c.attendees, attendees)

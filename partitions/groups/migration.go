@@ -93,7 +93,8 @@ func (c *Coordinator) upgrade(g *attended) bool {
 func (c *Coordinator) mayMix(now *Group, protocolType string) error {
 	switch {
 	case protocolType != consumerType:
-		return fmt.Errorf("members of type %q cannot share a group with consumers: %w", protocolType, ErrOtherProtocol)
+		return fmt.Errorf("members with protocol type %q cannot be in the same group as consumers: %w",
+			protocolType, ErrOtherProtocol)
 	case c.topics == nil:
 		return fmt.Errorf("topic metadata is not loaded yet: %w", partitions.ErrNotReady)
 	case c.atLevel(catalog.KafkaParity):
@@ -245,7 +246,7 @@ func joinedMixed(m *Member) *ClassicJoined {
 func (c *Coordinator) syncMixed(m *Member, q *ClassicSync) Answer {
 	switch {
 	case q.Type != "" && q.Type != consumerType || q.Protocol != "" && !offers(m.Protocols, q.Protocol):
-		return q.Refuse(fmt.Errorf("group %q: member %q did not offer protocol %q of type %q: %w",
+		return q.Refuse(fmt.Errorf("group %q: member %q did not list protocol %q (protocol type %q) when it joined: %w",
 			q.Group, m.ID, q.Protocol, q.Type, ErrOtherProtocol))
 	case q.Epoch != m.Epoch:
 		return q.Refuse(ErrRebalancing)

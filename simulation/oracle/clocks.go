@@ -34,8 +34,8 @@ func (o *Oracle) stamps() *Violation {
 		for _, r := range p.Records {
 			if s := o.values[r.Value]; s != nil && o.Clocks.sinceStart(r.Stamp+r.Value.Lag()) != s.Invoked.Truncate(time.Millisecond) && !o.shown(r.Stamp, s.Invoked, p.Completed) {
 				return NewViolation("time-astray",
-					"the record at offset %d of %v was sent at %s and read at %s, but no clock in that interval "+
-						"showed its timestamp (%v into the run)",
+					"the record at offset %d of %v was sent at %s and read at %s, but its timestamp (%v after the "+
+						"start of the run) matches no clock's time in that interval",
 					r.Offset, p.Partition, Moment(s.Invoked), Moment(p.Completed), o.Clocks.sinceStart(r.Stamp))
 			}
 		}

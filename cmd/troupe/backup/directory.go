@@ -63,7 +63,7 @@ func Open(path string) (*Directory, error) {
 	}
 	var m marker
 	if err := json.Unmarshal(text, &m); err != nil || m.Format < 1 || m.Cluster == "" {
-		return nil, damaged(name, "corrupt: it must hold the format version and the cluster ID")
+		return nil, damaged(name, "corrupt: the file must contain the format version and the cluster ID")
 	}
 	if m.Format > formatVersion {
 		return nil, newerFormat(name, m.Format)

@@ -149,7 +149,8 @@ func (m *Manifest) validate() error {
 		partitions[t.Name] = len(t.Partitions)
 		for i, p := range t.Partitions {
 			if !p.contiguous() {
-				return fmt.Errorf("the segments of %s/%d do not cover offsets %d to %d", t.Name, i, p.Start, p.End)
+				return fmt.Errorf("the segment files listed for %s/%d do not cover all offsets from %d to %d",
+					t.Name, i, p.Start, p.End)
 			}
 		}
 	}

@@ -116,7 +116,7 @@ func deletedUpTo(err error) id.Offset {
 func (p *partitionCopy) checkHistory(ctx context.Context) error {
 	diverged := func(offset id.Offset) error {
 		return fmt.Errorf("%v: the cluster and the backups in %s have different records at offset %d; "+
-			"if the brokers' data was rolled back, back up to a new directory", p.partitionRef, p.dir.path, offset)
+			"if the cluster was reverted to older data, use a new backup directory", p.partitionRef, p.dir.path, offset)
 	}
 	bounds := p.partition()
 	if slices.ContainsFunc(p.existing, func(s Segment) bool { return s.Next > bounds.End }) {

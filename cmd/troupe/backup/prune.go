@@ -72,7 +72,7 @@ func (d *Directory) markUsed(m *Manifest, used map[string]bool) error {
 		}
 		path := filepath.Join(d.path, name)
 		if info, err := os.Stat(path); err != nil || info.Size() != s.Bytes {
-			return damaged(path, "missing or truncated, and backup %d needs it", m.Number)
+			return damaged(path, "the file is missing or truncated, but backup %d needs it", m.Number)
 		}
 		used[name] = true
 	}

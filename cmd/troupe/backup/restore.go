@@ -60,8 +60,8 @@ func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, 
 	users, acls, groups := r.users(), r.acls(), r.groups()
 	done.Users, done.ACLs, done.Groups = len(users), len(acls), len(groups)
 	if len(users) > 0 && len(r.target.Users) == 0 && !o.Authenticated {
-		return nil, errors.New("restoring the backup's users makes logins mandatory, so use --secret-file; " +
-			"a broker that generated its own secret stores it in DATA_DIR/secret")
+		return nil, errors.New("--secret-file is required, because restoring the backup's users turns on " +
+			"authentication (if the broker generated its own secret, the file is DATA_DIR/secret)")
 	}
 	if err := d.Verify(ctx, r.topics, o.Observer); err != nil || o.DryRun {
 		return done, err
@@ -133,7 +133,7 @@ func (r *restoration) restoreSettings(ctx context.Context) error {
 		return nil
 	}
 	if r.hasOtherTopics() {
-		r.Observer.Warn("cluster settings are not restored, because they would affect the cluster's other topics: " +
+		r.Observer.Warn("these cluster settings are not restored, because they would also affect existing topics: " +
 			strings.Join(slices.Sorted(maps.Keys(settings)), ", "))
 		return nil
 	}

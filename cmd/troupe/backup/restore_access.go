@@ -39,15 +39,17 @@ func (r *restoration) missingUsers() map[string]bool {
 func (r *restoration) users() []User {
 	if !r.allAccess() {
 		if n := len(r.missingUsers()); n > 0 {
-			r.Observer.Warn(fmt.Sprintf("the cluster lacks %d of the backup's users; add --all-access to restore them",
+			r.Observer.Warn(fmt.Sprintf("the cluster does not have %d of the users in the backup; add --all-access "+
+				"to restore them",
 				n))
 		}
 		return nil
 	}
 	users := slices.DeleteFunc(slices.Clone(r.manifest.Users), func(u User) bool { return len(u.Credentials) == 0 })
 	if n := len(r.manifest.Users) - len(users); n > 0 {
-		r.Observer.Warn(fmt.Sprintf("the backup has no credentials for %d of its users, so they are not restored; "+
-			"create them with `troupe user create` (loopback listeners require no login until a user exists)", n))
+		r.Observer.Warn(fmt.Sprintf("the backup has no credentials for %d of its users, so these users are not "+
+			"restored; create them with `troupe user create`. Until a user exists, loopback listeners accept clients "+
+			"without a login", n))
 	}
 	return users
 }

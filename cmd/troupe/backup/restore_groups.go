@@ -99,8 +99,8 @@ func (r *restoration) missingOffsets(ctx context.Context, g Group) (commits []pr
 				Topic: o.Topic, TopicID: r.ids[o.Topic], Partition: o.Partition, Offset: o.Offset, Metadata: string(o.Metadata),
 			})
 		case there.Offset != o.Offset:
-			r.Observer.Warn(fmt.Sprintf("group %q keeps its offset %d for %s/%d; the backup's offset %d is not "+
-				"restored",
+			r.Observer.Warn(fmt.Sprintf("group %q has already committed offset %d for %s/%d, so the backup's offset "+
+				"%d is not restored",
 				g.Name, there.Offset, o.Topic, o.Partition, o.Offset))
 		}
 	}

@@ -148,7 +148,7 @@ func TestRestoredGroupSkipsNoRecord(t *testing.T) {
 	}}
 	must(restore(ctx, to, dir, RestoreOptions{Observer: r}))
 	want := []string{`t/0 7 "mine"`, `t/1 12 ""`, `t/2 20 ""`, `t/3 4 ""`, `t/4 2 ""`}
-	if diff := cmp.Diff(want, offsetsOf(t, to, "g")); diff != "" || !r.warned("keeps its offset 2") {
+	if diff := cmp.Diff(want, offsetsOf(t, to, "g")); diff != "" || !r.warned("has already committed offset 2") {
 		t.Errorf("warnings %q; -want +got:\n%s", r.warnings, diff)
 	}
 	if groups := must(to.ExportMetadata(ctx, false)).Groups; len(groups) != 1 {

@@ -17,7 +17,7 @@ func Beside(ctx context.Context, l Load, happens func(context.Context) error) (*
 		return nil, err
 	}
 	if l.Rate <= 0 {
-		return nil, fmt.Errorf("a background load needs a rate above 0: %w", ErrLoad)
+		return nil, fmt.Errorf("the rate of the background load must be above 0: %w", ErrLoad)
 	}
 	s, err := set(ctx, &l)
 	if err != nil {

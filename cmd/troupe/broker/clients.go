@@ -57,8 +57,8 @@ func (b *service) ownSecret() error {
 		secrets, err = remote.ParseSecrets(text)
 	}
 	if err != nil {
-		b.log.Warn("cannot load or store the broker's secret: operator login is unavailable, and the broker's CA "+
-			"will change at the next restart",
+		b.log.Warn("cannot load or store the broker's generated secret; logins with --secret-file will fail, and the "+
+			"broker's CA will change at the next restart",
 			"reason", err, "next",
 			"free up disk space or fix the file `secret` in the data directory, then restart; alternatively, use "+
 				"--secret-file")

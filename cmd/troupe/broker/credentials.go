@@ -145,8 +145,8 @@ func (b *service) renewCredentials() {
 	}
 	if len(now.secrets) > 1 && b.config.Gateway.Certificate == "" {
 		b.log.Info("cluster credentials reloaded", "accepted", len(now.secrets),
-			"next", "the first secret in the file determines the CA; before you reorder the secrets, give clients "+
-				"the output of `troupe cert authority`, which includes the CA for each secret")
+			"next", "moving another secret to the first line changes the brokers' CA; before you do so, give clients "+
+				"all CA certificates that `troupe cert authority` prints")
 		return
 	}
 	b.log.Info("cluster credentials reloaded", "accepted", len(now.secrets))

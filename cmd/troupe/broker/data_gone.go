@@ -15,7 +15,7 @@ func dataGone(path string, opened os.FileInfo) error {
 	if err == nil && os.SameFile(now, opened) || err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return fmt.Errorf("data directory %s was deleted, moved or unmounted; stopping because writes are no longer "+
-		"durable; put the directory back and restart; if the directory is lost, restart with an empty directory (and "+
-		"--join in a multi-broker cluster)", path)
+	return fmt.Errorf("data directory %s was deleted, moved or unmounted, so the broker is stopping: writes are no "+
+		"longer durable. Put the directory back and restart. If it is lost, restart with an empty directory, and add "+
+		"--join if the cluster has other brokers", path)
 }

@@ -37,9 +37,9 @@ func (b *service) startHousekeeping() {
 			known = b.remember(known)
 			b.reviewFiles()
 			if p := b.foreign.Load(); p != nil && b.aloneAndUnused() {
-				b.stop(fmt.Errorf("%w; this broker formed its own cluster, which has no topics; "+
-					"to join the other cluster, restart the broker with an empty data directory and --join %s; to "+
-					"keep this cluster, restart the broker with %s",
+				b.stop(fmt.Errorf("%w; this broker has started a separate cluster, which has no topics yet. To join "+
+					"the existing cluster, restart with an empty data directory and --join %s. To keep the separate "+
+					"cluster, restart with %s",
 					p.Err, p.Member.Gossip, b.named("new-cluster")))
 			}
 			select {

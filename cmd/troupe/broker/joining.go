@@ -59,8 +59,8 @@ func (b *service) openAndJoin(ctx context.Context) error {
 		if err := b.cluster.AwaitUncontested(ctx); !errors.Is(err, membership.ErrRivalEnded) {
 			return err
 		}
-		b.log.Info("another broker was running on a copy of this data directory and has exited; restarting with a " +
-			"higher incarnation number")
+		b.log.Info("a duplicate broker that used a copy of this data directory has exited; this broker is restarting " +
+			"with a higher incarnation number")
 		if err := errors.Join(b.cluster.Close(), b.directory.Close()); err != nil {
 			return err
 		}
@@ -142,8 +142,8 @@ func (b *service) awaitCluster(ctx context.Context, begins bool) error {
 			next := "start the other brokers with the same --bootstrap-expect and --join"
 			if !begins {
 				b.http.wait("the broker is waiting to join a cluster: " + waiting)
-				next = fmt.Sprintf("check that --join names a running broker, with its --gossip port if that is not "+
-					"%d", membership.DefaultGossipPort)
+				next = fmt.Sprintf("check that --join names a running broker; include that broker's gossip port "+
+					"unless it is the default, %d", membership.DefaultGossipPort)
 			}
 			b.log.Info("waiting for a cluster", "for", waiting, "gossip", b.cluster.Gossip(), "next", next)
 		}

@@ -84,8 +84,8 @@ func (l *links) close() {
 func (b *service) startsMet(self wal.Identity) []remote.Identity {
 	lives, err := b.directory.Met()
 	if err != nil {
-		b.log.Warn("cannot read the recorded peer incarnations; stale copies of a data directory may go undetected "+
-			"until every peer has reconnected", "reason", err)
+		b.log.Warn("cannot read the stored incarnation numbers of other brokers; until they have all reconnected, "+
+			"this broker may not detect one that starts on an outdated data directory", "reason", err)
 	}
 	var all []remote.Identity
 	for _, l := range lives {

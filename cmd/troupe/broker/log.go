@@ -13,7 +13,7 @@ func newLog(out io.Writer, c config.Log) *slog.Logger {
 	var options slog.HandlerOptions
 	level := new(slog.LevelVar)
 	if err := level.UnmarshalText([]byte(c.Level)); err != nil {
-		panic("invalid log level passed validation: " + c.Level)
+		panic("bug: the configuration check accepted an invalid log level: " + c.Level)
 	}
 	options.Level = level
 	if c.Format == "text" || c.Format == "auto" && terminal.IsTerminal(out) {

@@ -62,8 +62,8 @@ const raiseFiles = "run `ulimit -n 131072` before starting the broker, or set Li
 // tell logs that there are more partitions than may hold files, if so.
 func (f *openFiles) tell(held int, log *slog.Logger) {
 	if most := f.logs(); held > most {
-		log.Info("open file limit too low to keep all partitions open; the least recently written partitions will "+
-			"close their files",
+		log.Info("open file limit too low to keep all partitions open; closing the files of the partitions that have "+
+			"been idle longest",
 			"partitions", held, "at_once", most, "limit_of_open_files", f.limit, "next",
 			"if most partitions are written continuously, raise the limit: "+raiseFiles)
 	}

@@ -46,8 +46,8 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 	if !m.saved && state.Level >= catalog.Operations {
 		m.saved = true
 		if err := m.directory.SetMarker(wal.NewMember, "this broker may be replacing a lost broker"); err != nil {
-			m.log.Warn("cannot record that this broker is new; after a restart, it may report that it is ready "+
-				"before it has caught up", "error", err)
+			m.log.Warn("cannot mark the data directory as new; if the broker restarts, it may report ready before it "+
+				"has caught up", "error", err)
 		}
 	}
 	unseen := map[id.Node]int64{} // replicas on each
@@ -70,8 +70,8 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 		if !down(n) {
 			return "still connecting to the other brokers" + doNotStop, false
 		}
-		why = fmt.Sprintf("this broker joined with an empty data directory; broker %v is down and has %s that must "+
-			"be replaced; restart that broker, or run `troupe cluster decommission %v` if its data is lost",
+		why = fmt.Sprintf("this broker joined with an empty data directory and is waiting for broker %v, which is "+
+			"down and has %s; restart that broker, or run `troupe cluster decommission %v` if its data is lost",
 			n, terminal.Plural(replicas, "replica"), n)
 	}
 	return why + doNotStop, false

@@ -58,7 +58,7 @@ func (p *peerReservations) check(node id.Node, incarnation, nonce uint64) error 
 	defer p.mu.Unlock()
 	if r := p.byNode[node]; incarnation <= r.Incarnation && nonce != r.Nonce {
 		return fmt.Errorf("broker %v started on an outdated copy of its data directory "+
-			"(incarnation %d; the cluster has already seen %d)",
+			"(the copy has incarnation %d, but the cluster has already seen incarnation %d)",
 			node, incarnation, r.Incarnation)
 	}
 	return nil
@@ -91,8 +91,8 @@ func (p *peerReservations) save(store func([]wal.PeerStart) error) error {
 func (b *service) loadReservations() {
 	stored, err := b.directory.Reservations()
 	if err != nil {
-		b.log.Warn("cannot read the incarnation numbers that peers have reserved; stale copies of a data directory "+
-			"may go undetected until every peer has reconnected", "reason", err)
+		b.log.Warn("cannot read the incarnation numbers that other brokers have reserved; until they have all "+
+			"reconnected, this broker may not detect one that starts on an outdated data directory", "reason", err)
 	}
 	b.reservations = newPeerReservations(stored)
 }

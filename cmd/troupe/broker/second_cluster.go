@@ -121,16 +121,16 @@ func (b *service) fenceFor(m membership.MissingBroker) {
 		return
 	}
 	if err := b.directory.SetMarker(wal.Fenced, reason); err != nil {
-		b.log.Error("cannot record that this broker is fenced; after a restart, it will accept writes until the "+
-			"other cluster contacts it", "reason", err)
+		b.log.Error("cannot save this broker's fenced state; if the broker restarts, it will accept writes until the "+
+			"original cluster fences it again", "reason", err)
 	}
 }
 
 func (b *service) fence(node *actors.Node, reason string) {
 	const problem = "this broker started a second cluster on an empty data directory and rejects writes"
-	next := fmt.Sprintf("copy out any records that this broker has acknowledged (reads still work), stop the broker, "+
-		"and move %s aside; then mount the original disk, or, if that disk is lost, start with an empty directory "+
-		"and %s; to keep the new cluster instead, restart with %s",
+	next := fmt.Sprintf("save any records that this broker has acknowledged (reads still work). Then stop the "+
+		"broker, move %s aside, and mount the original disk. If that disk is lost, start with an empty directory and "+
+		"%s. If you meant to create a new cluster, just restart with %s",
 		b.config.Data.Directory, b.named("join"), b.named("new-cluster"))
 	node.Fence(problem + ": " + reason + "; " + next)
 	b.log.Error(problem, "reason", reason, "next", next)

@@ -245,8 +245,8 @@ func (b *service) close(twin bool) error {
 	}
 	b.spans.close()
 	if b.node != nil && within(b.config.Serve.DrainTime, b.node.Shutdown) != nil {
-		problems = append(problems, fmt.Errorf("the logs did not close within %v; they will be recovered at the next "+
-			"start without losing acknowledged writes; increase --drain-time to wait longer", b.config.Serve.DrainTime))
+		problems = append(problems, fmt.Errorf("the logs did not close within %v; no acknowledged write is lost, and "+
+			"the next start will recover the logs; increase --drain-time to wait longer", b.config.Serve.DrainTime))
 	}
 	if b.stopReserving != nil {
 		b.stopReserving()
@@ -264,7 +264,8 @@ func (b *service) close(twin bool) error {
 			leave = b.cluster.Close
 		}
 		if err := leave(); err != nil {
-			b.log.Debug("cannot announce the shutdown to other brokers; they will detect it", "reason", err)
+			b.log.Debug("cannot announce the shutdown; the other brokers will detect that this broker is down",
+				"reason", err)
 		}
 	}
 	if b.links != nil {

@@ -19,8 +19,8 @@ type staleCopyError struct {
 // operator regards as the original, so the remedy never discards one.
 func (e *staleCopyError) Error() string {
 	return fmt.Sprintf("this data directory is a copy or is out of date: %s; its records are unchanged; run the "+
-		"broker on its most recent directory only; if %s is the most recent directory or the only one left, keep it "+
-		"and see `troupe cluster readmit --help`", e.reason, e.directory)
+		"broker on its most recent directory only. If there is no newer directory than %s, keep it and see `troupe "+
+		"cluster readmit --help`", e.reason, e.directory)
 }
 
 // Unwrap returns membership.ErrTwin.

@@ -153,6 +153,6 @@ func CheckLine(line []byte) error {
 	if _, guessed := unmarked(append(slices.Clip(line), '\n', 0)); guessed != surelyWide {
 		return nil
 	}
-	return &Error{"this line is UTF-16 but earlier lines are not (appending with >> in Windows PowerShell causes " +
-		"this); save the whole file as UTF-8"}
+	return &Error{"this line is UTF-16 but earlier lines are not, probably because Windows PowerShell appended it " +
+		"with >>; save the whole file as UTF-8"}
 }

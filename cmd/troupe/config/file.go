@@ -119,8 +119,8 @@ func (f *file) walk(name string, node *yaml.Node) error {
 	case node.Kind == yaml.ScalarNode && node.Tag == "!!null" && (name == "" || isSection(name)):
 		return nil // everything below is commented out
 	case node.Kind == yaml.ScalarNode && isSection(name):
-		return wrong(f.at(node.Line), "%q is a section, not a setting; indent its settings below it as NAME: VALUE, "+
-			"with a space after the colon", name)
+		return wrong(f.at(node.Line), "%q is a section, not a setting; put its settings on indented lines below it, "+
+			"as NAME: VALUE (with a space after the colon)", name)
 	case node.Kind == yaml.ScalarNode && name != "":
 		if line, twice := f.lines[name]; twice {
 			return wrong(f.at(node.Line), "%s is already set on line %d", name, line)
@@ -130,7 +130,7 @@ func (f *file) walk(name string, node *yaml.Node) error {
 		return nil
 	case name == "":
 		return wrong(f.at(node.Line),
-			"the file must map sections to settings, such as `gateway: {address: 127.0.0.1:9642}`")
+			"the file must contain sections with settings in them, such as `gateway: {address: 127.0.0.1:9642}`")
 	}
 	return wrong(f.at(node.Line), "%s must be a single value, not a list or a YAML alias", name)
 }

@@ -111,7 +111,8 @@ func TestWrongFile(t *testing.T) {
 		{"unknown key", "gateway:\n  adress: x\n", `:2: unknown setting "gateway.adress"; the closest match is gateway.address`},
 		{"unknown section", "gatway:\n  address: x\n", `:2: unknown setting "gatway.address"; the closest match is gateway.address`},
 		{"a section that is a value", "gateway: 127.0.0.1:9642\n", `:1: "gateway" is a section, not a setting`},
-		{"no space behind a colon", "gateway:\n  address:127.0.0.1:9642\n", ":2: \"gateway\" is a section, not a setting; indent its settings below it as NAME: VALUE, with a space"},
+		{"no space behind a colon", "gateway:\n  address:127.0.0.1:9642\n", ":2: \"gateway\" is a section, not a " +
+			"setting; put its settings on indented lines below it, as NAME: VALUE (with a space"},
 		{"a value that is a list", "gateway:\n  address: [a, b]\n", ":2: gateway.address must be a single value"},
 		{"a value that is a section", "data:\n  directory:\n    name: x\n", `:3: unknown setting "data.directory.name"`},
 		{"twice", "log:\n  level: info\nlog.level: warn\n", ":3: log.level is already set on line 2"},
@@ -125,7 +126,7 @@ func TestWrongFile(t *testing.T) {
 		{"an open quotation mark", "cluster:\n  rack: \"a\n", "unclosed quote"},
 		{"a code page", "# a comment\ncluster:\n  rack: z\xfcrich\n", ":3: invalid UTF-8 byte 0xfc; save the file as UTF-8"},
 		{"UTF-32", "\xff\xfe\x00\x00#\x00\x00\x00", "the text is UTF-32, which is not supported; save it as UTF-8"},
-		{"a list", "- gateway\n", ":1: the file must map sections"},
+		{"a list", "- gateway\n", ":1: the file must contain sections"},
 		{"two documents", "log: {level: warn}\n---\nlog: {level: info}\n", "only one YAML document"},
 		{"no level", "log:\n  level: loud\n", `:2: invalid value "loud" for log.level: must be one of debug, info, warn, error`},
 		{"no size", "gateway:\n  frame_bytes: big\n", "1MiB"},

@@ -28,10 +28,11 @@ var table = []Setting{
 			"auto means 5% of the disk, up to 1 GiB",
 		"auto", func(c *Config) any { return &c.Data.Reserve }},
 	{"data.syncs", "", Count,
-		"max concurrent fsyncs and uncached reads; the broker may combine many fsyncs into one syncfs call", "8",
+		"max concurrent disk operations (fsyncs and uncached reads); the broker may combine many fsyncs into one " +
+			"syncfs call", "8",
 		func(c *Config) any { return &c.Data.Syncs }},
 	{"data.scrub_bytes", "", Rate,
-		"bytes per second that the scrub reads to check old segments for corruption; off disables the scrub",
+		"read rate, in bytes per second, of the scrub that checks old segments for corruption; off disables the scrub",
 		"4MiB", func(c *Config) any { return &c.Data.ScrubBytes }},
 	{"data.scrub_every", "", Duration, "how often the scrub starts a new pass over all old segments", "1d",
 		func(c *Config) any { return &c.Data.ScrubEvery }},
@@ -40,7 +41,7 @@ var table = []Setting{
 		"listen address for the native protocol (troupe commands and the Go client); port 0 picks a free port",
 		"127.0.0.1:9642", func(c *Config) any { return &c.Gateway.Address }},
 	{"gateway.insecure", "insecure", Switch,
-		"accept clients without TLS or authentication on every listener; TLS and logins still work",
+		"make TLS and authentication optional on every listener",
 		"false", func(c *Config) any { return &c.Gateway.Insecure }},
 	{"gateway.certificate_file", "certificate", OptionalPath,
 		"TLS certificate (PEM) for client listeners; replaces the certificate derived from the cluster secret; " +
@@ -65,7 +66,8 @@ var table = []Setting{
 	{"gateway.frame_bytes", "", Bytes, "max size of a request or response frame after the handshake", "",
 		func(c *Config) any { return &c.Gateway.Limits.FrameBytes }},
 	{"gateway.batch_bytes", "", Bytes,
-		"max record batch size, regardless of topic settings; the default shrinks to fit the other size limits",
+		"max record batch size, regardless of topic settings; the default is reduced automatically if the other size " +
+			"limits require it",
 		"", func(c *Config) any { return &c.Gateway.Limits.BatchBytes }},
 	{"gateway.batch_records", "", Count, "max records per batch", "",
 		func(c *Config) any { return &c.Gateway.Limits.BatchRecords }},
@@ -76,7 +78,7 @@ var table = []Setting{
 	{"gateway.decompressed_bytes", "", Bytes, "max size of a batch after decompression", "",
 		func(c *Config) any { return &c.Gateway.Limits.DecompressedBytes }},
 	{"gateway.decompressions", "", Count,
-		"max concurrent batch decompressions per broker; the same limit applies to recompressions",
+		"max batches that the broker decompresses at a time; also limits the batches that it recompresses",
 		"", func(c *Config) any { return &c.Gateway.Limits.Decompressions }},
 	{"gateway.inflight_requests", "", Count, "max in-flight requests per connection", "",
 		func(c *Config) any { return &c.Gateway.Limits.InflightRequests }},
@@ -132,8 +134,8 @@ var table = []Setting{
 			"wildcard host replaced by the --advertise host",
 		"", func(c *Config) any { return &c.Kafka.AdvertiseListeners }},
 	{"kafka.addressing", "kafka-addressing", Addressing,
-		"whether Kafka clients see every broker (per-broker) or one address (single); auto selects per-broker for a " +
-			"new cluster and keeps the current mode of an upgraded cluster",
+		"per-broker advertises every broker to Kafka clients; single presents the cluster as one broker; auto means " +
+			"per-broker, except that an upgraded cluster keeps its current mode",
 		"auto", func(c *Config) any { return &c.Kafka.Addressing }},
 	{"kafka.create_topics", "", Switch,
 		"automatically create missing topics that Kafka clients produce or subscribe to",
@@ -155,8 +157,8 @@ var table = []Setting{
 		"create a new cluster once this many brokers are up; --join must list exactly those brokers",
 		"", func(c *Config) any { return &c.Cluster.Expect }},
 	{"cluster.new_cluster", "new-cluster", Switch,
-		"start a new cluster even though a broker of another cluster has used this address; " +
-			"needed for one start only",
+		"allow a new cluster to start at an address that another cluster's broker used before; only needed at the " +
+			"first start",
 		"false", func(c *Config) any { return &c.Cluster.New }},
 	{"cluster.secret_file", "secret-file", OptionalPath,
 		"cluster secret file, one secret per line: the broker uses the first secret and accepts any of them; " +
@@ -171,8 +173,8 @@ var table = []Setting{
 		"CA certificates (PEM) that verify other brokers; these CAs must sign only broker certificates",
 		"", func(c *Config) any { return &c.Cluster.Authority }},
 	{"cluster.catch_up_bytes", "", Bytes,
-		"max bytes per second that a leader reads for lagging followers while producers are writing; if 4 times " +
-			"the write rate is higher, that is the limit",
+		"throttle, in bytes per second, for followers that catch up while producers are writing; automatically " +
+			"raised to at least 4 times the produce throughput",
 		"40MiB", func(c *Config) any { return &c.Cluster.CatchUpBytes }},
 	{"cluster.hold_feature_level", "", Switch,
 		"keep the cluster's feature level from rising, so that brokers can be rolled back to the older version",
@@ -212,7 +214,7 @@ var table = []Setting{
 		"", func(c *Config) any { return &c.Trace.Endpoint }},
 
 	{"serve.drain_time", "drain-time", Duration,
-		"timeout for each of the two steps of a graceful shutdown: finishing client requests and closing partitions",
+		"how long a graceful shutdown waits for client requests to finish, and then again for partitions to close",
 		"10s", func(c *Config) any { return &c.Serve.DrainTime }},
 }
 

@@ -35,7 +35,7 @@ func (c condition) check() error {
 			": must be key, value, key.NAME, value.NAME or header.NAME"}
 	}
 	if root == "header" && c.Field == root {
-		return &formError{"a header filter needs the header's name: use header.NAME"}
+		return &formError{"the header name is missing from the filter: use header.NAME"}
 	}
 	for _, o := range operators {
 		if o.Name == c.Operator {

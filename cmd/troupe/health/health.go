@@ -177,9 +177,9 @@ func leaderless(cluster *protocol.DescribeClusterResponse) (all []string) {
 	n := cluster.Leaderless
 	if cluster.CatalogLeader == 0 {
 		n-- // the catalog's own partition, which has a line of its own
-		all = append(all, "the catalog has no leader, so topics cannot be created, altered or reassigned; "+
-			"start the brokers listed by `troupe cluster partitions __catalog`; if a majority of those brokers is "+
-			"permanently lost, see `troupe cluster recover --help`")
+		all = append(all, "the catalog has no leader, so topics cannot be created, altered or reassigned. Start the "+
+			"brokers listed by `troupe cluster partitions __catalog`. If a majority of those brokers is permanently "+
+			"lost, see `troupe cluster recover --help`")
 	}
 	if n > 0 {
 		all = append(all, terminal.Plural(n, "partition")+" without a leader and unavailable for writes; "+
@@ -218,8 +218,8 @@ func downText(down protocol.ClusterNode, cluster *protocol.DescribeClusterRespon
 				what, short[n.Node], short[down.Node], dismiss)
 		}
 	}
-	return fmt.Sprintf("%s; check its log and restart it with the same data directory; "+
-		"if the data is lost, start a new broker with an empty directory and --join, then run %s", what, dismiss)
+	return fmt.Sprintf("%s; check the broker's log and restart it with the same data directory. If its data is lost, "+
+		"start a new broker with an empty directory and --join, then run %s", what, dismiss)
 }
 
 // Print shows it to people, with so many problems at most.

@@ -43,7 +43,7 @@ func (f *Flags) checkSameCluster(ctx context.Context, l *Login, addresses []stri
 		return errors.New("--certificate takes precedence")
 	}
 	if l.Authority == nil && !l.System && (l.User == "" || onLoopback(l.Broker)) {
-		return errors.New("it has no CA certificate with which to verify the requested broker")
+		return errors.New("that login has no CA certificate to verify the requested broker")
 	}
 	trust, authorities := client.WithTLS(nil), []*x509.Certificate(nil)
 	if l.Authority != nil {
@@ -95,7 +95,7 @@ func checkAdvertised(ctx context.Context, l *Login, addresses []string) error {
 		return err
 	})
 	if err != nil {
-		return errors.New("its brokers did not confirm that the requested address is in their cluster")
+		return errors.New("that login's brokers did not confirm that the requested address belongs to their cluster")
 	}
 	for _, address := range addresses {
 		if !slices.Contains(members, address) {

@@ -31,7 +31,7 @@ type ReadyTimes struct {
 
 // Write prints them for people.
 func (f *StartFigures) Write(w io.Writer) {
-	fmt.Fprintf(w, "  %s created: all had a leader after %.1f s, all had accepted a record after %.1f s\n",
+	fmt.Fprintf(w, "  %s created: all had a leader after %.1f s, and all had accepted a record after %.1f s\n",
 		terminal.Plural(int64(f.Partitions), "partition"), f.Created.Led,
 		f.Created.Written)
 	fmt.Fprintf(w,

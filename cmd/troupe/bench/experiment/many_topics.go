@@ -28,11 +28,12 @@ type TopicFigures struct {
 // Write prints them for people.
 func (f *TopicFigures) Write(w io.Writer) {
 	fmt.Fprintf(w,
-		"  created %s with one partition each on %s in %.1f s, %d at a time; all had a leader after %.1f s; max "+
-			"request latency %.0f ms\n",
+		"  created %s (one partition each) on %s in %.1f s, using %d concurrent requests\n  all topics had a leader "+
+			"after %.1f s; the slowest request took %.0f ms\n",
 		terminal.Plural(int64(f.Topics), "topic"), terminal.Plural(int64(f.Brokers), "broker"), f.Created, topicCreators, f.Led, f.Slowest)
 	fmt.Fprintf(w,
-		"  creation rate: %.0[2]f/s for the first %[1]d topics, %.0[3]f/s for the last %[1]d, ratio %.2[4]f\n",
+		"  topics created per second: %.0[2]f for the first %[1]d topics, %.0[3]f for the last %[1]d topics, ratio "+
+			"%.2[4]f\n",
 		f.Stretch, f.Rates[0], f.Rates[len(f.Rates)-1], f.Ratio)
 }
 

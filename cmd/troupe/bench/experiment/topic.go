@@ -46,7 +46,7 @@ func (b *Broker) awaitLeaders(ctx context.Context, partitions int64) error {
 		return false, pause(ctx, looks.next(time.Now(), partitions-has+leaderless))
 	})
 	if errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
-		return fmt.Errorf("only %s of %s had a leader when --patience expired",
+		return fmt.Errorf("only %s of %s had a leader before the timeout (--patience)",
 			humanize.Comma(max(has-leaderless, 0)), terminal.Plural(partitions, "partition"))
 	}
 	return err
@@ -93,7 +93,7 @@ func (b *Broker) deleteTopic(ctx context.Context, others int) error {
 			return err
 		}
 		if pause(ctx, looks.next(time.Now(), int64(left-others))) != nil {
-			return fmt.Errorf("%s of the deleted topic remained on disk when --patience expired",
+			return fmt.Errorf("%s of the deleted topic remained on disk after the timeout (--patience)",
 				terminal.Plural(int64(left-others), "replica"))
 		}
 	}
