@@ -64,7 +64,8 @@ func (c *catalogActor) askNews() {
 	}
 	if known := c.routing.fold.Load(); known != nil && known.Version > t.fold.State().Version {
 		if err := t.fold.Restore(known.Snapshot()); err != nil {
-			panic(&partitions.InvariantError{Invariant: "a catalog snapshot must be restorable", Got: err, Want: nil})
+			panic(&partitions.InvariantError{Invariant: "restoring a catalog snapshot must succeed",
+				Got: err, Want: nil})
 		}
 	}
 	t.asked = true

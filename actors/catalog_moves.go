@@ -181,7 +181,7 @@ func (o planOrder) propose(c *catalogActor) {
 
 func (o planOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err != nil {
-		c.log.Info("planned change rejected by the catalog; replanning", "plan", o.Why, "reason", err)
+		c.log.Info("the catalog rejected a planned change; planning again", "plan", o.Why, "reason", err)
 		c.moves.steps = nil
 		return
 	}

@@ -42,8 +42,8 @@ func (c *catalogActor) lookForStrays() {
 		}
 		names = append(names, fmt.Sprintf("replica %d of %v", uint64(r), held[r]))
 	}
-	sentence := fmt.Sprintf("this broker has replicas that the recovered catalog does not list (%s); "+
-		"they are kept but not served; read them with `troupe log dump`", strings.Join(names, ", "))
+	sentence := fmt.Sprintf("this broker has replicas that the recovered catalog does not list (%s); the broker "+
+		"keeps these replicas but does not serve them; inspect them with `troupe log dump`", strings.Join(names, ", "))
 	if was := c.routing.strays.Swap(&sentence); was == nil || *was != sentence {
 		c.log.Warn("replicas missing from the recovered catalog", "replicas", len(held), "problem", sentence)
 	}

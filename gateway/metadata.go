@@ -28,7 +28,7 @@ func (s *Session) metadata(c call, r *protocol.MetadataRequest, seen exchange.Ca
 	if n := listed(seen.State, r.Topics); n > catalog.MaxPartitionsInAll {
 		c.refuse(protocol.NewError(protocol.CodeInvalidRequest,
 			"Metadata: the requested topics have %d partitions in total, which exceeds the limit of %d per request; "+
-				"list each topic only once", n, catalog.MaxPartitionsInAll))
+				"remove duplicate topic names from the request", n, catalog.MaxPartitionsInAll))
 		return
 	}
 	// Made when it is written: the answers that a client does not read cost nothing.

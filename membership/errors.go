@@ -51,7 +51,7 @@ func (p Problem) Unwrap() error { return p.Err }
 func (p Problem) Next() string {
 	switch {
 	case p.Stop:
-		return "this broker is stopping; its final error message has the cause and the remedy"
+		return "this broker is stopping; see its final error message for the cause and the remedy"
 	case errors.Is(p.Err, ErrSecret):
 		return "if the sender is a broker of this cluster, give it the same --secret-file as the others; " +
 			"otherwise block it from this port"

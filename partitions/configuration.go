@@ -67,7 +67,7 @@ func (a *applied) reconfigure(e Entry) error {
 	}
 	for _, v := range a.configuration.Voters {
 		if len(a.configuration.Outgoing) == 0 && !next.votes(v) {
-			panic(&InvariantError{"voters must be removed only by joint consensus", next, a.configuration})
+			panic(&InvariantError{"a voter must be removed only through Raft joint consensus", next, a.configuration})
 		}
 	}
 	places := slices.Clone(a.nodes)

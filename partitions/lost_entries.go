@@ -17,7 +17,6 @@ func (r *Replica) checkCommit(m Message) error {
 	if commit <= r.log.last || m.Kind() != KindHeartbeat || m.Term() < r.term {
 		return nil
 	}
-	return fmt.Errorf("%w: the log ends at entry %d, but the replica had acknowledged entry %d; the data directory "+
-		"is an outdated "+
-		"copy, or the disk lost synced writes", ErrLostEntries, r.log.last, commit)
+	return fmt.Errorf("%w: the log ends at entry %d, but the replica had acknowledged entry %d; either the data "+
+		"directory is an outdated copy, or the disk lost synced writes", ErrLostEntries, r.log.last, commit)
 }

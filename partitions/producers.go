@@ -158,7 +158,8 @@ func (p *producers) check() {
 		}
 		touched = s.Touched
 		if len(s.Last) == 0 || len(s.Last) > WindowBatches {
-			panic(&InvariantError{"a producer's window of recent batches must be within its limit", len(s.Last), WindowBatches})
+			panic(&InvariantError{"the number of recent batches stored for a producer must be within the limit",
+				len(s.Last), WindowBatches})
 		}
 		for i := 1; i < len(s.Last); i++ {
 			if got, want := s.Last[i].First, batch.NextSequence(s.Last[i-1].Final, 1); got != want {

@@ -171,7 +171,7 @@ func (r *Replica) deliver(m *pb.Message) {
 		return
 	}
 	if err := r.node.Step(m); err != nil && err != raft.ErrStepPeerNotFound {
-		panic(&InvariantError{"Raft must accept the responses to its storage requests", err, nil})
+		panic(&InvariantError{"Raft must accept the result of each write that it requested", err, nil})
 	}
 }
 

@@ -127,7 +127,7 @@ var faultTable = [faultKinds]struct{ name, meaning string }{
 	FaultBlackout:     {"blackout", "all brokers lose power at once"},
 	FaultRolling:      {"rolling-restart", "all brokers restart gracefully, one at a time"},
 	FaultOversleep:    {"oversleep", "a leader pauses until a new leader is elected, then resumes"},
-	FaultLateView:     {"late-view", "a broker learns of a membership change late"},
+	FaultLateView:     {"late-view", "a broker learns of a membership change after a delay"},
 	FaultStaleView:    {"stale-view", "a broker's view of the membership stops updating"},
 	FaultFalseDeath:   {"false-death", "a broker wrongly considers another broker dead"},
 	FaultFlap:         {"flap", "a broker sees another broker go down and up repeatedly"},

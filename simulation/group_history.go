@@ -18,7 +18,7 @@ type given struct {
 func (w *World) told(m *Member, before, epoch int32, all []id.Partition) {
 	w.trace.mix(uint64(epoch))
 	if epoch < before {
-		w.violate(oracle.NewViolation("epoch-fell", "%s received epoch %d of %s, and then the lower epoch %d",
+		w.violate(oracle.NewViolation("epoch-fell", "%s received epoch %d of %s, and later the lower epoch %d",
 			m.member, before, m.group, epoch))
 	}
 	for _, p := range all {

@@ -47,7 +47,8 @@ func (c *Consumer) earliest(p *position) {
 	c.offsets(p, protocol.OffsetEarliest, protocol.NoTimestamp, func(invoked time.Duration, l *protocol.ListedOffset) {
 		if l.Offset != l.LogStart || l.Offset > l.HighWatermark {
 			c.world.violate(oracle.NewViolation("inconsistent-answer",
-				"%s requested the start offset of %v and received %d, with log start %d and high watermark %d",
+				"%s requested the start offset of %v and received %d, which contradicts the response's log start %d "+
+					"or high watermark %d",
 				c.client.name, p.partition(), l.Offset, l.LogStart, l.HighWatermark))
 		}
 		c.told(p, invoked, l.Term, l.Offset, l.HighWatermark, c.world.several())

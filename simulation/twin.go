@@ -247,7 +247,8 @@ func (t *Twin) slot() wal.Slot {
 // cut removes the entries from index on: the durable index is lowered first, then later segments go, newest first.
 func (t *Twin) cut(index id.Index) error {
 	if index < t.first {
-		panic(&partitions.InvariantError{Invariant: "the log must not be truncated below its first entry", Got: index, Want: t.first})
+		panic(&partitions.InvariantError{Invariant: "truncation must not go back beyond the log's first entry",
+			Got: index, Want: t.first})
 	}
 	if t.durable >= index {
 		t.durable = index - 1

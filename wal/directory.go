@@ -258,7 +258,7 @@ func (d *Directory) make() error {
 		return fmt.Errorf("replicas are registered, but the identity file is missing: %w", partitions.ErrDamaged)
 	}
 	if d.options.Random == nil {
-		return errors.New("a new data directory needs Options.Random to generate its node id")
+		return errors.New("Options.Random is required to generate the node id of a new data directory")
 	}
 	if err := makeDirectory(d.replicas()); err != nil {
 		return err

@@ -54,7 +54,7 @@ func (l *Log) Holes() ([]partitions.Hole, error) {
 // healable tells why holes cannot be filled.
 func (l *Log) healable() error {
 	if d := l.recovered.Damage; d != nil && d.Kind != partitions.DamageHole {
-		return fmt.Errorf("replica %d has lost state that peers cannot restore: %s: %w",
+		return fmt.Errorf("replica %d has lost state that cannot be copied from other replicas: %s: %w",
 			l.owner, d.Reason, partitions.ErrDamaged)
 	}
 	return nil

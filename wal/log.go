@@ -293,7 +293,7 @@ func (l *Log) syncSegments() error {
 			return err
 		}
 		if info.Size() != s.size {
-			return fmt.Errorf("segment %s has %d bytes, expected %d: tidwall/wal rolled the segment "+
+			return fmt.Errorf("segment %s has %d bytes, expected %d: the tidwall/wal library started a new segment "+
 				"at an unexpected size",
 				segmentName(s.first), info.Size(), s.size)
 		}

@@ -143,8 +143,8 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 		return i, nil
 	}
 	if i.newest == nil {
-		i.found(Finding{Health: HealthAmnesia, Text: "no valid checkpoint exists, so the voters and the log start " +
-			"are unknown"})
+		i.found(Finding{Health: HealthAmnesia, Text: "no valid checkpoint exists, so the partition's voters and the " +
+			"log start are unknown"})
 	}
 	return i, i.inspectSegments(names)
 }
@@ -237,7 +237,7 @@ func (i *Inspection) inspectCheckpoints(names []string) error {
 		}
 		c, err := ParseCheckpoint(b, i.Stored.Replica)
 		if err == nil && c.Index != index[0] {
-			c, err = nil, fmt.Errorf("the file holds the checkpoint of entry %d, which does not match the file name: %w",
+			c, err = nil, fmt.Errorf("the checkpoint is for entry %d, but its file name gives a different entry: %w",
 				c.Index, partitions.ErrDamaged)
 		}
 		i.Checkpoints = append(i.Checkpoints, CheckpointFound{Name: name, Bytes: int64(len(b)), Checkpoint: c, Err: err})

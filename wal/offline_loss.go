@@ -82,10 +82,10 @@ func (i *Inspection) beyondRepair() error {
 		return refuse("the replica's directory is missing, so its end offset is unknown; " +
 			"restore the directory from a backup, or delete the topic and create a new one")
 	case i.newest == nil:
-		return refuse("no valid checkpoint exists, so the voters are unknown; " +
+		return refuse("no valid checkpoint exists, so the partition's voters are unknown; " +
 			"restore a checkpoint from a backup of the directory, or delete and recreate the topic")
 	case health == HealthWrong:
-		return refuse("the log is inconsistent although its checksums are valid, so the disk is not the cause; " +
+		return refuse("the log is inconsistent, but the disk is not the cause, because the checksums are valid; " +
 			"keep the files and report this as a bug")
 	}
 	if i.slot.Phase == PhaseInstalling {

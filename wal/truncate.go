@@ -102,7 +102,8 @@ func (l *Log) checkTail() error {
 		return err
 	}
 	if id.Index(last) != l.last {
-		panic(&partitions.InvariantError{Invariant: "the segment files must end at the last entry of the log", Got: id.Index(last), Want: l.last})
+		panic(&partitions.InvariantError{Invariant: "the last segment file must end with the log's last entry",
+			Got: id.Index(last), Want: l.last})
 	}
 	return nil
 }

@@ -35,13 +35,13 @@ func (g *guard) pass(m *remote.RemoteMessage) (charged int, err error) {
 	switch t := m.MessageType.(type) {
 	case *remote.RemoteMessage_ConnectRequest:
 		if t.ConnectRequest.GetServerConnection() == nil || g.connected {
-			return 0, fmt.Errorf("repeated or invalid connect request: %w", errForeign)
+			return 0, fmt.Errorf("the peer sent a repeated or invalid connect request: %w", errForeign)
 		}
 		g.connected = true
 		return 0, nil
 	case *remote.RemoteMessage_MessageBatch:
 		if !g.connected {
-			return 0, fmt.Errorf("messages were sent before the connect request: %w", errForeign)
+			return 0, fmt.Errorf("the peer sent messages before its connect request: %w", errForeign)
 		}
 		return g.passBatch(t.MessageBatch)
 	}

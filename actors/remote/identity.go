@@ -95,7 +95,8 @@ func parseHello(b []byte) (Identity, error) {
 		}
 	}
 	if !i.whole() {
-		return Identity{}, fmt.Errorf("the peer's hello has no cluster id, broker id or incarnation: %w", errHandshake)
+		return Identity{}, fmt.Errorf("the peer's hello is missing its cluster id, broker id or incarnation: %w",
+			errHandshake)
 	}
 	return i, nil
 }

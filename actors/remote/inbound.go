@@ -104,7 +104,7 @@ func (l *Link) welcome(s grpc.ServerStream) (*inbound, error) {
 		return nil, fmt.Errorf("%w: %w", errBroken, err)
 	}
 	if meant := given.Get(meantKey); len(meant) > 0 && meant[0] != l.options.Identity.Node.String() {
-		return nil, fmt.Errorf("broker %v tried to reach broker %q, but reached this broker: %w",
+		return nil, fmt.Errorf("broker %v meant to connect to broker %q, but reached this broker instead: %w",
 			i.Node, meant[0], errMet) // the hello reports this to the peer
 	}
 	name := l.system.NewLocalPID(fmt.Sprintf("%v/%d", i.Node, l.numbers.Add(1)))

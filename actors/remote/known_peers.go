@@ -31,7 +31,7 @@ func (k *knownPeers) admit(i Identity) error {
 		return fmt.Errorf("this broker connected to itself: %w", errMet)
 	}
 	if i.Node == k.self.Node {
-		return fmt.Errorf("the peer has this broker's own id %v: %w", i.Node, errTwin)
+		return fmt.Errorf("the peer has the same id as this broker, %v: %w", i.Node, errTwin)
 	}
 	if i.Epoch != k.self.Epoch {
 		return fmt.Errorf("broker %v has catalog epoch %v, but this broker has %v: %w",

@@ -12,7 +12,7 @@ var (
 	errPlain     = errors.New("TLS is not in use")
 	errCrowd     = errors.New("limit reached")
 	errForeign   = errors.New("not permitted on a peer connection")
-	errContested = errors.New("the peer's incarnation differs from the incarnation announced in gossip")
+	errContested = errors.New("the peer's incarnation number differs from the one that gossip reports for it")
 	errImpostor  = errors.New("identity does not match the certificate")
 	errMet       = errors.New("wrong broker at this address")
 	errReplaced  = errors.New("replaced by a newer peer connection")

@@ -99,7 +99,8 @@ func (s Secret) authorityKey() ed25519.PrivateKey {
 func (s Secret) derive(purpose string, size int) []byte {
 	key, err := hkdf.Key(sha256.New, []byte(s.text), nil, purpose, size)
 	if err != nil {
-		panic(fmt.Sprintf("remote: derive %d bytes from a secret: %v", size, err)) // sizes are constants that HKDF permits
+		panic(fmt.Sprintf("remote: cannot derive a %d-byte key from a secret: %v",
+			size, err)) // sizes are constants that HKDF permits
 	}
 	return key
 }

@@ -133,7 +133,8 @@ func (t *transport) answer(raw net.Conn) (net.Conn, credentials.AuthInfo, error)
 		return nil, nil, err
 	}
 	if string(head) != preface {
-		return nil, nil, fmt.Errorf("the remote process is not a broker, or it uses TLS and this broker does not: %w",
+		return nil, nil, fmt.Errorf("either the remote process is not a broker, or it uses TLS while this broker "+
+			"does not: %w",
 			errHandshake)
 	}
 	return insecure.NewCredentials().ServerHandshake(&replayed{Conn: raw, head: head})

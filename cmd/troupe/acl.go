@@ -28,7 +28,8 @@ const aclWords = `
 USER is a user name, or '*' for all users.
 
 RIGHTS is a comma-separated list of permissions: read, write, create, delete, alter, describe, describe-configs,
-alter-configs, cluster-action, idempotent-write or all. Allowing read, write, delete or alter also allows describe.
+alter-configs, cluster-action, idempotent-write or all. The read, write, delete and alter permissions each include
+describe.
 
 RESOURCE is topic:NAME, group:NAME, transactional-id:NAME or cluster. 'topic:PREFIX*' matches topics by prefix, and
 'topic:*' matches all topics. A permission is skipped for any resource that does not support it.
@@ -109,8 +110,8 @@ func typedRules(arguments []string, host string) ([]client.Rule, error) {
 func (s *session) warnOfNobody(ctx context.Context, broker *client.Client, name string) error {
 	users, err := broker.ListUsers(ctx)
 	if err == nil && name != "*" && name != catalog.Anonymous && !isUser(users, name) {
-		fmt.Fprintf(s.Problems, "user %s does not exist; the ACL will apply to a future user or a client certificate "+
-			"with that name\n", name)
+		fmt.Fprintf(s.Problems, "user %s does not exist; the ACL will apply once you create the user, and to any "+
+			"client certificate with that name\n", name)
 	}
 	return err
 }
@@ -155,8 +156,8 @@ func aclRemoveCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "remove USER [RIGHTS RESOURCE...]",
 		Short: "Remove a user's ACLs",
-		Long: `Removes the user's allow and deny ACLs that match the permissions and resources exactly.
-With only USER, removes all of the user's ACLs.
+		Long: `Removes the user's allow and deny ACLs for exactly the given permissions and resources. If you give
+only USER, the command removes all of the user's ACLs.
 ` + aclWords,
 		Example: `  troupe acl remove ann write topic:orders
   troupe acl remove ann`,
@@ -195,7 +196,7 @@ With only USER, removes all of the user's ACLs.
 		},
 	}
 	command.Flags().StringVar(&host, "host", "",
-		"remove only ACLs for this IP `ADDRESS`; '*' selects ACLs that apply to any host")
+		"remove only the ACLs for this client IP `ADDRESS`; use '*' for the ACLs that have no host restriction")
 	return command
 }
 

@@ -43,8 +43,8 @@ func benchProduceCommand(s *session) *cobra.Command {
 		Long: `Produce records at a fixed rate, or as fast as possible, and report throughput and latency percentiles.
 
 Latency is measured from each record's scheduled send time to its acknowledgement, so a broker stall raises the
-latency of every record that was due during the stall. Set --rate to measure latency. Without --rate, the reported
-latency is mostly time spent waiting in the client's full buffer.`,
+latency of every record that was due during the stall. Set --rate to measure latency. Without --rate, the client's
+buffer fills up, and the reported latency is mostly time spent waiting in that buffer.`,
 		Example: `  troupe bench produce --data ./troupe-data             # max throughput
   troupe bench produce --rate 200000 --duration 30s
   troupe bench produce --rate 1000 --linger 0           # latency, compared with fsync latency
@@ -99,9 +99,9 @@ func benchConsumeCommand(s *session) *cobra.Command {
 		Short: "Measure consume throughput",
 		Long: `Consume a topic from start to end several times and report the throughput of each pass.
 
-If the topic does not exist, it is created and filled with --records records first. To measure reads
-with a cold cache, first run with --topic and --keep. Then restart the broker and run again on the
-same topic.`,
+If the topic does not exist, the benchmark first creates it and writes the number of records given
+by --records. To measure reads with a cold cache, first run with --topic and --keep. Then restart
+the broker and run again on the same topic.`,
 		Example: `  troupe bench consume --records 5000000
   troupe bench consume --topic t --records 5000000 --passes 1 --keep  # restart the broker, then
   troupe bench consume --topic t --keep`,
@@ -162,11 +162,12 @@ func (flags *benchFlags) add(command *cobra.Command) {
 	f.DurationVar(&l.Linger, "linger", l.Linger, "max time a batch waits for more records")
 	f.StringVar(&l.Compression, "compression", l.Compression, "compression codec: none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&l.Acks, "acks", l.Acks, acksUsage)
-	f.BoolVar(&l.Keep, "keep", false, "do not delete a topic that the benchmark created")
+	f.BoolVar(&l.Keep, "keep", false, "keep the topic that the benchmark created")
 	f.StringVar(&flags.data, "data", "",
 		"data directory of a local broker, so that the report can name its file system type")
 	f.StringVar(&flags.fsyncDirectory, "fsync-dir", "",
-		"directory in which to measure fsync latency (default: the parent of --data, or the temporary directory)")
+		"directory in which to measure fsync latency (default: the parent of --data if that is set, otherwise the "+
+			"temporary directory)")
 }
 
 // addRate defines the flags of loads that write at a rate.

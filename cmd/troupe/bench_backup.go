@@ -22,8 +22,8 @@ func benchBackupCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "backup",
 		Short: "Compare backup throughput with consume throughput",
-		Long: `Start a temporary broker on this machine and fill a topic. Each round consumes the topic and then takes a
-full backup. Finally, 1% more records are written and an incremental backup is taken.
+		Long: `Start a temporary broker on this machine and fill a topic. Each round consumes the topic and then
+takes a full backup. Finally, the benchmark adds 1% more records and takes an incremental backup.
 
 A backup cannot be faster than its disk, so the disk's write throughput is measured too.`,
 		Example: "  troupe bench backup --bytes 1GB --in /var/lib",

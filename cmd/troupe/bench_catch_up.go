@@ -33,8 +33,9 @@ up.`,
 		},
 	}
 	f := command.Flags()
-	f.IntVar(&measured.Pairs, "pairs", 5, "number of times to compare normal latency with latency during catch-up")
-	f.Float64Var(&measured.Rate, "rate", 50_000, "produce rate, in 100-byte records per second")
+	f.IntVar(&measured.Pairs, "pairs", 5, "number of pairs of runs; each pair measures normal latency and latency "+
+		"during catch-up")
+	f.Float64Var(&measured.Rate, "rate", 50_000, "records per second to produce; each record has 100 bytes")
 	f.DurationVar(&measured.Bulk, "bulk", 8*time.Second, "how long to produce while the broker is down")
 	f.DurationVar(&measured.Duration, "duration", 8*time.Second, "duration of each measurement")
 	return command

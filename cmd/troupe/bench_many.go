@@ -119,7 +119,7 @@ func (flags *manyFlags) check(parts []string, files int) error {
 	case flags.Clients < 1 || flags.Clients > mostManyClients:
 		return terminal.Usagef("invalid value %d for --clients: must be from 1 to %d", flags.Clients, mostManyClients)
 	case flags.Clients+filesBeside > files:
-		return terminal.Usagef("--clients %d needs more open files than the limit of %d; raise it with ulimit -n",
+		return terminal.Usagef("--clients %d would exceed the open file limit of %d; raise the limit with ulimit -n",
 			flags.Clients, files)
 	case flags.Pairs < 1 || flags.Rate <= 0 || flags.Duration <= 0 || flags.Patience <= 0:
 		return terminal.Usagef("--pairs, --rate, --duration and --patience must be above 0")

@@ -76,7 +76,7 @@ func TestBenchMany(t *testing.T) {
 		}
 	}
 	said := must(t, "", strings.Fields(few+t.TempDir()+" requests")...)
-	if !strings.Contains(said, "4 connections") || !strings.Contains(said, "times the ping rate") || strings.Contains(said, "kill") {
+	if !strings.Contains(said, "4 connections") || !strings.Contains(said, "times that of Ping requests") || strings.Contains(said, "kill") {
 		t.Errorf("requests alone:\n%s", said)
 	}
 }

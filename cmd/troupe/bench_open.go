@@ -35,7 +35,7 @@ each log must be read from disk.`,
 		},
 	}
 	flags.add(command, "10GB", 100)
-	command.Flags().IntVar(&rounds, "rounds", 3, "number of rounds; each stops the broker once and kills it once")
+	command.Flags().IntVar(&rounds, "rounds", 3, "number of rounds; each round has one graceful stop and one kill")
 	return command
 }
 

@@ -99,7 +99,7 @@ func certClientCommand(s *session) *cobra.Command {
 		Use:   "client NAME",
 		Short: "Issue a client certificate for mTLS",
 		Long: `Prints a new client certificate and its private key in PEM format. A client that presents the certificate
-is authenticated as user NAME. NAME needs ACLs (see ` + "`troupe acl`" + `), but you do not have to create the user.
+is authenticated as user NAME. You must grant ACLs to NAME (see ` + "`troupe acl`" + `), but you do not have to create the user.
 
 Keep the file private: the certificate is valid until it expires, even if the user is deleted.
 If the file leaks, revoke the certificate with ` + "`troupe cert revoke`" + `.

@@ -29,15 +29,15 @@ func clusterAssignCommand(s *session) *cobra.Command {
 		Short: "Reassign a partition's replicas to other brokers",
 		Long: `Assign a partition to 1, 3 or 5 brokers. List the preferred leader first.
 
-Listed brokers that already have a replica keep it. A new replica catches up before it counts toward
-the quorum. Replicas on unlisted brokers are removed once the partition no longer needs them. To
-cancel a reassignment, assign the partition back to its previous brokers.
+If a listed broker already has a replica, that replica stays. A new replica catches up before it
+counts toward the quorum. Replicas on unlisted brokers are removed once the partition no longer
+needs them. To cancel a reassignment, assign the partition back to its previous brokers.
 
 Automatic balancing may move the partition again later. However, it first moves the partitions that
 have gone longest without a reassignment.
 
-The topic determines the replication factor: if you list too few brokers, the cluster soon adds
-replicas again. To change the factor, run ` + "`troupe topic alter TOPIC --set replicas=N`" + `.
+This command does not change the topic's replication factor: if you list fewer brokers, the cluster
+soon adds replicas again. To change the factor, run ` + "`troupe topic alter TOPIC --set replicas=N`" + `.
 
 Specify each broker by its ID or a unique ID prefix. ` + "`troupe cluster status`" + ` lists the IDs.`,
 		Example: `  troupe cluster assign orders/3 --nodes 1f2e,9a0b,c3d4
@@ -60,7 +60,7 @@ Specify each broker by its ID or a unique ID prefix. ` + "`troupe cluster status
 	f := command.Flags()
 	f.StringSliceVar(&flags.nodes, "nodes", nil, "target broker IDs, preferred leader first")
 	f.UintSliceVar(&flags.replace, "replace", nil,
-		"IDs of replicas to delete permanently and rebuild on the same broker, for example after a log is lost")
+		"IDs of replicas to delete and rebuild from scratch on the same broker, for example because their log is lost")
 	f.Int64Var(&flags.unless, "if", int64(protocol.AnyAssignment),
 		"reassign only if the partition's assignment version (see 'troupe cluster partitions') equals this number; "+
 			"-1 skips the check")

@@ -19,7 +19,8 @@ func clusterDecommissionCommand(s *session) *cobra.Command {
 then stop its process and delete its data directory. To add the machine back, start a broker on it
 with an empty data directory.
 
-If the command is interrupted, run it again. Until the broker has been removed, you can cancel with
+If the command is interrupted, run it again. As long as the broker has not been removed, you can
+cancel with
 ` + "`troupe cluster drain BROKER --undo`" + `.`,
 		Example: `  troupe cluster decommission 1f2e`,
 		Args:    oneBroker,

@@ -48,9 +48,9 @@ func clusterStatusCommand(s *session) *cobra.Command {
 partition is a problem if it is damaged, stopped, restarting or without a leader. Exits with status
 10 if there are problems.
 
-The output shows the cluster as seen by the broker that you connect to. UPDATED is the time since
-that broker last received a report from the listed broker. A broker that is alive but has not
-reported for a long time counts as a problem.
+The output shows the cluster as seen by the broker that you connect to. The UPDATED column shows the
+age of each broker's last status report. An old report counts as a problem, even if the broker is
+alive.
 
 Use --exit-when-healthy in scripts after starting a broker. Exit status 0 means that there are no
 problems and that all replicas are in sync, including the catalog's. You can then stop the next
@@ -79,7 +79,7 @@ the command waits for all N brokers to join.`,
 	f.BoolVar(&flags.watch, "watch", false, "refresh until interrupted")
 	f.BoolVar(&flags.untilHealthy, "exit-when-healthy", false, "poll until the cluster is healthy, then exit 0")
 	f.IntVar(&flags.brokers, "brokers", 0,
-		"minimum number of live brokers for a healthy cluster; 0 means all known brokers")
+		"number of brokers that must be up for the cluster to be healthy; 0 means all known brokers")
 	f.DurationVar(&flags.interval, "interval", 2*time.Second, "polling interval for --watch and --exit-when-healthy")
 	f.DurationVar(&flags.timeout, "timeout", 0,
 		"with --exit-when-healthy, give up after this time and exit with status 10; 0 means no limit")

@@ -28,8 +28,9 @@ func configShowCommand(s *session) *cobra.Command {
 		Long: `Shows the settings that ` + "`troupe serve`" + ` would use with the same configuration file, environment
 and flags. It does not contact a broker.
 
-Flags override environment variables (TROUPE_SECTION_KEY), which override the YAML file, which overrides the
-defaults. Sizes and durations take units: 512KiB, 8MiB, 50ms, 10s, 7d.`,
+From highest to lowest precedence, settings come from flags, environment variables
+(TROUPE_SECTION_KEY), the YAML file and the defaults. Sizes and durations take units: 512KiB, 8MiB,
+50ms, 10s, 7d.`,
 		Example: `  troupe config show
   troupe config show --config troupe.yaml --output json
   troupe config show --set gateway.idle_time=5m`,

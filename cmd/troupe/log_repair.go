@@ -52,8 +52,8 @@ Before you accept a loss, try to restore the files from a backup or a disk mirro
 				return err
 			}
 			if r.acceptLoss && len(l.Replicas) != 1 {
-				err = terminal.Usagef("--accept-loss applies to one log, but %s has %d; "+
-					"select one with --partition or pass its replica directory", arguments[0], len(l.Replicas))
+				err = terminal.Usagef("--accept-loss applies to one log, but %s has %d logs; select one with "+
+					"--partition or pass its replica directory", arguments[0], len(l.Replicas))
 				return errors.Join(err, l.Close())
 			}
 			return errors.Join(s.repairLogs(l, r), l.Close())

@@ -42,7 +42,7 @@ func oneDirectory(c *cobra.Command, arguments []string) error {
 // partitionFlag registers --partition.
 func partitionFlag(c *cobra.Command, into *string) {
 	c.Flags().StringVar(into, "partition", "",
-		"select one partition, as TOPIC/N; TOPIC is a name or a topic ID such as t17")
+		"select one partition, as TOPIC/N; TOPIC is a topic name, or a topic ID such as t17")
 }
 
 // openOffline locks a directory on which no broker runs, for a command, and lists what it holds.

@@ -33,8 +33,8 @@ func partitionRecoverCommand(s *session) *cobra.Command {
 		Long: `Recover a partition that has no leader because a majority of its replicas is permanently lost. The
 partition restarts from one surviving replica and is then re-replicated to its replication factor.
 
-Records stored only on the lost replicas are gone. Their offsets become a gap that is reported to
-consumers and never reused. ` + "`troupe topic describe`" + ` lists past recoveries.
+Records stored only on the lost replicas are gone. The lost records leave a gap in the offsets,
+which is reported to consumers. These offsets are never reused. ` + "`troupe topic describe`" + ` lists past recoveries.
 
 Recovery is rejected if the reachable replicas can elect a leader, or if one of them has more data than the replica
 that you recover from. Troupe cannot check unreachable brokers, so make sure that they are lost and not just cut off

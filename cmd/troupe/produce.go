@@ -39,9 +39,8 @@ func produceCommand(s *session) *cobra.Command {
 Records with the same key go to the same partition and stay in order. A summary is printed to standard error.
 The exit code is 0 only if every record was acknowledged.
 
-Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Other input,
-including legacy code pages, is sent unchanged. For binary data, use --raw: it converts nothing and splits
-records only at LF.`,
+Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Text in any other
+encoding is sent unchanged. For binary data, use --raw: it converts nothing and splits records only at LF.`,
 		Example: `  echo "a first record" | troupe produce hello
   troupe produce hello --key-delimiter : pairs.txt
   echo "ann:-" | troupe produce hello --key-delimiter : --null-value -      # produce a tombstone (null value)

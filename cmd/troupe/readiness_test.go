@@ -138,7 +138,7 @@ func TestFounderIsReadyOnlyAfterLookingForCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	awaitUnready(t, web, "looking for an existing cluster")
+	awaitUnready(t, web, "already form a cluster")
 	joining.Close()
 	slow.Close()
 	awaitReady(t, web)

@@ -17,8 +17,8 @@ SIGINT or SIGTERM starts a graceful shutdown: the broker completes requests in p
 A second signal kills it immediately. After any stop, including kill -9 or a power failure, the broker restarts
 from its data directory with every record that it acknowledged with acks=all.
 
-With --join, the broker joins the cluster of the given brokers and retries until it reaches them. Without --join,
-a broker with an empty data directory starts a new single-broker cluster that others can join. A data directory can
+With --join, the broker joins the cluster of the given brokers and retries until it reaches them. Without --join, a
+broker with an empty data directory starts a new cluster, which other brokers can then join. A data directory can
 never move to another cluster. In production, use --require-initialized: if the disk is not mounted, the broker then
 exits instead of starting with an empty directory (see ` + "`troupe init`" + `).
 

@@ -23,9 +23,10 @@ func topicAlterCommand(s *session) *cobra.Command {
 		Long: `Change a topic's settings or add partitions. Changes apply immediately, without a restart.
 Other settings keep their values.
 
-The partition count can only increase. Adding partitions changes which partition a key maps to. Existing records
-are not moved, so the records of one key may be split across partitions and are ordered only within each one.
-Running producers and consumers discover the new partitions within about a minute.
+The partition count can only increase. Adding partitions changes which partition a key maps to.
+Existing records are not moved, so a key's old and new records may be in different partitions, with
+no ordering between them. Running producers and consumers discover the new partitions within about a
+minute.
 
 Settings:
 ` + settingsHelp(),

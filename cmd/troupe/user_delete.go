@@ -15,7 +15,7 @@ func userDeleteCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a user and the ACLs that grant it access",
-		Long: `Delete a user's password and the ACLs that grant it access. Connections that logged in with the password can
+		Long: `Delete a user's password and the ACLs that grant the user access. Connections that logged in with the password can
 make no further requests. Authentication stays enabled even if you delete the last user.
 
 Client certificates with the user's name stay valid, and still have the permissions that are granted to all users

@@ -13,8 +13,8 @@ import (
 func (s *session) readNewPassword(path string) (string, error) {
 	password, trimmed, err := login.ReadPassword("--new-password-file", path)
 	if trimmed {
-		fmt.Fprintf(s.Problems, "warning: the spaces around the password in %s were ignored; omit "+
-			"them in TROUPE_PASSWORD and in the configuration of Kafka clients\n", path)
+		fmt.Fprintf(s.Problems, "warning: the spaces around the password in %s were ignored; leave these spaces out "+
+			"when you put the password in TROUPE_PASSWORD or in a Kafka client's configuration\n", path)
 	}
 	return password, err
 }

@@ -141,8 +141,8 @@ func mismatch(chain, key File, certificates []*x509.Certificate) error {
 	if len(certificates) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the private key in %v does not match the certificate %q in %v; use the key from which the "+
-		"certificate was requested", key, certificates[0].Subject, chain)
+	return fmt.Errorf("the private key in %v does not match the certificate %q in %v; use the private key that was "+
+		"used to request the certificate", key, certificates[0].Subject, chain)
 }
 
 // inform returns the option that OpenSSL needs to read the item.

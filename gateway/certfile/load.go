@@ -49,8 +49,8 @@ func KeyPair(chain, key File) (tls.Certificate, error) {
 	// A server must not present its CA's certificate just because it was given the CA's key.
 	if i := slices.IndexFunc(certificates, func(c *x509.Certificate) bool { return issued(leaf, c) }); i >= 0 &&
 		leaf != certificates[0] {
-		return tls.Certificate{}, fmt.Errorf("%v contains the private key of the CA %q; use the key of the "+
-			"certificate %q", key, leaf.Subject, certificates[i].Subject)
+		return tls.Certificate{}, fmt.Errorf("%v contains the private key of the CA %q; use the private key of the "+
+			"certificate %q instead", key, leaf.Subject, certificates[i].Subject)
 	}
 	raw := append(order(leaf, certificates), unparsed...)
 	return tls.Certificate{Certificate: raw, PrivateKey: signer, Leaf: leaf}, nil

@@ -166,7 +166,7 @@ func (s *settings) check() error {
 	case s.dial == nil:
 		return fmt.Errorf("dialer must not be nil: %w", ErrOption)
 	case s.linger < 0 || s.fetchWait < 0:
-		return fmt.Errorf("linger %v and fetch wait %v must not be negative: %w", s.linger, s.fetchWait, ErrOption)
+		return fmt.Errorf("linger (%v) and fetch wait (%v) must not be negative: %w", s.linger, s.fetchWait, ErrOption)
 	case s.linger >= s.deliveryTimeout:
 		return fmt.Errorf("linger %v must be less than the delivery timeout %v: %w", s.linger, s.deliveryTimeout,
 			ErrOption)

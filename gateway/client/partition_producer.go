@@ -14,7 +14,7 @@ var (
 	errEnded = errors.New("the topic was deleted")
 	// errMovedOn says that a record without a key did not fit into the open batch, and belongs into the next partition's. A new batch here would
 	// linger with this one record while the others go there.
-	errMovedOn = errors.New("records without a key have switched to the next partition")
+	errMovedOn = errors.New("the client has switched to the next partition for records without a key")
 )
 
 // partitionProducer sends the records of one partition. Produce fills its batches under mu. The first record starts a goroutine, which owns

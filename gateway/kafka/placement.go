@@ -137,7 +137,8 @@ func (p *placer) placeEverywhere(count int32, replicas int) [][]id.Node {
 // assignedLists returns the replica lists of a CreateTopics request by partition number.
 func assignedLists(r *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
 	if r.NumPartitions != -1 || r.ReplicationFactor != -1 {
-		return nil, fmt.Errorf("with a replica assignment, the number of partitions and the replication factor must be -1: %w",
+		return nil, fmt.Errorf("if the request has a replica assignment, the number of partitions and the "+
+			"replication factor must both be -1: %w",
 			errInvalidRequest)
 	}
 	lists, seen := make([][]int32, len(r.ReplicaAssignment)), make([]bool, len(r.ReplicaAssignment))

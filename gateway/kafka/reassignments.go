@@ -123,7 +123,8 @@ func reassignment(seen exchange.CatalogView, p *placer, topic string,
 	command.Nodes, command.Pinned = nodes, p.pins() && !exchange.Internal(t)
 	switch from, to := len(now.Replicas), len(nodes); {
 	case keepFactor && from != to:
-		err = fmt.Errorf("the replication factor would change from %d to %d, which the request forbids: %w", from, to, errReplicas)
+		err = fmt.Errorf("the replication factor would change from %d to %d, but the request does not allow such a "+
+			"change: %w", from, to, errReplicas)
 	case to != from && !exchange.Internal(t):
 		_, err = t.Altered(replicasOf(to), nil) // min.insync.replicas may not fit
 	}

@@ -40,7 +40,7 @@ func guard(b []byte, maxElements int) error {
 		pending[depth]--
 		if values > 0 {
 			if values > len(b)-at {
-				return fmt.Errorf("%w: %d values declared at byte %d, but only %d bytes remain",
+				return fmt.Errorf("%w: the frame declares %d values at byte %d, but only %d bytes remain",
 					ErrMalformed, values, at, len(b)-at)
 			}
 			if depth == MaxDepth {

@@ -169,8 +169,8 @@ func (c Assign) apply(next *State) (Result, error) {
 	}
 	switch returned := fresh == 0 && !slices.ContainsFunc(a.Leaving, to.leaves); {
 	case len(a.Leaving) > 0 && len(c.Replace) == 0 && !returned && !c.Pinned:
-		return Result{}, fmt.Errorf("partition %v: a reassignment is still removing %d replicas; "+
-			"wait, or reassign the partition to its previous brokers: %w",
+		return Result{}, fmt.Errorf("partition %v: a reassignment is still removing %d replicas; wait for it to "+
+			"finish, or reassign the partition to its previous brokers: %w",
 			c.Partition, len(a.Leaving), ErrMoveUnderWay)
 	case len(to.Leaving) > maxLeaving:
 		return Result{}, fmt.Errorf("partition %v: cannot remove %d replicas at once: the limit is %d: %w",
@@ -190,8 +190,8 @@ func (c Assign) check(s *State, a Assignment) error {
 	}
 	for i, r := range c.Replace {
 		if !contains(a.Replicas, r) || slices.Contains(c.Replace[:i], r) {
-			return fmt.Errorf("cannot replace replica %d: it is not a replica of this partition, or "+
-				"is listed twice: %w", r, ErrInvalidAssignment)
+			return fmt.Errorf("cannot replace replica %d: it does not belong to this partition, or the request lists "+
+				"it twice: %w", r, ErrInvalidAssignment)
 		}
 	}
 	return nil

@@ -146,7 +146,7 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 		return Result{}, err
 	}
 	if len(c.Placements) != int(c.Partitions) {
-		return Result{}, fmt.Errorf("topic %q: replicas were assigned for %d partitions, but the topic has %d "+
+		return Result{}, fmt.Errorf("topic %q: the replica assignment covers %d partitions, but the topic has %d "+
 			"partitions: %w",
 			c.Name, len(c.Placements), c.Partitions, ErrInvalidCommand)
 	}

@@ -59,7 +59,7 @@ func (s *State) Recoverable(p id.Partition) error {
 	case !ok:
 		return fmt.Errorf("partition %v: %w", p, partitions.ErrUnknownTopic)
 	case p == Partition():
-		return fmt.Errorf("partition %v holds the catalog, which must be recovered with `troupe cluster recover`: %w",
+		return fmt.Errorf("partition %v holds the catalog; recover it with `troupe cluster recover`: %w",
 			p, partitions.ErrNotRecoverable)
 	case len(a.Whole()) < 2:
 		return fmt.Errorf("partition %v has a single replica, on broker %v: restart that broker; "+

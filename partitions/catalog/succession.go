@@ -28,7 +28,8 @@ const InheritedIDs = 1 << 40
 func (c Succeed) apply(next *State) (Result, error) {
 	a, ok := next.Assignment(Partition())
 	if !ok || c.Epoch.Number() <= next.Epoch.Number() {
-		return Result{}, fmt.Errorf("catalog epoch %v cannot follow catalog epoch %v: %w", c.Epoch, next.Epoch, ErrInvalidCommand)
+		return Result{}, fmt.Errorf("cannot switch to catalog epoch %v from the current epoch %v: %w",
+			c.Epoch, next.Epoch, ErrInvalidCommand)
 	}
 	whole := a.Whole()
 	at := slices.IndexFunc(whole, func(p partitions.Placed) bool { return p.Replica == c.Survivor })

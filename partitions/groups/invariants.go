@@ -77,7 +77,8 @@ func (c *Coordinator) Check() {
 		}
 	}
 	if c.term == 0 {
-		holds(len(c.groups)+len(c.open)+len(c.proposed)+len(c.gathered)+len(c.timers.set) == 0, "a coordinator that is not the leader must have no pending work", c.groups, nil)
+		holds(len(c.groups)+len(c.open)+len(c.proposed)+len(c.gathered)+len(c.timers.set) == 0, "a group coordinator "+
+			"must have no pending work unless it leads its partition", c.groups, nil)
 		return
 	}
 	attendees := 0
@@ -108,12 +109,13 @@ func (c *Coordinator) Check() {
 			bytes += a.classic.bytes
 		}
 		holds(now == nil && members == 0 || now != nil && members == len(now.Members), "every member must have a session", members, now)
-		holds(!g.classic.joining || g.classic.missing == missing, "the count of members that have not rejoined must be correct", g.classic.missing, missing)
+		holds(!g.classic.joining || g.classic.missing == missing, "the cached count of members that have yet to "+
+			"rejoin must be correct", g.classic.missing, missing)
 		holds(!g.classic.joining || g.classic.end.place > 0, "the join phase must have a deadline", name, g.classic.end)
 		holds(g.classic.offers == offers && g.classic.bytes == bytes, "the cached totals (count and size) must match "+
 			"the members' protocol lists", g.classic, offers)
 	}
-	holds(c.attendees == attendees, "the coordinator's member count must equal the total over all its groups",
+	holds(c.attendees == attendees, "the coordinator's cached member count must equal the sum over all its groups",
 		c.attendees, attendees)
 	for _, name := range c.fold.names() {
 		holds(len(c.fold.groups[name].Members) == 0 || c.groups[name] != nil, "the coordinator must track every group that has members", name, nil)

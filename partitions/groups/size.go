@@ -51,7 +51,7 @@ func (c *Coordinator) roomFor(group string, bytes, more int) error {
 		return fmt.Errorf("the state of group %q would grow to %d bytes, above the limit of %d: %w",
 			group, bytes+more, c.limits.GroupBytes, ErrGroupFull)
 	case c.bytes+more > c.limits.Bytes:
-		return fmt.Errorf("no space for group %q: the groups on the same coordinator already use %d bytes, and the "+
+		return fmt.Errorf("no space for group %q: the groups on its coordinator already use %d bytes, and the "+
 			"limit is %d; "+
 			"delete unused groups: %w", group, c.bytes, c.limits.Bytes, ErrTooManyGroups)
 	}

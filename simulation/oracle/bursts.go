@@ -43,12 +43,12 @@ func (o *Oracle) burstOrder(b *Burst) *Violation {
 			}
 		case refused != nil:
 			return NewViolation("overtaken",
-				"value %d was rejected, but value %d, sent after it on the same connection, is at offset %d of %v",
+				"value %d was rejected, but the later value %d from the same connection was written at offset %d of %v",
 				refused.Values[0], s.Values[0], at[0].offset, b.Partition)
 		case at[0].offset < previous:
 			return NewViolation("overtaken",
-				"value %d is at offset %d of %v, but the previous value on the same connection is at the later "+
-					"offset %d",
+				"value %d is at offset %d of %v, but the value sent before it on the same connection is at the "+
+					"higher offset %d",
 				s.Values[0], at[0].offset, b.Partition, previous)
 		default:
 			previous = at[0].offset

@@ -57,7 +57,7 @@ func Open(path string) (*Directory, error) {
 	name := filepath.Join(path, markerFile)
 	text, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s is not a backup directory, or it is incomplete: %s is missing", path, name)
+		return nil, fmt.Errorf("%s is not a complete backup directory: the file %s is missing", path, name)
 	} else if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,8 @@ func initialize(path, cluster string) (*Directory, error) {
 			return nil, err
 		}
 	} else if !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == markerFile }) {
-		return nil, fmt.Errorf("%s is not empty and has no %s; use an empty or new directory", path, markerFile)
+		return nil, fmt.Errorf("%s is not empty and is not a backup directory (it has no %s); use an empty or new "+
+			"directory", path, markerFile)
 	}
 	d, err := Open(path)
 	if err == nil && d.cluster != cluster {
@@ -156,7 +157,7 @@ func (d *Directory) Manifest(number int) (*Manifest, error) {
 	}
 	if len(files) == 0 {
 		return nil, damaged(filepath.Join(d.path, manifestsDir),
-			"no manifest, so the backup is incomplete; run `troupe backup` again to finish it")
+			"the backup is incomplete (it has no manifest); run `troupe backup` again to finish it")
 	}
 	number = cmp.Or(number, files[len(files)-1].number)
 	i := slices.IndexFunc(files, func(f manifestFile) bool { return f.number == number })

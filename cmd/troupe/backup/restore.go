@@ -107,8 +107,8 @@ func (r *restoration) plan(ctx context.Context) (*Restored, error) {
 	for _, t := range chosen {
 		switch there, exists := existing[t.Name]; {
 		case exists && there.Backup != r.manifest.ID && there.Phase == protocol.RestoreLoading:
-			return nil, fmt.Errorf("topic %s is partly restored from another backup; "+
-				"finish that restore (see --number), or delete the topic", t.Name)
+			return nil, fmt.Errorf("topic %s is partly restored from another backup; select that backup with "+
+				"--number to finish the restore, or delete the topic", t.Name)
 		case exists && there.Backup != r.manifest.ID:
 			conflicts = append(conflicts, t.Name)
 		case exists && there.Phase != protocol.RestoreLoading:

@@ -101,7 +101,8 @@ func (r *Report) writeRest(w io.Writer) {
 	}
 	if len(r.Results) > 0 && r.Results[0].Late != nil {
 		late := r.Results[0].Late
-		fmt.Fprintf(w, "load generator delay: median %.3f ms, p99 %.3f ms\n", late.P50, late.P99)
+		fmt.Fprintf(w, "delay between scheduled and actual send time: median %.3f ms, p99 %.3f ms\n",
+			late.P50, late.P99)
 	}
 	if stolen := r.stolen(); stolen >= toldStolen {
 		fmt.Fprintf(w, "CPU steal was %.0f %%: other virtual machines on this host slowed down the benchmark\n",

@@ -69,7 +69,8 @@ func (c *catchUp) waits(ctx context.Context, found bool) string {
 	}
 	if i := slices.IndexFunc(plan.Next, func(m partitions.Move) bool { return len(m.To) > len(m.From) }); i >= 0 {
 		m := plan.Next[i]
-		return fmt.Sprintf("%s has %d of its %d replicas", state.Name(m.Partition), len(m.From), len(m.To)) + doNotStop
+		return fmt.Sprintf("%s has only %d of its %d replicas",
+			state.Name(m.Partition), len(m.From), len(m.To)) + doNotStop
 	}
 	return c.unsynced(ctx, absent) // the catalog may have changed meanwhile
 }

@@ -121,7 +121,7 @@ func (b *service) awaitCluster(ctx context.Context, begins bool) error {
 	}
 	if begins {
 		// Not ready yet: a member that lost its disk has the same flags as a founder.
-		b.http.wait("the broker is looking for an existing cluster among the brokers in --join")
+		b.http.wait("the broker is checking whether the brokers in --join already form a cluster")
 	}
 	defer b.refuseClients(ctx, needs)()
 	for looks := 0; ; looks++ {

@@ -41,7 +41,7 @@ func (b *service) remember(before []string) []string {
 		err = os.Rename(name+".next", name)
 	}
 	if err != nil {
-		b.log.Debug("cannot save peer addresses; use --join at the next restart", "reason", err)
+		b.log.Debug("cannot save the addresses of the other brokers; pass --join at the next restart", "reason", err)
 	}
 	return known
 }

@@ -113,8 +113,8 @@ func (b *service) fenceFor(m membership.MissingBroker) {
 	if m.Node != 0 {
 		member = "broker " + m.Node.String()
 	}
-	reason := fmt.Sprintf("this broker's address %s previously belonged to %s of cluster %v; that cluster is still "+
-		"running at %s",
+	reason := fmt.Sprintf("this broker's address %s previously belonged to %s of cluster %v, which is still running "+
+		"(it has a broker at %s)",
 		b.cluster.Gossip(), member, m.Cluster, m.From)
 	b.fence(b.node, reason)
 	if b.node.Router().Catalog().Level < catalog.Operations {

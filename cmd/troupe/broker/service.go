@@ -206,7 +206,7 @@ func (b *service) run(ctx context.Context) error {
 		b.log.Warn("started with problems; run `troupe cluster status`", "problem", problem)
 	}
 	if known := b.node.Router().Catalog().Nodes[b.directory.Identity().Node]; known != nil && known.State == catalog.Gone {
-		b.log.Warn("this broker was decommissioned: it serves clients but will never be assigned replicas",
+		b.log.Warn("this broker was decommissioned: it still serves clients, but will never be assigned replicas",
 			"next", "stop this broker; to rejoin the cluster, start it with an empty data directory and --join")
 	}
 	select {

@@ -86,8 +86,8 @@ var parserError = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.+)$`)
 // causes are what people have written where the parser speaks of its tokens.
 var causes = map[string]string{
 	"found character that cannot start any token": "a value that starts with @, % or ` must be quoted",
-	"mapping values are not allowed in this context": "the line is indented too far, or its value has an unquoted " +
-		"colon",
+	"mapping values are not allowed in this context": "the line is indented too far, or its value contains a colon " +
+		"and must be quoted",
 	"did not find expected key":      "this line or the next is not indented enough",
 	"found unexpected end of stream": "unclosed quote on or above this line",
 }

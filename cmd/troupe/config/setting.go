@@ -50,12 +50,11 @@ var table = []Setting{
 	{"gateway.key_file", "key", OptionalPath, "private key (PEM) for --certificate", "",
 		func(c *Config) any { return &c.Gateway.Key }},
 	{"gateway.names", "names", Hosts,
-		"extra host names or IP addresses of this broker, added to its generated TLS certificate and accepted by " +
-			"the console",
+		"extra host names or IP addresses of this broker; they are added to its generated TLS certificate and " +
+			"allowed in console URLs",
 		"", func(c *Config) any { return &c.Gateway.Names }},
 	{"gateway.client_authority_file", "client-authority", OptionalPath,
-		"CA certificates (PEM) that verify mTLS clients; " +
-			"these CAs must not also sign brokers' peer certificates",
+		"CA certificates (PEM) that verify mTLS clients; do not use the same CA for connections between brokers",
 		"", func(c *Config) any { return &c.Gateway.ClientAuthority }},
 	{"gateway.client_certificate_name", "", CertificateName,
 		"client certificate field used as the user name: cn (common name), dn (full subject) or san (subject " +
@@ -116,22 +115,22 @@ var table = []Setting{
 	{"gateway.write_time", "", Duration, "timeout for writing a response to a client", "",
 		func(c *Config) any { return &c.Gateway.Limits.WriteTime }},
 	{"gateway.linger_time", "", Duration,
-		"how long the broker waits for a client to read its last responses before closing the connection",
+		"before closing a connection, how long the broker waits for the client to read the last responses",
 		"", func(c *Config) any { return &c.Gateway.Limits.LingerTime }},
 
 	{"kafka.address", "kafka", OptionalAddress,
 		"listen address for Kafka clients; empty disables the listener",
 		DefaultKafka, func(c *Config) any { return &c.Kafka.Address }},
 	{"kafka.advertise", "kafka-advertise", OptionalAddress,
-		"address advertised to Kafka clients; defaults to the --kafka address, with a wildcard host replaced by " +
-			"the --advertise host",
+		"address advertised to Kafka clients; defaults to the --kafka address (if its host is a wildcard, the " +
+			"--advertise host is used)",
 		"", func(c *Config) any { return &c.Kafka.Advertise }},
 	{"kafka.listeners", "kafka-listeners", Listeners,
 		"additional named Kafka listeners, for clients on other networks; use the same names on every broker",
 		"", func(c *Config) any { return &c.Kafka.Listeners }},
 	{"kafka.advertise_listeners", "kafka-advertise-listeners", Listeners,
-		"advertised addresses of the listeners in --kafka-listeners; each defaults to its listen address, with a " +
-			"wildcard host replaced by the --advertise host",
+		"advertised addresses of the listeners in --kafka-listeners; each defaults to its listen address (if its " +
+			"host is a wildcard, the --advertise host is used)",
 		"", func(c *Config) any { return &c.Kafka.AdvertiseListeners }},
 	{"kafka.addressing", "kafka-addressing", Addressing,
 		"per-broker advertises every broker to Kafka clients; single presents the cluster as one broker; auto means " +
@@ -161,8 +160,8 @@ var table = []Setting{
 			"first start",
 		"false", func(c *Config) any { return &c.Cluster.New }},
 	{"cluster.secret_file", "secret-file", OptionalPath,
-		"cluster secret file, one secret per line: the broker uses the first secret and accepts any of them; " +
-			"reloaded on change",
+		"cluster secret file, one secret per line; the broker authenticates with the first secret and accepts any of " +
+			"them from others; reloaded on change",
 		"", func(c *Config) any { return &c.Cluster.SecretFile }},
 	{"cluster.certificate_file", "", OptionalPath,
 		"TLS certificate (PEM) for peer connections; replaces the certificate derived from the cluster secret",
@@ -191,7 +190,8 @@ var table = []Setting{
 		"false", func(c *Config) any { return &c.HTTP.MetricsLogin }},
 	{"http.partition_series", "", Count, "max partitions for which per-partition metrics are exported", "1000",
 		func(c *Config) any { return &c.HTTP.PartitionSeries }},
-	{"http.group_series", "", Count, "max (consumer group, topic) pairs for which lag metrics are exported", "1000",
+	{"http.group_series", "", Count, "max combinations of consumer group and topic for which lag metrics are exported",
+		"1000",
 		func(c *Config) any { return &c.HTTP.GroupSeries }},
 	{"http.pprof", "pprof", Switch, "serve Go profiles at /debug/pprof/; requires a loopback --http address", "false",
 		func(c *Config) any { return &c.HTTP.Pprof }},

@@ -35,8 +35,8 @@ func (f *Flags) Register(flags *pflag.FlagSet) {
 		"TROUPE_PASSWORD, the login file or a prompt (environment: TROUPE_USER)")
 	flags.StringVar(&f.passwordFile, "password-file", "", "read the password from `FILE`")
 	flags.StringVar(&f.authority, "authority", os.Getenv("TROUPE_AUTHORITY"),
-		"use TLS and trust the CA certificate in `FILE` (see `troupe cert authority`), or 'system' for the system's "+
-			"CAs (environment: TROUPE_AUTHORITY)")
+		"use TLS and trust the CA certificate in `FILE` (see `troupe cert authority`); pass 'system' to trust the "+
+			"system's CAs (environment: TROUPE_AUTHORITY)")
 	flags.StringVar(&f.certificate, "certificate", "",
 		"log in with the client certificate and key in `FILE` (mTLS; see `troupe cert client`)")
 	flags.StringVar(&f.secretFile, "secret-file", "", "log in as the operator with the cluster secret in `FILE`")

@@ -44,7 +44,7 @@ func (f *RequestFigures) Write(w io.Writer) {
 		fmt.Fprintf(t, "  %s\t%.0f\t%.1f\t%.1f\t%.1f\t\n", r.name, r.of.PerSecond, r.of.P50, r.of.P99, r.of.CPU)
 	}
 	t.Flush()
-	fmt.Fprintf(w, "  the produce request rate is %.2f times the ping rate\n", f.Ratio)
+	fmt.Fprintf(w, "  the rate of Produce requests is %.2f times that of Ping requests\n", f.Ratio)
 }
 
 func measureRequests(ctx context.Context, m *Many) (_ Figures, err error) {
