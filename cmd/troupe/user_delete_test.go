@@ -57,5 +57,5 @@ func TestDeletingAUserKeepsItsDenyACLs(t *testing.T) {
 	if r := expectOutput(t, "acl list billing"+ann, true, "deny"); strings.Contains(r.out, "write") {
 		t.Errorf("the allow ACL was kept:\n%s", r.out)
 	}
-	expectOutput(t, "user create billing --admin"+ann, true, "inherits 1 existing ACL")
+	expectOutput(t, "user create billing --admin"+ann, true, "is already covered by 1 existing ACL")
 }

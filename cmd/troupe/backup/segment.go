@@ -122,7 +122,7 @@ func scanSegment(path string, in io.Reader, want Segment, each func(batch.Header
 		case errors.As(err, new(*fs.PathError)):
 			return got, err
 		case errors.Is(err, io.ErrUnexpectedEOF):
-			return got, damaged(path, "the file ends in the middle of the batch at byte %d", got.Bytes)
+			return got, damaged(path, "truncated: the file ends in the middle of the batch at byte %d", got.Bytes)
 		case err != nil:
 			return got, damaged(path, "corrupt batch at byte %d: %v", got.Bytes, err)
 		case h.BaseOffset < at || h.BaseOffset >= want.Next || int64(h.LastOffsetDelta) >= int64(want.Next-h.BaseOffset):
