@@ -28,12 +28,12 @@ const (
 )
 
 var everyRoom = []string{
-	"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/groups", "partitions/sorted", "wal", "membership", "actors",
+	"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/groups", "partitions/sorted", "wal", "membership", "actors",
 	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/client", "gateway/troupetest",
 }
 
 var house = []room{
-	{folder: "partitions", rooms: []string{"partitions/id", "partitions/batch"}, doors: []string{raft, "google.golang.org/protobuf/proto"},
+	{folder: "partitions", rooms: []string{"partitions/id", "partitions/batch", "partitions/compaction"}, doors: []string{raft, "google.golang.org/protobuf/proto"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/id", banned: []string{"os", "net", "sync", "crypto/rand"},
@@ -47,17 +47,20 @@ var house = []room{
 		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/codec", rooms: []string{"partitions/id"}, banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/compaction", rooms: []string{"partitions/id", "partitions/batch"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/groups", rooms: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec"},
 		tests:     []string{"partitions/sorted"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/sorted", banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
-	{folder: "wal", rooms: []string{"partitions", "partitions/id", "partitions/batch"},
+	{folder: "wal", rooms: []string{"partitions", "partitions/id", "partitions/batch", "partitions/compaction"},
 		doors: []string{"github.com/tidwall/wal", "golang.org/x/sys/unix"}, banned: []string{"net", "crypto/rand"},
 		clockless: true, sequential: true},
 	{folder: "membership", rooms: []string{"partitions/id"}, doors: []string{"github.com/hashicorp/serf", "github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack", "github.com/cespare/xxhash/v2"}},
 	{folder: "actors",
-		rooms: []string{"actors/planner", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/sorted", "membership"},
+		rooms: []string{"actors/planner", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/compaction", "partitions/groups", "partitions/sorted", "membership"},
 		doors: []string{protoactor}, banned: []string{"os", "net", "math/rand", "crypto/rand"},
 		exempt: []string{"actors/world.go", "actors/pool.go"}, clockless: true, sequential: true},
 	{folder: "actors/planner", rooms: []string{"partitions", "partitions/id", "partitions/catalog", "membership"}, tests: []string{"partitions/groups"},
