@@ -306,6 +306,7 @@ func (r *Replica) resign(err error) {
 	r.leading, r.ready, r.log.unserved = leading{}, false, false
 	r.reconfiguration.proposed, r.peers.snapshots = 0, nil
 	r.abandonStarts()
+	r.abandonCompaction(err)
 	r.unpark(err)
 	r.abandonLatest(err)
 }

@@ -24,6 +24,7 @@ type applied struct {
 	nodes         []Placed  // where the members of configuration live, ordered by replica
 	assignment    id.Offset // the newest Assignment.Version that a change of the configuration followed
 	producers     producers
+	compaction    CompactionState
 }
 
 func newApplied(maxProducers int) applied { return applied{producers: newProducers(maxProducers)} }
@@ -33,13 +34,14 @@ func (a *applied) restore(c *Checkpoint) {
 	a.next, a.logStart, a.clock = c.NextOffset, c.LogStart, c.Clock
 	a.configuration, a.nodes, a.assignment = c.Configuration, c.Nodes, c.Assignment
 	a.producers.restore(c.Producers)
+	a.compaction = c.Compaction
 }
 
 // checkpoint copies the state; the fold's is not in it.
 func (a *applied) checkpoint() *Checkpoint {
 	return &Checkpoint{
 		Index: a.index, Term: a.term, Configuration: a.configuration, Nodes: a.nodes, Assignment: a.assignment,
-		NextOffset: a.next, LogStart: a.logStart, Clock: a.clock, Producers: a.producers.snapshot(),
+		NextOffset: a.next, LogStart: a.logStart, Clock: a.clock, Producers: a.producers.snapshot(), Compaction: a.compaction,
 	}
 }
 
@@ -60,6 +62,8 @@ func (a *applied) step(e Entry) (err error) {
 		return a.moveStart(e)
 	case EntryConfiguration:
 		return a.reconfigure(e)
+	case EntryCompaction:
+		return a.compact(e)
 	}
 	return nil
 }
@@ -113,6 +117,8 @@ func (r *Replica) applyEntry(e Entry) {
 		r.applyConfiguration(e, nodes, configuration)
 	case EntryGap:
 		r.settle(e.Index, nil)
+	case EntryCompaction:
+		r.applyCompaction(e)
 	}
 }
 

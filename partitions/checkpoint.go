@@ -22,6 +22,11 @@ type Checkpoint struct {
 	Clock     id.Timestamp
 	Producers []ProducerState // ordered by producer id
 	Fold      []byte          // the state of the partition's fold (Fold.Snapshot); nil for ordinary partitions
+
+	Compaction CompactionState
+	// RequiredEnd is the compacted end that a base checkpoint relies on: records below it are in
+	// no entry after the base. A manifest that ends before it is damage. It is 0 in other checkpoints.
+	RequiredEnd id.Offset
 }
 
 // Configuration is raft's whole ConfState: who votes and who only listens. Every list is sorted.

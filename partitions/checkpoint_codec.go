@@ -8,10 +8,12 @@ import (
 )
 
 // The layouts written and read here. Another one is ErrNewer. Version 2 is written only where there is an assignment to
-// tell: a partition whose replicas never changed keeps the layout that every Troupe reads.
+// tell: a partition whose replicas never changed keeps the layout that every Troupe reads. Version 3 is written
+// only if there are sections (checkpoint_sections.go), which need feature level 6.
 const (
 	checkpointVersion         = 1
 	checkpointAssignedVersion = 2
+	checkpointSectionsVersion = 3
 )
 
 // A checkpoint, little endian, no padding; whoever stores it adds the checksum.
@@ -24,13 +26,15 @@ const (
 //	+---------+----------+----------+---------------+
 //	| nodes: count u32, then count × { replica u64, node u64 }  |
 //	+------------+-------------+-----------+-------+------------+
-//	| assignment | next offset | log start | clock |     i64 each; assignment, above 0, in version 2 only
+//	| assignment | next offset | log start | clock |     i64 each; assignment not in version 1, above 0 in version 2
 //	+------------+-------------+-----------+-------+
 //	| producers: count u32, then count × { producer i64, epoch i16, touched u64,       |
 //	|            batches u8, then batches × { first i32, final i32, base i64 } }       |
 //	+-----------+---------------------+------------------------------------------------+
-//	| folded u8 | length u32 | fold   |   folded = 0: no fold, nothing follows
+//	| folded u8 | length u32 | fold   |   folded = 0: no length and no fold
 //	+-----------+------------+--------+
+//	| sections, in version 3 only     |
+//	+---------------------------------+
 //
 // Empty lists and absent ones are the same. Equal checkpoints have equal bytes, and whatever parses encodes to the bytes
 // it was parsed from.
@@ -38,8 +42,10 @@ const (
 // AppendTo appends the encoded checkpoint to dst and returns the result.
 func (c *Checkpoint) AppendTo(dst []byte) []byte {
 	le := binary.LittleEndian
-	version := byte(checkpointVersion)
-	if c.Assignment > 0 {
+	version, sections := byte(checkpointVersion), c.encodeSections()
+	if sections != nil {
+		version = checkpointSectionsVersion
+	} else if c.Assignment > 0 {
 		version = checkpointAssignedVersion
 	}
 	dst = append(dst, version)
@@ -57,7 +63,7 @@ func (c *Checkpoint) AppendTo(dst []byte) []byte {
 		dst = le.AppendUint64(dst, uint64(n.Replica))
 		dst = le.AppendUint64(dst, uint64(n.Node))
 	}
-	if c.Assignment > 0 {
+	if version >= checkpointAssignedVersion {
 		dst = le.AppendUint64(dst, uint64(c.Assignment))
 	}
 	dst = le.AppendUint64(dst, uint64(c.NextOffset))
@@ -72,7 +78,7 @@ func (c *Checkpoint) AppendTo(dst []byte) []byte {
 		dst = le.AppendUint32(dst, uint32(len(c.Fold)))
 		dst = append(dst, c.Fold...)
 	}
-	return dst
+	return append(dst, sections...)
 }
 
 // lists names the four lists in the order of the encoding.
@@ -106,9 +112,9 @@ func appendBool(dst []byte, b bool) []byte {
 func ParseCheckpoint(b []byte) (*Checkpoint, error) {
 	d := decoder{rest: b}
 	version := d.u8()
-	if !d.short && version != checkpointVersion && version != checkpointAssignedVersion {
+	if !d.short && (version < checkpointVersion || version > checkpointSectionsVersion) {
 		return nil, fmt.Errorf("unsupported checkpoint version %d: this broker supports up to %d: %w",
-			version, checkpointAssignedVersion, ErrNewer)
+			version, checkpointSectionsVersion, ErrNewer)
 	}
 	c := &Checkpoint{Index: id.Index(d.u64()), Term: id.Term(d.u64())}
 	c.Configuration.AutoLeave = d.bool()
@@ -124,9 +130,9 @@ func ParseCheckpoint(b []byte) (*Checkpoint, error) {
 		c.Nodes[i] = Placed{Replica: id.Replica(d.u64()), Node: id.Node(d.u64())}
 	}
 	c.Nodes = nilIfEmpty(c.Nodes)
-	if version == checkpointAssignedVersion {
+	if version >= checkpointAssignedVersion {
 		c.Assignment = id.Offset(d.u64())
-		d.short = d.short || c.Assignment <= 0
+		d.short = d.short || c.Assignment < 0 || c.Assignment == 0 && version == checkpointAssignedVersion
 	}
 	c.NextOffset, c.LogStart, c.Clock = id.Offset(d.u64()), id.Offset(d.u64()), id.Timestamp(d.u64())
 	c.Producers = make([]ProducerState, d.count(producerBytes))
@@ -136,6 +142,11 @@ func ParseCheckpoint(b []byte) (*Checkpoint, error) {
 	c.Producers = nilIfEmpty(c.Producers)
 	if d.bool() {
 		c.Fold = append([]byte{}, d.take(d.count(1))...)
+	}
+	if version == checkpointSectionsVersion {
+		if err := c.decodeSections(&d); err != nil {
+			return nil, err
+		}
 	}
 	if d.short || len(d.rest) > 0 {
 		return nil, fmt.Errorf("cannot decode checkpoint of %d bytes: %w", len(b), ErrMalformed)

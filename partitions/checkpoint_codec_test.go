@@ -78,7 +78,7 @@ func TestCheckpointMalformed(t *testing.T) {
 	if _, err := ParseCheckpoint(append(bytes.Clone(b), 0)); !errors.Is(err, ErrMalformed) {
 		t.Fatalf("a byte too many: %v", err)
 	}
-	b[0] = 3
+	b[0] = checkpointSectionsVersion + 1
 	if _, err := ParseCheckpoint(b); !errors.Is(err, ErrNewer) {
 		t.Fatalf("another version: %v", err)
 	}

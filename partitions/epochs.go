@@ -33,7 +33,7 @@ func (r *Replica) noteEpoch(term id.Term, start id.Offset) {
 // replica must be a ready leader, so that every term in its log has begun to be applied.
 func (r *Replica) epochStart(run int) (id.Offset, error) {
 	if run == 0 {
-		return r.applied.logStart, nil // it begins at or before the log's first entry
+		return r.firstEpochStart(), nil
 	}
 	terms, start := r.log.terms, r.applied.next
 	// A term without records begins where the next one does.
@@ -55,6 +55,20 @@ func (r *Replica) epochStart(run int) (id.Offset, error) {
 		r.epochs[t.Term] = start
 	}
 	return max(start, r.applied.logStart), nil
+}
+
+// firstEpochStart returns an upper bound for the end of all terms before the log's first entry. In a
+// compacted partition their records are still served, and a consumer that is among them would take a
+// lower bound for a truncation.
+func (r *Replica) firstEpochStart() id.Offset {
+	switch base, end := r.trimming.base, r.compactor.manifest.Through; {
+	case end <= r.applied.logStart:
+		return r.applied.logStart
+	case base == nil:
+		return end
+	default:
+		return max(r.applied.logStart, base.NextOffset)
+	}
 }
 
 // firstOffset returns the first offset that the entries from lo to below hi use, if they use any.
@@ -91,9 +105,10 @@ func (r *Replica) answerEpochEnd(l ListOffsets) {
 }
 
 // EpochAt returns the term in which the record at an offset was appended, or the leader's own term
-// for the high watermark. It returns 0 if the replica is not a ready leader or cannot read its log.
+// for the high watermark. It returns 0 if the replica is not a ready leader, cannot read its log,
+// or has the record only in a compacted segment.
 func (r *Replica) EpochAt(at id.Offset) id.Term {
-	if r.serving() != nil {
+	if r.serving() != nil || at >= r.applied.logStart && at < r.firstEpochStart() {
 		return 0
 	}
 	terms, failed := r.log.terms, false

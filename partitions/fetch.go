@@ -1,6 +1,9 @@
 package partitions
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Fetch answers with committed batches, or parks the request until there are some, its time is over, or leadership is
 // lost. What the tail does not hold goes out as a Read. Errors in the answer: ErrNotLeader, ErrNotReady, ErrThrottled,
@@ -12,6 +15,11 @@ func (r *Replica) Fetch(f Fetch, now time.Duration) {
 	}
 	if f.Offset < r.applied.logStart || f.Offset > r.leading.next {
 		r.answerFetch(f, nil, r.Bounds().OutOfRange(f.Offset))
+		return
+	}
+	if f.Offset < r.applied.compaction.Settled && r.behindSettled() {
+		r.answerFetch(f, nil, fmt.Errorf("the leader has not finished compacting the log below offset %d: %w",
+			r.applied.compaction.Settled, ErrNotReady))
 		return
 	}
 	if f.Offset < r.applied.next {
@@ -31,7 +39,7 @@ func (r *Replica) Fetch(f Fetch, now time.Duration) {
 
 // read answers a fetch below the high watermark.
 func (r *Replica) read(f Fetch) {
-	if batches, ok := r.log.tail.batches(f.Offset, r.applied.next, f.MaxBytes); ok {
+	if batches, ok := r.cachedBatches(f); ok {
 		r.counts.TailFetches++
 		r.answerFetch(f, batches, nil)
 		if len(batches) == 0 { // a recorded gap reaches to the end
@@ -43,6 +51,14 @@ func (r *Replica) read(f Fetch) {
 	r.outbox.Reads = append(r.outbox.Reads, Read{
 		From: f.Offset, Until: r.applied.next, MaxBytes: f.MaxBytes, Answer: r.fetchAnswer(f, nil, nil),
 	})
+}
+
+// cachedBatches answers a fetch from the tail. Below the compacted end, the tail may hold records that were removed.
+func (r *Replica) cachedBatches(f Fetch) (batches [][]byte, ok bool) {
+	if f.Offset < r.compactor.manifest.Through {
+		return nil, false
+	}
+	return r.log.tail.batches(f.Offset, r.applied.next, f.MaxBytes)
 }
 
 func (r *Replica) answerFetch(f Fetch, batches [][]byte, err error) {

@@ -19,6 +19,8 @@ const (
 	// EntryGap skips a range of offsets: see Gap. A repair writes one in place of a lost entry,
 	// and a restore proposes one for offsets that the backup does not have.
 	EntryGap EntryType = 5
+	// EntryCompaction sets the CompactionPoint. It uses no offset, and needs feature level 6.
+	EntryCompaction EntryType = 6
 )
 
 // Entry is one position of the log. It is immutable once it is proposed or read: its Payload may share memory with other entries.

@@ -75,6 +75,9 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if k := m.Kind(); (k == KindAppend || k == KindHeartbeat || k == KindSnapshot) && m.Term() >= r.term {
 		r.peers.silent = 0
 	}
+	if r.holdsSnapshot(from, m) {
+		return
+	}
 	// The only possible error concerns answers of peers that have left.
 	if err := r.step(func() error { return r.node.Step(r.voteAfterRemoval(m).raft) }); err != nil && err != raft.ErrStepPeerNotFound {
 		panic(&InvariantError{"Raft must accept messages from peers", err, m.Kind()})
@@ -192,6 +195,7 @@ func (r *Replica) install(s *pb.Snapshot) *Checkpoint {
 	r.log.reset(c)
 	r.trimming = trimming{base: c, start: c.LogStart, pending: r.trimming.pending}
 	r.checkpoint.saved, r.checkpoint.start, r.checkpoint.bytes = c.Index, c.LogStart, 0
+	r.compactor.snapshotInstalled()
 	r.counts.SnapshotsInstalled++
 	return c
 }

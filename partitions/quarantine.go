@@ -45,7 +45,7 @@ func NewQuarantine(log Log, reason error) *Quarantine {
 		}
 		at = entries[len(entries)-1].Index + 1
 	}
-	q.bounds = Bounds{LogStart: seen.logStart, HighWatermark: seen.next, Term: found.HardState.Term}
+	q.bounds = Bounds{LogStart: seen.logStart, HighWatermark: max(seen.next, ManifestOf(log).Through), Term: found.HardState.Term}
 	return q
 }
 
@@ -104,6 +104,7 @@ func (q *Quarantine) Status(s Status) Status {
 	if q.log != nil {
 		found := q.log.Recovered()
 		s.Last, s.Log = found.Last, q.log.Size()
+		s.Compaction = compactionStatus(CompactionPoint{}, ManifestOf(q.log))
 		if n := len(found.Terms); n > 0 {
 			s.LastTerm = found.Terms[n-1].Term
 		} else if found.Base != nil {

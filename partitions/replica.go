@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 
+	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
 
@@ -35,6 +36,11 @@ type Limits struct {
 	ParkedFetches    int // above it ErrThrottled; default 10,000
 	Producers        int // idempotent producers remembered; the least recently used is forgotten; default 10,000
 	CheckpointBytes  int // of applied payload between two checkpoints; default 64 MiB
+
+	// Compaction sets the sizes of compaction passes and their output.
+	Compaction compaction.Limits
+	// TrimDelayTicks is how long a leader keeps compacted entries for a lagging follower; default 10 minutes.
+	TrimDelayTicks int
 }
 
 // DefaultLimits are what zero fields of Limits stand for.
@@ -44,6 +50,7 @@ var DefaultLimits = Limits{
 	ParkedFetches:    10_000,
 	Producers:        10_000,
 	CheckpointBytes:  64 << 20,
+	TrimDelayTicks:   10 * 60 * 1000 / TickMillis,
 }
 
 // Replica is one copy of a partition: raft's state machine for one group, the offsets, the producers and the waiting
@@ -76,6 +83,7 @@ type Replica struct {
 	epochs          epochStarts
 	trimming        trimming
 	retaining       retaining
+	compactor       compactor
 	peers           peers
 	reconfiguration reconfiguration
 	catchUp         catchUpReads
@@ -104,6 +112,7 @@ func New(o Options, now Moment) (*Replica, error) {
 	r := &Replica{
 		options: o, limits: o.Limits.orDefaults(), clock: newEntryClock(now), role: RoleFollower, term: found.HardState.Term, catchUp: catchUpReads{quota: o.CatchUp},
 	}
+	r.compactor = compactor{store: StoreOf(o.Log), manifest: ManifestOf(o.Log)}
 	if o.Fold != nil {
 		r.fold = o.Fold()
 	}
@@ -126,6 +135,9 @@ func New(o Options, now Moment) (*Replica, error) {
 	if r.failure != nil {
 		return nil, fmt.Errorf("replica %d of %v: replay: %w", o.Replica, o.Partition, r.failure)
 	}
+	if r.compactor.manifest.Through > 0 {
+		r.SaveCheckpoint() // the trim needs one
+	}
 	r.considerTrim() // a stop may have interrupted the last one
 	return r, nil
 }
@@ -141,6 +153,7 @@ func (l Limits) orDefaults() Limits {
 	fill(&l.ParkedFetches, DefaultLimits.ParkedFetches)
 	fill(&l.Producers, DefaultLimits.Producers)
 	fill(&l.CheckpointBytes, DefaultLimits.CheckpointBytes)
+	fill(&l.TrimDelayTicks, DefaultLimits.TrimDelayTicks)
 	return l
 }
 
@@ -228,6 +241,7 @@ func (r *Replica) Tick(now time.Duration) {
 	}
 	r.endWaits(now)
 	r.watchSnapshots()
+	r.tickTrim()
 	r.stepReconfiguration()
 	r.flushCommit()
 }
@@ -246,6 +260,9 @@ func (r *Replica) Fold() Fold { return r.fold }
 func (r *Replica) Configure(s Settings) {
 	if s.Retention != r.options.Settings.Retention {
 		r.retaining.reset()
+	}
+	if s.Compaction != r.options.Settings.Compaction {
+		r.compactor.leader.next = planTrigger{}
 	}
 	r.options.Settings = s
 }

@@ -149,10 +149,15 @@ type DeleteAnswer struct {
 type Trim struct {
 	Base  *Checkpoint // what the log continues from now
 	Start id.Offset   // the log start as of a durable checkpoint
-	Below id.Index    // that checkpoint's index
+	End   id.Offset   // the replica's compacted end
+	Below id.Index    // at most that checkpoint's index
 
 	producers int         // Limits.Producers: the base forgets producers exactly as the replica did
 	fold      func() Fold // Options.Fold: the base has a fold of its own, which has applied what the log dropped
+
+	compacted bool        // records below End are dropped, too
+	prepared  *Checkpoint // the new base, if Prepare has computed it
+	read      int64       // bytes of payload
 }
 
 // Read is work that the replica wants done beside it: a fetch of batches too old for its tail cache. Whoever runs it calls
@@ -188,6 +193,12 @@ type Outbox struct {
 	Reads    []Read
 	Searches []Search
 	Survey   *Survey // to be run beside the replica; then Surveyed
+
+	Compacted []CompactAnswer
+	Plan      *CompactionPlan // to be run beside the replica; then Planned
+	Polls     []Placed        // followers to ask for their compacted end; then Polled for each
+	Pull      *Pull
+
 	// Failed is set once, when the replica cannot go on: its log holds what it may not serve (ErrDamaged). Everyone who
 	// waited has been answered; only Status and Close make sense afterwards.
 	Failed error

@@ -63,6 +63,8 @@ type Status struct {
 	Problem string
 	// Counts are running totals since the replica was opened.
 	Counts Counts
+
+	Compaction CompactionStatus
 }
 
 // PeerStatus is how a leader sees another member.
@@ -91,6 +93,9 @@ type Counts struct {
 	SnapshotsInstalled      int64
 	Reconfigurations        int64 // applied
 	Strays                  int64 // ignored messages: for another replica, or from another node than the sender's
+
+	CompactionPasses                            int64 // completed
+	CompactionBytesRead, CompactionBytesWritten int64 // by passes, including their temporary files
 }
 
 // Counts returns the running totals. It is cheaper than Status.
@@ -106,6 +111,9 @@ func (c Counts) Since(earlier Counts) Counts {
 		SnapshotsSent:      c.SnapshotsSent - earlier.SnapshotsSent,
 		SnapshotsInstalled: c.SnapshotsInstalled - earlier.SnapshotsInstalled,
 		Reconfigurations:   c.Reconfigurations - earlier.Reconfigurations, Strays: c.Strays - earlier.Strays,
+		CompactionPasses:       c.CompactionPasses - earlier.CompactionPasses,
+		CompactionBytesRead:    c.CompactionBytesRead - earlier.CompactionBytesRead,
+		CompactionBytesWritten: c.CompactionBytesWritten - earlier.CompactionBytesWritten,
 	}
 }
 
@@ -117,6 +125,7 @@ func (r *Replica) Status() Status {
 		Ready: r.ready, LogStart: r.applied.logStart, HighWatermark: r.applied.next, Applied: r.applied.index,
 		First: r.log.first, Last: r.log.last, Parked: len(r.parked), Uncommitted: r.leading.bytes, Producers: r.applied.producers.order.Len(),
 		Log: r.options.Log.Size(), Counts: r.counts,
+		Compaction: compactionStatus(r.applied.compaction.CompactionPoint, r.compactor.manifest),
 	}
 	for _, p := range r.applied.nodes {
 		if r.applied.configuration.votes(p.Replica) {

@@ -13,17 +13,25 @@ type trimming struct {
 	base    *Checkpoint
 	start   id.Offset // the log start that the last Trim went for
 	pending bool
+
+	compacted compactedTrim
 }
 
 // considerTrim asks for the front of the log to be dropped, after a checkpoint with a newer log start became durable: from
-// then on a restart does not need those entries.
+// then on a restart does not need those entries. Entries whose records are in compacted segments are dropped likewise.
 func (r *Replica) considerTrim() {
 	t := &r.trimming
-	if t.pending || t.base == nil || r.failure != nil || r.checkpoint.start <= t.start {
+	if t.pending || t.base == nil || r.failure != nil || r.compactor.job != nil {
 		return
 	}
-	t.pending, t.start = true, r.checkpoint.start
-	r.outbox.Trim = &Trim{Base: t.base, Start: r.checkpoint.start, Below: r.checkpoint.saved, producers: r.limits.Producers, fold: r.options.Fold}
+	trim := Trim{
+		Base: t.base, Start: r.checkpoint.start, End: r.compactor.manifest.Through, Below: r.checkpoint.saved,
+		producers: r.limits.Producers, fold: r.options.Fold,
+	}
+	if r.checkpoint.start > t.start || r.trimCompacted(&trim) {
+		t.pending, t.start = true, r.checkpoint.start
+		r.outbox.Trim = new(trim)
+	}
 }
 
 // Trimmed tells that a Trim has been run, and what it returned.
@@ -33,10 +41,14 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 	}
 	r.trimming.pending = false
 	if base.Index < r.trimming.base.Index {
+		r.considerTrim()
 		return // a snapshot has replaced the log meanwhile
 	}
 	if base.Index > r.checkpoint.saved {
 		panic(&InvariantError{"the base checkpoint must not be newer than the last saved checkpoint", base.Index, r.checkpoint.saved})
+	}
+	if base.Index > r.trimming.base.Index {
+		r.trimming.compacted.below = 0 // there may be more
 	}
 	r.trimming.base = base
 	r.log.rebase(base)
@@ -47,13 +59,15 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 // base when there is nothing to drop. The new base is the old one plus the entries dropped, so its cost is reading them
 // once. Errors are the log's, or ErrDamaged where an entry to be dropped does not verify: it is kept.
 func (t *Trim) Run(log Log) (*Checkpoint, error) {
-	end, err := log.FrontEnd(t.Start, t.Below)
+	end, err := log.FrontEnd(t.limit(), t.Below)
 	if err != nil || end <= t.Base.Index {
 		return t.Base, err
 	}
-	base, err := t.advance(log, end)
-	if err != nil {
-		return t.Base, fmt.Errorf("trim through entry %d: %w", end, err)
+	base := t.prepared
+	if base == nil {
+		if base, err = t.advance(log, end); err != nil {
+			return t.Base, fmt.Errorf("trim through entry %d: %w", end, err)
+		}
 	}
 	if err := log.DropFront(base); err != nil {
 		return t.Base, fmt.Errorf("trim through entry %d: %w", end, err)
@@ -83,6 +97,7 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 		}
 		for _, e := range entries {
 			at := a.next
+			t.read += int64(len(e.Payload))
 			if err := a.step(e); err != nil {
 				return nil, err
 			}
@@ -94,6 +109,7 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 		}
 	}
 	c := a.checkpoint()
+	c.RequiredEnd = t.requiredEnd(c)
 	if fold != nil {
 		c.Fold = fold.Snapshot()
 	}

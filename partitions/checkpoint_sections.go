@@ -1,0 +1,89 @@
+package partitions
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"troupe/partitions/id"
+)
+
+// A checkpoint of version 3 ends with one or more sections, in ascending order of their tags. A
+// feature adds a section rather than a version, and omits it while it has nothing to store.
+//
+//	+--------+------------+------+
+//	| tag u8 | length u32 | body |
+//	+--------+------------+------+
+//
+//	1 compaction     CompactionPoint | count u32 | count × { offset i64, time i64 }
+//	2 required end   offset i64
+type section struct {
+	// encode appends the body, or nothing if the checkpoint has no such section.
+	encode func(c *Checkpoint, dst []byte) []byte
+	decode func(c *Checkpoint, d *decoder)
+}
+
+// sections is indexed by tag.
+var sections = [...]section{
+	1: {encodeCompaction, decodeCompaction},
+	2: {encodeRequiredEnd, decodeRequiredEnd},
+}
+
+// encodeSections returns the checkpoint's sections, or nil if it has none.
+func (c *Checkpoint) encodeSections() (b []byte) {
+	for tag := 1; tag < len(sections); tag++ {
+		if body := sections[tag].encode(c, nil); len(body) > 0 {
+			b = append(binary.LittleEndian.AppendUint32(append(b, byte(tag)), uint32(len(body))), body...)
+		}
+	}
+	return b
+}
+
+// decodeSections reads the rest of d. It returns ErrNewer for an unknown tag.
+func (c *Checkpoint) decodeSections(d *decoder) error {
+	for previous := 0; !d.short && (previous == 0 || len(d.rest) > 0); {
+		tag := int(d.u8())
+		body := decoder{rest: d.take(d.count(1))}
+		switch {
+		case d.short || tag <= previous:
+			d.short = true
+		case tag >= len(sections):
+			return fmt.Errorf("unsupported checkpoint section %d: %w", tag, ErrNewer)
+		default:
+			sections[tag].decode(c, &body)
+			d.short, previous = body.short || len(body.rest) > 0, tag
+		}
+	}
+	return nil
+}
+
+func encodeCompaction(c *Checkpoint, dst []byte) []byte {
+	if c.Compaction.Through == 0 {
+		return dst
+	}
+	le := binary.LittleEndian
+	dst = le.AppendUint32(c.Compaction.AppendTo(dst), uint32(len(c.Compaction.Marks)))
+	for _, m := range c.Compaction.Marks {
+		dst = le.AppendUint64(le.AppendUint64(dst, uint64(m.Offset)), uint64(m.Time))
+	}
+	return dst
+}
+
+func decodeCompaction(c *Checkpoint, d *decoder) {
+	c.Compaction.CompactionPoint = d.compactionPoint()
+	for range d.count(16) {
+		c.Compaction.Marks = append(c.Compaction.Marks, SettledMark{id.Offset(d.u64()), id.Timestamp(d.u64())})
+	}
+	d.short = d.short || c.Compaction.Through == 0
+}
+
+func encodeRequiredEnd(c *Checkpoint, dst []byte) []byte {
+	if c.RequiredEnd == 0 {
+		return dst
+	}
+	return binary.LittleEndian.AppendUint64(dst, uint64(c.RequiredEnd))
+}
+
+func decodeRequiredEnd(c *Checkpoint, d *decoder) {
+	c.RequiredEnd = id.Offset(d.u64())
+	d.short = d.short || c.RequiredEnd <= 0
+}

@@ -1,0 +1,172 @@
+package partitions
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"troupe/partitions/id"
+)
+
+// CompactionGrace is how long a record is left alone at most, unless min.compaction.lag.ms is longer.
+// It takes the place of Kafka's active segment: consumers that keep up see every record.
+const CompactionGrace = 5 * time.Minute
+
+// grace returns how long a record is left alone unless segment.bytes follow it, in milliseconds. It
+// is also the least time between two passes that size does not trigger.
+func (s CompactionSettings) grace() int64 {
+	return min(s.SegmentMillis, s.MaxLag/2, CompactionGrace.Milliseconds())
+}
+
+// CompactionPlan is the leader's search for the next compaction point. Its owner calls Run beside the
+// replica. If Proposes then reports true, it must confirm with an up-to-date catalog that the topic
+// still has Settings: records that were written after compaction was turned off must stay. At last it
+// calls Replica.Planned.
+type CompactionPlan struct {
+	Settings CompactionSettings
+
+	term     id.Term
+	now      id.Timestamp
+	previous id.Timestamp // when this leader last chose a point
+	requests []Request    // that force a pass
+	dirty    logSource    // from the first offset that is not compacted or being compacted
+	clean    int64        // bytes of the compacted segments
+	logBytes int64        // LogSize.Bytes
+	purged   id.Offset    // how far tombstones may be removed
+	purges   bool         // that would remove some
+
+	through id.Offset // found, or 0
+	next    planTrigger
+}
+
+// planTrigger says when to plan again: at a time or at a size of the log, whichever comes first. The
+// zero value means at once.
+type planTrigger struct {
+	time     id.Timestamp
+	logBytes int64
+}
+
+// loggedBatch is an entry that holds a batch.
+type loggedBatch struct {
+	index id.Index
+	next  id.Offset
+	time  id.Timestamp
+}
+
+// Proposes reports whether the plan has found a new compaction point.
+func (p *CompactionPlan) Proposes() bool { return p.through != 0 || p.purges }
+
+// Run searches the log. Ages are entry times. Errors are the log's.
+func (p *CompactionPlan) Run(log Log) error {
+	store, s := StoreOf(log), p.Settings
+	// Compacted records that share a segment with dirty ones count as dirty: a pass would free them.
+	total, err := p.dirty.open(store)
+	if err != nil {
+		return err
+	}
+	oldest, found, err := p.oldestDirty(log)
+	if err != nil || !found {
+		p.next = planTrigger{math.MaxInt64, p.logBytes + 1}
+		return err
+	}
+	deadline := after(oldest.time, s.MaxLag)
+	forced := len(p.requests) > 0 || p.now >= deadline
+	if missing := p.missingBytes(total); missing > 0 && !forced {
+		p.next = planTrigger{deadline, p.logBytes + missing}
+		return nil
+	}
+	// Unless a point is found, wait until more records are eligible.
+	grace := s.grace()
+	due := max(after(oldest.time, max(s.MinLag, grace)), p.previous+id.Timestamp(grace), p.now+id.Timestamp(grace/16))
+	p.next = planTrigger{min(due, deadline), p.logBytes + min(max(s.SegmentBytes-total, s.SegmentBytes/4), 1<<60)}
+
+	newest, found, err := p.newestEligible(log, oldest)
+	if err != nil || !found {
+		return err
+	}
+	rest, err := store.BytesFrom(newest.index + 1)
+	eligible := total - rest
+	rested := int64(p.now-p.previous) >= grace || eligible >= s.SegmentBytes
+	if err == nil && (forced || rested && p.missingBytes(eligible) == 0) {
+		p.through = newest.next
+	}
+	return err
+}
+
+// missingBytes returns how many more dirty bytes it takes to exceed the dirty ratio.
+func (p *CompactionPlan) missingBytes(dirty int64) int64 {
+	const never = 1 << 60
+	ratio := p.Settings.DirtyRatio
+	if ratio >= 1 {
+		return never
+	}
+	return max(0, int64(min(float64(p.clean)*ratio/(1-ratio), never))+1-dirty)
+}
+
+// after adds milliseconds to a time without overflowing.
+func after(t id.Timestamp, millis int64) id.Timestamp {
+	return t + id.Timestamp(min(millis, math.MaxInt64/2))
+}
+
+func (p *CompactionPlan) oldestDirty(log Log) (b loggedBatch, found bool, err error) {
+	const readBytes = 64 << 10
+	for next := p.dirty.first; next <= p.dirty.last; {
+		entries, err := log.Entries(next, p.dirty.last+1, readBytes)
+		if err != nil {
+			return loggedBatch{}, false, err
+		}
+		for _, e := range entries {
+			if s, _, _ := e.Span(); e.Type == EntryBatch && s.Next > p.dirty.from {
+				return loggedBatch{e.Index, s.Next, e.AppendTime}, true, nil
+			}
+		}
+		next += id.Index(len(entries))
+	}
+	return loggedBatch{}, false, nil
+}
+
+// newestEligible finds the last batch that may be compacted, by binary search: entry times never
+// decrease.
+func (p *CompactionPlan) newestEligible(log Log, oldest loggedBatch) (b loggedBatch, found bool, err error) {
+	for lo, hi := oldest.index, p.dirty.last; lo <= hi; {
+		middle := lo + (hi-lo)/2
+		candidate, err := batchAtOrBefore(log, middle, oldest)
+		if err != nil {
+			return loggedBatch{}, false, err
+		}
+		switch ok, err := p.eligible(log, candidate); {
+		case err != nil:
+			return loggedBatch{}, false, err
+		case ok:
+			b, found, lo = candidate, true, middle+1
+		default:
+			hi = candidate.index - 1
+		}
+	}
+	return b, found, nil
+}
+
+func batchAtOrBefore(log Log, index id.Index, oldest loggedBatch) (loggedBatch, error) {
+	for ; index > oldest.index; index-- {
+		entries, err := log.Entries(index, index+1, 1)
+		if err != nil {
+			return loggedBatch{}, fmt.Errorf("entry %d: %w", index, err)
+		}
+		if e := entries[0]; e.Type == EntryBatch {
+			s, _, err := e.Span()
+			return loggedBatch{index, s.Next, e.AppendTime}, err
+		}
+	}
+	return oldest, nil
+}
+
+func (p *CompactionPlan) eligible(log Log, b loggedBatch) (bool, error) {
+	switch age := max(0, int64(p.now-b.time)); {
+	case age < p.Settings.MinLag:
+		return false, nil
+	case len(p.requests) > 0 || age >= p.Settings.grace():
+		return true, nil
+	}
+	following, err := StoreOf(log).BytesFrom(b.index + 1)
+	return following >= p.Settings.SegmentBytes, err
+}
