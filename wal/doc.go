@@ -65,6 +65,11 @@
 //   - An epoch of the cluster (epoch.go) is on disk before a log of it begins, with a mark that keeps brokers out until that log
 //     is whole; and it is adopted only after the replicas that were of an earlier one are removed. So none of theirs is ever
 //     opened in it, nor does a broker speak of an epoch that a power loss takes back.
+//   - Compacted segments are immutable, and a manifest that is replaced by a rename says which of them count (compacted.go). It
+//     lists only files whose content and names are durable, and the log's front is dropped only after it is durable itself. The
+//     base checkpoint records the compacted end that it relies on, so a missing or older manifest is damage. Any manifest that
+//     reaches that far is valid with any log, because it holds only committed records: one from a peer is installed before the
+//     snapshot that needs it, and a crash between the two is harmless.
 //   - A disk that is full to the last byte is freed by what takes room itself, in the same order as ever: the log start first, then
 //     the base, then the removals. The room comes from a file that holds nothing (spare.go). It is never read, so nothing above
 //     depends on it; where it is used up, or taken by others, the steps fail as without it, and are tried again.
@@ -108,7 +113,7 @@
 // makes durable what many write, births.go what many begin with, and open.go repairs. truncate.go cuts the end off, drop_front.go what was
 // deleted, and install.go replaces it all by a snapshot. fill.go puts back what was damaged, as segment_repair.go decides. release_memory.go lets
 // go of memory and files, and awake.go bounds what all logs hold of both. reader.go reads, scrub.go verifies what nobody reads, spare.go has room for
-// a full disk, owner.go leaves files to their owner.
+// a full disk, owner.go leaves files to their owner. compacted*.go store and read compacted segments.
 //
 // The offline_*.go files work on logs at rest: offline_inspect.go looks at them, offline_loss.go tells what their damage costs, offline_repair.go repairs
 // them.

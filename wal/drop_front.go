@@ -101,6 +101,7 @@ func (l *Log) forgetFront(n int, base *partitions.Checkpoint) {
 	defer l.mu.Unlock()
 	l.segments = append([]*segment(nil), l.segments[n:]...)
 	l.front, l.begin, l.repairing = base.NextOffset, base.Index+1, nil
+	l.requiredEnd = base.RequiredEnd
 }
 
 // dropSegments removes segments whose place a durable base has taken.

@@ -84,6 +84,7 @@ func (l *Log) forgetAll(c *partitions.Checkpoint) (old []id.Index) {
 	}
 	l.segments = []*segment{{first: c.Index + 1, index: &sparse{}}}
 	l.last, l.front, l.begin = c.Index, c.NextOffset, c.Index+1
+	l.requiredEnd = c.RequiredEnd
 	l.terms, l.repairing = KnownTerms{Base: c.Term}, nil
 	l.durable, l.phase, l.renamed = c.Index, PhaseBegun, false
 	return old

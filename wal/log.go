@@ -60,6 +60,10 @@ type Log struct {
 	front    id.Offset // where the log begins: the next offset of its base; 0 where that does not verify
 	begin    id.Index  // the first entry there should be; segments[0].first but for a hole
 	commit   id.Index  // highest index known committed
+	// requiredEnd is the compacted end that the base checkpoint relies on.
+	requiredEnd id.Offset
+
+	compacted compactedStore
 }
 
 var _ partitions.Log = (*Log)(nil)
@@ -341,9 +345,11 @@ func (l *Log) replacing(what string, err error) error {
 
 // Size implements partitions.Log.
 func (l *Log) Size() partitions.LogSize {
+	size := l.compacted.size()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	size := partitions.LogSize{Bytes: HardStateBytes + l.checkpoints.bytes.Load(), Segments: len(l.segments)}
+	size.Bytes += HardStateBytes + l.checkpoints.bytes.Load()
+	size.Segments += len(l.segments)
 	for _, s := range l.segments {
 		size.Bytes += s.size
 	}

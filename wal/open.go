@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"troupe/partitions"
+	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
 
@@ -45,6 +46,10 @@ type opening struct {
 	segments    []SegmentBytes // those surveyed
 	verdict     Verdict
 	recovered   partitions.Recovered
+
+	manifest *compaction.Manifest
+	// compacted is the damage to the manifest or to the names and sizes of its segments, or nil.
+	compacted *partitions.Damage
 }
 
 // doubt is why a log is not simply what its files read: a write or fsync of it has failed in this process.
@@ -78,7 +83,10 @@ func (o *opening) open() (*Log, error) {
 	if err := terms.find(); err != nil {
 		return nil, err
 	}
-	damage = worst(damage, o.verdict.Damage, missing, terms.damage)
+	if o.compacted, err = o.readManifest(); err != nil {
+		return nil, err
+	}
+	damage = worst(damage, o.verdict.Damage, missing, terms.damage, o.compacted)
 	o.recover(damage, terms.found)
 	if damage != nil {
 		return o.log(), nil
@@ -286,7 +294,8 @@ func (o *opening) log() *Log {
 		phase: o.slot.Phase,
 		last:  o.verdict.Last, durable: o.verdict.Last,
 	}
-	l.begin, l.commit = o.firsts[0], l.state.Commit
+	l.begin, l.commit, l.requiredEnd = o.firsts[0], l.state.Commit, o.requiredEnd()
+	l.compacted.open(l, o.manifest, o.compacted)
 	if begins := o.checkpoints.begins(); begins != 0 && begins < l.begin {
 		l.begin = begins + 1
 	}
@@ -328,6 +337,9 @@ func (o *opening) writable() (*Log, error) {
 	}
 	if err := o.dropSnapshots(); err != nil {
 		return nil, fmt.Errorf("cannot remove a leftover snapshot in %s: %w", o.directory, err)
+	}
+	if err := o.removeUnlisted(); err != nil {
+		return nil, fmt.Errorf("cannot remove a leftover compacted segment in %s: %w", o.directory, err)
 	}
 	l := o.log()
 	end := l.segments[len(l.segments)-1]

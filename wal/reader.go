@@ -166,6 +166,10 @@ func (l *Log) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error)
 		return nil, err
 	}
 	defer l.fileLock.RUnlock()
+	compacted, from, err := l.compacted.readBatches(from, maxBytes)
+	if len(compacted) > 0 || err != nil {
+		return compacted, err
+	}
 	l.mu.Lock()
 	front := l.front
 	l.mu.Unlock()
@@ -311,6 +315,10 @@ func (l *Log) FindTime(t id.Timestamp, from, until id.Offset) (at id.Offset, sta
 		return 0, 0, false, err
 	}
 	defer l.fileLock.RUnlock()
+	if at, stamp, found, err = l.compacted.findTime(t, from); found || err != nil {
+		return at, stamp, found && at < until, err
+	}
+	from = at
 	lost := l.lostFront()
 	for i := 0; ; i++ {
 		v, ok, err := l.indexed(i)

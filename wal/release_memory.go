@@ -34,12 +34,16 @@ func (l *Log) rest() error {
 	if err != nil {
 		return l.poisoned("idle close", err)
 	}
-	last := l.segments[len(l.segments)-1]
-	if last.size <= restBytes {
+	if l.segments[len(l.segments)-1].size <= restBytes {
 		return nil
 	}
+	return l.beginEmptySegment()
+}
+
+// beginEmptySegment starts a new last segment in a log that rests.
+func (l *Log) beginEmptySegment() error {
 	next := &segment{first: l.last + 1, index: &sparse{}}
-	err = beginSegment(l.path(next))
+	err := beginSegment(l.path(next))
 	if unwritten(err) {
 		return nil // on a full disk the log rests as it is
 	}

@@ -19,6 +19,9 @@ func (l *Log) StartKeeping(bytes int64) (id.Offset, error) {
 	}
 	l.mu.Unlock()
 	next, err := l.nextOffset(first - 1)
+	if err == nil && max(next, 0) < l.compacted.Manifest().Through {
+		return l.compacted.startKeeping(bytes)
+	}
 	return max(next, 0), err
 }
 

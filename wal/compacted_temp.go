@@ -1,0 +1,88 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"troupe/partitions/compaction"
+)
+
+// tempSyncBytes is how much of a temporary file may be unsynced. A large fsync would delay the fsyncs
+// that producers wait for.
+const tempSyncBytes = 2 << 20
+
+// tempFile implements compaction.TempFile.
+type tempFile struct {
+	*os.File
+	store        *compactedStore
+	size, synced int64
+	// failed is the first error. The file can then only be discarded: a second fsync would succeed
+	// without writing what the first one lost.
+	failed error
+	done   bool // committed or discarded
+}
+
+// Create implements compaction.Files.
+func (s *compactedStore) Create() (compaction.TempFile, error) {
+	s.mu.Lock()
+	s.temps++
+	path := s.path(fmt.Sprintf("compacting-%d%s", s.temps, newSuffix))
+	s.mu.Unlock()
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, modeIn(s.log.directory))
+	if err != nil {
+		return nil, full(err)
+	}
+	t := &tempFile{File: f, store: s}
+	if err := keepOwner(path); err != nil {
+		t.Discard()
+		return nil, err
+	}
+	return t, nil
+}
+
+// Append implements compaction.TempFile.
+func (t *tempFile) Append(b []byte) error {
+	if t.failed == nil {
+		t.failed = full(t.store.log.sys.writeAt(t.File, b, t.size))
+		t.size += int64(len(b))
+	}
+	if t.size-t.synced >= tempSyncBytes {
+		t.sync()
+	}
+	return t.failed
+}
+
+func (t *tempFile) sync() {
+	if t.failed == nil && t.synced < t.size {
+		t.failed, t.synced = full(t.store.log.sys.syncFile(t.File)), t.size
+	}
+}
+
+// Commit implements compaction.TempFile.
+func (t *tempFile) Commit(segment compaction.Segment) error {
+	if t.failed == nil && t.size != segment.Size {
+		t.failed = fmt.Errorf("%s has %d bytes, expected %d", segment.Name(), t.size, segment.Size)
+	}
+	if t.sync(); t.failed != nil {
+		return t.failed
+	}
+	s := t.store
+	if t.failed = errors.Join(t.Close(), s.log.sys.rename(t.Name(), s.path(segment.Name()))); t.failed != nil {
+		return t.failed
+	}
+	t.done = true
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unlisted = append(s.unlisted, segment)
+	return nil
+}
+
+// Discard implements compaction.TempFile.
+func (t *tempFile) Discard() {
+	if !t.done {
+		t.done = true
+		_ = t.Close()
+		_ = os.Remove(t.Name()) // what stays is removed by the next opening
+	}
+}
