@@ -56,5 +56,8 @@
 // and its replicas catch up from the leaders, by entries or, where those were dropped, by a snapshot (partitions/peers.go). If it stays away, the
 // broker that leads the catalog has its replicas made anew elsewhere (planner/planner.go).
 //
+// In a compacted topic the leader appends compaction points (partition_compaction_leader.go), and every replica computes the compacted segments for
+// them in throttled steps on the pool (partition_compaction.go).
+//
 // Start reading at node.go, then router.go, partition.go (a partition's life), partition_messages.go (its work) and storage.go.
 package actors

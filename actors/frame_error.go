@@ -94,12 +94,15 @@ var sentinels = [...]error{
 	67: catalog.ErrTooManyRules,
 	68: catalog.ErrInvalidRevocation,
 	69: catalog.ErrTooManyRevocations,
+	70: partitions.ErrNotCompacted,
 }
 
 // sentinelSince is the feature level from which on a number may travel: a broker that does not know one cannot read the whole answer.
 // 0: it always may.
 func sentinelSince(number int) id.Level {
 	switch {
+	case number >= 70:
+		return catalog.Compaction
 	case number >= 68:
 		return catalog.Operations
 	case number >= 62:

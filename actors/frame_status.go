@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -19,6 +20,12 @@ import (
 //	peers        count u32, count × { placed, learner u8, active u8, match u64, next i64, state: length u32, bytes }
 //	placed       replica u64 | node u64
 //	problem      length u32, bytes
+//
+// From feature level 6 on, this follows for a replica that has anything to report about compaction:
+//
+//	+-----------------------------------+------------+--------------+-------------+----------------------------+
+//	| compactionNumbers, u64 each       | running u8 | segments u64 | percent u64 | waiting: length u32, bytes |
+//	+-----------------------------------+------------+--------------+-------------+----------------------------+
 const (
 	placedBytes     = 2 * 8
 	peerStatusBytes = placedBytes + 2 + 2*8 + 4
@@ -44,6 +51,16 @@ func statusCounts(s *partitions.Status) []*int {
 	return []*int{&s.Parked, &s.Uncommitted, &s.Producers, &s.Log.Segments}
 }
 
+// compactionNumbers lists the 64-bit fields that describe compaction, in the order in which they travel.
+func compactionNumbers(s *partitions.Status) []*int64 {
+	c := &s.Compaction
+	return []*int64{
+		(*int64)(&c.Through), (*int64)(&c.Purged), (*int64)(&c.Settled), (*int64)(&c.End), &c.Records, &c.Bytes,
+		(*int64)(&c.LastPass), &c.LastMillis,
+		&s.Counts.CompactionPasses, &s.Counts.CompactionBytesRead, &s.Counts.CompactionBytesWritten,
+	}
+}
+
 func (q peerRequest) described(s partitions.Status) []byte {
 	b := append(q.answerFrame(nil, 512), byte(s.Role))
 	b = appendPartition(appendBool(appendBool(appendBool(appendBool(b, s.Ready), s.Joint), s.Settled), s.Forgotten), s.Partition)
@@ -65,7 +82,15 @@ func (q peerRequest) described(s partitions.Status) []byte {
 		b = appendBool(appendBool(appendPlaced(b, p.Placed), p.Learner), p.Active)
 		b = appendBytes(appendNumbers(b, int64(p.Match), int64(p.Next)), p.State)
 	}
-	return appendBytes(b, s.Problem)
+	b = appendBytes(b, s.Problem)
+	if q.level < catalog.Compaction || s.Compaction == (partitions.CompactionStatus{}) {
+		return b
+	}
+	for _, v := range compactionNumbers(&s) {
+		b = appendNumbers(b, *v)
+	}
+	c := &s.Compaction
+	return appendBytes(appendNumbers(appendBool(b, c.Running), int64(c.Segments), int64(c.Percent)), c.Waiting)
 }
 
 // undescribed is the answer of a broker that has no replica to describe.
@@ -95,6 +120,12 @@ func (r *frameReader) status() (s partitions.Status, err error) {
 		s.Peers = append(s.Peers, p)
 	}
 	s.Problem = string(r.bytes())
+	if c := &s.Compaction; len(r.rest) > 0 {
+		for _, v := range compactionNumbers(&s) {
+			*v = int64(r.u64())
+		}
+		c.Running, c.Segments, c.Percent, c.Waiting = r.bool(), int(r.u64()), int(r.u64()), string(r.bytes())
+	}
 	return s, r.end("status")
 }
 

@@ -11,9 +11,11 @@ const (
 	// oldestEvery is how often the job that has waited longest goes first, whatever its kind: often enough for work in the
 	// background to end some day, and too rarely to be felt by clients.
 	oldestEvery = 8
+	// compactJobs is how many jobs of WorkCompact run at once: the two passes of a broker, and trims and copies.
+	compactJobs = 6
 )
 
-// JobQueue holds the jobs that wait for a Pool, and decides which begins next. Writes, openings and the rest have a lane each,
+// JobQueue holds the jobs that wait for a Pool, and decides which begins next. Writes, openings, compaction and the rest have a lane each,
 // so that none of them waits for another's. Within it the oldest of the most urgent kind goes first, and every eighth time
 // the oldest of all, so that no kind waits for ever.
 type JobQueue struct {
@@ -35,11 +37,11 @@ type lane struct {
 }
 
 // kindsOf are the kinds that share a lane, the most urgent first.
-var kindsOf = [...][]Work{{WorkWrite}, {WorkOpen}, {WorkRead, WorkBackground}}
+var kindsOf = [...][]Work{{WorkWrite}, {WorkOpen}, {WorkRead, WorkBackground}, {WorkCompact}}
 
 // NewJobQueue makes a queue for a disk that does so many fsyncs, and so many cold reads, at once.
 func NewJobQueue(syncs int) JobQueue {
-	return JobQueue{lanes: [len(kindsOf)]lane{{most: syncs * writesEach}, {most: syncs * opensEach}, {most: syncs}}}
+	return JobQueue{lanes: [len(kindsOf)]lane{{most: syncs * writesEach}, {most: syncs * opensEach}, {most: syncs}, {most: compactJobs}}}
 }
 
 // Add puts a job behind the others of its kind.

@@ -74,6 +74,11 @@ type Limits struct {
 	// CatchUpBytes are read in a second, in all, for followers that have fallen behind, while somebody writes: or four times as
 	// much as is written, where that is more.
 	CatchUpBytes int64 // default 40 MiB
+	// CompactionBytes is how much a compaction pass reads and writes per second while producers write to
+	// this broker, or eight times what they write if that is more. Without producers there is no limit.
+	CompactionBytes int64 // default 64 MiB
+	// CompactionRetry is the longest wait before a failed compaction pass is repeated.
+	CompactionRetry time.Duration // default 10 min
 	// LeadersEvery is how often other brokers are told all that this one leads, in ticks. What changes is told at once.
 	LeadersEvery int // default 60: 3 s
 	// RetainEvery is how often a leader looks whether records are too old or too many for what their topic keeps, in ticks.
@@ -132,6 +137,8 @@ var DefaultLimits = Limits{
 	ChunkedBytes:     256 << 20,
 	ChunkedATick:     2 << 20,
 	CatchUpBytes:     40 << 20,
+	CompactionBytes:  64 << 20,
+	CompactionRetry:  10 * time.Minute,
 	LeadersEvery:     60,
 	RetainEvery:      10,
 	ReadWait:         2 * time.Second,

@@ -115,6 +115,8 @@ func NewNode(o Options) (*Node, error) {
 	n.shared.openings = newSlots(n.shared.limits.Openings, o.Seams.Clock, n.shared.send)
 	n.shared.births = newWaves(n.shared.limits.Births, o.Seams.Clock, n.shared.send)
 	n.shared.removals = newSlots(n.shared.limits.Removals, o.Seams.Clock, n.shared.send)
+	n.shared.compactions.large = newSlots(1, o.Seams.Clock, n.shared.send)
+	n.shared.compactions.small = newSlots(1, o.Seams.Clock, n.shared.send)
 	n.shared.diskMonitor = o.System.NewLocalPID(o.Name + "/disk-monitor")
 	n.pid = o.System.NewLocalPID(o.Name)
 	n.shared.catchUp = newCatchUpQuota(n.shared.limits.CatchUpBytes)
@@ -122,6 +124,7 @@ func NewNode(o Options) (*Node, error) {
 	n.catalog = o.System.NewLocalPID(o.Name + "/catalog")
 	n.orders = &requestQueue[catalogRequest]{limit: n.shared.limits.Proposals, wake: func() { n.shared.send(n.catalog, wake{}) }}
 	n.router = &Router{shared: n.shared, routing: n.routing, orders: n.orders, cluster: n.Cluster, down: n.down, members: o.Members}
+	n.shared.router = n.router
 	return n, nil
 }
 

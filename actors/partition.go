@@ -93,6 +93,7 @@ type partition struct {
 	noSpace noSpace
 	partitionRequests
 	coordination coordination
+	compaction   compactionRunner
 	logRepair
 }
 
@@ -193,6 +194,7 @@ func (p *partition) open() {
 	p.instance++
 	p.phase, p.jobs, p.ticks, p.saving = phaseQueued, jobs{}, 0, 0
 	p.logRepair, p.aside, p.coordination = logRepair{}, nil, coordination{}
+	p.compaction = compactionRunner{}
 	if p.slots = p.openings; p.spec.create && p.spec.survivor == 0 && !p.seams.Disk.Registered(p.replica) {
 		p.slots = p.births
 	}
@@ -228,6 +230,8 @@ func (p *partition) slotGranted(by *slots) {
 		p.begin()
 	case by == p.removals && p.phase == phaseRemoving:
 		p.send(p.storage, removeOrder{})
+	case by == p.compaction.slots:
+		p.compaction.granted = by.holds(p.replica) // the grant may be for a request that was withdrawn
 	}
 }
 
@@ -256,7 +260,7 @@ func (p *partition) opened(m opened) {
 
 // configureReplica passes on the settings and the assignment.
 func (p *partition) configureReplica() {
-	p.retains.Store(p.settings.Retention != partitions.Retention{})
+	p.retains.Store(p.settings.Retention != partitions.Retention{}) // startCompaction adds to that
 	p.ages.Store(p.settings.Retention.ByAge || p.coordination.groups != nil)
 	p.life.replica.Configure(p.settings)
 	p.life.replica.Assign(p.assignment)
@@ -324,6 +328,7 @@ func (p *partition) fail(err error) {
 	}
 	p.failure, p.phase = err, phaseEnding
 	p.jobs.cancel()
+	p.closeCompaction()
 	p.slots.release(p.replica)
 	p.ticking.Store(false)
 	p.cached.Store(0)
@@ -461,6 +466,7 @@ func (p *partition) abandon() {
 	why := fmt.Errorf("%w: the partition's actor stopped", partitions.ErrUnavailable)
 	p.slots.release(p.replica)
 	p.removals.release(p.replica)
+	p.releaseCompactionSlot()
 	if p.phase != phaseGone {
 		p.complain("its actor was stopped unexpectedly")
 	}

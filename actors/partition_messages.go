@@ -109,6 +109,10 @@ func (p *partition) work(message any) {
 		p.scrub(m)
 	case jobEnded:
 		p.jobEnded(m)
+	case resume:
+		if m.instance == p.instance && p.running() {
+			m.do()
+		}
 	default:
 		p.workOnRepair(message)
 	}
@@ -183,6 +187,7 @@ func (p *partition) finishTurn() {
 	if !p.running() {
 		return
 	}
+	p.startCompaction()
 	if idle := p.life.replica.Idle() && p.coordination.idle(); p.ticking.Load() == idle {
 		p.ticking.Store(!idle)
 	}
@@ -206,7 +211,9 @@ func (p *partition) carryOutReplica() {
 		p.saving++
 		p.send(p.storage, saveOrder{instance: p.instance, checkpoint: out.Checkpoint})
 	}
-	if out.Trim != nil {
+	if out.Trim != nil && out.Trim.Compacted() {
+		p.prepareTrim(out.Trim)
+	} else if out.Trim != nil {
 		p.send(p.storage, trimOrder{instance: p.instance, trim: out.Trim})
 	}
 	if p.observe != nil {
@@ -240,6 +247,7 @@ func (p *partition) carryOutReplica() {
 	if out.Survey != nil {
 		p.survey(out.Survey)
 	}
+	p.carryOutCompaction(&out)
 	if out.Failed != nil {
 		p.fail(out.Failed)
 	}
@@ -299,6 +307,7 @@ func (p *partition) status() partitions.Status {
 	case p.running():
 		s = p.life.replica.Describe()
 		s.Problem = cmp.Or(p.readProblem(), p.keepsAll(p.address))
+		p.describeCompaction(&s.Compaction)
 		if c := p.coordination.groups; c != nil {
 			s.Groups, s.Members = c.Size()
 		}

@@ -27,6 +27,10 @@ func (p *partition) read(r partitions.Read) {
 		if len(a.Batches) == 0 && a.Err == nil {
 			a.Skip = r.Until
 		}
+		if n := len(a.Batches); n > 0 { // a pass may have ended meanwhile, and its batches end after Until
+			h, _ := batch.ParseHeader(a.Batches[n-1])
+			a.HighWatermark = max(a.HighWatermark, h.NextOffset())
+		}
 		a.Err = p.answerDamage(a.Err)
 		p.answerFetch(p.bounded(a))
 	})
@@ -37,7 +41,7 @@ func (p *partition) search(q partitions.Search) {
 	p.runJob(WorkRead, "search", func(j job) error {
 		at, stamp, found, err := q.Find(j.log, s.inflate.lend)
 		if found && err == nil {
-			a.Offset, a.Time = at, stamp
+			a.Offset, a.Time, a.HighWatermark = at, stamp, max(a.HighWatermark, at+1)
 		}
 		return err
 	}, func(err error) {
@@ -66,6 +70,7 @@ func (p *partition) survey(q *partitions.Survey) {
 func (p *partition) retain() {
 	if p.phase == phaseServing {
 		p.life.replica.Retain(p.seams.Clock.Now(), p.clocks.agrees())
+		p.tickCompaction()
 	}
 }
 

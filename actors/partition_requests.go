@@ -62,6 +62,9 @@ func (p *partition) handle(q request, now partitions.Moment) {
 			p.consult(q)
 		case *producersRequest:
 			p.scanProducers(q)
+		case *compactRequest:
+			q.hand(p.life.replica, now)
+			p.tickCompaction()
 		case *transferRequest:
 			p.finish(q.number()).hand(p.life.replica, now) // which answers it, or sends it elsewhere
 		default:

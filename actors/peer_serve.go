@@ -134,6 +134,8 @@ func (n *Node) serve(from *peer, r frameReader) error {
 		return n.serveGroup(from, q, a, r)
 	case askTransfer:
 		return serveTransfer(from, q, a, r)
+	case askCompact:
+		return serveCompact(from, q, a, r)
 	case askProducers:
 		return serveProducers(from, q, a, r)
 	default:
@@ -211,6 +213,8 @@ func (q peerRequest) refused(err error) []byte {
 		return q.coordinated(nil, err)
 	case askTransfer:
 		return q.transferred(transferAnswer{err: err})
+	case askCompact:
+		return q.compacted(partitions.CompactAnswer{Err: err})
 	case askProducers:
 		return q.activeProducers(nil, err)
 	}

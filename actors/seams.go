@@ -52,6 +52,7 @@ const (
 	WorkRead                   // of records, for clients
 	WorkOpen                   // makes, opens and closes logs
 	WorkBackground             // scrubs, digests, removals: nobody waits for any of them in particular
+	WorkCompact                // steps of compaction passes, and of copies of their output
 
 	workKinds = iota
 )

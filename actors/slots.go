@@ -143,6 +143,14 @@ func (p *slots) withdraw(replica id.Replica) bool {
 	return true
 }
 
+// holds reports whether a partition has a slot.
+func (p *slots) holds(replica id.Replica) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := p.known[replica]
+	return c != nil && c.granted
+}
+
 // exhausted tells whether a partition waits for a slot.
 func (p *slots) exhausted() bool {
 	p.mu.Lock()

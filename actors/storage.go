@@ -201,14 +201,18 @@ func (s *shared) commit(log partitions.Log, writes []partitions.Write) error {
 	if err := log.Sync(); err != nil {
 		return err
 	}
-	entries, bytes := 0, int64(0)
+	entries, bytes, batches := 0, int64(0), false
 	for i := range writes {
 		entries += len(writes[i].Entries)
 		for k := range writes[i].Entries {
 			bytes += int64(len(writes[i].Entries[k].Payload))
+			batches = batches || writes[i].Entries[k].Type == partitions.EntryBatch
 		}
 	}
 	s.meter.Synced(s.elapsed()-began, entries)
+	if batches {
+		s.compactions.written.Add(bytes)
+	}
 	if s.space.spent(bytes) {
 		s.send(s.diskMonitor, crossed{})
 	}

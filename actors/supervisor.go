@@ -29,6 +29,8 @@ type shared struct {
 	peers       *peers
 	space       *diskSpace
 	catchUp     *catchUpQuota
+	compactions compactionLimiter
+	router      *Router
 	throttle    moveThrottle
 	clocks      clocks
 	fence       fence

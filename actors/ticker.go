@@ -49,6 +49,7 @@ func (t *ticker) tick() {
 	if read, withheld := t.catchUp.tick(); read > 0 || withheld > 0 {
 		t.meter.CaughtUp(read, withheld)
 	}
+	t.compactions.tick()
 	if t.catchUp.somebodyWrites() {
 		t.openings.resize(t.limits.OpeningsBeside)
 		t.openings.pace(t.limits.OpeningsASecond)

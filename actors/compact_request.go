@@ -1,0 +1,76 @@
+package actors
+
+import (
+	"fmt"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// A request to compact a partition now, and its answer, from feature level 6 on:
+//
+//	22 compact   no body
+//	             through u64 | term u64
+const askCompact = 22
+
+// Compact asks a partition's leader to compact all records that min.compaction.lag.ms allows. It
+// completes when the compaction point is committed; each replica's Status.Compaction then shows its
+// progress. It may be repeated after any error. See partitions.Replica.Compact.
+func (r *Router) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
+	q := &compactRequest{done: done}
+	if err := r.shared.fence.err(); err != nil {
+		q.refuse(err)
+	} else if level := r.Catalog().Level; level < catalog.Compaction {
+		q.refuse(fmt.Errorf("compaction needs feature level %d, but the cluster is at level %d: %w",
+			catalog.Compaction, level, catalog.ErrLevel))
+	} else {
+		r.send(p, q)
+	}
+}
+
+type compactRequest struct {
+	redirectable
+	request partitions.Request
+	done    completion[partitions.CompactAnswer]
+}
+
+func (q *compactRequest) number() partitions.Request                { return q.request }
+func (q *compactRequest) renumber(n partitions.Request)             { q.request = n }
+func (q *compactRequest) lost(why error) error                      { return why }
+func (q *compactRequest) refuse(err error)                          { q.answer(partitions.CompactAnswer{Err: err}) }
+func (q *compactRequest) what() byte                                { return askCompact }
+func (q *compactRequest) size() int                                 { return 0 }
+func (q *compactRequest) until() time.Duration                      { return 0 }
+func (q *compactRequest) appendTo(b []byte, _ time.Duration) []byte { return b }
+
+func (q *compactRequest) hand(r *partitions.Replica, _ partitions.Moment) { r.Compact(q.request) }
+
+func (q *compactRequest) answer(a partitions.CompactAnswer) {
+	if !q.routed.redirected(q, a.Err) {
+		q.done.call(a)
+	}
+}
+
+func (q peerRequest) compacted(a partitions.CompactAnswer) []byte {
+	return appendNumbers(q.answerFrame(a.Err, 2*8), int64(a.Through), int64(a.Term))
+}
+
+func (q *compactRequest) readAnswer(r *frameReader, h answerContext) error {
+	a := partitions.CompactAnswer{Err: r.error(), Through: id.Offset(r.u64()), Term: id.Term(r.u64())}
+	if err := r.end("compacted"); err != nil {
+		return err
+	}
+	h.learn(a.Term, a.Err)
+	q.answer(a)
+	return nil
+}
+
+func serveCompact(from *peer, q peerRequest, a *address, r frameReader) error {
+	if err := r.end("compact"); err != nil {
+		return err
+	}
+	a.ask(&compactRequest{request: a.next(), done: func(answer partitions.CompactAnswer) { from.reply(q, q.compacted(answer)) }})
+	return nil
+}

@@ -1,0 +1,66 @@
+package actors
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"troupe/partitions"
+)
+
+// compactionLimiter bounds what compaction takes from a broker: how many passes run, and how fast.
+type compactionLimiter struct {
+	// large and small let one pass run each, so that a long pass does not hold up small partitions.
+	large, small *slots
+
+	written atomic.Int64 // bytes of batches that were appended since the last tick, on any replica
+	// recent is the most that was appended in one tick, decaying by an eighth per tick.
+	recent atomic.Int64
+}
+
+const (
+	// smallPartitionBytes is the size up to which a partition's passes use the small slot.
+	smallPartitionBytes = 64 << 20
+	// compactionFactor times the write rate is always allowed, so that compaction keeps up. At the
+	// default dirty ratio a pass reads and writes about 7 bytes for each byte that was appended.
+	compactionFactor = 8
+	// compactionMargin is the space that a pass leaves for producers above the disk reserve.
+	compactionMargin = 16 << 20
+)
+
+func (l *compactionLimiter) tick() {
+	recent := l.recent.Load()
+	l.recent.Store(max(l.written.Swap(0), recent-(recent+7)/8))
+}
+
+// compactionPause returns how long to wait after a step that did so many bytes of I/O in a given
+// time. There is no limit while nobody writes to the broker.
+func (s *shared) compactionPause(bytes int64, took time.Duration) time.Duration {
+	recent := s.compactions.recent.Load()
+	if recent == 0 {
+		return 0
+	}
+	rate := max(s.limits.CompactionBytes, compactionFactor*recent*int64(time.Second/tickTime))
+	return max(0, time.Duration(float64(bytes)/float64(rate)*float64(time.Second))-took)
+}
+
+// compactionFloor returns the free space below which a pass that starts now must stop. Normally a
+// pass stays clear of the disk reserve. Once producers are refused anyway it may use half of the
+// reserve, because it may be what frees the disk.
+func (s *shared) compactionFloor() int64 {
+	_, reserve := s.space.space()
+	if s.space.err() != nil {
+		return reserve / 2
+	}
+	return reserve + min(compactionMargin, reserve)
+}
+
+// checkCompactionSpace returns the free space above a floor, and an error if there is none.
+func (s *shared) checkCompactionSpace(floor int64) (int64, error) {
+	space, _ := s.space.space()
+	if space.Total == 0 || space.Free > floor {
+		return space.Free - floor, nil
+	}
+	return 0, fmt.Errorf("%w: there is no space for the compacted segments above the disk reserve of %s",
+		partitions.ErrDiskFull, space.Directory)
+}
