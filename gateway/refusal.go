@@ -11,6 +11,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
+	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -50,6 +51,7 @@ func (s *Session) refusal(subject string, err error) *protocol.Error {
 	if errors.As(err, &times) {
 		e.Details.Record, e.Details.LatestTime = times.Records[0], times.Latest
 	}
+	e.Details.MissingKey = errors.Is(err, batch.ErrMissingKey)
 	return e
 }
 

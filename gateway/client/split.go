@@ -99,18 +99,19 @@ func (p *partitionProducer) split(b *producerBatch, most int) []*producerBatch {
 	return parts
 }
 
-// setApart divides the head of what is in flight where some of its records were refused for their times: these come first, to fail alone, and
+// setApart divides the head of what is in flight where some of its records were refused for their times or keys: these come first, to fail alone, and
 // the others behind them, to be sent again. The head stays whole where all of them were, or where an earlier send of it may have been appended.
 func (f *inflight) setApart(err error) {
 	head := f.sent[0]
 	var refusal *protocol.Error
-	if !errors.As(err, &refusal) || refusal.Details.LatestTime == 0 || head.maybe {
+	if !errors.As(err, &refusal) || refusal.Details.LatestTime == 0 && !refusal.Details.MissingKey || head.maybe {
 		return
 	}
-	latest, refused, others, next := refusal.Details.LatestTime, f.producer.part(head), f.producer.part(head), 0
+	why, refused, others, next := refusal.Details, f.producer.part(head), f.producer.part(head), 0
 	for r := range head.builder.Records() {
 		into := others
-		if r.Timestamp > latest || next == int(refusal.Details.Record) {
+		late := why.LatestTime != 0 && (r.Timestamp > why.LatestTime || next == int(why.Record))
+		if late || why.MissingKey && r.Key == nil {
 			into = refused
 		}
 		into.take(r, head.promises[next])

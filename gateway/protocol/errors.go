@@ -108,12 +108,12 @@ func (o Outcome) String() string { return [...]string{"not done", "unknown", "do
 type details uint8
 
 const (
-	detailsNone   details = iota
-	detailsRange          // asked, log_start, log_end
-	detailsLimit          // limit
-	detailsWait           // limit, wait_ms
-	detailsLeader         // leader, gateway, term
-	detailsTimes          // record, latest_time; nothing where no record's time is the reason
+	detailsNone    details = iota
+	detailsRange           // asked, log_start, log_end
+	detailsLimit           // limit
+	detailsWait            // limit, wait_ms
+	detailsLeader          // leader, gateway, term
+	detailsRecords         // record and latest_time, or missing_key; nothing if the whole batch is invalid
 )
 
 // ErrorKind describes an error code.
@@ -211,9 +211,10 @@ var kinds = []ErrorKind{
 	{CodeFencedProducer, "FENCED_PRODUCER", false, NotDone,
 		"The partition has accepted a batch from a newer epoch of this producer.", detailsNone},
 	{CodeInvalidBatch, "INVALID_BATCH", false, NotDone,
-		"The batch is malformed or fails its checksum, or a record's timestamp is too far from the broker's " +
-			"clock. If a timestamp is too far in the future, the details identify the record and the latest accepted " +
-			"timestamp. Remove such records and resend the batch.", detailsTimes},
+		"The batch is malformed or fails its checksum, a record's timestamp is too far from the broker's clock, or a " +
+			"record for a compacted topic has no key. If a timestamp is too far in the future, the details identify " +
+			"the record and the latest accepted timestamp. If a key is missing, missing_key is true. Remove such " +
+			"records and resend the batch.", detailsRecords},
 	{CodeBatchTooLarge, "BATCH_TOO_LARGE", false, NotDone,
 		"The batch exceeds the topic's max.message.bytes or one of these limits in the Hello response: " +
 			"batch_bytes, batch_records, batch_headers, record_headers, decompressed_bytes.", detailsNone},
@@ -335,6 +336,8 @@ type Details struct {
 	// LatestTime is the latest accepted timestamp, or 0 if no record was rejected for that reason.
 	Record     int32
 	LatestTime id.Timestamp
+	// MissingKey is set if the batch was rejected because a record for a compacted topic has no key.
+	MissingKey bool
 }
 
 // mostMessage is how long a message may be. It may quote what a client sent, which must not come back many times as long.
@@ -406,7 +409,12 @@ func (w *writer) error(e *Error) {
 		w.putNode("leader", e.Details.Leader)
 		w.putStr("gateway", e.Details.Gateway)
 		w.putUint("term", uint64(e.Details.Term))
-	case detailsTimes:
+	case detailsRecords:
+		if e.Details.MissingKey {
+			w.fields(1)
+			w.putBool("missing_key", true)
+			return
+		}
 		if e.Details.LatestTime == 0 {
 			w.fields(0)
 			return
@@ -453,6 +461,8 @@ func (r *reader) error() *Error {
 				e.Details.Record = int32(r.int(0, math.MaxInt32))
 			case "latest_time":
 				e.Details.LatestTime = r.timestamp()
+			case "missing_key":
+				e.Details.MissingKey = r.bool()
 			default:
 				return false
 			}

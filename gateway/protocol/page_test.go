@@ -245,7 +245,7 @@ func literal(v any) string {
 func TestPageTellsErrors(t *testing.T) {
 	p := readPage(t)
 	detailKeys := [...]string{detailsNone: "", detailsRange: "asked, log_start, log_end", detailsLimit: "limit", detailsWait: "limit, wait_ms", detailsLeader: "leader, gateway, term",
-		detailsTimes: "record, latest_time"}
+		detailsRecords: "record, latest_time, missing_key"}
 	var want, names []string
 	for _, k := range kinds {
 		retriable := map[bool]string{true: "yes", false: "no"}[k.Retriable]
