@@ -146,7 +146,7 @@ func restoreNotices(state *catalog.State) (all []string) {
 			"): if the restore was interrupted, run `troupe restore` again")
 	}
 	if len(loaded) > 0 {
-		all = append(all, "retention is suspended for restored topics ("+someNames(loaded)+
+		all = append(all, "retention and compaction are suspended for restored topics ("+someNames(loaded)+
 			"): check their records, then run `troupe restore confirm`")
 	}
 	return all

@@ -31,7 +31,7 @@ func (s *Session) restoreRecords(c call, r *protocol.RestoreRecordsRequest, seen
 		c.refuse(protocol.NewError(protocol.CodeInvalidRequest, "%s: the topic is not being restored", about))
 		return
 	}
-	produces, err := s.restoredRange(r)
+	produces, err := s.restoredRange(r, seen.Level)
 	if err != nil {
 		c.refuse(s.refusal(about, err))
 		return
@@ -66,7 +66,7 @@ func (s *Session) restoreRecords(c call, r *protocol.RestoreRecordsRequest, seen
 }
 
 // restoredRange validates a request's batches, and returns one produce for each batch and each gap.
-func (s *Session) restoredRange(r *protocol.RestoreRecordsRequest) ([]partitions.Produce, error) {
+func (s *Session) restoredRange(r *protocol.RestoreRecordsRequest, level id.Level) ([]partitions.Produce, error) {
 	produces, at := make([]partitions.Produce, 0, len(r.Batches)+1), r.From
 	extend := func(next id.Offset, b []byte) {
 		if next > at {
@@ -77,12 +77,17 @@ func (s *Session) restoredRange(r *protocol.RestoreRecordsRequest) ([]partitions
 		}
 	}
 	limits := s.limits.Batches(batch.MaxBytes)
+	limits.AllowCompacted = true
 	for _, b := range r.Batches {
 		var h batch.Header
 		var err error
 		s.shared.Inflate.With(func(d *batch.Decompressor) { h, err = d.AdmitStored(b, limits) })
 		if err != nil {
 			return nil, fmt.Errorf("batch after offset %d: %w", at, err)
+		}
+		if h.Compacted() && level < catalog.Compaction {
+			return nil, fmt.Errorf("the batch at offset %d is compacted, which needs feature level %d, but the "+
+				"cluster is at level %d: %w", h.BaseOffset, catalog.Compaction, level, partitions.ErrInvalidBatch)
 		}
 		if h.BaseOffset < at || h.NextOffset() <= h.BaseOffset || h.NextOffset() > r.Next {
 			return nil, fmt.Errorf("the batch at offset %d is outside the expected offset range %d to %d: %w",

@@ -64,7 +64,7 @@ func TestBackupAndRestoreWithUsers(t *testing.T) {
 	step("NEW BEN topic list", exitFailed, "invalid user name or password")
 	step("NEW_OPERATOR restore DIR --topic orders --all-access", exitFine, "2 users")
 	step("NEW BEN topic list", exitFine, "orders")
-	step("NEW_OPERATOR cluster status", exitFine, "retention is suspended for restored topics (orders, salaries)")
+	step("NEW_OPERATOR cluster status", exitFine, "retention and compaction are suspended for restored topics (orders, salaries)")
 	step("NEW_OPERATOR restore confirm", exitFine, "resumed retention for orders, salaries")
 
 	segments, _ := filepath.Glob(filepath.Join(home, "backups/topics/*/0/*.log"))

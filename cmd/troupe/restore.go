@@ -20,7 +20,7 @@ use, the restore skips users and restores only the ACLs for the restored topics.
 users and ACLs.
 
 Clients cannot use a topic until its restore has finished. Run the same command again to resume an interrupted
-restore. Retention stays suspended until you run "troupe restore confirm".`
+restore. Retention and compaction stay suspended until you run "troupe restore confirm".`
 
 func restoreCommand(s *session) *cobra.Command {
 	var o backup.RestoreOptions
@@ -86,7 +86,7 @@ func (s *session) showRestore(m *backup.Manifest, r *backup.Restored, written tr
 		m.Started.Format(time.RFC3339), terminal.Plural(int64(len(r.Topics)), "topic"),
 		terminal.Plural(int64(r.Groups), "group"), terminal.Plural(int64(r.Users), "user"), terminal.Plural(int64(r.ACLs), "ACL"))
 	if !dryRun && len(r.Topics) > 0 {
-		fmt.Fprintf(s.Out, "wrote %v\nRetention is suspended. Check the records, then run `troupe restore confirm`.\n", written)
+		fmt.Fprintf(s.Out, "wrote %v\nRetention and compaction are suspended. Check the records, then run `troupe restore confirm`.\n", written)
 	}
 	return nil
 }
@@ -94,8 +94,8 @@ func (s *session) showRestore(m *backup.Manifest, r *backup.Restored, written tr
 func restoreConfirmCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "confirm [TOPIC...]",
-		Short: "Resume retention for restored topics",
-		Long: `Resume retention for the named topics, or for all restored topics.
+		Short: "Resume retention and compaction for restored topics",
+		Long: `Resume retention and compaction for the named topics, or for all restored topics.
 
 Records that are older than a topic's retention are then deleted within minutes. To keep them, first raise
 retention.ms with "troupe topic alter".`,

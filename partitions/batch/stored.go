@@ -5,6 +5,9 @@ import (
 	"errors"
 )
 
+// Compacted reports whether the batch has fewer records than offsets.
+func (h Header) Compacted() bool { return h.Records <= h.LastOffsetDelta }
+
 // AdmitStored is Validate for a batch that a broker stored earlier, such as one from a backup: it
 // also accepts append time. It then clears the producer fields in place, because producer ids mean
 // nothing outside the cluster that issued them.

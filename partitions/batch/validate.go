@@ -16,6 +16,8 @@ type Limits struct {
 	RecordHeaders int // of one record
 	// RequireKey rejects records without a key. An empty key is a key.
 	RequireKey bool
+	// AllowCompacted accepts a batch from which compaction has removed some or all records.
+	AllowCompacted bool
 }
 
 // Validate checks all that a broker must know of a client's batch before it is logged. b must be exactly one batch within
@@ -91,7 +93,7 @@ func validateHeader(b []byte, limits Limits) (Header, error) {
 	case h.AppendTime():
 		return Header{}, fmt.Errorf("attributes %#x: only brokers can set LogAppendTime: %w",
 			h.Attributes, ErrMalformed)
-	case h.Records == 0 || int64(h.Records) != int64(h.LastOffsetDelta)+1:
+	case h.Compacted() && !limits.AllowCompacted:
 		return Header{}, fmt.Errorf("the record count %d does not match the last offset delta %d: %w",
 			h.Records, h.LastOffsetDelta, ErrMalformed)
 	case int64(h.Records) > int64(limits.Records):
@@ -112,6 +114,7 @@ func validateRecords(h Header, body []byte, limits Limits) error {
 		newest  = int64(math.MinInt64)
 		records = h.Records
 		keyless []int32
+		last    = int32(-1)
 	)
 	for i := range records {
 		if body, ok = readRecord(body, &v); !ok {
@@ -122,7 +125,7 @@ func validateRecords(h Header, body []byte, limits Limits) error {
 				"%d per record and %d per batch: %w", i, records,
 				v.headers, headers, limits.RecordHeaders, limits.Headers, ErrTooLarge)
 		}
-		if v.offsetDelta != i {
+		if v.offsetDelta <= last || v.offsetDelta > h.LastOffsetDelta {
 			return fmt.Errorf("record %d of %d has the wrong offset delta %d: %w",
 				i, records, v.offsetDelta, ErrMalformed)
 		}
@@ -132,7 +135,7 @@ func validateRecords(h Header, body []byte, limits Limits) error {
 				"since 1970: %w", i, records,
 				v.timestampDelta, h.FirstTimestamp, ErrMalformed)
 		}
-		newest = max(newest, timestamp)
+		newest, last = max(newest, timestamp), v.offsetDelta
 		if limits.RequireKey && v.key == nil && len(keyless) < MaxRecordErrors {
 			keyless = append(keyless, i)
 		}
@@ -143,7 +146,7 @@ func validateRecords(h Header, body []byte, limits Limits) error {
 	if keyless != nil {
 		return &MissingKeyError{Records: keyless, Count: records, Newest: id.Timestamp(newest)}
 	}
-	if id.Timestamp(newest) != h.MaxTimestamp {
+	if records > 0 && id.Timestamp(newest) != h.MaxTimestamp {
 		return &NewestError{Newest: id.Timestamp(newest), Header: h.MaxTimestamp}
 	}
 	return nil
