@@ -16,7 +16,10 @@ const (
 )
 
 // Why a broker setting is stored without an effect.
-const noThreadPools = "not needed: brokers use all CPUs"
+const (
+	noThreadPools = "not needed: brokers use all CPUs"
+	fixedCleaner  = "no effect: a broker runs up to two compaction passes, in fixed memory for any number of keys"
+)
 
 // brokerTable holds the settings that can be set for the cluster or for one broker.
 var brokerTable = newTable([]Setting{
@@ -28,10 +31,10 @@ var brokerTable = newTable([]Setting{
 	integer("num.network.threads", "count", 3, 1, math.MaxInt32, noThreadPools),
 	integer("num.recovery.threads.per.data.dir", "count", 2, 1, math.MaxInt32, noThreadPools),
 	integer("num.replica.fetchers", "count", 1, 1, math.MaxInt32, noThreadPools),
-	integer("log.cleaner.threads", "count", 1, 0, math.MaxInt32, untilCompaction),
-	long("log.cleaner.backoff.ms", "ms", 15_000, 0, untilCompaction),
-	long("log.cleaner.dedupe.buffer.size", "bytes", 128<<20, 0, untilCompaction),
-	integer("log.cleaner.io.buffer.size", "bytes", 512<<10, 0, math.MaxInt32, untilCompaction),
+	integer("log.cleaner.threads", "count", 1, 0, math.MaxInt32, fixedCleaner+"; 0 does not stop compaction"),
+	long("log.cleaner.backoff.ms", "ms", 15_000, 0, "not needed: a compaction pass starts when it is due"),
+	long("log.cleaner.dedupe.buffer.size", "bytes", 128<<20, 0, fixedCleaner),
+	integer("log.cleaner.io.buffer.size", "bytes", 512<<10, 0, math.MaxInt32, fixedCleaner),
 })
 
 // clusterTable holds the settings that can be set for the whole cluster.

@@ -55,15 +55,15 @@ const (
 )
 
 // topicTable holds every topic setting of Kafka 4.4, and replicas.
-var topicTable = newTable(activeTopicSettings, storedTopicSettings)
+var topicTable = newTable(activeTopicSettings, compactionSettings, storedTopicSettings)
 
 // activeTopicSettings have an effect.
 var activeTopicSettings = []Setting{
 	{
 		Name: CleanupPolicy, Type: TypeList, Unit: "list", Default: policyDelete,
 		Range: `"delete", "compact", "compact,delete" or empty`,
-		Description: "retention limits apply only if the policy includes `delete`; `compact` has no effect, " +
-			"because compaction is not supported yet",
+		Description: "with `delete`, the retention limits apply; with `compact`, only the newest record of each key " +
+			"is kept, and new records must have a key",
 		Synonym: "log.cleanup.policy", Common: true, words: []string{policyCompact, policyDelete}, since: KafkaParity,
 	},
 	choice(compressionType, "compression codec of stored batches; the value `producer` keeps the producer's codec",
@@ -122,28 +122,47 @@ var activeTopicSettings = []Setting{
 	},
 }
 
+// compactionSettings have an effect if cleanup.policy includes compact.
+var compactionSettings = []Setting{
+	long(deleteRetention, "ms", day, 0, "how long a tombstone is kept after compaction has removed its key's values; "+
+		"a consumer that reads the partition within this time sees every deletion").
+		from("log.cleaner.delete.retention.ms"),
+	long(maxCompactionLag, "ms", math.MaxInt64, 1,
+		"age at which a record is compacted even if min.cleanable.dirty.ratio is not reached").
+		from("log.cleaner." + maxCompactionLag),
+	long(minCompactionLag, "ms", 0, 0, "age below which a record is never compacted").
+		from("log.cleaner." + minCompactionLag),
+	{
+		Name: dirtyRatio, Type: TypeDouble, Unit: "ratio", Range: "0 to 1", Default: "0.5",
+		Description: "share of a partition's bytes that must be eligible for compaction before a pass starts",
+		Synonym:     "log.cleaner.min.cleanable.ratio", max: 1, since: KafkaParity,
+	},
+	{
+		Name: segmentBytes, Type: TypeInt, Unit: "bytes", Range: "1MiB or more", Default: strconv.Itoa(1 << 30),
+		Description: "a record is eligible for compaction once this much data follows it; no effect on retention",
+		Synonym:     "log.segment.bytes", Common: true, min: 1 << 20, max: math.MaxInt64, since: Retention,
+		released: &releasedRange{min: 4 << 20, max: math.MaxInt64},
+	},
+	{
+		Name: segmentMillis, Unit: "ms", Range: "1 or more, such as 1h", Default: strconv.Itoa(7 * day),
+		Description: "a record is eligible for compaction at this age, or after 5 minutes if that is sooner; " +
+			"no effect on retention",
+		Synonym: "log.roll.ms", Common: true, min: 1, max: math.MaxInt64, since: Retention,
+		released: &releasedRange{min: 60_000, max: math.MaxInt64},
+	},
+}
+
 var positiveOrUnlimited = &releasedRange{min: 1, max: math.MaxInt64, unlimited: true}
 
 // Why a setting is stored without an effect.
 const (
-	untilCompaction = "no effect: compaction is not supported yet"
-	withoutTiering  = "no effect without tiered storage"
-	alwaysSynced    = "not needed: every append is fsynced"
-	noIndexFiles    = "not needed: indexes are kept in memory"
-	smallSegments   = "not needed: segments are about 2 MiB, and time-based retention does not wait " +
-		"for a segment to roll"
+	withoutTiering = "no effect without tiered storage"
+	alwaysSynced   = "not needed: every append is fsynced"
+	noIndexFiles   = "not needed: indexes are kept in memory"
 )
 
 // storedTopicSettings are validated, stored and read back, so that Kafka's topic definitions apply.
 var storedTopicSettings = []Setting{
-	long(deleteRetention, "ms", day, 0, untilCompaction).from("log.cleaner.delete.retention.ms"),
-	long(maxCompactionLag, "ms", math.MaxInt64, 1, untilCompaction).from("log.cleaner." + maxCompactionLag),
-	long(minCompactionLag, "ms", 0, 0, untilCompaction).from("log.cleaner." + minCompactionLag),
-	{
-		Name: dirtyRatio, Type: TypeDouble, Unit: "ratio", Range: "0 to 1", Default: "0.5",
-		Description: untilCompaction, Synonym: "log.cleaner.min.cleanable.ratio", max: 1, since: KafkaParity,
-	},
-
 	boolean("remote.storage.enable", false, "must be false: tiered storage is not supported").checked(checkNoTiering),
 	boolean("remote.log.copy.disable", false, withoutTiering),
 	boolean("remote.log.delete.on.disable", false, withoutTiering),
@@ -163,17 +182,7 @@ var storedTopicSettings = []Setting{
 	long("flush.ms", "ms", math.MaxInt64, 0, alwaysSynced).from("log.flush.interval.ms"),
 	integer("index.interval.bytes", "bytes", 4096, 0, math.MaxInt32, noIndexFiles).from("log.index.interval.bytes"),
 	integer("segment.index.bytes", "bytes", 10<<20, 4, math.MaxInt32, noIndexFiles).from("log.index.size.max.bytes"),
-	long("segment.jitter.ms", "ms", 0, 0, smallSegments).from("log.roll.jitter.ms"),
-	{
-		Name: segmentBytes, Type: TypeInt, Unit: "bytes", Range: "1MiB or more", Default: strconv.Itoa(1 << 30),
-		Description: smallSegments, Synonym: "log.segment.bytes", Common: true, min: 1 << 20, max: math.MaxInt64, since: Retention,
-		released: &releasedRange{min: 4 << 20, max: math.MaxInt64},
-	},
-	{
-		Name: segmentMillis, Unit: "ms", Range: "1 or more, such as 1h", Default: strconv.Itoa(7 * day),
-		Description: smallSegments, Synonym: "log.roll.ms", Common: true, min: 1, max: math.MaxInt64, since: Retention,
-		released: &releasedRange{min: 60_000, max: math.MaxInt64},
-	},
+	long("segment.jitter.ms", "ms", 0, 0, "not needed: segments roll at about 2 MiB, not by age").from("log.roll.jitter.ms"),
 }
 
 func throttledReplicas(name, rate string) Setting {
