@@ -97,8 +97,8 @@ func restoreConfirmCommand(s *session) *cobra.Command {
 		Short: "Resume retention and compaction for restored topics",
 		Long: `Resume retention and compaction for the named topics, or for all restored topics.
 
-Records that are older than a topic's retention are then deleted within minutes. To keep them, first raise
-retention.ms with "troupe topic alter".`,
+Once retention resumes, records that are older than the topic's retention.ms are deleted within
+minutes. To keep them, first raise retention.ms with "troupe topic alter".`,
 		Example: `  troupe restore confirm
   troupe restore confirm orders`,
 		ValidArgsFunction: s.topicNames,

@@ -192,8 +192,8 @@ var kinds = []ErrorKind{
 	{CodeDiskFull, "DISK_FULL", true, NotDone,
 		"The broker's free disk space is below the disk reserve. Reads still work.", detailsNone},
 	{CodeStaleLeader, "STALE_LEADER", true, NotDone,
-		"The broker forwarded the request, but a former leader responded. The broker discarded that response " +
-			"because it may be out of date.", detailsNone},
+		"The broker forwarded the request, and the response came from a former leader. The broker discarded that " +
+			"response because it may be out of date.", detailsNone},
 
 	{CodeOffsetOutOfRange, "OFFSET_OUT_OF_RANGE", false, NotDone,
 		"The offset is below the log start offset or above the log end offset. The details give the valid range.",
@@ -212,9 +212,9 @@ var kinds = []ErrorKind{
 		"The partition has accepted a batch from a newer epoch of this producer.", detailsNone},
 	{CodeInvalidBatch, "INVALID_BATCH", false, NotDone,
 		"The batch is malformed or fails its checksum, a record's timestamp is too far from the broker's clock, or a " +
-			"record for a compacted topic has no key. If a timestamp is too far in the future, the details identify " +
-			"the record and the latest accepted timestamp. If a key is missing, missing_key is true. Remove such " +
-			"records and resend the batch.", detailsRecords},
+			"record for a compacted topic has no key. If a timestamp is too far in the future, the details give the " +
+			"record's position and the maximum allowed timestamp. If a key is missing, missing_key is true. Remove " +
+			"such records and resend the batch.", detailsRecords},
 	{CodeBatchTooLarge, "BATCH_TOO_LARGE", false, NotDone,
 		"The batch exceeds the topic's max.message.bytes or one of these limits in the Hello response: " +
 			"batch_bytes, batch_records, batch_headers, record_headers, decompressed_bytes.", detailsNone},

@@ -75,7 +75,7 @@ var activeTopicSettings = []Setting{
 	throttledReplicas("follower.replication.throttled.replicas", "follower.replication.throttled.rate"),
 	throttledReplicas("leader.replication.throttled.replicas", "leader.replication.throttled.rate"),
 	integer(maxDecompressedBytes, "bytes", math.MaxInt32-8, 1, math.MaxInt32-8,
-		"max size of a record in a compressed batch, after decompression").from("max.decompressed.message.bytes"),
+		"max decompressed size of a single record in a compressed batch").from("max.decompressed.message.bytes"),
 	{
 		Name: maxMessageBytes, Type: TypeInt, Unit: "bytes", Range: "0 to 2147483647", Default: strconv.Itoa(defaultMaxMessageBytes),
 		Description: "max size of a record batch, after compression; batches above 64 MiB are always rejected",
@@ -93,8 +93,9 @@ var activeTopicSettings = []Setting{
 		from("log.message.timestamp.before.max.ms"),
 	{
 		Name: timestampType, Type: TypeString, Unit: "name", Range: createTime + " or " + appendTime, Default: createTime,
-		Description: "source of record timestamps: the producer, or the leader when it appends",
-		Synonym:     "log." + timestampType, Common: true, words: []string{createTime, appendTime},
+		Description: "whether a record's timestamp is set by the producer (CreateTime) or by the leader " +
+			"(LogAppendTime)",
+		Synonym: "log." + timestampType, Common: true, words: []string{createTime, appendTime},
 	},
 	integer(MinInsyncReplicas, "count", 1, 1, math.MaxInt32,
 		"min replicas that must store a batch before an acks=all write succeeds; Troupe always waits for a majority, "+
@@ -107,16 +108,14 @@ var activeTopicSettings = []Setting{
 	},
 	{
 		Name: RetentionBytes, Unit: "bytes", Range: "0 or more, or -1 for no limit", Default: unlimited,
-		Description: "amount of data that each partition keeps before it deletes old records; records are deleted in " +
-			"segments of about 2 MiB",
-		Synonym: "log." + RetentionBytes, Common: true, min: math.MinInt64, max: math.MaxInt64, since: Retention,
+		Description: "size above which a partition deletes its oldest records, in segments of about 2 MiB",
+		Synonym:     "log." + RetentionBytes, Common: true, min: math.MinInt64, max: math.MaxInt64, since: Retention,
 		released: positiveOrUnlimited,
 	},
 	{
 		Name: RetentionMillis, Unit: "ms", Range: "0 or more, such as 3600000 or 7d, or -1 for no limit", Default: unlimited,
-		Description: "how long records are kept, measured from their timestamps; deletion stops at the first record " +
-			"that has " +
-			"not expired",
+		Description: "how long records are kept, measured from their timestamps; a record is deleted only after all " +
+			"earlier records have expired",
 		Synonym: "log." + RetentionMillis, Common: true, min: -1, max: math.MaxInt64, since: Retention,
 		released: positiveOrUnlimited,
 	},

@@ -218,7 +218,7 @@ func downText(down protocol.ClusterNode, cluster *protocol.DescribeClusterRespon
 				what, short[n.Node], short[down.Node], dismiss)
 		}
 	}
-	return fmt.Sprintf("%s; check the broker's log and restart it with the same data directory. If its data is lost, "+
+	return fmt.Sprintf("%s; check its log and restart it with the same data directory. If its data is lost, "+
 		"start a new broker with an empty directory and --join, then run %s", what, dismiss)
 }
 
