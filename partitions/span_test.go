@@ -50,6 +50,7 @@ func TestEveryEntryTypeAppliesAlike(t *testing.T) {
 	for _, e := range []partitions.Entry{
 		{Type: partitions.EntryGap, Payload: partitions.Gap{First: 1, Next: 10}.AppendTo(nil), AppendTime: g.now},
 		{Type: partitions.EntryBatch, Payload: batchFrom(t, 10, 7), AppendTime: g.now + 5},
+		{Type: partitions.EntryCompaction, Payload: partitions.CompactionPoint{Through: 12, Settled: 1}.AppendTo(nil), AppendTime: g.now + 5},
 		{Type: partitions.EntryLogStart, Payload: binary.LittleEndian.AppendUint64(nil, 12), AppendTime: g.now + 5},
 		{Type: partitions.EntryEmpty},
 	} {
@@ -68,7 +69,7 @@ func TestEveryEntryTypeAppliesAlike(t *testing.T) {
 
 	g.start(1)
 	restarted := m.saving // a new log start asks for a checkpoint
-	if len(types) != int(partitions.EntryGap) || restarted == nil || restarted.NextOffset != 12 || len(restarted.Producers) != 1 {
+	if len(types) != int(partitions.EntryCompaction) || restarted == nil || restarted.NextOffset != 12 || len(restarted.Producers) != 1 {
 		t.Fatalf("entries of types %v lead to %+v", types, restarted)
 	}
 	saving := m.saving
