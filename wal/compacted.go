@@ -144,7 +144,11 @@ func (s *compactedStore) checkInstall(from, to *compaction.Manifest) error {
 		return fmt.Errorf("it ends at offset %d, but the log relies on offset %d", to.Through, required)
 	}
 	for _, segment := range to.Segments {
-		if !from.Lists(segment) && !slices.Contains(s.unlisted, segment) {
+		if from.Lists(segment) || slices.Contains(s.unlisted, segment) {
+			continue
+		}
+		// A damaged log keeps the unlisted segments that were committed before it was opened.
+		if info, err := os.Stat(s.path(segment.Name())); err != nil || info.Size() != segment.Size {
 			return fmt.Errorf("%s was not committed", segment.Name())
 		}
 	}
