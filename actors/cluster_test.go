@@ -26,6 +26,7 @@ type testCluster struct {
 	late       bool // gossip has not found out who is down
 	frames     int
 	limits     Limits
+	configure  func(*testBroker, *Options) // called before each start, if set
 }
 
 // testBroker is one data directory and its lives.
@@ -125,11 +126,21 @@ func newCluster(t *testing.T, n int, limits Limits) *testCluster {
 
 // newMixedCluster starts brokers whose programs know feature levels up to these.
 func newMixedCluster(t *testing.T, limits Limits, programs ...id.Level) *testCluster {
+	c := newStoppedCluster(t, limits, programs...)
+	c.startAll()
+	return c
+}
+
+func newStoppedCluster(t *testing.T, limits Limits, programs ...id.Level) *testCluster {
 	w := &testWorld{t: t, now: 1_000_000}
 	c := &testCluster{testWorld: w, cut: map[[2]id.Node]bool{}, limits: limits}
 	for i, program := range programs {
 		c.brokers = append(c.brokers, &testBroker{cluster: c, id: id.Node(i + 1), disk: newMemoryDisk(), program: program})
 	}
+	return c
+}
+
+func (c *testCluster) startAll() {
 	for _, b := range c.brokers {
 		b.start()
 	}
@@ -137,10 +148,9 @@ func newMixedCluster(t *testing.T, limits Limits, programs ...id.Level) *testClu
 	c.pass(time.Second)
 	for _, b := range c.brokers {
 		if len(b.ready) != 1 || b.ready[0] != nil {
-			t.Fatalf("broker %d: started %v, problems %q", b.id, b.ready, b.node.Problems())
+			c.t.Fatalf("broker %d: started %v, problems %q", b.id, b.ready, b.node.Problems())
 		}
 	}
-	return c
 }
 
 func (c *testCluster) broker(node id.Node) *testBroker {
@@ -155,11 +165,15 @@ func (c *testCluster) broker(node id.Node) *testBroker {
 func (b *testBroker) start() {
 	b.lives++
 	b.life, b.ready = &testLife{testBroker: b}, nil
-	n, err := NewNode(Options{
+	o := Options{
 		Seams:   Seams{Clock: b.life, Disk: b.disk, Pool: b.life, Dispatcher: b.life, Peers: b.life},
 		Cluster: 0xc, Node: b.id, Incarnation: b.lives, Members: b.cluster, Bootstrap: b.id == 1, Check: true, Limits: b.cluster.limits, Knows: b.program,
 		Kafka: b.kafka,
-	})
+	}
+	if b.cluster.configure != nil {
+		b.cluster.configure(b, &o)
+	}
+	n, err := NewNode(o)
 	if err != nil {
 		b.cluster.t.Fatal(err)
 	}

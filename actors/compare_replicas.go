@@ -24,6 +24,9 @@ func (r *Router) Compare(p id.Partition, q partitions.Compare, done func(partiti
 		done(partitions.Comparison{Err: unknown(p)})
 		return
 	}
+	if q.Scope == partitions.CompareDefault {
+		done = requireCompacted(done)
+	}
 	c := &comparing{router: r, partition: p, asked: q, placed: a.Replicas, done: done}
 	c.survey()
 }
@@ -98,6 +101,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 			c.leave(i, "it has no entries yet")
 		default:
 			c.fit, fit = append(c.fit, i), append(fit, s)
+			c.answer.CompactedEnd = max(c.answer.CompactedEnd, s.Compaction.End)
 		}
 	}
 	a := &c.answer
@@ -111,6 +115,18 @@ func (c *comparing) surveyed(all []partitions.Status) {
 	switch {
 	case len(fit) < 2:
 		c.leaveAll("there is no other replica to compare it with")
+	case c.asked.Scope == partitions.CompareCompacted:
+		a.From, a.Through, a.End = 0, 0, 0
+		compacted := &compactedComparison{comparing: c}
+		if a.CompactedEnd == 0 { // the replicas may be below the feature level of compaction
+			compacted.first()
+			return
+		}
+		compacted.probe()
+		return
+	case a.CompactedEnd > 0 && a.From > a.End && a.End <= applied:
+		c.end(make([]bool, len(c.fit))) // compaction has removed these entries from a log
+		return
 	case first > applied:
 		c.leaveAll(fmt.Sprintf("the replicas have no entry in common: one starts at entry %d, and another ends at entry %d",
 			first, applied))

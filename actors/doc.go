@@ -57,7 +57,8 @@
 // broker that leads the catalog has its replicas made anew elsewhere (planner/planner.go).
 //
 // In a compacted topic the leader appends compaction points (partition_compaction_leader.go), and every replica computes the compacted segments for
-// them in throttled steps on the pool (partition_compaction.go).
+// them in throttled steps on the pool (partition_compaction.go). A replica that needs a snapshot first copies the leader's compacted segments
+// (partition_pull.go), and a damaged one copies those of any peer (partition_repair_compacted.go).
 //
 // Start reading at node.go, then router.go, partition.go (a partition's life), partition_messages.go (its work) and storage.go.
 package actors

@@ -27,6 +27,7 @@ import (
 //	            the body of 1 | stream u64 | number u64 | after u64 | any sequence u8
 //	13 restoring produce, from feature level 5, answered like 1:
 //	            the body of 1, with an empty batch for a gap | next offset u64
+//	24 to 26    frame_compacted.go, from feature level 6
 //
 // life counts the sender's starts, number the requests of one life, upwards: so that an answer meets its own question, and
 // a question is not answered twice.

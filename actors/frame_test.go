@@ -117,7 +117,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 	}
 	bounds := &partitions.RangeError{Err: partitions.ErrOffsetOutOfRange, Asked: 1, LogStart: 2, LogEnd: 3}
 	elsewhere := fmt.Errorf("t16/0: %w", &partitions.NotLeaderError{Leader: 8, Term: 9})
-	return append(all,
+	return append(append(all, compactedFrames(p)...),
 		namedFrame{"answer 1", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
 		namedFrame{"answer 1 of the catalog", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
 		namedFrame{"answer 1 refused", ask(askProduce).refused(elsewhere)},
@@ -252,6 +252,10 @@ func requestAgain(r frameReader) ([]byte, error) {
 		f = g
 	case askTransfer:
 		f, err = r.transfer()
+	case askManifest, askSegmentChunk, askRecordDigest:
+		if f, err = r.compactedRequest(q, nil); err != nil {
+			return nil, err
+		}
 	case askProducers:
 		f, err = &producersRequest{}, r.end("producers")
 	default:
@@ -303,6 +307,8 @@ func answerAgain(r frameReader) ([]byte, error) {
 		asked := &digestRequest{done: func(d partitions.Digest) { frame = q.digested(d) }}
 		err := asked.readAnswer(&r, answerContext{})
 		return frame, err
+	case askManifest, askSegmentChunk, askRecordDigest:
+		return compactedAnswerAgain(q, r)
 	case askTransfer:
 		a, err := r.transferred()
 		return q.transferred(a), err

@@ -79,6 +79,8 @@ type Limits struct {
 	CompactionBytes int64 // default 64 MiB
 	// CompactionRetry is the longest wait before a failed compaction pass is repeated.
 	CompactionRetry time.Duration // default 10 min
+	// PullChunkBytes is how much of a compacted segment one request copies from a peer; at most 1 MiB.
+	PullChunkBytes int64 // default 256 KiB
 	// LeadersEvery is how often other brokers are told all that this one leads, in ticks. What changes is told at once.
 	LeadersEvery int // default 60: 3 s
 	// RetainEvery is how often a leader looks whether records are too old or too many for what their topic keeps, in ticks.
@@ -139,6 +141,7 @@ var DefaultLimits = Limits{
 	CatchUpBytes:     40 << 20,
 	CompactionBytes:  64 << 20,
 	CompactionRetry:  10 * time.Minute,
+	PullChunkBytes:   256 << 10,
 	LeadersEvery:     60,
 	RetainEvery:      10,
 	ReadWait:         2 * time.Second,

@@ -94,6 +94,7 @@ type partition struct {
 	partitionRequests
 	coordination coordination
 	compaction   compactionRunner
+	transfer     segmentTransfer
 	logRepair
 }
 
@@ -194,7 +195,7 @@ func (p *partition) open() {
 	p.instance++
 	p.phase, p.jobs, p.ticks, p.saving = phaseQueued, jobs{}, 0, 0
 	p.logRepair, p.aside, p.coordination = logRepair{}, nil, coordination{}
-	p.compaction = compactionRunner{}
+	p.compaction, p.transfer = compactionRunner{}, segmentTransfer{}
 	if p.slots = p.openings; p.spec.create && p.spec.survivor == 0 && !p.seams.Disk.Registered(p.replica) {
 		p.slots = p.births
 	}
@@ -329,6 +330,7 @@ func (p *partition) fail(err error) {
 	p.failure, p.phase = err, phaseEnding
 	p.jobs.cancel()
 	p.closeCompaction()
+	p.transfer.cancel()
 	p.slots.release(p.replica)
 	p.ticking.Store(false)
 	p.cached.Store(0)

@@ -71,8 +71,12 @@ func (i *inheriting) copyLog() error {
 	if err != nil {
 		return survivorLost(err)
 	}
+	own.Compacted(partitions.ManifestOf(from).Through)
 	birth, state := own.Birth()
 	if err := i.disk.Create(i.partition, i.heir.Replica, birth, state); err != nil {
+		return err
+	}
+	if err := i.copyCompacted(from); err != nil {
 		return err
 	}
 	to, err := i.disk.Open(i.partition, i.heir.Replica)

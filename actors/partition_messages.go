@@ -110,7 +110,7 @@ func (p *partition) work(message any) {
 	case jobEnded:
 		p.jobEnded(m)
 	case resume:
-		if m.instance == p.instance && p.running() {
+		if m.instance == p.instance && p.logOpen() {
 			m.do()
 		}
 	default:
@@ -248,6 +248,9 @@ func (p *partition) carryOutReplica() {
 		p.survey(out.Survey)
 	}
 	p.carryOutCompaction(&out)
+	if out.Pull != nil {
+		p.startPull(*out.Pull)
+	}
 	if out.Failed != nil {
 		p.fail(out.Failed)
 	}

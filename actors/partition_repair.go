@@ -23,6 +23,8 @@ type logRepair struct {
 	next   int // of the others, which to ask
 	tries  int // since something was filled
 	beyond int // of those, how many were told that the peer does not reach back so far
+
+	compacted compactedRepair
 }
 
 // entriesAtOnce bounds the payload of one answer with entries; one entry always fits.
@@ -87,10 +89,14 @@ func (p *partition) repairNext() {
 		return
 	}
 	if p.life.quarantine.Amnesic() {
-		p.send(p.catalog, forgotten{replica: p.replica})
+		p.requestReplacement()
 		return
 	}
 	m.busy = true
+	if !m.compacted.whole && partitions.StoreOf(p.life.log) != nil {
+		p.repairCompacted()
+		return
+	}
 	if len(m.holes) == 0 {
 		p.findHoles()
 		return
@@ -112,7 +118,7 @@ func (p *partition) holesFound(holes []partitions.Hole, err error) {
 	switch {
 	case errors.Is(err, partitions.ErrDamaged):
 		p.complain("quarantined, and cannot be repaired: " + err.Error())
-		p.send(p.catalog, forgotten{replica: p.replica})
+		p.requestReplacement()
 	case err != nil:
 		p.repairLater()
 	case len(holes) == 0:
@@ -154,7 +160,7 @@ func (p *partition) entriesGiven(g given) {
 		}
 		if m.tries++; m.tries == len(p.others()) && m.beyond == m.tries {
 			p.complain("quarantined, and no other replica still has the lost entries")
-			p.send(p.catalog, forgotten{replica: p.replica})
+			p.requestReplacement()
 		}
 		p.repairLater()
 	default:

@@ -51,6 +51,9 @@ func (p *partition) handle(q request, now partitions.Moment) {
 		p.sumEntries(q)
 		return
 	}
+	if p.handleCompacted(q) {
+		return
+	}
 	if p.phase == phaseQueued {
 		p.slots.prioritize(p.replica, urgentClients)
 	}

@@ -136,6 +136,8 @@ func (n *Node) serve(from *peer, r frameReader) error {
 		return serveTransfer(from, q, a, r)
 	case askCompact:
 		return serveCompact(from, q, a, r)
+	case askManifest, askSegmentChunk, askRecordDigest:
+		return serveCompacted(from, q, a, r)
 	case askProducers:
 		return serveProducers(from, q, a, r)
 	default:
@@ -215,6 +217,8 @@ func (q peerRequest) refused(err error) []byte {
 		return q.transferred(transferAnswer{err: err})
 	case askCompact:
 		return q.compacted(partitions.CompactAnswer{Err: err})
+	case askManifest, askSegmentChunk, askRecordDigest:
+		return q.answerFrame(err, 0)
 	case askProducers:
 		return q.activeProducers(nil, err)
 	}

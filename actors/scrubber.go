@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/partitions"
+	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
 
@@ -23,6 +24,7 @@ type scrubber struct {
 	cancel  func()
 	left    []*address    // of this round; the first one is being scrubbed
 	from    id.Index      // in its log
+	offset  id.Offset     // in its compacted segments, which come before the log
 	began   time.Duration // by the monotonic clock
 	turn    uint64
 }
@@ -39,18 +41,21 @@ type (
 	// scrubbed: a partition has verified a segment.
 	scrubbed struct {
 		unlogged
-		turn  uint64
-		next  id.Index // 0: there is no more
-		bytes int64
+		turn   uint64
+		next   id.Index  // 0: there is no more, unless offset is set
+		offset id.Offset // the end of the segment, if it was a compacted one
+		bytes  int64
 	}
 )
 
-// scrub asks a partition to verify the segment at an index.
+// scrub asks a partition to verify the segment at an index. While that is 0, the compacted segments
+// from offset on come first.
 type scrub struct {
 	unlogged
-	to   *actor.PID
-	turn uint64
-	from id.Index
+	to     *actor.PID
+	turn   uint64
+	from   id.Index
+	offset id.Offset
 }
 
 // Receive handles the timers and what partitions answer.
@@ -61,7 +66,7 @@ func (s *scrubber) Receive(c actor.Context) {
 		s.self = c.Self()
 		s.cancel = s.later(s.limits.RestAfter, s.self, scrubRound{})
 	case scrubRound:
-		s.began, s.left, s.from = s.seams.Clock.Now().Elapsed, s.routing.published.Load().order(), 0
+		s.began, s.left, s.from, s.offset = s.seams.Clock.Now().Elapsed, s.routing.published.Load().order(), 0, 0
 		s.next()
 	case scrubStep:
 		if m.turn == s.turn {
@@ -82,7 +87,7 @@ func (s *scrubber) next() {
 		s.cancel = s.later(max(s.limits.ScrubEvery-passed, s.limits.RestAfter), s.self, scrubRound{})
 		return
 	}
-	s.send(s.left[0].pid, scrub{to: s.self, turn: s.turn, from: s.from})
+	s.send(s.left[0].pid, scrub{to: s.self, turn: s.turn, from: s.from, offset: s.offset})
 	s.cancel = s.later(s.limits.ScrubPatience, s.self, scrubbed{turn: s.turn})
 }
 
@@ -96,7 +101,7 @@ func (s *scrubber) took(m scrubbed) {
 	}
 	s.cancel()
 	s.turn++ // the wait below is the only thing that is due
-	if s.from = m.next; m.next == 0 {
+	if s.from, s.offset = m.next, m.offset; m.next == 0 && m.offset == 0 {
 		s.left = s.left[1:]
 	}
 	pause := time.Duration(m.bytes) * time.Second / time.Duration(s.limits.ScrubBytes)
@@ -112,6 +117,15 @@ func (p *partition) scrub(m scrub) {
 	}
 	r := scrubbed{turn: m.turn}
 	p.runJob(WorkBackground, "scrub", func(j job) (err error) {
+		manifest := partitions.ManifestOf(j.log)
+		if i := manifest.Find(m.offset); m.from == 0 && i < len(manifest.Segments) {
+			s := manifest.Segments[i]
+			r.offset, r.bytes = s.Next, s.Size
+			if err := checkSegment(partitions.StoreOf(j.log), s, true); !errors.Is(err, compaction.ErrReplaced) {
+				return err
+			}
+			return nil
+		}
 		r.next, r.bytes, err = j.log.Scrub(m.from)
 		return err
 	}, func(err error) {

@@ -59,3 +59,14 @@ func (p *catchUpReads) spend(bytes int) {
 		p.quota.Spend(bytes, p.urgent())
 	}
 }
+
+// ReserveCatchUp reports whether compacted data of a given size may be read for a peer now, and if so
+// charges it to the quota. As with entries, any allowance admits a whole read, and no limit applies
+// while the partition lacks a quorum.
+func (r *Replica) ReserveCatchUp(bytes int) bool {
+	if r.catchUp.allowance(bytes) == 0 {
+		return false
+	}
+	r.catchUp.spend(bytes)
+	return true
+}

@@ -13,8 +13,23 @@ type Compare struct {
 	From id.Index // where this piece begins; what not all replicas have any more is passed over
 	// End is the last entry to compare, as the first answer told it: what comes later is left alone. 0: what all of them have
 	// applied now.
-	End id.Index
+	End        id.Index
+	Scope      CompareScope
+	FromOffset id.Offset // where the range starts, for CompareCompacted
 }
+
+// CompareScope selects the data that a Compare covers.
+type CompareScope uint8
+
+const (
+	// CompareDefault compares the log, for a client that does not know about compacted data. The
+	// last range of a compacted partition is reported as uncompared.
+	CompareDefault CompareScope = iota
+	// CompareLog compares the log. The client then compares the compacted data, if there is any.
+	CompareLog
+	// CompareCompacted compares the compacted data.
+	CompareCompacted
+)
 
 // Comparison is the answer: what one piece has shown.
 type Comparison struct {
@@ -27,6 +42,12 @@ type Comparison struct {
 	Offset                  id.Offset // of the last batch of the piece; -1: it has none
 	Bytes                   int64     // of payload, as each replica has read them
 	Replicas                []Compared
+	// CompactedEnd is the highest compacted end among the replicas, or 0 if none has compacted data.
+	CompactedEnd id.Offset
+	// The remaining fields are set only for CompareCompacted.
+	NextOffset id.Offset // the end of the compared range, exclusive
+	Records    int64     // the number of records in the range
+	Pending    bool      // a replica is at another compaction point; a retry may succeed
 }
 
 // Compared is one replica in a comparison.

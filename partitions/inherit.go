@@ -28,6 +28,10 @@ type Inheritance struct {
 	next  id.Offset // behind the entries taken
 	clock id.Timestamp
 	last  id.Index // taken
+	// compactedEnd is that of the survivor's manifest, which the heir gets too.
+	compactedEnd id.Offset
+	// diverged is set from the first entry on that contradicts the compacted data.
+	diverged bool
 }
 
 // What can have happened among the others that the survivor does not know of. These are stated limits.
@@ -60,6 +64,11 @@ func Inherit(from Recovered, heir Placed) (*Inheritance, error) {
 	}, nil
 }
 
+// Compacted declares that the heir gets compacted segments that end at an offset. It must be called
+// before any other method. The segments may reach beyond the survivor's log, if it had copied them
+// for a snapshot. They are then the only copy of those records, so every later replica needs them.
+func (i *Inheritance) Compacted(end id.Offset) { i.compactedEnd = end }
+
 // Birth is the state that the heir's log begins with.
 func (i *Inheritance) Birth() (*Checkpoint, HardState) {
 	return i.own(i.from.Base), HardState{Term: i.from.HardState.Term, Vote: i.from.Replica, Commit: i.from.Base.Index}
@@ -72,6 +81,7 @@ func Unfinished(heir Recovered, survivor id.Replica) bool { return heir.HardStat
 func (i *Inheritance) own(c *Checkpoint) *Checkpoint {
 	own := *c
 	own.Configuration, own.Nodes = Configuration{Voters: []id.Replica{i.heir.Replica}}, []Placed{i.heir}
+	own.RequiredEnd = max(own.RequiredEnd, i.compactedEnd)
 	return &own
 }
 
@@ -89,12 +99,19 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 				i.from.Replica, e.Index, i.last, ErrDamaged)
 		}
 		i.last, i.clock = e.Index, max(i.clock, e.AppendTime)
+		first := i.next
 		var err error
 		if i.next, err = e.advance(i.next); err != nil {
 			return nil, fmt.Errorf("replica %d: %w", i.from.Replica, err)
 		}
-		if e.Type == EntryConfiguration {
+		// The compacted end lies between committed batches. A batch that spans it was never committed,
+		// nor was any later one, and their records must not supersede the compacted ones.
+		i.diverged = i.diverged || e.Type == EntryBatch && first < i.compactedEnd && i.compactedEnd < i.next
+		switch {
+		case e.Type == EntryConfiguration:
 			*e = Entry{Index: e.Index, Term: e.Term, Type: EntryEmpty}
+		case e.Type == EntryBatch && i.diverged:
+			e.Type, e.Payload = EntryGap, Gap{First: first, Next: i.next}.AppendTo(nil)
 		}
 	}
 	return own, nil
@@ -111,15 +128,16 @@ func (i *Inheritance) End(batches ...[]byte) (end []Entry, state HardState, err 
 	}
 	before := i.from.HardState.Term
 	term := before + InheritedTerms
-	if i.next > math.MaxInt64-InheritedOffsets || term > math.MaxInt32-InheritedTerms {
+	known := max(i.next, i.compactedEnd)
+	if known > math.MaxInt64-InheritedOffsets || term > math.MaxInt32-InheritedTerms {
 		return nil, state, fmt.Errorf("replica %d ends at offset %d in term %d; a recovery would overflow the offset "+
 			"or the term: %w",
-			i.from.Replica, i.next, before, ErrUnavailable)
+			i.from.Replica, known, before, ErrUnavailable)
 	}
 	add := func(t EntryType, at id.Timestamp, payload []byte) {
 		end = append(end, Entry{Index: i.last + 1 + id.Index(len(end)), Term: before, Type: t, AppendTime: at, Payload: payload})
 	}
-	gap := Gap{First: i.next, Next: i.next + InheritedOffsets}
+	gap := Gap{First: i.next, Next: known + InheritedOffsets}
 	add(EntryGap, i.clock, gap.AppendTo(nil))
 	next := gap.Next
 	for _, b := range batches {

@@ -61,6 +61,7 @@ var house = []room{
 	{folder: "membership", rooms: []string{"partitions/id"}, doors: []string{"github.com/hashicorp/serf", "github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack", "github.com/cespare/xxhash/v2"}},
 	{folder: "actors",
 		rooms: []string{"actors/planner", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/compaction", "partitions/groups", "partitions/sorted", "membership"},
+		tests: []string{"wal"},
 		doors: []string{protoactor}, banned: []string{"os", "net", "math/rand", "crypto/rand"},
 		exempt: []string{"actors/world.go", "actors/pool.go"}, clockless: true, sequential: true},
 	{folder: "actors/planner", rooms: []string{"partitions", "partitions/id", "partitions/catalog", "membership"}, tests: []string{"partitions/groups"},

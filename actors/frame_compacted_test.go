@@ -1,0 +1,88 @@
+package actors
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/compaction"
+	"troupe/partitions/id"
+)
+
+var sampleSegment = compaction.Segment{
+	Summary: compaction.Summary{First: 1, Next: 9, Records: 3, Newest: 4, FirstTombstone: 5, Sum: 6},
+	Size:    700, FooterSize: 108, ID: [16]byte{0xa1, 15: 0xaf},
+}
+
+// compactedFrames returns the requests for compacted data and their responses.
+func compactedFrames(p id.Partition) (all []namedFrame) {
+	manifest := &compaction.Manifest{Partition: p, Start: 1, Through: 9, Purged: 2, Segments: []compaction.Segment{sampleSegment}}
+	digest := partitions.RecordDigest{Start: 1, Through: 9, Purged: 2, Next: 7, Sum: 8, Records: 3, Bytes: 4}
+	for _, c := range []struct {
+		request  forwarded
+		response []byte
+	}{
+		{&manifestRequest{}, appendManifestResponse(nil, manifestResponse{manifest: manifest, leader: true})},
+		{&chunkRequest{segment: sampleSegment, position: 0x41, length: 7}, appendBytes(nil, "a chunk")},
+		{&recordDigestRequest{from: 5, end: 9, maxBytes: 1000}, appendRecordDigest(nil, digest)},
+	} {
+		head := peerRequest{incarnation: 3, number: 0x31, what: c.request.what(), level: catalog.Compaction}
+		frame := requestFrame(3, p, c.request, 0)
+		setNumber(frame, head.number)
+		all = append(all,
+			namedFrame{fmt.Sprintf("request %d", head.what), frame},
+			namedFrame{fmt.Sprintf("answer %d", head.what), append(head.answerFrame(nil, 0), c.response...)},
+			namedFrame{fmt.Sprintf("answer %d refused", head.what), head.refused(partitions.ErrThrottled)})
+	}
+	return all
+}
+
+// compactedAnswerAgain decodes a response as the answer to a matching request, and encodes it again.
+func compactedAnswerAgain(head peerRequest, r frameReader) (frame []byte, err error) {
+	head.level = catalog.NewestLevel
+	reply, peek := func(b []byte) { frame = b }, r
+	_ = peek.error() // the fields after it show which request the response matches
+	var q forwarded = &recordDigestRequest{done: respondWith(head, reply, appendRecordDigest)}
+	var context answerContext
+	switch head.what {
+	case askManifest:
+		q = &manifestRequest{done: respondWith(head, reply, appendManifestResponse)}
+		peek.bool()
+		if m := peek.manifest(); m != nil {
+			context.partition = m.Partition
+		}
+	case askSegmentChunk:
+		q = &chunkRequest{length: int64(peek.u32()), done: respondWith(head, reply, appendBytes[[]byte])}
+	}
+	err = q.readAnswer(&r, context)
+	return frame, err
+}
+
+func TestInvalidCompactedFrames(t *testing.T) {
+	large := sampleSegment
+	large.Size = 1 << 30
+	for name, q := range map[string]forwarded{
+		"a chunk past the end": &chunkRequest{segment: sampleSegment, position: 699, length: 2},
+		"a negative position":  &chunkRequest{segment: sampleSegment, position: -1, length: 2},
+		"a large chunk":        &chunkRequest{segment: large, length: maxChunkBytes + 1},
+		"an invalid segment":   &chunkRequest{},
+		"a negative offset":    &recordDigestRequest{from: -1, end: 5},
+	} {
+		r := frameReader{rest: q.appendTo(nil, 0)}
+		if _, err := r.compactedRequest(peerRequest{what: q.what()}, nil); !errors.Is(err, partitions.ErrMalformed) {
+			t.Errorf("request for %s: %v", name, err)
+		}
+	}
+	other := &compaction.Manifest{Partition: id.Partition{Topic: 17}, Through: 9}
+	for q, response := range map[forwarded][]byte{
+		&manifestRequest{}:       appendManifestResponse([]byte{0}, manifestResponse{manifest: other}),
+		&chunkRequest{length: 6}: appendBytes([]byte{0}, "short"),
+	} {
+		err := q.readAnswer(&frameReader{rest: response}, answerContext{partition: id.Partition{Topic: 16}})
+		if !errors.Is(err, partitions.ErrMalformed) {
+			t.Errorf("response to request %d: %v", q.what(), err)
+		}
+	}
+}

@@ -1,0 +1,155 @@
+package actors
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/compaction"
+)
+
+// A replica serves its compacted data to peers while it runs, and also in quarantine: replicas that
+// are damaged in different segments repair each other.
+
+// serveCompacted passes a peer's request for compacted data to the replica.
+func serveCompacted(from *peer, head peerRequest, a *address, r frameReader) error {
+	q, err := r.compactedRequest(head, func(frame []byte) { from.reply(head, frame) })
+	if err != nil {
+		return err
+	}
+	q.renumber(a.next())
+	a.ask(q)
+	return nil
+}
+
+// handleCompacted handles q if it is a request for compacted data, and reports whether it is.
+func (p *partition) handleCompacted(q request) bool {
+	var serve func()
+	switch q := q.(type) {
+	case *manifestRequest:
+		serve = func() { p.serveManifest(q) }
+	case *chunkRequest:
+		serve = func() { p.serveChunk(q) }
+	case *recordDigestRequest:
+		serve = func() { p.serveRecordDigest(q) }
+	default:
+		return false
+	}
+	switch {
+	case !p.logOpen():
+		q.refuse(p.refusal())
+	case partitions.StoreOf(p.life.log) == nil:
+		q.refuse(fmt.Errorf("%s has no compacted data: %w", p.name, partitions.ErrUnavailable))
+	default:
+		serve()
+	}
+	return true
+}
+
+func (p *partition) serveManifest(q *manifestRequest) {
+	if p.phase == phaseQuarantined && !manifestUsable(p.life.log) {
+		q.refuse(fmt.Errorf("%s has lost its manifest: %w", p.name, partitions.ErrDamaged))
+		return
+	}
+	leader := p.running() && p.aside == nil && p.life.replica.Standing().Ready
+	q.done.call(manifestResponse{manifest: partitions.ManifestOf(p.life.log), leader: leader}, nil)
+}
+
+// serveChunk reads under the same quota and throttle as entries for a follower that lags. It keeps no
+// state: a peer that is throttled sends its request again.
+func (p *partition) serveChunk(q *chunkRequest) {
+	cost := int(q.length)
+	if q.length == 0 {
+		cost = int(q.segment.Size)
+	}
+	if p.running() {
+		if partitions.ManifestOf(p.life.log).Lists(q.segment) {
+			p.life.replica.HoldCompaction()
+		}
+		if !p.life.replica.ReserveCatchUp(cost) {
+			q.refuse(partitions.ErrThrottled)
+			return
+		}
+	}
+	var data []byte
+	p.runJob(WorkBackground, "read a compacted segment for a peer", func(j job) (err error) {
+		if q.length == 0 {
+			return checkSegment(partitions.StoreOf(j.log), q.segment, true)
+		}
+		data = make([]byte, q.length)
+		return readChunk(partitions.StoreOf(j.log), q.segment, data, q.position)
+	}, func(err error) {
+		if errors.Is(err, compaction.ErrReplaced) {
+			err = fmt.Errorf("%s does not have that segment: %w", p.name, partitions.ErrOffsetOutOfRange)
+		}
+		q.done.call(data, err)
+		if p.running() && partitions.ManifestOf(p.life.log).Lists(q.segment) {
+			p.note(err)
+		}
+	})
+}
+
+// readChunk fills data from a segment. The receiver verifies the checksums.
+func readChunk(files compaction.Files, s compaction.Segment, data []byte, position int64) error {
+	file, err := files.Open(s)
+	if err != nil {
+		return partitions.AsDamage(err)
+	}
+	defer file.Close()
+	n, err := file.ReadAt(data, position)
+	switch {
+	case n == len(data):
+		return nil
+	case errors.Is(err, io.EOF):
+		return fmt.Errorf("%s ends at byte %d: %w", s.Name(), position+int64(n), partitions.ErrDamaged)
+	}
+	return err
+}
+
+func (p *partition) serveRecordDigest(q *recordDigestRequest) {
+	if p.running() {
+		p.life.replica.HoldCompaction()
+	}
+	var d partitions.RecordDigest
+	p.runJob(WorkBackground, "compute a digest of compacted records", func(j job) (err error) {
+		d, err = digestRecords(j, q)
+		return err
+	}, func(err error) {
+		q.done.call(d, err)
+		p.note(err)
+	})
+}
+
+// digestRecords returns ErrOffsetOutOfRange if the range is not, or no longer, in the manifest.
+func digestRecords(j job, q *recordDigestRequest) (partitions.RecordDigest, error) {
+	m := partitions.ManifestOf(j.log)
+	d := partitions.RecordDigest{Start: m.Start, Through: m.Through, Purged: m.Purged, Next: q.from}
+	end := min(q.end, m.Through)
+	var decompressor batch.Decompressor
+	for d.Next < end && (q.maxBytes == 0 || d.Bytes < int64(q.maxBytes)) {
+		if err := j.err(); err != nil {
+			return d, err
+		}
+		batches, err := j.log.ReadBatches(d.Next, m.Through, digestAtOnce)
+		if d.Next < m.Start || partitions.ManifestOf(j.log) != m {
+			return d, fmt.Errorf("the compacted data has changed: %w", partitions.ErrOffsetOutOfRange)
+		}
+		if err != nil {
+			return d, err
+		}
+		if len(batches) == 0 {
+			d.Next = end // the rest is a gap
+		}
+		for _, b := range batches {
+			if d.Next == end {
+				break
+			}
+			if err := d.Add(b, end, &decompressor); err != nil {
+				return d, err
+			}
+		}
+	}
+	return d, nil
+}
