@@ -16,6 +16,10 @@ var compareReplicasAPI = api{
 	}),
 }
 
+var compareScopes = map[string]partitions.CompareScope{
+	protocol.CompareScopeLog: partitions.CompareLog, protocol.CompareScopeCompacted: partitions.CompareCompacted,
+}
+
 // compareReplicas has one piece of a partition's replicas compared.
 func (s *Session) compareReplicas(c call, r *protocol.CompareReplicasRequest, known exchange.CatalogView) {
 	topic, err := known.ResolvePartition(r.Topic, r.TopicID, r.Partition)
@@ -24,7 +28,8 @@ func (s *Session) compareReplicas(c call, r *protocol.CompareReplicasRequest, kn
 		return
 	}
 	at := id.Partition{Topic: topic.ID, Number: r.Partition}
-	s.broker.Compare(at, partitions.Compare{From: r.From, End: r.End}, func(a partitions.Comparison) {
+	req := partitions.Compare{From: r.From, End: r.End, Scope: compareScopes[r.Scope], FromOffset: r.FromOffset}
+	s.broker.Compare(at, req, func(a partitions.Comparison) {
 		if a.Err != nil {
 			c.refuse(s.refusal(subjectPartition(r.Topic, r.Partition), a.Err))
 			return
@@ -32,6 +37,7 @@ func (s *Session) compareReplicas(c call, r *protocol.CompareReplicasRequest, kn
 		told := &protocol.CompareReplicasResponse{
 			TopicID: topic.ID, From: a.From, Through: a.Through, End: a.End,
 			LogStart: a.LogStart, HighWatermark: a.HighWatermark, Offset: a.Offset, Bytes: a.Bytes,
+			CompactedEnd: a.CompactedEnd, NextOffset: a.NextOffset, Records: a.Records, Pending: a.Pending,
 		}
 		for _, p := range a.Replicas {
 			told.Replicas = append(told.Replicas, protocol.ComparedReplica{

@@ -22,6 +22,9 @@ func TestCompareReplicas(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
+	if err := c.ask(&protocol.CompareReplicasRequest{Topic: "orders", Scope: "all"}).err; codeOf(err) != protocol.CodeInvalidRequest {
+		t.Errorf("unknown scope: %v", err)
+	}
 	if err := c.ask(&protocol.CompareReplicasRequest{Topic: "orders", Partition: 1}).err; codeOf(err) != protocol.CodeUnknownTopic {
 		t.Error(err)
 	}

@@ -18,12 +18,16 @@ import (
 
 func clusterVerifyCommand(s *session) *cobra.Command {
 	var rate string
+	var wait time.Duration
 	command := &cobra.Command{
 		Use:   "verify [TOPIC[/N]...]",
 		Short: "Check that the replicas of each partition are identical",
 		Long: `Compare the replicas of the given topics or partitions, or of all topics including internal ones.
 Each broker verifies its checksums and computes a digest of its replica. The digest covers the
 entries that all replicas had when the comparison started.
+
+In a compacted topic, the compacted records are compared too. The command postpones new compaction
+passes of the partition while it reads them, and waits up to --wait for a replica to finish a pass.
 
 The command is read-only and can run while producers write. Each broker reads no faster than --rate.
 Press Ctrl-C to stop.
@@ -43,16 +47,20 @@ Exits with status 10 if any replica differs or could not be compared.`,
 				return terminal.Usagef("invalid value %q for --rate: must be a positive size per second, such as "+
 					"16MiB", rate)
 			}
+			if wait < 0 {
+				return terminal.Usagef("invalid value %q for --wait: must not be negative", wait)
+			}
 			return s.with(c.Context(), func(broker *client.Client) error {
 				all, err := partitionsNamed(c.Context(), broker, names)
 				if err != nil {
 					return err
 				}
-				return s.verify(c.Context(), broker, all, float64(bytes))
+				return s.verify(c.Context(), &verifier{broker: broker, rate: float64(bytes), wait: wait}, all)
 			})
 		},
 	}
 	command.Flags().StringVar(&rate, "rate", "16MiB", "maximum bytes per second that each broker reads")
+	command.Flags().DurationVar(&wait, "wait", time.Minute, "maximum time to wait for a replica to finish a compaction pass")
 	return command
 }
 
@@ -101,6 +109,8 @@ type verified struct {
 	HighWatermark id.Offset         `json:"high_watermark"`
 	Bytes         int64             `json:"bytes"` // that each replica has read
 	Replicas      []verifiedReplica `json:"replicas"`
+	// Compacted is set if the partition has compacted data and its logs are equal.
+	Compacted *verifiedCompacted `json:"compacted,omitempty"`
 }
 
 type verifiedReplica struct {
@@ -120,11 +130,37 @@ func (e *differingError) Error() string {
 	return fmt.Sprintf("%d of %s differ or could not be compared", e.bad, terminal.Plural(int64(e.all), "partition"))
 }
 
+// replicaComparer is the part of the client that a verifier uses.
+type replicaComparer interface {
+	CompareLog(ctx context.Context, topic string, partition int32, from, end id.Index) (*protocol.CompareReplicasResponse, error)
+	CompareCompacted(ctx context.Context, topic string, partition int32, from id.Offset) (*protocol.CompareReplicasResponse, error)
+}
+
+// verifier compares the replicas of partitions.
+type verifier struct {
+	broker   replicaComparer
+	rate     float64       // bytes per second
+	wait     time.Duration // for a replica to finish a compaction pass
+	progress *progress
+}
+
+// pause waits until a request that started at began has taken as long as its bytes allow, and at
+// least minimum.
+func (r *verifier) pause(ctx context.Context, began time.Time, bytes int64, minimum time.Duration) error {
+	select {
+	case <-time.After(max(time.Duration(float64(bytes)/r.rate*float64(time.Second)), minimum) - time.Since(began)):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // verify compares the replicas of partitions, one after the other, and shows what was found.
-func (s *session) verify(ctx context.Context, broker *client.Client, names []partitionName, rate float64) error {
+func (s *session) verify(ctx context.Context, r *verifier, names []partitionName) error {
 	p, all, bad := newProgress(s.Problems), []verified{}, 0
+	r.progress = p
 	for _, name := range names {
-		v, err := verifyPartition(ctx, broker, name, rate, p)
+		v, err := r.verifyPartition(ctx, name)
 		if err != nil {
 			p.finish()
 			return err
@@ -144,34 +180,35 @@ func (s *session) verify(ctx context.Context, broker *client.Client, names []par
 }
 
 // verifyPartition compares piece after piece, until the end that the first one told, or until something is wrong.
-func verifyPartition(ctx context.Context, broker *client.Client, name partitionName, rate float64, p *progress) (verified, error) {
+func (r *verifier) verifyPartition(ctx context.Context, name partitionName) (verified, error) {
 	v := verified{Topic: name.topic, Partition: name.number}
 	counted := id.Offset(0)
 	for from, end := id.Index(0), id.Index(0); ; {
 		began := time.Now()
-		piece, err := broker.CompareReplicas(ctx, name.topic, name.number, from, end)
+		piece, err := r.broker.CompareLog(ctx, name.topic, name.number, from, end)
 		if err != nil {
 			return v, err
 		}
 		if v.take(piece, end == 0); end == 0 {
-			counted = v.LogStart
+			counted = max(v.LogStart, piece.CompactedEnd)
 		}
 		reached := max(counted, piece.Offset)
 		done := !v.fine() || piece.Through >= piece.End
 		if v.Result == "equal" && done {
-			reached = v.HighWatermark
+			reached = max(counted, v.HighWatermark)
 		}
-		p.add(partitions.Between(counted, reached), piece.Bytes)
+		r.progress.add(partitions.Between(counted, reached), piece.Bytes)
 		counted = reached
+		if done && v.Result == "equal" && piece.CompactedEnd > 0 {
+			err := r.compareCompacted(ctx, &v, piece.CompactedEnd)
+			return v, err
+		}
 		if done {
 			return v, nil
 		}
 		from, end = piece.Through+1, piece.End
-		pause := time.Duration(float64(piece.Bytes)/rate*float64(time.Second)) - time.Since(began)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return v, ctx.Err()
+		if err := r.pause(ctx, began, piece.Bytes, 0); err != nil {
+			return v, err
 		}
 	}
 }
@@ -210,6 +247,8 @@ func (v *verified) finding() string {
 		switch {
 		case r.Verdict == "differs" && r.Offset < 0:
 			words = append(words, fmt.Sprintf("differs at entry %d on broker %s", r.Index, r.Node))
+		case r.Verdict == "differs" && v.Compacted != nil:
+			words = append(words, fmt.Sprintf("differs at compacted offset %d on broker %s", r.Offset, r.Node))
 		case r.Verdict == "differs":
 			words = append(words, fmt.Sprintf("differs at offset %d on broker %s", r.Offset, r.Node))
 		case r.Verdict == "uncompared":

@@ -29,6 +29,7 @@ func TestVerifyAlone(t *testing.T) {
 		arguments []string
 	}{
 		{exitFailed, []string{"none"}}, {exitFailed, []string{"pets/9"}}, {exitUsage, []string{"pets/x"}}, {exitUsage, []string{"--rate", "fast"}},
+		{exitUsage, []string{"--wait", "-1s"}},
 	} {
 		if got := on("", append([]string{"cluster", "verify"}, w.arguments...)...); got.code != w.code {
 			t.Errorf("%v: exit %d\n%s%s", w.arguments, got.code, got.out, got.problems)

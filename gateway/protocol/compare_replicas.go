@@ -10,7 +10,17 @@ type CompareReplicasRequest struct {
 	Partition int32
 	From      id.Index // the entry to begin with; what not all replicas have any more is passed over
 	End       id.Index // the last entry to compare, as the first answer told it; 0: what all of them have applied now
+	// Scope is CompareScopeLog, CompareScopeCompacted or empty. An empty scope compares the log, and
+	// reports the last range of a compacted partition as uncompared.
+	Scope      string
+	FromOffset id.Offset // first offset to compare, for CompareScopeCompacted
 }
+
+// The values of CompareReplicasRequest.Scope.
+const (
+	CompareScopeLog       = "log"
+	CompareScopeCompacted = "compacted"
+)
 
 // CompareReplicasResponse is the result of comparing one range of a partition's log across its
 // replicas.
@@ -23,6 +33,12 @@ type CompareReplicasResponse struct {
 	Offset                  id.Offset // base offset of the last batch compared, or NoOffset
 	Bytes                   int64     // payload bytes that each replica read
 	Replicas                []ComparedReplica
+	// CompactedEnd is the offset below which the partition is compacted, or 0 if it is not.
+	CompactedEnd id.Offset
+	// The remaining fields are set only for CompareScopeCompacted.
+	NextOffset id.Offset // end of the compared range, exclusive
+	Records    int64     // number of records in the range
+	Pending    bool      // a replica has not finished the latest compaction pass; retry the range
 }
 
 // ComparedReplica is the result of a comparison for one replica.
@@ -42,10 +58,12 @@ func (*CompareReplicasRequest) API() API { return APICompareReplicas }
 func (*CompareReplicasResponse) API() API { return APICompareReplicas }
 
 func (m *CompareReplicasRequest) encode(w *writer) {
-	w.fields(5)
+	w.fields(7)
 	w.putPlace(m.Topic, m.TopicID, m.Partition)
 	w.putUint("from", uint64(m.From))
 	w.putUint("end", uint64(m.End))
+	w.putStr("scope", m.Scope)
+	w.putInt("from_offset", int64(m.FromOffset))
 }
 
 func (m *CompareReplicasRequest) decode(r *reader) {
@@ -57,6 +75,10 @@ func (m *CompareReplicasRequest) decode(r *reader) {
 			m.From = r.index()
 		case "end":
 			m.End = r.index()
+		case "scope":
+			m.Scope = r.compareScope()
+		case "from_offset":
+			m.FromOffset = id.Offset(r.int(0, maxInt64))
 		default:
 			return place.read(r, key, &m.Topic, &m.TopicID, &m.Partition)
 		}
@@ -66,7 +88,7 @@ func (m *CompareReplicasRequest) decode(r *reader) {
 }
 
 func (m *CompareReplicasResponse) encode(w *writer) {
-	w.fields(9)
+	w.fields(13)
 	w.putUint("topic_id", uint64(m.TopicID))
 	w.putUint("from", uint64(m.From))
 	w.putUint("through", uint64(m.Through))
@@ -75,6 +97,10 @@ func (m *CompareReplicasResponse) encode(w *writer) {
 	w.putInt("high_watermark", int64(m.HighWatermark))
 	w.putInt("offset", int64(m.Offset))
 	w.putInt("bytes", m.Bytes)
+	w.putInt("compacted_end", int64(m.CompactedEnd))
+	w.putInt("next_offset", int64(m.NextOffset))
+	w.putInt("records", m.Records)
+	w.putBool("pending", m.Pending)
 	w.putList("replicas", len(m.Replicas))
 	for _, c := range m.Replicas {
 		w.fields(6)
@@ -107,6 +133,14 @@ func (m *CompareReplicasResponse) decode(r *reader) {
 			m.Offset = r.offset()
 		case "bytes":
 			m.Bytes = r.int(0, maxInt64)
+		case "compacted_end":
+			m.CompactedEnd = r.offset()
+		case "next_offset":
+			m.NextOffset = r.offset()
+		case "records":
+			m.Records = r.int(0, maxInt64)
+		case "pending":
+			m.Pending = r.bool()
 		case "replicas":
 			m.Replicas = listOf[ComparedReplica](r, MaxReplicas)
 		default:
@@ -137,4 +171,12 @@ func (m *ComparedReplica) decode(r *reader) {
 		}
 		return true
 	})
+}
+
+func (r *reader) compareScope() string {
+	scope := r.str()
+	if scope != "" && scope != CompareScopeLog && scope != CompareScopeCompacted {
+		r.fail("invalid value %q: must be log, compacted or empty", scope)
+	}
+	return scope
 }
