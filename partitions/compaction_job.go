@@ -1,6 +1,8 @@
 package partitions
 
 import (
+	"math"
+
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
@@ -75,6 +77,8 @@ type logSource struct {
 
 // open skips the segments that are already compacted, and returns the size of the rest.
 func (s *logSource) open(store CompactedStore) (bytes int64, err error) {
+	// A sole voter applies the empty entry of its election before the log has it (see withhold).
+	s.last = min(s.last, store.FrontIndex(math.MaxInt64))
 	end, err := s.log.FrontEnd(s.from, s.last)
 	if err != nil {
 		return 0, err
