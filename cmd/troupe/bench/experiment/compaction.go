@@ -10,7 +10,6 @@ import (
 	"troupe/cmd/troupe/bench"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
-	"troupe/gateway/protocol"
 )
 
 // Compaction holds the parameters of `troupe bench compact`.
@@ -98,7 +97,7 @@ func (c *Compaction) MeasureAtRest(ctx context.Context) (r AtRest, err error) {
 // awaitKeyedLeader waits until a broker other than except leads the partition and, if replicated is
 // set, until the partition has three replicas in sync.
 func (b *Broker) awaitKeyedLeader(ctx context.Context, except *local.Broker, replicated bool) (
-	leader *local.Broker, topic *protocol.DescribeTopicResponse, err error) {
+	leader *local.Broker, topic *client.DescribeTopicResponse, err error) {
 	err = b.cluster.Await(ctx, func(admin *client.Client) (bool, error) {
 		if topic, err = admin.DescribeTopic(ctx, bench.KeyedTopic); err != nil {
 			return false, err
@@ -111,10 +110,10 @@ func (b *Broker) awaitKeyedLeader(ctx context.Context, except *local.Broker, rep
 }
 
 // replicaBytes returns the size of the files of a broker's replica, once it is at rest.
-func (c *Compaction) replicaBytes(ctx context.Context, b *local.Broker, topic *protocol.DescribeTopicResponse) (int64, error) {
+func (c *Compaction) replicaBytes(ctx context.Context, b *local.Broker, topic *client.DescribeTopicResponse) (int64, error) {
 	for _, member := range topic.Partitions[0].Members {
 		if member.Node.String() == b.Node {
-			name := fmt.Sprintf("%v-p0-%v", topic.TopicID, member.Replica)
+			name := fmt.Sprintf("%v-p0-r%d", topic.TopicID, member.Replica)
 			return bench.BytesAtRest(ctx, filepath.Join(b.Data, "replicas", name), c.Rest)
 		}
 	}
