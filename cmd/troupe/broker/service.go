@@ -122,7 +122,7 @@ func (b *service) start(ctx context.Context) error {
 		DiskReserve: int64(b.config.Data.Reserve),
 		Limits: actors.Limits{
 			ScrubBytes: int64(b.config.Data.ScrubBytes), ScrubEvery: b.config.Data.ScrubEvery,
-			CatchUpBytes: int64(b.config.Cluster.CatchUpBytes),
+			CatchUpBytes: int64(b.config.Cluster.CatchUpBytes), CompactionBytes: int64(b.config.Data.CompactionBytes),
 		},
 		Problems: b.clients.certificates.Problems,
 		Log:      b.log,

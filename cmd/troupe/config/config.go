@@ -31,6 +31,8 @@ type Data struct {
 	// ScrubBytes is how much of old segments is verified in a second, 0 none; ScrubEvery the time between two rounds.
 	ScrubBytes int
 	ScrubEvery time.Duration
+	// CompactionBytes is the I/O of a compaction pass per second while producers are writing.
+	CompactionBytes int
 	// RequireInitialized refuses an empty directory instead of making it a new broker's.
 	RequireInitialized bool
 }

@@ -36,6 +36,10 @@ var table = []Setting{
 		"4MiB", func(c *Config) any { return &c.Data.ScrubBytes }},
 	{"data.scrub_every", "", Duration, "how often the scrub starts a new pass over all old segments", "1d",
 		func(c *Config) any { return &c.Data.ScrubEvery }},
+	{"data.compaction_bytes", "", Bytes,
+		"max bytes per second that a compaction pass reads and writes while producers are writing; if 8 times " +
+			"the write rate is higher, that is the limit",
+		"64MiB", func(c *Config) any { return &c.Data.CompactionBytes }},
 
 	{"gateway.address", "gateway", Address,
 		"listen address for the native protocol (troupe commands and the Go client); port 0 picks a free port",
