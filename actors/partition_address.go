@@ -32,6 +32,8 @@ type address struct {
 	inboxBytes atomic.Int64              // bytes in inbox
 	problem    atomic.Pointer[string]
 	lags       atomic.Pointer[[]lag] // followers that were behind at the last look; nil: none
+
+	compactionStall atomic.Pointer[string] // why compaction cannot proceed, or nil
 }
 
 // newAddress makes the address of a partition whose actor is a child of node.

@@ -65,6 +65,7 @@ func (p *partition) after(d time.Duration, do func()) {
 // startCompaction starts the job that the replica needs next, if any. It runs after every turn.
 func (p *partition) startCompaction() {
 	c, replica := &p.compaction, p.life.replica
+	p.setCompactionWaiting(p.compactionWaiting())
 	if !replica.Compacts() && c.slots == nil || c.job != nil {
 		return
 	}
@@ -232,6 +233,7 @@ func (p *partition) endCompaction() {
 // closeCompaction releases the job's files and slot when the life ends. If a step is on the pool, it
 // is called again after that step.
 func (p *partition) closeCompaction() {
+	p.setCompactionWaiting("")
 	if c := &p.compaction; !c.onPool {
 		if c.job != nil {
 			c.job.Close()
@@ -265,9 +267,7 @@ func (p *partition) resumeCompaction() {
 func (p *partition) describeCompaction(s *partitions.CompactionStatus) {
 	c := &p.compaction
 	s.Running, s.Percent, s.LastPass, s.LastMillis = c.slots != nil, c.status.Percent, c.status.LastPass, c.status.LastMillis
-	if p.life.replica.NeedsPass() || c.dropRetry.failures > 0 {
-		s.Waiting = c.status.Waiting
-	}
+	s.Waiting = p.compactionWaiting()
 }
 
 // prepareTrim reads the entries that a trim after a pass drops, so that appends need not wait for that.

@@ -144,6 +144,9 @@ func (b *routingTable) problems() []string {
 			all = append(all, v.title(a)+": "+p)
 		}
 	}
+	if p := v.compactionProblem(); p != "" {
+		all = append(all, p)
+	}
 	return all
 }
 

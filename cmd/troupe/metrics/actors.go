@@ -18,6 +18,7 @@ type ActorsMeter struct {
 	scrubbed, scrubDamage               prometheus.Counter
 	caughtUp, withheld                  prometheus.Counter
 	rebalances, commits                 prometheus.Counter
+	passes, passRead, passWritten       prometheus.Counter
 	syncTime, syncEntries, readTime     prometheus.Histogram
 
 	written atomic.Uint64 // group commits with entries
@@ -53,7 +54,10 @@ func newActorsMeter() *ActorsMeter {
 			"Number of times that cluster.catch_up_bytes throttled replication to a lagging follower."),
 		rebalances: counter("troupe_partitions_group_rebalances_total",
 			"Rebalances of the consumer groups that this broker coordinates."),
-		commits: counter("troupe_partitions_group_commits_total", "Successful offset commit requests."),
+		commits:     counter("troupe_partitions_group_commits_total", "Successful offset commit requests."),
+		passes:      counter("troupe_partitions_compaction_passes_total", "Compaction passes completed by replicas on this broker."),
+		passRead:    counter("troupe_partitions_compaction_read_bytes_total", "Bytes read by compaction passes."),
+		passWritten: counter("troupe_partitions_compaction_written_bytes_total", "Bytes written by compaction passes."),
 		syncTime: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "troupe_wal_sync_duration_seconds",
 			Help: "Latency of each batched fsync of the logs. Includes syncs that have no entries to write, " +
 				"which return immediately.",
@@ -69,7 +73,8 @@ func newActorsMeter() *ActorsMeter {
 
 func (m *ActorsMeter) collectors() []prometheus.Collector {
 	return []prometheus.Collector{m.batches, m.records, m.bytes, m.duplicates, m.fetches, m.tailFetches, m.checkpoints,
-		m.elections, m.restarts, m.scrubbed, m.scrubDamage, m.caughtUp, m.withheld, m.rebalances, m.commits, m.syncTime, m.syncEntries, m.readTime}
+		m.elections, m.restarts, m.scrubbed, m.scrubDamage, m.caughtUp, m.withheld, m.rebalances, m.commits, m.syncTime, m.syncEntries, m.readTime,
+		m.passes, m.passRead, m.passWritten}
 }
 
 // Counted adds what a replica has done.
@@ -80,6 +85,7 @@ func (m *ActorsMeter) Counted(c partitions.Counts) {
 	}{
 		{m.batches, c.Batches}, {m.records, c.Records}, {m.bytes, c.Bytes}, {m.duplicates, c.Duplicates},
 		{m.fetches, c.Fetches}, {m.tailFetches, c.TailFetches}, {m.checkpoints, c.Checkpoints}, {m.elections, c.Elections},
+		{m.passes, c.CompactionPasses}, {m.passRead, c.CompactionBytesRead}, {m.passWritten, c.CompactionBytesWritten},
 	} {
 		if add.n != 0 {
 			add.to.Add(float64(add.n))

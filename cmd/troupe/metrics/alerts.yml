@@ -143,6 +143,15 @@ groups:
           summary: "Broker {{ $labels.instance }} has {{ $value }} lagging followers that are not catching up"
           next: "Raise the setting cluster.catch_up_bytes. Run `troupe cluster partitions --unsettled` to see the lag of each replica."
 
+      # A retry of a failed pass clears the gauge while it runs, so the rule looks back for 5 minutes.
+      - alert: TroupeCompactionStalled
+        expr: max_over_time(troupe_partitions_compactions_waiting[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} cannot compact {{ $value }} partitions, so they keep growing"
+          next: "Run `troupe cluster status` for the reason. If a pass waits for disk space, free some or enlarge the disk."
+
       - alert: TroupeLinksMissing
         expr: troupe_actors_peer_links < on (job, instance) troupe_membership_members{state="alive"} - 1
         for: 2m

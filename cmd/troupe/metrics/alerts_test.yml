@@ -214,3 +214,19 @@ tests:
       - expr: count_over_time(ALERTS{alertstate="firing", group!="bad"}[60m])
         eval_time: 60m
         exp_samples: []
+
+  - name: compaction that waits or keeps failing, but not a short wait
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_compactions_waiting{job="troupe", instance="full"}', values: '0 2x20'}
+      - {series: 'troupe_partitions_compactions_waiting{job="troupe", instance="failing"}', values: '0 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1 1 0 1 1'}
+      - {series: 'troupe_partitions_compactions_waiting{job="troupe", instance="good"}', values: '0 1x5 0x14'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeCompactionStalled", alertstate="firing", job="troupe", instance="full", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeCompactionStalled", alertstate="firing", job="troupe", instance="failing", severity="warning"}', value: 1}
+      - expr: count_over_time(ALERTS{alertstate="firing", instance="good"}[20m])
+        eval_time: 20m
+        exp_samples: []

@@ -60,13 +60,20 @@ func scrape(t *testing.T, m *Metrics) (samples map[string]string, comments []str
 // running starts a broker's actors on files, with a meter.
 func running(t *testing.T, m *Metrics) *actors.Node {
 	t.Helper()
+	return runningOn(t, m, func(d *wal.Directory) actors.Disk { return d })
+}
+
+// runningOn is running with a wrapper around the disk.
+func runningOn(t *testing.T, m *Metrics, wrap func(*wal.Directory) actors.Disk) *actors.Node {
+	t.Helper()
 	directory, err := wal.OpenDirectory(t.TempDir(), wal.Options{Random: rand.New(rand.NewPCG(1, 2))})
 	if err != nil {
 		t.Fatal(err)
 	}
 	node, err := actors.NewNode(actors.Options{
-		Seams:   actors.Seams{Clock: actors.RealClock{}, Disk: directory, Pool: actors.NewPool(2), Stopwatch: actors.NewStopwatch()},
+		Seams:   actors.Seams{Clock: actors.RealClock{}, Disk: wrap(directory), Pool: actors.NewPool(2), Stopwatch: actors.NewStopwatch()},
 		Cluster: 1, Node: directory.Identity().Node, Bootstrap: true, Meter: m.Actors, Level: catalog.NewestLevel,
+		Limits: actors.Limits{SpaceEvery: 20 * time.Millisecond},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -77,6 +77,9 @@ func (c *partitionsCollector) Describe(to chan<- *prometheus.Desc) {
 		silentDesc, problemsDesc, freeDesc, totalDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc} {
 		to <- d
 	}
+	for _, d := range compactionDescs {
+		to <- d
+	}
 }
 
 // Collect looks at the broker.
@@ -124,6 +127,7 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	send(totalDesc, float64(room.Total))
 	send(reserveDesc, float64(reserve))
 	send(levelDesc, float64(node.Router().Catalog().Level))
+	collectCompaction(seen.Partitions, node.Router().Catalog(), send)
 	send(omittedDesc, float64(c.each(seen.Partitions, node.Router().Catalog(), send)))
 }
 
