@@ -25,7 +25,7 @@ type api struct {
 var apis = arrange(
 	helloAPI, pingAPI, authenticateAPI, metadataAPI, describeClusterAPI, drainNodeAPI, dismissNodeAPI, planMovesAPI, clusterSettingsAPI,
 	createTopicAPI, deleteTopicAPI, describeTopicAPI, alterTopicAPI, addPartitionsAPI, assignReplicasAPI, recoverPartitionAPI, compareReplicasAPI,
-	initProducerAPI, produceAPI, fetchAPI, listOffsetsAPI, deleteRecordsAPI,
+	initProducerAPI, produceAPI, fetchAPI, listOffsetsAPI, deleteRecordsAPI, compactAPI,
 	groupHeartbeatAPI, leaveGroupAPI, commitOffsetsAPI, groupOffsetsAPI, describeGroupAPI, listGroupsAPI, deleteGroupAPI, deleteGroupOffsetsAPI,
 	groupLagAPI,
 	listUsersAPI, putUserAPI, deleteUserAPI, listRulesAPI, putRulesAPI, deleteRulesAPI,

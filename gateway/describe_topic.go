@@ -53,6 +53,13 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 				Replicas: nodesOf(a), Problem: st.Problem, Assigned: a.Version, Settled: st.Settled && len(a.Leaving) == 0,
 				Members: members(a, st), Recoveries: recoveries(a),
 			}
+			if c.version >= compactionVersion {
+				p.Compaction = compactionState(st, answer.Compacted)
+			}
+			if r.Replicas && p.Compaction != nil {
+				s.describeReplicas(at, p, answer.Compacted, all.Done)
+				return
+			}
 			all.Done()
 		})
 	}
@@ -93,6 +100,9 @@ func roleText(st partitions.Status) string {
 func describedBytes(t *catalog.Topic, r *protocol.DescribeTopicRequest) int {
 	_, selected := selectedPartitions(t, r)
 	n, perMember := answerBytes*len(selected), memberBytes
+	if r.Replicas {
+		perMember += compactionBytes
+	}
 	for name, value := range t.Settings {
 		n += len(name) + len(value)
 	}

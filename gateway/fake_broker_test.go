@@ -497,6 +497,18 @@ func (b *fakeBroker) TransferLeader(_ id.Partition, _ id.Replica, done func(bool
 
 func (b *fakeBroker) DescribeHere(p id.Partition, done func(partitions.Status)) { b.Describe(p, done) }
 
+func (b *fakeBroker) DescribeReplica(p id.Partition, _ partitions.Placed, done func(partitions.Status)) {
+	b.Describe(p, done)
+}
+
+func (b *fakeBroker) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
+	b.mu.Lock()
+	l := b.log(p)
+	a := partitions.CompactAnswer{Err: l.err, Through: l.end}
+	b.mu.Unlock()
+	b.complete(func() { done(a) })
+}
+
 func (b *fakeBroker) Describe(p id.Partition, done func(partitions.Status)) {
 	b.mu.Lock()
 	l := b.log(p)

@@ -24,7 +24,7 @@ func orderingOf(request protocol.Message, known bool) exchange.Ordering {
 		o = exchange.Ordering{Is: exchange.Changes, After: exchange.AllEffects &^ exchange.Creates}
 	case protocol.APIProduce:
 		o.Is = exchange.Appends
-	case protocol.APIListOffsets:
+	case protocol.APIListOffsets, protocol.APICompact:
 		o.After |= exchange.Appends
 	case protocol.APICommitOffsets:
 		o = exchange.Ordering{Is: exchange.Commits, After: exchange.Changes | exchange.Reads}

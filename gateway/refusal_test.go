@@ -27,6 +27,7 @@ func TestEverySentinelHasACode(t *testing.T) {
 		}
 	}
 	want[access.ErrNotAuthorized.Error()] = true
+	want[partitions.ErrNotCompacted.Error()] = true
 	seen := map[string]bool{}
 	for _, r := range exchange.Codes {
 		text := r.Sentinel.Error()

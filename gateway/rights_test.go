@@ -77,6 +77,7 @@ func everyRequest(t testing.TB) map[protocol.API]asked {
 		protocol.APIDescribeTopic:        {&protocol.DescribeTopicRequest{Topic: "orders"}, one(topic(describe))},
 		protocol.APIAlterTopic:           {&protocol.AlterTopicRequest{Topic: "orders"}, one(topic(catalog.OperationAlterConfigs))},
 		protocol.APIAddPartitions:        {&protocol.AddPartitionsRequest{Topic: "orders", Partitions: 2}, one(topic(alter))},
+		protocol.APICompact:              {&protocol.CompactRequest{Topic: "orders"}, one(topic(alter))},
 		protocol.APIAssignReplicas:       {&protocol.AssignReplicasRequest{Topic: "orders", Nodes: []id.Node{testNode}, If: -1}, one(cluster(alter))},
 		protocol.APIRecoverPartition:     {&protocol.RecoverPartitionRequest{Topic: "orders", AcceptLoss: true}, one(cluster(alter))},
 		protocol.APICompareReplicas:      {&protocol.CompareReplicasRequest{Topic: "orders"}, one(cluster(describe))},

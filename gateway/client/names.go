@@ -39,6 +39,7 @@ type (
 	Credential              = protocol.Credential
 	DeletedRecords          = protocol.DeletedRecords
 	DescribeClusterResponse = protocol.DescribeClusterResponse
+	DescribedPartition      = protocol.DescribedPartition
 	DescribeTopicResponse   = protocol.DescribeTopicResponse
 	DescribeGroupResponse   = protocol.DescribeGroupResponse
 	GroupLag                = protocol.GroupLag

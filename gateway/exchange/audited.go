@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"troupe/gateway/access"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -80,6 +81,16 @@ func (a *audited) Assign(c catalog.Assign, done func(*catalog.Topic, error)) {
 func (a *audited) Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error)) {
 	a.Broker.Recover(p, from, a.topicChange("partition recovered with possible data loss", done,
 		"partition", p.Number, "from", from.String()))
+}
+
+func (a *audited) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
+	a.Broker.Compact(p, func(answer partitions.CompactAnswer) {
+		if t := a.Catalog().Topics.At(p.Topic); t != nil && answer.Err == nil {
+			a.by.TellChange("compaction requested", "topic", string(t.Name), "partition", p.Number,
+				"point", int64(answer.Through))
+		}
+		done(answer)
+	})
 }
 
 func (a *audited) Drain(c catalog.Drain, done func(error)) {

@@ -72,6 +72,10 @@ type Broker interface {
 	Describe(p id.Partition, done func(partitions.Status))
 	// DescribeHere returns the state of this broker's own replica of a partition. If there is none, the answer is a stopped one.
 	DescribeHere(p id.Partition, done func(partitions.Status))
+	// DescribeReplica is DescribeHere for a replica on any broker.
+	DescribeReplica(p id.Partition, replica partitions.Placed, done func(partitions.Status))
+	// Compact asks a partition's leader to compact it now. It completes before the pass does.
+	Compact(p id.Partition, done func(partitions.CompactAnswer))
 	// Producers lists the idempotent producers that a partition's leader remembers.
 	Producers(p id.Partition, done func([]partitions.ActiveProducer, error))
 	// TransferLeader asks a partition's leader to hand over to a replica, and reports whether that

@@ -59,6 +59,7 @@ var Codes = []struct {
 	{catalog.ErrUnknownNode, protocol.CodeUnknownBroker},
 	{catalog.ErrNodeInUse, protocol.CodeBrokerInUse},
 	{partitions.ErrNotRecoverable, protocol.CodeNotRecoverable},
+	{partitions.ErrNotCompacted, protocol.CodeNotCompacted},
 	{catalog.ErrUnknownUser, protocol.CodeUnknownUser},
 	{catalog.ErrInvalidUser, protocol.CodeInvalidUser},
 	{catalog.ErrInvalidCredential, protocol.CodeInvalidCredential},

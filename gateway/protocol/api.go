@@ -55,6 +55,7 @@ const (
 	APIRestoreRecords API = 54
 	APIAdvanceRestore API = 55
 	APIGroupLag       API = 56
+	APICompact        API = 57
 )
 
 // apis is the one table of APIs, in the order of their numbers. Each exists in versions 1 to max.
@@ -111,6 +112,7 @@ var apis = []struct {
 	{APIRestoreRecords, "RestoreRecords", 1, func() Message { return new(RestoreRecordsRequest) }, func() Message { return new(RestoreRecordsResponse) }},
 	{APIAdvanceRestore, "AdvanceRestore", 1, func() Message { return new(AdvanceRestoreRequest) }, func() Message { return new(AdvanceRestoreResponse) }},
 	{APIGroupLag, "GroupLag", 1, func() Message { return new(GroupLagRequest) }, func() Message { return new(GroupLagResponse) }},
+	{APICompact, "Compact", 1, func() Message { return new(CompactRequest) }, func() Message { return new(CompactResponse) }},
 }
 
 // String returns the API's name, or its number if it has none.

@@ -14,11 +14,11 @@ type CompactionState struct {
 	// Records, Bytes and Segments describe the compacted segments, which hold the log below End.
 	Records, Bytes, Segments int64
 
-	Running    bool         // whether a compaction pass is in progress
+	Running    bool         // whether a compaction pass is in progress or queued
 	Percent    int32        // progress of that pass
 	LastPass   id.Timestamp // when the last pass finished, or NoTimestamp if none has since the replica opened
 	LastMillis int64        // duration of the last pass
-	Waiting    string       // why compaction cannot proceed, or empty
+	Waiting    string       // why the last pass did not complete, or empty
 }
 
 func (s *CompactionState) layout() []field {

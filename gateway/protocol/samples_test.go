@@ -109,6 +109,9 @@ func samples() []sample {
 		{"DeleteTopicRequest", &DeleteTopicRequest{Topic: "orders", TopicID: 17}},
 		{"DeleteTopicResponse", &DeleteTopicResponse{TopicID: 17}},
 		{"DescribeTopicRequest", &DescribeTopicRequest{Topic: "orders", TopicID: 17, First: 1, Limit: 2, Replicas: true}},
+		{"CompactRequest", &CompactRequest{Topic: "orders", TopicID: 17, Partitions: []int32{1, 3}}},
+		{"CompactResponse", &CompactResponse{TopicID: 17, Partitions: []CompactedPartition{
+			{Partition: 1, Point: 500}, {Partition: 3, Err: sampleLeader(), Point: NoOffset}}}},
 		{"DescribeTopicResponse", &DescribeTopicResponse{Topic: "orders", TopicID: 17, Created: 1700000000000, Level: 2,
 			Inherited: map[string]string{"flush.ms": "1"}, LegacyPolicy: true, SettingsHidden: true, Compacted: true, PartitionCount: 2,
 			Settings: map[string]string{"retention.ms": "7d"},

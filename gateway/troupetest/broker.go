@@ -63,11 +63,19 @@ type options struct {
 type topic struct {
 	name       string
 	partitions int32
+	settings   map[string]string
 }
 
 // WithTopic creates a topic with the given number of partitions at startup.
 func WithTopic(name string, partitions int32) Option {
-	return func(o *options) { o.topics = append(o.topics, topic{name, partitions}) }
+	return func(o *options) { o.topics = append(o.topics, topic{name, partitions, nil}) }
+}
+
+// WithCompactedTopic is like [WithTopic], but the topic has cleanup.policy=compact. New records are
+// not compacted for some minutes; call [Broker.Compact] to compact them at once.
+func WithCompactedTopic(name string, partitions int32) Option {
+	settings := map[string]string{catalog.CleanupPolicy: "compact"}
+	return func(o *options) { o.topics = append(o.topics, topic{name, partitions, settings}) }
 }
 
 // WithLimits sets the limits on client requests and connections. Zero fields keep their defaults.
@@ -299,7 +307,7 @@ func (b *Broker) furnish() error {
 	}
 	defer c.Close()
 	for _, t := range b.options.topics {
-		if _, err := c.CreateTopic(ctx, t.name, t.partitions, nil); err != nil {
+		if _, err := c.CreateTopic(ctx, t.name, t.partitions, t.settings); err != nil {
 			return err
 		}
 	}

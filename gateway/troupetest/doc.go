@@ -19,6 +19,11 @@
 //		troupetest.WithUser("ann", "secret", "read,write topic:orders"))
 //	c := broker.Client(t, client.WithLogin("ann", "secret"))
 //
+// # Compacted topics
+//
+// [WithCompactedTopic] creates a compacted topic. Call [Broker.Compact] to test how a program
+// handles a log from which superseded records have been removed.
+//
 // # Clusters and failover
 //
 // [StartCluster] starts a replicated cluster. Use [Cluster.Kill] and [Cluster.Start] to test how a
