@@ -31,6 +31,13 @@
 // [Client.Records]. The client prefetches records; see [WithFetchBytes]. It ignores responses from
 // former leaders and from brokers with stale metadata.
 //
+// # Compacted topics
+//
+// A topic with cleanup.policy=compact keeps the newest record of each key, so the offsets that
+// consumers see are not consecutive. A record with a nil Value is a tombstone, which deletes its
+// key. [Client.Table] keeps an up-to-date map of such a topic in memory, and [Client.Lookup] finds
+// one key. Brokers compact by themselves; [Client.Compact] starts compaction at once.
+//
 // # Errors
 //
 // An error returned by a broker is an [*Error] with a stable [Code]. Test for a code with

@@ -41,8 +41,10 @@ type fakeBroker struct {
 	sent       map[string]map[id.Producer]bool // under which producer ids each value ever came
 	changed    chan struct{}                   // closed and replaced whenever a partition grows
 	open       map[*fakeSession]struct{}
-	traced     []string    // the requests that came with a trace context: API and trace
-	group      *fakeGroup  // nil: there are none
+	traced     []string   // the requests that came with a trace context: API and trace
+	group      *fakeGroup // nil: there are none
+	onFetch    func()     // if not nil, called under mu before each fetch is served
+	describes  int
 	logins     *fakeLogins // nil: nobody is asked for one
 }
 
@@ -52,11 +54,12 @@ type fakeTopic struct {
 }
 
 type fakePartition struct {
-	batches   [][]byte
-	start     id.Offset
-	next      id.Offset
-	term      id.Term
-	producers map[id.Producer][]appended
+	batches    [][]byte
+	start      id.Offset
+	next       id.Offset
+	term       id.Term
+	producers  map[id.Producer][]appended
+	compaction protocol.CompactionState
 }
 
 type appended struct {
@@ -286,6 +289,8 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 		}
 		b.create(m.Topic, int(m.Partitions))
 		answer = &protocol.CreateTopicResponse{Topic: m.Topic, TopicID: b.topics[m.Topic].id, Partitions: m.Partitions}
+	case *protocol.DescribeTopicRequest:
+		answer = b.describe(m)
 	case *protocol.ListOffsetsRequest:
 		answer = b.listOffsets(m)
 	case *protocol.ProduceRequest:
@@ -452,6 +457,9 @@ func (s *fakeSession) fetch(correlation uint64, m *protocol.FetchRequest) {
 	wait := time.Duration(m.WaitMillis) * time.Millisecond
 	s.broker.mu.Lock()
 	s.broker.fetches++
+	if s.broker.onFetch != nil {
+		s.broker.onFetch()
+	}
 	if s.broker.hasty {
 		wait = min(wait, time.Millisecond)
 	}

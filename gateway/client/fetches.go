@@ -26,7 +26,7 @@ type Fetched struct {
 	// Gaps lists, in order, offset ranges that were skipped because their records were lost. A gap
 	// results from "troupe log repair" after corruption, or from "troupe partition recover" after
 	// the loss of a majority of the replicas. It can span far more offsets than the number of lost
-	// records. Consumption continues after the gap.
+	// records. Consumption continues after the gap. Records that compaction removed are not a gap.
 	Gaps []Gap
 	// Err is the error that followed Records, if any. If it is not Retriable, the client stops
 	// consuming the partition until Consume is called for it again. An example is

@@ -92,7 +92,9 @@ func (d *decoder) decode(p *protocol.FetchedPartition, next id.Offset) decoded {
 		}
 		got.skip(header.BaseOffset)
 		got.next = header.NextOffset()
-		got.bytes += len(b)
+		if header.Records > 0 { // Poll never collects an empty batch, so it must not fill the buffer
+			got.bytes += len(b)
+		}
 	}
 	if got.err == nil {
 		got.skip(p.NextOffset)
@@ -116,7 +118,8 @@ func (d *decoder) decode(p *protocol.FetchedPartition, next id.Offset) decoded {
 	return got
 }
 
-// skip continues at an offset. Offsets are dense, so if it lies above the expected one, the log has a gap there.
+// skip continues at an offset. Batches are contiguous, even compacted ones, so if it lies above the
+// expected one, the log has a gap there.
 func (got *decoded) skip(to id.Offset) {
 	if to > got.next {
 		got.gaps = append(got.gaps, Gap{First: got.next, Next: to})
