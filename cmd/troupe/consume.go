@@ -32,6 +32,10 @@ until it reaches --until or -n. It also stops if its output pipe closes or you p
 
 An offset in --from applies to every partition. If a partition ends before that offset, reading starts at its end.
 
+In a compacted topic, offsets whose records were removed are skipped. A tombstone has a null value: use
+--null-value or --format json to tell it from an empty one. --until end stops at the end that a partition had when
+the command started, so it can miss a key that is rewritten and compacted meanwhile; "troupe topic get" does not.
+
 With --group, the command joins a consumer group and accepts more than one topic. Members share the partitions
 and resume from the group's committed offsets. --from applies only to partitions without a committed offset.`,
 		Example: `  troupe consume hello --until end

@@ -29,7 +29,10 @@ func groupDescribeCommand(s *session) *cobra.Command {
 
 Every partition of each topic that the group reads is listed. In a partition without a committed
 offset, all records count as lag. Records that retention has deleted do not count. END and LAG are
-"-" if the partition's leader does not respond.`,
+"-" if the partition's leader does not respond.
+
+As in Kafka, LAG is a difference of offsets. In a compacted topic it includes records that
+compaction has removed, so the group may have fewer records left to read.`,
 		Args:              oneGroup,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {

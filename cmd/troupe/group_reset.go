@@ -36,14 +36,14 @@ By default, every partition with a committed offset is reset. Use --topic and --
 An offset outside a partition's range is adjusted to the start or end of that partition.`,
 		Example: `  troupe group reset billing --to -1h --dry-run      # preview rewinding by one hour
   troupe group reset billing --to 2015-05-18 --topic orders
-  troupe group reset billing --shift -100            # rewind each partition by 100 records`,
+  troupe group reset billing --shift -100            # rewind each partition by 100 offsets`,
 		Args:              oneGroup,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			shifts := c.Flags().Changed("shift")
 			if shifts == (r.to != "") {
 				return terminal.Usagef("specify either --to (start, end, an offset, a time such as 2015-05-17, " +
-					"or a relative time such as -1h) or --shift (a number of records)")
+					"or a relative time such as -1h) or --shift (a number of offsets)")
 			}
 			if r.partition >= 0 && r.topic == "" {
 				return terminal.Usagef("--partition %d requires --topic", r.partition)
@@ -62,7 +62,7 @@ An offset outside a partition's range is adjusted to the start or end of that pa
 	}
 	f := command.Flags()
 	f.StringVar(&r.to, "to", "", "new position: start, end, an offset, a time, or a relative time such as -1h or -7d")
-	f.Int64Var(&r.shift, "shift", 0, "number of records to shift the committed offsets by (negative to rewind)")
+	f.Int64Var(&r.shift, "shift", 0, "number of offsets to shift the committed offsets by (negative to rewind)")
 	f.StringVar(&r.topic, "topic", "",
 		"topic to reset, even if the group has not consumed it (default: all topics with committed offsets)")
 	f.Int32Var(&r.partition, "partition", -1, "partition of --topic to reset; -1 resets all partitions")

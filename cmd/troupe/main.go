@@ -22,10 +22,12 @@ import (
 
 // The exit codes; `troupe --help` documents them.
 const (
-	exitFine      = 0
-	exitFailed    = 1
-	exitUsage     = 2
-	exitUnhealthy = 10
+	exitFine       = 0
+	exitFailed     = 1
+	exitUsage      = 2
+	exitKeyMissing = 3
+	exitKeyDeleted = 4
+	exitUnhealthy  = 10
 )
 
 // exitUnread is a shell's exit code for a program that ended by a broken pipe: 128 and the number of SIGPIPE. Without it, a command on a quiet topic
@@ -61,6 +63,7 @@ func run(ctx context.Context, arguments []string, in io.Reader, out, problems io
 	var late *timeoutError
 	var damaged *damagedError
 	var differing *differingError
+	var absent *absentKeyError
 	switch {
 	case err == nil:
 		return exitFine
@@ -73,6 +76,9 @@ func run(ctx context.Context, arguments []string, in io.Reader, out, problems io
 		errors.As(err, new(*backup.DamageError)):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
 		return exitUnhealthy
+	case errors.As(err, &absent):
+		fmt.Fprintf(problems, "troupe: %v\n", err)
+		return absent.code
 	default:
 		fmt.Fprintf(problems, "troupe: %v\n", explain(err, s.broker))
 		return exitFailed
@@ -190,6 +196,8 @@ func exitCodesTopic() *cobra.Command {
   0   Success.
   1   Failure. Standard error shows the cause and the next step. The command may have partly completed.
   2   Invalid command line or configuration. Nothing was attempted.
+  3   The topic has no record with the key (topic get).
+  4   The key was deleted: its newest record is a tombstone (topic get).
   10  The cluster is reachable but unhealthy, or did not become healthy in time (cluster status).
       Replicas differ or could not be compared (cluster verify). A log on disk is damaged (log verify).
 

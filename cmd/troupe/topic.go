@@ -15,8 +15,9 @@ import (
 )
 
 func topicCommand(s *session) *cobra.Command {
-	return noun("topic", "Create, list, describe, alter, trim and delete topics",
-		topicCreateCommand(s), topicListCommand(s), topicDescribeCommand(s), topicAlterCommand(s), topicTrimCommand(s), topicDeleteCommand(s))
+	return noun("topic", "Manage topics and look up keys",
+		topicCreateCommand(s), topicListCommand(s), topicDescribeCommand(s), topicAlterCommand(s), topicTrimCommand(s),
+		topicCompactCommand(s), topicGetCommand(s), topicDeleteCommand(s))
 }
 
 // settingsHelp lists the settings a topic can have.

@@ -16,14 +16,23 @@ import (
 
 func topicDescribeCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
-		Use:               "describe TOPIC",
-		Short:             "Show a topic's settings, partitions and consumer lag",
+		Use:   "describe TOPIC",
+		Short: "Show a topic's settings, partitions and consumer lag",
+		Long: `Show a topic's settings, its partitions, and the lag of the consumer groups that read it.
+
+For a compacted topic, another table shows the state of compaction on each partition's leader:
+
+  COMPACTED END      offset below which the log is compacted
+  COMPACTED RECORDS  number of records that remain below that offset
+  COMPACTED SIZE     size of those records on disk
+  LAST PASS          end and duration of the last compaction pass since the replica was opened
+  COMPACTION         idle, pending, running, waiting or off; followers are listed if they differ`,
 		Example:           "  troupe topic describe hello",
 		Args:              oneTopic,
 		ValidArgsFunction: s.topicNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
-				topic, err := broker.DescribeTopic(c.Context(), arguments[0])
+				topic, err := broker.DescribeCompaction(c.Context(), arguments[0])
 				if err != nil {
 					return err
 				}
@@ -93,5 +102,5 @@ func (s *session) describeTopic(topic *protocol.DescribeTopicResponse, d down) e
 		}
 		fmt.Fprintln(s.Out, line)
 	}
-	return nil
+	return s.describeCompaction(topic)
 }

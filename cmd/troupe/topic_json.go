@@ -18,6 +18,7 @@ type jsonTopic struct {
 	Partitions []jsonPartition `json:"partitions"`
 	// SettingsHidden reports that the user may not read the settings. Settings is then empty.
 	SettingsHidden bool `json:"settings_hidden"`
+	Compacted      bool `json:"compacted"`
 }
 
 type jsonSetting struct {
@@ -38,20 +39,21 @@ func jsonSettingsOf(values []catalog.Value) (all []jsonSetting) {
 }
 
 type jsonPartition struct {
-	Partition     int32          `json:"partition"`
-	Leader        string         `json:"leader"`
-	Replicas      []string       `json:"replicas"`
-	Role          string         `json:"role"`
-	Ready         bool           `json:"ready"`
-	Term          uint64         `json:"term"`
-	LogStart      int64          `json:"log_start"`
-	HighWatermark int64          `json:"high_watermark"`
-	Bytes         int64          `json:"bytes"`
-	Problem       string         `json:"problem,omitempty"`
-	Assigned      int64          `json:"assigned"`
-	Settled       bool           `json:"settled"`
-	Members       []jsonMember   `json:"members"`
-	Recoveries    []jsonRecovery `json:"recoveries,omitempty"`
+	Partition     int32           `json:"partition"`
+	Leader        string          `json:"leader"`
+	Replicas      []string        `json:"replicas"`
+	Role          string          `json:"role"`
+	Ready         bool            `json:"ready"`
+	Term          uint64          `json:"term"`
+	LogStart      int64           `json:"log_start"`
+	HighWatermark int64           `json:"high_watermark"`
+	Bytes         int64           `json:"bytes"`
+	Problem       string          `json:"problem,omitempty"`
+	Assigned      int64           `json:"assigned"`
+	Settled       bool            `json:"settled"`
+	Members       []jsonMember    `json:"members"`
+	Recoveries    []jsonRecovery  `json:"recoveries,omitempty"`
+	Compaction    *jsonCompaction `json:"compaction,omitempty"`
 }
 
 // jsonMember is one replica of a partition: assigned, or still a member.
@@ -62,6 +64,8 @@ type jsonMember struct {
 	State   string `json:"state,omitempty"`
 	Match   uint64 `json:"match,omitempty"`
 	Lacks   *int64 `json:"lacks"` // records; null: not known
+
+	Compaction *jsonCompaction `json:"compaction,omitempty"`
 }
 
 // settingsOf is what the catalog's table of settings needs to know of a topic.
@@ -77,13 +81,13 @@ func jsonPartitionOf(p *protocol.DescribedPartition) jsonPartition {
 	j := jsonPartition{
 		Partition: p.Partition, Leader: terminal.NodeText(p.Leader), Replicas: []string{}, Role: p.Role, Ready: p.Ready, Term: uint64(p.Term),
 		LogStart: int64(p.LogStart), HighWatermark: int64(p.HighWatermark), Bytes: p.Bytes, Problem: p.Problem,
-		Assigned: int64(p.Assigned), Settled: p.Settled, Members: []jsonMember{},
+		Assigned: int64(p.Assigned), Settled: p.Settled, Members: []jsonMember{}, Compaction: jsonCompactionOf(p.Compaction),
 	}
 	for _, r := range p.Replicas {
 		j.Replicas = append(j.Replicas, r.String())
 	}
 	for _, m := range p.Members {
-		one := jsonMember{uint64(m.Replica), m.Node.String(), m.Role, m.State, uint64(m.Match), nil}
+		one := jsonMember{uint64(m.Replica), m.Node.String(), m.Role, m.State, uint64(m.Match), nil, jsonCompactionOf(m.Compaction)}
 		if m.Lacks >= 0 {
 			one.Lacks = &m.Lacks
 		}
@@ -97,7 +101,7 @@ func jsonPartitionOf(p *protocol.DescribedPartition) jsonPartition {
 
 func jsonTopicOf(topic *protocol.DescribeTopicResponse) jsonTopic {
 	j := jsonTopic{Topic: topic.Topic, ID: topic.TopicID.String(), Partitions: []jsonPartition{},
-		Created: terminal.TimeText(topic.Created)}
+		Created: terminal.TimeText(topic.Created), Compacted: topic.Compacted}
 	j.Settings, j.SettingsHidden = []jsonSetting{}, topic.SettingsHidden
 	if !topic.SettingsHidden {
 		j.Settings = jsonSettingsOf(settingsOf(topic).Values())
@@ -105,7 +109,7 @@ func jsonTopicOf(topic *protocol.DescribeTopicResponse) jsonTopic {
 	for i := range topic.Partitions {
 		p := &topic.Partitions[i]
 		j.Partitions = append(j.Partitions, jsonPartitionOf(p))
-		j.Records += max(0, partitions.Between(p.LogStart, p.HighWatermark))
+		j.Records += p.Records()
 		j.Bytes += p.Bytes
 	}
 	return j

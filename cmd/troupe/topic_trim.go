@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -76,6 +77,10 @@ func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic st
 	if err != nil {
 		return err
 	}
+	described, err := broker.DescribeTopic(ctx, topic)
+	if err != nil {
+		return err
+	}
 	report, starts := []trimmedPartition{}, map[int32]id.Offset{}
 	for _, p := range found {
 		start := p.Offset
@@ -103,11 +108,15 @@ func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic st
 			r.Start, r.End, r.Deleted = d.LogStart, d.HighWatermark, d.LogStart-r.Before
 		}
 	}
-	return s.trimmedTopic(topic, report, t.rehearse)
+	sparse := slices.ContainsFunc(described.Partitions, func(p protocol.DescribedPartition) bool {
+		return p.Compaction != nil && p.Compaction.End > p.LogStart
+	})
+	return s.trimmedTopic(topic, report, t.rehearse, sparse)
 }
 
-// trimmedTopic tells what was deleted, or would be.
-func (s *session) trimmedTopic(topic string, report []trimmedPartition, rehearsed bool) error {
+// trimmedTopic tells what was deleted, or would be. In a sparse topic, compaction has left offsets
+// without records.
+func (s *session) trimmedTopic(topic string, report []trimmedPartition, rehearsed, sparse bool) error {
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"topic": topic, "trimmed": !rehearsed, "partitions": report})
 	}
@@ -122,6 +131,10 @@ func (s *session) trimmedTopic(topic string, report []trimmedPartition, rehearse
 	if rehearsed {
 		done = "would delete"
 	}
+	counted := "RECORDS"
+	if sparse {
+		done, counted = done+" up to", "OFFSETS"
+	}
 	fmt.Fprintf(s.Out, "%s %s records from topic %s\n\n", done, humanize.Comma(int64(records)), topic)
-	return s.Table([]string{"PARTITION", "OLD LOG START", "NEW LOG START", "RECORDS"}, rows)
+	return s.Table([]string{"PARTITION", "OLD LOG START", "NEW LOG START", counted}, rows)
 }

@@ -1,0 +1,215 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+)
+
+func topicCompactCommand(s *session) *cobra.Command {
+	var partition int32
+	command := &cobra.Command{
+		Use:   "compact TOPIC",
+		Short: "Compact a topic now and wait for the result",
+		Long: `Remove the records of a compacted topic that a newer record with the same key has superseded. Brokers do this
+by themselves; this command starts at once, whatever min.cleanable.dirty.ratio and segment.ms say. Records younger
+than min.compaction.lag.ms are kept, and tombstones stay for delete.retention.ms.
+
+The topic's cleanup.policy must include compact. The command waits until every reachable replica has finished,
+and shows its progress on standard error. Other replicas catch up when they return. If you interrupt the command,
+the brokers continue.
+
+Sizes are those of one replica, the leader. The size after compaction excludes the replaced log files, which are
+deleted shortly afterwards, and is an estimate if the partition also has newer records.`,
+		Example: `  troupe topic compact accounts
+  troupe topic compact accounts --partition 3 --output json`,
+		Args:              oneTopic,
+		ValidArgsFunction: s.topicNames,
+		RunE: func(c *cobra.Command, arguments []string) error {
+			chosen, err := chosenPartition(partition)
+			if err != nil {
+				return err
+			}
+			return s.with(c.Context(), func(broker *client.Client) error {
+				return s.compactTopic(c.Context(), broker, arguments[0], chosen)
+			})
+		},
+	}
+	command.Flags().Int32VarP(&partition, "partition", "p", -1, "partition to compact; -1 compacts all partitions")
+	s.AllFlag(command)
+	return command
+}
+
+func (s *session) compactTopic(ctx context.Context, broker *client.Client, topic string, chosen []int32) error {
+	began := time.Now()
+	meter := &compactionMeter{out: s.Problems, live: terminal.IsTerminal(s.Problems), topic: topic, began: began}
+	var last []client.CompactionProgress
+	err := broker.CompactAndWait(ctx, topic, func(all []client.CompactionProgress) {
+		last = all
+		meter.show(all, time.Now())
+	}, chosen...)
+	meter.clear()
+	switch {
+	case err != nil && ctx.Err() != nil && last != nil:
+		return fmt.Errorf("interrupted; compaction continues, and `troupe topic describe %s` shows its progress", topic)
+	case errors.Is(err, client.CodeUnknownAPI):
+		return errors.New("this broker's version does not support compaction; upgrade all brokers of the cluster")
+	case err != nil:
+		return err
+	}
+	return s.printCompaction(compactionResultOf(topic, last, time.Since(began)))
+}
+
+// compactionMeter shows the progress of topic compact. On a terminal it rewrites one line. Elsewhere
+// it prints a line every plainInterval, and whenever the reason for waiting changes.
+type compactionMeter struct {
+	out     io.Writer
+	live    bool
+	topic   string
+	began   time.Time
+	shown   time.Duration // since began
+	waiting string
+}
+
+func (m *compactionMeter) show(all []client.CompactionProgress, now time.Time) {
+	var done int
+	var work, total float64 // weighted by size
+	waiting := ""
+	for i := range all {
+		p := &all[i]
+		size := float64(max(p.Before.Bytes, 1))
+		work, total = work+size*float64(p.Percent), total+size
+		if p.Done {
+			done++
+		} else if waiting == "" && p.Waiting != "" {
+			waiting = fmt.Sprintf("partition %d is waiting: %s", p.Partition, printable(p.Waiting))
+		}
+	}
+	if done == len(all) {
+		return
+	}
+	elapsed := now.Sub(m.began)
+	line := fmt.Sprintf("compacting %s: %d%%, %d of %s done, %v", m.topic, min(int(work/total), 99), done,
+		terminal.Plural(int64(len(all)), "partition"), elapsed.Round(time.Second))
+	if waiting != "" && waiting != m.waiting { // on a line of its own: a wrapped line cannot be rewritten
+		m.clear()
+		fmt.Fprintln(m.out, waiting)
+	}
+	m.waiting = waiting
+	switch {
+	case m.live:
+		fmt.Fprintf(m.out, "\r\x1b[K%s", line)
+	case elapsed-m.shown >= plainInterval:
+		m.shown = elapsed
+		fmt.Fprintln(m.out, line)
+	}
+}
+
+func (m *compactionMeter) clear() {
+	if m.live {
+		fmt.Fprint(m.out, "\r\x1b[K")
+	}
+}
+
+// compactionResult is the result of topic compact.
+type compactionResult struct {
+	Topic string `json:"topic"`
+	compactionSizes
+	Seconds    float64              `json:"seconds"`
+	Partitions []compactedPartition `json:"partitions"`
+
+	elapsed time.Duration
+}
+
+// compactionSizes are figures of the leaders. Those after compaction include newly produced records.
+type compactionSizes struct {
+	RecordsBefore int64 `json:"records_before"`
+	RecordsAfter  int64 `json:"records_after"`
+	BytesBefore   int64 `json:"bytes_before"`
+	BytesAfter    int64 `json:"bytes_after"`
+}
+
+type compactedPartition struct {
+	Partition    int32 `json:"partition"`
+	CompactedEnd int64 `json:"compacted_end"`
+	compactionSizes
+	// Deferred is the number of offsets from before the request that were too new to compact.
+	Deferred    int64    `json:"deferred"`
+	Unreachable []string `json:"unreachable"` // brokers whose replicas were not waited for
+}
+
+func compactionResultOf(topic string, all []client.CompactionProgress, elapsed time.Duration) compactionResult {
+	r := compactionResult{Topic: topic, Seconds: elapsed.Seconds(), elapsed: elapsed}
+	for i := range all {
+		p := &all[i]
+		end := p.Now.Compaction.End
+		one := compactedPartition{
+			Partition: p.Partition, CompactedEnd: int64(end), Unreachable: []string{},
+			compactionSizes: compactionSizes{p.Before.Records(), p.Now.Records(), p.Before.Bytes, sizeAfter(p)},
+			Deferred:        int64(max(0, p.Before.HighWatermark-max(end, p.Now.LogStart))),
+		}
+		for _, node := range p.Unreachable {
+			one.Unreachable = append(one.Unreachable, node.String())
+		}
+		r.Partitions = append(r.Partitions, one)
+		r.RecordsBefore, r.RecordsAfter = r.RecordsBefore+one.RecordsBefore, r.RecordsAfter+one.RecordsAfter
+		r.BytesBefore, r.BytesAfter = r.BytesBefore+one.BytesBefore, r.BytesAfter+one.BytesAfter
+	}
+	return r
+}
+
+// sizeAfter returns the size of a partition without the log files that the compacted segments
+// replace, which the broker deletes later. The size of newer records is estimated from older ones.
+func sizeAfter(p *client.CompactionProgress) int64 {
+	now, before := p.Now.Compaction, p.Before.Compaction
+	newer := p.Now.HighWatermark - max(now.End, p.Now.LogStart)
+	switch {
+	case newer <= 0:
+		return now.Bytes
+	case before == nil || p.Before.HighWatermark <= max(before.End, p.Before.LogStart):
+		return p.Now.Bytes
+	}
+	perRecord := float64(p.Before.Bytes-before.Bytes) / float64(p.Before.HighWatermark-max(before.End, p.Before.LogStart))
+	return min(p.Now.Bytes, now.Bytes+int64(perRecord*float64(newer)))
+}
+
+func (s *session) printCompaction(r compactionResult) error {
+	if s.Output == "json" {
+		return s.JSON(r)
+	}
+	fmt.Fprintf(s.Out, "compacted topic %s in %s: %s to %s records, %s to %s\n\n", r.Topic,
+		durationText(r.elapsed), humanize.Comma(r.RecordsBefore), humanize.Comma(r.RecordsAfter),
+		terminal.BytesText(r.BytesBefore), terminal.BytesText(r.BytesAfter))
+	var rows [][]string
+	var deferred int64
+	var unreachable []string
+	for _, p := range r.Partitions {
+		deferred, unreachable = deferred+p.Deferred, append(unreachable, p.Unreachable...)
+		rows = append(rows, []string{strconv.Itoa(int(p.Partition)), strconv.FormatInt(p.CompactedEnd, 10),
+			humanize.Comma(p.RecordsBefore), humanize.Comma(p.RecordsAfter),
+			terminal.BytesText(p.BytesBefore), terminal.BytesText(p.BytesAfter)})
+	}
+	titles := []string{"PARTITION", "COMPACTED END", "RECORDS BEFORE", "RECORDS AFTER", "SIZE BEFORE", "SIZE AFTER"}
+	if err := terminal.WriteList(s.Out, titles, rows, s.Rows(), "partition"); err != nil {
+		return err
+	}
+	if deferred > 0 {
+		fmt.Fprintf(s.Problems, "%s not compacted yet because of min.compaction.lag.ms\n",
+			terminal.Plural(deferred, "record"))
+	}
+	slices.Sort(unreachable)
+	for _, node := range slices.Compact(unreachable) {
+		fmt.Fprintf(s.Problems, "broker %s is unreachable; its replicas will catch up when it returns\n", node)
+	}
+	return nil
+}
