@@ -3,6 +3,7 @@ package actors
 import (
 	"errors"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -47,6 +48,13 @@ func TestScrubRepairsCompactedSegments(t *testing.T) {
 		return false
 	})
 	c.corrupt(b, last.Name())
+	c.repaired(b, replica)
+	c.corrupt(b, manifestFile)
+	c.until("the manifest is repaired", func() bool {
+		content, _ := os.ReadFile(c.file(b, manifestFile))
+		_, err := compaction.ParseManifest(content)
+		return err == nil
+	})
 	c.repaired(b, replica)
 	c.checkLeading(b)
 }
@@ -126,6 +134,21 @@ func TestReplacementWaitsForAnIntactLeader(t *testing.T) {
 	lost.start()
 	c.within(2*time.Minute, "replaced", func() bool { return c.local(lost).Replica != old && c.intact(lost) })
 	c.checkLeading(lost)
+}
+
+// The peers have removed the lost entries by compaction, so the replica is replaced.
+func TestEntriesLostBelowCompactedLogs(t *testing.T) {
+	c, _ := compactedCluster(t, Limits{})
+	b := c.followers()[0]
+	old := c.local(b).Replica
+	c.put(0, 30, "newer")
+	c.pass(time.Second)
+	b.kill()
+	c.compact(c.leader(c.p), c.followers()[0])
+	c.corrupt(b, strings.Repeat("[0-9]", 20))
+	b.start()
+	c.within(time.Minute, "replaced", func() bool { return c.local(b).Replica != old && c.intact(b) })
+	c.checkLeading(b)
 }
 
 func TestOnlyReplicaServesOtherSegments(t *testing.T) {

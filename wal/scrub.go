@@ -1,9 +1,14 @@
 package wal
 
 import (
+	"errors"
+	"fmt"
+	"os"
 	"sort"
 	"sync"
 
+	"troupe/partitions"
+	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
 
@@ -13,8 +18,33 @@ const scrubBytes = 256 << 10
 // scrubPool holds what scrubs read into. A broker that does nothing else must not look busy to its garbage collector.
 var scrubPool = sync.Pool{New: func() any { return new([]byte) }}
 
-// Scrub implements partitions.Log. It looks at nothing that a read would not, and keeps nothing: no index is built.
+// Scrub implements partitions.Log. It keeps nothing: no index is built. The first call of a round also
+// checks the manifest of the compacted segments, which is otherwise read only when the log is opened.
 func (l *Log) Scrub(from id.Index) (next id.Index, read int64, err error) {
+	if next, read, err = l.scrubSegment(from); err == nil && from == 0 {
+		err = l.scrubManifest()
+	}
+	return next, read, err
+}
+
+func (l *Log) scrubManifest() error {
+	if l.compacted.Manifest().Through == 0 {
+		return nil
+	}
+	b, err := os.ReadFile(l.compacted.path(manifestName))
+	if errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("replica %d: the manifest of the compacted segments is missing: %w", l.owner, partitions.ErrDamaged)
+	}
+	if err == nil {
+		_, err = compaction.ParseManifest(b)
+	}
+	if err != nil {
+		return fmt.Errorf("replica %d: %w", l.owner, partitions.AsDamage(err))
+	}
+	return nil
+}
+
+func (l *Log) scrubSegment(from id.Index) (next id.Index, read int64, err error) {
 	if err := l.reading(); err != nil {
 		return 0, 0, err
 	}
