@@ -61,6 +61,6 @@ func (s *shared) checkCompactionSpace(floor int64) (int64, error) {
 	if space.Total == 0 || space.Free > floor {
 		return space.Free - floor, nil
 	}
-	return 0, fmt.Errorf("%w: there is no space for the compacted segments above the disk reserve of %s",
+	return 0, fmt.Errorf("%w: writing the compacted segments would use up the disk reserve of %s",
 		partitions.ErrDiskFull, space.Directory)
 }

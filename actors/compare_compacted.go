@@ -77,7 +77,7 @@ func (c *compactedComparison) exclude(n int) bool {
 		case comparePoints(r.RecordDigest, c.point) < 0:
 			c.answer.Pending = true
 			c.leave(i, fmt.Sprintf("it has not finished the latest compaction pass: it is compacted up to offset %d, "+
-				"and another replica up to offset %d", r.Through, c.point.Through))
+				"but another replica is compacted up to offset %d", r.Through, c.point.Through))
 		default:
 			fit = append(fit, i)
 		}

@@ -128,10 +128,12 @@ func (c *comparing) surveyed(all []partitions.Status) {
 		c.end(make([]bool, len(c.fit))) // compaction has removed these entries from a log
 		return
 	case first > applied:
-		c.leaveAll(fmt.Sprintf("the replicas have no entry in common: one starts at entry %d, and another ends at entry %d",
+		c.leaveAll(fmt.Sprintf("the replicas have no entry in common: one log starts at entry %d, and another ends "+
+			"earlier, at entry %d",
 			first, applied))
 	case a.End > applied:
-		c.leaveAll(fmt.Sprintf("cannot compare up to entry %d: one replica now ends at entry %d", a.End, applied))
+		c.leaveAll(fmt.Sprintf("cannot compare up to entry %d, because one replica's log now ends earlier, at entry "+
+			"%d", a.End, applied))
 	case a.From <= a.End:
 		c.first()
 		return

@@ -79,7 +79,8 @@ func (p *partition) attemptPull(u *pull) {
 		}
 		u.waiting = false
 		if err == nil && resp.manifest.Through < u.End {
-			err = fmt.Errorf("broker %v is compacted up to offset %d, but its snapshot needs offset %d",
+			err = fmt.Errorf("broker %v has compacted segments only up to offset %d, but its snapshot needs them up "+
+				"to offset %d",
 				node, resp.manifest.Through, u.End)
 		}
 		if err != nil {
@@ -103,7 +104,7 @@ func (p *partition) pullAttempted(u *pull, err error) {
 		return
 	}
 	if p.seams.Clock.Now().Elapsed-u.requested > pullPatience {
-		p.log.Info("stopped copying compacted segments: no leader asks for them",
+		p.log.Info("stopped copying compacted segments: no leader has requested the copy recently",
 			"partition", p.title(p.partition), "reason", err)
 		p.sweepPulled(p.endPull)
 		return

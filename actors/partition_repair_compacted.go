@@ -117,7 +117,7 @@ func (p *partition) replaceSegments(segments []compaction.Segment, sources []id.
 }
 
 // errNoSource ends a round in which no peer offered a sufficient manifest.
-var errNoSource = errors.New("no reachable replica is compacted far enough")
+var errNoSource = errors.New("no reachable replica has compacted segments up to the required offset")
 
 // adoptFromAny tries to adopt the set of each source in turn. failure is why an earlier one failed.
 func (p *partition) adoptFromAny(sources []id.Node, failure error) {
@@ -155,7 +155,8 @@ func (p *partition) compactedRoundEnded(err error) {
 		return
 	}
 	if r.failures++; r.failures >= pullWarnAfter {
-		p.complain(fmt.Sprintf("quarantined, and its compacted segments cannot be repaired yet: %v; the damage: %v",
+		p.complain(fmt.Sprintf("quarantined, and its compacted segments cannot be repaired yet: %v; cause of the "+
+			"quarantine: %v",
 			err, p.life.quarantine))
 	}
 	if r.failures >= replaceAfterRounds && err == errNoSource {

@@ -22,10 +22,10 @@ func policyNotices(state *catalog.State) (all []string) {
 			more++
 		default:
 			policy := t.KafkaSettings()[catalog.CleanupPolicy]
-			all = append(all, fmt.Sprintf("topic %s reports cleanup.policy=%s but is not compacted: older versions "+
-				"stored that policy as the maximum retention.bytes, which can also mean to keep everything; "+
-				"turn compaction on with `troupe topic alter %[1]s --set cleanup.policy=%[2]s`, "+
-				"or set cleanup.policy=delete to leave it off", t.Name, policy))
+			all = append(all, fmt.Sprintf("topic %s reports cleanup.policy=%s but is not compacted: older Troupe "+
+				"versions stored that policy as the maximum retention.bytes, a value that can also mean \"keep "+
+				"everything\"; turn compaction on with `troupe topic alter %[1]s --set cleanup.policy=%[2]s`, or set "+
+				"cleanup.policy=delete to leave it off", t.Name, policy))
 		}
 	}
 	if more > 0 {

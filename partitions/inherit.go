@@ -95,7 +95,7 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 	for k := range own {
 		e := &own[k]
 		if e.Index != i.last+1 {
-			return nil, fmt.Errorf("replica %d has entry %d directly after entry %d: %w",
+			return nil, fmt.Errorf("the log of replica %d has a gap: entry %d directly follows entry %d: %w",
 				i.from.Replica, e.Index, i.last, ErrDamaged)
 		}
 		i.last, i.clock = e.Index, max(i.clock, e.AppendTime)
@@ -123,15 +123,16 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 // The last entry alone is of the heir's own term: once it is durable, so is everything before it, and the term tells that.
 func (i *Inheritance) End(batches ...[]byte) (end []Entry, state HardState, err error) {
 	if i.last != i.from.Last {
-		return nil, state, fmt.Errorf("replica %d has entries up to %d, but the copy ends at entry %d: %w",
+		return nil, state, fmt.Errorf("the copy of replica %d is incomplete: the original ends at entry %d, but the "+
+			"copy ends at entry %d: %w",
 			i.from.Replica, i.from.Last, i.last, ErrDamaged)
 	}
 	before := i.from.HardState.Term
 	term := before + InheritedTerms
 	known := max(i.next, i.compactedEnd)
 	if known > math.MaxInt64-InheritedOffsets || term > math.MaxInt32-InheritedTerms {
-		return nil, state, fmt.Errorf("replica %d ends at offset %d in term %d; a recovery would overflow the offset "+
-			"or the term: %w",
+		return nil, state, fmt.Errorf("cannot recover from replica %d: its end offset %d or its term %d is too close "+
+			"to the maximum value: %w",
 			i.from.Replica, known, before, ErrUnavailable)
 	}
 	add := func(t EntryType, at id.Timestamp, payload []byte) {

@@ -34,7 +34,7 @@ func compact(ctx context.Context, arguments []string, out io.Writer) error {
 	results := flags.String("out", "", "directory for data, raw results and logs (default: a new temporary directory)")
 	megabytes := flags.Int64("mb", 10_000, "total size of keys and values, in MB")
 	keys := flags.Int64("keys", 50_000_000, "number of keys")
-	limit := flags.Duration("limit", time.Hour, "stop waiting for a system's compaction after this time")
+	limit := flags.Duration("limit", time.Hour, "max time to wait for each system to finish compacting")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}

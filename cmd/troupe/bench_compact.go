@@ -27,8 +27,8 @@ Each PART names one of these tests. By default, all tests run:
             report the time, the broker's extra memory, and the producer's p99 latency before and during
   idle      compact the same records without a producer, so that compaction is not throttled
 
-Every test checks that the latest record of each key survives. The last two need free disk space of about
-twice --bytes. A full run takes many minutes.`
+Every test checks that the latest record of each key survives. The 'producer' and 'idle' tests need about twice as
+much free disk space as --bytes. A full run takes many minutes.`
 
 func benchCompactCommand(s *session) *cobra.Command {
 	measured := experiment.Compaction{Small: bench.KeyedLog{RecordBytes: 100, BatchRecords: 1}, Progress: s.tell}
@@ -70,7 +70,8 @@ func benchCompactCommand(s *session) *cobra.Command {
 	f := command.Flags()
 	f.Int64Var(&measured.Small.Records, "batches", 10_000_000, "number of one-record batches in the 'rest' test")
 	f.Int64Var(&measured.Small.Keys, "batch-keys", 1000, "number of keys in the 'rest' test")
-	f.DurationVar(&measured.Rest, "rest", 10*time.Second, "how long a replica's size must stay the same to be reported")
+	f.DurationVar(&measured.Rest, "rest", 10*time.Second, "report a replica's size once it has not changed for this "+
+		"long")
 	f.StringVar(&size, "bytes", "10GB", "total size of keys and values in the 'producer' and 'idle' tests")
 	f.Int64Var(&keys, "keys", 50_000_000, "number of keys in the 'producer' and 'idle' tests")
 	f.Float64Var(&measured.Rate, "rate", 10_000, "produce rate in the 'producer' test, in 100-byte records per second")
@@ -120,7 +121,7 @@ func writeAtRest(out io.Writer, r experiment.AtRest) {
 
 func writePass(out io.Writer, part string, r experiment.Pass) {
 	fmt.Fprintf(out, "%s: %s over %s\n", part, terminal.Plural(r.Log.Records, "record"), terminal.Plural(r.Log.Keys, "key"))
-	fmt.Fprintf(out, "  compacted %s to %s in %.1f s, using %.1f s of CPU; read %s in %.1f s\n",
+	fmt.Fprintf(out, "  compacted from %s to %s in %.1f s, using %.1f s of CPU; then read %s in %.1f s\n",
 		terminal.BytesText(r.BytesBefore), terminal.BytesText(r.BytesAfter), r.Seconds, r.CPUSeconds,
 		terminal.Plural(r.Restore.Records, "record"), r.Restore.Seconds)
 	fmt.Fprintf(out, "  extra memory: %s (%s before, %s at the peak)\n", terminal.BytesText(r.PeakResidentBytes-r.ResidentBytes),

@@ -23,17 +23,19 @@ func clusterVerifyCommand(s *session) *cobra.Command {
 		Use:   "verify [TOPIC[/N]...]",
 		Short: "Check that the replicas of each partition are identical",
 		Long: `Compare the replicas of the given topics or partitions, or of all topics including internal ones.
-Each broker verifies its checksums and computes a digest of its replica. The digest covers the
-entries that all replicas had when the comparison started.
+Each broker verifies its checksums and computes a digest of its replica. Only entries that all
+replicas had at the start of the command are compared.
 
-In a compacted topic, the compacted records are compared too. The command postpones new compaction
-passes of the partition while it reads them, and waits up to --wait for a replica to finish a pass.
+In a compacted topic, the compacted records are compared too. New compaction passes are postponed
+during the comparison. If a replica is still running a pass, the command waits for it, for at most
+--wait.
 
 The command is read-only and can run while producers write. Each broker reads no faster than --rate.
 Press Ctrl-C to stop.
 
-A replica is reported as different if it disagrees with the majority. If there is no majority, all
-replicas are reported. To rebuild a replica from the others, find its ID with --output json and run
+A replica is reported as different if it disagrees with the majority. If no majority agrees, all
+replicas are reported as different. To rebuild a replica from the others, find its ID with --output
+json and run
 ` + "`troupe cluster assign TOPIC/N --nodes ... --replace REPLICA`" + `.
 
 Exits with status 10 if any replica differs or could not be compared.`,

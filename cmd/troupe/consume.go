@@ -27,17 +27,20 @@ func consumeCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "consume TOPIC",
 		Short: "Consume records from a topic",
-		Long: `Consume records from a topic and print them, in order within each partition. The command waits for new records
-until it reaches --until or -n. It also stops if its output pipe closes or you press Ctrl-C.
+		Long: `Consume records from a topic and print them, in order within each partition. The command keeps waiting for new
+records, unless --until or -n sets a limit. It also stops if its output pipe closes or you press Ctrl-C.
 
-An offset in --from applies to every partition. If a partition ends before that offset, reading starts at its end.
+If --from is an offset, it applies to every partition. A partition that has not reached that offset is read from its
+current end.
 
 In a compacted topic, offsets whose records were removed are skipped. A tombstone has a null value: use
---null-value or --format json to tell it from an empty one. --until end stops at the end that a partition had when
-the command started, so it can miss a key that is rewritten and compacted meanwhile; "troupe topic get" does not.
+--null-value or --format json to distinguish it from an empty value. --until end uses the end offsets from when the
+command started. It can therefore miss a key that is updated and then compacted while the command runs. To look up a
+key reliably, use "troupe topic get".
 
 With --group, the command joins a consumer group and accepts more than one topic. Members share the partitions
-and resume from the group's committed offsets. --from applies only to partitions without a committed offset.`,
+and resume from the group's committed offsets. In a group, --from applies only to partitions that have no committed
+offset.`,
 		Example: `  troupe consume hello --until end
   troupe consume hello --from -1h --format json
   troupe consume orders refunds --group billing
@@ -69,9 +72,9 @@ and resume from the group's committed offsets. --from applies only to partitions
 	f.StringVar(&flags.group, "group", "", "consumer group to join")
 	f.Int32Var(&flags.partition, "partition", -1, "partition to consume; -1 consumes all partitions")
 	f.Int64VarP(&flags.most, "count", "n", 0, "stop after this many records")
-	f.StringVar(&flags.format, "format", `%v\n`, formatHelp+"; --output json implies json")
+	f.StringVar(&flags.format, "format", `%v\n`, formatHelp+"; --output json also selects the json format")
 	f.StringVar(&flags.null, "null-value", "",
-		"text that %v in --format prints for a null value (default: an empty string)")
+		"text to print in place of a null value, for the %v field of --format (default: an empty string)")
 	return command
 }
 

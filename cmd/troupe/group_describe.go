@@ -31,7 +31,7 @@ Every partition of each topic that the group reads is listed. In a partition wit
 offset, all records count as lag. Records that retention has deleted do not count. END and LAG are
 "-" if the partition's leader does not respond.
 
-As in Kafka, LAG is a difference of offsets. In a compacted topic it includes records that
+As in Kafka, LAG counts offsets. In a compacted topic, LAG therefore includes records that
 compaction has removed, so the group may have fewer records left to read.`,
 		Args:              oneGroup,
 		ValidArgsFunction: s.groupNames,

@@ -33,7 +33,7 @@ func groupResetCommand(s *session) *cobra.Command {
 		Long: `Reset a consumer group's committed offsets. The group must have no members.
 
 By default, every partition with a committed offset is reset. Use --topic and --partition to select partitions.
-An offset outside a partition's range is adjusted to the start or end of that partition.`,
+If the new offset is outside a partition's range, the partition's start or end offset is used instead.`,
 		Example: `  troupe group reset billing --to -1h --dry-run      # preview rewinding by one hour
   troupe group reset billing --to 2015-05-18 --topic orders
   troupe group reset billing --shift -100            # rewind each partition by 100 offsets`,
@@ -62,10 +62,10 @@ An offset outside a partition's range is adjusted to the start or end of that pa
 	}
 	f := command.Flags()
 	f.StringVar(&r.to, "to", "", "new position: start, end, an offset, a time, or a relative time such as -1h or -7d")
-	f.Int64Var(&r.shift, "shift", 0, "number of offsets to shift the committed offsets by (negative to rewind)")
+	f.Int64Var(&r.shift, "shift", 0, "number to add to each committed offset (negative to rewind)")
 	f.StringVar(&r.topic, "topic", "",
-		"topic to reset, even if the group has not consumed it (default: all topics with committed offsets)")
-	f.Int32Var(&r.partition, "partition", -1, "partition of --topic to reset; -1 resets all partitions")
+		"topic to reset; the group does not need to have consumed it (default: all topics with committed offsets)")
+	f.Int32Var(&r.partition, "partition", -1, "partition to reset (requires --topic); -1 resets all partitions")
 	f.BoolVar(&r.rehearse, "dry-run", false, "show the new offsets without committing them")
 	return command
 }

@@ -201,12 +201,12 @@ func exitCodesTopic() *cobra.Command {
   10  The cluster is reachable but unhealthy, or did not become healthy in time (cluster status).
       Replicas differ or could not be compared (cluster verify). A log on disk is damaged (log verify).
 
-After SIGTERM or SIGINT, a broker exits 0 if it shuts down cleanly. It exits 1 if it had to close client
-connections or logs by force. Commands that are normally stopped with Ctrl-C, such as consume and dev, exit 0
-when interrupted. Other commands exit 1. A second signal kills the process immediately.
+After SIGTERM or SIGINT, a broker exits 0 if it shuts down cleanly. It exits 1 if the shutdown timed out and it had
+to close client connections or logs by force. Commands that are normally stopped with Ctrl-C, such as consume and
+dev, exit 0 when interrupted. Other commands exit 1 when interrupted. A second signal kills the process immediately.
 
-If the output pipe is closed (for example, by head), a command that only prints output exits silently
-with 141.`,
+If the output pipe is closed (for example, by head), a command that only prints output exits silently with status
+141.`,
 	}
 }
 

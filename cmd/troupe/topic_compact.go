@@ -21,16 +21,17 @@ func topicCompactCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "compact TOPIC",
 		Short: "Compact a topic now and wait for the result",
-		Long: `Remove the records of a compacted topic that a newer record with the same key has superseded. Brokers do this
-by themselves; this command starts at once, whatever min.cleanable.dirty.ratio and segment.ms say. Records younger
-than min.compaction.lag.ms are kept, and tombstones stay for delete.retention.ms.
+		Long: `Compact a topic now, keeping only the newest record of each key. Brokers also compact automatically, but this
+command does not wait for min.cleanable.dirty.ratio or segment.ms. Records younger than min.compaction.lag.ms are
+kept, and tombstones stay for delete.retention.ms.
 
 The topic's cleanup.policy must include compact. The command waits until every reachable replica has finished,
 and shows its progress on standard error. Other replicas catch up when they return. If you interrupt the command,
 the brokers continue.
 
-Sizes are those of one replica, the leader. The size after compaction excludes the replaced log files, which are
-deleted shortly afterwards, and is an estimate if the partition also has newer records.`,
+The reported sizes are those of the leader's replica. The size after compaction excludes the old log files, which
+are deleted shortly afterwards. If the partition also has records that are not compacted yet, this size is an
+estimate.`,
 		Example: `  troupe topic compact accounts
   troupe topic compact accounts --partition 3 --output json`,
 		Args:              oneTopic,

@@ -29,9 +29,9 @@ func topicGetCommand(s *session) *cobra.Command {
 		Long: `Print the value of the newest record with the given key. Brokers have no index by key, so the command reads
 the topic to its current end. It works on any topic, and is fastest on a compacted one.
 
-All partitions are read unless you give --partition, because clients map keys to partitions in different ways.
-If the key is in several partitions, the last record of each is considered and the one with the latest timestamp
-wins (for equal timestamps, the higher partition). A warning on standard error lists the others.
+Clients map keys to partitions in different ways, so the command reads all partitions unless you give --partition.
+If the key is in several partitions, the command takes the key's last record from each, and prints the one with the
+latest timestamp. A tie goes to the higher partition number. A warning on standard error lists the other partitions.
 
 The exit code is 3 if the topic has no record with the key, and 4 if the newest record is a tombstone. Compaction
 removes a tombstone after delete.retention.ms, and the exit code then changes from 4 to 3.`,

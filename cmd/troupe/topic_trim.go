@@ -52,7 +52,7 @@ to free space.`,
 		},
 	}
 	command.Flags().StringVar(&t.before, "before", "",
-		"delete records before this offset, time or relative time (such as -7d); the value end deletes all records")
+		"delete records before this offset, time or relative time (such as -7d); use 'end' to delete all records")
 	command.Flags().Int32Var(&t.partition, "partition", -1, "partition to trim; -1 trims all partitions")
 	command.Flags().BoolVar(&t.rehearse, "dry-run", false, "show what would be deleted without deleting it")
 	return command

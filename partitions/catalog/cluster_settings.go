@@ -18,7 +18,8 @@ const (
 // Why a broker setting is stored without an effect.
 const (
 	noThreadPools = "not needed: brokers use all CPUs"
-	fixedCleaner  = "no effect: a broker runs up to two compaction passes, in fixed memory for any number of keys"
+	fixedCleaner  = "no effect: a broker runs at most two compaction passes at a time, and their memory does not " +
+		"depend on the number of keys"
 )
 
 // brokerTable holds the settings that can be set for the cluster or for one broker.
@@ -32,7 +33,8 @@ var brokerTable = newTable([]Setting{
 	integer("num.recovery.threads.per.data.dir", "count", 2, 1, math.MaxInt32, noThreadPools),
 	integer("num.replica.fetchers", "count", 1, 1, math.MaxInt32, noThreadPools),
 	integer("log.cleaner.threads", "count", 1, 0, math.MaxInt32, fixedCleaner+"; 0 does not stop compaction"),
-	long("log.cleaner.backoff.ms", "ms", 15_000, 0, "not needed: a compaction pass starts when it is due"),
+	long("log.cleaner.backoff.ms", "ms", 15_000, 0, "not needed: a compaction pass starts as soon as it is due, "+
+		"without polling"),
 	long("log.cleaner.dedupe.buffer.size", "bytes", 128<<20, 0, fixedCleaner),
 	integer("log.cleaner.io.buffer.size", "bytes", 512<<10, 0, math.MaxInt32, fixedCleaner),
 })

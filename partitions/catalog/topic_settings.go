@@ -123,8 +123,8 @@ var activeTopicSettings = []Setting{
 
 // compactionSettings have an effect if cleanup.policy includes compact.
 var compactionSettings = []Setting{
-	long(deleteRetention, "ms", day, 0, "how long a tombstone is kept after compaction has removed its key's values; "+
-		"a consumer that reads the partition within this time sees every deletion").
+	long(deleteRetention, "ms", day, 0, "how long a tombstone is kept after compaction has removed the key's older "+
+		"records; a consumer that reads the whole partition within this time sees every deletion").
 		from("log.cleaner.delete.retention.ms"),
 	long(maxCompactionLag, "ms", math.MaxInt64, 1,
 		"age at which a record is compacted even if min.cleanable.dirty.ratio is not reached").
@@ -138,14 +138,15 @@ var compactionSettings = []Setting{
 	},
 	{
 		Name: segmentBytes, Type: TypeInt, Unit: "bytes", Range: "1MiB or more", Default: strconv.Itoa(1 << 30),
-		Description: "a record is eligible for compaction once this much data follows it; no effect on retention",
-		Synonym:     "log.segment.bytes", Common: true, min: 1 << 20, max: math.MaxInt64, since: Retention,
+		Description: "a record becomes eligible for compaction once this many bytes have been written after it; no " +
+			"effect on retention",
+		Synonym: "log.segment.bytes", Common: true, min: 1 << 20, max: math.MaxInt64, since: Retention,
 		released: &releasedRange{min: 4 << 20, max: math.MaxInt64},
 	},
 	{
 		Name: segmentMillis, Unit: "ms", Range: "1 or more, such as 1h", Default: strconv.Itoa(7 * day),
-		Description: "a record is eligible for compaction at this age, or after 5 minutes if that is sooner; " +
-			"no effect on retention",
+		Description: "age at which a record becomes eligible for compaction; values above 5 minutes act as 5 " +
+			"minutes; no effect on retention",
 		Synonym: "log.roll.ms", Common: true, min: 1, max: math.MaxInt64, since: Retention,
 		released: &releasedRange{min: 60_000, max: math.MaxInt64},
 	},

@@ -43,7 +43,8 @@ func LargeKeyedLog(bytes, keys int64) KeyedLog {
 // Check returns an error that wraps ErrLoad if the log cannot be generated.
 func (l KeyedLog) Check() error {
 	if l.Keys < 1 || l.Keys > l.Records || l.Records > maxKeyedLog {
-		return fmt.Errorf("%d records with %d keys: need at least 1 key, and from 1 record per key to %d records: %w",
+		return fmt.Errorf("cannot generate %d records with %d keys: there must be at least 1 key, at least 1 record "+
+			"per key, and at most %d records: %w",
 			l.Records, l.Keys, int64(maxKeyedLog), ErrLoad)
 	}
 	return nil
@@ -198,7 +199,7 @@ func (l KeyedLog) Restore(ctx context.Context, address string) (r Restored, err 
 	}
 	r.Seconds = time.Since(began).Seconds()
 	if wrong > 0 || found != l.Keys {
-		return r, fmt.Errorf("data loss: found the latest record of %d of %d keys, and %s with a wrong key",
+		return r, fmt.Errorf("data loss: the latest record was found for %d of %d keys; also found %s with a wrong key",
 			found, l.Keys, count(wrong, "record"))
 	}
 	return r, nil

@@ -37,8 +37,8 @@ var table = []Setting{
 	{"data.scrub_every", "", Duration, "how often the scrub starts a new pass over all old segments", "1d",
 		func(c *Config) any { return &c.Data.ScrubEvery }},
 	{"data.compaction_bytes", "", Bytes,
-		"max bytes per second that a compaction pass reads and writes while producers are writing; if 8 times " +
-			"the write rate is higher, that is the limit",
+		"throttle, in bytes per second, for a compaction pass's disk I/O while producers are writing; automatically " +
+			"raised to at least 8 times the produce throughput",
 		"64MiB", func(c *Config) any { return &c.Data.CompactionBytes }},
 
 	{"gateway.address", "gateway", Address,

@@ -34,11 +34,11 @@ func newActorsMeter() *ActorsMeter {
 		records: counter("troupe_partitions_appended_records_total",
 			"Records appended by this broker as leader."),
 		bytes: counter("troupe_partitions_appended_bytes_total",
-			"Bytes appended by this broker as leader, as stored (compressed, with batch headers)."),
+			"Bytes appended by this broker as leader, measured after compression and including batch headers."),
 		duplicates: counter("troupe_partitions_duplicate_batches_total",
 			"Duplicate batches that were acknowledged without being appended again."),
 		fetches: counter("troupe_partitions_fetches_total",
-			"Fetches served, counted once per partition in a request."),
+			"Fetches served. A request for several partitions counts once for each partition."),
 		tailFetches: counter("troupe_partitions_tail_fetches_total",
 			"Fetches served from memory, without reading segment files."),
 		checkpoints: counter("troupe_partitions_checkpoints_total", "Partition checkpoints written."),
@@ -59,7 +59,7 @@ func newActorsMeter() *ActorsMeter {
 		passRead:    counter("troupe_partitions_compaction_read_bytes_total", "Bytes read by compaction passes."),
 		passWritten: counter("troupe_partitions_compaction_written_bytes_total", "Bytes written by compaction passes."),
 		syncTime: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "troupe_wal_sync_duration_seconds",
-			Help: "Latency of each batched fsync of the logs. Includes syncs that have no entries to write, " +
+			Help: "Latency of log fsyncs; one fsync can cover many batches. Includes syncs with nothing to write, " +
 				"which return immediately.",
 			Buckets: diskBuckets}),
 		syncEntries: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "troupe_wal_sync_entries",

@@ -32,7 +32,7 @@ func newClientsMeter(name, whose string) *ClientsMeter {
 		received:    total("received_bytes", "Request bytes received"),
 		sent:        total("sent_bytes", "Response bytes sent"),
 		errors: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "troupe_gateway_" + name + "errors_total",
-			Help: "Errors returned for a whole request or for one partition in it" + whose + "."},
+			Help: "Errors returned to clients, both request-level and partition-level" + whose + "."},
 			[]string{"code"}),
 		code: map[protocol.Code]prometheus.Counter{},
 	}

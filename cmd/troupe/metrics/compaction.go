@@ -12,15 +12,16 @@ var (
 		"Total size of the compacted segments on this broker. It is included in troupe_wal_log_bytes.")
 	compactedRecordsDesc = gauge("troupe_wal_compacted_records", "Records in the compacted segments on this broker.")
 	uncompactedDesc      = gauge("troupe_partitions_uncompacted_records",
-		"Records that no compaction pass has covered yet, summed over this broker's replicas of compacted topics.")
+		"Records that no compaction pass has processed yet, summed over this broker's replicas of compacted topics.")
 	compactionsRunningDesc = gauge("troupe_partitions_compactions_running",
 		"Replicas on this broker with a compaction pass in progress or queued.")
 	compactionsWaitingDesc = gauge("troupe_partitions_compactions_waiting",
 		"Replicas on this broker whose compaction cannot proceed, because disk space is short or the last pass failed.")
 	lastPassDesc = gauge("troupe_partitions_compaction_last_pass_timestamp_seconds",
-		"Time at which a compaction pass last finished on this broker, as a Unix timestamp. 0 if none has since the start.")
+		"Time at which a compaction pass last finished on this broker, as a Unix timestamp. The value is 0 if no "+
+			"pass has finished since the broker started.")
 	longestPassDesc = gauge("troupe_partitions_compaction_max_pass_duration_seconds",
-		"Duration of the last compaction pass of each replica on this broker; the maximum is exported.")
+		"Longest compaction pass duration on this broker, considering only the last pass of each replica.")
 
 	compactionDescs = []*prometheus.Desc{compactedBytesDesc, compactedRecordsDesc, uncompactedDesc,
 		compactionsRunningDesc, compactionsWaitingDesc, lastPassDesc, longestPassDesc}

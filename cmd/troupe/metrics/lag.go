@@ -23,7 +23,7 @@ var (
 		"Partitions of the topic that are not counted in the group's lag because their leader did not respond.",
 		"group", "topic")
 	lagCompleteDesc = gauge("troupe_partitions_group_lag_complete",
-		"1 if this scrape read all consumer groups coordinated by this broker, otherwise 0.")
+		"1 if the lag metrics in this scrape cover all consumer groups that this broker coordinates, otherwise 0.")
 	omittedGroupsDesc = gauge("troupe_cmd_omitted_groups",
 		`Number of consumer groups beyond the http.group_series limit. Their lag is exported under the label value "(other)".`)
 )

@@ -39,8 +39,8 @@ func New(version string, series int) *Metrics {
 	}
 	m.Peers = newPeersMeter(m.node.Load)
 	m.Displaced = counter("troupe_wal_displaced_logs_total",
-		"Number of times that a log was closed because other logs needed its file descriptors or memory. "+
-			"If this grows steadily, raise the open file limit or give the broker more memory.")
+		"Number of times that the broker closed a partition's files to free file descriptors or memory for other "+
+			"partitions. If this grows steadily, raise the open file limit or give the broker more memory.")
 	m.CertificateEnds = prometheus.NewGauge(prometheus.GaugeOpts{Name: "troupe_gateway_certificate_end_timestamp_seconds",
 		Help: "Expiry time of the TLS certificate configured for the client listeners, as a Unix timestamp. The " +
 			"value is 0 if the broker issues and renews its own certificate."})

@@ -29,7 +29,7 @@ var (
 	replicasDesc    = gauge("troupe_partitions_replicas", "Replicas on this broker, by role.", "role")
 	parkedDesc      = gauge("troupe_partitions_parked_fetches", "Fetches that are waiting for new records.")
 	uncommittedDesc = gauge("troupe_partitions_uncommitted_bytes",
-		"Bytes of record batches that are accepted but not yet committed.")
+		"Bytes of record batches that the leader has accepted but not yet committed.")
 	followersDesc = gauge("troupe_partitions_followers",
 		`Number of voting followers of the partitions that this broker leads. The state label is "level" for `+
 			`in-sync followers, "behind" for those that are catching up from disk, and "away" for unreachable ones.`, "state")
@@ -56,7 +56,7 @@ var (
 		"Feature level of the cluster, as seen by this broker. "+
 			"`troupe cluster status` shows which brokers block an upgrade to the next level.")
 	omittedDesc = gauge("troupe_cmd_omitted_partitions",
-		"Partitions left out of the per-partition metrics because the limit http.partition_series was reached.")
+		"Partitions left out of the per-partition metrics because the http.partition_series limit was reached.")
 
 	watermarkDesc = gauge("troupe_partitions_high_watermark_offset",
 		"High watermark of the partition: the offset after the last committed record.", "topic", "partition")

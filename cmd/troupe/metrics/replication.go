@@ -9,11 +9,11 @@ import (
 
 var (
 	underReplicatedDesc = gauge("troupe_partitions_under_replicated",
-		"Partitions led by this broker in which a replica is down or catching up. Sum over all brokers for the "+
-			"cluster total.")
+		"Partitions that this broker leads and that have a replica that is down or catching up. Sum over all brokers "+
+			"for the cluster total.")
 	offlineDesc = gauge("troupe_partitions_offline",
-		"Partitions in the whole cluster that have no live leader, as seen by this broker. Aggregate over brokers "+
-			"with max, not sum.")
+		"Partitions in the whole cluster that have no live leader. Every broker reports the cluster total, so "+
+			"aggregate with max, not sum.")
 )
 
 // replicationCollector exports the partition counts of `troupe cluster status`. It sends no
