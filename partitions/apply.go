@@ -140,7 +140,7 @@ func (r *Replica) becomeReady(term id.Term) {
 	if r.role != RoleLeader || term != r.term || r.ready {
 		return
 	}
-	r.ready = true
+	r.ready, r.trimming.compacted.elected = true, r.peers.ticks
 	r.reconfiguration.patience = preferAfterTicks
 	if r.full != nil {
 		r.reconfiguration.patience = fullAfterTicks

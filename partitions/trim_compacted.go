@@ -19,6 +19,8 @@ type compactedTrim struct {
 	// delayed is set while a lagging follower limits the trim, and ticks counts for how long.
 	delayed bool
 	ticks   int
+	// elected is peers.ticks when this replica last became a ready leader.
+	elected int
 }
 
 // trimCompacted extends a Trim to this replica's compacted end, and reports whether that may drop
@@ -40,15 +42,17 @@ func (r *Replica) trimCompacted(trim *Trim) bool {
 }
 
 // slowestFollower returns the last index that all followers have, ignoring absent followers that need
-// a snapshot anyway. A follower whose entries are trimmed must copy all compacted segments.
+// a snapshot anyway. A follower whose entries are trimmed must copy all compacted segments. A new
+// leader also waits for followers that it has not heard from, such as a former leader that restarts.
 func (r *Replica) slowestFollower() id.Index {
 	slowest := r.log.last
 	if r.role != RoleLeader {
 		return slowest
 	}
+	newLeader := r.peers.ticks-r.trimming.compacted.elected < r.limits.TrimDelayTicks
 	r.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
 		replica, match := id.Replica(peer), id.Index(p.Match)
-		if replica != r.options.Replica && (r.peers.active(replica) || match+1 >= r.log.first) {
+		if replica != r.options.Replica && (r.peers.active(replica) || match+1 >= r.log.first || match == 0 && newLeader) {
 			slowest = min(slowest, match)
 		}
 	})
