@@ -11,6 +11,9 @@ func (p *partition) compactionWaiting() string {
 	if c.status.Waiting != "" && (p.life.replica.NeedsPass() || c.dropRetry.failures > 0) {
 		return strings.TrimPrefix(c.status.Waiting, "partitions: ")
 	}
+	if c.planErrors.reported != "" && p.leads.Load() != 0 && p.settings.Compaction.Enabled {
+		return c.planErrors.reported
+	}
 	return ""
 }
 

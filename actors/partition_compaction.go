@@ -34,6 +34,7 @@ type compactionRunner struct {
 	// passRetry and dropRetry hold back that kind of job after a failure.
 	passRetry, dropRetry compactionRetry
 	status               partitions.CompactionStatus // only the fields that describe passes
+	planErrors           planErrors
 }
 
 // compactionRetry is the back-off after failed jobs.

@@ -19,6 +19,7 @@ func (p *partition) carryOutCompaction(out *partitions.Outbox) {
 	if plan := out.Plan; plan != nil {
 		p.runJob(WorkBackground, "plan compaction", func(j job) error { return plan.Run(j.log) }, func(err error) {
 			p.note(err)
+			p.countPlanError(err)
 			switch {
 			case !p.running():
 			case err == nil && plan.Proposes():
@@ -27,6 +28,25 @@ func (p *partition) carryOutCompaction(out *partitions.Outbox) {
 				p.planned(plan, err)
 			}
 		})
+	}
+}
+
+// planErrors counts the plans in a row that could not read the log. A single one is normal, because
+// a trim may drop the entries that it reads.
+type planErrors struct {
+	count    int
+	reported string
+}
+
+const maxPlanErrors = 10
+
+func (p *partition) countPlanError(err error) {
+	e := &p.compaction.planErrors
+	if err == nil {
+		*e = planErrors{}
+	} else if e.count++; e.count == maxPlanErrors {
+		e.reported = "cannot choose a compaction point: " + err.Error()
+		p.log.Warn("compaction failed and will be retried", "partition", p.title(p.partition), "error", e.reported)
 	}
 }
 

@@ -1,0 +1,442 @@
+package actors
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// stallingPool holds back the jobs of WorkCompact while stalled is set.
+type stallingPool struct {
+	Pool
+	stalled bool
+	held    []func()
+}
+
+func (p *stallingPool) Run(kind Work, job func()) {
+	if kind == WorkCompact && p.stalled {
+		p.held = append(p.held, job)
+		return
+	}
+	p.Pool.Run(kind, job)
+}
+
+func (p *stallingPool) release() {
+	for _, job := range p.held {
+		p.Pool.Run(WorkCompact, job)
+	}
+	p.stalled, p.held = false, nil
+}
+
+// compactingCluster is a walCluster whose passes can be stalled, and take many steps.
+type compactingCluster struct {
+	*walCluster
+	pools map[*testBroker]*stallingPool
+}
+
+func newCompactingCluster(t *testing.T, settings ...string) *compactingCluster {
+	c := &compactingCluster{walCluster: newWALCluster(t, 3, Limits{}), pools: map[*testBroker]*stallingPool{}}
+	configure := c.configure
+	c.configure = func(b *testBroker, o *Options) {
+		configure(b, o)
+		c.pools[b] = &stallingPool{Pool: o.Seams.Pool}
+		o.Seams.Pool, o.Replicas.TrimDelayTicks, o.Replicas.Compaction.StepBytes = c.pools[b], 400, 500
+	}
+	for _, b := range c.brokers {
+		b.kill()
+		b.start()
+		c.leader(c.p)
+	}
+	c.pass(12 * time.Second) // until leadership has settled and the clocks are compared
+	if len(settings) > 0 {
+		c.set(c.brokers[0], settings...)
+		c.pass(time.Second)
+	}
+	return c
+}
+
+// set alters the topic through a broker. Each setting is name=value.
+func (c *compactingCluster) set(through *testBroker, settings ...string) {
+	c.t.Helper()
+	alter := catalog.AlterTopic{Topic: c.p.Topic, Set: map[string]string{}}
+	for _, s := range settings {
+		name, value, _ := strings.Cut(s, "=")
+		alter.Set[name] = value
+	}
+	var done answers[error]
+	through.node.Router().AlterTopic(alter, func(_ *catalog.Topic, err error) { done.take(err) })
+	c.until("altered", func() bool { return len(done.all) > 0 })
+	if err := done.only(c.t); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *compactingCluster) state() partitions.CompactionStatus {
+	return c.local(c.leader(c.p)).Compaction
+}
+
+// force requests a pass through a broker, and returns the answer.
+func (c *compactingCluster) force(through *testBroker) partitions.CompactAnswer {
+	c.t.Helper()
+	var got answers[partitions.CompactAnswer]
+	through.node.Router().Compact(c.p, got.take)
+	c.until("answered", func() bool { return len(got.all) > 0 })
+	return got.only(c.t)
+}
+
+// wantEnd lets time pass, and checks the compacted end of all running brokers.
+func (c *compactingCluster) wantEnd(after time.Duration, want id.Offset, why string) {
+	c.t.Helper()
+	c.pass(after)
+	for _, b := range c.brokers {
+		if got := c.local(b).Compaction; b.life != nil && got.End != want {
+			c.t.Fatalf("broker %d has compacted to offset %d, want %d (%s): %+v", b.id, got.End, want, why, got)
+		}
+	}
+}
+
+// offsets returns the offsets of all records that the leader serves from an offset on.
+func (c *compactingCluster) offsets(from id.Offset) (all []id.Offset) {
+	c.t.Helper()
+	for {
+		a := c.leader(c.p).fetch(c.p, from)
+		if a.Err != nil {
+			c.t.Fatal(a.Err)
+		}
+		if len(a.Batches) == 0 {
+			return all
+		}
+		for _, b := range a.Batches {
+			records, _ := batch.Decode(nil, b, 1<<20)
+			for _, r := range records {
+				if r.Offset >= from {
+					all, from = append(all, r.Offset), r.Offset+1
+				}
+			}
+		}
+	}
+}
+
+func (c *compactingCluster) files(b *testBroker, pattern string) int {
+	paths, _ := filepath.Glob(filepath.Join(c.disks[b].path, "replicas", "*", pattern))
+	return len(paths)
+}
+
+func TestWhenRecordsAreCompacted(t *testing.T) {
+	c := newCompactingCluster(t, "segment.ms=4000")
+	c.put(0, 50, "first")
+	c.put(0, 50, "second")
+	c.wantEnd(3*time.Second, 0, "younger than segment.ms")
+	c.put(0, 2, "third")
+	c.wantEnd(2*time.Second, 100, "only the older records are eligible")
+	if got := c.offsets(0); len(got) != 52 || got[0] != 50 {
+		t.Fatalf("offsets %v", got)
+	}
+	// The first of these passes frees the log's segment, which counts as dirty.
+	c.wantEnd(6*time.Second, 102, "the log still holds compacted records")
+	c.put(0, 2, "fourth")
+	c.wantEnd(10*time.Second, 102, "below the dirty ratio")
+	c.set(c.brokers[0], "max.compaction.lag.ms=14000")
+	c.wantEnd(2*time.Second, 102, "younger than max.compaction.lag.ms")
+	c.wantEnd(3*time.Second, 104, "older than max.compaction.lag.ms")
+
+	c.set(c.brokers[0], "min.compaction.lag.ms=8000")
+	c.put(0, 200, "fifth")
+	c.pass(6 * time.Second)
+	if a := c.force(c.followers()[0]); a.Err != nil || a.Through != 104 {
+		t.Fatalf("a forced pass within min.compaction.lag.ms: %+v", a)
+	}
+	c.wantEnd(time.Second, 104, "younger than min.compaction.lag.ms")
+	c.wantEnd(3*time.Second, 304, "older than min.compaction.lag.ms")
+	for _, b := range c.brokers {
+		if s := c.local(b); s.Compaction.Records != 200 || s.First < s.Last || s.Compaction.LastPass == 0 {
+			t.Errorf("broker %d at rest: entries %d to %d, %+v", b.id, s.First, s.Last, s.Compaction)
+		}
+	}
+	c.set(c.brokers[0], "cleanup.policy=delete")
+	c.put(0, 200, "sixth")
+	c.put(0, 200, "seventh")
+	c.wantEnd(16*time.Second, 304, "compaction is off")
+	if a := c.force(c.followers()[0]); !errors.Is(a.Err, partitions.ErrNotCompacted) {
+		t.Errorf("a forced pass without the policy: %+v", a)
+	}
+	c.checkLeading(c.followers()[0])
+}
+
+func TestSegmentBytesMakeRecordsEligible(t *testing.T) {
+	c := newCompactingCluster(t, "segment.bytes=1048576")
+	c.put(0, 10, "old")
+	large := strings.Repeat("x", 10_000)
+	c.put(0, 100, large)
+	c.wantEnd(2*time.Second, 0, "less than segment.bytes follows")
+	c.put(100, 130, large)
+	c.wantEnd(2*time.Second, 30, "11 batches of 100 kB follow")
+}
+
+func TestTombstonesArePurgedWithoutAnAbsentReplica(t *testing.T) {
+	c := newCompactingCluster(t, "delete.retention.ms=6000")
+	slow, absent := c.followers()[0], c.followers()[1]
+	c.put(0, 4, "value")
+	c.put(0, 2, "")
+	c.put(9, 10, "last")
+	c.pools[slow].stalled = true
+	absent.kill()
+	c.force(slow)
+	c.pass(10 * time.Second)
+	if s := c.state(); s.End != 7 || s.Settled != 0 {
+		t.Fatalf("while a reachable voter has not compacted: %+v", s)
+	}
+	c.pools[slow].release()
+	c.pass(5 * time.Second)
+	if s, got := c.state(), c.offsets(0); s.Settled != 7 || !slices.Equal(got, []id.Offset{2, 3, 4, 5, 6}) {
+		t.Fatalf("within delete.retention.ms: offsets %v, %+v", got, s)
+	}
+	c.pass(4 * time.Second)
+	if got := c.offsets(0); !slices.Equal(got, []id.Offset{2, 3, 6}) {
+		t.Fatalf("after delete.retention.ms: offsets %v, %+v", got, c.state())
+	}
+}
+
+// A replica that was away still has the deleted values. It must not serve them, and gives up leading.
+func TestLeaderBehindSettledServesNoOldValues(t *testing.T) {
+	c := newCompactingCluster(t)
+	preferred := c.leader(c.p)
+	c.put(0, 4, "value")
+	c.put(0, 2, "")
+	preferred.kill()
+	c.compact(c.followers()...)
+	if s := c.state(); s.Settled != 6 {
+		t.Fatalf("%+v", s)
+	}
+	preferred.start()
+	c.pools[preferred].stalled = true
+	c.pass(8 * time.Second)
+	leader := c.leader(c.p)
+	if s := c.local(preferred); leader == preferred || s.Compaction.Settled != 6 || s.Compaction.End != 0 {
+		t.Fatalf("broker %d leads, and the preferred leader has %+v", leader.id, s.Compaction)
+	}
+	a := preferred.node.router.find(c.p)
+	leader.node.router.find(c.p).ask(&transferRequest{to: a.replica, done: func(transferAnswer) {}})
+	c.until("it leads", a.leading)
+	var old, end answers[partitions.FetchAnswer]
+	a.ask(&fetchRequest{Fetch: partitions.Fetch{Request: a.next(), Offset: 0, MaxBytes: 1 << 20}, done: old.take})
+	a.ask(&fetchRequest{Fetch: partitions.Fetch{Request: a.next(), Offset: 6, MaxBytes: 1 << 20}, done: end.take})
+	c.run()
+	if !errors.Is(old.only(t).Err, partitions.ErrNotReady) || end.only(t).Err != nil {
+		t.Fatalf("below Settled: %+v; at the end: %+v", old.only(t), end.only(t))
+	}
+	c.until("it has handed over", func() bool { return !a.leading() })
+	c.pools[preferred].release()
+	c.until("it leads again", a.leading)
+	c.checkLeading(preferred)
+}
+
+// Records that are written after compaction was turned off stay, even if the leader has not heard of it.
+func TestStaleSettingsCompactNothing(t *testing.T) {
+	c := newCompactingCluster(t, "segment.ms=100")
+	leader, other := c.leader(c.p), c.followers()[0]
+	if leader == c.leader(catalog.Partition()) {
+		c.assign(other, leader, c.followers()[1])
+		c.until("leadership has moved", func() bool { return c.leader(c.p) == other })
+		leader, other = other, leader
+	}
+	c.lose = func(_, to id.Node, frame []byte) bool {
+		kind, r, _ := openFrame(frame)
+		for to == leader.id && kind == frameMessages && len(r.rest) > 0 {
+			p := r.partition()
+			if m, _ := partitions.ParseMessage(r.bytes()); p == catalog.Partition() && m.Kind() == partitions.KindAppend {
+				return true
+			}
+		}
+		return false
+	}
+	c.set(other, "cleanup.policy=delete")
+	c.put(0, 5, "first")
+	c.put(0, 5, "second")
+	c.pass(3 * time.Second)
+	if !leader.node.Router().Catalog().Topic("t").Compacted() || c.leader(c.p) != leader {
+		t.Fatal("the leader's catalog is not stale")
+	}
+	c.lose = nil
+	c.wantEnd(3*time.Second, 0, "compaction was turned off before the records were written")
+}
+
+func TestStalledCompactionBlocksNeitherReadsNorAStop(t *testing.T) {
+	queue := NewJobQueue(1)
+	for range 100 {
+		queue.Add(WorkCompact, func() {})
+	}
+	for _, job := queue.Next(); job != nil; _, job = queue.Next() {
+	}
+	for _, kind := range []Work{WorkWrite, WorkRead, WorkOpen} {
+		queue.Add(kind, func() {})
+		if got, job := queue.Next(); job == nil || got != kind {
+			t.Errorf("a job of kind %d waits for compaction", kind)
+		}
+	}
+
+	c := newCompactingCluster(t)
+	b := c.followers()[0]
+	c.put(0, 500, "value")
+	c.pools[b].stalled = true
+	c.force(b)
+	c.until("the pass has begun", func() bool { return c.local(b).Compaction.Running })
+	for c.files(b, "compacted-*") == 0 || c.files(b, "*.new") == 0 { // one step at a time
+		step := c.pools[b].held[0]
+		c.pools[b].held = nil
+		step()
+		c.until("the next step is due", func() bool { return len(c.pools[b].held) > 0 })
+	}
+	if s := c.local(b).Compaction; s.Percent < 50 || s.End != 0 {
+		t.Errorf("during the pass: %+v", s)
+	}
+	stopped := false
+	b.node.Stop(func() { stopped = true })
+	c.pass(time.Second)
+	c.pools[b].release() // a step that has not begun is canceled
+	c.until("stopped", func() bool { return stopped })
+	if n := c.files(b, "*.new") + c.files(b, "manifest"); n != 0 {
+		t.Errorf("%d files of the canceled pass are left", n)
+	}
+	b.kill()
+	b.start()
+	c.wantEnd(5*time.Second, 500, "the pass is repeated after a restart")
+	if got, want := c.files(b, "compacted-*"), c.local(b).Compaction.Segments; got != want {
+		t.Errorf("%d files for %d segments", got, want)
+	}
+}
+
+func TestPassWaitsForDiskSpace(t *testing.T) {
+	c := newCompactingCluster(t)
+	const total, reserve = 100 << 30, 1 << 30
+	b := c.followers()[0]
+	c.put(0, 500, "value")
+	c.disks[b].space = partitions.Space{Directory: "/data", Total: total, Free: reserve + compactionMargin + 5000}
+	c.pass(2 * time.Second)
+	c.disks[b].spaceErr = errors.New("not measured") // so that only the pass's own writes count
+	c.force(b)
+	c.pass(3 * time.Second)
+	if s := c.local(b); s.Compaction.End != 0 || !strings.Contains(s.Compaction.Waiting, "disk reserve of /data") ||
+		s.Counts.CompactionBytesWritten == 0 || c.files(b, "compact*") != 0 || b.node.shared.space.err() != nil {
+		t.Fatalf("above the reserve: %d files, %+v", c.files(b, "compact*"), s)
+	}
+	// Once producers are refused, compaction may use half of the reserve.
+	c.disks[b].space.Free, c.disks[b].spaceErr = reserve-1, nil
+	c.wantEnd(15*time.Second, 500, "on a full disk")
+	if s := c.local(b).Compaction; s.Waiting != "" || s.Running {
+		t.Errorf("%+v", s)
+	}
+}
+
+func TestLeaderDelaysTheTrimForAnAbsentFollower(t *testing.T) {
+	c := newCompactingCluster(t)
+	leader, absent := c.leader(c.p), c.followers()[0]
+	trimmed := func() bool { s := c.local(leader); return s.First >= s.Last } // but for a last entry that raises Settled
+	absent.kill()
+	c.put(0, 50, "first")
+	c.compact(leader)
+	absent.start()
+	c.wantEnd(5*time.Second, 50, "after a short absence")
+	if s := c.local(absent); s.Counts.SnapshotsInstalled != 0 || !trimmed() {
+		t.Fatalf("%d snapshots; the leader has trimmed: %v", s.Counts.SnapshotsInstalled, trimmed())
+	}
+	leader.kill() // the next leader does not know how far this one's log reaches
+	leader = c.leader(c.p)
+	c.put(0, 50, "second")
+	c.compact(leader)
+	if c.pass(10 * time.Second); trimmed() {
+		t.Fatal("trimmed too early")
+	}
+	if c.pass(11 * time.Second); !trimmed() {
+		t.Fatal("not trimmed after TrimDelayTicks")
+	}
+}
+
+func TestRetentionInACompactedPartition(t *testing.T) {
+	c := newCompactingCluster(t, "cleanup.policy=compact,delete", "retention.ms=20000")
+	leader := c.leader(c.p)
+	c.put(0, 100, "first")
+	c.put(0, 100, "second")
+	c.pass(8 * time.Second)
+	c.put(100, 200, "third")
+	c.compact(c.brokers...)
+	if s := c.local(leader); s.LogStart != 0 || s.Compaction.Records != 200 {
+		t.Fatalf("nothing has expired: %+v", s)
+	}
+	c.pass(12 * time.Second)
+	segments := c.files(leader, "compacted-*")
+	if got := c.offsets(200); c.local(leader).LogStart != 200 || len(got) != 100 || c.manifest(leader).Segments[0].Next <= 200 {
+		t.Fatalf("by age: log start %d, %d records, %+v", c.local(leader).LogStart, len(got), c.manifest(leader))
+	}
+	c.set(leader, "retention.ms=-1", "retention.bytes=2000")
+	c.pass(3 * time.Second)
+	start := c.local(leader).LogStart
+	if start != 260 || c.files(leader, "compacted-*") >= segments { // four batches of 600 bytes stay
+		t.Fatalf("by size: log start %d, %d of %d files", start, c.files(leader, "compacted-*"), segments)
+	}
+}
+
+// A consumer that is among the compacted records of an old term must not see a truncation.
+func TestEpochEndInACompactedPartition(t *testing.T) {
+	c := newCompactingCluster(t)
+	term := c.local(c.leader(c.p)).Term
+	c.put(0, 50, "first")
+	c.checkLeading(c.followers()[0])
+	c.put(50, 60, "second")
+	c.compact(c.brokers...)
+	c.put(60, 61, "third")
+	var got answers[partitions.OffsetAnswer]
+	c.leader(c.p).node.Router().ListOffsets(c.p, partitions.ListOffsets{At: partitions.OffsetEpochEnd, Epoch: term}, got.take)
+	c.until("answered", func() bool { return len(got.all) > 0 })
+	if a := got.only(t); a.Err != nil || a.Offset < 50 || a.Offset > 61 {
+		t.Errorf("term %d ends at offset 50, got %+v", term, a)
+	}
+}
+
+func TestCompactionPause(t *testing.T) {
+	s := &shared{limits: Limits{CompactionBytes: 10 << 20}}
+	for _, c := range []struct {
+		written int64 // in one tick
+		want    time.Duration
+	}{{0, 0}, {1, 90 * time.Millisecond}, {128 << 10, 40 * time.Millisecond}, {1 << 30, 0}} {
+		s.compactions.written.Store(c.written)
+		s.compactions.tick()
+		if got := s.compactionPause(1<<20, 10*time.Millisecond); got != c.want {
+			t.Errorf("with %d bytes per tick: %v, want %v", c.written, got, c.want)
+		}
+	}
+	for range 200 {
+		s.compactions.tick()
+	}
+	if got := s.compactionPause(1<<30, 0); got != 0 {
+		t.Errorf("10 s after the last write: %v", got)
+	}
+}
+
+func TestFailingPlansAreReported(t *testing.T) {
+	c := newCompactingCluster(t, "segment.ms=2000")
+	leader := c.leader(c.p)
+	c.put(0, 5, "value")
+	segment := c.file(leader, "0*2")
+	if err := errors.Join(os.Rename(segment, segment+".aside"), os.Mkdir(segment, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	if c.pass(10 * time.Second); !strings.Contains(c.state().Waiting, "is a directory") {
+		t.Fatalf("%+v", c.state())
+	}
+	if err := errors.Join(os.Remove(segment), os.Rename(segment+".aside", segment)); err != nil {
+		t.Fatal(err)
+	}
+	if c.wantEnd(2*time.Second, 5, "the log is readable again"); c.state().Waiting != "" {
+		t.Errorf("%+v", c.state())
+	}
+}
