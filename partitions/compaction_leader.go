@@ -190,7 +190,7 @@ func (r *Replica) plan(now Moment, agreed bool) {
 	point := r.currentPoint()
 	p := CompactionPlan{
 		Settings: s, term: r.term, now: r.Believe(now).Time, previous: l.previous, requests: l.requests,
-		dirty: logSource{log: r.options.Log, from: max(point.Through, r.applied.logStart), first: r.log.first, last: r.lastReadable()},
+		dirty: logSource{log: r.options.Log, from: max(point.Through, r.applied.logStart), first: r.log.first, last: r.applied.index},
 		clean: c.manifest.Bytes(), logBytes: r.options.Log.Size().Bytes, purged: point.Purged,
 	}
 	if agreed {

@@ -96,7 +96,7 @@ func (r *Replica) StartPass() *CompactionJob {
 	}
 	c.job = &CompactionJob{
 		store:  c.store,
-		source: &logSource{log: r.options.Log, from: r.firstDirty(), first: r.log.first, last: r.lastReadable()},
+		source: &logSource{log: r.options.Log, from: r.firstDirty(), first: r.log.first, last: r.applied.index},
 		options: compaction.Options{
 			Partition: r.options.Partition, From: c.manifest, Files: c.store, Limits: r.limits.Compaction,
 			Start: r.applied.logStart, Through: point.Through, Purged: point.Purged,

@@ -29,7 +29,6 @@ type writes struct {
 type pendingWrite struct {
 	sequence  uint64
 	last      id.Index      // highest entry durable with it; 0 when it has none
-	withheld  id.Index      // the first of its entries that was withheld, or 0
 	elected   bool          // it holds another term or vote
 	responses []*pb.Message // for raft itself, and for peers who are told of nothing that a crash can take back
 }
@@ -92,21 +91,6 @@ func (r *Replica) withhold(w Write, p pendingWrite) {
 	}
 }
 
-// lastReadable returns the last applied index that can be read from the Log. Only the empty entries
-// that withhold has kept back are applied before they are written.
-func (r *Replica) lastReadable() id.Index {
-	last := r.applied.index
-	if withheld := r.writes.withheld; len(withheld) > 0 {
-		last = min(last, withheld[0].Index-1)
-	}
-	for _, p := range r.writes.pending {
-		if p.withheld > 0 {
-			last = min(last, p.withheld-1)
-		}
-	}
-	return last
-}
-
 // respondAfterPending delivers responses that ask for nothing new on disk: as soon as what was handed out is durable. They
 // travel with the last write instead of costing the disk a step of their own.
 func (r *Replica) respondAfterPending(responses []*pb.Message) {
@@ -137,7 +121,7 @@ func (r *Replica) hand(w Write, p pendingWrite) {
 	w.HardState, w.Changed = r.writes.state, r.writes.deferred || r.writes.elected || commit > r.writes.told
 	w.HardState.Commit = commit
 	if len(r.writes.withheld) > 0 && w.Snapshot == nil {
-		w.Entries, p.withheld = append(r.writes.withheld, w.Entries...), r.writes.withheld[0].Index
+		w.Entries = append(r.writes.withheld, w.Entries...)
 	}
 	r.writes.told, r.writes.deferred, r.writes.withheld, r.writes.elected = commit, false, nil, false
 	r.writes.pending = append(r.writes.pending, p)
