@@ -22,19 +22,21 @@ const (
 type busyTopic struct {
 	Name    string
 	Rate    int64 // records per second in the latest sample, or -1 if unknown
-	Records int64
-	Reads   bool // the user may read its records
+	Records int64 // -1 if unknown
+	Reads   bool  // the user may read its records
 }
 
 // busiest returns the topics with the highest throughput, and the number of records in all topics.
-func (v *visit) busiest() (topics []busyTopic, records int64, err error) {
+// That number is a lower bound unless exact is set.
+func (v *visit) busiest() (topics []busyTopic, records int64, exact bool, err error) {
 	if v.view.Partitions > maxMeasuredPartitions {
-		return nil, 0, nil
+		return nil, 0, false, nil
 	}
 	offsets, err := allOffsets(v.r.Context(), v.conversation)
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, false, err
 	}
+	leaderless := map[string]bool{}
 	for _, o := range offsets {
 		if o.Partition == 0 {
 			topics = append(topics, busyTopic{
@@ -42,14 +44,32 @@ func (v *visit) busiest() (topics []busyTopic, records int64, err error) {
 				Reads: v.rightsOn(catalog.ResourceTopic, o.Topic).Read,
 			})
 		}
-		n := partitions.Between(o.LogStart, o.HighWatermark)
-		topics[len(topics)-1].Records += n
-		records += n
+		topics[len(topics)-1].Records += partitions.Between(o.LogStart, o.HighWatermark)
+		if o.HighWatermark == protocol.NoOffset {
+			leaderless[o.Topic] = true
+		}
+	}
+	exact = true
+	budget := mostAsked
+	for i := range topics {
+		t := &topics[i]
+		if v.compacted(t.Name) { // its offsets do not count its records
+			if t.Records = -1; budget > 0 && !leaderless[t.Name] {
+				row := topicRow{Name: t.Name}
+				if err := v.measure(&row); err != nil {
+					return nil, 0, false, err
+				}
+				if budget -= row.Partitions; row.Known {
+					t.Records = row.Records
+				}
+			}
+		}
+		records, exact = records+max(0, t.Records), exact && t.Records >= 0
 	}
 	slices.SortFunc(topics, func(a, b busyTopic) int {
 		return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(b.Records, a.Records), strings.Compare(a.Name, b.Name))
 	})
-	return topics[:min(len(topics), busiestShown)], records, nil
+	return topics[:min(len(topics), busiestShown)], records, exact, nil
 }
 
 // allOffsets returns the start and end offsets of every partition that the session may describe, in

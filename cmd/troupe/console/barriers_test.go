@@ -164,11 +164,13 @@ func TestNoBarriers(t *testing.T) {
 		_, err := c.Client(t).SetGroupOffsets(t.Context(), "idle", map[string]map[int32]id.Offset{"pets": {0: 0}})
 		must(t, err)
 		write(t, c.Broker(0), "numbers", 3000, 1000)
+		_, err = c.Client(t).CreateTopic(t.Context(), "state", 2, map[string]string{"cleanup.policy": "compact"})
+		must(t, err)
 		i := inspect(t, own, c.Broker(0), axe, seen)
 		search := "/topics/numbers/records?" + url.Values{"field": {"key"}, "is": {"is"}, "what": {"rare"}}.Encode()
 		i.pages("/", "/moves", "/topics", "/topics?q=nothing", "/topics/pets", "/topics/pets/records", "/topics/numbers/records/0-0", search,
 			"/topics/pets/records?from=yonder", "/groups", "/group?name=readers", "/users", "/users?user=*", "/nowhere", "/topics/none",
-			"/topics/pets/produce?produced=0-0", brokerPath(c.Broker(0).Inside().Cluster().Self))
+			"/topics/pets/produce?produced=0-0", "/topics/state", brokerPath(c.Broker(0).Inside().Cluster().Self))
 		i.visit(i.address + "/topics")
 		i.submit("/topics", "name", "a b")
 		i.visit(i.address + "/group?name=idle")

@@ -21,6 +21,7 @@ type clusterPage struct {
 	First        string
 	Busiest      []busyTopic
 	Records      int64
+	RecordsExact bool
 	MostRecords  int64
 	// UnderReplicatedText is the count, with "at least" if a broker has not reported its share.
 	UnderReplicatedText string
@@ -59,7 +60,7 @@ func (v *visit) cluster() error {
 		}
 		p.Racks = p.Racks || n.Rack != ""
 	}
-	if p.Busiest, p.Records, err = v.busiest(); err != nil {
+	if p.Busiest, p.Records, p.RecordsExact, err = v.busiest(); err != nil {
 		return err
 	}
 	for _, t := range p.Busiest {

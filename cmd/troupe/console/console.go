@@ -146,6 +146,7 @@ var routes = map[string]page{
 	"GET /topics/{topic}":               (*visit).topic,
 	"POST /topics/{topic}/settings":     (*visit).alterTopic,
 	"POST /topics/{topic}/partitions":   (*visit).addPartitions,
+	"POST /topics/{topic}/compact":      (*visit).compactTopic,
 	"POST /topics/{topic}/delete":       (*visit).deleteTopic,
 	"GET /topics/{topic}/records/{at}":  (*visit).record,
 	"GET /groups":                       (*visit).groups,

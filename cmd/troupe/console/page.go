@@ -211,7 +211,8 @@ var notices = map[string]string{
 	"deleted": "Topic deleted.", "reset": "Offsets reset.", "group-deleted": "Group deleted.",
 	"user-deleted": "The user was deleted, along with the user's allow ACLs. Deny ACLs are kept. Client certificates with " +
 		"this name stay valid until you revoke them with troupe cert revoke --name.",
-	"ruled": "ACL created.", "unruled": "ACL removed.",
+	"compacting": "Compaction requested. The table under Compaction shows its progress.",
+	"ruled":      "ACL created.", "unruled": "ACL removed.",
 }
 
 // seen describes the cluster, once a page. Those who may not see it get an empty description: they may still see topics.

@@ -29,8 +29,9 @@ func (v *visit) record() error {
 		return err
 	}
 	command := fmt.Sprintf("consume %s --partition %d --from %d -n 1", shell(topic), number, r.Offset)
+	shownRow := rowOf(number, r, wholeBytes, v.compacted(topic))
 	return v.show("record", &shown{
-		Title: topic + " record", Section: "topics", Command: command, Data: &recordPage{rowUpTo(number, r, wholeBytes), topic, topicPath(topic)},
+		Title: topic + " record", Section: "topics", Command: command, Data: &recordPage{shownRow, topic, topicPath(topic)},
 	})
 }
 
@@ -54,7 +55,7 @@ func (v *visit) download() error {
 
 // errNoRecord is shown where an address names a record that is not there.
 var errNoRecord = protocol.NewError(protocol.CodeOffsetOutOfRange,
-	"no record at this partition and offset: it was deleted or never existed")
+	"no record at this partition and offset: it was deleted or compacted away, or it never existed")
 
 // named reads the record of a topic that an address names by partition and offset, as row.ID does.
 func (v *visit) named(topic, place string) (int32, *batch.Record, error) {

@@ -35,6 +35,7 @@ type ending struct {
 	Why        string // a search ended before it had read everything
 	Further    string // the address that goes on; "" where nothing is left
 	Newest     bool
+	Sparse     bool     // Read and Left count offsets, of which some have no record
 	Refused    []string // partitions that could not be read
 }
 
@@ -65,7 +66,8 @@ func (v *visit) records() error {
 	for i := range t.Partitions {
 		p.Partitions = append(p.Partitions, int32(i))
 	}
-	s := &search{topic: t.Topic, newest: p.Sort == "newest" || p.Follows, pace: v.pace}
+	s := &search{topic: t.Topic, newest: p.Sort == "newest" || p.Follows, pace: v.pace, compacted: t.Compacted}
+	s.sparse = compactionOf(t) != nil
 	s.conditions, err = readConditions(query)
 	p.Conditions, p.Searches = append(slices.Clone(s.conditions), condition{Field: "value"})[:min(len(s.conditions)+1, mostConditions)], len(s.conditions) > 0
 	var refused []string
@@ -230,7 +232,7 @@ func (v *visit) find(s *search, refused []string) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		why, err = "time", nil
 	}
-	end := &ending{Found: found, Read: s.read, Left: s.total(), Searched: len(s.conditions) > 0, Why: why, Newest: s.newest, Refused: slices.Concat(refused, s.damaged)}
+	end := &ending{Found: found, Read: s.read, Left: s.total(), Searched: len(s.conditions) > 0, Why: why, Newest: s.newest, Sparse: s.sparse, Refused: slices.Concat(refused, s.damaged)}
 	if err != nil {
 		end.Refused = append(end.Refused, err.Error())
 	}
@@ -259,7 +261,7 @@ func (v *visit) sift(ctx context.Context, s *search, total int64) (found int, wh
 				err = v.add("rows", rows)
 			}
 			if now := time.Now(); err == nil && now.Sub(told) > tellEvery {
-				err, told = v.add("progress", &ending{Found: found, Read: s.read, Left: total}), now
+				err, told = v.add("progress", &ending{Found: found, Read: s.read, Left: total, Sparse: s.sparse}), now
 			}
 			switch {
 			case err != nil:

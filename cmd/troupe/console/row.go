@@ -16,6 +16,7 @@ type row struct {
 	Time       id.Timestamp
 	Key, Value part
 	Headers    []headerPart
+	Tombstone  bool // the record deletes its key from a compacted topic
 }
 
 // part is a key or value.
@@ -41,10 +42,10 @@ const (
 	headersShown   = 20
 )
 
-func rowOf(number int32, r *batch.Record) *row { return rowUpTo(number, r, partBytes) }
-
-func rowUpTo(number int32, r *batch.Record, most int) *row {
+// rowOf copies up to most bytes of each part of a record.
+func rowOf(number int32, r *batch.Record, most int, compacted bool) *row {
 	shown := &row{Partition: number, Offset: r.Offset, Time: r.Timestamp, Key: partOf(r.Key, most), Value: partOf(r.Value, most)}
+	shown.Tombstone = compacted && r.Key != nil && r.Value == nil
 	for _, h := range r.Headers[:min(len(r.Headers), headersShown)] {
 		shown.Headers = append(shown.Headers, headerPart{oneLine(h.Key, lineCharacters), partOf(h.Value, most)})
 	}

@@ -23,6 +23,8 @@ type search struct {
 	topic      string
 	conditions []condition
 	newest     bool // the newest records first, or alone
+	compacted  bool // the topic is compacted, so a null value is a tombstone
+	sparse     bool // compaction may have removed records, even if the policy has changed since
 	left       []stretch
 	read       int64    // offsets
 	met        int64    // records that meet the conditions
@@ -37,6 +39,9 @@ type stretch struct {
 	Partition   int32
 	From, Until id.Offset
 	width       id.Offset // how much is read at a time, from the end
+	// dense is above 0 after a window was abandoned. It is the offset at which that happened: many
+	// records lie just below it.
+	dense id.Offset
 }
 
 // Sizes of what is read at a time.
@@ -72,7 +77,13 @@ func (s *search) window(ctx context.Context, c *conversation, at, want int) ([]*
 				one.width = id.Offset(want)
 			}
 		}
+		if one.dense > 0 && until-one.dense <= firstWidth {
+			one.dense, one.width = 0, firstWidth
+		}
 		from = max(from, until-one.width)
+		if one.dense > 0 {
+			from = max(from, one.dense+(until-one.dense)/2)
+		}
 	}
 	var found []*row
 	full := false
@@ -84,6 +95,12 @@ func (s *search) window(ctx context.Context, c *conversation, at, want int) ([]*
 		}
 		if !s.newest {
 			break
+		}
+		// Windows widen quickly over removed offsets, and can then cover far too many records.
+		// Abandon such a window, and bisect the rest of it.
+		if s.sparse && s.bytes-bytes > largeWindow && until-next > firstWidth {
+			one.dense = next
+			return nil, nil
 		}
 	}
 	if s.newest {
@@ -199,7 +216,7 @@ func (s *search) look(ctx context.Context, b []byte, number int32, from, until i
 			return true
 		}
 		s.met++
-		*found = append(*found, rowOf(number, r))
+		*found = append(*found, rowOf(number, r, partBytes, s.compacted))
 		if len(*found) > 2*want { // only the last ones are wanted where the newest come first
 			*found = slices.Delete(*found, 0, len(*found)-want-1)
 		}
@@ -218,11 +235,17 @@ func (s *search) first(ctx context.Context, c *conversation, want int) ([]*row, 
 	each := max(1, min(want, mostCompared/max(1, len(s.left))))
 	before, found := slices.Clone(s.left), make([][]*row, len(s.left))
 	for at := range s.left {
-		for len(found[at]) == 0 && s.left[at].From < s.left[at].Until && s.bytes < mostRead {
-			var err error
-			if found[at], err = s.window(ctx, c, at, each); err != nil {
+		enough := 1
+		if s.sparse { // a window may hold only a few records
+			enough = each
+		}
+		for len(found[at]) < enough && s.left[at].From < s.left[at].Until && s.bytes < mostRead {
+			rows, err := s.window(ctx, c, at, each-len(found[at]))
+			if err != nil {
+				s.left = before // no row is shown, so the next page must not skip any
 				return nil, err
 			}
+			found[at] = append(found[at], rows...)
 		}
 	}
 	var all []*row

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"troupe/gateway/protocol"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -26,6 +25,8 @@ type topicPage struct {
 	UnderReplicated, Offline int
 	Charts                   []*chart
 	Readers                  groupTable
+	Compaction               *compactionSection
+	LegacyPolicy             string // see legacyPolicy
 }
 
 // placeColumn is a broker on which some partition has a replica.
@@ -74,6 +75,7 @@ func (v *visit) topic() error {
 	if internal(t.TopicID) { // the broker's own, for reading only
 		p.May = rights{Read: p.May.Read}
 	}
+	p.Compaction, p.LegacyPolicy = compactionOf(t), v.legacyPolicy(t)
 	if p.Readers, err = v.topicGroups(t.Topic); err != nil {
 		return err
 	}
@@ -92,7 +94,7 @@ func (v *visit) topic() error {
 	}
 	for i := range t.Partitions {
 		one := &t.Partitions[i]
-		records := max(0, partitions.Between(one.LogStart, one.HighWatermark))
+		records := one.Records()
 		p.Records, p.Bytes, p.Most = p.Records+records, p.Bytes+one.Bytes, max(p.Most, records)
 		if one.Offline() {
 			p.Offline++
@@ -115,7 +117,7 @@ func (v *visit) topic() error {
 		}
 	}
 	for _, s := range settingsOf(t) {
-		if !t.SettingsHidden && (s.Common || s.Chosen || s.Inherited) {
+		if !t.SettingsHidden && (s.Common || s.Chosen || s.Inherited || t.Compacted && slices.Contains(compactionSettings, s.Name)) {
 			p.Settings = append(p.Settings, settingRow{s, settingText(s)})
 		}
 	}

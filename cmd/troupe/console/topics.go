@@ -25,7 +25,8 @@ type topicsPage struct {
 	Form              topicForm
 	Settings          []catalog.Setting
 	Copies            []string // how many replicas there can be
-	Creates           bool     // the visitor may
+	Policies          []string
+	Creates           bool // the visitor may
 	At                string
 }
 
@@ -33,7 +34,7 @@ type topicsPage struct {
 type topicRow struct {
 	Name                 string
 	Partitions, Replicas int
-	Known                bool
+	Known, Compacted     bool
 	Records, Bytes       int64
 	UnderReplicated      int
 	Sign, Word           string
@@ -42,7 +43,7 @@ type topicRow struct {
 
 // topicForm is what somebody who creates a topic has said so far.
 type topicForm struct {
-	Name, Partitions, Replicas, Settings string
+	Name, Partitions, Replicas, Policy, Settings string
 }
 
 // Bounds of a list of topics: how many there are on a page, and for how many partitions the leaders are asked.
@@ -63,6 +64,7 @@ func (v *visit) listTopics(form topicForm) error {
 	}
 	query := v.r.URL.Query()
 	p := &topicsPage{Filter: query.Get("q"), Total: len(all.Topics), Form: form, Settings: catalog.Settings(), Copies: []string{"1", "3", "5"}, Creates: v.mayCreate(), At: v.at()}
+	p.Policies = cleanupPolicies
 	all.Topics = slices.DeleteFunc(all.Topics, func(t protocol.MetadataTopic) bool { return !strings.Contains(t.Topic, p.Filter) })
 	p.Matching = len(all.Topics)
 	from, _ := strconv.Atoi(query.Get("from"))
@@ -106,10 +108,11 @@ func (v *visit) measure(row *topicRow) error {
 		return err
 	}
 	row.Known, row.Sign, row.Word = true, "good", "healthy"
+	row.Partitions, row.Compacted = len(t.Partitions), t.Compacted
 	worst := 0
 	for i := range t.Partitions {
 		one := &t.Partitions[i]
-		row.Records += max(0, partitions.Between(one.LogStart, one.HighWatermark))
+		row.Records += one.Records()
 		row.Bytes += one.Bytes
 		if one.UnderReplicated() {
 			row.UnderReplicated++
@@ -163,7 +166,7 @@ func stateOf(p *protocol.DescribedPartition) state {
 
 // createTopic makes a topic as the form says.
 func (v *visit) createTopic() error {
-	form := topicForm{v.form("name"), v.form("partitions"), v.form("replicas"), v.r.FormValue("settings")}
+	form := topicForm{v.form("name"), v.form("partitions"), v.form("replicas"), v.form("policy"), v.r.FormValue("settings")}
 	wanted := &protocol.CreateTopicRequest{Topic: form.Name, Settings: map[string]string{}}
 	n, err := strconv.ParseInt(cmp.Or(form.Partitions, "1"), 10, 32)
 	if err != nil {
@@ -173,6 +176,9 @@ func (v *visit) createTopic() error {
 	if wanted.Settings, err = parseSettings(form.Settings); err == nil {
 		if form.Replicas != "" {
 			wanted.Settings["replicas"] = form.Replicas
+		}
+		if form.Policy != "" {
+			wanted.Settings[catalog.CleanupPolicy] = form.Policy
 		}
 		err = v.ask(v.r.Context(), wanted, new(protocol.CreateTopicResponse))
 	}
