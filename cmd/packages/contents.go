@@ -52,6 +52,7 @@ var sources = []struct{ path, from string }{
 	{documentation + "MIGRATING.md", "cmd/troupe/MIGRATING.md"},
 	{documentation + "GLOSSARY.md", "cmd/troupe/GLOSSARY.md"},
 	{documentation + "SETTINGS.md", "cmd/troupe/SETTINGS.md"},
+	{documentation + "COMPACTION.md", "cmd/troupe/COMPACTION.md"},
 	{documentation + "BACKUP.md", "cmd/troupe/BACKUP.md"},
 	{documentation + "RECOVERY.md", "cmd/troupe/RECOVERY.md"},
 	{documentation + "METRICS.md", "cmd/troupe/metrics/METRICS.md"},
