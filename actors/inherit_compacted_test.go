@@ -52,6 +52,9 @@ func TestRecoveryKeepsCompactedDataBeyondTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.checkLeading(survivor)
+	if got := c.log(survivor).Recovered().Base.RequiredEnd; got != 140 {
+		t.Errorf("the heir's base requires the compacted end %d, want 140", got)
+	}
 	c.put(20, 30, "after the recovery")
 	if end := c.local(survivor).HighWatermark; end != 190+partitions.InheritedOffsets+10 {
 		t.Errorf("the log ends at offset %d", end)
