@@ -35,8 +35,8 @@ type creation struct {
 	client   *client.Client
 	dir      *Directory
 	throttle throttle
-	// known holds the segments of the previous backup, by their path within the directory.
-	known map[string]Segment
+	// previous holds each topic as of its newest backup, by the folder of its first partition.
+	previous map[string]*Topic
 
 	mu      sync.Mutex
 	deleted map[string]bool // topics that were deleted during the backup
@@ -68,7 +68,7 @@ func Create(ctx context.Context, c *client.Client, path string, o CreateOptions)
 	if b.dir, err = initialize(path, m.Cluster); err != nil {
 		return nil, err
 	}
-	if m.Number, err = b.loadPrevious(); err != nil {
+	if m.Number, err = b.loadPrevious(m.Topics); err != nil {
 		return nil, err
 	}
 	if m.Groups, err = b.readGroups(ctx, exported.Groups, m.Topics); err != nil {
@@ -118,22 +118,30 @@ func (b *creation) describe(e *protocol.ExportMetadataResponse) (*Manifest, erro
 	return m, nil
 }
 
-// loadPrevious fills b.known, and returns the number of the new backup.
-func (b *creation) loadPrevious() (int, error) {
+// loadPrevious fills b.previous for the given topics, and returns the number of the new backup.
+func (b *creation) loadPrevious(topics []Topic) (int, error) {
 	numbers, err := b.dir.Numbers()
 	if err != nil || len(numbers) == 0 {
 		return 1, err
 	}
-	last := numbers[len(numbers)-1]
-	previous, err := b.dir.Manifest(last)
-	if errors.As(err, new(*DamageError)) {
-		b.Observer.Warn(err.Error() + "; the segments of that backup will be verified before they are reused")
-		return last + 1, nil
-	} else if err != nil {
-		return 0, err
+	b.previous = map[string]*Topic{}
+	for _, number := range slices.Backward(numbers) {
+		m, err := b.dir.Manifest(number)
+		if errors.As(err, new(*DamageError)) {
+			b.Observer.Warn(err.Error() + "; the segments of that backup will be verified before they are reused")
+			break
+		} else if err != nil {
+			return 0, err
+		}
+		for _, t := range pointers(m.Topics) {
+			b.previous[t.partitionDir(0)] = cmp.Or(b.previous[t.partitionDir(0)], t)
+		}
+		isNew := func(t Topic) bool { return b.previous[t.partitionDir(0)] == nil }
+		if m.Selection.String() == "" || !slices.ContainsFunc(topics, isNew) {
+			break
+		}
 	}
-	b.known = previous.segments()
-	return last + 1, nil
+	return numbers[len(numbers)-1] + 1, nil
 }
 
 // readGroups returns the groups' settings, and their offsets in the given topics.
@@ -167,8 +175,18 @@ func (b *creation) readGroups(ctx context.Context, configured []protocol.Exporte
 
 // copyTopics fixes the offsets that the backup covers, and then copies the missing records.
 func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
+	described := map[partitionRef]protocol.DescribedPartition{} // compacted partitions only
 	err := forEach(ctx, pointers(topics), func(ctx context.Context, t *Topic) error {
-		return b.unlessDeleted(t, b.readBounds(ctx, t))
+		compacted, err := b.describeCompacted(ctx, t)
+		if err == nil {
+			err = b.readBounds(ctx, t)
+		}
+		b.mu.Lock()
+		for _, p := range compacted {
+			described[partitionRef{t, int(p.Partition)}] = p
+		}
+		b.mu.Unlock()
+		return b.unlessDeleted(t, err)
 	})
 	if err != nil {
 		return err
@@ -179,11 +197,11 @@ func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
 		if b.deleted[ref.topic.Name] {
 			continue
 		}
-		p, err := b.plan(ref)
-		if err != nil {
+		p := &partitionCopy{creation: b, partitionRef: ref}
+		if err := p.chooseGeneration(described[ref]); err != nil {
 			return err
 		}
-		copies, missing = append(copies, p), missing+p.missing()
+		copies, missing = append(copies, p), missing+p.missing(described[ref].Compaction)
 	}
 	b.Observer.Begin("copying", missing)
 	return forEach(ctx, copies, func(ctx context.Context, p *partitionCopy) error {

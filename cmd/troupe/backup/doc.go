@@ -6,6 +6,7 @@
 //	troupe-backup.json                               format version and cluster ID
 //	manifests/NUMBER-CRC.json                        one for each complete backup (manifest.go)
 //	topics/ID-CREATED/PARTITION/FIRST-NEXT-CRC.log   record batches (segment.go)
+//	topics/ID-CREATED/PARTITION/GENERATION/*.log     the same for a compacted partition (compaction.go)
 //
 // CRC is the CRC-32C of the whole file, in hexadecimal.
 //
@@ -14,6 +15,8 @@
 //   - A manifest is written after all its segments are durable, and removed before any of them.
 //   - Group offsets are read before the end offsets, so a backup has every record that its offsets
 //     point behind.
+//   - The segments of a compacted partition yield the same latest value of each key as the
+//     partition had at the backup's end offset.
 //   - A restore changes nothing in the cluster until it has verified every file that it needs.
 //   - A restore keeps its state in the cluster's catalog and never writes to the directory.
 //

@@ -91,6 +91,8 @@ type Partition struct {
 	Start    id.Offset `json:"start"`
 	End      id.Offset `json:"end"`
 	Segments []Segment `json:"segments,omitempty"`
+	// Generation selects the folder of the segments: see compaction.go.
+	Generation id.Offset `json:"generation,omitempty"`
 }
 
 // Group holds a consumer group's settings and committed offsets.
@@ -134,6 +136,15 @@ func TotalsOf(topics []Topic) (sum Totals) {
 // manifest cannot refer to files outside the directory.
 func (t *Topic) partitionDir(partition int) string {
 	return filepath.Join(topicsDir, fmt.Sprintf("%d-%d", uint64(t.ID), t.Created), strconv.Itoa(partition))
+}
+
+// generationDir returns the folder of the segments of the partition's generation.
+func (r partitionRef) generationDir() string {
+	dir := r.topic.partitionDir(r.number)
+	if g := r.partition().Generation; g != 0 {
+		return filepath.Join(dir, strconv.FormatInt(int64(g), 10))
+	}
+	return dir
 }
 
 // validate checks the invariants that a restore relies on.

@@ -23,16 +23,28 @@ type partitionCopy struct {
 	// existing are the usable segments in the folder that end above the partition's Start, ordered
 	// by First. They can overlap.
 	existing []Segment
+	// verified is the offset up to which the segments are known to lack no tombstone that they need.
+	verified id.Offset
 }
 
-// plan finds the segments that a partition has already. It trusts those of the previous backup if
+// plan finds the segments that a generation has already. It trusts those of the previous backup if
 // their size is right, verifies those of an interrupted one, and removes unfinished files.
-func (b *creation) plan(ref partitionRef) (*partitionCopy, error) {
-	dir := ref.topic.partitionDir(ref.number)
-	p := &partitionCopy{creation: b, partitionRef: ref, path: filepath.Join(b.dir.path, dir)}
+func (p *partitionCopy) plan(generation id.Offset) error {
+	bounds := p.partition()
+	bounds.Generation, bounds.Segments = generation, nil
+	p.path, p.existing = filepath.Join(p.dir.path, p.generationDir()), nil
+	var previous []Segment
+	if t := p.previous[p.topic.partitionDir(0)]; t != nil && p.number < len(t.Partitions) &&
+		t.Partitions[p.number].Generation == generation {
+		previous = t.Partitions[p.number].Segments
+	}
+	known := map[string]Segment{}
+	for _, s := range previous {
+		known[s.name()] = s
+	}
 	entries, err := os.ReadDir(p.path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
+		return err
 	}
 	for _, e := range entries {
 		path := filepath.Join(p.path, e.Name())
@@ -40,43 +52,80 @@ func (b *creation) plan(ref partitionRef) (*partitionCopy, error) {
 			os.Remove(path)
 		}
 		s, ok := parseSegmentName(e.Name())
-		if !ok || s.Next <= ref.partition().Start {
+		if !ok || s.Next <= bounds.Start {
 			continue
 		}
-		known, trusted := b.known[filepath.Join(dir, e.Name())]
-		if info, err := e.Info(); err == nil && trusted && info.Size() == known.Bytes {
-			p.existing = append(p.existing, known)
+		listed, trusted := known[e.Name()]
+		if info, err := e.Info(); err == nil && trusted && info.Size() == listed.Bytes {
+			p.existing = append(p.existing, listed)
 			continue
 		}
 		switch s, err = readSegment(path, s, func(batch.Header, []byte) error { return nil }); {
 		case errors.As(err, new(*DamageError)):
-			b.Observer.Warn(err.Error() + "; the records in this file will be copied again")
+			p.Observer.Warn(err.Error() + "; the records in this file will be copied again")
 		case err != nil:
-			return nil, err
+			return err
 		default:
 			p.existing = append(p.existing, s)
 		}
 	}
-	return p, nil
+	p.keepVerified(previous)
+	return nil
 }
 
-// missing estimates the number of records to copy.
-func (p *partitionCopy) missing() int64 {
-	bounds := p.partition()
-	n := bounds.End - bounds.Start
+// keepVerified sets p.verified to the end of the previous backup's leading segments that are intact,
+// and drops the other existing segments that overlap those.
+func (p *partitionCopy) keepVerified(previous []Segment) {
+	intact, leading := map[Segment]bool{}, map[Segment]bool{}
 	for _, s := range p.existing {
-		n -= s.Next - max(s.First, bounds.Start)
+		intact[s] = true
 	}
-	return max(int64(n), 0)
+	p.verified = 0
+	for _, s := range previous {
+		if s.Next <= p.partition().Start {
+			continue
+		}
+		if !intact[s] {
+			break
+		}
+		leading[s], p.verified = true, s.Next
+	}
+	p.existing = slices.DeleteFunc(p.existing, func(s Segment) bool { return s.First < p.verified && !leading[s] })
 }
 
-// run chains existing and new segments from the partition's Start to its End.
+// missing estimates the number of records to copy. c is nil unless the partition is compacted.
+func (p *partitionCopy) missing(c *protocol.CompactionState) int64 {
+	bounds := p.partition()
+	n := int64(bounds.End - bounds.Start)
+	for _, s := range p.existing {
+		n -= int64(s.Next - max(s.First, bounds.Start))
+	}
+	if c != nil {
+		n = min(n, c.Records+int64(max(bounds.End-c.End, 0)))
+	}
+	return max(n, 0)
+}
+
+// run copies the partition.
 func (p *partitionCopy) run(ctx context.Context) error {
 	if err := p.checkHistory(ctx); err != nil {
 		return err
 	}
+	if err := p.extend(ctx); err != nil {
+		return err
+	}
+	return p.outrunCompaction(ctx)
+}
+
+// extend chains existing and new segments up to the partition's End. It raises End to the end of the
+// last batch, which can lie beyond it after compaction.
+func (p *partitionCopy) extend(ctx context.Context) error {
 	bounds := p.partition()
-	for at := bounds.Start; at < bounds.End; {
+	at := bounds.Start
+	if n := len(bounds.Segments); n > 0 {
+		at = bounds.Segments[n-1].Next
+	}
+	for at < bounds.End {
 		for len(p.existing) > 0 && (p.existing[0].Next <= at || p.existing[0].First < at && len(bounds.Segments) > 0) {
 			p.existing = p.existing[1:]
 		}
@@ -99,6 +148,7 @@ func (p *partitionCopy) run(ctx context.Context) error {
 			bounds.Segments, at = append(bounds.Segments, s), s.Next
 		}
 	}
+	bounds.End = at
 	return nil
 }
 
@@ -133,7 +183,11 @@ func (p *partitionCopy) checkHistory(ctx context.Context) error {
 			return err
 		}
 		h, err := batch.Verify(fetched.Batches[0])
-		if err == nil && (h.BaseOffset < s.LastBase || h.BaseOffset == s.LastBase && h.CRC != s.LastCRC) {
+		if err != nil || h.BaseOffset > s.LastBase || h.BaseOffset == s.LastBase && h.CRC == s.LastCRC {
+			return err
+		}
+		same, err := p.hasSurvivors(s, fetched.Batches[0])
+		if err == nil && !same {
 			return diverged(s.LastBase)
 		}
 		return err
@@ -186,6 +240,15 @@ func (p *partitionCopy) copyChunk(ctx context.Context, w *segmentWriter, until i
 		}
 		if h.BaseOffset >= until {
 			break
+		}
+		if h.NextOffset() <= w.Next {
+			continue
+		}
+		// Compaction repacks batches, so this one can overlap what the backup has.
+		if h.BaseOffset < w.Next && (w.Bytes > 0 || len(p.partition().Segments) > 0) {
+			if h, b, err = trimBatch(h, b, w.Next); err != nil {
+				return fmt.Errorf("%v: %w", p.partitionRef, err)
+			}
 		}
 		if err := w.write(h, b); err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"troupe/partitions/id"
@@ -97,7 +98,14 @@ func (m *Manifest) followedBy() func(name string, s Segment) bool {
 		if t == nil {
 			return created >= id.Timestamp(m.Started.Add(-maxClockSkew).UnixMilli()) && topic > lastID
 		}
-		return partition >= uint(len(t.Partitions)) || s.Next > t.Partitions[partition].End
+		if partition >= uint(len(t.Partitions)) {
+			return true
+		}
+		var generation id.Offset // stays 0 unless the file is in a generation's folder
+		if dirs := strings.Split(filepath.ToSlash(name), "/"); len(dirs) > 4 {
+			generation = parseGeneration(dirs[3])
+		}
+		return s.Next > t.Partitions[partition].End || generation > t.Partitions[partition].Generation
 	}
 }
 

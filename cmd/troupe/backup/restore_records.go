@@ -22,7 +22,10 @@ func (r *restoration) loadRecords(ctx context.Context) error {
 	}
 	var missing int64
 	for _, l := range loads {
-		missing += int64(l.partition().End - max(l.from, l.partition().Start))
+		from := max(l.from, l.partition().Start)
+		for _, s := range l.partition().Segments {
+			missing += max(0, min(s.Records, int64(s.Next-from)))
+		}
 	}
 	r.Observer.Begin("restoring", missing)
 	if err := forEach(ctx, loads, func(ctx context.Context, l *partitionLoad) error { return l.run(ctx) }); err != nil {

@@ -21,14 +21,14 @@ func (m *Manifest) segments() map[string]Segment {
 	all := map[string]Segment{}
 	for _, ref := range partitionsOf(pointers(m.Topics)...) {
 		for _, s := range ref.partition().Segments {
-			all[filepath.Join(ref.topic.partitionDir(ref.number), s.name())] = s
+			all[filepath.Join(ref.generationDir(), s.name())] = s
 		}
 	}
 	return all
 }
 
 func (d *Directory) segmentPath(ref partitionRef, s Segment) string {
-	return filepath.Join(d.path, ref.topic.partitionDir(ref.number), s.name())
+	return filepath.Join(d.path, ref.generationDir(), s.name())
 }
 
 // Verify reads every segment of the topics, and checks its batches and checksums. Its error joins a

@@ -1,0 +1,207 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"troupe/gateway/protocol"
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// Compaction changes a partition while it is copied, and between backups. Two rules keep the latest
+// value of each key correct. Both are checked after the records are read, against offsets that
+// never decrease (see protocol.CompactionState):
+//
+//  1. The backup ends at or above the compaction point. Otherwise a value could have been removed
+//     in favor of a newer one that the backup lacks.
+//  2. No tombstone was purged before it was copied, unless the backup also lacks the values that it
+//     deleted. Otherwise a restore would bring the key back.
+//
+// A copy that breaks rule 2 cannot be continued, so the partition is copied again as a new
+// generation, in a folder of its own. Generations never share segments, and earlier backups keep
+// theirs. A generation is named after the Settled offset that was seen before its first read, so it
+// holds no value that a tombstone below that offset deleted. Generation 0 is the partition's folder.
+
+const (
+	// maxRestarts limits how often one backup starts a partition again under rule 2.
+	maxRestarts = 2
+	// maxExtensions limits how often one backup moves a partition's end under rule 1.
+	maxExtensions = 50
+	// A partition's leader is asked every leaderRetry, for up to leaderTimeout.
+	leaderRetry, leaderTimeout = 200 * time.Millisecond, time.Minute
+)
+
+// describeCompacted returns a topic's partitions that are or were compacted. The result only guides
+// the plan, so it may be stale or incomplete.
+func (b *creation) describeCompacted(ctx context.Context, t *Topic) (all []protocol.DescribedPartition, err error) {
+	resp, err := b.client.DescribeTopic(ctx, t.Name)
+	if err != nil {
+		return nil, err
+	}
+	if resp.TopicID != t.ID {
+		return nil, protocol.CodeTopicRecreated
+	}
+	for _, p := range resp.Partitions {
+		if p.Compaction != nil {
+			all = append(all, p)
+		}
+	}
+	return all, nil
+}
+
+// parseGeneration returns the generation of a folder, or 0 for any other name.
+func parseGeneration(name string) id.Offset {
+	g, err := strconv.ParseInt(name, 10, 64)
+	if err != nil || g < 0 {
+		return 0
+	}
+	return id.Offset(g)
+}
+
+// chooseGeneration plans to continue the partition's newest generation. It starts a new one if that
+// would break rule 2, or if most of its records have been superseded.
+func (p *partitionCopy) chooseGeneration(described protocol.DescribedPartition) error {
+	entries, err := os.ReadDir(filepath.Join(p.dir.path, p.topic.partitionDir(p.number)))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	var newest id.Offset
+	for _, e := range entries {
+		newest = max(newest, parseGeneration(e.Name()))
+	}
+	c := described.Compaction
+	if err := p.plan(newest); err != nil || c == nil || c.Settled <= newest {
+		return err
+	}
+	var size int64
+	for _, s := range p.existing {
+		size += s.Bytes
+	}
+	if size == 0 || p.missedTombstones(c) || size > max(2*described.Bytes, p.segmentBytes) {
+		return p.plan(c.Settled)
+	}
+	return nil
+}
+
+// missedTombstones reports whether the generation may break rule 2.
+func (p *partitionCopy) missedTombstones(c *protocol.CompactionState) bool {
+	return c.Purged > max(p.partition().Start, p.partition().Generation, p.verified)
+}
+
+// outrunCompaction copies more of the partition, or all of it again, until both rules hold.
+func (p *partitionCopy) outrunCompaction(ctx context.Context) error {
+	bounds := p.partition()
+	for restarts, extensions := 0, 0; len(bounds.Segments) > 0; {
+		described, err := p.describeLeader(ctx)
+		if err != nil || described.Compaction == nil {
+			return err
+		}
+		switch c := described.Compaction; {
+		case p.missedTombstones(c):
+			if restarts++; restarts > maxRestarts {
+				return fmt.Errorf("%v: compaction keeps removing tombstones before they are copied; "+
+					"raise the topic's delete.retention.ms, or the backup's --rate", p.partitionRef)
+			}
+			p.Observer.Warn(fmt.Sprintf("%v is copied again, because compaction removed tombstones during the backup",
+				p.partitionRef))
+			if err := p.plan(c.Settled); err != nil {
+				return err
+			}
+		case max(c.Point, c.End) > bounds.End:
+			if extensions++; extensions > maxExtensions {
+				return fmt.Errorf("%v: records are written and compacted faster than they are copied; "+
+					"raise the topic's min.compaction.lag.ms, or the backup's --rate", p.partitionRef)
+			}
+			p.verified = bounds.End
+		default:
+			return nil
+		}
+		bounds.End = described.HighWatermark
+		if err := p.extend(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// describeLeader returns the partition as described by a leader that has all the copied records.
+func (p *partitionCopy) describeLeader(ctx context.Context) (*protocol.DescribedPartition, error) {
+	for deadline := time.Now().Add(leaderTimeout); time.Now().Before(deadline); {
+		resp, err := p.client.DescribePartitions(ctx, p.topic.Name, int32(p.number))
+		if err != nil {
+			return nil, err
+		}
+		if resp.TopicID != p.topic.ID || len(resp.Partitions) != 1 {
+			return nil, protocol.CodeTopicRecreated
+		}
+		if d := &resp.Partitions[0]; d.Ready && d.HighWatermark >= p.partition().End {
+			return d, nil
+		}
+		select {
+		case <-time.After(leaderRetry):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return nil, fmt.Errorf("cannot back up %v: it has had no leader for %v; repair it, or use --exclude-topic",
+		p.partitionRef, leaderTimeout)
+}
+
+// trimBatch returns the part of a batch from the given offset on, which must lie inside it.
+func trimBatch(h batch.Header, b []byte, from id.Offset) (batch.Header, []byte, error) {
+	var packer batch.Packer
+	packer.Begin(from, &h)
+	err := new(batch.Scanner).Scan(b, func(r batch.RawRecord) bool {
+		if r.Offset >= from {
+			packer.Add(&r)
+		}
+		return true
+	})
+	if err != nil {
+		return h, nil, err
+	}
+	if packer.Empty() {
+		b = batch.Hole(from, h.NextOffset())
+	} else if b, err = packer.Finish(); err != nil {
+		return h, nil, err
+	}
+	h, err = batch.ParseHeader(b)
+	return h, b, err
+}
+
+// hasSurvivors reports whether a segment's last batch has every record that the cluster's batch has
+// at those offsets. It tells a batch that compaction has repacked from a different history.
+func (p *partitionCopy) hasSurvivors(s Segment, fetched []byte) (bool, error) {
+	var scanner batch.Scanner
+	copied := map[id.Offset]batch.RawRecord{}
+	var next id.Offset
+	_, err := readSegment(filepath.Join(p.path, s.name()), s, func(h batch.Header, b []byte) error {
+		if h.BaseOffset != s.LastBase {
+			return nil
+		}
+		next = h.NextOffset()
+		return scanner.Scan(b, func(r batch.RawRecord) bool {
+			copied[r.Offset] = batch.RawRecord{Timestamp: r.Timestamp, Fields: bytes.Clone(r.Fields)}
+			return true
+		})
+	})
+	if err != nil {
+		return false, err
+	}
+	same := true
+	err = scanner.Scan(fetched, func(r batch.RawRecord) bool {
+		if s.LastBase <= r.Offset && r.Offset < next {
+			same = copied[r.Offset].Timestamp == r.Timestamp && bytes.Equal(copied[r.Offset].Fields, r.Fields)
+		}
+		return same
+	})
+	return same, err
+}
