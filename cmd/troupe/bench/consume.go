@@ -75,14 +75,14 @@ func (s *scene) consume(ctx context.Context) (*Result, error) {
 	for i := range readers {
 		go func() {
 			defer func() { done <- struct{}{} }()
-			left := map[int32]int64{}
+			ends := map[int32]client.Offset{}
 			var numbers []int32
 			for p := int32(i); p < s.load.Partitions; p += int32(readers) {
-				if n := int64(bounds[p].HighWatermark - bounds[p].LogStart); n > 0 {
-					left[p], numbers = n, append(numbers, p)
+				if bounds[p].HighWatermark > bounds[p].LogStart {
+					ends[p], numbers = bounds[p].HighWatermark, append(numbers, p)
 				}
 			}
-			counts[i], failed[i] = s.read(ctx, s.clients[i], numbers, left)
+			counts[i], failed[i] = s.read(ctx, s.clients[i], numbers, ends)
 		}()
 	}
 	for range readers {
@@ -103,8 +103,10 @@ func (s *scene) consume(ctx context.Context) (*Result, error) {
 	return r, nil
 }
 
-// read polls until each of some partitions has given so many records.
-func (s *scene) read(ctx context.Context, c *client.Client, numbers []int32, left map[int32]int64) (reading, error) {
+// read polls until each partition has reached its end offset. A compacted partition has fewer
+// records than offsets.
+func (s *scene) read(ctx context.Context, c *client.Client, numbers []int32,
+	ends map[int32]client.Offset) (reading, error) {
 	got := reading{last: time.Now()}
 	if len(numbers) == 0 {
 		return got, nil
@@ -113,7 +115,7 @@ func (s *scene) read(ctx context.Context, c *client.Client, numbers []int32, lef
 	if err := c.Consume(ctx, s.topic, client.FromStart(), numbers...); err != nil {
 		return got, err
 	}
-	for len(left) > 0 {
+	for len(ends) > 0 {
 		fetches := c.Poll(ctx)
 		if err := fetches.Err(); err != nil {
 			return got, fmt.Errorf("cannot consume %s: %w", s.topic, err)
@@ -124,8 +126,8 @@ func (s *scene) read(ctx context.Context, c *client.Client, numbers []int32, lef
 				got.bytes += int64(len(p.Records[k].Key) + len(p.Records[k].Value))
 			}
 			got.records += int64(len(p.Records))
-			if left[p.Partition] -= int64(len(p.Records)); left[p.Partition] <= 0 {
-				delete(left, p.Partition)
+			if n := len(p.Records); n > 0 && p.Records[n-1].Offset+1 >= ends[p.Partition] {
+				delete(ends, p.Partition)
 			}
 		}
 	}
