@@ -8,6 +8,7 @@ import (
 
 	"troupe/gateway/exchange"
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -84,6 +85,10 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, as
 			return // no record is that young
 		}
 		told.Offset, told.Timestamp, told.LeaderEpoch = int64(a.Offset), int64(a.Time), int32(cmp.Or(a.Epoch, a.Term))
+		if a.Epoch == 0 && seen.Level >= catalog.Compaction {
+			// The record is compacted. Clients order positions by epoch, so a guess must not be too high.
+			told.LeaderEpoch = -1
+		}
 	})
 }
 
