@@ -136,6 +136,9 @@ func TestReleasedPolicies(t *testing.T) {
 				if diff := cmp.Diff(strings.Split(string(written), "\n"), strings.Split(now, "\n")); diff != "" {
 					t.Fatalf("start %d (-then +now):\n%s", start+1, diff)
 				}
+				if !hold && start == len(holds)-1 {
+					confirmLegacyPolicy(t, at)
+				}
 				for _, b := range brokers {
 					b.Kill()
 				}
