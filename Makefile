@@ -168,17 +168,17 @@ verify-logins: build ## test every authentication mechanism with Kafka's Java to
 INTEROP = bin/interop/interop -scenarios '$(SCENARIOS)' -clients '$(CLIENTS)'
 
 .PHONY: interop interop-kafka interop-briefly interop-check
-interop: build ## test real Kafka clients through kills, restarts, overload and topic changes, and update KAFKA.md; select with SCENARIOS=a,b and CLIENTS=a,b
-	@$(MAKE) --no-print-directory -C cmd/interop clients
+interop: build ## test real Kafka clients through kills, restarts, overload, topic changes and compaction, and update KAFKA.md; select with SCENARIOS=a,b and CLIENTS=a,b
+	@$(MAKE) --no-print-directory -C cmd/interop clients applications
 	$(INTEROP) -record
 
 interop-kafka: ## run the interop suite against Apache Kafka and record the results that Troupe must match
-	@$(MAKE) --no-print-directory -C cmd/interop clients kafka
+	@$(MAKE) --no-print-directory -C cmd/interop clients applications kafka
 	$(INTEROP) -record -system kafka
 
 interop-briefly: build
 	@$(MAKE) --no-print-directory -C cmd/interop clients
-	bin/interop/interop -scenarios kill,grow,retention -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
+	bin/interop/interop -scenarios kill,grow,retention,compacted -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
 
 interop-check: tools
 	@$(MAKE) --no-print-directory -C cmd/interop check

@@ -1,5 +1,6 @@
-# Installs the clients, Kafka and the linters at pinned versions into bin/interop, for the interop
-# targets of the top-level Makefile. Needs Go, Java 17, Maven, Node.js 18 and Python 3.10 with venv.
+# Installs the clients, Kafka, its applications and the linters at pinned versions into bin/interop,
+# for the interop targets of the top-level Makefile. Needs Go, Java 17, Maven, Node.js 18 and Python
+# 3.10 with venv.
 
 KAFKA        := 4.4.0
 JAVA_CLIENTS := 3.9.2 4.4.0
@@ -7,10 +8,12 @@ JAVA_CLIENTS := 3.9.2 4.4.0
 BIN := ../../bin/interop
 MVN := mvn -q -B -f clients/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime
 
-.PHONY: clients kafka programs check
+.PHONY: clients applications kafka programs check
 .DELETE_ON_ERROR:
 
 clients: programs $(BIN)/python/installed $(BIN)/node/client.mjs $(JAVA_CLIENTS:%=$(BIN)/java-%/Client.class)
+
+applications: $(BIN)/tools-$(KAFKA)/LineSource.class $(BIN)/streams-$(KAFKA)/Visits.class
 
 kafka: $(BIN)/kafka-$(KAFKA)/installed
 
@@ -56,3 +59,18 @@ $(BIN)/kafka-%/installed: clients/java/pom.xml
 	rm -rf $(@D)
 	$(MVN) -Dkafka.artifact=kafka_2.13 -Dkafka.version=$* -DoutputDirectory=$(abspath $(@D))
 	@touch $@
+
+# kafka-tools depends on Connect's runtime, so one directory serves both.
+$(BIN)/tools-$(KAFKA)/installed $(BIN)/streams-$(KAFKA)/installed: $(BIN)/%-$(KAFKA)/installed: clients/java/pom.xml
+	rm -rf $(@D)
+	$(MVN) -Dkafka.artifact=kafka-$* -Dkafka.version=$(KAFKA) -DoutputDirectory=$(abspath $(@D))
+	@touch $@
+
+# -path: the manifests of some jars name optional jars that are absent.
+$(BIN)/tools-$(KAFKA)/LineSource.class: clients/java/LineSource.java $(BIN)/tools-$(KAFKA)/installed
+	@mkdir -p $(@D)/META-INF/services
+	echo LineSource > $(@D)/META-INF/services/org.apache.kafka.connect.source.SourceConnector
+	javac -Xlint:all,-path -Werror -proc:none -cp '$(@D)/*' -d $(@D) $<
+
+$(BIN)/streams-$(KAFKA)/Visits.class: clients/java/Visits.java $(BIN)/streams-$(KAFKA)/installed
+	javac -Xlint:all -Werror -cp '$(@D)/*' -d $(@D) $<

@@ -15,7 +15,7 @@ var allGuarantees = guarantees{durable: true, ordered: true, idempotent: true, r
 
 // client is one library in one configuration: a row of the table.
 type client struct {
-	name     string // The -clients flag selects by name, which is also the topic and the group.
+	name     string // The -clients flag selects by name, which is also the group and usually the topic.
 	library  string
 	version  string
 	protocol string // This is group.protocol, or "" for the library's default.
@@ -23,7 +23,12 @@ type client struct {
 	// pipelines is set if the producer has no limit on requests in flight. Only such a producer can
 	// fill a partition's queue on the broker, so it sends a larger burst in the overload scenario.
 	pipelines bool
-	command   func(dirs directories, version string) []string
+	// gzipOnly is set if the library needs third-party plugins for the other codecs.
+	gzipOnly bool
+	// These describe how the library handles INVALID_RECORD, also on Kafka: it has no name for the
+	// error, or its producer treats the error as fatal.
+	invalidIsUnknown, invalidIsFatal bool
+	command                          func(dirs directories, version string) []string
 }
 
 var clients = []client{
@@ -35,11 +40,11 @@ var clients = []client{
 		defaults: guarantees{durable: true, retries: true}, command: python("librdkafka_client.py")},
 	{name: "librdkafka-consumer", library: "librdkafka", version: "2.16.2", protocol: "consumer", pipelines: true,
 		defaults: guarantees{durable: true, retries: true}, command: python("librdkafka_client.py")},
-	{name: "kafka-python", library: "kafka-python", version: "3.0.13",
+	{name: "kafka-python", library: "kafka-python", version: "3.0.13", invalidIsFatal: true,
 		defaults: allGuarantees, command: python("kafka_python_client.py")},
-	{name: "aiokafka", library: "aiokafka", version: "0.15.0",
+	{name: "aiokafka", library: "aiokafka", version: "0.15.0", invalidIsUnknown: true,
 		defaults: guarantees{ordered: true}, command: python("aiokafka_client.py")},
-	{name: "kafkajs", library: "kafkajs", version: "2.2.4",
+	{name: "kafkajs", library: "kafkajs", version: "2.2.4", gzipOnly: true,
 		defaults: guarantees{durable: true, ordered: true}, command: node},
 	{name: "sarama", library: "Sarama", version: "1.62.0", command: golang("sarama")},
 	{name: "franz-go", library: "franz-go", version: "1.22.4", defaults: allGuarantees, command: golang("franz-go")},

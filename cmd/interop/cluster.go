@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -67,11 +68,14 @@ func (l *layout) choosePorts(first int) error {
 		if err != nil {
 			continue
 		}
-		l.addresses[n/portsPerBroker][n%portsPerBroker] = listener.Addr().String()
+		address := listener.Addr().String()
 		listener.Close()
-		if n++; n == brokerCount*portsPerBroker {
+		if n == brokerCount*portsPerBroker {
+			l.spare = address
 			return nil
 		}
+		l.addresses[n/portsPerBroker][n%portsPerBroker] = address
+		n++
 	}
 	return fmt.Errorf("too few free ports from %d to %d; choose others with -port", first, first+portRange-1)
 }
@@ -80,6 +84,9 @@ func (c *cluster) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	opts = append(opts, kgo.SeedBrokers(c.layout.all(clientPort)...), kgo.MetadataMinAge(retryInterval))
 	return kgo.NewClient(opts...)
 }
+
+// bootstrap returns the value of bootstrap.servers.
+func (c *cluster) bootstrap() string { return strings.Join(c.layout.all(clientPort), ",") }
 
 func (c *cluster) start(i int) (err error) {
 	logFile := filepath.Join(c.layout.dir, fmt.Sprintf("broker-%d.log", i))
@@ -96,6 +103,49 @@ func (c *cluster) stop(ctx context.Context, i int, signal syscall.Signal) error 
 		}
 		return nil
 	})
+}
+
+// restart stops a broker with a signal, waits until others lead its partitions, starts it again and
+// waits until the cluster is healthy. If whileDown is not nil, it is called before the start.
+func (c *cluster) restart(ctx context.Context, i int, signal syscall.Signal, whileDown func()) error {
+	if err := c.stop(ctx, i, signal); err != nil {
+		return err
+	}
+	stopped := c.layout.addresses[i][clientPort]
+	err := retry(ctx, clusterTimeout, func(ctx context.Context) error {
+		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.admin.SeedBrokers()[(i+1)%brokerCount])
+		if err != nil {
+			return err
+		}
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				if leader := brokerAddress(resp, p.Leader); leader == "" || leader == stopped {
+					return fmt.Errorf("%s-%d has no new leader", *t.Topic, p.Partition)
+				}
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if whileDown != nil {
+		whileDown()
+	}
+	if err := c.start(i); err != nil {
+		return err
+	}
+	return c.awaitHealthy(ctx)
+}
+
+// brokerAddress returns the address of the broker with an ID, or "" if it is not listed.
+func brokerAddress(resp *kmsg.MetadataResponse, id int32) string {
+	for _, b := range resp.Brokers {
+		if b.NodeID == id {
+			return fmt.Sprintf("%s:%d", b.Host, b.Port)
+		}
+	}
+	return ""
 }
 
 // close kills the brokers and deletes their data. Their logs are kept.

@@ -16,6 +16,9 @@ const (
 	skipped    verdict = "skips records"
 	rewound    verdict = "rereads"
 	misread    verdict = "misreads"
+
+	acceptsKeyless verdict = "accepts keyless"
+	unclearError   verdict = "unclear error"
 )
 
 // outcome is a verdict with its evidence.

@@ -16,18 +16,19 @@ import (
 
 // options holds the command-line flags.
 type options struct {
-	dirs        directories
-	system      string
-	binary      string
-	scenarios   []scenario
-	clients     []client
-	record      bool
-	table       bool
-	timeout     time.Duration
-	metadataAge time.Duration
-	port        int
-	logDir      string
-	out         io.Writer
+	dirs         directories
+	system       string
+	binary       string
+	scenarios    []scenario
+	applications []application
+	clients      []client
+	record       bool
+	table        bool
+	timeout      time.Duration
+	metadataAge  time.Duration
+	port         int
+	logDir       string
+	out          io.Writer
 }
 
 func main() {
@@ -51,7 +52,7 @@ func parseFlags(args []string) (options, error) {
 	flags := flag.NewFlagSet("interop", flag.ContinueOnError)
 	flags.StringVar(&o.system, "system", "troupe", "the brokers to run: troupe or kafka")
 	flags.StringVar(&o.binary, "troupe", "bin/troupe", "the Troupe binary")
-	scenarioNames := flags.String("scenarios", "", "comma-separated scenarios (default all)")
+	scenarioNames := flags.String("scenarios", "", "comma-separated scenarios (default all; with -clients, those in the table)")
 	clientNames := flags.String("clients", "", "comma-separated clients (default all)")
 	flags.BoolVar(&o.record, "record", false, "store the verdicts in cmd/interop/results and update the table in KAFKA.md")
 	flags.BoolVar(&o.table, "table", false, "run nothing; rewrite the table in KAFKA.md from the stored verdicts")
@@ -71,8 +72,21 @@ func parseFlags(args []string) (options, error) {
 	case o.logDir == "":
 		o.logDir = o.dirs.installed("logs/" + o.system)
 	}
-	var scenarioErr, clientErr error
-	o.scenarios, scenarioErr = selectByName(scenarios, *scenarioNames, func(s scenario) string { return s.name })
+	var names []string
+	for _, sc := range scenarios {
+		names = append(names, sc.name)
+	}
+	if *scenarioNames != "" || *clientNames == "" {
+		for _, a := range applications {
+			names = append(names, a.name)
+		}
+	}
+	names, scenarioErr := selectByName(names, *scenarioNames, func(name string) string { return name })
+	o.scenarios = slices.DeleteFunc(slices.Clone(scenarios), func(s scenario) bool { return !slices.Contains(names, s.name) })
+	o.applications = slices.DeleteFunc(slices.Clone(applications), func(a application) bool {
+		return !slices.Contains(names, a.name)
+	})
+	var clientErr error
 	o.clients, clientErr = selectByName(clients, *clientNames, func(c client) string { return c.name })
 	return o, errors.Join(scenarioErr, clientErr)
 }
@@ -95,8 +109,8 @@ func selectByName[T any](all []T, list string, name func(T) string) ([]T, error)
 	return slices.DeleteFunc(slices.Clone(all), func(item T) bool { return !slices.Contains(wanted, name(item)) }), nil
 }
 
-// run runs the selected scenarios. It fails if Troupe fails a cell that Kafka passes, or if a
-// scenario cannot be completed.
+// run runs the selected scenarios. It fails if Troupe fails a cell that Kafka passes, if an
+// application fails, or if a scenario cannot be completed.
 func run(ctx context.Context, o options) error {
 	if o.table {
 		return updateManual(o.dirs)
@@ -107,7 +121,7 @@ func run(ctx context.Context, o options) error {
 	}
 	var failures []error
 	for _, sc := range o.scenarios {
-		outcomes, err := runTrial(ctx, o, sys, sc, o.clients)
+		outcomes, err := runTrial(ctx, o, sys, sc)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -116,6 +130,12 @@ func run(ctx context.Context, o options) error {
 			outcomes = slices.Repeat([]outcome{{detail: "not run"}}, len(o.clients))
 		}
 		failures = append(failures, report(o, sc, outcomes))
+	}
+	for _, a := range o.applications {
+		failures = append(failures, a.check(ctx, o, sys))
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
 	}
 	if o.record {
 		failures = append(failures, updateManual(o.dirs))

@@ -21,6 +21,9 @@ type scenario struct {
 	changesTopic bool
 	// disrupt runs while all clients produce and consume at the steady rate.
 	disrupt func(context.Context, *trial) error
+	// run is set in place of the fields above, except name and title, by a scenario with its own load.
+	// It returns the outcomes in the order of the clients.
+	run func(context.Context, *trial) ([]outcome, error)
 }
 
 var scenarios = []scenario{
@@ -30,6 +33,7 @@ var scenarios = []scenario{
 	{name: "recreate", title: "recreated topic", partitions: 3, changesLeaders: true, changesTopic: true, disrupt: recreate},
 	{name: "grow", title: "added partitions", partitions: 3, changesLeaders: true, changesTopic: true, disrupt: grow},
 	{name: "retention", title: "overtaken by retention", partitions: 3, disrupt: overtake},
+	{name: "compacted", title: "compacted topic", run: readCompacted},
 }
 
 // restartEach stops each broker in turn with a signal. Clients must make progress while it is down.
@@ -98,7 +102,7 @@ func recreate(ctx context.Context, t *trial) error {
 	if err := sleep(ctx, recreateGap); err != nil {
 		return err
 	}
-	if err := t.cluster.createTopics(ctx, t.topics, t.partitions); err != nil {
+	if err := t.cluster.createTopics(ctx, t.topics, t.partitions, nil); err != nil {
 		return err
 	}
 	t.update(func(h *history) { h.storedFrom = len(h.sends) })

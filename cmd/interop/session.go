@@ -23,6 +23,8 @@ type session struct {
 	// commands is written to the program in order. A send is queued while mu is held, so the program
 	// gets keys in increasing order.
 	commands chan string
+	// onEvent handles a line of the program's output. By default it adds the line to history.
+	onEvent func(line string) error
 
 	mu      sync.Mutex
 	history history
@@ -34,9 +36,11 @@ type session struct {
 const maxQueuedCommands = 1 << 16
 
 func newSession(c client) *session {
-	return &session{client: c, commands: make(chan string, maxQueuedCommands), history: history{
+	s := &session{client: c, commands: make(chan string, maxQueuedCommands), history: history{
 		deliveredFrom: map[int]int{},
 	}}
+	s.onEvent = func(line string) error { return inspect(s, func(h *history) error { return h.apply(line) }) }
+	return s
 }
 
 // start runs the client program and returns a function that kills it.
@@ -86,9 +90,7 @@ func (s *session) writeCommands(ctx context.Context, w io.Writer) {
 
 func (s *session) readEvents(r io.Reader) {
 	for lines := bufio.NewScanner(r); lines.Scan(); {
-		var err error
-		s.update(func(h *history) { err = h.apply(lines.Text()) })
-		if err != nil {
+		if err := s.onEvent(lines.Text()); err != nil {
 			s.fail(misread, err.Error())
 		}
 	}

@@ -18,6 +18,8 @@ type system interface {
 	command(l layout, i int) *exec.Cmd
 	// checkHealth adds the system's own check to the one that is made through Metadata.
 	checkHealth(ctx context.Context, l layout) error
+	// rollsOnAppend reports whether the newest records are compacted only after another append.
+	rollsOnAppend() bool
 }
 
 // Each broker has one loopback address per purpose. Kafka's controller uses the peer address.
@@ -33,6 +35,7 @@ const (
 type layout struct {
 	dir       string
 	addresses [brokerCount][portsPerBroker]string
+	spare     string // It is a free address for an application.
 }
 
 func (l layout) dataDir(i int) string { return filepath.Join(l.dir, fmt.Sprintf("data-%d", i)) }
@@ -66,6 +69,8 @@ func (t troupeSystem) checkHealth(ctx context.Context, l layout) error {
 		"--exit-when-healthy", "--brokers", fmt.Sprint(brokerCount), "--timeout", "10s"))
 }
 
+func (troupeSystem) rollsOnAppend() bool { return false }
+
 // kafkaVersion is the Apache Kafka release that decides what may be expected.
 const kafkaVersion = "4.4.0"
 
@@ -73,8 +78,8 @@ const kafkaVersion = "4.4.0"
 type kafkaSystem struct{ jars string }
 
 // kafkaProperties departs from Kafka's defaults in three ways: min.insync.replicas has its usual
-// production value, the offsets topic is smaller to save CPU, and retention is checked every second
-// instead of every five minutes.
+// production value, the offsets topic is smaller to save CPU, and retention and compaction are
+// checked every second instead of every five minutes and every 15 seconds.
 const kafkaProperties = `process.roles=broker,controller
 node.id=%d
 listeners=PLAINTEXT://%s,CONTROLLER://%s
@@ -85,6 +90,7 @@ auto.create.topics.enable=false
 min.insync.replicas=2
 offsets.topic.num.partitions=6
 log.retention.check.interval.ms=1000
+log.cleaner.backoff.ms=1000
 log.initial.task.delay.ms=1000
 `
 
@@ -113,6 +119,8 @@ func (k kafkaSystem) command(l layout, i int) *exec.Cmd {
 }
 
 func (kafkaSystem) checkHealth(context.Context, layout) error { return nil }
+
+func (kafkaSystem) rollsOnAppend() bool { return true }
 
 // runToEnd runs cmd and includes its output in the error.
 func runToEnd(cmd *exec.Cmd) error {

@@ -30,9 +30,13 @@ func (c *cluster) administer(ctx context.Context, topics []string, done error,
 	return nil
 }
 
-func (c *cluster) createTopics(ctx context.Context, topics []string, partitions int) error {
+func (c *cluster) createTopics(ctx context.Context, topics []string, partitions int, configs map[string]string) error {
+	values := map[string]*string{}
+	for name, value := range configs {
+		values[name] = &value
+	}
 	err := c.administer(ctx, topics, kerr.TopicAlreadyExists, func(ctx context.Context, a *kadm.Client, t string) error {
-		_, err := a.CreateTopic(ctx, int32(partitions), brokerCount, nil, t)
+		_, err := a.CreateTopic(ctx, int32(partitions), brokerCount, values, t)
 		return err
 	})
 	if err != nil {
@@ -66,7 +70,14 @@ func (c *cluster) growTopics(ctx context.Context, topics []string, partitions in
 // setRetention sets retention.ms and, since only closed segments are deleted, segment.ms.
 func (c *cluster) setRetention(ctx context.Context, topics []string, ms int64) error {
 	value := strconv.FormatInt(ms, 10)
-	configs := []kadm.AlterConfig{{Name: "retention.ms", Value: &value}, {Name: "segment.ms", Value: &value}}
+	return c.setConfigs(ctx, topics, map[string]string{"retention.ms": value, "segment.ms": value})
+}
+
+func (c *cluster) setConfigs(ctx context.Context, topics []string, values map[string]string) error {
+	var configs []kadm.AlterConfig
+	for name, value := range values {
+		configs = append(configs, kadm.AlterConfig{Name: name, Value: &value})
+	}
 	return c.administer(ctx, topics, nil, func(ctx context.Context, a *kadm.Client, t string) error {
 		resp, err := a.AlterTopicConfigs(ctx, configs, t)
 		for _, r := range resp {
@@ -93,11 +104,11 @@ func (c *cluster) awaitPartitions(ctx context.Context, topics []string, n int) e
 	})
 }
 
-// committedOffsets returns, by partition, the offsets of the group that is named like the topic.
-func (c *cluster) committedOffsets(ctx context.Context, topic string) (map[int]int64, error) {
+// committedOffsets returns, by partition, a group's offsets for a topic.
+func (c *cluster) committedOffsets(ctx context.Context, group, topic string) (map[int]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	resp, err := kadm.NewClient(c.admin).FetchOffsets(ctx, topic)
+	resp, err := kadm.NewClient(c.admin).FetchOffsets(ctx, group)
 	offsets := map[int]int64{}
 	for partition, o := range resp[topic] {
 		offsets[int(partition)] = o.At
@@ -108,7 +119,7 @@ func (c *cluster) committedOffsets(ctx context.Context, topic string) (map[int]i
 // awaitOvertaken waits until every partition's log starts beyond the group's committed offset.
 func (c *cluster) awaitOvertaken(ctx context.Context, topics []string, partitions int) error {
 	return c.administer(ctx, topics, nil, func(ctx context.Context, a *kadm.Client, topic string) error {
-		committed, err := c.committedOffsets(ctx, topic)
+		committed, err := c.committedOffsets(ctx, topic, topic)
 		if err != nil {
 			return err
 		}
@@ -128,24 +139,12 @@ func (c *cluster) awaitOvertaken(ctx context.Context, topics []string, partition
 // appendRecords writes n records with a key to each partition. It uses acks=all, so all earlier
 // records are readable when it returns, including those written with acks=1.
 func (c *cluster) appendRecords(ctx context.Context, topic string, partitions, key, n int) error {
-	// The default compression is Snappy, which kafkajs cannot read.
-	producer, err := c.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchCompression(kgo.NoCompression()))
-	if err != nil {
-		return err
-	}
-	defer producer.Close()
-	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
-	defer cancel()
-	defer context.AfterFunc(ctx, producer.Close)() // An idempotent send in flight ignores its context.
 	records := make([]*kgo.Record, partitions*n)
 	for i := range records {
 		records[i] = &kgo.Record{Topic: topic, Partition: int32(i % partitions), Key: []byte(strconv.Itoa(key))}
 	}
-	if err := producer.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		return fmt.Errorf("writing to topic %s: %w", topic, err)
-	}
-	return nil
+	// The default compression is Snappy, which kafkajs cannot read.
+	return c.produce(ctx, records, manualPartitions, kgo.ProducerBatchCompression(kgo.NoCompression()))
 }
 
 // readLog reads each partition from its start to its end marker, outside any group.

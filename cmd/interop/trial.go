@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 )
@@ -15,7 +14,7 @@ import (
 // groupSize is the number of consumers in each client's group.
 const groupSize = 2
 
-// trial is one scenario in progress. All clients run at once, each with its own topic and group.
+// trial is one scenario in progress. All clients run at once, each with its own group.
 type trial struct {
 	options
 	cluster    *cluster
@@ -23,36 +22,65 @@ type trial struct {
 	topics     []string
 	partitions int // Every topic currently has this many.
 	started    time.Time
+	stops      []func() // They kill the programs that the trial has started.
 }
 
-// runTrial runs a scenario on a new cluster and returns the outcomes in the order of the clients.
-// An error means that the cluster or the runner failed, not a client.
-func runTrial(ctx context.Context, o options, sys system, sc scenario, clients []client) (_ []outcome, err error) {
-	t := &trial{options: o, partitions: sc.partitions, started: time.Now()}
-	dir := filepath.Join(o.logDir, sc.name)
+// withTrial calls run with a trial on a new cluster, and then kills all its processes.
+func withTrial(ctx context.Context, o options, sys system, name string, run func(*trial) error) (err error) {
+	t := &trial{options: o, started: time.Now()}
+	dir := filepath.Join(o.logDir, name)
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
-		return nil, err
+		return err
 	}
-	t.logf("%s: starting three brokers; logs are in %s", sc.name, dir)
+	t.logf("%s: starting three brokers; logs are in %s", name, dir)
 	if t.cluster, err = startCluster(ctx, sys, dir, o.port); err != nil {
-		return nil, err
+		return err
 	}
-	defer func() { err = errors.Join(err, t.cluster.close()) }()
-	for _, c := range clients {
+	defer func() {
+		for _, stop := range t.stops {
+			stop()
+		}
+		err = errors.Join(err, t.cluster.close())
+	}()
+	if err := run(t); err != nil {
+		return err
+	}
+	return errors.Join(ctx.Err(), t.cluster.checkRunning())
+}
+
+// runTrial runs a scenario and returns the outcomes in the order of the clients. An error means
+// that the cluster or the runner failed, not a client.
+func runTrial(ctx context.Context, o options, sys system, sc scenario) (outcomes []outcome, err error) {
+	err = withTrial(ctx, o, sys, sc.name, func(t *trial) (err error) {
+		if sc.run != nil {
+			outcomes, err = sc.run(ctx, t)
+		} else {
+			outcomes, err = t.runDisruption(ctx, sc)
+		}
+		return err
+	})
+	return outcomes, err
+}
+
+// runDisruption runs a scenario's disruption under the steady load.
+func (t *trial) runDisruption(ctx context.Context, sc scenario) ([]outcome, error) {
+	t.partitions = sc.partitions
+	for _, c := range t.clients {
 		t.topics = append(t.topics, c.name)
 	}
-	if err := t.cluster.createTopics(ctx, t.topics, t.partitions); err != nil {
+	if err := t.cluster.createTopics(ctx, t.topics, t.partitions, nil); err != nil {
 		return nil, err
 	}
-	for _, c := range clients {
+	var metadataAge time.Duration
+	if sc.changesTopic {
+		metadataAge = t.metadataAge
+	}
+	for _, c := range t.clients {
 		s := newSession(c)
-		stop, err := s.start(ctx, t.clientCommand(c, sc), filepath.Join(dir, c.name+".log"))
-		if err != nil {
+		if err := t.startSession(ctx, s, c.name, metadataAge); err != nil {
 			return nil, err
 		}
-		defer stop()
 		s.setSteady(true)
-		t.sessions = append(t.sessions, s)
 	}
 	t.join()
 	t.awaitStable(ctx, "warming up", 0)
@@ -64,18 +92,23 @@ func runTrial(ctx context.Context, o options, sys system, sc scenario, clients [
 	return t.finish(ctx, sc)
 }
 
-func (t *trial) clientCommand(c client, sc scenario) []string {
-	var age time.Duration
-	if sc.changesTopic {
-		age = t.metadataAge
+// startSession starts a client's program. Its group has the client's name.
+func (t *trial) startSession(ctx context.Context, s *session, topic string, metadataAge time.Duration) error {
+	argv := append(s.client.command(t.dirs, s.version),
+		t.cluster.bootstrap(), topic, s.name, strconv.FormatInt(metadataAge.Milliseconds(), 10))
+	if s.protocol != "" {
+		argv = append(argv, s.protocol)
 	}
-	argv := append(c.command(t.dirs, c.version),
-		strings.Join(t.cluster.layout.all(clientPort), ","), c.name, strconv.FormatInt(age.Milliseconds(), 10))
-	if c.protocol != "" {
-		argv = append(argv, c.protocol)
+	stop, err := s.start(ctx, argv, t.file(s.name+".log"))
+	if err != nil {
+		return err
 	}
-	return argv
+	t.stops, t.sessions = append(t.stops, stop), append(t.sessions, s)
+	return nil
 }
+
+// file returns the path of a file in the trial's directory.
+func (t *trial) file(name string) string { return filepath.Join(t.cluster.layout.dir, name) }
 
 func (t *trial) logf(format string, args ...any) {
 	fmt.Fprintf(t.out, "%s %4.0fs  %s\n", time.Now().Format(time.TimeOnly), time.Since(t.started).Seconds(),
@@ -155,7 +188,7 @@ func (t *trial) awaitStable(ctx context.Context, step string, firstReset int) {
 			if want := min(groupSize, t.partitions); len(p.members) < want {
 				return fmt.Errorf("%d of %d members receive records", len(p.members), want)
 			}
-			committed, err := t.cluster.committedOffsets(ctx, s.name)
+			committed, err := t.cluster.committedOffsets(ctx, s.name, s.name)
 			if err != nil {
 				return err
 			}
@@ -199,5 +232,5 @@ func (t *trial) finish(ctx context.Context, sc scenario) ([]outcome, error) {
 		}
 		outcomes = append(outcomes, inspect(s, func(h *history) outcome { return judge(h, log, g) }))
 	}
-	return outcomes, errors.Join(ctx.Err(), t.cluster.checkRunning())
+	return outcomes, nil
 }

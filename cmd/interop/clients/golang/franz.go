@@ -21,19 +21,31 @@ func (f franz) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(opts...)
 }
 
-func (f franz) newProducer() (func(string, []byte), error) {
+func (f franz) newProducer() (func(key, value []byte), error) {
 	client, err := f.newClient()
 	if err != nil {
 		return nil, err
 	}
-	return func(key string, value []byte) {
-		record := &kgo.Record{Topic: f.topic, Key: []byte(key), Value: value}
+	return func(key, value []byte) {
+		record := &kgo.Record{Topic: f.topic, Key: key, Value: value}
 		client.Produce(context.Background(), record, func(_ *kgo.Record, err error) { reportSend(key, err) })
 	}, nil
 }
 
 func (f franz) consume(ctx context.Context, member string) error {
-	client, err := f.newClient(kgo.ConsumerGroup(f.topic), kgo.ConsumeTopics(f.topic))
+	return f.poll(ctx, member, kgo.ConsumerGroup(f.group), kgo.ConsumeTopics(f.topic))
+}
+
+func (f franz) read(ctx context.Context, reader string, offsets []int64) error {
+	from := map[int32]kgo.Offset{}
+	for partition, offset := range offsets {
+		from[int32(partition)] = kgo.NewOffset().At(offset)
+	}
+	return f.poll(ctx, reader, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{f.topic: from}))
+}
+
+func (f franz) poll(ctx context.Context, member string, opts ...kgo.Opt) error {
+	client, err := f.newClient(opts...)
 	if err != nil {
 		return err
 	}
@@ -41,7 +53,7 @@ func (f franz) consume(ctx context.Context, member string) error {
 	for ctx.Err() == nil {
 		fetches := client.PollFetches(ctx)
 		fetches.EachError(func(_ string, partition int32, err error) { log.Printf("partition %d: %v", partition, err) })
-		fetches.EachRecord(func(r *kgo.Record) { reportRecord(member, r.Partition, r.Offset, r.Key) })
+		fetches.EachRecord(func(r *kgo.Record) { reportRecord(member, r.Partition, r.Offset, r.Key, r.Value) })
 	}
 	return nil
 }

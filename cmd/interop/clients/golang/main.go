@@ -2,8 +2,10 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"log"
 	"os"
@@ -17,23 +19,27 @@ import (
 type config struct {
 	brokers     []string
 	topic       string
+	group       string
 	metadataAge time.Duration // 0 keeps the library's default.
 }
 
 // library is a Kafka client library.
 type library interface {
-	// newProducer returns a function that sends a record and later calls reportSend.
-	newProducer() (func(key string, value []byte), error)
+	// newProducer returns a function that sends a record and later calls reportSend. The key may
+	// be nil.
+	newProducer() (func(key, value []byte), error)
 	// consume runs one group member until ctx is done.
 	consume(ctx context.Context, member string) error
+	// read consumes each partition from its offset, outside the group, until ctx is done.
+	read(ctx context.Context, reader string, offsets []int64) error
 }
 
 func main() {
-	if len(os.Args) != 5 {
-		log.Fatal("usage: golang sarama|franz-go BOOTSTRAP TOPIC METADATA_AGE_MS")
+	if len(os.Args) != 6 {
+		log.Fatal("usage: golang sarama|franz-go BOOTSTRAP TOPIC GROUP METADATA_AGE_MS")
 	}
-	age := time.Duration(must(strconv.Atoi(os.Args[4]))) * time.Millisecond
-	cfg := config{brokers: strings.Split(os.Args[2], ","), topic: os.Args[3], metadataAge: age}
+	age := time.Duration(must(strconv.Atoi(os.Args[5]))) * time.Millisecond
+	cfg := config{brokers: strings.Split(os.Args[2], ","), topic: os.Args[3], group: os.Args[4], metadataAge: age}
 	switch os.Args[1] {
 	case "sarama":
 		serve(newSarama(cfg))
@@ -46,9 +52,18 @@ func main() {
 
 // serve executes commands until standard input ends.
 func serve(lib library) {
-	producers := map[string]func(string, []byte){}
+	producers := map[string]func(key, value []byte){}
 	var members sync.WaitGroup
 	var cancels []context.CancelFunc
+	start := func(consume func(context.Context) error) {
+		ctx, cancel := context.WithCancel(context.Background())
+		cancels = append(cancels, cancel)
+		members.Go(func() {
+			if err := consume(ctx); err != nil {
+				log.Fatal(err)
+			}
+		})
+	}
 	for commands := bufio.NewScanner(os.Stdin); commands.Scan(); {
 		switch f := strings.Split(commands.Text(), " "); f[0] {
 		case "send":
@@ -57,15 +72,19 @@ func serve(lib library) {
 			}
 			value := make([]byte, must(strconv.Atoi(f[3])))
 			rand.Read(value)
-			producers[f[1]](f[2], value)
+			var key []byte
+			if f[2] != null {
+				key = []byte(f[2])
+			}
+			producers[f[1]](key, value)
 		case "join":
-			ctx, cancel := context.WithCancel(context.Background())
-			cancels = append(cancels, cancel)
-			members.Go(func() {
-				if err := lib.consume(ctx, f[1]); err != nil {
-					log.Fatal(err)
-				}
-			})
+			start(func(ctx context.Context) error { return lib.consume(ctx, f[1]) })
+		case "read":
+			var offsets []int64
+			for _, offset := range f[2:] {
+				offsets = append(offsets, must(strconv.ParseInt(offset, 10, 64)))
+			}
+			start(func(ctx context.Context) error { return lib.read(ctx, f[1], offsets) })
 		case "leave":
 			for _, cancel := range cancels {
 				cancel()
@@ -78,16 +97,24 @@ func serve(lib library) {
 	}
 }
 
-func reportSend(key string, err error) {
+// null stands for a missing key or value.
+const null = "-"
+
+func reportSend(key []byte, err error) {
+	name := cmp.Or(string(key), null)
 	if err != nil {
-		fmt.Printf("fail %s %q\n", key, err)
+		fmt.Printf("fail %s %q\n", name, err)
 		return
 	}
-	fmt.Println("ack", key)
+	fmt.Println("ack", name)
 }
 
-func reportRecord(member string, partition int32, offset int64, key []byte) {
-	fmt.Println("record", member, partition, offset, string(key))
+func reportRecord(member string, partition int32, offset int64, key, value []byte) {
+	digest := null
+	if value != nil {
+		digest = fmt.Sprintf("%x", sha256.Sum256(value))
+	}
+	fmt.Println("record", member, partition, offset, string(key), digest)
 }
 
 func must[T any](value T, err error) T {

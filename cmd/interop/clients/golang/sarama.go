@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"log"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -25,7 +26,7 @@ func (s saramaLibrary) newConfig() *sarama.Config {
 	return cfg
 }
 
-func (s saramaLibrary) newProducer() (func(string, []byte), error) {
+func (s saramaLibrary) newProducer() (func(key, value []byte), error) {
 	producer, err := sarama.NewAsyncProducer(s.brokers, s.newConfig())
 	if err != nil {
 		return nil, err
@@ -34,22 +35,24 @@ func (s saramaLibrary) newProducer() (func(string, []byte), error) {
 		for {
 			select {
 			case message := <-producer.Successes():
-				reportSend(message.Metadata.(string), nil)
+				reportSend(message.Metadata.([]byte), nil)
 			case failure := <-producer.Errors():
-				reportSend(failure.Msg.Metadata.(string), failure.Err)
+				reportSend(failure.Msg.Metadata.([]byte), failure.Err)
 			}
 		}
 	}()
-	return func(key string, value []byte) {
-		producer.Input() <- &sarama.ProducerMessage{
-			Topic: s.topic, Key: sarama.StringEncoder(key), Value: sarama.ByteEncoder(value), Metadata: key,
+	return func(key, value []byte) {
+		message := &sarama.ProducerMessage{Topic: s.topic, Value: sarama.ByteEncoder(value), Metadata: key}
+		if key != nil {
+			message.Key = sarama.ByteEncoder(key)
 		}
+		producer.Input() <- message
 	}, nil
 }
 
 // consume calls Consume in a loop, as Sarama requires: it returns at every rebalance.
 func (s saramaLibrary) consume(ctx context.Context, member string) error {
-	group, err := sarama.NewConsumerGroup(s.brokers, s.topic, s.newConfig())
+	group, err := sarama.NewConsumerGroup(s.brokers, s.group, s.newConfig())
 	if err != nil {
 		return err
 	}
@@ -60,6 +63,28 @@ func (s saramaLibrary) consume(ctx context.Context, member string) error {
 		}
 	}
 	return group.Close()
+}
+
+func (s saramaLibrary) read(ctx context.Context, reader string, offsets []int64) error {
+	consumer, err := sarama.NewConsumer(s.brokers, s.newConfig())
+	if err != nil {
+		return err
+	}
+	var partitions sync.WaitGroup
+	for partition, offset := range offsets {
+		messages, err := consumer.ConsumePartition(s.topic, int32(partition), offset)
+		if err != nil {
+			return err
+		}
+		context.AfterFunc(ctx, messages.AsyncClose)
+		partitions.Go(func() {
+			for m := range messages.Messages() {
+				reportRecord(reader, m.Partition, m.Offset, m.Key, m.Value)
+			}
+		})
+	}
+	partitions.Wait()
+	return consumer.Close()
 }
 
 // saramaMember handles the claims of the group member with this name.
@@ -75,7 +100,7 @@ func (m saramaMember) ConsumeClaim(session sarama.ConsumerGroupSession, claim sa
 			if !ok {
 				return nil
 			}
-			reportRecord(string(m), message.Partition, message.Offset, message.Key)
+			reportRecord(string(m), message.Partition, message.Offset, message.Key, message.Value)
 			session.MarkMessage(message, "")
 		case <-session.Context().Done():
 			return nil

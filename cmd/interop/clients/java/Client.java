@@ -2,16 +2,21 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -19,23 +24,27 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /** Drives Apache Kafka's Java client. See cmd/interop/doc.go for the arguments and the protocol. */
 public final class Client {
+    /** Stands for a missing key or value. */
+    private static final String NULL = "-";
+
     private final Properties producerConfig = new Properties();
     private final Properties consumerConfig = new Properties();
     private final Map<String, KafkaProducer<String, byte[]>> producers = new HashMap<>();
     private final List<Thread> members = new ArrayList<>();
     private final String topic;
+    private final String group;
     private volatile boolean leaving;
 
     private Client(String[] args) {
         topic = args[1];
+        group = args[2];
         producerConfig.put("bootstrap.servers", args[0]);
-        if (!args[2].equals("0")) {
-            producerConfig.put("metadata.max.age.ms", args[2]);
+        if (!args[3].equals("0")) {
+            producerConfig.put("metadata.max.age.ms", args[3]);
         }
         consumerConfig.putAll(producerConfig);
-        consumerConfig.put("group.id", topic);
-        if (args.length > 3) {
-            consumerConfig.put("group.protocol", args[3]);
+        if (args.length > 4) {
+            consumerConfig.put("group.protocol", args[4]);
         }
     }
 
@@ -49,8 +58,9 @@ public final class Client {
         for (String line; (line = commands.readLine()) != null; ) {
             String[] f = line.split(" ");
             switch (f[0]) {
-                case "send" -> client.send(f[1], Integer.parseInt(f[2]), Integer.parseInt(f[3]));
+                case "send" -> client.send(f[1], f[2], Integer.parseInt(f[3]));
                 case "join" -> client.join(f[1]);
+                case "read" -> client.read(f[1], List.of(f).subList(2, f.length));
                 case "leave" -> client.leave();
                 default -> throw new IllegalArgumentException("unknown command: " + line);
             }
@@ -58,29 +68,53 @@ public final class Client {
         Runtime.getRuntime().halt(0);
     }
 
-    private void send(String id, int key, int size) {
+    private void send(String id, String key, int size) {
         var producer = producers.computeIfAbsent(id,
             unused -> new KafkaProducer<>(producerConfig, new StringSerializer(), new ByteArraySerializer()));
         var value = new byte[size];
         ThreadLocalRandom.current().nextBytes(value);
-        producer.send(new ProducerRecord<>(topic, Integer.toString(key), value), (metadata, error) ->
-            System.out.println(error == null ? "ack " + key : "fail " + key + " " + error.getClass().getName()));
+        producer.send(new ProducerRecord<>(topic, key.equals(NULL) ? null : key, value), (metadata, error) ->
+            System.out.println(error == null ? "ack " + key : "fail " + key + " " + error));
     }
 
     private void join(String member) {
-        var thread = new Thread(() -> consume(member));
+        var config = new Properties();
+        config.putAll(consumerConfig);
+        config.put("group.id", group);
+        start(member, config, consumer -> consumer.subscribe(List.of(topic)));
+    }
+
+    private void read(String reader, List<String> offsets) {
+        start(reader, consumerConfig, consumer -> {
+            var from = new HashMap<TopicPartition, Long>();
+            offsets.forEach(offset -> from.put(new TopicPartition(topic, from.size()), Long.parseLong(offset)));
+            consumer.assign(from.keySet());
+            from.forEach((partition, offset) -> consumer.seek(partition, offset));
+        });
+    }
+
+    /** Runs a consumer in its own thread. {@code select} chooses its partitions. */
+    private void start(String member, Properties config, Consumer<KafkaConsumer<String, byte[]>> select) {
+        var thread = new Thread(() -> {
+            try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new ByteArrayDeserializer())) {
+                select.accept(consumer);
+                while (!leaving) {
+                    for (var r : consumer.poll(Duration.ofSeconds(1))) {
+                        System.out.println("record " + member + " " + r.partition() + " " + r.offset() + " " + r.key()
+                            + " " + digest(r.value()));
+                    }
+                }
+            }
+        });
         members.add(thread);
         thread.start();
     }
 
-    private void consume(String member) {
-        try (var consumer = new KafkaConsumer<>(consumerConfig, new StringDeserializer(), new ByteArrayDeserializer())) {
-            consumer.subscribe(List.of(topic));
-            while (!leaving) {
-                for (var r : consumer.poll(Duration.ofSeconds(1))) {
-                    System.out.println("record " + member + " " + r.partition() + " " + r.offset() + " " + r.key());
-                }
-            }
+    private static String digest(byte[] value) {
+        try {
+            return value == null ? NULL : HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(value));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException(e);
         }
     }
 

@@ -1,12 +1,15 @@
 // Drives kafkajs. See cmd/interop/doc.go for the arguments and the protocol.
 
 import console from "node:console";
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import process from "node:process";
 import { createInterface } from "node:readline";
 import kafkajs from "kafkajs";
 
-const [bootstrap, topic, metadataAge] = process.argv.slice(2);
+/** Stands for a missing key or value. */
+const NULL = "-";
+
+const [bootstrap, topic, group, metadataAge] = process.argv.slice(2);
 const config = metadataAge === "0" ? {} : { metadataMaxAge: Number(metadataAge) };
 const kafka = new kafkajs.Kafka({
   brokers: bootstrap.split(","),
@@ -30,7 +33,8 @@ class Sender {
   send(key, size) {
     this.done = this.done.then(async () => {
       try {
-        await this.producer.send({ topic, messages: [{ key, value: randomBytes(size) }] });
+        const message = { key: key === NULL ? null : key, value: randomBytes(size) };
+        await this.producer.send({ topic, messages: [message] });
         console.log(`ack ${key}`);
       } catch (error) {
         console.log(`fail ${key} ${JSON.stringify(String(error))}`);
@@ -41,10 +45,12 @@ class Sender {
 
 /**
  * @param {string} member
+ * @param {string} groupId
+ * @param {string[]} offsets where to start in each partition; empty for the group's committed offsets
  * @returns {Promise<import("kafkajs").Consumer>}
  */
-async function join(member) {
-  const consumer = kafka.consumer({ groupId: topic, ...config });
+async function join(member, groupId, offsets) {
+  const consumer = kafka.consumer({ groupId, ...config });
   consumer.on(consumer.events.CRASH, ({ payload }) => {
     if (payload.restart) return;
     console.error(payload.error);
@@ -52,10 +58,14 @@ async function join(member) {
   });
   await consumer.connect();
   await consumer.subscribe({ topics: [topic] });
-  await consumer.run({
-    eachMessage: async ({ partition, message }) =>
-      console.log(`record ${member} ${partition} ${message.offset} ${message.key}`),
+  const running = consumer.run({
+    eachMessage: async ({ partition, message: { offset, key, value } }) => {
+      const digest = value === null ? NULL : createHash("sha256").update(value).digest("hex");
+      console.log(`record ${member} ${partition} ${offset} ${key} ${digest}`);
+    },
   });
+  offsets.forEach((offset, partition) => consumer.seek({ topic, partition, offset }));
+  await running;
   return consumer;
 }
 
@@ -65,13 +75,16 @@ const senders = new Map();
 const members = [];
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const [command, id, key, size] = line.split(" ");
+  const [command, id, ...rest] = line.split(" ");
   if (command === "send") {
     const sender = senders.get(id) ?? new Sender();
     senders.set(id, sender);
-    sender.send(key, Number(size));
+    sender.send(rest[0], Number(rest[1]));
   } else if (command === "join") {
-    members.push(join(id));
+    members.push(join(id, group, []));
+  } else if (command === "read") {
+    // kafkajs consumes only in groups, so the reader gets its own.
+    members.push(join(id, `${group}-${id}`, rest));
   } else if (command === "leave") {
     await Promise.all(members.splice(0).map(async (member) => (await member).disconnect()));
     console.log("left");

@@ -4,7 +4,7 @@ import asyncio
 import logging
 import threading
 
-from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from aiokafka.errors import KafkaError
 
 import protocol
@@ -15,24 +15,30 @@ if protocol.METADATA_AGE_MS:
 producers: dict[str, AIOKafkaProducer] = {}
 
 
-async def send(name: str, key: int, value: bytes) -> None:
+async def send(name: str, key: bytes | None, value: bytes) -> None:
     if name not in producers:
         producers[name] = AIOKafkaProducer(**config)
         await producers[name].start()
     try:
-        future = await producers[name].send(protocol.TOPIC, value, str(key).encode())
+        future = await producers[name].send(protocol.TOPIC, value, key)
     except KafkaError as error:
         protocol.report_send(key, error)
         return
     future.add_done_callback(lambda done: protocol.report_send(key, done.exception()))
 
 
-async def consume(member: str, leaving: threading.Event) -> None:
-    async with AIOKafkaConsumer(protocol.TOPIC, group_id=protocol.TOPIC, **config) as consumer:
+async def consume(member: str, offsets: list[int], leaving: threading.Event) -> None:
+    topics, group = ([], None) if offsets else ([protocol.TOPIC], protocol.GROUP)
+    async with AIOKafkaConsumer(*topics, group_id=group, **config) as consumer:
+        if offsets:
+            partitions = [TopicPartition(protocol.TOPIC, p) for p in range(len(offsets))]
+            consumer.assign(partitions)
+            for partition, offset in zip(partitions, offsets, strict=True):
+                consumer.seek(partition, offset)
         while not leaving.is_set():
             for records in (await consumer.getmany(timeout_ms=1000)).values():
                 for record in records:
-                    protocol.report_record(member, record.partition, record.offset, record.key)
+                    protocol.report_record(member, record.partition, record.offset, record.key, record.value)
 
 
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(name)s %(message)s")
@@ -40,5 +46,5 @@ loop = asyncio.new_event_loop()
 threading.Thread(target=loop.run_forever).start()
 protocol.serve(
     lambda name, key, value: asyncio.run_coroutine_threadsafe(send(name, key, value), loop).result(),
-    lambda member, leaving: asyncio.run_coroutine_threadsafe(consume(member, leaving), loop).result(),
+    lambda member, offsets, leaving: asyncio.run_coroutine_threadsafe(consume(member, offsets, leaving), loop).result(),
 )

@@ -3,7 +3,7 @@
 import logging
 import threading
 
-from confluent_kafka import Consumer, KafkaException, Producer
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 import protocol
 
@@ -18,31 +18,35 @@ def serve_callbacks(producer: Producer) -> None:
         producer.poll(1)
 
 
-def send(name: str, key: int, value: bytes) -> None:
+def send(name: str, key: bytes | None, value: bytes) -> None:
     if name not in producers:
         producers[name] = Producer(dict(config))
         threading.Thread(target=serve_callbacks, args=(producers[name],)).start()
     try:
         producers[name].produce(
-            protocol.TOPIC, value, str(key), on_delivery=lambda error, _: protocol.report_send(key, error)
+            protocol.TOPIC, value, key, on_delivery=lambda error, _: protocol.report_send(key, error)
         )
     except (BufferError, KafkaException) as error:
         protocol.report_send(key, error)
 
 
-def consume(member: str, leaving: threading.Event) -> None:
-    group = {"group.id": protocol.TOPIC}
+def consume(member: str, offsets: list[int], leaving: threading.Event) -> None:
+    # confluent-kafka requires a group ID even for a consumer that joins no group.
+    group = {"group.id": f"{protocol.GROUP}-{member}" if offsets else protocol.GROUP}
     if protocol.GROUP_PROTOCOL:
         group["group.protocol"] = protocol.GROUP_PROTOCOL
     consumer = Consumer({**config, **group})
-    consumer.subscribe([protocol.TOPIC])
+    if offsets:
+        consumer.assign([TopicPartition(protocol.TOPIC, p, offset) for p, offset in enumerate(offsets)])
+    else:
+        consumer.subscribe([protocol.TOPIC])
     while not leaving.is_set():
         message = consumer.poll(1)
         if message is None:
             continue
         error = message.error()
         if error is None:
-            protocol.report_record(member, message.partition(), message.offset(), message.key())
+            protocol.report_record(member, message.partition(), message.offset(), message.key(), message.value())
         elif error.fatal():
             raise KafkaException(error)
         else:

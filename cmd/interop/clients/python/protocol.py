@@ -1,5 +1,6 @@
 """The client's side of the line protocol, which cmd/interop/doc.go describes."""
 
+import hashlib
 import os
 import sys
 import threading
@@ -9,8 +10,12 @@ from typing import NoReturn
 
 BOOTSTRAP = sys.argv[1]
 TOPIC = sys.argv[2]
-METADATA_AGE_MS = int(sys.argv[3])
-GROUP_PROTOCOL = sys.argv[4] if len(sys.argv) > 4 else None
+GROUP = sys.argv[3]
+METADATA_AGE_MS = int(sys.argv[4])
+GROUP_PROTOCOL = sys.argv[5] if len(sys.argv) > 5 else None
+
+# Stands for a missing key or value.
+NULL = "-"
 
 
 def emit(line: str) -> None:
@@ -18,14 +23,18 @@ def emit(line: str) -> None:
     os.write(sys.stdout.fileno(), f"{line}\n".encode())
 
 
-def report_send(key: int, error: object) -> None:
+def report_send(key: bytes | None, error: object) -> None:
     """Reports the outcome of a send; error is None if the record was acknowledged."""
-    emit(f"ack {key}" if error is None else f"fail {key} {error!r}")
+    name = NULL if key is None else key.decode()
+    emit(f"ack {name}" if error is None else f"fail {name} {error!r}")
 
 
-def report_record(member: str, partition: int | None, offset: int | None, key: bytes | None) -> None:
-    """Reports a record that a group member received."""
-    emit(f"record {member} {partition} {offset} {(key or b'').decode()}")
+def report_record(
+    member: str, partition: int | None, offset: int | None, key: bytes | None, value: bytes | None
+) -> None:
+    """Reports a record that a consumer received."""
+    digest = NULL if value is None else hashlib.sha256(value).hexdigest()
+    emit(f"record {member} {partition} {offset} {(key or b'').decode()} {digest}")
 
 
 def crash(error: BaseException | None) -> NoReturn:
@@ -34,8 +43,14 @@ def crash(error: BaseException | None) -> NoReturn:
     os._exit(1)
 
 
-def serve(send: Callable[[str, int, bytes], None], consume: Callable[[str, threading.Event], None]) -> NoReturn:
-    """Executes commands until standard input ends. Each member runs consume in a thread until the event is set."""
+def serve(
+    send: Callable[[str, bytes | None, bytes], None], consume: Callable[[str, list[int], threading.Event], None]
+) -> NoReturn:
+    """Executes commands until standard input ends.
+
+    Each consumer runs consume in a thread until the event is set. It joins the group unless it is given an offset for
+    each partition.
+    """
     sys.excepthook = lambda _type, error, _traceback: crash(error)
     threading.excepthook = lambda args: crash(args.exc_value)
     members: list[threading.Thread] = []
@@ -43,9 +58,9 @@ def serve(send: Callable[[str, int, bytes], None], consume: Callable[[str, threa
     for line in sys.stdin:
         match line.split():
             case ["send", producer, key, size]:
-                send(producer, int(key), os.urandom(int(size)))
-            case ["join", member]:
-                members.append(threading.Thread(target=consume, args=(member, leaving)))
+                send(producer, None if key == NULL else key.encode(), os.urandom(int(size)))
+            case ["join" | "read", member, *offsets]:
+                members.append(threading.Thread(target=consume, args=(member, list(map(int, offsets)), leaving)))
                 members[-1].start()
             case ["leave"]:
                 leaving.set()

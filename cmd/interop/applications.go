@@ -1,0 +1,129 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// application is a scenario with one verdict, which is not recorded in the table.
+type application struct {
+	name string
+	// run returns a summary with the figures, or the reason why the scenario failed.
+	run func(context.Context, *trial) (string, error)
+}
+
+var applications = []application{
+	{"epochs", readOldEpochs},
+	{"compaction-tester", runCompactionTester},
+	{"streams", restoreStreams},
+	{"connect", restoreConnect},
+}
+
+// check runs the scenario on a new cluster and prints its verdict.
+func (a application) check(ctx context.Context, o options, sys system) error {
+	var summary string
+	err := withTrial(ctx, o, sys, a.name, func(t *trial) (err error) {
+		summary, err = a.run(ctx, t)
+		return err
+	})
+	if err != nil {
+		fmt.Fprintf(o.out, "%-31s %-14s %v\n", a.name, "fails", err)
+		return fmt.Errorf("scenario %s: %w", a.name, err)
+	}
+	fmt.Fprintf(o.out, "%-31s %-14s %s\n", a.name, pass, summary)
+	return nil
+}
+
+// program is a running Java application. Its standard output goes to a file.
+type program struct {
+	*process
+	stdin            io.Writer
+	outFile, logFile string
+}
+
+// startProgram starts a main class from the jars of an artifact, such as "tools" for kafka-tools.
+// Its output and its log are files that begin with name.
+func (t *trial) startProgram(name, artifact, class string, args ...string) (*program, error) {
+	p := &program{outFile: t.file(name + ".out"), logFile: t.file(name + ".log")}
+	argv := jvm(t.dirs.installed(artifact+"-"+kafkaVersion), class, args...)
+	cmd := exec.Command(argv[0], slices.Insert(argv[1:], 0, "-Djava.io.tmpdir="+t.cluster.layout.dir)...)
+	out, err := os.Create(p.outFile)
+	if err != nil {
+		return nil, err
+	}
+	defer out.Close() // The child has its own descriptor.
+	cmd.Stdout = out
+	if p.stdin, err = cmd.StdinPipe(); err != nil {
+		return nil, err
+	}
+	if p.process, err = startProcess(cmd, p.logFile); err != nil {
+		return nil, err
+	}
+	t.stops = append(t.stops, p.kill)
+	return p, nil
+}
+
+// output returns what the program has printed so far.
+func (p *program) output() string {
+	text, _ := os.ReadFile(p.outFile) // Callers report the lines that they miss.
+	return string(text)
+}
+
+// await polls until condition returns nil. It fails at once if the program exits.
+func (p *program) await(ctx context.Context, timeout time.Duration, condition func(context.Context) error) error {
+	err := retry(ctx, timeout, func(ctx context.Context) error {
+		if !p.running() {
+			return nil
+		}
+		return condition(ctx)
+	})
+	if err == nil && !p.running() {
+		return fmt.Errorf("the program ended with %v; see %s", p.cmd.ProcessState, p.logFile)
+	}
+	return err
+}
+
+// wait waits for the program to exit.
+func (p *program) wait(ctx context.Context, timeout time.Duration) error {
+	return retry(ctx, timeout, func(context.Context) error {
+		if p.running() {
+			return fmt.Errorf("the program has not exited; see %s", p.logFile)
+		}
+		return nil
+	})
+}
+
+// writeProperties writes a Java properties file. Each prefix adds quickCompaction with that prefix.
+func writeProperties(path string, properties map[string]string, prefixes ...string) error {
+	properties = maps.Clone(properties)
+	for _, prefix := range prefixes {
+		for name, value := range quickCompaction {
+			if name != "cleanup.policy" { // The application must choose the policy itself.
+				properties[prefix+name] = value
+			}
+		}
+	}
+	var b strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
+		fmt.Fprintf(&b, "%s=%s\n", name, properties[name])
+	}
+	return os.WriteFile(path, []byte(b.String()), 0o644)
+}
+
+// compareTables returns an error that names a key on which two tables differ.
+func compareTables(got, want map[string]int) error {
+	for _, key := range slices.Concat(slices.Sorted(maps.Keys(want)), slices.Sorted(maps.Keys(got))) {
+		g, found := got[key]
+		if w, wanted := want[key]; g != w || found != wanted {
+			return fmt.Errorf("key %s has value %d (present: %t), want %d (present: %t)", key, g, found, w, wanted)
+		}
+	}
+	return nil
+}
