@@ -15,6 +15,9 @@
 // What happens to the brokers is one of five: Run harms them, Grow has some come and others go for ever, Upgrade replaces their program,
 // Verify kills them while a program of Apache Kafka writes (verifiable.go), and Accompany leaves it to its caller, who runs them.
 //
+// Run and Grow also have a compacted topic: keyed_load.go has its clients, keyed_history.go checks
+// what they read, and compaction.go has its fault and its final checks.
+//
 // Start reading at run.go (what a run is), then faults.go (what is done to brokers), growth.go (how they come and go), workload.go
 // (what clients do), ending.go (what must hold afterwards).
 package real

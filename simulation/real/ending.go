@@ -20,6 +20,9 @@ import (
 func (r *run) end(ctx context.Context) {
 	r.say("all", "fault injection finished")
 	early := ctx.Err() != nil // by whoever watches, or a broken promise: a fault may be half done, and cannot be healed
+	if r.keyed != nil {
+		r.keyed.stopWriting() // now, so that the last passes run during the next steps
+	}
 	var ends map[int32]id.Offset
 	for _, step := range []struct {
 		name string
@@ -28,6 +31,7 @@ func (r *run) end(ctx context.Context) {
 		{"healing", func() error { return r.awaitWhole(ctx) }},
 		{"writing", func() error { return r.writable(ctx) }},
 		{"reading all partitions", func() (err error) { ends, err = r.readAll(ctx); return err }},
+		{"checking the compacted topic", func() error { return r.checkCompacted(ctx) }},
 		{"stopping", r.stopAll},
 		{"comparing the replicas", func() error { return r.compare(ends) }},
 		{"checking the logs for secrets", r.secretive},
@@ -43,6 +47,7 @@ func (r *run) end(ctx context.Context) {
 	r.load.producing.Wait()
 	r.load.rest()
 	r.load.reading.Wait()
+	r.judgeCompacted(ctx)
 	if r.verifiable != nil {
 		told := r.verifiable.account(r.chronicle)
 		r.report.Verifiable = &told

@@ -33,6 +33,7 @@ var faults = []fault{
 	{name: "full disk", needs: "full disk", strike: (*run).fillDisk},
 	{name: "wiped", damaging: true, strike: (*run).wipe},
 	{name: "flipped byte", damaging: true, strike: (*run).flip},
+	{name: "compacted file damage", damaging: true, needs: needsCompaction, strike: (*run).damageCompacted},
 	{name: "twin", damaging: true, strike: (*run).twin},
 	{name: "rolling restart", damaging: true, needs: currentOnly, strike: (*run).roll},
 	{name: "rolling wipe", damaging: true, needs: currentOnly, strike: (*run).rollWithWipe},
@@ -141,6 +142,8 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 		invariant = "majority-lost"
 	case errors.Is(err, errSecondCluster):
 		invariant = "second-cluster"
+	case errors.Is(err, errNotCompacted):
+		invariant = "not-compacted"
 	case errors.Is(err, errTwin):
 		invariant = "twin-let-in"
 	}

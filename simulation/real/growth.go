@@ -30,7 +30,7 @@ const (
 // Nothing may be lost or doubled by it, and what the brokers hold and lead must be even each time. The changes take the time they
 // take; Config's length is that of the calm before, between and after them, which tells what they cost.
 func Grow(ctx context.Context, c Config) (*Report, error) {
-	s := shape{again: "--growth", places: grown, partitions: 60, rate: 2000, filling: 2000}
+	s := shape{again: "--growth", places: grown, partitions: 60, rate: 2000, filling: 2000, compacted: c.Released == ""}
 	if c.Released != "" {
 		s.again, s.programs = s.again+" --released"+c.fromFlag(), c.both()
 	}

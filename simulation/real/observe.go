@@ -37,8 +37,9 @@ var (
 // show has each fault and trouble happen once, in any order, with calm around it, and at last the worst.
 func (r *run) show(ctx context.Context) {
 	all := append(r.able(faults), r.able(troubles)...)
-	// These faults are sequences of restarts and wipes, which are shown on their own.
-	all = slices.DeleteFunc(all, func(f *fault) bool { return f.needs == currentOnly })
+	// These faults are sequences of restarts and wipes, which are shown on their own. An observed run
+	// has no compacted topic.
+	all = slices.DeleteFunc(all, func(f *fault) bool { return f.needs == currentOnly || f.needs == needsCompaction })
 	r.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	r.tell("", "")
 	rest(ctx, observedCalm)

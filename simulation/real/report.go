@@ -35,6 +35,7 @@ type Report struct {
 	// Stages are the parts of a cluster's growth or upgrade, which have no faults.
 	Stages     []*Stage          `json:",omitempty"`
 	Verifiable *Verifiable       `json:",omitempty"` // where it wrote, too
+	Compaction *Compaction       `json:",omitempty"` // nil without a compacted topic
 	Violation  *oracle.Violation `json:",omitempty"`
 	Kept       string            `json:",omitempty"` // where the history and the brokers' logs are
 }
@@ -95,6 +96,9 @@ func (r *Report) Print(out io.Writer) {
 		"%d records sent, %d acknowledged, %d failed, %d with unknown outcome; %d consumed; %d end offset "+
 			"responses; %d corruption errors",
 		r.Sent, r.Acknowledged, r.Failed, r.Unknown, r.Read, r.Lists, r.Damaged)
+	if r.Compaction != nil {
+		r.Compaction.print(line)
+	}
 	if v := r.Verifiable; v != nil {
 		line("verifiable",
 			"VerifiableProducer sent %d of these: %d acknowledged, %d failed; longest wait for an acknowledgement "+

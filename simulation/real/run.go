@@ -59,6 +59,7 @@ type shape struct {
 	rate       float64   // records a second
 	filling    int       // at most, of bytes that a value carries beside its number
 	programs   []program // of the brokers; none: Config.Binary
+	compacted  bool      // there is also a compacted topic with its own clients
 	kafka      bool      // brokers serve Kafka's clients
 	gateways   []string  // of brokers that somebody else runs; none: the run has its own
 }
@@ -75,6 +76,7 @@ type run struct {
 	mounted   []string
 	report    *Report
 	load      *workload
+	keyed     *keyedLoad // nil without a compacted topic
 	// verifiable also writes; nil: it does not.
 	verifiable *verifiable
 	spoken     sync.Mutex // of the trace
@@ -90,7 +92,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	const mostRate = 400.0
 	// One place more, for a copy of a broker.
 	s := shape{again: fmt.Sprintf("--real %.3g", c.Length.Minutes()), places: brokers + 1, partitions: 6,
-		rate: min(mostRate, mostRecords/c.Length.Seconds()), filling: 200}
+		rate: min(mostRate, mostRecords/c.Length.Seconds()), filling: 200, compacted: c.Released == "" && c.Observe == nil}
 	happens := (*run).harm
 	if c.Observe != nil {
 		happens, s.rate = (*run).show, min(s.rate, observedRate)
@@ -199,6 +201,7 @@ func (r *run) begin(ctx context.Context) error {
 	}
 	if r.config.Released != "" {
 		r.report.Skipped[currentOnly] = "some brokers run an earlier release"
+		r.report.Skipped[needsCompaction] = "no compacted topic under load, because some brokers run an earlier release"
 	}
 	if err := r.secure(); err != nil {
 		return err
@@ -311,6 +314,11 @@ func (r *run) create(ctx context.Context) error {
 		return err
 	}
 	r.chronicle.topic = made.TopicID
+	if r.shape.compacted {
+		if err := r.createCompacted(ctx, c); err != nil {
+			return err
+		}
+	}
 	return r.awaitWhole(ctx)
 }
 
@@ -325,6 +333,9 @@ func (r *run) live(ctx context.Context, happens func(*run, context.Context)) {
 		shape: r.shape, chronicle: r.chronicle, gateways: r.gateways(), seed: r.config.Seed,
 	}
 	r.load.start(context.WithoutCancel(ctx))
+	if r.shape.compacted {
+		r.keyed = startKeyedLoad(context.WithoutCancel(ctx), r.load, r.config.Length)
+	}
 	watching, stop := context.WithCancel(ctx)
 	var watch sync.WaitGroup
 	watch.Go(func() { r.watch(watching) })
@@ -359,6 +370,9 @@ func (r *run) clean() {
 		r.load.producing.Wait()
 		r.load.reading.Wait()
 	}
+	if r.keyed != nil {
+		r.keyed.stop()
+	}
 	for _, b := range slices.Concat(r.brokers, r.retired) {
 		b.kill()
 	}
@@ -379,6 +393,11 @@ func (r *run) keep() error {
 	r.report.Kept = r.directory
 	for _, path := range r.mounted { // what is in memory would be gone
 		if err := os.CopyFS(path+"-data", os.DirFS(path)); err != nil {
+			return err
+		}
+	}
+	if r.keyed != nil {
+		if err := r.keyed.history.save(filepath.Join(r.directory, keyedHistoryName)); err != nil {
 			return err
 		}
 	}

@@ -25,7 +25,7 @@ func TestChosenFaults(t *testing.T) {
 		chosen = append(chosen, &faults[i])
 	}
 	tried(t, func(ctx context.Context, c Config) (*Report, error) {
-		s := shape{places: brokers + 1, partitions: 6, rate: 200, filling: 200}
+		s := shape{places: brokers + 1, partitions: 6, rate: 200, filling: 200, compacted: true}
 		return c.run(ctx, s, func(r *run, ctx context.Context) {
 			for _, f := range chosen {
 				if !r.harmOne(ctx, f) {
@@ -33,5 +33,5 @@ func TestChosenFaults(t *testing.T) {
 				}
 			}
 		})
-	}, time.Minute)
+	}, time.Second)
 }

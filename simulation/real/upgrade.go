@@ -29,7 +29,8 @@ func Upgrade(ctx context.Context, c Config) (*Report, error) {
 func (r *run) upgrade(ctx context.Context) {
 	released, today := r.shape.programs[0], r.config.today(keepsWayBack...)
 	forth, back := relayed(released, replacing(today, (*run).converse)), relayed(today, replacing(released))
-	end := []part{{"let go", replacing(r.config.today())}, {"raised", (*run).raised}, {"large", (*run).readLarge}}
+	end := []part{{"let go", replacing(r.config.today())}, {"raised", (*run).raised}, {"large", (*run).readLarge},
+		{"compacted", (*run).readCompacted}}
 	if r.config.FromLast { // once forth and back, and then directly to brokers that do not hold the level
 		begin := []part{{"released", (*run).writeKept}, {"upgrade", forth}, {"held", (*run).refuseLarge}, {"back", back}}
 		r.pass(ctx, slices.Concat(begin, end, []part{{"kept", (*run).readKept}}))

@@ -2,7 +2,9 @@ package real
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os/exec"
 	"strings"
 )
 
@@ -60,6 +62,28 @@ func (r *run) readKept(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// readCompacted compacts a topic and reads it with the released program, which must not mistake the
+// removed offsets for lost records.
+func (r *run) readCompacted(ctx context.Context) error {
+	err := r.script(ctx, r.config.Binary, r.brokers[0],
+		step{line: "topic create table --partitions 1 --replicas 3 --set cleanup.policy=compact"},
+		step{line: "produce table --key-delimiter :", in: "a:1\nb:2\nb:3\na:4\nc:5\nc:6\n"},
+		step{line: "topic compact table"})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, settlePatience)
+	defer cancel()
+	consume := exec.CommandContext(ctx, r.config.Released, "consume", "table", "--until", "end",
+		"--format", `%o:%k=%v\n`, "--broker", r.brokers[1].gateway)
+	consume.SysProcAttr = childAttributes()
+	const want = "2:b=3\n3:a=4\n5:c=6\n"
+	if output, err := consume.CombinedOutput(); err != nil || string(output) != want {
+		return errors.Join(fmt.Errorf("%s printed %q, want %q", consume, output, want), err)
 	}
 	return nil
 }

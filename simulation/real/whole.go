@@ -19,6 +19,9 @@ func (r *run) topics() []string {
 	if r.chronicle.topic == 0 {
 		return []string{string(catalog.Name)}
 	}
+	if r.report.Compaction != nil {
+		return []string{string(catalog.Name), topicName, compactedTopic}
+	}
 	return []string{string(catalog.Name), topicName}
 }
 
