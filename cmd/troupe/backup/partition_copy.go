@@ -256,7 +256,7 @@ func (p *partitionCopy) copyChunk(ctx context.Context, w *segmentWriter, until i
 	}
 	w.Next = max(w.Next, min(fetched.NextOffset, until)) // skips a gap
 	if w.Next == before.Next {
-		return fmt.Errorf("%v: the broker returned no records at offset %d, below the end offset %d",
+		return fmt.Errorf("%v: the broker returned no records at offset %d, although the end offset is %d",
 			p.partitionRef, w.Next, until)
 	}
 	p.Observer.Add(w.Records-before.Records, w.Bytes-before.Bytes)

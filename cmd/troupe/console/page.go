@@ -308,7 +308,8 @@ func (c *Console) renew(w http.ResponseWriter, r *http.Request, p page) {
 	case c.streams <- struct{}{}:
 		defer func() { <-c.streams }()
 	default:
-		http.Error(w, "too many console pages are open for live updates; reload to refresh", http.StatusServiceUnavailable)
+		http.Error(w, "live updates are off because too many console pages are open; reload the page to refresh it",
+			http.StatusServiceUnavailable)
 		return
 	}
 	w.Header().Set("Content-Type", events)

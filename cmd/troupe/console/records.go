@@ -75,7 +75,8 @@ func (v *visit) records() error {
 		refused, err = v.begin(s, p, query.Get("left"))
 	}
 	if err == nil && p.Follows && len(s.left) > mostAskedAtOnce {
-		err = &formError{fmt.Sprintf("live tail supports at most %d partitions, but the topic has %d; select one",
+		err = &formError{fmt.Sprintf("live tail supports at most %d partitions, but the topic has %d; select a "+
+			"single partition",
 			mostAskedAtOnce, len(p.Partitions))}
 	}
 	if err != nil && !v.mend(err) {
