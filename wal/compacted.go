@@ -11,7 +11,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/compaction"
-	"troupe/partitions/id"
 )
 
 // The compacted segments of a replica are files in its directory, and the file manifest lists them.
@@ -34,9 +33,14 @@ type compactedStore struct {
 	// need it fail with this error until the log is reopened.
 	lost error
 
+	// namesMu is held while files are created, renamed or removed, and guards closed. A job may outlive
+	// its log, and the next opening uses the same names.
+	namesMu sync.Mutex
+	closed  bool
+
 	mu       sync.Mutex
 	manifest *compaction.Manifest
-	bytes    int64                          // of its segments
+	bytes    int64                          // of its file and its segments
 	indexes  map[[16]byte]*compaction.Index // of the listed segments that were read, by ID
 	unlisted []compaction.Segment           // committed or replaced since the last Sweep
 	temps    int                            // temporary files created
@@ -52,12 +56,28 @@ var noManifest = new(compaction.Manifest)
 // open sets the store up with what the opening of its log has found.
 func (s *compactedStore) open(l *Log, m *compaction.Manifest, damage *partitions.Damage) {
 	s.log, s.manifest = l, noManifest
-	if m != nil {
+	if m != nil && m != noManifest {
 		s.use(m)
 	}
 	if damage != nil && damage.File == manifestName {
 		s.lost = fmt.Errorf("replica %d: %s: %w", l.owner, damage.Reason, partitions.ErrDamaged)
 	}
+}
+
+// whileOpen calls change, which creates, renames or removes files, unless the log is closed.
+func (s *compactedStore) whileOpen(change func() error) error {
+	s.namesMu.Lock()
+	defer s.namesMu.Unlock()
+	if s.closed {
+		return partitions.ErrClosed
+	}
+	return change()
+}
+
+func (s *compactedStore) close() {
+	s.namesMu.Lock()
+	defer s.namesMu.Unlock()
+	s.closed = true
 }
 
 // Compacted returns the log's compacted segments.
@@ -88,7 +108,7 @@ func (s *compactedStore) use(m *compaction.Manifest) {
 			delete(s.indexes, old.ID)
 		}
 	}
-	s.manifest, s.bytes = m, m.Bytes()
+	s.manifest, s.bytes = m, m.Bytes()+int64(len(m.AppendTo(nil)))
 }
 
 // Open implements compaction.Files. A listed segment that is missing is corrupt.
@@ -111,16 +131,17 @@ func (s *compactedStore) Install(from, to *compaction.Manifest) error {
 		return fmt.Errorf("cannot install a manifest in %s: %w", s.log.directory, err)
 	}
 	path, b := s.path(manifestName), to.AppendTo(nil)
-	err := full(writeNewFile(s.log.sys, path+newSuffix, b))
+	write := func() error { return full(writeNewFile(s.log.sys, path+newSuffix, b)) }
+	err := s.whileOpen(write)
 	if errors.Is(err, partitions.ErrDiskFull) && to.Bytes() < from.Bytes() { // it frees more than it takes
 		s.log.checkpoints.spare.cut(int64(len(b))+tailBytes, 0)
-		err = full(writeNewFile(s.log.sys, path+newSuffix, b))
+		err = s.whileOpen(write)
 	}
 	if err == nil {
 		err = s.switchManifest(path)
 	}
 	if err != nil {
-		_ = os.Remove(path + newSuffix) // what stays is removed by the next opening
+		_ = s.whileOpen(func() error { return os.Remove(path + newSuffix) }) // what stays is removed by the next opening
 		return fmt.Errorf("cannot write the manifest in %s: %w", s.log.directory, err)
 	}
 	s.use(to)
@@ -194,7 +215,8 @@ func (s *compactedStore) Sweep() error {
 		if m.Lists(unlisted[0]) {
 			continue
 		}
-		if err = s.log.sys.remove(s.path(unlisted[0].Name())); errors.Is(err, os.ErrNotExist) {
+		err = s.whileOpen(func() error { return s.log.sys.remove(s.path(unlisted[0].Name())) })
+		if errors.Is(err, os.ErrNotExist) {
 			err = nil
 		} else if err != nil {
 			break
@@ -210,6 +232,9 @@ func (s *compactedStore) Sweep() error {
 // sizes of the segments.
 func (o *opening) readManifest() (*partitions.Damage, error) {
 	o.manifest = noManifest
+	if err := o.findRequiredEnd(); err != nil {
+		return nil, err
+	}
 	damage := func(file, format string, args ...any) *partitions.Damage {
 		return &partitions.Damage{Kind: partitions.DamageHole, File: file, Reason: fmt.Sprintf(format, args...)}
 	}
@@ -227,9 +252,9 @@ func (o *opening) readManifest() (*partitions.Damage, error) {
 		}
 		o.manifest = m
 	}
-	if required := o.requiredEnd(); o.manifest.Through < required {
+	if o.manifest.Through < o.requiredEnd {
 		return damage(manifestName, "the manifest of the compacted segments is missing or outdated: it ends at "+
-			"offset %d, but must reach offset %d", o.manifest.Through, required), nil
+			"offset %d, but must reach offset %d", o.manifest.Through, o.requiredEnd), nil
 	}
 	for _, segment := range o.manifest.Segments {
 		switch info, err := os.Stat(filepath.Join(o.directory, segment.Name())); {
@@ -243,18 +268,6 @@ func (o *opening) readManifest() (*partitions.Damage, error) {
 		}
 	}
 	return nil, nil
-}
-
-// requiredEnd returns the compacted end that the log relies on. If the base checkpoint is damaged,
-// any manifest will do for a log that was compacted and trimmed, but there must be one.
-func (o *opening) requiredEnd() id.Offset {
-	switch {
-	case o.base != nil:
-		return o.base.RequiredEnd
-	case o.newest != nil && o.newest.Compaction.Through > o.newest.LogStart && o.checkpoints.dropped() != 0:
-		return 1
-	}
-	return 0
 }
 
 // removeUnlisted removes the compacted segments that an interrupted pass or switch has left.

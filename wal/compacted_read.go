@@ -66,7 +66,7 @@ func (s *compactedStore) checkLost(from id.Offset) error {
 	}
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	if from < s.log.front || s.log.front == 0 && s.log.requiredEnd > 0 {
+	if from < s.log.front || from < s.log.requiredEnd || s.log.front == 0 && s.log.requiredEnd == unknownEnd {
 		return s.lost
 	}
 	return nil

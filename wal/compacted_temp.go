@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"errors"
 	"fmt"
 	"os"
 
@@ -29,7 +28,11 @@ func (s *compactedStore) Create() (compaction.TempFile, error) {
 	s.temps++
 	path := s.path(fmt.Sprintf("compacting-%d%s", s.temps, newSuffix))
 	s.mu.Unlock()
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, modeIn(s.log.directory))
+	var f *os.File
+	err := s.whileOpen(func() (err error) {
+		f, err = os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, modeIn(s.log.directory))
+		return err
+	})
 	if err != nil {
 		return nil, full(err)
 	}
@@ -68,7 +71,10 @@ func (t *tempFile) Commit(segment compaction.Segment) error {
 		return t.failed
 	}
 	s := t.store
-	if t.failed = errors.Join(t.Close(), s.log.sys.rename(t.Name(), s.path(segment.Name()))); t.failed != nil {
+	if t.failed = full(t.Close()); t.failed == nil {
+		t.failed = s.whileOpen(func() error { return full(s.log.sys.rename(t.Name(), s.path(segment.Name()))) })
+	}
+	if t.failed != nil {
 		return t.failed
 	}
 	t.done = true
@@ -83,6 +89,6 @@ func (t *tempFile) Discard() {
 	if !t.done {
 		t.done = true
 		_ = t.Close()
-		_ = os.Remove(t.Name()) // what stays is removed by the next opening
+		_ = t.store.whileOpen(func() error { return os.Remove(t.Name()) }) // what stays is removed by the next opening
 	}
 }

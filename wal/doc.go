@@ -69,7 +69,11 @@
 //     lists only files whose content and names are durable, and the log's front is dropped only after it is durable itself. The
 //     base checkpoint records the compacted end that it relies on, so a missing or older manifest is damage. Any manifest that
 //     reaches that far is valid with any log, because it holds only committed records: one from a peer is installed before the
-//     snapshot that needs it, and a crash between the two is harmless.
+//     snapshot that needs it, and a crash between the two is harmless. If the base is lost, the first offset of the log takes
+//     the place of that record (compacted_required.go).
+//   - Replaced compacted segments are removed only after the directory fsync that makes the new manifest durable; opening repeats
+//     that fsync first. If it fails, the log is poisoned and both sets stay. A failure before it costs only the pass. A closed log's
+//     store changes no name, because the next opening produces the same names and may list them.
 //   - A disk that is full to the last byte is freed by what takes room itself, in the same order as ever: the log start first, then
 //     the base, then the removals. The room comes from a file that holds nothing (spare.go). It is never read, so nothing above
 //     depends on it; where it is used up, or taken by others, the steps fail as without it, and are tried again.
@@ -103,6 +107,10 @@
 //     So it is for a replica with peers, which are whole where this one is not, and whose entries a gap must not replace. A
 //     lost entry may have given it some: the catalog is asked, too (cmd/troupe).
 //
+// In a compacted log, a hole below the compacted end costs no record, and the offsets after a lost end begin above the compacted
+// end. A compacted segment loses only its corrupt blocks, which become jumps between batches; the compacted end stays. A lost
+// manifest is rebuilt only from segments that do not overlap (offline_compacted_repair.go).
+//
 // What was given up is told: a reader goes on behind the gap and learns its bounds. What the lost entries did besides can come
 // undone with them: a log start that no checkpoint holds yet, and what was known of producers. What was found is moved aside
 // whole, and is never changed.
@@ -116,7 +124,7 @@
 // a full disk, owner.go leaves files to their owner. compacted*.go store and read compacted segments.
 //
 // The offline_*.go files work on logs at rest: offline_inspect.go looks at them, offline_loss.go tells what their damage costs, offline_repair.go repairs
-// them.
+// them, and offline_compacted*.go do all three for compacted segments.
 //
 // directory.go and replicas.go hold the logs of a broker; register.go and identity.go what must outlive them; epoch.go is for the day on which the
 // catalog is lost. reservations.go and markers.go keep a copy of a directory from replacing the original.

@@ -390,6 +390,7 @@ func (l *Log) letGo() (err error) {
 	l.fileLock.Lock() // reads under way end first
 	l.closed = true
 	l.fileLock.Unlock()
+	l.compacted.close()
 	if l.tail != nil {
 		// tidwall fsyncs once more, and keeps its descriptor if that fails: there is no other way to close it.
 		if closed := l.tail.Close(); closed != nil && l.poison == nil {

@@ -22,6 +22,10 @@ type Stretch struct {
 // Frames shows every frame of a log from an entry on, and what does not verify between them, until visit returns false or
 // an error. Its errors are visit's, partitions.ErrNewer and the operating system's. One segment is in memory at a time.
 func (o *Offline) Frames(s Stored, from id.Index, visit func(Stretch) (more bool, err error)) error {
+	return frames(s, from, visit)
+}
+
+func frames(s Stored, from id.Index, visit func(Stretch) (more bool, err error)) error {
 	firsts := segmentsIn(s.Path)
 	for n, first := range firsts {
 		if n+1 < len(firsts) && firsts[n+1] <= from {

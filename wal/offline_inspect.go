@@ -20,7 +20,7 @@ const (
 	HealthWhole   Health = iota
 	HealthTorn           // something was interrupted, and nobody was told of it: opening cuts it off, or finishes it
 	HealthSpare          // a checkpoint does not verify, and an older one with the entries behind it says the same
-	HealthHole           // entries are missing: partitions.DamageHole
+	HealthHole           // entries or compacted records are missing: partitions.DamageHole
 	HealthAmnesia        // it may have forgotten more than can be told: partitions.DamageAmnesia
 	HealthWrong          // everything verifies and contradicts itself: a bug, not the disk
 	HealthNewer          // written by a newer Troupe
@@ -73,6 +73,9 @@ type Inspection struct {
 	Torn           int64 // bytes that opening cuts
 	// Finishable: a repair was interrupted when nothing but the name of the repaired log was missing.
 	Finishable bool
+	// Compacted is nil if the replica has no compacted segments and needs none. The counts above do
+	// not include them.
+	Compacted *CompactedFound
 
 	slot     Slot // zero where none verifies
 	newest   *partitions.Checkpoint
@@ -82,6 +85,7 @@ type Inspection struct {
 	verdict  Verdict
 	changed  id.Index               // the last entry that changes who votes; 0: none
 	headless bool                   // records are missing in front, and no checkpoint tells of their end
+	gaps     bool                   // an entry is a gap that is not empty
 	next     map[id.Index]id.Offset // behind those entries that a checkpoint is of, where it is known
 }
 
@@ -135,11 +139,16 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	if err := i.inspectCheckpoints(names); err != nil {
 		return nil, err
 	}
+	if i.slot.Phase == PhaseInstalling {
+		i.inspectInstalling()
+	}
+	if err := i.inspectCompacted(names); err != nil {
+		return nil, err
+	}
 	switch i.slot.Phase {
 	case PhaseEmpty:
 		return i, i.inspectEmpty(names)
 	case PhaseInstalling:
-		i.inspectInstalling()
 		return i, nil
 	}
 	if i.newest == nil {
@@ -326,9 +335,16 @@ func (i *Inspection) look(w *surveyor, st step, file string) {
 			c.anchored, c.at, c.base = true, st.index, s.base
 		}
 		c.next = s.next
+		i.gaps = i.gaps || e.Type == partitions.EntryGap
 	}
 	if e.Type == partitions.EntryConfiguration {
 		i.changed = st.index
+	}
+	if e.Type == partitions.EntryCompaction {
+		if _, err := partitions.ParseCompactionPoint(e.Payload); err != nil {
+			i.found(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
+				Text: fmt.Sprintf("entry %d: %v", st.index, err)})
+		}
 	}
 	if e.Type == partitions.EntryBatch {
 		h, err := batch.Verify(e.Payload)

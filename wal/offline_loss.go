@@ -30,6 +30,8 @@ type Loss struct {
 	Holes []Hole // ascending; the last one may lie behind everything that is known of the log
 	// Folded: the newest checkpoint holds the state behind every hole, so that only records are lost, and no state.
 	Folded bool
+	// Compacted is nil if the replica has no compacted segments.
+	Compacted *CompactedLoss
 
 	base  *partitions.Checkpoint // that the log continues from; nil where it does not verify, though the log begins behind it
 	first id.Index
@@ -57,6 +59,10 @@ func (i *Inspection) Loss() (*Loss, error) {
 			i.Stored, ErrBeyondRepair)
 	}
 	forgotten := l.findHoles(i)
+	var err error
+	if l.Compacted, err = i.compactedLoss(l.Holes); err != nil {
+		return nil, err
+	}
 	if err := l.place(i, forgotten); err != nil {
 		return nil, err
 	}
@@ -70,6 +76,14 @@ func (i *Inspection) Loss() (*Loss, error) {
 	return l, nil
 }
 
+// CompactedEnd returns the compacted end after the repair, or 0. A hole costs no records below it.
+func (l *Loss) CompactedEnd() id.Offset {
+	if l.Compacted == nil {
+		return 0
+	}
+	return l.Compacted.End
+}
+
 // beyondRepair tells why a log must be left as it is.
 func (i *Inspection) beyondRepair() error {
 	refuse := func(format string, values ...any) error {
@@ -81,6 +95,8 @@ func (i *Inspection) beyondRepair() error {
 	case i.Stored.Missing:
 		return refuse("the replica's directory is missing, so its end offset is unknown; " +
 			"restore the directory from a backup, or delete the topic and create a new one")
+	case i.slot.Phase == PhaseEmpty && health == HealthHole:
+		return fmt.Errorf("%s: it is waiting for its first snapshot: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
 	case i.newest == nil:
 		return refuse("no valid checkpoint exists, so the partition's voters are unknown; " +
 			"restore a checkpoint from a backup of the directory, or delete and recreate the topic")
@@ -122,7 +138,7 @@ func (l *Loss) begin(i *Inspection) {
 // began with, or lies low enough.
 func (l *Loss) founded(i *Inspection) bool {
 	switch b := l.base; {
-	case b == nil, b.Index == i.dropped(), b.NextOffset <= i.newest.LogStart:
+	case b == nil, b.Index == i.dropped(), b.NextOffset <= max(i.newest.LogStart, i.Compacted.End()):
 		return true
 	default:
 		return len(i.pieces) > 0 && i.pieces[0].first == b.Index+1
@@ -185,14 +201,18 @@ func (l *Loss) place(i *Inspection, forgotten bool) error {
 			if forgotten && n == len(l.Holes)-1 {
 				entries += forgottenEntries
 			}
-			if at < 0 || entries > (math.MaxInt64-int64(at))/mostOffsets {
+			used := max(at, l.CompactedEnd())
+			if at < 0 || entries > (math.MaxInt64-int64(used))/mostOffsets {
 				return fmt.Errorf("%s: %w: cannot assign offsets after the lost entries %d to %d",
 					i.Stored, ErrBeyondRepair, h.From, h.To)
 			}
-			next = at + id.Offset(entries)*mostOffsets
+			next = used + id.Offset(entries)*mostOffsets
 		}
 		if at < 0 {
-			at = next // in front of everything that is known: nobody reads there
+			at = next               // in front of everything that is known: nobody reads there
+			if l.Compacted != nil { // except for the next pass, which needs an entry for every offset
+				at = min(next, max(l.Compacted.End, i.LogStart))
+			}
 		}
 		if next < at {
 			return fmt.Errorf("%s: %w: offsets decrease: entry %d ends at offset %d, but entry %d starts at offset %d; "+

@@ -32,6 +32,9 @@ func (b *rebuilding) build(i *Inspection, l *Loss) error {
 			return err
 		}
 	}
+	if err := b.compacted(i, l.Compacted); err != nil {
+		return err
+	}
 	if l.base != nil {
 		b.term, b.time = l.base.Term, l.base.Clock
 	}

@@ -15,7 +15,7 @@ import (
 // old one away, and gives the new one its name:
 //
 //	replicas/t7-p0-r12             1. as it was found
-//	replicas/t7-p0-r12.repaired    2. built; whole segments are links to the old files, the last one is a copy
+//	replicas/t7-p0-r12.repaired    2. built; whole segments, compacted ones too, are links to the old files, the last one is a copy
 //	aside/t7-p0-r12-1              3. the old one, moved; nobody deletes it
 //	replicas/t7-p0-r12             4. the new one, renamed
 //

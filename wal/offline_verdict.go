@@ -82,12 +82,16 @@ func (i *Inspection) decideFront() {
 			return
 		}
 	}
+	end := i.Compacted.End()
+	present := end > 0 && i.newest.NextOffset <= end
 	for n := range i.believed {
-		if c := &i.contents[n]; c.anchored && c.base <= i.newest.LogStart {
-			i.found(Finding{Health: HealthSpare, Index: first - 1, Text: fmt.Sprintf(
-				"the log starts at entry %d without a base checkpoint, but no retained records are missing", first)})
-			return
-		}
+		c := &i.contents[n]
+		present = present || c.anchored && c.base <= max(i.newest.LogStart, end)
+	}
+	if present {
+		i.found(Finding{Health: HealthSpare, Index: first - 1, Text: fmt.Sprintf(
+			"the log starts at entry %d without a base checkpoint, but no retained records are missing", first)})
+		return
 	}
 	i.headless = true
 	i.found(Finding{Health: HealthHole, File: segmentName(first), Index: first - 1,

@@ -47,7 +47,8 @@ type opening struct {
 	verdict     Verdict
 	recovered   partitions.Recovered
 
-	manifest *compaction.Manifest
+	manifest    *compaction.Manifest
+	requiredEnd id.Offset // the compacted end that the log relies on
 	// compacted is the damage to the manifest or to the names and sizes of its segments, or nil.
 	compacted *partitions.Damage
 }
@@ -75,15 +76,15 @@ func (o *opening) open() (*Log, error) {
 		return nil, err
 	}
 	o.doubt.durable = max(o.doubt.durable, o.verdict.Durable)
+	if o.compacted, err = o.readManifest(); err != nil {
+		return nil, err
+	}
 	missing, err := o.discontinuity()
 	if err != nil {
 		return nil, err
 	}
 	terms := termFinder{opening: o}
 	if err := terms.find(); err != nil {
-		return nil, err
-	}
-	if o.compacted, err = o.readManifest(); err != nil {
 		return nil, err
 	}
 	damage = worst(damage, o.verdict.Damage, missing, terms.damage, o.compacted)
@@ -240,10 +241,13 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 }
 
 // headless tells whether records are missing in front of the first segment: no checkpoint is of the entry before it, and its
-// first batch lies above the log start.
+// first batch lies above the log start and the compacted end.
 func (o *opening) headless() (*partitions.Damage, error) {
 	first := o.firsts[0]
 	if o.newest == nil || o.checkpoints.listed(first-1) {
+		return nil, nil
+	}
+	if end := o.manifest.Through; end > 0 && (o.newest.NextOffset <= end || o.requiredEnd > 0 && o.requiredEnd <= end) {
 		return nil, nil
 	}
 	s, err := readSegment(o.directory, first)
@@ -254,7 +258,7 @@ func (o *opening) headless() (*partitions.Damage, error) {
 	if err != nil {
 		return nil, fmt.Errorf("segment %s: %w", segmentName(first), err)
 	}
-	if len(x.points) > 0 && x.points[0].base <= o.newest.LogStart {
+	if len(x.points) > 0 && x.points[0].base <= max(o.newest.LogStart, o.manifest.Through) {
 		return nil, nil
 	}
 	return &partitions.Damage{
@@ -294,7 +298,7 @@ func (o *opening) log() *Log {
 		phase: o.slot.Phase,
 		last:  o.verdict.Last, durable: o.verdict.Last,
 	}
-	l.begin, l.commit, l.requiredEnd = o.firsts[0], l.state.Commit, o.requiredEnd()
+	l.begin, l.commit, l.requiredEnd = o.firsts[0], l.state.Commit, o.requiredEnd
 	l.compacted.open(l, o.manifest, o.compacted)
 	if begins := o.checkpoints.begins(); begins != 0 && begins < l.begin {
 		l.begin = begins + 1

@@ -1,0 +1,65 @@
+package wal
+
+import (
+	"fmt"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// unknownEnd is the required end of a trimmed log that has lost its base checkpoint and its first
+// entries. Any manifest will do, but there must be one.
+const unknownEnd id.Offset = 1
+
+// findRequiredEnd sets the compacted end that the log relies on.
+func (o *opening) findRequiredEnd() (err error) {
+	if o.base != nil {
+		o.requiredEnd = o.base.RequiredEnd
+		return nil
+	}
+	o.requiredEnd, err = inferRequiredEnd(o.directory, o.owner, o.names, o.newest)
+	return err
+}
+
+// inferRequiredEnd replaces the RequiredEnd of a base checkpoint that is corrupt or missing: the
+// compacted segments must reach the first offset of the log. names are those of the directory.
+func inferRequiredEnd(directory string, owner id.Replica, names []string, newest *partitions.Checkpoint) (id.Offset, error) {
+	if newest == nil || newest.Compaction.Through <= newest.LogStart {
+		return 0, nil
+	}
+	c, firsts := openCheckpoints(nil, directory, owner, names), segmentNames(names)
+	firsts = firsts[FrontSegments(firsts, c.dropped()):]
+	var unknown id.Offset
+	if c.dropped() != 0 {
+		unknown = unknownEnd
+	}
+	if len(firsts) == 0 || firsts[0] > c.begins()+1 {
+		return unknown, nil
+	}
+	front := newest.NextOffset // if no entry has an offset
+	for n, first := range firsts {
+		s, err := readSegment(directory, first)
+		if err != nil {
+			return 0, err
+		}
+		var following id.Index
+		if n+1 < len(firsts) {
+			following = firsts[n+1]
+		}
+		x, err := scan(owner, s, following)
+		if err != nil {
+			return 0, fmt.Errorf("segment %s: %w", segmentName(first), err)
+		}
+		if x.damaged {
+			return unknown, nil
+		}
+		if len(x.points) > 0 {
+			front = x.points[0].base
+			break
+		}
+	}
+	if front <= newest.LogStart {
+		return 0, nil
+	}
+	return front, nil
+}
