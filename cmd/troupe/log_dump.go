@@ -24,6 +24,7 @@ type dumping struct {
 	partition string
 	from      uint64
 	most      int
+	records   bool
 }
 
 func logDumpCommand(s *session) *cobra.Command {
@@ -38,9 +39,13 @@ The output shows the broker and cluster IDs, the stored Raft term and vote (hard
 checkpoints and one row per log entry. Corrupt ranges are marked where they occur. For the catalog's
 log it also shows the metadata commands, with user credentials hidden.
 
-Record contents are not printed; use ` + "`troupe consume`" + ` to read them.`,
+For a compacted partition it also shows the manifest, the compacted segments and one row per batch
+in them, unless --from is set. --records shows one row per compacted record instead, with its key.
+
+Record values are not printed; use ` + "`troupe consume`" + ` to read them.`,
 		Example: `  troupe log dump ./troupe-data --partition hello/0 -n 20
-  troupe log dump ./troupe-data/replicas/t17-p0-r3 --from 1000 --output json`,
+  troupe log dump ./troupe-data/replicas/t17-p0-r3 --from 1000 --output json
+  troupe log dump ./troupe-data --partition accounts/0 --records`,
 		Args: oneDirectory,
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			if d.most < 0 {
@@ -55,7 +60,8 @@ Record contents are not printed; use ` + "`troupe consume`" + ` to read them.`,
 	}
 	partitionFlag(command, &d.partition)
 	command.Flags().Uint64Var(&d.from, "from", 0, "index of the first entry to print")
-	command.Flags().IntVarP(&d.most, "count", "n", 0, "maximum number of entries to print per log (default: all)")
+	command.Flags().IntVarP(&d.most, "count", "n", 0, "maximum number of entries, and of compacted batches or records, per log (default: all)")
+	command.Flags().BoolVar(&d.records, "records", false, "print each record of the compacted segments, with its key")
 	return command
 }
 
@@ -73,6 +79,7 @@ type dumpedFrame struct {
 	Segment    string       `json:"segment"`
 	At         int64        `json:"at"`
 	Commands   []string     `json:"commands,omitempty"` // of the catalog's log
+	Compaction *dumpedPoint `json:"compaction,omitempty"`
 }
 
 // typeBad stands for bytes that do not verify.
@@ -109,6 +116,11 @@ func dumped(f wal.Stretch) dumpedFrame {
 		if g, err := partitions.ParseGap(e.Payload); err == nil {
 			span(g.First, g.Next)
 		}
+	case partitions.EntryCompaction:
+		d.Type = "compaction"
+		if p, err := partitions.ParseCompactionPoint(e.Payload); err == nil {
+			d.Compaction = new(dumpedPoint(p))
+		}
 	default:
 		d.Type = fmt.Sprintf("type %d", e.Type)
 	}
@@ -130,9 +142,11 @@ func (d dumpedFrame) row() []string {
 		records = strconv.Itoa(int(d.Records))
 	case d.First != nil:
 		span = fmt.Sprintf("from %d", *d.First)
+	case d.Compaction != nil:
+		span = d.Compaction.String()
 	}
 	if d.AppendTime != 0 {
-		at = time.UnixMilli(int64(d.AppendTime)).UTC().Format("2006-01-02T15:04:05.000Z")
+		at = dumpedTime(d.AppendTime)
 	}
 	row := []string{strconv.FormatUint(uint64(d.Index), 10), number(uint64(d.Term)), d.Type, span, records, at, number(uint64(d.Synced)),
 		strconv.FormatInt(d.Bytes, 10), strings.TrimLeft(d.Segment, "0") + ":" + strconv.FormatInt(d.At, 10)}
@@ -140,6 +154,10 @@ func (d dumpedFrame) row() []string {
 		row = append(row, strings.Join(d.Commands, "; "))
 	}
 	return row
+}
+
+func dumpedTime(t id.Timestamp) string {
+	return time.UnixMilli(int64(t)).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
 var dumpTitles = []string{"INDEX", "TERM", "TYPE", "OFFSETS", "RECORDS", "APPENDED", "SYNCED", "BYTES", "SEGMENT:BYTE"}
@@ -163,27 +181,18 @@ func (s *session) dumpLogs(l *logs, d dumping) error {
 		if err := s.dumpState(l, i); err != nil || stored.Missing {
 			return err
 		}
-		fmt.Fprintln(s.Out)
-		var rows [][]string
-		titles := dumpTitles
-		if stored.Partition == catalog.Partition() {
-			titles = append(slices.Clone(titles), "COMMANDS")
-		}
-		flush := func() error {
-			err := s.Table(titles, rows)
-			rows = rows[:0]
+		if err := s.dumpCompacted(i, d); err != nil {
 			return err
 		}
-		err = l.each(stored, d, func(f dumpedFrame) error {
-			if rows = append(rows, f.row()); len(rows) == rowsAtOnce {
-				return flush()
-			}
-			return nil
-		})
-		if err == nil && len(rows) > 0 {
-			err = flush()
+		fmt.Fprintln(s.Out)
+		table := chunkedTable{session: s, titles: dumpTitles, begun: true}
+		if stored.Partition == catalog.Partition() {
+			table.titles = append(slices.Clone(dumpTitles), "COMMANDS")
 		}
-		if err != nil {
+		if err := l.each(stored, d, func(f dumpedFrame) error { return table.add(f.row()) }); err != nil {
+			return err
+		}
+		if err := table.flush(); err != nil {
 			return err
 		}
 	}

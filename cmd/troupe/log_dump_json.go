@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"strings"
 
 	"troupe/partitions/id"
@@ -14,6 +15,7 @@ type dumpedLog struct {
 	verifiedLog
 	Slots       []dumpedSlot       `json:"slots"`
 	Checkpoints []dumpedCheckpoint `json:"checkpoints"`
+	Manifest    *dumpedManifest    `json:"manifest,omitempty"`
 }
 
 type dumpedSlot struct {
@@ -37,6 +39,9 @@ type dumpedCheckpoint struct {
 	Next      id.Offset    `json:"next_offset"`
 	Producers int          `json:"producers"`
 	Voters    []id.Replica `json:"voters"`
+
+	Compaction  *dumpedPoint `json:"compaction,omitempty"`
+	RequiredEnd id.Offset    `json:"required_end,omitempty"`
 }
 
 // dumpJSON prints one document for each log, a line for each frame: it may have millions.
@@ -50,17 +55,16 @@ func (s *session) dumpJSON(l *logs, d dumping) error {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(s.Out, "%s,\n  \"frames\": [", strings.TrimSuffix(string(head), "\n}"))
-		comma := "\n    "
-		err = l.each(stored, d, func(f dumpedFrame) error {
-			line, err := json.Marshal(f)
-			if err == nil {
-				_, err = fmt.Fprintf(s.Out, "%s%s", comma, line)
-			}
-			comma = ",\n    "
-			return err
-		})
-		fmt.Fprintln(s.Out, "\n  ]\n}")
+		fmt.Fprint(s.Out, strings.TrimSuffix(string(head), "\n}"))
+		if i.Compacted != nil {
+			err = dumpArray(s.Out, "compacted_content", func(visit func(dumpedCompacted) error) error {
+				return eachCompacted(i, d, visit)
+			})
+		}
+		if err == nil {
+			err = dumpArray(s.Out, "frames", func(visit func(dumpedFrame) error) error { return l.each(stored, d, visit) })
+		}
+		fmt.Fprintln(s.Out, "\n}")
 		if err != nil {
 			return err
 		}
@@ -68,8 +72,24 @@ func (s *session) dumpJSON(l *logs, d dumping) error {
 	return nil
 }
 
+// dumpArray adds a member to an open JSON object, with a line for each element.
+func dumpArray[T any](out io.Writer, name string, each func(visit func(T) error) error) error {
+	fmt.Fprintf(out, ",\n  %q: [", name)
+	defer fmt.Fprint(out, "\n  ]")
+	comma := "\n    "
+	return each(func(element T) error {
+		line, err := json.Marshal(element)
+		if err == nil {
+			_, err = fmt.Fprintf(out, "%s%s", comma, line)
+		}
+		comma = ",\n    "
+		return err
+	})
+}
+
 func dumpedOf(l *logs, i *wal.Inspection) dumpedLog {
 	d := dumpedLog{verifiedLog: l.verified(i), Slots: []dumpedSlot{}, Checkpoints: []dumpedCheckpoint{}}
+	d.Manifest = dumpedManifestOf(i.Compacted)
 	for _, slot := range i.Slots {
 		h := slot.Slot.HardState
 		d.Slots = append(d.Slots, dumpedSlot{slot.Err == nil, slot.Stands, slot.Slot.Sequence, h.Term, h.Vote, h.Commit, slot.Slot.Durable, slot.Slot.Phase})
@@ -79,6 +99,7 @@ func dumpedOf(l *logs, i *wal.Inspection) dumpedLog {
 		if p := c.Checkpoint; p != nil {
 			out.Index, out.Term, out.LogStart, out.Next = p.Index, p.Term, p.LogStart, p.NextOffset
 			out.Producers, out.Voters = len(p.Producers), p.Configuration.Voters
+			out.Compaction, out.RequiredEnd = dumpedPointOf(p.Compaction.CompactionPoint), p.RequiredEnd
 		}
 		d.Checkpoints = append(d.Checkpoints, out)
 	}

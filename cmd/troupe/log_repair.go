@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -36,6 +37,10 @@ reports the damage in its responses.
 --accept-loss discards the corrupt entries of one log and makes it writable again. The lost records
 leave a gap in the offsets, which is reported to consumers. These offsets are never reused. If the
 number of lost records is unknown, the gap covers the largest possible number.
+
+In a compacted partition it also discards the corrupt blocks of compacted segments, and rebuilds a
+missing or corrupt manifest from the segments. If records are lost, keys may be missing or show
+older values afterwards.
 
 The original files are moved to aside/ in the data directory and are never deleted automatically.
 Before you accept a loss, try to restore the files from a backup or a disk mirror.`,
@@ -75,7 +80,11 @@ type repairedLog struct {
 	Lost      []lost     `json:"lost"`
 	Aside     string     `json:"aside,omitempty"`
 	Refusal   string     `json:"refusal,omitempty"`
-	did       string     // a sentence
+
+	Compacted *repairedCompacted `json:"compacted,omitempty"`
+	Warning   string             `json:"warning,omitempty"`
+
+	did string // a sentence
 }
 
 // lost is a range of entries that is given up, or would be.
@@ -141,7 +150,7 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 		case err != nil:
 			return refuse(err)
 		}
-		report.took(loss.Holes)
+		report.took(loss)
 		switch {
 		case i.Stored.Partition == catalog.Partition() && !loss.Folded:
 			return refuse(fmt.Errorf("%s: %w: discarding catalog entries could cause topic and replica IDs to be "+
@@ -154,6 +163,9 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 				partitions.ErrDamaged, health, report.Partition, report.loss()))
 		}
 		accepted = loss
+		if report.losesRecords() && (loss.Compacted != nil || l.compacts(i.Stored)) {
+			report.Warning = compactedLossWarning
+		}
 	}
 	if r.rehearse {
 		report.did = l.rehearsal(i, &report)
@@ -163,7 +175,7 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 	if err != nil {
 		return refuse(err)
 	}
-	report.Repaired = done.Finished || done.Torn > 0 || len(done.Holes) > 0
+	report.Repaired = done.Finished || done.Torn > 0 || accepted != nil
 	report.Torn, report.Aside = done.Torn, done.Aside
 	report.did = report.sentence(done, health)
 	return report, nil
@@ -179,23 +191,41 @@ func (l *logs) leftToPeers(s wal.Stored, why string) error {
 		"then check it with %s", name, wal.ErrHasPeers, why, compare)
 }
 
-func (p *repairedLog) took(holes []wal.Hole) {
-	for _, h := range holes {
+func (p *repairedLog) took(loss *wal.Loss) {
+	p.Compacted = repairedCompactedOf(loss.Compacted)
+	for _, h := range loss.Holes {
 		p.Lost = append(p.Lost, lost{h.From, h.To, h.Offsets.First, h.Offsets.Next, h.Exact})
 	}
 }
 
+// compactedEnd returns the offset below which lost entries cost no records.
+func (p *repairedLog) compactedEnd() id.Offset {
+	if p.Compacted == nil {
+		return 0
+	}
+	return p.Compacted.End
+}
+
+// losesRecords reports whether the repair discards offsets that may have had records.
+func (p *repairedLog) losesRecords() bool {
+	return p.Compacted != nil && len(p.Compacted.Lost) > 0 ||
+		slices.ContainsFunc(p.Lost, func(h lost) bool { return max(h.From, p.compactedEnd()) < h.Next })
+}
+
 // loss lists what is given up, in words.
 func (p *repairedLog) loss() string {
-	var parts []string
+	parts := p.Compacted.discarded()
 	for _, h := range p.Lost {
 		entries := fmt.Sprintf("entry %d", h.First)
 		if h.Last > h.First {
 			entries = fmt.Sprintf("entries %d to %d", h.First, h.Last)
 		}
-		switch {
-		case h.From == h.Next:
+		empty := h.From == h.Next
+		switch h.From = max(h.From, p.compactedEnd()); {
+		case empty:
 			entries += " (no records)"
+		case h.From >= h.Next:
+			entries += " (already compacted)"
 		case h.Exact:
 			entries += fmt.Sprintf(" (offsets %s)", offsets(h.From, h.Next))
 		default:
@@ -211,7 +241,7 @@ func (l *logs) rehearsal(i *wal.Inspection, p *repairedLog) string {
 	switch {
 	case i.Finishable:
 		return "would finish an interrupted repair"
-	case len(p.Lost) > 0:
+	case p.loss() != "":
 		return "would discard " + p.loss()
 	case i.Torn > 0:
 		return fmt.Sprintf("would truncate a torn write of %s (never acknowledged)", terminal.Plural(i.Torn, "byte"))
@@ -224,7 +254,7 @@ func (p *repairedLog) sentence(done *wal.Repaired, health wal.Health) string {
 	switch {
 	case done.Finished:
 		return "finished an interrupted repair"
-	case len(done.Holes) > 0:
+	case p.loss() != "":
 		return fmt.Sprintf("discarded %s; the original files are in %s", p.loss(), done.Aside)
 	case done.Torn > 0:
 		return fmt.Sprintf("truncated a torn write of %s (never acknowledged); a copy is in %s",
@@ -243,6 +273,9 @@ func (s *session) printRepaired(report []repairedLog, rehearsed, refusals bool) 
 	for _, p := range report {
 		if p.Refusal == "" {
 			fmt.Fprintf(s.Out, "%s: %s\n", p.Partition, p.did)
+			if p.Warning != "" {
+				fmt.Fprintf(s.Out, "%s: warning: %s\n", p.Partition, p.Warning)
+			}
 		} else if refusals {
 			fmt.Fprintf(s.Out, "%s\n", p.Refusal)
 		}

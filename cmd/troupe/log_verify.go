@@ -23,11 +23,14 @@ must be stopped. The command writes nothing, so DIR may be a read-only copy. It 
 checksum. It also checks that no entries or offsets are missing, and that the checkpoints match the
 log.
 
+For a compacted partition it also verifies the manifest and every compacted segment, and checks that
+they reach the start of the log. A second table lists them; the first does not count them.
+
 HEALTH is one of:
   whole                no problems found
   torn                 a crash left an unacknowledged partial write; the next start truncates it
   spare damaged        a redundant checkpoint is corrupt; no data is missing
-  damaged: hole        some entries are missing or corrupt; the entries around them are intact
+  damaged: hole        some entries or compacted files are missing or corrupt; the rest is intact
   damaged: amnesia     the log's tail or Raft state is damaged; the extent of the loss is unknown
   contradicts itself   checksums are valid but the contents are inconsistent; this is a bug
   newer                written by a newer version of Troupe
@@ -76,6 +79,8 @@ type verifiedLog struct {
 	Bytes      int64      `json:"bytes"`
 	Torn       int64      `json:"torn_bytes"`
 	Findings   []finding  `json:"findings"`
+
+	Compacted *compactedSummary `json:"compacted,omitempty"`
 }
 
 // finding is one thing that is wrong.
@@ -93,6 +98,7 @@ func (l *logs) verified(i *wal.Inspection) verifiedLog {
 		Partition: l.title(i.Stored), Replica: i.Stored.Replica, Directory: i.Stored.Path, Base64: terminal.CodedText(i.Stored.Path), Registered: i.Stored.Registered,
 		Health: i.Health().String(), First: i.First, Last: i.Last, Entries: i.Frames, Batches: i.Batches, Records: i.Records,
 		LogStart: i.LogStart, Next: i.Next, Durable: i.Durable, Segments: i.Segments, Bytes: i.Bytes, Torn: i.Torn, Findings: []finding{},
+		Compacted: compactedSummaryOf(i.Compacted),
 	}
 	for _, f := range i.Findings {
 		v.Findings = append(v.Findings, finding{f.Health.String(), f.File, f.At, f.Index, f.Text})
@@ -149,6 +155,9 @@ func (s *session) printVerified(l *logs, all []verifiedLog, problem error) error
 		})
 	}
 	if err := s.Table([]string{"PARTITION", "REPLICA", "HEALTH", "ENTRIES", "RECORDS", "OFFSETS", "SEGMENTS", "SIZE"}, rows); err != nil {
+		return err
+	}
+	if err := s.printCompactedSummaries(all); err != nil {
 		return err
 	}
 	for _, v := range all {
