@@ -123,13 +123,7 @@ func (n *Node) serve(from *peer, r frameReader) error {
 		}
 		a.ask(&entriesRequest{lo: lo, hi: hi, done: func(entries []partitions.Entry, err error) { from.reply(q, q.supplied(entries, err)) }})
 	case askDigest:
-		d, err := r.digest()
-		if err != nil {
-			return err
-		}
-		d.done = func(d partitions.Digest) { from.reply(q, q.digested(d)) }
-		d.told = a.next()
-		a.ask(d)
+		return serveDigest(from, q, a, r)
 	case askCoordinate:
 		return n.serveGroup(from, q, a, r)
 	case askTransfer:
@@ -143,6 +137,17 @@ func (n *Node) serve(from *peer, r frameReader) error {
 	default:
 		return fmt.Errorf("unknown request kind %d: %w", q.what, partitions.ErrMalformed)
 	}
+	return nil
+}
+
+func serveDigest(from *peer, q peerRequest, a *address, r frameReader) error {
+	d, err := r.digest()
+	if err != nil {
+		return err
+	}
+	d.done = func(d partitions.Digest) { from.reply(q, q.digested(d)) }
+	d.told = a.next()
+	a.ask(d)
 	return nil
 }
 
