@@ -50,7 +50,8 @@ func (x *table) write(keys string) {
 
 // await polls until the state of compaction meets a condition.
 func (x *table) await(done func(*protocol.CompactionState) bool) {
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
+	poll := time.Tick(5 * time.Millisecond)
+	for deadline := time.Now().Add(time.Minute); ; <-poll {
 		state := must(x.c.DescribeTopic(x.t.Context(), "t")).Partitions[0].Compaction
 		if done(state) {
 			return
