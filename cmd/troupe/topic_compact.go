@@ -31,7 +31,8 @@ the brokers continue.
 
 The reported sizes are those of the leader's replica. The size after compaction excludes the old log files, which
 are deleted shortly afterwards. If the partition also has records that are not compacted yet, this size is an
-estimate.`,
+estimate.
+While a replica is unreachable or lagging, the leader keeps the replaced files for up to 10 minutes.`,
 		Example: `  troupe topic compact accounts
   troupe topic compact accounts --partition 3 --output json`,
 		Args:              oneTopic,

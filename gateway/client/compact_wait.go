@@ -18,7 +18,7 @@ type CompactionProgress struct {
 	Before, Now protocol.DescribedPartition
 	// Done reports that the leader and all reachable replicas have reached Point.
 	Done bool
-	// Percent is the progress of the slowest reachable replica.
+	// Percent is the progress of the slowest replica that responded.
 	Percent int
 	// Waiting is the reason why the partition makes no progress, or empty.
 	Waiting string
@@ -87,8 +87,8 @@ func (p *CompactionProgress) assess() {
 		case m.Role == "leaving":
 		case state == nil && (m.State == "away" || m.State == ""):
 			p.Unreachable = append(p.Unreachable, m.Node)
-		case state == nil:
-			p.Done, p.Percent = false, 0
+		case state == nil: // it responds soon, or the leader finds it unreachable
+			p.Done, p.Percent = false, min(p.Percent, 99)
 		// A pass that runs with End at the replica's own point removes expired tombstones.
 		case state.End < p.Point, state.Running && state.End >= state.Point:
 			percent := 0

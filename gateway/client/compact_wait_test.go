@@ -23,7 +23,7 @@ func TestCompactionWaitsForReachableReplicas(t *testing.T) {
 			CompactionProgress{Done: true, Percent: 100}},
 		"blocked": {protocol.DescribedReplica{Node: 2, State: "replicate", Compaction: &CompactionState{Waiting: "no disk space"}},
 			CompactionProgress{Waiting: "broker 0000000000000002: no disk space"}},
-		"replicating but silent": {protocol.DescribedReplica{State: "snapshot"}, CompactionProgress{}},
+		"replicating but silent": {protocol.DescribedReplica{State: "snapshot"}, CompactionProgress{Percent: 99}},
 		"away":                   {protocol.DescribedReplica{Node: 2, State: "away"}, CompactionProgress{Done: true, Percent: 100, Unreachable: []Node{2}}},
 		"leaving":                {protocol.DescribedReplica{Role: "leaving", State: "replicate"}, CompactionProgress{Done: true, Percent: 100}},
 	} {

@@ -235,14 +235,14 @@ func TestTableFollowsAKeyToANewPartition(t *testing.T) {
 			b.put(1, 5, "late", "older")
 			b.put(1, 20, "racing", "")
 		})
-		<-time.After(tableRefresh + time.Second) // no Sync: the table finds the partition by itself
+		pass(tableRefresh + time.Second) // no Sync: the table finds the partition by itself
 		if value, _ := table.Get("moved"); string(value) != "new" {
 			t.Errorf("the moved key is %q", value)
 		}
 		b.locked(func() { b.put(0, 15, "racing", "read after its tombstone") })
 		want := map[string]string{"moved": "new", "late": "old"}
 		check(want)
-		<-time.After(2 * tableRefresh)
+		pass(2 * tableRefresh)
 		check(want)
 		if table.rows.byKey["gone"] != nil || len(table.rows.tombstones) > 0 {
 			t.Errorf("tombstones were not discarded: %v", table.rows.tombstones)
@@ -281,7 +281,7 @@ func TestTableWaitsForASlowCallback(t *testing.T) {
 		b.put(0, 0, "a", "1")
 		calls := 0
 		table, err := b.client(t).Table(t.Context(), "t", TableOnChange(func(Change) {
-			<-time.After(time.Hour)
+			pass(time.Hour)
 			calls++
 		}))
 		if err != nil || calls != 1 {

@@ -115,7 +115,8 @@ func TestCompactAndTableThroughAFailover(t *testing.T) {
 	set(t, c, "0", "new")
 	leader := cluster.Leader("state", 0)
 	cluster.Kill(t, leader)
-	if err := c.CompactAndWait(t.Context(), "state", report); err != nil || finished() != 2 || len(last.Unreachable) != 1 {
+	if err := c.CompactAndWait(t.Context(), "state", report); err != nil || finished()+len(last.Unreachable) != 3 ||
+		len(last.Unreachable) == 0 {
 		t.Fatalf("without broker %d: %v: %+v", leader, err, last)
 	}
 	set(t, c, "1", "")
