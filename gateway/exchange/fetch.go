@@ -320,6 +320,9 @@ func (f *Fetch) afford(a partitions.FetchAnswer) bool {
 // take adds an answer to the part and returns how many bytes it brought. An error after something was read is dropped: the client's next fetch will
 // meet it.
 func (p *FetchPart) take(a partitions.FetchAnswer) (brought int) {
+	if p.overlaps(a.Batches) {
+		a.Batches = nil // the client's next fetch reads them
+	}
 	err := a.Err
 	var last batch.Header
 	if n := len(a.Batches); (err == nil || a.Verified) && n > 0 {
@@ -357,6 +360,17 @@ func (p *FetchPart) take(a partitions.FetchAnswer) (brought int) {
 	p.Next = max(p.Next, last.NextOffset())
 	p.bytes += brought
 	return brought
+}
+
+// overlaps reports whether further batches would repeat offsets that the part already has. Batch
+// boundaries can change between two reads, because of a compaction pass or a new leader, and clients
+// skip only the records below the offset that they requested.
+func (p *FetchPart) overlaps(batches [][]byte) bool {
+	if len(p.Batches) == 0 || len(batches) == 0 {
+		return false
+	}
+	first, err := batch.ParseHeader(batches[0])
+	return err == nil && first.BaseOffset < p.Next
 }
 
 // giveUp ends the fetch's wait.
