@@ -96,9 +96,9 @@ lint: tools
 released: ## test compatibility with released versions, built from git; skipped if this clone lacks their commits
 	TROUPE_RELEASED=1 go test -count=1 -timeout 15m -v ./cmd/released
 
-sim: build ## run SEEDS=500 simulator seeds, and a fifth of them again with real files
+sim: build ## run SEEDS=500 simulator seeds, a fifth of them with compaction, and a tenth again with real files
 	bin/troupe-sim --seeds $(SEEDS)
-	bin/troupe-sim --seeds $$(( ($(SEEDS) + 4) / 5 )) --disk real
+	bin/troupe-sim --seeds $$(( ($(SEEDS) + 9) / 10 )) --disk real --compaction never
 
 planted: ## check that the simulator finds each planted bug through the expected invariant
 	TROUPE_PLANTED=all go test -count=1 -timeout 30m -run '^TestPlantedBugsAreFound$$' -v ./simulation

@@ -127,8 +127,8 @@ func (a *Admin) settings(name string) map[string]string {
 	if chance(a.random, 30) {
 		settings["message.timestamp.type"] = "LogAppendTime"
 	}
-	if asked := a.world.askedRetention(name); !asked.viaKafka {
-		maps.Copy(settings, asked.settings())
+	if !a.world.askedRetention(name).viaKafka {
+		maps.Copy(settings, a.world.askedSettings(name))
 	}
 	return settings
 }

@@ -6,7 +6,7 @@ import (
 )
 
 func TestStepsHaveABound(t *testing.T) {
-	w := newWorld(Config{Seed: 1})
+	w := newWorld(Config{Seed: 1, Compaction: CompactionNever})
 	defer w.cluster.cease()
 	if w.trace.steps = initialSteps; w.broken != nil {
 		t.Fatal(w.broken)

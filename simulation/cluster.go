@@ -9,7 +9,6 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -45,7 +44,7 @@ func newCluster(w *World) *Cluster {
 	}
 	for _, i := range w.options.Earlier {
 		if !c.brokers[i].absent { // who joins later has today's program
-			c.brokers[i].knows = catalog.FirstLevel
+			c.brokers[i].knows = w.options.EarlierLevel
 		}
 	}
 	return c
@@ -132,6 +131,9 @@ func (c *Cluster) Trouble() {
 		c.again(o.GossipEvery, c.gossip.err)
 		c.again(o.ChangeEvery, c.world.operator.act)
 		c.network.Trouble(c.again, c)
+		if o.Compaction {
+			c.again(absenceEvery, c.keepAway)
+		}
 	}
 	if o.FullEvery > 0 {
 		c.again(o.FullEvery, func() { c.any().fill() })

@@ -26,6 +26,8 @@ type Consumer struct {
 	// early counts answers without anything that came before the wait was over, since a moment at most a second ago.
 	early int
 	since time.Duration
+	// observe, if set, is called with every poll.
+	observe func(*oracle.Poll)
 }
 
 // position is how far a consumer has come in one partition.
@@ -181,18 +183,28 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, answ
 		Weak: w.several(), Anonymous: c.client.kafka != nil, Client: c.number, Partition: id.Partition{Topic: p.topic.ID, Number: p.number}, Invoked: invoked, Completed: w.scheduler.Now(),
 		Offset: from, LogStart: answer.LogStart, HighWatermark: answer.HighWatermark, Damaged: damaged, Term: answer.Term,
 	}
-	for _, b := range answer.Batches {
+	for i, b := range answer.Batches {
 		records, err := c.decompressor.Decode(nil, b, 1<<20)
 		if err != nil {
 			w.violate(oracle.NewViolation("damage-served", "%s received a corrupt batch from %s/%d: %v",
 				c.client.name, p.topic.Name, p.number, err))
 			return
 		}
+		header, _ := batch.ParseHeader(b) // it was decoded
+		if i > 0 {
+			previous, _ := batch.ParseHeader(answer.Batches[i-1])
+			w.violate(w.compaction.checkJump(poll.Partition, previous.NextOffset(), header.BaseOffset))
+		} else if header.BaseOffset > from {
+			w.violate(w.compaction.checkJump(poll.Partition, from, header.BaseOffset))
+		}
+		if poll.Next = 0; len(records) == 0 {
+			poll.Next = header.NextOffset()
+		}
 		for _, r := range records {
 			if r.Offset < from {
 				continue // the first batch may begin below the offset asked for
 			}
-			v, ok := oracle.DecodeValue(r.Value)
+			v, ok := w.identify(&r)
 			if !ok {
 				w.violate(oracle.NewViolation("damage-served",
 					"offset %d of %s/%d holds a record that was never produced", r.Offset, p.topic.Name, p.number))
@@ -202,9 +214,16 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, answ
 		}
 	}
 	w.polled(poll)
-	if n := len(poll.Records); n > 0 && p.next == from {
+	if c.observe != nil {
+		c.observe(poll)
+	}
+	if p.next != from {
+		return
+	}
+	if n := len(poll.Records); n > 0 {
 		p.next = poll.Records[n-1].Offset + 1
 	}
+	p.next = max(p.next, poll.Next)
 }
 
 // ReadAll reads every partition of every living topic from its start to the end that it has now, asking until it is answered.

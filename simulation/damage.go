@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/wal"
 )
@@ -31,6 +32,11 @@ type victim struct {
 
 func (v victim) segment() bool { return v.name[0] >= '0' && v.name[0] <= '9' }
 
+// compacted reports whether the file is a compacted segment or the manifest.
+func (v victim) compacted() bool {
+	return v.name == manifestFile || strings.HasPrefix(v.name, compaction.SegmentPrefix)
+}
+
 // injure damages one durable file of some topic's, while the power is off. The catalog and the register are spared: without
 // them nothing of a single broker can be served. So is a replica that is damaged already: a second stroke may take what tells
 // of the first, and with both nobody can tell it from a tear.
@@ -39,10 +45,11 @@ func (b *Broker) injure() {
 	if !w.trouble || !chance(b.damage, w.options.Damage) {
 		return
 	}
-	segments := chance(b.damage, 60)
+	segments, compacted := chance(b.damage, 60), w.options.Compaction && chance(b.damage, 70)
 	var victims []victim
 	for _, v := range b.victims() {
-		if h := w.damageMap.harmed[v.owner]; v.segment() == segments && (h == nil || !h.sick) && w.damageMap.permits(v.partition, v.owner) {
+		wanted := v.compacted() == compacted && (compacted || v.segment() == segments)
+		if h := w.damageMap.harmed[v.owner]; wanted && (h == nil || !h.sick) && w.damageMap.permits(v.partition, v.owner) {
 			victims = append(victims, v)
 		}
 	}
@@ -67,7 +74,11 @@ func (b *Broker) hurt(v victim, hit func(path string) (what Fault, low, high int
 		return false
 	}
 	h := w.damageMap.harm(v.partition, v.owner)
-	h.beside = h.beside || !v.segment()
+	h.beside = h.beside || !v.segment() && !v.compacted()
+	if v.compacted() {
+		h.compacted = true
+		w.marks.count(MarkCompactedDamaged)
+	}
 	w.trace.event("damage", what.String(), "%s: bytes [%d, %d)", path, low, high)
 	if forgotten {
 		w.replicas.pardon(v.owner)

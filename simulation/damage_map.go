@@ -122,6 +122,9 @@ func (a *DamageMap) settled(p id.Partition, among func(id.Replica) bool) {
 // whole notes that a replica's log was found whole.
 func (a *DamageMap) whole(r id.Replica) {
 	if h := a.harmed[r]; h != nil && h.sick {
-		h.sick = false
+		if h.compacted && a.world.several() {
+			a.world.marks.count(MarkCompactedRepaired)
+		}
+		h.sick, h.compacted = false, false
 	}
 }

@@ -6,7 +6,7 @@
 // and under any GOMAXPROCS. A process runs one simulation at a time, because raft takes its randomness from a global variable that the run replaces.
 //
 // Only the clock, the order of steps, the pool, the sockets and the disk are replaced. The package never reads a real clock, opens a socket or starts
-// a goroutine, and it touches files only with Config.RealDisk.
+// a goroutine, and it touches files only with Config.RealDisk or compaction.
 //
 // # Disks
 //
@@ -33,6 +33,14 @@
 //     rest (oracle/groups.go). In the end every group must have settled and read everything.
 //   - Some clusters are half upgraded: brokers that behave as the first release's do are replaced one by one (upgrade.go).
 //   - An operator adds and removes brokers and moves replicas under load (operator.go, drain_task.go).
+//
+// # Compaction
+//
+// Some seeds give records keys and compact their topics (compaction_options.go, compaction_clients.go). They
+// use real files, because the twin has no compacted segments. A checker keeps each partition's committed
+// history (compaction_history.go) and compares every manifest with the definition of compaction applied to
+// it (compaction_manifests.go). A reader may skip only the records that such a manifest has removed
+// (oracle/compaction.go). After the faults, every replica must shrink to its live keys (compaction_rest.go).
 //
 // # Several brokers
 //

@@ -20,6 +20,8 @@ type damagedReplica struct {
 	needless  bool // no member any more, and damaged as it is
 	// beside: a file beside the segments was hit, and no opening has looked at it yet.
 	beside bool
+	// compacted is set if a compacted segment or the manifest was damaged and is not repaired yet.
+	compacted bool
 }
 
 // refused looks at what one partition's answer says went wrong.
@@ -46,6 +48,9 @@ func (w *World) refused(p id.Partition, t *Topic, err error) {
 func (w *World) opened(p id.Partition, r id.Replica, found partitions.Recovered, doubted bool) {
 	harm := w.damageMap.harmed[r]
 	if damage := found.Damage; damage != nil {
+		if damage.File == manifestFile && w.replicas.group(p).inheriting {
+			return // an heir is opened before it has a manifest
+		}
 		w.damaged(p, r, fmt.Sprintf("%s, %s at byte %d", damage.Reason, damage.File, damage.At))
 	} else if harm != nil && harm.beside {
 		harm.beside = false

@@ -137,7 +137,8 @@ func (p *pipeliner) produce(b *burst) {
 	w, value := p.world, p.world.newValue()
 	builder := batch.NewBuilder(batch.None)
 	filling := p.random.IntN(w.options.UncommittedBytes / 2)
-	builder.Append(w.scheduler.rightNow()-value.Lag(), nil, value.Encode(filling), nil)
+	r := w.newRecord(b.topic, value, filling, p.random)
+	builder.Append(w.scheduler.rightNow()-value.Lag(), r.Key, r.Value, r.Headers)
 	records, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 	if err != nil {
 		w.violate(oracle.NewViolation("workload", "cannot build a batch: %v", err))

@@ -78,7 +78,7 @@ var kafkaCodes = map[int16]protocol.Code{
 	1: protocol.CodeOffsetOutOfRange, 3: protocol.CodeUnknownTopic, 5: protocol.CodeNotLeader, 6: protocol.CodeNotLeader,
 	7: protocol.CodeOutcomeUnknown, 15: protocol.CodeNotReady, 19: protocol.CodeThrottled, 45: protocol.CodeOutOfOrderSequence, 46: protocol.CodeDuplicate,
 	47: protocol.CodeFencedProducer, 56: protocol.CodeUnavailable, 59: protocol.CodeUnknownProducer, 74: protocol.CodeNotLeader, 75: protocol.CodeNotLeader,
-	78: protocol.CodeNotReady, kafkaDatedAhead: protocol.CodeInvalidBatch,
+	78: protocol.CodeNotReady, kafkaDatedAhead: protocol.CodeInvalidBatch, 87: protocol.CodeInvalidBatch,
 }
 
 // kafkaDatedAhead is INVALID_TIMESTAMP.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
 )
@@ -33,6 +34,7 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 		l.applied = s.Applied
 		checker.applied(l, s.Applied)
 	}
+	d.broker.world.compaction.leaderApplied(l, s)
 	if s.Ready {
 		checker.counts(l.partition, s)
 		d.settle(l, r)
@@ -89,10 +91,12 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 	if found.Base != nil {
 		l.before = found.Base.Term
 	}
+	l.disk, _ = d.brokerDisk.(*RealDisk)
+	d.broker.world.compaction.opened(l)
 	if h := d.broker.world.damageMap.harmed[r]; h != nil && (h.sick || h.needless) {
 		// Without the checkpoint that it continues from a log is whole, and its replica is not.
 		based := found.Base != nil || found.Newest == nil
-		if holes, err := log.Holes(); based && found.Damage == nil && err == nil && len(holes) == 0 {
+		if holes, err := log.Holes(); based && found.Damage == nil && err == nil && len(holes) == 0 && l.compactedIntact() {
 			d.broker.world.damageMap.whole(r)
 		}
 		l.trusted = found.Last + 1
@@ -122,7 +126,10 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 // recordedLog is a log whose writes the replica checker learns of.
 type recordedLog struct {
 	partitions.Log
-	checker   *ReplicaChecker
+	checker *ReplicaChecker
+	disk    *RealDisk // nil for the twin
+	// compacted holds the headers of the batches that its manifest lists, if they were checked.
+	compacted []batch.Header
 	partition id.Partition
 	replica   id.Replica
 	state     partitions.HardState // as of the last Append
@@ -155,6 +162,7 @@ func (l *recordedLog) term(i id.Index) id.Term {
 
 // Append implements partitions.Log.
 func (l *recordedLog) Append(writes []partitions.Write) error {
+	l.checker.world.compaction.appending(l, writes)
 	if err := l.Log.Append(writes); err != nil {
 		return err
 	}
@@ -162,6 +170,7 @@ func (l *recordedLog) Append(writes []partitions.Write) error {
 		w := &writes[i]
 		if s := w.Snapshot; s != nil {
 			l.checker.saved(l, s)
+			l.checker.world.compaction.checkBase(l, s)
 			l.terms, l.first, l.before = nil, s.Index+1, s.Term
 			l.checker.applied(l, s.Index)
 		}

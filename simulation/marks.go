@@ -56,6 +56,24 @@ const (
 	MarkDismissed       // a broker left for ever
 	MarkSpareless       // a broker could not leave: too few were left
 	MarkHalfUpgraded    // a cluster at rest had brokers of two programs, and upgraded them then
+
+	// The marks of runs with compaction.
+	MarkCompacted        // a replica installed a manifest with a higher compacted end
+	MarkSpilled          // a pass moved keys or selected records to a temporary file
+	MarkSegmentKept      // a new manifest lists both an old compacted segment and a new one
+	MarkSegmentsMerged   // a new compacted segment covers offsets of several old ones
+	MarkPurged           // a pass removed a tombstone that was the newest record of its key
+	MarkKeylessKept      // a pass kept a record without a key
+	MarkKeylessRefused   // a compacted topic rejected a record without a key
+	MarkPolicySwitched   // compaction was turned on or off
+	MarkPassForced       // a leader accepted a request to compact
+	MarkTableRead        // a reader restored a compacted partition within delete.retention.ms
+	MarkCompactedDamaged // a compacted segment or a manifest was damaged
+	MarkCompactedAtRest  // a partition came to rest within its bounds, with all tombstones purged
+
+	// The marks of runs with compaction and several brokers.
+	MarkPulled            // a replica installed a manifest from a peer
+	MarkCompactedRepaired // a replica with a damaged compacted segment or manifest was repaired
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -69,6 +87,8 @@ var markNames = [markKinds]string{
 	"taken-over", "member-out",
 	"installed", "install-finished", "stale-answer", "replaced", "hole-filled", "caught-up", "withheld",
 	"moved", "led-on-moving", "dismissed", "spareless", "half-upgraded",
+	"compacted", "spilled", "segment-kept", "segments-merged", "purged", "keyless-kept", "keyless-refused",
+	"policy-switched", "pass-forced", "table-read", "compacted-damaged", "compacted-at-rest", "pulled", "compacted-repaired",
 }
 
 // String returns the mark's name.
@@ -86,13 +106,16 @@ func (m *Marks) Add(other Marks) {
 	}
 }
 
-// Missing lists the kinds that were never seen and could have been; several and single tell that some run had several brokers, or one.
-func (m Marks) Missing(several, single bool) []Mark {
+// Missing lists the kinds that were never seen and could have been; several and single tell that some run had several brokers, or one,
+// and compacted that some run had compaction.
+func (m Marks) Missing(several, single, compacted bool) []Mark {
 	var missing []Mark
 	for i, n := range m {
 		possible := several || Mark(i) < firstMarkOfSeveral
 		if Mark(i) == MarkDamageRead {
 			possible = single
+		} else if Mark(i) >= MarkCompacted {
+			possible = compacted && (several || Mark(i) < MarkPulled)
 		}
 		if n == 0 && possible {
 			missing = append(missing, Mark(i))

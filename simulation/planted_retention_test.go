@@ -6,15 +6,15 @@ var plantedInRetention = []bug{
 		name: "retention.ms=-1 becomes a limit under compact,delete",
 		changes: []change{{"gateway/kafka/alter_configs.go", "	if state.Level < catalog.KafkaParity || t.LegacyPolicy",
 			`	if command.Set["cleanup.policy"] == "compact,delete" && command.Set["retention.ms"] == "-1" {
-		command.Set["retention.ms"] = "7000"
+		command.Set["retention.ms"] = "500"
 	}
 	if state.Level < catalog.KafkaParity || t.LegacyPolicy`}},
-		found: []string{"deleted-unasked"},
+		found: []string{"deleted-unasked"}, compaction: true, nodes: "1", length: "1s", faults: "none",
 	},
 	{
 		name:    "retention applies under compact alone",
 		changes: []change{{"partitions/catalog/effective.go", "strings.Contains(t.value(CleanupPolicy), policyDelete)", `strings.Contains("", "")`}},
-		found:   []string{"deleted-unasked"},
+		found:   []string{"deleted-unasked"}, compaction: true, nodes: "1", length: "4s", faults: "none",
 	},
 	{
 		name:    "retention.bytes is a maximum",

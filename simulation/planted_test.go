@@ -29,6 +29,10 @@ type bug struct {
 	length  string // of the runs, for what needs a rare fault; "": 20s
 	faults  string // which kinds of fault happen; "": all
 	disk    string // where logs are kept; "": on the twin's
+	// compaction is set if the bug needs compacted topics. Otherwise no seed has any.
+	compaction bool
+	// scenario, if set, is run with different seeds instead of random faults and load.
+	scenario string
 }
 
 // The bugs of one broker: each takes away something that the promises rest on, and must be found by one of the named invariants within 50
@@ -97,6 +101,21 @@ var planted = []bug{
 	},
 }
 
+// flags returns the simulator's flags for the runs that find the bug.
+func (b bug) flags() []string {
+	if b.scenario != "" {
+		return []string{"--scenario", filepath.Join("scenarios", b.scenario+".txt")}
+	}
+	mode := CompactionNever
+	if b.compaction {
+		mode = CompactionAlways
+	}
+	return []string{
+		"--nodes", cmp.Or(b.nodes, "0"), "--length", cmp.Or(b.length, "20s"), "--disk", cmp.Or(b.disk, "twin"),
+		"--faults", cmp.Or(b.faults, "all"), "--compaction", string(mode),
+	}
+}
+
 // everyPlanted is set by `make planted`: then all bugs are looked for, on all ranges of seeds. Otherwise on one range, and only
 // those of one broker and the ones that show soonest.
 const everyPlanted = "TROUPE_PLANTED"
@@ -107,7 +126,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	}
 	bugs, ranges := slices.Concat(planted, plantedAmongSeveral), []string{"0"}
 	if os.Getenv(everyPlanted) != "" {
-		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups), []string{"0", "1000", "2000"}
+		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction), []string{"0", "1000", "2000"}
 	}
 	binary := plant(t)
 	// What is found with a bug must not be found without.
@@ -128,7 +147,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 // crash above all, does not count.
 func find(t *testing.T, binary, from string, b bug) {
 	t.Helper()
-	run := exec.Command(binary, "--seed", from, "--seeds", "150", "--nodes", cmp.Or(b.nodes, "0"), "--length", cmp.Or(b.length, "20s"), "--disk", cmp.Or(b.disk, "twin"), "--faults", cmp.Or(b.faults, "all"), "--jobs", "1", "--json")
+	run := exec.Command(binary, append(b.flags(), "--seed", from, "--seeds", "150", "--jobs", "1", "--json")...)
 	run.Env = append(os.Environ(), plantedBug+"="+b.name)
 	out, err := run.StdoutPipe()
 	must(t, err)
@@ -175,7 +194,7 @@ func plant(t *testing.T) string {
 	must(t, err)
 	directory := t.TempDir()
 	sources, variants := map[string]string{}, map[string]map[int]string{} // by file; variants also by the function's number
-	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups) {
+	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction) {
 		changed := map[string]string{}
 		for _, c := range b.changes {
 			if sources[c.file] == "" {

@@ -64,6 +64,7 @@ type Producer struct {
 	id         id.Producer // 0: none yet, or not idempotent
 	epoch      int16
 	streams    []*stream
+	keyless    bool // it sends some records without a key to topics with keys
 	probed     bool // Probe has sent everything
 }
 

@@ -16,7 +16,9 @@ type readRecorder struct {
 
 // Fetch implements gateway.Broker.
 func (r readRecorder) Fetch(p id.Partition, f partitions.Fetch, done func(partitions.FetchAnswer)) (giveUp func()) {
+	check := r.broker.world.compaction.fetching(p, f.Offset)
 	return r.Router.Fetch(p, f, func(a partitions.FetchAnswer) {
+		check(&a)
 		r.answers(p, a.Term, a.Err)
 		done(a)
 	})

@@ -21,9 +21,11 @@ type realDevice struct {
 	// lost are files of which a failed syncfs dropped pages. Their next fsync tells.
 	lost map[*inode]bool
 	// rolled is told of each segment that was begun.
-	rolled  func()
-	inPlace bool // a hard state was written where one stood
-	done    int  // steps
+	rolled func()
+	// renaming is called before a file is renamed.
+	renaming func(path string)
+	inPlace  bool // a hard state was written where one stood
+	done     int  // steps
 }
 
 // tailEnd is a last segment. Up to settled its bytes are the synced ones.
@@ -51,6 +53,9 @@ func (d *realDevice) Do(s wal.Step, do func() error) error {
 	}
 	if s.Kind == wal.StepSyncAll && !chance(d.random, syncAllPercent) {
 		return wal.ErrAlone
+	}
+	if s.Kind == wal.StepRename {
+		d.renaming(s.Path)
 	}
 	err := d.step(s.Kind.String(), d.nameOf(s.Path), len(s.Bytes))
 	d.done++

@@ -31,7 +31,7 @@ func openRealDisk(w *World, device *Device, mirror *Mirror, path string) (*RealD
 	d := &RealDisk{world: w, mirror: mirror, logs: map[id.Replica]*realLog{}, doubted: map[id.Replica]bool{}}
 	d.device = &realDevice{
 		Device: device, mirror: mirror, segmentBytes: int64(w.options.SegmentBytes), tails: map[string]*tailEnd{}, lost: map[*inode]bool{},
-		rolled: func() { w.marks.count(MarkRoll) },
+		rolled: func() { w.marks.count(MarkRoll) }, renaming: d.checkManifestRename,
 	}
 	mirror.layOut(path)
 	var awake func() int // any number

@@ -42,6 +42,8 @@ type group struct {
 	voters, voted int
 	joint         bool
 	changed       time.Duration
+	// inheriting is set from a recovery until a replica leads again.
+	inheriting bool
 	// sealed: those who voted before the last change are needed no more.
 	sealed bool
 	// fewest is the smallest number of replicas that anybody wanted of it lately; 0: nobody has said. since tells when.
@@ -60,6 +62,7 @@ type entrySum struct {
 	sum      uint32
 	before   id.Term // of the entry in front; 0: not known
 	time     id.Timestamp
+	kind     partitions.EntryType
 	batch    bool
 	header   batch.Header
 	only     id.Replica    // the one replica that has appended it; 0 if several have
@@ -162,7 +165,7 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 	g := l.group(p)
 	key := entryKey{e.Index, e.Term}
 	sum := entrySum{sum: crc32.Checksum(e.Payload, castagnoli) ^ uint32(e.Type)<<24 ^ uint32(e.AppendTime), before: before, time: e.AppendTime}
-	sum.size, sum.appended = len(e.Payload), l.world.scheduler.Now()
+	sum.kind, sum.size, sum.appended = e.Type, len(e.Payload), l.world.scheduler.Now()
 	was, known := g.entries[key]
 	if known && was.only != r {
 		was.only = 0
@@ -253,6 +256,8 @@ func (l *ReplicaChecker) applied(log *recordedLog, through id.Index) {
 				r, p, i, term, known))
 		}
 	}
+	last := id.Index(len(g.committed))
+	l.world.compaction.committed(g, entryKey{last, g.term(last)})
 }
 
 // term is that of a committed entry; 0 where none is known.
@@ -287,6 +292,9 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 			i, g.partition, r, e.time, g.time))
 	}
 	g.time = max(g.time, e.time)
+	if e.kind == partitions.EntryGap {
+		g.next = -1
+	}
 	if !e.batch {
 		return
 	}
@@ -326,7 +334,7 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 			l.world.marks.count(MarkLedOnMoving)
 		}
 	}
-	g.leaders[term], g.leader = r, r
+	g.leaders[term], g.leader, g.inheriting = r, r, false
 	l.world.trace.event("leader", "elected", "replica %d of %v in term %d, with entries up to %d", r, p, term, log.first+id.Index(len(log.terms))-1)
 	for later := range g.leaders { // any order: whether there is one
 		if later > term {
@@ -349,7 +357,10 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 }
 
 // forget drops what is known of a partition whose only replica may have lost its end by the stated limit.
-func (l *ReplicaChecker) forget(p id.Partition) { delete(l.groups, p) }
+func (l *ReplicaChecker) forget(p id.Partition) {
+	delete(l.groups, p)
+	l.world.compaction.forget(p)
+}
 
 // pardon drops what a replica voted, where the stated limit lets it forget that.
 func (l *ReplicaChecker) pardon(r id.Replica) {

@@ -75,6 +75,7 @@ func (l *recordedLog) SaveCheckpoint(c *partitions.Checkpoint) error {
 // DropFront implements partitions.Log.
 func (l *recordedLog) DropFront(base *partitions.Checkpoint) error {
 	l.checker.saved(l, base)
+	l.checker.world.compaction.checkBase(l, base)
 	if err := l.Log.DropFront(base); err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ type story struct {
 
 func newStory() *story {
 	w := &World{trace: NewTrace(nil), cluster: &Cluster{}, scheduler: &Scheduler{}}
-	w.operator = &Operator{world: w}
+	w.operator, w.compaction = &Operator{world: w}, newCompactionChecker(w)
 	s := &story{ReplicaChecker: newReplicaChecker(w), logs: map[id.Replica]*recordedLog{}}
 	for r := id.Replica(1); r <= 3; r++ {
 		s.begun(somewhere, r, id.Node(r))

@@ -84,8 +84,9 @@ func (c *ReplicaChecker) judgeAges(g *group, kept askedRetention, gone, before i
 		if batch.header.BaseOffset >= before {
 			break
 		}
-		switch young, age := batch.header.MaxTimestamp, w.scheduler.Now()-batch.appended; {
-		case batch.header.NextOffset() <= gone:
+		young, remains := w.compaction.newestRemaining(g.partition, &batch.header, before)
+		switch age := w.scheduler.Now() - batch.appended; {
+		case batch.header.NextOffset() <= gone || !remains:
 		case latest-young <= id.Timestamp(kept.millis):
 			w.violate(oracle.NewViolation("deleted-young",
 				"%v has retention.ms=%d and was trimmed to offset %d, but the batch at offset %d had not expired: "+
@@ -130,11 +131,16 @@ func (w *World) bounded() bool {
 			return false
 		}
 		s := newest.shown.Status()
+		segment := int64(w.options.SegmentBytes + w.options.CompactionLimits.SegmentBytes)
 		// Frames can double the size of small batches, and the oldest segment stays whole.
-		if kept.bySize() && s.Log.Bytes > 2*(kept.bytes+int64(w.options.SegmentBytes))+checkpointsMost {
+		if kept.bySize() && s.Log.Bytes > 2*(kept.bytes+segment)+checkpointsMost {
 			return false
 		}
-		if first, found := w.replicas.group(p).first(s.LogStart); found && kept.byAge() && !jumped && w.scheduler.rightNow()-first > id.Timestamp(kept.millis)+lookedAtEvery {
+		first, found := w.replicas.group(p).first(s.LogStart)
+		if s.LogStart < s.Compaction.End {
+			first, found = newest.firstCompacted(s.LogStart)
+		}
+		if found && kept.byAge() && !jumped && w.scheduler.rightNow()-first > id.Timestamp(kept.millis)+lookedAtEvery {
 			return false
 		}
 	}

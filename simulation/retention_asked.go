@@ -23,12 +23,15 @@ type askedRetention struct {
 // askedRetention returns what clients ask for whenever they create a topic of the given name.
 func (w *World) askedRetention(topic string) askedRetention {
 	a := askedRetention{millis: -1, bytes: -1}
-	// The first release has no retention, and scenarios need their records to stay.
-	if w.cluster.begins() < catalog.Retention || w.options.TrimEvery == 0 {
+	compaction := w.askedCompaction(topic)
+	// The first release has no retention, and scenarios need their records to stay. A topic that
+	// switches between compact and delete has no limits, which would apply only part of the time.
+	if w.cluster.begins() < catalog.Retention || w.options.TrimEvery == 0 || compaction.legacy ||
+		compaction.switched && compaction.policy == policyCompact {
 		return a
 	}
 	r := w.streams.Named("retention of " + topic)
-	a.viaKafka = strings.HasPrefix(topic, "steady-") && chance(r, 50)
+	a.viaKafka = strings.HasPrefix(topic, "steady-") && chance(r, 50) && w.cluster.begins() >= catalog.KafkaParity
 	kind := r.IntN(100)
 	if kind < 30 {
 		a.millis = int64(between(r, 1000, 8000))
@@ -39,7 +42,9 @@ func (w *World) askedRetention(topic string) askedRetention {
 	if w.cluster.begins() >= catalog.KafkaParity && chance(r, 5) {
 		a.millis, a.bytes = min(a.millis, 0), min(a.bytes, 0)
 	}
-	if a.viaKafka {
+	if compaction.permanent() {
+		a.policy = compaction.policy
+	} else if a.viaKafka && !compaction.switched {
 		a.policy = []string{"", "delete"}[r.IntN(2)]
 	}
 	return a
@@ -66,7 +71,17 @@ func (a askedRetention) settings() map[string]string {
 // setRetentionViaKafka sets a topic's retention with IncrementalAlterConfigs, and retries until
 // that succeeds.
 func (a *Admin) setRetentionViaKafka(t *Topic) {
-	settings := a.world.askedRetention(t.Name).settings()
+	a.alterViaKafka(t, a.world.askedSettings(t.Name), func(ok bool) {
+		if !ok {
+			a.later(func() { a.setRetentionViaKafka(t) })
+			return
+		}
+		a.world.trace.event("catalog", "retention", "%s has %+v", t.Name, a.world.askedRetention(t.Name))
+	})
+}
+
+// alterViaKafka sends one IncrementalAlterConfigs request.
+func (a *Admin) alterViaKafka(t *Topic, settings map[string]string, done func(ok bool)) {
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		resource.Configs = append(resource.Configs,
@@ -74,10 +89,6 @@ func (a *Admin) setRetentionViaKafka(t *Topic) {
 	}
 	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 	a.kafka.Ask(a.kafka.Bootstrap(), req, a.world.options.Patience, func(resp kmsg.Response, err error) {
-		if err != nil || resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode != 0 {
-			a.later(func() { a.setRetentionViaKafka(t) })
-			return
-		}
-		a.world.trace.event("catalog", "retention", "%s has %+v", t.Name, a.world.askedRetention(t.Name))
+		done(err == nil && resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode == 0)
 	})
 }

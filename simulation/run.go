@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
 )
@@ -25,6 +27,8 @@ type Config struct {
 	// RealDisk lets the production wal keep the logs, over real files, in place of its twin. The run has the process's working
 	// directory for itself then.
 	RealDisk bool
+	// Compaction says whether the run has compacted topics. If it has, RealDisk is implied.
+	Compaction CompactionMode
 	// calm: the seed draws no fault.
 	calm bool
 }
@@ -37,22 +41,23 @@ const patienceAtRest = 60 * time.Second
 
 // Report is what became of a run.
 type Report struct {
-	Scenario  string `json:",omitempty"` // its name, where that is what was run
-	Seed      uint64
-	RealDisk  bool `json:",omitempty"`
-	Options   Options
-	Length    time.Duration
-	Simulated time.Duration // virtual time that passed in all
-	Steps     uint64
-	Sends     int
-	Acked     int
-	Unknown   int
-	Records   int
-	Polls     int
-	Faults    Faults
-	Marks     Marks
-	Hash      string
-	Violation *oracle.Violation `json:",omitempty"`
+	Scenario   string `json:",omitempty"` // its name, where that is what was run
+	Seed       uint64
+	RealDisk   bool           `json:",omitempty"`
+	Compaction CompactionMode `json:",omitempty"`
+	Options    Options
+	Length     time.Duration
+	Simulated  time.Duration // virtual time that passed in all
+	Steps      uint64
+	Sends      int
+	Acked      int
+	Unknown    int
+	Records    int
+	Polls      int
+	Faults     Faults
+	Marks      Marks
+	Hash       string
+	Violation  *oracle.Violation `json:",omitempty"`
 	// Choice is what of the seed was to come to pass. Struck and Done are what did, of faults and of operations.
 	Choice Choice
 	Struck Selection
@@ -71,6 +76,9 @@ func (r *Report) Replay() string {
 	if r.RealDisk {
 		disk = " --disk real"
 	}
+	if r.Compaction != CompactionAuto {
+		disk += " --compaction " + string(r.Compaction)
+	}
 	return fmt.Sprintf("go run ./cmd/troupe-sim --seed %d --nodes %d --length %v%s%s --trace", r.Seed, r.Options.Nodes, r.Length, disk, r.Choice.flags())
 }
 
@@ -80,7 +88,7 @@ func Run(c Config) *Report {
 	if c.Length == 0 {
 		c.Length = DefaultLength
 	}
-	if c.RealDisk {
+	if c.realFiles() {
 		leave, err := enterRoot()
 		demand(err)
 		defer leave()
@@ -102,8 +110,9 @@ func (w *World) takeRandomness() (giveBack func()) {
 func newWorld(c Config) *World {
 	streams := Streams{c.Seed}
 	w := &World{
-		streams: streams, realFiles: c.RealDisk, options: drawOptions(streams.Named("options")), trace: NewTrace(c.Trace),
+		streams: streams, realFiles: c.realFiles(), options: drawOptions(streams.Named("options")), trace: NewTrace(c.Trace),
 		deleted: map[id.Partition]bool{}, given: map[given]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{}, plan: &Plan{choice: c.Choice},
+		asked: map[string]askedCompaction{}, keyed: map[oracle.Value]batch.Record{},
 	}
 	if w.options.Nodes = drawNodes(streams.Named("nodes")); c.Nodes > 0 {
 		w.options.Nodes = c.Nodes
@@ -116,15 +125,19 @@ func newWorld(c Config) *World {
 	w.options.AwakeLogs = drawAwake(streams.Named("awake logs"))
 	upgrade := streams.Named("upgrade")
 	w.options.Earlier, w.options.UpgradeEvery = drawEarlier(upgrade, w.options.Nodes), time.Duration(between(upgrade, 2000, 20_000))*time.Millisecond
+	w.options.EarlierLevel = catalog.FirstLevel
 	w.scheduler = NewScheduler(streams.Named("scheduler"), w.trace)
 	w.trace.now, w.plan.now = w.scheduler.Now, w.scheduler.Now
 	w.options.Faults = c.Choice.Faults
 	w.options.Damage, w.options.Weather = drawDamage(streams.Named("damage")), drawWeather(streams.Named("weather"))
+	if c.compacts() {
+		w.options.enableCompaction(streams.Named("compaction limits"))
+	}
 	if c.calm {
 		w.options.calm()
 	}
 	w.replicas, w.damageMap, w.operator = newReplicaChecker(w), newDamageMap(w), newOperator(w)
-	w.cluster = newCluster(w)
+	w.cluster, w.compaction = newCluster(w), newCompactionChecker(w)
 	w.scheduler.after = w.cluster.afterStep
 	w.leaderProbe, w.security = newLeaderProbe(w), newSecurityAdmin(w)
 	return w
@@ -180,6 +193,9 @@ func (w *World) rest(admin *Admin) {
 	if !w.reach("write", func() bool { return probe.probed && probe.settled() }) {
 		return
 	}
+	if !w.finishCompaction() {
+		return
+	}
 	w.trace.event("run", "read", "all partitions, from the start")
 	reader, kafka := newConsumer(w, len(w.consumers)), w.lastKafkaReader()
 	reader.ReadAll()
@@ -220,7 +236,7 @@ func (w *World) reach(phase string, settled func() bool) bool {
 
 // describe says for a report what the brokers are doing, and what clients wait for.
 func (w *World) describe() string {
-	s := w.cluster.describe() + w.operator.describe() + w.security.describe()
+	s := w.cluster.describe() + w.operator.describe() + w.security.describe() + w.compaction.describe()
 	for _, p := range w.producers {
 		for _, st := range p.streams {
 			for _, b := range st.window {
@@ -268,6 +284,7 @@ func (w *World) startClients(admin *Admin) {
 		w.members = append(w.members, newMember(w, i))
 		w.members[i].Start()
 	}
+	w.startCompactionClients()
 	newTrimmer(w).Start()
 	w.security.Start()
 	admin.Start()
@@ -285,7 +302,7 @@ func (w *World) settled() bool {
 
 func (w *World) report(c Config) *Report {
 	r := &Report{
-		Seed: c.Seed, RealDisk: c.RealDisk, Options: w.options, Length: c.Length, Simulated: w.scheduler.Now(), Steps: w.trace.steps,
+		Seed: c.Seed, RealDisk: c.RealDisk, Compaction: c.Compaction, Options: w.options, Length: c.Length, Simulated: w.scheduler.Now(), Steps: w.trace.steps,
 		Sends: len(w.history.Sends), Polls: len(w.history.Polls), Faults: w.plan.Faults, Marks: w.marks,
 		Hash: fmt.Sprintf("%016x", w.trace.Hash()), Violation: w.broken,
 		Choice: c.Choice, Struck: w.plan.struck(), Done: w.plan.done(), Loaded: w.loaded, strikes: w.plan.strikes,

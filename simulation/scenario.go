@@ -38,6 +38,7 @@ type Scenario struct {
 	checkpoint int           // bytes between two checkpoints
 	scrub      int           // bytes of old segments that a broker verifies in a second
 	replace    time.Duration // without a broker, until its replicas are made anew elsewhere
+	trimDelay  time.Duration // see Options.TrimDelay
 	lines      []line
 }
 
@@ -45,6 +46,7 @@ type Scenario struct {
 type layout struct {
 	name                 string
 	partitions, replicas int
+	compacted            bool
 }
 
 // line is one thing that happens at its time.
@@ -74,7 +76,7 @@ const (
 
 // ParseScenario reads a scenario. The name is what errors call it.
 func ParseScenario(name, text string) (*Scenario, error) {
-	s := &Scenario{Name: name, Seed: scenarioSeed, brokers: 1, machines: 1, segment: 1 << 16, checkpoint: 1 << 14, replace: mostTime}
+	s := &Scenario{Name: name, Seed: scenarioSeed, brokers: 1, machines: 1, segment: 1 << 16, checkpoint: 1 << 14, replace: mostTime, trimDelay: time.Second}
 	known := map[string]bool{} // names that lines have given to brokers so far
 	lines := bufio.NewScanner(strings.NewReader(text))
 	lines.Buffer(nil, longestLine)
@@ -132,9 +134,24 @@ var fates = []Fault{FaultLostAll, FaultKeptAll, FaultLostSuffix, FaultLostPages,
 // Run runs the scenario. Like the Run of a seed, only one may run in a process at a time.
 func (s *Scenario) Run(trace io.Writer) *Report {
 	c := Config{Seed: s.Seed, Nodes: s.machines, Trace: trace, calm: true, Choice: Choice{Faults: only(fates)}}
+	if c.Compaction = s.compaction(); c.realFiles() {
+		leave, err := enterRoot()
+		demand(err)
+		defer leave()
+	}
 	w := newWorld(c)
+	defer w.cluster.cease()
+	for _, t := range s.topics {
+		var asked askedCompaction
+		if t.compacted {
+			asked = scenarioCompaction
+			asked.replicas = t.replicas
+		}
+		w.asked[t.name] = asked
+	}
 	w.options.SegmentBytes, w.options.Checkpoint, w.options.ReplaceAfter = s.segment, s.checkpoint, s.replace
 	w.options.Topics, w.options.ScrubBytes = len(s.topics), int64(s.scrub)
+	w.options.TrimDelay = s.trimDelay
 	for _, b := range w.cluster.brokers[s.brokers:] {
 		b.absent = true
 	}

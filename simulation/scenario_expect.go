@@ -22,17 +22,18 @@ var conditions = map[string]struct {
 	usage string
 	read  func(*words) (condition, error)
 }{
-	"leader":   {"leader TOPIC[/PARTITION] [is [not] BROKER]", (*words).leading},
-	"writes":   {"writes TOPIC[/PARTITION]", func(w *words) (condition, error) { return w.writing(true) }},
-	"no-write": {"no-write TOPIC[/PARTITION]", func(w *words) (condition, error) { return w.writing(false) }},
-	"consumed": {"consumed TOPIC[/PARTITION]", (*words).consumed},
-	"holds":    {"holds BROKER TOPIC[/PARTITION]", (*words).holding},
-	"replicas": {"replicas TOPIC[/PARTITION] on BROKER[,BROKER]", (*words).placed},
-	"balanced": {"balanced", (*words).balanced},
-	"empty":    {"empty BROKER[,BROKER]", (*words).emptied},
-	"gone":     {"gone BROKER[,BROKER]", (*words).departed},
-	"up":       {"up (BROKER[,BROKER]|all)", (*words).upright},
-	"mark":     {"mark NAME", (*words).marked},
+	"leader":    {"leader TOPIC[/PARTITION] [is [not] BROKER]", (*words).leading},
+	"writes":    {"writes TOPIC[/PARTITION]", func(w *words) (condition, error) { return w.writing(true) }},
+	"no-write":  {"no-write TOPIC[/PARTITION]", func(w *words) (condition, error) { return w.writing(false) }},
+	"consumed":  {"consumed TOPIC[/PARTITION]", (*words).consumed},
+	"holds":     {"holds BROKER TOPIC[/PARTITION]", (*words).holding},
+	"compacted": {"compacted BROKER TOPIC[/PARTITION]", (*words).compacted},
+	"replicas":  {"replicas TOPIC[/PARTITION] on BROKER[,BROKER]", (*words).placed},
+	"balanced":  {"balanced", (*words).balanced},
+	"empty":     {"empty BROKER[,BROKER]", (*words).emptied},
+	"gone":      {"gone BROKER[,BROKER]", (*words).departed},
+	"up":        {"up (BROKER[,BROKER]|all)", (*words).upright},
+	"mark":      {"mark NAME", (*words).marked},
 }
 
 // expecting reads what must be so: at once, at the latest after a while, or all the while.

@@ -24,13 +24,17 @@ var settings = map[string]struct {
 		s.machines = s.brokers
 		return err
 	}},
-	"topic":   {"topic NAME [partitions NUMBER] [replicas NUMBER]", (*Scenario).topic},
+	"topic":   {"topic NAME [partitions NUMBER] [replicas NUMBER] [compacted]", (*Scenario).topic},
 	"segment": {"segment BYTES", func(s *Scenario, w *words) (err error) { s.segment, err = w.number("bytes", 1<<10, 1<<24); return err }},
 	"checkpoint": {"checkpoint BYTES", func(s *Scenario, w *words) (err error) {
 		s.checkpoint, err = w.number("bytes", 1<<10, 1<<24)
 		return err
 	}},
 	"scrub": {"scrub BYTES", func(s *Scenario, w *words) (err error) { s.scrub, err = w.number("bytes", 0, 1<<24); return err }},
+	"trim-delay": {"trim-delay DURATION", func(s *Scenario, w *words) (err error) {
+		s.trimDelay, err = w.duration("duration", time.Second)
+		return err
+	}},
 	"replace": {"replace DURATION", func(s *Scenario, w *words) (err error) {
 		s.replace, err = w.duration("duration", time.Second)
 		return err
@@ -97,6 +101,7 @@ func (s *Scenario) topic(w *words) (err error) {
 			return fmt.Errorf("invalid replication factor %d: must be 1, 3 or 5", t.replicas)
 		}
 	}
+	t.compacted = w.word("compacted")
 	s.topics = append(s.topics, t)
 	return nil
 }

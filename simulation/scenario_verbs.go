@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"troupe/partitions/catalog"
+	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
 
@@ -23,6 +25,8 @@ var verbs = map[string]verb{
 	"produce": {"produce TOPIC[/PARTITION] every DURATION [for DURATION] [through BROKER]", (*words).producing},
 	"consume": {"consume TOPIC", (*words).consuming},
 	"trim":    {"trim TOPIC[/PARTITION]", (*words).trimming},
+	"restore": {"restore TOPIC", (*words).restoring},
+	"policy":  {"policy TOPIC (compact|delete)", (*words).switching},
 
 	"kill":   {"kill (BROKER[,BROKER]|all)", each(func(p *script, b *Broker) error { return b.fall(false) })},
 	"unplug": {"unplug (BROKER[,BROKER]|all)", each(func(p *script, b *Broker) error { return b.fall(true) })},
@@ -36,6 +40,7 @@ var verbs = map[string]verb{
 	"drain":        {"drain BROKER[,BROKER] [undo]", (*words).draining},
 	"decommission": {"decommission BROKER[,BROKER]", each((*script).decommission)},
 	"assign":       {"assign TOPIC[/PARTITION] BROKER[,BROKER]", (*words).assigning},
+	"recover":      {"recover TOPIC[/PARTITION] from BROKER", (*words).recovering},
 
 	"clock": {"clock BROKER (ahead|behind) DURATION", (*words).misdating},
 
@@ -43,7 +48,7 @@ var verbs = map[string]verb{
 	"heal":      {"heal", func(*words) (action, error) { return (*script).heal, nil }},
 	"fill":      {"fill (BROKER[,BROKER]|all) [partly]", (*words).filling},
 	"free":      {"free (BROKER[,BROKER]|all)", each((*script).free)},
-	"corrupt":   {"corrupt BROKER TOPIC[/PARTITION] (flip|zero|cut)", (*words).corrupting},
+	"corrupt":   {"corrupt BROKER TOPIC[/PARTITION] (flip|zero|cut) [compacted|manifest]", (*words).corrupting},
 	"expect":    {"expect CONDITION [(within|for) DURATION]", (*words).expecting},
 }
 
@@ -195,7 +200,8 @@ func (p *script) heal() error {
 	return nil
 }
 
-// corrupting damages the middle of a partition's oldest segment, on the disk of a broker that is down.
+// corrupting damages the middle of a partition's oldest segment, oldest compacted segment or
+// manifest, on the disk of a broker that is down.
 func (w *words) corrupting() (action, error) {
 	who, err := w.broker()
 	if err != nil {
@@ -209,21 +215,31 @@ func (w *words) corrupting() (action, error) {
 	if !ok {
 		err = errors.New("expected \"flip\", \"zero\" or \"cut\"")
 	}
+	file := "0"
+	if w.word("compacted") {
+		file = compaction.SegmentPrefix
+	} else if w.word(manifestFile) {
+		file = manifestFile
+	}
 	return func(p *script) error {
 		found, err := who(p)
 		if err != nil {
 			return err
 		}
-		return p.corrupt(found[0], at.in(p)[0], how)
+		return p.corrupt(found[0], at.in(p)[0], file, how)
 	}, err
 }
 
-func (p *script) corrupt(b *Broker, at id.Partition, how Fault) error {
+// corrupt damages the first file whose name has the given prefix.
+func (p *script) corrupt(b *Broker, at id.Partition, prefix string, how Fault) error {
 	if !b.life.over {
 		return fmt.Errorf("%s is running: kill, unplug or stop it first", b.name)
 	}
+	if p.world.realFiles {
+		b.cutPower() // real files are accessible only after a power loss
+	}
 	for _, v := range b.victims() {
-		if v.partition != at || !v.segment() {
+		if v.partition != at || !strings.HasPrefix(v.name, prefix) {
 			continue
 		}
 		if !p.world.damageMap.permits(v.partition, v.owner) {
@@ -240,13 +256,13 @@ func (p *script) corrupt(b *Broker, at id.Partition, how Fault) error {
 		noted := func(what Fault, _ string) bool { p.world.plan.count(what); return true }
 		if !b.hurt(v, hit, noted) {
 			return fmt.Errorf(
-				"cannot corrupt the replica on %s: %s is too short, so the damage would look like a torn write; "+
-					"produce more records first",
+				"on %s, %s is too short to corrupt, because the damage would look like a torn write: produce more "+
+					"records first",
 				b.name, v.name)
 		}
 		return nil
 	}
-	return fmt.Errorf("%s has no segment of %v", b.name, at)
+	return fmt.Errorf("%s has no such file of %v", b.name, at)
 }
 
 func (p *script) wait(most time.Duration, until func() bool) bool {

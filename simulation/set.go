@@ -18,6 +18,7 @@ type Set struct {
 	Marks     Marks
 	Several   bool // some run had several brokers
 	Single    bool // some run had one
+	Compacted int  // runs that had compaction
 	Chosen    bool // some run left out what was not chosen
 }
 
@@ -33,6 +34,9 @@ func (s *Set) Add(r *Report) {
 	s.Chosen = s.Chosen || r.Choice.flags() != ""
 	s.Several = s.Several || r.Options.Nodes > 1
 	s.Single = s.Single || r.Options.Nodes <= 1
+	if r.Options.Compaction {
+		s.Compacted++
+	}
 	s.Simulated += r.Simulated
 	s.Steps += r.Steps
 	s.Sends += r.Sends
@@ -55,7 +59,7 @@ func (s *Set) Err() error {
 	if missing := s.Faults.Missing(s.Several); len(missing) > 0 {
 		return fmt.Errorf("in %d runs these faults were never injected: %v", s.Runs, missing)
 	}
-	if missing := s.Marks.Missing(s.Several, s.Single); len(missing) > 0 {
+	if missing := s.Marks.Missing(s.Several, s.Single, s.Compacted > 0); len(missing) > 0 {
 		return fmt.Errorf("in %d runs these recovery paths were never reached: %v", s.Runs, missing)
 	}
 	return nil

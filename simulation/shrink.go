@@ -65,7 +65,10 @@ type part struct {
 }
 
 func configOf(r *Report) Config {
-	return Config{Seed: r.Seed, Length: r.Length, Nodes: r.Options.Nodes, RealDisk: r.RealDisk, Choice: r.Choice}
+	return Config{
+		Seed: r.Seed, Length: r.Length, Nodes: r.Options.Nodes, RealDisk: r.RealDisk, Choice: r.Choice,
+		Compaction: r.Compaction,
+	}
 }
 
 // aspect is what parts are of, and how a choice names them.

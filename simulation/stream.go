@@ -37,6 +37,8 @@ type sending struct {
 	// flying tells that a try waits for its answer; maybe that an earlier one was lost, and may have been done.
 	flying bool
 	maybe  bool
+	// keyless is set if a compacted topic must reject the batch.
+	keyless bool
 }
 
 // holdsBack reports whether an idempotent Kafka producer has to wait before its next batch. On that
@@ -64,10 +66,17 @@ func (s *stream) send() {
 	for range 1 + p.random.IntN(8) {
 		v := w.newValue()
 		b.Values = append(b.Values, v)
-		value := v.Encode(p.random.IntN(size))
+		r := w.newRecord(s.topic, v, p.random.IntN(size), p.random)
+		if p.keyless && chance(p.random, 3) {
+			r, b.keyless = w.withoutKey(v, r), true
+		}
 		stamp := now - v.Lag()
-		builder.Append(stamp, nil, value, nil)
-		records.Append(protocol.Record{Value: value, Timestamp: stamp, Offset: protocol.NoOffset})
+		builder.Append(stamp, r.Key, r.Value, r.Headers)
+		native := protocol.Record{Key: r.Key, Value: r.Value, Timestamp: stamp, Offset: protocol.NoOffset}
+		for _, h := range r.Headers {
+			native.Headers = append(native.Headers, protocol.Header{Name: h.Key, Value: h.Value})
+		}
+		records.Append(native)
 	}
 	producer, epoch, sequence := batch.NoProducer, batch.NoEpoch, batch.NoSequence
 	if p.id != 0 {
@@ -163,7 +172,9 @@ func (s *stream) answer(b *sending, answer *protocol.ProducedPartition, err erro
 
 func (s *stream) refused(b *sending, term id.Term, err error) {
 	b.maybe = b.maybe || outcomeOf(err) == protocol.Unknown
-	s.producer.world.refused(b.Partition, s.topic, err)
+	if !s.keylessRefused(b, err) {
+		s.producer.world.refused(b.Partition, s.topic, err)
+	}
 	s.producer.client.moveOn()
 	s.checkSequence(b, err)
 	gone := s.topic.Deleted || errors.Is(err, protocol.CodeDamaged) && s.sole() || errors.Is(err, protocol.CodeTopicRecreated) || s.mismatch(b, term, err) ||

@@ -23,7 +23,7 @@ var (
 
 // twinWorld is a world with nothing but a disk in it.
 func twinWorld(seed uint64, segmentBytes int) *World {
-	w := newWorld(Config{Seed: seed})
+	w := newWorld(Config{Seed: seed, Compaction: CompactionNever})
 	w.options.SegmentBytes = segmentBytes
 	return w
 }

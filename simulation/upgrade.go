@@ -29,7 +29,7 @@ const raiseAfter = time.Second
 // begins is the feature level that the cluster is founded at.
 func (c *Cluster) begins() id.Level {
 	if len(c.world.options.Earlier) > 0 {
-		return catalog.FirstLevel
+		return c.world.options.EarlierLevel
 	}
 	return catalog.NewestLevel
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"troupe/gateway/protocol"
+	"troupe/partitions/batch"
+	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
 )
@@ -22,6 +24,7 @@ type World struct {
 	marks       Marks
 	cluster     *Cluster
 	replicas    *ReplicaChecker
+	compaction  *compactionChecker
 	damageMap   *DamageMap
 	history     oracle.History
 	topics      []*Topic
@@ -37,9 +40,11 @@ type World struct {
 	kafka       kafkaAddresses
 	values      oracle.Value
 	ids         map[id.Producer]bool
-	loaded      time.Duration // when load began
-	lonely      time.Duration // until when a topic of one replica may be made of which nobody knows
-	healed      time.Duration // when trouble ended, or the last broker left after that
+	asked       map[string]askedCompaction    // by topic name
+	keyed       map[oracle.Value]batch.Record // the records that were sent to topics with keys
+	loaded      time.Duration                 // when load began
+	lonely      time.Duration                 // until when a topic of one replica may be made of which nobody knows
+	healed      time.Duration                 // when trouble ended, or the last broker left after that
 	// wrongClocks are those that brokers have had, in the order in which they went wrong.
 	wrongClocks []*oracle.WrongClock
 	// load tells clients to go on; trouble lets faults happen.
@@ -100,12 +105,18 @@ type Options struct {
 	GossipEvery      time.Duration // mean time between two errors of somebody's view
 	ChangeEvery      time.Duration // mean time between two changes of who holds what, or of who is in the cluster
 	Late             int           // brokers that join later
-	Earlier          []int         // brokers that run the first release's program at first
+	Earlier          []int         // brokers that run an earlier release's program at first
+	EarlierLevel     id.Level      // the feature level of that release
 	UpgradeEvery     time.Duration // mean time between two of them that get today's
 	Weather          Weather       // of the network between brokers
 	ScrubBytes       int64         // of old segments verified in a second; 0: none
 	CatchUpBytes     int64         // read in a second for followers that have fallen behind
 	RoughBirth       bool          // faults happen from the first moment, while the cluster is founded
+	// Compaction is set if records have keys and some topics are compacted, with these limits.
+	Compaction       bool
+	CompactionLimits compaction.Limits
+	TrimDelay        time.Duration // for which a leader keeps compacted entries for a lagging follower
+	CompactionBytes  int64         // the I/O per second that passes are always allowed
 	Faults           FaultSet      // that may happen
 }
 

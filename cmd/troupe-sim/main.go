@@ -22,6 +22,8 @@ type flags struct {
 	length           time.Duration
 	nodes            int
 	disk             string
+	compaction       string
+	compactionMode   simulation.CompactionMode
 	trace            bool
 	checkDeterminism bool
 	failFast         bool
@@ -128,6 +130,8 @@ func (f *flags) declare(c *cobra.Command) {
 		"run the scenario in `FILE` instead of random faults and load; --scenario list prints the syntax")
 	c.Flags().StringVar(&f.disk, "disk", diskTwin,
 		"log storage: twin (an in-memory model) or real (the production wal, on an in-memory file system)")
+	c.Flags().StringVar(&f.compaction, "compaction", "auto",
+		"which seeds have compacted topics: auto (a fifth), always or never; those seeds always use --disk real")
 	c.Flags().BoolVar(&f.trace, "trace", false, "print a trace of events")
 	c.Flags().BoolVar(&f.checkDeterminism, "check-determinism", false, "run every seed twice, in two processes, and compare the hashes")
 	c.Flags().BoolVar(&f.failFast, "fail-fast", false, "stop at the first seed that violates an invariant")
@@ -196,5 +200,6 @@ func (f *flags) one(p printer) error {
 func (f *flags) job(seed uint64) job {
 	return job{
 		Seed: seed, Length: int64(f.length), Nodes: f.nodes, RealDisk: f.disk == diskReal, Choice: f.choice, Scenario: f.scenario, Text: f.text,
+		Compaction: f.compactionMode,
 	}
 }

@@ -45,8 +45,8 @@ func TestOneSeedSaysEverything(t *testing.T) {
 }
 
 func TestRealDisk(t *testing.T) {
-	out := execute(t, "--seed", "3", "--length", "2s", "--disk", "real", "--check-determinism")
-	if twin := execute(t, "--seed", "3", "--length", "2s"); hashOf(out) == hashOf(twin) {
+	out := execute(t, "--seed", "3", "--length", "2s", "--disk", "real", "--compaction", "never", "--check-determinism")
+	if twin := execute(t, "--seed", "3", "--length", "2s", "--compaction", "never"); hashOf(out) == hashOf(twin) {
 		t.Errorf("both disks give %s", hashOf(out))
 	}
 	c := command()
@@ -109,6 +109,18 @@ func TestFaultsAreListed(t *testing.T) {
 		if !strings.Contains(out, kind.String()+" ") || !strings.Contains(out, kind.Meaning()) {
 			t.Errorf("the list does not say what %v is:\n%s", kind, out)
 		}
+	}
+}
+
+func TestCompactionCanBeForced(t *testing.T) {
+	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "1s", "--compaction", "always", "--check-determinism")
+	if !strings.Contains(out, "Compaction:true") || strings.Contains(out, " compacted 0 ") {
+		t.Errorf("nothing was compacted:\n%s", out)
+	}
+	c := command()
+	c.SetArgs([]string{"--compaction", "sometimes"})
+	if err := c.Execute(); err == nil || !strings.Contains(err.Error(), "must be auto, always or never") {
+		t.Errorf("an invalid mode returned %v", err)
 	}
 }
 

@@ -54,6 +54,7 @@ Exit codes: 0 all invariants held, 1 an invariant was violated or the run failed
 const examples = `  troupe-sim --seed 7 --trace                         # run one seed and print its events
   troupe-sim --seeds 500 --nodes 3                    # run seeds 0 to 499 with three brokers
   troupe-sim --seeds 100 --disk real                  # store logs in real files with the production wal
+  troupe-sim --seeds 100 --compaction always          # give every seed compacted topics
   troupe-sim --faults list                            # list the fault kinds
   troupe-sim --seeds 100 --faults cut-leader,crash    # inject only these fault kinds
   troupe-sim --seed 7 --only crash:1,cut-leader:2     # inject only two of this seed's faults
@@ -62,7 +63,7 @@ const examples = `  troupe-sim --seed 7 --trace                         # run on
 
 // choose reads what may come to pass.
 func (f *flags) choose(c *cobra.Command) error {
-	for _, choice := range []string{"faults", "only", "operations"} {
+	for _, choice := range []string{"faults", "only", "operations", "compaction"} {
 		for _, other := range []string{"study", "real", "growth", "upgrade"} {
 			if c.Flags().Changed(choice) && c.Flags().Changed(other) {
 				return wrong(fmt.Errorf("--%s cannot be used with --%s", choice, other))
@@ -81,6 +82,9 @@ func (f *flags) choose(c *cobra.Command) error {
 	}
 	if f.disk != diskTwin && f.disk != diskReal {
 		return wrong(fmt.Errorf("invalid value %q for --disk: must be %q or %q", f.disk, diskTwin, diskReal))
+	}
+	if f.compactionMode, err = simulation.ParseCompactionMode(f.compaction); err != nil {
+		return wrong(fmt.Errorf("--compaction: %w", err))
 	}
 	if f.shrink < 0 || f.shrink > mostShrinking {
 		return wrong(fmt.Errorf("invalid value %d for --shrink: must be from 0 to %d", f.shrink, mostShrinking))

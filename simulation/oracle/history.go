@@ -24,6 +24,9 @@ type History struct {
 	Tenures []*Tenure
 	Commits []*GroupCommit
 	Offsets []*GroupOffset
+	// Logs holds the committed history of each partition whose records have keys.
+	Logs   map[id.Partition]*KeyedLog
+	Tables []*TableRead
 }
 
 // Outcome is what a client knows of its send.
@@ -76,6 +79,8 @@ type Poll struct {
 	Records       []Seen
 	LogStart      id.Offset
 	HighWatermark id.Offset
+	// Next is the offset after the last batch, if that batch is empty, and otherwise 0.
+	Next id.Offset
 	// Damaged says that the partition is damaged, so that the end in the answer need not be its real one.
 	Damaged bool
 	// Weak says that the leader may have been deposed without knowing it.

@@ -173,7 +173,8 @@ func (o *Oracle) searches() *Violation {
 			records[p.Partition][r.Offset] = r
 		}
 	}
-	bound := o.bound() // records below it may have been deleted
+	bound := o.bound()                        // records below it may have been deleted
+	offsets := map[id.Partition][]id.Offset{} // of records, in order; a recovery leaves a large gap
 	for _, s := range o.history.Searches {
 		seen, gone := records[s.Partition], bound[s.Partition]
 		wrong := func(why string, r Seen) *Violation {
@@ -191,8 +192,14 @@ func (o *Oracle) searches() *Violation {
 		} else if r, ok := seen[s.Offset]; s.Time < s.At || s.Offset >= s.HighWatermark || ok && r.Stamp != s.Time {
 			return wrong("the record at that offset does not match the lookup", r)
 		}
-		for at := gone; at < below; at++ {
-			if r, ok := seen[at]; ok && r.Stamp >= s.At {
+		if offsets[s.Partition] == nil {
+			offsets[s.Partition] = slices.Sorted(maps.Keys(seen))
+		}
+		for _, at := range offsets[s.Partition] {
+			if at >= below {
+				break
+			}
+			if r := seen[at]; at >= gone && r.Stamp >= s.At && !o.history.Logs[s.Partition].removed(at, at+1, s.Completed) {
 				return wrong("an earlier record matches", r)
 			}
 		}

@@ -79,7 +79,10 @@ func (o *Oracle) Judge(complete bool) *Violation {
 
 // Anomaly is Judge without the search for one order of all operations, whose memory grows with the square of the history's length.
 func (o *Oracle) Anomaly(complete bool) *Violation {
-	checks := []func() *Violation{o.reads, o.acknowledgements, o.repeats, o.order, o.bursts, o.losses, o.watermarks, o.starts, o.searches, o.trims, o.stamps, o.owners, o.committed}
+	checks := []func() *Violation{
+		o.keyedLogs, o.reads, o.acknowledgements, o.repeats, o.order, o.bursts, o.losses, o.watermarks, o.starts, o.searches,
+		o.trims, o.stamps, o.owners, o.committed, o.tables,
+	}
 	if complete {
 		checks = append(checks, o.unseen)
 	}
@@ -91,12 +94,14 @@ func (o *Oracle) Anomaly(complete bool) *Violation {
 	return nil
 }
 
-// reads checks that polls are dense and in order, and that all have the same value at the same place.
+// reads checks that polls are in order and skip only compacted records, and that all have the same
+// value at the same place.
 func (o *Oracle) reads() *Violation {
 	for _, p := range o.history.Polls {
-		next := p.Offset
+		next, log := p.Offset, o.history.Logs[p.Partition]
 		for i, r := range p.Records {
-			if r.Offset != next && !(i == 0 && r.Offset == p.LogStart && p.LogStart > p.Offset) {
+			if r.Offset != next && !(i == 0 && r.Offset == p.LogStart && p.LogStart > p.Offset) &&
+				!log.removed(next, r.Offset, p.Completed) {
 				return NewViolation("poll-skip",
 					"client %d fetched %v from offset %d at %s and received offset %d, expected %d",
 					p.Client, p.Partition, p.Offset, Moment(p.Completed), r.Offset, next)
@@ -110,6 +115,10 @@ func (o *Oracle) reads() *Violation {
 			if v := o.hold(place{p.Partition, r.Offset}, r.Value, "read"); v != nil {
 				return v
 			}
+		}
+		if p.Next > next && !log.removed(next, p.Next, p.Completed) {
+			return NewViolation("poll-skip", "client %d fetched %v at %s and was sent on from offset %d to %d",
+				p.Client, p.Partition, Moment(p.Completed), next, p.Next)
 		}
 		o.ends[p.Partition] = max(o.ends[p.Partition], next)
 	}
@@ -253,6 +262,7 @@ func (o *Oracle) seen() map[Value]bool {
 			seen[r.Value] = true
 		}
 	}
+	o.addCompacted(seen)
 	return seen
 }
 

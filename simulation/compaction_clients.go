@@ -1,0 +1,190 @@
+package simulation
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"troupe/gateway/protocol"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/simulation/oracle"
+)
+
+// The numbers of the clients that only runs with compaction have.
+const (
+	keylessProducer  = firstKafka - 1
+	firstTableReader = firstKafka - 3
+)
+
+// startCompactionClients starts a producer of keyless records, a native and a Kafka table reader,
+// and an administrator that switches policies and forces passes.
+func (w *World) startCompactionClients() {
+	if !w.options.Compaction {
+		return
+	}
+	p := newProducer(w, keylessProducer, producingOnce)
+	if p.keyless = true; chance(p.random, 50) {
+		p.client.speakKafka()
+	}
+	w.producers = append(w.producers, p)
+	p.Start()
+	(&tableReader{Consumer: newConsumer(w, firstTableReader)}).next()
+	(&tableReader{Consumer: w.newKafkaConsumer(firstTableReader + 1)}).next()
+	w.compactionAdmin().next()
+}
+
+// keylessRefused reports whether err is the expected rejection of a batch with a keyless record.
+func (s *stream) keylessRefused(b *sending, err error) bool {
+	w := s.producer.world
+	if !b.keyless || !errors.Is(err, protocol.CodeInvalidBatch) || w.askedCompaction(s.topic.Name).policy == "" {
+		return false
+	}
+	w.marks.count(MarkKeylessRefused)
+	return true
+}
+
+// tableReader repeatedly reads a partition from its start to its current end, as a client does
+// that restores a table.
+type tableReader struct {
+	*Consumer
+	topics []*Topic // nil: any
+}
+
+// next pauses, and then starts another read.
+func (r *tableReader) next() {
+	w := r.world
+	w.scheduler.At(r.client.life, time.Duration(between(r.random, 10, 600))*time.Millisecond, func() {
+		if !w.load {
+			return
+		}
+		topics := r.topics
+		if topics == nil {
+			topics = r.client.topics()
+		}
+		t := topics[r.random.IntN(len(topics))]
+		if t.Deleted || !w.plan.turn(r.client.name) {
+			r.next()
+			return
+		}
+		p := r.position(t, r.random.Int32N(t.Partitions))
+		p.next, p.end = 0, -1
+		r.read(p, &oracle.TableRead{Partition: p.partition(), Started: w.scheduler.Now()})
+	})
+}
+
+// read fetches until it reaches the highest high watermark that any response has shown. A pass may
+// remove a value whose successor lies beyond the end that an earlier response showed.
+func (r *tableReader) read(p *position, read *oracle.TableRead) {
+	w := r.world
+	r.observe = func(poll *oracle.Poll) {
+		p.end = max(p.end, poll.HighWatermark)
+		for _, record := range poll.Records {
+			read.Values = append(read.Values, record.Value)
+		}
+	}
+	r.fetch([]*position{p}, 0, func() {
+		read.End, read.Finished = p.next, w.scheduler.Now()
+		switch {
+		case p.damaged || read.Finished-read.Started >= w.askedCompaction(p.topic.Name).deleteRetention:
+			r.next()
+		case p.end < 0 || p.next < p.end:
+			r.later(func() { r.read(p, read) })
+		default:
+			w.compaction.tableRead(read)
+			r.next()
+		}
+	})
+}
+
+// tableRead hands a read to the oracle, unless a wrong clock hastened a purge while it ran.
+func (c *compactionChecker) tableRead(read *oracle.TableRead) {
+	h := c.histories[read.Partition]
+	if h == nil || slices.ContainsFunc(h.hastyPurges, func(at time.Duration) bool { return at >= read.Started }) {
+		return
+	}
+	c.world.history.Tables = append(c.world.history.Tables, read)
+	if h.point().Through > 0 {
+		c.world.marks.count(MarkTableRead)
+	}
+}
+
+// compactionAdmin turns compaction on and off, and forces passes.
+type compactionAdmin struct {
+	*Admin
+	enabled map[*Topic]bool // whether its last request turned compaction on
+}
+
+// compactionAdmin returns a new one with its own connections.
+func (w *World) compactionAdmin() *compactionAdmin {
+	name := "compaction-admin-" + strconv.Itoa(w.clients)
+	admin := &Admin{world: w, client: w.newClient(name), kafka: w.newKafkaClient(name), random: w.streams.Named(name)}
+	return &compactionAdmin{Admin: admin, enabled: map[*Topic]bool{}}
+}
+
+// next pauses, and then does one operation.
+func (a *compactionAdmin) next() {
+	w := a.world
+	w.scheduler.At(a.client.life, time.Duration(between(a.random, 50, 1500))*time.Millisecond, func() {
+		if !w.load {
+			return
+		}
+		t := w.topics[a.random.IntN(len(w.topics))]
+		switch asked := w.askedCompaction(t.Name); {
+		case t.Deleted || !w.plan.turn("compaction-admin"):
+		case asked.switched && (!a.enabled[t] || chance(a.random, 30)):
+			a.setPolicy(t, !a.enabled[t], func(bool) {})
+		default:
+			a.force(t, a.random.Int32N(t.Partitions))
+		}
+		a.next()
+	})
+}
+
+// setPolicy makes one attempt to turn compaction on or off. It waits for the feature level.
+func (a *compactionAdmin) setPolicy(t *Topic, on bool, done func(ok bool)) {
+	w := a.world
+	if s := w.operator.catalog(); s == nil || s.Level < catalog.Compaction {
+		done(false)
+		return
+	}
+	settings := map[string]string{"cleanup.policy": policyDelete}
+	if a.enabled[t] = on; on {
+		settings = w.askedCompaction(t.Name).settings()
+	}
+	finish := func(ok bool) {
+		if ok {
+			w.marks.count(MarkPolicySwitched)
+			w.trace.event("catalog", "policy", "%s has cleanup.policy=%s", t.Name, settings["cleanup.policy"])
+		}
+		done(ok)
+	}
+	if chance(a.random, 50) {
+		a.alterViaKafka(t, settings, finish)
+		return
+	}
+	req := &protocol.AlterTopicRequest{Topic: t.Name, TopicID: t.ID, Settings: settings}
+	a.client.Call(req, w.options.Patience, func(_ protocol.Message, err error) { finish(err == nil) })
+}
+
+// force asks a random broker to compact a partition. The response may never come.
+func (a *compactionAdmin) force(t *Topic, number int32) {
+	w, p := a.world, id.Partition{Topic: t.ID, Number: number}
+	b := w.cluster.brokers[a.random.IntN(len(w.cluster.brokers))]
+	if !b.Up() || b.dark {
+		return
+	}
+	b.node.Router().Compact(p, func(answer partitions.CompactAnswer) {
+		if answer.Err != nil {
+			return
+		}
+		w.marks.count(MarkPassForced)
+		w.trace.event("compaction", "forced", "%v through offset %d", p, answer.Through)
+		if w.askedCompaction(t.Name).policy == "" {
+			w.violate(oracle.NewViolation("compacted-unasked",
+				"%v was never given a compact policy, but a request to compact it succeeded", p))
+		}
+	})
+}

@@ -1,0 +1,384 @@
+package simulation
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/simulation/oracle"
+)
+
+// compactionChecker keeps the committed history of every partition with keys, and checks compaction
+// points, manifests and reads against it. It shares no code with package compaction.
+type compactionChecker struct {
+	world     *World
+	histories map[id.Partition]*keyedHistory
+	// catalog is the newest catalog that a broker has shown.
+	catalog *catalog.State
+	// enabledAt is the highest offset in the catalog's log of a command that sets a compact policy.
+	enabledAt    map[id.TopicID]id.Offset
+	decompressor batch.Decompressor
+}
+
+func newCompactionChecker(w *World) *compactionChecker {
+	w.history.Logs = map[id.Partition]*oracle.KeyedLog{}
+	return &compactionChecker{world: w, histories: map[id.Partition]*keyedHistory{}, enabledAt: map[id.TopicID]id.Offset{}}
+}
+
+// keyedHistory is what one partition has committed in its entries up to index.
+type keyedHistory struct {
+	oracle.KeyedLog
+	partition id.Partition
+	asked     askedCompaction
+	// pending holds the appended entries above index.
+	pending map[entryKey]*proposal
+	index   id.Index
+	clock   id.Timestamp // the newest entry timestamp
+
+	origins []origin       // one for each of Records
+	newest  map[string]int // the index in Records of each key's newest record
+	start   id.Offset      // the log start offset
+	next    id.Offset
+	points  []committedPoint
+	// compacted is the highest compacted end of any replica.
+	compacted id.Offset
+	// hastyPurges are the times at which a wrong clock shortened delete.retention.ms.
+	hastyPurges []time.Duration
+	// unfinished says why the partition is not at rest yet, in the last phase of a run.
+	unfinished string
+	// verified holds the batch headers of each encoded manifest that has passed its checks.
+	verified map[string][]batch.Header
+	// installed is the compacted end that each replica has made durable.
+	installed map[id.Replica]id.Offset
+}
+
+// proposal is an entry and the circumstances in which the first log appended it.
+type proposal struct {
+	partitions.Entry
+	before id.Term // of the previous entry; 0 if unknown
+	at     time.Duration
+	// enabled is whether the topic had a compact policy in the catalog of that version.
+	enabled bool
+	version id.Offset
+	// enabledAt is compactionChecker.enabledAt for the topic at that time.
+	enabledAt id.Offset
+}
+
+// origin is what the checks need of a record besides oracle.Record.
+type origin struct {
+	entry     *proposal
+	header    *batch.Header
+	timestamp id.Timestamp
+	// successor is the offset of the next record with the same key, or math.MaxInt64.
+	successor id.Offset
+	size      int
+}
+
+// committedPoint is the compaction point in effect after an entry.
+type committedPoint struct {
+	partitions.CompactionPoint
+	entry *proposal
+}
+
+// history returns the history of a partition, or nil if its records have no keys.
+func (c *compactionChecker) history(p id.Partition) *keyedHistory {
+	w := c.world
+	if h := c.histories[p]; h != nil || !w.options.Compaction || p.Topic < catalog.FirstUserTopic {
+		return h
+	}
+	t := c.topic(p.Topic)
+	if t == nil || w.askedCompaction(string(t.Name)).keys == 0 {
+		return nil
+	}
+	h := &keyedHistory{
+		partition: p, asked: w.askedCompaction(string(t.Name)), index: 1, pending: map[entryKey]*proposal{},
+		newest: map[string]int{}, verified: map[string][]batch.Header{}, installed: map[id.Replica]id.Offset{},
+	}
+	c.histories[p], w.history.Logs[p] = h, &h.KeyedLog
+	return h
+}
+
+// topic returns a topic from the newest catalog, or nil.
+func (c *compactionChecker) topic(t id.TopicID) *catalog.Topic {
+	s := c.world.operator.newestCatalog(func(b *Broker) bool { return b.node != nil })
+	if s != nil && (c.catalog == nil || s.Version > c.catalog.Version) {
+		c.catalog = s
+	}
+	if c.catalog == nil {
+		return nil
+	}
+	return c.catalog.Topics.At(t)
+}
+
+func hasCompactPolicy(settings map[string]string) bool {
+	return strings.Contains(settings["cleanup.policy"], policyCompact)
+}
+
+// appending notes entries before a log appends them: an append that fails may still take effect.
+func (c *compactionChecker) appending(l *recordedLog, writes []partitions.Write) {
+	if !c.world.options.Compaction {
+		return
+	}
+	var previous *partitions.Entry
+	for i := range writes {
+		for j := range writes[i].Entries {
+			e := &writes[i].Entries[j]
+			before := l.term(e.Index - 1)
+			if previous != nil && previous.Index == e.Index-1 {
+				before = previous.Term
+			} else if j > 0 || i > 0 || writes[i].Snapshot != nil {
+				before = 0 // the log does not reflect the earlier writes yet
+			}
+			if previous = e; l.partition == catalog.Partition() {
+				c.commanded(e)
+			} else {
+				c.proposed(l.partition, e, before)
+			}
+		}
+	}
+}
+
+// commanded notes the commands in an entry of the catalog that turn compaction on.
+func (c *compactionChecker) commanded(e *partitions.Entry) {
+	if e.Type != partitions.EntryBatch {
+		return
+	}
+	records, _ := batch.Decode(nil, e.Payload, 1<<20)
+	for _, r := range records {
+		command, _ := catalog.Decode(r.Value)
+		if alter, ok := command.(catalog.AlterTopic); ok && hasCompactPolicy(alter.Set) {
+			c.enabledAt[alter.Topic] = max(c.enabledAt[alter.Topic], r.Offset)
+		}
+	}
+}
+
+// proposed notes an entry unless it is known. before is the term of the previous entry, or 0.
+func (c *compactionChecker) proposed(p id.Partition, e *partitions.Entry, before id.Term) {
+	h, key := c.history(p), entryKey{e.Index, e.Term}
+	if h == nil && e.Type == partitions.EntryCompaction {
+		c.world.violate(oracle.NewViolation("compacted-unasked", "%v has no keys, but got a compaction point", p))
+	}
+	if h == nil || e.Index <= h.index {
+		return
+	}
+	// A sole voter may lose an entry and write another with the same index and term.
+	if known := h.pending[key]; known != nil && known.AppendTime == e.AppendTime && bytes.Equal(known.Payload, e.Payload) {
+		known.before = max(known.before, before)
+		return
+	}
+	t := c.topic(p.Topic)
+	entry := &proposal{
+		Entry: *e, before: before, at: c.world.scheduler.Now(), enabled: t == nil || hasCompactPolicy(t.Settings),
+		version: c.catalog.Version, enabledAt: c.enabledAt[p.Topic],
+	}
+	entry.Payload, h.pending[key] = slices.Clone(e.Payload), entry
+}
+
+// forget gives up on a partition whose only replica may have lost its end.
+func (c *compactionChecker) forget(p id.Partition) {
+	if h := c.histories[p]; h != nil {
+		h.Unknown = true
+	}
+}
+
+// committed extends a history to an entry that a replica has applied.
+func (c *compactionChecker) committed(g *group, last entryKey) {
+	h := c.histories[g.partition]
+	if h == nil || h.Unknown {
+		return
+	}
+	// The checker misses some entries when they are applied, so follow the terms back from the last.
+	var entries []*proposal
+	for key := last; key.index > h.index; {
+		e := h.pending[key]
+		if e == nil {
+			return
+		}
+		entries = append(entries, e)
+		key = entryKey{key.index - 1, cmp.Or(g.term(key.index-1), e.before)}
+	}
+	for _, e := range slices.Backward(entries) {
+		delete(h.pending, entryKey{e.Index, e.Term})
+		h.index, h.clock = e.Index, max(h.clock, e.AppendTime)
+		c.apply(h, e)
+	}
+}
+
+// leaderApplied extends a history to what a leader has applied. A leader may apply entries, and
+// start a pass, before its own log has all of them.
+func (c *compactionChecker) leaderApplied(l *recordedLog, s partitions.Standing) {
+	if h := c.histories[l.partition]; h == nil || s.Role != partitions.RoleLeader || s.Applied <= h.index {
+		return
+	}
+	g, last := l.checker.group(l.partition), min(s.Applied, l.first+id.Index(len(l.terms))-1)
+	c.committed(g, entryKey{last, l.term(last)})
+	if s.Ready {
+		c.committed(g, entryKey{s.Applied, s.Term})
+	}
+}
+
+func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
+	switch e.Type {
+	case partitions.EntryBatch:
+		c.applyBatch(h, e)
+	case partitions.EntryLogStart:
+		h.start = max(h.start, id.Offset(binary.LittleEndian.Uint64(e.Payload)))
+	case partitions.EntryGap:
+		gap, err := partitions.ParseGap(e.Payload)
+		demand(err)
+		h.Gaps, h.next = append(h.Gaps, oracle.OffsetRange{First: gap.First, Next: gap.Next}), gap.Next
+	case partitions.EntryCompaction:
+		c.applyPoint(h, e)
+	}
+	e.Payload = nil
+}
+
+func (c *compactionChecker) applyBatch(h *keyedHistory, e *proposal) {
+	header, _ := batch.ParseHeader(e.Payload) // Decode reports the error
+	records, err := c.decompressor.Decode(nil, e.Payload, 1<<20)
+	if err != nil {
+		c.world.violate(oracle.NewViolation("invented", "entry %d of %v is corrupt: %v", e.Index, h.partition, err))
+	}
+	for i := range records {
+		r := &records[i]
+		v, ok := c.world.identify(r)
+		if !ok {
+			c.world.violate(oracle.NewViolation("invented",
+				"offset %d of %v holds a record that was never produced: %+v", r.Offset, h.partition, r))
+		}
+		if r.Key != nil {
+			if previous, found := h.newest[string(r.Key)]; found {
+				h.origins[previous].successor = r.Offset
+			}
+			h.newest[string(r.Key)] = len(h.Records)
+		}
+		h.Records = append(h.Records, oracle.Record{
+			Offset: r.Offset, Value: v, Key: string(r.Key), Keyless: r.Key == nil, Tombstone: r.Value == nil,
+			Removed: oracle.Never,
+		})
+		h.origins = append(h.origins, origin{
+			entry: e, header: &header, timestamp: r.Timestamp, successor: math.MaxInt64, size: len(r.Key) + len(r.Value),
+		})
+	}
+	h.next = header.NextOffset()
+}
+
+// below returns the number of records below an offset, which is also the index of the next one.
+func (h *keyedHistory) below(offset id.Offset) int { return len(h.Range(0, offset)) }
+
+// survives is the definition of compaction: it reports whether record i, which is below through,
+// remains after a pass.
+func (h *keyedHistory) survives(i int, through, purged id.Offset) bool {
+	r := &h.Records[i]
+	if last := i+1 == len(h.Records) || h.Records[i+1].Offset >= through; last || r.Keyless {
+		return true
+	}
+	return h.origins[i].successor >= through && (!r.Tombstone || r.Offset >= purged)
+}
+
+// point returns the newest committed compaction point.
+func (h *keyedHistory) point() committedPoint {
+	if len(h.points) == 0 {
+		return committedPoint{}
+	}
+	return h.points[len(h.points)-1]
+}
+
+func (c *compactionChecker) applyPoint(h *keyedHistory, e *proposal) {
+	w, previous := c.world, h.point()
+	point, err := partitions.ParseCompactionPoint(e.Payload)
+	if err != nil || point.Purged > point.Settled || point.Settled > point.Through || point.Through > h.next {
+		w.violate(oracle.NewViolation("point-invalid", "entry %d of %v, which ends at offset %d, has the compaction "+
+			"point %+v (error: %v)", e.Index, h.partition, h.next, point, err))
+		return
+	}
+	point.Through, point.Purged = max(point.Through, previous.Through), max(point.Purged, previous.Purged)
+	point.Settled = max(point.Settled, previous.Settled)
+	h.points = append(h.points, committedPoint{point, e})
+	w.trace.event("compaction", "point", "%v: %+v in entry %d", h.partition, point, e.Index)
+	if n := h.below(point.Through); n > h.below(previous.Through) {
+		w.violate(h.checkEligible(n-1, e))
+	}
+	if point.Purged > previous.Purged {
+		w.violate(c.checkPurge(h, point.Purged, e))
+	}
+}
+
+// youngerThan reports whether less than age had passed between two entries, both by their
+// timestamps and in true time. The two differ only if a clock was wrong.
+func (e *proposal) youngerThan(age time.Duration, later *proposal) bool {
+	return int64(later.AppendTime-e.AppendTime) < age.Milliseconds() && later.at-e.at < age
+}
+
+// checkEligible checks that the settings allow a compaction point to cover record i.
+func (h *keyedHistory) checkEligible(i int, point *proposal) *oracle.Violation {
+	offset, written := h.Records[i].Offset, h.origins[i].entry
+	switch {
+	case h.asked.policy == "":
+		return oracle.NewViolation("compacted-unasked",
+			"%v was never given a compact policy, but entry %d compacts offset %d", h.partition, point.Index, offset)
+	case !written.enabled && point.enabledAt < written.version:
+		return oracle.NewViolation("compacted-unasked",
+			"entry %d of %v compacts offset %d, but compaction has been off since before that record was appended at %s",
+			point.Index, h.partition, offset, oracle.Moment(written.at))
+	case written.youngerThan(h.asked.minLag, point):
+		return oracle.NewViolation("compacted-young",
+			"%v has min.compaction.lag.ms=%d, but entry %d compacts offset %d, which is only %v old",
+			h.partition, h.asked.minLag.Milliseconds(), point.Index, offset, point.at-written.at)
+	}
+	return nil
+}
+
+// checkPurge checks that tombstones stay for delete.retention.ms after the values before them are
+// no longer served.
+func (c *compactionChecker) checkPurge(h *keyedHistory, purged id.Offset, point *proposal) *oracle.Violation {
+	settled := h.points[slices.IndexFunc(h.points, func(p committedPoint) bool { return p.Settled >= purged })].entry
+	if settled.youngerThan(h.asked.deleteRetention, point) {
+		return oracle.NewViolation("purged-early",
+			"%v has delete.retention.ms=%d, but entry %d purges tombstones below offset %d only %v after entry %d "+
+				"settled them",
+			h.partition, h.asked.deleteRetention.Milliseconds(), point.Index, purged, point.at-settled.at, settled.Index)
+	}
+	if point.at-settled.at < h.asked.deleteRetention && len(c.world.wrongClocks) > 0 {
+		h.hastyPurges = append(h.hastyPurges, point.at)
+	}
+	return nil
+}
+
+// fetching returns the check for the response to a fetch that begins now. Once a point is
+// committed, no leader of its term or a later one may serve a record superseded below Settled.
+func (c *compactionChecker) fetching(p id.Partition, from id.Offset) func(*partitions.FetchAnswer) {
+	h := c.histories[p]
+	if h == nil || from >= h.point().Settled {
+		return func(*partitions.FetchAnswer) {}
+	}
+	point := h.point()
+	return func(a *partitions.FetchAnswer) {
+		// A sole replica that is damaged serves what it still has, together with the error.
+		if a.Term < point.entry.Term || h.Unknown || a.Err != nil && c.world.damageMap.sole(p) != nil {
+			return
+		}
+		for _, b := range a.Batches {
+			records, _ := c.decompressor.Decode(nil, b, 1<<20) // the client reports corrupt batches
+			for _, r := range records {
+				if r.Offset < from || r.Offset >= point.Settled {
+					continue
+				}
+				if successor := h.origins[h.below(r.Offset)].successor; successor < point.Settled {
+					c.world.violate(oracle.NewViolation("superseded-read",
+						"the leader of %v in term %d served offset %d, although offset %d has the same key and entry "+
+							"%d had settled compaction through offset %d",
+						p, a.Term, r.Offset, successor, point.entry.Index, point.Settled))
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,191 @@
+package simulation
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"time"
+
+	"troupe/partitions/catalog"
+	"troupe/partitions/compaction"
+)
+
+// CompactionMode selects the seeds that have compacted topics. Those seeds always use real files,
+// because only wal implements compacted segments.
+type CompactionMode string
+
+// The modes. The zero value lets each seed choose.
+const (
+	CompactionAuto   CompactionMode = ""
+	CompactionAlways CompactionMode = "always"
+	CompactionNever  CompactionMode = "never"
+)
+
+// compactionPercent is the share of seeds that choose compaction.
+const compactionPercent = 20
+
+// ParseCompactionMode parses "auto", "always" or "never".
+func ParseCompactionMode(text string) (CompactionMode, error) {
+	switch mode := CompactionMode(text); mode {
+	case "auto":
+		return CompactionAuto, nil
+	case CompactionAlways, CompactionNever:
+		return mode, nil
+	}
+	return "", fmt.Errorf("invalid value %q: must be auto, always or never", text)
+}
+
+// compacts reports whether the run has compacted topics.
+func (c Config) compacts() bool {
+	if c.Compaction != CompactionAuto || c.calm {
+		return c.Compaction == CompactionAlways
+	}
+	return chance(Streams{c.Seed}.Named("compaction"), compactionPercent)
+}
+
+// realFiles reports whether the run uses wal instead of its twin.
+func (c Config) realFiles() bool { return c.RealDisk || c.compacts() }
+
+// The values of cleanup.policy.
+const (
+	policyDelete        = "delete"
+	policyCompact       = "compact"
+	policyCompactDelete = "compact,delete"
+)
+
+// askedCompaction is the compaction that clients ask for. Like askedRetention, it is independent of
+// what the brokers store. The zero value is a topic whose records have no keys.
+type askedCompaction struct {
+	// keys is the number of keys that are in use at one time.
+	keys int
+	// policy is the cleanup policy while compaction is on, or "" if the topic must never be compacted.
+	policy string
+	// switched is set if the topic is created without the policy, which is then turned on and off.
+	switched bool
+	// legacy is set if the topic has the retention.bytes that feature level 3 used for "compact".
+	legacy bool
+	// replicas, unless it is 0, keeps the cluster from raising the topic's replication factor.
+	replicas int
+
+	deleteRetention, minLag, segmentAge time.Duration
+	maxLag                              time.Duration // 0: no limit
+	dirtyRatio                          float64
+}
+
+// askedCompaction returns what clients ask for whenever they create a topic of the given name.
+func (w *World) askedCompaction(topic string) askedCompaction {
+	a, drawn := w.asked[topic]
+	if !drawn && w.options.Compaction {
+		a = w.drawCompaction(topic, w.streams.Named("compaction of "+topic))
+		w.asked[topic] = a
+	}
+	return a
+}
+
+func (w *World) drawCompaction(topic string, r *rand.Rand) askedCompaction {
+	millis := func(low, high int) time.Duration { return time.Duration(between(r, low, high)) * time.Millisecond }
+	a := askedCompaction{
+		keys: 1 << between(r, 1, 7), deleteRetention: millis(500, 4000), segmentAge: millis(100, 1500),
+		dirtyRatio: []float64{0.01, 0.2, 0.5}[r.IntN(3)],
+	}
+	if chance(r, 40) {
+		a.minLag = millis(200, 3000)
+	}
+	if chance(r, 50) {
+		a.maxLag = a.minLag + millis(1000, 5000)
+	}
+	steady, upgrades := strings.HasPrefix(topic, "steady-"), w.cluster.begins() < catalog.Compaction
+	switch {
+	case topic == "steady-1" && w.cluster.begins() == catalog.Access:
+		a.legacy = true
+	case topic != "steady-0" && chance(r, 30), upgrades && !steady:
+	default:
+		a.policy = []string{policyCompact, policyCompact, policyCompactDelete}[r.IntN(3)]
+		a.switched = upgrades || steady && chance(r, 40)
+	}
+	return a
+}
+
+// permanent reports whether the topic keeps the policy once it has it.
+func (a askedCompaction) permanent() bool { return a.policy != "" && !a.switched }
+
+// settings returns the topic settings that turn compaction on.
+func (a askedCompaction) settings() map[string]string {
+	millis := func(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
+	settings := map[string]string{
+		"cleanup.policy":            a.policy,
+		"delete.retention.ms":       millis(a.deleteRetention),
+		"min.compaction.lag.ms":     millis(a.minLag),
+		"segment.ms":                millis(a.segmentAge),
+		"min.cleanable.dirty.ratio": strconv.FormatFloat(a.dirtyRatio, 'f', -1, 64),
+	}
+	if a.maxLag > 0 {
+		settings["max.compaction.lag.ms"] = millis(a.maxLag)
+	}
+	return settings
+}
+
+// askedSettings returns the retention and compaction settings that a topic starts with.
+func (w *World) askedSettings(topic string) map[string]string {
+	settings := w.askedRetention(topic).settings()
+	switch a := w.askedCompaction(topic); {
+	case a.legacy:
+		settings["retention.ms"], settings["retention.bytes"] = "-1", strconv.FormatInt(math.MaxInt64, 10)
+	case a.permanent():
+		maps.Copy(settings, a.settings())
+		if a.replicas > 0 {
+			settings["replicas"] = strconv.Itoa(a.replicas)
+		}
+	}
+	return settings
+}
+
+// enableCompaction adapts the options of a run to compaction.
+func (o *Options) enableCompaction(r *rand.Rand) {
+	o.Compaction = true
+	o.CompactionLimits = compaction.Limits{
+		SegmentBytes: 1 << between(r, 10, 14), BlockBytes: 1 << between(r, 8, 11), TableBytes: 1 << between(r, 10, 15),
+		WindowBits: 1 << between(r, 6, 12), StepBytes: 1 << between(r, 12, 16),
+	}
+	o.CompactionBytes = 1 << between(r, 14, 22)
+	o.TrimDelay = time.Duration(between(r, 100, 4000)) * time.Millisecond
+	o.ValueBits = min(o.ValueBits, 8) // every pass copies the live values
+	o.TrimEvery *= 8                  // frequent trims would leave little to compact
+	// A pass takes many storage steps, and its replica must stay up for long enough to start it.
+	o.DiskCrash, o.DiskError, o.CrashEvery = o.DiskCrash/3, o.DiskError/3, 2*o.CrashEvery
+	if o.Damage = 0; chance(r, 60) {
+		o.Damage = 50
+	}
+	if chance(r, 70) {
+		o.ScrubBytes = 1 << between(r, 14, 18)
+	}
+	if len(o.Earlier) > 0 {
+		o.UpgradeEvery /= 8 // compaction starts after the last upgrade
+		if chance(r, 60) {
+			o.EarlierLevel, o.Topics = catalog.Access, 2
+		}
+	}
+}
+
+// absenceEvery is the mean time between two attempts to keep a broker away.
+const absenceEvery = 4 * time.Second
+
+// keepAway crashes a broker and restarts it only after delete.retention.ms has likely passed. It
+// does nothing while another broker is down, so that the others can compact meanwhile.
+func (c *Cluster) keepAway() {
+	b, lasts := c.any(), time.Duration(between(c.random, 3000, 9000))*time.Millisecond
+	if !c.Up() || b.absent || !c.world.plan.strike(FaultCrash, fmt.Sprintf("%s, for %v", b.name, lasts)) {
+		return
+	}
+	b.waits = true
+	b.losePower("for a long time")
+	c.world.scheduler.At(b.own, lasts, func() {
+		if b.waits && b.life.over && !b.absent && !b.dark {
+			b.Start()
+		}
+		b.waits = false
+	})
+}

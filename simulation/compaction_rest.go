@@ -1,0 +1,179 @@
+package simulation
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/compaction"
+	"troupe/partitions/id"
+	"troupe/simulation/oracle"
+)
+
+// restCheckEvery is how often the last phase of compaction looks at the replicas and their files.
+const restCheckEvery = 500 * time.Millisecond
+
+// finishCompaction runs after the last write. It turns compaction on for every topic that may have
+// it, and requires every replica to compact everything, purge its tombstones and free its disk.
+func (w *World) finishCompaction() bool {
+	if !w.options.Compaction {
+		return true
+	}
+	w.trace.event("run", "compact", "all partitions with a compact policy")
+	admin, finished := w.compactionAdmin(), false
+	enabled := map[*Topic]bool{}
+	for _, t := range w.topics {
+		if w.askedCompaction(t.Name).policy == "" {
+			admin.force(t, 0) // must be refused
+		}
+	}
+	var check func()
+	check = func() {
+		finished = true
+		for _, t := range w.topics {
+			if t.Deleted || w.askedCompaction(t.Name).policy == "" {
+				continue
+			}
+			// A request from the time of faults may still turn compaction off.
+			if stored := w.compaction.topic(t.ID); !enabled[t] || stored == nil || !hasCompactPolicy(stored.Settings) {
+				admin.setPolicy(t, true, func(ok bool) { enabled[t] = ok })
+			}
+			for n := range t.Partitions {
+				finished = w.compaction.finish(admin, t, n) && finished
+			}
+		}
+		if !finished {
+			w.scheduler.At(admin.client.life, restCheckEvery, check)
+		}
+	}
+	check()
+	return w.reach("compaction", func() bool { return finished })
+}
+
+// finish reports whether a partition is at rest. It forces a pass unless the settings promise one.
+func (c *compactionChecker) finish(admin *compactionAdmin, t *Topic, number int32) bool {
+	w, p := c.world, id.Partition{Topic: t.ID, Number: number}
+	h := c.histories[p]
+	if h == nil || h.Unknown || w.damageMap.sick(p) > 0 || w.damageMap.sole(p).Excuses() {
+		return true
+	}
+	aging := c.aging(h)
+	if !aging && h.asked.minLag > 0 {
+		return true
+	}
+	if h.asked.maxLag == 0 || !aging {
+		if h.point().Through < h.next {
+			admin.force(t, number)
+		}
+	}
+	was := h.unfinished
+	if h.unfinished = c.unfinished(h, aging); h.unfinished == "" && was != "" && aging {
+		w.marks.count(MarkCompactedAtRest)
+	}
+	return h.unfinished == ""
+}
+
+// aging reports whether a partition's entry timestamps follow the true time. They stand still after
+// an entry from a clock that was ahead, and a clock that was set right from behind is not believed.
+func (c *compactionChecker) aging(h *keyedHistory) bool {
+	return sinceEpoch(max(epoch, h.clock)) <= c.world.scheduler.Now() &&
+		!slices.ContainsFunc(c.world.wrongClocks, func(c *oracle.WrongClock) bool { return c.Ahead < 0 })
+}
+
+// unfinished returns why a partition is not at rest, or "".
+func (c *compactionChecker) unfinished(h *keyedHistory, purge bool) string {
+	cluster := c.world.cluster
+	voters := cluster.voters(h.partition)
+	if voters == nil {
+		return "it has no stable leader"
+	}
+	purged := h.point().Purged
+	if purge {
+		purged = h.next
+	}
+	live := liveSet{}
+	for i := h.below(h.start); i < len(h.Records); i++ {
+		if h.survives(i, h.next, purged) {
+			live.records, live.bytes = live.records+1, live.bytes+int64(h.origins[i].size)
+		}
+	}
+	for _, b := range cluster.brokers {
+		i := slices.IndexFunc(voters, func(v partitions.Placed) bool { return v.Node == b.identity })
+		if i < 0 || b.dark {
+			continue
+		}
+		if !b.Up() || b.logs.logs[voters[i].Replica] == nil {
+			return b.name + " has not opened its replica"
+		}
+		if why := c.unfinishedReplica(h, b.logs.logs[voters[i].Replica], purged, live); why != "" {
+			return fmt.Sprintf("replica %d on %s %s (%+v)", voters[i].Replica, b.name, why,
+				b.logs.logs[voters[i].Replica].shown.Status().Compaction)
+		}
+	}
+	return ""
+}
+
+// liveSet counts the records that survive a complete compaction, and their keys' and values' bytes.
+type liveSet struct{ records, bytes int64 }
+
+// maxRecordOverhead is what a record may take in a compacted segment besides its key and value, if
+// it is alone in its batch, block and segment.
+const maxRecordOverhead = batch.HeaderSize + 200
+
+func (c *compactionChecker) unfinishedReplica(h *keyedHistory, l *recordedLog, purged id.Offset, live liveSet) string {
+	o, m := &c.world.options, l.manifest()
+	if m.Through < h.next && h.start < h.next {
+		return fmt.Sprintf("has compacted through offset %d of %d", m.Through, h.next)
+	}
+	for i := h.below(h.start); i < len(h.Records); i++ {
+		if h.survives(i, h.next, m.Purged) && !h.survives(i, h.next, purged) {
+			return fmt.Sprintf("still has the tombstone at offset %d", h.Records[i].Offset)
+		}
+	}
+	entries, err := os.ReadDir(l.directory())
+	demand(err)
+	var logBytes, compactedBytes, compactedFiles int64
+	for _, e := range entries {
+		info, err := e.Info()
+		demand(err)
+		switch name := e.Name(); {
+		case (victim{name: name}).segment():
+			logBytes += info.Size()
+		case strings.HasPrefix(name, compaction.SegmentPrefix) || strings.HasSuffix(name, unfinished):
+			if !slices.ContainsFunc(m.Segments, func(s compaction.Segment) bool { return s.Name() == name }) {
+				return "still has the unused file " + name
+			}
+			compactedBytes, compactedFiles = compactedBytes+info.Size(), compactedFiles+1
+		}
+	}
+	// The first segment may begin below the log start offset. A segment is at least half full
+	// unless it is the last one or a kept segment follows it.
+	segment := int64(o.CompactionLimits.SegmentBytes)
+	switch maxBytes := live.bytes + live.records*maxRecordOverhead + 2*segment + maxAppendBytes; {
+	case compactedBytes > maxBytes:
+		return fmt.Sprintf("has %d compacted bytes for %+v, expected at most %d", compactedBytes, live, maxBytes)
+	case compactedFiles > 2+4*compactedBytes/segment:
+		return fmt.Sprintf("has %d compacted segments for %d bytes", compactedFiles, compactedBytes)
+	case logBytes > 2*int64(o.SegmentBytes)+maxAppendBytes:
+		return fmt.Sprintf("has %d bytes in its log", logBytes)
+	}
+	return ""
+}
+
+// maxAppendBytes is more than the largest batch of a run, by which a segment can exceed its limit.
+const maxAppendBytes = 16 << 10
+
+// describe says for a report which partitions are not at rest.
+func (c *compactionChecker) describe() (s string) {
+	for _, p := range slices.SortedFunc(maps.Keys(c.histories), id.Partition.Compare) {
+		if why := c.histories[p].unfinished; why != "" {
+			s += fmt.Sprintf("; %v is not fully compacted: %s", p, why)
+		}
+	}
+	return s
+}

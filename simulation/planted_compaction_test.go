@@ -1,0 +1,88 @@
+package simulation
+
+// Bugs in log compaction. `make planted` looks for them. Most need no fault, so their runs are short.
+var plantedInCompaction = []bug{
+	{
+		name:    "the log is trimmed to the compaction point",
+		changes: []change{{"partitions/trim.go", "End: r.compactor.manifest.Through", "End: r.applied.compaction.Through"}},
+		found:   []string{"trimmed-uncompacted"}, compaction: true, nodes: "1", length: "4s", faults: "none",
+	},
+	{
+		name: "the manifest is renamed before the names of its segments are durable",
+		changes: []change{{"wal/compacted.go", "	err := l.sys.syncDirectory(l.directory)\n	if err == nil {\n		err = l.sys.rename(",
+			"	var err error\n	if err == nil {\n		err = l.sys.rename("}},
+		found: []string{"manifest-not-durable"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+	},
+	{
+		name:    "a compacted segment is not fsynced",
+		changes: []change{{"wal/compacted_temp.go", "if t.sync(); t.failed != nil {", "if t.failed != nil {"}},
+		found:   []string{"manifest-not-durable"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+	},
+	{
+		name:    "the manifest switch lacks its last fsync",
+		changes: []change{{"wal/compacted.go", "		err = l.sys.syncDirectory(l.directory)\n", ""}},
+		found:   []string{"manifest-not-durable"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+	},
+	{
+		name:    "a snapshot is installed before its segments are pulled",
+		changes: []change{{"partitions/compactor.go", "if m.Kind() != KindSnapshot {", "if true {"}},
+		found:   []string{"trimmed-uncompacted"}, scenario: "compacted_follower_away",
+	},
+	{
+		name: "old segments stay when a peer's are adopted",
+		changes: []change{{"actors/partition_transfer.go", "		return store.Install(store.Manifest(), &own)",
+			`		if old := store.Manifest(); len(old.Segments) > 0 {
+			own.Segments = append(old.Segments[:len(old.Segments):len(old.Segments)], m.Segments[min(m.Find(old.Through)+1, len(m.Segments)):]...)
+		}
+		return store.Install(store.Manifest(), &own)`}},
+		found: []string{"compacted-content"}, scenario: "compacted_follower_away",
+	},
+	{
+		name: "a leader ignores Settled",
+		changes: []change{{"partitions/compaction_leader.go", "return r.compactor.manifest.Through < r.applied.compaction.Settled",
+			"return false"}},
+		found: []string{"superseded-read"}, scenario: "compacted_leader_behind",
+	},
+	{
+		name:    "the tail cache is read below the compacted end",
+		changes: []change{{"partitions/fetch.go", "if f.Offset < r.compactor.manifest.Through {", "if false {"}},
+		found:   []string{"superseded-read"}, compaction: true, nodes: "1", length: "6s", faults: "none",
+	},
+	{
+		name:    "records without a key supersede each other",
+		changes: []change{{"partitions/compaction/pass.go", "if r.Key == nil {", "if false {"}},
+		found:   []string{"compacted-content"}, compaction: true, nodes: "1", length: "4s", faults: "none",
+	},
+	{
+		name:    "a pass purges tombstones that the leader has not released",
+		changes: []change{{"partitions/compaction/pass.go", "r.Offset < p.result.Purged", "r.Offset < p.result.Through"}},
+		found:   []string{"compacted-content"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+	},
+	{
+		name:    "a leader purges tombstones early",
+		changes: []change{{"partitions/compaction_point.go", "int64(now-m.Time) >= retention", "int64(now-m.Time) >= retention/4"}},
+		found:   []string{"purged-early"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+	},
+	{
+		name:    "min.compaction.lag.ms is ignored",
+		changes: []change{{"partitions/compaction_plan.go", "case age < p.Settings.MinLag:", "case false:"}},
+		found:   []string{"compacted-young"}, compaction: true, nodes: "1", length: "2s", faults: "none",
+	},
+	{
+		name:    "the heir of a recovery gets no compacted segments",
+		changes: []change{{"actors/partition_inherit.go", "if err := i.copyCompacted(from); err != nil {", "if err := error(nil); err != nil {"}},
+		// The heir's base checkpoint requires them, so it is quarantined instead of serving a partial log.
+		found: []string{"false-damage"}, scenario: "compacted_recovered",
+	},
+	{
+		name: "the upgrade converts the legacy policy",
+		changes: []change{{"partitions/catalog/compaction.go", "!t.LegacyPolicy && strings.Contains(policy, policyCompact)",
+			"(t.LegacyPolicy || strings.Contains(policy, policyCompact))"}},
+		found: []string{"compacted-unasked", "refused"}, compaction: true, nodes: "3", length: "1ms", faults: "none",
+	},
+	{
+		name:    "a leader compacts by outdated settings",
+		changes: []change{{"actors/partition_compaction_leader.go", "case err == nil && plan.Proposes():", "case false:"}},
+		found:   []string{"compacted-unasked"}, scenario: "compacted_policy_off",
+	},
+}
