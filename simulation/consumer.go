@@ -183,16 +183,35 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, answ
 		Weak: w.several(), Anonymous: c.client.kafka != nil, Client: c.number, Partition: id.Partition{Topic: p.topic.ID, Number: p.number}, Invoked: invoked, Completed: w.scheduler.Now(),
 		Offset: from, LogStart: answer.LogStart, HighWatermark: answer.HighWatermark, Damaged: damaged, Term: answer.Term,
 	}
-	for i, b := range answer.Batches {
+	if !c.decode(p, poll, answer.Batches) {
+		return
+	}
+	w.polled(poll)
+	if c.observe != nil {
+		c.observe(poll)
+	}
+	if p.next != from {
+		return
+	}
+	if n := len(poll.Records); n > 0 {
+		p.next = poll.Records[n-1].Offset + 1
+	}
+	p.next = max(p.next, poll.Next)
+}
+
+// decode adds the records of batches to a poll, and reports whether all of them were valid.
+func (c *Consumer) decode(p *position, poll *oracle.Poll, batches [][]byte) bool {
+	w, from := c.world, poll.Offset
+	for i, b := range batches {
 		records, err := c.decompressor.Decode(nil, b, 1<<20)
 		if err != nil {
 			w.violate(oracle.NewViolation("damage-served", "%s received a corrupt batch from %s/%d: %v",
 				c.client.name, p.topic.Name, p.number, err))
-			return
+			return false
 		}
 		header, _ := batch.ParseHeader(b) // it was decoded
 		if i > 0 {
-			previous, _ := batch.ParseHeader(answer.Batches[i-1])
+			previous, _ := batch.ParseHeader(batches[i-1])
 			w.violate(w.compaction.checkJump(poll.Partition, previous.NextOffset(), header.BaseOffset))
 		} else if header.BaseOffset > from {
 			w.violate(w.compaction.checkJump(poll.Partition, from, header.BaseOffset))
@@ -208,22 +227,12 @@ func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, answ
 			if !ok {
 				w.violate(oracle.NewViolation("damage-served",
 					"offset %d of %s/%d holds a record that was never produced", r.Offset, p.topic.Name, p.number))
-				return
+				return false
 			}
 			poll.Records = append(poll.Records, oracle.Seen{Offset: r.Offset, Value: v, Stamp: r.Timestamp})
 		}
 	}
-	w.polled(poll)
-	if c.observe != nil {
-		c.observe(poll)
-	}
-	if p.next != from {
-		return
-	}
-	if n := len(poll.Records); n > 0 {
-		p.next = poll.Records[n-1].Offset + 1
-	}
-	p.next = max(p.next, poll.Next)
+	return true
 }
 
 // ReadAll reads every partition of every living topic from its start to the end that it has now, asking until it is answered.
