@@ -102,17 +102,22 @@ func readOldEpochs(ctx context.Context, t *trial) (string, error) {
 		if o := r.compare(groupMember, log, from); o != nil {
 			s.fail(o.verdict, o.detail)
 		}
-		text, err := os.ReadFile(t.file(s.name + ".log"))
-		if line := truncationMessage.Find(text); line != nil {
-			s.fail(misread, "its log says: "+string(line))
-		}
-		if o := s.failed(); o != nil {
-			err = errors.Join(err, fmt.Errorf("%s %s: %s", s.name, o.verdict, o.detail))
-		}
-		failures = append(failures, err)
+		failures = append(failures, t.checkNoTruncation(s))
 	}
 	return fmt.Sprintf("%d clients each read %d records, left of %d in %d epochs, through %d leader kills",
 		len(readings), log.len(), ends[0], len(epochs), len(gates)), errors.Join(failures...)
+}
+
+// checkNoTruncation returns a session's failure, which includes a truncation that it has logged.
+func (t *trial) checkNoTruncation(s *session) error {
+	text, err := os.ReadFile(t.file(s.name + ".log"))
+	if line := truncationMessage.Find(text); line != nil {
+		s.fail(misread, "its log says: "+string(line))
+	}
+	if o := s.failed(); o != nil {
+		err = errors.Join(err, fmt.Errorf("%s %s: %s", s.name, o.verdict, o.detail))
+	}
+	return err
 }
 
 // writeEpochs writes one partition under several leaders, and returns what compaction must keep.
