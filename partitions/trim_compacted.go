@@ -9,7 +9,7 @@ import (
 
 // compactedTrimBytes is how much of the log one Trim drops after a pass. Appends wait while the files
 // are removed.
-const compactedTrimBytes = 32 << 20
+const compactedTrimBytes = 8 << 20
 
 // compactedTrim tracks the trims of entries whose records are in compacted segments.
 type compactedTrim struct {

@@ -39,9 +39,11 @@ func (e *keyEntry) purged() bool { return e.rank&1 != 0 }
 
 const (
 	// A table that is full is split into 2^splitBits buckets, by the next bits of hash[0].
-	splitBits = 7
+	splitBits = 8
 	maxDepth  = 64 / splitBits
 	minSlots  = 4
+	// spillSlots is how many slots one call of spillPart empties.
+	spillSlots = 1024
 )
 
 // bucket holds the entries whose hashes agree in their first depth × splitBits bits.
@@ -58,6 +60,7 @@ type keyTable struct {
 	maxSlots int
 	slots    []keyEntry // a power of two of them, at most three quarters used
 	used     int
+	spilled  int      // slots that spillPart has emptied; nothing may be inserted unless it is 0
 	input    bucket   // the bucket that is being reduced; empty for the pass's own input
 	split    []bucket // the buckets of input; nil until the table is first full
 	pending  []bucket
@@ -68,7 +71,7 @@ func (t *keyTable) insert(e *keyEntry) error {
 	if t.used >= len(t.slots)/4*3 {
 		if len(t.slots) < t.maxSlots || t.input.depth == maxDepth {
 			t.grow()
-		} else if err := t.spill(); err != nil {
+		} else if err := t.spill(t.slots); err != nil {
 			return err
 		}
 	}
@@ -103,27 +106,41 @@ func (t *keyTable) grow() {
 	}
 }
 
-// drain calls f for each entry and empties the table.
-func (t *keyTable) drain(f func(*keyEntry) error) error {
-	for i := range t.slots {
-		if t.slots[i].rank != 0 {
-			if err := f(&t.slots[i]); err != nil {
+// drain calls f for each entry in slots, which is a part of the table, and removes it.
+func (t *keyTable) drain(slots []keyEntry, f func(*keyEntry) error) error {
+	for i := range slots {
+		if slots[i].rank != 0 {
+			if err := f(&slots[i]); err != nil {
 				return err
 			}
+			slots[i] = keyEntry{}
+			t.used--
 		}
 	}
-	clear(t.slots)
-	t.used = 0
 	return nil
 }
 
-func (t *keyTable) spill() error {
+// crowded reports whether spillPart must be called before the next insert. Spilling a little early
+// and in parts keeps the steps of a pass short; insert spills at once only within a large batch.
+func (t *keyTable) crowded() bool {
+	return t.spilled > 0 || len(t.slots) >= t.maxSlots && t.used > len(t.slots)*11/16 && t.input.depth < maxDepth
+}
+
+// spillPart spills the next slots, and returns their size.
+func (t *keyTable) spillPart() (work int, err error) {
+	part := t.slots[t.spilled:min(t.spilled+spillSlots, len(t.slots))]
+	t.spilled = (t.spilled + len(part)) % len(t.slots)
+	return len(part) * keyEntrySize, t.spill(part)
+}
+
+// spill moves the entries in slots to their buckets.
+func (t *keyTable) spill(slots []keyEntry) error {
 	depth := t.input.depth + 1
 	for len(t.split) < 1<<splitBits {
 		t.split = append(t.split, bucket{depth: depth})
 	}
 	var item [keyEntrySize]byte
-	return t.drain(func(e *keyEntry) error {
+	return t.drain(slots, func(e *keyEntry) error {
 		le.PutUint64(item[:], e.hash[0])
 		le.PutUint64(item[8:], e.hash[1])
 		le.PutUint64(item[16:], uint64(e.offset))
@@ -151,10 +168,10 @@ func (t *keyTable) reduce(survivors *selection) (work int, done bool, err error)
 	}
 	work = t.used * keyEntrySize
 	if t.split != nil {
-		err = t.spill()
+		err = t.spill(t.slots)
 		t.pending, t.split = append(t.pending, t.split...), nil
 	} else {
-		err = t.drain(func(e *keyEntry) error {
+		err = t.drain(t.slots, func(e *keyEntry) error {
 			if e.purged() {
 				return nil
 			}

@@ -13,9 +13,9 @@ import (
 type Limits struct {
 	SegmentBytes int // of a compacted segment, approximately; default 32 MiB
 	BlockBytes   int // of a block, and of a batch before compression; default 64 KiB
-	TableBytes   int // of the table of keys, at 32 bytes per slot; default 32 MiB
+	TableBytes   int // of the table of keys, at 32 bytes per slot; default 16 MiB
 	WindowBits   int // records whose selection is in memory at once, at one bit each; default 2^26
-	StepBytes    int // of work in one Step, approximately; default 1 MiB
+	StepBytes    int // of work in one Step, approximately; default 256 KiB
 }
 
 // OrDefaults returns l with the defaults in place of its zero fields.
@@ -23,9 +23,9 @@ func (l Limits) OrDefaults() Limits {
 	return Limits{
 		SegmentBytes: cmp.Or(l.SegmentBytes, 32<<20),
 		BlockBytes:   cmp.Or(l.BlockBytes, 64<<10),
-		TableBytes:   cmp.Or(l.TableBytes, 32<<20),
+		TableBytes:   cmp.Or(l.TableBytes, 16<<20),
 		WindowBits:   cmp.Or(l.WindowBits, 1<<26),
-		StepBytes:    cmp.Or(l.StepBytes, 1<<20),
+		StepBytes:    cmp.Or(l.StepBytes, 256<<10),
 	}
 }
 
@@ -123,6 +123,8 @@ func (p *Pass) Step() (done bool, err error) {
 		switch {
 		case p.audit != nil:
 			work, err = p.checkOutput()
+		case p.keys.crowded():
+			work, err = p.keys.spillPart()
 		case p.stage == scanning:
 			work, err = p.scan()
 		case p.stage == reducing:

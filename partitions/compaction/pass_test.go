@@ -350,3 +350,16 @@ func BenchmarkPass(b *testing.B) {
 		})
 	}
 }
+
+// A table of this size spills in several parts.
+func TestManyKeys(t *testing.T) {
+	log, files := new(memLog), newMemFiles()
+	for i := 0; i < 20_000; i += 4 {
+		log.put(t, fmt.Sprint(i%9000), "a", fmt.Sprint(i%7001), "-", fmt.Sprint(i), "c", fmt.Sprint(i%13), "d")
+	}
+	limits := Limits{TableBytes: 4 * spillSlots * keyEntrySize, BlockBytes: 1024}
+	m := runPass(t, Options{Through: log.end, Purged: log.end / 2, Log: log, Files: files, Limits: limits})
+	if got, want := decodeAll(t, readAll(t, files, m, 1<<20)), log.survivors(m); !reflect.DeepEqual(got, want) || files.created != 2 {
+		t.Errorf("got %d records, want %d; %d files", len(got), len(want), files.created)
+	}
+}
