@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -24,6 +25,9 @@ import (
 //     in favor of a newer one that the backup lacks.
 //  2. No tombstone was purged before it was copied, unless the backup also lacks the values that it
 //     deleted. Otherwise a restore would bring the key back.
+//
+// Retention and DeleteRecords can remove tombstones too. If they leave a gap in the copy, the
+// partition starts at the gap's end, as it does in the cluster.
 //
 // A copy that breaks rule 2 cannot be continued, so the partition is copied again as a new
 // generation, in a folder of its own. Generations never share segments, and earlier backups keep
@@ -104,6 +108,7 @@ func (p *partitionCopy) outrunCompaction(ctx context.Context) error {
 		if err != nil || described.Compaction == nil {
 			return err
 		}
+		p.startAfterGap()
 		switch c := described.Compaction; {
 		case p.missedTombstones(c):
 			if restarts++; restarts > maxRestarts {
@@ -130,6 +135,18 @@ func (p *partitionCopy) outrunCompaction(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// startAfterGap drops the records below a gap, because the gap may have held their tombstones.
+func (p *partitionCopy) startAfterGap() {
+	bounds := p.partition()
+	if p.gapEnd <= bounds.Start {
+		return
+	}
+	bounds.Start = p.gapEnd
+	bounds.Segments = slices.DeleteFunc(bounds.Segments, func(s Segment) bool { return s.Next <= bounds.Start })
+	p.Observer.Warn(fmt.Sprintf("%v starts at offset %d in this backup, because older records could bring back "+
+		"deleted keys", p.partitionRef, bounds.Start))
 }
 
 // describeLeader returns the partition as described by a leader that has all the copied records.

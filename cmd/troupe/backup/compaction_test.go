@@ -90,8 +90,8 @@ func (x *table) backUp(during func()) (Partition, *recorder) {
 
 // latest reads topic "t", which must have no gaps between its batches.
 func latest(t *testing.T, c *client.Client) (values map[string]string, end id.Offset) {
-	values, last := map[string]string{}, must(c.ListOffsets(t.Context(), "t", client.FromEnd()))[0].Offset
-	for end < last {
+	values, listed := map[string]string{}, must(c.ListOffsets(t.Context(), "t", client.FromEnd()))[0]
+	for end = listed.LogStart; end < listed.Offset; {
 		for _, b := range must(c.FetchBatches(t.Context(), "t", 0, 0, end, 1<<20)).Batches {
 			h := must(batch.Verify(b))
 			if h.BaseOffset != end {
@@ -203,6 +203,32 @@ func TestTombstoneIsPurgedDuringTheBackup(t *testing.T) {
 		t.Errorf("warnings: %q", r.warnings)
 	}
 	x.restores()
+}
+
+func TestTrimmedTombstoneDoesNotResurrectItsKey(t *testing.T) {
+	for _, when := range []string{"during a backup", "between backups"} {
+		t.Run(when, func(t *testing.T) {
+			x := newTable(t)
+			// No pass may repack the batches, so that the first fetch ends before the tombstone.
+			settings := map[string]string{"cleanup.policy": "compact,delete", "min.compaction.lag.ms": "3600000"}
+			must(x.c.AlterTopic(t.Context(), "t", settings, nil))
+			x.write("abcdefghi")
+			if when == "between backups" {
+				x.backUp(nil)
+			}
+			x.write("Ajklmnopq")
+			clear(x.want)
+			x.write("r")
+			trim := func() { must(x.c.DeleteRecords(t.Context(), "t", map[int32]id.Offset{0: 18})) }
+			if when == "between backups" {
+				trim()
+			}
+			if p, _ := x.backUp(trim); p.Start != 18 {
+				t.Errorf("the backup starts at offset %d, want 18", p.Start)
+			}
+			x.restores()
+		})
+	}
 }
 
 // A backup within delete.retention.ms stays incremental, even after a backup of other topics, unless

@@ -25,6 +25,8 @@ type partitionCopy struct {
 	existing []Segment
 	// verified is the offset up to which the segments are known to lack no tombstone that they need.
 	verified id.Offset
+	// gapEnd is the end of the last range that the cluster deleted before it was copied, or 0.
+	gapEnd id.Offset
 }
 
 // plan finds the segments that a generation has already. It trusts those of the previous backup if
@@ -222,6 +224,7 @@ func (p *partitionCopy) copyChunk(ctx context.Context, w *segmentWriter, until i
 	// If the cluster deletes records faster than they are copied, keep what was copied, with a gap.
 	for at := w.Next; deletedUpTo(err) > at && (w.Bytes > 0 || len(p.partition().Segments) > 0); {
 		at = deletedUpTo(err)
+		p.gapEnd = max(p.gapEnd, min(at, until))
 		p.Observer.Warn(fmt.Sprintf("%v: offsets %d to %d were deleted from the cluster before they were copied",
 			p.partitionRef, w.Next, min(at, until)-1))
 		if at >= until {
