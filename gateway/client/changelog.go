@@ -201,12 +201,26 @@ func (l *changelog) take(fetched []Fetched) {
 	}
 	l.askLeaders(doubtful, func(c *cursor, p *protocol.DescribedPartition) {
 		if s := c.examine(held[c]); p.Compaction != nil && p.Compaction.Purged > s.doubtful {
-			c.reload = true
-			l.fail(c, errTombstoneMissed)
+			l.reloadForTombstones(c)
 		} else {
 			l.apply(c, held[c], s)
 		}
 	})
+}
+
+// maxReloads limits the consecutive reloads of a partition for missed tombstones during the first
+// load. Later there is no limit, because the previous values are served in the meantime.
+const maxReloads = 5
+
+// reloadForTombstones loads a partition again, or stops a first load that cannot keep up.
+func (l *changelog) reloadForTombstones(c *cursor) {
+	if c.missed++; c.missed > maxReloads && !l.complete {
+		l.stop(fmt.Errorf("%s: partition %d: %w, in %d consecutive attempts; "+
+			"raise the topic's delete.retention.ms above the time it takes to read the partition",
+			l.action, c.number, errTombstoneMissed, c.missed))
+	}
+	c.reload = true
+	l.fail(c, errTombstoneMissed)
 }
 
 func (l *changelog) apply(c *cursor, f *Fetched, s cursorStep) {
@@ -221,7 +235,7 @@ func (l *changelog) apply(c *cursor, f *Fetched, s cursorStep) {
 
 func (l *changelog) endLoadIfComplete(c *cursor) {
 	if c.loading && c.next >= c.target {
-		c.loading = false
+		c.loading, c.missed = false, 0
 		l.state.endLoad(c.number)
 	}
 }

@@ -31,6 +31,8 @@ type cursor struct {
 	reading bool // the reader is fetching the partition
 	reload  bool // the next start begins a new load
 
+	missed int // consecutive loads that were abandoned because a tombstone may have been missed
+
 	retry    time.Time // the earliest time to start, if not reading
 	failures int       // in a row
 	problem  error     // the last failure, or nil after progress

@@ -14,7 +14,8 @@ import "context"
 // number. Compaction works within a partition: a tombstone never removes a value from another one,
 // and that value becomes current again when the tombstone expires.
 //
-// Lookup fails if a partition makes no progress for the request timeout. Error codes:
+// Lookup fails if a partition makes no progress for the request timeout, or if six consecutive reads
+// of it take longer than delete.retention.ms and may have missed a tombstone. Error codes:
 // UNKNOWN_TOPIC_OR_PARTITION and NOT_AUTHORIZED.
 func (c *Client) Lookup(ctx context.Context, topic string, key []byte, partitions ...int32) ([]Record, error) {
 	t := &Table{rows: newTableRows()}

@@ -52,7 +52,8 @@ const tableRefresh = 10 * time.Second
 
 // Table reads a topic into a [Table] and returns it once it has reached the current end of every
 // partition. ctx applies only to this first load, which fails if it makes no progress for the
-// request timeout. The caller must call [Table.Close] when done.
+// request timeout, or if six consecutive reads of a partition take longer than delete.retention.ms
+// and may have missed a tombstone. The caller must call [Table.Close] when done.
 //
 // The topic is normally compacted, but need not be. The table does not use a consumer group, and is
 // independent of [Client.Consume].

@@ -69,6 +69,7 @@ type churn struct {
 	broker  *fakeBroker
 	random  *rand.Rand
 	left    int        // steps
+	purges  int        // how many more passes may remove tombstones
 	history [][]string // by key; "" is a deletion
 }
 
@@ -77,7 +78,11 @@ func (c *churn) step() {
 		key, value := c.random.IntN(len(c.history)), fmt.Sprint(c.random.Uint64())
 		switch c.random.IntN(10) {
 		case 0, 1, 2:
-			c.broker.compact(int32(key%2), c.random.IntN(3) == 0)
+			purge := c.random.IntN(3) == 0 && c.purges > 0
+			if purge {
+				c.purges--
+			}
+			c.broker.compact(int32(key%2), purge)
 			continue
 		case 3, 4:
 			value = ""
@@ -93,7 +98,7 @@ func (c *churn) during(t *testing.T, read func() (get func(key int) []byte, keys
 	t.Helper()
 	var first []int
 	c.broker.locked(func() {
-		c.left = 25
+		c.left, c.purges = 25, maxReloads // each purge causes at most one reload
 		c.step()
 		for _, values := range c.history {
 			first = append(first, len(values)-1)
@@ -120,7 +125,7 @@ func TestTableAndLookupWhileTheTopicIsCompacted(t *testing.T) {
 
 func checkTableUnderChurn(t *testing.T, seed uint64) {
 	b := newFakeBroker("t", 2)
-	w := &churn{broker: b, random: rand.New(rand.NewPCG(seed, 0)), left: 60}
+	w := &churn{broker: b, random: rand.New(rand.NewPCG(seed, 0)), left: 60, purges: 60}
 	var keys []int
 	for key := range 12 {
 		keys, w.history = append(keys, key), append(w.history, []string{""})
@@ -217,6 +222,33 @@ func TestTableReloadsOnlyWhenItMust(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOnlyTheFirstLoadLimitsReloads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newFakeBroker("t", 1)
+		b.put(0, 0, "a", "1")
+		purges, describes := 100, 0
+		b.onFetch = func() { // one purge per DescribeTopic request, however far the reader fetches ahead
+			if purges > 0 && describes != b.describes {
+				purges, describes = purges-1, b.describes
+				b.put(0, 0, "b", "")
+				b.put(0, 0, "c", fmt.Sprint(purges))
+				b.compact(0, true)
+			}
+		}
+		c := b.client(t)
+		_, err := c.Lookup(t.Context(), "t", []byte("a"))
+		if err == nil || !strings.Contains(err.Error(), "6 consecutive attempts; raise the topic's delete.retention.ms") {
+			t.Errorf("Lookup returned %v", err)
+		}
+
+		b.locked(func() { purges = 0 })
+		_, check := openTable(t, c)
+		b.locked(func() { purges, describes = 4*maxReloads, 0 })
+		pass(5 * time.Minute)
+		check(map[string]string{"a": "1", "c": "0"})
+	})
 }
 
 func TestTableFollowsAKeyToANewPartition(t *testing.T) {
