@@ -156,20 +156,29 @@ func (p *partitionCopy) describeLeader(ctx context.Context) (*protocol.Described
 		if err != nil {
 			return nil, err
 		}
-		if resp.TopicID != p.topic.ID || len(resp.Partitions) != 1 {
+		if resp.TopicID != p.topic.ID {
 			return nil, protocol.CodeTopicRecreated
 		}
-		if d := &resp.Partitions[0]; d.Ready && d.HighWatermark >= p.partition().End {
-			return d, nil
+		// A broker with a stale catalog omits a partition that was just added.
+		if d := resp.Partitions; len(d) == 1 && d[0].Ready && d[0].HighWatermark >= p.partition().End {
+			return &d[0], nil
 		}
-		select {
-		case <-time.After(leaderRetry):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := awaitRetry(ctx); err != nil {
+			return nil, err
 		}
 	}
 	return nil, fmt.Errorf("cannot back up %v: it has had no leader for %v; repair it, or use --exclude-topic",
 		p.partitionRef, leaderTimeout)
+}
+
+// awaitRetry waits for leaderRetry, or until ctx is done.
+func awaitRetry(ctx context.Context) error {
+	select {
+	case <-time.After(leaderRetry):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // trimBatch returns the part of a batch from the given offset on, which must lie inside it.

@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -288,5 +290,30 @@ func TestRestoreAcceptsKeylessAndEmptyBatches(t *testing.T) {
 			t.Errorf("restored %q", contents(t, target, "t"))
 		}
 		check(target.CompactAndWait(t.Context(), "t", nil))
+	}
+}
+
+// The backup knows of a second partition, and the broker does not yet.
+func TestStaleCatalogIsNotADeletedTopic(t *testing.T) {
+	x := newTable(t)
+	topic := &Topic{Name: "t", ID: must(x.c.DescribeTopic(t.Context(), "t")).TopicID, Partitions: make([]Partition, 2)}
+	p := &partitionCopy{creation: &creation{client: x.c}, partitionRef: partitionRef{topic, 1}}
+	for name, call := range map[string]func(context.Context) error{
+		"readBounds": func(ctx context.Context) error { return p.readBounds(ctx, topic) },
+		"describeLeader": func(ctx context.Context) error {
+			_, err := p.describeLeader(ctx)
+			return err
+		},
+	} {
+		ctx, cancel := context.WithTimeout(t.Context(), leaderRetry/2)
+		if err := call(ctx); ctx.Err() == nil || errors.Is(err, protocol.CodeTopicRecreated) {
+			t.Errorf("%s returned %v instead of retrying", name, err)
+		}
+		cancel()
+		topic.ID++
+		if err := call(t.Context()); !errors.Is(err, protocol.CodeTopicRecreated) {
+			t.Errorf("%s returned %v for another topic ID", name, err)
+		}
+		topic.ID--
 	}
 }

@@ -211,12 +211,9 @@ func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
 
 // readBounds sets each partition's Start and End.
 func (b *creation) readBounds(ctx context.Context, t *Topic) error {
-	listed, err := b.client.ListOffsets(ctx, t.Name, client.FromEnd())
+	listed, err := b.listEnds(ctx, t)
 	if err != nil {
 		return err
-	}
-	if len(listed) < len(t.Partitions) {
-		return protocol.CodeTopicRecreated
 	}
 	for i := range t.Partitions {
 		switch l := listed[i]; {
@@ -229,6 +226,26 @@ func (b *creation) readBounds(ctx context.Context, t *Topic) error {
 		}
 	}
 	return nil
+}
+
+// listEnds returns the end offsets of at least the topic's partitions. It retries while a broker
+// with a stale catalog omits those that were just added.
+func (b *creation) listEnds(ctx context.Context, t *Topic) ([]protocol.ListedOffset, error) {
+	for deadline := time.Now().Add(leaderTimeout); ; {
+		listed, err := b.client.ListOffsets(ctx, t.Name, client.FromEnd())
+		switch {
+		case err != nil || len(listed) >= len(t.Partitions):
+			return listed, err
+		case len(listed) > 0 && listed[0].TopicID != t.ID:
+			return nil, protocol.CodeTopicRecreated
+		case time.Now().After(deadline):
+			return nil, fmt.Errorf("cannot back up %s: after %v, the broker lists only %d of its %d partitions",
+				t.Name, leaderTimeout, len(listed), len(t.Partitions))
+		}
+		if err := awaitRetry(ctx); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // unlessDeleted returns err, unless it means that the topic was deleted during the backup.
