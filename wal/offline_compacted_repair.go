@@ -92,7 +92,8 @@ func (l *CompactedLoss) chooseSegments(i *Inspection) error {
 	for n := 1; n < len(l.segments); n++ {
 		if a, b := l.segments[n-1], l.segments[n]; b.First < a.Next {
 			return fmt.Errorf("%s: %w: cannot rebuild the manifest, because the compacted segments %s and %s overlap; "+
-				"restore the manifest from a backup of the directory, or move the segments of the older pass out of it",
+				"restore the manifest from a backup of the directory, or keep the set of segments that covers all "+
+				"offsets and move the other out of it (after an interrupted pass, the older set is the complete one)",
 				i.Stored, ErrBeyondRepair, a.Name, b.Name)
 		}
 	}

@@ -197,7 +197,9 @@ func TestRebuildManifestAfterCrash(t *testing.T) {
 		}
 		must(t, o.Close())
 		if errors.Is(err, ErrBeyondRepair) && strings.Contains(err.Error(), "overlap") {
-			refused++
+			if refused++; !strings.Contains(err.Error(), "keep the set of segments that covers all offsets") {
+				t.Fatalf("step %d: wrong advice: %v", n, err)
+			}
 			continue
 		}
 		must(t, err)
