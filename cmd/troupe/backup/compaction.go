@@ -203,17 +203,15 @@ func trimBatch(h batch.Header, b []byte, from id.Offset) (batch.Header, []byte, 
 	return h, b, err
 }
 
-// hasSurvivors reports whether a segment's last batch has every record that the cluster's batch has
-// at those offsets. It tells a batch that compaction has repacked from a different history.
-func (p *partitionCopy) hasSurvivors(s Segment, fetched []byte) (bool, error) {
+// sameRecords reports whether a segment's last batch and the cluster's batch agree at the offsets
+// that both have. Either can lack superseded records: a new leader may not have finished the pass.
+func (p *partitionCopy) sameRecords(s Segment, fetched []byte) (bool, error) {
 	var scanner batch.Scanner
 	copied := map[id.Offset]batch.RawRecord{}
-	var next id.Offset
 	_, err := readSegment(filepath.Join(p.path, s.name()), s, func(h batch.Header, b []byte) error {
 		if h.BaseOffset != s.LastBase {
 			return nil
 		}
-		next = h.NextOffset()
 		return scanner.Scan(b, func(r batch.RawRecord) bool {
 			copied[r.Offset] = batch.RawRecord{Timestamp: r.Timestamp, Fields: bytes.Clone(r.Fields)}
 			return true
@@ -224,8 +222,8 @@ func (p *partitionCopy) hasSurvivors(s Segment, fetched []byte) (bool, error) {
 	}
 	same := true
 	err = scanner.Scan(fetched, func(r batch.RawRecord) bool {
-		if s.LastBase <= r.Offset && r.Offset < next {
-			same = copied[r.Offset].Timestamp == r.Timestamp && bytes.Equal(copied[r.Offset].Fields, r.Fields)
+		if c, ok := copied[r.Offset]; ok {
+			same = c.Timestamp == r.Timestamp && bytes.Equal(c.Fields, r.Fields)
 		}
 		return same
 	})

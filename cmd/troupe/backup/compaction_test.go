@@ -317,3 +317,26 @@ func TestStaleCatalogIsNotADeletedTopic(t *testing.T) {
 		topic.ID--
 	}
 }
+
+// A new leader that has not finished a pass serves records that the backup lacks.
+func TestSupersededRecordIsNotAnotherHistory(t *testing.T) {
+	dir, topic, original := t.TempDir(), &Topic{Partitions: make([]Partition, 1)}, batchAt(0, 3)
+	h := must(batch.Verify(original))
+	var packer batch.Packer
+	packer.Begin(0, &h)
+	check(new(batch.Scanner).Scan(original, func(r batch.RawRecord) bool {
+		if r.Offset != 1 {
+			packer.Add(&r)
+		}
+		return true
+	}))
+	s := writeSegment(dir, topic, 0, 3, must(packer.Finish()))
+	p := &partitionCopy{path: filepath.Join(dir, topic.partitionDir(0))}
+	if !must(p.sameRecords(s, original)) {
+		t.Error("the batch from before the pass counts as another history")
+	}
+	other := batchAt(10, 3)
+	if batch.Stamp(other, 0, 3); must(p.sameRecords(s, other)) {
+		t.Error("a batch with other values counts as the same history")
+	}
+}

@@ -188,7 +188,7 @@ func (p *partitionCopy) checkHistory(ctx context.Context) error {
 		if err != nil || h.BaseOffset > s.LastBase || h.BaseOffset == s.LastBase && h.CRC == s.LastCRC {
 			return err
 		}
-		same, err := p.hasSurvivors(s, fetched.Batches[0])
+		same, err := p.sameRecords(s, fetched.Batches[0])
 		if err == nil && !same {
 			return diverged(s.LastBase)
 		}
