@@ -154,6 +154,32 @@ func TestLegacyPolicyNotice(t *testing.T) {
 		"This topic is not compacted", "troupe topic alter old --set cleanup.policy=compact", "!Compact now")
 }
 
+// uniformBroker reports three records in every partition.
+type uniformBroker struct{ fixedCatalog }
+
+func (uniformBroker) Describe(_ id.Partition, done func(partitions.Status)) {
+	var st partitions.Status
+	st.Role, st.Replica, st.LeaderNode, st.Ready, st.HighWatermark = partitions.RoleLeader, 1, 1, true, 3
+	done(st)
+}
+
+// TestLargestCompactedTopic lists a topic whose description does not fit in one frame.
+func TestLargestCompactedTopic(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithCompactedTopic("state", 1))
+	state := *b.Inside().Catalog()
+	topic := *state.Topic("state")
+	five := catalog.Assignment{Replicas: []partitions.Placed{
+		{Replica: 1, Node: 1}, {Replica: 2, Node: 2}, {Replica: 3, Node: 3}, {Replica: 4, Node: 4}, {Replica: 5, Node: 5},
+	}}
+	topic.Partitions = slices.Repeat([]catalog.Assignment{five}, 10_000)
+	state.Topics = state.Topics.With(topic.ID, &topic)
+	large := uniformBroker{fixedCatalog{b.Inside(), &state}}
+	s := httptest.NewServer(New(Options{Broker: func() exchange.Broker { return large }, Local: true}).Handler())
+	defer s.Close()
+	expectPage(t, s.URL+"/topics?q=state", nil, 200, fmt.Sprintf(`<td class="n">%s</td>`, count(30_000)))
+}
+
 // skewedBroker serves a partition with records at all offsets below dense, and then none until the
 // last offset. It counts the fetches.
 type skewedBroker struct {

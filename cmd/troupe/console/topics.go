@@ -124,9 +124,26 @@ func (v *visit) measure(row *topicRow) error {
 	return nil
 }
 
+// describePage is the max number of partitions per DescribeTopic request. The response for the
+// largest compacted topics would exceed protocol.MaxElements.
+const describePage = 2048
+
+// describeTopic describes all partitions of a topic.
 func (v *visit) describeTopic(name string) (*protocol.DescribeTopicResponse, error) {
-	t := new(protocol.DescribeTopicResponse)
-	return t, v.ask(v.r.Context(), &protocol.DescribeTopicRequest{Topic: name}, t)
+	req := &protocol.DescribeTopicRequest{Topic: name, Limit: describePage}
+	var all []protocol.DescribedPartition
+	for {
+		t := new(protocol.DescribeTopicResponse)
+		if err := v.ask(v.r.Context(), req, t); err != nil {
+			return new(protocol.DescribeTopicResponse), err
+		}
+		all = append(all, t.Partitions...)
+		req.TopicID, req.First = t.TopicID, int32(len(all))
+		if req.First >= t.PartitionCount {
+			t.Partitions = all
+			return t, nil
+		}
+	}
 }
 
 // state is how a partition is: a sign, a word, and how bad that is.
