@@ -22,6 +22,8 @@ type compactionLeader struct {
 	requests []Request
 	plan     *CompactionPlan // the one that is running
 	next     planTrigger
+	// first is the log's first index when next was computed. A trim invalidates next.logBytes.
+	first    id.Index
 	proposal *compactionProposal // the one that is not applied yet
 	previous id.Timestamp        // when Through was last raised
 
@@ -55,7 +57,8 @@ type CompactAnswer struct {
 
 // Compacts reports whether the replica needs calls of TickCompaction while it leads.
 func (r *Replica) Compacts() bool {
-	return r.options.Settings.Compaction.Enabled || r.applied.compaction.Through > 0
+	return r.options.Settings.Compaction.Enabled || r.applied.compaction.Through > 0 ||
+		r.compactor.manifest.Through > 0
 }
 
 // Compact asks the leader to compact all records that min.compaction.lag.ms allows, whatever the
@@ -98,6 +101,10 @@ func (r *Replica) TickCompaction(now Moment, agreed bool) {
 	}
 	if l.holdRequested {
 		l.holdRequested, l.holdUntil = false, now.Elapsed+compactionHold
+	}
+	if c.manifest.Start > r.applied.logStart && len(r.starts) == 0 {
+		// A recovery has kept a manifest from a peer, but lost the entry that deleted its front.
+		r.DeleteRecords(DeleteRecords{Before: c.manifest.Start}, now)
 	}
 	settled := r.pollFollowers()
 	if r.behindSettled() {
@@ -197,9 +204,10 @@ func (r *Replica) plan(now Moment, agreed bool) {
 		p.purged = max(p.purged, r.applied.compaction.purgeable(p.now, s.DeleteRetention))
 	}
 	p.purges = p.purged > point.Purged && c.manifest.Purges(p.purged)
-	due := p.dirty.from < r.applied.next && (p.now >= l.next.time || p.logBytes >= l.next.logBytes)
+	due := p.dirty.from < r.applied.next && (p.now >= l.next.time || p.logBytes >= l.next.logBytes || r.log.first != l.first)
 	if due || p.purges || len(p.requests) > 0 {
 		started := p
+		l.first, l.next = r.log.first, planTrigger{}
 		l.plan, l.requests, r.outbox.Plan = &started, nil, &started
 	}
 }
