@@ -81,6 +81,10 @@ func (p *partition) startCompaction() {
 	case c.job != nil:
 	case !allowed || c.passRetry.blocked || !replica.NeedsPass():
 		p.releaseCompactionSlot()
+	case replica.Trimming():
+		if c.granted { // a request that is still waiting keeps its place
+			p.releaseCompactionSlot()
+		}
 	case c.slots == nil:
 		if c.slots = p.compactions.large; p.life.log.Size().Bytes <= smallPartitionBytes {
 			c.slots = p.compactions.small

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/wal"
 )
 
 // stallingPool holds back the jobs of WorkCompact while stalled is set.
@@ -438,5 +440,73 @@ func TestFailingPlansAreReported(t *testing.T) {
 	}
 	if c.wantEnd(2*time.Second, 5, "the log is readable again"); c.state().Waiting != "" {
 		t.Errorf("%+v", c.state())
+	}
+}
+
+// The size at which the next pass is due must not include entries that are trimmed after it was computed.
+func TestNextPassIsDueAfterADelayedTrim(t *testing.T) {
+	c := newCompactingCluster(t, "segment.ms=100", "cleanup.policy=delete")
+	leader, absent := c.leader(c.p), c.followers()[0]
+	absent.kill()
+	for range 20 {
+		c.put(0, 50, "first")
+	}
+	c.set(leader, "cleanup.policy=compact")
+	c.until("compacted", func() bool { return c.state().End == 1000 })
+	c.pass(time.Second)
+	if err := partitions.StoreOf(c.log(leader)).Roll(1000); err != nil {
+		t.Fatal(err)
+	}
+	c.put(0, 1, "below the dirty ratio")
+	c.pass(2 * time.Second)
+	absent.start()
+	c.until("trimmed", func() bool { return c.local(leader).First > 100 })
+	c.put(0, 50, "second")
+	c.put(0, 50, "third")
+	c.wantEnd(2*time.Second, 1101, "the dirty ratio is exceeded")
+}
+
+func TestStuckFollowerDelaysTrimsOnlyOnce(t *testing.T) {
+	c := newCompactingCluster(t)
+	leader, stuck := c.leader(c.p), c.followers()[0]
+	c.lose = func(_, to id.Node, frame []byte) bool { // it still gets heartbeats
+		kind, r, _ := openFrame(frame)
+		for to == stuck.id && kind == frameMessages && len(r.rest) > 0 {
+			p := r.partition()
+			if m, _ := partitions.ParseMessage(r.bytes()); p == c.p && m.Kind() == partitions.KindAppend {
+				return true
+			}
+		}
+		return false
+	}
+	c.disks[stuck].fail = func(s wal.Step) error {
+		if strings.Contains(filepath.Base(s.Path), "compacting") { // it cannot copy segments either
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	c.put(0, 200, strings.Repeat("x", 60_000)) // more than one trim drops
+	c.compact(leader)
+	if c.pass(20 * time.Second); c.local(leader).Log.Bytes > c.state().Bytes+1<<20 {
+		t.Errorf("after TrimDelayTicks: %+v, %+v", c.local(leader).Log, c.state())
+	}
+}
+
+// After a recovery, the manifest may begin above the log start that the surviving log records.
+func TestLogStartFollowsTheManifest(t *testing.T) {
+	c := newCompactingCluster(t)
+	c.put(0, 100, "value")
+	c.compact(c.brokers...)
+	for _, b := range c.brokers {
+		store := partitions.StoreOf(c.log(b))
+		if err := store.Install(store.Manifest(), store.Manifest().From(60)); err != nil {
+			t.Fatal(err)
+		}
+		b.kill()
+		b.start()
+	}
+	c.until("the log start has moved", func() bool { return c.local(c.leader(c.p)).LogStart == 60 })
+	if got := c.offsets(60); len(got) != 40 {
+		t.Errorf("offsets %v", got)
 	}
 }

@@ -16,7 +16,8 @@ type compactedTrim struct {
 	// end and below are the limits of the last such trim that dropped nothing.
 	end   id.Offset
 	below id.Index
-	// delayed is set while a lagging follower limits the trim, and ticks counts for how long.
+	// delayed is set while a lagging follower limits the trim, and ticks counts for how long. Once
+	// that reaches TrimDelayTicks, nothing is delayed until no follower lags or the trims are done.
 	delayed bool
 	ticks   int
 	// elected is peers.ticks when this replica last became a ready leader.
@@ -27,12 +28,13 @@ type compactedTrim struct {
 // anything. The applied compaction point must not be used: the pass may not have run here.
 func (r *Replica) trimCompacted(trim *Trim) bool {
 	t := &r.trimming.compacted
-	if t.delayed = false; trim.End > trim.Base.NextOffset && t.ticks < r.limits.TrimDelayTicks && r.full == nil {
-		limit := min(trim.Below, r.slowestFollower())
-		t.delayed, trim.Below = limit < trim.Below, limit
-	}
-	if !t.delayed {
+	t.delayed = false
+	if trim.End <= trim.Base.NextOffset {
 		t.ticks = 0
+	} else if slowest := r.slowestFollower(); slowest >= trim.Below {
+		t.ticks = 0
+	} else if t.ticks < r.limits.TrimDelayTicks && r.full == nil {
+		t.delayed, trim.Below = true, slowest
 	}
 	if trim.End <= trim.Base.NextOffset || trim.Below <= trim.Base.Index || trim.End == t.end && trim.Below <= t.below {
 		return false
@@ -66,6 +68,9 @@ func (r *Replica) tickTrim() {
 		r.considerTrim()
 	}
 }
+
+// Trimming reports whether a Trim is on its way. No CompactionJob starts meanwhile.
+func (r *Replica) Trimming() bool { return r.trimming.pending }
 
 // Compacted reports whether the trim follows a pass. Its owner should then call Prepare beside the
 // replica before Run, because there may be much to read.
