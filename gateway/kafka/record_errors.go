@@ -20,8 +20,8 @@ func recordErrors(err error) (all []recordError) {
 			all = append(all, recordError{RelativeOffset: i, ErrorMessage: &message})
 		}
 	}
-	// Kafka's text, which the Java producer passes on to the application.
-	const missingKey = "Compacted topic cannot accept message without key"
+	// The Java producer passes this text on to the application.
+	const missingKey = "a record in a compacted topic must have a key"
 	if keyless := (*batch.MissingKeyError)(nil); errors.As(err, &keyless) {
 		add(keyless.Records, missingKey)
 	}
