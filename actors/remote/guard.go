@@ -64,7 +64,7 @@ func (g *guard) passBatch(b *remote.MessageBatch) (charged int, err error) {
 	}
 	for _, e := range b.Envelopes {
 		if e.TypeId != 0 || e.Target != 0 || e.Sender != 0 || e.SerializerId != 0 || e.TargetRequestId != 0 || e.SenderRequestId != 0 || e.MessageHeader != nil {
-			return 0, fmt.Errorf("the message must not have headers, and its indexes must be in range: %w", errForeign)
+			return 0, fmt.Errorf("the message envelope has a header or a nonzero routing field: %w", errForeign)
 		}
 		n, ok := frameBytes(e.MessageData)
 		if !ok {

@@ -135,7 +135,7 @@ func TestDefaultLoginStaysInItsCluster(t *testing.T) {
 	expectExit(t, "topic list --authority system --broker "+own.Gateway, exitFailed, "--authority selects another CA")
 
 	for gateway, reason := range map[string]string{
-		sameCA.Gateway: "that login's cluster does not advertise", otherCA.Gateway: "no certificate from that login's CA",
+		sameCA.Gateway: "the cluster named in the login file does not advertise", otherCA.Gateway: "no certificate from that login's CA",
 	} {
 		expectExit(t, "user create ben --broker "+gateway, exitFine, "created user ben")
 		expectExit(t, "topic list --broker "+gateway, exitFailed, "LOGIN_REQUIRED", "default login", reason)

@@ -108,7 +108,7 @@ var activeTopicSettings = []Setting{
 	},
 	{
 		Name: RetentionBytes, Unit: "bytes", Range: "0 or more, or -1 for no limit", Default: unlimited,
-		Description: "size above which a partition deletes its oldest records, in segments of about 2 MiB",
+		Description: "size above which a partition deletes its oldest records; it deletes about 2 MiB at a time",
 		Synonym:     "log." + RetentionBytes, Common: true, min: math.MinInt64, max: math.MaxInt64, since: Retention,
 		released: positiveOrUnlimited,
 	},

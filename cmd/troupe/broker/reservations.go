@@ -91,8 +91,8 @@ func (p *peerReservations) save(store func([]wal.PeerStart) error) error {
 func (b *service) loadReservations() {
 	stored, err := b.directory.Reservations()
 	if err != nil {
-		b.log.Warn("cannot read the incarnation numbers that other brokers have reserved; until they have all "+
-			"reconnected, this broker may not detect one that starts on an outdated data directory", "reason", err)
+		b.log.Warn("cannot read the saved incarnation numbers of the other brokers; until they reconnect, an "+
+			"outdated data directory on one of them may go undetected", "reason", err)
 	}
 	b.reservations = newPeerReservations(stored)
 }

@@ -32,7 +32,7 @@ var table = []Setting{
 			"syncfs call", "8",
 		func(c *Config) any { return &c.Data.Syncs }},
 	{"data.scrub_bytes", "", Rate,
-		"read rate, in bytes per second, of the scrub that checks old segments for corruption; off disables the scrub",
+		"bytes per second that the scrub reads to check old segments for corruption; set to off to disable",
 		"4MiB", func(c *Config) any { return &c.Data.ScrubBytes }},
 	{"data.scrub_every", "", Duration, "how often the scrub starts a new pass over all old segments", "1d",
 		func(c *Config) any { return &c.Data.ScrubEvery }},

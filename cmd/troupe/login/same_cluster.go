@@ -99,8 +99,8 @@ func checkAdvertised(ctx context.Context, l *Login, addresses []string) error {
 	}
 	for _, address := range addresses {
 		if !slices.Contains(members, address) {
-			return fmt.Errorf("that login's cluster does not advertise %s; to use the login anyway, pass its file "+
-				"with --login", address)
+			return fmt.Errorf("the cluster named in the login file does not advertise %s; to use the file "+
+				"anyway, pass it with --login", address)
 		}
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 
 var (
 	underReplicatedDesc = gauge("troupe_partitions_under_replicated",
-		"Partitions that this broker leads and that have a replica that is down or catching up. Sum over all brokers "+
+		"Under-replicated partitions led by this broker: a replica is down or catching up. Sum over all brokers "+
 			"for the cluster total.")
 	offlineDesc = gauge("troupe_partitions_offline",
 		"Partitions in the whole cluster that have no live leader. Every broker reports the cluster total, so "+
