@@ -451,6 +451,7 @@ func TestNextPassIsDueAfterADelayedTrim(t *testing.T) {
 	for range 20 {
 		c.put(0, 50, "first")
 	}
+	c.leader(catalog.Partition())
 	c.set(leader, "cleanup.policy=compact")
 	c.until("compacted", func() bool { return c.state().End == 1000 })
 	c.pass(time.Second)
