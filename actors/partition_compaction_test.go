@@ -511,3 +511,29 @@ func TestLogStartFollowsTheManifest(t *testing.T) {
 		t.Errorf("offsets %v", got)
 	}
 }
+
+// A quarantined replica does not learn what the others remove, so it must not serve its old values.
+func TestQuarantinedReplicaServesNoOldValues(t *testing.T) {
+	c := newCompactingCluster(t)
+	b := c.followers()[0]
+	c.put(0, 100, "first")
+	c.compact(c.brokers...)
+	c.put(0, 100, "second")
+	segments := c.manifest(b).Segments
+	path := c.file(b, segments[len(segments)-1].Name())
+	for _, other := range c.brokers {
+		other.kill()
+	}
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	b.start()
+	c.until("quarantined", func() bool { return c.local(b).Role == partitions.RoleQuarantined })
+	var got answers[partitions.FetchAnswer]
+	a := b.node.router.find(c.p)
+	a.ask(&fetchRequest{Fetch: partitions.Fetch{Request: a.next(), MaxBytes: 1}, done: got.take})
+	c.until("answered", func() bool { return len(got.all) > 0 })
+	if a := got.only(t); len(a.Batches) > 0 || !errors.Is(a.Err, partitions.ErrNotReady) {
+		t.Errorf("got %d batches, %v", len(a.Batches), a.Err)
+	}
+}

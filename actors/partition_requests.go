@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"fmt"
 	"slices"
 
 	"troupe/partitions"
@@ -97,6 +98,12 @@ func (p *partition) askQuarantined(q request) {
 	z := p.life.quarantine
 	switch q := q.(type) {
 	case *fetchRequest:
+		if len(p.others()) > 0 && (p.settings.Compaction.Enabled || z.Compacted()) {
+			// The others may have removed values that this replica still has, and then their tombstones.
+			q.refuse(fmt.Errorf("%w: this replica of a compacted partition is being repaired from the others: %v",
+				partitions.ErrNotReady, z.Reason))
+			return
+		}
 		a, read := z.Fetch(q.Fetch)
 		if read == nil {
 			q.answer(a)

@@ -59,6 +59,15 @@ func (q *Quarantine) Amnesic() bool {
 	return d != nil && d.Kind == DamageAmnesia
 }
 
+// Compacted reports whether the log is known to have had a compaction point.
+func (q *Quarantine) Compacted() bool {
+	if q.log == nil {
+		return false
+	}
+	newest := q.log.Recovered().Newest
+	return ManifestOf(q.log).Through > 0 || newest != nil && newest.Compaction.Through > 0
+}
+
 // String returns the reason, and the kind of damage if opening the log found it.
 func (q *Quarantine) String() string {
 	if q.log == nil || q.log.Recovered().Damage == nil {
