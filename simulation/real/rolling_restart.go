@@ -98,9 +98,12 @@ func (r *run) awaitReady(ctx context.Context, b, predecessor *broker) error {
 		if predecessor == nil || !strings.Contains(body, "decommission "+predecessor.name) {
 			return status == http.StatusOK, nil
 		}
-		lost := predecessor
+		err := r.decommission(ctx, predecessor)
+		if err != nil && strings.Contains(err.Error(), "other brokers are down") {
+			return false, nil // the broker that answered is not connected to the new one yet
+		}
 		predecessor = nil
-		return false, r.decommission(ctx, lost)
+		return false, err
 	})
 }
 
