@@ -32,6 +32,9 @@ func (r *run) startOnEmptyDirectory(ctx context.Context, b *broker) error {
 		return fmt.Errorf("%w: %w", errSecondCluster, err)
 	}
 	r.say(b.name, "started with an empty data directory and rejects writes")
+	b.mu.Lock()
+	b.wanted = false // a cluster without topics exits once the gossip of the original cluster reaches it
+	b.mu.Unlock()
 	rest(ctx, r.lasting(5*time.Second)) // clients still connect to it
 	b.kill()
 	if err := errors.Join(os.RemoveAll(b.data()), os.Rename(unmounted, b.data())); err != nil {
