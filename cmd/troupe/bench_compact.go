@@ -24,7 +24,7 @@ Each PART names one of these tests. By default, all tests run:
   rest      write --batches one-record batches over --batch-keys keys; report the size on disk and the time
             to read the partition, on the first replica and on replicas that are added afterwards
   producer  compact --bytes of 100-byte records over --keys keys while a producer writes to the partition;
-            report the time, the broker's extra memory, and the producer's p99 latency before and during
+            report the time, the broker's extra memory, and the producer's p99 latency before, during and after
   idle      compact the same records without a producer, so that compaction is not throttled
 
 Every test checks that the latest record of each key survives. The 'producer' and 'idle' tests need about twice as
@@ -75,7 +75,7 @@ func benchCompactCommand(s *session) *cobra.Command {
 	f.StringVar(&size, "bytes", "10GB", "total size of keys and values in the 'producer' and 'idle' tests")
 	f.Int64Var(&keys, "keys", 50_000_000, "number of keys in the 'producer' and 'idle' tests")
 	f.Float64Var(&measured.Rate, "rate", 10_000, "produce rate in the 'producer' test, in 100-byte records per second")
-	f.DurationVar(&measured.Baseline, "baseline", 15*time.Second, "how long to measure latency before compaction")
+	f.DurationVar(&measured.Baseline, "baseline", 15*time.Second, "how long to measure latency before and after compaction")
 	f.StringVar(&measured.In, "in", "", "parent directory for the temporary data (default: the system temporary directory)")
 	return command
 }
@@ -127,7 +127,8 @@ func writePass(out io.Writer, part string, r experiment.Pass) {
 	fmt.Fprintf(out, "  extra memory: %s (%s before, %s at the peak)\n", terminal.BytesText(r.PeakResidentBytes-r.ResidentBytes),
 		terminal.BytesText(r.ResidentBytes), terminal.BytesText(r.PeakResidentBytes))
 	if r.During != nil {
-		fmt.Fprintf(out, "  produce latency: p99 %.1f ms before, %.1f ms during (%.2f times); max %.0f ms before, %.0f ms during\n",
-			r.Before.P99, r.During.P99, r.During.P99/max(r.Before.P99, 0.001), r.Before.Max, r.During.Max)
+		fmt.Fprintf(out, "  produce latency: p99 %.1f ms before, %.1f ms during, %.1f ms after (%.2f times the lower baseline)\n",
+			r.Before.P99, r.During.P99, r.After.P99, r.Slowdown())
+		fmt.Fprintf(out, "  max latency: %.0f ms before, %.0f ms during, %.0f ms after\n", r.Before.Max, r.During.Max, r.After.Max)
 	}
 }

@@ -18,7 +18,7 @@ type Compaction struct {
 	Small    bench.KeyedLog // many one-record batches over few keys
 	Large    bench.KeyedLog
 	Rate     float64       // records per second of the producer that runs beside the pass
-	Baseline time.Duration // how long that producer is measured before the pass
+	Baseline time.Duration // how long that producer is measured before and after the pass
 	Rest     time.Duration // a replica is at rest when its size has not changed for this long
 	Progress func(format string, values ...any)
 }
@@ -130,6 +130,13 @@ type Pass struct {
 	// Produce latency on the same partition, if a producer ran.
 	Before *bench.Latency `json:"latency_before,omitempty"`
 	During *bench.Latency `json:"latency_during,omitempty"`
+	After  *bench.Latency `json:"latency_after,omitempty"`
+}
+
+// Slowdown returns the producer's p99 latency during the pass, relative to the lower of the two
+// baselines. A disturbed baseline therefore cannot make the pass look cheap.
+func (p Pass) Slowdown() float64 {
+	return p.During.P99 / max(min(p.Before.P99, p.After.P99), 0.001)
 }
 
 // trimRest is how long a broker's files must keep their size to show that the log has been trimmed.
@@ -175,7 +182,7 @@ func (c *Compaction) MeasurePass(ctx context.Context, producer bool) (r Pass, er
 		return err
 	}
 	if producer {
-		r.Before, r.During, err = c.beside(ctx, b, compact)
+		err = c.beside(ctx, b, &r, compact)
 	} else {
 		err = compact(ctx)
 	}
@@ -203,19 +210,26 @@ func (b *Broker) awaitTrim(ctx context.Context) (int64, error) {
 	}
 }
 
-// beside measures produce latency on the partition, first alone and then while compact runs.
-func (c *Compaction) beside(ctx context.Context, b *Broker, compact func(context.Context) error) (
-	before, during *bench.Latency, err error) {
+// beside measures produce latency on the partition before, while and after compact runs.
+func (c *Compaction) beside(ctx context.Context, b *Broker, r *Pass, compact func(context.Context) error) error {
 	load := bench.DefaultLoad()
 	load.Broker, load.Topic, load.Keep, load.Keys = b.Gateway, bench.KeyedTopic, true, 1000
 	load.Rate, load.Duration, load.Warmup = c.Rate, c.Baseline, c.Baseline/10
-	alone, err := bench.Produce(ctx, load)
+	// The disk stays busy for a while after the bulk load and after the pass.
+	baseline := load
+	baseline.Warmup = c.Baseline
+	before, err := bench.Produce(ctx, baseline)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	disturbed, err := bench.Beside(ctx, load, compact)
+	during, err := bench.Beside(ctx, load, compact)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	return alone.Produce, disturbed.Produce, errors.Join(allWritten(alone), allWritten(disturbed))
+	after, err := bench.Produce(ctx, baseline)
+	if err != nil {
+		return err
+	}
+	r.Before, r.During, r.After = before.Produce, during.Produce, after.Produce
+	return errors.Join(allWritten(before), allWritten(during), allWritten(after))
 }
