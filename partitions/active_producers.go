@@ -15,6 +15,8 @@ type ActiveProducer struct {
 	LastSequence int32
 	// LastTime is the batch's largest timestamp, or -1 if the batch was not read.
 	LastTime id.Timestamp
+	// Open is the producer's open transaction. Its Number is 0 if there is none.
+	Open OpenTransaction
 }
 
 // ProducerScan is a job that runs beside the replica and lists its producers.

@@ -39,6 +39,10 @@ type Produce struct {
 	// report that error as a success. It needs a Link, and feature level 4.
 	AnySequence bool
 	Restore     Restore // the zero value is an ordinary produce
+	// Transaction is set if and only if the batch is transactional. It needs feature level 7.
+	Transaction Transactional
+	// Reserve lets a coordinator's decision use the disk's reserve. It is never sent between brokers.
+	Reserve bool
 }
 
 // ProduceAnswer is the outcome of a Produce.
@@ -62,7 +66,8 @@ type Fetch struct {
 	Offset   id.Offset
 	MaxBytes int // the first batch is returned whole, however large
 	// Until is the monotonic time at which a fetch without records stops waiting. If it is not in the future, the fetch does not wait.
-	Until time.Duration
+	Until     time.Duration
+	Isolation Isolation
 }
 
 // FetchAnswer returns batches, or an error. Both are absent when the wait ended with nothing; both are there only where
@@ -80,6 +85,7 @@ type FetchAnswer struct {
 	Skip          id.Offset
 	LogStart      id.Offset
 	HighWatermark id.Offset
+	Withheld      Withheld
 	Term          id.Term
 }
 
@@ -89,6 +95,8 @@ type ListOffsets struct {
 	At      OffsetAt
 	Time    id.Timestamp // for OffsetAtTime
 	Epoch   id.Term      // for OffsetEpochEnd
+	// Isolation bounds OffsetAtTime. OffsetLatest always returns the high watermark, with Withheld.
+	Isolation Isolation
 }
 
 // OffsetAt says which offset is asked for.
@@ -117,6 +125,7 @@ type OffsetAnswer struct {
 	Time          id.Timestamp // of the record found by time; -1 otherwise
 	LogStart      id.Offset
 	HighWatermark id.Offset
+	Withheld      Withheld
 	Term          id.Term
 	// Epoch is the term of the record at Offset, or for OffsetEpochEnd the newest term that is not
 	// above the requested one. It is 0 if unknown, as from another broker below feature level 4.

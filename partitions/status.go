@@ -40,23 +40,28 @@ type Status struct {
 	Ready         bool       // a leader that answers clients
 	LogStart      id.Offset
 	HighWatermark id.Offset
-	Applied       id.Index
-	First, Last   id.Index // of the log; First = Last + 1: it is empty
-	LastTerm      id.Term  // of the entry at Last
-	Parked        int      // fetches
-	Uncommitted   int      // bytes proposed and not yet committed
-	Producers     int
-	Groups        int // of consumers, coordinated here, and their members
-	Members       int
-	Log           LogSize
-	Voters        []Placed
-	Learners      []Placed
-	Joint         bool     // the voters are changing: a decision needs a majority of the old and of the new ones
-	Incoming      []Placed // the new voters while Joint, and the old ones; Voters has both
-	Outgoing      []Placed
-	Assignment    id.Offset    // version of the assignment that the configuration follows
-	Settled       bool         // the configuration is the wanted one, as far as this replica knows
-	Peers         []PeerStatus // a leader's view of the other members, ordered by replica
+	Withheld      Withheld
+	// OpenTransactions counts the open transactions. The oldest one determines the stable offset.
+	OpenTransactions  int
+	OldestTransaction OpenTransaction
+
+	Applied     id.Index
+	First, Last id.Index // of the log; First = Last + 1: it is empty
+	LastTerm    id.Term  // of the entry at Last
+	Parked      int      // fetches
+	Uncommitted int      // bytes proposed and not yet committed
+	Producers   int
+	Groups      int // of consumers, coordinated here, and their members
+	Members     int
+	Log         LogSize
+	Voters      []Placed
+	Learners    []Placed
+	Joint       bool     // the voters are changing: a decision needs a majority of the old and of the new ones
+	Incoming    []Placed // the new voters while Joint, and the old ones; Voters has both
+	Outgoing    []Placed
+	Assignment  id.Offset    // version of the assignment that the configuration follows
+	Settled     bool         // the configuration is the wanted one, as far as this replica knows
+	Peers       []PeerStatus // a leader's view of the other members, ordered by replica
 	// Forgotten says that the replica has lost its log. It never takes part in anything again.
 	Forgotten bool
 	// Problem is a sentence for the operator when the replica does not serve; empty otherwise.

@@ -7,6 +7,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 // Broker is what the gateway needs of the rest of the broker. actors.Router implements it.
@@ -87,4 +88,10 @@ type Broker interface {
 	// Coordinate asks the coordinator of a consumer group, on whichever broker it is. The answer's error is one of package groups, or of a produce;
 	// or catalog.ErrLevel while a broker of the cluster does not know groups. The returned function ends a wait, as Fetch's does.
 	Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func())
+	// Transact asks the coordinator of a transactional id, on whichever broker it is. The answer's
+	// error is catalog.ErrLevel below catalog.Transactions.
+	Transact(q transactions.Request, done func(transactions.Answer))
+	// Mark writes a marker without the coordinator. It is only for aborting an orphaned transaction:
+	// see transactions.Abort.
+	Mark(p id.Partition, m partitions.Marker, done func(partitions.MarkerAnswer))
 }

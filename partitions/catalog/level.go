@@ -37,6 +37,8 @@ const (
 	Operations id.Level = 5
 	// Compaction compacts topics whose cleanup.policy includes compact.
 	Compaction id.Level = 6
+	// Transactions adds transactional producers, markers and ACLs on transactional ids.
+	Transactions id.Level = 7
 )
 
 // levels says in a few words what each level brings.
@@ -44,10 +46,11 @@ var levels = [...]string{
 	FirstLevel: "the features of Troupe's first release",
 	NodeLevels: "Kafka clients, consumer groups, adding partitions, retention limits, a limit on future timestamps " +
 		"in new topics, and tracking of each broker's feature level",
-	Access:      "authentication, users and ACLs",
-	KafkaParity: "all of Kafka's topic settings, cluster-wide defaults, group settings, batches above 4 MiB, several Kafka listeners, topic names that begin with two underscores, and online migration of consumer groups",
-	Operations:  "restoring backups, and revoking client certificates",
-	Compaction:  "log compaction",
+	Access:       "authentication, users and ACLs",
+	KafkaParity:  "all of Kafka's topic settings, cluster-wide defaults, group settings, batches above 4 MiB, several Kafka listeners, topic names that begin with two underscores, and online migration of consumer groups",
+	Operations:   "restoring backups, and revoking client certificates",
+	Compaction:   "log compaction",
+	Transactions: "transactions",
 }
 
 // NewestLevel is the highest one that this program knows.
