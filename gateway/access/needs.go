@@ -15,6 +15,8 @@ type Needs struct {
 	Cluster catalog.Operation // on the cluster
 	Topic   catalog.Operation // on each topic that the request names; lists leave the other topics out
 	Group   catalog.Operation // likewise on groups
+	// Transaction is the permission on the transactional id that the request names.
+	Transaction catalog.Operation
 	// OrCluster accepts the same right on the cluster in place of the one on a topic or a group.
 	OrCluster bool
 	// OrSomeTopic is a right that suffices in place of Cluster if it is allowed on any topic.
@@ -85,7 +87,7 @@ func (*Denied) Unwrap() error { return ErrNotAuthorized }
 // Check returns *Denied if the client may not send a kind of request at all. It does not look at what the request names.
 func (i *Identity) Check(s *catalog.Security, n Needs) error {
 	switch {
-	case i.standing(s).all, n.Anyone, n.Cluster == 0 && (n.Topic != 0 || n.Group != 0 || i.standing(s).anonymous):
+	case i.standing(s).all, n.Anyone, n.Cluster == 0 && (n.Topic|n.Group|n.Transaction != 0 || i.standing(s).anonymous):
 		return nil
 	case n.Cluster != 0 && i.MayCluster(s, n.Cluster), n.OrSomeTopic != 0 && i.MaySome(s, n.OrSomeTopic, catalog.ResourceTopic):
 		return nil
@@ -103,6 +105,11 @@ func (i *Identity) CheckTopic(s *catalog.Security, n Needs, name string) error {
 // CheckGroup is CheckTopic for a group.
 func (i *Identity) CheckGroup(s *catalog.Security, n Needs, name string) error {
 	return i.check(s, n.Group, n.Cluster, catalog.ResourceGroup, name, n.OrCluster)
+}
+
+// CheckTransaction returns *Denied if the client may not send a request about a transactional id.
+func (i *Identity) CheckTransaction(s *catalog.Security, n Needs, transactionalID string) error {
+	return i.check(s, n.Transaction, n.Cluster, catalog.ResourceTransactionalID, transactionalID, n.OrCluster)
 }
 
 // Require returns *Denied if the client may not do something to a resource.

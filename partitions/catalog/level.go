@@ -37,7 +37,7 @@ const (
 	Operations id.Level = 5
 	// Compaction compacts topics whose cleanup.policy includes compact.
 	Compaction id.Level = 6
-	// Transactions adds transactional producers, markers and ACLs on transactional ids.
+	// Transactions adds transactional producers and markers.
 	Transactions id.Level = 7
 )
 
