@@ -12,7 +12,7 @@ import (
 type ActiveProducer struct {
 	Producer     id.Producer
 	Epoch        int16
-	LastSequence int32
+	LastSequence int32 // -1 if the epoch has no batch
 	// LastTime is the batch's largest timestamp, or -1 if the batch was not read.
 	LastTime id.Timestamp
 	// Open is the producer's open transaction. Its Number is 0 if there is none.
@@ -22,6 +22,7 @@ type ActiveProducer struct {
 // ProducerScan is a job that runs beside the replica and lists its producers.
 type ProducerScan struct {
 	states []ProducerState
+	open   map[id.Producer]OpenTransaction
 	end    id.Offset // the high watermark
 }
 
@@ -33,18 +34,31 @@ func (r *Replica) ScanProducers() (ProducerScan, error) {
 	if err := r.serving(); err != nil {
 		return ProducerScan{}, err
 	}
-	return ProducerScan{states: r.applied.producers.snapshot(), end: r.applied.next}, nil
+	s := ProducerScan{states: r.applied.producers.snapshot(), open: map[id.Producer]OpenTransaction{}, end: r.applied.next}
+	for _, o := range r.applied.transactions.open {
+		s.open[o.Producer] = o.describe()
+		if r.applied.producers.find(o.Producer) == nil { // only its EntryBegin has committed
+			s.states = append(s.states, ProducerState{Producer: o.Producer, Epoch: o.Epoch})
+		}
+	}
+	return s, nil
 }
 
 // Run returns the producers, the most recent writer first. The table has no timestamps, so they are
 // read from the log. LastTime is -1 for a batch that is deleted, unreadable or beyond
 // MaxProducerScanBytes.
 func (s ProducerScan) Run(log Log) []ActiveProducer {
-	slices.SortFunc(s.states, func(a, b ProducerState) int { return cmp.Compare(b.Touched, a.Touched) })
+	slices.SortStableFunc(s.states, func(a, b ProducerState) int { return cmp.Compare(b.Touched, a.Touched) })
 	all, read := make([]ActiveProducer, len(s.states)), 0
 	for i, state := range s.states {
+		all[i] = ActiveProducer{
+			Producer: state.Producer, Epoch: state.Epoch, LastSequence: batch.NoSequence, LastTime: -1, Open: s.open[state.Producer],
+		}
+		if len(state.Last) == 0 {
+			continue
+		}
 		last := state.Last[len(state.Last)-1]
-		all[i] = ActiveProducer{Producer: state.Producer, Epoch: state.Epoch, LastSequence: last.Final, LastTime: -1}
+		all[i].LastSequence = last.Final
 		if read >= MaxProducerScanBytes {
 			continue
 		}

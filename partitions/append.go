@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,6 +26,8 @@ type leading struct {
 	bytes     int
 	producers map[id.Producer]*inFlight
 	streams   streamTable
+	enlisting enlisting
+	begins    int  // proposals with an EntryBegin
 	undrained bool // raft was given proposals, and has not been asked since what they lead to
 	// data is what raft was last given, to be written over by the next batch: raft has a copy of its own.
 	data []byte
@@ -40,6 +43,7 @@ type proposal struct {
 	time       id.Timestamp // the leader's wall clock when it was appended
 	bytes      int
 	producer   id.Producer
+	begins     bool // the entry before index is the EntryBegin of its transaction
 	waiting    []waiter
 }
 
@@ -48,11 +52,13 @@ type waiter struct {
 	request   Request
 	acks      Acks
 	duplicate bool
+	marker    bool // the request is a Marker
 }
 
 // inFlight is a producer's state as of its last proposal, and how many of its proposals are not applied.
 type inFlight struct {
 	state   ProducerState
+	open    *Begin // its open transaction, or nil
 	batches int
 }
 
@@ -73,7 +79,7 @@ func (r *Replica) Produce(p Produce, now Moment) {
 		r.leading.streams.accept(p.Link, now.Elapsed)
 	}
 	switch {
-	case err == errAttached:
+	case err == errAttached || err == errHeld:
 	case err != nil || p.Acks == AcksNone:
 		r.answer(waiter{request: p.Request}, nothing, err, nil)
 	}
@@ -84,7 +90,7 @@ var errAttached = errors.New("partitions: the batch is a retry, and the original
 
 // admit checks what can be checked before anything changes.
 func (r *Replica) admit(p Produce) (batch.Header, error) {
-	if err := r.writable(); err != nil {
+	if err := r.writable(p.Reserve); err != nil {
 		return batch.Header{}, err
 	}
 	h, err := batch.ParseHeader(p.Batch)
@@ -103,13 +109,13 @@ func (r *Replica) admit(p Produce) (batch.Header, error) {
 	case h.Idempotent() && (p.Acks != AcksQuorum || h.FirstSequence < 0 || h.Epoch < 0):
 		return h, fmt.Errorf("an idempotent batch needs acks=quorum, a producer epoch and a sequence number: %w", ErrInvalidBatch)
 	}
-	return h, nil
+	return h, r.checkTransactional(&p, &h)
 }
 
-// writable returns nil for a leader that accepts batches.
-func (r *Replica) writable() error {
+// writable returns nil for a leader that accepts batches. With reserve, a full disk does too.
+func (r *Replica) writable(reserve bool) error {
 	err := r.serving()
-	if err == nil && r.full != nil {
+	if err == nil && r.full != nil && !reserve {
 		err = fmt.Errorf("%v: %w", r.options.Partition, r.full)
 	}
 	return err
@@ -130,11 +136,22 @@ func (r *Replica) serving() error {
 }
 
 // propose appends an admitted batch, unless it is a duplicate or not what the producer expects.
-func (r *Replica) propose(p Produce, h batch.Header, now Moment) error {
+func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
+	if e := r.leading.enlisting.byProducer[h.Producer]; e != nil && !r.repeats(h) {
+		return r.hold(e, &p)
+	}
 	if !r.leading.streams.follows(p.Link) {
 		return ErrPredecessor
 	}
-	if h.Idempotent() && !(p.AnySequence && r.producer(h.Producer) == nil) {
+	switch {
+	case !h.Idempotent():
+	case r.anySequence(&p, &h):
+		if h.Transactional() {
+			if err := r.leading.enlisting.checkFirst(&h, maxOpenTransactions); err != nil {
+				return err
+			}
+		}
+	default:
 		v, err := r.producer(h.Producer).checkSequence(h)
 		if err != nil {
 			return err
@@ -153,10 +170,17 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) error {
 	if r.leading.bytes > 0 && r.leading.bytes+len(p.Batch) > r.limits.UncommittedBytes {
 		return fmt.Errorf("%d bytes are waiting to be committed: %w", r.leading.bytes, ErrThrottled)
 	}
-	return r.append(p, h, now)
+	var begin *Begin
+	if h.Idempotent() {
+		if begin, err = r.join(&p, h, now); err != nil {
+			return err
+		}
+	}
+	return r.append(p, h, begin, now)
 }
 
-func (r *Replica) append(p Produce, h batch.Header, now Moment) error {
+// append proposes a batch, after an EntryBegin unless begin is nil.
+func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (err error) {
 	clock := max(r.leading.clock, r.clock.read(now))
 	data := carry(r.leading.data, EntryBatch, clock, p.Batch)
 	if r.leading.data = data; len(data) > keptDataBytes {
@@ -167,12 +191,21 @@ func (r *Replica) append(p Produce, h batch.Header, now Moment) error {
 	if r.options.Settings.AppendTime && p.Restore.Next == 0 {
 		batch.StampAppendTime(stored, now.Time)
 	}
-	if err := r.node.Propose(data); err != nil {
+	if begin == nil {
+		err = r.node.Propose(data)
+	} else {
+		err = r.proposeBegin(begin, clock, data)
+	}
+	if err != nil {
 		return r.dropped(err)
 	}
 	h.BaseOffset = r.leading.next
 	q := proposal{index: r.nextIndex(), base: h.BaseOffset, next: h.NextOffset(), time: now.Time,
 		bytes: len(p.Batch), producer: h.Producer}
+	if q.begins = begin != nil; q.begins {
+		q.index++
+		r.leading.begins++
+	}
 	if p.Acks != AcksNone {
 		q.waiting = []waiter{{request: p.Request, acks: p.Acks}}
 	}
@@ -180,7 +213,10 @@ func (r *Replica) append(p Produce, h batch.Header, now Moment) error {
 	r.leading.next, r.leading.clock = q.next, clock
 	r.leading.bytes += q.bytes
 	if h.Idempotent() {
-		r.noteInFlight(h)
+		f := r.addInFlight(h.Producer)
+		f.state.note(h)
+		f.open = cmp.Or(begin, f.open)
+		delete(r.leading.enlisting.firsts, h.Producer)
 	}
 	r.counts.Batches++
 	r.counts.Records += int64(h.Records)
@@ -218,17 +254,18 @@ func (r *Replica) producer(p id.Producer) *ProducerState {
 	return r.applied.producers.find(p)
 }
 
-func (r *Replica) noteInFlight(h batch.Header) {
-	f := r.leading.producers[h.Producer]
+// addInFlight counts a new proposal of a producer, and returns the state that the caller must update.
+func (r *Replica) addInFlight(p id.Producer) *inFlight {
+	f := r.leading.producers[p]
 	if f == nil {
-		f = &inFlight{state: ProducerState{Producer: h.Producer}}
-		if s := r.applied.producers.find(h.Producer); s != nil {
+		f = &inFlight{state: ProducerState{Producer: p}, open: r.applied.transactions.find(p)}
+		if s := r.applied.producers.find(p); s != nil {
 			f.state = s.clone()
 		}
-		r.leading.producers[h.Producer] = f
+		r.leading.producers[p] = f
 	}
-	f.state.note(h)
 	f.batches++
+	return f
 }
 
 // answerDuplicate answers a batch that was sent before: at once when it is applied, else together with the first sending.
@@ -270,6 +307,9 @@ func (r *Replica) settle(index id.Index, result any) {
 	r.leading.proposals[0] = proposal{}
 	r.leading.proposals = r.leading.proposals[1:]
 	r.leading.bytes -= q.bytes
+	if q.begins {
+		r.leading.begins--
+	}
 	if f := r.leading.producers[q.producer]; f != nil {
 		if f.batches--; f.batches == 0 {
 			delete(r.leading.producers, q.producer)
@@ -283,8 +323,12 @@ func (r *Replica) settle(index id.Index, result any) {
 // nothing stands for a proposal that was not made.
 var nothing = proposal{base: -1, time: -1}
 
-// answer puts the answer to a produce into the outbox.
+// answer puts the answer to a produce or a marker into the outbox.
 func (r *Replica) answer(w waiter, q proposal, err error, result any) {
+	if w.marker {
+		r.outbox.Marked = append(r.outbox.Marked, MarkerAnswer{Request: w.request, Err: err})
+		return
+	}
 	a := ProduceAnswer{
 		Request: w.request, Err: err, Base: q.base, AppendTime: -1, Duplicate: w.duplicate, Result: result,
 		LogStart: r.applied.logStart, HighWatermark: r.applied.next, Term: r.term,
@@ -304,6 +348,7 @@ func (r *Replica) resign(err error) {
 				ErrOutcomeUnknown), nil)
 		}
 	}
+	r.abandonEnlistments(err)
 	r.leading, r.ready, r.log.unserved = leading{}, false, false
 	r.reconfiguration.proposed, r.peers.snapshots = 0, nil
 	r.abandonStarts()

@@ -25,6 +25,10 @@ type applied struct {
 	assignment    id.Offset // the newest Assignment.Version that a change of the configuration followed
 	producers     producers
 	compaction    CompactionState
+	transactions  transactionTable
+	// aborted has the ranges that the last entry aborted. It is valid until the next step, and is not
+	// part of a checkpoint.
+	aborted []AbortedRange
 }
 
 func newApplied(maxProducers int) applied { return applied{producers: newProducers(maxProducers)} }
@@ -35,6 +39,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.configuration, a.nodes, a.assignment = c.Configuration, c.Nodes, c.Assignment
 	a.producers.restore(c.Producers)
 	a.compaction = c.Compaction
+	a.transactions.restore(c)
 }
 
 // checkpoint copies the state; the fold's is not in it.
@@ -42,22 +47,26 @@ func (a *applied) checkpoint() *Checkpoint {
 	return &Checkpoint{
 		Index: a.index, Term: a.term, Configuration: a.configuration, Nodes: a.nodes, Assignment: a.assignment,
 		NextOffset: a.next, LogStart: a.logStart, Clock: a.clock, Producers: a.producers.snapshot(), Compaction: a.compaction,
+		Transactions: a.transactions.snapshot(),
 	}
 }
 
 // step applies the next entry. It is the only state transition: a running replica, a restart and a
 // trim all use it. The error unwraps to ErrDamaged if the entry is invalid or cannot follow.
 func (a *applied) step(e Entry) (err error) {
+	base := a.next
+	a.aborted = a.aborted[:0]
 	if a.next, err = e.advance(a.next); err != nil {
 		return err
 	}
 	a.index, a.term, a.clock = e.Index, e.Term, max(a.clock, e.AppendTime)
 	switch e.Type {
 	case EntryBatch:
-		// A gap leaves the producers alone: a retried batch is still a duplicate after it.
-		if h, _ := batch.ParseHeader(e.Payload); h.Idempotent() {
-			a.producers.apply(h, e.Index)
-		}
+		return a.stepBatch(e)
+	case EntryBegin:
+		return a.stepBegin(e)
+	case EntryGap:
+		a.stepGap(base) // it keeps the producers' sequences: a retried batch is still a duplicate after it
 	case EntryLogStart:
 		return a.moveStart(e)
 	case EntryConfiguration:
@@ -66,6 +75,25 @@ func (a *applied) step(e Entry) (err error) {
 		return a.compact(e)
 	}
 	return nil
+}
+
+func (a *applied) stepBatch(e Entry) (err error) {
+	h, _ := batch.ParseHeader(e.Payload)
+	switch {
+	case h.Control():
+		err = a.stepMarker(e, h.BaseOffset)
+	case h.Transactional() && h.Idempotent():
+		a.stepTransactional(h)
+	default:
+		a.transactions.readable = a.next
+	}
+	if h.Idempotent() {
+		if !h.Control() {
+			a.producers.apply(h, e.Index)
+		}
+		a.producers.evict(&a.transactions)
+	}
+	return err
 }
 
 // moveStart applies a log start. What the entry asks for is bounded by what is applied, so that every replica agrees.

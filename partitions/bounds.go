@@ -5,21 +5,27 @@ import "troupe/partitions/id"
 // Bounds are what a replica reports about its log in every answer to a read.
 type Bounds struct {
 	LogStart, HighWatermark id.Offset
+	Withheld                Withheld
 	Term                    id.Term
 }
 
 // Bounds returns the replica's current bounds.
-func (r *Replica) Bounds() Bounds { return Bounds{r.applied.logStart, r.applied.next, r.term} }
+func (r *Replica) Bounds() Bounds {
+	return Bounds{r.applied.logStart, r.applied.next, r.applied.withheld(), r.term}
+}
 
 // FetchAnswer returns an answer without batches.
 func (b Bounds) FetchAnswer(q Request, err error) FetchAnswer {
-	return FetchAnswer{Request: q, Err: err, LogStart: b.LogStart, HighWatermark: b.HighWatermark, Term: b.Term}
+	return FetchAnswer{
+		Request: q, Err: err, LogStart: b.LogStart, HighWatermark: b.HighWatermark, Withheld: b.Withheld, Term: b.Term,
+	}
 }
 
 // OffsetAnswer returns an answer with an offset that was not found by time.
 func (b Bounds) OffsetAnswer(q Request, offset id.Offset, err error) OffsetAnswer {
 	return OffsetAnswer{
-		Request: q, Err: err, Offset: offset, Time: -1, LogStart: b.LogStart, HighWatermark: b.HighWatermark, Term: b.Term,
+		Request: q, Err: err, Offset: offset, Time: -1, LogStart: b.LogStart, HighWatermark: b.HighWatermark,
+		Withheld: b.Withheld, Term: b.Term,
 	}
 }
 

@@ -27,6 +27,9 @@ type Checkpoint struct {
 	// RequiredEnd is the compacted end that a base checkpoint relies on: records below it are in
 	// no entry after the base. A manifest that ends before it is damage. It is 0 in other checkpoints.
 	RequiredEnd id.Offset
+
+	// Transactions is nil if the partition never had a transaction.
+	Transactions *TransactionState
 }
 
 // Configuration is raft's whole ConfState: who votes and who only listens. Every list is sorted.
@@ -58,10 +61,13 @@ type Placed struct {
 type ProducerState struct {
 	Producer id.Producer
 	Epoch    int16
-	// Last holds the newest batches, oldest first, at most 5 (Kafka's bound of batches in flight).
+	// Last holds the newest batches, oldest first, at most 5 (Kafka's bound of batches in flight). It is empty
+	// if the epoch comes from a marker and has no batch yet.
 	Last []Appended
 	// Touched is the index of the entry that last changed this state: the least recently touched is forgotten first.
 	Touched id.Index
+	// Ended is the highest number among the producer's transactions that have ended here, or 0.
+	Ended TransactionNumber
 }
 
 // Appended is one batch that a producer has in the log.

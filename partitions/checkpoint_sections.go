@@ -16,6 +16,7 @@ import (
 //
 //	1 compaction     CompactionPoint | count u32 | count × { offset i64, time i64 }
 //	2 required end   offset i64
+//	3 transactions   see TransactionState
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
 	encode func(c *Checkpoint, dst []byte) []byte
@@ -26,6 +27,7 @@ type section struct {
 var sections = [...]section{
 	1: {encodeCompaction, decodeCompaction},
 	2: {encodeRequiredEnd, decodeRequiredEnd},
+	3: {encodeTransactions, decodeTransactions},
 }
 
 // encodeSections returns the checkpoint's sections, or nil if it has none.

@@ -13,6 +13,8 @@ import (
 //
 // A restore (restore.go) also records a gap for offsets that its backup has no records for.
 //
+// A gap that is not empty aborts the partition's open transactions, because it may hide their markers.
+//
 // The payload of an EntryGap, little endian:
 //
 //	 0       8      16

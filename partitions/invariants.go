@@ -28,7 +28,8 @@ func (r *Replica) Check() {
 	}
 	holds(sequence == r.writes.handed, "every write must be durable or pending", sequence, r.writes.handed)
 	r.log.tail.check()
-	a.producers.check()
+	a.producers.check(&a.transactions)
+	a.transactions.check(a.next)
 	r.checkLeading(holds)
 }
 

@@ -21,6 +21,8 @@ const (
 	EntryGap EntryType = 5
 	// EntryCompaction sets the CompactionPoint. It uses no offset, and needs feature level 6.
 	EntryCompaction EntryType = 6
+	// EntryBegin opens a transaction: see Begin. It uses no offset, and needs feature level 7.
+	EntryBegin EntryType = 7
 )
 
 // Entry is one position of the log. It is immutable once it is proposed or read: its Payload may share memory with other entries.

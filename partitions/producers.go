@@ -17,8 +17,12 @@ const WindowBatches = 5
 // producers is the bounded table of idempotent producers. When it is full, it forgets the producer that was touched the longest ago. So replicas that
 // have applied the same entries have the same table.
 //
-// Invariants: len(byID) = order.Len() ≤ limit; order is by Touched, oldest first; each Last holds 1 to WindowBatches
-// batches whose sequences follow one another.
+// A producer with an open transaction is never forgotten, even if the table then exceeds its limit.
+// Forgetting ProducerState.Ended is safe. A late batch must enlist again, and the coordinator refuses
+// it; a late EnlistAnswer is checked against enlistment.ended; a repeated marker ends nothing.
+//
+// Invariants: len(byID) = order.Len(); order is by Touched, oldest first; each Last holds up to WindowBatches
+// batches whose sequences follow one another, and is empty only after a marker.
 type producers struct {
 	byID  map[id.Producer]*list.Element // of *ProducerState
 	order *list.List
@@ -37,20 +41,30 @@ func (p *producers) find(producer id.Producer) *ProducerState {
 }
 
 // apply notes a batch that the log holds at index.
-func (p *producers) apply(h batch.Header, index id.Index) {
-	e, ok := p.byID[h.Producer]
+func (p *producers) apply(h batch.Header, index id.Index) { p.touch(h.Producer, index).note(h) }
+
+// touch returns a producer's state for the entry at index to change. It creates one if necessary.
+func (p *producers) touch(producer id.Producer, index id.Index) *ProducerState {
+	e, ok := p.byID[producer]
 	if !ok {
-		e = p.order.PushBack(&ProducerState{Producer: h.Producer})
-		p.byID[h.Producer] = e
+		e = p.order.PushBack(&ProducerState{Producer: producer})
+		p.byID[producer] = e
 	}
 	p.order.MoveToBack(e)
 	s := e.Value.(*ProducerState)
-	s.note(h)
 	s.Touched = index
-	if p.order.Len() > p.limit {
-		oldest := p.order.Front()
-		delete(p.byID, oldest.Value.(*ProducerState).Producer)
-		p.order.Remove(oldest)
+	return s
+}
+
+// evict forgets the least recently used producers above the limit, but not the newest one.
+func (p *producers) evict(transactions *transactionTable) {
+	for e := p.order.Front(); p.order.Len() > p.limit && e != p.order.Back(); {
+		next := e.Next()
+		if producer := e.Value.(*ProducerState).Producer; transactions.find(producer) == nil {
+			delete(p.byID, producer)
+			p.order.Remove(e)
+		}
+		e = next
 	}
 }
 
@@ -85,7 +99,7 @@ func compare[T ~int64 | ~uint64](a, b T) int {
 
 func (s *ProducerState) clone() ProducerState {
 	c := *s
-	c.Last = slices.Clone(s.Last)
+	c.Last = slices.Clone(nilIfEmpty(s.Last))
 	return c
 }
 
@@ -98,6 +112,14 @@ func (s *ProducerState) note(h batch.Header) {
 		s.Last = append(s.Last[:0], s.Last[1:]...)
 	}
 	s.Last = append(s.Last, Appended{First: h.FirstSequence, Final: h.LastSequence(), Base: h.BaseOffset})
+}
+
+// end records a marker. A newer epoch fences the earlier ones and starts at sequence 0.
+func (s *ProducerState) end(epoch int16, number TransactionNumber) {
+	if epoch > s.Epoch {
+		s.Epoch, s.Last = epoch, s.Last[:0]
+	}
+	s.Ended = max(s.Ended, number)
 }
 
 // sequenceAnswer says whether a batch continues its producer's sequence.
@@ -118,9 +140,9 @@ func (s *ProducerState) checkSequence(h batch.Header) (sequenceAnswer, error) {
 	case h.Epoch < s.Epoch:
 		return sequenceAnswer{}, fmt.Errorf("producer %d sent epoch %d, but its current epoch is %d: %w",
 			h.Producer, h.Epoch, s.Epoch, ErrFencedProducer)
-	case h.Epoch > s.Epoch && h.FirstSequence == 0:
+	case (h.Epoch > s.Epoch || len(s.Last) == 0) && h.FirstSequence == 0:
 		return sequenceAnswer{}, nil
-	case h.Epoch > s.Epoch:
+	case h.Epoch > s.Epoch || len(s.Last) == 0:
 		return sequenceAnswer{}, fmt.Errorf("producer %d started epoch %d with sequence %d instead of 0: %w",
 			h.Producer, h.Epoch, h.FirstSequence, ErrOutOfOrderSequence)
 	}
@@ -146,8 +168,8 @@ func before(a, b int32) bool {
 	return distance != 0 && distance < 1<<30
 }
 
-func (p *producers) check() {
-	if len(p.byID) != p.order.Len() || p.order.Len() > p.limit {
+func (p *producers) check(transactions *transactionTable) {
+	if len(p.byID) != p.order.Len() || p.order.Len() > p.limit && !transactions.used {
 		panic(&InvariantError{"the producer table must be consistent and within its limit", len(p.byID), p.order.Len()})
 	}
 	touched := id.Index(0)
@@ -157,7 +179,7 @@ func (p *producers) check() {
 			panic(&InvariantError{"producers must be ordered by last use", s.Touched, touched})
 		}
 		touched = s.Touched
-		if len(s.Last) == 0 || len(s.Last) > WindowBatches {
+		if len(s.Last) == 0 && s.Ended == 0 || len(s.Last) > WindowBatches {
 			panic(&InvariantError{"the number of recent batches stored for a producer must be within the limit",
 				len(s.Last), WindowBatches})
 		}

@@ -38,7 +38,7 @@ func TestSequencesWrap(t *testing.T) {
 		}
 	}
 	p.apply(header(1, 0, 0, 3, 102), 3)
-	p.check()
+	p.check(new(transactionTable))
 }
 
 func TestProducersForgetTheLeastRecentlyTouched(t *testing.T) {
@@ -47,7 +47,8 @@ func TestProducersForgetTheLeastRecentlyTouched(t *testing.T) {
 	p.apply(header(3, 0, 0, 1, 1), 3)
 	p.apply(header(9, 0, 1, 1, 2), 4)
 	p.apply(header(5, 0, 0, 1, 3), 5)
-	p.check()
+	p.evict(new(transactionTable))
+	p.check(new(transactionTable))
 	want := []ProducerState{
 		{Producer: 5, Last: []Appended{{0, 0, 3}}, Touched: 5},
 		{Producer: 9, Last: []Appended{{0, 0, 0}, {1, 1, 2}}, Touched: 4},
@@ -58,10 +59,11 @@ func TestProducersForgetTheLeastRecentlyTouched(t *testing.T) {
 	restored := newProducers(2)
 	restored.restore(p.snapshot())
 	restored.apply(header(1, 0, 0, 1, 4), 6)
+	restored.evict(new(transactionTable))
 	if restored.find(9) != nil || restored.find(5) == nil {
 		t.Fatal("a restored table forgets in the same order")
 	}
-	restored.check()
+	restored.check(new(transactionTable))
 }
 
 func TestSnapshotsAreCopies(t *testing.T) {

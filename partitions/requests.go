@@ -203,6 +203,9 @@ type Outbox struct {
 	Searches []Search
 	Survey   *Survey // to be run beside the replica; then Surveyed
 
+	Enlists []Enlist // to be sent to the coordinators; then Enlisted for each
+	Marked  []MarkerAnswer
+
 	Compacted []CompactAnswer
 	Plan      *CompactionPlan // to be run beside the replica; then Planned
 	Polls     []Placed        // followers to ask for their compacted end; then Polled for each

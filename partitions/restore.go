@@ -22,7 +22,7 @@ type Restore struct {
 
 // proposeRestored proposes a batch or gap from a backup. It returns errAttached for a duplicate.
 func (r *Replica) proposeRestored(p Produce, now Moment) error {
-	if err := r.writable(); err != nil {
+	if err := r.writable(false); err != nil {
 		return err
 	}
 	if err := checkRestored(p); err != nil {
@@ -39,7 +39,7 @@ func (r *Replica) proposeRestored(p Produce, now Moment) error {
 		return r.appendGap(p, now)
 	}
 	h, _ := batch.ParseHeader(p.Batch)
-	return r.append(p, h, now)
+	return r.append(p, h, nil, now)
 }
 
 func checkRestored(p Produce) error {
@@ -54,6 +54,8 @@ func checkRestored(p Produce) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrInvalidBatch, err)
+	case h.Control() || h.Transactional():
+		return fmt.Errorf("a restored batch cannot be a marker or part of a transaction: %w", ErrInvalidBatch)
 	case h.Size() != len(p.Batch) || h.Idempotent() || h.BaseOffset != p.ExpectEnd || h.NextOffset() != p.Restore.Next:
 		return fmt.Errorf("a restored batch must cover exactly offsets %d to %d and have no producer id: %w",
 			p.ExpectEnd, p.Restore.Next, ErrInvalidBatch)

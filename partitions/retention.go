@@ -12,7 +12,7 @@ import (
 //
 // The leader looks for the first offset to keep and proposes it as the log start, as DeleteRecords does: all replicas begin with the same
 // record, and their disks are freed in whole segments, later. A member that is still reading what leaves is sent the state behind it, and goes
-// on from there.
+// on from there. Retention stops at the stable offset, so it deletes no record of an open transaction.
 type Retention struct {
 	// With ByAge, a record is deleted once its timestamp is more than Millis (retention.ms) in the
 	// past and min(RetentionGrace, Millis) has passed since its append. A record that stays keeps
@@ -59,7 +59,7 @@ type Survey struct {
 	kept        Retention
 	aged        bool         // something may have grown too old: look for the first record from oldest on
 	oldest      id.Timestamp // what is older may leave
-	from, until id.Offset    // the log start and the high watermark
+	from, until id.Offset    // the log start and the stable offset
 	graced      id.Offset    // the records from here on are within their grace period
 	size        int64        // the log's size if it is to be searched by size, otherwise 0
 	term        id.Term
@@ -82,6 +82,8 @@ func (r *Replica) Retain(now Moment, agreed bool) {
 	if kept.ByAge {
 		s.graced = r.retaining.appended.advance(now.Elapsed, s.until, kept.Grace())
 	}
+	s.until = r.applied.stable()
+	s.graced = min(s.graced, s.until)
 	if r.retaining.looking || len(r.starts) > 0 || s.from == s.until {
 		return
 	}

@@ -52,6 +52,7 @@ func TestEveryEntryTypeAppliesAlike(t *testing.T) {
 		{Type: partitions.EntryBatch, Payload: batchFrom(t, 10, 7), AppendTime: g.now + 5},
 		{Type: partitions.EntryCompaction, Payload: partitions.CompactionPoint{Through: 12, Settled: 1}.AppendTo(nil), AppendTime: g.now + 5},
 		{Type: partitions.EntryLogStart, Payload: binary.LittleEndian.AppendUint64(nil, 12), AppendTime: g.now + 5},
+		{Type: partitions.EntryBegin, Payload: partitions.Begin{ID: "a", Producer: 8, Number: 1}.AppendTo(nil), AppendTime: g.now + 5},
 		{Type: partitions.EntryEmpty},
 	} {
 		e.Index, e.Term = m.log.last()+1, m.log.state.Term
@@ -69,7 +70,7 @@ func TestEveryEntryTypeAppliesAlike(t *testing.T) {
 
 	g.start(1)
 	restarted := m.saving // a new log start asks for a checkpoint
-	if len(types) != int(partitions.EntryCompaction) || restarted == nil || restarted.NextOffset != 12 || len(restarted.Producers) != 1 {
+	if len(types) != int(partitions.EntryBegin) || restarted == nil || restarted.NextOffset != 12 || len(restarted.Producers) != 1 {
 		t.Fatalf("entries of types %v lead to %+v", types, restarted)
 	}
 	saving := m.saving

@@ -340,11 +340,9 @@ func (i *Inspection) look(w *surveyor, st step, file string) {
 	if e.Type == partitions.EntryConfiguration {
 		i.changed = st.index
 	}
-	if e.Type == partitions.EntryCompaction {
-		if _, err := partitions.ParseCompactionPoint(e.Payload); err != nil {
-			i.found(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
-				Text: fmt.Sprintf("entry %d: %v", st.index, err)})
-		}
+	if err := checkPayload(e); err != nil {
+		i.found(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
+			Text: fmt.Sprintf("entry %d: %v", st.index, err)})
 	}
 	if e.Type == partitions.EntryBatch {
 		h, err := batch.Verify(e.Payload)
@@ -359,4 +357,19 @@ func (i *Inspection) look(w *surveyor, st step, file string) {
 	}) {
 		i.next[st.index] = c.next
 	}
+}
+
+// checkPayload decodes a compaction point, the begin of a transaction or a marker, as a replica would.
+func checkPayload(e *partitions.Entry) (err error) {
+	switch e.Type {
+	case partitions.EntryCompaction:
+		_, err = partitions.ParseCompactionPoint(e.Payload)
+	case partitions.EntryBegin:
+		_, err = partitions.ParseBegin(e.Payload)
+	case partitions.EntryBatch:
+		if h, _ := batch.ParseHeader(e.Payload); h.Control() {
+			_, err = batch.ParseMarker(e.Payload)
+		}
+	}
+	return err
 }

@@ -37,7 +37,8 @@ directory. The broker must be stopped. The command is read-only.
 
 The output shows the broker and cluster IDs, the stored Raft term and vote (hard state), the
 checkpoints and one row per log entry. Corrupt ranges are marked where they occur. For the catalog's
-log it also shows the metadata commands, with user credentials hidden.
+log it also shows the metadata commands, with user credentials hidden. A transaction appears as a
+begin entry, its batches, and a commit or abort marker; --output json adds their producer IDs.
 
 For a compacted partition it also shows the manifest, the compacted segments and one row per batch
 in them, unless --from is set. --records shows one row per compacted record instead, with its key.
@@ -80,6 +81,16 @@ type dumpedFrame struct {
 	At         int64        `json:"at"`
 	Commands   []string     `json:"commands,omitempty"` // of the catalog's log
 	Compaction *dumpedPoint `json:"compaction,omitempty"`
+
+	Transaction *dumpedTransaction `json:"transaction,omitempty"`
+}
+
+// dumpedTransaction is the transaction of a begin entry, a transactional batch or a marker.
+type dumpedTransaction struct {
+	ID       string      `json:"transactional_id,omitempty"` // only in a begin entry
+	Producer id.Producer `json:"producer_id"`
+	Epoch    int16       `json:"producer_epoch"`
+	Number   int64       `json:"number,omitempty"` // not in a batch
 }
 
 // typeBad stands for bytes that do not verify.
@@ -104,6 +115,20 @@ func dumped(f wal.Stretch) dumpedFrame {
 		if h, err := batch.ParseHeader(e.Payload); err == nil {
 			span(h.BaseOffset, h.NextOffset())
 			d.Records = h.Records
+			if h.Transactional() {
+				d.Transaction = &dumpedTransaction{Producer: h.Producer, Epoch: h.Epoch}
+			}
+		}
+		if m, err := batch.ParseMarker(e.Payload); err == nil {
+			d.Type, d.Transaction.Number = "abort", m.Number
+			if m.Commit {
+				d.Type = "commit"
+			}
+		}
+	case partitions.EntryBegin:
+		d.Type = "begin"
+		if b, err := partitions.ParseBegin(e.Payload); err == nil {
+			d.Transaction = &dumpedTransaction{ID: b.ID, Producer: b.Producer, Epoch: b.Epoch, Number: int64(b.Number)}
 		}
 	case partitions.EntryLogStart:
 		d.Type = "log start"
@@ -144,6 +169,8 @@ func (d dumpedFrame) row() []string {
 		span = fmt.Sprintf("from %d", *d.First)
 	case d.Compaction != nil:
 		span = d.Compaction.String()
+	case d.Transaction != nil:
+		span = fmt.Sprintf("transaction %d of %q", d.Transaction.Number, d.Transaction.ID)
 	}
 	if d.AppendTime != 0 {
 		at = dumpedTime(d.AppendTime)

@@ -108,6 +108,15 @@ func (b *Builder) Records() iter.Seq[*Record] {
 // that is not idempotent. The bytes belong to the builder and stand until the next Append, Build or Reset; building again
 // with another sequence is allowed. It returns ErrMalformed for a builder without records, ErrTooLarge or ErrCodec, wrapped.
 func (b *Builder) Build(producer id.Producer, epoch int16, sequence int32) ([]byte, error) {
+	return b.build(0, producer, epoch, sequence)
+}
+
+// BuildTransactional is Build for a batch of a transaction.
+func (b *Builder) BuildTransactional(producer id.Producer, epoch int16, sequence int32) ([]byte, error) {
+	return b.build(attributeTransactional, producer, epoch, sequence)
+}
+
+func (b *Builder) build(attributes uint16, producer id.Producer, epoch int16, sequence int32) ([]byte, error) {
 	if b.count == 0 {
 		return nil, fmt.Errorf("cannot build a batch without records: %w", ErrMalformed)
 	}
@@ -129,7 +138,7 @@ func (b *Builder) Build(producer id.Producer, epoch int16, sequence int32) ([]by
 	binary.BigEndian.PutUint32(out[atLength:], uint32(len(out)-atTerm))
 	binary.BigEndian.PutUint32(out[atTerm:], 0)
 	out[atMagic] = magic
-	binary.BigEndian.PutUint16(out[atAttributes:], uint16(b.codec))
+	binary.BigEndian.PutUint16(out[atAttributes:], attributes|uint16(b.codec))
 	binary.BigEndian.PutUint32(out[atLastOffsetDelta:], uint32(b.count-1))
 	binary.BigEndian.PutUint64(out[atFirstTimestamp:], uint64(b.first))
 	binary.BigEndian.PutUint64(out[atMaxTimestamp:], uint64(b.newest))

@@ -90,6 +90,12 @@ func (h Header) AppendTime() bool { return h.Attributes&attributeAppendTime != 0
 // Idempotent tells whether the batch carries a producer id and sequence numbers.
 func (h Header) Idempotent() bool { return h.Producer > 0 }
 
+// Transactional reports whether the batch belongs to a transaction. Markers do.
+func (h Header) Transactional() bool { return h.Attributes&attributeTransactional != 0 }
+
+// Control reports whether the batch is a marker, whose record is not for applications.
+func (h Header) Control() bool { return h.Attributes&attributeControl != 0 }
+
 // LastSequence returns the sequence number of the last record.
 func (h Header) LastSequence() int32 {
 	if !h.Idempotent() {

@@ -82,11 +82,11 @@ func (p *Packer) Finish() ([]byte, error) {
 	return out, nil
 }
 
-// ClearProducer removes the producer id, epoch and sequence from a batch, in place, and updates its
-// checksum. b must be exactly one batch.
+// ClearProducer removes the producer id, epoch, sequence and transactional attribute from a batch,
+// in place, and updates its checksum. b must be exactly one batch, and not a marker.
 func ClearProducer(b []byte) {
 	for at := atProducer; at < atRecords; at++ {
 		b[at] = 0xff
 	}
-	binary.BigEndian.PutUint32(b[atCRC:], checksum(b))
+	setAttributes(b, int16(binary.BigEndian.Uint16(b[atAttributes:]))&^attributeTransactional)
 }

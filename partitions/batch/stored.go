@@ -9,8 +9,9 @@ import (
 func (h Header) Compacted() bool { return h.Records <= h.LastOffsetDelta }
 
 // AdmitStored is Validate for a batch that a broker stored earlier, such as one from a backup: it
-// also accepts append time. It then clears the producer fields in place, because producer ids mean
-// nothing outside the cluster that issued them.
+// also accepts append time. It clears the producer fields and the transactional attribute in
+// place, because they mean nothing outside the cluster that issued them. So the caller must pass
+// only committed batches. Markers are refused.
 func (d *Decompressor) AdmitStored(b []byte, limits Limits) (Header, error) {
 	h, err := Verify(b)
 	if err != nil {
@@ -19,6 +20,7 @@ func (d *Decompressor) AdmitStored(b []byte, limits Limits) (Header, error) {
 	for at := atProducer; at < atRecords; at++ {
 		b[at] = 0xff
 	}
+	h.Attributes &^= attributeTransactional
 	setAttributes(b[:h.Size()], h.Attributes&^attributeAppendTime)
 	_, err = d.Validate(b, limits)
 	if h.AppendTime() {

@@ -18,12 +18,14 @@ type Limits struct {
 	RequireKey bool
 	// AllowCompacted accepts a batch from which compaction has removed some or all records.
 	AllowCompacted bool
+	// AllowTransactional accepts a batch of a transaction. A control batch is never accepted.
+	AllowTransactional bool
 }
 
 // Validate checks all that a broker must know of a client's batch before it is logged. b must be exactly one batch within
-// limits; its checksum must match, its count be its last offset delta + 1, its codec known, its control and transactional
-// bits clear, its times the producer's own, and every record well formed, with the offset deltas 0, 1, 2… and the maximum of
-// its timestamps as the header says it.
+// limits; its checksum must match, its count be its last offset delta + 1, its codec known, its control bit clear, its
+// transactional bit clear unless limits allow it, its times the producer's own, and every record well formed, with the offset
+// deltas 0, 1, 2… and the maximum of its timestamps as the header says it.
 //
 // It returns ErrMalformed, ErrChecksum, ErrTooLarge or ErrCodec, wrapped; a *MissingKeyError only
 // for a batch with well-formed records; a *NewestError only for a batch that has no other fault.
@@ -87,8 +89,10 @@ func validateHeader(b []byte, limits Limits) (Header, error) {
 		return Header{}, fmt.Errorf("%v: %w", h.Codec(), ErrCodec)
 	case h.Attributes&^attributesKnown != 0:
 		return Header{}, fmt.Errorf("attributes %#x have unknown bits: %w", h.Attributes, ErrMalformed)
-	case h.Attributes&(attributeControl|attributeTransactional) != 0:
-		return Header{}, fmt.Errorf("attributes %#x: clients cannot write control or transactional batches: %w",
+	case h.Control():
+		return Header{}, fmt.Errorf("attributes %#x: clients cannot write control batches: %w", h.Attributes, ErrMalformed)
+	case h.Transactional() && !(limits.AllowTransactional && h.Idempotent()):
+		return Header{}, fmt.Errorf("attributes %#x: a transactional batch needs a transactional id and a producer id: %w",
 			h.Attributes, ErrMalformed)
 	case h.AppendTime():
 		return Header{}, fmt.Errorf("attributes %#x: only brokers can set LogAppendTime: %w",

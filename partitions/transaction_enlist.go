@@ -1,0 +1,200 @@
+package partitions
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+const (
+	// EnlistTimeout is how long a leader holds a producer's batches for an answer to its Enlist.
+	EnlistTimeout = 10 * time.Second
+	// maxHeldBatches bounds the held batches of one producer: a full window, and a retry of each.
+	maxHeldBatches = 2 * WindowBatches
+)
+
+// errHeld reports that a batch waits for an EnlistAnswer. It never leaves this package.
+var errHeld = errors.New("partitions: the batch waits for its transaction's coordinator")
+
+// enlisting holds the batches of the producers whose coordinators a leader is asking. It
+// ends with the term, so an answer is used only in the term in which it was requested.
+//
+// Invariants: byProducer and byRequest have the same enlistments, at most Limits.OpenTransactions;
+// bytes is the size of their batches; no batch of such a producer is proposed meanwhile.
+type enlisting struct {
+	byProducer map[id.Producer]*enlistment
+	byRequest  map[Request]*enlistment
+	bytes      int
+	answered   *enlistment // set while Enlisted proposes its batches
+	// firsts has the first batch of each unknown producer that may start at any sequence, until a
+	// batch is written. After a temporary failure, a later batch must not overtake that one.
+	firsts map[id.Producer]firstBatch
+	// last is the newest Enlist.Request. It follows the monotonic clock, so that neither a later
+	// term nor a reopened replica repeats a request.
+	last Request
+}
+
+type enlistment struct {
+	Enlist
+	deadline time.Duration
+	held     []Produce // in order of arrival; the batches are copies
+	// ended is the highest number of the producer's markers, up to the answer. It does not depend on
+	// the producer table, which may forget the producer meanwhile.
+	ended  TransactionNumber
+	number TransactionNumber // from the answer
+}
+
+type firstBatch struct {
+	epoch    int16
+	sequence int32
+}
+
+// covers reports whether the coordinator's answer applies to a batch.
+func (e *enlistment) covers(p *Produce, h *batch.Header) bool {
+	return e.Transactional == p.Transaction && e.Producer == h.Producer && e.Epoch == h.Epoch
+}
+
+// ended records that a marker has arrived.
+func (t *enlisting) ended(p id.Producer, n TransactionNumber) {
+	if e := t.byProducer[p]; e != nil {
+		e.ended = max(e.ended, n)
+	}
+}
+
+// checkFirst refuses a batch that would overtake an unknown producer's first one, as Kafka does.
+func (t *enlisting) checkFirst(h *batch.Header, limit int) error {
+	if first, ok := t.firsts[h.Producer]; ok && first.epoch == h.Epoch && before(first.sequence, h.FirstSequence) {
+		return fmt.Errorf("producer %d sent sequence %d, but sequence %d is not written yet: %w",
+			h.Producer, h.FirstSequence, first.sequence, ErrOutOfOrderSequence)
+	}
+	if t.firsts == nil || len(t.firsts) >= limit {
+		t.firsts = map[id.Producer]firstBatch{}
+	}
+	t.firsts[h.Producer] = firstBatch{h.Epoch, h.FirstSequence}
+	return nil
+}
+
+// enlist asks the coordinator about a batch's transaction. It returns errHeld or ErrThrottled.
+func (r *Replica) enlist(p *Produce, h batch.Header, now Moment) error {
+	t := &r.leading.enlisting
+	if len(t.byProducer) >= maxOpenTransactions {
+		return fmt.Errorf("%d producers are waiting for their transaction coordinators: %w", len(t.byProducer), ErrThrottled)
+	}
+	t.last = max(t.last+1, Request(max(now.Elapsed, 0)))
+	e := &enlistment{
+		Enlist:   Enlist{Request: t.last, Transactional: p.Transaction, Producer: h.Producer, Epoch: h.Epoch},
+		deadline: now.Elapsed + EnlistTimeout, ended: r.lastEnded(h.Producer),
+	}
+	if err := r.hold(e, p); err != errHeld {
+		return err
+	}
+	if t.byProducer == nil {
+		t.byProducer, t.byRequest = map[id.Producer]*enlistment{}, map[Request]*enlistment{}
+	}
+	t.byProducer[e.Producer], t.byRequest[e.Request] = e, e
+	r.outbox.Enlists = append(r.outbox.Enlists, e.Enlist)
+	return errHeld
+}
+
+// hold queues a batch behind the others of its producer, and returns errHeld unless it refuses it.
+// The batch's Link is checked when it is released.
+func (r *Replica) hold(e *enlistment, p *Produce) error {
+	t := &r.leading.enlisting
+	switch {
+	case p.Transaction.ID == "":
+		return errPlainBatch(e.Producer)
+	case len(e.held) >= maxHeldBatches || t.bytes > 0 && t.bytes+len(p.Batch) > r.limits.UncommittedBytes:
+		return fmt.Errorf("%d batches of producer %d, and %d bytes in total, are waiting for transaction "+
+			"coordinators: %w", len(e.held), e.Producer, t.bytes, ErrThrottled)
+	}
+	held := *p
+	held.Batch = bytes.Clone(p.Batch)
+	e.held, t.bytes = append(e.held, held), t.bytes+len(held.Batch)
+	return errHeld
+}
+
+// Enlisted takes the answer to an Enlist of an Outbox, and proposes or refuses the batches that
+// waited for it. It ignores an answer that comes after EnlistTimeout or in another term.
+//
+// ErrFencedProducer, ErrProducerMismatch, ErrTransactionState, ErrTransactionBusy and
+// ErrTooManyTransactions are passed on to the producer. Any other error becomes ErrThrottled: the
+// batch is not written, and the producer retries it here.
+func (r *Replica) Enlisted(a EnlistAnswer, now Moment) {
+	t := &r.leading.enlisting
+	e := t.byRequest[a.Request]
+	if e == nil {
+		return
+	}
+	t.remove(e)
+	err := enlistError(e, a.Err)
+	if errors.Is(err, ErrTransactionState) {
+		delete(t.firsts, e.Producer) // the producer does not retry that batch
+	}
+	e.number, t.answered = a.Number, e
+	for _, p := range e.held {
+		if h, _ := batch.ParseHeader(p.Batch); err != nil && e.covers(&p, &h) {
+			r.answer(waiter{request: p.Request}, nothing, err, nil)
+		} else {
+			r.Produce(p, now)
+		}
+	}
+	t.answered = nil
+}
+
+func enlistError(e *enlistment, err error) error {
+	for _, passed := range [...]error{
+		nil, ErrFencedProducer, ErrProducerMismatch, ErrTransactionState, ErrTransactionBusy, ErrTooManyTransactions,
+	} {
+		if errors.Is(err, passed) {
+			return err
+		}
+	}
+	// err must not be wrapped: it describes the coordinator's partition, not this one.
+	return fmt.Errorf("the coordinator of transactional id %q is not available (%v): %w", e.ID, err, ErrThrottled)
+}
+
+func (t *enlisting) remove(e *enlistment) {
+	delete(t.byProducer, e.Producer)
+	delete(t.byRequest, e.Request)
+	for i := range e.held {
+		t.bytes -= len(e.held[i].Batch)
+	}
+}
+
+// sorted returns the enlistments, oldest first.
+func (t *enlisting) sorted() []*enlistment {
+	if len(t.byRequest) == 0 {
+		return nil
+	}
+	return slices.SortedFunc(maps.Values(t.byRequest), func(a, b *enlistment) int { return cmp.Compare(a.Request, b.Request) })
+}
+
+func (r *Replica) refuseHeld(e *enlistment, err error) {
+	r.leading.enlisting.remove(e)
+	for i := range e.held {
+		r.answer(waiter{request: e.held[i].Request}, nothing, err, nil)
+	}
+}
+
+// expireEnlistments refuses the batches that have waited for EnlistTimeout.
+func (r *Replica) expireEnlistments(now time.Duration) {
+	for _, e := range r.leading.enlisting.sorted() {
+		if now >= e.deadline {
+			r.refuseHeld(e, enlistError(e, fmt.Errorf("no response within %v", EnlistTimeout)))
+		}
+	}
+}
+
+// abandonEnlistments refuses all held batches when the replica stops leading.
+func (r *Replica) abandonEnlistments(err error) {
+	for _, e := range r.leading.enlisting.sorted() {
+		r.refuseHeld(e, err)
+	}
+}
