@@ -3,6 +3,7 @@ package exchange
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +16,10 @@ import (
 // fetchWindow is how many partitions are read at the same time while the fetch does not wait. Each of them may return one batch beyond what was asked
 // for, so it is fewer where batches may be large: see windowSize.
 const fetchWindow = 16
+
+// maxFetchPasses bounds how often a fetch reads its partitions before it returns. A read of aborted
+// batches returns almost no bytes, so MaxBytes alone would not end the fetch.
+const maxFetchPasses = 32
 
 // fetchStage is the stage of a fetch. It never goes back.
 //
@@ -50,6 +55,7 @@ type Fetch struct {
 	mu          sync.Mutex
 	stage       fetchStage
 	queue       []int // parts to ask in this pass, in order
+	passes      int   // that were begun after the first
 	total       int   // bytes of batches so far
 	refusal     error
 	outstanding int  // parts that were asked and have not answered
@@ -61,6 +67,11 @@ type FetchRequest struct {
 	Parts    []FetchPart
 	MinBytes int
 	MaxBytes int
+	// Isolation selects the records. ReadCommitted returns a batch.Hole in place of aborted batches.
+	Isolation partitions.Isolation
+	// Sparse omits those holes from a part that has other batches. Set it for clients that accept a
+	// jump between batches.
+	Sparse bool
 	// Until is the monotonic time at which the wait ends; 0: the fetch does not wait.
 	Until time.Duration
 	// First is the part to serve first. A conversation counts its fetches with it, so that each partition comes first in turn and none starves behind
@@ -86,6 +97,8 @@ type FetchPart struct {
 	// LogStart, HighWatermark and Term are the leader's. NotTold if it did not answer.
 	LogStart, HighWatermark id.Offset
 	Term                    id.Term
+	// Withheld belongs to HighWatermark. It is zero if the leader did not answer.
+	Withheld partitions.Withheld
 
 	bytes  int    // of batches so far
 	dry    bool   // the last answer had no batch, so asking again without a wait is useless
@@ -115,8 +128,10 @@ func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, er
 // Turn returns the index of the part that is served n-th.
 func (f *Fetch) Turn(n int) int { return (n + f.rotation) % len(f.Parts) }
 
-// hasMore tells whether the partition has committed records beyond those that were read.
-func (p *FetchPart) hasMore() bool { return p.Err == nil && !p.dry && p.Next < p.HighWatermark }
+// hasMore reports whether the partition has readable batches beyond those that were read.
+func (f *Fetch) hasMore(p *FetchPart) bool {
+	return p.Err == nil && !p.dry && p.Next < f.Isolation.End(p.HighWatermark, p.Withheld)
+}
 
 // ask is one call of the broker. It is prepared under the lock and made without it.
 type ask struct {
@@ -161,11 +176,31 @@ func (f *Fetch) advance() {
 // end calls the completion. No goroutine uses the fetch after that.
 func (f *Fetch) end() {
 	f.parking.unpark(f)
+	if f.Sparse && f.Isolation == partitions.ReadCommitted {
+		for i := range f.Parts {
+			f.total -= f.Parts[i].dropHoles()
+		}
+	}
 	f.rememberLarge()
 	if f.total > 0 {
 		f.refusal = nil // the client's next fetch will meet the limit
 	}
 	f.done(f, f.refusal)
+}
+
+// dropHoles removes the batches without records, unless the part has no others. It returns their size.
+func (p *FetchPart) dropHoles() (dropped int) {
+	isHole := func(b []byte) bool { return len(b) == batch.HeaderSize }
+	if !slices.ContainsFunc(p.Batches, isHole) {
+		return 0
+	}
+	kept := slices.DeleteFunc(slices.Clone(p.Batches), isHole) // the list may be the broker's
+	if len(kept) == 0 {
+		return 0
+	}
+	dropped = (len(p.Batches) - len(kept)) * batch.HeaderSize
+	p.Batches, p.Next, p.bytes = kept, NextOffset(kept[len(kept)-1]), p.bytes-dropped
+	return dropped
 }
 
 func (f *Fetch) launch(a ask) {
@@ -201,12 +236,12 @@ func (f *Fetch) due() []ask {
 
 // nextPass queues the partitions that have more, if enough room is left for another pass.
 func (f *Fetch) nextPass() {
-	if f.MaxBytes-f.total < max(f.MaxBytes/8, 1) {
+	if f.passes++; f.passes >= maxFetchPasses || f.MaxBytes-f.total < max(f.MaxBytes/8, 1) {
 		return
 	}
 	for n := range f.Parts {
 		i := f.Turn(n)
-		if p := &f.Parts[i]; p.asks > 0 && p.hasMore() && p.bytes < p.MostBytes {
+		if p := &f.Parts[i]; p.asks > 0 && f.hasMore(p) && p.bytes < p.MostBytes {
 			f.queue = append(f.queue, i)
 		}
 	}
@@ -228,7 +263,7 @@ func (f *Fetch) window() []ask {
 	for _, i := range f.queue[:n] {
 		p := &f.Parts[i]
 		p.asks++
-		request := partitions.Fetch{Offset: p.Next, MaxBytes: min(share, max(p.MostBytes-p.bytes, 1))}
+		request := partitions.Fetch{Offset: p.Next, MaxBytes: min(share, max(p.MostBytes-p.bytes, 1)), Isolation: f.Isolation}
 		if f.stage == fetchWaiting {
 			request.Until = f.Until
 		}
@@ -245,7 +280,7 @@ func (f *Fetch) enough() bool {
 		return true
 	}
 	for i := range f.Parts {
-		if p := &f.Parts[i]; p.Err != nil || p.hasMore() {
+		if p := &f.Parts[i]; p.Err != nil || f.hasMore(p) {
 			return true
 		}
 	}
@@ -339,12 +374,12 @@ func (p *FetchPart) take(a partitions.FetchAnswer) (brought int) {
 		if p.bytes == 0 {
 			p.Err = err
 			if errors.Is(err, partitions.ErrOffsetOutOfRange) { // the client needs the leader's term, because the leader may have been deposed
-				p.LogStart, p.HighWatermark, p.Term = a.LogStart, a.HighWatermark, a.Term
+				p.LogStart, p.HighWatermark, p.Withheld, p.Term = a.LogStart, a.HighWatermark, a.Withheld, a.Term
 			}
 		}
 		return 0
 	}
-	p.LogStart, p.HighWatermark, p.Term = a.LogStart, a.HighWatermark, a.Term
+	p.LogStart, p.HighWatermark, p.Withheld, p.Term = a.LogStart, a.HighWatermark, a.Withheld, a.Term
 	if p.dry {
 		p.Next = max(p.Next, a.Skip)
 		return 0
