@@ -147,7 +147,7 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 	case !h.Idempotent():
 	case r.anySequence(&p, &h):
 		if h.Transactional() {
-			if err := r.leading.enlisting.checkFirst(&h, maxOpenTransactions); err != nil {
+			if err := r.leading.enlisting.checkFirst(&h, r.limits.OpenTransactions); err != nil {
 				return err
 			}
 		}

@@ -35,6 +35,7 @@ type Limits struct {
 	UncommittedBytes int // proposed and not yet applied; above it ErrThrottled; default 64 MiB
 	ParkedFetches    int // above it ErrThrottled; default 10,000
 	Producers        int // idempotent producers remembered; the least recently used is forgotten; default 10,000
+	OpenTransactions int // above it ErrTooManyTransactions; default 5,000
 	CheckpointBytes  int // of applied payload between two checkpoints; default 64 MiB
 
 	// Compaction sets the sizes of compaction passes and their output.
@@ -48,6 +49,7 @@ var DefaultLimits = Limits{
 	TailBytes:        1 << 20,
 	UncommittedBytes: 64 << 20,
 	ParkedFetches:    10_000,
+	OpenTransactions: 5_000,
 	Producers:        10_000,
 	CheckpointBytes:  64 << 20,
 	TrimDelayTicks:   10 * 60 * 1000 / TickMillis,
@@ -150,6 +152,7 @@ func (l Limits) orDefaults() Limits {
 	}
 	fill(&l.TailBytes, DefaultLimits.TailBytes)
 	fill(&l.UncommittedBytes, DefaultLimits.UncommittedBytes)
+	fill(&l.OpenTransactions, DefaultLimits.OpenTransactions)
 	fill(&l.ParkedFetches, DefaultLimits.ParkedFetches)
 	fill(&l.Producers, DefaultLimits.Producers)
 	fill(&l.CheckpointBytes, DefaultLimits.CheckpointBytes)
@@ -240,6 +243,7 @@ func (r *Replica) Tick(now time.Duration) {
 		r.peers.silent = 0
 	}
 	r.endWaits(now)
+	r.expireEnlistments(now)
 	r.watchSnapshots()
 	r.tickTrim()
 	r.stepReconfiguration()
@@ -249,7 +253,8 @@ func (r *Replica) Tick(now time.Duration) {
 // Idle tells that ticks would change nothing: the only replica of its partition leads it, nobody waits, everything known is
 // handed to the disk, and no other replica is wanted.
 func (r *Replica) Idle() bool {
-	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.reconfiguration.sealed
+	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.reconfiguration.sealed &&
+		len(r.leading.enlisting.byRequest) == 0
 }
 
 // Fold is the partition's state machine as of the last applied entry; nil for ordinary partitions. It is the replica's own: whoever looks at

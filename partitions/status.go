@@ -145,6 +145,8 @@ func (r *Replica) Status() Status {
 			s.Outgoing = append(s.Outgoing, p)
 		}
 	}
+	s.Withheld = r.applied.withheld()
+	s.OpenTransactions, s.OldestTransaction = len(r.applied.transactions.open), r.applied.transactions.oldest()
 	s.LastTerm, _ = r.log.term(s.Last) // 0: it is empty
 	if r.failure != nil {
 		s.Problem = r.failure.Error()

@@ -84,7 +84,7 @@ func (t *enlisting) checkFirst(h *batch.Header, limit int) error {
 // enlist asks the coordinator about a batch's transaction. It returns errHeld or ErrThrottled.
 func (r *Replica) enlist(p *Produce, h batch.Header, now Moment) error {
 	t := &r.leading.enlisting
-	if len(t.byProducer) >= maxOpenTransactions {
+	if len(t.byProducer) >= r.limits.OpenTransactions {
 		return fmt.Errorf("%d producers are waiting for their transaction coordinators: %w", len(t.byProducer), ErrThrottled)
 	}
 	t.last = max(t.last+1, Request(max(now.Elapsed, 0)))

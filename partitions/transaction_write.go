@@ -78,9 +78,9 @@ func (r *Replica) join(p *Produce, h batch.Header, now Moment) (*Begin, error) {
 	default:
 		return nil, nil
 	}
-	if n := len(r.applied.transactions.open) + r.leading.begins; open == nil && n >= maxOpenTransactions {
+	if n := len(r.applied.transactions.open) + r.leading.begins; open == nil && n >= r.limits.OpenTransactions {
 		return nil, fmt.Errorf("%v has reached its limit of %d open transactions: %w",
-			r.options.Partition, maxOpenTransactions, ErrTooManyTransactions)
+			r.options.Partition, r.limits.OpenTransactions, ErrTooManyTransactions)
 	}
 	e := r.leading.enlisting.answered
 	if e == nil || !e.covers(p, &h) {
@@ -105,6 +105,3 @@ func (r *Replica) proposeBegin(b *Begin, clock id.Timestamp, data []byte) error 
 		Entries: []*pb.Entry{{Data: b.AppendTo(carry(nil, EntryBegin, clock, nil))}, {Data: data}},
 	})
 }
-
-// maxOpenTransactions limits the open transactions of a partition.
-const maxOpenTransactions = 5000
