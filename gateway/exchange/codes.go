@@ -85,6 +85,7 @@ var Codes = []struct {
 	{groups.ErrInvalidSession, protocol.CodeInvalidSession},
 	{groups.ErrMetadataTooLong, protocol.CodeMetadataTooLong},
 	{groups.ErrSubscribed, protocol.CodeTopicSubscribed},
+	{groups.ErrUnstableOffsets, protocol.CodeUnavailable}, // released clients retry it
 	{groups.ErrInvalidRequest, protocol.CodeInvalidRequest},
 
 	// What only the broker itself can cause.

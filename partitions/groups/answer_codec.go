@@ -47,10 +47,29 @@ func (a *Committed) code(c *codec.Coder) {
 	codec.List(c, &a.Errors, func(e *error) { codeError(c, e) })
 }
 
-func (a *Fetched) kind() kind { return kindFetched }
+func (a *Fetched) kind() kind {
+	if len(a.Unstable) > 0 {
+		return kindFetchedUnstable
+	}
+	return kindFetched
+}
 
 func (a *Fetched) code(c *codec.Coder) {
+	if len(a.Unstable) > 0 {
+		unstableFetched{a}.code(c)
+		return
+	}
 	codec.List(c, &a.Offsets, func(e *Commit) { e.code(c) })
+}
+
+// unstableFetched codes a Fetched as kindFetchedUnstable.
+type unstableFetched struct{ *Fetched }
+
+func (a unstableFetched) code(c *codec.Coder) {
+	codec.List(c, &a.Offsets, func(e *Commit) { e.code(c) })
+	if codec.List(c, &a.Unstable, c.Partition); len(a.Unstable) == 0 {
+		c.Refuse()
+	}
 }
 
 func (a *Described) kind() kind { return kindDescribed }

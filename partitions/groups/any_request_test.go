@@ -53,6 +53,8 @@ func (r *anything) step() {
 		refused := r.taken[0]
 		r.taken = r.taken[1:]
 		r.c.Concluded(refused.Number, partitions.ProduceAnswer{Err: partitions.ErrDiskFull}, r.now)
+	case p < 30 && len(r.enlists) > 0:
+		r.enlisted(partitions.TransactionNumber(1+r.random.IntN(3)), pick(r, nil, nil, nil, partitions.ErrFencedProducer))
 	case p < 45:
 		r.pass(time.Duration(r.random.IntN(5)) * 50 * time.Millisecond)
 	case p < 46:
@@ -80,7 +82,7 @@ func (r *anything) draw() Request {
 			member, instance = m.ID, m.Instance
 		}
 	}
-	switch r.random.IntN(14) {
+	switch r.random.IntN(17) {
 	case 0, 1, 2:
 		q := joinRequest(member, pick(r, "range:1", "range:2", "sticky"), pick(r, "roundrobin", "", "range", "other"))
 		q.Group, q.Instance, q.Named, q.Type = group, instance, r.random.IntN(2) == 0, pick(r, "consumer", "consumer", "other")
@@ -106,7 +108,13 @@ func (r *anything) draw() Request {
 	case 11:
 		return pick[Request](r, &Delete{Group: group}, &DeleteOffsets{Group: group, Partitions: []id.Partition{part}})
 	case 12:
-		return pick[Request](r, &Describe{Group: group}, &List{}, &FetchOffsets{Group: group, All: true})
+		return pick[Request](r, &Describe{Group: group}, &List{}, &FetchOffsets{Group: group, All: true, Pending: PendingPolicy(r.random.IntN(3))})
+	case 13, 14:
+		q := inTransaction(id.Producer(r.random.IntN(3)), part, 4)
+		q.Group, q.Member, q.Instance, q.Epoch = group, member, instance, epoch
+		return q
+	case 15:
+		return marker(id.Producer(r.random.IntN(3)), partitions.TransactionNumber(r.random.IntN(4)), pick(r, true, false))
 	default:
 		known := topics(18, pick(r, [][]id.TopicID{{16}, {16, 17}, {17}}...)...)
 		known.Level = catalog.NewestLevel

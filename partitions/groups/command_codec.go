@@ -32,6 +32,8 @@ const (
 	kindRemoveTopics  commandKind = 7
 	kindConvert       commandKind = 8
 	kindCommitAny     commandKind = 9
+	kindPend          commandKind = 10
+	kindEnd           commandKind = 11
 )
 
 func encodeCommand(k command) []byte {
@@ -48,6 +50,7 @@ func decodeCommand(b []byte) (command, error) {
 	if b[0] == commandVersion {
 		for _, k := range []command{
 			new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny),
+			new(pend), new(end),
 		} {
 			if byte(k.kind()) != b[1] {
 				continue
@@ -72,6 +75,8 @@ func (*expire) kind() commandKind        { return kindExpire }
 func (*removeTopics) kind() commandKind  { return kindRemoveTopics }
 func (*convert) kind() commandKind       { return kindConvert }
 func (*commitAny) kind() commandKind     { return kindCommitAny }
+func (*pend) kind() commandKind          { return kindPend }
+func (*end) kind() commandKind           { return kindEnd }
 
 func (k *change) code(c *codec.Coder) {
 	codec.Text(c, &k.Group)
@@ -124,4 +129,20 @@ func (k *expire) code(c *codec.Coder) {
 
 func (k *removeTopics) code(c *codec.Coder) {
 	codec.List(c, &k.Topics, func(e *id.TopicID) { codec.Uint(c, e) })
+}
+
+func (k *pend) code(c *codec.Coder) {
+	k.Commit.code(c)
+	codec.Text(c, &k.Instance)
+	c.Bool(&k.AnyPartition)
+	codec.Text(c, &k.ID)
+	codec.Int(c, &k.Producer)
+	codec.Int(c, &k.Epoch)
+	codec.Int(c, &k.Number)
+}
+
+func (k *end) code(c *codec.Coder) {
+	codec.Int(c, &k.Producer)
+	codec.Int(c, &k.Number)
+	c.Bool(&k.Commit)
 }

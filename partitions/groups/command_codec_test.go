@@ -20,7 +20,8 @@ var update = flag.Bool("update", false, "write testdata anew: bytes that were re
 
 // commands returns one of each kind, with every field set.
 func commands() []command {
-	all := []command{new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny)}
+	all := []command{new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny),
+		new(pend), new(end)}
 	for _, k := range all {
 		fill(reflect.ValueOf(k).Elem())
 	}
@@ -58,7 +59,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		}
 	}
 	pinned(t, "commands.txt", text.String())
-	for _, newer := range []string{"\x02\x01", "\x01\x0a"} {
+	for _, newer := range []string{"\x02\x01", "\x01\x0c"} {
 		if _, err := decodeCommand([]byte(newer)); !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("%q: %v", newer, err)
 		}
@@ -131,6 +132,7 @@ func FuzzCommands(f *testing.F) {
 // FuzzSnapshot holds that what is restored holds together, and is written the same way again.
 func FuzzSnapshot(f *testing.F) {
 	f.Add(everything().Snapshot())
+	f.Add(everythingPending().Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fold := NewFold()
 		if fold.Restore(b) == nil {

@@ -1,7 +1,9 @@
 package groups
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 
 	"troupe/partitions/codec"
 	"troupe/partitions/id"
@@ -56,9 +58,9 @@ type (
 		Protocol string   // of a classic group
 		Put      []Member // as in change
 	}
-	// remove deletes a group without members.
+	// remove deletes a group without members and pending offsets.
 	remove struct{ Group string }
-	// removeOffsets deletes committed offsets of some partitions. Epoch is when no member read them: members of a later one may.
+	// removeOffsets deletes committed and pending offsets of some partitions. Epoch is when no member read them: members of a later one may.
 	removeOffsets struct {
 		Group      string
 		Epoch      int32
@@ -168,14 +170,11 @@ func (c *commitAny) apply(f *Fold, at id.Timestamp) error {
 }
 
 func (c *commit) store(f *Fold, at id.Timestamp) {
-	g := f.groups[c.Group]
-	if g == nil {
-		g = &Group{Name: c.Group}
-		f.groups[c.Group] = g
-	}
+	g := f.create(c.Group)
 	for _, o := range c.Offsets {
 		o.At = at
 		f.remember(g, o)
+		f.pending.supersede(offsetKey{c.Group, o.Partition}, math.MaxInt)
 	}
 	if len(g.Members) == 0 {
 		g.Emptied = at
@@ -184,7 +183,7 @@ func (c *commit) store(f *Fold, at id.Timestamp) {
 
 func (c *remove) apply(f *Fold, _ id.Timestamp) error {
 	g := f.groups[c.Group]
-	if err := g.removable(c.Group); err != nil {
+	if err := cmp.Or(g.removable(c.Group), f.pending.checkNone(c.Group)); err != nil {
 		return err
 	}
 	f.end(g)
@@ -205,13 +204,14 @@ func (c *removeOffsets) apply(f *Fold, _ id.Timestamp) error {
 		if i, found := g.committed(p); found {
 			f.forget(g, i, i+1)
 		}
+		f.dropPending(offsetKey{c.Group, p})
 	}
 	return nil
 }
 
 func (c *expire) apply(f *Fold, _ id.Timestamp) error {
 	g := f.groups[c.Group]
-	if err := g.removable(c.Group); err != nil {
+	if err := cmp.Or(g.removable(c.Group), f.pending.checkNone(c.Group)); err != nil {
 		return err
 	}
 	if g.Emptied == c.Emptied {
@@ -228,5 +228,6 @@ func (c *removeTopics) apply(f *Fold, _ id.Timestamp) error {
 			f.forget(g, from, until)
 		}
 	}
+	f.dropPendingTopics(c.Topics)
 	return nil
 }

@@ -24,13 +24,7 @@ func (g *Group) Commit(p id.Partition) (Commit, bool) {
 
 func (g *Group) committed(p id.Partition) (int, bool) {
 	return slices.BinarySearchFunc(g.Commits, p, func(o Commit, p id.Partition) int {
-		switch {
-		case o.Partition.Less(p):
-			return -1
-		case p.Less(o.Partition):
-			return 1
-		}
-		return 0
+		return comparePartitions(o.Partition, p)
 	})
 }
 
@@ -47,11 +41,23 @@ func (f *Fold) remember(g *Group, o Commit) {
 
 func (f *Fold) forget(g *Group, from, until int) {
 	for _, o := range g.Commits[from:until] {
-		if f.topics[o.Partition.Topic]--; f.topics[o.Partition.Topic] == 0 {
-			delete(f.topics, o.Partition.Topic)
-		}
+		f.uncount(o.Partition.Topic)
 	}
 	g.Commits = slices.Delete(g.Commits, from, until)
+}
+
+func (f *Fold) uncount(topic id.TopicID) {
+	if f.topics[topic]--; f.topics[topic] == 0 {
+		delete(f.topics, topic)
+	}
+}
+
+// create returns a group, and creates it if it does not exist.
+func (f *Fold) create(name string) *Group {
+	if f.groups[name] == nil {
+		f.groups[name] = &Group{Name: name}
+	}
+	return f.groups[name]
 }
 
 // end deletes a group with its commits.
@@ -106,23 +112,12 @@ func (c *Coordinator) commitOffsets(x *asked, q *CommitOffsets) {
 		c.refuse(x, err)
 		return
 	}
-	k := &commit{Group: q.Group, Member: q.Member, Epoch: q.Epoch, Offsets: make([]Commit, 0, len(q.Offsets))}
+	k := &commit{Group: q.Group, Member: q.Member, Epoch: q.Epoch}
 	if q.Epoch < 0 && g.Member(q.Member) == nil {
 		k.Member = "" // a consumer that assigns its own partitions may send an id without having joined
 	}
-	errs := make([]error, len(q.Offsets))
-	refused := 0
-	for i, o := range q.Offsets {
-		if errs[i] = c.committable(&o); errs[i] != nil {
-			refused++
-			continue
-		}
-		o.At = 0 // the time of the log's record counts
-		k.Offsets = append(k.Offsets, o)
-	}
-	if refused == 0 {
-		errs = nil
-	}
+	var errs []error
+	k.Offsets, errs = c.validOffsets(q.Offsets)
 	if err := c.roomForCommits(q.Group, g, k.Offsets); err != nil {
 		c.refuse(x, err)
 		return
@@ -133,6 +128,22 @@ func (c *Coordinator) commitOffsets(x *asked, q *CommitOffsets) {
 		}
 		c.answer(x, &Committed{Outcome{err}, errs})
 	})
+}
+
+// validOffsets returns the offsets that can be committed. errs is nil if that is all of them, and
+// otherwise has an entry for each.
+func (c *Coordinator) validOffsets(offsets []Commit) (valid []Commit, errs []error) {
+	valid, errs = make([]Commit, 0, len(offsets)), make([]error, len(offsets))
+	for i, o := range offsets {
+		if errs[i] = c.committable(&o); errs[i] == nil {
+			o.At = 0 // the time of the log's record counts
+			valid = append(valid, o)
+		}
+	}
+	if len(valid) == len(offsets) {
+		errs = nil
+	}
+	return valid, errs
 }
 
 // heldByConsumer reports whether a Kafka consumer holds an instance of a heartbeat group. Kafka
@@ -146,15 +157,19 @@ func (c *Coordinator) heldByConsumer(g *Group, instance string) bool {
 	return holder.UsesClassic() || a != nil && a.reader.incremental
 }
 
-// commitCommand returns the command that stores a commit. Kafka lets a consumer at its newest epoch
-// commit for any partition.
+// commitCommand returns the command that stores a commit.
 func (c *Coordinator) commitCommand(k *commit) command {
-	if g := c.groups[k.Group]; g != nil && c.atLevel(catalog.KafkaParity) {
-		if a := g.members[k.Member]; a != nil && a.reader.incremental {
-			return (*commitAny)(k)
-		}
+	if c.commitsAnyPartition(k.Group, k.Member) {
+		return (*commitAny)(k)
 	}
 	return k
+}
+
+// commitsAnyPartition reports whether a member is a Kafka consumer. Kafka lets a consumer at its
+// newest epoch commit for any partition.
+func (c *Coordinator) commitsAnyPartition(group, member string) bool {
+	g := c.groups[group]
+	return g != nil && c.atLevel(catalog.KafkaParity) && g.members[member] != nil && g.members[member].reader.incremental
 }
 
 // atLevel reports whether the cluster is known to be at a feature level.
@@ -196,27 +211,7 @@ func (c *Coordinator) roomForCommits(group string, g *Group, offsets []Commit) e
 	if more == 0 {
 		return nil
 	}
-	return c.roomFor(group, g.size(), more)
-}
-
-// fetchOffsets answers with committed offsets.
-func (c *Coordinator) fetchOffsets(x *asked, q *FetchOffsets) {
-	if err := c.limits.name(q.Group); err != nil {
-		c.refuse(x, err)
-		return
-	}
-	g, a := c.fold.Group(q.Group), &Fetched{}
-	if q.All && g != nil {
-		a.Offsets = slices.Clone(g.Commits)
-	}
-	if !q.All {
-		for _, p := range q.Partitions {
-			if o, found := g.Commit(p); found {
-				a.Offsets = append(a.Offsets, o)
-			}
-		}
-	}
-	c.answer(x, a)
+	return c.roomFor(group, g.size()+c.fold.pending.size(group), more)
 }
 
 // deleteOffsets deletes the commits of partitions that no member reads. The command holds only for the present epoch, since members of a later one

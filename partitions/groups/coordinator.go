@@ -45,6 +45,8 @@ type Coordinator struct {
 	bytes     int // of all groups: see measure
 	timers    timers
 	sweep     sweep
+	enlisting enlisting
+	readers   map[id.Producer][]*offsetReader // by the producer whose transaction they wait for
 
 	open     map[partitions.Request]*asked // requests without an answer
 	counts   Counts
@@ -71,18 +73,23 @@ type proposed struct {
 	command []byte
 	then    func(err error)
 	counts  Counts // to add when it is applied
+	reserve bool   // see Proposal.Reserve
 }
 
 // Outbox is what the owner has to do, in this order.
 type Outbox struct {
 	Proposals []Proposal
-	Answers   []Answered
+	// Enlists go to the transactions' coordinators. The owner passes each answer to Coordinator.Enlisted.
+	Enlists []partitions.Enlist
+	Answers []Answered
 }
 
 // Proposal is a record batch to append with AcksQuorum. The owner reports the outcome to Coordinator.Concluded.
 type Proposal struct {
 	Number uint64 // never used again by the same coordinator
 	Batch  []byte
+	// Reserve is set for markers, which must be written even if the disk is full.
+	Reserve bool
 }
 
 // Answered is the answer to a request.
@@ -102,6 +109,8 @@ func (c *Coordinator) clear() {
 	c.term, c.named = 0, 0
 	c.groups, c.attendees, c.timers, c.sweep = map[string]*attended{}, 0, timers{}, sweep{}
 	c.open, c.gathered, c.proposed = map[partitions.Request]*asked{}, nil, map[uint64][]proposed{}
+	c.readers = map[id.Producer][]*offsetReader{}
+	c.enlisting.clear()
 }
 
 // Lead says that the replica leads and has applied everything that was committed in earlier terms. Members get a full session timeout.
@@ -189,6 +198,10 @@ func (c *Coordinator) handle(x *asked) {
 		c.leave(x, q)
 	case *CommitOffsets:
 		c.commitOffsets(x, q)
+	case *CommitInTransaction:
+		c.commitInTransaction(x, q)
+	case *EndTransaction:
+		c.endTransaction(x, q)
 	case *FetchOffsets:
 		c.fetchOffsets(x, q)
 	case *DeleteOffsets:

@@ -9,7 +9,7 @@ type Counts struct {
 // countsOf is what a command adds when it is applied.
 func countsOf(k command) Counts {
 	switch k := k.(type) {
-	case *commit, *commitAny:
+	case *commit, *commitAny, *pend:
 		return Counts{Commits: 1}
 	case *change:
 		if k.Epoch > k.From {

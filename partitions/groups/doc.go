@@ -11,6 +11,10 @@
 // member assigns the partitions to all. In a heartbeat group the coordinator assigns them. It moves them one by one, and only the partitions that
 // move stop. A group of Kafka consumers changes its kind while it runs: see migration.go.
 //
+// Offsets can be committed in a transaction. They are pending until the transaction's marker arrives, and keep their
+// group from being deleted. pending.go has their state, enlist.go the leader's part, and fetch_offsets.go their effect
+// on readers.
+//
 // Everything is pure, as in package partitions: the time is handed in, and commands and answers are handed back.
 //
 // Start reading at group.go (the state), then request.go (what can be asked), commands.go (what can change the state) and coordinator.go. Classic

@@ -26,6 +26,7 @@ var (
 	ErrMetadataTooLong = errors.New("groups: commit metadata too long")
 	ErrSubscribed      = errors.New("groups: members are subscribed to the topic")
 	ErrTooManyGroups   = errors.New("groups: too many groups")
+	ErrUnstableOffsets = errors.New("groups: an open transaction has offsets for the group")
 )
 
 // refusals gives each error a number, for answers that hold several. Numbers are never given anew.

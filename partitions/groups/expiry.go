@@ -38,7 +38,8 @@ func (c *Coordinator) expireGroups() {
 	}
 	before := c.now.Time - id.Timestamp(c.limits.Kept.Milliseconds())
 	for _, name := range c.fold.names() {
-		if g := c.fold.groups[name]; len(g.Members) == 0 && g.Emptied <= before && c.groups[name] == nil {
+		g := c.fold.groups[name]
+		if len(g.Members) == 0 && g.Emptied <= before && c.groups[name] == nil && c.fold.pending.offsets[name] == nil {
 			c.propose(&expire{Group: name, Emptied: g.Emptied}, func(error) {})
 		}
 	}

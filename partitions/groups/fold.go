@@ -19,8 +19,9 @@ const MaxBatchBytes = 4 << 20
 //
 // Invariants: see Group, and Check.
 type Fold struct {
-	groups map[string]*Group
-	topics map[id.TopicID]int // how many commits there are in each; none with 0
+	groups  map[string]*Group
+	topics  map[id.TopicID]int // how many committed and pending offsets there are in each; none with 0
+	pending pending
 	// clock is the newest time of a record. It never falls: what a leader whose clock is behind writes down does not look old to the next one.
 	clock id.Timestamp
 }
@@ -28,7 +29,9 @@ type Fold struct {
 var _ partitions.Fold = (*Fold)(nil)
 
 // NewFold returns a fold that has applied nothing.
-func NewFold() *Fold { return &Fold{groups: map[string]*Group{}, topics: map[id.TopicID]int{}} }
+func NewFold() *Fold {
+	return &Fold{groups: map[string]*Group{}, topics: map[id.TopicID]int{}, pending: newPending()}
+}
 
 // Group returns what is applied of a group, or nil. It stands until the next Apply, and is not to be changed.
 func (f *Fold) Group(name string) *Group { return f.groups[name] }

@@ -21,8 +21,9 @@ type host struct {
 	request partitions.Request
 	answers map[partitions.Request]Answer
 	// taken batches are not applied while paused is set.
-	paused bool
-	taken  []Proposal
+	paused  bool
+	taken   []Proposal
+	enlists []partitions.Enlist // that have no answer yet
 }
 
 func newHost(t testing.TB, l Limits) *host {
@@ -44,7 +45,7 @@ func (h *host) lead() {
 func (h *host) failOver() {
 	h.c.Resign(partitions.ErrNotLeader)
 	h.run()
-	h.taken = nil
+	h.taken, h.enlists = nil, nil
 	h.fold = NewFold()
 	var base id.Offset
 	for _, b := range h.log {
@@ -69,6 +70,7 @@ func (h *host) run() {
 			h.answers[a.Request] = a.Answer
 		}
 		h.taken = append(h.taken, out.Proposals...)
+		h.enlists = append(h.enlists, out.Enlists...)
 		if h.paused || len(h.taken) == 0 {
 			return
 		}

@@ -19,6 +19,7 @@ func (f *Fold) Check() {
 			topics[o.Partition.Topic]++
 		}
 	}
+	f.checkPending(topics)
 	for topic, n := range topics { // any order: each for itself
 		if f.topics[topic] != n {
 			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the cached count of committed offsets for topic "+
@@ -29,6 +30,35 @@ func (f *Fold) Check() {
 		panic(&partitions.InvariantError{Invariant: "a topic without committed offsets must not have a cached count " +
 			"of offsets", Got: len(f.topics), Want: len(topics)})
 	}
+}
+
+// checkPending checks the invariants of pending, and adds its offsets to the counts by topic.
+func (f *Fold) checkPending(topics map[id.TopicID]int) {
+	holds := func(ok bool, rule string, got any) {
+		if !ok {
+			panic(&partitions.InvariantError{Invariant: rule, Got: got, Want: nil})
+		}
+	}
+	offsets, bytes := 0, 0
+	for group, lists := range f.pending.offsets { // any order: only sums
+		holds(f.groups[group] != nil && len(lists) > 0, "pending offsets must belong to a group that exists", group)
+		for p, list := range lists { // any order
+			holds(len(list) > 0, "a list of pending offsets must not be empty", p)
+			for _, o := range list {
+				t := f.pending.transactions[o.producer]
+				holds(t != nil && o.Partition == p, "a pending offset must belong to an open transaction", o)
+				_, listed := t.keys[offsetKey{group, p}]
+				holds(listed, "a transaction must list each of its pending offsets", o)
+				offsets, bytes = offsets+1, bytes+o.size()
+				topics[p.Topic]++
+			}
+		}
+	}
+	for _, t := range f.pending.transactions { // any order: only a sum
+		offsets -= len(t.keys)
+	}
+	holds(offsets == 0, "a transaction must have one pending offset for each of its keys", offsets)
+	holds(bytes == f.pending.bytes, "the cached size of pending offsets must be correct", f.pending.bytes)
 }
 
 // fault returns in what a group contradicts itself, or nil.
@@ -77,10 +107,12 @@ func (c *Coordinator) Check() {
 		}
 	}
 	if c.term == 0 {
-		holds(len(c.groups)+len(c.open)+len(c.proposed)+len(c.gathered)+len(c.timers.set) == 0, "a group coordinator "+
+		holds(len(c.groups)+len(c.open)+len(c.proposed)+len(c.gathered)+len(c.timers.set)+len(c.enlisting.queues)+len(c.readers) == 0, "a group coordinator "+
 			"must have no pending work unless it leads its partition", c.groups, nil)
 		return
 	}
+	holds(len(c.enlisting.queues) == len(c.enlisting.sent), "each queue of transactional commits must have one enlist "+
+		"in flight", len(c.enlisting.sent), len(c.enlisting.queues))
 	attendees := 0
 	for name, g := range c.groups { // any order: each for itself
 		attendees += len(g.members)

@@ -19,6 +19,8 @@ type Limits struct {
 	Bytes         int           // of all that is known of these groups; above it ErrTooManyGroups; default 128 MiB
 	AllMembers    int           // of all these groups, those included that were only given a name; above it ErrGroupFull; default 100,000
 	Waiting       int           // requests that are not answered yet; above it partitions.ErrThrottled; default 50,000
+	Transactions  int           // open in one partition of __groups; above it partitions.ErrTooManyTransactions; default 5,000
+	PendingBytes  int           // of the offsets in these transactions; above it the same error; default 32 MiB
 	SessionLeast  time.Duration // of a member's session timeout; outside ErrInvalidSession; default 6 s
 	SessionMost   time.Duration // default 30 min
 	Session       time.Duration // of a member of a heartbeat group that asks for none; default 45 s
@@ -37,6 +39,8 @@ var DefaultLimits = Limits{
 	Bytes:         128 << 20,
 	AllMembers:    100_000,
 	Waiting:       50_000,
+	Transactions:  5000,
+	PendingBytes:  32 << 20,
 	SessionLeast:  6 * time.Second,
 	SessionMost:   30 * time.Minute,
 	Session:       45 * time.Second,
@@ -54,6 +58,8 @@ func (l Limits) orDefaults() Limits {
 	orDefault(&l.Bytes, DefaultLimits.Bytes)
 	orDefault(&l.AllMembers, DefaultLimits.AllMembers)
 	orDefault(&l.Waiting, DefaultLimits.Waiting)
+	orDefault(&l.Transactions, DefaultLimits.Transactions)
+	orDefault(&l.PendingBytes, DefaultLimits.PendingBytes)
 	orDefault(&l.SessionLeast, DefaultLimits.SessionLeast)
 	orDefault(&l.SessionMost, DefaultLimits.SessionMost)
 	orDefault(&l.Session, DefaultLimits.Session)

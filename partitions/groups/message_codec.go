@@ -26,16 +26,22 @@ const (
 	kindList          kind = 9
 	kindDelete        kind = 10
 	kindDeleteOffsets kind = 11
+	// These need feature level catalog.Transactions.
+	kindCommitInTransaction kind = 12
+	kindEndTransaction      kind = 13
+	kindFetchReportPending  kind = 14
+	kindFetchIgnorePending  kind = 15
 
-	kindDone          kind = 32
-	kindClassicJoined kind = 33
-	kindClassicSynced kind = 34
-	kindBeaten        kind = 35
-	kindLeft          kind = 36
-	kindCommitted     kind = 37
-	kindFetched       kind = 38
-	kindDescribed     kind = 39
-	kindListed        kind = 40
+	kindDone            kind = 32
+	kindClassicJoined   kind = 33
+	kindClassicSynced   kind = 34
+	kindBeaten          kind = 35
+	kindLeft            kind = 36
+	kindCommitted       kind = 37
+	kindFetched         kind = 38
+	kindDescribed       kind = 39
+	kindListed          kind = 40
+	kindFetchedUnstable kind = 41 // only for kindFetchReportPending
 )
 
 // EncodeRequest returns the bytes of a request.
@@ -50,6 +56,8 @@ func DecodeRequest(b []byte) (Request, error) {
 	for _, q := range []Request{
 		new(ClassicJoin), new(ClassicSync), new(ClassicBeat), new(Beat), new(Leave), new(CommitOffsets),
 		new(FetchOffsets), new(Describe), new(List), new(Delete), new(DeleteOffsets),
+		new(CommitInTransaction), new(EndTransaction),
+		&FetchOffsets{Pending: ReportPending}, &FetchOffsets{Pending: IgnorePending},
 	} {
 		if len(b) > 0 && kind(b[0]) == q.kind() {
 			return q, whole(q, b)
@@ -68,6 +76,9 @@ func EncodeAnswer(a Answer) []byte {
 // DecodeAnswer reads the answer to a request, and puts its error back; partitions.ErrMalformed for what is none.
 func DecodeAnswer(q Request, b []byte, refused error) (Answer, error) {
 	a := q.Refuse(refused)
+	if fetched, is := a.(*Fetched); is && len(b) > 0 && kind(b[0]) == kindFetchedUnstable {
+		return a, whole(unstableFetched{fetched}, b)
+	}
 	if len(b) == 0 || kind(b[0]) != a.kind() {
 		return nil, fmt.Errorf("groups: the response does not match a request of kind %d: %w",
 			q.kind(), partitions.ErrMalformed)

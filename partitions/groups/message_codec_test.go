@@ -14,7 +14,7 @@ import (
 
 var requests = []Request{
 	new(ClassicJoin), new(ClassicSync), new(ClassicBeat), new(Beat), new(Leave), new(CommitOffsets), new(FetchOffsets), new(Describe), new(List),
-	new(Delete), new(DeleteOffsets),
+	new(Delete), new(DeleteOffsets), new(CommitInTransaction), new(EndTransaction),
 }
 
 // fill sets every field that is not an error, so that one which is forgotten by a codec is missed.
@@ -48,6 +48,9 @@ func fill(v reflect.Value) {
 func TestMessagesSurviveTheirCodec(t *testing.T) {
 	for _, q := range requests {
 		fill(reflect.ValueOf(q).Elem())
+		if end, is := q.(*EndTransaction); is { // the other fields are not sent
+			end.Marker = partitions.Marker{Producer: 3, Number: 4, Commit: true}
+		}
 		got, err := DecodeRequest(EncodeRequest(q))
 		if diff := cmp.Diff(q, got); diff != "" || err != nil {
 			t.Errorf("%T: %v %s", q, err, diff)

@@ -10,7 +10,7 @@ import (
 // propose hands a command to the log. Then is called once: with nil when the command is applied, with the reason when it was refused there or did
 // not get there. Commands of one Outbox travel together.
 func (c *Coordinator) propose(k command, then func(err error)) {
-	c.gathered = append(c.gathered, proposed{encodeCommand(k), then, countsOf(k)})
+	c.gathered = append(c.gathered, proposed{encodeCommand(k), then, countsOf(k), k.kind() == kindEnd})
 }
 
 // change proposes another state of a group: a change or an assign. After then, whatever waited for it is done.
@@ -71,9 +71,9 @@ func (c *Coordinator) Concluded(proposal uint64, a partitions.ProduceAnswer, now
 func (c *Coordinator) Outbox() Outbox {
 	var out Outbox
 	for len(c.gathered) > 0 {
-		b, n := batch.NewBuilder(batch.None), 0
+		b, n, reserve := batch.NewBuilder(batch.None), 0, c.gathered[0].reserve
 		for _, p := range c.gathered {
-			if n > 0 && b.Size()+batch.RecordBound(nil, p.command, nil) > MaxBatchBytes {
+			if p.reserve != reserve || n > 0 && b.Size()+batch.RecordBound(nil, p.command, nil) > MaxBatchBytes {
 				break
 			}
 			b.Append(c.now.Time, nil, p.command, nil)
@@ -85,10 +85,11 @@ func (c *Coordinator) Outbox() Outbox {
 		}
 		c.number++
 		c.proposed[c.number] = c.gathered[:n:n]
-		out.Proposals = append(out.Proposals, Proposal{Number: c.number, Batch: bytes})
+		out.Proposals = append(out.Proposals, Proposal{Number: c.number, Batch: bytes, Reserve: reserve})
 		c.gathered = c.gathered[n:]
 	}
 	c.gathered = nil
+	out.Enlists, c.enlisting.outbox = c.enlisting.outbox, nil
 	out.Answers, c.answers = c.answers, nil
 	return out
 }

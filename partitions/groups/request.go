@@ -1,6 +1,9 @@
 package groups
 
 import (
+	"time"
+
+	"troupe/partitions"
 	"troupe/partitions/codec"
 	"troupe/partitions/id"
 )
@@ -72,11 +75,28 @@ type (
 		Epoch                   int32
 		Offsets                 []Commit // At is not looked at
 	}
+	// CommitInTransaction stores offsets that take effect if a transaction commits. The answer is
+	// Committed. Without Member, Instance and Epoch (-1), it is accepted even if the group has members.
+	// Of two commits for a partition the one written later wins, whenever its transaction ends. It needs
+	// feature level catalog.Transactions.
+	CommitInTransaction struct {
+		CommitOffsets
+		Transaction   partitions.Transactional
+		Producer      id.Producer
+		ProducerEpoch int16
+	}
+	// EndTransaction applies a marker to one partition of the topic. It is idempotent, and the answer
+	// is Done. It needs feature level catalog.Transactions.
+	EndTransaction struct {
+		Number int32
+		Marker partitions.Marker // only Producer, Number and Commit are used
+	}
 	// FetchOffsets asks how far a group has come: Fetched.
 	FetchOffsets struct {
 		Group      string
 		Partitions []id.Partition
 		All        bool // instead of Partitions
+		Pending    PendingPolicy
 	}
 	// Describe asks for all that is known of a group: Described.
 	Describe struct{ Group string }
@@ -90,6 +110,25 @@ type (
 		Partitions []id.Partition
 	}
 )
+
+// PendingPolicy selects what FetchOffsets does about offsets in open transactions. A partition's new
+// owner must not ignore them, or it would repeat the work of a transaction that then commits.
+type PendingPolicy uint8
+
+// All but AwaitPending need feature level catalog.Transactions.
+const (
+	// AwaitPending waits for the transactions to end. After MaxPendingWait it fails with
+	// ErrUnstableOffsets.
+	AwaitPending PendingPolicy = iota
+	// ReportPending lists their partitions in Fetched.Unstable (Kafka's require_stable). With All, it
+	// lists only partitions that also have a committed offset.
+	ReportPending
+	// IgnorePending returns the committed offsets.
+	IgnorePending
+)
+
+// MaxPendingWait is how long AwaitPending waits.
+const MaxPendingWait = 2 * time.Second
 
 // EpochAway is the epoch of a Beat by which a member goes and keeps its place for a session.
 const EpochAway = -2
@@ -172,6 +211,8 @@ type (
 	Fetched struct {
 		Outcome
 		Offsets []Commit
+		// Unstable has the partitions that ReportPending has left out of Offsets.
+		Unstable []id.Partition
 	}
 	// Described holds the whole group, and its state.
 	Described struct {

@@ -119,7 +119,15 @@ func (q *FetchOffsets) At() id.Partition { return PartitionOf(q.Group) }
 // Refuse returns a Fetched.
 func (q *FetchOffsets) Refuse(err error) Answer { return &Fetched{Outcome: Outcome{err}} }
 
-func (q *FetchOffsets) kind() kind { return kindFetchOffsets }
+func (q *FetchOffsets) kind() kind {
+	switch q.Pending {
+	case ReportPending:
+		return kindFetchReportPending
+	case IgnorePending:
+		return kindFetchIgnorePending
+	}
+	return kindFetchOffsets
+}
 
 func (q *FetchOffsets) code(c *codec.Coder) {
 	codec.Text(c, &q.Group)
@@ -174,4 +182,29 @@ func (q *DeleteOffsets) kind() kind { return kindDeleteOffsets }
 func (q *DeleteOffsets) code(c *codec.Coder) {
 	codec.Text(c, &q.Group)
 	codec.List(c, &q.Partitions, c.Partition)
+}
+
+func (q *CommitInTransaction) kind() kind { return kindCommitInTransaction }
+
+func (q *CommitInTransaction) code(c *codec.Coder) {
+	q.CommitOffsets.code(c)
+	codec.Text(c, &q.Transaction.ID)
+	c.Bool(&q.Transaction.Add)
+	codec.Int(c, &q.Producer)
+	codec.Int(c, &q.ProducerEpoch)
+}
+
+// At returns the partition with the request's number.
+func (q *EndTransaction) At() id.Partition { return id.Partition{Topic: TopicID, Number: q.Number} }
+
+// Refuse returns a Done.
+func (q *EndTransaction) Refuse(err error) Answer { return &Done{Outcome: Outcome{err}} }
+
+func (q *EndTransaction) kind() kind { return kindEndTransaction }
+
+func (q *EndTransaction) code(c *codec.Coder) {
+	codec.Int(c, &q.Number)
+	codec.Int(c, &q.Marker.Producer)
+	codec.Int(c, &q.Marker.Number)
+	c.Bool(&q.Marker.Commit)
 }

@@ -14,9 +14,13 @@ import (
 //	| u8 = 1  | varint  | uvarint           |                                      |
 //	+---------+---------+-------------------+--------------------------------------+
 //
-// testdata/snapshot.txt pins the bytes.
+// testdata/snapshot.txt pins the bytes. While a transaction is open, the version is 2 and the open
+// transactions follow: see pending_codec.go.
 
-const snapshotVersion = 1
+const (
+	plainSnapshotVersion = 1
+	snapshotVersion      = 2
+)
 
 // Snapshot encodes all groups. Equal ones have equal bytes.
 func (f *Fold) Snapshot() []byte {
@@ -24,9 +28,16 @@ func (f *Fold) Snapshot() []byte {
 	for _, name := range f.names() {
 		all = append(all, f.groups[name])
 	}
-	c := codec.Writer([]byte{snapshotVersion})
+	version := byte(plainSnapshotVersion)
+	if len(f.pending.transactions) > 0 {
+		version = snapshotVersion
+	}
+	c := codec.Writer([]byte{version})
 	codec.Int(c, &f.clock)
 	codec.List(c, &all, func(g **Group) { (*g).code(c) })
+	if version == snapshotVersion {
+		f.writePending(c)
+	}
 	return c.Written()
 }
 
@@ -37,7 +48,7 @@ func (f *Fold) Restore(snapshot []byte) error {
 		return fmt.Errorf("unsupported group snapshot format %d: this broker reads format %d: %w",
 			snapshot[0], snapshotVersion, partitions.ErrNewer)
 	}
-	if len(snapshot) == 0 || snapshot[0] != snapshotVersion {
+	if len(snapshot) == 0 || snapshot[0] < plainSnapshotVersion {
 		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
 	}
 	c := codec.Reader(snapshot[1:])
@@ -55,6 +66,9 @@ func (f *Fold) Restore(snapshot []byte) error {
 			restored.topics[o.Partition.Topic]++
 		}
 	})
+	if snapshot[0] == snapshotVersion {
+		restored.readPending(c)
+	}
 	if !c.Whole() {
 		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
 	}
