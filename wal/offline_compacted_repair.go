@@ -14,7 +14,8 @@ import (
 
 // CompactedLoss is what a repair does with the compacted segments of a replica.
 type CompactedLoss struct {
-	// End is the compacted end after the repair. Lost entries below it cost no records.
+	// End is the compacted end after the repair. Lost entries below it cost no records. It is lower
+	// than before if the log replaces damaged compacted records.
 	End id.Offset
 	// Lost are the offsets that become gaps, ascending. With Rebuilt they may include older gaps.
 	Lost []partitions.Span
@@ -61,7 +62,51 @@ func (i *Inspection) compactedLoss(holes []Hole) (*CompactedLoss, error) {
 	if l.Rebuilt {
 		l.lose(i, partitions.Span{First: next, Next: l.End})
 	}
-	return l, nil
+	return l, l.preferLog(i)
+}
+
+// preferLog lowers End if the log still has records of Lost. The log then serves the offsets from
+// End on, and the next pass compacts them again.
+//
+// Only a part of the log that is complete up to the old End can be used. A record before a hole may
+// have been deleted by a tombstone in that hole, which the compacted segments have since purged.
+func (l *CompactedLoss) preferLog(i *Inspection) error {
+	if len(l.Lost) == 0 {
+		return nil
+	}
+	first, err := i.completeFrom(l.End)
+	if err != nil || first >= l.Lost[len(l.Lost)-1].Next {
+		return err
+	}
+	lost := l.Lost
+	l.End, l.purged, l.Lost = first, min(l.purged, first), nil
+	for _, span := range lost {
+		l.lose(i, span)
+	}
+	if l.End <= l.start {
+		l.segments = nil
+	}
+	return nil
+}
+
+// completeFrom returns the lowest valid compacted end from which the log has a batch for every offset
+// below end. It returns end if there is none.
+func (i *Inspection) completeFrom(end id.Offset) (id.Offset, error) {
+	var run partitions.Span // of consecutive batches
+	err := frames(i.Stored, i.First, func(f Stretch) (bool, error) {
+		s, ok := batchSpan(&f.Frame.Entry)
+		if ok && !f.Bad && f.Index <= i.verdict.Last && s.base >= i.Compacted.RequiredEnd {
+			if s.base != run.Next {
+				run.First = s.base
+			}
+			run.Next = s.next
+		}
+		return run.Next < end, nil
+	})
+	if run.Next < end {
+		return end, err
+	}
+	return min(run.First, end), err
 }
 
 // hasAllRecords reports whether a log without holes needs no compacted segments.

@@ -107,6 +107,57 @@ func (s *compactedScene) index(name string) *compaction.Index {
 	return x
 }
 
+func spansBelow(spans []partitions.Span, end id.Offset) (below []partitions.Span) {
+	for _, s := range spans {
+		if s.First < end {
+			below = append(below, partitions.Span{First: s.First, Next: min(s.Next, end)})
+		}
+	}
+	return below
+}
+
+// TestRepairUsesTheLog loses all compacted segments and one batch of a log that was not trimmed after
+// the pass. The records after that batch must survive. Those before it may have been deleted by it.
+func TestRepairUsesTheLog(t *testing.T) {
+	t.Parallel()
+	for _, job := range []string{"first pass", "later pass"} {
+		s := &compactedScene{keyedLog: newKeyedLog(t, Options{})}
+		compactionJobs[job](s.keyedLog)
+		must(t, s.runJob())
+		m := s.manifest()
+		s.stored, s.records = s.files(), compactedAs(s.history, m)
+		gone := map[string][]byte{}
+		for _, segment := range m.Segments {
+			gone[segment.Name()] = nil
+		}
+		var entries []Stretch
+		must(t, frames(Stored{Path: s.replicaPath(), Replica: testReplica}, 0, func(f Stretch) (bool, error) {
+			entries = append(entries, f)
+			return true, nil
+		}))
+		front := id.Offset(-1)
+		for _, f := range entries {
+			span, isBatch := batchSpan(&f.Frame.Entry)
+			if isBatch && front < 0 {
+				front = span.base
+			}
+			end := span.next
+			if front < 0 {
+				continue
+			} else if !isBatch || span.base >= m.Through {
+				end = front // the log is complete below the compacted end
+			}
+			what := fmt.Sprintf("%s, entry %d", job, f.Index)
+			flipped := spoil("flip", s.stored[f.Segment], int(f.End)-1)
+			loss, _ := s.repair(what, with(gone, map[string][]byte{f.Segment: flipped}))
+			want := spansBelow([]partitions.Span{{Next: m.Through}}, end)
+			if c := loss.Compacted; c.End != end || !slices.Equal(c.Lost, want) {
+				t.Fatalf("%s: compacted end %d and loss %v, want %d and %v", what, c.End, c.Lost, end, want)
+			}
+		}
+	}
+}
+
 // TestRepairCompactedSegment damages each block and the footer of each segment.
 func TestRepairCompactedSegment(t *testing.T) {
 	t.Parallel()
@@ -117,6 +168,7 @@ func TestRepairCompactedSegment(t *testing.T) {
 			t.Helper()
 			what = fmt.Sprintf("%s, %s at byte %d", name, what, at)
 			loss, _ := s.repair(what, map[string][]byte{name: changed})
+			want = spansBelow(want, s.base.NextOffset) // the log has the other offsets
 			if c := loss.Compacted; !slices.Equal(c.Lost, want) || c.Rewritten != 1 || c.Rebuilt || len(loss.Holes) > 0 {
 				t.Fatalf("%s: loss %+v, want %v", what, c, want)
 			}
