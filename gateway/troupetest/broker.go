@@ -58,6 +58,7 @@ type options struct {
 	tls        bool
 	users      []user
 	advertised bool
+	level      id.Level // 0: catalog.NewestLevel
 }
 
 type topic struct {
@@ -80,6 +81,9 @@ func WithCompactedTopic(name string, partitions int32) Option {
 
 // WithLimits sets the limits on client requests and connections. Zero fields keep their defaults.
 func WithLimits(limits gateway.Limits) Option { return func(o *options) { o.limits = limits } }
+
+// WithFeatureLevel keeps the cluster at a feature level, as if its brokers ran an earlier release.
+func WithFeatureLevel(level id.Level) Option { return func(o *options) { o.level = level } }
 
 // WithLog sets the broker's logger. By default, log output is discarded.
 func WithLog(log *slog.Logger) Option { return func(o *options) { o.log = log } }
@@ -207,7 +211,8 @@ func (b *Broker) start() (err error) {
 		KafkaSetup:  advertised.Setup,
 		Version:     "troupetest",
 		Bootstrap:   identity.Cluster == 0,
-		Level:       catalog.NewestLevel,
+		Level:       cmp.Or(b.options.level, catalog.NewestLevel),
+		Knows:       b.options.level,
 		Log:         b.options.log,
 	}
 	var links actors.Peers
@@ -224,7 +229,7 @@ func (b *Broker) start() (err error) {
 	if b.cluster != nil {
 		b.cluster.join(membership.Member{
 			Node: identity.Node, Incarnation: identity.Incarnation, Cluster: cluster, Gateway: o.Gateway, Version: o.Version,
-			Catalog: b.founder, Alive: true, Level: catalog.NewestLevel,
+			Catalog: b.founder, Alive: true, Level: o.Level,
 		}, node)
 	}
 	if err := errors.Join(node.Run(ctx), directory.SetCluster(cluster, identity.Epoch)); err != nil {

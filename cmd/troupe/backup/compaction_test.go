@@ -340,3 +340,42 @@ func TestSupersededRecordIsNotAnotherHistory(t *testing.T) {
 		t.Error("a batch with other values counts as the same history")
 	}
 }
+
+func TestRestoreChecksTheFeatureLevelFirst(t *testing.T) {
+	x, ctx := newTable(t), t.Context()
+	must(x.c.CreateTopic(ctx, "plain", 1, nil))
+	produce(t, x.c, "plain", 0, 1)
+	must(x.c.ClusterSettings(ctx, map[string]string{"message.max.bytes": "500000"}, nil))
+	x.write("aba")
+	x.compact()
+	must(x.c.AlterTopic(ctx, "t", map[string]string{"cleanup.policy": "delete"}, nil))
+	m, _ := create(t, x.c, x.dir)
+	d, o := must(Open(x.dir)), RestoreOptions{Observer: new(recorder)}
+	refused := func(target *client.Client, want string) {
+		t.Helper()
+		for _, dryRun := range []bool{false, true} {
+			before := must(target.ExportMetadata(ctx, false))
+			_, err := d.Restore(ctx, target, m, RestoreOptions{Observer: new(recorder), DryRun: dryRun})
+			if diff := cmp.Diff(before, must(target.ExportMetadata(ctx, false))); diff != "" {
+				t.Fatalf("the restore changed the cluster, and returned %v (-before +after):\n%s", err, diff)
+			}
+			wantError(t, err, want+"; upgrade all brokers")
+		}
+	}
+	target := troupetest.Start(t, troupetest.WithFeatureLevel(compactionLevel-1)).Client(t)
+	for i := range m.Topics {
+		m.Topics[i].Level = compactionLevel
+	}
+	refused(target, "level 6 is required for these topics: plain (created at level 6), t (has compacted records)")
+	for i := range m.Topics {
+		m.Topics[i].Level = restoreLevel - 1 // as if they were created before an upgrade
+	}
+	refused(target, "is at feature level 5, and level 6 is required for these topics: t (has compacted records)")
+	refused(troupetest.Start(t, troupetest.WithFeatureLevel(restoreLevel-1)).Client(t), "level 5 is required for every restore")
+
+	o.Exclude = []string{"t"}
+	must(d.Restore(ctx, target, m, o))
+	if diff := cmp.Diff(contents(t, x.c, "plain"), contents(t, target, "plain")); diff != "" {
+		t.Errorf("without the compacted topic (-want +got):\n%s", diff)
+	}
+}

@@ -22,7 +22,7 @@ type RestoreOptions struct {
 	Authenticated bool
 	Replicas      int   // replaces the topics' replication factor, unless it is 0
 	Rate          int64 // max bytes per second; 0 is no limit
-	DryRun        bool  // only verify the backup and check the cluster for conflicts
+	DryRun        bool  // only verify the backup and check that the cluster can take it
 	Observer      Observer
 }
 
@@ -63,7 +63,7 @@ func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, 
 		return nil, errors.New("--secret-file is required, because restoring the backup's users turns on " +
 			"authentication (if the broker generated its own secret, the file is DATA_DIR/secret)")
 	}
-	if err := d.Verify(ctx, r.topics, o.Observer); err != nil || o.DryRun {
+	if err := r.checkRestorable(ctx); err != nil || o.DryRun {
 		return done, err
 	}
 	if err := r.restoreAccess(ctx, users, acls); err != nil {

@@ -34,13 +34,22 @@ func (d *Directory) segmentPath(ref partitionRef, s Segment) string {
 // Verify reads every segment of the topics, and checks its batches and checksums. Its error joins a
 // *DamageError for each of the first damaged files.
 func (d *Directory) Verify(ctx context.Context, topics []Topic, o Observer) error {
+	return d.verify(ctx, topics, o, func(partitionRef, batch.Header) {})
+}
+
+// verify is Verify, and calls visit for each batch, concurrently for different partitions.
+func (d *Directory) verify(ctx context.Context, topics []Topic, o Observer,
+	visit func(partitionRef, batch.Header)) error {
 	o.Begin("verifying", TotalsOf(topics).Records)
 	var mu sync.Mutex
 	var damage []error
 	err := forEach(ctx, partitionsOf(pointers(topics)...), func(ctx context.Context, ref partitionRef) error {
 		for _, s := range ref.partition().Segments {
 			path := d.segmentPath(ref, s)
-			got, err := readSegment(path, s, func(batch.Header, []byte) error { return ctx.Err() })
+			got, err := readSegment(path, s, func(h batch.Header, _ []byte) error {
+				visit(ref, h)
+				return ctx.Err()
+			})
 			if err == nil && got != s {
 				err = damaged(path, "the file has %d records in %d bytes, but the manifest lists %d records in %d "+
 					"bytes",

@@ -1,0 +1,63 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"troupe/partitions/batch"
+)
+
+// The feature levels that a cluster needs to restore any backup, and to restore compacted batches.
+const (
+	restoreLevel    = 5
+	compactionLevel = 6
+)
+
+// checkRestorable verifies the topics' files, and fails if the cluster's feature level is too low
+// for the topics. Only the batches show whether a topic was compacted: its policy may have changed.
+func (r *restoration) checkRestorable(ctx context.Context) error {
+	cluster, err := r.client.DescribeCluster(ctx)
+	if err != nil {
+		return err
+	}
+	if cluster.Level < restoreLevel {
+		return levelError(cluster.Level, restoreLevel, "every restore", "")
+	}
+	var mu sync.Mutex
+	compacted := map[string]bool{}
+	err = r.dir.verify(ctx, r.topics, r.Observer, func(ref partitionRef, h batch.Header) {
+		if cluster.Level < compactionLevel && h.Compacted() && h.NextOffset() > ref.partition().Start {
+			mu.Lock()
+			defer mu.Unlock()
+			compacted[ref.topic.Name] = true
+		}
+	})
+	if err != nil {
+		return err
+	}
+	var need int64
+	causes := map[string]string{}
+	for _, t := range r.topics {
+		if level := int64(t.Level); level > cluster.Level {
+			need, causes[t.Name] = max(need, level), fmt.Sprintf("%s (created at level %d)", t.Name, level)
+		}
+		if compacted[t.Name] {
+			need, causes[t.Name] = max(need, compactionLevel), t.Name+" (has compacted records)"
+		}
+	}
+	if need == 0 {
+		return nil
+	}
+	return levelError(cluster.Level, need, "these topics: "+strings.Join(slices.Sorted(maps.Values(causes)), ", "),
+		", or skip these topics with --exclude-topic")
+}
+
+func levelError(level, need int64, subject, alternative string) error {
+	return fmt.Errorf("nothing was restored, because the cluster is at feature level %d, and level %d is required "+
+		"for %s; upgrade all brokers and wait until `troupe cluster status` shows level %d%s",
+		level, need, subject, need, alternative)
+}
