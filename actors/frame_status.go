@@ -56,7 +56,7 @@ func compactionNumbers(s *partitions.Status) []*int64 {
 	c := &s.Compaction
 	return []*int64{
 		(*int64)(&c.Through), (*int64)(&c.Purged), (*int64)(&c.Settled), (*int64)(&c.End), &c.Records, &c.Bytes,
-		(*int64)(&c.LastPass), &c.LastMillis,
+		(*int64)(&c.LastPass), &c.LastMillis, &c.LogBytes,
 		&s.Counts.CompactionPasses, &s.Counts.CompactionBytesRead, &s.Counts.CompactionBytesWritten,
 	}
 }

@@ -22,7 +22,7 @@ func compactionState(st partitions.Status, compacted bool) *protocol.CompactionS
 	}
 	state := &protocol.CompactionState{
 		Point: c.Through, Purged: c.Purged, Settled: c.Settled, End: c.End,
-		Records: c.Records, Bytes: c.Bytes, Segments: int64(c.Segments),
+		Records: c.Records, Bytes: c.Bytes, Segments: int64(c.Segments), LogBytes: c.LogBytes,
 		Running: c.Running, Percent: int32(c.Percent), LastPass: protocol.NoTimestamp, Waiting: c.Waiting,
 	}
 	if c.LastPass > 0 {

@@ -38,6 +38,9 @@ type CompactedStore interface {
 	// least so many bytes, or the log's last index.
 	FrontIndex(bytes int64) id.Index
 
+	// LogBytes returns the size on disk of all entries. It does no I/O.
+	LogBytes() int64
+
 	// BytesFrom returns the size on disk of the entries from an index to the end of the log.
 	BytesFrom(index id.Index) (int64, error)
 }

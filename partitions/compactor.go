@@ -36,7 +36,7 @@ type Pull struct {
 	End  id.Offset
 }
 
-// CompactionStatus describes the compaction of one replica. It is zero if there never was any.
+// CompactionStatus describes the compaction of one replica. It is zero unless Replica.Compacts.
 type CompactionStatus struct {
 	// CompactionPoint is the newest that the replica has applied. Its Purged is that of the
 	// replica's manifest if that is higher.
@@ -46,6 +46,8 @@ type CompactionStatus struct {
 	// Records, Bytes and Segments describe the compacted segments.
 	Records, Bytes int64
 	Segments       int
+	// LogBytes is the size of the log's segments, without the replica's other files.
+	LogBytes int64
 
 	// The replica's owner fills in the rest.
 
@@ -65,6 +67,14 @@ func compactionStatus(point CompactionPoint, m *compaction.Manifest) CompactionS
 	return CompactionStatus{
 		CompactionPoint: point, End: m.Through, Records: m.Records(), Bytes: m.Bytes(), Segments: len(m.Segments),
 	}
+}
+
+func (r *Replica) compactionStatus() CompactionStatus {
+	s := compactionStatus(r.applied.compaction.CompactionPoint, r.compactor.manifest)
+	if r.compactor.store != nil && r.Compacts() {
+		s.LogBytes = r.compactor.store.LogBytes()
+	}
+	return s
 }
 
 // outdated reports whether the segments are behind the applied compaction point.

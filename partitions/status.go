@@ -125,7 +125,7 @@ func (r *Replica) Status() Status {
 		Ready: r.ready, LogStart: r.applied.logStart, HighWatermark: r.applied.next, Applied: r.applied.index,
 		First: r.log.first, Last: r.log.last, Parked: len(r.parked), Uncommitted: r.leading.bytes, Producers: r.applied.producers.order.Len(),
 		Log: r.options.Log.Size(), Counts: r.counts,
-		Compaction: compactionStatus(r.applied.compaction.CompactionPoint, r.compactor.manifest),
+		Compaction: r.compactionStatus(),
 	}
 	for _, p := range r.applied.nodes {
 		if r.applied.configuration.votes(p.Replica) {

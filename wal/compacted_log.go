@@ -40,6 +40,16 @@ func (s *compactedStore) FrontIndex(bytes int64) id.Index {
 	return l.last
 }
 
+// LogBytes implements partitions.CompactedStore.
+func (s *compactedStore) LogBytes() (bytes int64) {
+	s.log.mu.Lock()
+	defer s.log.mu.Unlock()
+	for _, segment := range s.log.segments {
+		bytes += segment.size
+	}
+	return bytes
+}
+
 // BytesFrom implements partitions.CompactedStore.
 func (s *compactedStore) BytesFrom(index id.Index) (bytes int64, err error) {
 	l := s.log

@@ -14,6 +14,7 @@ import (
 
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/protocol"
 )
 
 func topicCompactCommand(s *session) *cobra.Command {
@@ -29,9 +30,9 @@ The topic's cleanup.policy must include compact. The command waits until every r
 and shows its progress on standard error. Other replicas catch up when they return. If you interrupt the command,
 the brokers continue.
 
-The reported sizes are those of the leader's replica. The size after compaction excludes the old log files, which
-are deleted shortly afterwards. If the partition also has records that are not compacted yet, this size is an
-estimate.
+The reported sizes are those of the records in the leader's replica. Unlike the size in topic describe, they
+exclude the replica's metadata files. The size after compaction also excludes the old log files, which are deleted
+shortly afterwards. If the partition has records that are not compacted yet, this size is an estimate.
 While a replica is unreachable or lagging, the leader keeps the replaced files for up to 10 minutes.`,
 		Example: `  troupe topic compact accounts
   troupe topic compact accounts --partition 3 --output json`,
@@ -157,7 +158,7 @@ func compactionResultOf(topic string, all []client.CompactionProgress, elapsed t
 		end := p.Now.Compaction.End
 		one := compactedPartition{
 			Partition: p.Partition, CompactedEnd: int64(end), Unreachable: []string{},
-			compactionSizes: compactionSizes{p.Before.Records(), p.Now.Records(), p.Before.Bytes, sizeAfter(p)},
+			compactionSizes: compactionSizes{p.Before.Records(), p.Now.Records(), dataSize(&p.Before), sizeAfter(p)},
 			Deferred:        int64(max(0, p.Before.HighWatermark-max(end, p.Now.LogStart))),
 		}
 		for _, node := range p.Unreachable {
@@ -170,19 +171,32 @@ func compactionResultOf(topic string, all []client.CompactionProgress, elapsed t
 	return r
 }
 
-// sizeAfter returns the size of a partition without the log files that the compacted segments
-// replace, which the broker deletes later. The size of newer records is estimated from older ones.
-func sizeAfter(p *client.CompactionProgress) int64 {
-	now, before := p.Now.Compaction, p.Before.Compaction
-	newer := p.Now.HighWatermark - max(now.End, p.Now.LogStart)
-	switch {
-	case newer <= 0:
-		return now.Bytes
-	case before == nil || p.Before.HighWatermark <= max(before.End, p.Before.LogStart):
-		return p.Now.Bytes
+// uncompacted returns the number of offsets above the compacted end. p.Compaction must not be nil.
+func uncompacted(p *protocol.DescribedPartition) int64 {
+	return int64(max(0, p.HighWatermark-max(p.Compaction.End, p.LogStart)))
+}
+
+// dataSize returns the size of the files that a partition's records are read from.
+func dataSize(p *protocol.DescribedPartition) int64 {
+	switch c := p.Compaction; {
+	case c == nil:
+		return p.Bytes
+	case uncompacted(p) == 0:
+		return c.Bytes
+	default:
+		return c.Bytes + c.LogBytes
 	}
-	perRecord := float64(p.Before.Bytes-before.Bytes) / float64(p.Before.HighWatermark-max(before.End, p.Before.LogStart))
-	return min(p.Now.Bytes, now.Bytes+int64(perRecord*float64(newer)))
+}
+
+// sizeAfter is dataSize without the log files that the compacted segments replace, which the broker
+// deletes later. The size of newer records is estimated from older ones.
+func sizeAfter(p *client.CompactionProgress) int64 {
+	size := dataSize(&p.Now)
+	if p.Before.Compaction == nil || uncompacted(&p.Before) == 0 {
+		return size
+	}
+	share := float64(uncompacted(&p.Now)) / float64(uncompacted(&p.Before))
+	return min(size, p.Now.Compaction.Bytes+int64(share*float64(p.Before.Compaction.LogBytes)))
 }
 
 func (s *session) printCompaction(r compactionResult) error {

@@ -27,7 +27,7 @@ func TestCompactedTopics(t *testing.T) {
 	at := " --broker=" + startBroker(t).Gateway
 	for name, test := range map[string]func(*testing.T, string){
 		"access log": testAccessLogCompacts, "consume": testConsumeCompacted, "get": testTopicGet,
-		"errors": testCompactErrors,
+		"errors": testCompactErrors, "sizes": testCompactSizes,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -81,6 +81,27 @@ func testAccessLogCompacts(t *testing.T, at string) {
 	expectExit(t, "topic delete visits --dry-run"+at, exitFine, "1,753 records")
 	expectExit(t, "topic trim visits --before end --dry-run"+at, exitFine, "up to 10,000 records", "OFFSETS")
 	expectExit(t, "topic compact visits -p 1"+at, exitFine, "compacted topic visits", "RECORDS AFTER")
+}
+
+// The sizes before and after count the same files, so they differ only by what the pass changes.
+func testCompactSizes(t *testing.T, at string) {
+	must(t, "", strings.Fields("topic create tiny --partitions 1 --set cleanup.policy=compact"+at)...)
+	compact := func() compactionSizes {
+		out := must(t, "", strings.Fields("topic compact tiny --output json"+at)...)
+		return decodeJSON[compactionResult](t, out).compactionSizes
+	}
+	if got := compact(); got != (compactionSizes{}) {
+		t.Errorf("an empty topic: %+v", got)
+	}
+	value := strings.Repeat("x", 1000)
+	must(t, fmt.Sprintf("a:%s\na:%[1]s\n", value), strings.Fields("produce tiny --key-delimiter : --compression none"+at)...)
+	first := compact()
+	if first.BytesBefore/1000 != 2 || first.BytesAfter/1000 != 1 {
+		t.Errorf("two values of 1,000 bytes with one key: %+v", first)
+	}
+	if got := compact(); got.BytesBefore != first.BytesAfter || got.BytesAfter != first.BytesAfter {
+		t.Errorf("a second pass reports %+v, but the first left %d bytes", got, first.BytesAfter)
+	}
 }
 
 func testConsumeCompacted(t *testing.T, at string) {
@@ -182,13 +203,13 @@ func testCompactErrors(t *testing.T, at string) {
 
 func TestSizeAfterCompaction(t *testing.T) {
 	p := &client.CompactionProgress{
-		Before: protocol.DescribedPartition{HighWatermark: 110, Bytes: 1050, Compaction: &client.CompactionState{End: 10, Bytes: 50}},
-		Now:    protocol.DescribedPartition{HighWatermark: 110, Bytes: 1070, Compaction: &client.CompactionState{End: 110, Bytes: 70}},
+		Before: protocol.DescribedPartition{HighWatermark: 110, Bytes: 9050, Compaction: &client.CompactionState{End: 10, Bytes: 50, LogBytes: 1000}},
+		Now:    protocol.DescribedPartition{HighWatermark: 110, Bytes: 9070, Compaction: &client.CompactionState{End: 110, Bytes: 70, LogBytes: 1000}},
 	}
 	if got := sizeAfter(p); got != 70 {
 		t.Errorf("without newer records: %d bytes", got)
 	}
-	p.Now.HighWatermark, p.Now.Bytes = 115, 1120
+	p.Now.HighWatermark, p.Now.Compaction.LogBytes = 115, 1050
 	if got := sizeAfter(p); got != 120 {
 		t.Errorf("with 5 newer records of 10 bytes: %d bytes", got)
 	}

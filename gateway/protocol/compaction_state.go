@@ -13,6 +13,8 @@ type CompactionState struct {
 	End id.Offset
 	// Records, Bytes and Segments describe the compacted segments, which hold the log below End.
 	Records, Bytes, Segments int64
+	// LogBytes is the size of the log's segments. It includes compacted records that are not deleted yet.
+	LogBytes int64
 
 	Running    bool         // whether a compaction pass is in progress or queued
 	Percent    int32        // progress of that pass
@@ -30,6 +32,7 @@ func (s *CompactionState) layout() []field {
 		intField("records", &s.Records, 0),
 		intField("bytes", &s.Bytes, 0),
 		intField("segments", &s.Segments, 0),
+		intField("log_bytes", &s.LogBytes, 0),
 		boolField("running", &s.Running),
 		intField("percent", &s.Percent, 0),
 		intField("last_pass", &s.LastPass, -1),

@@ -230,7 +230,7 @@ func samples() []sample {
 func sampleCompaction() *CompactionState {
 	return &CompactionState{
 		Point: 400, Purged: 100, Settled: 200, End: 300, Records: 40, Bytes: 2000, Segments: 1,
-		Running: true, Percent: 60, LastPass: 1700000001000, LastMillis: 25, Waiting: "no disk space",
+		LogBytes: 900, Running: true, Percent: 60, LastPass: 1700000001000, LastMillis: 25, Waiting: "no disk space",
 	}
 }
 
