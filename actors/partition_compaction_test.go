@@ -537,3 +537,55 @@ func TestQuarantinedReplicaServesNoOldValues(t *testing.T) {
 		t.Errorf("got %d batches, %v", len(a.Batches), a.Err)
 	}
 }
+
+// A partition cannot start a pass while it trims its log, so it must leave the slot to the others.
+func TestTrimmingPartitionReleasesItsCompactionSlot(t *testing.T) {
+	c := newCompactingCluster(t)
+	leader, absent := c.leader(c.p), c.followers()[0]
+	slots, pool := leader.node.shared.compactions.small, c.pools[leader]
+	absent.kill() // this delays the trim
+	c.put(0, 50, "first")
+	c.compact(leader)
+	slots.resize(0) // as if another partition had the slot
+	c.put(0, 50, "second")
+	c.force(leader)
+	c.until("the pass waits for the slot", slots.used)
+	pool.stalled = true
+	absent.start()
+	c.until("the trim has begun", func() bool { return len(pool.held) > 0 })
+	if c.pass(time.Second); !slots.used() {
+		t.Fatal("the partition has lost its place in the queue")
+	}
+	slots.resize(1)
+	if c.pass(time.Second); slots.used() {
+		t.Fatal("the partition holds the slot while it trims")
+	}
+	pool.release()
+	c.wantEnd(3*time.Second, 100, "the pass follows the trim")
+}
+
+// A pass that began before a replica needed a peer's segments must end before they are installed.
+func TestPullWaitsForTheRunningPass(t *testing.T) {
+	c := newCompactingCluster(t)
+	leader, b := c.leader(c.p), c.followers()[0]
+	c.put(0, 50, "first")
+	c.pools[b].stalled = true
+	c.force(leader)
+	c.until("the pass has begun", func() bool { return len(c.pools[b].held) > 0 })
+	c.lose = func(from, to id.Node, _ []byte) bool { return from == b.id || to == b.id }
+	c.leader(catalog.Partition())
+	c.put(0, 50, "second")
+	c.compact(leader)
+	c.within(time.Minute, "trimmed", func() bool { return c.local(leader).First > c.local(b).Last+1 })
+	c.lose = nil
+	c.until("a snapshot is sent", func() bool { return c.local(leader).Counts.SnapshotsSent > 0 })
+	if c.pass(3 * time.Second); c.manifest(b).Through != 0 {
+		t.Fatalf("installed %+v during a pass", c.manifest(b))
+	}
+	c.pools[b].release()
+	c.wantEnd(5*time.Second, 100, "the pull follows the canceled pass")
+	if n := c.local(b).Counts; n.CompactionPasses != 0 || n.SnapshotsInstalled != 1 {
+		t.Errorf("%d passes completed, %d snapshots installed", n.CompactionPasses, n.SnapshotsInstalled)
+	}
+	c.checkLeading(b)
+}

@@ -1,6 +1,11 @@
 package simulation
 
 // Bugs in log compaction. `make planted` looks for them. Most need no fault, so their runs are short.
+//
+// No bug installs a stale pass, because no single change can cause that. Only a pull replaces the
+// manifest of a running replica besides its own jobs, and a pull starts after the running job has
+// ended (TestPullWaitsForTheRunningPass in actors). Independently, wal rejects a result that was
+// computed from another manifest (TestStalePassIsNotInstalled).
 var plantedInCompaction = []bug{
 	{
 		name:    "the log is trimmed to the compaction point",

@@ -226,3 +226,24 @@ func TestJobOfClosedLog(t *testing.T) {
 	wantErr(t, old.Sweep(), partitions.ErrClosed)
 	k.check("after the old job", 0)
 }
+
+// TestStalePassIsNotInstalled replaces the manifest before a pass ends, as a copy from a peer would.
+func TestStalePassIsNotInstalled(t *testing.T) {
+	t.Parallel()
+	k := newKeyedLog(t, Options{})
+	compactionJobs["later pass"](k)
+	job, other := k.replica.StartPass(), k.manifest().From(1)
+	must(t, k.log.Compacted().Install(k.manifest(), other))
+	var err error
+	for done := false; !done && err == nil; {
+		done, err = job.Step()
+	}
+	if err == nil || k.manifest() != other {
+		t.Fatalf("the pass returned %v, and the manifest is %+v", err, k.manifest())
+	}
+	must(t, job.Abort())
+	if strays := k.strays(); len(strays) > 0 {
+		t.Errorf("the pass has left %v", strays)
+	}
+	k.check("after the stale pass", 1)
+}
