@@ -117,6 +117,8 @@ func sampleFrames(t testing.TB) []namedFrame {
 	}
 	bounds := &partitions.RangeError{Err: partitions.ErrOffsetOutOfRange, Asked: 1, LogStart: 2, LogEnd: 3}
 	elsewhere := fmt.Errorf("t16/0: %w", &partitions.NotLeaderError{Leader: 8, Term: 9})
+	compact := requestFrame(3, p, &compactRequest{}, 0)
+	setNumber(compact, 0x31)
 	return append(append(all, compactedFrames(p)...),
 		namedFrame{"answer 1", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
 		namedFrame{"answer 1 of the catalog", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
@@ -143,6 +145,17 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 21 refused", ask(askProducers).refused(elsewhere)},
 		namedFrame{"request 3 for an epoch", epochEnd},
 		namedFrame{"answer 3 with an epoch", newest(askOffsets).listed(partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
+		namedFrame{"answer 2 refused", ask(askFetch).refused(partitions.ErrNotReady)},
+		namedFrame{"answer 3 refused", ask(askOffsets).refused(partitions.ErrNotReady)},
+		namedFrame{"answer 4 refused", ask(askDelete).refused(partitions.ErrNotReady)},
+		namedFrame{"answer 6 refused", ask(askFold).refused(partitions.ErrNotReady)},
+		namedFrame{"answer 12", ask(askLinkedProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
+		namedFrame{"answer 12 refused", ask(askLinkedProduce).refused(partitions.ErrNotReady)},
+		namedFrame{"answer 13", ask(askRestore).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
+		namedFrame{"answer 13 refused", ask(askRestore).refused(partitions.ErrNotReady)},
+		namedFrame{"request 22", compact},
+		namedFrame{"answer 22", ask(askCompact).compacted(partitions.CompactAnswer{Through: 5, Term: 4})},
+		namedFrame{"answer 22 refused", ask(askCompact).refused(partitions.ErrNotReady)},
 	)
 }
 
@@ -256,6 +269,8 @@ func requestAgain(r frameReader) ([]byte, error) {
 		if f, err = r.compactedRequest(q, nil); err != nil {
 			return nil, err
 		}
+	case askCompact:
+		f, err = &compactRequest{}, r.end("compact")
 	case askProducers:
 		f, err = &producersRequest{}, r.end("producers")
 	default:
@@ -309,6 +324,12 @@ func answerAgain(r frameReader) ([]byte, error) {
 		return frame, err
 	case askManifest, askSegmentChunk, askRecordDigest:
 		return compactedAnswerAgain(q, r)
+	case askCompact:
+		var frame []byte
+		q.level = catalog.NewestLevel
+		asked := &compactRequest{done: func(a partitions.CompactAnswer) { frame = q.compacted(a) }}
+		err := asked.readAnswer(&r, answerContext{leaders: newLeaders()})
+		return frame, err
 	case askTransfer:
 		a, err := r.transferred()
 		return q.transferred(a), err
