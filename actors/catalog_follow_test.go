@@ -92,9 +92,7 @@ func TestCatalogLoadedWhole(t *testing.T) {
 	}
 	own := c.brokers[0].node.router.find(catalog.Partition())
 	got := &answers[partitions.DeleteAnswer]{}
-	own.ask(&deleteRequest{
-		DeleteRecords: partitions.DeleteRecords{Request: own.next(), Before: partitions.EverythingSoFar}, done: got.take,
-	})
+	own.ask(deleteKind.newCall(partitions.DeleteRecords{Request: own.next(), Before: partitions.EverythingSoFar}, got.take))
 	c.run()
 	if a := got.only(t); a.Err != nil || a.LogStart == 0 {
 		t.Fatalf("%+v", a)
@@ -123,10 +121,10 @@ func TestCatalogLoadedWholeLater(t *testing.T) {
 		t.Fatal(err)
 	}
 	own := c.brokers[0].node.router.find(catalog.Partition())
-	own.ask(&deleteRequest{
-		DeleteRecords: partitions.DeleteRecords{Request: own.next(), Before: partitions.EverythingSoFar},
-		done:          func(a partitions.DeleteAnswer) { got.take(a.Err) },
-	})
+	own.ask(deleteKind.newCall(
+		partitions.DeleteRecords{Request: own.next(), Before: partitions.EverythingSoFar},
+		func(a partitions.DeleteAnswer) { got.take(a.Err) },
+	))
 	c.run()
 	if len(got.all) != 2 || got.all[1] != nil {
 		t.Fatalf("%v", got.all)

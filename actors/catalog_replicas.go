@@ -6,7 +6,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
-	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/sorted"
 )
@@ -158,8 +157,8 @@ func (c *catalogActor) startReplica(t *catalog.Topic, number int32, replica id.R
 
 // foldOf returns the maker of a topic's state machine; nil for clients' topics. The catalog's own is made by its actor.
 func foldOf(topic id.TopicID) func() partitions.Fold {
-	if topic == groups.TopicID {
-		return func() partitions.Fold { return groups.NewFold() }
+	if row := coordinatorTopicOf(topic); row != nil {
+		return row.newFold
 	}
 	return nil
 }

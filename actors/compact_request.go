@@ -22,12 +22,21 @@ func (r *Router) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
 	q := &compactRequest{done: done}
 	if err := r.shared.fence.err(); err != nil {
 		q.refuse(err)
-	} else if level := r.Catalog().Level; level < catalog.Compaction {
+	} else if level := r.Catalog().Level; level < compactKind.level {
 		q.refuse(fmt.Errorf("compaction needs feature level %d, but the cluster is at level %d: %w",
-			catalog.Compaction, level, catalog.ErrLevel))
+			compactKind.level, level, catalog.ErrLevel))
 	} else {
 		r.send(p, q)
 	}
+}
+
+var compactKind = requestKind{
+	number: askCompact, level: catalog.Compaction,
+	decode: func(in inbound, r frameReader) (forwarded, error) {
+		done := func(resp partitions.CompactAnswer) { in.respond(in.compacted(resp)) }
+		return &compactRequest{done: done}, r.end("compact")
+	},
+	encodeRefusal: func(head peerRequest, err error) []byte { return head.compacted(partitions.CompactAnswer{Err: err}) },
 }
 
 type compactRequest struct {
@@ -38,7 +47,6 @@ type compactRequest struct {
 
 func (q *compactRequest) number() partitions.Request                { return q.request }
 func (q *compactRequest) renumber(n partitions.Request)             { q.request = n }
-func (q *compactRequest) lost(why error) error                      { return why }
 func (q *compactRequest) refuse(err error)                          { q.answer(partitions.CompactAnswer{Err: err}) }
 func (q *compactRequest) what() byte                                { return askCompact }
 func (q *compactRequest) size() int                                 { return 0 }
@@ -64,13 +72,5 @@ func (q *compactRequest) readAnswer(r *frameReader, h answerContext) error {
 	}
 	h.learn(a.Term, a.Err)
 	q.answer(a)
-	return nil
-}
-
-func serveCompact(from *peer, q peerRequest, a *address, r frameReader) error {
-	if err := r.end("compact"); err != nil {
-		return err
-	}
-	a.ask(&compactRequest{request: a.next(), done: func(answer partitions.CompactAnswer) { from.reply(q, q.compacted(answer)) }})
 	return nil
 }

@@ -11,6 +11,9 @@
 // commands have files of their own: drain_node.go, assign_replicas.go, plan_moves.go, recover_partition.go, compare_replicas.go. A message type
 // stands in the file of the actor that receives it.
 //
+// request_table.go has a row for each kind of request between brokers, and coordinator_table.go has one for each kind of coordinator. Rows are
+// declared beside their code, as in delete_request.go and group_coordinator.go.
+//
 // The router is no actor. It reads an immutable table behind an atomic pointer, and puts each request into the queue (request_queue.go) of the actor
 // that serves it: the partition's, if it is led here, or else the sender to the broker that leads it (router_leaders.go). A request travels to
 // another broker once. If that broker answers that it does not lead, it has done nothing, and the request may be sent on (router_forward.go).
@@ -48,8 +51,9 @@
 // comes from the replica's tail (partitions/tail.go), or from the segment files without the actor (wal/reader.go), and every checksum is verified. At
 // the high watermark the fetch is parked (partitions/fetch.go) until a record commits or its time is up.
 //
-// A member of a consumer group asks the group's coordinator. It runs in the actor of the partition that has the group, beside the replica that leads
-// (partition_groups.go). Its decisions are batches like any other, and no client hears of them before they are applied.
+// A request to a coordinator, such as that of a consumer group, goes to the leader of a partition of the coordinator's internal topic
+// (router_coordinator.go). The coordinator runs in that partition's actor, beside the replica (partition_coordinator.go). Its decisions are batches
+// like any other, and no client learns of them before they are applied.
 //
 // When a broker dies, the other replicas of its partitions no longer hear a leader, and elect one that has everything acknowledged
 // (partitions/replica.go). Gossip notices a little later (membership/watch.go). When the broker comes back, its logs repair themselves (wal/doc.go),

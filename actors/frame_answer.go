@@ -17,8 +17,8 @@ import (
 //	+------+--------+------+-------+------------------------------------------------------+
 //	1 produce   base | append time | bounds | duplicate u8 | result
 //	2 fetch     bounds | skip | verified u8 | count u32, count × { length u32, batch }
-//	3 offsets   offset | time | bounds | verified u8 | epoch, from feature level 4 on and unless it is 0
-//	4 delete    bounds
+//	3 offsets   offsets_request.go
+//	4 delete    delete_request.go
 //	5 describe  frame_status.go
 //	6 fold      length u32, a snapshot of the catalog's state
 //
@@ -133,37 +133,6 @@ func (r *frameReader) fetched() (partitions.FetchAnswer, error) {
 		}
 	}
 	return a, r.end("fetched")
-}
-
-func (q peerRequest) listed(a partitions.OffsetAnswer) []byte {
-	b := q.answerFrame(a.Err, 3*8+boundsBytes+1)
-	b = appendNumbers(b, int64(a.Offset), int64(a.Time))
-	b = appendBool(appendBounds(b, a.LogStart, a.HighWatermark, a.Term), a.Verified)
-	if a.Epoch != 0 && q.level >= catalog.KafkaParity {
-		b = appendNumbers(b, int64(a.Epoch))
-	}
-	return b
-}
-
-func (r *frameReader) listed() (partitions.OffsetAnswer, error) {
-	a := partitions.OffsetAnswer{Err: r.error(), Offset: id.Offset(r.u64()), Time: id.Timestamp(r.u64())}
-	r.bounds(&a.LogStart, &a.HighWatermark, &a.Term)
-	a.Verified = r.bool()
-	if len(r.rest) > 0 {
-		a.Epoch = id.Term(r.u64())
-		r.short = r.short || a.Epoch == 0
-	}
-	return a, r.end("listed")
-}
-
-func (q peerRequest) deleted(a partitions.DeleteAnswer) []byte {
-	return appendBounds(q.answerFrame(a.Err, boundsBytes), a.LogStart, a.HighWatermark, a.Term)
-}
-
-func (r *frameReader) deleted() (partitions.DeleteAnswer, error) {
-	a := partitions.DeleteAnswer{Err: r.error()}
-	r.bounds(&a.LogStart, &a.HighWatermark, &a.Term)
-	return a, r.end("deleted")
 }
 
 func (q peerRequest) folded(snapshot []byte, err error) []byte {

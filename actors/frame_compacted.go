@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
@@ -29,6 +30,19 @@ const (
 	maxChunkBytes = 1 << 20
 )
 
+var (
+	manifestKind     = newCompactedKind(askManifest, decodeManifestRequest)
+	chunkKind        = newCompactedKind(askSegmentChunk, decodeChunkRequest)
+	recordDigestKind = newCompactedKind(askRecordDigest, decodeRecordDigestRequest)
+)
+
+func newCompactedKind(number byte, decode func(inbound, frameReader) (forwarded, error)) requestKind {
+	return requestKind{
+		number: number, level: catalog.Compaction, decode: decode,
+		encodeRefusal: func(head peerRequest, err error) []byte { return head.answerFrame(err, 0) },
+	}
+}
+
 // replicaRequest has the methods that are the same for all of these requests. They go to one
 // replica, whether or not it leads, and are never redirected.
 type replicaRequest struct{ request partitions.Request }
@@ -37,39 +51,39 @@ func (q *replicaRequest) number() partitions.Request                  { return q
 func (q *replicaRequest) renumber(n partitions.Request)               { q.request = n }
 func (q *replicaRequest) hand(*partitions.Replica, partitions.Moment) {}
 func (q *replicaRequest) attach(*routedRequest)                       {}
-func (q *replicaRequest) lost(why error) error                        { return why }
 func (q *replicaRequest) until() time.Duration                        { return 0 }
 
-// compactedRequest decodes a request for compacted data. Its completion passes the response to reply.
-func (r *frameReader) compactedRequest(head peerRequest, reply func([]byte)) (forwarded, error) {
-	switch head.what {
-	case askManifest:
-		return &manifestRequest{done: respondWith(head, reply, appendManifestResponse)}, r.end("manifest")
-	case askSegmentChunk:
-		q := &chunkRequest{position: int64(r.u64()), length: int64(r.u32())}
-		m := r.manifest()
-		if m == nil || len(m.Segments) != 1 {
-			return nil, r.malformed("segment chunk")
-		}
-		q.segment, q.done = m.Segments[0], respondWith(head, reply, appendBytes[[]byte])
-		r.short = r.short || m.Partition != id.Partition{} || m.Start != 0 || m.Purged != 0 || m.Through != q.segment.Next ||
-			q.length > maxChunkBytes || q.position < 0 || q.position > q.segment.Size-q.length
-		return q, r.end("segment chunk")
+func decodeManifestRequest(in inbound, r frameReader) (forwarded, error) {
+	return &manifestRequest{done: respondWith(in, appendManifestResponse)}, r.end("manifest")
+}
+
+func decodeChunkRequest(in inbound, r frameReader) (forwarded, error) {
+	q := &chunkRequest{position: int64(r.u64()), length: int64(r.u32())}
+	m := r.manifest()
+	if m == nil || len(m.Segments) != 1 {
+		return nil, r.malformed("segment chunk")
 	}
+	q.segment, q.done = m.Segments[0], respondWith(in, appendBytes[[]byte])
+	r.short = r.short || m.Partition != id.Partition{} || m.Start != 0 || m.Purged != 0 || m.Through != q.segment.Next ||
+		q.length > maxChunkBytes || q.position < 0 || q.position > q.segment.Size-q.length
+	return q, r.end("segment chunk")
+}
+
+func decodeRecordDigestRequest(in inbound, r frameReader) (forwarded, error) {
 	q := &recordDigestRequest{from: id.Offset(r.u64()), end: id.Offset(r.u64()), maxBytes: r.u32()}
-	q.done = respondWith(head, reply, appendRecordDigest)
+	q.done = respondWith(in, appendRecordDigest)
 	r.short = r.short || q.from < 0 || q.end < 0
 	return q, r.end("record digest")
 }
 
-// respondWith returns a completion that encodes a response and passes it to reply.
-func respondWith[R any](head peerRequest, reply func([]byte), encode func([]byte, R) []byte) resultCompletion[R] {
+// respondWith returns a completion that encodes a response and sends it.
+func respondWith[R any](in inbound, encode func([]byte, R) []byte) resultCompletion[R] {
 	return func(result R, err error) {
-		frame := head.answerFrame(err, 0)
+		frame := in.answerFrame(err, 0)
 		if err == nil {
 			frame = encode(frame, result)
 		}
-		reply(frame)
+		in.respond(frame)
 	}
 }
 

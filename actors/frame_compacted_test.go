@@ -40,24 +40,27 @@ func compactedFrames(p id.Partition) (all []namedFrame) {
 }
 
 // compactedAnswerAgain decodes a response as the answer to a matching request, and encodes it again.
-func compactedAnswerAgain(head peerRequest, r frameReader) (frame []byte, err error) {
+func compactedAnswerAgain(head peerRequest, r frameReader) ([]byte, error) {
 	head.level = catalog.NewestLevel
-	reply, peek := func(b []byte) { frame = b }, r
+	var sent recordedResponses
+	in, peek := inbound{peerRequest: head, responder: &sent}, r
 	_ = peek.error() // the fields after it show which request the response matches
-	var q forwarded = &recordDigestRequest{done: respondWith(head, reply, appendRecordDigest)}
+	var q forwarded = &recordDigestRequest{done: respondWith(in, appendRecordDigest)}
 	var context answerContext
 	switch head.what {
 	case askManifest:
-		q = &manifestRequest{done: respondWith(head, reply, appendManifestResponse)}
+		q = &manifestRequest{done: respondWith(in, appendManifestResponse)}
 		peek.bool()
 		if m := peek.manifest(); m != nil {
 			context.partition = m.Partition
 		}
 	case askSegmentChunk:
-		q = &chunkRequest{length: int64(peek.u32()), done: respondWith(head, reply, appendBytes[[]byte])}
+		q = &chunkRequest{length: int64(peek.u32()), done: respondWith(in, appendBytes[[]byte])}
 	}
-	err = q.readAnswer(&r, context)
-	return frame, err
+	if err := q.readAnswer(&r, context); err != nil {
+		return nil, err
+	}
+	return sent[0], nil
 }
 
 func TestInvalidCompactedFrames(t *testing.T) {
@@ -71,7 +74,7 @@ func TestInvalidCompactedFrames(t *testing.T) {
 		"a negative offset":    &recordDigestRequest{from: -1, end: 5},
 	} {
 		r := frameReader{rest: q.appendTo(nil, 0)}
-		if _, err := r.compactedRequest(peerRequest{what: q.what()}, nil); !errors.Is(err, partitions.ErrMalformed) {
+		if _, err := requestKinds[q.what()].decode(inbound{}, r); !errors.Is(err, partitions.ErrMalformed) {
 			t.Errorf("request for %s: %v", name, err)
 		}
 	}

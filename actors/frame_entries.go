@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -18,6 +19,16 @@ const (
 	entryFixed = 8 + 1 + 8 + 4
 )
 
+var entriesKind = requestKind{
+	number: askEntries, level: catalog.FirstLevel, largeResponse: true,
+	decode: func(in inbound, r frameReader) (forwarded, error) {
+		lo, hi, err := r.wanted()
+		done := func(entries []partitions.Entry, err error) { in.respond(in.supplied(entries, err)) }
+		return &entriesRequest{lo: lo, hi: hi, done: done}, err
+	},
+	encodeRefusal: func(head peerRequest, err error) []byte { return head.supplied(nil, err) },
+}
+
 // entriesRequest asks a certain broker for entries of its replica's log, from lo to below hi, that are known to be committed.
 type entriesRequest struct {
 	lo, hi id.Index
@@ -29,7 +40,6 @@ func (q *entriesRequest) number() partitions.Request                  { return q
 func (q *entriesRequest) renumber(n partitions.Request)               { q.told = n }
 func (q *entriesRequest) hand(*partitions.Replica, partitions.Moment) {}
 func (q *entriesRequest) attach(*routedRequest)                       {}
-func (q *entriesRequest) lost(why error) error                        { return why }
 func (q *entriesRequest) refuse(err error)                            { q.answer(nil, err) }
 func (q *entriesRequest) what() byte                                  { return askEntries }
 func (q *entriesRequest) size() int                                   { return 2 * 8 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -17,8 +18,8 @@ import (
 //	+------+--------+-----------+------+-----------------------------------------------------+
 //	1 produce   acks u8 | expected end u64 | batch: length u32, bytes
 //	2 fetch     offset u64 | most bytes u32 | wait u32: milliseconds
-//	3 offsets   at u8 | time u64 | epoch u64, only where at is 4 (feature level 4)
-//	4 delete    before u64
+//	3 offsets   offsets_request.go
+//	4 delete    delete_request.go
 //	5 describe
 //	6 fold      (the catalog's partition) the whole state
 //	7 entries   frame_entries.go
@@ -29,13 +30,13 @@ import (
 //	            the body of 1, with an empty batch for a gap | next offset u64
 //	24 to 26    frame_compacted.go, from feature level 6
 //
+// request_table.go lists all kinds.
+//
 // life counts the sender's starts, number the requests of one life, upwards: so that an answer meets its own question, and
 // a question is not answered twice.
 const (
 	askProduce  = 1
 	askFetch    = 2
-	askOffsets  = 3
-	askDelete   = 4
 	askDescribe = 5
 	askFold     = 6
 
@@ -51,6 +52,7 @@ type forwarded interface {
 	request
 	attach(w *routedRequest)
 	renumber(n partitions.Request)
+	// what returns the number of its row in requestKinds.
 	what() byte
 	// size bounds what appendTo appends.
 	size() int
@@ -85,6 +87,28 @@ func (r *frameReader) question() (peerRequest, error) {
 		return q, r.malformed("request")
 	}
 	return q, nil
+}
+
+var (
+	produceKind       = newProduceKind(askProduce, catalog.FirstLevel)
+	linkedProduceKind = newProduceKind(askLinkedProduce, catalog.KafkaParity)
+	restoreKind       = newProduceKind(askRestore, catalog.Operations)
+)
+
+func newProduceKind(number byte, level id.Level) requestKind {
+	return requestKind{
+		number: number, level: level, ordered: always, writes: always, decode: decodeProduceRequest,
+		encodeRefusal: func(head peerRequest, err error) []byte {
+			return head.produced(partitions.ProduceAnswer{Err: err, Base: -1, AppendTime: -1})
+		},
+	}
+}
+
+func decodeProduceRequest(in inbound, r frameReader) (forwarded, error) {
+	req, err := r.produce(in.what)
+	req.Link.Stream.Node, req.Link.Stream.Incarnation = in.sender, in.incarnation
+	done := func(resp partitions.ProduceAnswer) { in.respond(in.produced(resp)) }
+	return &produceRequest{Produce: req, done: done}, err
 }
 
 func (q *produceRequest) what() byte {
@@ -132,6 +156,15 @@ func (r *frameReader) produce(what byte) (partitions.Produce, error) {
 	return q, r.end("produce")
 }
 
+var fetchKind = requestKind{
+	number: askFetch, level: catalog.FirstLevel, parks: true, shortTimeout: true, largeResponse: true,
+	decode: func(in inbound, r frameReader) (forwarded, error) {
+		req, err := r.fetch(in.now)
+		return &fetchRequest{Fetch: req, done: func(resp partitions.FetchAnswer) { in.respond(in.fetched(resp)) }}, err
+	},
+	encodeRefusal: func(head peerRequest, err error) []byte { return head.fetched(partitions.FetchAnswer{Err: err}) },
+}
+
 func (q *fetchRequest) what() byte           { return askFetch }
 func (q *fetchRequest) size() int            { return 8 + 4 + 4 }
 func (q *fetchRequest) until() time.Duration { return q.Until }
@@ -155,46 +188,27 @@ func (r *frameReader) fetch(now time.Duration) (partitions.Fetch, error) {
 	return q, r.end("fetch")
 }
 
-func (q *offsetsRequest) what() byte           { return askOffsets }
-func (q *offsetsRequest) size() int            { return 1 + 8 + 8 }
-func (q *offsetsRequest) until() time.Duration { return 0 }
-
-func (q *offsetsRequest) appendTo(b []byte, _ time.Duration) []byte {
-	b = binary.LittleEndian.AppendUint64(append(b, byte(q.At)), uint64(q.Time))
-	if q.At == partitions.OffsetEpochEnd {
-		b = binary.LittleEndian.AppendUint64(b, uint64(q.Epoch))
-	}
-	return b
-}
-
-func (r *frameReader) listOffsets() (partitions.ListOffsets, error) {
-	q := partitions.ListOffsets{At: partitions.OffsetAt(r.u8()), Time: id.Timestamp(r.u64())}
-	if q.At == partitions.OffsetEpochEnd {
-		q.Epoch = id.Term(r.u64())
-	}
-	if q.At < partitions.OffsetEarliest || q.At > partitions.OffsetEpochEnd {
-		return q, fmt.Errorf("invalid offset query %d: %w", q.At, partitions.ErrMalformed)
-	}
-	return q, r.end("list offsets")
-}
-
-func (q *deleteRequest) what() byte           { return askDelete }
-func (q *deleteRequest) size() int            { return 8 }
-func (q *deleteRequest) until() time.Duration { return 0 }
-
-func (q *deleteRequest) appendTo(b []byte, _ time.Duration) []byte {
-	return binary.LittleEndian.AppendUint64(b, uint64(q.Before))
-}
-
-func (r *frameReader) deleteRecords() (partitions.DeleteRecords, error) {
-	q := partitions.DeleteRecords{Before: id.Offset(r.u64())}
-	return q, r.end("delete records")
+var describeKind = requestKind{
+	number: askDescribe, level: catalog.FirstLevel, shortTimeout: true, encodeRefusal: peerRequest.undescribed,
+	decode: func(in inbound, r frameReader) (forwarded, error) {
+		done := func(s partitions.Status) { in.respond(in.described(s)) }
+		return &describeRequest{partition: in.partition, replica: in.replica, done: done}, r.end("describe")
+	},
 }
 
 func (q *describeRequest) what() byte                                { return askDescribe }
 func (q *describeRequest) size() int                                 { return 0 }
 func (q *describeRequest) until() time.Duration                      { return 0 }
 func (q *describeRequest) appendTo(b []byte, _ time.Duration) []byte { return b }
+
+var foldKind = requestKind{
+	number: askFold, level: catalog.FirstLevel,
+	decode: func(in inbound, r frameReader) (forwarded, error) {
+		done := func(snapshot []byte, err error) { in.respond(in.folded(snapshot, err)) }
+		return &foldRequest{done: done}, r.end("fold")
+	},
+	encodeRefusal: func(head peerRequest, err error) []byte { return head.folded(nil, err) },
+}
 
 func (q *foldRequest) what() byte                                { return askFold }
 func (q *foldRequest) size() int                                 { return 0 }

@@ -77,11 +77,13 @@ func sampleFrames(t testing.TB) []namedFrame {
 	requests := []forwarded{
 		&produceRequest{Produce: partitions.Produce{Batch: []byte("a batch"), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}},
 		&fetchRequest{Fetch: partitions.Fetch{Offset: 5, MaxBytes: 1000, Until: 300 * time.Millisecond}},
-		&offsetsRequest{ListOffsets: partitions.ListOffsets{At: partitions.OffsetAtTime, Time: 77}},
-		&deleteRequest{DeleteRecords: partitions.DeleteRecords{Before: partitions.EverythingSoFar}},
+		offsetsKind.newCall(partitions.ListOffsets{At: partitions.OffsetAtTime, Time: 77}, nil),
+		deleteKind.newCall(partitions.DeleteRecords{Before: partitions.EverythingSoFar}, nil),
 		&describeRequest{}, &foldRequest{}, &entriesRequest{lo: 5, hi: 9},
 		&digestRequest{lo: 5, hi: 9, most: 1000},
-		&groupRequest{asked: &groups.Leave{Group: "g", Members: []groups.Leaving{{Member: "m"}}}},
+		&coordinatorCall[groups.Request, groups.Answer]{
+			kind: &groupKind, req: &groups.Leave{Group: "g", Members: []groups.Leaving{{Member: "m"}}},
+		},
 		&transferRequest{to: 5}, &producersRequest{},
 	}
 	for _, q := range requests {
@@ -89,7 +91,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 		setNumber(frame, 0x31)
 		all = append(all, namedFrame{fmt.Sprintf("request %d", q.what()), frame})
 	}
-	epochEnd := requestFrame(3, p, &offsetsRequest{ListOffsets: partitions.ListOffsets{At: partitions.OffsetEpochEnd, Epoch: 7}}, 0)
+	epochEnd := requestFrame(3, p, offsetsKind.newCall(partitions.ListOffsets{At: partitions.OffsetEpochEnd, Epoch: 7}, nil), 0)
 	setNumber(epochEnd, 0x31)
 	linked := requestFrame(3, p, &produceRequest{Produce: partitions.Produce{
 		Batch: []byte("a batch"), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation, AnySequence: true,
@@ -126,8 +128,8 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 2", ask(askFetch).fetched(partitions.FetchAnswer{Batches: [][]byte{[]byte("one"), []byte("two")}, LogStart: 1, HighWatermark: 2, Term: 3})},
 		namedFrame{"answer 2 in a gap", ask(askFetch).fetched(partitions.FetchAnswer{Skip: 4, LogStart: 1, HighWatermark: 4, Term: 3})},
 		namedFrame{"answer 2 from quarantine", ask(askFetch).fetched(partitions.FetchAnswer{Err: fmt.Errorf("%w: %w", partitions.ErrDamaged, bounds), Verified: true})},
-		namedFrame{"answer 3", ask(askOffsets).listed(partitions.OffsetAnswer{Offset: 1, Time: -1, LogStart: 2, HighWatermark: 3, Term: 4, Epoch: 3})},
-		namedFrame{"answer 4", ask(askDelete).deleted(partitions.DeleteAnswer{LogStart: 1, HighWatermark: 2, Term: 3})},
+		namedFrame{"answer 3", encodeOffsets(ask(askOffsets), partitions.OffsetAnswer{Offset: 1, Time: -1, LogStart: 2, HighWatermark: 3, Term: 4, Epoch: 3})},
+		namedFrame{"answer 4", encodeDeleted(ask(askDelete), partitions.DeleteAnswer{LogStart: 1, HighWatermark: 2, Term: 3})},
 		namedFrame{"answer 5", ask(askDescribe).described(status)},
 		namedFrame{"answer 5 refused", ask(askDescribe).refused(partitions.ErrNotReady)},
 		namedFrame{"answer 6", ask(askFold).folded([]byte("state"), nil)},
@@ -137,14 +139,15 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 7 refused", ask(askEntries).refused(partitions.ErrNotReady)},
 		namedFrame{"answer 8", ask(askDigest).digested(partitions.Digest{Through: 5, Sum: 6, Bytes: 7, Offset: 8})},
 		namedFrame{"answer 8 refused", ask(askDigest).refused(partitions.ErrDamaged)},
-		namedFrame{"answer 9", newest(askCoordinate).coordinated(&groups.Left{Errors: []error{groups.ErrUnknownMember}}, groups.ErrRebalancing)},
+		namedFrame{"answer 9", encodeCoordinated(newest(askCoordinate),
+			groups.EncodeAnswer(&groups.Left{Errors: []error{groups.ErrUnknownMember}}), groups.ErrRebalancing)},
 		namedFrame{"answer 9 refused", ask(askCoordinate).refused(elsewhere)},
 		namedFrame{"answer 20", ask(askTransfer).transferred(transferAnswer{leads: true, term: 4})},
 		namedFrame{"answer 20 refused", ask(askTransfer).refused(partitions.ErrUnavailable)},
 		namedFrame{"answer 21", ask(askProducers).activeProducers([]partitions.ActiveProducer{{Producer: 1, Epoch: 2, LastSequence: 3, LastTime: -1}}, nil)},
 		namedFrame{"answer 21 refused", ask(askProducers).refused(elsewhere)},
 		namedFrame{"request 3 for an epoch", epochEnd},
-		namedFrame{"answer 3 with an epoch", newest(askOffsets).listed(partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
+		namedFrame{"answer 3 with an epoch", encodeOffsets(newest(askOffsets), partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
 		namedFrame{"answer 2 refused", ask(askFetch).refused(partitions.ErrNotReady)},
 		namedFrame{"answer 3 refused", ask(askOffsets).refused(partitions.ErrNotReady)},
 		namedFrame{"answer 4 refused", ask(askDelete).refused(partitions.ErrNotReady)},
@@ -230,55 +233,17 @@ func requestAgain(r frameReader) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var f forwarded
-	switch q.what {
-	case askProduce, askLinkedProduce, askRestore:
-		p, e := r.produce(q.what)
-		f, err = &produceRequest{Produce: p}, e
-	case askFetch:
-		p, e := r.fetch(0)
-		f, err = &fetchRequest{Fetch: p}, e
-	case askOffsets:
-		l, e := r.listOffsets()
-		f, err = &offsetsRequest{ListOffsets: l}, e
-	case askDelete:
-		d, e := r.deleteRecords()
-		f, err = &deleteRequest{DeleteRecords: d}, e
-	case askDescribe:
-		f, err = &describeRequest{}, r.end("describe")
-	case askFold:
-		f, err = &foldRequest{}, r.end("fold")
-	case askEntries:
-		lo, hi, e := r.wanted()
-		f, err = &entriesRequest{lo: lo, hi: hi}, e
-	case askDigest:
-		d, e := r.digest()
-		if e != nil {
-			return nil, e
-		}
-		f = d
-	case askCoordinate:
-		g, e := r.coordinate()
-		if e != nil {
-			return nil, e
-		}
-		f = g
-	case askTransfer:
-		f, err = r.transfer()
-	case askManifest, askSegmentChunk, askRecordDigest:
-		if f, err = r.compactedRequest(q, nil); err != nil {
-			return nil, err
-		}
-	case askCompact:
-		f, err = &compactRequest{}, r.end("compact")
-	case askProducers:
-		f, err = &producersRequest{}, r.end("producers")
-	default:
+	kind := requestKinds[q.what]
+	if kind == nil {
 		return nil, partitions.ErrMalformed
+	}
+	f, err := kind.decode(inbound{peerRequest: q}, r)
+	if err != nil {
+		return nil, err
 	}
 	out := requestFrame(q.incarnation, q.partition, f, 0)
 	setNumber(out, q.number)
-	return out, err
+	return out, nil
 }
 
 func answerAgain(r frameReader) ([]byte, error) {
@@ -294,14 +259,14 @@ func answerAgain(r frameReader) ([]byte, error) {
 		a, err := r.fetched()
 		return q.fetched(a), err
 	case askOffsets:
-		a, err := r.listed()
+		a, err := decodeOffsets(&r)
 		if a.Epoch != 0 {
 			q.level = catalog.KafkaParity
 		}
-		return q.listed(a), err
+		return encodeOffsets(q, a), err
 	case askDelete:
-		a, err := r.deleted()
-		return q.deleted(a), err
+		a, err := decodeDeleted(&r)
+		return encodeDeleted(q, a), err
 	case askDescribe:
 		if refused := r.error(); refused != nil {
 			return q.refused(refused), r.end("status")

@@ -8,7 +8,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
-	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
 
@@ -199,10 +198,10 @@ func (p *partition) open() {
 	if p.slots = p.openings; p.spec.create && p.spec.survivor == 0 && !p.seams.Disk.Registered(p.replica) {
 		p.slots = p.births
 	}
-	switch p.partition.Topic {
-	case catalog.TopicID: // all other partitions wait for the catalog
+	switch {
+	case p.partition.Topic == catalog.TopicID: // all other partitions wait for the catalog
 		p.begin()
-	case groups.TopicID:
+	case coordinatorTopicOf(p.partition.Topic) != nil:
 		p.slots.request(p.replica, p.self, urgentPeers)
 	default:
 		p.slots.request(p.replica, p.self, urgentNone)
@@ -250,7 +249,7 @@ func (p *partition) opened(m opened) {
 		return
 	}
 	p.phase = phaseSettling
-	p.coordinate()
+	p.startCoordinator()
 	p.configureReplica()
 	p.tellDiskFull()
 	p.ticking.Store(true)
@@ -262,7 +261,7 @@ func (p *partition) opened(m opened) {
 // configureReplica passes on the settings and the assignment.
 func (p *partition) configureReplica() {
 	p.retains.Store(p.settings.Retention != partitions.Retention{}) // startCompaction adds to that
-	p.ages.Store(p.settings.Retention.ByAge || p.coordination.groups != nil)
+	p.ages.Store(p.settings.Retention.ByAge || p.coordination.coordinator != nil)
 	p.life.replica.Configure(p.settings)
 	p.life.replica.Assign(p.assignment)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -15,6 +16,13 @@ import (
 //	8 digest     lo u64 | hi u64, exclusive | most bytes u32; 0: the whole range
 //	             through u64 | sum u64 | bytes u64 | offset u64
 const askDigest = 8
+
+var digestKind = requestKind{
+	number: askDigest, level: catalog.FirstLevel, decode: decodeDigestRequest,
+	encodeRefusal: func(head peerRequest, err error) []byte {
+		return head.digested(partitions.Digest{Err: err, Offset: -1})
+	},
+}
 
 // digestRequest asks a certain broker for the sum over its replica's entries from lo to below hi: as many of them as hold most
 // bytes of payload, at least one; where most is 0 all of them.
@@ -29,7 +37,6 @@ func (q *digestRequest) number() partitions.Request                  { return q.
 func (q *digestRequest) renumber(n partitions.Request)               { q.told = n }
 func (q *digestRequest) hand(*partitions.Replica, partitions.Moment) {}
 func (q *digestRequest) attach(*routedRequest)                       {}
-func (q *digestRequest) lost(why error) error                        { return why }
 func (q *digestRequest) refuse(err error)                            { q.answer(partitions.Digest{Err: err, Offset: -1}) }
 func (q *digestRequest) what() byte                                  { return askDigest }
 func (q *digestRequest) size() int                                   { return 2*8 + 4 }
@@ -41,11 +48,12 @@ func (q *digestRequest) answer(d partitions.Digest) {
 	q.done.call(d)
 }
 
-func (r *frameReader) digest() (*digestRequest, error) {
+func decodeDigestRequest(in inbound, r frameReader) (forwarded, error) {
 	q := &digestRequest{lo: id.Index(r.u64()), hi: id.Index(r.u64()), most: r.u32()}
 	if q.lo >= q.hi {
 		return nil, fmt.Errorf("invalid digest range %d to %d (exclusive): %w", q.lo, q.hi, partitions.ErrMalformed)
 	}
+	q.done = func(d partitions.Digest) { in.respond(in.digested(d)) }
 	return q, r.end("digest")
 }
 

@@ -130,7 +130,7 @@ func (p *partition) tick() {
 	}
 	p.life.replica.Tick(p.seams.Clock.Now().Elapsed)
 	p.watchFollowers()
-	p.tickGroups()
+	p.tickCoordinator()
 	if p.aside != nil && !p.handOver() {
 		p.fail(p.aside)
 		return
@@ -223,20 +223,15 @@ func (p *partition) carryOutReplica() {
 		switch q := p.finish(a.Request).(type) {
 		case *produceRequest:
 			q.answer(p.route.produced(a))
-		case *groupProposal:
-			p.coordination.groups.Concluded(q.proposal, a, p.moment())
+		case *proposalRequest:
+			p.coordination.coordinator.Concluded(q.proposal, a, p.moment())
 		}
 	}
 	for _, a := range out.Fetched {
 		p.answerFetch(a)
 	}
-	for _, a := range out.Offsets {
-		p.answerOffsets(a)
-	}
-	for _, a := range out.Deleted {
-		if q, ok := p.finish(a.Request).(*deleteRequest); ok {
-			q.answer(p.route.deleted(a))
-		}
+	for _, kind := range collectingKinds {
+		kind.collect(p, out)
 	}
 	for _, r := range out.Reads {
 		p.read(r)
@@ -294,15 +289,6 @@ func (p *partition) bounded(a partitions.FetchAnswer) partitions.FetchAnswer {
 	return a
 }
 
-func (p *partition) answerOffsets(a partitions.OffsetAnswer) {
-	switch q := p.finish(a.Request).(type) {
-	case *offsetsRequest:
-		q.answer(p.route.listed(a))
-	case *groupRequest:
-		p.confirmed(q, a.Err)
-	}
-}
-
 // status describes the partition in any phase.
 func (p *partition) status() partitions.Status {
 	s := partitions.Status{Partition: p.partition, Replica: p.replica, Node: p.shared.node, Problem: p.readProblem()}
@@ -311,8 +297,8 @@ func (p *partition) status() partitions.Status {
 		s = p.life.replica.Describe()
 		s.Problem = cmp.Or(p.readProblem(), p.keepsAll(p.address))
 		p.describeCompaction(&s.Compaction)
-		if c := p.coordination.groups; c != nil {
-			s.Groups, s.Members = c.Size()
+		if c := p.coordination.coordinator; c != nil {
+			c.describe(&s)
 		}
 	case p.phase == phaseQuarantined:
 		s = p.life.quarantine.Status(s)

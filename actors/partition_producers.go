@@ -23,15 +23,24 @@ const (
 func (r *Router) Producers(p id.Partition, done func([]partitions.ActiveProducer, error)) {
 	q := &producersRequest{done: done}
 	switch a := r.find(p); {
-	case r.Catalog().Level >= catalog.KafkaParity:
+	case r.Catalog().Level >= producersKind.level:
 		r.send(p, q)
 	case a.leading():
 		q.request = a.next()
 		a.ask(q)
 	default:
 		q.refuse(fmt.Errorf("below feature level %d, only the leader of %v can list that partition's producers: %w",
-			catalog.KafkaParity, p, catalog.ErrLevel))
+			producersKind.level, p, catalog.ErrLevel))
 	}
+}
+
+var producersKind = requestKind{
+	number: askProducers, level: catalog.KafkaParity,
+	decode: func(in inbound, r frameReader) (forwarded, error) {
+		done := func(all []partitions.ActiveProducer, err error) { in.respond(in.activeProducers(all, err)) }
+		return &producersRequest{done: done}, r.end("producers")
+	},
+	encodeRefusal: func(head peerRequest, err error) []byte { return head.activeProducers(nil, err) },
 }
 
 type producersRequest struct {
@@ -43,7 +52,6 @@ type producersRequest struct {
 func (q *producersRequest) number() partitions.Request                  { return q.request }
 func (q *producersRequest) renumber(n partitions.Request)               { q.request = n }
 func (q *producersRequest) hand(*partitions.Replica, partitions.Moment) {} // see scanProducers
-func (q *producersRequest) lost(why error) error                        { return why }
 func (q *producersRequest) refuse(err error)                            { q.answer(nil, err) }
 func (q *producersRequest) what() byte                                  { return askProducers }
 func (q *producersRequest) size() int                                   { return 0 }
@@ -85,16 +93,6 @@ func (q *producersRequest) readAnswer(r *frameReader, h answerContext) error {
 	}
 	h.learn(0, refused)
 	q.answer(all, refused)
-	return nil
-}
-
-func serveProducers(from *peer, q peerRequest, a *address, r frameReader) error {
-	if err := r.end("producers"); err != nil {
-		return err
-	}
-	a.ask(&producersRequest{request: a.next(), done: func(all []partitions.ActiveProducer, err error) {
-		from.reply(q, q.activeProducers(all, err))
-	}})
 	return nil
 }
 

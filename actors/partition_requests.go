@@ -62,7 +62,7 @@ func (p *partition) handle(q request, now partitions.Moment) {
 	case p.phase == phaseServing:
 		p.waiting[q.number()] = q
 		switch q := q.(type) {
-		case *groupRequest:
+		case coordinatorRequest:
 			p.consult(q)
 		case *producersRequest:
 			p.scanProducers(q)
@@ -112,7 +112,7 @@ func (p *partition) askQuarantined(q request) {
 		p.waiting[q.number()] = q
 		p.read(*read)
 	case *offsetsRequest:
-		a, search := z.ListOffsets(q.ListOffsets)
+		a, search := z.ListOffsets(q.req)
 		if search == nil {
 			q.answer(a)
 			return
@@ -135,7 +135,7 @@ func (p *partition) giveUp(n partitions.Request) {
 			p.answerEmpty(q)
 		}
 		return
-	case *groupRequest:
+	case coordinatorRequest:
 		p.abandonWait(q)
 		return
 	}
@@ -170,7 +170,7 @@ func (p *partition) numbers() []partitions.Request {
 func (p *partition) refuseAll(why error) {
 	for _, n := range p.numbers() {
 		q := p.finish(n)
-		p.safely(func() { q.refuse(q.lost(why)) })
+		p.safely(func() { q.refuse(lostError(q, why)) })
 	}
 	p.refuseEach(p.held, why)
 	p.refuseEach(p.taken[p.handled:], why)

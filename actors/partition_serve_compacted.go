@@ -13,17 +13,6 @@ import (
 // A replica serves its compacted data to peers while it runs, and also in quarantine: replicas that
 // are damaged in different segments repair each other.
 
-// serveCompacted passes a peer's request for compacted data to the replica.
-func serveCompacted(from *peer, head peerRequest, a *address, r frameReader) error {
-	q, err := r.compactedRequest(head, func(frame []byte) { from.reply(head, frame) })
-	if err != nil {
-		return err
-	}
-	q.renumber(a.next())
-	a.ask(q)
-	return nil
-}
-
 // handleCompacted handles q if it is a request for compacted data, and reports whether it is.
 func (p *partition) handleCompacted(q request) bool {
 	var serve func()

@@ -35,25 +35,9 @@ func (r *route) fetched(a partitions.FetchAnswer) partitions.FetchAnswer {
 	return a
 }
 
-// listed is fetched for an answer about an offset.
-func (r *route) listed(a partitions.OffsetAnswer) partitions.OffsetAnswer {
-	if err := r.stale(a.Term, a.Err); err != nil {
-		return partitions.OffsetAnswer{Request: a.Request, Err: err, Time: -1}
-	}
-	return a
-}
-
 // produced checks a refusal that says where the partition ends. An earlier leader may not know that. Nothing was appended, so the refusal can be
 // replaced. A success is true whichever leader reports it.
 func (r *route) produced(a partitions.ProduceAnswer) partitions.ProduceAnswer {
-	if err := r.stale(a.Term, a.Err); a.Err != nil && err != nil {
-		a.Err = err
-	}
-	return a
-}
-
-// deleted checks the answer to a deletion, as produced does.
-func (r *route) deleted(a partitions.DeleteAnswer) partitions.DeleteAnswer {
 	if err := r.stale(a.Term, a.Err); a.Err != nil && err != nil {
 		a.Err = err
 	}
@@ -91,28 +75,6 @@ func (q *fetchRequest) readAnswer(r *frameReader, h answerContext) error {
 	h.learn(a.Term, a.Err)
 	a.Request = q.Request
 	q.answer(h.leaders.route(h.partition).fetched(a))
-	return nil
-}
-
-func (q *offsetsRequest) readAnswer(r *frameReader, h answerContext) error {
-	a, err := r.listed()
-	if err != nil {
-		return err
-	}
-	h.learn(a.Term, a.Err)
-	a.Request = q.Request
-	q.answer(h.leaders.route(h.partition).listed(a))
-	return nil
-}
-
-func (q *deleteRequest) readAnswer(r *frameReader, h answerContext) error {
-	a, err := r.deleted()
-	if err != nil {
-		return err
-	}
-	h.learn(a.Term, a.Err)
-	a.Request = q.Request
-	q.answer(h.leaders.route(h.partition).deleted(a))
 	return nil
 }
 

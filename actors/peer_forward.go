@@ -23,10 +23,9 @@ func (p *peer) prepare(partition id.Partition, q forwarded) (*forward, error) {
 	now := p.shared.seams.Clock.Now().Elapsed
 	f := &forward{partition: partition, request: q, frame: requestFrame(p.shared.incarnation, partition, q, now)}
 	wait := max(q.until()-now, 0)
-	switch q.what() {
-	case askFetch, askOffsets, askDescribe:
+	if requestKinds[q.what()].shortTimeout {
 		wait += p.shared.limits.ReadWait
-	default:
+	} else {
 		wait += p.shared.limits.ForwardWait
 	}
 	f.ticks = uint64((wait + tickTime - 1) / tickTime)
@@ -156,7 +155,7 @@ func (a *incomingAnswer) deliver(c *peerSender) {
 
 // lost is what a request is told that was sent, and whose answer will never be known.
 func (f *forward) lost(why error) error {
-	return f.request.lost(fmt.Errorf("%v: %w: %v", f.partition, partitions.ErrNotReady, why))
+	return lostError(f.request, fmt.Errorf("%v: %w: %v", f.partition, partitions.ErrNotReady, why))
 }
 
 // linkEnded tells that the link has ended: answers that are under way are lost.
@@ -198,7 +197,7 @@ func (c *peerSender) extendReads() {
 	}
 	until := c.ticks + uint64(c.limits.ReadWait/tickTime)
 	for _, f := range c.asked { // any order
-		if what := f.request.what(); what == askFetch || what == askEntries {
+		if requestKinds[f.request.what()].largeResponse {
 			f.ticks = max(f.ticks, until)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
-	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
 
@@ -75,109 +74,38 @@ func (q *incomingRequests) endWaits() {
 
 // serve answers a request of another broker. It never forwards the request again.
 func (n *Node) serve(from *peer, r frameReader) error {
-	q, err := r.question()
-	if err != nil || !from.incoming.accept(q) {
+	head, err := r.question()
+	if err != nil || !from.incoming.accept(head) {
 		return err
 	}
-	q.level = n.shared.level()
-	a := n.router.find(q.partition)
-	if q.what == askFold {
-		from.reply(q, n.fold(q))
-		return r.end("fold")
+	head.level = n.shared.level()
+	kind := requestKinds[head.what]
+	if kind == nil {
+		return fmt.Errorf("unknown request kind %d: %w", head.what, partitions.ErrMalformed)
 	}
+	in := inbound{peerRequest: head, sender: from.node, responder: from}
+	if kind == &foldKind {
+		return n.serveFold(in, r)
+	}
+	a := n.router.find(head.partition)
 	if a == nil {
-		from.reply(q, q.refused(n.elsewhere(q.partition)))
+		from.reply(head, head.refused(n.elsewhere(head.partition)))
 		return nil
 	}
-	switch q.what {
-	case askProduce, askLinkedProduce, askRestore:
-		p, err := r.produce(q.what)
-		if err != nil {
-			return err
-		}
-		p.Request = a.next()
-		p.Link.Stream.Node, p.Link.Stream.Incarnation = from.node, q.incarnation
-		a.ask(&produceRequest{Produce: p, done: func(a partitions.ProduceAnswer) { from.reply(q, q.produced(a)) }})
-	case askFetch:
-		return n.serveFetch(from, q, a, r)
-	case askOffsets:
-		l, err := r.listOffsets()
-		if err != nil {
-			return err
-		}
-		l.Request = a.next()
-		a.ask(&offsetsRequest{ListOffsets: l, done: func(a partitions.OffsetAnswer) { from.reply(q, q.listed(a)) }})
-	case askDelete:
-		d, err := r.deleteRecords()
-		if err != nil {
-			return err
-		}
-		d.Request = a.next()
-		a.ask(&deleteRequest{DeleteRecords: d, done: func(a partitions.DeleteAnswer) { from.reply(q, q.deleted(a)) }})
-	case askDescribe:
-		a.ask(&describeRequest{request: a.next(), partition: a.partition, replica: a.replica, done: func(s partitions.Status) { from.reply(q, q.described(s)) }})
-	case askEntries:
-		lo, hi, err := r.wanted()
-		if err != nil {
-			return err
-		}
-		a.ask(&entriesRequest{lo: lo, hi: hi, done: func(entries []partitions.Entry, err error) { from.reply(q, q.supplied(entries, err)) }})
-	case askDigest:
-		return serveDigest(from, q, a, r)
-	case askCoordinate:
-		return n.serveGroup(from, q, a, r)
-	case askTransfer:
-		return serveTransfer(from, q, a, r)
-	case askCompact:
-		return serveCompact(from, q, a, r)
-	case askManifest, askSegmentChunk, askRecordDigest:
-		return serveCompacted(from, q, a, r)
-	case askProducers:
-		return serveProducers(from, q, a, r)
-	default:
-		return fmt.Errorf("unknown request kind %d: %w", q.what, partitions.ErrMalformed)
+	in.replica = a.replica
+	if kind.parks {
+		in.now = n.shared.seams.Clock.Now().Elapsed
 	}
-	return nil
-}
-
-func serveDigest(from *peer, q peerRequest, a *address, r frameReader) error {
-	d, err := r.digest()
+	q, err := kind.decode(in, r)
 	if err != nil {
 		return err
 	}
-	d.done = func(d partitions.Digest) { from.reply(q, q.digested(d)) }
-	d.told = a.next()
-	a.ask(d)
-	return nil
-}
-
-func (n *Node) serveFetch(from *peer, q peerRequest, a *address, r frameReader) error {
-	f, err := r.fetch(n.shared.seams.Clock.Now().Elapsed)
-	if err != nil {
-		return err
+	number := a.next()
+	q.renumber(number)
+	if kind.parks { // before ask, because the response may come before ask returns
+		from.incoming.park(head.number, func() { _ = a.queue.pushAlways(giveUp{of: number}) })
 	}
-	f.Request = a.next()
-	// This comes first, because the answer may come before ask returns.
-	from.incoming.park(q.number, func() { _ = a.queue.pushAlways(giveUp{of: f.Request}) })
-	a.ask(&fetchRequest{Fetch: f, done: func(answer partitions.FetchAnswer) {
-		from.incoming.answered(q.number)
-		from.reply(q, q.fetched(answer))
-	}})
-	return nil
-}
-
-func (n *Node) serveGroup(from *peer, q peerRequest, a *address, r frameReader) error {
-	g, err := r.coordinate()
-	if err != nil {
-		return err
-	}
-	g.request = a.next()
-	g.done = func(answer groups.Answer) {
-		from.incoming.answered(q.number)
-		from.reply(q, q.coordinated(answer, answer.Refused()))
-	}
-	from.incoming.park(q.number, func() { _ = a.queue.pushAlways(giveUp{of: g.request}) })
-	a.ask(g)
+	a.ask(q)
 	return nil
 }
 
@@ -190,44 +118,27 @@ func (n *Node) elsewhere(p id.Partition) error {
 		p, n.shared.node, partitions.ErrNotReady)
 }
 
-// fold returns the catalog's whole state, as far as this broker knows it.
-func (n *Node) fold(q peerRequest) []byte {
-	state := n.routing.fold.Load()
-	if state == nil || state.Cluster == 0 {
-		return q.folded(nil, n.elsewhere(catalog.Partition()))
+// serveFold responds with the catalog's whole state, as far as this broker knows it. That needs no
+// replica of the catalog.
+func (n *Node) serveFold(in inbound, r frameReader) error {
+	q, err := foldKind.decode(in, r)
+	if err != nil {
+		return err
 	}
-	return q.folded(state.Snapshot(), nil)
+	if state := n.routing.fold.Load(); state == nil || state.Cluster == 0 {
+		q.refuse(n.elsewhere(catalog.Partition()))
+	} else {
+		q.(*foldRequest).answer(state.Snapshot(), nil)
+	}
+	return nil
 }
 
-// refused encodes an answer that has only an error.
-func (q peerRequest) refused(err error) []byte {
-	switch q.what {
-	case askProduce, askLinkedProduce, askRestore:
-		return q.produced(partitions.ProduceAnswer{Err: err, Base: -1, AppendTime: -1})
-	case askFetch:
-		return q.fetched(partitions.FetchAnswer{Err: err})
-	case askOffsets:
-		return q.listed(partitions.OffsetAnswer{Err: err, Time: -1})
-	case askDelete:
-		return q.deleted(partitions.DeleteAnswer{Err: err})
-	case askDescribe:
-		return q.undescribed(err)
-	case askEntries:
-		return q.supplied(nil, err)
-	case askDigest:
-		return q.digested(partitions.Digest{Err: err, Offset: -1})
-	case askCoordinate:
-		return q.coordinated(nil, err)
-	case askTransfer:
-		return q.transferred(transferAnswer{err: err})
-	case askCompact:
-		return q.compacted(partitions.CompactAnswer{Err: err})
-	case askManifest, askSegmentChunk, askRecordDigest:
-		return q.answerFrame(err, 0)
-	case askProducers:
-		return q.activeProducers(nil, err)
+// respond implements responder.
+func (p *peer) respond(head peerRequest, frame []byte) {
+	if requestKinds[head.what].parks {
+		p.incoming.answered(head.number)
 	}
-	return q.folded(nil, err)
+	p.reply(head, frame)
 }
 
 // reply sends an answer. If too much waits for the link already, it sends an error in place of a large answer.

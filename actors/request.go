@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
@@ -17,8 +16,6 @@ type request interface {
 	number() partitions.Request
 	// hand gives the request to a replica that serves. The answer comes through the replica's Outbox.
 	hand(r *partitions.Replica, now partitions.Moment)
-	// lost returns the error for a request that a replica had when it ended because of why.
-	lost(why error) error
 	// refuse completes the request with an error.
 	refuse(err error)
 }
@@ -59,11 +56,6 @@ func (q *produceRequest) unlink() bool {
 	return true
 }
 
-// lost says that the outcome is unknown, because the batch may yet be committed. It drops whatever else why unwraps to.
-func (q *produceRequest) lost(why error) error {
-	return fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why)
-}
-
 func (q *produceRequest) answer(a partitions.ProduceAnswer) {
 	if q.routed.redirected(q, a.Err) {
 		return
@@ -92,8 +84,6 @@ func (q *fetchRequest) hand(r *partitions.Replica, now partitions.Moment) {
 	r.Fetch(q.Fetch, now.Elapsed)
 }
 
-func (q *fetchRequest) lost(why error) error { return why }
-
 func (q *fetchRequest) answer(a partitions.FetchAnswer) {
 	if q.routed.redirected(q, a.Err) {
 		return
@@ -103,63 +93,6 @@ func (q *fetchRequest) answer(a partitions.FetchAnswer) {
 
 func (q *fetchRequest) refuse(err error) {
 	q.answer(partitions.FetchAnswer{Request: q.Request, Err: err})
-}
-
-type offsetsRequest struct {
-	partitions.ListOffsets
-	redirectable
-	done completion[partitions.OffsetAnswer]
-}
-
-func (q *offsetsRequest) number() partitions.Request { return q.Request }
-
-func (q *offsetsRequest) renumber(n partitions.Request) { q.Request = n }
-
-func (q *offsetsRequest) hand(r *partitions.Replica, _ partitions.Moment) {
-	r.ListOffsets(q.ListOffsets)
-}
-
-func (q *offsetsRequest) lost(why error) error { return why }
-
-func (q *offsetsRequest) answer(a partitions.OffsetAnswer) {
-	if q.routed.redirected(q, a.Err) {
-		return
-	}
-	q.done.call(a)
-}
-
-func (q *offsetsRequest) refuse(err error) {
-	q.answer(partitions.OffsetAnswer{Request: q.Request, Err: err, Time: -1})
-}
-
-type deleteRequest struct {
-	partitions.DeleteRecords
-	redirectable
-	done completion[partitions.DeleteAnswer]
-}
-
-func (q *deleteRequest) number() partitions.Request { return q.Request }
-
-func (q *deleteRequest) renumber(n partitions.Request) { q.Request = n }
-
-func (q *deleteRequest) hand(r *partitions.Replica, now partitions.Moment) {
-	r.DeleteRecords(q.DeleteRecords, now)
-}
-
-// lost says that the outcome is unknown, as for a produce.
-func (q *deleteRequest) lost(why error) error {
-	return fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why)
-}
-
-func (q *deleteRequest) answer(a partitions.DeleteAnswer) {
-	if q.routed.redirected(q, a.Err) {
-		return
-	}
-	q.done.call(a)
-}
-
-func (q *deleteRequest) refuse(err error) {
-	q.answer(partitions.DeleteAnswer{Request: q.Request, Err: err})
 }
 
 // describeRequest asks for a partition's state. The partition's actor answers it in every phase.
@@ -176,8 +109,6 @@ func (q *describeRequest) number() partitions.Request { return q.request }
 func (q *describeRequest) renumber(n partitions.Request) { q.request = n }
 
 func (q *describeRequest) hand(r *partitions.Replica, _ partitions.Moment) { q.answer(r.Describe()) }
-
-func (q *describeRequest) lost(why error) error { return why }
 
 func (q *describeRequest) answer(s partitions.Status) {
 	q.done.call(s)
@@ -210,8 +141,6 @@ func (q *foldRequest) renumber(partitions.Request) {}
 
 func (q *foldRequest) hand(*partitions.Replica, partitions.Moment) {}
 
-func (q *foldRequest) lost(why error) error { return why }
-
 func (q *foldRequest) answer(snapshot []byte, err error) {
 	if q.routed.redirected(q, err) {
 		return
@@ -221,13 +150,11 @@ func (q *foldRequest) answer(snapshot []byte, err error) {
 
 func (q *foldRequest) refuse(err error) { q.answer(nil, err) }
 
-// giveUp ends the wait of a fetch, or of a group's member. It has no completion of its own.
+// giveUp ends the wait of a fetch, or of a request to a coordinator. It has no completion of its own.
 type giveUp struct{ of partitions.Request }
 
 func (g giveUp) number() partitions.Request { return g.of }
 
 func (g giveUp) hand(*partitions.Replica, partitions.Moment) {}
-
-func (g giveUp) lost(why error) error { return why }
 
 func (g giveUp) refuse(error) {}

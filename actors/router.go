@@ -21,8 +21,9 @@ type Router struct {
 	cluster func() partitions.ClusterView
 	down    func() (down, of int)
 	members membership.Feed
-	groups  groupsTopic
 	streams atomic.Uint64 // the last number that NewStream returned
+	// creations has the requests that wait for a coordinator topic, by topic ID.
+	creations [catalog.FirstUserTopic]topicCreation
 }
 
 // Catalog returns the newest state by which this broker routes. It is immutable.
@@ -163,25 +164,6 @@ func (r *Router) Fetch(p id.Partition, q partitions.Fetch, done func(partitions.
 			_ = a.queue.pushAlways(giveUp{of: q.Request}) // if the queue is closed, it has refused the fetch, too
 		}
 	}
-}
-
-// ListOffsets asks a partition for an offset.
-func (r *Router) ListOffsets(p id.Partition, q partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
-	r.send(p, &offsetsRequest{ListOffsets: q, done: done})
-}
-
-// DeleteRecords moves a partition's log start up. It refuses the broker's own partitions with catalog.ErrInvalidName.
-func (r *Router) DeleteRecords(p id.Partition, q partitions.DeleteRecords, done func(partitions.DeleteAnswer)) {
-	d := &deleteRequest{DeleteRecords: q, done: done}
-	if p.Topic < catalog.FirstUserTopic {
-		d.refuse(fmt.Errorf("partition %v belongs to an internal topic: %w", p, catalog.ErrInvalidName))
-		return
-	}
-	if err := r.shared.fence.err(); err != nil {
-		d.refuse(err)
-		return
-	}
-	r.send(p, d)
 }
 
 // Describe returns the state of a partition as its leader sees it. If no broker can be asked, the answer is a stopped replica with the reason.

@@ -59,7 +59,7 @@ func (w *routedRequest) send(q forwarded) {
 		w.askAt(func() { _ = a.queue.pushAlways(giveUp{of: n}) }, func() { a.ask(q) })
 		return
 	}
-	if produce, ok := q.(*produceRequest); ok && r.shared.level() < catalog.KafkaParity && !produce.unlink() {
+	if produce, ok := q.(*produceRequest); ok && r.shared.level() < linkedProduceKind.level && !produce.unlink() {
 		q.refuse(partitions.ErrPredecessor)
 		return
 	}
@@ -70,17 +70,6 @@ func (w *routedRequest) send(q forwarded) {
 		return
 	}
 	w.askAt(func() { p.pass(forwardCancel{f}) }, func() { p.ask(f) })
-}
-
-// inOrder tells whether a request must take effect in the order in which its client sent it.
-func inOrder(q forwarded) bool {
-	switch q := q.(type) {
-	case *produceRequest:
-		return true
-	case *groupRequest:
-		return q.commits()
-	}
-	return false
 }
 
 // noTarget handles a request that no broker can be asked. If the partition is unknown here, it asks the catalog's leader for newer state and tries

@@ -22,7 +22,7 @@ const askTransfer = 20
 // Below feature level 4 it only reports. A leader hands over to the preferred replica by itself
 // within seconds.
 func (r *Router) TransferLeader(p id.Partition, to id.Replica, done func(leads bool, err error)) {
-	if r.Catalog().Level >= catalog.KafkaParity {
+	if r.Catalog().Level >= transferKind.level {
 		r.send(p, &transferRequest{to: to, done: func(a transferAnswer) { done(a.leads, a.err) }})
 		return
 	}
@@ -33,6 +33,15 @@ func (r *Router) TransferLeader(p id.Partition, to id.Replica, done func(leads b
 		}
 		done(s.Replica == to, nil)
 	})
+}
+
+var transferKind = requestKind{
+	number: askTransfer, level: catalog.KafkaParity,
+	decode: func(in inbound, r frameReader) (forwarded, error) {
+		done := func(resp transferAnswer) { in.respond(in.transferred(resp)) }
+		return &transferRequest{to: id.Replica(r.u64()), done: done}, r.end("transfer")
+	},
+	encodeRefusal: func(head peerRequest, err error) []byte { return head.transferred(transferAnswer{err: err}) },
 }
 
 type transferRequest struct {
@@ -50,7 +59,6 @@ type transferAnswer struct {
 
 func (q *transferRequest) number() partitions.Request    { return q.request }
 func (q *transferRequest) renumber(n partitions.Request) { q.request = n }
-func (q *transferRequest) lost(why error) error          { return why }
 func (q *transferRequest) refuse(err error)              { q.answer(transferAnswer{err: err}) }
 func (q *transferRequest) what() byte                    { return askTransfer }
 func (q *transferRequest) size() int                     { return 8 }
@@ -71,10 +79,6 @@ func (q *transferRequest) appendTo(b []byte, _ time.Duration) []byte {
 	return appendNumbers(b, int64(q.to))
 }
 
-func (r *frameReader) transfer() (*transferRequest, error) {
-	return &transferRequest{to: id.Replica(r.u64())}, r.end("transfer")
-}
-
 func (q peerRequest) transferred(a transferAnswer) []byte {
 	return appendNumbers(appendBool(q.answerFrame(a.err, 1+8), a.leads), int64(a.term))
 }
@@ -90,15 +94,5 @@ func (q *transferRequest) readAnswer(r *frameReader, h answerContext) error {
 	}
 	h.learn(a.term, a.err)
 	q.answer(a)
-	return nil
-}
-
-func serveTransfer(from *peer, q peerRequest, a *address, r frameReader) error {
-	t, err := r.transfer()
-	if err != nil {
-		return err
-	}
-	t.request, t.done = a.next(), func(answer transferAnswer) { from.reply(q, q.transferred(answer)) }
-	a.ask(t)
 	return nil
 }

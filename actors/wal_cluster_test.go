@@ -297,7 +297,7 @@ func (c *walCluster) onChunkRequest(f func(to id.Node, q *chunkRequest) bool) {
 	c.lose = func(_, to id.Node, frame []byte) bool {
 		kind, r, _ := openFrame(frame)
 		if head, _ := r.question(); kind == frameRequest && head.what == askSegmentChunk {
-			q, err := r.compactedRequest(head, nil)
+			q, err := decodeChunkRequest(inbound{}, r)
 			if err != nil {
 				c.t.Fatal(err)
 			}

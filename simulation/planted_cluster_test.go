@@ -39,8 +39,10 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name: "a forward whose answer is lost told as not done",
-		changes: []change{{"actors/request.go", "func (q *produceRequest) lost(why error) error {\n\treturn fmt.Errorf(\"%w: %v\", partitions.ErrOutcomeUnknown, why)",
-			"func (q *produceRequest) lost(why error) error {\n\treturn fmt.Errorf(\"%w: %v\", partitions.ErrNotReady, why)"}},
+		changes: []change{{"actors/request_table.go", "func lostError(q request, why error) error {", `func lostError(q request, why error) error {
+	if _, ok := q.(*produceRequest); ok {
+		return fmt.Errorf("%w: %v", partitions.ErrNotReady, why)
+	}`}},
 		found: []string{"aborted-read", "duplicate"},
 		nodes: "3",
 	},

@@ -124,7 +124,7 @@ var plantedInReplicas = []bug{
 		name: "an answer of a deposed leader is believed",
 		changes: []change{
 			{"actors/peer_answers.go", "q.answer(h.leaders.route(h.partition).fetched(a))", "q.answer(a)"},
-			{"actors/peer_answers.go", "q.answer(h.leaders.route(h.partition).listed(a))", "q.answer(a)"},
+			{"actors/request_call.go", "q.answer(q.kind.rejectStale(h.leaders.route(h.partition), resp))", "q.answer(resp)"},
 		},
 		found:  []string{"stale-leader"},
 		nodes:  "5",

@@ -1,0 +1,121 @@
+package actors
+
+import (
+	"fmt"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/groups"
+)
+
+// askCoordinate is the number of requests to group coordinators, from feature level 2 on.
+const askCoordinate = 9
+
+// Coordinate sends a request to a group's coordinator, the leader of the group's partition. The
+// first group creates the topic of these partitions. Calling giveUp ends the wait of a parked
+// request. It may be called at any time, more than once.
+//
+// An answer's error is one of package groups, one of a produce, or catalog.ErrLevel if the
+// cluster's feature level is too low.
+func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
+	return groupKind.send(r, q, done)
+}
+
+var groupKind = coordinatorKind[groups.Request, groups.Answer]{
+	coordinatorTopic: coordinatorTopic{
+		topic: groups.TopicID, name: groups.TopicName, partitions: groups.Partitions, level: catalog.Groups,
+		// Groups are stored in checkpoints, so the log holds only what a restart or a lagging replica
+		// needs. The largest batch is that of a group of the max size.
+		settings: map[string]string{"max.message.bytes": "4194304", "retention.bytes": "16777216"},
+		newFold:  func() partitions.Fold { return groups.NewFold() },
+
+		featureTitle: "consumer groups", coordinatorTitle: "group coordinator", topicTitle: "consumer offsets topic",
+	},
+	newCoordinator: func(fold partitions.Fold, limits Limits) coordinator[groups.Request, groups.Answer] {
+		return &groupCoordinator{Coordinator: groups.NewCoordinator(fold.(*groups.Fold), limits.Groups)}
+	},
+
+	number:        askCoordinate,
+	encodeRequest: groups.EncodeRequest,
+	decodeRequest: groups.DecodeRequest,
+	encodeAnswer:  groups.EncodeAnswer,
+	decodeAnswer:  groups.DecodeAnswer,
+
+	reads:              groups.Reads,
+	writes:             isGroupWrite,
+	ordered:            isOffsetCommit, // of two commits by a member, the later one counts
+	fenced:             isOffsetCommit,
+	maxWait:            maxGroupWait,
+	createsTopic:       createsGroup,
+	answerWithoutTopic: answerWithoutGroups,
+}
+
+// groupCoordinator connects the coordinator of package groups to its host, metrics and status.
+type groupCoordinator struct {
+	*groups.Coordinator
+	// reported are the totals at the last report.
+	reported groups.Counts
+}
+
+func (c *groupCoordinator) flush(host coordinatorHost[groups.Request, groups.Answer]) bool {
+	out := c.Outbox()
+	for _, proposal := range out.Proposals {
+		host.propose(proposal.Number, proposal.Batch)
+	}
+	for _, a := range out.Answers {
+		host.answer(a.Request, a.Answer)
+	}
+	return len(out.Proposals)+len(out.Answers) > 0
+}
+
+func (c *groupCoordinator) report(m Meter) {
+	if now := c.Counts(); now != c.reported {
+		m.Coordinated(now.Since(c.reported))
+		c.reported = now
+	}
+}
+
+func (c *groupCoordinator) describe(s *partitions.Status) { s.Groups, s.Members = c.Size() }
+
+// isGroupWrite excludes joins and heartbeats: a member repeats them, and so learns their outcome.
+func isGroupWrite(req groups.Request) bool {
+	switch req.(type) {
+	case *groups.Leave, *groups.CommitOffsets, *groups.Delete, *groups.DeleteOffsets:
+		return true
+	}
+	return false
+}
+
+func isOffsetCommit(req groups.Request) bool {
+	_, ok := req.(*groups.CommitOffsets)
+	return ok
+}
+
+func maxGroupWait(req groups.Request, limits *Limits) time.Duration {
+	switch req := req.(type) {
+	case *groups.ClassicJoin, *groups.ClassicSync:
+		return limits.JoinWait
+	case *groups.Beat:
+		return min(time.Duration(req.Wait)*time.Millisecond, limits.JoinWait)
+	}
+	return 0
+}
+
+func createsGroup(req groups.Request) bool {
+	switch req.(type) {
+	case *groups.ClassicJoin, *groups.Beat, *groups.CommitOffsets:
+		return true
+	}
+	return false
+}
+
+func answerWithoutGroups(req groups.Request) groups.Answer {
+	switch req.(type) {
+	case *groups.List, *groups.FetchOffsets:
+		return req.Refuse(nil)
+	case *groups.ClassicSync, *groups.ClassicBeat:
+		return req.Refuse(groups.ErrUnknownMember)
+	}
+	return req.Refuse(fmt.Errorf("no consumer groups exist yet: %w", groups.ErrUnknownGroup))
+}

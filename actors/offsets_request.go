@@ -1,0 +1,106 @@
+package actors
+
+import (
+	"fmt"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// A request for an offset, and its response:
+//
+//	3 offsets   at u8 | time u64 | epoch u64, only where at is 4 (feature level 4)
+//	            offset u64 | time u64 | bounds (frame_answer.go) | verified u8 | epoch u64
+//
+// The response has the epoch from feature level 4 on, and only if it is not 0.
+const askOffsets = 3
+
+// ListOffsets asks a partition for an offset.
+func (r *Router) ListOffsets(p id.Partition, q partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+	r.send(p, offsetsKind.newCall(q, done))
+}
+
+type offsetsRequest = replicaCall[partitions.ListOffsets, partitions.OffsetAnswer]
+
+var offsetsKind = callKind[partitions.ListOffsets, partitions.OffsetAnswer]{
+	requestKind: requestKind{number: askOffsets, level: catalog.FirstLevel, shortTimeout: true, collect: collectOffsets},
+
+	requestNumber: func(req *partitions.ListOffsets) *partitions.Request { return &req.Request },
+	hand:          func(r *partitions.Replica, req partitions.ListOffsets, _ partitions.Moment) { r.ListOffsets(req) },
+	refusal:       func(err error) partitions.OffsetAnswer { return partitions.OffsetAnswer{Err: err, Time: -1} },
+	outcome:       func(resp partitions.OffsetAnswer) (id.Term, error) { return resp.Term, resp.Err },
+	rejectStale:   (*route).rejectStaleOffsets,
+
+	requestBytes:   1 + 8 + 8,
+	encodeRequest:  encodeListOffsets,
+	decodeRequest:  decodeListOffsets,
+	encodeResponse: encodeOffsets,
+	decodeResponse: decodeOffsets,
+}
+
+func collectOffsets(p *partition, out partitions.Outbox) {
+	for _, resp := range out.Offsets {
+		p.answerOffsets(resp)
+	}
+}
+
+// answerOffsets completes a request for an offset, or resumes the coordinator read that used the
+// request to confirm leadership.
+func (p *partition) answerOffsets(resp partitions.OffsetAnswer) {
+	switch q := p.finish(resp.Request).(type) {
+	case *offsetsRequest:
+		q.answer(p.route.rejectStaleOffsets(resp))
+	case coordinatorRequest:
+		p.resumeRead(q, resp.Err)
+	}
+}
+
+// rejectStaleOffsets replaces the response of an earlier leader than the newest known, because it
+// may show less than clients have seen.
+func (r *route) rejectStaleOffsets(resp partitions.OffsetAnswer) partitions.OffsetAnswer {
+	if err := r.stale(resp.Term, resp.Err); err != nil {
+		return partitions.OffsetAnswer{Request: resp.Request, Err: err, Time: -1}
+	}
+	return resp
+}
+
+func encodeListOffsets(b []byte, req partitions.ListOffsets) []byte {
+	b = appendNumbers(append(b, byte(req.At)), int64(req.Time))
+	if req.At == partitions.OffsetEpochEnd {
+		b = appendNumbers(b, int64(req.Epoch))
+	}
+	return b
+}
+
+func decodeListOffsets(r frameReader) (partitions.ListOffsets, error) {
+	req := partitions.ListOffsets{At: partitions.OffsetAt(r.u8()), Time: id.Timestamp(r.u64())}
+	if req.At == partitions.OffsetEpochEnd {
+		req.Epoch = id.Term(r.u64())
+	}
+	if req.At < partitions.OffsetEarliest || req.At > partitions.OffsetEpochEnd {
+		return req, fmt.Errorf("invalid offset query %d: %w", req.At, partitions.ErrMalformed)
+	}
+	return req, r.end("list offsets")
+}
+
+func encodeOffsets(head peerRequest, resp partitions.OffsetAnswer) []byte {
+	b := head.answerFrame(resp.Err, 3*8+boundsBytes+1)
+	b = appendNumbers(b, int64(resp.Offset), int64(resp.Time))
+	b = appendBool(appendBounds(b, resp.LogStart, resp.HighWatermark, resp.Term), resp.Verified)
+	if resp.Epoch != 0 && head.level >= catalog.KafkaParity {
+		b = appendNumbers(b, int64(resp.Epoch))
+	}
+	return b
+}
+
+func decodeOffsets(r *frameReader) (partitions.OffsetAnswer, error) {
+	resp := partitions.OffsetAnswer{Err: r.error(), Offset: id.Offset(r.u64()), Time: id.Timestamp(r.u64())}
+	r.bounds(&resp.LogStart, &resp.HighWatermark, &resp.Term)
+	resp.Verified = r.bool()
+	if len(r.rest) > 0 {
+		resp.Epoch = id.Term(r.u64())
+		r.short = r.short || resp.Epoch == 0
+	}
+	return resp, r.end("listed")
+}

@@ -1,0 +1,127 @@
+package actors
+
+import (
+	"fmt"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// The table of requests between brokers. Each row is declared beside its request. The rows of
+// coordinators are added by coordinator_table.go.
+//
+// It is filled in init because the rows' functions use the table.
+func init() {
+	for _, kind := range []*requestKind{
+		&produceKind,
+		&fetchKind,
+		offsetsKind.row(),
+		deleteKind.row(),
+		&describeKind,
+		&foldKind,
+		&entriesKind,
+		&digestKind,
+		&linkedProduceKind,
+		&restoreKind,
+		&transferKind,
+		&producersKind,
+		&compactKind,
+		&manifestKind,
+		&chunkKind,
+		&recordDigestKind,
+	} {
+		addRequestKind(kind)
+	}
+}
+
+// These variables do not change after init.
+var (
+	// requestKinds has the rows by request number, and nil for unused numbers.
+	requestKinds [256]*requestKind
+	// collectingKinds lists the rows that have a collect function, in table order.
+	collectingKinds []*requestKind
+)
+
+// requestKind is a row of the table: one kind of request that a broker can send to another.
+type requestKind struct {
+	// number identifies the kind in frames. It never changes once it is released.
+	number byte
+	// level is the feature level that introduced the kind. Older brokers drop the request, so the
+	// sender must not use it below that level.
+	level id.Level
+
+	// decode parses a request's body. The returned request passes its response to in.respond. The
+	// reader is passed by value so that it does not escape to the heap.
+	decode func(in inbound, r frameReader) (forwarded, error)
+	// encodeRefusal encodes a response that has only an error.
+	encodeRefusal func(head peerRequest, err error) []byte
+	// collect completes the requests that a replica has answered in its outbox. It may be nil.
+	collect func(p *partition, out partitions.Outbox)
+
+	// ordered reports whether a request must take effect in the order in which its client sent it.
+	// If it is nil, none must.
+	ordered func(forwarded) bool
+	// writes reports whether a request may have taken effect although its response was lost. If it
+	// is nil, none may.
+	writes func(forwarded) bool
+
+	// parks is set if the request may wait at the partition, and the sender can end that wait.
+	parks bool
+	// shortTimeout is set if the sender waits for Limits.ReadWait instead of Limits.ForwardWait.
+	shortTimeout bool
+	// largeResponse is set if the timeout restarts while a chunked response arrives.
+	largeResponse bool
+}
+
+func addRequestKind(kind *requestKind) {
+	if requestKinds[kind.number] != nil {
+		panic(fmt.Sprintf("actors: request number %d is used twice", kind.number))
+	}
+	requestKinds[kind.number] = kind
+	if kind.collect != nil {
+		collectingKinds = append(collectingKinds, kind)
+	}
+}
+
+// always is an ordered or writes function that is true for every request.
+func always(forwarded) bool { return true }
+
+// inOrder reports whether a request must take effect in the order in which its client sent it.
+func inOrder(q forwarded) bool {
+	ordered := requestKinds[q.what()].ordered
+	return ordered != nil && ordered(q)
+}
+
+// lostError returns the error for a request that a replica or another broker had received, and
+// whose response will never come. For a write the outcome is unknown, and why becomes mere text.
+func lostError(q request, why error) error {
+	if f, ok := q.(forwarded); ok {
+		if writes := requestKinds[f.what()].writes; writes != nil && writes(f) {
+			return fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why)
+		}
+	}
+	return why
+}
+
+// refused encodes a response that has only an error. The request's kind must be in the table.
+func (q peerRequest) refused(err error) []byte { return requestKinds[q.what].encodeRefusal(q, err) }
+
+// inbound is the context in which a request from another broker is decoded and answered.
+type inbound struct {
+	peerRequest
+	// sender is the broker that sent the request.
+	sender id.Node
+	// replica is the partition's replica on this broker.
+	replica id.Replica
+	// now is the monotonic time of arrival. It is set only for kinds that park.
+	now       time.Duration
+	responder responder
+}
+
+// responder sends a response to the broker that sent the request.
+type responder interface {
+	respond(head peerRequest, frame []byte)
+}
+
+func (in inbound) respond(frame []byte) { in.responder.respond(in.peerRequest, frame) }
