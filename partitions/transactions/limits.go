@@ -1,0 +1,77 @@
+package transactions
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"troupe/partitions"
+)
+
+// Fixed limits.
+const (
+	// MaxTimeout is the longest transaction timeout. It is Flink's default.
+	MaxTimeout = time.Hour
+	// MaxIDBytes limits the length of a transactional id.
+	MaxIDBytes = 1024
+	// TemporaryPrefix begins the random ids of clients that never reuse an id. They expire after
+	// TemporaryExpiry, so that short-lived programs do not use up Limits.IDs.
+	TemporaryPrefix = "__temporary-"
+	TemporaryExpiry = 15 * time.Minute
+	// DefaultExpiry is the default of Limits.Expiry.
+	DefaultExpiry = 7 * 24 * time.Hour
+	// maxTotalIDBytes limits the total length of one coordinator's ids, and so its snapshot.
+	maxTotalIDBytes = 16 << 20
+	// pageBytes limits the ids in one Listed.
+	pageBytes = 512 << 10
+)
+
+// Limits bound one coordinator. A zero field has its default.
+type Limits struct {
+	IDs     int           // transactional ids; 100,000
+	Waiting int           // unanswered requests; 10,000
+	Expiry  time.Duration // after which an unused id is forgotten; DefaultExpiry
+	// FirstEpoch is passed to NewFold. Only tests set it, and then on every broker.
+	FirstEpoch int16
+}
+
+func (l Limits) orDefaults() Limits {
+	l.IDs = cmp.Or(l.IDs, 100_000)
+	l.Waiting = cmp.Or(l.Waiting, 10_000)
+	l.Expiry = cmp.Or(l.Expiry, DefaultExpiry)
+	return l
+}
+
+func (l Limits) expiryOf(transactionalID string) time.Duration {
+	if strings.HasPrefix(transactionalID, TemporaryPrefix) {
+		return min(l.Expiry, TemporaryExpiry)
+	}
+	return l.Expiry
+}
+
+// CheckID returns ErrInvalidID unless a transactional id has 1 to MaxIDBytes bytes.
+func CheckID(transactionalID string) error {
+	if n := len(transactionalID); n == 0 || n > MaxIDBytes {
+		return fmt.Errorf("a transactional id must have 1 to %d bytes, not %d: %w", MaxIDBytes, n, ErrInvalidID)
+	}
+	return nil
+}
+
+// admit checks an Init against the limits. Commands in flight can exceed Limits.IDs by at most
+// Limits.Waiting.
+func (c *Coordinator) admit(q *Init) error {
+	if q.TimeoutMillis <= 0 || millis(q.TimeoutMillis) > MaxTimeout {
+		return fmt.Errorf("transaction.timeout.ms is %d, but must be from 1 to %d: %w",
+			q.TimeoutMillis, MaxTimeout.Milliseconds(), ErrInvalidTimeout)
+	}
+	f := c.fold
+	if f.records[q.ID] == nil && (len(f.records) >= c.limits.IDs || f.idBytes+len(q.ID) > maxTotalIDBytes) {
+		return fmt.Errorf("the coordinator has reached its limit of %d transactional ids or %d MiB of ids; "+
+			"reuse ids, or wait until unused ones expire after %v: %w",
+			c.limits.IDs, maxTotalIDBytes>>20, c.limits.Expiry, partitions.ErrTooManyTransactions)
+	}
+	return nil
+}
+
+func millis[T ~int32 | ~int64](n T) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -1,0 +1,107 @@
+package transactions
+
+import (
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/batch"
+)
+
+// doneDelay is how long a done command waits for another write to travel with.
+const doneDelay = time.Second
+
+// commandLog has the commands on their way into the log.
+type commandLog struct {
+	// These wait for the next Outbox, and are written in this order. The first two may use the disk's
+	// reserve, because they let readers and retention advance.
+	dones, decisions, others []proposed
+	// doneBy is the monotonic time at which dones are written even without other commands.
+	doneBy time.Duration
+
+	proposed map[uint64][]proposed
+	last     uint64 // number of the last proposal
+}
+
+// proposed is a command, with the call that it answers or nil.
+type proposed struct {
+	command command
+	call    *call
+}
+
+func (l *commandLog) gather(k command, x *call) {
+	switch k.(type) {
+	case *End, *Abort, *timeout:
+		l.decisions = append(l.decisions, proposed{k, x})
+	default:
+		l.others = append(l.others, proposed{k, x})
+	}
+}
+
+func (l *commandLog) gatherDone(k *done, now time.Duration) {
+	if len(l.dones) == 0 {
+		l.doneBy = now + doneDelay
+	}
+	l.dones = append(l.dones, proposed{command: k})
+}
+
+// flush turns the gathered commands into proposals.
+func (l *commandLog) flush(now partitions.Moment) []Proposal {
+	if len(l.decisions)+len(l.others) == 0 && (len(l.dones) == 0 || now.Elapsed < l.doneBy) {
+		return nil
+	}
+	all := l.build(nil, append(l.dones, l.decisions...), true, now)
+	all = l.build(all, l.others, false, now)
+	l.dones, l.decisions, l.others = nil, nil, nil
+	return all
+}
+
+func (l *commandLog) build(all []Proposal, commands []proposed, reserve bool,
+	now partitions.Moment) []Proposal {
+	for len(commands) > 0 {
+		b, n := batch.NewBuilder(batch.None), 0
+		for _, p := range commands {
+			value := encode(p.command)
+			if n > 0 && b.Size()+batch.RecordBound(nil, value, nil) > MaxBatchBytes {
+				break
+			}
+			b.Append(now.Time, nil, value, nil)
+			n++
+		}
+		bytes, err := b.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
+		if err != nil {
+			panic(&partitions.InvariantError{Invariant: "building a batch of uncompressed records must succeed", Got: err})
+		}
+		l.last++
+		l.proposed[l.last], commands = commands[:n:n], commands[n:]
+		all = append(all, Proposal{Number: l.last, Batch: bytes, Reserve: reserve})
+	}
+	return all
+}
+
+// Concluded passes the outcome of a proposal.
+func (c *Coordinator) Concluded(proposal uint64, outcome partitions.ProduceAnswer, now partitions.Moment) {
+	commands, known := c.log.proposed[proposal]
+	if !known {
+		return // from an earlier term; Resign has answered its calls
+	}
+	c.now = now
+	delete(c.log.proposed, proposal)
+	answers, _ := outcome.Result.([]Answer)
+	if outcome.Err == nil && len(answers) != len(commands) {
+		panic(&partitions.InvariantError{Invariant: "each transaction command must have an answer",
+			Got: len(answers), Want: len(commands)})
+	}
+	for i, p := range commands {
+		c.sync(idOf(p.command))
+		k, isDone := p.command.(*done)
+		switch {
+		case outcome.Err != nil && isDone:
+			c.log.gatherDone(k, now.Elapsed)
+		case p.call == nil: // timeouts and expiry are retried by their timers
+		case outcome.Err != nil:
+			c.refuse(p.call, outcome.Err)
+		default:
+			c.conclude(p.call, answers[i])
+		}
+	}
+}

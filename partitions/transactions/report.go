@@ -1,0 +1,38 @@
+package transactions
+
+import (
+	"fmt"
+	"slices"
+)
+
+func (c *Coordinator) describe(q *Describe) Answer {
+	r := c.fold.records[q.ID]
+	if r == nil {
+		return q.Refuse(fmt.Errorf("%q: %w", q.ID, ErrUnknownID))
+	}
+	c.sync(q.ID)
+	return &Described{Transaction: r.describe(c.markers.byID[q.ID].unmarked())}
+}
+
+// listedBytes is an upper bound for an encoded Transaction without its id and partitions.
+const listedBytes = 64
+
+func (c *Coordinator) list(q *List) Answer {
+	page, bytes := new(Listed), 0
+	for _, name := range c.fold.ids() {
+		if name <= q.After {
+			continue
+		}
+		t := c.fold.records[name].describe(c.markers.byID[name].unmarked())
+		if len(q.States) > 0 && !slices.Contains(q.States, t.State) {
+			continue
+		}
+		if bytes += len(name) + listedBytes; bytes > pageBytes {
+			page.More = true
+			break
+		}
+		t.Partitions = nil
+		page.Transactions = append(page.Transactions, t)
+	}
+	return page
+}

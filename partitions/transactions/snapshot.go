@@ -1,0 +1,81 @@
+package transactions
+
+import (
+	"fmt"
+
+	"troupe/partitions"
+	"troupe/partitions/codec"
+)
+
+// A snapshot has all records, ordered by id. testdata/formats.txt pins the bytes.
+//
+//	+---------+--------+-------------------+----------------------------+
+//	| version | clock  | number of records | records, see record.code   |
+//	| u8 = 1  | varint | uvarint           |                            |
+//	+---------+--------+-------------------+----------------------------+
+
+const snapshotVersion = 1
+
+// Snapshot encodes the fold. Equal states have equal encodings.
+func (f *Fold) Snapshot() []byte {
+	all := make([]*record, 0, len(f.records))
+	for _, name := range f.ids() {
+		all = append(all, f.records[name])
+	}
+	c := codec.Writer([]byte{snapshotVersion})
+	codec.Int(c, &f.clock)
+	codec.List(c, &all, func(r **record) { (*r).code(c) })
+	return c.Written()
+}
+
+// Restore replaces the state with a snapshot's. It changes nothing if it returns
+// partitions.ErrNewer or partitions.ErrMalformed.
+func (f *Fold) Restore(snapshot []byte) error {
+	if len(snapshot) > 0 && snapshot[0] > snapshotVersion {
+		return fmt.Errorf("unsupported transaction snapshot format %d: this broker reads format %d: %w",
+			snapshot[0], snapshotVersion, partitions.ErrNewer)
+	}
+	malformed := fmt.Errorf("cannot decode a transaction snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
+	if len(snapshot) == 0 || snapshot[0] != snapshotVersion {
+		return malformed
+	}
+	c := codec.Reader(snapshot[1:])
+	restored, last := NewFold(f.firstEpoch), ""
+	var all []record
+	codec.Int(c, &restored.clock)
+	codec.List(c, &all, func(r *record) {
+		if r.code(c); r.id <= last {
+			c.Refuse()
+		}
+		last = r.id
+	})
+	if !c.Whole() {
+		return malformed
+	}
+	for _, r := range all {
+		restored.insert(&r)
+	}
+	*f = *restored
+	return nil
+}
+
+func (r *record) code(c *codec.Coder) {
+	codec.Text(c, &r.id)
+	r.current.codeWriter(c)
+	r.previous.codeWriter(c)
+	codec.Int(c, &r.timeoutMillis)
+	codec.Int(c, &r.updated)
+
+	codec.Int(c, &r.open.number)
+	codec.Int(c, &r.open.started)
+	codec.List(c, &r.open.partitions, c.Partition)
+
+	codec.Uint(c, &r.last.cause)
+	codec.Int(c, &r.last.number)
+	c.Bool(&r.last.commit)
+	codec.Int(c, &r.last.started)
+	r.last.writer.codeWriter(c)
+	r.last.next.codeWriter(c)
+	codec.Int(c, &r.last.markerEpoch)
+	codec.List(c, &r.last.unmarked, c.Partition)
+}
