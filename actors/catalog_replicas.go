@@ -147,7 +147,7 @@ func (c *catalogActor) ensureReplica(t *catalog.Topic, number int32, replica id.
 func (c *catalogActor) startReplica(t *catalog.Topic, number int32, replica id.Replica) {
 	at, a := id.Partition{Topic: t.ID, Number: number}, t.Partitions[number]
 	p := &replicaSpec{
-		address: newAddress(c.shared, c.node, at, replica), founders: a.Founders, fold: foldOf(t.ID),
+		address: newAddress(c.shared, c.node, at, replica), founders: a.Founders, fold: foldOf(t.ID, &c.limits),
 		settings: t.Effective(), assignment: assignmentOf(a), limits: c.limit, survivor: a.Inherits(replica), create: true,
 	}
 	c.hosted[replica] = &hostedReplica{address: p.address, settings: p.settings, assignment: a.Version}
@@ -156,9 +156,9 @@ func (c *catalogActor) startReplica(t *catalog.Topic, number int32, replica id.R
 }
 
 // foldOf returns the maker of a topic's state machine; nil for clients' topics. The catalog's own is made by its actor.
-func foldOf(topic id.TopicID) func() partitions.Fold {
+func foldOf(topic id.TopicID, limits *Limits) func() partitions.Fold {
 	if row := coordinatorTopicOf(topic); row != nil {
-		return row.newFold
+		return func() partitions.Fold { return row.newFold(limits) }
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 // The table of coordinators. Each row is declared in its coordinator's file.
 func init() {
 	addCoordinatorKind(&groupKind)
+	addCoordinatorKind(&transactionKind)
 }
 
 // coordinatorTopics has the rows by topic ID. It does not change after init.
@@ -86,13 +87,19 @@ type coordinatorTopic struct {
 	// level is the feature level that introduced the coordinator.
 	level id.Level
 	// newFold returns the empty state machine of one partition.
-	newFold func() partitions.Fold
+	newFold func(limits *Limits) partitions.Fold
 
 	// These name the feature (in the plural), the coordinator and its topic in errors and logs.
 	featureTitle, coordinatorTitle, topicTitle string
 
 	// start returns the coordinator of a fold. It is set by addCoordinatorKind.
 	start func(fold partitions.Fold, limits Limits) hostedCoordinator
+}
+
+// levelError returns the error for a cluster whose feature level is below the coordinator's.
+func (t *coordinatorTopic) levelError(level id.Level) error {
+	return fmt.Errorf("%s need feature level %d, but the cluster is at %d; "+
+		"run `troupe cluster status` to see what blocks the upgrade: %w", t.featureTitle, t.level, level, catalog.ErrLevel)
 }
 
 // coordinatorKind is a row of the table. All of its functions are required.

@@ -25,7 +25,7 @@ var counterPartition = id.Partition{Topic: catalog.FirstUserTopic - 1}
 var counterKind = coordinatorKind[counterRequest, counterAnswer]{
 	coordinatorTopic: coordinatorTopic{
 		topic: counterPartition.Topic, name: "__counter", partitions: 1, level: catalog.Groups,
-		newFold:      func() partitions.Fold { return &counterFold{} },
+		newFold:      func(*Limits) partitions.Fold { return &counterFold{} },
 		featureTitle: "counters", coordinatorTitle: "counter coordinator", topicTitle: "counter topic",
 	},
 	newCoordinator: func(fold partitions.Fold, _ Limits) coordinator[counterRequest, counterAnswer] {
@@ -104,7 +104,7 @@ func (c *counterCoordinator) Ask(n partitions.Request, req counterRequest, now p
 	if err != nil {
 		panic(err)
 	}
-	c.outbox = append(c.outbox, func(host counterHost) { host.propose(uint64(n), encoded) })
+	c.outbox = append(c.outbox, func(host counterHost) { host.propose(uint64(n), encoded, false) })
 }
 
 func (c *counterCoordinator) answer(n partitions.Request, resp counterAnswer) {

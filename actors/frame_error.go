@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 // An error travels as the numbers of the sentinels it unwraps to, with its text and what else is useful of it:
@@ -95,12 +96,22 @@ var sentinels = [...]error{
 	68: catalog.ErrInvalidRevocation,
 	69: catalog.ErrTooManyRevocations,
 	70: partitions.ErrNotCompacted,
+	71: partitions.ErrTransactionState,
+	72: partitions.ErrTransactionBusy,
+	73: partitions.ErrProducerMismatch,
+	74: partitions.ErrTooManyTransactions,
+	75: transactions.ErrInvalidID,
+	76: transactions.ErrUnknownID,
+	77: transactions.ErrInvalidTimeout,
+	78: groups.ErrUnstableOffsets,
 }
 
 // sentinelSince is the feature level from which on a number may travel: a broker that does not know one cannot read the whole answer.
 // 0: it always may.
 func sentinelSince(number int) id.Level {
 	switch {
+	case number >= 71:
+		return catalog.Transactions
 	case number >= 70:
 		return catalog.Compaction
 	case number >= 68:

@@ -121,7 +121,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 	elsewhere := fmt.Errorf("t16/0: %w", &partitions.NotLeaderError{Leader: 8, Term: 9})
 	compact := requestFrame(3, p, &compactRequest{}, 0)
 	setNumber(compact, 0x31)
-	return append(append(all, compactedFrames(p)...),
+	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p)),
 		namedFrame{"answer 1", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
 		namedFrame{"answer 1 of the catalog", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
 		namedFrame{"answer 1 refused", ask(askProduce).refused(elsewhere)},
@@ -301,7 +301,10 @@ func answerAgain(r frameReader) ([]byte, error) {
 	case askProducers:
 		all, refused, err := r.activeProducers()
 		return q.activeProducers(all, refused), err
-	case askCoordinate:
+	case askMark:
+		resp, err := markKind.decodeResponse(&r)
+		return markKind.encodeResponse(q, resp), err
+	case askCoordinate, askTransact:
 		refused, body := r.error(), r.bytes()
 		q.level = catalog.NewestLevel
 		return appendBytes(q.answerFrame(refused, 0), body), r.end("coordinated")

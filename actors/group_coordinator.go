@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
+	"troupe/partitions/transactions"
 )
 
 // askCoordinate is the number of requests to group coordinators, from feature level 2 on.
@@ -19,6 +20,16 @@ const askCoordinate = 9
 // An answer's error is one of package groups, one of a produce, or catalog.ErrLevel if the
 // cluster's feature level is too low.
 func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
+	if level := r.shared.level(); level < catalog.Transactions {
+		switch req := q.(type) {
+		case *groups.CommitInTransaction, *groups.EndTransaction:
+			done(q.Refuse(transactionKind.levelError(level)))
+			return func() {}
+		case *groups.FetchOffsets: // no offsets are pending, and older brokers know only this form
+			plain := *req
+			plain.Pending, q = groups.AwaitPending, &plain
+		}
+	}
 	return groupKind.send(r, q, done)
 }
 
@@ -28,12 +39,13 @@ var groupKind = coordinatorKind[groups.Request, groups.Answer]{
 		// Groups are stored in checkpoints, so the log holds only what a restart or a lagging replica
 		// needs. The largest batch is that of a group of the max size.
 		settings: map[string]string{"max.message.bytes": "4194304", "retention.bytes": "16777216"},
-		newFold:  func() partitions.Fold { return groups.NewFold() },
+		newFold:  func(*Limits) partitions.Fold { return groups.NewFold() },
 
 		featureTitle: "consumer groups", coordinatorTitle: "group coordinator", topicTitle: "consumer offsets topic",
 	},
 	newCoordinator: func(fold partitions.Fold, limits Limits) coordinator[groups.Request, groups.Answer] {
-		return &groupCoordinator{Coordinator: groups.NewCoordinator(fold.(*groups.Fold), limits.Groups)}
+		f := fold.(*groups.Fold)
+		return &groupCoordinator{Coordinator: groups.NewCoordinator(f, limits.Groups), fold: f}
 	},
 
 	number:        askCoordinate,
@@ -54,6 +66,7 @@ var groupKind = coordinatorKind[groups.Request, groups.Answer]{
 // groupCoordinator connects the coordinator of package groups to its host, metrics and status.
 type groupCoordinator struct {
 	*groups.Coordinator
+	fold *groups.Fold
 	// reported are the totals at the last report.
 	reported groups.Counts
 }
@@ -61,12 +74,15 @@ type groupCoordinator struct {
 func (c *groupCoordinator) flush(host coordinatorHost[groups.Request, groups.Answer]) bool {
 	out := c.Outbox()
 	for _, proposal := range out.Proposals {
-		host.propose(proposal.Number, proposal.Batch)
+		host.propose(proposal.Number, proposal.Batch, proposal.Reserve)
+	}
+	for _, e := range out.Enlists {
+		host.p.enlist(e, c.Enlisted)
 	}
 	for _, a := range out.Answers {
 		host.answer(a.Request, a.Answer)
 	}
-	return len(out.Proposals)+len(out.Answers) > 0
+	return len(out.Proposals)+len(out.Enlists)+len(out.Answers) > 0
 }
 
 func (c *groupCoordinator) report(m Meter) {
@@ -76,20 +92,27 @@ func (c *groupCoordinator) report(m Meter) {
 	}
 }
 
-func (c *groupCoordinator) describe(s *partitions.Status) { s.Groups, s.Members = c.Size() }
+func (c *groupCoordinator) describe(s *partitions.Status) {
+	s.Groups, s.Members = c.Size()
+	s.OpenTransactions, s.OldestTransaction = c.fold.OpenTransactions()
+}
 
 // isGroupWrite excludes joins and heartbeats: a member repeats them, and so learns their outcome.
 func isGroupWrite(req groups.Request) bool {
 	switch req.(type) {
-	case *groups.Leave, *groups.CommitOffsets, *groups.Delete, *groups.DeleteOffsets:
+	case *groups.Leave, *groups.CommitOffsets, *groups.Delete, *groups.DeleteOffsets,
+		*groups.CommitInTransaction, *groups.EndTransaction:
 		return true
 	}
 	return false
 }
 
 func isOffsetCommit(req groups.Request) bool {
-	_, ok := req.(*groups.CommitOffsets)
-	return ok
+	switch req.(type) {
+	case *groups.CommitOffsets, *groups.CommitInTransaction:
+		return true
+	}
+	return false
 }
 
 func maxGroupWait(req groups.Request, limits *Limits) time.Duration {
@@ -98,13 +121,15 @@ func maxGroupWait(req groups.Request, limits *Limits) time.Duration {
 		return limits.JoinWait
 	case *groups.Beat:
 		return min(time.Duration(req.Wait)*time.Millisecond, limits.JoinWait)
+	case *groups.CommitInTransaction: // its enlist may wait for markers
+		return transactions.MaxWait
 	}
 	return 0
 }
 
 func createsGroup(req groups.Request) bool {
 	switch req.(type) {
-	case *groups.ClassicJoin, *groups.Beat, *groups.CommitOffsets:
+	case *groups.ClassicJoin, *groups.Beat, *groups.CommitOffsets, *groups.CommitInTransaction, *groups.EndTransaction:
 		return true
 	}
 	return false

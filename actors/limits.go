@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"troupe/partitions/groups"
+	"troupe/partitions/transactions"
 )
 
 // Limits bound what one broker's actors hold, and how long they wait. Zero fields take their defaults.
@@ -67,6 +68,8 @@ type Limits struct {
 	JoinWait time.Duration // default 30 min
 	// Groups are those of the coordinators of consumer groups.
 	Groups groups.Limits
+	// Transactions are those of the transaction coordinators.
+	Transactions transactions.Limits
 	// ChunkedBytes bounds the snapshots and large batches that are queued for one other broker, and so
 	// the largest snapshot. ChunkedATick is how much of a snapshot leaves with each tick.
 	ChunkedBytes int // default 256 MiB

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/groups"
+	"troupe/partitions/transactions"
 )
 
 // Meter is told what the actors do, for whoever keeps count. Its methods are called from actors and from the pool, at the
@@ -25,19 +26,22 @@ type Meter interface {
 	CaughtUp(bytes, withheld int64)
 	// Coordinated tells what the coordinator of a partition's consumer groups has done since the last call for it.
 	Coordinated(added groups.Counts)
+	// Transacted reports the transactions that a coordinator has decided since the last call for it.
+	Transacted(added transactions.Counts)
 	// Restarted tells that a partition's log failed and closed, and will be opened again.
 	Restarted()
 }
 
 type unmetered struct{}
 
-func (unmetered) Counted(partitions.Counts) {}
-func (unmetered) Synced(time.Duration, int) {}
-func (unmetered) Read(time.Duration)        {}
-func (unmetered) Scrubbed(int64, bool)      {}
-func (unmetered) CaughtUp(int64, int64)     {}
-func (unmetered) Coordinated(groups.Counts) {}
-func (unmetered) Restarted()                {}
+func (unmetered) Counted(partitions.Counts)   {}
+func (unmetered) Synced(time.Duration, int)   {}
+func (unmetered) Read(time.Duration)          {}
+func (unmetered) Scrubbed(int64, bool)        {}
+func (unmetered) CaughtUp(int64, int64)       {}
+func (unmetered) Coordinated(groups.Counts)   {}
+func (unmetered) Transacted(transactions.Counts) {}
+func (unmetered) Restarted()                  {}
 
 // elapsed reads the stopwatch.
 func (s *shared) elapsed() time.Duration {

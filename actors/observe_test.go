@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/groups"
+	"troupe/partitions/transactions"
 )
 
 // tally is a meter that adds up.
@@ -49,6 +50,8 @@ func (y *tally) Scrubbed(bytes int64, damaged bool) {
 }
 
 func (y *tally) CaughtUp(int64, int64) {}
+
+func (*tally) Transacted(transactions.Counts) {}
 
 func (y *tally) Coordinated(c groups.Counts) {
 	y.coordinated.Rebalances += c.Rebalances

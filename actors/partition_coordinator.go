@@ -59,12 +59,14 @@ func (c typedCoordinator[Q, A]) flush(p *partition) bool {
 type coordinatorHost[Q coordinatorMessage[A], A coordinatorAnswer] struct{ p *partition }
 
 // propose appends a batch of commands to the log. Concluded gets the outcome under the same number.
-func (h coordinatorHost[Q, A]) propose(number uint64, batch []byte) {
+// With reserve, the batch is written even if the disk is below its reserve.
+func (h coordinatorHost[Q, A]) propose(number uint64, batch []byte, reserve bool) {
 	p := h.p
 	q := &proposalRequest{request: p.address.next(), proposal: number}
 	p.waiting[q.request] = q
 	p.life.replica.Produce(partitions.Produce{
 		Request: q.request, Batch: batch, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation,
+		Reserve: reserve,
 	}, p.seams.Clock.Now())
 }
 

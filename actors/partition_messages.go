@@ -233,6 +233,7 @@ func (p *partition) carryOutReplica() {
 	for _, kind := range collectingKinds {
 		kind.collect(p, out)
 	}
+	p.enlistBatches(out.Enlists)
 	for _, r := range out.Reads {
 		p.read(r)
 	}

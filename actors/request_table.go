@@ -30,6 +30,7 @@ func init() {
 		&manifestKind,
 		&chunkKind,
 		&recordDigestKind,
+		markKind.row(),
 	} {
 		addRequestKind(kind)
 	}

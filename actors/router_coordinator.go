@@ -27,9 +27,7 @@ func (k *coordinatorKind[Q, A]) send(r *Router, req Q, done func(A)) (giveUp fun
 	case state.Cluster == 0:
 		q.refuse(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
 	case state.Level < k.level:
-		q.refuse(fmt.Errorf("%s need feature level %d, but the cluster is at %d; "+
-			"run `troupe cluster status` to see what blocks the upgrade: %w",
-			k.featureTitle, k.level, state.Level, catalog.ErrLevel))
+		q.refuse(k.levelError(state.Level))
 	case k.createsTopic(req):
 		creation.await(r, q, w)
 	default:

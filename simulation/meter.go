@@ -5,6 +5,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/groups"
+	"troupe/partitions/transactions"
 )
 
 // meter is an actors.Meter that makes marks of what shows nowhere else.
@@ -33,6 +34,7 @@ func (meter) Read(time.Duration) {}
 func (meter) Scrubbed(int64, bool) {}
 
 // Restarted implements actors.Meter.
-func (meter) Coordinated(groups.Counts) {}
+func (meter) Coordinated(groups.Counts)   {}
+func (meter) Transacted(transactions.Counts) {}
 
 func (meter) Restarted() {}
