@@ -28,6 +28,8 @@ var apis = arrange(
 	initProducerAPI, produceAPI, fetchAPI, listOffsetsAPI, deleteRecordsAPI, compactAPI,
 	groupHeartbeatAPI, leaveGroupAPI, commitOffsetsAPI, groupOffsetsAPI, describeGroupAPI, listGroupsAPI, deleteGroupAPI, deleteGroupOffsetsAPI,
 	groupLagAPI,
+	initTransactionsAPI, endTransactionAPI, listTransactionsAPI, describeTransactionAPI, abortTransactionAPI,
+	abortPartitionTransactionAPI,
 	listUsersAPI, putUserAPI, deleteUserAPI, listRulesAPI, putRulesAPI, deleteRulesAPI,
 	listRevocationsAPI, revokeCertificatesAPI, unrevokeCertificatesAPI,
 	exportMetadataAPI, restoreUserAPI, restoreGroupAPI, restoreTopicAPI, restoreRecordsAPI, advanceRestoreAPI,

@@ -56,6 +56,9 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 			if c.version >= compactionVersion {
 				p.Compaction = compactionState(st, answer.Compacted)
 			}
+			if c.version >= describeTransactionsVersion {
+				p.Transactions = partitionTransactions(seen, st)
+			}
 			if r.Replicas && p.Compaction != nil {
 				s.describeReplicas(at, p, answer.Compacted, all.Done)
 				return

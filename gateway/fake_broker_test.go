@@ -13,6 +13,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 const (
@@ -530,4 +531,12 @@ func (b *fakeBroker) Describe(p id.Partition, done func(partitions.Status)) {
 func (b *fakeBroker) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
 	b.complete(func() { done(q.Refuse(partitions.ErrNotReady)) })
 	return func() {}
+}
+
+func (b *fakeBroker) Transact(q transactions.Request, done func(transactions.Answer)) {
+	done(q.Refuse(partitions.ErrNotReady))
+}
+
+func (b *fakeBroker) Mark(_ id.Partition, _ partitions.Marker, done func(partitions.MarkerAnswer)) {
+	done(partitions.MarkerAnswer{Err: partitions.ErrNotReady})
 }

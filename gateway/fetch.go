@@ -42,12 +42,14 @@ func (s *Session) responseBytes(r *protocol.FetchRequest) int {
 func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogView) {
 	f := exchange.FetchRequest{
 		Parts: make([]exchange.FetchPart, len(r.Partitions)), MaxBytes: s.fetchBytes(r), First: s.fetches, Hold: c.hold, Reserved: s.responseBytes(r),
+		Isolation: isolations[r.Isolation],
 	}
 	f.MinBytes = min(int(r.MinBytes), f.MaxBytes)
 	if wait := min(int(r.WaitMillis), s.limits.WaitMillis); wait > 0 && f.MinBytes > 0 && len(f.Parts) > 0 {
 		f.Until = s.broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
 	}
 	s.fetches++
+	limitHoles := c.version < isolationVersion && r.Form == protocol.FormBatch
 	for i := range r.Partitions {
 		w, p := &r.Partitions[i], &f.Parts[i]
 		p.Offset, p.MostBytes = w.Offset, f.MaxBytes
@@ -60,6 +62,9 @@ func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogV
 			continue
 		}
 		p.Partition = id.Partition{Topic: topic.ID, Number: w.Partition}
+		if limitHoles {
+			p.Offset = s.holes.start(p.Partition, w.Offset)
+		}
 	}
 	exchange.Start(s.broker, s.parking, f, func(f *exchange.Fetch, err error) {
 		if limit := (*exchange.LimitError)(nil); errors.As(err, &limit) {
@@ -67,7 +72,7 @@ func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogV
 			return
 		}
 		f.Recheck(seen, func(part int) string { return r.Partitions[part].Topic })
-		answer := fetchAnswer{Fetch: f, session: s, request: r, hold: c.hold}
+		answer := fetchAnswer{Fetch: f, session: s, request: r, hold: c.hold, limitHoles: limitHoles}
 		c.replyWith(answer.response)
 	})
 }

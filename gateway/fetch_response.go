@@ -17,6 +17,8 @@ type fetchAnswer struct {
 	session *Session
 	request *protocol.FetchRequest
 	hold    *exchange.Hold
+
+	limitHoles bool // see holeLimiter
 }
 
 // response makes the answer: cut to max_bytes, and in the form asked for. Records take memory of their own, which a fetch that waited must
@@ -27,11 +29,17 @@ func (f fetchAnswer) response() (protocol.Message, *protocol.Error) {
 	for i := range f.Parts {
 		asked, p := &f.request.Partitions[i], &f.Parts[i]
 		answer.Partitions[i] = protocol.FetchedPartition{
-			Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition, LogStart: p.LogStart, HighWatermark: p.HighWatermark, Term: p.Term,
-			NextOffset: p.Next, Batches: p.Batches, Err: f.session.readRefusal(subjectPartition(asked.Topic, asked.Partition), p.Err),
+			Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition, LogStart: p.LogStart, Term: p.Term,
+			HighWatermark: visibleEnd(f.request.Isolation, p.HighWatermark, p.Withheld),
+			StableOffset:  p.Withheld.StableOffset(p.HighWatermark), LogEnd: p.HighWatermark,
+			NextOffset: p.Next, Batches: hideMarkers(p.Batches),
+			Err: f.session.readRefusal(subjectPartition(asked.Topic, asked.Partition), p.Err),
 		}
 		if p.Partition.Topic != 0 {
 			answer.Partitions[i].TopicID = p.Partition.Topic
+		}
+		if f.limitHoles {
+			f.session.holes.limit(p, asked.Offset, &answer.Partitions[i])
 		}
 	}
 	if f.request.Form == protocol.FormRecords && f.Total() > 0 {

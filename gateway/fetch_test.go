@@ -50,8 +50,8 @@ func TestFetchReturnsWhatIsThere(t *testing.T) {
 	got := fetched(t, c.ask(r))
 	want := []protocol.FetchedPartition{
 		{Topic: "a", TopicID: 16, Partition: 0, Term: 7},
-		{Topic: "a", TopicID: 16, Partition: 1, Term: 7, HighWatermark: 5, NextOffset: 5},
-		{Topic: "b", TopicID: 17, Partition: 0, Term: 7, HighWatermark: 1, NextOffset: 1},
+		{Topic: "a", TopicID: 16, Partition: 1, Term: 7, HighWatermark: 5, StableOffset: 5, LogEnd: 5, NextOffset: 5},
+		{Topic: "b", TopicID: 17, Partition: 0, Term: 7, HighWatermark: 1, StableOffset: 1, LogEnd: 1, NextOffset: 1},
 	}
 	for i, values := range [][]string{nil, {"x-1", "x-2", "y-0", "y-1"}, {"z-0"}} {
 		if diff := cmp.Diff(values, valuesOf(t, &got[i], r.Partitions[i].Offset)); diff != "" {

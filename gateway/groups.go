@@ -7,6 +7,7 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
@@ -103,7 +104,7 @@ var commitOffsetsAPI = api{
 				return false
 			}
 		}
-		return true
+		return r.TransactionalID == "" || allowsTransaction(seen, catalog.OperationWrite, r.TransactionalID)
 	}),
 	size: sized(func(_ *Session, r *protocol.CommitOffsetsRequest, _ *catalog.State) int {
 		return answerBytes * len(r.Offsets)
@@ -115,6 +116,18 @@ var commitOffsetsAPI = api{
 // commitOffsets remembers how far a group has come, in those of the partitions that there are.
 func (s *Session) commitOffsets(c call, r *protocol.CommitOffsetsRequest, seen exchange.CatalogView) {
 	q := &groups.CommitOffsets{Group: r.Group, Member: r.Member, Instance: r.Instance, Epoch: r.Epoch}
+	var request groups.Request = q
+	if r.TransactionalID != "" {
+		if e := s.checkTransaction(seen, catalog.OperationWrite, r.TransactionalID); e != nil {
+			c.refuse(e)
+			return
+		}
+		pending := &groups.CommitInTransaction{
+			CommitOffsets: *q, Transaction: partitions.Transactional{ID: r.TransactionalID, Add: true},
+			Producer: r.Producer, ProducerEpoch: r.ProducerEpoch,
+		}
+		request, q = pending, &pending.CommitOffsets
+	}
 	answer := &protocol.CommitOffsetsResponse{Offsets: make([]protocol.GroupOffset, len(r.Offsets))}
 	asked := make([]*protocol.GroupOffset, 0, len(r.Offsets)) // in the order of q.Offsets
 	for i, o := range r.Offsets {
@@ -130,7 +143,7 @@ func (s *Session) commitOffsets(c call, r *protocol.CommitOffsetsRequest, seen e
 		})
 		asked = append(asked, told)
 	}
-	coordinate(s, c, r.Group, q, func(a *groups.Committed) {
+	coordinate(s, c, r.Group, request, func(a *groups.Committed) {
 		s.tell(asked, a.Errors)
 		now := s.broker.Now().Time
 		for _, told := range asked {

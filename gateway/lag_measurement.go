@@ -150,7 +150,7 @@ func (m *lagMeasurement) readOffsets() {
 		collect: func(p id.Partition, s partitions.Status) {
 			if s.Ready {
 				offsets := &r.topics[p.Topic].partitions[p.Number]
-				offsets.LogStart, offsets.HighWatermark = s.LogStart, s.HighWatermark
+				offsets.LogStart, offsets.HighWatermark = s.LogStart, s.Withheld.ReadableEnd(s.HighWatermark)
 			}
 		},
 	}

@@ -42,6 +42,7 @@ func (s *Session) listOffsets(c call, r *protocol.ListOffsetsRequest, seen excha
 		*listed = protocol.ListedOffset{
 			Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition, Offset: protocol.NoOffset,
 			Time: protocol.NoTimestamp, LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
+			StableOffset: protocol.NoOffset, LogEnd: protocol.NoOffset,
 		}
 		topic, err := seen.ResolveRecords(asked.Topic, asked.TopicID, asked.Partition)
 		if err != nil {
@@ -50,12 +51,16 @@ func (s *Session) listOffsets(c call, r *protocol.ListOffsetsRequest, seen excha
 			continue
 		}
 		listed.TopicID = topic.ID
-		question := partitions.ListOffsets{At: offsetsAt[asked.At], Time: asked.Time}
+		question := partitions.ListOffsets{At: offsetsAt[asked.At], Time: asked.Time, Isolation: isolations[r.Isolation]}
 		s.broker.ListOffsets(id.Partition{Topic: topic.ID, Number: asked.Partition}, question, func(a partitions.OffsetAnswer) {
 			listed.Err = s.readRefusal(subjectPartition(asked.Topic, asked.Partition), a.Err)
 			if a.Err == nil || a.Verified {
 				listed.Offset, listed.Time = a.Offset, a.Time
-				listed.LogStart, listed.HighWatermark, listed.Term = a.LogStart, a.HighWatermark, a.Term
+				listed.LogStart, listed.HighWatermark, listed.Term = a.LogStart, visibleEnd(r.Isolation, a.HighWatermark, a.Withheld), a.Term
+				listed.StableOffset, listed.LogEnd = a.Withheld.StableOffset(a.HighWatermark), a.HighWatermark
+				if listed.HighWatermark < a.HighWatermark && listed.Offset >= listed.HighWatermark {
+					listed.Offset, listed.Time = listed.HighWatermark, protocol.NoTimestamp // no readable record is there
+				}
 			}
 			all.Done()
 		})

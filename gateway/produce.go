@@ -21,7 +21,8 @@ var produceAPI = api{
 		for i := range r.Partitions {
 			last = max(last, r.Partitions[i].Partition)
 		}
-		return seen.Knows(r.Topic, r.TopicID, last)
+		return seen.Knows(r.Topic, r.TopicID, last) &&
+			(r.TransactionalID == "" || allowsTransaction(seen, catalog.OperationWrite, r.TransactionalID))
 	}),
 	size: sized(func(_ *Session, r *protocol.ProduceRequest, _ *catalog.State) int {
 		return answerBytes * len(r.Partitions)
@@ -37,6 +38,12 @@ const busyWait = 10 * time.Second
 // produce checks each batch and hands it to its partition's leader. Each partition succeeds or fails on its own. The answer is sent when all are
 // known.
 func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.CatalogView) {
+	if r.TransactionalID != "" {
+		if e := s.checkTransaction(seen, catalog.OperationWrite, r.TransactionalID); e != nil {
+			c.refuse(e)
+			return
+		}
+	}
 	topic, err := seen.ResolveWritable(r.Topic, r.TopicID)
 	if err != nil {
 		c.refuse(s.refusal(subject(r.Topic), err))
@@ -48,13 +55,15 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 	})
 	now := s.broker.Now()
 	deadline, admission := now.Elapsed+busyWait, s.shared.Admission(&s.limits, topic.Effective(), now.Time)
+	admission.Limits.AllowTransactional = true // admit has the better error
+	transaction := partitions.Transactional{ID: r.TransactionalID, Add: r.TransactionalID != ""}
 	for i := range r.Partitions {
 		wanted, produced := &r.Partitions[i], &told.Partitions[i]
 		*produced = protocol.ProducedPartition{
 			Partition: wanted.Partition, BaseOffset: protocol.NoOffset, AppendTime: protocol.NoTimestamp,
 			LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
 		}
-		checked, err := admit(&admission, seen, topic, r.Acks, wanted)
+		checked, err := admit(&admission, seen, topic, r, wanted)
 		if err != nil {
 			produced.Err = s.refuseBatch(r.Topic, wanted.Partition, err)
 			all.DonePart(exchange.Part{Topic: r.Topic, Number: wanted.Partition})
@@ -74,7 +83,9 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 		}
 		next := exchange.Append{
 			Partition: id.Partition{Topic: topic.ID, Number: wanted.Partition}, Deadline: deadline, Done: done,
-			Produce: partitions.Produce{Batch: checked, Acks: partitions.Acks(r.Acks), ExpectEnd: wanted.ExpectEnd},
+			Produce: partitions.Produce{
+				Batch: checked, Acks: partitions.Acks(r.Acks), ExpectEnd: wanted.ExpectEnd, Transaction: transaction,
+			},
 		}
 		if err := admission.Recompress(&next, c.hold, s.run); err != nil {
 			done(partitions.ProduceAnswer{Err: err})
@@ -93,11 +104,16 @@ func (s *Session) refuseBatch(topic string, number int32, err error) *protocol.E
 }
 
 // admit checks a batch, or builds it from single records, and returns it. Errors are sentinels of partitions and batch, or a *protocol.Error.
-func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *catalog.Topic, acks protocol.Acks, wanted *protocol.ProducePartition) ([]byte, error) {
+func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *catalog.Topic, r *protocol.ProduceRequest,
+	wanted *protocol.ProducePartition) ([]byte, error) {
 	if err := seen.Serves(topic, wanted.Partition); err != nil {
 		return nil, err
 	}
 	if wanted.Batch == nil {
+		if r.TransactionalID != "" {
+			return nil, fmt.Errorf("a request with a transactional_id needs a batch, not records: %w",
+				partitions.ErrInvalidBatch)
+		}
 		built, newest, err := build(&wanted.Records, admission)
 		if err == nil {
 			err = admission.CheckTimes(built, newest)
@@ -108,10 +124,14 @@ func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *cata
 	if err != nil {
 		return nil, err
 	}
-	if header.Idempotent() && acks != protocol.AcksQuorum {
+	if header.Transactional() != (r.TransactionalID != "") {
+		return nil, fmt.Errorf("a batch must be transactional if and only if the request has a transactional_id: %w",
+			partitions.ErrInvalidBatch)
+	}
+	if header.Idempotent() && r.Acks != protocol.AcksQuorum {
 		return nil, protocol.NewError(protocol.CodeInvalidRequest,
 			"topic %q partition %d: invalid acks %d: a batch with a producer ID requires acks -1 (quorum)",
-			topic.Name, wanted.Partition, acks)
+			topic.Name, wanted.Partition, r.Acks)
 	}
 	return wanted.Batch, nil
 }

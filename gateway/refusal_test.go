@@ -26,6 +26,11 @@ func TestEverySentinelHasACode(t *testing.T) {
 			want[name] = true
 		}
 	}
+	for _, file := range []string{"../partitions/transaction.go", "../partitions/transactions/request.go"} {
+		for _, name := range sentinels(t, file) {
+			want[name] = true
+		}
+	}
 	want[access.ErrNotAuthorized.Error()] = true
 	want[partitions.ErrNotCompacted.Error()] = true
 	seen := map[string]bool{}

@@ -13,6 +13,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 // right is one that a rule gives: an operation on the topic, the group or the cluster of these tests.
@@ -21,7 +22,8 @@ type right struct {
 	of catalog.ResourceType
 }
 
-var rightNames = map[catalog.ResourceType]string{catalog.ResourceTopic: "orders", catalog.ResourceGroup: "team", catalog.ResourceCluster: catalog.ClusterName}
+var rightNames = map[catalog.ResourceType]string{catalog.ResourceTopic: "orders", catalog.ResourceGroup: "team", catalog.ResourceCluster: catalog.ClusterName,
+	catalog.ResourceTransactionalID: "copier"}
 
 func (r right) rule() catalog.Rule {
 	return catalog.Rule{Resource: r.of, Pattern: catalog.PatternLiteral, Name: rightNames[r.of], Principal: "User:ann", Host: "*", Operation: r.op, Permission: catalog.PermissionAllow}
@@ -59,6 +61,7 @@ func everyRequest(t testing.TB) map[protocol.API]asked {
 	topic := func(op catalog.Operation) right { return right{op, catalog.ResourceTopic} }
 	group := func(op catalog.Operation) right { return right{op, catalog.ResourceGroup} }
 	cluster := func(op catalog.Operation) right { return right{op, catalog.ResourceCluster} }
+	transaction := func(op catalog.Operation) right { return right{op, catalog.ResourceTransactionalID} }
 	one := func(all ...right) [][]right { return [][]right{all} }
 	const read, write, describe, alter, remove = catalog.OperationRead, catalog.OperationWrite, catalog.OperationDescribe, catalog.OperationAlter, catalog.OperationDelete
 	offset := []protocol.GroupPartitions{{Topic: "orders", Partitions: []int32{0}}}
@@ -110,6 +113,13 @@ func everyRequest(t testing.TB) map[protocol.API]asked {
 		protocol.APIRestoreTopic:         {&protocol.RestoreTopicRequest{}, one(cluster(alter))},
 		protocol.APIRestoreRecords:       {&protocol.RestoreRecordsRequest{Topic: "orders"}, one(cluster(alter))},
 		protocol.APIAdvanceRestore:       {&protocol.AdvanceRestoreRequest{Topic: "orders"}, one(cluster(alter))},
+
+		protocol.APIInitTransactions:          {&protocol.InitTransactionsRequest{TransactionalID: "copier"}, one(transaction(write))},
+		protocol.APIEndTransaction:            {&protocol.EndTransactionRequest{TransactionalID: "copier"}, one(transaction(write))},
+		protocol.APIListTransactions:          {&protocol.ListTransactionsRequest{}, one(transaction(describe))},
+		protocol.APIDescribeTransaction:       {&protocol.DescribeTransactionRequest{TransactionalID: "copier"}, one(transaction(describe))},
+		protocol.APIAbortTransaction:          {&protocol.AbortTransactionRequest{TransactionalID: "copier"}, one(transaction(write))},
+		protocol.APIAbortPartitionTransaction: {&protocol.AbortPartitionTransactionRequest{Topic: "orders"}, one(cluster(alter))},
 	}
 }
 
@@ -123,6 +133,22 @@ func (b grouping) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp
 	}
 	done(a)
 	return func() {}
+}
+
+// Transact knows the transactional id "copier".
+func (b grouping) Transact(q transactions.Request, done func(transactions.Answer)) {
+	a := q.Refuse(nil)
+	switch a := a.(type) {
+	case *transactions.Initialized:
+		a.Writer = transactions.Writer{}
+	case *transactions.Ended:
+		a.Writer = transactions.Writer{}
+	case *transactions.Listed:
+		if q.At() == transactions.PartitionOf("copier") {
+			a.Transactions = []transactions.Transaction{{ID: "copier"}}
+		}
+	}
+	done(a)
 }
 
 // ruled returns a conversation of ann's, who has these rights and no others.
@@ -149,7 +175,9 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 	for i, a := range all {
 		sets = append(sets, []right{a})
 		for _, b := range all[:i] {
-			if a.of != b.of { // two of one kind say nothing that one does not
+			// Two of one kind say nothing that one does not. TestTransactionalWritesNeedTheID has the requests
+			// that need a transactional id and something else.
+			if a.of != b.of && a.of != catalog.ResourceTransactionalID && b.of != catalog.ResourceTransactionalID {
 				sets = append(sets, []right{a, b})
 			}
 		}
@@ -180,6 +208,9 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 			if l, ok := a.message.(*protocol.GroupLagResponse); ok {
 				got = len(l.Groups) > 0
 			}
+			if l, ok := a.message.(*protocol.ListTransactionsResponse); ok {
+				got = len(l.Transactions) > 0
+			}
 			if got != want {
 				t.Errorf("%s with the rights %v: allowed %v, want %v (%v)", v.Name, has, got, want, a.err)
 			}
@@ -207,7 +238,8 @@ func TestForbiddenLooksUnknown(t *testing.T) {
 // needed tells in words what a request takes.
 func needed(n access.Needs) string {
 	var all []string
-	for _, one := range []right{{n.Topic, catalog.ResourceTopic}, {n.Group, catalog.ResourceGroup}, {n.Cluster, catalog.ResourceCluster}} {
+	for _, one := range []right{{n.Topic, catalog.ResourceTopic}, {n.Group, catalog.ResourceGroup}, {n.Cluster, catalog.ResourceCluster},
+		{n.Transaction, catalog.ResourceTransactionalID}} {
 		if one.op != 0 {
 			all = append(all, one.String())
 		}

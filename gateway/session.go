@@ -25,6 +25,7 @@ type Session struct {
 	parking      *exchange.Parking
 	address      string // the client's, without its port
 	coordination exchange.Waits
+	holes        holeLimiter
 	send         func(Reply)
 	run          func(func())     // runs work that would hold up a completion of the broker
 	began        func() time.Time // when the first byte of the present frame came; may be nil

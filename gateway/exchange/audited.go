@@ -5,6 +5,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 // Audited returns a broker that tells the audit log of every change that one client makes to users, rules, topics and the cluster.
@@ -88,6 +89,31 @@ func (a *audited) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
 		if t := a.Catalog().Topics.At(p.Topic); t != nil && answer.Err == nil {
 			a.by.TellChange("compaction requested", "topic", string(t.Name), "partition", p.Number,
 				"point", int64(answer.Through))
+		}
+		done(answer)
+	})
+}
+
+func (a *audited) Transact(q transactions.Request, done func(transactions.Answer)) {
+	abort, ok := q.(*transactions.Abort)
+	if !ok {
+		a.Broker.Transact(q, done)
+		return
+	}
+	a.Broker.Transact(q, func(answer transactions.Answer) {
+		if answer.Refused() == nil {
+			a.by.TellChange("transaction aborted", "transactional_id", abort.ID,
+				"number", int64(answer.(*transactions.Ended).Number))
+		}
+		done(answer)
+	})
+}
+
+func (a *audited) Mark(p id.Partition, m partitions.Marker, done func(partitions.MarkerAnswer)) {
+	a.Broker.Mark(p, m, func(answer partitions.MarkerAnswer) {
+		if t := a.Catalog().Topics.At(p.Topic); t != nil && answer.Err == nil {
+			a.by.TellChange("orphaned transaction aborted", "topic", string(t.Name), "partition", p.Number,
+				"producer", int64(m.Producer), "number", int64(m.Number))
 		}
 		done(answer)
 	})

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
+	"troupe/partitions/transactions"
 )
 
 // Codes maps the sentinels of the rooms behind the gateway to codes. An error unwraps to one of them; the first match
@@ -87,6 +88,14 @@ var Codes = []struct {
 	{groups.ErrSubscribed, protocol.CodeTopicSubscribed},
 	{groups.ErrUnstableOffsets, protocol.CodeUnavailable}, // released clients retry it
 	{groups.ErrInvalidRequest, protocol.CodeInvalidRequest},
+
+	{transactions.ErrInvalidID, protocol.CodeInvalidTransactionalID},
+	{transactions.ErrUnknownID, protocol.CodeUnknownTransactionalID},
+	{transactions.ErrInvalidTimeout, protocol.CodeInvalidTransactionTimeout},
+	{partitions.ErrTransactionState, protocol.CodeTransactionState},
+	{partitions.ErrTransactionBusy, protocol.CodeTransactionBusy},
+	{partitions.ErrProducerMismatch, protocol.CodeProducerMismatch},
+	{partitions.ErrTooManyTransactions, protocol.CodeTooManyTransactions},
 
 	// What only the broker itself can cause.
 	{groups.ErrMemberNamed, protocol.CodeInternal},

@@ -293,11 +293,11 @@ func classify(err error) failure {
 		return failureNone
 	}
 	switch code, _ := CodeOf(err); code {
-	case protocol.CodeThrottled:
+	case protocol.CodeThrottled, protocol.CodeTransactionBusy:
 		return failureBusy
 	case protocol.CodeNotLeader, protocol.CodeStaleLeader, protocol.CodeNotReady:
 		return failureNoLeader
-	case protocol.CodeUnavailable, protocol.CodeDiskFull, protocol.CodeDamaged:
+	case protocol.CodeUnavailable, protocol.CodeDiskFull, protocol.CodeDamaged, protocol.CodeTooManyTransactions:
 		return failureUnavailable
 	case protocol.CodeOutcomeUnknown, protocol.CodeInternal:
 		return failureUnknown

@@ -56,6 +56,13 @@ const (
 	APIAdvanceRestore API = 55
 	APIGroupLag       API = 56
 	APICompact        API = 57
+
+	APIInitTransactions          API = 58
+	APIEndTransaction            API = 59
+	APIListTransactions          API = 60
+	APIDescribeTransaction       API = 61
+	APIAbortTransaction          API = 62
+	APIAbortPartitionTransaction API = 63
 )
 
 // apis is the one table of APIs, in the order of their numbers. Each exists in versions 1 to max.
@@ -77,20 +84,20 @@ var apis = []struct {
 	{APIClusterSettings, "ClusterSettings", 1, func() Message { return new(ClusterSettingsRequest) }, func() Message { return new(ClusterSettingsResponse) }},
 	{APICreateTopic, "CreateTopic", 2, func() Message { return new(CreateTopicRequest) }, func() Message { return new(CreateTopicResponse) }},
 	{APIDeleteTopic, "DeleteTopic", 1, func() Message { return new(DeleteTopicRequest) }, func() Message { return new(DeleteTopicResponse) }},
-	{APIDescribeTopic, "DescribeTopic", 7, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
+	{APIDescribeTopic, "DescribeTopic", 8, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
 	{APIAlterTopic, "AlterTopic", 2, func() Message { return new(AlterTopicRequest) }, func() Message { return new(AlterTopicResponse) }},
 	{APIAssignReplicas, "AssignReplicas", 1, func() Message { return new(AssignReplicasRequest) }, func() Message { return new(AssignReplicasResponse) }},
 	{APIRecoverPartition, "RecoverPartition", 1, func() Message { return new(RecoverPartitionRequest) }, func() Message { return new(RecoverPartitionResponse) }},
 	{APICompareReplicas, "CompareReplicas", 1, func() Message { return new(CompareReplicasRequest) }, func() Message { return new(CompareReplicasResponse) }},
 	{APIAddPartitions, "AddPartitions", 1, func() Message { return new(AddPartitionsRequest) }, func() Message { return new(AddPartitionsResponse) }},
 	{APIInitProducer, "InitProducer", 1, func() Message { return new(InitProducerRequest) }, func() Message { return new(InitProducerResponse) }},
-	{APIProduce, "Produce", 1, func() Message { return new(ProduceRequest) }, func() Message { return new(ProduceResponse) }},
-	{APIFetch, "Fetch", 1, func() Message { return new(FetchRequest) }, func() Message { return new(FetchResponse) }},
-	{APIListOffsets, "ListOffsets", 1, func() Message { return new(ListOffsetsRequest) }, func() Message { return new(ListOffsetsResponse) }},
+	{APIProduce, "Produce", 2, func() Message { return new(ProduceRequest) }, func() Message { return new(ProduceResponse) }},
+	{APIFetch, "Fetch", 2, func() Message { return new(FetchRequest) }, func() Message { return new(FetchResponse) }},
+	{APIListOffsets, "ListOffsets", 2, func() Message { return new(ListOffsetsRequest) }, func() Message { return new(ListOffsetsResponse) }},
 	{APIDeleteRecords, "DeleteRecords", 1, func() Message { return new(DeleteRecordsRequest) }, func() Message { return new(DeleteRecordsResponse) }},
 	{APIGroupHeartbeat, "GroupHeartbeat", 1, func() Message { return new(GroupHeartbeatRequest) }, func() Message { return new(GroupHeartbeatResponse) }},
 	{APILeaveGroup, "LeaveGroup", 1, func() Message { return new(LeaveGroupRequest) }, func() Message { return new(LeaveGroupResponse) }},
-	{APICommitOffsets, "CommitOffsets", 1, func() Message { return new(CommitOffsetsRequest) }, func() Message { return new(CommitOffsetsResponse) }},
+	{APICommitOffsets, "CommitOffsets", 2, func() Message { return new(CommitOffsetsRequest) }, func() Message { return new(CommitOffsetsResponse) }},
 	{APIGroupOffsets, "GroupOffsets", 1, func() Message { return new(GroupOffsetsRequest) }, func() Message { return new(GroupOffsetsResponse) }},
 	{APIDescribeGroup, "DescribeGroup", 1, func() Message { return new(DescribeGroupRequest) }, func() Message { return new(DescribeGroupResponse) }},
 	{APIListGroups, "ListGroups", 1, func() Message { return new(ListGroupsRequest) }, func() Message { return new(ListGroupsResponse) }},
@@ -113,6 +120,18 @@ var apis = []struct {
 	{APIAdvanceRestore, "AdvanceRestore", 1, func() Message { return new(AdvanceRestoreRequest) }, func() Message { return new(AdvanceRestoreResponse) }},
 	{APIGroupLag, "GroupLag", 1, func() Message { return new(GroupLagRequest) }, func() Message { return new(GroupLagResponse) }},
 	{APICompact, "Compact", 1, func() Message { return new(CompactRequest) }, func() Message { return new(CompactResponse) }},
+	{APIInitTransactions, "InitTransactions", 1, func() Message { return new(InitTransactionsRequest) },
+		func() Message { return new(InitTransactionsResponse) }},
+	{APIEndTransaction, "EndTransaction", 1, func() Message { return new(EndTransactionRequest) },
+		func() Message { return new(EndTransactionResponse) }},
+	{APIListTransactions, "ListTransactions", 1, func() Message { return new(ListTransactionsRequest) },
+		func() Message { return new(ListTransactionsResponse) }},
+	{APIDescribeTransaction, "DescribeTransaction", 1, func() Message { return new(DescribeTransactionRequest) },
+		func() Message { return new(DescribeTransactionResponse) }},
+	{APIAbortTransaction, "AbortTransaction", 1, func() Message { return new(AbortTransactionRequest) },
+		func() Message { return new(AbortTransactionResponse) }},
+	{APIAbortPartitionTransaction, "AbortPartitionTransaction", 1, func() Message { return new(AbortPartitionTransactionRequest) },
+		func() Message { return new(AbortPartitionTransactionResponse) }},
 }
 
 // String returns the API's name, or its number if it has none.

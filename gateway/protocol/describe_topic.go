@@ -60,6 +60,8 @@ type DescribedPartition struct {
 	// Compaction is the state of compaction on the replica that responded. It is nil if none did, or
 	// if the topic is not compacted and never was.
 	Compaction *CompactionState
+	// Transactions is nil if no transaction is open and the partition is readable to HighWatermark.
+	Transactions *PartitionTransactions
 }
 
 // DescribedReplica describes a replica that is assigned to a partition or is still a member of its
@@ -151,7 +153,13 @@ func (m *DescribeTopicResponse) decode(r *reader) {
 }
 
 func (p *DescribedPartition) encode(w *writer) {
-	w.fieldsWithCompaction(15, p.Compaction)
+	if p.Transactions == nil {
+		w.fieldsWithCompaction(15, p.Compaction)
+	} else {
+		w.fieldsWithCompaction(16, p.Compaction)
+		w.str("transactions")
+		w.put(p.Transactions.layout())
+	}
 	w.putInt("partition", int64(p.Partition))
 	w.putNode("leader", p.Leader)
 	w.putStr("role", p.Role)
@@ -212,6 +220,9 @@ func (p *DescribedPartition) decode(r *reader) {
 			p.Members = listOf[DescribedReplica](r, maxAnswers)
 		case "compaction":
 			p.Compaction = r.compaction()
+		case "transactions":
+			p.Transactions = new(PartitionTransactions)
+			r.get(p.Transactions.layout())
 		case "recoveries":
 			p.Recoveries = listOf[Recovery](r, maxAnswers)
 		default:

@@ -86,6 +86,14 @@ const (
 	CodeUpgradeNeeded      Code = 86
 	CodeInvalidRevocation  Code = 87
 	CodeTooManyRevocations Code = 88
+
+	CodeInvalidTransactionalID    Code = 90
+	CodeUnknownTransactionalID    Code = 91
+	CodeInvalidTransactionTimeout Code = 92
+	CodeTransactionState          Code = 93
+	CodeTransactionBusy           Code = 94
+	CodeProducerMismatch          Code = 95
+	CodeTooManyTransactions       Code = 96
 )
 
 // Outcome reports whether a failed request took effect.
@@ -209,7 +217,8 @@ var kinds = []ErrorKind{
 	{CodeUnknownProducer, "UNKNOWN_PRODUCER", false, NotDone,
 		"The partition has no state for this producer, and the batch is not the producer's first.", detailsNone},
 	{CodeFencedProducer, "FENCED_PRODUCER", false, NotDone,
-		"The partition has accepted a batch from a newer epoch of this producer.", detailsNone},
+		"The producer's epoch is out of date: another producer has taken over, or its transaction was aborted by a " +
+			"timeout or an administrator.", detailsNone},
 	{CodeInvalidBatch, "INVALID_BATCH", false, NotDone,
 		"The batch is malformed or fails its checksum, a record's timestamp is too far from the broker's clock, or a " +
 			"record for a compacted topic has no key. If a timestamp is too far in the future, the details give the " +
@@ -289,6 +298,21 @@ var kinds = []ErrorKind{
 	{CodeTooManyRevocations, "TOO_MANY_REVOCATIONS", false, NotDone,
 		"The cluster has reached its limit on certificate revocations. Remove the revocations of expired certificates.",
 		detailsNone},
+
+	{CodeInvalidTransactionalID, "INVALID_TRANSACTIONAL_ID", false, NotDone,
+		"The transactional id is empty, too long or not valid text.", detailsNone},
+	{CodeUnknownTransactionalID, "UNKNOWN_TRANSACTIONAL_ID", false, NotDone,
+		"The transactional id was never initialized, or it has expired.", detailsNone},
+	{CodeInvalidTransactionTimeout, "INVALID_TRANSACTION_TIMEOUT", false, NotDone,
+		"The transaction timeout is out of range. The message gives the range.", detailsNone},
+	{CodeTransactionState, "INVALID_TRANSACTION_STATE", false, NotDone,
+		"The request needs an open transaction, but there is none or it has ended differently.", detailsNone},
+	{CodeTransactionBusy, "TRANSACTION_BUSY", true, NotDone,
+		"The previous transaction of the transactional id is still ending.", detailsNone},
+	{CodeProducerMismatch, "PRODUCER_MISMATCH", false, NotDone,
+		"The producer id does not belong to the transactional id.", detailsNone},
+	{CodeTooManyTransactions, "TOO_MANY_TRANSACTIONS", false, NotDone,
+		"A limit on transactional ids or open transactions was reached. The message names it.", detailsNone},
 }
 
 // Kinds returns the table of errors, in the order of their codes. The caller must not change it.

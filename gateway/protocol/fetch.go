@@ -31,6 +31,7 @@ type FetchRequest struct {
 	MaxBytes   int32 // of batches, over all partitions; one batch is returned however large
 	WaitMillis int32
 	Form       Form
+	Isolation  Isolation
 }
 
 // FetchPartition is where to read one partition.
@@ -50,13 +51,17 @@ type FetchResponse struct {
 // FetchedPartition is what one partition had. Beside DAMAGED there may be batches or records: a quarantined partition returns
 // what verifies, marked.
 type FetchedPartition struct {
-	Topic         string
-	TopicID       id.TopicID
-	Partition     int32
-	Err           *Error
-	LogStart      id.Offset
+	Topic     string
+	TopicID   id.TopicID
+	Partition int32
+	Err       *Error
+	LogStart  id.Offset
+	// HighWatermark is the offset after the last record that the request's isolation level can read.
 	HighWatermark id.Offset
-	Term          id.Term
+	// StableOffset is the last stable offset. LogEnd is the offset after the last replicated record or
+	// marker. Without transactions, both equal HighWatermark.
+	StableOffset, LogEnd id.Offset
+	Term                 id.Term
 	// Batches are whole RecordBatch v2; the first may begin below the offset asked for. Only in FormBatch.
 	Batches [][]byte
 	// Records begin at the offset asked for. Only in FormRecords.
@@ -73,11 +78,12 @@ func (*FetchRequest) API() API { return APIFetch }
 func (*FetchResponse) API() API { return APIFetch }
 
 func (m *FetchRequest) encode(w *writer) {
-	w.fields(5)
+	w.fields(6)
 	w.putInt("min_bytes", int64(m.MinBytes))
 	w.putInt("max_bytes", int64(m.MaxBytes))
 	w.putInt("max_wait_ms", int64(m.WaitMillis))
 	w.putStr("form", m.Form.String())
+	w.putStr("isolation", m.Isolation.String())
 	w.putList("partitions", len(m.Partitions))
 	for _, p := range m.Partitions {
 		w.fields(5)
@@ -102,6 +108,8 @@ func (m *FetchRequest) decode(r *reader) {
 			m.WaitMillis = int32(r.int(0, maxInt32))
 		case "form":
 			m.Form = r.form()
+		case "isolation":
+			m.Isolation = r.isolation()
 		case "partitions":
 			m.Partitions, listed = listOf[FetchPartition](r, MaxPartitions), true
 		default:
@@ -152,10 +160,11 @@ func (m *FetchResponse) decode(r *reader) {
 }
 
 func (p *FetchedPartition) encode(w *writer) {
-	w.fields(10)
+	w.fields(12)
 	w.putPlace(p.Topic, p.TopicID, p.Partition)
 	w.putError(p.Err)
 	w.putBounds(p.LogStart, p.HighWatermark, p.Term)
+	w.putEnds(p.StableOffset, p.LogEnd)
 	w.putInt("next_offset", int64(p.NextOffset))
 	w.putList("batches", len(p.Batches))
 	for _, b := range p.Batches {
@@ -165,7 +174,7 @@ func (p *FetchedPartition) encode(w *writer) {
 }
 
 func (p *FetchedPartition) decode(r *reader) {
-	*p = FetchedPartition{LogStart: NoOffset, HighWatermark: NoOffset, NextOffset: NoOffset}
+	*p = FetchedPartition{LogStart: NoOffset, HighWatermark: NoOffset, LogEnd: NoOffset, NextOffset: NoOffset}
 	r.fields(func(key string) bool {
 		switch key {
 		case "error":
@@ -178,8 +187,10 @@ func (p *FetchedPartition) decode(r *reader) {
 		case "records":
 			p.Records = r.records()
 		default:
-			return r.place(key, &p.Topic, &p.TopicID, &p.Partition) || r.bounds(key, &p.LogStart, &p.HighWatermark, &p.Term)
+			return r.place(key, &p.Topic, &p.TopicID, &p.Partition) ||
+				r.bounds(key, &p.LogStart, &p.HighWatermark, &p.Term) || r.readEnds(key, &p.StableOffset, &p.LogEnd)
 		}
 		return true
 	})
+	defaultEnds(p.HighWatermark, &p.StableOffset, &p.LogEnd)
 }

@@ -56,7 +56,7 @@ type PartitionLag struct {
 	Partition     int32
 	Committed     id.Offset // NoOffset if there is no commit
 	LogStart      id.Offset // NoOffset if the partition's leader did not respond
-	HighWatermark id.Offset // NoOffset if the partition's leader did not respond
+	HighWatermark id.Offset // after the last committed record; NoOffset if the leader did not respond
 }
 
 // Lag returns the number of records that the group has yet to read, or -1 if that is unknown.

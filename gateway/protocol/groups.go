@@ -67,6 +67,11 @@ type CommitOffsetsRequest struct {
 	Instance string
 	Epoch    int32
 	Offsets  []OffsetCommit
+	// TransactionalID, if set, adds the offsets to the transaction of Producer and ProducerEpoch. They
+	// take effect when it commits.
+	TransactionalID string
+	Producer        id.Producer
+	ProducerEpoch   int16
 }
 
 // OffsetCommit is how far a group has come in a partition, as it says.

@@ -124,6 +124,9 @@ func (m *CommitOffsetsRequest) layout() []field {
 		textField("instance", &m.Instance),
 		intField("epoch", &m.Epoch, -1),
 		listField("offsets", &m.Offsets, MaxPartitions).required(),
+		textField("transactional_id", &m.TransactionalID),
+		intField("producer", &m.Producer, 0),
+		epochField("producer_epoch", &m.ProducerEpoch, 0),
 	}
 }
 

@@ -20,6 +20,7 @@ func (a OffsetAt) String() string { return offsetAtNames[a] }
 // ListOffsetsRequest asks for one offset of each of several partitions.
 type ListOffsetsRequest struct {
 	Partitions []OffsetPartition
+	Isolation  Isolation
 }
 
 // OffsetPartition asks one partition.
@@ -41,15 +42,19 @@ type ListOffsetsResponse struct {
 // Offset may still be set: a quarantined partition reports it from the data that passed
 // verification.
 type ListedOffset struct {
-	Topic         string
-	TopicID       id.TopicID
-	Partition     int32
-	Err           *Error
-	Offset        id.Offset
-	Time          id.Timestamp // timestamp of the record found, for a lookup by time
-	LogStart      id.Offset
+	Topic     string
+	TopicID   id.TopicID
+	Partition int32
+	Err       *Error
+	Offset    id.Offset
+	Time      id.Timestamp // timestamp of the record found, for a lookup by time
+	LogStart  id.Offset
+	// HighWatermark is the offset after the last record that the request's isolation level can read.
 	HighWatermark id.Offset
-	Term          id.Term
+	// StableOffset is the last stable offset. LogEnd is the offset after the last replicated record or
+	// marker. Without transactions, both equal HighWatermark.
+	StableOffset, LogEnd id.Offset
+	Term                 id.Term
 }
 
 // API returns APIListOffsets.
@@ -59,7 +64,8 @@ func (*ListOffsetsRequest) API() API { return APIListOffsets }
 func (*ListOffsetsResponse) API() API { return APIListOffsets }
 
 func (m *ListOffsetsRequest) encode(w *writer) {
-	w.fields(1)
+	w.fields(2)
+	w.putStr("isolation", m.Isolation.String())
 	w.putList("partitions", len(m.Partitions))
 	for _, p := range m.Partitions {
 		w.fields(5)
@@ -74,7 +80,17 @@ func (m *ListOffsetsRequest) encode(w *writer) {
 func (m *ListOffsetsRequest) decode(r *reader) {
 	*m = ListOffsetsRequest{}
 	listed := false
-	r.field("partitions", func() { m.Partitions, listed = listOf[OffsetPartition](r, MaxPartitions), true })
+	r.fields(func(key string) bool {
+		switch key {
+		case "isolation":
+			m.Isolation = r.isolation()
+		case "partitions":
+			m.Partitions, listed = listOf[OffsetPartition](r, MaxPartitions), true
+		default:
+			return false
+		}
+		return true
+	})
 	r.need(listed, "partitions")
 }
 
@@ -118,16 +134,17 @@ func (m *ListOffsetsResponse) decode(r *reader) {
 }
 
 func (p *ListedOffset) encode(w *writer) {
-	w.fields(9)
+	w.fields(11)
 	w.putPlace(p.Topic, p.TopicID, p.Partition)
 	w.putError(p.Err)
 	w.putInt("offset", int64(p.Offset))
 	w.putInt("time", int64(p.Time))
 	w.putBounds(p.LogStart, p.HighWatermark, p.Term)
+	w.putEnds(p.StableOffset, p.LogEnd)
 }
 
 func (p *ListedOffset) decode(r *reader) {
-	*p = ListedOffset{Offset: NoOffset, Time: NoTimestamp, LogStart: NoOffset, HighWatermark: NoOffset}
+	*p = ListedOffset{Offset: NoOffset, Time: NoTimestamp, LogStart: NoOffset, HighWatermark: NoOffset, LogEnd: NoOffset}
 	r.fields(func(key string) bool {
 		switch key {
 		case "error":
@@ -137,8 +154,10 @@ func (p *ListedOffset) decode(r *reader) {
 		case "time":
 			p.Time = r.timestamp()
 		default:
-			return r.place(key, &p.Topic, &p.TopicID, &p.Partition) || r.bounds(key, &p.LogStart, &p.HighWatermark, &p.Term)
+			return r.place(key, &p.Topic, &p.TopicID, &p.Partition) ||
+				r.bounds(key, &p.LogStart, &p.HighWatermark, &p.Term) || r.readEnds(key, &p.StableOffset, &p.LogEnd)
 		}
 		return true
 	})
+	defaultEnds(p.HighWatermark, &p.StableOffset, &p.LogEnd)
 }

@@ -211,6 +211,10 @@ func TestPageTellsDefaults(t *testing.T) {
 					if !errors.As(err, &wrong) || wrong.Path != path {
 						t.Errorf("%s left out: %v", name, err)
 					}
+				case "*none*": // the key is not sent if it has no value
+					if err != nil || lookup(tree(t, encodeBody(m)), r.key) != nil {
+						t.Errorf("%s left out: %v, %+v", name, err, m)
+					}
 				case "*either*": // the sample's first partition has a batch, and no records
 					if (err != nil) != (r.key == "partitions[].batch") {
 						t.Errorf("%s left out: %v", name, err)

@@ -19,6 +19,9 @@ type ProduceRequest struct {
 	TopicID    id.TopicID // 0: whichever the name means
 	Acks       Acks
 	Partitions []ProducePartition
+	// TransactionalID adds the batches to that id's transaction, and opens one if necessary. It must
+	// be set if and only if the batches are transactional.
+	TransactionalID string
 }
 
 // ProducePartition is what one partition is to get: Batch, or Records if Batch is nil.
@@ -57,7 +60,12 @@ func (*ProduceRequest) API() API { return APIProduce }
 func (*ProduceResponse) API() API { return APIProduce }
 
 func (m *ProduceRequest) encode(w *writer) {
-	w.fields(4)
+	if m.TransactionalID == "" {
+		w.fields(4)
+	} else {
+		w.fields(5)
+		w.putStr("transactional_id", m.TransactionalID)
+	}
 	w.putStr("topic", m.Topic)
 	w.putUint("topic_id", uint64(m.TopicID))
 	w.putInt("acks", int64(m.Acks))
@@ -73,6 +81,8 @@ func (m *ProduceRequest) decode(r *reader) {
 			m.Topic, named = r.str(), true
 		case "topic_id":
 			m.TopicID = r.topicID()
+		case "transactional_id":
+			m.TransactionalID = r.str()
 		case "acks":
 			m.Acks = Acks(r.int(-1, 1))
 		case "partitions":

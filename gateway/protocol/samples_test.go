@@ -116,7 +116,7 @@ func samples() []sample {
 			Inherited: map[string]string{"flush.ms": "1"}, LegacyPolicy: true, SettingsHidden: true, Compacted: true, PartitionCount: 2,
 			Settings: map[string]string{"retention.ms": "7d"},
 			Partitions: []DescribedPartition{{Partition: 1, Leader: node, Role: "leader", Ready: true, Term: 3, LogStart: 4, HighWatermark: 500,
-				Bytes: 9000, Segments: 2, Replicas: []id.Node{node}, Problem: "none really", Compaction: sampleCompaction(),
+				Bytes: 9000, Segments: 2, Replicas: []id.Node{node}, Problem: "none really", Transactions: samplePartitionTransactions(), Compaction: sampleCompaction(),
 				Assigned: 11, Settled: true, Members: []DescribedReplica{{Replica: 6, Node: node, Role: "voter", State: "behind", Match: 77, Lacks: 423, Compaction: sampleCompaction()}}, Recoveries: []Recovery{recovery}}}}},
 		{"CompareReplicasRequest", &CompareReplicasRequest{Topic: "orders", TopicID: 17, Partition: 3, From: 5, End: 900, Scope: CompareScopeCompacted, FromOffset: 40}},
 		{"CompareReplicasResponse", &CompareReplicasResponse{TopicID: 17, From: 5, Through: 80, End: 900, LogStart: 4, HighWatermark: 890, Offset: 70, Bytes: 4096,
@@ -124,7 +124,7 @@ func samples() []sample {
 			Replicas: []ComparedReplica{{Node: node, Replica: 6, Verdict: "differs", Index: 80, Offset: 70}, {Node: other, Replica: 7, Verdict: "uncompared", Offset: NoOffset, Reason: "away"}}}},
 		{"InitProducerRequest", &InitProducerRequest{}},
 		{"InitProducerResponse", &InitProducerResponse{Producer: 4000, Epoch: 1}},
-		{"ProduceRequest", &ProduceRequest{Topic: "orders", TopicID: 17, Acks: AcksLeader, Partitions: []ProducePartition{
+		{"ProduceRequest", &ProduceRequest{Topic: "orders", TopicID: 17, Acks: AcksLeader, TransactionalID: "copier", Partitions: []ProducePartition{
 			{Partition: 3, Batch: large, ExpectEnd: 70},
 			{Partition: 4, Records: sampleRecords(), ExpectEnd: NoOffset}}}},
 		{"ProduceResponse", &ProduceResponse{TopicID: 17, Partitions: []ProducedPartition{
@@ -133,17 +133,17 @@ func samples() []sample {
 				BaseOffset: NoOffset, AppendTime: NoTimestamp, LogStart: NoOffset, HighWatermark: NoOffset},
 			{Partition: 5, Err: &Error{Code: CodeInvalidBatch, Name: "INVALID_BATCH", Message: "late", Details: Details{Record: 3, LatestTime: 1700003600000}},
 				BaseOffset: NoOffset, AppendTime: NoTimestamp, LogStart: NoOffset, HighWatermark: NoOffset}}}},
-		{"FetchRequest", &FetchRequest{MinBytes: 2, MaxBytes: 65536, WaitMillis: 250, Form: FormRecords, Partitions: []FetchPartition{
+		{"FetchRequest", &FetchRequest{MinBytes: 2, MaxBytes: 65536, WaitMillis: 250, Form: FormRecords, Isolation: ReadUncommitted, Partitions: []FetchPartition{
 			{Topic: "orders", TopicID: 17, Partition: 3, Offset: 70, MaxBytes: 1000}}}},
 		{"FetchResponse", &FetchResponse{Partitions: []FetchedPartition{
-			{Topic: "orders", TopicID: 17, Partition: 3, LogStart: 1, HighWatermark: 75, Term: 2, Batches: [][]byte{large, []byte("small")}, NextOffset: 75},
+			{Topic: "orders", TopicID: 17, Partition: 3, LogStart: 1, HighWatermark: 75, StableOffset: 76, LogEnd: 80, Term: 2, Batches: [][]byte{large, []byte("small")}, NextOffset: 75},
 			{Topic: "orders", TopicID: 17, Partition: 4, LogStart: 1, HighWatermark: 43, Term: 2, Records: sampleRecords(), NextOffset: 43},
 			{Topic: "orders", TopicID: 17, Partition: 5, Err: sampleRange(), LogStart: 10, HighWatermark: 20, NextOffset: 5}}}},
-		{"ListOffsetsRequest", &ListOffsetsRequest{Partitions: []OffsetPartition{
+		{"ListOffsetsRequest", &ListOffsetsRequest{Isolation: ReadUncommitted, Partitions: []OffsetPartition{
 			{Topic: "orders", TopicID: 17, Partition: 3, At: OffsetAtTime, Time: 1700000000000},
 			{Topic: "orders", Partition: 4, At: OffsetEarliest, Time: NoTimestamp}}}},
 		{"ListOffsetsResponse", &ListOffsetsResponse{Partitions: []ListedOffset{
-			{Topic: "orders", TopicID: 17, Partition: 3, Offset: 60, Time: 1700000000001, LogStart: 1, HighWatermark: 75, Term: 2},
+			{Topic: "orders", TopicID: 17, Partition: 3, Offset: 60, Time: 1700000000001, LogStart: 1, HighWatermark: 75, StableOffset: 76, LogEnd: 80, Term: 2},
 			{Topic: "orders", Partition: 4, Err: NewError(CodeNotReady, "orders/4: opening"), Offset: NoOffset, Time: NoTimestamp, LogStart: NoOffset, HighWatermark: NoOffset}}}},
 		{"AlterTopicRequest", &AlterTopicRequest{Topic: "orders", TopicID: 17, Settings: map[string]string{"max.message.bytes": "2MiB"}, Unset: []string{"replicas"}}},
 		{"AlterTopicResponse", &AlterTopicResponse{TopicID: 17, SettingsHidden: true, Settings: map[string]string{"max.message.bytes": "2097152"}}},
@@ -164,6 +164,7 @@ func samples() []sample {
 		{"LeaveGroupRequest", &LeaveGroupRequest{Group: "billing", Members: []LeavingMember{{Member: "m1", Instance: "host-7"}}}},
 		{"LeaveGroupResponse", &LeaveGroupResponse{Members: []LeftMember{{Member: "m1", Instance: "host-7", Err: NewError(CodeUnknownMember, "m1: gone")}}}},
 		{"CommitOffsetsRequest", &CommitOffsetsRequest{Group: "billing", Member: "m1", Instance: "host-7", Epoch: 5,
+			TransactionalID: "copier", Producer: 1 << 52, ProducerEpoch: 3,
 			Offsets: []OffsetCommit{{Topic: "orders", TopicID: 17, Partition: 3, Offset: 41, Metadata: "half"}}}},
 		{"CommitOffsetsResponse", &CommitOffsetsResponse{Offsets: sampleGroupOffsets()}},
 		{"GroupOffsetsRequest", &GroupOffsetsRequest{Group: "billing", Partitions: sampleGroupPartitions()}},
@@ -182,6 +183,18 @@ func samples() []sample {
 		{"DeleteGroupResponse", &DeleteGroupResponse{}},
 		{"DeleteGroupOffsetsRequest", &DeleteGroupOffsetsRequest{Group: "billing", Partitions: sampleGroupPartitions()}},
 		{"DeleteGroupOffsetsResponse", &DeleteGroupOffsetsResponse{Offsets: sampleGroupOffsets()}},
+		{"InitTransactionsRequest", &InitTransactionsRequest{TransactionalID: "copier", TimeoutMillis: 10_000, Producer: 1 << 52, Epoch: 2}},
+		{"InitTransactionsResponse", &InitTransactionsResponse{Producer: 1 << 52, Epoch: 3}},
+		{"EndTransactionRequest", &EndTransactionRequest{TransactionalID: "copier", Producer: 1 << 52, Epoch: 3, Commit: true}},
+		{"EndTransactionResponse", &EndTransactionResponse{Producer: 1 << 52, Epoch: 4}},
+		{"ListTransactionsRequest", &ListTransactionsRequest{States: []string{"Ongoing"}, After: "billing"}},
+		{"ListTransactionsResponse", &ListTransactionsResponse{Transactions: []Transaction{sampleTransaction(nil)}, More: true}},
+		{"DescribeTransactionRequest", &DescribeTransactionRequest{TransactionalID: "copier"}},
+		{"DescribeTransactionResponse", &DescribeTransactionResponse{sampleTransaction(sampleGroupPartitions())}},
+		{"AbortTransactionRequest", &AbortTransactionRequest{TransactionalID: "copier", Number: 9}},
+		{"AbortTransactionResponse", &AbortTransactionResponse{AbortedTransaction{ID: "copier", Number: 9}}},
+		{"AbortPartitionTransactionRequest", &AbortPartitionTransactionRequest{Topic: "orders", TopicID: 17, Partition: 3, Number: 9}},
+		{"AbortPartitionTransactionResponse", &AbortPartitionTransactionResponse{AbortedTransaction{ID: "copier", Number: 9, Orphan: true}}},
 		{"ListUsersRequest", &ListUsersRequest{}},
 		{"ListUsersResponse", &ListUsersResponse{Users: []ListedUser{{User: "ann", Credentials: []ListedCredential{{Mechanism: "SCRAM-SHA-256", Iterations: 4096}}}}}},
 		{"PutUserRequest", &PutUserRequest{User: "ann", Credentials: []Credential{{Mechanism: "SCRAM-SHA-256", Iterations: 4096, Salt: []byte("salt"), SaltedPassword: Secret("key")}}}},
@@ -232,6 +245,19 @@ func sampleCompaction() *CompactionState {
 		Point: 400, Purged: 100, Settled: 200, End: 300, Records: 40, Bytes: 2000, Segments: 1,
 		Running: true, Percent: 60, LastPass: 1700000001000, LastMillis: 25, Waiting: "no disk space",
 	}
+}
+
+func sampleTransaction(partitions []GroupPartitions) Transaction {
+	return Transaction{
+		ID: "copier", State: "PrepareAbort", Producer: 1 << 52, Epoch: 3, Number: 9, TimeoutMillis: 10_000,
+		Started: 1700000000000, Updated: 1700000010000, Cause: "timeout", Coordinator: 0x99, Partitions: partitions,
+	}
+}
+
+func samplePartitionTransactions() *PartitionTransactions {
+	return &PartitionTransactions{StableOffset: 490, ReadableEnd: 488, Open: 2, Oldest: OpenTransaction{
+		ID: "copier", Producer: 1 << 52, Epoch: 3, Number: 9, First: 490, Started: 1700000000000,
+	}}
 }
 
 func sampleRevocations() []Revocation {

@@ -48,11 +48,16 @@ func (r *reader) topicID() id.TopicID { return id.TopicID(r.uint(math.MaxUint64)
 // some languages have no such numbers.
 
 func (w *writer) putNode(key string, n id.Node) {
+	w.str(key)
+	w.node(n)
+}
+
+func (w *writer) node(n id.Node) {
 	if n == 0 {
-		w.putStr(key, "")
+		w.str("")
 		return
 	}
-	w.putStr(key, n.String())
+	w.str(n.String())
 }
 
 func (r *reader) hex() uint64 {
