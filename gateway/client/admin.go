@@ -179,6 +179,9 @@ func (c *Client) DescribeCluster(ctx context.Context) (*protocol.DescribeCluster
 // A [FromOffset] position is treated like [FromStart]: the result's Offset is the log start offset.
 // For a quarantined partition, the result covers the intact part of the log and its Err has the
 // code DAMAGED.
+//
+// The end of a partition, and the result's HighWatermark, is the offset after the last record that
+// this client can read: see [WithUncommittedReads].
 func (c *Client) ListOffsets(ctx context.Context, topic string, at Position, partitions ...int32) ([]protocol.ListedOffset, error) {
 	t, err := c.topics.learn(ctx, topic)
 	if err != nil {
@@ -201,6 +204,12 @@ func (t *topic) numbers(chosen []int32) []int32 {
 // listOffsets asks until every partition has answered, the context ends or the request timeout is over. A partition whose
 // leader is not ready is asked again.
 func (c *Client) listOffsets(ctx context.Context, t *topic, at Position, numbers []int32) ([]protocol.ListedOffset, error) {
+	return c.listOffsetsAs(ctx, c.settings.isolation, t, at, numbers)
+}
+
+// listOffsetsAs is listOffsets for a given isolation level.
+func (c *Client) listOffsetsAs(ctx context.Context, isolation protocol.Isolation, t *topic, at Position,
+	numbers []int32) ([]protocol.ListedOffset, error) {
 	action := fmt.Sprintf("list offsets (%v) of topic %s", at, t.name)
 	listed := make([]protocol.ListedOffset, len(numbers))
 	missing := make([]int, len(numbers)) // indexes into numbers
@@ -209,7 +218,7 @@ func (c *Client) listOffsets(ctx context.Context, t *topic, at Position, numbers
 	}
 	deadline := time.Now().Add(c.settings.requestTimeout)
 	for attempt := 0; len(missing) > 0; attempt++ {
-		request, answer := new(protocol.ListOffsetsRequest), new(protocol.ListOffsetsResponse)
+		request, answer := &protocol.ListOffsetsRequest{Isolation: isolation}, new(protocol.ListOffsetsResponse)
 		for _, i := range missing[:min(len(missing), protocol.MaxPartitions)] {
 			kind, stamp := at.ask()
 			request.Partitions = append(request.Partitions, protocol.OffsetPartition{

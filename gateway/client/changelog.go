@@ -63,7 +63,7 @@ func newChangelog(c *Client, t *topic, partitions []int32, state changelogState)
 		}
 	}
 	l.ctx, l.stop = context.WithCancelCause(c.closing)
-	l.reader.over = l.ctx.Done()
+	l.reader.over, l.reader.isolation, l.reader.holes = l.ctx.Done(), protocol.ReadCommitted, true
 	l.addCursors(t, t.numbers(partitions))
 	return l, nil
 }
@@ -289,7 +289,7 @@ func (l *changelog) sync(ctx context.Context) error {
 	}
 	var ends []protocol.ListedOffset
 	if err == nil {
-		ends, err = l.client.listOffsets(ctx, t, FromEnd(), t.numbers(nil))
+		ends, err = l.client.listOffsetsAs(ctx, protocol.ReadCommitted, t, FromEnd(), t.numbers(nil))
 	}
 	for _, end := range ends {
 		if end.Err != nil { // the end of a quarantined replica can be too low

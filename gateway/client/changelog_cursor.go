@@ -17,7 +17,8 @@ import (
 //     the load began, because no older value of its key was served then. Otherwise the cursor must
 //     confirm, after the fetch, that the offset is not below Purged.
 //
-// A cursor that keeps up sees no missing offsets and needs no requests other than fetches.
+// Markers and aborted records leave such offsets too. They cannot be told apart, and are treated alike.
+// Without them, a cursor that keeps up sees no missing offsets and needs no requests other than fetches.
 type cursor struct {
 	topic  *topic
 	number int32
@@ -41,7 +42,7 @@ type cursor struct {
 
 // beginLoad moves the cursor to the start of a partition.
 func (c *cursor) beginLoad(p *protocol.DescribedPartition) {
-	c.next, c.target, c.loadEnd, c.settled = p.LogStart, p.HighWatermark, p.HighWatermark, 0
+	c.next, c.target, c.loadEnd, c.settled = p.LogStart, p.ReadableEnd(), p.HighWatermark, 0
 	if p.Compaction != nil {
 		c.settled = p.Compaction.Settled
 	}
@@ -82,6 +83,7 @@ func (c *cursor) examine(f *Fetched) cursorStep {
 		skipTo(gap.Next)
 		s.lost = s.lost || gap.Next > c.loadEnd
 	}
+	skipTo(f.Next)
 	return s
 }
 

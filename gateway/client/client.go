@@ -23,6 +23,8 @@ type Client struct {
 	expects  expects
 	reader   *reader
 
+	transactions *txSessions
+
 	mu     sync.Mutex
 	closed bool // no more goroutines may start
 }
@@ -45,6 +47,7 @@ func New(options ...Option) (*Client, error) {
 	c.budget = newBudget(int64(s.bufferBytes))
 	c.batches.New = func() any { return newProducerBatch(c.settings.codec) }
 	c.reader = newReader(c)
+	c.transactions = newTxSessions(c)
 	c.identity.token = make(chan struct{}, 1)
 	return c, nil
 }

@@ -181,7 +181,8 @@ func (c *connection) send(m protocol.Message, into protocol.Message, done func(e
 // sendTraced is send for a request of a trace; "" means none. earlier is the request with the partition's batch before this one, or nil: see sendQueue.
 func (c *connection) sendTraced(traceparent string, earlier *call, m protocol.Message, into protocol.Message, done func(error)) *call {
 	asked := &call{correlation: c.next.Add(1), into: into, done: done}
-	asked.frame = protocol.EncodeTracedRequest(c.version(m.API()), asked.correlation, m, traceparent)
+	version := max(c.version(m.API()), protocol.MinVersion(m)) // the broker refuses a version that it lacks
+	asked.frame = protocol.EncodeTracedRequest(version, asked.correlation, m, traceparent)
 	c.mu.Lock()
 	if c.calls == nil {
 		why := c.why

@@ -31,6 +31,12 @@
 // [Client.Records]. The client prefetches records; see [WithFetchBytes]. It ignores responses from
 // former leaders and from brokers with stale metadata.
 //
+// # Transactions
+//
+// [Client.Transact] writes records to any number of topics atomically. [Group.Transact] also commits
+// the offsets of consumed records, which gives exactly-once processing from topic to topic. Consumers
+// see only committed records, so the offsets that they see are not consecutive.
+//
 // # Compacted topics
 //
 // A topic with cleanup.policy=compact keeps the newest record of each key, so the offsets that

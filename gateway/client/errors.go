@@ -112,7 +112,10 @@ func (e *Error) Outcome() protocol.Outcome { return e.Cause.Outcome() }
 // effect twice.
 func Retriable(err error) bool {
 	var e *Error
+	var outcome *txError
 	switch {
+	case errors.As(err, &outcome):
+		return outcome.retriable()
 	case errors.As(err, &e):
 		return e.Retriable()
 	case errors.Is(err, ErrBufferFull), errors.Is(err, ErrDeliveryTimeout), errors.Is(err, ErrUnreachable):

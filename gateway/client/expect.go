@@ -45,6 +45,9 @@ func (x *expects) of(p id.Partition) *expect {
 // ProduceExpect always uses [AcksQuorum]. It retries, without creating duplicates, until it gets a
 // response, ctx is done or the delivery timeout expires. Calls for the same partition run one at a
 // time and are not ordered with respect to [Client.Produce].
+//
+// In a partition that transactions write to, end must count their markers and aborted records: use
+// the LogEnd of [Client.ListOffsets].
 func (c *Client) ProduceExpect(ctx context.Context, topic string, partition int32, end id.Offset, records ...*Record) error {
 	action := fmt.Sprintf("produce to %s/%d at offset %d", topic, partition, end)
 	t, err := c.topics.get(ctx, topic)

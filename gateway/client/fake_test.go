@@ -46,6 +46,8 @@ type fakeBroker struct {
 	onFetch    func()     // if not nil, called under mu before each fetch is served
 	describes  int
 	logins     *fakeLogins // nil: nobody is asked for one
+
+	coordinator *fakeCoordinator // nil for a broker without transactions
 }
 
 type fakeTopic struct {
@@ -259,6 +261,9 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 	b := s.broker
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if handled, connected := b.coordinator.handle(s, correlation, m); handled {
+		return connected
+	}
 	var answer protocol.Message
 	switch m := m.(type) {
 	case *protocol.HelloRequest:

@@ -21,17 +21,31 @@ type Fetched struct {
 	// Records are in offset order and continue from the partition's previous Fetched.
 	Records []Record
 	// LogStart and HighWatermark are the partition's log start offset and high watermark at the
-	// time of the latest fetch, or NoOffset if unknown.
+	// time of the latest fetch, or NoOffset if unknown. HighWatermark is the offset after the last
+	// record that this client can read, so it excludes open transactions and trailing markers.
 	LogStart, HighWatermark id.Offset
+	// StableOffset is the first offset of the oldest open transaction, or LogEnd if there is none.
+	// LogEnd is the offset after the last record or transaction marker, committed or not.
+	StableOffset, LogEnd id.Offset
+	// Next is the offset at which consumption continues. It can be more than one above the last
+	// record, because markers and aborted records have offsets too. The consumer has caught up if Next
+	// is at least HighWatermark; if only such offsets were missing, Records is empty.
+	Next id.Offset
 	// Gaps lists, in order, offset ranges that were skipped because their records were lost. A gap
 	// results from "troupe log repair" after corruption, or from "troupe partition recover" after
 	// the loss of a majority of the replicas. It can span far more offsets than the number of lost
-	// records. Consumption continues after the gap. Records that compaction removed are not a gap.
+	// records. Consumption continues after the gap. Records that compaction removed are not a gap,
+	// and neither are markers and aborted records.
 	Gaps []Gap
 	// Err is the error that followed Records, if any. If it is not Retriable, the client stops
 	// consuming the partition until Consume is called for it again. An example is
 	// OFFSET_OUT_OF_RANGE, whose details include the valid offset range.
 	Err error
+}
+
+// isNews reports whether a program that has consumed up to an offset needs to see f.
+func (f *Fetched) isNews(consumed id.Offset) bool {
+	return len(f.Records) > 0 || len(f.Gaps) > 0 || f.Err != nil || consumed < f.HighWatermark && f.HighWatermark <= f.Next
 }
 
 // A Gap is a range of offsets without records, from First up to but not including Next.

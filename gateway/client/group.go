@@ -22,7 +22,9 @@ import (
 // processed records are committed every second, before a partition is reassigned to another member,
 // and by [Group.Close].
 //
-// Poll, Records and Commit must not be called concurrently.
+// For exactly-once processing, consume with [Group.Transact] instead.
+//
+// Poll, Records, Commit and Transact must not be called concurrently.
 type Group struct {
 	client   *Client
 	name     string
@@ -44,6 +46,9 @@ type Group struct {
 	lost      []*progress          // partitions that GroupRevoked has yet to hear of
 	unread    []Fetched            // what was left when a loop over Records ended
 	interrupt context.CancelFunc   // ends a waiting heartbeat, because there is something to report
+
+	transactional bool // the last poll was by Transact, so only its commit makes records processed
+	inTransaction bool // Transact has polled and not yet returned
 }
 
 // A GroupOption configures a [Group]. Pass options to [Client.Group].
@@ -147,7 +152,7 @@ func (c *Client) Group(ctx context.Context, name string, topics []string, option
 	}
 	g.ctx, g.stop = context.WithCancelCause(c.closing)
 	g.reader = newReader(c)
-	g.reader.over = g.ctx.Done()
+	g.reader.over, g.reader.holes = g.ctx.Done(), true
 	again := func(err error) bool {
 		return askAgain(err) || s.instance != "" && errors.Is(err, protocol.CodeInstanceInUse)
 	}
@@ -193,7 +198,7 @@ func (g *Group) action(what string) string { return what + " group " + g.name }
 // them; the member resumes at the [GroupFrom] position. If a topic is deleted, its partitions are
 // revoked without an error.
 func (g *Group) Poll(ctx context.Context) Fetches {
-	if !g.settings.manual {
+	if g.setTransactional(false); !g.settings.manual {
 		g.mark()
 	}
 	return g.poll(ctx)
@@ -226,6 +231,7 @@ func (g *Group) poll(ctx context.Context) Fetches {
 // loop.
 func (g *Group) Records(ctx context.Context) iter.Seq2[*Record, error] {
 	return func(yield func(*Record, error) bool) {
+		g.setTransactional(false)
 		for {
 			fetches := g.poll(ctx)
 			for i := range fetches.Partitions {
@@ -263,6 +269,12 @@ func (g *Group) Records(ctx context.Context) iter.Seq2[*Record, error] {
 // Commit fails with UNKNOWN_MEMBER if a record's partition is no longer assigned to this member.
 // Another member may already be consuming that partition from the last committed offset.
 func (g *Group) Commit(ctx context.Context, records ...*Record) error {
+	g.mu.Lock()
+	inTransaction := g.inTransaction
+	g.mu.Unlock()
+	if inTransaction {
+		return fmt.Errorf("%s: %w", g.action("commit offsets of"), errInTransaction)
+	}
 	own := len(records) > 0 || g.mark()
 	for _, r := range records {
 		own = g.processed(r) && own

@@ -175,7 +175,11 @@ type place struct {
 func (g *Group) places(t *topic, all []*progress, numbers []int32) ([]place, error) {
 	request := &protocol.GroupOffsetsRequest{Group: g.name, Partitions: []protocol.GroupPartitions{{Topic: t.name, TopicID: t.id, Partitions: numbers}}}
 	answer := new(protocol.GroupOffsetsResponse)
-	if err := g.client.cluster.look(g.ctx, g.action("look up offsets of"), request, answer); err != nil {
+	// The request waits while a transaction has pending offsets. It must hold up neither the commits on
+	// its connection nor, with retries of its own, the release of other partitions.
+	if err := g.client.cluster.request(g.ctx, forGroup, "", request, answer); refused(err) {
+		return nil, explain(g.action("look up offsets of"), err)
+	} else if err != nil {
 		return nil, err
 	}
 	if len(answer.Offsets) != len(numbers) {

@@ -127,6 +127,9 @@ func (g *Group) recover(err error) bool {
 	case errors.Is(err, protocol.CodeUnknownMember):
 		g.lose()
 		g.member = rand.Text()
+	case errors.Is(err, protocol.CodeStaleMember) && g.transactional:
+		// Joining again would not show whether another member had the partitions in the meantime.
+		g.lose()
 	case errors.Is(err, protocol.CodeStaleMember):
 		g.epoch = 0 // the broker tells the newest
 	case permanent(err), refused && !refusal.Retriable && refusal.Code != protocol.CodeOutcomeUnknown:

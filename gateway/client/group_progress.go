@@ -82,11 +82,15 @@ func (g *Group) take() ([]Fetched, <-chan struct{}) {
 		if p == nil || p.stage != reads || topicIsGone(f.Err) && len(f.Records) == 0 {
 			return true
 		}
-		if n := len(f.Records); n > 0 {
-			p.handed = max(p.handed, f.Records[n-1].Offset+1)
-		}
-		for _, gap := range f.Gaps {
-			p.handed = max(p.handed, gap.Next)
+		before := p.handed
+		p.handed = max(p.handed, f.Next)
+		if !f.isNews(before) {
+			// Only markers and aborted records. If retention deleted them while the committed offset is
+			// below them, the next member would report a loss.
+			if p.done == before && !g.settings.manual && !g.transactional {
+				p.done = p.handed
+			}
+			return true
 		}
 		if errors.Is(f.Err, protocol.CodeOffsetOutOfRange) {
 			p.deleted = p.handed
@@ -111,7 +115,7 @@ func (g *Group) putBack(rest []Fetched, from int) {
 			continue
 		}
 		if len(f.Records) > 0 {
-			p.handed = f.Records[0].Offset
+			p.handed = min(p.handed, f.Records[0].Offset)
 		}
 		p.deleted = NoOffset // the error comes again
 		g.unread = append(g.unread, f)

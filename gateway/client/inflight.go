@@ -27,6 +27,8 @@ const mostInflight = 5
 //
 // A partition that has forgotten the producer leaves the same gap, but no batch fails: all are sent again under the new identity.
 //
+// A transaction cannot change its identity. There, the first batch that fails ends the producer.
+//
 // A batch that is too large for its topic is sent again in parts, which share its sequence numbers. In a batch with records dated too far ahead, only
 // those fail.
 type inflight struct {
@@ -103,7 +105,14 @@ func (f *inflight) turning() bool {
 	return leader != "" && leader != f.connection.address && f.producer.client.cluster.usable(leader)
 }
 
-func (f *inflight) idempotent() bool { return f.producer.client.settings.idempotent() }
+func (f *inflight) idempotent() bool { return f.acks() == protocol.AcksQuorum }
+
+func (f *inflight) acks() protocol.Acks {
+	if f.producer.tx != nil {
+		return protocol.AcksQuorum
+	}
+	return f.producer.client.settings.acks
+}
 
 func (f *inflight) deadline(born time.Time) time.Time {
 	return born.Add(f.producer.client.settings.deliveryTimeout)
@@ -153,6 +162,9 @@ func (f *inflight) send(b *producerBatch) {
 	}
 	ctx, cancel := context.WithDeadline(f.producer.client.closing, f.deadline(b.born))
 	defer cancel()
+	if tx := f.producer.tx; tx != nil {
+		defer context.AfterFunc(tx.ctx, cancel)()
+	}
 	err := f.prepare(ctx)
 	if err != nil && !refused(err) {
 		f.again = append([]*producerBatch{b}, f.again...)
@@ -176,8 +188,11 @@ func (f *inflight) send(b *producerBatch) {
 	}
 	f.sent = append(f.sent, b)
 	attempt, into := b.attempt, new(protocol.ProduceResponse)
-	request := &protocol.ProduceRequest{Topic: f.producer.topic, TopicID: f.producer.topicID, Acks: f.producer.client.settings.acks,
+	request := &protocol.ProduceRequest{Topic: f.producer.topic, TopicID: f.producer.topicID, Acks: f.acks(),
 		Partitions: []protocol.ProducePartition{{Partition: f.producer.number, Batch: b.bytes, ExpectEnd: protocol.NoOffset}}}
+	if tx := f.producer.tx; tx != nil {
+		request.TransactionalID = tx.id
+	}
 	b.asked = f.connection.sendTraced(b.trace, earlier, request, into, func(err error) {
 		a := answer{attempt: attempt, err: err, base: NoOffset}
 		switch {
@@ -205,6 +220,8 @@ func (f *inflight) prepare(ctx context.Context) error {
 		f.connection = conn
 	}
 	switch {
+	case f.producer.tx != nil:
+		f.identity = f.producer.tx.identity
 	case !f.idempotent():
 		f.identity = anonymous
 	case f.identity != identity{}:
@@ -237,7 +254,11 @@ func (f *inflight) build(b *producerBatch) error {
 		first = b.first
 	}
 	b.builder.ShareCompressor(&f.compressor)
-	bytes, err := b.builder.Build(f.identity.producer, f.identity.epoch, first)
+	encode := b.builder.Build
+	if f.producer.tx != nil {
+		encode = b.builder.BuildTransactional
+	}
+	bytes, err := encode(f.identity.producer, f.identity.epoch, first)
 	if err != nil {
 		return protocol.NewError(protocol.CodeInvalidBatch, "%v", err)
 	}
@@ -270,7 +291,11 @@ func (f *inflight) note(a answer) {
 func (f *inflight) settle() {
 	for len(f.sent) > 0 && f.sent[0].answered {
 		b := f.sent[0]
-		switch decideRetry(b.answer.err, b, f.idempotent()) {
+		decision := decideRetry(b.answer.err, b, f.idempotent())
+		if decision == sendRenewed && f.producer.tx != nil {
+			decision = failed
+		}
+		switch decision {
 		case delivered:
 			f.sent, f.trouble = f.sent[1:], nil
 			f.producer.finish(b, b.answer.base, nil)

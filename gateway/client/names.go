@@ -61,6 +61,12 @@ type (
 	Recovery                = protocol.Recovery
 	Rule                    = protocol.Rule
 	Secret                  = protocol.Secret
+
+	AbortedTransaction    = protocol.AbortedTransaction
+	GroupPartitions       = protocol.GroupPartitions
+	OpenTransaction       = protocol.OpenTransaction
+	PartitionTransactions = protocol.PartitionTransactions
+	Transaction           = protocol.Transaction
 )
 
 // Compression codecs, for use with [WithCompression].
@@ -160,4 +166,12 @@ const (
 	CodeLoginFailed        = protocol.CodeLoginFailed
 	CodeNotAuthorized      = protocol.CodeNotAuthorized
 	CodeUpgradeNeeded      = protocol.CodeUpgradeNeeded
+
+	CodeInvalidTransactionalID    = protocol.CodeInvalidTransactionalID
+	CodeUnknownTransactionalID    = protocol.CodeUnknownTransactionalID
+	CodeInvalidTransactionTimeout = protocol.CodeInvalidTransactionTimeout
+	CodeTransactionState          = protocol.CodeTransactionState
+	CodeTransactionBusy           = protocol.CodeTransactionBusy
+	CodeProducerMismatch          = protocol.CodeProducerMismatch
+	CodeTooManyTransactions       = protocol.CodeTooManyTransactions
 )

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"math"
 	"net"
 	"time"
 
@@ -21,26 +22,29 @@ type Option func(*settings)
 type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 type settings struct {
-	brokers         []string
-	name            string
-	dial            Dialer
-	dialTimeout     time.Duration
-	requestTimeout  time.Duration
-	acks            protocol.Acks
-	linger          time.Duration
-	batchBytes      int
-	bufferBytes     int
-	maxRecordBytes  int // has no effect below bufferBytes
-	codec           batch.Codec
-	deliveryTimeout time.Duration
-	trouble         func(topic string, partition int32, err error) // may be nil
-	fetchBytes      int
-	fetchWait       time.Duration
-	tls             *tls.Config // nil: no encryption
-	login           *login      // nil: none
-	mechanism       string
-	traceparent     func(context.Context) string // nil: no request belongs to a trace
-	wrong           error                        // of an invalid option; New returns it
+	brokers            []string
+	name               string
+	dial               Dialer
+	dialTimeout        time.Duration
+	requestTimeout     time.Duration
+	acks               protocol.Acks
+	linger             time.Duration
+	batchBytes         int
+	bufferBytes        int
+	maxRecordBytes     int // has no effect below bufferBytes
+	codec              batch.Codec
+	deliveryTimeout    time.Duration
+	trouble            func(topic string, partition int32, err error) // may be nil
+	fetchBytes         int
+	fetchWait          time.Duration
+	tls                *tls.Config // nil: no encryption
+	login              *login      // nil: none
+	mechanism          string
+	traceparent        func(context.Context) string // nil: no request belongs to a trace
+	isolation          protocol.Isolation
+	transactionalID    string // empty for temporary ids
+	transactionTimeout time.Duration
+	wrong              error // of an invalid option; New returns it
 }
 
 func defaults() settings {
@@ -58,6 +62,8 @@ func defaults() settings {
 		mechanism:       ScramSHA256,
 		fetchBytes:      1 << 20,
 		fetchWait:       500 * time.Millisecond,
+
+		transactionTimeout: time.Minute,
 	}
 }
 
@@ -126,6 +132,32 @@ func WithFetchBytes(n int) Option { return func(s *settings) { s.fetchBytes = n 
 // response. The default is 500 milliseconds.
 func WithFetchWait(d time.Duration) Option { return func(s *settings) { s.fetchWait = d } }
 
+// WithUncommittedReads makes consumers and [Client.ListOffsets] include the records of open and
+// aborted transactions, like Kafka's isolation.level=read_uncommitted. By default, and always in a
+// [Table], only committed records are read.
+func WithUncommittedReads() Option {
+	return func(s *settings) { s.isolation = protocol.ReadUncommitted }
+}
+
+// WithTransactionalID sets the id for the client's transactions, like Kafka's transactional.id. The
+// first transaction aborts any that an earlier client with this id has left open, and fences that
+// client: see [ErrFenced]. Use it if only one instance of a program may write. The client's
+// transactions then run one at a time, so they must not be nested.
+//
+// By default, the client generates ids that begin with "__temporary-". It reuses them, and brokers
+// remove them after 15 minutes without use. The user needs the write permission on the id, or on
+// that prefix.
+func WithTransactionalID(transactionalID string) Option {
+	return func(s *settings) { s.transactionalID = transactionalID }
+}
+
+// WithTransactionTimeout sets how long a transaction can stay open before the cluster aborts it. It
+// bounds how long a crashed program holds back consumers. The default is 1 minute, and brokers accept
+// up to 1 hour.
+func WithTransactionTimeout(d time.Duration) Option {
+	return func(s *settings) { s.transactionTimeout = d }
+}
+
 // WithTraceContext propagates trace context to brokers, so that the spans they export join the
 // caller's traces. The function returns the W3C traceparent of a context, or "" if there is none.
 // It is called for every produced record and every request, may be called concurrently, and must
@@ -175,6 +207,9 @@ func (s *settings) check() error {
 			ErrOption)
 	case s.acks != protocol.AcksQuorum && s.acks != protocol.AcksLeader && s.acks != protocol.AcksNone:
 		return fmt.Errorf("invalid acks %d: must be AcksQuorum, AcksLeader or AcksNone: %w", s.acks, ErrOption)
+	case s.transactionTimeout < time.Millisecond || s.transactionTimeout.Milliseconds() > math.MaxInt32:
+		return fmt.Errorf("invalid transaction timeout %v: must be between 1ms and 24 days: %w", s.transactionTimeout,
+			ErrOption)
 	case !s.codec.Known():
 		return fmt.Errorf("%w: %w", ErrOption, batch.ErrCodec)
 	case s.bufferBytes < s.batchBytes:
@@ -188,5 +223,3 @@ func (s *settings) check() error {
 
 // recordLimit returns the size of the largest record that the client accepts.
 func (s *settings) recordLimit() int { return max(s.bufferBytes, s.maxRecordBytes) }
-
-func (s *settings) idempotent() bool { return s.acks == protocol.AcksQuorum }

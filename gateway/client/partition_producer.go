@@ -24,6 +24,7 @@ type partitionProducer struct {
 	topic   string
 	topicID id.TopicID
 	number  int32
+	tx      *Tx           // nil outside transactions
 	wake    chan struct{} // capacity 1: something under mu has changed
 
 	mu      sync.Mutex
@@ -221,6 +222,9 @@ func (p *partitionProducer) waitingSince() time.Time {
 func (p *partitionProducer) state() (leader string, ended bool, why *protocol.Error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if gone := p.current.why.Load(); gone != nil && p.tx != nil && !p.ended {
+		p.ended, p.why = true, gone // a topic ends only its own producers
+	}
 	return p.current.leader(p.number), p.ended, p.why
 }
 

@@ -28,7 +28,8 @@ const (
 func FromStart() Position { return Position{kind: atStart} }
 
 // FromEnd returns the position after the newest acknowledged record (Kafka's "latest"). It is
-// resolved when the broker handles the request.
+// resolved when the broker handles the request. Unless [WithUncommittedReads] is set, it precedes the
+// records of all open transactions.
 func FromEnd() Position { return Position{kind: atEnd} }
 
 // FromOffset returns the position of the given offset.

@@ -20,18 +20,20 @@ import (
 // run in order, one at a time, so a callback that blocks stalls its partition. To produce from a
 // callback, use [Client.TryProduce].
 func (c *Client) Produce(ctx context.Context, r *Record, callback func(*Record, error)) error {
-	_, err := c.produce(ctx, r, callback, true)
+	_, err := c.produce(ctx, nil, r, callback, true)
 	return err
 }
 
 // TryProduce is like [Client.Produce] but returns [ErrBufferFull] instead of blocking when the
 // buffer is full. The first call for a topic may still block to fetch the topic's metadata.
 func (c *Client) TryProduce(ctx context.Context, r *Record, callback func(*Record, error)) error {
-	_, err := c.produce(ctx, r, callback, false)
+	_, err := c.produce(ctx, nil, r, callback, false)
 	return err
 }
 
-func (c *Client) produce(ctx context.Context, r *Record, callback func(*Record, error), patient bool) (*partitionProducer, error) {
+// produce buffers a record. tx is nil outside transactions.
+func (c *Client) produce(ctx context.Context, tx *Tx, r *Record, callback func(*Record, error),
+	patient bool) (*partitionProducer, error) {
 	if refusal := c.refuse(r); refusal != nil {
 		return nil, explain("produce to "+r.Topic, refusal)
 	}
@@ -44,7 +46,7 @@ func (c *Client) produce(ctx context.Context, r *Record, callback func(*Record, 
 		return nil, fmt.Errorf("produce to %s: buffer limit of %d bytes reached: %w", r.Topic, c.settings.bufferBytes,
 			ErrBufferFull)
 	}
-	p, err := c.place(ctx, r, callback, size)
+	p, err := c.place(ctx, tx, r, callback, size)
 	if err != nil {
 		c.budget.release(int64(size), 0)
 	}
@@ -52,7 +54,8 @@ func (c *Client) produce(ctx context.Context, r *Record, callback func(*Record, 
 }
 
 // place puts a record into its partition's batch. If the partitionProducer has ended, its topic was deleted, and place looks the name up again.
-func (c *Client) place(ctx context.Context, r *Record, callback func(*Record, error), size int) (*partitionProducer, error) {
+func (c *Client) place(ctx context.Context, tx *Tx, r *Record, callback func(*Record, error),
+	size int) (*partitionProducer, error) {
 	trace := c.settings.traceOf(ctx)
 	for {
 		t, err := c.topics.get(ctx, r.Topic)
@@ -64,6 +67,11 @@ func (c *Client) place(ctx context.Context, r *Record, callback func(*Record, er
 			return nil, err
 		}
 		p := t.producers[number]
+		if tx != nil {
+			if p, err = tx.producer(t, number); err != nil {
+				return nil, err
+			}
+		}
 		if err = p.append(t, r, callback, size, trace); err != errEnded && err != errMovedOn {
 			return p, err
 		}
@@ -92,7 +100,10 @@ func (t *topic) moveOn(from int32) {
 }
 
 // hurry wakes all producers, so that they send what lingers while the buffer is short.
-func (c *Client) hurry() { c.topics.eachProducer((*partitionProducer).nudge) }
+func (c *Client) hurry() {
+	c.topics.eachProducer((*partitionProducer).nudge)
+	c.transactions.eachProducer((*partitionProducer).nudge)
+}
 
 // ProduceSync sends records without lingering and waits until each has been delivered or has
 // failed. It returns the error of the first record that failed. Each record's Offset is set to its
@@ -127,7 +138,7 @@ func (c *Client) ProduceSync(ctx context.Context, records ...*Record) error {
 			settle(1, explain("produce to "+r.Topic, refusal))
 			continue
 		}
-		p, err := c.produce(ctx, r, func(_ *Record, err error) { settle(1, err) }, true)
+		p, err := c.produce(ctx, nil, r, func(_ *Record, err error) { settle(1, err) }, true)
 		if err != nil {
 			for _, left := range records[i:] {
 				left.Offset = NoOffset

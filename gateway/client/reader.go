@@ -13,10 +13,12 @@ import (
 // reader fetches ahead for every partition that is being read. One goroutine plans the fetches. Each fetch has a goroutine of its own, so a slow or
 // absent broker holds up only its own partitions. A partition is in one fetch at a time.
 type reader struct {
-	client   *Client
-	wake     chan struct{}   // capacity 1
-	over     <-chan struct{} // closed when the reader must end before the client; nil: never
-	decoders sync.Pool       // of *decoder
+	client    *Client
+	wake      chan struct{}   // capacity 1
+	over      <-chan struct{} // closed when the reader must end before the client; nil: never
+	decoders  sync.Pool       // of *decoder
+	isolation protocol.Isolation
+	holes     bool // collect also returns progress past offsets that have no record
 
 	mu       sync.Mutex
 	readings []*reading            // in the order of Consume
@@ -28,7 +30,7 @@ type reader struct {
 
 func newReader(c *Client) *reader {
 	return &reader{client: c, wake: make(chan struct{}, 1), whole: map[string]id.TopicID{}, more: make(chan struct{}),
-		decoders: sync.Pool{New: func() any { return new(decoder) }}}
+		isolation: c.settings.isolation, decoders: sync.Pool{New: func() any { return new(decoder) }}}
 }
 
 // read begins to read partitions; with whole, also those that are added to the topic later. It returns false after Close.
@@ -58,7 +60,8 @@ func (r *reader) read(t *topic, numbers []int32, offsets []id.Offset, whole bool
 
 // add begins to read a partition. The caller holds mu.
 func (r *reader) add(t *topic, number int32, from id.Offset) {
-	r.readings = append(r.readings, &reading{topic: t, number: number, next: from, ready: Fetched{LogStart: NoOffset, HighWatermark: NoOffset}})
+	r.readings = append(r.readings, &reading{topic: t, number: number, next: from, polledTo: from,
+		ready: Fetched{LogStart: NoOffset, HighWatermark: NoOffset, StableOffset: NoOffset, LogEnd: NoOffset}})
 }
 
 // addFrom begins to read the partitions from a number on that are not being read yet, from their beginnings. The caller holds mu.
@@ -103,7 +106,7 @@ func (r *reader) collect() ([]Fetched, <-chan struct{}) {
 	defer r.mu.Unlock()
 	var partitions []Fetched
 	for _, x := range r.readings {
-		if f, ok := x.polled(); ok {
+		if f, ok := x.polled(r.holes); ok {
 			partitions = append(partitions, f)
 		}
 	}
@@ -244,7 +247,8 @@ func (r *reader) request(group []*reading) *protocol.FetchRequest {
 	// The broker reserves this much while the fetch waits, and stops reading a connection whose budget is used up. Asking for more than these
 	// partitions may bring would hold up the other fetches.
 	most := min(fetchFrameBytes, len(group)*s.fetchBytes)
-	request := &protocol.FetchRequest{MinBytes: 1, MaxBytes: int32(most), WaitMillis: int32(s.fetchWait.Milliseconds())}
+	request := &protocol.FetchRequest{MinBytes: 1, MaxBytes: int32(most), WaitMillis: int32(s.fetchWait.Milliseconds()),
+		Isolation: r.isolation}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, x := range group {

@@ -39,12 +39,12 @@ func TestGapsAreTold(t *testing.T) {
 			t.Errorf("answer %d: news %v", i, news)
 		}
 	}
-	got, ok := r.polled()
+	got, ok := r.polled(false)
 	if diff := cmp.Diff([]Gap{{6, 10}, {12, 20}, {21, 40}}, got.Gaps); diff != "" || !ok || len(got.Records) != 6 || r.next != 40 {
 		t.Errorf("%d records, then at %d (-want +got):\n%s", len(got.Records), r.next, diff)
 	}
 	r.ready.Gaps = []Gap{{40, 50}} // alone it is news too
-	if _, ok := r.polled(); !ok {
+	if _, ok := r.polled(false); !ok {
 		t.Error("a gap is not polled")
 	}
 }

@@ -12,17 +12,18 @@ import (
 
 // reading is one partition that is being read. reader.mu guards it.
 type reading struct {
-	topic   *topic
-	number  int32
-	next    id.Offset // to fetch; earlier records are in ready or were returned
-	term    id.Term   // the highest seen: answers of a lower term come from a deposed leader
-	ready   Fetched   // what Poll has not returned yet
-	bytes   int       // of ready
-	busy    bool      // a fetch is under way
-	stopped bool      // an error has ended the reading
-	pause   time.Time // when the next fetch may begin
-	failed  int       // fetches without success in a row
-	served  uint64    // number of the last fetch that brought records, see reader.rounds
+	topic    *topic
+	number   int32
+	next     id.Offset // to fetch; earlier records are in ready or were returned
+	polledTo id.Offset // Next of the last Fetched that was returned
+	term     id.Term   // the highest seen: answers of a lower term come from a deposed leader
+	ready    Fetched   // what Poll has not returned yet
+	bytes    int       // of ready
+	busy     bool      // a fetch is under way
+	stopped  bool      // an error has ended the reading
+	pause    time.Time // when the next fetch may begin
+	failed   int       // fetches without success in a row
+	served   uint64    // number of the last fetch that brought records, see reader.rounds
 }
 
 // due tells whether the partition should be fetched now. If only its pause prevents that, it returns the pause's end.
@@ -36,15 +37,17 @@ func (r *reading) due(now time.Time, most int) (bool, time.Time) {
 	return true, time.Time{}
 }
 
-// polled takes what is ready; ok is false if there is nothing.
-func (r *reading) polled() (Fetched, bool) {
-	if len(r.ready.Records) == 0 && len(r.ready.Gaps) == 0 && r.ready.Err == nil {
+// polled takes what is ready, and reports whether there is anything. With holes, that includes
+// progress past offsets that have no record.
+func (r *reading) polled(holes bool) (Fetched, bool) {
+	r.ready.Next = r.next
+	if !r.ready.isNews(r.polledTo) && (!holes || r.next == r.polledTo) {
 		return Fetched{}, false
 	}
 	f := r.ready
 	f.Topic, f.Partition = r.topic.name, r.number
-	r.ready = Fetched{LogStart: f.LogStart, HighWatermark: f.HighWatermark}
-	r.bytes = 0
+	r.ready.Records, r.ready.Gaps, r.ready.Err = nil, nil, nil
+	r.bytes, r.polledTo = 0, r.next
 	return f, true
 }
 
@@ -53,12 +56,13 @@ type decoded struct {
 	records []Record
 	gaps    []Gap
 	bytes   int
+	from    id.Offset // the requested offset
 	next    id.Offset
 	err     error
 }
 
 // tells returns whether the fetch brought anything, such as an error.
-func (got decoded) tells() bool { return len(got.records)+len(got.gaps) > 0 || got.err != nil }
+func (got decoded) tells() bool { return got.next > got.from || got.err != nil }
 
 // emptyPause is the least time between a fetch that brought nothing and the next one. Mostly a broker lets such a fetch wait for much longer. Brokers
 // of the first release answer it at once after their clock was set back, and would be asked again and again without this pause.
@@ -72,7 +76,7 @@ type decoder struct {
 
 // decode makes records of an answer's batches, beginning at offset next.
 func (d *decoder) decode(p *protocol.FetchedPartition, next id.Offset) decoded {
-	got := decoded{next: next}
+	got := decoded{from: next, next: next}
 	if p.Err != nil && len(p.Batches) == 0 {
 		got.err = p.Err
 		return got
@@ -139,6 +143,7 @@ func (r *reading) take(p *protocol.FetchedPartition, got decoded, now time.Time)
 	r.term = max(r.term, p.Term)
 	if p.HighWatermark != protocol.NoOffset {
 		r.ready.LogStart, r.ready.HighWatermark = p.LogStart, p.HighWatermark
+		r.ready.StableOffset, r.ready.LogEnd = p.StableOffset, p.LogEnd
 	}
 	if len(r.ready.Records) == 0 {
 		r.ready.Records = got.records
@@ -148,7 +153,7 @@ func (r *reading) take(p *protocol.FetchedPartition, got decoded, now time.Time)
 	r.ready.Gaps = append(r.ready.Gaps, got.gaps...)
 	r.bytes += got.bytes
 	r.next = got.next
-	news = len(got.records)+len(got.gaps) > 0
+	news = got.next > got.from
 	if news {
 		r.failed = 0
 	}
