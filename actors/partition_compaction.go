@@ -179,7 +179,7 @@ func (p *partition) compactionCompleted() {
 // abortCompaction removes the job's output and ends it. cause is nil if the job was canceled.
 func (p *partition) abortCompaction(cause error) {
 	c, running := &p.compaction, p.compaction.job
-	if errors.Is(cause, partitions.ErrPoisoned) || final(cause) {
+	if errors.Is(cause, partitions.ErrPoisoned) || errors.Is(cause, partitions.ErrAbortedFile) || final(cause) {
 		p.fail(cause)
 		return
 	}

@@ -16,35 +16,37 @@ func (p *partition) read(r partitions.Read) {
 	if q, ok := p.waiting[r.Answer.Request].(*fetchRequest); ok {
 		q.reading = true
 	}
-	s, a := p.shared, r.Answer
+	s := p.shared
 	p.runJob(WorkRead, "read", func(j job) (err error) {
 		began := s.elapsed()
-		a.Batches, err = j.log.ReadBatches(r.From, r.Until, r.MaxBytes)
+		err = r.Run(j.log)
 		s.meter.Read(s.elapsed() - began)
 		return err
 	}, func(err error) {
+		if p.rebuildAborted(err) {
+			err = p.refusal()
+		}
+		a := r.Answer
 		a.Err, a.Verified = both(a.Err, err), a.Verified && err == nil
-		if len(a.Batches) == 0 && a.Err == nil {
-			a.Skip = r.Until
-		}
-		if n := len(a.Batches); n > 0 { // a pass may have ended meanwhile, and its batches end after Until
-			h, _ := batch.ParseHeader(a.Batches[n-1])
-			a.HighWatermark = max(a.HighWatermark, h.NextOffset())
-		}
 		a.Err = p.answerDamage(a.Err)
 		p.answerFetch(p.bounded(a))
 	})
 }
 
+// rebuildAborted restarts the replica if err says that a file of aborted ranges is unusable, because
+// opening the log rebuilds it. It reports whether it did.
+func (p *partition) rebuildAborted(err error) bool {
+	if !errors.Is(err, partitions.ErrAbortedFile) || !p.running() {
+		return false
+	}
+	p.fail(err)
+	return true
+}
+
 func (p *partition) search(q partitions.Search) {
-	s, a := p.shared, q.Answer
-	p.runJob(WorkRead, "search", func(j job) error {
-		at, stamp, found, err := q.Find(j.log, s.inflate.lend)
-		if found && err == nil {
-			a.Offset, a.Time, a.HighWatermark = at, stamp, max(a.HighWatermark, at+1)
-		}
-		return err
-	}, func(err error) {
+	s := p.shared
+	p.runJob(WorkRead, "search", func(j job) error { return q.Run(j.log, s.inflate.lend) }, func(err error) {
+		a := q.Answer
 		a.Err, a.Verified = p.answerDamage(both(a.Err, err)), a.Verified && err == nil
 		if a.Found() && p.phase == phaseServing {
 			a.Epoch = p.life.replica.EpochAt(a.Offset)

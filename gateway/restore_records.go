@@ -93,6 +93,10 @@ func (s *Session) restoredRange(r *protocol.RestoreRecordsRequest, level id.Leve
 			return nil, fmt.Errorf("the batch at offset %d is outside the expected offset range %d to %d: %w",
 				h.BaseOffset, at, r.Next, partitions.ErrInvalidBatch)
 		}
+		if h.Records == 0 {
+			// Without a timestamp the batch would count as written now, for retention and searches by time.
+			batch.StampNewest(b, 0)
+		}
 		extend(h.BaseOffset, nil)
 		extend(h.NextOffset(), b)
 	}

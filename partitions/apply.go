@@ -108,7 +108,7 @@ func (a *applied) moveStart(e Entry) error {
 
 // apply takes committed entries, in order, each once.
 func (r *Replica) apply(entries []*pb.Entry) {
-	before := r.applied.next
+	next, stable := r.applied.next, r.applied.stable()
 	for _, raw := range entries {
 		e := fromRaft(raw)
 		if e.Index != r.applied.index+1 {
@@ -119,7 +119,7 @@ func (r *Replica) apply(entries []*pb.Entry) {
 		}
 		r.applyEntry(e)
 	}
-	if r.applied.next > before {
+	if r.applied.next > next || r.applied.stable() > stable {
 		r.wake() // before anything leaves the tail: who waits at the end is served from memory
 	}
 	r.log.tail.evict(r.applied.index)
@@ -133,6 +133,9 @@ func (r *Replica) applyEntry(e Entry) {
 	base, start, nodes, configuration := a.next, a.logStart, a.nodes, a.configuration
 	if err := a.step(e); err != nil {
 		panic(&InvariantError{"a committed entry must apply without error", err, nil})
+	}
+	if len(a.aborted) > 0 {
+		r.indexAborted()
 	}
 	switch e.Type {
 	case EntryEmpty:
@@ -201,6 +204,7 @@ func (r *Replica) CheckpointSaved(index id.Index) {
 	}
 	r.checkpoint.saved, r.checkpoint.pending = max(index, r.checkpoint.saved), 0 // a snapshot may have come meanwhile
 	r.counts.Checkpoints++
+	r.aborted.saved(index)
 	r.considerTrim()
 	r.considerCheckpoint()
 }
@@ -222,6 +226,7 @@ func (r *Replica) considerCheckpoint() {
 	}
 	c.pending, c.start = r.applied.index, r.applied.logStart
 	made := r.applied.checkpoint()
+	made.Aborted = r.aborted
 	if r.fold != nil {
 		made.Fold = r.fold.Snapshot()
 	}

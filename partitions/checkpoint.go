@@ -30,6 +30,8 @@ type Checkpoint struct {
 
 	// Transactions is nil if the partition never had a transaction.
 	Transactions *TransactionState
+	// Aborted is this replica's own, and is empty in a base or a snapshot.
+	Aborted AbortedRanges
 }
 
 // Configuration is raft's whole ConfState: who votes and who only listens. Every list is sorted.

@@ -17,6 +17,7 @@ import (
 //	1 compaction     CompactionPoint | count u32 | count × { offset i64, time i64 }
 //	2 required end   offset i64
 //	3 transactions   see TransactionState
+//	4 aborted        see aborted_codec.go
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
 	encode func(c *Checkpoint, dst []byte) []byte
@@ -28,6 +29,7 @@ var sections = [...]section{
 	1: {encodeCompaction, decodeCompaction},
 	2: {encodeRequiredEnd, decodeRequiredEnd},
 	3: {encodeTransactions, decodeTransactions},
+	4: {encodeAborted, decodeAborted},
 }
 
 // encodeSections returns the checkpoint's sections, or nil if it has none.

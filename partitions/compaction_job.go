@@ -3,6 +3,7 @@ package partitions
 import (
 	"math"
 
+	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
@@ -73,6 +74,7 @@ type logSource struct {
 	from        id.Offset // the first offset that is needed
 	first, last id.Index
 	next        id.Index
+	aborted     AbortedRanges
 }
 
 // open skips the segments that are already compacted, and returns the size of the rest.
@@ -112,6 +114,29 @@ func (s *logSource) Next(maxBytes int) (all []compaction.Entry, err error) {
 				all = append(all, compaction.Entry{First: span.First, Next: span.Next})
 			}
 		}
+		if err := s.omitUncommitted(all); err != nil {
+			return nil, err
+		}
 	}
 	return all, nil
+}
+
+// omitUncommitted replaces markers and aborted batches by holes. A pass ends at or below the stable
+// offset, so the outcome of every batch that it uses is known.
+func (s *logSource) omitUncommitted(entries []compaction.Entry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	aborted, err := s.aborted.overlapping(AbortedStoreOf(s.log), entries[0].First, entries[len(entries)-1].Next)
+	if err != nil {
+		return err
+	}
+	for i := range entries {
+		if e := &entries[i]; e.Batch != nil {
+			if h, _ := batch.ParseHeader(e.Batch); h.Control() || aborted.covers(&h) {
+				e.Batch = batch.Hole(e.First, e.Next)
+			}
+		}
+	}
+	return nil
 }

@@ -61,8 +61,8 @@ func (r *Replica) Compacts() bool {
 		r.compactor.manifest.Through > 0
 }
 
-// Compact asks the leader to compact all records that min.compaction.lag.ms allows, whatever the
-// dirty ratio. The answer comes through an Outbox when the point is applied.
+// Compact asks the leader to compact all records below the stable offset that min.compaction.lag.ms
+// allows, whatever the dirty ratio. The answer comes through an Outbox when the point is applied.
 func (r *Replica) Compact(q Request) {
 	err := r.serving()
 	if err == nil && (!r.options.Settings.Compaction.Enabled || r.compactor.store == nil) {
@@ -198,13 +198,13 @@ func (r *Replica) plan(now Moment, agreed bool) {
 	p := CompactionPlan{
 		Settings: s, term: r.term, now: r.Believe(now).Time, previous: l.previous, requests: l.requests,
 		dirty: logSource{log: r.options.Log, from: max(point.Through, r.applied.logStart), first: r.log.first, last: r.applied.index},
-		clean: c.manifest.Bytes(), logBytes: r.options.Log.Size().Bytes, purged: point.Purged,
+		clean: c.manifest.Bytes(), logBytes: r.options.Log.Size().Bytes, purged: point.Purged, stable: r.applied.stable(),
 	}
 	if agreed {
 		p.purged = max(p.purged, r.applied.compaction.purgeable(p.now, s.DeleteRetention))
 	}
 	p.purges = p.purged > point.Purged && c.manifest.Purges(p.purged)
-	due := p.dirty.from < r.applied.next && (p.now >= l.next.time || p.logBytes >= l.next.logBytes || r.log.first != l.first)
+	due := p.dirty.from < p.stable && (p.now >= l.next.time || p.logBytes >= l.next.logBytes || r.log.first != l.first)
 	if due || p.purges || len(p.requests) > 0 {
 		started := p
 		l.first, l.next = r.log.first, planTrigger{}

@@ -30,6 +30,7 @@ type CompactionPlan struct {
 	previous id.Timestamp // when this leader last chose a point
 	requests []Request    // that force a pass
 	dirty    logSource    // from the first offset that is not compacted or being compacted
+	stable   id.Offset    // no point may lie above it
 	clean    int64        // bytes of the compacted segments
 	logBytes int64        // LogSize.Bytes
 	purged   id.Offset    // how far tombstones may be removed
@@ -68,6 +69,9 @@ func (p *CompactionPlan) Run(log Log) error {
 	if err != nil || !found {
 		p.next = planTrigger{math.MaxInt64, p.logBytes + 1}
 		return err
+	}
+	if oldest.next > p.stable {
+		return nil // plan again as soon as the stable offset has passed it
 	}
 	deadline := after(oldest.time, s.MaxLag)
 	forced := len(p.requests) > 0 || p.now >= deadline
@@ -162,7 +166,7 @@ func batchAtOrBefore(log Log, index id.Index, oldest loggedBatch) (loggedBatch, 
 
 func (p *CompactionPlan) eligible(log Log, b loggedBatch) (bool, error) {
 	switch age := max(0, int64(p.now-b.time)); {
-	case age < p.Settings.MinLag:
+	case age < p.Settings.MinLag || b.next > p.stable:
 		return false, nil
 	case len(p.requests) > 0 || age >= p.Settings.grace():
 		return true, nil

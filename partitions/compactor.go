@@ -95,8 +95,10 @@ func (r *Replica) StartPass() *CompactionJob {
 		return nil
 	}
 	c.job = &CompactionJob{
-		store:  c.store,
-		source: &logSource{log: r.options.Log, from: r.firstDirty(), first: r.log.first, last: r.applied.index},
+		store: c.store,
+		source: &logSource{
+			log: r.options.Log, from: r.firstDirty(), first: r.log.first, last: r.applied.index, aborted: r.aborted,
+		},
 		options: compaction.Options{
 			Partition: r.options.Partition, From: c.manifest, Files: c.store, Limits: r.limits.Compaction,
 			Start: r.applied.logStart, Through: point.Through, Purged: point.Purged,

@@ -3,11 +3,14 @@ package partitions
 import (
 	"fmt"
 	"time"
+
+	"troupe/partitions/id"
 )
 
 // Fetch answers with committed batches, or parks the request until there are some, its time is over, or leadership is
 // lost. What the tail does not hold goes out as a Read. Errors in the answer: ErrNotLeader, ErrNotReady, ErrThrottled,
-// ErrDamaged, or a RangeError. now is the monotonic clock's: see Moment.
+// ErrDamaged, or a RangeError. ReadCommitted stops at the stable offset, and returns a batch.Hole in
+// place of aborted batches. now is the monotonic clock's: see Moment.
 func (r *Replica) Fetch(f Fetch, now time.Duration) {
 	if err := r.serving(); err != nil {
 		r.answerFetch(f, nil, err)
@@ -22,7 +25,7 @@ func (r *Replica) Fetch(f Fetch, now time.Duration) {
 			r.applied.compaction.Settled, ErrNotReady))
 		return
 	}
-	if f.Offset < r.applied.next {
+	if f.Offset < r.readEnd(f.Isolation) {
 		r.read(f)
 		return
 	}
@@ -37,28 +40,39 @@ func (r *Replica) Fetch(f Fetch, now time.Duration) {
 	r.parked = append(r.parked, f)
 }
 
-// read answers a fetch below the high watermark.
+// readEnd returns the offset below which a read may return records.
+func (r *Replica) readEnd(i Isolation) id.Offset {
+	if i == ReadUncommitted {
+		return r.applied.next
+	}
+	return r.applied.stable()
+}
+
+// read answers a fetch below its readEnd.
 func (r *Replica) read(f Fetch) {
-	if batches, ok := r.cachedBatches(f); ok {
+	until := r.readEnd(f.Isolation)
+	if batches, ok := r.cachedBatches(f, until); ok {
 		r.counts.TailFetches++
 		r.answerFetch(f, batches, nil)
 		if len(batches) == 0 { // a recorded gap reaches to the end
-			r.outbox.Fetched[len(r.outbox.Fetched)-1].Skip = r.applied.next
+			r.outbox.Fetched[len(r.outbox.Fetched)-1].Skip = until
 		}
 		return
 	}
 	r.counts.Fetches++
-	r.outbox.Reads = append(r.outbox.Reads, Read{
-		From: f.Offset, Until: r.applied.next, MaxBytes: f.MaxBytes, Answer: r.fetchAnswer(f, nil, nil),
-	})
+	r.outbox.Reads = append(r.outbox.Reads, newRead(f, until, &r.aborted, r.fetchAnswer(f, nil, nil)))
 }
 
 // cachedBatches answers a fetch from the tail. Below the compacted end, the tail may hold records that were removed.
-func (r *Replica) cachedBatches(f Fetch) (batches [][]byte, ok bool) {
+func (r *Replica) cachedBatches(f Fetch, until id.Offset) (batches [][]byte, ok bool) {
 	if f.Offset < r.compactor.manifest.Through {
 		return nil, false
 	}
-	return r.log.tail.batches(f.Offset, r.applied.next, f.MaxBytes)
+	if batches, ok = r.log.tail.batches(f.Offset, until, f.MaxBytes); !ok || f.Isolation == ReadUncommitted {
+		return batches, ok
+	}
+	batches, err := r.aborted.filter(nil, batches) // it fails if it needs a file
+	return batches, err == nil
 }
 
 func (r *Replica) answerFetch(f Fetch, batches [][]byte, err error) {
@@ -72,14 +86,18 @@ func (r *Replica) fetchAnswer(f Fetch, batches [][]byte, err error) FetchAnswer 
 	return a
 }
 
-// wake answers the parked fetches that the high watermark has passed.
+// wake answers the parked fetches that the high watermark, the stable offset or the log start has passed.
 func (r *Replica) wake() {
 	r.sift(func(f Fetch) bool {
-		if f.Offset < r.applied.next {
+		switch {
+		case f.Offset < r.applied.logStart:
+			r.answerFetch(f, nil, r.Bounds().OutOfRange(f.Offset))
+		case f.Offset < r.readEnd(f.Isolation):
 			r.read(f)
-			return true
+		default:
+			return false
 		}
-		return false
+		return true
 	})
 }
 

@@ -85,8 +85,14 @@ func (i *Inheritance) own(c *Checkpoint) *Checkpoint {
 	return &own
 }
 
-// Newest is the newest checkpoint that the survivor made, as the heir's.
-func (i *Inheritance) Newest() *Checkpoint { return i.own(i.from.Newest) }
+// Newest is the newest checkpoint that the survivor made, as the heir's. It is the base if that
+// checkpoint lists files of aborted ranges: the heir's replay writes its own.
+func (i *Inheritance) Newest() *Checkpoint {
+	if len(i.from.Newest.Aborted.Files) > 0 {
+		return i.own(i.from.Base)
+	}
+	return i.own(i.from.Newest)
+}
 
 // Take turns the survivor's next entries into the heir's. It returns an error that unwraps to ErrDamaged where they do not
 // follow what was taken before.

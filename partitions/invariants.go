@@ -18,7 +18,8 @@ func (r *Replica) Check() {
 		"a checkpoint must cover only applied entries", r.checkpoint, a.index)
 	holds(!r.ready || r.role == RoleLeader, "only the leader may be ready to serve requests", r.role, RoleLeader)
 	for _, f := range r.parked {
-		holds(f.Offset >= a.next, "the offset of a waiting fetch must be at or above the high watermark", f.Offset, a.next)
+		end := r.readEnd(f.Isolation)
+		holds(f.Offset >= end, "a waiting fetch must have nothing to read", f.Offset, end)
 	}
 	holds(r.trimming.base == nil || r.log.first == r.trimming.base.Index+1, "the log must start directly after its base checkpoint", r.log.first, r.trimming.base)
 	sequence := r.writes.persisted

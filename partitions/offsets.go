@@ -36,8 +36,9 @@ func (r *Replica) ListOffsets(l ListOffsets) {
 		r.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, uint64(l.Request)))
 		r.drain()
 	case OffsetAtTime:
+		until := r.readEnd(l.Isolation)
 		r.outbox.Searches = append(r.outbox.Searches, Search{
-			Time: l.Time, From: r.applied.logStart, Until: r.applied.next, Answer: r.offsetAnswer(l, r.applied.next, nil),
+			Time: l.Time, From: r.applied.logStart, Until: until, Answer: r.offsetAnswer(l, until, nil),
 		})
 	default:
 		panic(&InvariantError{"an offset query must have a known kind", l.At, OffsetEpochEnd})

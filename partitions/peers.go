@@ -188,6 +188,7 @@ func (r *Replica) install(s *pb.Snapshot) *Checkpoint {
 		r.fail(fmt.Errorf("snapshot of entry %d: %w", s.GetMetadata().GetIndex(), err))
 		return nil
 	}
+	c.Aborted, r.aborted = AbortedRanges{}, AbortedRanges{} // the log that continues from c has none of their batches
 	before := r.applied.nodes
 	r.applied.restore(c)
 	r.reconfiguration.sealed = c.Assignment == 0

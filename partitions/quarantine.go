@@ -12,6 +12,8 @@ type Quarantine struct {
 	Reason error
 	log    Log    // nil if nothing can be read
 	bounds Bounds // of what is known to be committed; there may be holes within
+	// aborted covers all batches below the stable offset in bounds.
+	aborted AbortedRanges
 }
 
 // quarantineScanBytes is how much of the log is read at once to find its bounds.
@@ -26,7 +28,7 @@ func NewQuarantine(log Log, reason error) *Quarantine {
 	}
 	found := log.Recovered()
 	var seen applied // only its offsets are used
-	at := found.First
+	at, transactions := found.First, newTransactionScan(found.Newest)
 	if c := found.Newest; c != nil {
 		seen.logStart, seen.next, at = c.LogStart, c.NextOffset, c.Index+1
 	}
@@ -37,6 +39,7 @@ func NewQuarantine(log Log, reason error) *Quarantine {
 			continue
 		}
 		for _, e := range entries {
+			transactions.step(e)
 			if s, ok, _ := e.Span(); ok {
 				seen.next = s.Next
 			} else if e.Type == EntryLogStart {
@@ -45,7 +48,14 @@ func NewQuarantine(log Log, reason error) *Quarantine {
 		}
 		at = entries[len(entries)-1].Index + 1
 	}
-	q.bounds = Bounds{LogStart: seen.logStart, HighWatermark: max(seen.next, ManifestOf(log).Through), Term: found.HardState.Term}
+	b := Bounds{
+		LogStart: seen.logStart, HighWatermark: seen.next, Term: found.HardState.Term,
+		Withheld: transactions.withheld(seen.logStart, seen.next),
+	}
+	if end := ManifestOf(log).Through; end > b.Withheld.StableOffset(b.HighWatermark) {
+		b.HighWatermark, b.Withheld = b.Withheld.including(b.HighWatermark, end)
+	}
+	q.bounds, q.aborted = b, transactions.aborted
 	return q
 }
 
@@ -87,10 +97,11 @@ func (q *Quarantine) Fetch(f Fetch) (FetchAnswer, *Read) {
 		return a, nil
 	}
 	a.Verified = true
-	if f.Offset == q.bounds.HighWatermark {
+	until := f.Isolation.End(q.bounds.HighWatermark, q.bounds.Withheld)
+	if f.Offset >= until {
 		return a, nil
 	}
-	return a, &Read{From: f.Offset, Until: q.bounds.HighWatermark, MaxBytes: f.MaxBytes, Answer: a}
+	return a, new(newRead(f, until, &q.aborted, a))
 }
 
 // ListOffsets answers a request for an offset, or returns the Search that does.
@@ -101,7 +112,8 @@ func (q *Quarantine) ListOffsets(l ListOffsets) (OffsetAnswer, *Search) {
 	case l.At == OffsetEarliest:
 		a.Offset = q.bounds.LogStart
 	case l.At == OffsetAtTime && q.log != nil:
-		return a, &Search{Time: l.Time, From: q.bounds.LogStart, Until: q.bounds.HighWatermark, Answer: a}
+		a.Offset = l.Isolation.End(q.bounds.HighWatermark, q.bounds.Withheld)
+		return a, &Search{Time: l.Time, From: q.bounds.LogStart, Until: a.Offset, Answer: a}
 	}
 	return a, nil
 }

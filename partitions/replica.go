@@ -38,6 +38,8 @@ type Limits struct {
 	OpenTransactions int // above it ErrTooManyTransactions; default 5,000
 	CheckpointBytes  int // of applied payload between two checkpoints; default 64 MiB
 
+	// AbortedRanges is how many aborted ranges move from memory to a file at once; default 4,096.
+	AbortedRanges int
 	// Compaction sets the sizes of compaction passes and their output.
 	Compaction compaction.Limits
 	// TrimDelayTicks is how long a leader keeps compacted entries for a lagging follower; default 10 minutes.
@@ -52,6 +54,7 @@ var DefaultLimits = Limits{
 	OpenTransactions: 5_000,
 	Producers:        10_000,
 	CheckpointBytes:  64 << 20,
+	AbortedRanges:    4096,
 	TrimDelayTicks:   10 * 60 * 1000 / TickMillis,
 }
 
@@ -76,11 +79,12 @@ type Replica struct {
 	writes  writes  // handed out, not yet durable
 	applied applied // the state as of the last applied entry
 	leading leading // what only a ready leader has; zero otherwise
-	parked  []Fetch // in order of arrival; every Offset lies at or above the high watermark
+	parked  []Fetch // in order of arrival; every Offset lies at or above its readEnd
 	starts  []start // log starts proposed and not applied
 	full    error   // why batches are refused while the disk is below its reserve; nil otherwise
 	latest  []latest
 
+	aborted         AbortedRanges
 	checkpoint      checkpointing
 	epochs          epochStarts
 	trimming        trimming
@@ -150,6 +154,7 @@ func (l Limits) orDefaults() Limits {
 			*v = otherwise
 		}
 	}
+	fill(&l.AbortedRanges, DefaultLimits.AbortedRanges)
 	fill(&l.TailBytes, DefaultLimits.TailBytes)
 	fill(&l.UncommittedBytes, DefaultLimits.UncommittedBytes)
 	fill(&l.OpenTransactions, DefaultLimits.OpenTransactions)
@@ -171,6 +176,9 @@ func (r *Replica) restore(found Recovered) error {
 		return nil // registered and empty: everything comes with its first snapshot
 	}
 	r.applied.restore(c)
+	if r.aborted = c.Aborted.clipped(); found.Base != nil {
+		r.aborted.trim(found.Base)
+	}
 	r.reconfiguration.sealed = c.Assignment == 0
 	r.checkpoint.saved, r.checkpoint.start = c.Index, c.LogStart
 	if r.fold != nil && c.Fold != nil {

@@ -106,14 +106,14 @@ type OffsetAt uint8
 const (
 	OffsetEarliest OffsetAt = 1 // the log start
 	OffsetLatest   OffsetAt = 2 // the high watermark, confirmed with a quorum (ReadIndex)
-	OffsetAtTime   OffsetAt = 3 // the first record at or after a time, and when none is that young the high watermark
+	OffsetAtTime   OffsetAt = 3 // the first record at or after a time, or else the end of ListOffsets.Isolation
 	// OffsetEpochEnd is where the first term above ListOffsets.Epoch begins, but at least the log
 	// start. If there is no such term it is OffsetLatest. It needs feature level 4.
 	OffsetEpochEnd OffsetAt = 4
 )
 
 // OffsetAnswer answers ListOffsets. Found tells whether a search by time found a record; where it did not, Offset is the high watermark
-// and Time is -1.
+// (the stable offset for ReadCommitted) and Time is -1.
 //
 // A leader of the first release answers with the first offset and the largest time of the batch that the record is in. Such an answer
 // is handed on as it is: who reads on from there gets a few older records first, and misses none.
@@ -169,16 +169,17 @@ type Trim struct {
 	read      int64       // bytes of payload
 }
 
-// Read is work that the replica wants done beside it: a fetch of batches too old for its tail cache. Whoever runs it calls
-// Log.ReadBatches and fills the batches (or the error) into Answer; where there are neither, nothing but a recorded gap lies
-// in the range, and Skip is Until.
+// Read is work that the replica wants done beside it: a fetch of batches too old for its tail cache.
+// Its owner calls Run, and sends Answer with Run's error.
 type Read struct {
 	From, Until id.Offset
 	MaxBytes    int
 	Answer      FetchAnswer
+
+	aborted AbortedRanges // empty for ReadUncommitted
 }
 
-// Search is a ListOffsets by time, to be run beside the replica: Find, then Offset and Time of Answer.
+// Search is a ListOffsets by time, to be run beside the replica like a Read.
 type Search struct {
 	Time   id.Timestamp
 	From   id.Offset // the log start

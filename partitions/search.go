@@ -46,6 +46,20 @@ func (s *Search) Find(log Log, lend func(func(*batch.Decompressor))) (at id.Offs
 	}
 }
 
+// Run calls Find, and puts the record that it finds into Answer. As in Kafka, that may be a marker or
+// an aborted record: a read from there misses no committed record of that time or later.
+func (s *Search) Run(log Log, lend func(func(*batch.Decompressor))) error {
+	at, stamp, found, err := s.Find(log, lend)
+	if !found || err != nil {
+		return err
+	}
+	a := &s.Answer
+	if a.Offset, a.Time = at, stamp; at >= s.Until { // in a batch of a pass that has ended meanwhile
+		a.HighWatermark, a.Withheld = a.Withheld.including(a.HighWatermark, at+1)
+	}
+	return nil
+}
+
 // within looks for the record in one batch.
 func (s *Search) within(b []byte, d *batch.Decompressor) (at id.Offset, stamp id.Timestamp, found bool, err error) {
 	err = d.Walk(b, searchedBytes, math.MaxInt, func(r *batch.Record) bool {

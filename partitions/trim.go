@@ -52,6 +52,7 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 	}
 	r.trimming.base = base
 	r.log.rebase(base)
+	r.aborted.trim(base)
 	r.considerTrim()
 }
 

@@ -97,6 +97,7 @@ type checkpoints struct {
 	spare     *spare     // for a base and a snapshot: they free what they replace
 	indices   []id.Index // of the files named checkpoint, ascending
 	bases     []id.Index // of the files named base, ascending
+	aborted   []id.Index // of the files of aborted ranges, ascending
 	bytes     atomic.Int64
 }
 
@@ -105,6 +106,7 @@ func openCheckpoints(sys system, directory string, owner id.Replica, names []str
 	return &checkpoints{
 		sys: sys, directory: directory, owner: owner,
 		indices: indicesOf(names, checkpointPrefix), bases: indicesOf(names, basePrefix),
+		aborted: indicesOf(names, abortedPrefix),
 	}
 }
 
@@ -146,6 +148,7 @@ func (c *checkpoints) listed(index id.Index) bool {
 // load returns the newest checkpoint that verifies, and the one just before the log's first entry; nil for what there is
 // not.
 func (c *checkpoints) load(first id.Index) (newest, base *partitions.Checkpoint, err error) {
+	c.countAborted()
 	take := func(name string, index id.Index) error {
 		found, err := c.read(name, index)
 		if err != nil || found == nil {
@@ -191,11 +194,17 @@ func (c *checkpoints) read(name string, index id.Index) (*partitions.Checkpoint,
 
 // save makes a checkpoint durable as the newest one, and removes what it replaces.
 func (c *checkpoints) save(p *partitions.Checkpoint) error {
+	if err := c.saveAborted(p); err != nil {
+		return err
+	}
 	if err := c.write(checkpointName(p.Index), p); err != nil {
 		return err
 	}
 	c.indices = included(c.indices, p.Index)
-	return c.thin()
+	if err := c.thin(); err != nil {
+		return err
+	}
+	return c.sweepAborted(p.Index, p.Aborted.Files)
 }
 
 // saveBase makes a checkpoint durable as the base. What it replaces is removed by thin, once nobody needs it.
@@ -218,9 +227,12 @@ func (c *checkpoints) writeFreeing(name string, p *partitions.Checkpoint) error 
 }
 
 func (c *checkpoints) write(name string, p *partitions.Checkpoint) error {
+	return c.writeBytes(name, AppendCheckpoint(nil, c.owner, p))
+}
+
+func (c *checkpoints) writeBytes(name string, b []byte) error {
 	path := filepath.Join(c.directory, name)
 	replaced, _ := os.Stat(path)
-	b := AppendCheckpoint(nil, c.owner, p)
 	if err := replaceFile(c.sys, path, b); err != nil {
 		return err
 	}
@@ -258,7 +270,7 @@ func (c *checkpoints) thin() error {
 		}
 		c.indices = slices.Delete(c.indices, at, at+1)
 	}
-	return nil
+	return c.sweepAborted(c.dropped(), nil)
 }
 
 func (c *checkpoints) remove(name string) error {

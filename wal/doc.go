@@ -74,6 +74,8 @@
 //   - Replaced compacted segments are removed only after the directory fsync that makes the new manifest durable; opening repeats
 //     that fsync first. If it fails, the log is poisoned and both sets stay. A failure before it costs only the pass. A closed log's
 //     store changes no name, because the next opening produces the same names and may list them.
+//   - Files of aborted ranges are durable before the checkpoint that lists them (aborted.go). They are derived from the entries, so
+//     a missing or corrupt one costs only a replay from the base.
 //   - A disk that is full to the last byte is freed by what takes room itself, in the same order as ever: the log start first, then
 //     the base, then the removals. The room comes from a file that holds nothing (spare.go). It is never read, so nothing above
 //     depends on it; where it is used up, or taken by others, the steps fail as without it, and are tried again.

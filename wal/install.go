@@ -114,6 +114,9 @@ func (c *checkpoints) adopt(index id.Index) error {
 		}
 		c.indices = c.indices[1:]
 	}
+	if err := c.sweepAborted(index, nil); err != nil {
+		return err
+	}
 	named := false
 	for _, base := range c.bases {
 		if base == index { // only by an installation that was interrupted behind the renaming

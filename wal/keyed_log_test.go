@@ -40,7 +40,7 @@ type keyedLog struct {
 }
 
 // keyedLimits make a few kilobytes into several segments of several blocks.
-var keyedLimits = partitions.Limits{Compaction: compaction.Limits{SegmentBytes: 600, BlockBytes: 256}}
+var keyedLimits = partitions.Limits{Compaction: compaction.Limits{SegmentBytes: 600, BlockBytes: 256}, AbortedRanges: 4}
 
 func newKeyedLog(t testing.TB, options Options) *keyedLog {
 	options.SegmentBytes = 2048

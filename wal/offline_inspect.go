@@ -155,7 +155,10 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 		i.found(Finding{Health: HealthAmnesia, Text: "no valid checkpoint exists, so the partition's voters and the " +
 			"log start are unknown"})
 	}
-	return i, i.inspectSegments(names)
+	if err := i.inspectSegments(names); err != nil {
+		return nil, err
+	}
+	return i, i.inspectAborted()
 }
 
 // inspectEmpty looks at a replica that waits for its first snapshot: nothing else may be there.

@@ -32,6 +32,9 @@ func (b *rebuilding) build(i *Inspection, l *Loss) error {
 			return err
 		}
 	}
+	if err := b.linkAborted(); err != nil {
+		return err
+	}
 	if err := b.compacted(i, l.Compacted); err != nil {
 		return err
 	}
@@ -57,6 +60,20 @@ func (b *rebuilding) build(i *Inspection, l *Loss) error {
 		return err
 	}
 	return errors.Join(b.sys.syncDirectory(b.to), b.sys.syncDirectory(filepath.Dir(b.to)))
+}
+
+// linkAborted keeps the files of aborted ranges. They also cover markers that are now lost.
+func (b *rebuilding) linkAborted() error {
+	names, err := namesIn(b.from)
+	if err != nil {
+		return err
+	}
+	for _, index := range indicesOf(names, abortedPrefix) {
+		if err := b.link(abortedName(index)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // link gives a file of the old directory a name in the new one. Nobody writes to it any more. Where the file system has no

@@ -87,10 +87,17 @@ func (o *opening) open() (*Log, error) {
 	if err := terms.find(); err != nil {
 		return nil, err
 	}
-	damage = worst(damage, o.verdict.Damage, missing, terms.damage, o.compacted)
+	rebuild, aborted, err := o.checkAborted()
+	if err != nil {
+		return nil, err
+	}
+	damage = worst(damage, o.verdict.Damage, missing, terms.damage, o.compacted, aborted)
 	o.recover(damage, terms.found)
 	if damage != nil {
 		return o.log(), nil
+	}
+	if rebuild {
+		o.recovered.Newest = o.base
 	}
 	return o.writable()
 }

@@ -12,6 +12,9 @@
 //   - every record without a key (an empty key is a key, and an empty value is not a tombstone);
 //   - the last record, even if it is such a tombstone, so that readers always reach the end.
 //
+// Markers and aborted records do not count as records: the Log returns empty batches in their place.
+// Committed records come out as plain ones, without a producer.
+//
 // This depends only on the committed log and on those offsets, not on earlier passes, clocks or
 // settings. So all replicas compute the same records, a replica may skip passes, and any replica's
 // segments can replace another's. Bytes and file boundaries may differ.
@@ -21,7 +24,8 @@
 // Each batch begins where the previous one ended, and ends with a record. Released Go clients take a
 // jump between batches for lost records, and empty batches have stalled some Kafka clients. There are
 // two exceptions. A recorded gap (partitions.Gap) stays a jump. An empty batch (batch.Hole) covers
-// removed offsets before such a gap, and where more than 2^31 consecutive offsets were removed.
+// removed offsets before such a gap, markers and aborted records after the last record, and runs of
+// more than 2^31 removed offsets.
 //
 // # A pass
 //

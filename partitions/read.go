@@ -1,0 +1,42 @@
+package partitions
+
+import (
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// newRead returns the Read for a fetch that ends at until.
+func newRead(f Fetch, until id.Offset, aborted *AbortedRanges, answer FetchAnswer) Read {
+	r := Read{From: f.Offset, Until: until, MaxBytes: f.MaxBytes, Answer: answer}
+	if f.Isolation != ReadUncommitted {
+		r.aborted = *aborted
+	}
+	return r
+}
+
+// Run reads the batches into Answer, or sets its Skip if the range has only a recorded gap. Errors
+// are those of the log and its AbortedStore; Answer is then unchanged.
+func (r *Read) Run(log Log) error {
+	batches, err := log.ReadBatches(r.From, r.Until, r.MaxBytes)
+	if err == nil {
+		batches, err = r.aborted.filter(AbortedStoreOf(log), batches)
+	}
+	if err != nil {
+		return err
+	}
+	a := &r.Answer
+	if a.Batches = batches; len(batches) == 0 {
+		a.Skip = r.Until
+	} else if h, _ := batch.ParseHeader(batches[len(batches)-1]); h.NextOffset() > r.Until {
+		// A pass has ended meanwhile. Its batches hold only committed records.
+		a.HighWatermark, a.Withheld = a.Withheld.including(a.HighWatermark, h.NextOffset())
+	}
+	return nil
+}
+
+// including returns the bounds of a partition that is known to be stable and readable up to end.
+func (w Withheld) including(highWatermark, end id.Offset) (id.Offset, Withheld) {
+	stable, readable := max(w.StableOffset(highWatermark), end), max(w.ReadableEnd(highWatermark), end)
+	highWatermark = max(highWatermark, end)
+	return highWatermark, Withheld{Unstable: highWatermark - stable, Unreadable: highWatermark - readable}
+}
