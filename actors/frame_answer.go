@@ -16,7 +16,7 @@ import (
 //	| life | number | what | error | body                                                 |   u64, u64, u8, frame_error.go
 //	+------+--------+------+-------+------------------------------------------------------+
 //	1 produce   base | append time | bounds | duplicate u8 | result
-//	2 fetch     bounds | skip | verified u8 | count u32, count × { length u32, batch }
+//	2 fetch     bounds | skip | verified u8 | count u32, count × { length u32, batch } | withheld (frame_isolation.go)
 //	3 offsets   offsets_request.go
 //	4 delete    delete_request.go
 //	5 describe  frame_status.go
@@ -107,7 +107,7 @@ func (r *frameReader) produced() (partitions.ProduceAnswer, error) {
 }
 
 func (q peerRequest) fetched(a partitions.FetchAnswer) []byte {
-	size := boundsBytes + 8 + 1 + 4
+	size := boundsBytes + 8 + 1 + 4 + withheldBytes
 	for _, batch := range a.Batches {
 		size += 4 + len(batch)
 	}
@@ -118,7 +118,7 @@ func (q peerRequest) fetched(a partitions.FetchAnswer) []byte {
 	for _, batch := range a.Batches {
 		b = appendBytes(b, batch)
 	}
-	return b
+	return appendWithheld(b, a.Withheld)
 }
 
 // fetched reads batches that share the frame's memory: they go to a client, and nobody keeps them.
@@ -132,6 +132,7 @@ func (r *frameReader) fetched() (partitions.FetchAnswer, error) {
 			a.Batches[i] = r.bytes()
 		}
 	}
+	a.Withheld = r.optionalWithheld()
 	return a, r.end("fetched")
 }
 

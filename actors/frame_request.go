@@ -17,7 +17,7 @@ import (
 //	| life | number | partition | what | body                                                |   u64, u64, -, u8
 //	+------+--------+-----------+------+-----------------------------------------------------+
 //	1 produce   acks u8 | expected end u64 | batch: length u32, bytes
-//	2 fetch     offset u64 | most bytes u32 | wait u32: milliseconds
+//	2 fetch     offset u64 | most bytes u32 | wait u32: milliseconds | isolation (frame_isolation.go)
 //	3 offsets   offsets_request.go
 //	4 delete    delete_request.go
 //	5 describe
@@ -166,7 +166,7 @@ var fetchKind = requestKind{
 }
 
 func (q *fetchRequest) what() byte           { return askFetch }
-func (q *fetchRequest) size() int            { return 8 + 4 + 4 }
+func (q *fetchRequest) size() int            { return 8 + 4 + 4 + 1 }
 func (q *fetchRequest) until() time.Duration { return q.Until }
 
 // fetchAnswerBytes is how many bytes of batches an answer to another broker may hold; one batch always fits.
@@ -176,12 +176,13 @@ func (q *fetchRequest) appendTo(b []byte, now time.Duration) []byte {
 	b = binary.LittleEndian.AppendUint64(b, uint64(q.Offset))
 	b = binary.LittleEndian.AppendUint32(b, uint32(min(max(q.MaxBytes, 0), fetchAnswerBytes)))
 	wait := (max(q.Until-now, 0) + time.Millisecond - 1) / time.Millisecond
-	return binary.LittleEndian.AppendUint32(b, uint32(min(wait, math.MaxUint32)))
+	return appendIsolation(binary.LittleEndian.AppendUint32(b, uint32(min(wait, math.MaxUint32))), q.Isolation)
 }
 
 // fetch reads a fetch. Clocks of brokers differ: what travels is how long to wait.
 func (r *frameReader) fetch(now time.Duration) (partitions.Fetch, error) {
 	q := partitions.Fetch{Offset: id.Offset(r.u64()), MaxBytes: int(r.u32()), Until: now + time.Duration(r.u32())*time.Millisecond}
+	q.Isolation = r.optionalIsolation()
 	if q.MaxBytes > fetchAnswerBytes {
 		return q, fmt.Errorf("fetch size of %d bytes is too large: %w", q.MaxBytes, partitions.ErrMalformed)
 	}

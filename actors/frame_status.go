@@ -26,6 +26,8 @@ import (
 //	+-----------------------------------+------------+--------------+-------------+----------------------------+
 //	| compactionNumbers, u64 each       | running u8 | segments u64 | percent u64 | waiting: length u32, bytes |
 //	+-----------------------------------+------------+--------------+-------------+----------------------------+
+//
+// A replica with transactions to report always sends that part, and then that of frame_isolation.go.
 const (
 	placedBytes     = 2 * 8
 	peerStatusBytes = placedBytes + 2 + 2*8 + 4
@@ -83,14 +85,18 @@ func (q peerRequest) described(s partitions.Status) []byte {
 		b = appendBytes(appendNumbers(b, int64(p.Match), int64(p.Next)), p.State)
 	}
 	b = appendBytes(b, s.Problem)
-	if q.level < catalog.Compaction || s.Compaction == (partitions.CompactionStatus{}) {
+	if !hasTransactions(&s) && (q.level < catalog.Compaction || s.Compaction == (partitions.CompactionStatus{})) {
 		return b
 	}
 	for _, v := range compactionNumbers(&s) {
 		b = appendNumbers(b, *v)
 	}
 	c := &s.Compaction
-	return appendBytes(appendNumbers(appendBool(b, c.Running), int64(c.Segments), int64(c.Percent)), c.Waiting)
+	b = appendBytes(appendNumbers(appendBool(b, c.Running), int64(c.Segments), int64(c.Percent)), c.Waiting)
+	if hasTransactions(&s) {
+		b = appendTransactionStatus(b, &s)
+	}
+	return b
 }
 
 // undescribed is the answer of a broker that has no replica to describe.
@@ -125,6 +131,9 @@ func (r *frameReader) status() (s partitions.Status, err error) {
 			*v = int64(r.u64())
 		}
 		c.Running, c.Segments, c.Percent, c.Waiting = r.bool(), int(r.u64()), int(r.u64()), string(r.bytes())
+	}
+	if len(r.rest) > 0 {
+		r.transactionStatus(&s)
 	}
 	return s, r.end("status")
 }

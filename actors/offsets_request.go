@@ -10,14 +10,16 @@ import (
 
 // A request for an offset, and its response:
 //
-//	3 offsets   at u8 | time u64 | epoch u64, only where at is 4 (feature level 4)
-//	            offset u64 | time u64 | bounds (frame_answer.go) | verified u8 | epoch u64
+//	3 offsets   at u8 | time u64 | epoch u64, only where at is 4 (feature level 4) | isolation
+//	            offset u64 | time u64 | bounds (frame_answer.go) | verified u8 | epoch u64 | withheld
 //
-// The response has the epoch from feature level 4 on, and only if it is not 0.
+// The response has the epoch from feature level 4 on, and only if it is not 0 or withheld follows.
+// frame_isolation.go describes the optional last fields.
 const askOffsets = 3
 
 // ListOffsets asks a partition for an offset.
 func (r *Router) ListOffsets(p id.Partition, q partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+	q.Isolation = r.isolation(q.Isolation)
 	r.send(p, offsetsKind.newCall(q, done))
 }
 
@@ -32,7 +34,7 @@ var offsetsKind = callKind[partitions.ListOffsets, partitions.OffsetAnswer]{
 	outcome:       func(resp partitions.OffsetAnswer) (id.Term, error) { return resp.Term, resp.Err },
 	rejectStale:   (*route).rejectStaleOffsets,
 
-	requestBytes:   1 + 8 + 8,
+	requestBytes:   1 + 8 + 8 + 1,
 	encodeRequest:  encodeListOffsets,
 	decodeRequest:  decodeListOffsets,
 	encodeResponse: encodeOffsets,
@@ -70,7 +72,7 @@ func encodeListOffsets(b []byte, req partitions.ListOffsets) []byte {
 	if req.At == partitions.OffsetEpochEnd {
 		b = appendNumbers(b, int64(req.Epoch))
 	}
-	return b
+	return appendIsolation(b, req.Isolation)
 }
 
 func decodeListOffsets(r frameReader) (partitions.ListOffsets, error) {
@@ -78,6 +80,7 @@ func decodeListOffsets(r frameReader) (partitions.ListOffsets, error) {
 	if req.At == partitions.OffsetEpochEnd {
 		req.Epoch = id.Term(r.u64())
 	}
+	req.Isolation = r.optionalIsolation()
 	if req.At < partitions.OffsetEarliest || req.At > partitions.OffsetEpochEnd {
 		return req, fmt.Errorf("invalid offset query %d: %w", req.At, partitions.ErrMalformed)
 	}
@@ -85,13 +88,13 @@ func decodeListOffsets(r frameReader) (partitions.ListOffsets, error) {
 }
 
 func encodeOffsets(head peerRequest, resp partitions.OffsetAnswer) []byte {
-	b := head.answerFrame(resp.Err, 3*8+boundsBytes+1)
+	b := head.answerFrame(resp.Err, 3*8+boundsBytes+1+withheldBytes)
 	b = appendNumbers(b, int64(resp.Offset), int64(resp.Time))
 	b = appendBool(appendBounds(b, resp.LogStart, resp.HighWatermark, resp.Term), resp.Verified)
-	if resp.Epoch != 0 && head.level >= catalog.KafkaParity {
+	if resp.Epoch != 0 && head.level >= catalog.KafkaParity || resp.Withheld != (partitions.Withheld{}) {
 		b = appendNumbers(b, int64(resp.Epoch))
 	}
-	return b
+	return appendWithheld(b, resp.Withheld)
 }
 
 func decodeOffsets(r *frameReader) (partitions.OffsetAnswer, error) {
@@ -99,8 +102,8 @@ func decodeOffsets(r *frameReader) (partitions.OffsetAnswer, error) {
 	r.bounds(&resp.LogStart, &resp.HighWatermark, &resp.Term)
 	resp.Verified = r.bool()
 	if len(r.rest) > 0 {
-		resp.Epoch = id.Term(r.u64())
-		r.short = r.short || resp.Epoch == 0
+		resp.Epoch, resp.Withheld = id.Term(r.u64()), r.optionalWithheld()
+		r.short = r.short || resp.Epoch == 0 && resp.Withheld == partitions.Withheld{}
 	}
 	return resp, r.end("listed")
 }

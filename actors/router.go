@@ -152,6 +152,7 @@ func (r *Router) Produce(p id.Partition, q partitions.Produce, done func(partiti
 
 // Fetch reads from a partition. Calling stop ends the wait of a parked fetch. stop may be called at any time, more than once.
 func (r *Router) Fetch(p id.Partition, q partitions.Fetch, done func(partitions.FetchAnswer)) (stop func()) {
+	q.Isolation = r.isolation(q.Isolation)
 	a := r.find(p)
 	if !a.leading() {
 		return r.send(p, &fetchRequest{Fetch: q, done: done})

@@ -113,7 +113,9 @@ func newWALCluster(t *testing.T, n int, limits Limits) *walCluster {
 		c.disks[b].closeLogs()
 		o.Log = slog.New(slog.NewTextHandler(t.Output(), nil)).With("broker", uint64(b.id))
 		o.Seams.Disk, o.Level = c.disks[b], catalog.NewestLevel
-		o.Replicas = partitions.Limits{TrimDelayTicks: 1, Compaction: compaction.Limits{SegmentBytes: 1000, BlockBytes: 200}}
+		o.Replicas = partitions.Limits{
+			TrimDelayTicks: 1, AbortedRanges: 2, Compaction: compaction.Limits{SegmentBytes: 1000, BlockBytes: 200},
+		}
 	}
 	c.startAll()
 	c.settled("the catalog has grown", everywhere(n-1+n%2))

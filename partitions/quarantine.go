@@ -122,6 +122,7 @@ func (q *Quarantine) ListOffsets(l ListOffsets) (OffsetAnswer, *Search) {
 func (q *Quarantine) Status(s Status) Status {
 	s.Role, s.Forgotten = RoleQuarantined, q.Amnesic()
 	s.Term, s.LogStart, s.HighWatermark = q.bounds.Term, q.bounds.LogStart, q.bounds.HighWatermark
+	s.Withheld = q.bounds.Withheld
 	if q.log != nil {
 		found := q.log.Recovered()
 		s.Last, s.Log = found.Last, q.log.Size()
