@@ -296,3 +296,9 @@ func TestDescribeTopicHidesTheTransactionalID(t *testing.T) {
 		}
 	}
 }
+
+func TestTemporaryPrefixMatchesTheCoordinator(t *testing.T) {
+	if protocol.TemporaryIDPrefix != transactions.TemporaryPrefix {
+		t.Errorf("clients use %q, but coordinators expire %q", protocol.TemporaryIDPrefix, transactions.TemporaryPrefix)
+	}
+}
