@@ -198,6 +198,9 @@ func (g *Group) action(what string) string { return what + " group " + g.name }
 // them; the member resumes at the [GroupFrom] position. If a topic is deleted, its partitions are
 // revoked without an error.
 func (g *Group) Poll(ctx context.Context) Fetches {
+	if err := g.checkNoTransaction("poll"); err != nil {
+		return Fetches{err: err}
+	}
 	if g.setTransactional(false); !g.settings.manual {
 		g.mark()
 	}
@@ -231,6 +234,10 @@ func (g *Group) poll(ctx context.Context) Fetches {
 // loop.
 func (g *Group) Records(ctx context.Context) iter.Seq2[*Record, error] {
 	return func(yield func(*Record, error) bool) {
+		if err := g.checkNoTransaction("poll"); err != nil {
+			yield(nil, err)
+			return
+		}
 		g.setTransactional(false)
 		for {
 			fetches := g.poll(ctx)
@@ -269,11 +276,8 @@ func (g *Group) Records(ctx context.Context) iter.Seq2[*Record, error] {
 // Commit fails with UNKNOWN_MEMBER if a record's partition is no longer assigned to this member.
 // Another member may already be consuming that partition from the last committed offset.
 func (g *Group) Commit(ctx context.Context, records ...*Record) error {
-	g.mu.Lock()
-	inTransaction := g.inTransaction
-	g.mu.Unlock()
-	if inTransaction {
-		return fmt.Errorf("%s: %w", g.action("commit offsets of"), errInTransaction)
+	if err := g.checkNoTransaction("commit offsets of"); err != nil {
+		return err
 	}
 	own := len(records) > 0 || g.mark()
 	for _, r := range records {

@@ -29,11 +29,14 @@ import (
 //
 // The group does not reassign a partition while fn has its records, unless fn exceeds
 // [GroupRebalance] or the member is unreachable; the transaction then aborts. Automatic commits never
-// cover these records. fn must not call Poll, Records, Commit or Transact of the group.
+// cover these records. The group's Poll, Records, Commit and Transact fail if fn calls them.
 //
 // If a member crashes during a transaction, its partitions can be blocked until the transaction times
 // out. With [WithTransactionalID], its replacement aborts the transaction at once.
 func (g *Group) Transact(ctx context.Context, fn func(*Tx, Fetches) error) error {
+	if err := g.checkNoTransaction("transact in"); err != nil {
+		return err
+	}
 	// The poll waits for offsets that an earlier transaction of the id has left pending. Preparing the
 	// session ends that transaction.
 	session, err := g.client.transactions.acquire(ctx)
@@ -65,8 +68,18 @@ func (g *Group) Transact(ctx context.Context, fn func(*Tx, Fetches) error) error
 	return err
 }
 
-// errInTransaction is returned by Group.Commit during Group.Transact.
-var errInTransaction = errors.New("not allowed during Transact, which commits the offsets itself")
+var errInTransaction = errors.New("not allowed during Transact, which polls and commits by itself")
+
+// checkNoTransaction refuses a call from within Transact. It would commit the transaction's offsets
+// even if the transaction aborts.
+func (g *Group) checkNoTransaction(action string) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.inTransaction {
+		return fmt.Errorf("%s: %w", g.action(action), errInTransaction)
+	}
+	return nil
+}
 
 // setTransactional records whether the program consumes with Transact, and returns the old value.
 func (g *Group) setTransactional(on bool) (was bool) {
@@ -170,7 +183,7 @@ func (g *Group) sendOffsets(tx *Tx, action string, polled []polledOffset) error 
 			"requested %d partitions but the response has %d", len(polled), len(resp.Offsets)))
 	}
 	for _, o := range resp.Offsets {
-		if o.Err != nil {
+		if o.Err != nil && !topicIsGone(o.Err) {
 			return explain(fmt.Sprintf("%s in %s/%d", action, o.Topic, o.Partition), o.Err)
 		}
 	}

@@ -141,6 +141,8 @@ func (tx *Tx) flush(ctx context.Context) error {
 	for _, done := range tx.hurry() {
 		select {
 		case <-done:
+		case <-tx.ctx.Done():
+			return tx.fail(tx.ctx.Err())
 		case <-ctx.Done():
 			if err := tx.failure(); err != nil {
 				return err

@@ -151,6 +151,11 @@ func (s *txSession) init(ctx context.Context) error {
 	switch {
 	case err == nil:
 		s.identity, s.confirmed = identity{resp.Producer, resp.Epoch}, time.Now()
+	case errors.Is(err, CodeNotAuthorized) && settings.transactionalID == "":
+		// The broker's advice names this one random id.
+		return explain("begin transaction", protocol.NewError(CodeNotAuthorized, "the user has no write permission on "+
+			"temporary transactional ids; ask an administrator to run `troupe acl allow USER write "+
+			"'transactional-id:%s*'`, or set an id with WithTransactionalID", protocol.TemporaryIDPrefix))
 	case !outdated(err):
 	case settings.transactionalID == "":
 		s.id, s.identity = "", anonymous

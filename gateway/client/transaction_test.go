@@ -178,7 +178,7 @@ func TestTransactRenewsAnIdleID(t *testing.T) {
 			if err := c.Transact(t.Context(), produceOne); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(maxSessionIdle)
+			pass(maxSessionIdle)
 		}
 		if got := b.script(nil); got != "init produce commit recover produce commit" {
 			t.Errorf("requests: %s", got)
@@ -243,14 +243,16 @@ func TestGroupTransactRewinds(t *testing.T) {
 		"removed": {faults: map[string][]protocol.Code{"offsets": {CodeUnknownMember}}},
 		"rejoined": {during: func(_ *testing.T, b *fakeBroker, _ *Group) error {
 			b.away(true)
-			time.Sleep(10 * time.Second)
+			pass(10 * time.Second)
 			b.away(false)
-			time.Sleep(10 * time.Second)
+			pass(10 * time.Second)
 			return nil
 		}},
 		"commit inside": {during: func(t *testing.T, _ *fakeBroker, g *Group) error {
-			if err := g.Commit(t.Context()); !errors.Is(err, errInTransaction) {
-				t.Errorf("Commit: %v", err)
+			for _, err := range []error{g.Commit(t.Context()), g.Poll(t.Context()).Err(), g.Transact(t.Context(), nil)} {
+				if !errors.Is(err, errInTransaction) {
+					t.Errorf("a call from within the transaction: %v", err)
+				}
 			}
 			return ErrBufferFull
 		}},
@@ -265,7 +267,7 @@ func TestGroupTransactRewinds(t *testing.T) {
 					for r := range f.Records() {
 						got = append(got, r.Offset)
 					}
-					time.Sleep(3 * time.Second) // automatic commits run
+					pass(3 * time.Second) // automatic commits run
 					if c.during != nil && len(got) == 3 {
 						return c.during(t, b, g)
 					}
