@@ -88,6 +88,7 @@ func FuzzParseCheckpoint(f *testing.F) {
 	f.Add(fullCheckpoint().AppendTo(nil))
 	f.Add((&Checkpoint{}).AppendTo(nil))
 	f.Add(compactedCheckpoint().AppendTo(nil))
+	f.Add(transactionalCheckpoint().AppendTo(nil))
 	f.Add((&Checkpoint{Assignment: 5}).AppendTo(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := ParseCheckpoint(b)

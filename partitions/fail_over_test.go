@@ -333,6 +333,9 @@ func (g *group) trouble(steps int) {
 	version := id.Offset(0)
 	all := [][]id.Replica{{1, 2, 3}, {2, 3, 4}, {1, 4, 5}, {5, 2, 3}, {1, 2, 3, 4, 5}, {3, 4, 5}, {2}, {4}}
 	for range steps {
+		if g.workload != nil {
+			g.workload()
+		}
 		switch draw := g.random.IntN(100); {
 		case draw < 45 && len(g.wires) > 0:
 			i := g.random.IntN(min(len(g.wires), 8))

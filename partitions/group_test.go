@@ -44,6 +44,10 @@ type group struct {
 	congested bool
 	// sums holds what the fold of the first replica that came to an offset was there.
 	sums map[id.Offset]uint64
+	// observe, if set, sees every Outbox first, and removes the answers to its own requests.
+	observe func(id.Replica, *partitions.Outbox)
+	// workload, if set, runs before each step of trouble.
+	workload func()
 }
 
 type member struct {
@@ -140,6 +144,9 @@ func (g *group) collect(r id.Replica) {
 		g.t.Fatalf("replica %d failed: %v", r, o.Failed)
 	}
 	m.unsaved = append(m.unsaved, o.Writes...)
+	if g.observe != nil {
+		g.observe(r, &o)
+	}
 	for _, s := range o.Messages {
 		if s.Node != nodeOf(s.To) {
 			g.t.Fatalf("%v is addressed to node %v", s, s.Node)
