@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -41,6 +42,9 @@ number of lost records is unknown, the gap covers the largest possible number.
 In a compacted partition it also discards the corrupt blocks of compacted segments, and rebuilds a
 missing or corrupt manifest from the segments. If records are lost, keys may be missing or show
 older values afterwards.
+
+A loss gives up the atomicity of transactions. Those that were open at a gap are aborted in this
+partition, even if they committed in others.
 
 The original files are moved to aside/ in the data directory and are never deleted automatically.
 Before you accept a loss, try to restore the files from a backup or a disk mirror.`,
@@ -163,8 +167,8 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 				partitions.ErrDamaged, health, report.Partition, report.loss()))
 		}
 		accepted = loss
-		if report.losesRecords() && (loss.Compacted != nil || l.compacts(i.Stored)) {
-			report.Warning = compactedLossWarning
+		if report.losesRecords() {
+			report.Warning = l.lossWarning(i, loss)
 		}
 	}
 	if r.rehearse {
@@ -179,6 +183,18 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 	report.Torn, report.Aside = done.Torn, done.Aside
 	report.did = report.sentence(done, health)
 	return report, nil
+}
+
+// lossWarning returns the consequences of a loss of records that go beyond those records, or "".
+func (l *logs) lossWarning(i *wal.Inspection, loss *wal.Loss) string {
+	var warnings []string
+	if loss.Compacted != nil || l.compacts(i.Stored) {
+		warnings = append(warnings, compactedLossWarning)
+	}
+	if warning := l.transactionWarning(i); warning != "" {
+		warnings = append(warnings, warning)
+	}
+	return strings.Join(warnings, "; also, ")
 }
 
 // leftToPeers refuses to give up what other replicas may hold.

@@ -36,6 +36,9 @@ partition restarts from one surviving replica and is then re-replicated to its r
 Records stored only on the lost replicas are gone. The lost records leave a gap in the offsets,
 which is reported to consumers. These offsets are never reused. ` + "`troupe topic describe`" + ` lists past recoveries.
 
+Recovery gives up the atomicity of transactions. Those that are open in the surviving replica are
+aborted in this partition, even if they committed in others.
+
 Recovery is rejected if the reachable replicas can elect a leader, or if one of them has more data than the replica
 that you recover from. Troupe cannot check unreachable brokers, so make sure that they are lost and not just cut off
 by the network. If those brokers return, their replicas are deleted, including any records that they accepted in the
@@ -51,8 +54,8 @@ Remove lost brokers with ` + "`troupe cluster decommission`" + `. Otherwise they
 				return err
 			}
 			if !flags.acceptLoss {
-				return terminal.Usagef("recovering %s permanently discards records stored only on the lost replicas; "+
-					"add --accept-loss to proceed", arguments[0])
+				return terminal.Usagef("recovering %s permanently discards records stored only on the lost replicas, "+
+					"and gives up the atomicity of their transactions; add --accept-loss to proceed", arguments[0])
 			}
 			request := &protocol.RecoverPartitionRequest{Topic: topic, Partition: number, AcceptLoss: true}
 			if flags.from == "" {

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"slices"
+
+	"troupe/partitions/transactions"
+	"troupe/wal"
+)
+
+// Warnings of a repair that discards records of transactions, or of their coordinator.
+const (
+	transactionLossWarning = "the partition has transactions, and they are no longer atomic: those that were open at a " +
+		"gap are aborted in this partition, even if they committed in others"
+	coordinatorLossWarning = "transactions may no longer be atomic, and some may stay open in the partitions that they " +
+		"wrote to; find them with `troupe cluster status`, and end them with `troupe transaction abort`"
+)
+
+// transactionWarning returns what a loss of records in a log means for transactions, or "".
+func (l *logs) transactionWarning(i *wal.Inspection) string {
+	if i.Stored.Partition.Topic == transactions.TopicID {
+		return coordinatorLossWarning
+	}
+	used := slices.ContainsFunc(i.Checkpoints, func(f wal.CheckpointFound) bool {
+		return f.Checkpoint != nil && f.Checkpoint.Transactions != nil
+	})
+	// The inspection has read these frames, and the repair reports any error in reading them again.
+	_ = l.Frames(i.Stored, 0, func(f wal.Stretch) (bool, error) {
+		used = used || dumped(f).Transaction != nil
+		return !used, nil
+	})
+	if used {
+		return transactionLossWarning
+	}
+	return ""
+}
