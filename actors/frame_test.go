@@ -241,7 +241,7 @@ func requestAgain(r frameReader) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := requestFrame(q.incarnation, q.partition, f, 0)
+	out := requestFrame(q.incarnation, q.partition, forPeer(f), 0)
 	setNumber(out, q.number)
 	return out, nil
 }
@@ -252,7 +252,7 @@ func answerAgain(r frameReader) ([]byte, error) {
 		return nil, err
 	}
 	switch q.what {
-	case askProduce, askLinkedProduce, askRestore:
+	case askProduce, askLinkedProduce, askRestore, askTransactionalProduce:
 		a, err := r.produced()
 		return q.produced(a), err
 	case askFetch:
@@ -298,8 +298,8 @@ func answerAgain(r frameReader) ([]byte, error) {
 	case askTransfer:
 		a, err := r.transferred()
 		return q.transferred(a), err
-	case askProducers:
-		all, refused, err := r.activeProducers()
+	case askProducers, askOpenProducers:
+		all, refused, err := r.activeProducers(q.what == askOpenProducers)
 		return q.activeProducers(all, refused), err
 	case askMark:
 		resp, err := markKind.decodeResponse(&r)

@@ -13,15 +13,21 @@ import (
 // A request for a partition's idempotent producers has no body. Its answer, from feature level 4 on:
 //
 //	21 producers   count u32, count × { producer i64 | last time i64 | epoch u32 | last sequence u32 }
+//
+// From feature level 7 on, request 33 is sent instead. In its answer each producer continues with its
+// open transaction:
+//
+//	number i64, and unless that is 0: first i64 | started i64 | epoch u32 | id: length u32, bytes
 const (
 	askProducers        = 21
+	askOpenProducers    = 33
 	activeProducerBytes = 2*8 + 2*4
 )
 
 // Producers lists the idempotent producers that a partition's leader remembers. Below feature level
 // 4 it returns catalog.ErrLevel unless this broker is the leader.
 func (r *Router) Producers(p id.Partition, done func([]partitions.ActiveProducer, error)) {
-	q := &producersRequest{done: done}
+	q := &producersRequest{done: done, open: r.Catalog().Level >= openProducersKind.level}
 	switch a := r.find(p); {
 	case r.Catalog().Level >= producersKind.level:
 		r.send(p, q)
@@ -34,18 +40,26 @@ func (r *Router) Producers(p id.Partition, done func([]partitions.ActiveProducer
 	}
 }
 
-var producersKind = requestKind{
-	number: askProducers, level: catalog.KafkaParity,
-	decode: func(in inbound, r frameReader) (forwarded, error) {
-		done := func(all []partitions.ActiveProducer, err error) { in.respond(in.activeProducers(all, err)) }
-		return &producersRequest{done: done}, r.end("producers")
-	},
-	encodeRefusal: func(head peerRequest, err error) []byte { return head.activeProducers(nil, err) },
+var (
+	producersKind     = newProducersKind(askProducers, catalog.KafkaParity)
+	openProducersKind = newProducersKind(askOpenProducers, catalog.Transactions)
+)
+
+func newProducersKind(number byte, level id.Level) requestKind {
+	return requestKind{
+		number: number, level: level,
+		decode: func(in inbound, r frameReader) (forwarded, error) {
+			done := func(all []partitions.ActiveProducer, err error) { in.respond(in.activeProducers(all, err)) }
+			return &producersRequest{done: done, open: number == askOpenProducers}, r.end("producers")
+		},
+		encodeRefusal: func(head peerRequest, err error) []byte { return head.activeProducers(nil, err) },
+	}
 }
 
 type producersRequest struct {
 	redirectable
 	request partitions.Request
+	open    bool // another broker is asked for the open transactions too
 	done    resultCompletion[[]partitions.ActiveProducer]
 }
 
@@ -53,10 +67,16 @@ func (q *producersRequest) number() partitions.Request                  { return
 func (q *producersRequest) renumber(n partitions.Request)               { q.request = n }
 func (q *producersRequest) hand(*partitions.Replica, partitions.Moment) {} // see scanProducers
 func (q *producersRequest) refuse(err error)                            { q.answer(nil, err) }
-func (q *producersRequest) what() byte                                  { return askProducers }
 func (q *producersRequest) size() int                                   { return 0 }
 func (q *producersRequest) until() time.Duration                        { return 0 }
 func (q *producersRequest) appendTo(b []byte, _ time.Duration) []byte   { return b }
+
+func (q *producersRequest) what() byte {
+	if q.open {
+		return askOpenProducers
+	}
+	return askProducers
+}
 
 func (q *producersRequest) answer(all []partitions.ActiveProducer, err error) {
 	if !q.routed.redirected(q, err) {
@@ -70,24 +90,45 @@ func (q peerRequest) activeProducers(all []partitions.ActiveProducer, err error)
 		b = appendNumbers(b, int64(p.Producer), int64(p.LastTime))
 		b = binary.LittleEndian.AppendUint32(b, uint32(p.Epoch))
 		b = binary.LittleEndian.AppendUint32(b, uint32(p.LastSequence))
+		if q.what != askOpenProducers {
+			continue
+		}
+		if b = appendNumbers(b, int64(p.Open.Number)); p.Open.Number != 0 {
+			b = appendNumbers(b, int64(p.Open.First), int64(p.Open.Started))
+			b = appendBytes(binary.LittleEndian.AppendUint32(b, uint32(p.Open.Epoch)), p.Open.ID)
+		}
 	}
 	return b
 }
 
-func (r *frameReader) activeProducers() (all []partitions.ActiveProducer, refused, err error) {
+func (r *frameReader) activeProducers(open bool) (all []partitions.ActiveProducer, refused, err error) {
 	refused = r.error()
 	for range r.count(activeProducerBytes) {
 		p := partitions.ActiveProducer{Producer: id.Producer(r.u64()), LastTime: id.Timestamp(r.u64())}
 		epoch := r.u32()
 		p.Epoch, p.LastSequence = int16(epoch), int32(r.u32())
 		r.short = r.short || uint32(p.Epoch) != epoch
+		if open {
+			p.Open = r.producerTransaction(p.Producer)
+		}
 		all = append(all, p)
 	}
 	return all, refused, r.end("producers")
 }
 
+func (r *frameReader) producerTransaction(p id.Producer) (t partitions.OpenTransaction) {
+	if t.Number = partitions.TransactionNumber(r.u64()); t.Number == 0 {
+		return t
+	}
+	t.Producer, t.First, t.Started = p, id.Offset(r.u64()), id.Timestamp(r.u64())
+	epoch := r.u32()
+	t.Epoch, t.ID = int16(epoch), string(r.bytes())
+	r.short = r.short || uint32(t.Epoch) != epoch
+	return t
+}
+
 func (q *producersRequest) readAnswer(r *frameReader, h answerContext) error {
-	all, refused, err := r.activeProducers()
+	all, refused, err := r.activeProducers(q.open)
 	if err != nil {
 		return err
 	}

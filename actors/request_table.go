@@ -26,6 +26,8 @@ func init() {
 		&restoreKind,
 		&transferKind,
 		&producersKind,
+		&transactionalProduceKind,
+		&openProducersKind,
 		&compactKind,
 		&manifestKind,
 		&chunkKind,

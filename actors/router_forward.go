@@ -63,6 +63,10 @@ func (w *routedRequest) send(q forwarded) {
 		q.refuse(partitions.ErrPredecessor)
 		return
 	}
+	if q = forPeer(q); q.what() == askTransactionalProduce && r.shared.level() < transactionalProduceKind.level {
+		q.refuse(fmt.Errorf("transactions need feature level %d: %w", transactionalProduceKind.level, catalog.ErrLevel))
+		return
+	}
 	p := r.shared.peers.to(target)
 	f, err := p.prepare(w.partition, q)
 	if err != nil {

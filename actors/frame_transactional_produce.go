@@ -1,0 +1,55 @@
+package actors
+
+import (
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+)
+
+// A produce of a transaction, from feature level 7, answered like 1:
+//
+//	32   transactional id: length u32, bytes | add u8 | linked u8 | the body of 12 if linked, else of 1
+const askTransactionalProduce = 32
+
+var transactionalProduceKind = requestKind{
+	number: askTransactionalProduce, level: catalog.Transactions, ordered: always, writes: always,
+	decode: decodeTransactionalProduce, encodeRefusal: produceKind.encodeRefusal,
+}
+
+// transactionalProduce is the form in which a produce with a transactional id is sent to another broker.
+type transactionalProduce struct{ *produceRequest }
+
+func (q transactionalProduce) what() byte { return askTransactionalProduce }
+func (q transactionalProduce) size() int {
+	return 4 + len(q.Transaction.ID) + 2 + q.produceRequest.size()
+}
+
+func (q transactionalProduce) appendTo(b []byte, now time.Duration) []byte {
+	b = appendBool(appendBytes(b, q.Transaction.ID), q.Transaction.Add)
+	return q.produceRequest.appendTo(appendBool(b, q.produceRequest.what() == askLinkedProduce), now)
+}
+
+func decodeTransactionalProduce(in inbound, r frameReader) (forwarded, error) {
+	transaction, body := partitions.Transactional{ID: string(r.bytes()), Add: r.bool()}, byte(askProduce)
+	if r.bool() {
+		body = askLinkedProduce
+	}
+	if r.short || transaction.ID == "" {
+		return nil, r.malformed("transactional produce")
+	}
+	req, err := r.produce(body)
+	req.Transaction, req.Link.Stream.Node, req.Link.Stream.Incarnation = transaction, in.sender, in.incarnation
+	// The sender knows the errors of transactions, even if this broker's catalog lags behind.
+	in.level = max(in.level, catalog.Transactions)
+	done := func(resp partitions.ProduceAnswer) { in.respond(in.produced(resp)) }
+	return &produceRequest{Produce: req, done: done}, err
+}
+
+// forPeer returns the form in which a request is sent to another broker.
+func forPeer(q forwarded) forwarded {
+	if produce, ok := q.(*produceRequest); ok && produce.Transaction.ID != "" {
+		return transactionalProduce{produce}
+	}
+	return q
+}

@@ -1,0 +1,92 @@
+package actors
+
+import (
+	"errors"
+	"testing"
+
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/transactions"
+)
+
+// transactionalProduceFrames returns samples of requests 32 and 33 and their responses.
+func transactionalProduceFrames(p id.Partition) []namedFrame {
+	request := func(q forwarded) []byte {
+		frame := requestFrame(3, p, forPeer(q), 0)
+		setNumber(frame, 0x31)
+		return frame
+	}
+	head := func(what byte) peerRequest {
+		return peerRequest{incarnation: 3, number: 0x31, what: what, level: catalog.Transactions}
+	}
+	plain := partitions.Produce{Batch: []byte("a batch"), Acks: partitions.AcksQuorum, Transaction: partitions.Transactional{ID: "t"}}
+	linked := plain
+	linked.Transaction.Add, linked.Link = true, partitions.Link{Stream: partitions.StreamID{Number: 0x41}, Number: 0x43, After: 0x42}
+	producers := []partitions.ActiveProducer{
+		{Producer: 1, LastSequence: -1, LastTime: -1},
+		{Producer: 2, Epoch: 3, Open: partitions.OpenTransaction{ID: "t", Producer: 2, Epoch: 3, Number: 4, First: 5, Started: 6}},
+	}
+	return []namedFrame{
+		{"request 32", request(&produceRequest{Produce: plain})},
+		{"request 32 with a link", request(&produceRequest{Produce: linked})},
+		{"answer 32", head(askTransactionalProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
+		{"answer 32 refused", head(askTransactionalProduce).refused(partitions.ErrNotReady)},
+		{"request 33", request(&producersRequest{open: true})},
+		{"answer 33", head(askOpenProducers).activeProducers(producers, nil)},
+		{"answer 33 refused", head(askOpenProducers).refused(partitions.ErrNotReady)},
+	}
+}
+
+func (b *testBroker) produceInTransaction(p id.Partition, w transactions.Writer, t partitions.Transactional) (err error) {
+	builder := batch.NewBuilder(batch.None)
+	builder.Append(1, nil, []byte("value"), nil)
+	records, _ := builder.BuildTransactional(w.Producer, w.Epoch, 0)
+	b.cluster.until("a definite answer", func() bool {
+		got := &answers[partitions.ProduceAnswer]{}
+		b.node.Router().Produce(p, partitions.Produce{
+			Batch: records, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation, Transaction: t,
+		}, got.take)
+		b.cluster.until("answered", func() bool { return len(got.all) > 0 })
+		err = got.only(b.cluster.t).Err
+		return !errors.Is(err, partitions.ErrNotReady) && !errors.Is(err, partitions.ErrNotLeader) && !errors.Is(err, partitions.ErrThrottled)
+	})
+	return err
+}
+
+func TestTransactionalProduceIsForwarded(t *testing.T) {
+	c, topic := newGroupsCluster(t)
+	p := at(topic, 1)
+	b := c.brokers[c.leader(p).id%3]
+	c.until("the feature level", func() bool { return b.level() >= catalog.Transactions })
+	w := transact[*transactions.Initialized](b, &transactions.Init{ID: "t", TimeoutMillis: 60_000, Writer: transactions.NoWriter}).Writer
+	for _, step := range []struct {
+		transaction partitions.Transactional
+		want        error
+	}{
+		{partitions.Transactional{ID: "t"}, partitions.ErrTransactionState},
+		{partitions.Transactional{ID: "unknown", Add: true}, partitions.ErrProducerMismatch},
+		{partitions.Transactional{ID: "t", Add: true}, nil},
+	} {
+		if err := b.produceInTransaction(p, w, step.transaction); !errors.Is(err, step.want) {
+			t.Fatalf("%+v: got %v, want %v", step.transaction, err, step.want)
+		}
+	}
+	var got []partitions.ActiveProducer
+	b.node.Router().Producers(p, func(all []partitions.ActiveProducer, _ error) { got = all })
+	c.until("the producers are listed", func() bool { return got != nil })
+	if open := got[0].Open; b == c.leader(p) || open.ID != "t" || open.Producer != w.Producer || open.Number == 0 {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestTransactionalProduceNeedsItsLevel(t *testing.T) {
+	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.Compaction)
+	c.until("the feature level", func() bool { return c.brokers[0].level() == catalog.Compaction })
+	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
+	b := c.brokers[c.leader(p).id%3]
+	if err := b.produceInTransaction(p, transactions.Writer{Producer: 1}, partitions.Transactional{ID: "t"}); !errors.Is(err, catalog.ErrLevel) {
+		t.Errorf("got %v, want %v", err, catalog.ErrLevel)
+	}
+}
