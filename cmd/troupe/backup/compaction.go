@@ -21,8 +21,8 @@ import (
 // value of each key correct. Both are checked after the records are read, against offsets that
 // never decrease (see protocol.CompactionState):
 //
-//  1. The backup ends at or above the compaction point. Otherwise a value could have been removed
-//     in favor of a newer one that the backup lacks.
+//  1. The backup reaches the last committed record below the compaction point. Otherwise a value
+//     could have been removed in favor of a newer one that the backup lacks.
 //  2. No tombstone was purged before it was copied, unless the backup also lacks the values that it
 //     deleted. Otherwise a restore would bring the key back.
 //
@@ -109,7 +109,13 @@ func (p *partitionCopy) outrunCompaction(ctx context.Context) error {
 			return err
 		}
 		p.startAfterGap()
-		switch c := described.Compaction; {
+		c, end := described.Compaction, bounds.End
+		if p.missedTombstones(c) || max(c.Point, c.End) > end {
+			if end, err = p.readEnd(ctx); err != nil {
+				return err
+			}
+		}
+		switch {
 		case p.missedTombstones(c):
 			if restarts++; restarts > maxRestarts {
 				return fmt.Errorf("%v: compaction keeps removing tombstones before they are copied; "+
@@ -120,7 +126,7 @@ func (p *partitionCopy) outrunCompaction(ctx context.Context) error {
 			if err := p.plan(c.Settled); err != nil {
 				return err
 			}
-		case max(c.Point, c.End) > bounds.End:
+		case end > bounds.End: // otherwise only markers and aborted records lie below the point
 			if extensions++; extensions > maxExtensions {
 				return fmt.Errorf("%v: records are written and compacted faster than they are copied; "+
 					"raise the topic's min.compaction.lag.ms, or the backup's --rate", p.partitionRef)
@@ -129,7 +135,7 @@ func (p *partitionCopy) outrunCompaction(ctx context.Context) error {
 		default:
 			return nil
 		}
-		bounds.End = described.HighWatermark
+		bounds.End = max(bounds.End, end)
 		if err := p.extend(ctx); err != nil {
 			return err
 		}

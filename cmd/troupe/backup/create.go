@@ -13,6 +13,7 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions/id"
 )
 
 // defaultSegmentBytes is the size at which a segment is finished. An interrupted backup loses at
@@ -26,7 +27,8 @@ type CreateOptions struct {
 	Rate          int64 // max bytes per second; 0 is no limit
 	Observer      Observer
 
-	segmentBytes int64 // 0 is defaultSegmentBytes
+	segmentBytes    int64         // 0 is defaultSegmentBytes
+	transactionWait time.Duration // 0 is defaultTransactionWait
 }
 
 // creation is a backup in progress.
@@ -37,9 +39,12 @@ type creation struct {
 	throttle throttle
 	// previous holds each topic as of its newest backup, by the folder of its first partition.
 	previous map[string]*Topic
+	// transactionDeadline is when the backup stops waiting for open transactions.
+	transactionDeadline time.Time
 
 	mu      sync.Mutex
-	deleted map[string]bool // topics that were deleted during the backup
+	deleted map[string]bool            // topics that were deleted during the backup
+	stable  map[partitionRef]id.Offset // the last stable offset, read together with the partition's End
 }
 
 // Create adds a backup of a running cluster to the directory at path, which it creates if necessary.
@@ -176,6 +181,8 @@ func (b *creation) readGroups(ctx context.Context, configured []protocol.Exporte
 // copyTopics fixes the offsets that the backup covers, and then copies the missing records.
 func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
 	described := map[partitionRef]protocol.DescribedPartition{} // compacted partitions only
+	b.stable = map[partitionRef]id.Offset{}
+	b.transactionDeadline = time.Now().Add(cmp.Or(b.transactionWait, defaultTransactionWait))
 	err := forEach(ctx, pointers(topics), func(ctx context.Context, t *Topic) error {
 		compacted, err := b.describeCompacted(ctx, t)
 		if err == nil {
@@ -211,7 +218,7 @@ func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
 
 // readBounds sets each partition's Start and End.
 func (b *creation) readBounds(ctx context.Context, t *Topic) error {
-	listed, err := b.listEnds(ctx, t)
+	listed, err := b.awaitTransactions(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -223,6 +230,9 @@ func (b *creation) readBounds(ctx context.Context, t *Topic) error {
 			return fmt.Errorf("cannot back up %s/%d; repair it, or use --exclude-topic: %w", t.Name, i, l.Err)
 		default:
 			t.Partitions[i] = Partition{Start: l.LogStart, End: l.Offset}
+			b.mu.Lock()
+			b.stable[partitionRef{t, i}] = l.StableOffset
+			b.mu.Unlock()
 		}
 	}
 	return nil

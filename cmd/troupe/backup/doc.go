@@ -15,6 +15,7 @@
 //   - A manifest is written after all its segments are durable, and removed before any of them.
 //   - Group offsets are read before the end offsets, so a backup has every record that its offsets
 //     point behind.
+//   - Segments hold only committed records. Empty batches cover markers and aborted records.
 //   - The segments of a compacted partition yield the same latest value of each key as the
 //     partition had at the backup's end offset.
 //   - A restore changes nothing in the cluster until it has verified every file that it needs.

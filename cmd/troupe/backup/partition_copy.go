@@ -170,9 +170,9 @@ func (p *partitionCopy) checkHistory(ctx context.Context) error {
 		return fmt.Errorf("%v: the cluster and the backups in %s have different records at offset %d; "+
 			"if the cluster was reverted to older data, use a new backup directory", p.partitionRef, p.dir.path, offset)
 	}
-	bounds := p.partition()
-	if slices.ContainsFunc(p.existing, func(s Segment) bool { return s.Next > bounds.End }) {
-		return diverged(bounds.End)
+	// End can decrease while many transactions interleave. The last stable offset cannot.
+	if slices.ContainsFunc(p.existing, func(s Segment) bool { return s.Next > p.stable[p.partitionRef] }) {
+		return diverged(p.partition().End)
 	}
 	for _, s := range slices.Backward(p.existing) {
 		if s.Bytes == 0 {

@@ -1,0 +1,106 @@
+package backup
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"troupe/gateway/client"
+	"troupe/gateway/troupetest"
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+var errAbort = errors.New("abort")
+
+// transact writes one record with the given key and value in a transaction, which then ends with the
+// result of end.
+func transact(t *testing.T, c *client.Client, key, value string, end func() error) {
+	err := c.Transact(t.Context(), func(tx *client.Tx) error {
+		check(tx.Produce(t.Context(), &client.Record{Topic: "t", Key: []byte(key), Value: []byte(value), Timestamp: old}))
+		check(tx.Flush(t.Context()))
+		return end()
+	})
+	if err != nil && !errors.Is(err, errAbort) {
+		t.Error(err)
+	}
+}
+
+func commit() error { return nil }
+func abort() error  { return errAbort }
+
+type valueAt struct {
+	offset id.Offset
+	value  string
+}
+
+// restoredValues restores a backup into a new cluster, and reads topic "t". Its batches must be
+// plain and contiguous.
+func restoredValues(t *testing.T, dir string, m *Manifest) (all []valueAt) {
+	t.Helper()
+	c := troupetest.Start(t).Client(t)
+	must(must(Open(dir)).Restore(t.Context(), c, m, RestoreOptions{Observer: &recorder{}}))
+	for at, end := id.Offset(0), must(c.ListOffsets(t.Context(), "t", client.FromEnd()))[0].LogEnd; at < end; {
+		for _, b := range must(c.FetchBatches(t.Context(), "t", 0, 0, at, 1<<20)).Batches {
+			h := must(batch.Verify(b))
+			if h.BaseOffset != at || h.Transactional() {
+				t.Fatalf("at offset %d: %+v", at, h)
+			}
+			for _, r := range must(batch.Decode(nil, b, batch.MaxBytes)) {
+				all = append(all, valueAt{r.Offset, string(r.Value)})
+			}
+			at = h.NextOffset()
+		}
+	}
+	return all
+}
+
+func TestBackupHasOnlyCommittedRecords(t *testing.T) {
+	t.Parallel()
+	c, dir := troupetest.Start(t, troupetest.WithTopic("t", 1)).Client(t), t.TempDir()
+	transact(t, c, "k", "first", commit)  // 0
+	transact(t, c, "k", "aborted", abort) // 2
+	transact(t, c, "k", "second", commit) // 4
+	var partial, full *Manifest
+	var backups sync.WaitGroup
+	transact(t, c, "k", "open", func() error { // 6
+		check(c.ProduceSync(t.Context(), &client.Record{Topic: "t", Value: []byte("plain")}))
+		r := &recorder{}
+		partial = must(Create(t.Context(), c, dir, CreateOptions{Observer: r, transactionWait: time.Nanosecond}))
+		if !r.warned("only to offset 6 of 8") {
+			t.Errorf("warnings: %q", r.warnings)
+		}
+		// This one waits for the transaction, unless it starts after its end.
+		backups.Go(func() { full = must(Create(t.Context(), c, dir, CreateOptions{Observer: &recorder{}})) })
+		must(c.DescribeTopic(t.Context(), "t"))
+		return errAbort
+	})
+	backups.Wait()
+	want := []valueAt{{0, "first"}, {4, "second"}, {7, "plain"}}
+	if got := restoredValues(t, dir, partial); !slices.Equal(got, want[:2]) {
+		t.Errorf("with an open transaction: got %v", got)
+	}
+	if got := restoredValues(t, dir, full); !slices.Equal(got, want) {
+		t.Errorf("after its end: got %v", got)
+	}
+}
+
+// The compaction point lies above the last committed record.
+func TestBackupOfCompactedTransactions(t *testing.T) {
+	x := newTable(t)
+	transact(t, x.c, "a", "old", commit) // 0
+	x.backUp(nil)
+	transact(t, x.c, "a", "new", commit)    // 2
+	transact(t, x.c, "a", "aborted", abort) // 4
+	x.end = 6
+	x.compact()
+	transact(t, x.c, "b", "open", func() error {
+		m := must(Create(t.Context(), x.c, x.dir, CreateOptions{Observer: &recorder{}, transactionWait: time.Nanosecond}))
+		if got := restoredValues(t, x.dir, m); !slices.Equal(got, []valueAt{{0, "old"}, {2, "new"}}) {
+			t.Errorf("got %v", got)
+		}
+		return nil
+	})
+}
