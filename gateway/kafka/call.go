@@ -10,6 +10,7 @@ import (
 
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 )
 
 // call is one request on its way to its reply.
@@ -31,6 +32,9 @@ type call struct {
 	ends        error                 // what the connection ends with after this; only Take and what it calls touch it
 	effects     exchange.Effects      // what the backlog counts the request as until it is answered
 	waited      bool                  // Take has returned, perhaps, before the request is carried out
+	// doubt is why the catalog could not be refreshed while the request waited for that, or nil.
+	doubt error
+	stamp partitions.TransactionNumber // of an EndTxn: see Session.noteOnRead
 
 	mu     sync.Mutex
 	errors []protocol.Code // that the reply tells of
@@ -125,6 +129,8 @@ func (c *call) Describe() exchange.Description {
 		}
 	case *kmsg.JoinGroupRequest:
 		d.MayWait, d.About = wait(max(r.RebalanceTimeoutMillis, r.SessionTimeoutMillis)), fmt.Sprintf("group %q", r.Group)
+	case *kmsg.EndTxnRequest:
+		d.About = fmt.Sprintf("transactional id %q", r.TransactionalID)
 	case *kmsg.SyncGroupRequest: // waits for the member that leads
 		d.MayWait, d.About = mostSyncWait, fmt.Sprintf("group %q", r.Group)
 	}

@@ -92,6 +92,14 @@ var codes = map[protocol.Code]int16{
 	protocol.CodeInvalidRevocation:  codeInvalidRequest,
 	protocol.CodeTooManyRevocations: codePolicyViolation,
 	protocol.CodeTooManyRules:       codePolicyViolation,
+
+	// These are for Produce. See transactionCodes for the requests to a coordinator.
+	protocol.CodeTransactionState:       codeInvalidTransactionState,
+	protocol.CodeTransactionBusy:        codeNotEnoughReplicas,
+	protocol.CodeTooManyTransactions:    codeNotEnoughReplicas,
+	protocol.CodeProducerMismatch:       codeInvalidProducerMapping,
+	protocol.CodeUnknownTransactionalID: codeInvalidProducerMapping,
+	protocol.CodeInvalidTransactionalID: codeInvalidRequest,
 }
 
 // errReplicas: no partition can have so many replicas.

@@ -13,6 +13,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 // configsBytes bounds the size of one resource in a response, without the values set on a topic.
@@ -231,8 +232,24 @@ func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config
 	}
 	static("broker.id", name, "the id of this broker in the Kafka protocol", catalog.TypeInt)
 	static("node.id", name, "same as broker.id", catalog.TypeInt)
+	all = append(all, transactionConfigs()...)
 	slices.SortFunc(all, func(a, b config) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
+}
+
+// transactionConfigs lists the limits of transactions, which cannot be changed.
+func transactionConfigs() (all []config) {
+	add := func(name string, value any, kind catalog.SettingType, description string) {
+		o := config{Setting: catalog.Setting{Name: name, Type: kind, Description: description}, readOnly: true}
+		o.from(kmsg.ConfigSourceDefaultConfig, name, fmt.Sprint(value))
+		all = append(all, o)
+	}
+	add("transaction.max.timeout.ms", transactions.MaxTimeout.Milliseconds(), catalog.TypeInt,
+		"the longest transaction.timeout.ms that a producer can have")
+	add("transactional.id.expiration.ms", transactions.DefaultExpiry.Milliseconds(), catalog.TypeInt,
+		"how long an unused transactional id is kept")
+	add("transaction.two.phase.commit.enable", false, catalog.TypeBoolean, "two-phase commit is not supported")
+	return all
 }
 
 // ownNumber returns the name that this broker has in config requests.

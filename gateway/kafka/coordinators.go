@@ -8,6 +8,8 @@ import (
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
+	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 // The kinds of coordinators that clients look for. Later versions have more.
@@ -22,10 +24,7 @@ const (
 	severalKeysVersion = 4 // they ask for several groups
 )
 
-// noTransactions tells people what their client does not say.
-const noTransactions = "transactions are not supported: produce without a transactional id"
-
-// findCoordinator sends clients to the brokers that coordinate their groups.
+// findCoordinator sends clients to the brokers that coordinate their groups or transactions.
 func (s *Session) findCoordinator(c *call, r *kmsg.FindCoordinatorRequest) {
 	answer, view := r.ResponseKind().(*kmsg.FindCoordinatorResponse), s.numbers.Look(s.terms.Broker)
 	if r.Version < severalKeysVersion {
@@ -38,31 +37,24 @@ func (s *Session) findCoordinator(c *call, r *kmsg.FindCoordinatorRequest) {
 	c.reply(answer)
 }
 
-// coordinator tells of one group's. It is the broker that leads the group's partition; or this one, where the other is not known or is down:
-// any broker forwards what it is asked.
-func (s *Session) coordinator(c *call, kind int8, group string, view View) kmsg.FindCoordinatorResponseCoordinator {
-	told := kmsg.FindCoordinatorResponseCoordinator{Key: group, NodeID: -1, Port: -1}
-	refuse := func(code int16, sentence string) kmsg.FindCoordinatorResponseCoordinator {
-		told.ErrorCode, told.ErrorMessage = code, &sentence
+// coordinatorKeys returns the groups or transactional ids that a request names.
+func coordinatorKeys(r *kmsg.FindCoordinatorRequest) []string {
+	if r.Version < severalKeysVersion {
+		return []string{r.CoordinatorKey}
+	}
+	return r.CoordinatorKeys
+}
+
+// coordinator returns the broker that leads the partition of a group or a transactional id. If that
+// broker is unknown or down, it returns this one: any broker forwards requests.
+func (s *Session) coordinator(c *call, kind int8, key string, view View) kmsg.FindCoordinatorResponseCoordinator {
+	told := kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1}
+	p, code, reason := c.coordinatedAt(kind, key)
+	if code != codeNone {
+		told.ErrorCode, told.ErrorMessage = code, &reason
 		return told
 	}
-	if err := c.checkGroup(group); err != nil && kind == groupCoordinator {
-		return refuse(c.code(err), err.Error())
-	}
-	switch level := s.terms.Broker.Catalog().Level; {
-	case kind == transactionCoordinator:
-		if c.version < flexibleVersion { // librdkafka goes on asking, unless a right is missing
-			return refuse(deniedCodes[catalog.ResourceTransactionalID], noTransactions)
-		}
-		return refuse(codeUnsupportedVersion, noTransactions)
-	case kind != groupCoordinator:
-		return refuse(codeInvalidRequest, fmt.Sprintf("unknown coordinator type %d", kind))
-	case level < catalog.Groups:
-		return refuse(codeCoordinatorNotAvailable,
-			fmt.Sprintf("consumer groups need feature level %d, but the cluster is at %d: upgrade all brokers",
-				catalog.Groups, level))
-	}
-	leader, _ := s.terms.Broker.Leader(groups.PartitionOf(group))
+	leader, _ := s.terms.Broker.Leader(p)
 	b := view.Brokers[0]
 	for _, number := range []int32{view.number(view.Self), view.number(leader)} {
 		if i := slices.IndexFunc(view.Brokers, func(b Broker) bool { return b.Number == number }); i >= 0 {
@@ -71,4 +63,35 @@ func (s *Session) coordinator(c *call, kind int8, group string, view View) kmsg.
 	}
 	told.NodeID, told.Host, told.Port = b.Number, b.Host, b.Port
 	return told
+}
+
+// coordinatedAt returns the partition of a group or a transactional id, or an error code and message.
+func (c *call) coordinatedAt(kind int8, key string) (p id.Partition, code int16, reason string) {
+	seen := c.view(c.doubt)
+	switch kind {
+	case groupCoordinator:
+		if err := c.checkGroup(key); err != nil {
+			return p, c.code(err), err.Error()
+		}
+		if seen.Level < catalog.Groups {
+			return p, codeCoordinatorNotAvailable, fmt.Sprintf("consumer groups need feature level %d, but the "+
+				"cluster is at %d: upgrade all brokers", catalog.Groups, seen.Level)
+		}
+		return groups.PartitionOf(key), codeNone, ""
+	case transactionCoordinator:
+		if err := c.checkTransaction(key); err != nil {
+			return p, c.code(err), err.Error()
+		}
+		switch err := requireTransactions(seen); {
+		case err == nil:
+			return transactions.PartitionOf(key), codeNone, ""
+		case seen.Doubt != nil:
+			return p, codeCoordinatorNotAvailable, err.Error()
+		case c.version < flexibleVersion: // librdkafka goes on asking, unless a right is missing
+			return p, deniedCodes[catalog.ResourceTransactionalID], err.Error()
+		default:
+			return p, codeUnsupportedVersion, err.Error()
+		}
+	}
+	return p, codeInvalidRequest, fmt.Sprintf("unknown coordinator type %d", kind)
 }

@@ -15,8 +15,8 @@ import (
 // activeProducerBytes bounds the memory that one producer takes in a response.
 const activeProducerBytes = 128
 
-// describeProducers lists the idempotent producers of partitions. The partitions are asked one
-// after another, because each may read its log and return 10,000 producers.
+// describeProducers lists the idempotent and transactional producers of partitions. The partitions are
+// asked one after another, because each may read its log and return 10,000 producers.
 func (s *Session) describeProducers(c *call, r *kmsg.DescribeProducersRequest) {
 	c.see(func(seen exchange.CatalogView) bool {
 		return allowedAll(r.Topics, func(t *kmsg.DescribeProducersRequestTopic) bool {
@@ -64,11 +64,22 @@ func (s *Session) listProducers(c *call, queue []producersQuery, done func()) {
 			result.ErrorCode = codeNotLeader // the only code on which Kafka's admin client retries
 		}
 		for _, p := range all {
-			result.ActiveProducers = append(result.ActiveProducers, kmsg.DescribeProducersResponseTopicPartitionActiveProducer{
-				ProducerID: int64(p.Producer), ProducerEpoch: int32(p.Epoch), LastSequence: p.LastSequence,
-				LastTimestamp: int64(p.LastTime), CoordinatorEpoch: -1, CurrentTxnStartOffset: -1,
-			})
+			result.ActiveProducers = append(result.ActiveProducers, describeProducer(p))
 		}
 		s.terms.Run(func() { s.listProducers(c, queue[1:], done) })
 	})
+}
+
+func describeProducer(p partitions.ActiveProducer) kmsg.DescribeProducersResponseTopicPartitionActiveProducer {
+	d := kmsg.DescribeProducersResponseTopicPartitionActiveProducer{
+		ProducerID: int64(p.Producer), ProducerEpoch: int32(p.Epoch), LastSequence: p.LastSequence,
+		LastTimestamp: int64(p.LastTime), CoordinatorEpoch: -1, CurrentTxnStartOffset: -1,
+	}
+	if p.Open.Number != 0 {
+		d.CurrentTxnStartOffset = int64(p.Open.First)
+		if p.LastTime < 0 { // tools would take the transaction for decades old
+			d.LastTimestamp = int64(p.Open.Started)
+		}
+	}
+	return d
 }

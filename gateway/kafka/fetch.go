@@ -9,11 +9,22 @@ import (
 
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
 // endOfSession is the epoch of a fetch that ends its session, and needs none.
 const endOfSession = -1
+
+// readCommitted is Kafka's isolation level read_committed. Its default is read_uncommitted.
+const readCommitted = 1
+
+func isolationOf(level int8) partitions.Isolation {
+	if level == readCommitted {
+		return partitions.ReadCommitted
+	}
+	return partitions.ReadUncommitted
+}
 
 // fetch reads batches, and waits for some where there are none. Fetch sessions are not kept: clients that are told so send every partition
 // each time.
@@ -26,6 +37,7 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 	}
 	limits, most := s.terms.Limits, min(int(max(r.MaxBytes, 0)), s.terms.Limits.FetchBytes)
 	f := exchange.FetchRequest{MaxBytes: most, First: s.fetches, Hold: c.hold, Reserved: limits.FetchReserve(most)}
+	f.Isolation, f.Sparse = isolationOf(r.IsolationLevel), true
 	s.fetches++
 	f.MinBytes = min(int(r.MinBytes), most)
 	seen := c.view(nil)
@@ -82,6 +94,7 @@ func (s *Session) throttle(c *call, answer *fetched, parts []exchange.FetchPart)
 	for i := range parts {
 		p := &parts[i]
 		p.Batches, p.LogStart, p.HighWatermark = nil, exchange.NotTold, exchange.NotTold
+		p.Withheld = partitions.Withheld{}
 	}
 	s.fillWatermarks(parts, func() { c.sendFetched(answer) })
 }

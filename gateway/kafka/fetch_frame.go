@@ -20,9 +20,6 @@ type fetched struct {
 	throttle int32                // milliseconds
 }
 
-// readCommitted is the isolation level of clients that want to know of aborted transactions. There are no transactions yet.
-const readCommitted = 1
-
 // writer makes a frame of pieces: what it is given by put, and what it encodes between them.
 type writer struct {
 	frame    protocol.Frame
@@ -182,12 +179,12 @@ func (a *fetched) partition(w *writer, c *call, h *hints, asked *kmsg.FetchReque
 	w.int32(asked.Partition)
 	w.int16(code)
 	w.int64(int64(p.HighWatermark))
-	w.int64(int64(p.HighWatermark)) // without transactions everything is stable
+	w.int64(int64(p.Withheld.StableOffset(p.HighWatermark)))
 	if version >= 5 {
 		w.int64(int64(p.LogStart))
 	}
 	if a.request.IsolationLevel == readCommitted {
-		w.length(0)
+		w.length(0) // of aborted transactions: their batches are left out, so the client has none to drop
 	} else {
 		w.null()
 	}

@@ -54,16 +54,24 @@ var groupCodes = []struct {
 	{groups.ErrTooManyGroups, codePolicyViolation},
 }
 
+// ownGroupCode returns the code of an error of package groups. ok is false for other errors.
+func ownGroupCode(err error) (code int16, ok bool) {
+	for _, row := range groupCodes {
+		if errors.Is(err, row.sentinel) {
+			return row.code, true
+		}
+	}
+	return codeNone, false
+}
+
 // groupCode is code for what groups are asked. Whatever may be tried again is told as one of two codes at which every client looks for the
 // coordinator anew, whatever it asked; Java's consumer ends for good at others that would say the same (14 in answer to SyncGroup).
 func (c *call) groupCode(err error) int16 {
 	if err == nil {
 		return codeNone
 	}
-	for _, row := range groupCodes {
-		if errors.Is(err, row.sentinel) {
-			return row.code
-		}
+	if code, ok := ownGroupCode(err); ok {
+		return code
 	}
 	if told := c.code(err); errors.Is(err, access.ErrNotAuthorized) {
 		return told

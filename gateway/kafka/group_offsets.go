@@ -2,6 +2,8 @@ package kafka
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -173,11 +175,14 @@ func (s *Session) offsetFetch(c *call, r *kmsg.OffsetFetchRequest) {
 func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, asked *kmsg.OffsetFetchRequestGroup, told *kmsg.OffsetFetchResponseGroup, done func()) {
 	refuse := func(code int16) {
 		if told.ErrorCode = code; c.version < groupErrorVersion {
-			told.Topics = wantedCommits(seen, c.version, asked.Topics, nil)
+			told.Topics = wantedCommits(seen, c.version, asked.Topics, &groups.Fetched{})
 		}
 		done()
 	}
-	q := &groups.FetchOffsets{Group: asked.Group, All: asked.Topics == nil}
+	q := &groups.FetchOffsets{Group: asked.Group, All: asked.Topics == nil, Pending: groups.IgnorePending}
+	if c.request.(*kmsg.OffsetFetchRequest).RequireStable {
+		q.Pending = groups.ReportPending
+	}
 	for _, t := range asked.Topics {
 		name, _ := offsetsTopic(seen, c.version, t.Topic, t.TopicID)
 		topic, err := seen.Resolve(name, 0)
@@ -192,7 +197,7 @@ func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, asked *kmsg.O
 		}
 	}
 	ask(c, asked.Group, q, func(a *groups.Fetched) {
-		bytes := 0
+		bytes := commitBytes * len(a.Unstable)
 		for i := range a.Offsets {
 			bytes += commitBytes + len(a.Offsets[i].Metadata)
 		}
@@ -205,20 +210,17 @@ func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, asked *kmsg.O
 			refuse(codeCoordinatorNotAvailable) // it may be tried again soon
 			return
 		case q.All:
-			told.Topics = everyCommit(seen, a.Offsets)
+			told.Topics = everyCommit(seen, a)
 		default:
-			told.Topics = wantedCommits(seen, c.version, asked.Topics, a.Offsets)
+			told.Topics = wantedCommits(seen, c.version, asked.Topics, a)
 		}
 		done()
 	})
 }
 
 // wantedCommits lists what was asked for, in its order: offset -1 where there is no commit.
-func wantedCommits(seen exchange.CatalogView, version int16, asked []kmsg.OffsetFetchRequestGroupTopic, commits []groups.Commit) []kmsg.OffsetFetchResponseGroupTopic {
-	found := make(map[id.Partition]*groups.Commit, len(commits))
-	for i := range commits {
-		found[commits[i].Partition] = &commits[i]
-	}
+func wantedCommits(seen exchange.CatalogView, version int16, asked []kmsg.OffsetFetchRequestGroupTopic, a *groups.Fetched) []kmsg.OffsetFetchResponseGroupTopic {
+	found := fetchedOffsets(a)
 	topics := make([]kmsg.OffsetFetchResponseGroupTopic, len(asked))
 	for i, t := range asked {
 		topics[i].Topic, topics[i].TopicID = t.Topic, t.TopicID
@@ -232,8 +234,11 @@ func wantedCommits(seen exchange.CatalogView, version int16, asked []kmsg.Offset
 			code = codeUnknownTopicID
 		}
 		for _, number := range t.Partitions {
-			told := tellCommit(number, found[id.Partition{Topic: topic, Number: number}])
-			told.ErrorCode = code
+			told, ok := found[id.Partition{Topic: topic, Number: number}]
+			if !ok {
+				told = tellCommit(number, nil)
+			}
+			told.ErrorCode = cmp.Or(code, told.ErrorCode)
 			topics[i].Partitions = append(topics[i].Partitions, told)
 		}
 	}
@@ -241,10 +246,10 @@ func wantedCommits(seen exchange.CatalogView, version int16, asked []kmsg.Offset
 }
 
 // everyCommit lists all commits by topic. Those of topics that were deleted are left out: their names may mean others by now.
-func everyCommit(seen exchange.CatalogView, commits []groups.Commit) (topics []kmsg.OffsetFetchResponseGroupTopic) {
+func everyCommit(seen exchange.CatalogView, a *groups.Fetched) (topics []kmsg.OffsetFetchResponseGroupTopic) {
 	var last id.TopicID
-	for i := range commits { // ordered by partition
-		p := commits[i].Partition
+	found := fetchedOffsets(a)
+	for _, p := range slices.SortedFunc(maps.Keys(found), id.Partition.Compare) {
 		topic := seen.Topics.At(p.Topic)
 		if topic == nil || !seen.Lists(string(topic.Name)) {
 			continue
@@ -254,9 +259,24 @@ func everyCommit(seen exchange.CatalogView, commits []groups.Commit) (topics []k
 		}
 		last = p.Topic
 		told := &topics[len(topics)-1]
-		told.Partitions = append(told.Partitions, tellCommit(p.Number, &commits[i]))
+		told.Partitions = append(told.Partitions, found[p])
 	}
 	return topics
+}
+
+// fetchedOffsets returns the result for each partition that has a committed or a pending offset.
+func fetchedOffsets(a *groups.Fetched) map[id.Partition]kmsg.OffsetFetchResponseGroupTopicPartition {
+	found := make(map[id.Partition]kmsg.OffsetFetchResponseGroupTopicPartition, len(a.Offsets)+len(a.Unstable))
+	for i := range a.Offsets {
+		p := a.Offsets[i].Partition
+		found[p] = tellCommit(p.Number, &a.Offsets[i])
+	}
+	for _, p := range a.Unstable {
+		result := tellCommit(p.Number, nil)
+		result.ErrorCode = codeUnstableOffsets
+		found[p] = result
+	}
+	return found
 }
 
 // tellCommit tells of one partition; nil: there is no commit.

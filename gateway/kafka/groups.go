@@ -48,7 +48,7 @@ func (s *Session) listGroups(c *call, r *kmsg.ListGroupsRequest) {
 		}
 		view, here := s.numbers.Look(s.terms.Broker), []int32(nil)
 		for number := range topic.Partitions {
-			if s.lists(int32(number), view) {
+			if s.lists(id.Partition{Topic: groups.TopicID, Number: int32(number)}, view) {
 				here = append(here, int32(number))
 			}
 		}
@@ -70,11 +70,11 @@ func (s *Session) listGroups(c *call, r *kmsg.ListGroupsRequest) {
 	})
 }
 
-// lists tells whether the groups of a partition are listed here. Where its leader is not known they are: better twice than not at all.
-func (s *Session) lists(number int32, view View) bool {
-	leader, _ := s.terms.Broker.Leader(id.Partition{Topic: groups.TopicID, Number: number})
+// lists reports whether the groups or transactional ids of a partition are listed here. Where its leader is not known they are: better twice than not at all.
+func (s *Session) lists(p id.Partition, view View) bool {
+	leader, _ := s.terms.Broker.Leader(p)
 	if leader != 0 && !view.listed(leader) {
-		return view.proxy(id.Partition{Number: number}, nil) == view.number(view.Self)
+		return view.proxy(p, nil) == view.number(view.Self)
 	}
 	return leader == 0 || view.number(leader) == view.number(view.Self)
 }

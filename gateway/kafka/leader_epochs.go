@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 // offsetForLeaderEpoch returns where leader epochs end. Consumers ask after every change of leader,
@@ -25,12 +26,20 @@ func (s *Session) offsetForLeaderEpoch(c *call, r *kmsg.OffsetForLeaderEpochRequ
 		resp.Topics[i].Partitions = make([]kmsg.OffsetForLeaderEpochResponseTopicPartition, len(t.Partitions))
 		n += len(t.Partitions)
 	}
-	all := exchange.NewGather(n, func() { c.reply(resp) })
+	extensions := make([]epochExtension, n)
+	all := exchange.NewGather(n, func() { s.extendEpochs(extensions, func() { c.reply(resp) }) })
+	unused := extensions
 	for i, t := range r.Topics {
 		for j, p := range t.Partitions {
-			s.epochEnd(seen, t.Topic, p, func(epoch int32, end id.Offset, err error) {
-				resp.Topics[i].Partitions[j] = kmsg.OffsetForLeaderEpochResponseTopicPartition{
+			result, extension := &resp.Topics[i].Partitions[j], &unused[0]
+			unused = unused[1:]
+			s.epochEnd(seen, t.Topic, p, func(epoch int32, end, highWatermark id.Offset, err error) {
+				*result = kmsg.OffsetForLeaderEpochResponseTopicPartition{
 					Partition: p.Partition, ErrorCode: c.epochCode(err), LeaderEpoch: epoch, EndOffset: int64(end),
+				}
+				if end < highWatermark && seen.Topics.At(transactions.TopicID) != nil {
+					partition := id.Partition{Topic: seen.Topic(id.Topic(t.Topic)).ID, Number: p.Partition}
+					*extension = epochExtension{partition, &result.EndOffset}
 				}
 				all.Done()
 			})
@@ -39,18 +48,18 @@ func (s *Session) offsetForLeaderEpoch(c *call, r *kmsg.OffsetForLeaderEpochRequ
 }
 
 // epochEnd finds the newest epoch that is not above the requested one, and the offset behind its
-// last record. Both are -1 with an error, and for an epoch that has not begun.
+// last record. All results are -1 with an error, and for an epoch that has not begun.
 func (s *Session) epochEnd(seen exchange.CatalogView, topic string, req kmsg.OffsetForLeaderEpochRequestTopicPartition,
-	done func(epoch int32, end id.Offset, err error),
+	done func(epoch int32, end, highWatermark id.Offset, err error),
 ) {
 	t, err := seen.ResolveRecords(topic, 0, req.Partition)
 	if err != nil {
-		done(-1, -1, err)
+		done(-1, -1, -1, err)
 		return
 	}
 	p := id.Partition{Topic: t.ID, Number: req.Partition}
 	if err := s.fenced(p, req.CurrentLeaderEpoch); err != nil {
-		done(-1, -1, err)
+		done(-1, -1, -1, err)
 		return
 	}
 	// Consumers read only committed records, so the high watermark is always a safe answer. It is
@@ -66,11 +75,11 @@ func (s *Session) epochEnd(seen exchange.CatalogView, topic string, req kmsg.Off
 		}
 		switch {
 		case a.Err != nil, req.LeaderEpoch < 0, id.Term(req.LeaderEpoch) > a.Term:
-			done(-1, -1, a.Err)
+			done(-1, -1, -1, a.Err)
 		case q.At == partitions.OffsetLatest, a.Epoch == 0: // the leader has not seen the level rise yet
-			done(req.LeaderEpoch, a.Offset, nil)
+			done(req.LeaderEpoch, a.Offset, a.HighWatermark, nil)
 		default:
-			done(int32(a.Epoch), a.Offset, nil)
+			done(int32(a.Epoch), a.Offset, a.HighWatermark, nil)
 		}
 	})
 }

@@ -48,6 +48,7 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, as
 	told.Default()
 	told.Partition, told.Timestamp, told.Offset, told.LeaderEpoch = asked.Partition, -1, -1, -1
 	question, known := question(asked.Timestamp, c.version)
+	question.Isolation = isolationOf(c.request.(*kmsg.ListOffsetsRequest).IsolationLevel)
 	tiered := asked.Timestamp == lastTieredTime && c.version >= 9 || asked.Timestamp == pendingUploadTime && c.version >= 11
 	if !known && !tiered {
 		told.ErrorCode = codeUnsupportedVersion
@@ -83,6 +84,9 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, as
 		}
 		if question.At == partitions.OffsetAtTime && !a.Found() {
 			return // no record is that young
+		}
+		if question.At == partitions.OffsetLatest && question.Isolation == partitions.ReadCommitted {
+			a.Offset = a.Withheld.StableOffset(a.Offset)
 		}
 		told.Offset, told.Timestamp, told.LeaderEpoch = int64(a.Offset), int64(a.Time), int32(cmp.Or(a.Epoch, a.Term))
 		if a.Epoch == 0 && seen.Level >= catalog.Compaction {

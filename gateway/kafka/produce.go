@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -94,8 +95,12 @@ func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRe
 	terms := &p.session.terms
 	if err == nil {
 		admission = terms.Shared.Admission(&terms.Limits, topic.Effective(), terms.Broker.Now().Time)
+		admission.Limits.AllowTransactional = p.seen.Level >= catalog.Transactions
 	}
 	header, code, err := admit(p.call, p.request, &admission, err, asked)
+	if err == nil && header.Transactional() {
+		code, err = p.authorizeTransaction()
+	}
 	if err != nil {
 		if p.request.Acks == 0 {
 			p.endWith(err)
@@ -104,14 +109,14 @@ func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRe
 		return
 	}
 	next := p.batch(id.Partition{Topic: topic.ID, Number: asked.Partition}, asked.Records, header)
-	fence := next.Fence
+	fence, transactional := next.Fence, header.Transactional()
 	next.Done = func(a partitions.ProduceAnswer) {
 		told.LogStartOffset = int64(a.LogStart)
 		if a.Err != nil {
 			if p.request.Acks == 0 || fence && exchange.Retriable(a.Err) {
 				p.session.end(a.Err)
 			}
-			p.refuse(told, p.code(a.Err), a.Err)
+			p.refuse(told, p.produceCode(a.Err, transactional), a.Err)
 			return
 		}
 		told.BaseOffset, told.LogAppendTime = int64(a.Base), int64(a.AppendTime)
@@ -124,6 +129,20 @@ func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRe
 	p.session.pipeline.Append(next)
 }
 
+// authorizeTransaction returns an error and its code if the request may not have transactional batches.
+func (p *produced) authorizeTransaction() (int16, error) {
+	name := p.request.TransactionID
+	if name == nil {
+		p.code(errNoTransactionalID)
+		return deniedCodes[catalog.ResourceTransactionalID], errNoTransactionalID
+	}
+	err := p.checkTransaction(*name)
+	if err == nil && *name == "" {
+		err = errNoTransactionalID
+	}
+	return p.code(err), err
+}
+
 // batch returns how a batch of the request is appended.
 func (p *produced) batch(partition id.Partition, records []byte, header batch.Header) exchange.Append {
 	a := exchange.Append{
@@ -134,6 +153,11 @@ func (p *produced) batch(partition id.Partition, records []byte, header batch.He
 	}
 	// An older broker would report a batch below the producer's first as a duplicate.
 	a.Produce.AnySequence = p.seen.Level >= catalog.KafkaParity
+	if header.Transactional() {
+		a.Produce.Transaction = partitions.Transactional{
+			ID: *p.request.TransactionID, Add: p.request.Version >= produceAddsVersion,
+		}
+	}
 	switch {
 	case p.request.Acks == 0:
 		// It waits for a quorum too, so that its loss in a change of leader closes the connection.
@@ -155,8 +179,9 @@ func (p *produced) refuse(told *kmsg.ProduceResponseTopicPartition, code int16, 
 
 // What a Produce is refused for that concerns all of it.
 var (
-	errAcks      = errors.New("invalid acks: must be -1, 0 or 1")
-	errOldFormat = errors.New("message formats older than Kafka 0.11 are not supported; " +
+	errAcks              = errors.New("invalid acks: must be -1, 0 or 1")
+	errNoTransactionalID = fmt.Errorf("a transactional batch needs a transactional id: %w", errInvalidRequest)
+	errOldFormat         = errors.New("message formats older than Kafka 0.11 are not supported; " +
 		"use a client that supports Produce version 3 or later")
 )
 

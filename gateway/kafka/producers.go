@@ -3,11 +3,11 @@ package kafka
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// initProducerID hands out a producer id: a new one each time, also to a producer that has had one. Transactions have no coordinator yet.
+// initProducerID hands out a producer id: a new one each time, also to a producer that has had one.
+// A producer with a transactional id gets its own from its coordinator.
 func (s *Session) initProducerID(c *call, r *kmsg.InitProducerIDRequest) {
 	answer := r.ResponseKind().(*kmsg.InitProducerIDResponse)
 	answer.ProducerID, answer.ProducerEpoch = -1, -1
@@ -18,7 +18,7 @@ func (s *Session) initProducerID(c *call, r *kmsg.InitProducerIDRequest) {
 	}
 	denied := c.check()
 	if r.TransactionalID != nil {
-		denied = s.terms.Identity.Require(s.terms.Broker.Catalog().Security, catalog.OperationWrite, catalog.ResourceTransactionalID, *r.TransactionalID)
+		denied = c.checkTransaction(*r.TransactionalID)
 	}
 	if denied != nil {
 		answer.ErrorCode = c.code(denied)
@@ -26,8 +26,7 @@ func (s *Session) initProducerID(c *call, r *kmsg.InitProducerIDRequest) {
 		return
 	}
 	if r.TransactionalID != nil {
-		answer.ErrorCode = codeCoordinatorNotAvailable
-		c.reply(answer)
+		s.initTransactional(c, r, answer)
 		return
 	}
 	s.terms.Broker.InitProducer(func(p id.Producer, epoch int16, err error) {

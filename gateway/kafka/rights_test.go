@@ -15,6 +15,8 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
+	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 // takes are the rights that the requests of each API take: one of the alternatives, whole. A right is an operation on a type of resource.
@@ -35,6 +37,10 @@ var takes = map[string][]string{
 	"DescribeQuorum": {"describe cluster"}, "ListConfigResources": {"describe-configs cluster"},
 	"DescribeProducers": {"read topic"}, "DescribeTopicPartitions": {"describe topic"},
 	"DescribeUserScramCredentials": {"describe cluster"}, "AlterUserScramCredentials": {"alter cluster"},
+	"AddPartitionsToTxn": {"write transactional-id, write topic"}, "AddOffsetsToTxn": {"write transactional-id, read group"},
+	"TxnOffsetCommit": {"write transactional-id, read group, read topic"}, "EndTxn": {"write transactional-id"},
+	"WriteTxnMarkers":      {"alter cluster", "cluster-action cluster"},
+	"DescribeTransactions": {"describe transactional-id"}, "ListTransactions": {"describe transactional-id"},
 }
 
 // implied are the operations that others give.
@@ -75,6 +81,10 @@ func single(a *api) kmsg.Request {
 		r.Resources[0].ResourceType = kmsg.ConfigResourceTypeTopic
 	case *kmsg.OffsetCommitRequest, *kmsg.OffsetFetchRequest:
 		r.SetVersion(offsetsTopicIDVersion - 1) // see TestOffsetsByTopicIDNeedACLs
+	case *kmsg.TxnOffsetCommitRequest:
+		r.Version = commitTopicIDVersion - 1
+	case *kmsg.ListTransactionsRequest:
+		*r = kmsg.NewListTransactionsRequest()
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		r.ServerAssignor = nil
 	case *kmsg.ListGroupsRequest:
@@ -145,10 +155,24 @@ func (b ruled) Coordinate(q groups.Request, done func(groups.Answer)) func() {
 	return func() {}
 }
 
+func (b ruled) Transact(q transactions.Request, done func(transactions.Answer)) {
+	a := q.Refuse(nil)
+	if l, ok := a.(*transactions.Listed); ok {
+		l.Transactions = []transactions.Transaction{{ID: "ab"}}
+	}
+	done(a)
+}
+
+func (b ruled) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+	done(partitions.OffsetAnswer{})
+}
+
 func ruledBy(t testing.TB, rules ...catalog.Rule) ruled {
 	b := newMute(t, partitions.ErrNotReady)
 	state := *b.state
 	state.Topics = state.Topics.With(groups.TopicID, &catalog.Topic{ID: groups.TopicID, Name: "__groups", Partitions: make([]catalog.Assignment, 1)})
+	state.Topics = state.Topics.With(transactions.TopicID, &catalog.Topic{ID: transactions.TopicID, Name: transactions.TopicName})
+	state.Level = catalog.Transactions
 	state.Security = &catalog.Security{Rules: rules}
 	b.state = &state
 	return ruled{b}
@@ -174,12 +198,14 @@ func askAs(t testing.TB, b exchange.Broker, r kmsg.Request) kmsg.Response {
 	return answer
 }
 
-// TestEveryRequestTakesItsRights walks every API with no rule, each rule, and each pair of them.
+// TestEveryRequestTakesItsRights walks every API with no rule, each rule, and each pair of them; and with each
+// pair about a group and a topic beside the permission to write with a transactional id.
 func TestEveryRequestTakesItsRights(t *testing.T) {
-	names := map[catalog.ResourceType]string{catalog.ResourceTopic: "ab", catalog.ResourceGroup: "ab", catalog.ResourceCluster: catalog.ClusterName}
+	t.Parallel()
+	names := map[catalog.ResourceType]string{catalog.ResourceTopic: "ab", catalog.ResourceGroup: "ab", catalog.ResourceCluster: catalog.ClusterName, catalog.ResourceTransactionalID: "ab"}
 	var all []catalog.Rule
 	for op := catalog.OperationAll; op <= catalog.OperationIdempotentWrite; op++ {
-		for of := catalog.ResourceTopic; of <= catalog.ResourceCluster; of++ {
+		for of := catalog.ResourceTopic; of <= catalog.ResourceTransactionalID; of++ {
 			all = append(all, catalog.Rule{Resource: of, Pattern: catalog.PatternLiteral, Name: names[of], Principal: "User:ann", Host: "*", Operation: op, Permission: catalog.PermissionAllow})
 		}
 	}
@@ -189,6 +215,11 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 		for _, b := range all[:i] {
 			if a.Resource != b.Resource {
 				sets = append(sets, []catalog.Rule{a, b})
+			}
+			if min(a.Resource, b.Resource) == catalog.ResourceTopic && max(a.Resource, b.Resource) == catalog.ResourceGroup {
+				write := a
+				write.Resource, write.Operation = catalog.ResourceTransactionalID, catalog.OperationWrite
+				sets = append(sets, []catalog.Rule{a, b, write})
 			}
 		}
 	}
@@ -209,6 +240,9 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 			got := answer != nil && !slices.ContainsFunc(codes, func(code int16) bool { return code == 29 || code == 30 || code == 31 || code == 53 })
 			if l, ok := answer.(*kmsg.ListGroupsResponse); ok {
 				got = len(l.Groups) > 0
+			}
+			if l, ok := answer.(*kmsg.ListTransactionsResponse); ok {
+				got = len(l.TransactionStates) > 0
 			}
 			if want := suffices(alternatives, has); got != want {
 				t.Errorf("%s with the rights %v: allowed %v, want %v (%v)", a.name, has, got, want, codes)

@@ -38,6 +38,7 @@ type Session struct {
 	order    order
 	backlog  *exchange.Backlog
 	pipeline *exchange.Pipeline
+	stamps   stamps
 	closed   atomic.Bool
 	ended    atomic.Pointer[error] // what the connection ends with when another request comes; nil: it goes on
 
@@ -48,6 +49,8 @@ type Session struct {
 	// Only Take touches what follows.
 	client string // what the client called itself in its newest request
 	login  login
+	// retriesEnd is set once the client is known to retry an EndTxn: see noteOnRead.
+	retriesEnd bool
 }
 
 // NewSession begins a conversation.

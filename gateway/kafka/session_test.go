@@ -16,6 +16,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 // mute is a broker that knows one topic, "ab", and has nothing to say of its partitions but an error.
@@ -96,6 +97,8 @@ func (m mute) Coordinate(q groups.Request, done func(groups.Answer)) func() {
 	done(q.Refuse(m.err))
 	return func() {}
 }
+
+func (m mute) Transact(q transactions.Request, done func(transactions.Answer)) { done(q.Refuse(m.err)) }
 
 // converse begins a conversation whose replies are encoded at once, into a list.
 func converse(b exchange.Broker) (*Session, *exchange.Shared, *[]protocol.Frame) {

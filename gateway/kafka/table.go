@@ -24,7 +24,7 @@ type api struct {
 
 // apis is the one table of APIs, in the order of their keys.
 var apis = named([]api{
-	{key: 0, name: "Produce", least: 0, most: 13, flexible: 9, serve: by((*Session).produce), needs: access.Needs{Topic: catalog.OperationWrite}, shape: []field{
+	{key: 0, name: "Produce", least: 0, most: 13, flexible: 9, serve: by((*Session).produce), needs: access.Needs{Topic: catalog.OperationWrite, Transaction: catalog.OperationWrite}, shape: []field{
 		text.from(3), fixed(6), list(text.until(12), fixed(16).from(13), list(fixed(4), blob)),
 	}},
 	{key: 1, name: "Fetch", least: 4, most: 18, flexible: 12, serve: by((*Session).fetch), needs: access.Needs{Topic: catalog.OperationRead}, shape: []field{
@@ -45,7 +45,7 @@ var apis = named([]api{
 		text.until(7), list(text, values(fixed(4))).until(7),
 		list(text, text.from(9), fixed(4).from(9), list(text.until(9), fixed(16).from(10), values(fixed(4)))).from(8), fixed(1).from(7),
 	}},
-	{key: 10, name: "FindCoordinator", least: 0, most: 6, flexible: 3, serve: by((*Session).findCoordinator), needs: access.Needs{Group: catalog.OperationDescribe}, shape: []field{
+	{key: 10, name: "FindCoordinator", least: 0, most: 6, flexible: 3, serve: by((*Session).findCoordinator), needs: access.Needs{Group: catalog.OperationDescribe, Transaction: catalog.OperationDescribe}, shape: []field{
 		text.until(3), fixed(1).from(1), values(text).from(4),
 	}},
 	{key: 11, name: "JoinGroup", least: 0, most: 9, flexible: 6, serve: by((*Session).joinGroup), needs: access.Needs{Group: catalog.OperationRead}, shape: []field{
@@ -81,11 +81,28 @@ var apis = named([]api{
 	{key: 21, name: "DeleteRecords", least: 0, most: 2, flexible: 2, serve: by((*Session).deleteRecords), needs: access.Needs{Topic: catalog.OperationDelete}, shape: []field{
 		list(text, list(fixed(12))), fixed(4),
 	}},
-	{key: 22, name: "InitProducerId", least: 0, most: 5, flexible: 2, serve: by((*Session).initProducerID), needs: access.Needs{Cluster: catalog.OperationIdempotentWrite, OrSomeTopic: catalog.OperationWrite}, shape: []field{
+	{key: 22, name: "InitProducerId", least: 0, most: 5, flexible: 2, serve: by((*Session).initProducerID), needs: access.Needs{Cluster: catalog.OperationIdempotentWrite, OrSomeTopic: catalog.OperationWrite, Transaction: catalog.OperationWrite}, shape: []field{
 		text, fixed(4), fixed(10).from(3),
 	}},
 	{key: 23, name: "OffsetForLeaderEpoch", least: 0, most: 4, flexible: 4, serve: by((*Session).offsetForLeaderEpoch), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
 		fixed(4).from(3), list(text, list(fixed(4), fixed(4).from(2), fixed(4))),
+	}},
+	// Versions 4 and 5 are only for requests between Kafka's brokers.
+	{key: 24, name: "AddPartitionsToTxn", least: 0, most: 3, flexible: 3, serve: by((*Session).addPartitionsToTxn), needs: access.Needs{Transaction: catalog.OperationWrite, Topic: catalog.OperationWrite}, shape: []field{
+		text, fixed(10), list(text, values(fixed(4))),
+	}},
+	{key: 25, name: "AddOffsetsToTxn", least: 0, most: 4, flexible: 3, serve: by((*Session).addOffsetsToTxn), needs: access.Needs{Transaction: catalog.OperationWrite, Group: catalog.OperationRead}, shape: []field{
+		text, fixed(10), text,
+	}},
+	{key: 26, name: "EndTxn", least: 0, most: 5, flexible: 3, serve: by((*Session).endTxn), needs: access.Needs{Transaction: catalog.OperationWrite}, shape: []field{
+		text, fixed(11),
+	}},
+	{key: 27, name: "WriteTxnMarkers", least: 1, most: 2, flexible: 1, serve: by((*Session).writeTxnMarkers), needs: access.Needs{Cluster: catalog.OperationAlter}, shape: []field{
+		list(fixed(11), list(text, values(fixed(4))), fixed(4), fixed(1).from(2)),
+	}},
+	{key: 28, name: "TxnOffsetCommit", least: 0, most: 6, flexible: 3, serve: by((*Session).txnOffsetCommit), needs: access.Needs{Transaction: catalog.OperationWrite, Group: catalog.OperationRead, Topic: catalog.OperationRead}, shape: []field{
+		text, text, fixed(10), fixed(4).from(3), text.from(3), text.from(3),
+		list(text.until(5), fixed(16).from(6), list(fixed(12), fixed(4).from(2), text)),
 	}},
 	{key: 29, name: "DescribeAcls", least: 1, most: 3, flexible: 2, serve: by((*Session).describeACLs), needs: access.Needs{Cluster: catalog.OperationDescribe}, shape: []field{
 		fixed(1), text, fixed(1), text, text, fixed(2),
@@ -152,6 +169,12 @@ var apis = named([]api{
 	}},
 	{key: 61, name: "DescribeProducers", least: 0, most: 0, flexible: 0, serve: by((*Session).describeProducers), needs: access.Needs{Topic: catalog.OperationRead}, shape: []field{
 		list(text, values(fixed(4))),
+	}},
+	{key: 65, name: "DescribeTransactions", least: 0, most: 0, flexible: 0, serve: by((*Session).describeTransactions), needs: access.Needs{Transaction: catalog.OperationDescribe, Topic: catalog.OperationDescribe}, shape: []field{
+		values(text),
+	}},
+	{key: 66, name: "ListTransactions", least: 0, most: 2, flexible: 0, serve: by((*Session).listTransactions), needs: access.Needs{Transaction: catalog.OperationDescribe}, shape: []field{
+		values(text), values(fixed(8)), fixed(8).from(1), text.from(2),
 	}},
 	{key: 68, name: "ConsumerGroupHeartbeat", least: 0, most: 1, flexible: 0, serve: by((*Session).consumerGroupHeartbeat), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe}, shape: []field{
 		text, text, fixed(4), text, text, fixed(4), values(text), text.from(1), text, list(fixed(16), values(fixed(4))),
@@ -223,6 +246,7 @@ func by[T any, R request[T]](handle func(*Session, *call, R)) func(*Session, *ca
 			return fmt.Errorf("%w: %s version %d: %w", errMalformed, c.api.name, c.version, err)
 		}
 		c.request = r
+		s.noteOnRead(c, r)
 		if s.mustWait(c, r) {
 			s.wait(c, r, func() { handle(s, c, r) })
 		} else {

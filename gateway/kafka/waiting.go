@@ -1,8 +1,6 @@
 package kafka
 
 import (
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/exchange"
@@ -29,6 +27,7 @@ func (s *Session) wait(c *call, r kmsg.Request, carryOut func()) {
 		// awaitController refreshes the catalog in any case.
 		Knows: func(state *catalog.State) bool { return c.api.needsController() || c.allowed(r, state) },
 		CarryOut: func(state *catalog.State, doubt error) {
+			c.doubt = doubt
 			_, produces := r.(*kmsg.ProduceRequest)
 			switch ended := s.ended.Load(); {
 			case c.api.needsController():
@@ -49,12 +48,18 @@ func (s *Session) wait(c *call, r kmsg.Request, carryOut func()) {
 // themselves are always allowed: see call.see.
 func (c *call) allowed(r kmsg.Request, state *catalog.State) bool {
 	seen := exchange.CatalogView{State: state, Identity: c.session.terms.Identity, Needs: c.api.needs}
+	if r, ok := r.(*kmsg.InitProducerIDRequest); ok && r.TransactionalID != nil {
+		return allowedTransaction(seen, *r.TransactionalID)
+	}
 	if seen.Identity.Check(seen.Security, seen.Needs) != nil {
 		return false
 	}
 	group := func(name string) bool { return seen.Identity.CheckGroup(seen.Security, seen.Needs, name) == nil }
 	switch r := r.(type) {
 	case *kmsg.ProduceRequest:
+		if name := orEmpty(r.TransactionID); name != "" && !allowedTransaction(seen, name) {
+			return false
+		}
 		// A batch that an outdated catalog refused would be overtaken by the next one.
 		return allowedAll(r.Topics, func(t *kmsg.ProduceRequestTopic) bool {
 			name, err := c.topicName(seen, t.Topic, t.TopicID)
@@ -80,12 +85,14 @@ func (c *call) allowed(r kmsg.Request, state *catalog.State) bool {
 	case *kmsg.OffsetDeleteRequest:
 		return group(r.Group) && allowedAll(r.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
 	case *kmsg.FindCoordinatorRequest:
-		if r.CoordinatorType != groupCoordinator {
-			return true
-		}
-		return !slices.ContainsFunc(r.CoordinatorKeys, func(name string) bool { return !group(name) }) && (r.Version >= severalKeysVersion || group(r.CoordinatorKey))
+		return allowedAll(coordinatorKeys(r), func(key *string) bool {
+			if r.CoordinatorType == transactionCoordinator {
+				return allowedTransaction(seen, *key)
+			}
+			return r.CoordinatorType != groupCoordinator || group(*key)
+		})
 	}
-	return allowedGroups(r, group)
+	return allowedGroups(r, group) && allowedTransactionRequest(seen, r, group)
 }
 
 // allowedGroups is allowed for what is asked about groups alone.

@@ -21,7 +21,7 @@ func (s *Session) fillWatermarks(parts []exchange.FetchPart, done func()) {
 	for _, p := range unread {
 		s.terms.Broker.ListOffsets(p.Partition, earliest, func(a partitions.OffsetAnswer) {
 			if a.Err == nil || a.Verified {
-				p.LogStart, p.HighWatermark, p.Term = a.LogStart, a.HighWatermark, a.Term
+				p.LogStart, p.HighWatermark, p.Withheld, p.Term = a.LogStart, a.HighWatermark, a.Withheld, a.Term
 			} else {
 				p.Err = a.Err
 			}

@@ -38,11 +38,9 @@ func coordinatorsScene() scene {
 // coordinate waits until groups and transactional producers have coordinators, which brokers make when one is looked for.
 func (b *broker) coordinate() {
 	for of := range int8(2) {
-		if of == 0 || b.slow {
-			r := findCoordinator(of, "g")
-			r.Version = 1
-			b.until("coordinators", func() bool { return b.must(r).(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
-		}
+		r := findCoordinator(of, "g")
+		r.Version = 1
+		b.until("coordinators", func() bool { return b.must(r).(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 	}
 	for _, group := range []string{"g", "h", "c", "refused"} {
 		b.awaitGroup(group)

@@ -21,7 +21,9 @@ type suite struct {
 	name       string
 	setUp      func(*broker)
 	concurrent bool // the sequences share no state and spend their time waiting
-	sequences  []sequence
+	// recordAlone records one sequence at a time although the suite is concurrent.
+	recordAlone bool
+	sequences   []sequence
 }
 
 // sequence is a list of steps on a topic or group of its own. The steps depend on a seed only,
@@ -62,7 +64,7 @@ func suites() []suite {
 	return []suite{
 		valuesSuite(), randomTopicsSuite(), randomDefaultsSuite(), randomGroupConfigsSuite(),
 		randomGroupsSuite("classic", classic), randomGroupsSuite("consumer", consumer),
-		randomGroupsSuite("mixed", classic, consumer),
+		randomGroupsSuite("mixed", classic, consumer), randomTransactionsSuite(),
 	}
 }
 
@@ -82,7 +84,7 @@ func (s suite) each(b *broker, f func(b *broker, i int)) {
 	var running sync.WaitGroup
 	for i, q := range s.sequences {
 		running.Go(func() { b.t.Run(q.name, func(t *testing.T) { f(b.fork(t), i) }) })
-		if !s.concurrent {
+		if !s.concurrent || s.recordAlone && b.slow {
 			running.Wait()
 		}
 	}

@@ -89,7 +89,7 @@ func (t *teller) structure(of, key string, v reflect.Value) {
 }
 
 // keys are the fields by which elements of lists are called, the likeliest first.
-var keys = []string{"Topic", "TopicID", "ResourceName", "Name", "Partition", "Group", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir", "Mechanism", "Feature"}
+var keys = []string{"Topic", "TopicID", "ResourceName", "Name", "Partition", "Group", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir", "Mechanism", "Feature", "TransactionalID"}
 
 // hasOnlyID reports whether an element identifies its topic by id and leaves the name empty.
 func hasOnlyID(v reflect.Value) bool {

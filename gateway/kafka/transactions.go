@@ -1,0 +1,197 @@
+package kafka
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/exchange"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/groups"
+	"troupe/partitions/id"
+	"troupe/partitions/transactions"
+)
+
+// The first versions that belong to Kafka's transaction protocol v2 (KIP-890), in which a write adds
+// its partition to the transaction and every transaction has its own epoch.
+const (
+	produceAddsVersion = 12
+	commitAddsVersion  = 5 // of TxnOffsetCommit
+	endBumpsVersion    = 5 // of EndTxn
+)
+
+// coordinatorRetryPause is the time between two attempts to reach a coordinator.
+const coordinatorRetryPause = 20 * time.Millisecond
+
+// retryLeaderless calls send, and calls it again for up to leaderWait while the request fails without
+// effect because its coordinator has no leader. Leaders move routinely, and kafkajs gives up a
+// transaction at the first such error.
+func retryLeaderless[A interface{ Refused() error }](s *Session, send func(func(A)), done func(A)) {
+	broker := s.terms.Broker
+	deadline := broker.Now().Elapsed + leaderWait
+	var answered func(A)
+	answered = func(a A) {
+		if !exchange.NoLeader(a.Refused()) || broker.Now().Elapsed >= deadline {
+			done(a)
+			return
+		}
+		broker.After(coordinatorRetryPause, func() {
+			if s.closed.Load() {
+				done(a)
+				return
+			}
+			send(answered)
+		})
+	}
+	send(answered)
+}
+
+// transact sends a request to its coordinator. A is the type of the request's answer.
+func transact[A transactions.Answer](s *Session, q transactions.Request, done func(A)) {
+	retryLeaderless(s, func(answered func(A)) {
+		s.terms.Broker.Transact(q, func(a transactions.Answer) { answered(a.(A)) })
+	}, done)
+}
+
+func writerOf(producer int64, epoch int16) transactions.Writer {
+	return transactions.Writer{Producer: id.Producer(producer), Epoch: epoch}
+}
+
+// initTransactional starts a session of a transactional producer. The request is sent only once,
+// because a second one would fence the session that the first has started.
+func (s *Session) initTransactional(c *call, r *kmsg.InitProducerIDRequest, resp *kmsg.InitProducerIDResponse) {
+	q := &transactions.Init{
+		ID: *r.TransactionalID, TimeoutMillis: r.TransactionTimeoutMillis,
+		Writer: writerOf(r.ProducerID, r.ProducerEpoch),
+	}
+	s.terms.Broker.Transact(q, func(a transactions.Answer) {
+		if resp.ErrorCode = c.transactionCode(a.Refused()); resp.ErrorCode == codeNone {
+			writer := a.(*transactions.Initialized).Writer
+			resp.ProducerID, resp.ProducerEpoch = int64(writer.Producer), writer.Epoch
+			s.stamps.set(q.ID, 0)
+		}
+		c.reply(resp)
+	})
+}
+
+// addPartitionsToTxn adds all partitions of the request to the producer's transaction, or none.
+func (s *Session) addPartitionsToTxn(c *call, r *kmsg.AddPartitionsToTxnRequest) {
+	resp := r.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
+	resp.Topics = make([]kmsg.AddPartitionsToTxnResponseTopic, len(r.Topics))
+	q := &transactions.Enlist{ID: r.TransactionalID, Writer: writerOf(r.ProducerID, r.ProducerEpoch), Add: true}
+	seen, denied := c.view(c.doubt), c.transactionCode(c.checkTransaction(q.ID))
+	var codes []*int16 // of q.Partitions
+	refused := denied != codeNone
+	for i, t := range r.Topics {
+		results := make([]kmsg.AddPartitionsToTxnResponseTopicPartition, len(t.Partitions))
+		resp.Topics[i] = kmsg.AddPartitionsToTxnResponseTopic{Topic: t.Topic, Partitions: results}
+		for j, number := range t.Partitions {
+			if results[j].Partition, results[j].ErrorCode = number, denied; denied != codeNone {
+				continue
+			}
+			p, err := resolveWritablePartition(seen, t.Topic, number)
+			if err != nil {
+				results[j].ErrorCode, refused = c.enlistCode(err), true
+				continue
+			}
+			q.Partitions, codes = append(q.Partitions, p), append(codes, &results[j].ErrorCode)
+		}
+	}
+	finish := func(code int16) {
+		for _, result := range codes {
+			*result = code
+		}
+		c.reply(resp)
+	}
+	if refused || len(q.Partitions) == 0 {
+		finish(codeNotAttempted)
+		return
+	}
+	s.enlist(c, q, finish)
+}
+
+// resolveWritablePartition returns a partition of a topic that is not internal.
+func resolveWritablePartition(seen exchange.CatalogView, name string, number int32) (id.Partition, error) {
+	topic, err := seen.ResolveWritable(name, 0)
+	if err != nil {
+		return id.Partition{}, err
+	}
+	return id.Partition{Topic: topic.ID, Number: number}, seen.Holds(topic, number)
+}
+
+// enlistCode returns the code for a partition that cannot be added to a transaction.
+func (c *call) enlistCode(err error) int16 {
+	code := c.transactionCode(err)
+	switch {
+	case errors.Is(err, catalog.ErrInvalidName):
+		return deniedCodes[catalog.ResourceTopic] // as for Kafka's internal topics
+	case errors.Is(err, partitions.ErrUnknownTopic):
+		return codeUnknownTopic
+	}
+	return code
+}
+
+// addOffsetsToTxn adds the partition that stores a group's offsets to the producer's transaction.
+func (s *Session) addOffsetsToTxn(c *call, r *kmsg.AddOffsetsToTxnRequest) {
+	resp := r.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)
+	finish := func(code int16) {
+		resp.ErrorCode = code
+		c.reply(resp)
+	}
+	if err := c.checkTransactionAndGroup(r.TransactionalID, r.Group); err != nil {
+		finish(c.transactionCode(err))
+		return
+	}
+	s.enlist(c, &transactions.Enlist{
+		ID: r.TransactionalID, Writer: writerOf(r.ProducerID, r.ProducerEpoch), Add: true,
+		Partitions: []id.Partition{groups.PartitionOf(r.Group)},
+	}, finish)
+}
+
+func (s *Session) enlist(c *call, q *transactions.Enlist, finish func(code int16)) {
+	transact(s, q, func(a *transactions.Enlisted) {
+		if a.Err == nil {
+			s.stamps.set(q.ID, a.Number)
+		}
+		finish(c.transactionCode(a.Err))
+	})
+}
+
+// endTxn commits or aborts the producer's transaction.
+func (s *Session) endTxn(c *call, r *kmsg.EndTxnRequest) {
+	resp := r.ResponseKind().(*kmsg.EndTxnResponse)
+	resp.ProducerID, resp.ProducerEpoch = -1, -1
+	if resp.ErrorCode = c.transactionCode(c.checkTransaction(r.TransactionalID)); resp.ErrorCode != codeNone {
+		c.reply(resp)
+		return
+	}
+	q := &transactions.End{
+		ID: r.TransactionalID, Writer: writerOf(r.ProducerID, r.ProducerEpoch), Commit: r.Commit,
+		Bump: r.Version >= endBumpsVersion, Stamp: c.stamp,
+	}
+	transact(s, q, func(a *transactions.Ended) {
+		if !q.Bump && a.Number > 0 {
+			s.stamps.set(q.ID, a.Number)
+		}
+		if resp.ErrorCode = c.transactionCode(a.Err); a.Err == nil {
+			resp.ProducerID, resp.ProducerEpoch = int64(a.Producer), a.Epoch
+		}
+		c.reply(resp)
+	})
+}
+
+// requireTransactions returns catalog.ErrLevel if the cluster does not support transactions yet, or
+// the reason why the catalog may be outdated.
+func requireTransactions(seen exchange.CatalogView) error {
+	switch {
+	case seen.Level >= catalog.Transactions:
+		return nil
+	case seen.Doubt != nil:
+		return seen.Doubt
+	}
+	return fmt.Errorf("transactions need feature level %d, but the cluster is at %d; run `troupe cluster status` "+
+		"to see which brokers need an upgrade: %w", catalog.Transactions, seen.Level, catalog.ErrLevel)
+}
