@@ -267,6 +267,7 @@ func (w *txnWorkload) verify() (commits int) {
 		}
 		want := *states[c.Index]
 		want.Configuration, want.Nodes = c.Configuration, c.Nodes // a snapshot may name its recipient early
+		want.Aborted = c.Aborted                                  // each replica drops ranges in its own time
 		if !bytes.Equal(want.AppendTo(nil), c.AppendTo(nil)) {
 			w.t.Fatalf("checkpoint at entry %d (-replayed +replica):\n%s", c.Index, cmp.Diff(&want, c))
 		}
