@@ -53,6 +53,7 @@ var sources = []struct{ path, from string }{
 	{documentation + "GLOSSARY.md", "cmd/troupe/GLOSSARY.md"},
 	{documentation + "SETTINGS.md", "cmd/troupe/SETTINGS.md"},
 	{documentation + "COMPACTION.md", "cmd/troupe/COMPACTION.md"},
+	{documentation + "TRANSACTIONS.md", "cmd/troupe/TRANSACTIONS.md"},
 	{documentation + "BACKUP.md", "cmd/troupe/BACKUP.md"},
 	{documentation + "RECOVERY.md", "cmd/troupe/RECOVERY.md"},
 	{documentation + "METRICS.md", "cmd/troupe/metrics/METRICS.md"},

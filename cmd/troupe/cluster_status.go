@@ -46,7 +46,7 @@ func clusterStatusCommand(s *session) *cobra.Command {
 		Short: "Show cluster health and broker status",
 		Long: `Show the brokers and list the cluster's problems, such as brokers that are down and full disks. A
 partition is a problem if it is damaged, stopped, restarting or without a leader. Exits with status
-10 if there are problems.
+10 if there are problems. Transactions that have been open for 30 s or more are shown as notices.
 
 The output shows the cluster as seen by the broker that you connect to. The UPDATED column shows the
 age of each broker's last status report. An old report counts as a problem, even if the broker is
@@ -108,6 +108,7 @@ func (s *session) askCluster(ctx context.Context, out io.Writer, wanted int) err
 		if err != nil {
 			return err
 		}
+		cluster.Notices = append(cluster.Notices, transactionNotices(ctx, broker, cluster.Level, time.Now())...)
 		return s.clusterStatus(out, cluster, wanted)
 	})
 }

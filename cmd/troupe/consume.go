@@ -20,6 +20,14 @@ type consumeFlags struct {
 	null                string // printed for a missing value
 	partition           int32
 	most                int64
+	uncommitted         bool
+}
+
+func (f consumeFlags) clientOptions() []client.Option {
+	if f.uncommitted {
+		return []client.Option{client.WithUncommittedReads()}
+	}
+	return nil
 }
 
 func consumeCommand(s *session) *cobra.Command {
@@ -37,6 +45,9 @@ In a compacted topic, offsets whose records were removed are skipped. A tombston
 --null-value or --format json to distinguish it from an empty value. --until end uses the end offsets from when the
 command started. It can therefore miss a key that is updated and then compacted while the command runs. To look up a
 key reliably, use "troupe topic get".
+
+Records of open and aborted transactions are not printed, and --until end stops before the oldest open transaction.
+Use --uncommitted to print them too.
 
 With --group, the command joins a consumer group and accepts more than one topic. Members share the partitions
 and resume from the group's committed offsets. In a group, --from applies only to partitions that have no committed
@@ -75,6 +86,7 @@ offset.`,
 	f.StringVar(&flags.format, "format", `%v\n`, formatHelp+"; --output json also selects the json format")
 	f.StringVar(&flags.null, "null-value", "",
 		"text to print in place of a null value, for the %v field of --format (default: an empty string)")
+	f.BoolVar(&flags.uncommitted, "uncommitted", false, "also print the records of open and aborted transactions")
 	return command
 }
 
@@ -119,5 +131,5 @@ func (s *session) consume(ctx context.Context, topic string, flags consumeFlags)
 		}
 		err := scan.run(ctx, broker)
 		return errors.Join(err, out.Flush())
-	})
+	}, flags.clientOptions()...)
 }

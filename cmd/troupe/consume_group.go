@@ -62,7 +62,7 @@ func (s *session) consumeGroup(ctx context.Context, topics []string, flags consu
 				return err
 			}
 		}
-	})
+	}, flags.clientOptions()...)
 }
 
 // topicTime bounds how long a group's member is kept from reading while its topics are looked up.

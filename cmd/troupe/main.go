@@ -161,7 +161,8 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 	root.PersistentFlags().StringVar(&s.Output, "output", "table", "output format: table or json")
 	root.AddCommand(serveCommand(s), devCommand(s), topicCommand(s), produceCommand(s), consumeCommand(s), groupCommand(s), clusterCommand(s), partitionCommand(s), logCommand(s), configCommand(s), secretCommand(s), certCommand(s),
 		demoCommand(s), benchCommand(s), versionCommand(s), manCommand(), exitCodesTopic())
-	root.AddCommand(initCommand(s), userCommand(s), aclCommand(s), backupCommand(s), restoreCommand(s))
+	root.AddCommand(initCommand(s), userCommand(s), aclCommand(s), backupCommand(s), restoreCommand(s),
+		transactionCommand(s))
 	return root
 }
 

@@ -27,6 +27,8 @@ type produceFlags struct {
 	compression, acks      string
 	partition              int32
 	expectEnd              int64
+	transaction            string
+	transactionTimeout     time.Duration
 }
 
 func produceCommand(s *session) *cobra.Command {
@@ -40,12 +42,16 @@ Records with the same key go to the same partition and stay in order. A summary 
 The exit code is 0 only if every record was acknowledged.
 
 Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Text in any other
-encoding is sent unchanged. For binary data, use --raw: it converts nothing and splits records only at LF.`,
+encoding is sent unchanged. For binary data, use --raw: it converts nothing and splits records only at LF.
+
+With --transaction, all lines are written in one transaction: consumers get all of them or none. It is committed at
+the end of the input, and aborted by an error or an interrupt.`,
 		Example: `  echo "a first record" | troupe produce hello
   troupe produce hello --key-delimiter : pairs.txt
   echo "ann:-" | troupe produce hello --key-delimiter : --null-value -      # produce a tombstone (null value)
   troupe produce access-log --key-regex '^\S+' --compression zstd access.log
-  echo "conditional write" | troupe produce hello --partition 0 --expect-end 7`,
+  echo "conditional write" | troupe produce hello --partition 0 --expect-end 7
+  troupe produce orders --transaction nightly-import orders.txt`,
 		ValidArgsFunction: s.topicNames,
 		Args: func(c *cobra.Command, arguments []string) error {
 			return oneTopic(c, arguments[:min(1, len(arguments))])
@@ -53,6 +59,12 @@ encoding is sent unchanged. For binary data, use --raw: it converts nothing and 
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if c.Flags().Changed("null-value") { // the empty text is one, too
 				flags.null = []byte(nullValue)
+			}
+			if c.Flags().Changed("transaction") && flags.transaction == "" {
+				return terminal.Usagef("invalid value \"\" for --transaction: must not be empty")
+			}
+			if c.Flags().Changed("transaction-timeout") && flags.transaction == "" {
+				return terminal.Usagef("--transaction-timeout requires --transaction")
 			}
 			return s.produce(c.Context(), arguments[0], arguments[1:], flags)
 		},
@@ -73,6 +85,10 @@ encoding is sent unchanged. For binary data, use --raw: it converts nothing and 
 	f.Int64Var(&flags.expectEnd, "expect-end", -1,
 		"produce only if the partition's end offset equals this number; all lines are sent as one batch (requires "+
 			"--partition)")
+	f.StringVar(&flags.transaction, "transaction", "",
+		"write all lines in one transaction with this transactional id; fences any other producer that uses the id")
+	f.DurationVar(&flags.transactionTimeout, "transaction-timeout", time.Minute,
+		"abort the transaction if it is still open after this time; at most 1h")
 	return command
 }
 
@@ -111,6 +127,9 @@ func (s *session) produce(ctx context.Context, topic string, files []string, fla
 		if flags.expectEnd >= 0 {
 			return p.sendExpected(ctx, s, broker, topic, lines, headers, flags)
 		}
+		if flags.transaction != "" {
+			return p.sendTransaction(ctx, s, broker, topic, lines, headers, flags)
+		}
 		ended := make(chan error, 1)
 		go func() {
 			ended <- lines.each(func(key, value []byte) error {
@@ -144,8 +163,9 @@ func producerOptions(flags produceFlags) ([]client.Option, error) {
 	if !ok {
 		return nil, terminal.Usagef("invalid value %q for --acks: must be %s", flags.acks, acksValues)
 	}
-	return []client.Option{client.WithCompression(codec), client.WithAcks(chosen), client.WithDeliveryTimeout(deliveryTime),
-		client.WithBufferBytes(bufferBytes), client.WithMaxRecordBytes(batch.MaxBytes)}, nil
+	options, err := transactionOptions(flags)
+	return append(options, client.WithCompression(codec), client.WithAcks(chosen), client.WithDeliveryTimeout(deliveryTime),
+		client.WithBufferBytes(bufferBytes), client.WithMaxRecordBytes(batch.MaxBytes)), err
 }
 
 // What a person at a terminal has patience for: less than a service. The buffer is small, so that a slow broker slows the

@@ -13,6 +13,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/groups"
+	"troupe/partitions/transactions"
 )
 
 // restartGate is the check behind --exit-when-healthy: whether the next broker may be stopped.
@@ -87,14 +88,15 @@ func countUnsettled(ctx context.Context, broker *client.Client) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	// The topic of consumer groups is not listed. It is created on first use.
-	offsets, err := describeEach(ctx, broker, []string{string(groups.TopicName)}, func(err error) bool {
+	// The topics of consumer groups and transactions are not listed. They are created on first use.
+	internal := []string{string(groups.TopicName), string(transactions.TopicName)}
+	unlisted, err := describeEach(ctx, broker, internal, func(err error) bool {
 		return errors.Is(err, protocol.CodeUnknownTopic) || errors.Is(err, protocol.CodeNotAuthorized)
 	})
 	if err != nil {
 		return 0, err
 	}
-	for _, t := range append(topics, offsets...) {
+	for _, t := range append(topics, unlisted...) {
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; !atRest(p) || !level(p) {
 				unsettled[partition{t.Topic, p.Partition}] = true

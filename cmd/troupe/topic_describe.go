@@ -26,7 +26,14 @@ For a compacted topic, another table shows the state of compaction on each parti
   COMPACTED RECORDS  number of records that remain below that offset
   COMPACTED SIZE     size of those records on disk
   LAST PASS          end and duration of the last compaction pass since the replica was opened
-  COMPACTION         idle, pending, running, waiting or off; followers are listed if they differ`,
+  COMPACTION         idle, pending, running, waiting or off; followers are listed if they differ
+
+If transactions are open, another table shows the partitions that they hold back:
+
+  LAST STABLE OFFSET  offset at which consumers of committed records wait
+  HELD BY, NUMBER     transactional id and number of the oldest open transaction
+
+The number of records includes transaction markers and aborted records.`,
 		Example:           "  troupe topic describe hello",
 		Args:              oneTopic,
 		ValidArgsFunction: s.topicNames,
@@ -101,6 +108,9 @@ func (s *session) describeTopic(topic *protocol.DescribeTopicResponse, d down) e
 			fmt.Fprintln(s.Out)
 		}
 		fmt.Fprintln(s.Out, line)
+	}
+	if err := s.describeOpenTransactions(j.Partitions); err != nil {
+		return err
 	}
 	return s.describeCompaction(topic)
 }

@@ -54,6 +54,7 @@ type jsonPartition struct {
 	Members       []jsonMember    `json:"members"`
 	Recoveries    []jsonRecovery  `json:"recoveries,omitempty"`
 	Compaction    *jsonCompaction `json:"compaction,omitempty"`
+	jsonPartitionTransactions
 }
 
 // jsonMember is one replica of a partition: assigned, or still a member.
@@ -82,6 +83,7 @@ func jsonPartitionOf(p *protocol.DescribedPartition) jsonPartition {
 		Partition: p.Partition, Leader: terminal.NodeText(p.Leader), Replicas: []string{}, Role: p.Role, Ready: p.Ready, Term: uint64(p.Term),
 		LogStart: int64(p.LogStart), HighWatermark: int64(p.HighWatermark), Bytes: p.Bytes, Problem: p.Problem,
 		Assigned: int64(p.Assigned), Settled: p.Settled, Members: []jsonMember{}, Compaction: jsonCompactionOf(p.Compaction),
+		jsonPartitionTransactions: jsonPartitionTransactionsOf(p),
 	}
 	for _, r := range p.Replicas {
 		j.Replicas = append(j.Replicas, r.String())

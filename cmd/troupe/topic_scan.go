@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"time"
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -17,6 +20,10 @@ type topicScan struct {
 	tell  func(f *client.Fetched, lost client.Gap)
 	most  int64               // records; 0: no bound
 	until map[int32]id.Offset // by partition, exclusive; those that are through are taken out
+	// awaited has the partitions whose bound was above the last stable offset, each with the offset
+	// that has been reached. Markers and aborted records can pass the bound without waking Poll.
+	awaited map[int32]id.Offset
+	topic   string
 	// endless passes have no partition that stops of itself.
 	endless bool
 	records int64 // read so far
@@ -27,6 +34,7 @@ type topicScan struct {
 func newTopicScan(each func(*client.Record)) *topicScan {
 	return &topicScan{
 		each: each, rest: func() error { return nil }, tell: func(*client.Fetched, client.Gap) {}, until: map[int32]id.Offset{},
+		awaited: map[int32]id.Offset{},
 	}
 }
 
@@ -45,6 +53,7 @@ func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic s
 			return err
 		}
 	}
+	scan.topic = topic
 	// Partitions that begin at one offset are read together: they share their fetches.
 	together := map[id.Offset][]int32{}
 	for _, l := range partitions {
@@ -53,11 +62,13 @@ func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic s
 			// Partitions have different lengths: read together, each gives what it has of the range.
 			first = from.offset
 			if chosen == nil {
-				first = min(max(first, l.LogStart), l.HighWatermark)
-			} else if first < l.LogStart || first > l.HighWatermark {
+				if first = max(first, l.LogStart); first > l.LogEnd {
+					first = l.HighWatermark
+				}
+			} else if first < l.LogStart || first > l.LogEnd {
 				return fmt.Errorf("--from %d is out of range: partition %d of topic %s has start offset %d and end "+
 					"offset %d; use --from start to read from the first record",
-					first, l.Partition, topic, l.LogStart, l.HighWatermark)
+					first, l.Partition, topic, l.LogStart, l.LogEnd)
 			}
 		}
 		if !scan.endless {
@@ -65,10 +76,9 @@ func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic s
 			if until.end {
 				last = l.HighWatermark
 			}
-			if first >= last {
+			if !scan.bound(l, first, last) {
 				continue
 			}
-			scan.until[l.Partition] = last
 		}
 		together[first] = append(together[first], l.Partition)
 	}
@@ -80,11 +90,51 @@ func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic s
 	return nil
 }
 
+// bound sets where a partition stops, and reports whether there is anything to read from next on.
+func (scan *topicScan) bound(l protocol.ListedOffset, next, until id.Offset) bool {
+	delete(scan.until, l.Partition)
+	delete(scan.awaited, l.Partition)
+	decided := until <= max(l.StableOffset, l.HighWatermark)
+	if decided {
+		until = min(until, l.HighWatermark) // no readable record lies between the two
+	}
+	if next >= until {
+		return false
+	}
+	if scan.until[l.Partition] = until; !decided {
+		scan.awaited[l.Partition] = next
+	}
+	return true
+}
+
+// boundRecheck is how long a scan waits for records before it checks its awaited bounds again.
+const boundRecheck = time.Second
+
+// poll is Poll, except that it returns nothing after it has checked the awaited bounds.
+func (scan *topicScan) poll(ctx context.Context, broker *client.Client) client.Fetches {
+	if len(scan.awaited) == 0 {
+		return broker.Poll(ctx)
+	}
+	wait, cancel := context.WithTimeout(ctx, boundRecheck)
+	defer cancel()
+	if fetches := broker.Poll(wait); len(fetches.Partitions) > 0 || wait.Err() == nil || ctx.Err() != nil {
+		return fetches
+	}
+	// After an error, the next check or a record ends the wait.
+	ends, _ := broker.ListOffsets(ctx, scan.topic, client.FromEnd(), slices.Sorted(maps.Keys(scan.awaited))...)
+	for _, l := range ends {
+		if until, reading := scan.until[l.Partition]; reading && l.Err == nil {
+			scan.bound(l, scan.awaited[l.Partition], until)
+		}
+	}
+	return client.Fetches{}
+}
+
 // reached demands that one partition at least has come to an offset: else nothing there is what was meant.
 func reached(topic string, offset id.Offset, partitions []protocol.ListedOffset) error {
 	var longest id.Offset
 	for _, l := range partitions {
-		longest = max(longest, l.HighWatermark)
+		longest = max(longest, l.LogEnd)
 	}
 	if offset > longest {
 		return fmt.Errorf("--from %d is out of range: the highest end offset in topic %s is %d; "+
@@ -98,7 +148,7 @@ func reached(topic string, offset id.Offset, partitions []protocol.ListedOffset)
 // partition is read as far as it verifies; the others go on, and the error comes at the end.
 func (scan *topicScan) run(ctx context.Context, broker *client.Client) error {
 	for scan.endless || len(scan.until) > 0 {
-		fetches := broker.Poll(ctx)
+		fetches := scan.poll(ctx, broker)
 		for i := range fetches.Partitions {
 			f := &fetches.Partitions[i]
 			if done := scan.take(f); done {
@@ -129,10 +179,10 @@ func (scan *topicScan) run(ctx context.Context, broker *client.Client) error {
 // take hands out the records of one partition and tells whether these were enough.
 func (scan *topicScan) take(f *client.Fetched) (done bool) {
 	until, bounded := scan.until[f.Partition]
-	end := noOffset // of what was read
+	end := f.Next // of what was read, including markers and aborted records
 	for _, lost := range f.Gaps {
 		scan.tell(f, lost)
-		end = lost.Next
+		end = max(end, lost.Next)
 	}
 	for i := range f.Records {
 		r := &f.Records[i]
@@ -148,8 +198,12 @@ func (scan *topicScan) take(f *client.Fetched) (done bool) {
 	if n := len(f.Records); n > 0 {
 		end = max(end, f.Records[n-1].Offset+1)
 	}
+	if _, awaited := scan.awaited[f.Partition]; awaited {
+		scan.awaited[f.Partition] = end
+	}
 	if bounded && end >= until {
 		delete(scan.until, f.Partition)
+		delete(scan.awaited, f.Partition)
 	}
 	return false
 }

@@ -87,16 +87,16 @@ func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic st
 		if at.offset != noOffset {
 			start = at.offset
 		}
-		if start > p.HighWatermark { // before anything is deleted
+		if start > p.LogEnd { // before anything is deleted
 			refusal := protocol.NewError(protocol.CodeOffsetOutOfRange, "topic %q partition %d ends at offset %d, "+
 				"so --before %d is out of range; use a lower offset, another --partition or a time",
-				topic, p.Partition, p.HighWatermark, start)
-			refusal.Details = protocol.Details{Asked: start, LogStart: p.LogStart, LogEnd: p.HighWatermark}
+				topic, p.Partition, p.LogEnd, start)
+			refusal.Details = protocol.Details{Asked: start, LogStart: p.LogStart, LogEnd: p.LogEnd}
 			return refusal
 		}
 		start = max(start, p.LogStart)
 		starts[p.Partition] = start
-		report = append(report, trimmedPartition{p.Partition, p.LogStart, start, p.HighWatermark, start - p.LogStart})
+		report = append(report, trimmedPartition{p.Partition, p.LogStart, start, p.LogEnd, start - p.LogStart})
 	}
 	if !t.rehearse {
 		deleted, err := broker.DeleteRecords(ctx, topic, starts)

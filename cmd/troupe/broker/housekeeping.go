@@ -18,6 +18,7 @@ func (b *service) startHousekeeping() {
 	b.endHousekeeping, b.housekeepingDone = cancel, ctx.Done()
 	b.members = newKnownMembers(b.remembered())
 	b.housekeeping.Go(func() { b.announceMissing(ctx) })
+	b.housekeeping.Go(func() { b.watchOrphans(ctx) })
 	b.housekeeping.Add(1)
 	go func() {
 		defer b.housekeeping.Done()

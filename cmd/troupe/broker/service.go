@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -58,6 +59,7 @@ type service struct {
 	foreign          atomic.Pointer[membership.Problem] // a broker of another cluster that has this one's secret
 	stale            atomic.Pointer[staleCopyError]     // why the directory is to be marked as a copy
 	missingNotices   chan membership.MissingBroker      // buffers one notice
+	orphans          orphans
 	housekeeping     sync.WaitGroup
 	housekeepingDone <-chan struct{}    // closed by endHousekeeping
 	endHousekeeping  context.CancelFunc // ends the work beside the rooms; nil before it begins
@@ -124,7 +126,7 @@ func (b *service) start(ctx context.Context) error {
 			ScrubBytes: int64(b.config.Data.ScrubBytes), ScrubEvery: b.config.Data.ScrubEvery,
 			CatchUpBytes: int64(b.config.Cluster.CatchUpBytes), CompactionBytes: int64(b.config.Data.CompactionBytes),
 		},
-		Problems: b.clients.certificates.Problems,
+		Problems: func() []string { return slices.Concat(b.clients.certificates.Problems(), b.orphans.problems()) },
 		Log:      b.log,
 		Meter:    b.http.metrics.Actors,
 	})

@@ -44,7 +44,7 @@ func (v *visit) busiest() (topics []busyTopic, records int64, exact bool, err er
 				Reads: v.rightsOn(catalog.ResourceTopic, o.Topic).Read,
 			})
 		}
-		topics[len(topics)-1].Records += partitions.Between(o.LogStart, o.HighWatermark)
+		topics[len(topics)-1].Records += partitions.Between(o.LogStart, o.LogEnd)
 		if o.HighWatermark == protocol.NoOffset {
 			leaderless[o.Topic] = true
 		}
@@ -93,7 +93,7 @@ func allOffsets(ctx context.Context, c *conversation) ([]protocol.ListedOffset, 
 			}
 			all = append(all, protocol.ListedOffset{
 				Topic: t.Topic, TopicID: t.TopicID, Partition: p.Partition,
-				LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
+				LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset, LogEnd: protocol.NoOffset,
 			})
 		}
 	}

@@ -149,6 +149,7 @@ var routes = map[string]page{
 	"POST /topics/{topic}/compact":      (*visit).compactTopic,
 	"POST /topics/{topic}/delete":       (*visit).deleteTopic,
 	"GET /topics/{topic}/records/{at}":  (*visit).record,
+	"GET /transactions":                 (*visit).transactions,
 	"GET /groups":                       (*visit).groups,
 	"GET /group":                        (*visit).group,
 	"POST /group/reset":                 (*visit).resetGroup,

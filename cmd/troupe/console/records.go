@@ -67,7 +67,7 @@ func (v *visit) records() error {
 		p.Partitions = append(p.Partitions, int32(i))
 	}
 	s := &search{topic: t.Topic, newest: p.Sort == "newest" || p.Follows, pace: v.pace, compacted: t.Compacted}
-	s.sparse = compactionOf(t) != nil
+	s.sparse = compactionOf(t) != nil || v.usesTransactions()
 	s.conditions, err = readConditions(query)
 	p.Conditions, p.Searches = append(slices.Clone(s.conditions), condition{Field: "value"})[:min(len(s.conditions)+1, mostConditions)], len(s.conditions) > 0
 	var refused []string

@@ -94,7 +94,7 @@ func (s *sampler) sampleThroughput(ctx context.Context, b exchange.Broker, now t
 		last, known := s.ends[p]
 		switch {
 		case o.HighWatermark != protocol.NoOffset:
-			ends[p] = endOffset{o.HighWatermark, now}
+			ends[p] = endOffset{o.LogEnd, now}
 		case known: // it is offline, and takes no writes
 			ends[p] = last
 		}

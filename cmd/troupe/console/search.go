@@ -24,7 +24,7 @@ type search struct {
 	conditions []condition
 	newest     bool // the newest records first, or alone
 	compacted  bool // the topic is compacted, so a null value is a tombstone
-	sparse     bool // compaction may have removed records, even if the policy has changed since
+	sparse     bool // some offsets may have no record, because of compaction or transactions
 	left       []stretch
 	read       int64    // offsets
 	met        int64    // records that meet the conditions

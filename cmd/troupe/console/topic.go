@@ -26,6 +26,7 @@ type topicPage struct {
 	Charts                   []*chart
 	Readers                  groupTable
 	Compaction               *compactionSection
+	Held                     *heldSection
 	LegacyPolicy             string // see legacyPolicy
 }
 
@@ -75,7 +76,7 @@ func (v *visit) topic() error {
 	if internal(t.TopicID) { // the broker's own, for reading only
 		p.May = rights{Read: p.May.Read}
 	}
-	p.Compaction, p.LegacyPolicy = compactionOf(t), v.legacyPolicy(t)
+	p.Compaction, p.LegacyPolicy, p.Held = compactionOf(t), v.legacyPolicy(t), heldOf(t)
 	if p.Readers, err = v.topicGroups(t.Topic); err != nil {
 		return err
 	}

@@ -21,6 +21,8 @@ type ActorsMeter struct {
 	passes, passRead, passWritten       prometheus.Counter
 	syncTime, syncEntries, readTime     prometheus.Histogram
 
+	transactions transactionCounters
+
 	written atomic.Uint64 // group commits with entries
 }
 
@@ -29,6 +31,7 @@ var diskBuckets = []float64{0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01,
 
 func newActorsMeter() *ActorsMeter {
 	return &ActorsMeter{
+		transactions: newTransactionCounters(),
 		batches: counter("troupe_partitions_appended_batches_total",
 			"Record batches appended by this broker as leader."),
 		records: counter("troupe_partitions_appended_records_total",
@@ -74,7 +77,7 @@ func newActorsMeter() *ActorsMeter {
 func (m *ActorsMeter) collectors() []prometheus.Collector {
 	return []prometheus.Collector{m.batches, m.records, m.bytes, m.duplicates, m.fetches, m.tailFetches, m.checkpoints,
 		m.elections, m.restarts, m.scrubbed, m.scrubDamage, m.caughtUp, m.withheld, m.rebalances, m.commits, m.syncTime, m.syncEntries, m.readTime,
-		m.passes, m.passRead, m.passWritten}
+		m.passes, m.passRead, m.passWritten, m.transactions.committed, m.transactions.aborted}
 }
 
 // Counted adds what a replica has done.

@@ -152,6 +152,14 @@ groups:
           summary: "Broker {{ $labels.instance }} cannot compact {{ $value }} partitions, so they keep growing"
           next: "Run `troupe cluster status` for the reason. If a pass waits for disk space, free some or enlarge the disk."
 
+      # Kafka's default limit for transaction timeouts is 15 minutes, so few applications expect more.
+      - alert: TroupeTransactionOpen
+        expr: troupe_partitions_held_by_transaction_seconds > 15 * 60
+        labels: {severity: warning}
+        annotations:
+          summary: "Transaction {{ $labels.transactional_id }} has held back the consumers of {{ $labels.topic }}/{{ $labels.partition }} for {{ $value | humanizeDuration }}"
+          next: "Restart its producer. If the producer will not resume, run `troupe transaction abort`; this discards the transaction's records."
+
       - alert: TroupeLinksMissing
         expr: troupe_actors_peer_links < on (job, instance) troupe_membership_members{state="alive"} - 1
         for: 2m

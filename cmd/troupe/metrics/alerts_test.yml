@@ -230,3 +230,14 @@ tests:
       - expr: count_over_time(ALERTS{alertstate="firing", instance="good"}[20m])
         eval_time: 20m
         exp_samples: []
+
+  - name: a transaction that stays open, but not one that ends after ten minutes
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_held_by_transaction_seconds{job="troupe", instance="a", topic="orders", partition="0", transactional_id="bad"}', values: '60+60x20'}
+      - {series: 'troupe_partitions_held_by_transaction_seconds{job="troupe", instance="a", topic="orders", partition="1", transactional_id="good"}', values: '60+60x9 60+60x9'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeTransactionOpen", alertstate="firing", job="troupe", instance="a", topic="orders", partition="0", transactional_id="bad", severity="warning"}', value: 1}

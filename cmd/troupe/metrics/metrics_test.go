@@ -262,6 +262,9 @@ func rows(t *testing.T) []row {
 		}
 		all = append(all, row{f.GetName(), strings.ToLower(f.GetType().String()), strings.Join(labels, ", "), f.GetHelp()})
 	}
+	// It has series only for transactions that have been open for a long time.
+	all = append(all, row{heldName, "gauge", "partition, topic, transactional_id", heldHelp})
+	slices.SortFunc(all, func(a, b row) int { return strings.Compare(a.name, b.name) })
 	return all
 }
 

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -77,7 +78,7 @@ func (c *partitionsCollector) Describe(to chan<- *prometheus.Desc) {
 		silentDesc, problemsDesc, freeDesc, totalDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc} {
 		to <- d
 	}
-	for _, d := range compactionDescs {
+	for _, d := range slices.Concat(compactionDescs, transactionDescs) {
 		to <- d
 	}
 }
@@ -128,6 +129,7 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	send(reserveDesc, float64(reserve))
 	send(levelDesc, float64(node.Router().Catalog().Level))
 	collectCompaction(seen.Partitions, node.Router().Catalog(), send)
+	collectTransactions(seen.Partitions, node.Router().Catalog(), time.Now(), send)
 	send(omittedDesc, float64(c.each(seen.Partitions, node.Router().Catalog(), send)))
 }
 

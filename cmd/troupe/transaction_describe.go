@@ -1,0 +1,81 @@
+package main
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+)
+
+func transactionDescribeCommand(s *session) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "describe ID",
+		Short: "Show the current or last transaction of a transactional id",
+		Long: `Show the current or last transaction of a transactional id. For an open transaction, the command lists
+its partitions; for one that is decided, those that still wait for a marker. A partition of __groups means that the
+transaction commits consumer offsets.
+
+To find the transaction that holds a partition back, use "troupe topic describe".`,
+		Example:           "  troupe transaction describe payments-1",
+		Args:              oneTransactionalID,
+		ValidArgsFunction: s.openTransactionalIDs,
+		RunE: func(c *cobra.Command, arguments []string) error {
+			return s.with(c.Context(), func(broker *client.Client) error {
+				t, err := broker.DescribeTransaction(c.Context(), arguments[0])
+				if err != nil {
+					return err
+				}
+				return s.printTransaction(t)
+			})
+		},
+	}
+	s.AllFlag(command)
+	return command
+}
+
+type jsonTransactionPartition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+}
+
+func (s *session) printTransaction(t *protocol.Transaction) error {
+	j, all, rows := jsonTransactionOf(t, time.Now()), []jsonTransactionPartition{}, [][]string{}
+	for _, topic := range t.Partitions {
+		for _, n := range topic.Partitions {
+			all = append(all, jsonTransactionPartition{topic.Topic, n})
+			rows = append(rows, []string{topic.Topic, strconv.Itoa(int(n))})
+		}
+	}
+	if s.Output == "json" {
+		return s.JSON(struct {
+			jsonTransaction
+			Partitions []jsonTransactionPartition `json:"partitions"`
+		}{j, all})
+	}
+	fmt.Fprintf(s.Out, "transactional id %s is in state %s\nproducer %d, epoch %d, timeout %s, coordinator %s\n",
+		printable(j.ID), j.State, j.Producer, j.Epoch, millisText(new(int64(j.Timeout))), j.Coordinator)
+	if j.Number > 0 && j.Started != nil {
+		fmt.Fprintf(s.Out, "transaction %d started at %s", j.Number, *j.Started)
+		if j.Open != nil {
+			fmt.Fprintf(s.Out, " and has been open for %s", millisText(j.Open))
+		}
+		fmt.Fprintln(s.Out, causeTexts[j.Cause])
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	fmt.Fprintln(s.Out)
+	return terminal.WriteList(s.Out, []string{"TOPIC", "PARTITION"}, rows, s.Rows(), "partition")
+}
+
+var causeTexts = map[string]string{
+	"producer": "; its producer ended it",
+	"timeout":  "; it timed out",
+	"fenced":   "; it was aborted because a producer initialized the id again",
+	"operator": "; an operator aborted it",
+}

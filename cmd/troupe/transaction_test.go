@@ -1,0 +1,187 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"troupe/gateway/client"
+	"troupe/partitions/catalog"
+)
+
+func TestTransactions(t *testing.T) {
+	t.Parallel()
+	broker := startBroker(t).Gateway
+	for name, test := range map[string]func(*testing.T, transactionTest){
+		"commit": testProduceTransaction, "open": testOpenTransaction, "input": testTransactionInput,
+		"errors": testTransactionErrors,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := transactionTest{t, broker}
+			c.run("", "topic create "+name+" --partitions 1", exitFine)
+			test(t, c)
+		})
+	}
+}
+
+type transactionTest struct {
+	t      *testing.T
+	broker string
+}
+
+// run checks a command's exit code, and that its output has each text, ignoring how it is spaced.
+func (c transactionTest) run(in, line string, code int, texts ...string) string {
+	c.t.Helper()
+	r := troupe(c.t, in, append(strings.Fields(line), "--broker="+c.broker)...)
+	all := strings.Join(strings.Fields(r.out+r.problems), " ")
+	if r.code != code {
+		c.t.Fatalf("troupe %s: exit %d, want %d\n%s%s", line, r.code, code, r.out, r.problems)
+	}
+	for _, text := range texts {
+		if !strings.Contains(all, text) {
+			c.t.Errorf("troupe %s: missing %q in\n%s%s", line, text, r.out, r.problems)
+		}
+	}
+	return r.out
+}
+
+func (c transactionTest) prints(line, want string) {
+	c.t.Helper()
+	if got := c.run("", line, exitFine); got != want {
+		c.t.Errorf("troupe %s printed %q, want %q", line, got, want)
+	}
+}
+
+func testProduceTransaction(t *testing.T, c transactionTest) {
+	c.run("a\nb\n", "produce commit --transaction import", exitFine, "wrote 2 records")
+	c.run("c\n", "produce commit --transaction import --output json", exitFine, `"acknowledged": 1`)
+	c.prints(`consume commit --until end --format %o=%v,`, "0=a,1=b,3=c,")
+	c.prints("consume commit --until 5", "a\nb\nc\n") // offset 4 is a marker
+	c.prints("consume commit --from 4 --until 5", "")
+	c.prints("consume commit --partition 0 --from 5 --until end", "")
+	c.prints("consume commit --until end --uncommitted", "a\nb\nc\n")
+	c.prints("consume commit --group readers -n 3", "a\nb\nc\n")
+	c.run("", "group describe readers", exitFine, "total lag is 0 records")
+	c.run("", "topic describe commit --output json", exitFine, `"last_stable_offset": 5`, `"readable_end": 4`)
+	c.run("", "transaction list", exitFine, "import CompleteCommit - 1m0s producer")
+	c.run("", "transaction abort import", exitFailed)
+	c.prints("consume commit --until end", "a\nb\nc\n")
+	c.run("", "topic trim commit --before 5 --dry-run", exitFine)
+}
+
+func testOpenTransaction(t *testing.T, c transactionTest) {
+	c.run("before\n", "produce open", exitFine)
+	producer, err := client.New(client.WithBroker(c.broker), client.WithTransactionalID("payments"),
+		client.WithTransactionTimeout(time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	for _, abort := range []string{"payments", "--partition open/0"} {
+		err := producer.Transact(t.Context(), func(tx *client.Tx) error {
+			err := tx.Produce(t.Context(), &client.Record{Topic: "open", Value: []byte("aborted")})
+			if err = errors.Join(err, tx.Flush(t.Context())); err != nil {
+				t.Fatal(err)
+			}
+			if abort == "payments" {
+				checkHeldPartition(t, c, producer)
+			} else { // only the abort will bring the partition to this bound
+				scan := newTopicScan(func(r *client.Record) { t.Errorf("read %+v", r) })
+				from := position{client.FromOffset(4), 4}
+				if err := scan.begin(t.Context(), producer, "open", from, bound{offset: 6}, nil); err != nil {
+					t.Fatal(err)
+				}
+				defer func() {
+					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+					defer cancel()
+					if err := scan.run(ctx, producer); err != nil {
+						t.Errorf("scan past aborted records: %v", err)
+					}
+				}()
+			}
+			c.run("", "transaction abort --number 999999 "+abort, exitFailed)
+			c.run("", "transaction abort "+abort, exitFine, "aborted transaction", "of payments")
+			c.run("", "transaction describe payments", exitFine, "an operator aborted it")
+			return nil
+		})
+		if err == nil {
+			t.Fatal("an aborted transaction was committed")
+		}
+	}
+	c.prints("consume open --until end", "before\nbehind\n")
+	c.prints("consume open --until end --uncommitted", "before\naborted\nbehind\naborted\n")
+	if out := c.run("", "topic describe open", exitFine); strings.Contains(out, "HELD BY") {
+		t.Errorf("no transaction is open:\n%s", out)
+	}
+}
+
+func checkHeldPartition(t *testing.T, c transactionTest, broker *client.Client) {
+	c.run("behind\n", "produce open", exitFine)
+	c.prints("consume open --until end", "before\n")
+	c.prints("consume open --until end --uncommitted", "before\naborted\nbehind\n")
+	c.run("", "topic describe open", exitFine, "HELD BY NUMBER OPEN FOR 0 1 1 payments")
+	c.run("", "transaction list --open", exitFine, "payments Ongoing")
+	c.run("", "transaction describe payments", exitFine, "has been open for", "TOPIC PARTITION open 0")
+	c.run("", "transaction describe payments --output json", exitFine, `"timeout_ms": 3600000`, `"topic": "open"`)
+	notices := func(after time.Duration) string {
+		return strings.Join(transactionNotices(t.Context(), broker, int64(catalog.Transactions), time.Now().Add(after)), "\n")
+	}
+	if got := notices(-time.Hour); got != "" {
+		t.Errorf("notices about short transactions: %s", got)
+	}
+	for began := time.Now(); !strings.Contains(notices(time.Hour), "holds back the consumers of open/0"); {
+		if time.Since(began) > time.Minute { // each attempt has a short timeout
+			t.Fatalf("notices: %s", notices(time.Hour))
+		}
+	}
+}
+
+// testTransactionInput checks that input that fails or is interrupted commits nothing.
+func testTransactionInput(t *testing.T, c transactionTest) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	blocked, unblock := io.Pipe()
+	defer unblock.Close()
+	for _, rest := range []io.Reader{iotest.ErrReader(io.ErrClosedPipe), interruptingReader{interrupt, blocked}} {
+		var problems strings.Builder
+		in := io.MultiReader(strings.NewReader(strings.Repeat("line\n", 100_000)), rest)
+		code := execute(ctx, strings.Fields("produce input --transaction input --broker="+c.broker), in, io.Discard, &problems)
+		if code != exitFailed || !strings.Contains(problems.String(), "no records were committed") {
+			t.Errorf("exit %d: %s", code, &problems)
+		}
+		c.run("after\n", "produce input", exitFine)
+	}
+	c.prints("consume input --until end", "after\nafter\n")
+}
+
+// interruptingReader interrupts the command, and then blocks like a terminal.
+type interruptingReader struct {
+	interrupt func()
+	blocked   io.Reader
+}
+
+func (r interruptingReader) Read(b []byte) (int, error) {
+	r.interrupt()
+	return r.blocked.Read(b)
+}
+
+func testTransactionErrors(_ *testing.T, c transactionTest) {
+	for _, line := range []string{
+		"produce errors --transaction=", "produce errors --transaction x --acks none", "transaction abort",
+		"produce errors --transaction x --partition 0 --expect-end 0", "produce errors --transaction-timeout 1s",
+		"produce errors --transaction x --transaction-timeout 0s", "transaction abort x --partition errors/0",
+		"transaction abort --partition errors", "transaction abort x --number -1", "transaction describe",
+	} {
+		c.run("a\n", line, exitUsage)
+	}
+	c.run("a\n", "produce errors --transaction x --transaction-timeout 2h", exitFailed, "timeout")
+	c.run("a\n", "produce missing --transaction x", exitFailed, "missing")
+	c.run("", "transaction describe nobody", exitFailed, "nobody")
+	c.run("", "transaction abort --partition errors/0", exitFailed)
+	c.prints("consume errors --until end --uncommitted", "")
+}
