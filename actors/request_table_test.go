@@ -9,7 +9,6 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
-	"troupe/partitions/id"
 )
 
 // recordedResponses is a responder that keeps the frames.
@@ -54,7 +53,7 @@ func relay(t *testing.T, request, response []byte) []byte {
 
 func TestEveryRequestKindRoundTrips(t *testing.T) {
 	samples := map[string][]byte{}
-	for _, f := range append(append(sampleFrames(t), counterFrames()...), transactionalProduceFrames(id.Partition{})...) {
+	for _, f := range append(sampleFrames(t), counterFrames()...) {
 		samples[f.name] = f.bytes
 	}
 	for _, kind := range requestKinds {

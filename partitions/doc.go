@@ -31,6 +31,15 @@
 //   - An entry has a time of its own, by which all replicas decide alike what has grown old. It never falls, and a wall clock that jumps
 //     ahead and is set right again takes it along by a minute at most. Whoever leads next goes on from the newest in the log.
 //
+// Transactions (transaction_*.go) add these rules:
+//
+//   - A producer's batches are held until its coordinator has confirmed the transaction, in the
+//     leader's current term. An EntryBegin then precedes the first batch.
+//   - No EntryBegin follows a marker with the same or a higher number, because nothing would end it.
+//   - A marker ends only the transaction with its number, and may be repeated.
+//   - The stable offset never falls. Retention stops there; DeleteRecords may pass it, as in Kafka.
+//   - A gap may hide a marker, so it aborts the open transactions.
+//
 // Start reading at replica.go, then append.go, apply.go and fetch.go for a leader's day; peers.go, assignment.go and
 // configuration.go for its dealings with the others; survivor.go and inherit.go for what is left when most of them are lost;
 // log.go is what it needs from a disk, message.go what it says.
