@@ -99,7 +99,7 @@ var house = []room{
 	{folder: "simulation/leaks", banned: []string{"os", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
 	{folder: "simulation/oracle", rooms: []string{"partitions/id", "gateway/protocol"}, doors: []string{"github.com/anishathalye/porcupine"},
 		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
-	{folder: "simulation/real", rooms: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "actors/remote"}, everyRoom...), doors: []string{"github.com/twmb/franz-go/pkg/kmsg"}},
+	{folder: "simulation/real", rooms: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "actors/remote"}, everyRoom...), doors: []string{"github.com/twmb/franz-go"}},
 	{folder: "cmd/troupe",
 		rooms: []string{"cmd/troupe/accesslog", "cmd/troupe/backup", "cmd/troupe/bench", "cmd/troupe/bench/experiment", "cmd/troupe/broker", "cmd/troupe/charset", "cmd/troupe/config", "cmd/troupe/health", "cmd/troupe/local", "cmd/troupe/login",
 			"cmd/troupe/rules", "cmd/troupe/terminal", "actors", "actors/remote", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol", "partitions", "partitions/batch", "partitions/catalog",
@@ -140,7 +140,7 @@ var house = []room{
 	{folder: "cmd/packages", doors: []string{"github.com/google/rpmpack"}, tests: []string{"cmd/released", "simulation/real"}},
 	// A module of its own, so that its doors open for nobody else.
 	{folder: "cmd/peers", rooms: []string{"cmd/troupe/bench", "simulation/real"},
-		doors: []string{"github.com/nats-io/nats.go", "github.com/HdrHistogram/hdrhistogram-go"}},
+		doors: []string{"github.com/nats-io/nats.go", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go"}},
 	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
 	{folder: "cmd/interop", doors: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama"}},
 	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config"}, everyRoom...), banned: []string{"net"}},

@@ -18,6 +18,10 @@
 // Run and Grow also have a compacted topic: keyed_load.go has its clients, keyed_history.go checks
 // what they read, and compaction.go has its fault and its final checks.
 //
+// Run also has transactional clients, unless some brokers run a release: txn_load.go plans their
+// transactions, txn_native.go and txn_kafka.go run them, txn_history.go checks what was read, and
+// transactions.go has the final checks.
+//
 // Start reading at run.go (what a run is), then faults.go (what is done to brokers), growth.go (how they come and go), workload.go
 // (what clients do), ending.go (what must hold afterwards).
 package real

@@ -31,6 +31,7 @@ func (r *run) end(ctx context.Context) {
 		{"healing", func() error { return r.awaitWhole(ctx) }},
 		{"writing", func() error { return r.writable(ctx) }},
 		{"reading all partitions", func() (err error) { ends, err = r.readAll(ctx); return err }},
+		{"checking transactions", func() error { return r.checkTransactions(ctx) }},
 		{"checking the compacted topic", func() error { return r.checkCompacted(ctx) }},
 		{"stopping", r.stopAll},
 		{"comparing the replicas", func() error { return r.compare(ends) }},
@@ -48,6 +49,7 @@ func (r *run) end(ctx context.Context) {
 	r.load.rest()
 	r.load.reading.Wait()
 	r.judgeCompacted(ctx)
+	r.countTransactions()
 	if r.verifiable != nil {
 		told := r.verifiable.account(r.chronicle)
 		r.report.Verifiable = &told

@@ -144,6 +144,10 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 		invariant = "second-cluster"
 	case errors.Is(err, errNotCompacted):
 		invariant = "not-compacted"
+	case errors.Is(err, errHanging):
+		invariant = "hanging-transaction"
+	case errors.Is(err, errBadCopies):
+		invariant = "missing-copy"
 	case errors.Is(err, errTwin):
 		invariant = "twin-let-in"
 	}

@@ -33,11 +33,12 @@ type Report struct {
 	// Failovers is, by what was done to a leader, how long its partitions acknowledged nothing that was sent since.
 	Failovers map[string][]time.Duration
 	// Stages are the parts of a cluster's growth or upgrade, which have no faults.
-	Stages     []*Stage          `json:",omitempty"`
-	Verifiable *Verifiable       `json:",omitempty"` // where it wrote, too
-	Compaction *Compaction       `json:",omitempty"` // nil without a compacted topic
-	Violation  *oracle.Violation `json:",omitempty"`
-	Kept       string            `json:",omitempty"` // where the history and the brokers' logs are
+	Stages       []*Stage          `json:",omitempty"`
+	Verifiable   *Verifiable       `json:",omitempty"` // where it wrote, too
+	Compaction   *Compaction       `json:",omitempty"` // nil without a compacted topic
+	Transactions *Transactions     `json:",omitempty"` // nil without transactional clients
+	Violation    *oracle.Violation `json:",omitempty"`
+	Kept         string            `json:",omitempty"` // where the history and the brokers' logs are
 }
 
 // sum adds up what the chronicle knows.
@@ -98,6 +99,9 @@ func (r *Report) Print(out io.Writer) {
 		r.Sent, r.Acknowledged, r.Failed, r.Unknown, r.Read, r.Lists, r.Damaged)
 	if r.Compaction != nil {
 		r.Compaction.print(line)
+	}
+	if r.Transactions != nil {
+		r.Transactions.print(line)
 	}
 	if v := r.Verifiable; v != nil {
 		line("verifiable",

@@ -53,15 +53,16 @@ const (
 
 // shape is how large a run is.
 type shape struct {
-	again      string    // the choice of troupe-sim that runs it again
-	places     int       // for brokers in the network
-	partitions int32     // of the topic
-	rate       float64   // records a second
-	filling    int       // at most, of bytes that a value carries beside its number
-	programs   []program // of the brokers; none: Config.Binary
-	compacted  bool      // there is also a compacted topic with its own clients
-	kafka      bool      // brokers serve Kafka's clients
-	gateways   []string  // of brokers that somebody else runs; none: the run has its own
+	again         string    // the choice of troupe-sim that runs it again
+	places        int       // for brokers in the network
+	partitions    int32     // of the topic
+	rate          float64   // records a second
+	filling       int       // at most, of bytes that a value carries beside its number
+	programs      []program // of the brokers; none: Config.Binary
+	compacted     bool      // there is also a compacted topic with its own clients
+	transactional bool      // there are also transactional clients; needs kafka
+	kafka         bool      // brokers serve Kafka's clients
+	gateways      []string  // of brokers that somebody else runs; none: the run has its own
 }
 
 // run is one run.
@@ -77,6 +78,7 @@ type run struct {
 	report    *Report
 	load      *workload
 	keyed     *keyedLoad // nil without a compacted topic
+	txns      *txnLoad   // nil without transactional clients
 	// verifiable also writes; nil: it does not.
 	verifiable *verifiable
 	spoken     sync.Mutex // of the trace
@@ -93,6 +95,9 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	// One place more, for a copy of a broker.
 	s := shape{again: fmt.Sprintf("--real %.3g", c.Length.Minutes()), places: brokers + 1, partitions: 6,
 		rate: min(mostRate, mostRecords/c.Length.Seconds()), filling: 200, compacted: c.Released == "" && c.Observe == nil}
+	if s.compacted {
+		s = c.withTransactions(s)
+	}
 	happens := (*run).harm
 	if c.Observe != nil {
 		happens, s.rate = (*run).show, min(s.rate, observedRate)
@@ -101,6 +106,12 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 		s.again, s.programs = s.again+" --released"+c.fromFlag(), c.both()
 	}
 	return c.run(ctx, s, happens)
+}
+
+// withTransactions adds the transactional workload, and the Kafka listeners that it needs.
+func (c Config) withTransactions(s shape) shape {
+	s.transactional, s.kafka, s.programs = true, true, []program{{path: c.Binary}}
+	return s
 }
 
 // today is the program that is tried, with more on its command line. It listens nowhere but where the released one does.
@@ -202,6 +213,7 @@ func (r *run) begin(ctx context.Context) error {
 	if r.config.Released != "" {
 		r.report.Skipped[currentOnly] = "some brokers run an earlier release"
 		r.report.Skipped[needsCompaction] = "no compacted topic under load, because some brokers run an earlier release"
+		r.report.Skipped["transactions"] = "some brokers run an earlier release"
 	}
 	if err := r.secure(); err != nil {
 		return err
@@ -244,7 +256,7 @@ func (r *run) broker(place int, name string) (*broker, error) {
 		}
 	}
 	if r.shape.kafka {
-		if b.kafka, _, _, err = b.site.addresses(0); err != nil {
+		if b.kafka, _, _, err = b.site.addresses(farMoves + 1); err != nil {
 			return nil, err
 		}
 		b.arguments = append(slices.Clone(b.arguments), "--kafka", b.kafka, "--kafka-advertise", b.kafka)
@@ -319,6 +331,11 @@ func (r *run) create(ctx context.Context) error {
 			return err
 		}
 	}
+	if r.shape.transactional {
+		if err := r.createTransactional(ctx, c); err != nil {
+			return err
+		}
+	}
 	return r.awaitWhole(ctx)
 }
 
@@ -335,6 +352,9 @@ func (r *run) live(ctx context.Context, happens func(*run, context.Context)) {
 	r.load.start(context.WithoutCancel(ctx))
 	if r.shape.compacted {
 		r.keyed = startKeyedLoad(context.WithoutCancel(ctx), r.load, r.config.Length)
+	}
+	if r.shape.transactional {
+		r.txns = startTxnLoad(context.WithoutCancel(ctx), r.load, r.kafkaListeners(), r.config.Length)
 	}
 	watching, stop := context.WithCancel(ctx)
 	var watch sync.WaitGroup
@@ -373,6 +393,9 @@ func (r *run) clean() {
 	if r.keyed != nil {
 		r.keyed.stop()
 	}
+	if r.txns != nil {
+		r.txns.stop()
+	}
 	for _, b := range slices.Concat(r.brokers, r.retired) {
 		b.kill()
 	}
@@ -398,6 +421,11 @@ func (r *run) keep() error {
 	}
 	if r.keyed != nil {
 		if err := r.keyed.history.save(filepath.Join(r.directory, keyedHistoryName)); err != nil {
+			return err
+		}
+	}
+	if r.txns != nil {
+		if err := r.txns.history.save(filepath.Join(r.directory, txnHistoryName)); err != nil {
 			return err
 		}
 	}

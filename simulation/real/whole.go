@@ -19,10 +19,14 @@ func (r *run) topics() []string {
 	if r.chronicle.topic == 0 {
 		return []string{string(catalog.Name)}
 	}
+	topics := []string{string(catalog.Name), topicName}
 	if r.report.Compaction != nil {
-		return []string{string(catalog.Name), topicName, compactedTopic}
+		topics = append(topics, compactedTopic)
 	}
-	return []string{string(catalog.Name), topicName}
+	if r.report.Transactions != nil {
+		topics = append(topics, txnReplicated...)
+	}
+	return topics
 }
 
 // errNotWhole: the cluster was given all the time there is, and something is still missing.
