@@ -70,7 +70,7 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name:    "min.compaction.lag.ms is ignored",
-		changes: []change{{"partitions/compaction_plan.go", "case age < p.Settings.MinLag:", "case false:"}},
+		changes: []change{{"partitions/compaction_plan.go", "case age < p.Settings.MinLag ||", "case false ||"}},
 		found:   []string{"compacted-young"}, compaction: true, nodes: "1", length: "2s", faults: "none",
 	},
 	{

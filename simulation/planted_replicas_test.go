@@ -82,8 +82,8 @@ var plantedInReplicas = []bug{
 	{
 		name: "what is proposed counts as committed",
 		changes: []change{
-			{"partitions/fetch.go", "if f.Offset < r.applied.next {\n		r.read(f)", "if f.Offset < r.leading.next {\n		r.read(f)"},
-			{"partitions/fetch.go", "r.log.tail.batches(f.Offset, r.applied.next, f.MaxBytes)", "r.log.tail.batches(f.Offset, r.leading.next, f.MaxBytes)"},
+			{"partitions/fetch.go", "if f.Offset < r.readEnd(f.Isolation) {\n		r.read(f)", "if f.Offset < r.leading.next {\n		r.read(f)"},
+			{"partitions/fetch.go", "r.log.tail.batches(f.Offset, until, f.MaxBytes)", "r.log.tail.batches(f.Offset, r.leading.next, f.MaxBytes)"},
 			{"partitions/fetch.go", "a.Batches = batches", "a.Batches, a.HighWatermark = batches, max(r.applied.next, r.leading.next)"},
 		},
 		found: []string{"watermark-fell", "inconsistent-offsets"},

@@ -232,6 +232,39 @@ func TestAbortedFileInterrupted(t *testing.T) {
 	k.checkAll("full disk")
 }
 
+// A repair keeps the outcome of a transaction whose marker is lost, if a checkpoint knows it.
+func TestRepairKeepsAbortedRanges(t *testing.T) {
+	t.Parallel()
+	k := newTransactionLog(t, Options{}, 1)
+	k.alternate(48)
+	files := k.files()
+	name := segmentName(k.log.segments[2].first)
+	k.put(with(files, map[string][]byte{name: make([]byte, len(files[name]))}))
+	o, i := k.inspect()
+	loss, err := i.Loss()
+	must(t, err)
+	_, err = o.Repair(i, loss)
+	must(t, errors.Join(err, o.Close()))
+	k.reopen()
+	if found := k.log.Recovered(); found.Newest == found.Base {
+		t.Fatal("the checkpoint's files were not kept")
+	}
+	k.lead()
+	k.checkReads("after the gap", k.fetch, loss.Holes[0].Offsets.Next, k.stable())
+}
+
+func TestHeirStartsWithoutAbortedFiles(t *testing.T) {
+	t.Parallel()
+	k := newTransactionLog(t, Options{}, 1)
+	k.alternate(16)
+	k.restart(k.files())
+	found := k.log.Recovered()
+	i, err := partitions.Inherit(found, partitions.Placed{Replica: testHeir, Node: 9})
+	if must(t, err); len(found.Newest.Aborted.Files) != 2 || i.Newest().Index != found.Base.Index {
+		t.Errorf("the heir's checkpoint is at entry %d, and it has none of %+v", i.Newest().Index, found.Newest.Aborted.Files)
+	}
+}
+
 func TestCompactionEndsWithMarkers(t *testing.T) {
 	t.Parallel()
 	k := newTransactionLog(t, Options{}, 1)

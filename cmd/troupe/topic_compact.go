@@ -220,7 +220,7 @@ func (s *session) printCompaction(r compactionResult) error {
 		return err
 	}
 	if deferred > 0 {
-		fmt.Fprintf(s.Problems, "%s not compacted yet because of min.compaction.lag.ms\n",
+		fmt.Fprintf(s.Problems, "%s not compacted yet because of min.compaction.lag.ms or an open transaction\n",
 			terminal.Plural(deferred, "record"))
 	}
 	slices.Sort(unreachable)
