@@ -41,6 +41,7 @@ type creation struct {
 	previous map[string]*Topic
 	// transactionDeadline is when the backup stops waiting for open transactions.
 	transactionDeadline time.Time
+	announceWait        sync.Once
 
 	mu      sync.Mutex
 	deleted map[string]bool            // topics that were deleted during the backup

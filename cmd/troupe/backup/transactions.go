@@ -17,6 +17,8 @@ import (
 // defaultTransactionWait is Kafka's default transaction.timeout.ms.
 const defaultTransactionWait = time.Minute
 
+const waitingStep = "waiting for open transactions"
+
 // awaitTransactions is listEnds once the topic's open transactions have ended. At the deadline it
 // warns about the partitions that still have one.
 func (b *creation) awaitTransactions(ctx context.Context, t *Topic) ([]protocol.ListedOffset, error) {
@@ -37,6 +39,7 @@ func (b *creation) awaitTransactions(ctx context.Context, t *Topic) ([]protocol.
 			}
 			return listed, nil
 		}
+		b.announceWait.Do(func() { b.Observer.Begin(waitingStep, 0) })
 		if err = awaitRetry(ctx); err == nil {
 			listed, err = b.listEnds(ctx, t)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
+	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
@@ -31,21 +32,39 @@ func transact(t *testing.T, c *client.Client, key, value string, end func() erro
 func commit() error { return nil }
 func abort() error  { return errAbort }
 
+// stepObserver passes on the steps that begin.
+type stepObserver struct {
+	recorder
+	steps chan string
+}
+
+func (o *stepObserver) Begin(step string, records int64) {
+	o.recorder.Begin(step, records)
+	o.steps <- step
+}
+
 type valueAt struct {
 	offset id.Offset
 	value  string
 }
 
 // restoredValues restores a backup into a new cluster, and reads topic "t". Its batches must be
-// plain and contiguous.
+// plain and contiguous, and even empty ones need a timestamp.
 func restoredValues(t *testing.T, dir string, m *Manifest) (all []valueAt) {
 	t.Helper()
-	c := troupetest.Start(t).Client(t)
+	broker := troupetest.Start(t)
+	c, answers := broker.Client(t), make(chan partitions.FetchAnswer, 1)
 	must(must(Open(dir)).Restore(t.Context(), c, m, RestoreOptions{Observer: &recorder{}}))
-	for at, end := id.Offset(0), must(c.ListOffsets(t.Context(), "t", client.FromEnd()))[0].LogEnd; at < end; {
-		for _, b := range must(c.FetchBatches(t.Context(), "t", 0, 0, at, 1<<20)).Batches {
+	listed := must(c.ListOffsets(t.Context(), "t", client.FromEnd()))[0]
+	for at := id.Offset(0); at < listed.LogEnd; {
+		// The gateway would replace the empty batches.
+		broker.Inside().Fetch(id.Partition{Topic: listed.TopicID}, partitions.Fetch{Offset: at, MaxBytes: 1 << 20},
+			func(a partitions.FetchAnswer) { answers <- a })
+		a := <-answers
+		check(a.Err)
+		for _, b := range a.Batches {
 			h := must(batch.Verify(b))
-			if h.BaseOffset != at || h.Transactional() {
+			if h.BaseOffset != at || h.Transactional() || h.MaxTimestamp < 0 {
 				t.Fatalf("at offset %d: %+v", at, h)
 			}
 			for _, r := range must(batch.Decode(nil, b, batch.MaxBytes)) {
@@ -72,9 +91,11 @@ func TestBackupHasOnlyCommittedRecords(t *testing.T) {
 		if !r.warned("only to offset 6 of 8") {
 			t.Errorf("warnings: %q", r.warnings)
 		}
-		// This one waits for the transaction, unless it starts after its end.
-		backups.Go(func() { full = must(Create(t.Context(), c, dir, CreateOptions{Observer: &recorder{}})) })
-		must(c.DescribeTopic(t.Context(), "t"))
+		steps := &stepObserver{steps: make(chan string, 2)}
+		backups.Go(func() { full = must(Create(t.Context(), c, dir, CreateOptions{Observer: steps})) })
+		if step := <-steps.steps; step != waitingStep {
+			t.Errorf("the backup began with the step %q", step)
+		}
 		return errAbort
 	})
 	backups.Wait()
