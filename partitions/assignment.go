@@ -103,6 +103,11 @@ func (r *Replica) stepReconfiguration() {
 		s.patience--
 	}
 	r.initiate()
+	// Raft records a change as pending even if it then drops it because too much is uncommitted. It
+	// replaces the next attempt with an empty entry, without an error, so that one must be retried.
+	if s.proposed <= r.applied.index {
+		s.proposed = 0
+	}
 	if !r.ready || r.failure != nil || s.proposed != 0 || len(s.want.Replicas) == 0 || s.want.Version < r.applied.assignment {
 		return
 	}
