@@ -31,6 +31,8 @@ func (o *Oracle) bursts() *Violation {
 	return nil
 }
 
+// burstOrder checks one burst. A batch with an unknown outcome may have been written and deleted
+// before any client read it, so it counts as rejected only if every offset it could have is known.
 func (o *Oracle) burstOrder(b *Burst) *Violation {
 	var refused *Send
 	previous := id.Offset(-1)
@@ -38,10 +40,10 @@ func (o *Oracle) burstOrder(b *Burst) *Violation {
 		at := o.places[s.Values[0]]
 		switch {
 		case len(at) == 0:
-			if refused == nil && b.Retriable[s] {
+			if b.Retriable[s] && (refused == nil || refused.Outcome != OutcomeFailed) {
 				refused = s
 			}
-		case refused != nil:
+		case refused != nil && (refused.Outcome == OutcomeFailed || o.allKnown(b.Partition, previous+1, at[0].offset)):
 			return NewViolation("overtaken",
 				"value %d was rejected, but the later value %d from the same connection was written at offset %d of %v",
 				refused.Values[0], s.Values[0], at[0].offset, b.Partition)
@@ -51,20 +53,15 @@ func (o *Oracle) burstOrder(b *Burst) *Violation {
 					"higher offset %d",
 				s.Values[0], at[0].offset, b.Partition, previous)
 		default:
-			previous = at[0].offset
+			refused, previous = nil, at[0].offset
 		}
 	}
 	return nil
 }
 
 func (o *Oracle) burstLoss(b *Burst) *Violation {
-	if b.Until == 0 {
+	if b.Until == 0 || !o.allKnown(b.Partition, b.From, b.Until) {
 		return nil
-	}
-	for offset := b.From; offset < b.Until; offset++ {
-		if _, known := o.holds[place{b.Partition, offset}]; !known {
-			return nil // it was deleted before any client read it
-		}
 	}
 	for _, s := range b.Sends {
 		if at := o.places[s.Values[0]]; len(at) == 0 || at[0].offset >= b.Until {
@@ -75,4 +72,14 @@ func (o *Oracle) burstLoss(b *Burst) *Violation {
 		}
 	}
 	return nil
+}
+
+// allKnown reports whether the values at all offsets in [from, until) were read or acknowledged.
+func (o *Oracle) allKnown(p id.Partition, from, until id.Offset) bool {
+	for offset := from; offset < until; offset++ {
+		if _, known := o.holds[place{p, offset}]; !known {
+			return false
+		}
+	}
+	return true
 }
