@@ -39,8 +39,8 @@ var nextSteps = []struct {
 		"not a broker, block it from this port"},
 	{errTwin, "copied directory", "a data directory was copied or restored from a backup; " +
 		"start the broker on the most up-to-date copy, and do not delete either copy"},
-	{errContested, "not this start", "this error clears once the broker's previous incarnation is detected as down. " +
-		"If the data directory was copied, run the broker on its most recent directory only, and do not delete " +
+	{errContested, "not this start", "this error clears once the peer's previous process is detected as down. " +
+		"If the peer's data directory was copied, run only the most up-to-date copy, and do not delete " +
 		"either copy"},
 	{errCluster, "another cluster", "a data directory cannot move to another cluster; " +
 		"correct --join, or start the broker with an empty data directory"},

@@ -58,7 +58,7 @@ var table = []Setting{
 			"allowed in console URLs",
 		"", func(c *Config) any { return &c.Gateway.Names }},
 	{"gateway.client_authority_file", "client-authority", OptionalPath,
-		"CA certificates (PEM) that verify mTLS clients; do not use the same CA for connections between brokers",
+		"CA certificates (PEM) that verify mTLS clients; must differ from the CA that signs the brokers' peer certificates",
 		"", func(c *Config) any { return &c.Gateway.ClientAuthority }},
 	{"gateway.client_certificate_name", "", CertificateName,
 		"client certificate field used as the user name: cn (common name), dn (full subject) or san (subject " +

@@ -31,8 +31,8 @@ var (
 	uncommittedDesc = gauge("troupe_partitions_uncommitted_bytes",
 		"Bytes of record batches that the leader has accepted but not yet committed.")
 	followersDesc = gauge("troupe_partitions_followers",
-		`Number of voting followers of the partitions that this broker leads. The state label is "level" for `+
-			`in-sync followers, "behind" for those that are catching up from disk, and "away" for unreachable ones.`, "state")
+		`Voting followers of the partitions that this broker leads, by state: "level" (in sync), `+
+			`"behind" (catching up from disk) or "away" (unreachable).`, "state")
 	lackedDesc = gauge("troupe_partitions_lacked_records",
 		"Replication lag in records, summed over all followers of the partitions that this broker leads.")
 	groupsDesc = gauge("troupe_partitions_groups",
