@@ -132,7 +132,7 @@ connections, delete the user, then create the user and its ACLs again.`,
 						arguments[0], arguments[0])
 				}
 				return s.givePassword(c.Context(), broker, arguments[0], password, func(credentials []client.Credential) (string, error) {
-					return "set the password of user " + arguments[0], broker.PutUser(c.Context(), arguments[0], credentials)
+					return "changed the password of user " + arguments[0], broker.PutUser(c.Context(), arguments[0], credentials)
 				})
 			})
 		},

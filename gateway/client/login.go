@@ -138,7 +138,7 @@ func (l *login) step(address string, ask asking, message string) (protocol.Authe
 
 // fails is why a broker does not let the user in, or is not to be trusted.
 func (l *login) fails(address, why string, cause error) error {
-	return &permanentError{sentence: fmt.Sprintf("log in as %q: the broker at %s %s", l.user, address, why), kind: ErrLogin, cause: cause}
+	return &permanentError{sentence: fmt.Sprintf("cannot log in as %q: the broker at %s %s", l.user, address, why), kind: ErrLogin, cause: cause}
 }
 
 // mostIterations bounds the work that a broker can put on a client. Brokers store at most 16,384.

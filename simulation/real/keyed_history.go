@@ -257,7 +257,7 @@ func (h *keyedHistory) checkEnd(s *tableScan) error {
 	defer h.mu.Unlock()
 	for _, w := range slices.Backward(h.writes) {
 		if w.Partition == s.Partition && w.Offset >= s.Next {
-			return fmt.Errorf("partition %d ends at offset %d, before %+v", s.Partition, s.Next, *w)
+			return fmt.Errorf("partition %d ends at offset %d, so this acknowledged write is missing: %+v", s.Partition, s.Next, *w)
 		}
 	}
 	return nil
