@@ -88,7 +88,7 @@ func (e *NotLeaderError) Error() string {
 	if e.Leader == 0 {
 		return fmt.Sprintf("%v: no leader is known in term %d", ErrNotLeader, e.Term)
 	}
-	return fmt.Sprintf("%v: the leader of term %d is on broker %v", ErrNotLeader, e.Term, e.Leader)
+	return fmt.Sprintf("%v: the current leader is broker %v (term %d)", ErrNotLeader, e.Leader, e.Term)
 }
 
 // Unwrap returns ErrNotLeader.

@@ -160,8 +160,8 @@ var table = []Setting{
 		"create a new cluster once this many brokers are up; --join must list exactly those brokers",
 		"", func(c *Config) any { return &c.Cluster.Expect }},
 	{"cluster.new_cluster", "new-cluster", Switch,
-		"allow a new cluster to start at an address that another cluster's broker used before; only needed at the " +
-			"first start",
+		"allow this broker to start a new cluster even if its address belonged to a broker of another cluster; " +
+			"only needed at the first start",
 		"false", func(c *Config) any { return &c.Cluster.New }},
 	{"cluster.secret_file", "secret-file", OptionalPath,
 		"cluster secret file, one secret per line; the broker authenticates with the first secret and accepts any of " +
