@@ -52,6 +52,7 @@ func newCompactingCluster(t *testing.T, settings ...string) *compactingCluster {
 		configure(b, o)
 		c.pools[b] = &stallingPool{Pool: o.Seams.Pool}
 		o.Seams.Pool, o.Replicas.TrimDelayTicks, o.Replicas.Compaction.StepBytes = c.pools[b], 400, 500
+		o.Replicas.ComparisonHoldSeconds = 15
 	}
 	for _, b := range c.brokers {
 		b.kill()
@@ -535,6 +536,26 @@ func TestQuarantinedReplicaServesNoOldValues(t *testing.T) {
 	c.until("answered", func() bool { return len(got.all) > 0 })
 	if a := got.only(t); len(a.Batches) > 0 || !errors.Is(a.Err, partitions.ErrNotReady) {
 		t.Errorf("got %d batches, %v", len(a.Batches), a.Err)
+	}
+}
+
+func TestComparisonsPostponeCompactionForALimitedTime(t *testing.T) {
+	c := newCompactingCluster(t, "segment.ms=2000", "min.cleanable.dirty.ratio=0")
+	compare := func(seconds int) {
+		for range seconds / 2 {
+			c.compareOnce(partitions.Compare{Scope: partitions.CompareCompacted})
+			c.pass(2 * time.Second)
+		}
+	}
+	c.put(0, 10, "first")
+	c.compact(c.brokers...)
+	for end := id.Offset(10); end <= 20; end += 10 {
+		compare(2)
+		c.put(0, 10, "next")
+		compare(18)
+		c.wantEnd(0, end, "comparisons postpone the pass")
+		compare(18)
+		c.wantEnd(0, end+10, "the limit has been reached")
 	}
 }
 

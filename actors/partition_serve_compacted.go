@@ -99,7 +99,7 @@ func readChunk(files compaction.Files, s compaction.Segment, data []byte, positi
 
 func (p *partition) serveRecordDigest(q *recordDigestRequest) {
 	if p.running() {
-		p.life.replica.HoldCompaction()
+		p.life.replica.HoldCompactionToCompare()
 	}
 	var d partitions.RecordDigest
 	p.runJob(WorkBackground, "compute a digest of compacted records", func(j job) (err error) {

@@ -30,8 +30,31 @@ type compactionLeader struct {
 	// holdRequested is set by HoldCompaction, and turned into holdUntil when the time is known.
 	holdRequested bool
 	holdUntil     time.Duration
+	comparisons   comparisonHold
 
 	followers []followerEnd
+}
+
+// comparisonHold limits how long comparisons of replicas postpone compaction. Otherwise a client that
+// compares in a loop would let the log grow until the disk is full.
+type comparisonHold struct {
+	requested bool          // by a comparison, since the last tick
+	active    bool          // compaction has been on hold ever since a comparison requested that
+	since     time.Duration // when active was set
+	ignored   bool          // comparisons get no hold, so that a point can be chosen
+}
+
+// tick advances the time. held reports whether any hold is in effect. Once the limit is reached,
+// comparisons are ignored until their last hold has ended, and then for as long again.
+func (h *comparisonHold) tick(now, limit time.Duration, held bool) {
+	switch {
+	case !h.active:
+		*h = comparisonHold{active: h.requested, since: now}
+	case !held && !h.ignored, now-h.since >= limit+2*compactionHold:
+		*h = comparisonHold{}
+	default:
+		h.requested, h.ignored = false, now-h.since >= limit
+	}
 }
 
 type compactionProposal struct {
@@ -83,10 +106,18 @@ func (r *Replica) answerCompact(requests []Request, err error) {
 }
 
 // HoldCompaction keeps a leader from choosing a new point for the next 10 seconds, so that the
-// segments stay as they are while a peer copies or compares them.
+// segments stay as they are while a peer copies them.
 func (r *Replica) HoldCompaction() {
 	if r.ready {
 		r.compactor.leader.holdRequested = true
+	}
+}
+
+// HoldCompactionToCompare is HoldCompaction within Limits.ComparisonHoldSeconds.
+func (r *Replica) HoldCompactionToCompare() {
+	if h := &r.compactor.leader.comparisons; r.ready && !h.ignored {
+		h.requested = true
+		r.HoldCompaction()
 	}
 }
 
@@ -102,6 +133,7 @@ func (r *Replica) TickCompaction(now Moment, agreed bool) {
 	if l.holdRequested {
 		l.holdRequested, l.holdUntil = false, now.Elapsed+compactionHold
 	}
+	l.comparisons.tick(now.Elapsed, time.Duration(r.limits.ComparisonHoldSeconds)*time.Second, now.Elapsed < l.holdUntil)
 	if c.manifest.Start > r.applied.logStart && len(r.starts) == 0 {
 		// A recovery has kept a manifest from a peer, but lost the entry that deleted its front.
 		r.DeleteRecords(DeleteRecords{Before: c.manifest.Start}, now)

@@ -41,6 +41,8 @@ type Limits struct {
 	Compaction compaction.Limits
 	// TrimDelayTicks is how long a leader keeps compacted entries for a lagging follower; default 10 minutes.
 	TrimDelayTicks int
+	// ComparisonHoldSeconds is how long comparisons can postpone compaction without a break; default 1 hour.
+	ComparisonHoldSeconds int
 }
 
 // DefaultLimits are what zero fields of Limits stand for.
@@ -51,6 +53,8 @@ var DefaultLimits = Limits{
 	Producers:        10_000,
 	CheckpointBytes:  64 << 20,
 	TrimDelayTicks:   10 * 60 * 1000 / TickMillis,
+
+	ComparisonHoldSeconds: 3600,
 }
 
 // Replica is one copy of a partition: raft's state machine for one group, the offsets, the producers and the waiting
@@ -153,6 +157,7 @@ func (l Limits) orDefaults() Limits {
 	fill(&l.ParkedFetches, DefaultLimits.ParkedFetches)
 	fill(&l.Producers, DefaultLimits.Producers)
 	fill(&l.CheckpointBytes, DefaultLimits.CheckpointBytes)
+	fill(&l.ComparisonHoldSeconds, DefaultLimits.ComparisonHoldSeconds)
 	fill(&l.TrimDelayTicks, DefaultLimits.TrimDelayTicks)
 	return l
 }

@@ -27,8 +27,8 @@ Each broker verifies its checksums and computes a digest of its replica. Only en
 replicas had at the start of the command are compared.
 
 In a compacted topic, the compacted records are compared too. New compaction passes are postponed
-during the comparison. If a replica is still running a pass, the command waits for it, for at most
---wait.
+during the comparison, for at most an hour at a time. If a replica is still running a pass, the
+command waits for it, for at most --wait.
 
 The command is read-only and can run while producers write. Each broker reads no faster than --rate.
 Press Ctrl-C to stop.
