@@ -16,7 +16,7 @@ import (
 var errSecondCluster = errors.New("a broker restarted with an empty data directory and formed a second cluster")
 
 // startOnEmptyDirectory restarts a broker without --join and without its data, as if its disk were
-// not mounted. It must become unready and reject writes. Then it gets its data back.
+// not mounted. It must reject writes or exit. Then it gets its data back.
 func (r *run) startOnEmptyDirectory(ctx context.Context, b *broker) error {
 	if err := b.stop(); err != nil {
 		return err
@@ -28,19 +28,40 @@ func (r *run) startOnEmptyDirectory(ctx context.Context, b *broker) error {
 	if err := b.spawn(); err != nil {
 		return err
 	}
-	if err := b.awaitFenced(ctx); err != nil {
+	b.mu.Lock()
+	b.wanted = false
+	b.mu.Unlock()
+	if err := b.awaitFencedOrGone(ctx); err != nil {
 		return fmt.Errorf("%w: %w", errSecondCluster, err)
 	}
-	r.say(b.name, "started with an empty data directory and rejects writes")
-	b.mu.Lock()
-	b.wanted = false // a cluster without topics exits once the gossip of the original cluster reaches it
-	b.mu.Unlock()
+	r.say(b.name, "started with an empty data directory and accepts no writes")
 	rest(ctx, r.lasting(5*time.Second)) // clients still connect to it
 	b.kill()
 	if err := errors.Join(os.RemoveAll(b.data()), os.Rename(unmounted, b.data())); err != nil {
 		return err
 	}
 	return b.start(ctx)
+}
+
+// awaitFencedOrGone also accepts that the broker exits, which a cluster without topics does once the
+// original cluster's gossip reaches it. Nothing fences it earlier if less than half of the original
+// brokers are up, and wiped brokers count as down until they are decommissioned.
+func (b *broker) awaitFencedOrGone(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	fenced := make(chan error, 1)
+	go func() { fenced <- b.awaitFenced(ctx) }()
+	select {
+	case err := <-fenced:
+		return err
+	case <-b.gone():
+		cancel()
+		<-fenced
+	}
+	if last := b.lastWords(); !strings.Contains(last, "a separate cluster, which has no topics yet") {
+		return fmt.Errorf("it exited for another reason; end of its log: %s", last)
+	}
+	return nil
 }
 
 // awaitFenced returns when the broker reports that it started a second cluster, and rejects a write.
