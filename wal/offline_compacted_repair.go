@@ -43,7 +43,7 @@ func (i *Inspection) compactedLoss(holes []Hole) (*CompactedLoss, error) {
 	l := &CompactedLoss{Rebuilt: c.manifestLost, start: i.LogStart, segments: c.Segments}
 	if m := c.Manifest; m != nil {
 		l.End, l.start, l.purged = m.Through, m.Start, m.Purged
-	} else if err := l.chooseSegments(i); err != nil {
+	} else if err := l.chooseSegments(i, i.requiredAfterRepair(holes)); err != nil {
 		return nil, err
 	}
 	next := l.start
@@ -128,11 +128,22 @@ func (l *CompactedLoss) lose(i *Inspection, s partitions.Span) {
 	}
 }
 
+// requiredAfterRepair returns the compacted end that the repaired log relies on. If the damage hides
+// it, the repaired log will imply it: it is the log's first offset, unless a hole comes first.
+func (i *Inspection) requiredAfterRepair(holes []Hole) id.Offset {
+	required := i.Compacted.RequiredEnd
+	front := slices.IndexFunc(i.contents, func(c content) bool { return c.anchored })
+	if required == unknownEnd && front >= 0 && (len(holes) == 0 || i.contents[front].at < holes[0].From) {
+		return max(required, i.contents[front].base)
+	}
+	return required
+}
+
 // chooseSegments finds the content of a lost manifest. Segments that do not overlap are the output
 // of one pass, or of a pass and the interrupted one after it. Both are valid up to the end of any
 // of their segments: a record is missing only if a later one, there or in the log, supersedes it.
 // Segments that overlap are refused, because a wrong choice could bring back a deleted key.
-func (l *CompactedLoss) chooseSegments(i *Inspection) error {
+func (l *CompactedLoss) chooseSegments(i *Inspection, required id.Offset) error {
 	l.segments = slices.DeleteFunc(slices.Clone(l.segments), func(s SegmentFound) bool { return s.Next <= max(s.First, l.start) })
 	for n := 1; n < len(l.segments); n++ {
 		if a, b := l.segments[n-1], l.segments[n]; b.First < a.Next {
@@ -155,7 +166,7 @@ func (l *CompactedLoss) chooseSegments(i *Inspection) error {
 		}
 		return true, nil
 	})
-	l.End = i.Compacted.RequiredEnd
+	l.End = required
 	for n := len(l.segments) - 1; n >= 0 && l.segments[n].Next > l.End; n-- {
 		if !inside[n] {
 			l.End = l.segments[n].Next

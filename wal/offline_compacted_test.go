@@ -402,6 +402,8 @@ func FuzzCompactedRepair(f *testing.F) {
 	for seed := range uint64(40) {
 		f.Add(seed)
 	}
+	f.Add(uint64(153))  // the base checkpoint and the first segment
+	f.Add(uint64(1978)) // those two, the manifest and the last compacted segment
 	s := newCompactedScene(f)
 	names := slices.Sorted(maps.Keys(s.stored))
 	f.Fuzz(func(t *testing.T, seed uint64) {

@@ -138,6 +138,8 @@ func (l *Loss) begin(i *Inspection) {
 // began with, or lies low enough.
 func (l *Loss) founded(i *Inspection) bool {
 	switch b := l.base; {
+	case b != nil && i.dropped() != 0 && b.Index > i.dropped():
+		return false // the log would not start where the name of its corrupt base file says
 	case b == nil, b.Index == i.dropped(), b.NextOffset <= max(i.newest.LogStart, i.Compacted.End()):
 		return true
 	default:

@@ -155,7 +155,9 @@ func (o *Offline) salvage(i *Inspection, l *Loss) (*Repaired, error) {
 		return nil, fmt.Errorf("cannot repair %s: %w; the original files are unchanged", i.Stored, full(err))
 	}
 	found, err := o.reopen(making, i.Stored.Replica)
-	if err == nil && (found.Damage != nil || found.Last != l.state.Commit || found.HardState != l.state) {
+	if err == nil && found.Damage != nil {
+		err = fmt.Errorf("the rebuilt log is invalid (%+v): %w", *found.Damage, partitions.ErrDamaged)
+	} else if err == nil && (found.Last != l.state.Commit || found.HardState != l.state) {
 		err = fmt.Errorf("the rebuilt log is invalid (%+v): %w", found, partitions.ErrDamaged)
 	}
 	if err != nil {
