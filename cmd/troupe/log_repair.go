@@ -260,7 +260,7 @@ func (p *repairedLog) sentence(done *wal.Repaired, health wal.Health) string {
 		return fmt.Sprintf("truncated a torn write of %s (never acknowledged); a copy is in %s",
 			terminal.Plural(done.Torn, "byte"), done.Aside)
 	case health == wal.HealthSpare:
-		return "no data is missing; the broker's next checkpoint will replace the damaged one"
+		return "no data is missing; the broker does not need the damaged checkpoint to start"
 	}
 	return "intact; nothing to repair"
 }
