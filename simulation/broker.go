@@ -15,6 +15,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 	"troupe/simulation/oracle"
 )
 
@@ -168,11 +169,13 @@ func (b *Broker) begin() error {
 			RestAfter: w.options.RestAfter, CancelAfter: w.options.ReplaceAfter / 2, ReplaceAfter: w.options.ReplaceAfter,
 			RoomAfter: time.Second, RaiseAfter: raiseAfter, CacheBytes: 2 * int64(w.options.Tail),
 			ScrubBytes: w.options.ScrubBytes, ScrubEvery: time.Second, CatchUpBytes: w.options.CatchUpBytes,
+			Transactions:    transactions.Limits{FirstEpoch: w.options.Transactions.FirstEpoch},
 			CompactionBytes: w.options.CompactionBytes, PullChunkBytes: 2 * int64(w.options.CompactionLimits.BlockBytes),
 		},
 		Replicas: partitions.Limits{
 			TailBytes: w.options.Tail, CheckpointBytes: w.options.Checkpoint, UncommittedBytes: w.options.UncommittedBytes,
-			Compaction: w.options.CompactionLimits, TrimDelayTicks: int(w.options.TrimDelay.Milliseconds() / partitions.TickMillis),
+			AbortedRanges: w.options.Transactions.AbortedRanges,
+			Compaction:    w.options.CompactionLimits, TrimDelayTicks: int(w.options.TrimDelay.Milliseconds() / partitions.TickMillis),
 		},
 	})
 	if err != nil {

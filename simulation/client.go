@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -33,6 +34,7 @@ type Client struct {
 	correlation uint64
 	unsent      []*call
 	kafka       *kafkaTranslator // nil: the client speaks the gateway's own protocol
+	maxVersion  uint16           // of its native requests; 0: the newest
 	waiting     []*call          // in the order they were sent
 }
 
@@ -122,7 +124,8 @@ func (c *Client) flush() {
 		c.correlation++
 		k.correlation = c.correlation
 		c.waiting = append(c.waiting, k)
-		c.wire.Send(protocol.EncodeRequest(k.correlation, k.request).Payload())
+		version := cmp.Or(c.maxVersion, k.request.API().MaxVersion())
+		c.wire.Send(protocol.EncodeRequestIn(version, k.correlation, k.request).Payload())
 	}
 }
 

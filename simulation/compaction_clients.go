@@ -131,7 +131,8 @@ func (a *compactionAdmin) next() {
 		if !w.load {
 			return
 		}
-		t := w.topics[a.random.IntN(len(w.topics))]
+		topics := w.allTopics()
+		t := topics[a.random.IntN(len(topics))]
 		switch asked := w.askedCompaction(t.Name); {
 		case t.Deleted || !w.plan.turn("compaction-admin"):
 		case asked.switched && (!a.enabled[t] || chance(a.random, 30)):

@@ -16,8 +16,8 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// compactionChecker keeps the committed history of every partition with keys, and checks compaction
-// points, manifests and reads against it. It shares no code with package compaction.
+// compactionChecker keeps the committed history of every partition with keys or transactions, and
+// checks compaction points, manifests and reads against it. It shares no code with package compaction.
 type compactionChecker struct {
 	world     *World
 	histories map[id.Partition]*keyedHistory
@@ -42,6 +42,9 @@ type keyedHistory struct {
 	pending map[entryKey]*proposal
 	index   id.Index
 	clock   id.Timestamp // the newest entry timestamp
+	// transactions is nil unless the topic has any. Then Records has only the committed records, and
+	// next is the first offset that is not stable.
+	transactions *transactionLog
 
 	origins []origin       // one for each of Records
 	newest  map[string]int // the index in Records of each key's newest record
@@ -88,21 +91,30 @@ type committedPoint struct {
 	entry *proposal
 }
 
-// history returns the history of a partition, or nil if its records have no keys.
+// enabled reports whether any partition of the run has a history.
+func (c *compactionChecker) enabled() bool {
+	return c.world.options.Compaction || c.world.transactions.enabled()
+}
+
+// history returns the history of a partition, or nil if it has neither keys nor transactions.
 func (c *compactionChecker) history(p id.Partition) *keyedHistory {
 	w := c.world
-	if h := c.histories[p]; h != nil || !w.options.Compaction || p.Topic < catalog.FirstUserTopic {
+	if h := c.histories[p]; h != nil || !c.enabled() || p.Topic < catalog.FirstUserTopic {
 		return h
 	}
 	t := c.topic(p.Topic)
-	if t == nil || w.askedCompaction(string(t.Name)).keys == 0 {
+	if t == nil || w.askedCompaction(string(t.Name)).keys == 0 && !isTransactionTopic(string(t.Name)) {
 		return nil
 	}
 	h := &keyedHistory{
 		partition: p, asked: w.askedCompaction(string(t.Name)), index: 1, pending: map[entryKey]*proposal{},
 		newest: map[string]int{}, verified: map[string][]batch.Header{}, installed: map[id.Replica]id.Offset{},
 	}
-	c.histories[p], w.history.Logs[p] = h, &h.KeyedLog
+	if c.histories[p] = h; isTransactionTopic(string(t.Name)) {
+		h.transactions = &transactionLog{stable: map[id.Index]id.Offset{}}
+	} else {
+		w.history.Logs[p] = &h.KeyedLog
+	}
 	return h
 }
 
@@ -124,7 +136,7 @@ func hasCompactPolicy(settings map[string]string) bool {
 
 // appending notes entries before a log appends them: an append that fails may still take effect.
 func (c *compactionChecker) appending(l *recordedLog, writes []partitions.Write) {
-	if !c.world.options.Compaction {
+	if !c.enabled() {
 		return
 	}
 	var previous *partitions.Entry
@@ -228,7 +240,9 @@ func (c *compactionChecker) leaderApplied(l *recordedLog, s partitions.Standing)
 func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 	switch e.Type {
 	case partitions.EntryBatch:
-		c.applyBatch(h, e)
+		if h.transactions == nil {
+			c.applyBatch(h, e, e.Payload)
+		}
 	case partitions.EntryLogStart:
 		h.start = max(h.start, id.Offset(binary.LittleEndian.Uint64(e.Payload)))
 	case partitions.EntryGap:
@@ -238,12 +252,15 @@ func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 	case partitions.EntryCompaction:
 		c.applyPoint(h, e)
 	}
+	if h.transactions != nil {
+		c.world.transactions.apply(h, e)
+	}
 	e.Payload = nil
 }
 
-func (c *compactionChecker) applyBatch(h *keyedHistory, e *proposal) {
-	header, _ := batch.ParseHeader(e.Payload) // Decode reports the error
-	records, err := c.decompressor.Decode(nil, e.Payload, 1<<20)
+func (c *compactionChecker) applyBatch(h *keyedHistory, e *proposal, payload []byte) {
+	header, _ := batch.ParseHeader(payload) // Decode reports the error
+	records, err := c.decompressor.Decode(nil, payload, 1<<20)
 	if err != nil {
 		c.world.violate(oracle.NewViolation("invented", "entry %d of %v is corrupt: %v", e.Index, h.partition, err))
 	}
@@ -370,7 +387,7 @@ func (c *compactionChecker) fetching(p id.Partition, from id.Offset) func(*parti
 		for _, b := range a.Batches {
 			records, _ := c.decompressor.Decode(nil, b, 1<<20) // the client reports corrupt batches
 			for _, r := range records {
-				if r.Offset < from || r.Offset >= point.Settled {
+				if r.Offset < from || r.Offset >= point.Settled || h.hidden(r.Offset) {
 					continue
 				}
 				if successor := h.origins[h.below(r.Offset)].successor; successor < point.Settled {

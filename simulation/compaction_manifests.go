@@ -302,7 +302,7 @@ func (k *contentCheck) checkShape(header *batch.Header, records []batch.Record) 
 	switch first := header.BaseOffset; {
 	case first < k.next && len(k.headers) > 0, first > k.next && h.InGaps(k.next, first) != first-k.next:
 		return fmt.Errorf("expected it to begin at offset %d", k.next)
-	case (len(records) == 0 || records[len(records)-1].Offset != next-1) && h.InGaps(next, next+1) == 0:
+	case (len(records) == 0 || records[len(records)-1].Offset != next-1) && h.InGaps(next, next+1) == 0 && !h.hidden(next-1):
 		return fmt.Errorf("it has no record at its last offset %d", next-1)
 	case header.Producer != batch.NoProducer:
 		return fmt.Errorf("it has producer ID %d", header.Producer)

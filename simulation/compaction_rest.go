@@ -27,7 +27,7 @@ func (w *World) finishCompaction() bool {
 	w.trace.event("run", "compact", "all partitions with a compact policy")
 	admin, finished := w.compactionAdmin(), false
 	enabled := map[*Topic]bool{}
-	for _, t := range w.topics {
+	for _, t := range w.allTopics() {
 		if w.askedCompaction(t.Name).policy == "" {
 			admin.force(t, 0) // must be refused
 		}
@@ -35,7 +35,7 @@ func (w *World) finishCompaction() bool {
 	var check func()
 	check = func() {
 		finished = true
-		for _, t := range w.topics {
+		for _, t := range w.allTopics() {
 			if t.Deleted || w.askedCompaction(t.Name).policy == "" {
 				continue
 			}

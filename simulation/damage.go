@@ -117,7 +117,7 @@ func (b *Broker) victims() []victim {
 		if strings.HasSuffix(name, unfinished) || len(b.volume.durable[path].synced) == 0 {
 			continue
 		}
-		for _, t := range b.world.topics {
+		for _, t := range b.world.allTopics() {
 			for n := range t.Partitions {
 				owner, ours := strings.CutPrefix(directory, fmt.Sprintf("replicas/%v-p%d-r", t.ID, n))
 				if r, err := strconv.ParseUint(owner, 10, 64); ours && err == nil && !t.Deleted {

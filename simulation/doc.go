@@ -42,6 +42,14 @@
 // it (compaction_manifests.go). A reader may skip only the records that such a manifest has removed
 // (oracle/compaction.go). After the faults, every replica must shrink to its live keys (compaction_rest.go).
 //
+// # Transactions
+//
+// Some seeds have transactional clients on topics of their own (transaction_workload.go). Producers use the
+// native protocol and both of Kafka's (transaction_producer.go, kafka_transactions.go), and some of them
+// form a copying group (transaction_copier.go). A reference model follows each partition's committed entries
+// (transaction_history.go). Every marker, response, committed read (transaction_reader.go) and stable offset
+// must agree with it.
+//
 // # Several brokers
 //
 // The network between brokers keeps the promise of actors.Peers and no other (network.go, cuts.go), and gossip errs. A checker (replica_checker.go)

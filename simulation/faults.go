@@ -40,6 +40,13 @@ const (
 	FaultClockAhead
 	FaultActorPanic
 
+	FaultLateRequest
+	FaultRepeatedMarker
+	FaultProducerVanishes
+	FaultProducerStalls
+	FaultZombieProducer
+	FaultResumedCommit
+
 	FaultSlowFrame
 	FaultLostFrame
 	FaultDoubledFrame
@@ -90,27 +97,33 @@ var faultTable = [faultKinds]struct{ name, meaning string }{
 	FaultLostRename:  {"lost-rename", "a crash undoes a file rename or deletion"},
 	FaultWriteError: {"write-error", "a file operation (write, create, rename or remove) fails; a write may be " +
 		"partly done"},
-	FaultSyncError:       {"sync-error", "an fsync fails and the kernel drops the dirty pages"},
-	FaultDiskFull:        {"disk-full", "free space falls below the disk reserve for a while"},
-	FaultNoRoom:          {"no-room", "a write fails because the disk is completely full"},
-	FaultSlowDisk:        {"slow-disk", "a storage operation is slow"},
-	FaultCutConnection:   {"cut-connection", "a client connection breaks and loses the data in flight"},
-	FaultRetry:           {"retry", "a client retries after a timeout or a broken connection"},
-	FaultStaleResend:     {"stale-resend", "a client resends a batch that was already acknowledged"},
-	FaultBitFlip:         {"bit-flip", "a bit flips in durable data"},
-	FaultZeroPage:        {"zero-page", "a page of durable data is overwritten with zeros"},
-	FaultCutFile:         {"cut-file", "a durable file is truncated"},
-	FaultPause:           {"pause", "a broker pauses for a while and then resumes"},
-	FaultTickBurst:       {"tick-burst", "a broker's timers all fire at once after a pause"},
-	FaultClockSkew:       {"clock-skew", "a broker's timers run fast or slow"},
-	FaultClockJump:       {"clock-jump", "a broker's clock jumps forward or back"},
-	FaultClockAhead:      {"clock-ahead", "a broker's clock jumps far ahead and is soon corrected"},
-	FaultActorPanic:      {"actor-panic", "a partition's actor panics"},
-	FaultSlowFrame:       {"slow-frame", "a frame between two brokers is delayed"},
-	FaultLostFrame:       {"lost-frame", "a frame is lost while its peer connection stays open"},
-	FaultDoubledFrame:    {"doubled-frame", "a frame arrives twice"},
-	FaultOvertakingFrame: {"overtaking-frame", "a frame arrives before one that was sent earlier"},
-	FaultCutFrame:        {"cut-frame", "a frame arrives truncated"},
+	FaultSyncError:        {"sync-error", "an fsync fails and the kernel drops the dirty pages"},
+	FaultDiskFull:         {"disk-full", "free space falls below the disk reserve for a while"},
+	FaultNoRoom:           {"no-room", "a write fails because the disk is completely full"},
+	FaultSlowDisk:         {"slow-disk", "a storage operation is slow"},
+	FaultCutConnection:    {"cut-connection", "a client connection breaks and loses the data in flight"},
+	FaultRetry:            {"retry", "a client retries after a timeout or a broken connection"},
+	FaultStaleResend:      {"stale-resend", "a client resends a batch that was already acknowledged"},
+	FaultBitFlip:          {"bit-flip", "a bit flips in durable data"},
+	FaultZeroPage:         {"zero-page", "a page of durable data is overwritten with zeros"},
+	FaultCutFile:          {"cut-file", "a durable file is truncated"},
+	FaultPause:            {"pause", "a broker pauses for a while and then resumes"},
+	FaultTickBurst:        {"tick-burst", "a broker's timers all fire at once after a pause"},
+	FaultClockSkew:        {"clock-skew", "a broker's timers run fast or slow"},
+	FaultClockJump:        {"clock-jump", "a broker's clock jumps forward or back"},
+	FaultClockAhead:       {"clock-ahead", "a broker's clock jumps far ahead and is soon corrected"},
+	FaultActorPanic:       {"actor-panic", "a partition's actor panics"},
+	FaultLateRequest:      {"late-request", "a transactional client abandons a connection, whose requests arrive late"},
+	FaultRepeatedMarker:   {"repeated-marker", "a transaction marker is sent again after it was applied"},
+	FaultProducerVanishes: {"producer-vanishes", "a producer crashes and leaves its transaction open"},
+	FaultProducerStalls:   {"producer-stalls", "a producer pauses before it ends a transaction, at times past the timeout"},
+	FaultZombieProducer:   {"zombie-producer", "a producer keeps running after another has taken its transactional id"},
+	FaultResumedCommit:    {"resumed-commit", "a restarted producer commits with its saved producer id and epoch"},
+	FaultSlowFrame:        {"slow-frame", "a frame between two brokers is delayed"},
+	FaultLostFrame:        {"lost-frame", "a frame is lost while its peer connection stays open"},
+	FaultDoubledFrame:     {"doubled-frame", "a frame arrives twice"},
+	FaultOvertakingFrame:  {"overtaking-frame", "a frame arrives before one that was sent earlier"},
+	FaultCutFrame:         {"cut-frame", "a frame arrives truncated"},
 	FaultForeignFrame: {"foreign-frame", "a broker receives a frame of an unknown format or type in place of the " +
 		"real one"},
 	FaultOversizeFrame: {"oversize-frame", "a frame exceeds the size limit"},
@@ -157,6 +170,9 @@ func (f Fault) Meaning() string { return faultTable[f].meaning }
 
 // Several tells that it needs several brokers.
 func (f Fault) Several() bool { return f >= firstOfSeveral }
+
+// transactional reports whether the fault needs transactional clients.
+func (f Fault) transactional() bool { return f >= FaultLateRequest && f <= FaultResumedCommit }
 
 // Faults counts what happened.
 type Faults [faultKinds]int

@@ -91,6 +91,9 @@ func (t *kafkaTranslator) refusal(p id.Partition, code int16) *protocol.Error {
 	}
 	t.routes.stale = true
 	meant, known := kafkaCodes[code]
+	if other, ok := kafkaTransactionCodes[code]; ok && t.transactions != nativeTransactions {
+		meant, known = other, true
+	}
 	switch {
 	case !known:
 		meant = protocol.CodeInternal

@@ -18,6 +18,9 @@ import (
 type kafkaTranslator struct {
 	client *KafkaClient
 	routes kafkaRoutes
+	// transactions is kafkaV1 or kafkaV2 for a client that writes transactions or reads committed.
+	transactions transactionProtocol
+	coordinator  catalog.Listener // zero if unknown
 }
 
 // speakKafka has a client that has not connected yet speak Kafka's protocol from now on.
@@ -49,6 +52,14 @@ func (t *kafkaTranslator) call(k *call, patience time.Duration) {
 		t.routes.fresh(patience, func() { t.fetch(k, r, patience) })
 	case *protocol.ListOffsetsRequest:
 		t.routes.fresh(patience, func() { t.listOffsets(k, &r.Partitions[0], patience) })
+	case *protocol.InitTransactionsRequest:
+		t.initTransactions(k, r, patience)
+	case *protocol.EndTransactionRequest:
+		t.endTransaction(k, r, patience)
+	case *protocol.CommitOffsetsRequest:
+		t.commitInTransaction(k, r, patience)
+	case *protocol.GroupOffsetsRequest:
+		t.stableOffset(k, r, patience)
 	default:
 		k.end(nil, errRefused)
 	}
@@ -114,7 +125,10 @@ func (t *kafkaTranslator) produce(k *call, r *protocol.ProduceRequest, patience 
 	}
 	p := id.Partition{Topic: r.TopicID, Number: asked.Partition}
 	request := kmsg.NewPtrProduceRequest()
-	request.Version, request.Acks, request.TimeoutMillis = t.version(3, 11), int16(r.Acks), int32(patience.Milliseconds())
+	request.Version, request.Acks, request.TimeoutMillis = t.versionFor(3, 11), int16(r.Acks), int32(patience.Milliseconds())
+	if r.TransactionalID != "" {
+		request.TransactionID = &r.TransactionalID
+	}
 	request.Topics = []kmsg.ProduceRequestTopic{{
 		Topic: r.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: asked.Partition, Records: asked.Batch}},
 	}}
@@ -177,6 +191,9 @@ func (t *kafkaTranslator) fetchRequest(r *protocol.FetchRequest, parts []int) *k
 	request := kmsg.NewPtrFetchRequest()
 	request.Version = t.version(5, 12) // before, answers do not tell where a log begins
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes = r.WaitMillis, r.MinBytes, r.MaxBytes
+	if t.transactions != nativeTransactions {
+		request.IsolationLevel = 1 // read_committed
+	}
 	topic := kmsg.NewFetchRequestTopic()
 	topic.Topic = r.Partitions[0].Topic
 	for _, i := range parts {
@@ -193,6 +210,7 @@ func (t *kafkaTranslator) fetched(asked *protocol.FetchPartition, p *kmsg.FetchR
 	told := protocol.FetchedPartition{
 		Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition, Err: t.refusal(id.Partition{Topic: asked.TopicID, Number: asked.Partition}, p.ErrorCode),
 		LogStart: id.Offset(p.LogStartOffset), HighWatermark: id.Offset(p.HighWatermark), NextOffset: asked.Offset,
+		StableOffset: id.Offset(p.LastStableOffset),
 	}
 	if told.Err != nil {
 		told.Err.Details.Asked, told.Err.Details.LogStart, told.Err.Details.LogEnd = asked.Offset, told.LogStart, told.HighWatermark

@@ -7,6 +7,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/transactions"
 )
 
 // dark chooses brokers that stay away for ever from here on, when everything else is healed: dead, or behind a cut that nobody
@@ -54,7 +55,7 @@ func (c *Cluster) dark() {
 	}
 }
 
-// livingPartitions lists those of the catalog, of consumer groups and of all topics that were not deleted.
+// livingPartitions lists those of the catalog, of consumer groups, of transactions and of all topics that were not deleted.
 func (w *World) livingPartitions() []id.Partition {
 	all := []id.Partition{catalog.Partition()}
 	if s := w.operator.catalog(); s != nil && s.Topics.At(groups.TopicID) != nil {
@@ -62,7 +63,12 @@ func (w *World) livingPartitions() []id.Partition {
 			all = append(all, id.Partition{Topic: groups.TopicID, Number: n})
 		}
 	}
-	for _, t := range w.topics {
+	if s := w.operator.catalog(); s != nil && s.Topics.At(transactions.TopicID) != nil {
+		for n := range transactions.Partitions {
+			all = append(all, id.Partition{Topic: transactions.TopicID, Number: n})
+		}
+	}
+	for _, t := range w.allTopics() {
 		for n := range t.Partitions {
 			if !t.Deleted {
 				all = append(all, id.Partition{Topic: t.ID, Number: n})

@@ -35,6 +35,7 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 		checker.applied(l, s.Applied)
 	}
 	d.broker.world.compaction.leaderApplied(l, s)
+	d.broker.world.transactions.checkReplica(l, s.Applied)
 	if s.Ready {
 		checker.counts(l.partition, s)
 		d.settle(l, r)
@@ -143,6 +144,8 @@ type recordedLog struct {
 	// applied and led are what the checker was told last.
 	applied id.Index
 	led     id.Term
+	// checkedStable is the last entry after which its stable offset was checked.
+	checkedStable id.Index
 	// stands is how its replica stood after its last turn.
 	stands partitions.Standing
 	shown  *partitions.Replica // of this life, or the last one

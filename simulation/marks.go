@@ -44,6 +44,13 @@ const (
 	MarkTakenOver                       // a member of a group went on where another had committed, or itself before
 	MarkMemberOut                       // a member was out of its group, because it was silent for too long
 
+	// The marks of runs with transactions.
+	MarkTransactionCommitted // a commit was acknowledged
+	MarkTransactionAborted   // an abort was acknowledged
+	MarkTransactionRefused   // a transaction could not be ended, because it had timed out or was fenced
+	MarkEpochsExhausted      // a transactional producer got a new producer id
+	MarkCopied               // the copying group committed the copy of a record
+
 	MarkInstalled       // a snapshot replaced a log
 	MarkInstallFinished // the installation of a snapshot was finished at opening
 	MarkStaleAnswer     // an answer came from a leader that was deposed
@@ -85,6 +92,7 @@ var markNames = [markKinds]string{
 	"expectation-met", "expectation-refused", "found-by-time", "nothing-since",
 	"quarantined", "damage-read", "damage-mended", "front-dropped", "drop-finished", "rest", "scrub", "refused-full", "checkpoint-postponed", "slots-in-place", "trimmed-away",
 	"taken-over", "member-out",
+	"transaction-committed", "transaction-aborted", "transaction-refused", "epochs-exhausted", "copied",
 	"installed", "install-finished", "stale-answer", "replaced", "hole-filled", "caught-up", "withheld",
 	"moved", "led-on-moving", "dismissed", "spareless", "half-upgraded",
 	"compacted", "spilled", "segment-kept", "segments-merged", "purged", "keyless-kept", "keyless-refused",
@@ -93,6 +101,9 @@ var markNames = [markKinds]string{
 
 // String returns the mark's name.
 func (m Mark) String() string { return markNames[m] }
+
+// transactional reports whether the mark needs transactional clients.
+func (m Mark) transactional() bool { return m >= MarkTransactionCommitted && m <= MarkCopied }
 
 // Marks counts what was seen.
 type Marks [markKinds]int

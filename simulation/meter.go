@@ -34,7 +34,7 @@ func (meter) Read(time.Duration) {}
 func (meter) Scrubbed(int64, bool) {}
 
 // Restarted implements actors.Meter.
-func (meter) Coordinated(groups.Counts)   {}
+func (meter) Coordinated(groups.Counts)      {}
 func (meter) Transacted(transactions.Counts) {}
 
 func (meter) Restarted() {}

@@ -31,6 +31,8 @@ type bug struct {
 	disk    string // where logs are kept; "": on the twin's
 	// compaction is set if the bug needs compacted topics. Otherwise no seed has any.
 	compaction bool
+	// transactions is set if the bug needs transactional clients. Otherwise no seed has any.
+	transactions bool
 	// scenario, if set, is run with different seeds instead of random faults and load.
 	scenario string
 }
@@ -77,7 +79,7 @@ var planted = []bug{
 	},
 	{
 		name:    "serve a damaged log without saying so",
-		changes: []change{{"partitions/quarantine.go", "	a.Verified = true\n	if f.Offset ==", "	a.Err = nil\n	if f.Offset =="}},
+		changes: []change{{"partitions/quarantine.go", "	a.Verified = true\n	until :=", "	a.Err = nil\n	until :="}},
 		// A log that lost its end ends earlier than clients know, and does not say why.
 		found: []string{"damage-hidden", "watermark-fell"},
 		nodes: "1",
@@ -110,9 +112,13 @@ func (b bug) flags() []string {
 	if b.compaction {
 		mode = CompactionAlways
 	}
+	transactions := TransactionsNever
+	if b.transactions {
+		transactions = TransactionsAlways
+	}
 	return []string{
 		"--nodes", cmp.Or(b.nodes, "0"), "--length", cmp.Or(b.length, "20s"), "--disk", cmp.Or(b.disk, "twin"),
-		"--faults", cmp.Or(b.faults, "all"), "--compaction", string(mode),
+		"--faults", cmp.Or(b.faults, "all"), "--compaction", string(mode), "--transactions", string(transactions),
 	}
 }
 
@@ -126,7 +132,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	}
 	bugs, ranges := slices.Concat(planted, plantedAmongSeveral), []string{"0"}
 	if os.Getenv(everyPlanted) != "" {
-		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction), []string{"0", "1000", "2000"}
+		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions), []string{"0", "1000", "2000"}
 	}
 	binary := plant(t)
 	// What is found with a bug must not be found without.
@@ -194,7 +200,7 @@ func plant(t *testing.T) string {
 	must(t, err)
 	directory := t.TempDir()
 	sources, variants := map[string]string{}, map[string]map[int]string{} // by file; variants also by the function's number
-	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction) {
+	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions) {
 		changed := map[string]string{}
 		for _, c := range b.changes {
 			if sources[c.file] == "" {

@@ -307,6 +307,10 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 	if e.header.Producer == batch.NoProducer {
 		return
 	}
+	if e.header.Control() {
+		g.write(i, e.header)
+		return
+	}
 	key := sequence{e.header.Producer, e.header.Epoch, e.header.FirstSequence}
 	if other, twice := g.sequences[key]; twice {
 		l.world.violate(oracle.NewViolation("sequence-twice",

@@ -54,6 +54,12 @@ func (g *group) windows(through id.Index) (map[id.Producer][]partitions.Appended
 		if !known {
 			order = append(order, h.Producer)
 		}
+		if h.Control() { // a marker with a higher epoch empties the window
+			if !known || h.Epoch > epochs[h.Producer] {
+				windows[h.Producer], epochs[h.Producer] = nil, h.Epoch
+			}
+			continue
+		}
 		switch {
 		case epochs[h.Producer] != h.Epoch:
 			last = nil

@@ -29,6 +29,8 @@ type Config struct {
 	RealDisk bool
 	// Compaction says whether the run has compacted topics. If it has, RealDisk is implied.
 	Compaction CompactionMode
+	// Transactions says whether the run has transactional clients.
+	Transactions TransactionMode
 	// calm: the seed draws no fault.
 	calm bool
 }
@@ -41,23 +43,24 @@ const patienceAtRest = 60 * time.Second
 
 // Report is what became of a run.
 type Report struct {
-	Scenario   string `json:",omitempty"` // its name, where that is what was run
-	Seed       uint64
-	RealDisk   bool           `json:",omitempty"`
-	Compaction CompactionMode `json:",omitempty"`
-	Options    Options
-	Length     time.Duration
-	Simulated  time.Duration // virtual time that passed in all
-	Steps      uint64
-	Sends      int
-	Acked      int
-	Unknown    int
-	Records    int
-	Polls      int
-	Faults     Faults
-	Marks      Marks
-	Hash       string
-	Violation  *oracle.Violation `json:",omitempty"`
+	Scenario     string `json:",omitempty"` // its name, where that is what was run
+	Seed         uint64
+	RealDisk     bool            `json:",omitempty"`
+	Compaction   CompactionMode  `json:",omitempty"`
+	Transactions TransactionMode `json:",omitempty"`
+	Options      Options
+	Length       time.Duration
+	Simulated    time.Duration // virtual time that passed in all
+	Steps        uint64
+	Sends        int
+	Acked        int
+	Unknown      int
+	Records      int
+	Polls        int
+	Faults       Faults
+	Marks        Marks
+	Hash         string
+	Violation    *oracle.Violation `json:",omitempty"`
 	// Choice is what of the seed was to come to pass. Struck and Done are what did, of faults and of operations.
 	Choice Choice
 	Struck Selection
@@ -78,6 +81,9 @@ func (r *Report) Replay() string {
 	}
 	if r.Compaction != CompactionAuto {
 		disk += " --compaction " + string(r.Compaction)
+	}
+	if r.Transactions != TransactionsAuto {
+		disk += " --transactions " + string(r.Transactions)
 	}
 	return fmt.Sprintf("go run ./cmd/troupe-sim --seed %d --nodes %d --length %v%s%s --trace", r.Seed, r.Options.Nodes, r.Length, disk, r.Choice.flags())
 }
@@ -133,11 +139,15 @@ func newWorld(c Config) *World {
 	if c.compacts() {
 		w.options.enableCompaction(streams.Named("compaction limits"))
 	}
+	if c.transacts() {
+		w.options.enableTransactions(streams.Named("transaction options"))
+	}
 	if c.calm {
 		w.options.calm()
 	}
 	w.replicas, w.damageMap, w.operator = newReplicaChecker(w), newDamageMap(w), newOperator(w)
 	w.cluster, w.compaction = newCluster(w), newCompactionChecker(w)
+	w.transactions = newTransactionWorkload(w)
 	w.scheduler.after = w.cluster.afterStep
 	w.leaderProbe, w.security = newLeaderProbe(w), newSecurityAdmin(w)
 	return w
@@ -153,7 +163,7 @@ func (w *World) live(length time.Duration) {
 	}
 	w.cluster.Start()
 	admin := w.setUp()
-	if !w.reach("setup", func() bool { return len(w.topics) == w.options.Topics }) {
+	if !w.reach("setup", func() bool { return len(w.topics) == w.options.Topics && w.transactions.ready() }) {
 		return
 	}
 	w.trace.event("run", "load", "for %v", length)
@@ -193,7 +203,7 @@ func (w *World) rest(admin *Admin) {
 	if !w.reach("write", func() bool { return probe.probed && probe.settled() }) {
 		return
 	}
-	if !w.finishCompaction() {
+	if !w.transactions.finish() || !w.finishCompaction() || !w.transactions.readAll() {
 		return
 	}
 	w.trace.event("run", "read", "all partitions, from the start")
@@ -262,6 +272,7 @@ func (w *World) setUp() *Admin {
 	for i := range w.options.Topics {
 		admin.create("steady-"+strconv.Itoa(i), int32(between(draw, 1, w.options.Partitions)), func(*Topic) {})
 	}
+	w.transactions.setUp()
 	return admin
 }
 
@@ -285,6 +296,7 @@ func (w *World) startClients(admin *Admin) {
 		w.members[i].Start()
 	}
 	w.startCompactionClients()
+	w.transactions.start()
 	newTrimmer(w).Start()
 	w.security.Start()
 	admin.Start()
@@ -304,7 +316,8 @@ func (w *World) report(c Config) *Report {
 	r := &Report{
 		Seed: c.Seed, RealDisk: c.RealDisk, Compaction: c.Compaction, Options: w.options, Length: c.Length, Simulated: w.scheduler.Now(), Steps: w.trace.steps,
 		Sends: len(w.history.Sends), Polls: len(w.history.Polls), Faults: w.plan.Faults, Marks: w.marks,
-		Hash: fmt.Sprintf("%016x", w.trace.Hash()), Violation: w.broken,
+		Transactions: c.Transactions,
+		Hash:         fmt.Sprintf("%016x", w.trace.Hash()), Violation: w.broken,
 		Choice: c.Choice, Struck: w.plan.struck(), Done: w.plan.done(), Loaded: w.loaded, strikes: w.plan.strikes,
 	}
 	for _, s := range w.history.Sends {

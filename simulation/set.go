@@ -2,24 +2,26 @@ package simulation
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
 // Set adds up many runs.
 type Set struct {
-	Runs      int
-	Failed    []*Report
-	Simulated time.Duration
-	Steps     uint64
-	Sends     int
-	Acked     int
-	Records   int
-	Faults    Faults
-	Marks     Marks
-	Several   bool // some run had several brokers
-	Single    bool // some run had one
-	Compacted int  // runs that had compaction
-	Chosen    bool // some run left out what was not chosen
+	Runs          int
+	Failed        []*Report
+	Simulated     time.Duration
+	Steps         uint64
+	Sends         int
+	Acked         int
+	Records       int
+	Faults        Faults
+	Marks         Marks
+	Several       bool // some run had several brokers
+	Single        bool // some run had one
+	Compacted     int  // runs that had compaction
+	Transactional int  // runs that had transactions
+	Chosen        bool // some run left out what was not chosen
 }
 
 // enough is how many runs a set needs before a fault or mark that never happened is a fault of the simulator.
@@ -36,6 +38,9 @@ func (s *Set) Add(r *Report) {
 	s.Single = s.Single || r.Options.Nodes <= 1
 	if r.Options.Compaction {
 		s.Compacted++
+	}
+	if r.Options.Transactions.Producers > 0 {
+		s.Transactional++
 	}
 	s.Simulated += r.Simulated
 	s.Steps += r.Steps
@@ -56,11 +61,15 @@ func (s *Set) Err() error {
 	if s.Runs < enough || s.Chosen {
 		return nil
 	}
-	if missing := s.Faults.Missing(s.Several); len(missing) > 0 {
-		return fmt.Errorf("in %d runs these faults were never injected: %v", s.Runs, missing)
+	faults, marks := s.Faults.Missing(s.Several), s.Marks.Missing(s.Several, s.Single, s.Compacted > 0)
+	if s.Transactional == 0 {
+		faults, marks = slices.DeleteFunc(faults, Fault.transactional), slices.DeleteFunc(marks, Mark.transactional)
 	}
-	if missing := s.Marks.Missing(s.Several, s.Single, s.Compacted > 0); len(missing) > 0 {
-		return fmt.Errorf("in %d runs these recovery paths were never reached: %v", s.Runs, missing)
+	if len(faults) > 0 {
+		return fmt.Errorf("in %d runs these faults were never injected: %v", s.Runs, faults)
+	}
+	if len(marks) > 0 {
+		return fmt.Errorf("in %d runs these recovery paths were never reached: %v", s.Runs, marks)
 	}
 	return nil
 }

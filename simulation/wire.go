@@ -16,6 +16,7 @@ type Wire struct {
 	up, down  lane
 	// hungUp tells the client that the wire was cut, torn the broker.
 	hungUp, torn func()
+	abandoned    bool
 }
 
 // lane is one direction of a wire.
@@ -66,4 +67,24 @@ func (w *Wire) Cut() {
 		w.torn()
 	}
 	w.scheduler.At(w.client, w.delay(), w.hungUp)
+}
+
+// abandon makes the client give up on the wire without the broker noticing. What the client has sent
+// arrives after a delay, and the responses are lost.
+func (w *Wire) abandon(delay time.Duration) {
+	if w.abandoned {
+		return
+	}
+	var late [][]byte
+	arrives := w.up.arrives
+	w.scheduler.At(w.client, w.delay(), w.hungUp)
+	w.abandoned, w.hungUp, w.down.arrives = true, func() {}, func([]byte) {}
+	w.up.arrives = func(payload []byte) { late = append(late, payload) }
+	w.scheduler.At(w.life, delay, func() {
+		w.up.arrives = arrives
+		for _, payload := range late {
+			w.Send(payload)
+		}
+		w.scheduler.At(w.life, time.Second, w.Cut)
+	})
 }

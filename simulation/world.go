@@ -15,36 +15,37 @@ import (
 
 // World is everything of one run.
 type World struct {
-	streams     Streams
-	realFiles   bool // or else the twin keeps the logs
-	options     Options
-	trace       *Trace
-	scheduler   *Scheduler
-	plan        *Plan
-	marks       Marks
-	cluster     *Cluster
-	replicas    *ReplicaChecker
-	compaction  *compactionChecker
-	damageMap   *DamageMap
-	history     oracle.History
-	topics      []*Topic
-	deleted     map[id.Partition]bool
-	producers   []*Producer
-	consumers   []*Consumer
-	members     []*Member
-	given       map[given]string // the member that was told so
-	leaderProbe *leaderProbe
-	operator    *Operator
-	security    *securityAdmin
-	clients     int
-	kafka       kafkaAddresses
-	values      oracle.Value
-	ids         map[id.Producer]bool
-	asked       map[string]askedCompaction    // by topic name
-	keyed       map[oracle.Value]batch.Record // the records that were sent to topics with keys
-	loaded      time.Duration                 // when load began
-	lonely      time.Duration                 // until when a topic of one replica may be made of which nobody knows
-	healed      time.Duration                 // when trouble ended, or the last broker left after that
+	streams      Streams
+	realFiles    bool // or else the twin keeps the logs
+	options      Options
+	trace        *Trace
+	scheduler    *Scheduler
+	plan         *Plan
+	marks        Marks
+	cluster      *Cluster
+	replicas     *ReplicaChecker
+	compaction   *compactionChecker
+	transactions *transactionWorkload
+	damageMap    *DamageMap
+	history      oracle.History
+	topics       []*Topic
+	deleted      map[id.Partition]bool
+	producers    []*Producer
+	consumers    []*Consumer
+	members      []*Member
+	given        map[given]string // the member that was told so
+	leaderProbe  *leaderProbe
+	operator     *Operator
+	security     *securityAdmin
+	clients      int
+	kafka        kafkaAddresses
+	values       oracle.Value
+	ids          map[id.Producer]bool
+	asked        map[string]askedCompaction    // by topic name
+	keyed        map[oracle.Value]batch.Record // the records that were sent to topics with keys
+	loaded       time.Duration                 // when load began
+	lonely       time.Duration                 // until when a topic of one replica may be made of which nobody knows
+	healed       time.Duration                 // when trouble ended, or the last broker left after that
 	// wrongClocks are those that brokers have had, in the order in which they went wrong.
 	wrongClocks []*oracle.WrongClock
 	// load tells clients to go on; trouble lets faults happen.
@@ -117,7 +118,8 @@ type Options struct {
 	CompactionLimits compaction.Limits
 	TrimDelay        time.Duration // for which a leader keeps compacted entries for a lagging follower
 	CompactionBytes  int64         // the I/O per second that passes are always allowed
-	Faults           FaultSet      // that may happen
+	Transactions     TransactionOptions
+	Faults           FaultSet // that may happen
 }
 
 // drawNodes draws how many brokers there are.
@@ -191,7 +193,11 @@ func (w *World) newValue() oracle.Value {
 
 func (w *World) newTopic(name string, topic id.TopicID, partitions int32, replicas int) *Topic {
 	t := &Topic{Name: name, ID: topic, Born: partitions, Partitions: partitions, Wanted: partitions, Replicas: replicas}
-	w.topics = append(w.topics, t)
+	if isTransactionTopic(name) {
+		w.transactions.topics = append(w.transactions.topics, t)
+	} else {
+		w.topics = append(w.topics, t)
+	}
 	w.trace.event("catalog", "topic", "%s has ID %v, %d partitions and replication factor %d",
 		name, topic, partitions, replicas)
 	return t

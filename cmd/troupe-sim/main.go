@@ -24,6 +24,8 @@ type flags struct {
 	disk             string
 	compaction       string
 	compactionMode   simulation.CompactionMode
+	transactions     string
+	transactionMode  simulation.TransactionMode
 	trace            bool
 	checkDeterminism bool
 	failFast         bool
@@ -132,6 +134,8 @@ func (f *flags) declare(c *cobra.Command) {
 		"log storage: twin (an in-memory model) or real (the production wal, on an in-memory file system)")
 	c.Flags().StringVar(&f.compaction, "compaction", "auto",
 		"which seeds have compacted topics: auto (a fifth), always or never; those seeds always use --disk real")
+	c.Flags().StringVar(&f.transactions, "transactions", "auto",
+		"which seeds have transactional clients: auto (a quarter), always or never")
 	c.Flags().BoolVar(&f.trace, "trace", false, "print a trace of events")
 	c.Flags().BoolVar(&f.checkDeterminism, "check-determinism", false, "run every seed twice, in two processes, and compare the hashes")
 	c.Flags().BoolVar(&f.failFast, "fail-fast", false, "stop at the first seed that violates an invariant")
@@ -200,6 +204,6 @@ func (f *flags) one(p printer) error {
 func (f *flags) job(seed uint64) job {
 	return job{
 		Seed: seed, Length: int64(f.length), Nodes: f.nodes, RealDisk: f.disk == diskReal, Choice: f.choice, Scenario: f.scenario, Text: f.text,
-		Compaction: f.compactionMode,
+		Compaction: f.compactionMode, Transactions: f.transactionMode,
 	}
 }

@@ -200,3 +200,15 @@ func TestMemoryHasABound(t *testing.T) {
 	runtime.KeepAlive(heap)
 	runtime.GC() // or it would count against whoever simulates next in this process
 }
+
+func TestTransactionsCanBeForced(t *testing.T) {
+	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "1s", "--transactions", "always", "--check-determinism")
+	if !strings.Contains(out, "transaction-committed ") || strings.Contains(out, "transaction-committed 0 ") {
+		t.Errorf("no transaction was committed:\n%s", out)
+	}
+	c := command()
+	c.SetArgs([]string{"--transactions", "sometimes"})
+	if err := c.Execute(); err == nil || !strings.Contains(err.Error(), "--transactions") {
+		t.Errorf("an invalid mode returned %v", err)
+	}
+}

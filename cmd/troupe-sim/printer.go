@@ -69,6 +69,7 @@ func (p printer) set(s *simulation.Set, took time.Duration) {
 	p.line("time", "%.0f s simulated in %.1f s: %.0f times real time, %.0f events/s",
 		s.Simulated.Seconds(), took.Seconds(), s.Simulated.Seconds()/took.Seconds(), float64(s.Steps)/took.Seconds())
 	p.line("compaction", "in %d seeds", s.Compacted)
+	p.line("transactions", "in %d seeds", s.Transactional)
 	p.line("verdict", "%d seeds, %d failed", s.Runs, len(s.Failed))
 }
 

@@ -55,6 +55,7 @@ const examples = `  troupe-sim --seed 7 --trace                         # run on
   troupe-sim --seeds 500 --nodes 3                    # run seeds 0 to 499 with three brokers
   troupe-sim --seeds 100 --disk real                  # store logs in real files with the production wal
   troupe-sim --seeds 100 --compaction always          # give every seed compacted topics
+  troupe-sim --seeds 100 --transactions always        # give every seed transactional clients
   troupe-sim --faults list                            # list the fault kinds
   troupe-sim --seeds 100 --faults cut-leader,crash    # inject only these fault kinds
   troupe-sim --seed 7 --only crash:1,cut-leader:2     # inject only two of this seed's faults
@@ -63,7 +64,7 @@ const examples = `  troupe-sim --seed 7 --trace                         # run on
 
 // choose reads what may come to pass.
 func (f *flags) choose(c *cobra.Command) error {
-	for _, choice := range []string{"faults", "only", "operations", "compaction"} {
+	for _, choice := range []string{"faults", "only", "operations", "compaction", "transactions"} {
 		for _, other := range []string{"study", "real", "growth", "upgrade"} {
 			if c.Flags().Changed(choice) && c.Flags().Changed(other) {
 				return wrong(fmt.Errorf("--%s cannot be used with --%s", choice, other))
@@ -85,6 +86,9 @@ func (f *flags) choose(c *cobra.Command) error {
 	}
 	if f.compactionMode, err = simulation.ParseCompactionMode(f.compaction); err != nil {
 		return wrong(fmt.Errorf("--compaction: %w", err))
+	}
+	if f.transactionMode, err = simulation.ParseTransactionMode(f.transactions); err != nil {
+		return wrong(fmt.Errorf("--transactions: %w", err))
 	}
 	if f.shrink < 0 || f.shrink > mostShrinking {
 		return wrong(fmt.Errorf("invalid value %d for --shrink: must be from 0 to %d", f.shrink, mostShrinking))

@@ -33,8 +33,9 @@ type job struct {
 	// Scenario, if it is set, is the name of what is run instead; Text is what that says.
 	Scenario, Text string `json:",omitempty"`
 	// RealDisk lets the production wal keep the logs.
-	RealDisk   bool
-	Compaction simulation.CompactionMode `json:",omitempty"`
+	RealDisk     bool
+	Compaction   simulation.CompactionMode  `json:",omitempty"`
+	Transactions simulation.TransactionMode `json:",omitempty"`
 	// Study, if it is set, is what is studied instead; Ending belongs to it.
 	Study  string
 	Ending simulation.Ending
@@ -59,7 +60,7 @@ func (r *result) hash() string {
 func (j job) config(trace io.Writer) simulation.Config {
 	return simulation.Config{
 		Seed: j.Seed, Length: time.Duration(j.Length), Nodes: j.Nodes, RealDisk: j.RealDisk, Trace: trace, Choice: j.Choice,
-		Compaction: j.Compaction,
+		Compaction: j.Compaction, Transactions: j.Transactions,
 	}
 }
 
@@ -71,7 +72,7 @@ func (j job) outOfMemory() *result {
 	}
 	return &result{Last: true, Report: &simulation.Report{
 		Scenario: j.Scenario, Seed: j.Seed, RealDisk: j.RealDisk, Options: simulation.Options{Nodes: j.Nodes}, Length: time.Duration(j.Length),
-		Choice: j.Choice, Compaction: j.Compaction, Violation: v,
+		Choice: j.Choice, Compaction: j.Compaction, Transactions: j.Transactions, Violation: v,
 	}}
 }
 

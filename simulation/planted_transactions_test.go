@@ -1,0 +1,95 @@
+package simulation
+
+// Bugs in transactions. `make planted` looks for them. Each run has only the faults that its bug
+// needs, so that one of the first seeds finds it.
+var plantedInTransactions = []bug{
+	{
+		name: "a marker is sent before the decision",
+		changes: []change{{"partitions/transactions/coordinator.go", "	case command:\n", `	case command:
+		if end, ok := x.request.(*End); ok && c.fold.records[end.ID] != nil {
+			r := c.fold.records[end.ID]
+			m := &marking{due: 1 << 30, marker: partitions.Marker{
+				Producer: r.current.Producer, Epoch: r.current.Epoch, Number: r.open.number, Commit: end.Commit,
+			}}
+			for _, p := range r.open.partitions {
+				if end.Writer == r.current {
+					c.markers.send(&delivery{marking: m, partition: p})
+				}
+			}
+		}
+`}},
+		found: []string{"transaction-outcome"}, transactions: true, nodes: "1", faults: "late-request",
+	},
+	{
+		name: "a marker's number is ignored",
+		changes: []change{{"partitions/transaction_begin.go", "return b != nil && (n == b.Number || b.lost() && n > b.Number)",
+			"return b != nil"}},
+		found: []string{"transaction-outcome"}, transactions: true, nodes: "1", faults: "repeated-marker",
+	},
+	{
+		name: "the stamp of an EndTxn is ignored",
+		changes: []change{{"partitions/transactions/commands.go", "if ambiguous && q.Stamp != r.open.number",
+			"if false && ambiguous && q.Stamp != r.open.number"}},
+		found: []string{"transaction-outcome"}, transactions: true, nodes: "1", faults: "late-request",
+	},
+	{
+		name: "an enlist is answered before the markers are applied",
+		changes: []change{{"partitions/transactions/coordinator.go", "	case err != nil || ends && !end.AwaitMarkers:",
+			"	case err != nil || ends && !end.AwaitMarkers || a.kind() == (&Enlisted{}).kind():"}},
+		found: []string{"transaction-outcome", "transaction-hanging"}, transactions: true, nodes: "3",
+		faults: "lost-frame,slow-frame,clog",
+	},
+	{
+		name: "a transaction begins after its marker",
+		changes: []change{{"partitions/transaction_write.go", "if e.number <= max(ended, e.ended) || open != nil",
+			"if open != nil"}},
+		found: []string{"transaction-hanging"}, transactions: true, nodes: "3",
+		faults: "slow-frame,overtaking-frame,late-request",
+	},
+	{
+		// The simulated brokers never fill their producer tables, so the bug also lowers the limit.
+		name: "a producer with an open transaction is forgotten",
+		changes: []change{
+			{"partitions/producers.go", "p.order.Len() > p.limit && e != p.order.Back()", "p.order.Len() > 2 && e != p.order.Back()"},
+			{"partitions/producers.go", "transactions.find(producer) == nil", "transactions.find(producer) != nil"},
+		},
+		found: []string{"producer-forgotten"}, transactions: true, nodes: "1", faults: "none",
+	},
+	{
+		name:    "the stable offset is inclusive",
+		changes: []change{{"partitions/fetch.go", "	return r.applied.stable()\n", "	return min(r.applied.stable()+1, r.applied.next)\n"}},
+		found:   []string{"open-read"}, transactions: true, nodes: "1", length: "5s", faults: "none",
+	},
+	{
+		name: "aborted ranges are dropped early",
+		changes: []change{{"partitions/aborted.go", "	a.Recent = append(a.Recent, r.applied.aborted...)\n",
+			"	a.Recent = append(endingAfter(a.Recent, r.applied.stable()-50), r.applied.aborted...)\n"}},
+		found: []string{"aborted-read"}, transactions: true, nodes: "1", faults: "none",
+	},
+	{
+		name: "a new coordinator does not resume markers",
+		changes: []change{{"partitions/transactions/coordinator.go", "		c.sync(name)\n",
+			"		c.timeouts.sync(c.fold.records[name], c.now.Elapsed)\n"}},
+		found: []string{"transaction-hanging"}, transactions: true, nodes: "1", faults: "crash,producer-vanishes,disk-full",
+	},
+	{
+		name: "pending offsets are ignored",
+		changes: []change{
+			{"partitions/groups/fetch_offsets.go", "if unstable[p] != nil {", "if false && unstable[p] != nil {"},
+			{"partitions/groups/fetch_offsets.go", "if len(lists) == 0 {", "if len(lists) >= 0 {"},
+		},
+		found: []string{"copied-twice"}, transactions: true, nodes: "1", faults: "producer-stalls",
+	},
+	{
+		name: "an unknown outcome is reported as aborted",
+		changes: []change{{"gateway/kafka/transaction_codes.go", "		case !errors.Is(err, row.sentinel):\n",
+			"		case errors.Is(err, partitions.ErrOutcomeUnknown):\n			return codeInvalidTransactionState\n" +
+				"		case !errors.Is(err, row.sentinel):\n"}},
+		found: []string{"transaction-outcome"}, transactions: true, nodes: "3", faults: "crash,lost-link,actor-panic",
+	},
+	{
+		name:    "an aborted record wins a compaction pass",
+		changes: []change{{"partitions/compaction_job.go", "h.Control() || aborted.covers(&h)", "h.Control() || false && aborted.covers(&h)"}},
+		found:   []string{"compacted-content"}, transactions: true, compaction: true, nodes: "1", length: "4s", faults: "none",
+	},
+}

@@ -1,0 +1,73 @@
+package simulation
+
+import (
+	"math/rand/v2"
+	"strings"
+)
+
+// TransactionMode selects the seeds that have transactional clients.
+type TransactionMode string
+
+// The modes. The zero value lets each seed choose.
+const (
+	TransactionsAuto   TransactionMode = ""
+	TransactionsAlways TransactionMode = "always"
+	TransactionsNever  TransactionMode = "never"
+)
+
+// transactionPercent is the share of seeds that choose transactions.
+const transactionPercent = 25
+
+// ParseTransactionMode parses "auto", "always" or "never".
+func ParseTransactionMode(text string) (TransactionMode, error) {
+	mode, err := ParseCompactionMode(text)
+	return TransactionMode(mode), err
+}
+
+// transacts reports whether the run has transactional clients.
+func (c Config) transacts() bool {
+	if c.Transactions != TransactionsAuto || c.calm {
+		return c.Transactions == TransactionsAlways
+	}
+	return chance(Streams{c.Seed}.Named("transactions"), transactionPercent)
+}
+
+// TransactionOptions are what a seed draws for its transactions. The zero value means none.
+type TransactionOptions struct {
+	Producers     int   // transactional producers; they take turns among the three protocols
+	Copiers       int   // members of the copying group
+	FirstEpoch    int16 // of every transactional producer id
+	AbortedRanges int   // that a replica collects before it moves them to a file
+}
+
+// lateFirstEpoch makes producers run out of epochs after a few transactions.
+const lateFirstEpoch = 32_760
+
+// enableTransactions adapts the options of a run to transactions.
+func (o *Options) enableTransactions(r *rand.Rand) {
+	o.Transactions = TransactionOptions{Producers: between(r, 3, 4), AbortedRanges: 1 << between(r, 1, 5)}
+	if chance(r, 60) {
+		o.Transactions.Copiers = between(r, 2, 3)
+	}
+	if chance(r, 50) {
+		o.Transactions.FirstEpoch = lateFirstEpoch
+	}
+	// A transaction needs several partitions at once, and the internal topics multiply the storage
+	// steps. Most transactions would fail at the usual rates.
+	o.DiskCrash, o.DiskError, o.SlowDisk = o.DiskCrash/4, o.DiskError/4, o.SlowDisk/2
+	if !o.Compaction {
+		o.UpgradeEvery /= 8 // transactions start after the last upgrade
+	}
+}
+
+// The topics of the transactional clients. Other clients do not use them, because their checks
+// expect a record at every offset.
+const (
+	transactionTopicPrefix = "txn-"
+	// inputTopic is read by the copying group. It keeps all records.
+	inputTopic = transactionTopicPrefix + "input"
+	// outputTopic is written by the copying group. It may be trimmed, expired and compacted.
+	outputTopic = transactionTopicPrefix + "output"
+)
+
+func isTransactionTopic(name string) bool { return strings.HasPrefix(name, transactionTopicPrefix) }
