@@ -469,7 +469,7 @@ func (p *partition) abandon() {
 	p.removals.release(p.replica)
 	p.releaseCompactionSlot()
 	if p.phase != phaseGone {
-		p.complain("its actor was stopped unexpectedly")
+		p.complain("the replica stopped unexpectedly")
 	}
 	p.refuseEach(p.queue.close(why), why)
 	p.refuseAll(why)

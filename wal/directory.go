@@ -147,12 +147,18 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 // holds it.
 func lockDirectory(path, holder string) (*os.File, error) {
 	f, held, err := takeLock(path, holder)
+	if errors.Is(err, ErrLocked) && held == heldByReader {
+		return nil, fmt.Errorf("%s: %w: a command is reading it%s; wait for that command to finish", path, err, held)
+	}
 	if errors.Is(err, ErrLocked) {
 		return nil, fmt.Errorf("%s: %w: another broker is running on it%s; stop that broker, or "+
 			"choose another directory", path, err, held)
 	}
 	return f, err
 }
+
+// heldByReader describes the holder of a shared lock.
+const heldByReader = " (`troupe log verify` or `troupe log dump`)"
 
 // takeLock is lockDirectory that leaves it to the caller to say what to do about ErrLocked; held is the note of who holds it.
 func takeLock(path, holder string) (lock *os.File, held string, err error) {
@@ -168,7 +174,7 @@ func takeLock(path, holder string) (lock *os.File, held string, err error) {
 		defer f.Close()
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			if unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) == nil { // readers leave no note
-				return nil, " (`troupe log verify` or `troupe log dump`)", ErrLocked
+				return nil, heldByReader, ErrLocked
 			}
 			return nil, heldBy(f), ErrLocked
 		}

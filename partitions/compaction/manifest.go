@@ -80,7 +80,8 @@ func ParseManifest(b []byte) (*Manifest, error) {
 // Check returns an error if the manifest violates its invariants.
 func (m *Manifest) Check() error {
 	if m.Start < 0 || m.Purged < 0 || m.Purged > m.Through {
-		return fmt.Errorf("invalid offsets in the manifest: start %d, through %d, purged %d", m.Start, m.Through, m.Purged)
+		return fmt.Errorf("invalid offsets in the manifest: it starts at %d, ends at %d, and has no tombstones below %d",
+			m.Start, m.Through, m.Purged)
 	}
 	var next id.Offset
 	for _, s := range m.Segments {
