@@ -158,7 +158,7 @@ func (flags *benchFlags) add(command *cobra.Command) {
 	f.IntVar(&l.Clients, "clients", l.Clients, "number of clients, each with its own connections; --rate is divided "+
 		"among them")
 	f.StringVar(&flags.batchBytes, "batch-bytes", "256KiB",
-		"batch size at which a batch is sent without waiting for --linger")
+		"send a batch as soon as it reaches this size, without waiting for --linger")
 	f.DurationVar(&l.Linger, "linger", l.Linger, "max time a batch waits for more records")
 	f.StringVar(&l.Compression, "compression", l.Compression, "compression codec: none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&l.Acks, "acks", l.Acks, acksUsage)

@@ -19,9 +19,9 @@ func benchCatchUpCommand(s *session) *cobra.Command {
 		Use:   "catch-up",
 		Short: "Measure produce latency while a follower catches up",
 		Long: `Start a temporary three-broker cluster on this machine and measure produce latency at a fixed rate, in
-pairs of runs. In the first run of a pair, all replicas are in sync. The benchmark then kills one broker, builds up
-a backlog for the time set by --bulk, and restarts the broker. The second run is measured while that broker catches
-up.`,
+pairs of runs. In the first run of a pair, all replicas are in sync. The benchmark then kills one broker, produces
+a backlog for the time set by --bulk, and restarts the broker. The second run is measured while the restarted broker
+catches up.`,
 		Example: `  troupe bench catch-up
   troupe bench catch-up --pairs 1 --bulk 2s --output json`,
 		Args: cobra.NoArgs,

@@ -21,10 +21,10 @@ var benchCompactParts = []string{"rest", "producer", "idle"}
 const benchCompactHelp = `Start temporary brokers on this machine and measure log compaction of one partition.
 Each PART names one of these tests. By default, all tests run:
 
-  rest      write --batches one-record batches over --batch-keys keys; report the size on disk and the time
-            to read the partition, on the first replica and on replicas that are added afterwards
-  producer  compact --bytes of 100-byte records over --keys keys while a producer writes to the partition;
-            report the time, the broker's extra memory, and the producer's p99 latency before, during and after
+  rest      write many one-record batches (--batches) with few keys (--batch-keys); after compaction, report the
+            size on disk and the time to read the partition, on the first replica and on replicas added afterwards
+  producer  compact a log of 100-byte records (sized by --bytes and --keys) while a producer writes to it; report
+            the time, the broker's extra memory, and the producer's p99 latency before, during and after compaction
   idle      compact the same records without a producer, so that compaction is not throttled
 
 Every test checks that the latest record of each key survives. The 'producer' and 'idle' tests need about twice as
@@ -127,7 +127,8 @@ func writePass(out io.Writer, part string, r experiment.Pass) {
 	fmt.Fprintf(out, "  extra memory: %s (%s before, %s at the peak)\n", terminal.BytesText(r.PeakResidentBytes-r.ResidentBytes),
 		terminal.BytesText(r.ResidentBytes), terminal.BytesText(r.PeakResidentBytes))
 	if r.During != nil {
-		fmt.Fprintf(out, "  produce latency: p99 %.1f ms before, %.1f ms during, %.1f ms after (%.2f times the lower baseline)\n",
+		fmt.Fprintf(out, "  produce latency: p99 %.1f ms before, %.1f ms during, %.1f ms after "+
+			"(p99 during compaction is %.2f times the lower of the other two)\n",
 			r.Before.P99, r.During.P99, r.After.P99, r.Slowdown())
 		fmt.Fprintf(out, "  max latency: %.0f ms before, %.0f ms during, %.0f ms after\n", r.Before.Max, r.During.Max, r.After.Max)
 	}

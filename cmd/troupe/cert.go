@@ -103,7 +103,7 @@ is authenticated as user NAME. You must grant ACLs to NAME (see ` + "`troupe acl
 
 Keep the file private: the certificate is valid until it expires, even if the user is deleted.
 If the file leaks, revoke the certificate with ` + "`troupe cert revoke`" + `.
-The serial number for that command is printed to standard error.
+The certificate's serial number, which you can use to revoke it, is printed to standard error.
 
 Pass the file to troupe commands with --certificate, to Kafka's Java clients as ssl.keystore.location with
 ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ssl.key.location.`,

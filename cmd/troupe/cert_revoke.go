@@ -138,8 +138,9 @@ func (s *session) awaitCutoff(ctx context.Context, effective []client.Revocation
 	}
 	wait := time.Until(time.UnixMilli(int64(cutoff)))
 	if wait > maxCutoffWait {
-		fmt.Fprintf(s.Problems, "This machine's clock is %v behind the time of the revocation. Certificates that you "+
-			"issue on this machine during that period will also be revoked.\n", wait.Round(time.Second))
+		fmt.Fprintf(s.Problems, "The revocation's cutoff time is %v ahead of this machine's clock. Until the clock "+
+			"reaches the cutoff, new certificates that you issue here for the same user will also be revoked.\n",
+			wait.Round(time.Second))
 		return
 	}
 	select {
@@ -155,8 +156,8 @@ func certUnrevokeCommand(s *session) *cobra.Command {
 		Use:   "unrevoke [FILE...]",
 		Short: "Undo the revocation of client certificates",
 		Long: `Removes revocations, so that the certificates are valid again. Select certificates in the same way as for
-` + "`troupe cert revoke`" + `. --name only undoes an earlier --name: certificates that were revoked by file or serial number stay
-revoked.`,
+` + "`troupe cert revoke`" + `. --name undoes only revocations that were made with --name. Certificates that were
+revoked by file or serial number stay revoked.`,
 		Example: `  troupe cert unrevoke billing.pem
   troupe cert unrevoke --name billing
   troupe cert unrevoke --expired`,

@@ -22,7 +22,7 @@ type certSelection struct{ serials, names []string }
 
 func (f *certSelection) register(c *cobra.Command) {
 	c.Flags().StringArrayVar(&f.serials, "serial", nil, "serial number of a certificate, in `HEX` (repeatable)")
-	c.Flags().StringArrayVar(&f.names, "name", nil, "user `NAME` in the certificates (repeatable)")
+	c.Flags().StringArrayVar(&f.names, "name", nil, "select the certificates of the user `NAME` (repeatable)")
 }
 
 // parse returns a revocation for each certificate in files and for each flag, and the certificates.

@@ -18,11 +18,11 @@ func clusterAdoptCommand(s *session) *cobra.Command {
 		Use:   "adopt DIR --epoch EPOCH",
 		Short: "Switch a stopped broker to a recovered catalog",
 		Long: `Switch a stopped broker to the catalog that was recovered on another broker with
-` + "`troupe cluster recover`" + `. Run this command on each of the other surviving brokers. Without it, they shut down when they
-contact the recovered broker.
+` + "`troupe cluster recover`" + `. Run this command on each of the other surviving brokers. A broker that has
+not been switched shuts down when it contacts the recovered broker.
 
-DIR is the broker's data directory. To find EPOCH, check the log of a broker that shut down for this
-reason, or run ` + "`troupe cluster status`" + ` against the recovered broker.
+DIR is the broker's data directory. To find EPOCH, check the log of a broker that shut down after contacting
+the recovered broker, or run ` + "`troupe cluster status`" + ` against the recovered broker.
 
 The broker keeps its ID, its partitions and their records. The old catalog replica is moved to
 aside/ and is never deleted automatically. Metadata changes that exist only in the old replica are

@@ -127,9 +127,9 @@ func (s *session) noteReplicas(ctx context.Context, broker *client.Client, clust
 		fmt.Fprintf(s.Problems, "Cannot check whether %s/%d will keep %s (%s).\n",
 			topic, number, terminal.Plural(int64(given), "replica"), settingsHiddenText(topic))
 	} else if want := keptReplicas(described, cluster, given); want != given {
-		fmt.Fprintf(s.Problems, "Topic %s is configured for %s per partition, so the cluster will soon change the "+
-			"replica count of %s/%d from %d back to that number. To change the replication factor, run `troupe topic "+
-			"alter %s --set replicas=%d`.\n",
+		fmt.Fprintf(s.Problems, "Topic %s is configured for %s per partition, but you assigned %s/%d a replica "+
+			"count of %d. The cluster will soon restore the configured count. To change the replication factor, "+
+			"run `troupe topic alter %s --set replicas=%d`.\n",
 			topic, terminal.Plural(int64(want), "replica"), topic, number, given, topic, given)
 	}
 	return nil

@@ -27,9 +27,9 @@ instead of DIR. Otherwise, check whether every partition has a quorum on the oth
 does, you can avoid losing records: leave DIR unused, and start a new broker with an empty directory
 and --join.
 
-DIR lacks the records that the broker acknowledged after DIR was copied. A partition with one
-replica loses those records. A replicated partition can lose them too if any of its other replicas
-is down.
+Records that the broker acknowledged after the copy was made are missing from DIR. A partition with
+one replica loses those records. A replicated partition can lose them too if any of its other
+replicas is down.
 
 Before you run this command, stop any broker that runs on another copy of DIR. The command does not
 change any log.`,
@@ -63,5 +63,6 @@ func (s *session) readmit(path string) (err error) {
 	if err := d.ClearMarker(wal.Refused); err != nil {
 		return err
 	}
-	return s.printNode("broker %v will be accepted with this data directory; start the broker", d.Identity().Node)
+	return s.printNode("the cluster will now accept this data directory for broker %v; start the broker",
+		d.Identity().Node)
 }

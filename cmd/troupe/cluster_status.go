@@ -44,7 +44,7 @@ func clusterStatusCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "status",
 		Short: "Show cluster health and broker status",
-		Long: `Show the brokers and list the cluster's problems, such as brokers that are down and full disks. A
+		Long: `Show the brokers and list the cluster's problems, such as full disks or brokers that are down. A
 partition is a problem if it is damaged, stopped, restarting or without a leader. Exits with status
 10 if there are problems. Transactions that have been open for 30 s or more are shown as notices.
 
@@ -52,9 +52,9 @@ The output shows the cluster as seen by the broker that you connect to. The UPDA
 age of each broker's last status report. An old report counts as a problem, even if the broker is
 alive.
 
-Use --exit-when-healthy in scripts after starting a broker. Exit status 0 means that there are no
-problems and that all replicas are in sync, including the catalog's. You can then stop the next
-broker. The command retries if no broker responds yet. For a new cluster, pass --brokers N so that
+In a rolling restart, use --exit-when-healthy after starting each broker. Exit status 0 means that
+there are no problems and that all replicas are in sync, including the catalog's. You can then stop the
+next broker. The command retries if no broker responds yet. For a new cluster, pass --brokers N so that
 the command waits for all N brokers to join.`,
 		Example: `  troupe cluster status --output json
   troupe cluster status --exit-when-healthy --brokers 3

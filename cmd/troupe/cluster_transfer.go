@@ -43,7 +43,7 @@ partitions.`,
 		},
 	}
 	f := command.Flags()
-	f.StringVar(&to, "to", "", "ID of the broker to become the leader")
+	f.StringVar(&to, "to", "", "ID of the broker that should become the leader")
 	f.BoolVar(&wait, "wait", false, "wait until the broker is the leader")
 	return command
 }

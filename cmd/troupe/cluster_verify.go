@@ -28,7 +28,7 @@ replicas had at the start of the command are compared.
 
 In a compacted topic, the compacted records are compared too. New compaction passes are postponed
 during the comparison, for at most an hour at a time. If a replica is still running a pass, the
-command waits for it, for at most --wait.
+command waits for the pass to finish, up to the time set by --wait.
 
 The command is read-only and can run while producers write. Each broker reads no faster than --rate.
 Press Ctrl-C to stop.

@@ -151,8 +151,8 @@ func (p *partitionCopy) startAfterGap() {
 	}
 	bounds.Start = p.gapEnd
 	bounds.Segments = slices.DeleteFunc(bounds.Segments, func(s Segment) bool { return s.Next <= bounds.Start })
-	p.Observer.Warn(fmt.Sprintf("%v starts at offset %d in this backup, because older records could bring back "+
-		"deleted keys", p.partitionRef, bounds.Start))
+	p.Observer.Warn(fmt.Sprintf("%v starts at offset %d in this backup, because restoring older records "+
+		"could bring back deleted keys", p.partitionRef, bounds.Start))
 }
 
 // describeLeader returns the partition as described by a leader that has all the copied records.

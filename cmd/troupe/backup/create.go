@@ -134,7 +134,7 @@ func (b *creation) loadPrevious(topics []Topic) (int, error) {
 	for _, number := range slices.Backward(numbers) {
 		m, err := b.dir.Manifest(number)
 		if errors.As(err, new(*DamageError)) {
-			b.Observer.Warn(err.Error() + "; the segments of that backup will be verified before they are reused")
+			b.Observer.Warn(err.Error() + "; existing segment files will be verified before they are reused")
 			break
 		} else if err != nil {
 			return 0, err

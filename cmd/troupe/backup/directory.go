@@ -170,7 +170,7 @@ func (d *Directory) Manifest(number int) (*Manifest, error) {
 		return nil, err
 	}
 	if crc := crc32.Checksum(text, castagnoli); crc != files[i].crc {
-		return nil, damaged(path, "corrupt: the file has the wrong checksum %08x", crc)
+		return nil, damaged(path, "corrupt: the file has the wrong checksum (computed: %08x)", crc)
 	}
 	m, err := decodeManifest(path, text)
 	if err == nil && m.Number != number {

@@ -135,7 +135,7 @@ func scanSegment(path string, in io.Reader, want Segment, each func(batch.Header
 		}
 	}
 	if got.CRC != want.CRC {
-		return got, damaged(path, "corrupt or truncated: the file (%d bytes) has the wrong checksum %08x",
+		return got, damaged(path, "corrupt or truncated: the file (%d bytes) has the wrong checksum (computed: %08x)",
 			got.Bytes, got.CRC)
 	}
 	return got, nil

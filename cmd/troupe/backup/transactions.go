@@ -34,8 +34,9 @@ func (b *creation) awaitTransactions(ctx context.Context, t *Topic) ([]protocol.
 		}
 		if len(blocked) == 0 || time.Now().After(b.transactionDeadline) {
 			for _, i := range blocked {
-				b.Observer.Warn(fmt.Sprintf("%v is backed up only to offset %d of %d, because a transaction is still "+
-					"open; see `troupe transaction list`", partitionRef{t, i}, listed[i].StableOffset, first[i].LogEnd))
+				b.Observer.Warn(fmt.Sprintf("%v is backed up only to offset %d (its end offset is %d), because "+
+					"a transaction is still open; see `troupe transaction list`",
+					partitionRef{t, i}, listed[i].StableOffset, first[i].LogEnd))
 			}
 			return listed, nil
 		}

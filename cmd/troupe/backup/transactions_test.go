@@ -88,7 +88,7 @@ func TestBackupHasOnlyCommittedRecords(t *testing.T) {
 		check(c.ProduceSync(t.Context(), &client.Record{Topic: "t", Value: []byte("plain")}))
 		r := &recorder{}
 		partial = must(Create(t.Context(), c, dir, CreateOptions{Observer: r, transactionWait: time.Nanosecond}))
-		if !r.warned("only to offset 6 of 8") {
+		if !r.warned("only to offset 6 (its end offset is 8)") {
 			t.Errorf("warnings: %q", r.warnings)
 		}
 		steps := &stepObserver{steps: make(chan string, 2)}

@@ -145,8 +145,8 @@ func (b *service) renewCredentials() {
 	}
 	if len(now.secrets) > 1 && b.config.Gateway.Certificate == "" {
 		b.log.Info("cluster credentials reloaded", "accepted", len(now.secrets),
-			"next", "moving another secret to the first line changes the brokers' CA; before you do so, give clients "+
-				"all CA certificates that `troupe cert authority` prints")
+			"next", "the brokers' CA changes when you move another secret to the first line of the secret file; "+
+				"before you do so, give clients all CA certificates that `troupe cert authority` prints")
 		return
 	}
 	b.log.Info("cluster credentials reloaded", "accepted", len(now.secrets))

@@ -85,7 +85,7 @@ func (b *service) startsMet(self wal.Identity) []remote.Identity {
 	lives, err := b.directory.Met()
 	if err != nil {
 		b.log.Warn("cannot read the stored incarnation numbers of other brokers; until they have all reconnected, "+
-			"this broker may not detect one that starts on an outdated data directory", "reason", err)
+			"this broker may not notice if one of them starts on an outdated data directory", "reason", err)
 	}
 	var all []remote.Identity
 	for _, l := range lives {

@@ -65,13 +65,15 @@ func (o *orphans) check(all []partitions.Status, state *catalog.State, now time.
 		}
 		if suspects[key] = isUnknown(t, answers[t.ID]); suspects[key] && o.suspects[key] {
 			name := fmt.Sprintf("%s/%d", topic.Name, s.Partition.Number)
-			found = append(found, fmt.Sprintf("transaction %d of %q has held partition %s back for %v, and its "+
-				"coordinator has no record of it; run `troupe transaction abort --partition %s --number %d`",
+			found = append(found, fmt.Sprintf("transaction %d of %q has blocked read_committed consumers of "+
+				"partition %s for %v, and its coordinator has no record of it; "+
+				"run `troupe transaction abort --partition %s --number %d`",
 				t.Number, t.ID, name, max(0, age).Round(time.Second), name, t.Number))
 		}
 	}
 	if more := len(found) - maxOrphanProblems; more > 0 {
-		found = append(found[:maxOrphanProblems], fmt.Sprintf("orphaned transactions hold %d more partitions back", more))
+		found = append(found[:maxOrphanProblems],
+			fmt.Sprintf("orphaned transactions block read_committed consumers of %d more partitions", more))
 	}
 	o.suspects = suspects
 	o.found.Store(&found)

@@ -41,7 +41,8 @@ func TestOrphans(t *testing.T) {
 		}
 		o.check(open, state, now, describe)
 		got := strings.Join(o.problems(), "\n")
-		if c.orphan != strings.Contains(got, `"pay" has held partition orders/3 back for 1m30s`) ||
+		if c.orphan != strings.Contains(got,
+			`"pay" has blocked read_committed consumers of partition orders/3 for 1m30s`) ||
 			c.orphan != strings.Contains(got, "abort --partition orders/3 --number 7") {
 			t.Errorf("%s: problems %q", name, got)
 		}

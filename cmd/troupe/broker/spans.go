@@ -114,5 +114,5 @@ func (t *spanTrouble) Handle(err error) {
 	}
 	t.told = time.Now()
 	t.log.Warn("cannot export trace spans; requests are not affected", "trace.endpoint", t.endpoint, "error", err,
-		"next", "start an OTLP/HTTP collector at that address, or change trace.endpoint")
+		"next", "start an OTLP/HTTP collector at the address in trace.endpoint, or change the setting")
 }

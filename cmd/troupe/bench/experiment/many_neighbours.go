@@ -32,7 +32,8 @@ type Interference struct {
 
 // Write prints them for people.
 func (f *NeighbourFigures) Write(w io.Writer) {
-	fmt.Fprintf(w, "  latency of %g writes/s to a small topic, while the same broker has a large topic with %s\n",
+	fmt.Fprintf(w,
+		"  write latency of a small topic at %g writes/s, on a broker that also has a large topic with %s\n",
 		f.Rate, terminal.Plural(int64(f.Partitions), "partition"))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(t, "  large topic\tduration s\twrites\tp50 ms\tp99 ms\tmax ms\tfailed\tp99 before\tp99 ratio\t\n")

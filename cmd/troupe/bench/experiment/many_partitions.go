@@ -25,7 +25,7 @@ type PartitionFigures struct {
 
 // Write prints them for people.
 func (f *PartitionFigures) Write(w io.Writer) {
-	fmt.Fprintf(w, "  max throughput (%d-byte records): %s records/s to %s, versus %s records/s to %d partitions; "+
+	fmt.Fprintf(w, "  max throughput (%d-byte records): %s records/s with %s, versus %s records/s with %d partitions; "+
 		"ratio %.2f\n",
 		f.RecordBytes, humanize.Comma(int64(f.PerSecond)),
 		terminal.Plural(int64(f.Partitions), "partition"), humanize.Comma(int64(f.FewSecond)), f.Few, f.Ratio)
