@@ -42,12 +42,12 @@ If --from is an offset, it applies to every partition. A partition that has not 
 current end.
 
 In a compacted topic, offsets whose records were removed are skipped. A tombstone has a null value: use
---null-value or --format json to distinguish it from an empty value. --until end uses the end offsets from when the
-command started. It can therefore miss a key that is updated and then compacted while the command runs. To look up a
+--null-value or --format json to distinguish it from an empty value. With --until end, the command stops at the end
+offsets that it saw at startup, so it can miss a key that is updated and then compacted while it runs. To look up a
 key reliably, use "troupe topic get".
 
 Records of open and aborted transactions are not printed, and --until end stops before the oldest open transaction.
-Use --uncommitted to print them too.
+Use --uncommitted to print the records of those transactions too.
 
 With --group, the command joins a consumer group and accepts more than one topic. Members share the partitions
 and resume from the group's committed offsets. In a group, --from applies only to partitions that have no committed

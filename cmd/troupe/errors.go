@@ -98,11 +98,11 @@ func explainTLS(err error) error {
 	next := ""
 	switch {
 	case errors.Is(err, protocol.CodeTLSRequired), errors.As(err, new(*protocol.LengthError)), errors.As(err, new(x509.UnknownAuthorityError)):
-		next = "; provide the cluster's CA certificate with --authority, --login or --secret-file (to print it, " +
-			"run `troupe cert authority` on a broker host)"
+		next = "; provide the cluster's CA certificate with --authority, --login or --secret-file (to print the " +
+			"certificate, run `troupe cert authority` on a broker host)"
 	case errors.As(err, new(x509.HostnameError)):
-		next = "; use a name from the certificate in --broker, or install a broker certificate that includes the " +
-			"name you used"
+		next = "; set --broker to a host name that the certificate lists, or install a broker certificate that " +
+			"includes the name you used"
 	case errors.As(err, new(x509.CertificateInvalidError)):
 		next = "; check this machine's clock, and if it is correct, replace the broker's certificate"
 	case errors.As(err, new(tls.RecordHeaderError)):

@@ -13,8 +13,8 @@ import (
 type format func(dst []byte, r *client.Record) []byte
 
 // formatHelp is what --help tells about --format.
-const formatHelp = `record format: json, or a template with %k key, %v value, %o offset, %p partition, %t time, ` +
-	`%h headers, %% and \n \t \\`
+const formatHelp = `record format: json, or a template with %k (key), %v (value), %o (offset), ` +
+	`%p (partition), %t (time), %h (headers) and the escapes %% \n \t \\`
 
 // parseFormat compiles the text of --format. It prints null where a record has no value; JSON has a word of its own for that.
 func parseFormat(text, null string) (format, error) {

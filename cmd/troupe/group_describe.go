@@ -27,12 +27,12 @@ func groupDescribeCommand(s *session) *cobra.Command {
   TIME LAG   age of the oldest record that the group has not consumed yet
   MEMBER     group member that the partition is assigned to
 
-Every partition of each topic that the group reads is listed. In a partition without a committed
+The output lists every partition of the group's topics. In a partition without a committed
 offset, all records count as lag. Records that retention has deleted do not count. END and LAG are
 "-" if the partition's leader does not respond.
 
-As in Kafka, LAG counts offsets. In a compacted topic, LAG therefore includes records that
-compaction has removed, so the group may have fewer records left to read.`,
+As in Kafka, LAG counts offsets. In a compacted topic, it includes the offsets of records that
+compaction has removed, so the group may have fewer records left to read than LAG shows.`,
 		Args:              oneGroup,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {

@@ -46,7 +46,7 @@ func (l jsonLag) cells() []string {
 func (l jsonLag) notes() string {
 	var notes strings.Builder
 	if l.Uncommitted > 0 {
-		fmt.Fprintf(&notes, "no committed offset for %s; all records in such a partition count as lag\n",
+		fmt.Fprintf(&notes, "no committed offset for %s; without a committed offset, all records count as lag\n",
 			terminal.Plural(int64(l.Uncommitted), "partition"))
 	}
 	if l.Unknown > 0 {

@@ -95,14 +95,14 @@ func (r *repairedCompacted) discarded() (parts []string) {
 		parts = append(parts, fmt.Sprintf("the compacted records at offsets %s", offsets(s.From, s.Next)))
 	}
 	if len(r.Lost) == 0 && r.Rewritten > 0 {
-		parts = append(parts, fmt.Sprintf("the damaged bytes of %s (no records)",
+		parts = append(parts, fmt.Sprintf("the damaged bytes of %s (no records are lost)",
 			terminal.Plural(int64(r.Rewritten), "compacted segment")))
 	}
 	return parts
 }
 
 // compactedLossWarning is shown when a repair discards records of a compacted topic.
-const compactedLossWarning = "the topic is compacted, so after this loss keys may be missing or show older values, " +
+const compactedLossWarning = "the topic is compacted, so keys may be missing or show older values after this loss, " +
 	"and deleted keys may reappear; write the current values again from their source"
 
 // compacts reports whether the local catalog has compaction turned on for a replica's topic.

@@ -40,8 +40,9 @@ checkpoints and one row per log entry. Corrupt ranges are marked where they occu
 log it also shows the metadata commands, with user credentials hidden. A transaction appears as a
 begin entry, its batches, and a commit or abort marker; --output json adds their producer IDs.
 
-For a compacted partition it also shows the manifest, the compacted segments and one row per batch
-in them, unless --from is set. --records shows one row per compacted record instead, with its key.
+For a compacted partition it also shows the manifest, the compacted segments and one row per
+compacted batch, unless --from is set. With --records, it shows one row per compacted record, with
+its key, instead of one per batch.
 
 Record values are not printed; use ` + "`troupe consume`" + ` to read them.`,
 		Example: `  troupe log dump ./troupe-data --partition hello/0 -n 20

@@ -39,12 +39,12 @@ reports the damage in its responses.
 leave a gap in the offsets, which is reported to consumers. These offsets are never reused. If the
 number of lost records is unknown, the gap covers the largest possible number.
 
-In a compacted partition it also discards the corrupt blocks of compacted segments, and rebuilds a
-missing or corrupt manifest from the segments. If records are lost, keys may be missing or show
-older values afterwards.
+In a compacted partition, --accept-loss also discards the corrupt blocks of compacted segments, and
+rebuilds a missing or corrupt manifest from the segments. If records are lost, keys may be missing
+or show older values afterwards.
 
-A loss gives up the atomicity of transactions. Those that were open at a gap are aborted in this
-partition, even if they committed in others.
+Discarding records can break the atomicity of transactions. A transaction that was open at a gap in
+the offsets is aborted in this partition, even if it committed in other partitions.
 
 The original files are moved to aside/ in the data directory and are never deleted automatically.
 Before you accept a loss, try to restore the files from a backup or a disk mirror.`,

@@ -9,8 +9,8 @@ import (
 
 // Warnings of a repair that discards records of transactions, or of their coordinator.
 const (
-	transactionLossWarning = "the partition has transactions, and they are no longer atomic: those that were open at a " +
-		"gap are aborted in this partition, even if they committed in others"
+	transactionLossWarning = "the partition has transactions, and they are no longer atomic: any transaction that " +
+		"was open at the lost offsets is aborted in this partition, even if it committed in other partitions"
 	coordinatorLossWarning = "transactions may no longer be atomic, and some may stay open in the partitions that they " +
 		"wrote to; find them with `troupe cluster status`, and end them with `troupe transaction abort`"
 )

@@ -24,7 +24,8 @@ checksum. It also checks that no entries or offsets are missing, and that the ch
 log.
 
 For a compacted partition it also verifies the manifest and every compacted segment, and checks that
-they reach the start of the log. A second table lists them; the first does not count them.
+there is no gap between those segments and the start of the log. Compacted segments are listed in a
+second table and are not counted in the first.
 
 HEALTH is one of:
   whole                no problems found

@@ -108,7 +108,8 @@ func (l *logs) choose(partition string) error {
 		known = append(known, title)
 	}
 	if len(chosen) == 0 && l.catalog == nil {
-		return fmt.Errorf("--partition %s: cannot resolve topic names because %s has no readable catalog; "+
+		return fmt.Errorf("--partition %s: cannot resolve topic names because %s has no readable catalog "+
+			"(cluster metadata); "+
 			"use the topic ID from `troupe topic list`; available logs: %s", partition, l.directory, some(known, 8))
 	}
 	if len(chosen) == 0 {

@@ -222,8 +222,8 @@ func TestPeersAreAskedFirst(t *testing.T) {
 func TestNamesAreUnknownWithoutCatalog(t *testing.T) {
 	stored := []wal.Stored{{Partition: id.Partition{Topic: 16, Number: 1}, Replica: 2}, {Partition: id.Partition{Topic: 17}, Replica: 5}}
 	knows := knowing(&catalog.Topic{ID: 16, Name: "pets"}, &catalog.Topic{ID: 17, Name: "big"})
-	without := "--partition big/0: cannot resolve topic names because DIR has no readable catalog; " +
-		"use the topic ID from `troupe topic list`; available logs: t16/1, t17/0"
+	without := "--partition big/0: cannot resolve topic names because DIR has no readable catalog " +
+		"(cluster metadata); use the topic ID from `troupe topic list`; available logs: t16/1, t17/0"
 	for _, c := range []struct {
 		partition string
 		catalog   *catalog.State

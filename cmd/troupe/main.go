@@ -197,7 +197,7 @@ func exitCodesTopic() *cobra.Command {
   0   Success.
   1   Failure. Standard error shows the cause and the next step. The command may have partly completed.
   2   Invalid command line or configuration. Nothing was attempted.
-  3   The topic has no record with the key (topic get).
+  3   The topic has no record with the requested key (topic get).
   4   The key was deleted: its newest record is a tombstone (topic get).
   10  The cluster is reachable but unhealthy, or did not become healthy in time (cluster status).
       Replicas differ or could not be compared (cluster verify). A log on disk is damaged (log verify).

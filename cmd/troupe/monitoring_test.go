@@ -113,7 +113,8 @@ func TestMonitoring(t *testing.T) {
 	awaitSums(t, members, sums)
 	first := members[0]
 	awaitPatterns(t, first, "group list", `KIND LAG NO COMMIT\n`, `g19 empty 0 offsets only 110 2\n`)
-	awaitPatterns(t, first, "group describe g0", `total lag is 110 records\nno committed offset for 2 partitions; all records in such a partition count as lag`,
+	awaitPatterns(t, first, "group describe g0",
+		`total lag is 110 records\nno committed offset for 2 partitions; without a committed offset, all records count as lag`,
 		`orders 0 40 100 60 `, `orders 1 - 50 50 \d`, `orders 2 - 0 0 -`)
 	awaitPatterns(t, first, "group describe g0 --output json", `"total_lag": 110`, `"lag": -1,\s+"unread": 50`)
 	awaitPatterns(t, first, "topic describe orders", `0 under-replicated, 0 offline`, `g7 empty 0 110 2\n`)

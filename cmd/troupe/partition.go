@@ -36,8 +36,8 @@ partition restarts from one surviving replica and is then re-replicated to its r
 Records stored only on the lost replicas are gone. The lost records leave a gap in the offsets,
 which is reported to consumers. These offsets are never reused. ` + "`troupe topic describe`" + ` lists past recoveries.
 
-Recovery gives up the atomicity of transactions. Those that are open in the surviving replica are
-aborted in this partition, even if they committed in others.
+Recovery can break the atomicity of transactions. A transaction that is open in the surviving
+replica is aborted in this partition, even if it committed in other partitions.
 
 Recovery is rejected if the reachable replicas can elect a leader, or if one of them has more data than the replica
 that you recover from. Troupe cannot check unreachable brokers, so make sure that they are lost and not just cut off
@@ -55,7 +55,8 @@ Remove lost brokers with ` + "`troupe cluster decommission`" + `. Otherwise they
 			}
 			if !flags.acceptLoss {
 				return terminal.Usagef("recovering %s permanently discards records stored only on the lost replicas, "+
-					"and gives up the atomicity of their transactions; add --accept-loss to proceed", arguments[0])
+					"and can break the atomicity of transactions that wrote those records; add --accept-loss to "+
+					"proceed", arguments[0])
 			}
 			request := &protocol.RecoverPartitionRequest{Topic: topic, Partition: number, AcceptLoss: true}
 			if flags.from == "" {

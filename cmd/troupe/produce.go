@@ -44,8 +44,8 @@ The exit code is 0 only if every record was acknowledged.
 Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Text in any other
 encoding is sent unchanged. For binary data, use --raw: it converts nothing and splits records only at LF.
 
-With --transaction, all lines are written in one transaction: consumers get all of them or none. It is committed at
-the end of the input, and aborted by an error or an interrupt.`,
+With --transaction, all lines are written in one transaction: consumers get all of them or none. The transaction is
+committed at the end of the input, and aborted by an error or an interrupt.`,
 		Example: `  echo "a first record" | troupe produce hello
   troupe produce hello --key-delimiter : pairs.txt
   echo "ann:-" | troupe produce hello --key-delimiter : --null-value -      # produce a tombstone (null value)
@@ -72,7 +72,7 @@ the end of the input, and aborted by an error or an interrupt.`,
 	f := command.Flags()
 	f.StringVar(&flags.keyDelimiter, "key-delimiter", "",
 		"split each line into key and value at the first occurrence of this text (use \\t for a tab); quotes in the "+
-			"line are not special")
+			"line do not escape the delimiter")
 	f.StringVar(&flags.keyRegex, "key-regex", "",
 		"regular expression that finds the key in each line; the key is the first capture group, or the whole match "+
 			"if there is no group; the record value is the whole line")

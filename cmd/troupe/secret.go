@@ -21,9 +21,9 @@ func secretNewCommand(s *session) *cobra.Command {
 It authenticates brokers and encrypts all traffic between them, including gossip. Keep the file private: it gives
 full access to the cluster.
 
-A secret file has one secret per line. A broker authenticates itself with the first secret, and accepts any of them
-from other brokers. To rotate the secret without downtime, finish each step on every broker before you start the
-next:
+A secret file has one secret per line. A broker authenticates itself with the first secret, and accepts any secret in
+the file from other brokers. To rotate the secret without downtime, finish each step on every broker before you
+start the next:
 
   1. Append the new secret. Give TLS clients the new output of ` + "`troupe cert authority`" + `.
   2. Move the new secret to the first line. Reissue the certificates created by ` + "`troupe cert client`" + `.

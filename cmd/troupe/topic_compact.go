@@ -27,13 +27,13 @@ command does not wait for min.cleanable.dirty.ratio or segment.ms. Records young
 kept, and tombstones stay for delete.retention.ms.
 
 The topic's cleanup.policy must include compact. The command waits until every reachable replica has finished,
-and shows its progress on standard error. Other replicas catch up when they return. If you interrupt the command,
-the brokers continue.
+and shows its progress on standard error. Unreachable replicas catch up when they return. If you interrupt the
+command, the brokers continue compacting.
 
-The reported sizes are those of the records in the leader's replica. Unlike the size in topic describe, they
+The reported sizes count only the records in the leader's replica. Unlike the size in "troupe topic describe", they
 exclude the replica's metadata files. The size after compaction also excludes the old log files, which are deleted
-shortly afterwards. If the partition has records that are not compacted yet, this size is an estimate.
-While a replica is unreachable or lagging, the leader keeps the replaced files for up to 10 minutes.`,
+shortly afterwards. If the partition has records that are not compacted yet, the size after compaction is an estimate.
+While a replica is unreachable or lagging, the leader keeps the old log files for up to 10 minutes.`,
 		Example: `  troupe topic compact accounts
   troupe topic compact accounts --partition 3 --output json`,
 		Args:              oneTopic,

@@ -32,13 +32,14 @@ var table = []Setting{
 			"syncfs call", "8",
 		func(c *Config) any { return &c.Data.Syncs }},
 	{"data.scrub_bytes", "", Rate,
-		"bytes per second that the scrub reads to check old segments for corruption; set to off to disable",
+		"read rate, in bytes per second, of the scrub (a background check of old segments for corruption); set to " +
+			"off to disable",
 		"4MiB", func(c *Config) any { return &c.Data.ScrubBytes }},
 	{"data.scrub_every", "", Duration, "how often the scrub starts a new pass over all old segments", "1d",
 		func(c *Config) any { return &c.Data.ScrubEvery }},
 	{"data.compaction_bytes", "", Bytes,
-		"throttle, in bytes per second, for a compaction pass's disk I/O while producers are writing; automatically " +
-			"raised to at least 8 times the produce throughput",
+		"throttle, in bytes per second, for compaction disk I/O while producers are writing; the broker raises the " +
+			"throttle to at least 8 times the produce throughput",
 		"64MiB", func(c *Config) any { return &c.Data.CompactionBytes }},
 
 	{"gateway.address", "gateway", Address,
@@ -81,7 +82,7 @@ var table = []Setting{
 	{"gateway.decompressed_bytes", "", Bytes, "max size of a batch after decompression", "",
 		func(c *Config) any { return &c.Gateway.Limits.DecompressedBytes }},
 	{"gateway.decompressions", "", Count,
-		"max batches that the broker decompresses at a time; also limits the batches that it recompresses",
+		"max batches that the broker decompresses at a time; also limits how many it recompresses at a time",
 		"", func(c *Config) any { return &c.Gateway.Limits.Decompressions }},
 	{"gateway.inflight_requests", "", Count, "max in-flight requests per connection", "",
 		func(c *Config) any { return &c.Gateway.Limits.InflightRequests }},
@@ -137,8 +138,8 @@ var table = []Setting{
 			"host is a wildcard, the --advertise host is used)",
 		"", func(c *Config) any { return &c.Kafka.AdvertiseListeners }},
 	{"kafka.addressing", "kafka-addressing", Addressing,
-		"per-broker advertises every broker to Kafka clients; single presents the cluster as one broker; auto means " +
-			"per-broker, except that an upgraded cluster keeps its current mode",
+		"how Kafka clients see the cluster: per-broker (every broker is advertised), single (the cluster appears as " +
+			"one broker) or auto (per-broker, but an upgraded cluster keeps its current mode)",
 		"auto", func(c *Config) any { return &c.Kafka.Addressing }},
 	{"kafka.create_topics", "", Switch,
 		"automatically create missing topics that Kafka clients produce or subscribe to",
@@ -164,8 +165,8 @@ var table = []Setting{
 			"only needed at the first start",
 		"false", func(c *Config) any { return &c.Cluster.New }},
 	{"cluster.secret_file", "secret-file", OptionalPath,
-		"cluster secret file, one secret per line; the broker authenticates with the first secret and accepts any of " +
-			"them from others; reloaded on change",
+		"cluster secret file, one secret per line; the broker authenticates with the first secret and accepts any " +
+			"secret in the file; reloaded on change",
 		"", func(c *Config) any { return &c.Cluster.SecretFile }},
 	{"cluster.certificate_file", "", OptionalPath,
 		"TLS certificate (PEM) for peer connections; replaces the certificate derived from the cluster secret",
@@ -176,8 +177,8 @@ var table = []Setting{
 		"CA certificates (PEM) that verify other brokers; these CAs must sign only broker certificates",
 		"", func(c *Config) any { return &c.Cluster.Authority }},
 	{"cluster.catch_up_bytes", "", Bytes,
-		"throttle, in bytes per second, for followers that catch up while producers are writing; automatically " +
-			"raised to at least 4 times the produce throughput",
+		"throttle, in bytes per second, for follower catch-up while producers are writing; the broker raises the " +
+			"throttle to at least 4 times the produce throughput",
 		"40MiB", func(c *Config) any { return &c.Cluster.CatchUpBytes }},
 	{"cluster.hold_feature_level", "", Switch,
 		"keep the cluster's feature level from rising, so that brokers can be rolled back to the older version",
@@ -218,7 +219,7 @@ var table = []Setting{
 		"", func(c *Config) any { return &c.Trace.Endpoint }},
 
 	{"serve.drain_time", "drain-time", Duration,
-		"how long a graceful shutdown waits for client requests to finish, and then again for partitions to close",
+		"timeout for each of the two steps of a graceful shutdown: finishing client requests, then closing partitions",
 		"10s", func(c *Config) any { return &c.Serve.DrainTime }},
 }
 

@@ -211,7 +211,7 @@ var notices = map[string]string{
 	"deleted": "Topic deleted.", "reset": "Offsets reset.", "group-deleted": "Group deleted.",
 	"user-deleted": "The user was deleted, along with the user's allow ACLs. Deny ACLs are kept. Client certificates with " +
 		"this name stay valid until you revoke them with troupe cert revoke --name.",
-	"compacting": "Compaction requested. The table under Compaction shows its progress.",
+	"compacting": "Compaction requested. The table in the Compaction section shows the progress.",
 	"ruled":      "ACL created.", "unruled": "ACL removed.",
 }
 

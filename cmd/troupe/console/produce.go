@@ -96,7 +96,7 @@ func (v *visit) produceRecord() error {
 // record twice.
 func (v *visit) append(t *protocol.MetadataTopic, form produceForm) (*protocol.ProducedPartition, error) {
 	if !v.r.PostForm.Has("value") && form.ValueFormat != "null" {
-		return nil, &formError{"missing field value: the form must be URL-encoded"}
+		return nil, &formError{"the field 'value' is missing: the form must be URL-encoded"}
 	}
 	record, err := form.record()
 	if err != nil {

@@ -55,8 +55,8 @@ func (v *visit) download() error {
 
 // errNoRecord is shown where an address names a record that is not there.
 var errNoRecord = protocol.NewError(protocol.CodeOffsetOutOfRange,
-	"no record at this partition and offset: it was deleted or compacted away, it is a transaction marker or "+
-		"not committed, or it never existed")
+	"no record at this partition and offset: the record was deleted or compacted away, is not committed or never "+
+		"existed, or the offset holds a transaction marker")
 
 // named reads the record of a topic that an address names by partition and offset, as row.ID does.
 func (v *visit) named(topic, place string) (int32, *batch.Record, error) {

@@ -69,7 +69,8 @@ func (f *Flags) operator(broker string) (*Login, error) {
 		{"--user", f.user}, {"--password-file", f.passwordFile}, {"--certificate", f.certificate},
 	} {
 		if other.value != "" {
-			return nil, terminal.Usagef("--secret-file cannot be combined with %s: it always logs in as the operator",
+			return nil, terminal.Usagef("--secret-file cannot be combined with %s: the cluster secret always "+
+				"authenticates you as the operator",
 				other.flag)
 		}
 	}

@@ -16,12 +16,12 @@ var (
 	compactionsRunningDesc = gauge("troupe_partitions_compactions_running",
 		"Replicas on this broker with a compaction pass in progress or queued.")
 	compactionsWaitingDesc = gauge("troupe_partitions_compactions_waiting",
-		"Replicas on this broker whose compaction cannot proceed, because disk space is short or the last pass failed.")
+		"Replicas on this broker that cannot compact, because disk space is low or their last compaction pass failed.")
 	lastPassDesc = gauge("troupe_partitions_compaction_last_pass_timestamp_seconds",
 		"Time at which a compaction pass last finished on this broker, as a Unix timestamp. The value is 0 if no "+
 			"pass has finished since the broker started.")
 	longestPassDesc = gauge("troupe_partitions_compaction_max_pass_duration_seconds",
-		"Longest compaction pass duration on this broker, considering only the last pass of each replica.")
+		"Duration of each replica's most recent compaction pass: the maximum over the replicas on this broker.")
 
 	compactionDescs = []*prometheus.Desc{compactedBytesDesc, compactedRecordsDesc, uncompactedDesc,
 		compactionsRunningDesc, compactionsWaitingDesc, lastPassDesc, longestPassDesc}

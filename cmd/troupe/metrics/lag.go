@@ -14,7 +14,8 @@ import (
 
 var (
 	lagDesc = gauge("troupe_partitions_group_lag_records",
-		"Consumer lag: records of the topic that the group has yet to read. Exported by the group's coordinator.",
+		"Consumer lag: the number of records in the topic that the group has not read yet. Exported by the group's "+
+			"coordinator.",
 		"group", "topic")
 	uncommittedPartitionsDesc = gauge("troupe_partitions_group_uncommitted_partitions",
 		"Partitions of the topic in which the group has no committed offset. All their records count as lag.",

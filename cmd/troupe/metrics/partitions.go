@@ -49,8 +49,8 @@ var (
 	problemsDesc = gauge("troupe_actors_problems",
 		"Number of problems that `troupe cluster status` reports for this broker. 0 means healthy.")
 	freeDesc = gauge("troupe_wal_disk_free_bytes",
-		"Free space on the disk of the data directory at the last check.")
-	totalDesc   = gauge("troupe_wal_disk_total_bytes", "Size of the disk of the data directory.")
+		"Free space on the disk that holds the data directory, as of the last check.")
+	totalDesc   = gauge("troupe_wal_disk_total_bytes", "Size of the disk that holds the data directory.")
 	reserveDesc = gauge("troupe_wal_disk_reserve_bytes",
 		"Disk reserve. The broker rejects writes and new topics while free disk space is below this value.")
 	levelDesc = gauge("troupe_actors_feature_level",

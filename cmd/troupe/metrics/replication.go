@@ -9,8 +9,8 @@ import (
 
 var (
 	underReplicatedDesc = gauge("troupe_partitions_under_replicated",
-		"Under-replicated partitions led by this broker: a replica is down or catching up. Sum over all brokers "+
-			"for the cluster total.")
+		"Under-replicated partitions (a replica is down or catching up) that this broker leads. For the cluster "+
+			"total, sum over all brokers.")
 	offlineDesc = gauge("troupe_partitions_offline",
 		"Partitions in the whole cluster that have no live leader. Every broker reports the cluster total, so "+
 			"aggregate with max, not sum.")

@@ -16,8 +16,8 @@ import (
 
 const (
 	heldName = "troupe_partitions_held_by_transaction_seconds"
-	heldHelp = "Age of the transaction that holds back the consumers of a partition. Exported by the leader for " +
-		"ages of 30 s or more, for at most 20 partitions, oldest first."
+	heldHelp = "Age of the open transaction that blocks a partition's read_committed consumers. The leader exports " +
+		"it once the age reaches 30 s. Each broker exports at most the 20 partitions with the oldest transactions."
 )
 
 var (
