@@ -266,7 +266,7 @@ func (c *catalogActor) advance() {
 	state := c.routing.fold.Load()
 	switch {
 	case state != nil && state.Epoch != c.epoch && state.Epoch.Number() >= c.epoch.Number():
-		c.crash(fmt.Errorf("the catalog has epoch %v, but this broker has epoch %v: %w",
+		c.crash(fmt.Errorf("the catalog has epoch %v, but this broker expects epoch %v: %w",
 			state.Epoch, c.epoch, partitions.ErrMisplaced))
 		return
 	case c.awake:
@@ -277,7 +277,7 @@ func (c *catalogActor) advance() {
 		}
 		return
 	case state.Cluster != c.cluster:
-		c.crash(fmt.Errorf("the catalog belongs to cluster %v, but this broker belongs to %v: %w",
+		c.crash(fmt.Errorf("the catalog belongs to cluster %v, but this broker belongs to cluster %v: %w",
 			state.Cluster, c.cluster, partitions.ErrMisplaced))
 		return
 	case state.Epoch.Number() < c.epoch.Number(): // a log that is replayed, and has not come to where the epoch begins

@@ -76,8 +76,8 @@ func (c *compactedComparison) exclude(n int) bool {
 			c.leave(i, r.err.Error())
 		case comparePoints(r.RecordDigest, c.point) < 0:
 			c.answer.Pending = true
-			c.leave(i, fmt.Sprintf("it has not finished the latest compaction pass: it is compacted up to offset %d, "+
-				"but another replica is compacted up to offset %d", r.Through, c.point.Through))
+			c.leave(i, fmt.Sprintf("it has not finished the latest compaction pass "+
+				"(compacted up to offset %d; another replica has reached offset %d)", r.Through, c.point.Through))
 		default:
 			fit = append(fit, i)
 		}

@@ -72,7 +72,7 @@ func openFrame(b []byte) (kind byte, body frameReader, err error) {
 	case len(b) < frameHeader:
 		return 0, frameReader{}, fmt.Errorf("truncated frame of %d bytes: %w", len(b), partitions.ErrMalformed)
 	case b[0] != frameVersion:
-		return 0, frameReader{}, fmt.Errorf("unsupported frame version %d: this broker supports %d: %w",
+		return 0, frameReader{}, fmt.Errorf("unsupported frame version %d: this broker supports version %d: %w",
 			b[0], frameVersion, partitions.ErrNewer)
 	}
 	return b[1], frameReader{rest: b[frameHeader:]}, nil

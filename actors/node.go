@@ -85,10 +85,10 @@ type Node struct {
 // NewNode builds a broker that does nothing until Start. It returns ErrOptions if the options lack something.
 func NewNode(o Options) (*Node, error) {
 	if o.Seams.Clock == nil || o.Seams.Disk == nil || o.Seams.Pool == nil || o.Cluster == 0 || o.Node == 0 {
-		return nil, fmt.Errorf("clock, disk, pool, cluster and node are required: %w", ErrOptions)
+		return nil, fmt.Errorf("options Clock, Disk, Pool, Cluster and Node are required: %w", ErrOptions)
 	}
 	if o.Seams.Peers != nil && (o.Members == nil || o.Incarnation == 0) {
-		return nil, fmt.Errorf("members and incarnation are required with peers: %w", ErrOptions)
+		return nil, fmt.Errorf("options Members and Incarnation are required if Seams.Peers is set: %w", ErrOptions)
 	}
 	o.Name, o.Level, o.Knows = cmp.Or(o.Name, "node"), cmp.Or(o.Level, catalog.FirstLevel), cmp.Or(o.Knows, catalog.NewestLevel)
 	if o.Log == nil {

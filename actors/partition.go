@@ -464,7 +464,7 @@ func (p *partition) end(erased bool) {
 
 // abandon answers all requests that are left when the actor has stopped. There are some only if it was stopped from outside.
 func (p *partition) abandon() {
-	why := fmt.Errorf("%w: the partition's actor stopped", partitions.ErrUnavailable)
+	why := fmt.Errorf("%w: the partition's replica on this broker was stopped", partitions.ErrUnavailable)
 	p.slots.release(p.replica)
 	p.removals.release(p.replica)
 	p.releaseCompactionSlot()

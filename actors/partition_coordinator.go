@@ -171,7 +171,7 @@ func (p *partition) resigned(s partitions.Standing) error {
 	case p.leaving():
 		return p.leaveReason()
 	case s.Role == partitions.RoleLeader:
-		return fmt.Errorf("the %s is not ready in term %d: %w",
+		return fmt.Errorf("the %s is not ready yet (leader epoch %d): %w",
 			p.coordination.topic.coordinatorTitle, s.Term, partitions.ErrNotReady)
 	}
 	return &partitions.NotLeaderError{Leader: s.LeaderNode, Term: s.Term}

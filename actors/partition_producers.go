@@ -35,7 +35,8 @@ func (r *Router) Producers(p id.Partition, done func([]partitions.ActiveProducer
 		q.request = a.next()
 		a.ask(q)
 	default:
-		q.refuse(fmt.Errorf("below feature level %d, only the leader of %v can list that partition's producers: %w",
+		q.refuse(fmt.Errorf("until the cluster reaches feature level %d, a request to list the producers of %v "+
+			"must be sent to the partition's leader: %w",
 			producersKind.level, p, catalog.ErrLevel))
 	}
 }

@@ -79,8 +79,8 @@ func (p *partition) attemptPull(u *pull) {
 		}
 		u.waiting = false
 		if err == nil && resp.manifest.Through < u.End {
-			err = fmt.Errorf("broker %v has compacted segments only up to offset %d, but its snapshot needs them up "+
-				"to offset %d",
+			err = fmt.Errorf("broker %v has compacted segments only up to offset %d, but the snapshot that it sent "+
+				"requires segments up to offset %d",
 				node, resp.manifest.Through, u.End)
 		}
 		if err != nil {

@@ -100,7 +100,7 @@ func (p *partition) askQuarantined(q request) {
 	case *fetchRequest:
 		if len(p.others()) > 0 && (p.settings.Compaction.Enabled || z.Compacted()) {
 			// The others may have removed values that this replica still has, and then their tombstones.
-			q.refuse(fmt.Errorf("%w: this replica of a compacted partition is being repaired from the others: %v",
+			q.refuse(fmt.Errorf("%w: this replica of a compacted partition is being repaired from other replicas: %v",
 				partitions.ErrNotReady, z.Reason))
 			return
 		}

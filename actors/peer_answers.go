@@ -49,8 +49,8 @@ func (r *route) produced(a partitions.ProduceAnswer) partitions.ProduceAnswer {
 func (r *route) stale(term id.Term, err error) error {
 	tells := err == nil || term != 0 && (errors.Is(err, partitions.ErrOffsetOutOfRange) || errors.Is(err, partitions.ErrOffsetMismatch))
 	if seen := id.Term(r.seen.Load()); tells && term < seen {
-		return fmt.Errorf("%v: the response came from the leader of term %d, but the partition is already in term "+
-			"%d: %w",
+		return fmt.Errorf("%v: the response came from a former leader (leader epoch %d); "+
+			"the partition is already at leader epoch %d: %w",
 			r.partition, term, seen, partitions.ErrStaleLeader)
 	}
 	return nil

@@ -46,8 +46,8 @@ func (w *routedRequest) send(q forwarded) {
 		w.noTarget(q, ordered)
 		return
 	case ordered && !w.place.begin(&r.shared.leaders.route(w.partition).order, target):
-		q.refuse(fmt.Errorf("%v: the leader has changed or was just looked up, and earlier requests must finish "+
-			"first: %w",
+		q.refuse(fmt.Errorf("%v: the leader has changed or was only just discovered; to keep requests in order, "+
+			"earlier requests must finish first: %w",
 			w.partition, partitions.ErrNotReady))
 		return
 	}
@@ -198,5 +198,5 @@ func (r *Router) whyNoTarget(p id.Partition) error {
 	if t := r.Catalog().Topics.At(p.Topic); p != catalog.Partition() && (t == nil || p.Number < 0 || int(p.Number) >= len(t.Partitions)) {
 		return unknown(p)
 	}
-	return fmt.Errorf("%v: no broker with a replica is known to be up: %w", p, partitions.ErrNotReady)
+	return fmt.Errorf("%v: none of the partition's brokers is known to be up: %w", p, partitions.ErrNotReady)
 }

@@ -169,7 +169,7 @@ func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 				name, len(from), len(to.Nodes))})
 		case slices.ContainsFunc(from, func(n id.Node) bool { return !in.here(n) }): // it needs all that are here
 		case slices.Equal(slices.Sorted(slices.Values(to.Nodes)), slices.Sorted(slices.Values(from))):
-			balance = append(balance, Step{command, fmt.Sprintf("%v gets broker %v as its preferred leader, to "+
+			balance = append(balance, Step{command, fmt.Sprintf("the preferred leader of %v changes to broker %v to "+
 				"balance leadership", name, to.Nodes[0])})
 		default:
 			balance = append(balance, Step{command, fmt.Sprintf("%v is reassigned to even out replica counts", name)})

@@ -57,7 +57,7 @@ func (g *guard) passBatch(b *remote.MessageBatch) (charged int, err error) {
 		return 0, fmt.Errorf("unexpected message types %.100q: %w", b.TypeNames, errForeign)
 	}
 	if len(b.Targets) != 1 || b.Targets[0].GetId() != receiverName || b.Targets[0].GetRequestId() != 0 {
-		return 0, fmt.Errorf("the message is addressed to an actor other than %q: %w", receiverName, errForeign)
+		return 0, fmt.Errorf("the message is addressed to a recipient other than %q: %w", receiverName, errForeign)
 	}
 	if len(b.Senders) != 0 {
 		return 0, fmt.Errorf("the message must not have a sender field: %w", errForeign)

@@ -83,7 +83,7 @@ func parseHello(b []byte) (Identity, error) {
 			"version %d: %w", b[4], helloVersionEpoch, errVersion)
 	}
 	if len(b) != length || [3]byte(b[5:]) != [3]byte{} {
-		return Identity{}, fmt.Errorf("the peer's hello is malformed: %w", errHandshake)
+		return Identity{}, fmt.Errorf("the peer's handshake is malformed: %w", errHandshake)
 	}
 	i := Identity{
 		Cluster: id.Cluster(be.Uint64(b[8:])), Node: id.Node(be.Uint64(b[16:])),
@@ -91,11 +91,11 @@ func parseHello(b []byte) (Identity, error) {
 	}
 	if length == helloEpochBytes {
 		if i.Epoch = id.Epoch(be.Uint64(b[helloBytes:])); i.Epoch == 0 {
-			return Identity{}, fmt.Errorf("the peer's hello has no epoch: %w", errHandshake)
+			return Identity{}, fmt.Errorf("the peer's handshake has no catalog epoch: %w", errHandshake)
 		}
 	}
 	if !i.whole() {
-		return Identity{}, fmt.Errorf("the peer's hello is missing its cluster id, broker id or incarnation: %w",
+		return Identity{}, fmt.Errorf("the peer's handshake lacks its cluster id, broker id or incarnation: %w",
 			errHandshake)
 	}
 	return i, nil

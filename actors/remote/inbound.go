@@ -118,7 +118,7 @@ func (l *Link) welcome(s grpc.ServerStream) (*inbound, error) {
 func (l *Link) recognise(given metadata.MD, c *secureConn) (Identity, error) {
 	values := given.Get(helloKey)
 	if len(values) != 1 {
-		return Identity{}, fmt.Errorf("the peer sent no hello: %w", errHandshake)
+		return Identity{}, fmt.Errorf("the peer sent no handshake message: %w", errHandshake)
 	}
 	i, err := parseHello([]byte(values[0]))
 	if err != nil {

@@ -24,7 +24,7 @@ type knownPeers struct {
 // admit checks what a peer says of itself, and remembers it. It returns errCluster, errEpoch, errTwin or errMet.
 func (k *knownPeers) admit(i Identity) error {
 	if i.Cluster != k.self.Cluster {
-		return fmt.Errorf("broker %v belongs to cluster %v, but this broker belongs to %v: %w",
+		return fmt.Errorf("broker %v belongs to cluster %v, but this broker belongs to cluster %v: %w",
 			i.Node, i.Cluster, k.self.Cluster, errCluster)
 	}
 	if i == k.self { // it still looks for an earlier broker at an address that is its own by now
@@ -34,7 +34,7 @@ func (k *knownPeers) admit(i Identity) error {
 		return fmt.Errorf("the peer has the same id as this broker, %v: %w", i.Node, errTwin)
 	}
 	if i.Epoch != k.self.Epoch {
-		return fmt.Errorf("broker %v has catalog epoch %v, but this broker has %v: %w",
+		return fmt.Errorf("broker %v has catalog epoch %v, but this broker has catalog epoch %v: %w",
 			i.Node, i.Epoch, k.self.Epoch, errEpoch)
 	}
 	k.mu.Lock()
@@ -45,7 +45,7 @@ func (k *knownPeers) admit(i Identity) error {
 		return fmt.Errorf("cannot accept broker %v: the limit of %d known peers is reached: %w",
 			i.Node, mostKnownPeers, errCrowd)
 	case known && i.Incarnation < last.Incarnation:
-		return fmt.Errorf("broker %v connected as incarnation %d, but incarnation %d was already seen: %w",
+		return fmt.Errorf("broker %v connected as incarnation %d, but incarnation %d is newer and was already seen: %w",
 			i.Node, i.Incarnation, last.Incarnation, errTwin)
 	case known && i.Incarnation == last.Incarnation && i.Nonce != last.Nonce:
 		return fmt.Errorf("two brokers have the id %v and incarnation %d: %w", i.Node, i.Incarnation, errTwin)

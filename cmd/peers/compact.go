@@ -48,7 +48,8 @@ func compact(ctx context.Context, arguments []string, out io.Writer) error {
 	}
 	environment := bench.Observe(directory)
 	environment.Write(out)
-	fmt.Fprintf(out, "%d records of %d bytes over %d keys, in one partition\n", log.Records, log.RecordBytes, log.Keys)
+	fmt.Fprintf(out, "%d records of %d bytes with %d distinct keys, in one partition\n",
+		log.Records, log.RecordBytes, log.Keys)
 	var rows []compacted
 	// The cleaner has its default settings, except that it looks for work every 100 ms instead of
 	// every 15 s. Otherwise that wait would count against it.

@@ -55,7 +55,7 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 	results := flags.String("out", "", "directory for raw results and logs (default: a new temporary directory)")
 	seconds := flags.Float64("seconds", 8, "duration of each run")
 	rate := flags.Float64("rate", 20_000, "records per second for the latency runs")
-	rounds := flags.Int("rounds", 1, "number of rounds over all systems; medians are reported")
+	rounds := flags.Int("rounds", 1, "number of times to measure each system; medians are reported")
 	only := flags.String("only", "", "measure only Troupe and the systems whose name contains this text")
 	beside := flags.Bool("beside-kafka", false,
 		"start Kafka and run the given command instead of measuring; the word KAFKA in the command is replaced by "+
@@ -117,10 +117,10 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 // tell says what the figures mean.
 func tell(out io.Writer, directory string) error {
 	_, err := fmt.Fprintf(out, `
-OURS/THEIRS is Troupe's throughput divided by this row's, measured with the same client where possible.
+OURS/THEIRS is Troupe's throughput divided by the throughput in the row, measured with the same client where possible.
 Where the clients differ, the ratio also reflects the difference between the clients.
 PRODUCED/s and CONSUMED/s are max throughput. SERVER µs is the server's CPU time per record produced.
-Latency runs from the scheduled send time to the acknowledgement. Kafka's tool measures from the call to send, in
+Latency is measured from the scheduled send time to the acknowledgement. Kafka's tool measures from the call to send, in
 whole milliseconds, and its rates exclude the first five seconds of JVM warm-up.
 Consumers read the records just produced; Kafka's tools read them from one partition.
 Raw results: %s

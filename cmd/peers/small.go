@@ -72,7 +72,7 @@ func small(ctx context.Context, arguments []string, out io.Writer) (err error) {
 	flags.IntVar(&f.clients, "clients", 500, "number of connections, each with one record in flight")
 	flags.IntVar(&f.partitions, "partitions", 1000, "partition count of the large topic; the small topic has 6")
 	flags.IntVar(&f.bytes, "record-bytes", 100, "record value size in bytes")
-	flags.IntVar(&f.rounds, "rounds", 3, "number of rounds over all systems; medians are reported")
+	flags.IntVar(&f.rounds, "rounds", 3, "number of times to measure each system; medians are reported")
 	seconds := flags.Float64("seconds", 3, "duration of each measurement")
 	if err := flags.Parse(arguments); err != nil {
 		return err

@@ -133,16 +133,17 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().StringVar(&f.disk, "disk", diskTwin,
 		"log storage: twin (an in-memory model) or real (the production wal, on an in-memory file system)")
 	c.Flags().StringVar(&f.compaction, "compaction", "auto",
-		"which seeds have compacted topics: auto (a fifth), always or never; those seeds always use --disk real")
+		"when to use compacted topics: auto (1 seed in 5), always or never; compacted topics imply --disk real")
 	c.Flags().StringVar(&f.transactions, "transactions", "auto",
-		"which seeds have transactional clients: auto (a quarter), always or never")
+		"when to use transactional clients: auto (1 seed in 4), always or never")
 	c.Flags().BoolVar(&f.trace, "trace", false, "print a trace of events")
 	c.Flags().BoolVar(&f.checkDeterminism, "check-determinism", false, "run every seed twice, in two processes, and compare the hashes")
 	c.Flags().BoolVar(&f.failFast, "fail-fast", false, "stop at the first seed that violates an invariant")
 	c.Flags().BoolVar(&f.json, "json", false, "print reports as JSON, one per line")
 	c.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "number of worker processes")
 	c.Flags().StringVar(&f.study, "study", "",
-		"measurement to take across --seeds seeds; the only choice is failover (write downtime after a leader fails)")
+		"measurement to take, over the number of seeds set by --seeds; "+
+			"the only choice is failover (write downtime after a leader fails)")
 	c.Flags().BoolVar(&f.worker, workerFlag, false, "run the seeds read from standard input")
 	_ = c.Flags().MarkHidden(workerFlag)
 	c.Flags().Float64Var(&f.real, "real", 0,

@@ -39,11 +39,11 @@ simulated clock, network and disks, injects faults chosen by a seed, and checks 
 exactly the same run on any machine.
 
 If a run violates an invariant, the simulator shrinks the run: it removes the faults and client operations that
-are not needed to reproduce the violation. It then prints what remains and a command to replay it.
+are not needed to reproduce the violation. It then prints the reduced run and a command to replay it.
 
 Within a run, the faults of each kind are numbered from 1, and so are the operations of each client. --faults,
 --only and --operations disable everything they do not name. Disabling one event changes the events after it,
-so the numbers are valid only for the same command line.
+so the numbers in a run's output apply only to the command line that produced them.
 
 A scenario file defines a run. It lists the settings first, then one event per line. Each event starts with its
 time. No other faults are injected. After the last line, all faults are healed and the usual invariants are

@@ -87,11 +87,11 @@ func (s *session) createTopic(ctx context.Context, broker *client.Client, wanted
 func whyNotWritable(ctx context.Context, broker *client.Client, name string) string {
 	topic, err := broker.DescribeTopic(ctx, name)
 	if err != nil {
-		return "cannot check whether it is writable yet: " + oneLine(err)
+		return "cannot check whether the topic is writable yet: " + oneLine(err)
 	}
 	cluster, err := clusterAsTold(ctx, broker)
 	if err != nil {
-		return "cannot check whether it is writable yet: " + oneLine(err)
+		return "cannot check whether the topic is writable yet: " + oneLine(err)
 	}
 	return leaderlessText(topic, cluster)
 }

@@ -25,12 +25,12 @@ For a compacted topic, another table shows the state of compaction on each parti
   COMPACTED END      offset below which the log is compacted
   COMPACTED RECORDS  number of records that remain below that offset
   COMPACTED SIZE     size of those records on disk
-  LAST PASS          end and duration of the last compaction pass since the replica was opened
-  COMPACTION         idle, pending, running, waiting or off; followers are listed if they differ
+  LAST PASS          end time and duration of the last compaction pass since the replica was opened
+  COMPACTION         idle, pending, running, waiting or off; followers in a different state are also listed
 
-If transactions are open, another table shows the partitions that they hold back:
+If transactions are open, another table shows the partitions where they block read_committed consumers:
 
-  LAST STABLE OFFSET  offset at which consumers of committed records wait
+  LAST STABLE OFFSET  offset at which read_committed consumers wait
   HELD BY, NUMBER     transactional id and number of the oldest open transaction
 
 The number of records includes transaction markers and aborted records.`,

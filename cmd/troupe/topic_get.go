@@ -158,7 +158,8 @@ func severalPartitionsWarning(key string, found []client.Record) string {
 		others = append(others, strconv.Itoa(int(r.Partition)))
 	}
 	return fmt.Sprintf("warning: key %q is in %d partitions; using partition %d, which has the latest timestamp; "+
-		"to read another (%s), use --partition", key, len(found), found[0].Partition, strings.Join(others, ", "))
+		"use --partition to read one of the other partitions (%s)",
+		key, len(found), found[0].Partition, strings.Join(others, ", "))
 }
 
 // jsonLookup is the result of topic get. Its records have the form that consume prints.

@@ -28,8 +28,8 @@ With --partition, the command aborts the oldest open transaction of that partiti
 transaction that its coordinator has no record of, because __transactions has lost data. An orphan is aborted only
 in the given partition.
 
-A running producer may start its next transaction before the command arrives. To be sure which one you abort, pass
-the --number that "troupe transaction describe" or "troupe topic describe" shows.
+A running producer may start its next transaction before the command arrives. To avoid aborting the wrong one,
+pass the --number that "troupe transaction describe" or "troupe topic describe" shows.
 
 Do not abort the transaction of a Flink job that will resume from a checkpoint: its records would be lost.`,
 		Example: `  troupe transaction abort payments-1

@@ -17,10 +17,10 @@ func transactionDescribeCommand(s *session) *cobra.Command {
 		Use:   "describe ID",
 		Short: "Show the current or last transaction of a transactional id",
 		Long: `Show the current or last transaction of a transactional id. For an open transaction, the command lists
-its partitions; for one that is decided, those that still wait for a marker. A partition of __groups means that the
-transaction commits consumer offsets.
+its partitions. For a transaction that is being committed or aborted, it lists the partitions that still need a
+marker. If a partition of __groups is listed, the transaction includes consumer offsets.
 
-To find the transaction that holds a partition back, use "troupe topic describe".`,
+To find the transaction that blocks a partition's read_committed consumers, use "troupe topic describe".`,
 		Example:           "  troupe transaction describe payments-1",
 		Args:              oneTransactionalID,
 		ValidArgsFunction: s.openTransactionalIDs,

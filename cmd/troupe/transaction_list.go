@@ -21,10 +21,11 @@ func transactionListCommand(s *session) *cobra.Command {
 
   Empty                          the producer has not started a transaction
   Ongoing                        a transaction is open
-  PrepareCommit, PrepareAbort    it is decided, and its markers are being written
+  PrepareCommit, PrepareAbort    the outcome is decided, and the transaction markers are being written
   CompleteCommit, CompleteAbort  the last transaction has ended
 
-ENDED BY is producer, timeout, fenced (another producer took over the id) or operator.`,
+The ENDED BY column shows what ended the transaction: producer, timeout, fenced (another producer took over the id)
+or operator.`,
 		Example: `  troupe transaction list
   troupe transaction list --open --output json`,
 		Args: onlyVerbs,

@@ -43,8 +43,8 @@ func transactionNotices(ctx context.Context, broker *client.Client, level int64,
 			t.ID, t.State, millisText(t.Open), held, millisText(new(int64(t.Timeout)))))
 	}
 	if more := len(open) - maxTransactionNotices; more > 0 {
-		notices = append(notices, fmt.Sprintf("%d more have been open for over %v; run `troupe transaction list --open`",
-			more, longTransaction))
+		notices = append(notices, fmt.Sprintf("more transactions (%d) have been open for over %v; "+
+			"run `troupe transaction list --open`", more, longTransaction))
 	}
 	return notices
 }

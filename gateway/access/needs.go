@@ -48,12 +48,12 @@ func (d *Denied) Error() string {
 	case d.Revoked != nil:
 		return d.Revoked.Error()
 	case d.Gone:
-		return fmt.Sprintf("user %q was deleted after this client logged in; recreate it with `troupe user create`",
-			d.User)
+		return fmt.Sprintf("user %q was deleted after this client logged in; recreate the user with "+
+			"`troupe user create`", d.User)
 	case d.User == "" && d.Forbidden:
-		return fmt.Sprintf("an ACL denies unauthenticated clients %v permission on %s; find it with `troupe acl "+
-			"list` and remove it with `troupe --secret-file FILE acl remove` (if the broker generated its own "+
-			"secret, FILE is DATA_DIR/secret)", d.Operation, of)
+		return fmt.Sprintf("an ACL denies unauthenticated clients %v permission on %s; find the ACL with "+
+			"`troupe acl list` and remove it with `troupe --secret-file FILE acl remove` (if the broker generated "+
+			"its own secret, FILE is DATA_DIR/secret)", d.Operation, of)
 	case d.SomeTopic != 0: // the smaller right, which is nearly always what the client needs
 		return fmt.Sprintf("user %q has no %v permission on any topic; check `troupe acl list %s`, or ask an "+
 			"administrator to run `troupe acl allow %s %v topic:NAME`",

@@ -215,7 +215,7 @@ const maxReloads = 5
 // reloadForTombstones loads a partition again, or stops a first load that cannot keep up.
 func (l *changelog) reloadForTombstones(c *cursor) {
 	if c.missed++; c.missed > maxReloads && !l.complete {
-		l.stop(fmt.Errorf("%s: partition %d: %w, in %d consecutive attempts; "+
+		l.stop(fmt.Errorf("%s: partition %d: %w; this happened in %d consecutive attempts; "+
 			"raise the topic's delete.retention.ms above the time it takes to read the partition",
 			l.action, c.number, errTombstoneMissed, c.missed))
 	}

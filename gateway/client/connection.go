@@ -95,7 +95,7 @@ func dialConnection(ctx context.Context, s *settings, address string, p purpose,
 		if permanent(err) {
 			return nil, err
 		}
-		return nil, fmt.Errorf("handshake with the broker at %s: %w: %w", address, err, errNotSent)
+		return nil, fmt.Errorf("handshake with the broker at %s failed: %w: %w", address, err, errNotSent)
 	}
 	go c.write()
 	go func() {

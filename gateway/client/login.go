@@ -149,7 +149,7 @@ func bearable(message string) error {
 	_, count, _ := strings.Cut(message, ",i=")
 	count, _, _ = strings.Cut(count, ",")
 	if n, err := strconv.Atoi(count); err == nil && n > mostIterations {
-		return fmt.Errorf("the broker's iteration count %d exceeds the limit of %d", n, mostIterations)
+		return fmt.Errorf("the broker's SCRAM iteration count %d exceeds this client's limit of %d", n, mostIterations)
 	}
 	return nil
 }

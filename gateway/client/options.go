@@ -213,8 +213,8 @@ func (s *settings) check() error {
 	case !s.codec.Known():
 		return fmt.Errorf("%w: %w", ErrOption, batch.ErrCodec)
 	case s.bufferBytes < s.batchBytes:
-		return fmt.Errorf("buffer bytes (%d) must be at least batch bytes (%d): %w", s.bufferBytes, s.batchBytes,
-			ErrOption)
+		return fmt.Errorf("the buffer size (%d bytes) must be at least the batch size (%d bytes): %w",
+			s.bufferBytes, s.batchBytes, ErrOption)
 	case s.login != nil:
 		return s.login.prepare(s.mechanism)
 	}
