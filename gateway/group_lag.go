@@ -28,8 +28,8 @@ func (s *Session) groupLag(c call, req *protocol.GroupLagRequest, seen exchange.
 		c.replyWith(func() (protocol.Message, *protocol.Error) {
 			if n := report.rows(); n > protocol.MaxLagRows {
 				return nil, protocol.NewError(protocol.CodeInvalidRequest,
-					"GroupLag: the response would have %d rows (groups, topics and partitions), but the limit is %d; "+
-						"request fewer groups, or one topic", n, protocol.MaxLagRows)
+					"GroupLag: the response would have %d rows (one per group, topic and partition), but the limit "+
+						"is %d; request fewer groups, or one topic", n, protocol.MaxLagRows)
 			}
 			resp := report.Response()
 			resp.Err = s.readRefusal("the lag of some groups is unknown", report.Err())

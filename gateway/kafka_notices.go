@@ -50,8 +50,8 @@ func listenerNotices(state *catalog.State, name string) (all []string) {
 	}
 	main, listed := bestConnected(wanted)
 	if listed == 0 && len(wanted) > 1 {
-		return []string{clients + single + "the brokers listen on loopback on different machines, " +
-			"or all advertise the same address. " +
+		return []string{clients + single + "either the brokers run on different machines but listen only on " +
+			"loopback addresses, or they all advertise the same address. " +
 			"To advertise every broker, give each broker an address that clients can reach, using " +
 			bind + " or " + advertise +
 			". To keep single-address mode and hide this notice, use `--kafka-addressing single`"}

@@ -22,7 +22,7 @@ func TestKafkaNotices(t *testing.T) {
 		"no Kafka listeners":  {},
 		"upgraded":            {hosts: [3]string{"a", "b", "c"}, upgraded: true, want: "`--kafka-addressing per-broker`"},
 		"chosen":              {hosts: [3]string{"a", "b", "c"}, upgraded: true, mode: single},
-		"all on loopback":     {hosts: [3]string{lo, lo, lo}, mode: auto, want: "loopback on different machines"},
+		"all on loopback":     {hosts: [3]string{lo, lo, lo}, mode: auto, want: "different machines but listen only on loopback"},
 		"one on loopback":     {hosts: [3]string{"a", lo, "c"}, want: "broker 00000000000000b2 because it advertises 127.0.0.1:9092"},
 		"one without": {hosts: [3]string{"a", "b", ""}, want: "broker 00000000000000b3 because it does not " +
 			"have this listener; other brokers forward these clients' requests"},

@@ -238,7 +238,7 @@ func (c *connection) warnOfLoginRate() {
 	c.server.warnOf("login rate", func(clients int) {
 		c.server.log.Warn("connections rejected: too many failed logins from the same address",
 			"client", c.conn.RemoteAddr().String(), "listener", c.conn.LocalAddr().String(), "clients", clients,
-			"next", "search the log for `login failed` to find the users and addresses with a wrong password")
+			"next", "search the log for `login failed` to find the users and addresses that sent a wrong password")
 	})
 }
 

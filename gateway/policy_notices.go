@@ -29,7 +29,8 @@ func policyNotices(state *catalog.State) (all []string) {
 		}
 	}
 	if more > 0 {
-		all = append(all, fmt.Sprintf("confirm the cleanup.policy of %d more topics in the same way", more))
+		all = append(all, fmt.Sprintf("%d more topics report a compact cleanup.policy but are not compacted; set their "+
+			"cleanup.policy again with `troupe topic alter`", more))
 	}
 	return all
 }

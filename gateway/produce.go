@@ -111,8 +111,8 @@ func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *cata
 	}
 	if wanted.Batch == nil {
 		if r.TransactionalID != "" {
-			return nil, fmt.Errorf("a request with a transactional_id needs a batch, not records: %w",
-				partitions.ErrInvalidBatch)
+			return nil, fmt.Errorf("a request with a transactional_id must use the batch field, not the records "+
+				"field: %w", partitions.ErrInvalidBatch)
 		}
 		built, newest, err := build(&wanted.Records, admission)
 		if err == nil {
@@ -125,8 +125,8 @@ func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *cata
 		return nil, err
 	}
 	if header.Transactional() != (r.TransactionalID != "") {
-		return nil, fmt.Errorf("a batch must be transactional if and only if the request has a transactional_id: %w",
-			partitions.ErrInvalidBatch)
+		return nil, fmt.Errorf("a transactional batch needs a transactional_id in the request, and a non-transactional "+
+			"batch must be sent without one: %w", partitions.ErrInvalidBatch)
 	}
 	if header.Idempotent() && r.Acks != protocol.AcksQuorum {
 		return nil, protocol.NewError(protocol.CodeInvalidRequest,
@@ -165,7 +165,7 @@ func build(records *protocol.Records, admission *exchange.Admission) (built []by
 		newest = max(newest, rec.Timestamp)
 		builder.Append(rec.Timestamp, rec.Key, rec.Value, headers)
 		if builder.Size() > limits.Bytes {
-			return nil, 0, admission.TooLarge(fmt.Sprintf("batch is already %d bytes with only %d of its %d records",
+			return nil, 0, admission.TooLarge(fmt.Sprintf("batch reached %d bytes after the first %d of its %d records",
 				builder.Size(), builder.Count(), records.Len()))
 		}
 	}

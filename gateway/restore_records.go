@@ -86,7 +86,7 @@ func (s *Session) restoredRange(r *protocol.RestoreRecordsRequest, level id.Leve
 			return nil, fmt.Errorf("batch after offset %d: %w", at, err)
 		}
 		if h.Compacted() && level < catalog.Compaction {
-			return nil, fmt.Errorf("the batch at offset %d is compacted, which needs feature level %d, but the "+
+			return nil, fmt.Errorf("the batch at offset %d is compacted; restoring it needs feature level %d, but the "+
 				"cluster is at level %d: %w", h.BaseOffset, catalog.Compaction, level, partitions.ErrInvalidBatch)
 		}
 		if h.BaseOffset < at || h.NextOffset() <= h.BaseOffset || h.NextOffset() > r.Next {

@@ -74,7 +74,8 @@ var initTransactionsAPI = api{
 func (s *Session) initTransactions(c call, req *protocol.InitTransactionsRequest, seen exchange.CatalogView) {
 	if (req.Producer < 0) != (req.Epoch < 0) {
 		c.refuse(protocol.NewError(protocol.CodeInvalidRequest,
-			"%v: invalid producer %d with epoch %d: both or neither must be -1", c.api, req.Producer, req.Epoch))
+			"%v: invalid producer %d with epoch %d: if one of them is -1, the other must also be -1",
+			c.api, req.Producer, req.Epoch))
 		return
 	}
 	q := &transactions.Init{

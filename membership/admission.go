@@ -19,10 +19,10 @@ func (a admission) cluster(heard Member) error {
 		return nil
 	}
 	if a.superseded(heard) {
-		return fmt.Errorf("the catalog was recovered without this broker (this broker has catalog epoch %v, but "+
-			"epoch %v is in use on broker %v at %s): %w. To rejoin, run `troupe cluster adopt` with --epoch %v on "+
-			"this broker's data directory. If the recovery was a mistake, shut down the recovered broker permanently "+
-			"instead",
+		return fmt.Errorf("the catalog was recovered without this broker, which still has catalog epoch %v; the "+
+			"recovered catalog has epoch %v (reported by broker %v at %s): %w. To rejoin, run `troupe cluster adopt` "+
+			"with --epoch %v on this broker's data directory. If the recovery was a mistake, do not rejoin; instead, "+
+			"permanently shut down the broker on which the catalog was recovered",
 			a.self.Epoch, heard.Epoch, heard.Node, heard.Gossip, ErrEpoch, heard.Epoch)
 	}
 	return fmt.Errorf("broker %v at %s has catalog epoch %v, but this broker has catalog epoch %v: %w; "+
@@ -48,7 +48,8 @@ func (a admission) start(heard Member) error {
 		return nil // it restarted before its death was noticed
 	}
 	if err := a.known.Admits(heard.Node, heard.Incarnation, heard.Nonce); err != nil {
-		return fmt.Errorf("%s claims the id of the broker at %s: %w", heard.Gossip, known.Gossip, err)
+		return fmt.Errorf("the process at %s uses the same broker id as the broker at %s: %w",
+			heard.Gossip, known.Gossip, err)
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (b bootstrap) decide() (create bool, waiting string) {
 	}
 	switch {
 	case found[b.self] == "" && len(missing) == 0:
-		return false, fmt.Sprintf("--join lists %d brokers, but not this one", len(b.listed))
+		return false, fmt.Sprintf("--join lists %d brokers, but must also list this broker", len(b.listed))
 	case len(missing) > 0:
 		return false, fmt.Sprintf("found %d of %d brokers; waiting for %s",
 			len(found), len(b.listed), strings.Join(missing, ", "))

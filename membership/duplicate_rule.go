@@ -27,8 +27,8 @@ func (r duplicateRule) problem(self, heard Member) (p Problem, found bool) {
 			"incarnation %d, but has now started as incarnation %d: %w",
 			heard.Node, heard.Incarnation, self.Incarnation, ErrTwin)}, true
 	case same && r.yields(self, heard), !same && !later && r.lasting:
-		return Problem{Member: heard, Stop: true, Err: fmt.Errorf("broker %v is running at %s as incarnation %d, and "+
-			"here as incarnation %d: %w",
+		return Problem{Member: heard, Stop: true, Err: fmt.Errorf("broker %v is running twice: at %s as "+
+			"incarnation %d, and here as incarnation %d: %w",
 			heard.Node, heard.Gossip, heard.Incarnation, self.Incarnation, ErrTwin)}, true
 	case same:
 		return Problem{Member: heard, Err: fmt.Errorf("broker %v was started twice, here and at %s, with the same "+

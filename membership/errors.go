@@ -64,8 +64,8 @@ func (p Problem) Next() string {
 		return "find out which process on the remote host is opening the connections; a broker needs only a few " +
 			"connections"
 	case errors.Is(p.Err, ErrTwin), errors.Is(p.Err, ErrContested):
-		return "this problem clears once the previous incarnation is detected as down. If the data directory was " +
-			"copied, run the broker on its most recent directory only, and do not delete either directory"
+		return "this problem clears once the broker's previous process is detected as down. If the data directory " +
+			"was copied, run the broker on its most recent directory only, and do not delete either directory"
 	case errors.Is(p.Err, ErrNewer):
 		return "upgrade this broker"
 	}

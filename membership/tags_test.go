@@ -157,7 +157,7 @@ func TestBootstrapDecision(t *testing.T) {
 		"one has a cluster":       {1, list, []Member{one, two, member}, false, "joining that cluster"},
 		"one too many":            {1, list, []Member{one, two, three, at(4, "10.0.0.4:1")}, false, "10.0.0.4:1 is also waiting"},
 		"a lower one too many":    {2, list[1:], []Member{one, two, three}, false, "10.0.0.1:1 is also waiting"},
-		"self is not listed":      {1, list[1:], []Member{one, two, three}, false, "not this one"},
+		"self is not listed":      {1, list[1:], []Member{one, two, three}, false, "must also list this broker"},
 		"one is listed twice":     {1, append(list[:2:2], list[0]), []Member{one, two, three}, false, "a and a are the same broker"},
 		"a cluster of one's own":  {1, list[:1], []Member{one}, true, ""},
 		"nobody is to be seen":    {1, list, nil, false, "0 of 3"},

@@ -83,8 +83,8 @@ func (v *View) Admits(node id.Node, incarnation, nonce uint64) error {
 		return fmt.Errorf("broker %v has incarnation %d, but incarnation %d was already seen: %w",
 			node, incarnation, known.Incarnation, ErrTwin)
 	case known.Alive:
-		return fmt.Errorf("broker %v has started as incarnation %d, but its incarnation %d is still running: %w",
-			node, incarnation, known.Incarnation, ErrContested)
+		return fmt.Errorf("broker %v has started as incarnation %d, but is still running as the earlier "+
+			"incarnation %d: %w", node, incarnation, known.Incarnation, ErrContested)
 	}
 	return nil
 }

@@ -129,8 +129,8 @@ func (r *Replica) serving() error {
 	case r.role != RoleLeader:
 		return fmt.Errorf("replica %d is a %v: %w", r.options.Replica, r.role, r.notLeader())
 	case !r.ready:
-		return fmt.Errorf("the new leader (term %d) is not ready: it has not applied its first entry yet: %w",
-			r.term, ErrNotReady)
+		return fmt.Errorf("the new leader (leader epoch %d) is not ready: it has not applied its first log entry "+
+			"yet: %w", r.term, ErrNotReady)
 	}
 	return nil
 }

@@ -198,7 +198,7 @@ func (r *Replica) SaveCheckpoint() {
 // CheckpointSaved tells that the checkpoint at index is durable.
 func (r *Replica) CheckpointSaved(index id.Index) {
 	if index != r.checkpoint.pending {
-		panic(&InvariantError{"the checkpoint that was saved must have the index of the checkpoint that was requested",
+		panic(&InvariantError{"the saved checkpoint must have the same index as the requested checkpoint",
 			index,
 			r.checkpoint.pending})
 	}

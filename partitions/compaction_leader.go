@@ -219,8 +219,8 @@ func (r *Replica) plan(now Moment, agreed bool) {
 		l.requests = nil
 		return
 	case s.MinLag > 0 && !agreed:
-		r.answerCompact(l.requests, fmt.Errorf("cannot apply min.compaction.lag.ms until the brokers' clocks "+
-			"are known to agree: %w", ErrNotReady))
+		r.answerCompact(l.requests, fmt.Errorf("cannot apply min.compaction.lag.ms until it is confirmed that the "+
+			"brokers' clocks agree: %w", ErrNotReady))
 		l.requests = nil
 		return
 	case len(l.requests) == 0 && (r.outdated() || now.Elapsed < l.holdUntil):

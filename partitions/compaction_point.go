@@ -42,7 +42,7 @@ func ParseCompactionPoint(b []byte) (CompactionPoint, error) {
 	d := decoder{rest: b}
 	p := d.compactionPoint()
 	if d.short || len(d.rest) > 0 {
-		return CompactionPoint{}, fmt.Errorf("invalid compaction point of %d bytes: %w", len(b), ErrMalformed)
+		return CompactionPoint{}, fmt.Errorf("cannot decode the compaction point (%d bytes): %w", len(b), ErrMalformed)
 	}
 	return p, nil
 }

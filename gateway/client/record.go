@@ -63,8 +63,8 @@ func (c *Client) refuse(r *Record) *protocol.Error {
 	switch {
 	case size > c.settings.recordLimit():
 		return protocol.NewError(protocol.CodeBatchTooLarge,
-			"record is %d bytes, which exceeds the client's buffer of %d bytes; raise it with WithBufferBytes", size,
-			c.settings.recordLimit())
+			"record is %d bytes, which exceeds the client's buffer of %d bytes; raise the buffer size with "+
+				"WithBufferBytes", size, c.settings.recordLimit())
 	case len(r.Headers) > headers:
 		return protocol.NewError(protocol.CodeBatchTooLarge, "record has %d headers, which exceeds the limit of %d",
 			len(r.Headers), headers)

@@ -122,7 +122,7 @@ func (s *txSession) prepare(ctx context.Context) error {
 	}
 	if s.decision != nil {
 		if err := s.sendDecision(ctx); s.decision != nil {
-			return explain("end the previous transaction of "+s.id, err)
+			return explain("ending the previous transaction of transactional id "+s.id, err)
 		}
 	}
 	if !s.confirmed.IsZero() && time.Since(s.confirmed) < maxSessionIdle {

@@ -33,8 +33,9 @@ func whyNotCompacted(t *catalog.Topic) string {
 	case t.Compacted():
 		return "compaction is suspended until the topic's restore from a backup is confirmed"
 	case t.LegacyPolicy && strings.Contains(policy, "compact"):
-		return fmt.Sprintf("an older Troupe version stored this topic's cleanup.policy ambiguously: it could mean "+
-			"either compact or keep every record; to allow compaction, confirm the policy with "+enable, t.Name, policy)
+		return fmt.Sprintf("this topic's cleanup.policy was stored by an older Troupe version, which used the same "+
+			"value for compacted topics and for topics that keep every record; to allow compaction, confirm the "+
+			"policy with "+enable, t.Name, policy)
 	}
 	return fmt.Sprintf("cleanup.policy does not include compact; to keep only the newest record of each key, run "+
 		enable, t.Name, "compact")

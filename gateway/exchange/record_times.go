@@ -27,7 +27,7 @@ type TimesError struct {
 func (e *TimesError) Error() string {
 	all := ""
 	if n := len(e.Records); n > 1 {
-		all = fmt.Sprintf(" (%d records are out of range)", n)
+		all = fmt.Sprintf(" (in total, %d timestamps in the batch are out of range)", n)
 	}
 	direction, setting, limit := "ahead of", "after", e.Latest-e.Now
 	if e.First < e.Now {

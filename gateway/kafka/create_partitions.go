@@ -80,8 +80,8 @@ func (s *Session) placeAdded(t *catalog.Topic, more int32, assignment []kmsg.Cre
 		return placements, placements != nil, nil
 	}
 	if len(assignment) != int(more) {
-		return nil, false, fmt.Errorf("got %d replica lists for %d new partitions: must be one per partition: %w",
-			len(assignment), more, catalog.ErrInvalidAssignment)
+		return nil, false, fmt.Errorf("the request has %d replica lists for %d new partitions, but needs exactly one "+
+			"list per new partition: %w", len(assignment), more, catalog.ErrInvalidAssignment)
 	}
 	lists := make([][]int32, more)
 	for i, a := range assignment {

@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/transactions"
 )
 
-var errCommitMarker = fmt.Errorf("only a transaction's coordinator can commit it: %w", errInvalidRequest)
+var errCommitMarker = fmt.Errorf("only the transaction coordinator can commit a transaction: %w", errInvalidRequest)
 
 // abortRequest asks to abort the transaction that a producer has open in a partition.
 type abortRequest struct {

@@ -199,7 +199,7 @@ var kinds = []ErrorKind{
 	{CodeDiskFull, "DISK_FULL", true, NotDone,
 		"The broker's free disk space is below the disk reserve. Reads still work.", detailsNone},
 	{CodeStaleLeader, "STALE_LEADER", true, NotDone,
-		"The broker forwarded the request, and the response came from a former leader. The broker discarded that " +
+		"The broker forwarded the request to a broker that is no longer the leader, and discarded the " +
 			"response because it may be out of date.", detailsNone},
 
 	{CodeOffsetOutOfRange, "OFFSET_OUT_OF_RANGE", false, NotDone,
@@ -214,15 +214,15 @@ var kinds = []ErrorKind{
 	{CodeOutOfOrderSequence, "OUT_OF_ORDER_SEQUENCE", false, NotDone,
 		"An earlier batch from this producer is missing.", detailsNone},
 	{CodeUnknownProducer, "UNKNOWN_PRODUCER", false, NotDone,
-		"The partition has no state for this producer, and the batch is not the producer's first.", detailsNone},
+		"The partition has no state for this producer, and this is not the producer's first batch.", detailsNone},
 	{CodeFencedProducer, "FENCED_PRODUCER", false, NotDone,
-		"The producer's epoch is out of date: another producer has taken over, or its transaction was aborted by a " +
-			"timeout or an administrator.", detailsNone},
+		"The producer's epoch is out of date: another producer has taken over, or this producer's transaction " +
+			"timed out or was aborted by an administrator.", detailsNone},
 	{CodeInvalidBatch, "INVALID_BATCH", false, NotDone,
 		"The batch is malformed or fails its checksum, a record's timestamp is too far from the broker's clock, or a " +
 			"record for a compacted topic has no key. If a timestamp is too far in the future, the details give the " +
 			"record's position and the maximum allowed timestamp. If a key is missing, missing_key is true. Remove " +
-			"such records and resend the batch.", detailsRecords},
+			"the rejected records and resend the batch.", detailsRecords},
 	{CodeBatchTooLarge, "BATCH_TOO_LARGE", false, NotDone,
 		"The batch exceeds the topic's max.message.bytes or one of these limits in the Hello response: " +
 			"batch_bytes, batch_records, batch_headers, record_headers, decompressed_bytes.", detailsNone},
@@ -230,7 +230,7 @@ var kinds = []ErrorKind{
 	{CodeUnknownBroker, "UNKNOWN_BROKER", false, NotDone,
 		"The cluster has no broker with this id, or the broker has been decommissioned.", detailsNone},
 	{CodeBrokerInUse, "BROKER_IN_USE", false, NotDone,
-		"The broker still has replicas, or too few brokers would remain without it.", detailsNone},
+		"The broker still has replicas, or removing it would leave too few brokers.", detailsNone},
 	{CodeMoveUnderWay, "MOVE_UNDER_WAY", false, NotDone,
 		"A reassignment of the partition is in progress. Wait for it to finish, or cancel it by assigning the " +
 			"original brokers.", detailsNone},
@@ -305,9 +305,10 @@ var kinds = []ErrorKind{
 	{CodeInvalidTransactionTimeout, "INVALID_TRANSACTION_TIMEOUT", false, NotDone,
 		"The transaction timeout is out of range. The message gives the range.", detailsNone},
 	{CodeTransactionState, "INVALID_TRANSACTION_STATE", false, NotDone,
-		"The request needs an open transaction, but there is none or it has ended differently.", detailsNone},
+		"The request needs an open transaction, but there is none, or the transaction has already ended with " +
+			"the opposite outcome (commit or abort).", detailsNone},
 	{CodeTransactionBusy, "TRANSACTION_BUSY", true, NotDone,
-		"The previous transaction of the transactional id is still ending.", detailsNone},
+		"The previous transaction with this transactional id is still being committed or aborted.", detailsNone},
 	{CodeProducerMismatch, "PRODUCER_MISMATCH", false, NotDone,
 		"The producer id does not belong to the transactional id.", detailsNone},
 	{CodeTooManyTransactions, "TOO_MANY_TRANSACTIONS", false, NotDone,

@@ -48,7 +48,7 @@ type NewestError struct {
 
 // Error names both times.
 func (e *NewestError) Error() string {
-	return fmt.Sprintf("the newest record has timestamp %d, but the batch header has %d: %v",
+	return fmt.Sprintf("the newest record has timestamp %d, but the batch header's max timestamp is %d: %v",
 		e.Newest, e.Header, ErrMalformed)
 }
 

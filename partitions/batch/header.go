@@ -148,7 +148,7 @@ func Verify(b []byte) (Header, error) {
 		return Header{}, err
 	}
 	if crc := checksum(b[:h.Size()]); crc != h.CRC {
-		return Header{}, fmt.Errorf("batch at offset %d: the CRC is %08x, but the header has %08x: %w",
+		return Header{}, fmt.Errorf("batch at offset %d: the computed CRC is %08x, but the header has %08x: %w",
 			h.BaseOffset, crc, h.CRC, ErrChecksum)
 	}
 	return h, nil

@@ -61,8 +61,8 @@ func (c AddPartitions) apply(next *State) (Result, error) {
 		return Result{}, fmt.Errorf("topic %q: %w", t.Name, err)
 	}
 	if len(c.Placements) != int(more) { // somebody else added some meanwhile
-		return Result{}, fmt.Errorf("topic %q changed during the request: it now needs %d new partitions to reach a "+
-			"total of %d, but the request has replica assignments for %d; try again: %w",
+		return Result{}, fmt.Errorf("topic %q changed during the request: it now needs %d more partitions to have %d "+
+			"in total, but the request has replica assignments for %d new partitions; try again: %w",
 			t.Name, more, c.Partitions, len(c.Placements), partitions.ErrNotReady)
 	}
 	if err := next.placeable(t.Name, len(t.Partitions), c.Placements, t.Replicas(), c.Pinned); err != nil {

@@ -105,8 +105,8 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 	case c.Scope == ScopeCluster:
 		err = checkClusterSettings(settings)
 	case stored == nil && settings != nil && s.configured(c.Scope).Len() >= MaxConfigured:
-		err = fmt.Errorf("the limit of %d brokers or groups with individual settings is reached; remove the settings "+
-			"of one of them first: %w",
+		err = fmt.Errorf("at most %d brokers or groups can have individual settings; remove the settings "+
+			"of another broker or group first: %w",
 			MaxConfigured, ErrInvalidSetting)
 	case c.Scope == ScopeGroup:
 		err = checkGroupSettings(settings)

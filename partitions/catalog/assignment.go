@@ -182,8 +182,8 @@ func (c Assign) apply(next *State) (Result, error) {
 // check tells what is wrong with the command itself, given what it would change.
 func (c Assign) check(s *State, a Assignment) error {
 	if c.If != AnyVersion && c.If != a.Version {
-		return fmt.Errorf("the assignment has changed: its version is %d, not %d; check it and try again: %w",
-			a.Version, c.If, ErrAssignmentChanged)
+		return fmt.Errorf("the assignment has changed: its version is %d, but the request expects %d; check the "+
+			"current assignment and try again: %w", a.Version, c.If, ErrAssignmentChanged)
 	}
 	if err := s.takes(c.Nodes, a.All(), ErrInvalidAssignment, c.Pinned); err != nil {
 		return err
@@ -245,8 +245,8 @@ func (c Moved) apply(next *State) (Result, error) {
 	}
 	t := next.Topics.At(c.Partition.Topic)
 	if c.Version != a.Version {
-		return Result{Topic: t}, fmt.Errorf("partition %v: the assignment has changed: its version is %d, not %d: %w",
-			c.Partition, a.Version, c.Version, ErrAssignmentChanged)
+		return Result{Topic: t}, fmt.Errorf("partition %v: the assignment has changed: its version is %d, but the "+
+			"request expects %d: %w", c.Partition, a.Version, c.Version, ErrAssignmentChanged)
 	}
 	to := a
 	to.Leaving, to.Ruined = nil, nil

@@ -23,10 +23,11 @@ const (
 // groupTable holds Kafka's group settings. Kafka's operators can widen the ranges of timeouts and
 // intervals with static settings; here the wide ranges always apply.
 var groupTable = newTable([]Setting{
-	sessionTimeout("consumer", "time without a heartbeat after which a member with group.protocol=consumer is removed").common(),
+	sessionTimeout("consumer",
+		"a member with group.protocol=consumer is removed after this time without a heartbeat").common(),
 	heartbeatInterval("consumer", "heartbeat interval of members with group.protocol=consumer").common(),
-	assignmentInterval("consumer", "min time between two computations of the group's partition assignment; the "+
-		"default value is not enforced"),
+	assignmentInterval("consumer", "min time between two computations of the group's partition assignment; "+
+		"applies only if it is set explicitly"),
 
 	sessionTimeout("share", untilShareGroups),
 	heartbeatInterval("share", untilShareGroups),

@@ -76,8 +76,9 @@ func (c Recover) apply(next *State) (Result, error) {
 	a, _ := next.Assignment(c.Partition)
 	t, whole := next.Topics.At(c.Partition.Topic), a.Whole()
 	if c.If != a.Version {
-		return Result{Topic: t}, fmt.Errorf("partition %v: the assignment has changed: its version is %d, not %d; "+
-			"check it and try again: %w", c.Partition, a.Version, c.If, ErrAssignmentChanged)
+		return Result{Topic: t}, fmt.Errorf("partition %v: the assignment has changed: its version is %d, but the "+
+			"request expects %d; check the current assignment and try again: %w",
+			c.Partition, a.Version, c.If, ErrAssignmentChanged)
 	}
 	at := slices.IndexFunc(whole, func(p partitions.Placed) bool { return p.Replica == c.Survivor })
 	if at < 0 {

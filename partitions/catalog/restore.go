@@ -127,7 +127,9 @@ type RestoreUser PutCredentials
 func (c RestoreUser) Validate() error { return PutCredentials(c).Validate() }
 
 // String implements SecurityCommand.
-func (c RestoreUser) String() string { return fmt.Sprintf("restore user %q unless it exists", c.User) }
+func (c RestoreUser) String() string {
+	return fmt.Sprintf("user %q restored, unless it already existed", c.User)
+}
 
 func (c RestoreUser) change(s *Security, at id.Offset) (*Security, error) {
 	if s.Users.At(c.User) != nil {

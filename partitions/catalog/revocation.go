@@ -75,7 +75,7 @@ func (r Revocation) validateKey() error {
 		return invalidRevocation("the serial number has %d digits: must be at most %d", len(r.Serial), MaxSerialDigits)
 	case len(r.Serial)%2 != 0 || strings.Trim(r.Serial, "0123456789ABCDEF") != "" ||
 		len(r.Serial) > 2 && strings.HasPrefix(r.Serial, "00"):
-		return invalidRevocation("invalid serial number %q: must be upper-case hex in whole bytes, "+
+		return invalidRevocation("invalid serial number %q: must be upper-case hex with an even number of digits, "+
 			"without leading zero bytes", r.Serial)
 	case len(r.Issuer) > MaxNameBytes || !utf8.ValidString(r.Issuer):
 		return invalidRevocation("the certificate issuer must be at most %d bytes of UTF-8", MaxNameBytes)

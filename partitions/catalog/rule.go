@@ -162,7 +162,8 @@ func (r Rule) Validate() error {
 	case !named:
 		return refuse("invalid ACL principal %q: must start with %q", r.Principal, UserPrincipal)
 	case user == Operator:
-		return refuse("invalid ACL principal %q: ACLs do not apply to the operator, which has all permissions",
+		return refuse("invalid ACL principal %q: ACLs do not apply to the operator (a client that has the cluster "+
+			"secret), which has all permissions",
 			r.Principal)
 	case user != "*" && ValidUser(user) != nil:
 		return refuse("invalid ACL principal %q: %v", r.Principal, ValidUser(user))

@@ -128,7 +128,7 @@ func (c PutCredentials) String() string {
 	for i, one := range c.Credentials {
 		mechanisms[i] = one.Mechanism
 	}
-	return fmt.Sprintf("credentials of user %q set for %v", c.User, mechanisms)
+	return fmt.Sprintf("credentials of user %q set for mechanisms %v", c.User, mechanisms)
 }
 
 func (c PutCredentials) change(s *Security, at id.Offset) (*Security, error) {
@@ -167,7 +167,7 @@ func (c DeleteCredentials) String() string {
 	if len(c.Mechanisms) == 0 {
 		return fmt.Sprintf("user %q deleted", c.User)
 	}
-	return fmt.Sprintf("credentials of user %q deleted for %v", c.User, c.Mechanisms)
+	return fmt.Sprintf("credentials of user %q deleted for mechanisms %v", c.User, c.Mechanisms)
 }
 
 func (c DeleteCredentials) change(s *Security, _ id.Offset) (*Security, error) {

@@ -99,7 +99,7 @@ var activeTopicSettings = []Setting{
 	},
 	integer(MinInsyncReplicas, "count", 1, 1, math.MaxInt32,
 		"min replicas that must store a batch before an acks=all write succeeds; Troupe always waits for a majority, "+
-			"so a lower value has no effect and a higher value is rejected").
+			"so a value below the majority has no effect and a value above it is rejected").
 		from(MinInsyncReplicas),
 	{
 		Name: replicas, Type: TypeInt, Unit: "count", Range: "1, 3 or 5",
@@ -129,11 +129,11 @@ var compactionSettings = []Setting{
 	long(maxCompactionLag, "ms", math.MaxInt64, 1,
 		"age at which a record is compacted even if min.cleanable.dirty.ratio is not reached").
 		from("log.cleaner." + maxCompactionLag),
-	long(minCompactionLag, "ms", 0, 0, "age below which a record is never compacted").
+	long(minCompactionLag, "ms", 0, 0, "min age that a record must reach before it can be compacted").
 		from("log.cleaner." + minCompactionLag),
 	{
 		Name: dirtyRatio, Type: TypeDouble, Unit: "ratio", Range: "0 to 1", Default: "0.5",
-		Description: "share of a partition's bytes that must be eligible for compaction before a pass starts",
+		Description: "fraction of a partition's bytes that must be eligible for compaction before compaction starts",
 		Synonym:     "log.cleaner.min.cleanable.ratio", max: 1, since: KafkaParity,
 	},
 	{
@@ -145,7 +145,7 @@ var compactionSettings = []Setting{
 	},
 	{
 		Name: segmentMillis, Unit: "ms", Range: "1 or more, such as 1h", Default: strconv.Itoa(7 * day),
-		Description: "age at which a record becomes eligible for compaction; values above 5 minutes act as 5 " +
+		Description: "age at which a record becomes eligible for compaction; values above 5 minutes are treated as 5 " +
 			"minutes; no effect on retention",
 		Synonym: "log.roll.ms", Common: true, min: 1, max: math.MaxInt64, since: Retention,
 		released: &releasedRange{min: 60_000, max: math.MaxInt64},

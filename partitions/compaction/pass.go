@@ -299,7 +299,8 @@ func (p *Pass) finish() error {
 		got.records, got.sum = got.records+s.Records, got.sum+s.Sum
 	}
 	if want := p.survivors.tally; got != want {
-		return fmt.Errorf("%d records with checksum %016x, expected %d with checksum %016x: %w",
+		return fmt.Errorf("the compacted segments have %d records with checksum %016x, but should have %d records "+
+			"with checksum %016x: %w",
 			got.records, got.sum, want.records, want.sum, ErrMismatch)
 	}
 	if err := p.result.Check(); err != nil {
