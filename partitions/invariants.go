@@ -19,7 +19,7 @@ func (r *Replica) Check() {
 	holds(!r.ready || r.role == RoleLeader, "only the leader may be ready to serve requests", r.role, RoleLeader)
 	for _, f := range r.parked {
 		end := r.readEnd(f.Isolation)
-		holds(f.Offset >= end, "a waiting fetch must have nothing to read", f.Offset, end)
+		holds(f.Offset >= end, "a fetch must wait only if no records are available for it", f.Offset, end)
 	}
 	holds(r.trimming.base == nil || r.log.first == r.trimming.base.Index+1, "the log must start directly after its base checkpoint", r.log.first, r.trimming.base)
 	sequence := r.writes.persisted

@@ -32,7 +32,7 @@ func (s *Search) Find(log Log, lend func(func(*batch.Decompressor))) (at id.Offs
 			return 0, 0, false, err
 		}
 		if len(batches) == 0 {
-			panic(&InvariantError{"the batch that a timestamp lookup found must be readable", base, s.Until})
+			panic(&InvariantError{"a batch found by a timestamp lookup must be readable", base, s.Until})
 		}
 		lend(func(d *batch.Decompressor) { at, stamp, found, err = s.within(batches[0], d) })
 		if err != nil || found {

@@ -31,7 +31,8 @@ func Survivor(there []Status, from id.Node) (Status, error) {
 				"problem, or stop the broker so that the recovery can proceed without its replica: %w",
 				s.Node, s.Replica, s.Problem, ErrNotRecoverable)
 		case s.Role == RoleLeader && s.Ready:
-			return Status{}, fmt.Errorf("the partition has a leader, on broker %v: %w", s.Node, ErrNotRecoverable)
+			return Status{}, fmt.Errorf("the partition has a leader, on broker %v, and needs no recovery: %w",
+				s.Node, ErrNotRecoverable)
 		}
 		able = append(able, s)
 	}

@@ -35,7 +35,8 @@ func ParseBegin(payload []byte) (Begin, error) {
 	d := decoder{rest: payload}
 	b := d.begin()
 	if d.short || len(d.rest) > 0 || b.ID == "" {
-		return Begin{}, fmt.Errorf("invalid transaction begin of %d bytes: %w", len(payload), ErrMalformed)
+		return Begin{}, fmt.Errorf("invalid entry for the start of a transaction (%d bytes): %w",
+			len(payload), ErrMalformed)
 	}
 	return b, nil
 }

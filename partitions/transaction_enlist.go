@@ -111,8 +111,8 @@ func (r *Replica) hold(e *enlistment, p *Produce) error {
 	case p.Transaction.ID == "":
 		return errPlainBatch(e.Producer)
 	case len(e.held) >= maxHeldBatches || t.bytes > 0 && t.bytes+len(p.Batch) > r.limits.UncommittedBytes:
-		return fmt.Errorf("%d batches of producer %d, and %d bytes in total, are waiting for transaction "+
-			"coordinators: %w", len(e.held), e.Producer, t.bytes, ErrThrottled)
+		return fmt.Errorf("too much data is waiting for transaction coordinators (%d batches from producer %d, "+
+			"%d bytes from all producers): %w", len(e.held), e.Producer, t.bytes, ErrThrottled)
 	}
 	held := *p
 	held.Batch = bytes.Clone(p.Batch)

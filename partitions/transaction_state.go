@@ -223,7 +223,8 @@ func (t *transactionTable) check(next id.Offset) {
 		panic(&InvariantError{"a producer must have at most one open transaction", len(t.open), len(t.byProducer)})
 	}
 	if t.readable > next || !t.used && t.readable != next {
-		panic(&InvariantError{"only transactions may keep the readable end below the next offset", t.readable, next})
+		panic(&InvariantError{"the readable end must equal the next offset, or be lower because of transactions",
+			t.readable, next})
 	}
 	previous := &TransactionProgress{}
 	for _, o := range t.open {

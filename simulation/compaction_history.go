@@ -176,7 +176,8 @@ func (c *compactionChecker) commanded(e *partitions.Entry) {
 func (c *compactionChecker) proposed(p id.Partition, e *partitions.Entry, before id.Term) {
 	h, key := c.history(p), entryKey{e.Index, e.Term}
 	if h == nil && e.Type == partitions.EntryCompaction {
-		c.world.violate(oracle.NewViolation("compacted-unasked", "%v has no keys, but got a compaction point", p))
+		c.world.violate(oracle.NewViolation("compacted-unasked",
+			"%v has no records with keys, but a compaction point was proposed for it", p))
 	}
 	if h == nil || e.Index <= h.index {
 		return
@@ -362,7 +363,7 @@ func (c *compactionChecker) checkPurge(h *keyedHistory, purged id.Offset, point 
 	if settled.youngerThan(h.asked.deleteRetention, point) {
 		return oracle.NewViolation("purged-early",
 			"%v has delete.retention.ms=%d, but entry %d purges tombstones below offset %d only %v after entry %d "+
-				"settled them",
+				"started their retention period",
 			h.partition, h.asked.deleteRetention.Milliseconds(), point.Index, purged, point.at-settled.at, settled.Index)
 	}
 	if point.at-settled.at < h.asked.deleteRetention && len(c.world.wrongClocks) > 0 {
@@ -392,8 +393,8 @@ func (c *compactionChecker) fetching(p id.Partition, from id.Offset) func(*parti
 				}
 				if successor := h.origins[h.below(r.Offset)].successor; successor < point.Settled {
 					c.world.violate(oracle.NewViolation("superseded-read",
-						"the leader of %v in term %d served offset %d, although offset %d has the same key and entry "+
-							"%d had settled compaction through offset %d",
+						"the leader of %v in term %d served offset %d, which is superseded by offset %d (same key); "+
+							"entry %d had declared compaction complete below offset %d",
 						p, a.Term, r.Offset, successor, point.entry.Index, point.Settled))
 				}
 			}

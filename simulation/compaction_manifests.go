@@ -120,7 +120,7 @@ func (c *compactionChecker) opened(l *recordedLog) {
 	}
 	if end := h.installed[l.replica]; m.Through < end && c.world.damageMap.harmed[l.replica] == nil {
 		c.world.violate(oracle.NewViolation("manifest-forgotten",
-			"replica %d of %v had compacted through offset %d, but opened with the compacted end %d",
+			"replica %d of %v had compacted its log up to offset %d, but after reopening only up to offset %d",
 			l.replica, l.partition, end, m.Through))
 	}
 	h.installed[l.replica] = m.Through
@@ -138,7 +138,8 @@ func (c *compactionChecker) checkBase(l *recordedLog, base *partitions.Checkpoin
 	}
 	if end := l.manifest().Through; len(h.Range(max(h.start, end), base.NextOffset)) > 0 {
 		c.world.violate(oracle.NewViolation("trimmed-uncompacted",
-			"the log of replica %d of %v starts at offset %d, but its compacted end is %d and the log start offset %d",
+			"replica %d of %v trimmed records that it had not compacted: its log now starts at offset %d, "+
+				"but is compacted only up to offset %d (the partition's log start offset is %d)",
 			l.replica, l.partition, base.NextOffset, end, h.start))
 	}
 }
@@ -149,7 +150,8 @@ func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Ma
 	w.trace.event("compaction", "installed", "replica %d of %v: offsets %d to %d, purged below %d, %d records in %d segments",
 		l.replica, l.partition, m.Start, m.Through, m.Purged, m.Records(), len(m.Segments))
 	if h == nil {
-		w.violate(oracle.NewViolation("compacted-unasked", "%v has no keys, but got a manifest", l.partition))
+		w.violate(oracle.NewViolation("compacted-unasked",
+			"%v has no records with keys, but a compaction manifest was installed for it", l.partition))
 		return
 	}
 	if m.Through < previous.Through && w.damageMap.harmed[l.replica] == nil {
@@ -188,7 +190,7 @@ func (d *RealDisk) checkManifestRename(path string) {
 	}
 	if err != nil {
 		d.world.violate(oracle.NewViolation("manifest-not-durable",
-			"%s is renamed too early: %v", d.device.nameOf(path), err))
+			"%s was renamed before all its data was durable: %v", d.device.nameOf(path), err))
 	}
 }
 
@@ -220,7 +222,8 @@ func (c *compactionChecker) checkManifest(h *keyedHistory, l *recordedLog, m *co
 	}
 	if !slices.ContainsFunc(h.points, func(p committedPoint) bool { return p.Through == m.Through }) ||
 		m.Purged > h.point().Purged || m.Start > h.start {
-		fail("compacted-uncommitted", fmt.Errorf("the log start offset is %d and the newest compaction point %+v",
+		fail("compacted-uncommitted", fmt.Errorf("it does not match the committed state: the log start offset "+
+			"is %d, and the newest compaction point is %+v",
 			h.start, h.point().CompactionPoint))
 		return
 	}
@@ -292,7 +295,7 @@ func (k *contentCheck) run(batches []byte) error {
 		k.headers, k.next, batches = append(k.headers, header), header.NextOffset(), batches[header.Size():]
 	}
 	if through := k.manifest.Through; k.next < through && h.InGaps(k.next, through) != through-k.next {
-		return fmt.Errorf("the last batch ends at offset %d", k.next)
+		return fmt.Errorf("the last batch ends too early, at offset %d", k.next)
 	}
 	return k.skipTo(k.manifest.Through)
 }
@@ -338,7 +341,8 @@ func (k *contentCheck) checkRecord(header *batch.Header, r *batch.Record) error 
 		return fmt.Errorf("the record %+v should have been removed", h.Records[i])
 	case r.Timestamp != o.timestamp || header.AppendTime() != o.header.AppendTime() || header.Term != o.header.Term ||
 		header.Codec() != o.header.Codec():
-		return fmt.Errorf("offset %d has timestamp %d in the batch %+v, but had timestamp %d in the batch %+v",
+		return fmt.Errorf("compaction changed the metadata of offset %d: it now has timestamp %d and batch header "+
+			"%+v, but was written with timestamp %d and batch header %+v",
 			r.Offset, r.Timestamp, *header, o.timestamp, *o.header)
 	}
 	return nil

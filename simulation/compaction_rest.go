@@ -128,7 +128,7 @@ const maxRecordOverhead = batch.HeaderSize + 200
 func (c *compactionChecker) unfinishedReplica(h *keyedHistory, l *recordedLog, purged id.Offset, live liveSet) string {
 	o, m := &c.world.options, l.manifest()
 	if m.Through < h.next && h.start < h.next {
-		return fmt.Sprintf("has compacted through offset %d of %d", m.Through, h.next)
+		return fmt.Sprintf("has compacted only up to offset %d, but the log ends at offset %d", m.Through, h.next)
 	}
 	for i := h.below(h.start); i < len(h.Records); i++ {
 		if h.survives(i, h.next, m.Purged) && !h.survives(i, h.next, purged) {
@@ -156,11 +156,12 @@ func (c *compactionChecker) unfinishedReplica(h *keyedHistory, l *recordedLog, p
 	segment := int64(o.CompactionLimits.SegmentBytes)
 	switch maxBytes := live.bytes + live.records*maxRecordOverhead + 2*segment + maxAppendBytes; {
 	case compactedBytes > maxBytes:
-		return fmt.Sprintf("has %d compacted bytes for %+v, expected at most %d", compactedBytes, live, maxBytes)
+		return fmt.Sprintf("has %d bytes of compacted segments for the live data %+v, expected at most %d bytes",
+			compactedBytes, live, maxBytes)
 	case compactedFiles > 2+4*compactedBytes/segment:
-		return fmt.Sprintf("has %d compacted segments for %d bytes", compactedFiles, compactedBytes)
+		return fmt.Sprintf("has too many compacted segments (%d) for %d bytes of data", compactedFiles, compactedBytes)
 	case logBytes > 2*int64(o.SegmentBytes)+maxAppendBytes:
-		return fmt.Sprintf("has %d bytes in its log", logBytes)
+		return fmt.Sprintf("still has too much data in its uncompacted log (%d bytes)", logBytes)
 	}
 	return ""
 }

@@ -36,7 +36,7 @@ func (r readRecorder) ListOffsets(p id.Partition, l partitions.ListOffsets, done
 func (r readRecorder) answers(p id.Partition, term id.Term, err error) {
 	if _, heard := r.Router.Leader(p); err == nil && term < heard {
 		r.broker.world.violate(oracle.NewViolation("stale-leader",
-			"%s served a read of %v from the leader of term %d, although it already knew of the later term %d",
+			"%s served a read of %v from an outdated leader (term %d), although it already knew of term %d",
 			r.broker.name, p, term, heard))
 	}
 }

@@ -124,16 +124,18 @@ func (l *ReplicaChecker) opened(r id.Replica, found partitions.Recovered) {
 	}
 	if found.HardState.Commit > found.Last {
 		l.world.violate(oracle.NewViolation("commit-beyond-log",
-			"replica %d of %v opened with entry %d committed, but its log ends at %d",
+			"replica %d of %v was opened with commit index %d, but its log ends at entry %d",
 			r, c.partition, found.HardState.Commit, found.Last))
 	}
 	switch was, is := c.durable, found.HardState; {
 	case is.Term < was.Term:
 		l.world.violate(oracle.NewViolation("term-forgotten",
-			"replica %d of %v had persisted term %d, but opened in term %d", r, c.partition, was.Term, is.Term))
+			"replica %d of %v had persisted term %d, but was in term %d after reopening",
+			r, c.partition, was.Term, is.Term))
 	case is.Term == was.Term && was.Vote != 0 && is.Vote != was.Vote:
 		l.world.violate(oracle.NewViolation("vote-forgotten",
-			"replica %d of %v had persisted a vote for %d in term %d, but opened with a vote for %d",
+			"replica %d of %v had persisted its vote for replica %d in term %d, "+
+				"but after reopening its vote was for replica %d",
 			r, c.partition, was.Vote, was.Term, is.Vote))
 	}
 	c.applied = 0
@@ -148,7 +150,8 @@ func (l *ReplicaChecker) stored(r id.Replica, was, is partitions.HardState) {
 			r, was, is))
 	case is.Term == was.Term && was.Vote != 0 && is.Vote != was.Vote:
 		l.world.violate(oracle.NewViolation("voted-twice",
-			"replica %d voted for %d in term %d, in which it had already voted for %d", r, is.Vote, is.Term, was.Vote))
+			"replica %d voted for replica %d in term %d, but had already voted for replica %d in the same term",
+			r, is.Vote, is.Term, was.Vote))
 	}
 }
 
@@ -288,7 +291,7 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 	}
 	if e.time != 0 && e.time < g.time { // raft's own have none
 		l.world.violate(oracle.NewViolation("entry-time-fell",
-			"entry %d of %v, applied by replica %d, has timestamp %d, but an earlier entry has %d",
+			"entry %d of %v, applied by replica %d, has timestamp %d, but an earlier entry has the later timestamp %d",
 			i, g.partition, r, e.time, g.time))
 	}
 	g.time = max(g.time, e.time)

@@ -90,7 +90,8 @@ func (c *ReplicaChecker) judgeAges(g *group, kept askedRetention, gone, before i
 		case latest-young <= id.Timestamp(kept.millis):
 			w.violate(oracle.NewViolation("deleted-young",
 				"%v has retention.ms=%d and was trimmed to offset %d, but the batch at offset %d had not expired: "+
-					"its timestamp is %v and no broker's clock had passed %v (both measured from the start of the run)",
+					"its timestamp is %v and the most advanced broker clock had reached only %v "+
+					"(both measured from the start of the run)",
 				g.partition, kept.millis, before, batch.header.BaseOffset, sinceEpoch(young), sinceEpoch(latest)))
 		case age < grace:
 			w.violate(oracle.NewViolation("deleted-unread",

@@ -56,7 +56,7 @@ func (w *words) emptied() (condition, error) {
 	return w.eachIs(func(p *script, b *Broker) string {
 		s := p.world.operator.catalog()
 		if s == nil {
-			return "no broker has the catalog"
+			return "no broker has loaded the catalog"
 		}
 		if topics := s.Holding(b.identity); len(topics) > 0 {
 			return fmt.Sprintf("%s has replicas of %s", b.name, strings.Join(topics, ", "))

@@ -262,7 +262,7 @@ func (p *script) corrupt(b *Broker, at id.Partition, prefix string, how Fault) e
 		}
 		return nil
 	}
-	return fmt.Errorf("%s has no such file of %v", b.name, at)
+	return fmt.Errorf("%s has no file of the requested kind for %v", b.name, at)
 }
 
 func (p *script) wait(most time.Duration, until func() bool) bool {

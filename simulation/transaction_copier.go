@@ -190,7 +190,7 @@ func (x *transactionWorkload) watchOffsets() func() string {
 		if behind = ""; h == nil || x.stopped || x.world.options.Transactions.Copiers == 0 {
 			return
 		}
-		behind = fmt.Sprintf("the group has no stable offset at the end of %v", h.partition)
+		behind = fmt.Sprintf("the group has not committed a stable offset at the end of %v", h.partition)
 		req := &protocol.GroupOffsetsRequest{Group: copyingGroup, Partitions: []protocol.GroupPartitions{
 			{Topic: inputTopic, TopicID: x.input.ID, Partitions: []int32{n}},
 		}}

@@ -98,7 +98,8 @@ func (x *transactionWorkload) apply(h *keyedHistory, e *proposal) {
 		begin, err := partitions.ParseBegin(e.Payload)
 		demand(err)
 		if i := l.find(begin.Producer); i >= 0 {
-			x.world.violate(oracle.NewViolation("transaction-hanging", "entry %d of %v begins %+v, but %+v has no marker",
+			x.world.violate(oracle.NewViolation("transaction-hanging", "entry %d of %v begins transaction %+v, "+
+				"but the producer's previous transaction %+v has no marker yet",
 				e.Index, h.partition, begin, l.open[i].Begin))
 		}
 		l.open = append(l.open, &openTransaction{Begin: begin, first: l.end})
@@ -194,7 +195,7 @@ func (x *transactionWorkload) checkReplica(l *recordedLog, applied id.Index) {
 	l.checkedStable = applied
 	if s := l.shown.Status(); s.Withheld.StableOffset(s.HighWatermark) != want {
 		x.world.violate(oracle.NewViolation("stable-offset",
-			"replica %d of %v has the stable offset %d after entry %d, expected %d",
+			"replica %d of %v has last stable offset %d after applying entry %d, expected %d",
 			l.replica, l.partition, s.Withheld.StableOffset(s.HighWatermark), applied, want))
 	}
 }
@@ -252,7 +253,8 @@ func (h *keyedHistory) checkCommittedRead(reader string, from, next id.Offset, g
 		}
 	}
 	if next > max(from, h.next) {
-		return oracle.NewViolation("open-read", "%s was sent on to offset %d of %v, but a transaction is open at offset %d",
+		return oracle.NewViolation("open-read",
+			"a fetch response advanced %s to offset %d of %v, past a transaction that is open at offset %d",
 			reader, next, h.partition, h.next)
 	}
 	for _, want := range h.Range(from, next) {

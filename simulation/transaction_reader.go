@@ -175,15 +175,18 @@ func (r *committedReader) decode(p *position, resp *protocol.FetchedPartition) (
 func (r *committedReader) checkBounds(h *keyedHistory, next id.Offset, resp *protocol.FetchedPartition) *oracle.Violation {
 	switch last := r.stable[h.partition]; {
 	case resp.StableOffset > max(h.start, h.next):
-		return oracle.NewViolation("stable-offset", "%s received the stable offset %d of %v, but a transaction is open at %d",
+		return oracle.NewViolation("stable-offset",
+			"%s received last stable offset %d for %v, but a transaction is still open at offset %d",
 			r.client.name, resp.StableOffset, h.partition, h.next)
 	case len(h.Range(next, resp.NextOffset)) > 0:
-		return oracle.NewViolation("committed-skipped", "%s received %v up to offset %d, but the next offset %d",
+		return oracle.NewViolation("committed-skipped",
+			"%s received records of %v up to offset %d, but the response skips committed records to continue at %d",
 			r.client.name, h.partition, next, resp.NextOffset)
 	case resp.Term < last.term || resp.Term == 0 && r.workload.world.several():
 		// A deposed leader may be behind, and Kafka's responses have no term.
 	case resp.StableOffset < last.offset:
-		return oracle.NewViolation("stable-offset", "%s received the stable offset %d of %v in term %d, after %d in term %d",
+		return oracle.NewViolation("stable-offset",
+			"%s saw the last stable offset decrease: it is %d for %v in term %d, but was %d in term %d",
 			r.client.name, resp.StableOffset, h.partition, resp.Term, last.offset, last.term)
 	default:
 		r.stable[h.partition] = stableSeen{resp.Term, resp.StableOffset}

@@ -162,7 +162,7 @@ func (s *compactedStore) checkInstall(from, to *compaction.Manifest) error {
 	required := s.log.requiredEnd
 	s.log.mu.Unlock()
 	if to.Through < required {
-		return fmt.Errorf("it ends at offset %d, but the log relies on offset %d", to.Through, required)
+		return fmt.Errorf("the new manifest ends at offset %d, but must reach offset %d", to.Through, required)
 	}
 	for _, segment := range to.Segments {
 		if from.Lists(segment) || slices.Contains(s.unlisted, segment) {

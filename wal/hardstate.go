@@ -113,7 +113,8 @@ func ReadSlots(b []byte) (stands Slot, kept int, err error) {
 		}
 	}
 	if newest < 0 {
-		return Slot{}, -1, fmt.Errorf("the hard state file (%d bytes) has no valid slot: %w", len(b), partitions.ErrDamaged)
+		return Slot{}, -1, fmt.Errorf("the hard state file (%d bytes) has no valid copy of the Raft state: %w",
+			len(b), partitions.ErrDamaged)
 	}
 	stands, kept = slots[newest], -1
 	for place := range scratchPlace {

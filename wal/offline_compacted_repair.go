@@ -149,7 +149,8 @@ func (l *CompactedLoss) chooseSegments(i *Inspection, required id.Offset) error 
 		if a, b := l.segments[n-1], l.segments[n]; b.First < a.Next {
 			return fmt.Errorf("%s: %w: cannot rebuild the manifest, because the compacted segments %s and %s overlap; "+
 				"restore the manifest from a backup of the directory, or keep the set of segments that covers all "+
-				"offsets and move the other out of it (after an interrupted pass, the older set is the complete one)",
+				"offsets and move the other set out of the directory (after an interrupted compaction pass, "+
+				"the older set is the complete one)",
 				i.Stored, ErrBeyondRepair, a.Name, b.Name)
 		}
 	}

@@ -101,7 +101,7 @@ func (i *Inspection) beyondRepair() error {
 		return refuse("no valid checkpoint exists, so the partition's voters are unknown; " +
 			"restore a checkpoint from a backup of the directory, or delete and recreate the topic")
 	case health == HealthWrong:
-		return refuse("the log is inconsistent, but the disk is not the cause, because the checksums are valid; " +
+		return refuse("the log is inconsistent although its checksums are valid, so the disk is not the cause; " +
 			"keep the files and report this as a bug")
 	}
 	if i.slot.Phase == PhaseInstalling {

@@ -50,7 +50,7 @@ func (i *Inspection) decide(w *surveyor) {
 	for n, t := range v.Terms {
 		if n > 0 && t.Term < v.Terms[n-1].Term {
 			i.found(Finding{Health: HealthWrong, Index: t.Index,
-				Text: fmt.Sprintf("entry %d has term %d, but follows entries of term %d",
+				Text: fmt.Sprintf("entry %d has term %d, but the entries before it have the higher term %d",
 					t.Index, t.Term, v.Terms[n-1].Term)})
 		}
 	}
@@ -60,8 +60,8 @@ func (i *Inspection) decide(w *surveyor) {
 		}
 		if next, known := i.next[c.Checkpoint.Index]; known && next != c.Checkpoint.NextOffset {
 			i.found(Finding{Health: HealthWrong, File: c.Name, Index: c.Checkpoint.Index,
-				Text: fmt.Sprintf("the checkpoint says that offset %d follows entry %d, but the log continues at "+
-					"offset %d",
+				Text: fmt.Sprintf("the checkpoint has next offset %d after entry %d, but in the log the next "+
+					"offset is %d",
 					c.Checkpoint.NextOffset, c.Checkpoint.Index, next)})
 		}
 	}
@@ -90,7 +90,8 @@ func (i *Inspection) decideFront() {
 	}
 	if present {
 		i.found(Finding{Health: HealthSpare, Index: first - 1, Text: fmt.Sprintf(
-			"the log starts at entry %d without a base checkpoint, but no retained records are missing", first)})
+			"the log starts at entry %d without a base checkpoint, but no records within retention are missing",
+			first)})
 		return
 	}
 	i.headless = true

@@ -82,7 +82,7 @@ func (c *change) apply(f *Fold, at id.Timestamp) error {
 	}
 	switch {
 	case g.Epoch != c.From:
-		return fmt.Errorf("group %q is at epoch %d, but the change is for epoch %d: %w",
+		return fmt.Errorf("group %q is at epoch %d, but the update expects epoch %d: %w",
 			c.Group, g.Epoch, c.From, ErrStaleEpoch)
 	case c.Epoch < c.From || c.Kind != Classic && c.Kind != Heartbeat:
 		return fmt.Errorf("group %q: invalid change from epoch %d to %d (kind %d): %w",

@@ -79,7 +79,8 @@ func (g *Group) mayCommit(group, member string, epoch int32, offsets []Commit) e
 		return nil
 	}
 	if g == nil {
-		return fmt.Errorf("group %q does not exist, but the commit has epoch %d: %w", group, epoch, ErrStaleEpoch)
+		return fmt.Errorf("group %q does not exist, but the offset commit claims group epoch %d: %w",
+			group, epoch, ErrStaleEpoch)
 	}
 	m := g.Member(member)
 	if m == nil {

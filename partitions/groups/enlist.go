@@ -149,7 +149,7 @@ func (c *Coordinator) roomForPend(k *pend) error {
 	}
 	switch {
 	case bytes > c.limits.GroupBytes:
-		return fmt.Errorf("the offsets for group %q have %d bytes, above the limit of %d: %w",
+		return fmt.Errorf("the offsets for group %q take up %d bytes, above the limit of %d bytes: %w",
 			k.Commit.Group, bytes, c.limits.GroupBytes, ErrGroupFull)
 	case p.transactions[k.Producer] == nil && len(p.transactions) >= c.limits.Transactions:
 		return fmt.Errorf("the group coordinator has reached its limit of %d open transactions: %w",

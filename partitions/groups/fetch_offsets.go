@@ -100,7 +100,7 @@ func (c *Coordinator) awaitTransactions(r *offsetReader) {
 		if c.readers[t.Producer] = waiting; len(waiting) == 0 {
 			delete(c.readers, t.Producer)
 		}
-		return q.Refuse(fmt.Errorf("group %q is waiting for the transaction of %q to end: %w",
+		return q.Refuse(fmt.Errorf("group %q has offsets pending in an open transaction (transactional id %q): %w",
 			q.Group, t.ID, ErrUnstableOffsets))
 	}
 	r.deadline.call = func() { c.GiveUp(r.x.number) }

@@ -111,8 +111,9 @@ func (c *Coordinator) Check() {
 			"must have no pending work unless it leads its partition", c.groups, nil)
 		return
 	}
-	holds(len(c.enlisting.queues) == len(c.enlisting.sent), "each queue of transactional commits must have one enlist "+
-		"in flight", len(c.enlisting.sent), len(c.enlisting.queues))
+	holds(len(c.enlisting.queues) == len(c.enlisting.sent), "each queue of transactional commits must have exactly "+
+		"one request in flight to the transaction coordinator",
+		len(c.enlisting.sent), len(c.enlisting.queues))
 	attendees := 0
 	for name, g := range c.groups { // any order: each for itself
 		attendees += len(g.members)
@@ -144,8 +145,8 @@ func (c *Coordinator) Check() {
 		holds(!g.classic.joining || g.classic.missing == missing, "the cached count of members that have yet to "+
 			"rejoin must be correct", g.classic.missing, missing)
 		holds(!g.classic.joining || g.classic.end.place > 0, "the join phase must have a deadline", name, g.classic.end)
-		holds(g.classic.offers == offers && g.classic.bytes == bytes, "the cached totals (count and size) must match "+
-			"the members' protocol lists", g.classic, offers)
+		holds(g.classic.offers == offers && g.classic.bytes == bytes, "the cached number and size of the members' "+
+			"protocols must be correct", g.classic, offers)
 	}
 	holds(c.attendees == attendees, "the coordinator's cached member count must equal the sum over all its groups",
 		c.attendees, attendees)

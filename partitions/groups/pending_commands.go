@@ -60,11 +60,12 @@ func (c *pend) apply(f *Fold, at id.Timestamp) error {
 func (c *pend) checkTransaction(t *transaction) error {
 	switch {
 	case c.Number <= 0 || c.ID == "" || c.Commit.Group == "":
-		return fmt.Errorf("transactional offsets need a group, a transactional id and a number: %w", ErrInvalidRequest)
+		return fmt.Errorf("transactional offsets need a group, a transactional id and a transaction number: %w",
+			ErrInvalidRequest)
 	case t == nil:
 		return nil
 	case c.Epoch < t.Epoch:
-		return fmt.Errorf("producer %d is at epoch %d, but the offsets have epoch %d: %w",
+		return fmt.Errorf("producer %d is at epoch %d, but its offset commit has the older epoch %d: %w",
 			c.Producer, t.Epoch, c.Epoch, partitions.ErrFencedProducer)
 	case c.Number < t.Number:
 		return errTransactionEnded(c.ID, c.Number)
@@ -75,7 +76,8 @@ func (c *pend) checkTransaction(t *transaction) error {
 }
 
 func errTransactionEnded(transactionalID string, n partitions.TransactionNumber) error {
-	return fmt.Errorf("transaction %d of %q has already ended: %w", n, transactionalID, partitions.ErrTransactionState)
+	return fmt.Errorf("transaction %d of transactional id %q has already ended: %w",
+		n, transactionalID, partitions.ErrTransactionState)
 }
 
 // checkMember applies Kafka's rules for TxnOffsetCommit. They differ from mayCommit in three ways:
@@ -87,7 +89,8 @@ func (c *pend) checkMember(g *Group) error {
 	case k.Epoch < 0 && (g == nil || len(g.Members) == 0 || k.Member == "" && c.Instance == ""):
 		return nil
 	case g == nil:
-		return fmt.Errorf("group %q does not exist, but the commit has epoch %d: %w", k.Group, k.Epoch, ErrStaleEpoch)
+		return fmt.Errorf("group %q does not exist, but the offset commit claims group epoch %d: %w",
+			k.Group, k.Epoch, ErrStaleEpoch)
 	}
 	m := g.Member(k.Member)
 	if g.Kind == Classic {

@@ -49,8 +49,8 @@ func (o *Oracle) burstOrder(b *Burst) *Violation {
 				refused.Values[0], s.Values[0], at[0].offset, b.Partition)
 		case at[0].offset < previous:
 			return NewViolation("overtaken",
-				"value %d is at offset %d of %v, but the value sent before it on the same connection is at the "+
-					"higher offset %d",
+				"writes on one connection were reordered: value %d is at offset %d of %v, but the value sent "+
+					"before it is at offset %d",
 				s.Values[0], at[0].offset, b.Partition, previous)
 		default:
 			refused, previous = nil, at[0].offset

@@ -136,8 +136,8 @@ func (t *TableRead) check(log *KeyedLog, start id.Offset) *Violation {
 		case want.Offset < start:
 		case want.Tombstone && found && !got.Tombstone:
 			return NewViolation("key-resurrected",
-				"a reader of %v (from %s to %s, up to offset %d) has key %q from offset %d, but missed its tombstone "+
-					"at offset %d",
+				"a reader of %v (from %s to %s, up to offset %d) read key %q at offset %d, but missed that key's "+
+					"tombstone at offset %d",
 				t.Partition, Moment(t.Started), Moment(t.Finished), t.End, key, got.Offset, want.Offset)
 		case !want.Tombstone && (!found || got.Value != want.Value):
 			return NewViolation("key-missing",

@@ -129,8 +129,8 @@ func fallenIn(invariant, how string, p id.Partition, answers []told) *Violation 
 	for _, term := range slices.Sorted(maps.Keys(terms)) {
 		if q, known := lower(terms[term], floor, func(told) bool { return true }); q != nil {
 			return NewViolation(invariant,
-				"the leaders of %v up to term %d reported %s %d, but a later request (sent at %s to the leader of "+
-					"term %d) returned the lower offset %d",
+				"a leader of %v in term %d or earlier reported %s %d, but a later request (sent at %s, answered "+
+					"in term %d) returned the lower offset %d",
 				p, term, how, known, Moment(q.invoked), term, q.at)
 		}
 		for _, a := range terms[term] {

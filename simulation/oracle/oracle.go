@@ -117,7 +117,8 @@ func (o *Oracle) reads() *Violation {
 			}
 		}
 		if p.Next > next && !log.removed(next, p.Next, p.Completed) {
-			return NewViolation("poll-skip", "client %d fetched %v at %s and was sent on from offset %d to %d",
+			return NewViolation("poll-skip", "client %d fetched %v at %s and the response wrongly skipped from "+
+				"offset %d to %d",
 				p.Client, p.Partition, Moment(p.Completed), next, p.Next)
 		}
 		o.ends[p.Partition] = max(o.ends[p.Partition], next)
@@ -247,7 +248,7 @@ func (o *Oracle) losses() *Violation {
 			if at := s.Base + id.Offset(i); at >= bound[s.Partition] && at < o.ends[s.Partition] && !seen[v] {
 				return NewViolation("lost-write",
 					"value %d was acknowledged at offset %d of %v, but is missing although the partition was read "+
-						"up to %d",
+						"up to offset %d",
 					v, at, s.Partition, o.ends[s.Partition])
 			}
 		}

@@ -31,7 +31,8 @@ type Compaction struct {
 
 func (c *Compaction) print(line func(name, format string, arguments ...any)) {
 	line("compaction", "%d writes acknowledged, %d of them tombstones; %d records remain after at least %d passes; "+
-		"%d tombstones purged; %d tables checked, %d of them read within delete.retention.ms; %d files damaged",
+		"%d tombstones removed; %d full scans checked, %d of them finished within delete.retention.ms; "+
+		"%d files damaged",
 		c.Acknowledged, c.Tombstones, c.Remaining, c.Passes, c.Purged, c.Scans, c.TimelyScans, c.Damaged)
 }
 

@@ -137,7 +137,8 @@ func (r *run) readAll(ctx context.Context) (map[int32]id.Offset, error) {
 		case left == 0:
 			return ends, nil
 		case time.Now().After(deadline):
-			return nil, fmt.Errorf("%d of %d partitions were not read to their end offsets %v within %v; reached %v",
+			return nil, fmt.Errorf("%d of %d partitions were not read to the end (end offsets: %v) within %v; "+
+				"the consumer reached offsets %v",
 				left, len(ends), ends, settlePatience, last.next)
 		}
 		last.poll(ctx)
@@ -240,7 +241,8 @@ func differ(a, b *holdings) error {
 	for number, held := range *a {
 		for at, x := range held {
 			if y, both := (*b)[number][at]; both && x != y {
-				return fmt.Errorf("replicas differ at offset %d of partition %d: %+v and %+v", at, number, x, y)
+				return fmt.Errorf("replicas differ at offset %d of partition %d: one has %+v, the other has %+v",
+					at, number, x, y)
 			}
 		}
 	}

@@ -112,11 +112,11 @@ func (h *keyedHistory) place(w *keyedWrite, offset id.Offset) {
 	at := keyedPosition{w.Partition, offset}
 	switch other := h.byOffset[at]; {
 	case w.Outcome == oracle.OutcomeFailed:
-		h.violate("compacted-failed-write", fmt.Sprintf("%+v failed, but was read at offset %d", *w, offset))
+		h.violate("compacted-failed-write", fmt.Sprintf("write %+v failed, but was read at offset %d", *w, offset))
 	case w.Offset != client.NoOffset && w.Offset != offset:
-		h.violate("compacted-misplaced", fmt.Sprintf("%+v is also at offset %d", *w, offset))
+		h.violate("compacted-misplaced", fmt.Sprintf("write %+v also appears at offset %d", *w, offset))
 	case other != nil && other != w:
-		h.violate("compacted-misplaced", fmt.Sprintf("%+v is at the offset of %+v", *w, *other))
+		h.violate("compacted-misplaced", fmt.Sprintf("writes %+v and %+v have the same offset", *w, *other))
 	default:
 		w.Offset, h.byOffset[at] = offset, w
 	}
@@ -138,7 +138,7 @@ func (h *keyedHistory) read(s *tableScan, f *client.Fetched) {
 			return
 		}
 		if r.Offset < s.Next {
-			h.violate("compacted-order", fmt.Sprintf("%+v was read after offset %d", *w, s.Next-1))
+			h.violate("compacted-order", fmt.Sprintf("write %+v was read out of order, after offset %d", *w, s.Next-1))
 		}
 		h.place(w, r.Offset)
 		if s.Table[w.Key] == noWrite {
@@ -226,7 +226,8 @@ func (h *keyedHistory) checkTables(report *Compaction) {
 				found = fmt.Sprintf("%+v", *h.writes[number])
 			}
 			fail := func(invariant string) {
-				h.violate(invariant, fmt.Sprintf("a scan to offset %d, from %v to %v, found %s in place of %+v",
+				h.violate(invariant, fmt.Sprintf("a scan up to offset %d (started at %v, ended at %v) found %s, "+
+					"expected write %+v",
 					s.Next, s.Began, s.Ended, found, *want))
 			}
 			switch absent := number == noWrite || h.writes[number].Tombstone; {

@@ -108,7 +108,8 @@ func (h *txnHistory) set(t *txn, state txnState) {
 	t.State = state
 	for _, w := range t.Writes {
 		if w.readers != 0 && state == txnAborted {
-			h.violate("aborted-read", fmt.Sprintf("%v was read at offset %d before the commit failed", w, w.Offset))
+			h.violate("aborted-read", fmt.Sprintf("%v was read at offset %d, but its transaction was later aborted",
+				w, w.Offset))
 		}
 	}
 }
@@ -215,7 +216,7 @@ func (h *txnHistory) copyFault() (invariant, evidence string) {
 			}
 			for _, w := range t.Writes {
 				if first := copies[w.Source]; first != nil {
-					return "duplicate-copy", fmt.Sprintf("%v and %v both copy write %d", first, w, w.Source)
+					return "duplicate-copy", fmt.Sprintf("%v and %v are both copies of write %d", first, w, w.Source)
 				}
 				copies[w.Source] = w
 			}
