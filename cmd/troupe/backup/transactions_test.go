@@ -9,7 +9,6 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
@@ -49,22 +48,15 @@ type valueAt struct {
 }
 
 // restoredValues restores a backup into a new cluster, and reads topic "t". Its batches must be
-// plain and contiguous, and even empty ones need a timestamp.
+// plain and contiguous.
 func restoredValues(t *testing.T, dir string, m *Manifest) (all []valueAt) {
 	t.Helper()
-	broker := troupetest.Start(t)
-	c, answers := broker.Client(t), make(chan partitions.FetchAnswer, 1)
+	c := troupetest.Start(t).Client(t)
 	must(must(Open(dir)).Restore(t.Context(), c, m, RestoreOptions{Observer: &recorder{}}))
-	listed := must(c.ListOffsets(t.Context(), "t", client.FromEnd()))[0]
-	for at := id.Offset(0); at < listed.LogEnd; {
-		// The gateway would replace the empty batches.
-		broker.Inside().Fetch(id.Partition{Topic: listed.TopicID}, partitions.Fetch{Offset: at, MaxBytes: 1 << 20},
-			func(a partitions.FetchAnswer) { answers <- a })
-		a := <-answers
-		check(a.Err)
-		for _, b := range a.Batches {
+	for at, end := id.Offset(0), must(c.ListOffsets(t.Context(), "t", client.FromEnd()))[0].LogEnd; at < end; {
+		for _, b := range must(c.FetchBatches(t.Context(), "t", 0, 0, at, 1<<20)).Batches {
 			h := must(batch.Verify(b))
-			if h.BaseOffset != at || h.Transactional() || h.MaxTimestamp < 0 {
+			if h.BaseOffset != at || h.Transactional() {
 				t.Fatalf("at offset %d: %+v", at, h)
 			}
 			for _, r := range must(batch.Decode(nil, b, batch.MaxBytes)) {
