@@ -42,7 +42,7 @@ func (f *Fold) checkPending(topics map[id.TopicID]int) {
 	offsets, bytes := 0, 0
 	for group, lists := range f.pending.offsets { // any order: only sums
 		holds(f.groups[group] != nil && len(lists) > 0, "pending offsets must belong to a group that exists", group)
-		for p, list := range lists { // any order
+		for p, list := range lists { // any order: keys are independent
 			holds(len(list) > 0, "a list of pending offsets must not be empty", p)
 			for _, o := range list {
 				t := f.pending.transactions[o.producer]

@@ -133,7 +133,7 @@ func (f *Fold) dropPending(k offsetKey) {
 // dropPendingTopics removes the pending offsets of deleted topics.
 func (f *Fold) dropPendingTopics(topics []id.TopicID) {
 	for group, lists := range f.pending.offsets { // any order: keys are independent
-		for p := range lists { // any order
+		for p := range lists { // any order: keys are independent
 			if slices.Contains(topics, p.Topic) {
 				f.dropPending(offsetKey{group, p})
 			}
