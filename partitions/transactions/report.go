@@ -8,7 +8,7 @@ import (
 func (c *Coordinator) describe(q *Describe) Answer {
 	r := c.fold.records[q.ID]
 	if r == nil {
-		return q.Refuse(fmt.Errorf("%q: %w", q.ID, ErrUnknownID))
+		return q.Refuse(fmt.Errorf("%q was never initialized or has expired: %w", q.ID, ErrUnknownID))
 	}
 	c.sync(q.ID)
 	return &Described{Transaction: r.describe(c.markers.byID[q.ID].unmarked())}
