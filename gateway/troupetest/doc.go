@@ -24,6 +24,11 @@
 // [WithCompactedTopic] creates a compacted topic. Call [Broker.Compact] to test how a program
 // handles a log from which superseded records have been removed.
 //
+// # Transactions
+//
+// Transactions need no option: call [client.Client.Transact] or [client.Group.Transact], or use a
+// transactional Kafka producer.
+//
 // # Clusters and failover
 //
 // [StartCluster] starts a replicated cluster. Use [Cluster.Kill] and [Cluster.Start] to test how a
