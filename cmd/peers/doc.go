@@ -18,6 +18,9 @@
 //
 // With the word compact it times Troupe's log compaction and Kafka's log cleaner on the same records (compact.go).
 //
+// With the word transactions it compares transactions per second with Kafka's, using franz-go for both, and then follows Troupe's memory
+// over a million transactions (transactions.go).
+//
 // With the word verify it measures nothing: Kafka's VerifiableProducer writes to brokers of Troupe that are killed meanwhile (verify.go).
 // With the word logins Kafka's clients log in at a broker of Troupe by every mechanism (logins.go).
 // With -beside-kafka it measures nothing, and runs a command while Kafka runs.

@@ -5,6 +5,7 @@ go 1.26.0
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/nats-io/nats.go v1.55.0
+	github.com/twmb/franz-go v1.22.2
 	troupe v0.0.0
 )
 

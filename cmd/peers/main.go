@@ -29,6 +29,8 @@ func main() {
 			does, arguments = logins, arguments[1:]
 		case "compact":
 			does, arguments = compact, arguments[1:]
+		case "transactions":
+			does, arguments = transactions, arguments[1:]
 		case "small":
 			does, arguments = small, arguments[1:]
 		}
