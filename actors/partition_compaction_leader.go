@@ -45,7 +45,7 @@ func (p *partition) countPlanError(err error) {
 	if err == nil {
 		*e = planErrors{}
 	} else if e.count++; e.count == maxPlanErrors {
-		e.reported = "cannot choose a compaction point: " + err.Error()
+		e.reported = "cannot determine the offset to compact up to: " + err.Error()
 		p.log.Warn("compaction failed and will be retried", "partition", p.title(p.partition), "error", e.reported)
 	}
 }

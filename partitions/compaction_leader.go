@@ -255,7 +255,7 @@ func (r *Replica) Planned(p *CompactionPlan, err error, now Moment) {
 		err = errors.New("the topic's settings have changed")
 	}
 	if err != nil {
-		r.answerCompact(p.requests, fmt.Errorf("%w: cannot choose a compaction point: %v", ErrNotReady, err))
+		r.answerCompact(p.requests, fmt.Errorf("%w: cannot determine the offset to compact up to: %v", ErrNotReady, err))
 		return
 	}
 	l.next = p.next

@@ -225,7 +225,7 @@ func (i *Inspection) inspectSlots() error {
 	}
 	if err != nil {
 		i.found(Finding{Health: HealthAmnesia, File: hardStateName,
-			Text: fmt.Sprintf("cannot read the hard state, so the replica's Raft vote is unknown: %v", err)})
+			Text: fmt.Sprintf("cannot read the hardstate file, so the replica's last vote is unknown: %v", err)})
 		return nil
 	}
 	for place := range i.Slots {

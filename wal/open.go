@@ -132,7 +132,7 @@ func (o *opening) readState() (*partitions.Damage, error) {
 		o.slot, o.kept = Slot{Replica: o.owner}, -1
 		damage = &partitions.Damage{
 			Kind: partitions.DamageAmnesia, File: hardStateName,
-			Reason: fmt.Sprintf("cannot read the hard state, so the replica's Raft vote is unknown: %v", err),
+			Reason: fmt.Sprintf("cannot read the hardstate file, so the replica's last vote is unknown: %v", err),
 		}
 	}
 	if o.slot.Phase == PhaseInstalling {
