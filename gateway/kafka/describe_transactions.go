@@ -68,8 +68,8 @@ func (s *Session) describeTransaction(c *call, result *kmsg.DescribeTransactions
 
 // enlistedTopics groups sorted partitions by topic. It omits deleted topics, and those that the client
 // may not describe.
-func enlistedTopics(seen exchange.CatalogView, all []id.Partition) []kmsg.DescribeTransactionsResponseTransactionStateTopic {
-	var topics []kmsg.DescribeTransactionsResponseTransactionStateTopic
+func enlistedTopics(seen exchange.CatalogView, all []id.Partition) (
+	topics []kmsg.DescribeTransactionsResponseTransactionStateTopic) {
 	for i, p := range all {
 		topic := seen.Topics.At(p.Topic)
 		if topic == nil || !seen.Lists(string(topic.Name)) {

@@ -93,9 +93,10 @@ func (l *transactionListing) findPartitions() {
 		}
 		l.listPage(own, "")
 	})
+	latest := partitions.ListOffsets{At: partitions.OffsetLatest}
 	for number := range transactions.Partitions {
 		p := id.Partition{Topic: transactions.TopicID, Number: number}
-		s.terms.Broker.ListOffsets(p, partitions.ListOffsets{At: partitions.OffsetLatest}, func(a partitions.OffsetAnswer) {
+		s.terms.Broker.ListOffsets(p, latest, func(a partitions.OffsetAnswer) {
 			errs[number] = a.Err
 			all.Done()
 		})
@@ -110,7 +111,8 @@ func (l *transactionListing) listPage(numbers []int32, after string) {
 		return
 	}
 	terms := &l.session.terms
-	terms.Broker.Transact(&transactions.List{Number: numbers[0], States: l.states, After: after}, func(a transactions.Answer) {
+	q := &transactions.List{Number: numbers[0], States: l.states, After: after}
+	terms.Broker.Transact(q, func(a transactions.Answer) {
 		terms.Run(func() {
 			page := a.(*transactions.Listed)
 			switch err := cmp.Or(page.Err, l.add(page.Transactions)); {

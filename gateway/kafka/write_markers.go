@@ -40,14 +40,16 @@ func (s *Session) writeTxnMarkers(c *call, r *kmsg.WriteTxnMarkersRequest) {
 			}
 			for _, t := range m.Topics {
 				results := make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(t.Partitions))
-				marker.Topics = append(marker.Topics, kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic, Partitions: results})
+				marker.Topics = append(marker.Topics,
+					kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic, Partitions: results})
 				for j, number := range t.Partitions {
 					p, err := resolveWritablePartition(seen, t.Topic, number)
 					if refused != nil {
 						err = refused
 					}
 					if results[j].Partition, results[j].ErrorCode = number, c.abortCode(err); err == nil {
-						queue = append(queue, abortRequest{p, writerOf(m.ProducerID, m.ProducerEpoch), &results[j].ErrorCode})
+						writer := writerOf(m.ProducerID, m.ProducerEpoch)
+						queue = append(queue, abortRequest{p, writer, &results[j].ErrorCode})
 					}
 				}
 			}
