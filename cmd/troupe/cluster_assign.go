@@ -127,10 +127,10 @@ func (s *session) noteReplicas(ctx context.Context, broker *client.Client, clust
 		fmt.Fprintf(s.Problems, "Cannot check whether %s/%d will keep %s (%s).\n",
 			topic, number, terminal.Plural(int64(given), "replica"), settingsHiddenText(topic))
 	} else if want := keptReplicas(described, cluster, given); want != given {
-		fmt.Fprintf(s.Problems, "Topic %s is configured for %s per partition, but you assigned %s/%d a replica "+
-			"count of %d. The cluster will soon restore the configured count. To change the replication factor, "+
+		fmt.Fprintf(s.Problems, "Topic %s is configured for %s per partition, but you assigned %s to "+
+			"%s/%d. The cluster will soon restore the configured number. To change the replication factor, "+
 			"run `troupe topic alter %s --set replicas=%d`.\n",
-			topic, terminal.Plural(int64(want), "replica"), topic, number, given, topic, given)
+			topic, terminal.Plural(int64(want), "replica"), terminal.Plural(int64(given), "replica"), topic, number, topic, given)
 	}
 	return nil
 }

@@ -98,8 +98,8 @@ func explainTLS(err error) error {
 	next := ""
 	switch {
 	case errors.Is(err, protocol.CodeTLSRequired), errors.As(err, new(*protocol.LengthError)), errors.As(err, new(x509.UnknownAuthorityError)):
-		next = "; provide the cluster's CA certificate with --authority, --login or --secret-file (to print the " +
-			"certificate, run `troupe cert authority` on a broker host)"
+		next = "; pass the cluster's CA certificate with --authority (to print it, run `troupe cert authority` on a " +
+			"broker host), or connect with --login or --secret-file"
 	case errors.As(err, new(x509.HostnameError)):
 		next = "; set --broker to a host name that the certificate lists, or install a broker certificate that " +
 			"includes the name you used"

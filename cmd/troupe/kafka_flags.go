@@ -61,7 +61,7 @@ func kafkaHint(c *cobra.Command, name string) string {
 }
 
 const (
-	acksValues = "quorum (or all, -1), leader (or 1) or none (or 0)"
+	acksValues = "quorum, leader or none; Kafka's values all, -1, 1 and 0 also work"
 	acksUsage  = "required acknowledgements: " + acksValues
 )
 

@@ -31,9 +31,9 @@ and shows its progress on standard error. Unreachable replicas catch up when the
 command, the brokers continue compacting.
 
 The reported sizes count only the records in the leader's replica. Unlike the size in "troupe topic describe", they
-exclude the replica's metadata files. The size after compaction also excludes the old log files, which are deleted
-shortly afterwards. If the partition has records that are not compacted yet, the size after compaction is an estimate.
-While a replica is unreachable or lagging, the leader keeps the old log files for up to 10 minutes.`,
+exclude the replica's metadata files. The size after compaction is an estimate if this run left some records
+uncompacted. It excludes the old log files. These are deleted shortly afterwards, or up to 10 minutes later if a
+replica is unreachable or lagging.`,
 		Example: `  troupe topic compact accounts
   troupe topic compact accounts --partition 3 --output json`,
 		Args:              oneTopic,
