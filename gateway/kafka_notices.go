@@ -98,6 +98,6 @@ func unlistedReason(state *catalog.State, main, e catalog.KafkaEndpoint, all []c
 	case !e.PerBroker:
 		return "it runs with `--kafka-addressing single`"
 	}
-	return fmt.Sprintf("it advertises %v, while broker %v advertises %v (a loopback address is reachable only from "+
-		"the same machine)", e.Listener, main.Node, main.Listener)
+	return fmt.Sprintf("it advertises %v and broker %v advertises %v; a loopback address works only on "+
+		"its own machine", e.Listener, main.Node, main.Listener)
 }

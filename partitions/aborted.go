@@ -14,7 +14,7 @@ import (
 
 // ErrAbortedFile means that a file of aborted ranges is missing or corrupt. No record is lost: the
 // next opening of the log rebuilds the file from the entries.
-var ErrAbortedFile = errors.New("partitions: a file of aborted ranges is missing or corrupt")
+var ErrAbortedFile = errors.New("partitions: an index file of aborted transactions is missing or corrupt")
 
 // AbortedRanges is a replica's index of aborted transactions. It is derived from the entries after
 // the base checkpoint, so it differs between replicas, and a base or snapshot needs none. A range

@@ -45,7 +45,7 @@ func parseAssignment(b []byte) (a Assignment, err error) {
 		a.Replicas[i] = Placed{Replica: id.Replica(d.u64()), Node: id.Node(d.u64())}
 	}
 	if d.short || len(d.rest) > 0 {
-		return a, fmt.Errorf("cannot decode configuration context of %d bytes: %w", len(b), ErrMalformed)
+		return a, fmt.Errorf("cannot decode the replica assignment in a membership change (%d bytes): %w", len(b), ErrMalformed)
 	}
 	return a, nil
 }

@@ -48,8 +48,8 @@ func (s *stream) mismatch(b *sending, term id.Term, err error) bool {
 	s.term = term
 	w, end := s.producer.world, refused.Details.LogEnd
 	if b.Expected == protocol.NoOffset || end == b.Expected || refused.Details.Asked != b.Expected {
-		w.violate(oracle.NewViolation("expectation-ignored", "%s produced to %v with the expected end offset %d, "+
-			"but the offset mismatch error is inconsistent with that offset: %v",
+		w.violate(oracle.NewViolation("expectation-ignored", "%s required %v to end at offset %d; "+
+			"the produce was rejected, but the error does not match that request: %v",
 			s.producer.client.name, b.Partition, b.Expected, refused))
 	}
 	w.marks.count(MarkExpectationRefused)

@@ -109,8 +109,8 @@ func (s *session) printOfflineCatalog(c *offlineCatalog) error {
 			"voters": nodesText(c.status.Voters), "brokers": len(c.state.Nodes), "recovered": false,
 		})
 	}
-	_, err := fmt.Fprintf(s.Out, `broker %v of cluster %v, epoch %v, has a catalog replica (replica ID %d):
-  last entry: number %d, term %d; last write at %s; entries up to %d are known to be committed
+	_, err := fmt.Fprintf(s.Out, `broker %v of cluster %v has a catalog replica (catalog epoch %v, replica ID %d):
+  last entry: index %d, term %d; last write at %s; entries up to %d are known to be committed
   %s, %s, %s
   voters: %s
 `, c.identity.Node, c.identity.Cluster, c.identity.Epoch, c.replica, c.status.Last, c.status.LastTerm, terminal.TimeText(c.clock), c.status.Applied,

@@ -282,7 +282,7 @@ func (p *Pass) checkOutput() (work int, err error) {
 		return work, err
 	}
 	if p.audit.content != p.content {
-		return 0, fmt.Errorf("the records of the new segment at offset %d were altered: %w", p.audit.summary.First, ErrMismatch)
+		return 0, fmt.Errorf("the new segment that starts at offset %d failed verification: %w", p.audit.summary.First, ErrMismatch)
 	}
 	s, err := p.audit.Commit(&p.scanner)
 	if err != nil {

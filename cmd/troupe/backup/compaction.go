@@ -151,8 +151,8 @@ func (p *partitionCopy) startAfterGap() {
 	}
 	bounds.Start = p.gapEnd
 	bounds.Segments = slices.DeleteFunc(bounds.Segments, func(s Segment) bool { return s.Next <= bounds.Start })
-	p.Observer.Warn(fmt.Sprintf("%v starts at offset %d in this backup: tombstones for older records may be missing, "+
-		"so restoring those records could bring back deleted keys", p.partitionRef, bounds.Start))
+	p.Observer.Warn(fmt.Sprintf("%v: records before offset %d were left out of this backup, because their "+
+		"tombstones may be missing and restoring them could bring back deleted keys", p.partitionRef, bounds.Start))
 }
 
 // describeLeader returns the partition as described by a leader that has all the copied records.

@@ -39,7 +39,7 @@ func (r *restoration) missingUsers() map[string]bool {
 func (r *restoration) users() []User {
 	if !r.allAccess() {
 		if n := len(r.missingUsers()); n > 0 {
-			r.Observer.Warn(fmt.Sprintf("the cluster does not have %d of the users in the backup; add --all-access "+
+			r.Observer.Warn(fmt.Sprintf("users in the backup that are missing from the cluster: %d; add --all-access "+
 				"to restore them",
 				n))
 		}
