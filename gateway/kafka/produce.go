@@ -70,6 +70,9 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 			if err == nil {
 				err = seen.Serves(topic, asked.Partitions[j].Partition)
 			}
+			if err == nil && r.TransactionID != nil && seen.Level < catalog.Transactions {
+				err = c.doubt // the level may have risen, and clients do not retry an invalid batch
+			}
 			p.append(topic, err, &asked.Partitions[j], &told.Partitions[j])
 		}
 	}

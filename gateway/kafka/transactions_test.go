@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/exchange"
@@ -224,6 +225,15 @@ func TestTransactionsWaitForTheirFeatureLevel(t *testing.T) {
 		if finalized != c.finalized || find != c.find || code != c.code {
 			t.Errorf("level %d: transaction.version %d, FindCoordinator %d, Produce %d", c.level, finalized, find, code)
 		}
+	}
+}
+
+func TestOutdatedFeatureLevelIsRetriableForTransactionalBatches(t *testing.T) {
+	b := newMute(t, partitions.ErrNotReady) // its catalog cannot be refreshed
+	b.state.Level = catalog.Compaction
+	resp := newLine(t, b).ask(transactionalProduce(t)).(*kmsg.ProduceResponse)
+	if code := resp.Topics[0].Partitions[0].ErrorCode; !kerr.IsRetriable(kerr.ErrorForCode(code)) {
+		t.Errorf("error code %d is not retriable", code)
 	}
 }
 
