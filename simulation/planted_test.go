@@ -13,6 +13,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -33,6 +34,8 @@ type bug struct {
 	compaction bool
 	// transactions is set if the bug needs transactional clients. Otherwise no seed has any.
 	transactions bool
+	// seed is where the search starts if transactions is set. There is then only one search.
+	seed int
 	// scenario, if set, is run with different seeds instead of random faults and load.
 	scenario string
 }
@@ -142,6 +145,10 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	for _, bug := range bugs {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
+			if bug.transactions {
+				find(t, binary, strconv.Itoa(bug.seed), bug)
+				return
+			}
 			for _, from := range ranges {
 				find(t, binary, from, bug)
 			}

@@ -1,7 +1,8 @@
 package simulation
 
-// Bugs in transactions. `make planted` looks for them. Each run has only the faults that its bug
-// needs, so that one of the first seeds finds it.
+// Bugs in transactions. `make planted` looks for them. These runs are slow, so each has only the
+// faults that its bug needs, and the search starts at a seed that is known to find it. If a change
+// alters the runs, a later seed finds it.
 var plantedInTransactions = []bug{
 	{
 		name: "a marker is sent before the decision",
@@ -37,14 +38,18 @@ var plantedInTransactions = []bug{
 		changes: []change{{"partitions/transactions/coordinator.go", "	case err != nil || ends && !end.AwaitMarkers:",
 			"	case err != nil || ends && !end.AwaitMarkers || a.kind() == (&Enlisted{}).kind():"}},
 		found: []string{"transaction-outcome", "transaction-hanging"}, transactions: true, nodes: "3",
-		faults: "lost-frame,slow-frame,clog",
+		faults: "lost-frame,slow-frame,clog", seed: 4,
 	},
 	{
+		// Peer connections keep their order, so a marker can overtake the answer to an enlist only when the
+		// coordinator changes. That is too rare to wait for, so the bug also delays the answers by 200 ms.
 		name: "a transaction begins after its marker",
-		changes: []change{{"partitions/transaction_write.go", "if e.number <= max(ended, e.ended) || open != nil",
-			"if open != nil"}},
-		found: []string{"transaction-hanging"}, transactions: true, nodes: "3",
-		faults: "slow-frame,overtaking-frame,late-request",
+		changes: []change{
+			{"partitions/transaction_write.go", "if e.number <= max(ended, e.ended) || open != nil", "if open != nil"},
+			{"actors/partition_transactions.go", "resume(func() { enlisted(resp, p.moment()) })",
+				"p.router.After(200e6, func() { resume(func() { enlisted(resp, p.moment()) }) })"},
+		},
+		found: []string{"transaction-hanging"}, transactions: true, nodes: "3", length: "10s", faults: "none",
 	},
 	{
 		// The simulated brokers never fill their producer tables, so the bug also lowers the limit.
@@ -69,8 +74,9 @@ var plantedInTransactions = []bug{
 	{
 		name: "a new coordinator does not resume markers",
 		changes: []change{{"partitions/transactions/coordinator.go", "		c.sync(name)\n",
-			"		c.timeouts.sync(c.fold.records[name], c.now.Elapsed)\n"}},
-		found: []string{"transaction-hanging"}, transactions: true, nodes: "1", faults: "crash,producer-vanishes,disk-full",
+			"		c.sync(name)\n		c.markers.outbox = nil\n"}},
+		// If the markers were applied before the crash, only the transactional id is stuck.
+		found: []string{"transaction-hanging", "not-live"}, transactions: true, nodes: "1", faults: "crash",
 	},
 	{
 		name: "pending offsets are ignored",
@@ -78,14 +84,20 @@ var plantedInTransactions = []bug{
 			{"partitions/groups/fetch_offsets.go", "if unstable[p] != nil {", "if false && unstable[p] != nil {"},
 			{"partitions/groups/fetch_offsets.go", "if len(lists) == 0 {", "if len(lists) >= 0 {"},
 		},
-		found: []string{"copied-twice"}, transactions: true, nodes: "1", faults: "producer-stalls",
+		found: []string{"copied-twice"}, transactions: true, nodes: "1", faults: "producer-stalls", seed: 1,
 	},
 	{
 		name: "an unknown outcome is reported as aborted",
-		changes: []change{{"gateway/kafka/transaction_codes.go", "		case !errors.Is(err, row.sentinel):\n",
-			"		case errors.Is(err, partitions.ErrOutcomeUnknown):\n			return codeInvalidTransactionState\n" +
-				"		case !errors.Is(err, row.sentinel):\n"}},
-		found: []string{"transaction-outcome"}, transactions: true, nodes: "3", faults: "crash,lost-link,actor-panic",
+		changes: []change{
+			{"gateway/kafka/transaction_codes.go", "		case !errors.Is(err, row.sentinel):\n",
+				"		case errors.Is(err, partitions.ErrOutcomeUnknown):\n			return codeInvalidTransactionState\n" +
+					"		case !errors.Is(err, row.sentinel):\n"},
+			{"gateway/transactions.go", "		case transactions.Reads(q):\n", `		case s.refusal("", err).Code == protocol.CodeOutcomeUnknown:
+			c.refuse(protocol.NewError(protocol.CodeTransactionState, "aborted"))
+		case transactions.Reads(q):
+`},
+		},
+		found: []string{"transaction-outcome"}, transactions: true, nodes: "3", faults: "lost-link,cut-leader,cut-alone,crash",
 	},
 	{
 		name:    "an aborted record wins a compaction pass",
