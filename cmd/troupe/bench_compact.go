@@ -111,7 +111,7 @@ func (s *session) benchCompact(ctx context.Context, measured *experiment.Compact
 }
 
 func writeAtRest(out io.Writer, r experiment.AtRest) {
-	fmt.Fprintf(out, "rest: %s one-record batches over %s\n", humanize.Comma(r.Log.Records), terminal.Plural(r.Log.Keys, "key"))
+	fmt.Fprintf(out, "size at rest: %s one-record batches with %s\n", humanize.Comma(r.Log.Records), terminal.Plural(r.Log.Keys, "key"))
 	fmt.Fprintf(out, "  first replica: %s on disk; read %s in %.1f ms\n",
 		terminal.BytesText(r.Bytes), terminal.Plural(r.Restore.Records, "record"), 1000*r.Restore.Seconds)
 	fmt.Fprintf(out, "  new replica: %s on disk; read %s in %.1f ms; in sync after %.1f s\n",
@@ -120,7 +120,7 @@ func writeAtRest(out io.Writer, r experiment.AtRest) {
 }
 
 func writePass(out io.Writer, part string, r experiment.Pass) {
-	fmt.Fprintf(out, "%s: %s over %s\n", part, terminal.Plural(r.Log.Records, "record"), terminal.Plural(r.Log.Keys, "key"))
+	fmt.Fprintf(out, "%s: %s with %s\n", part, terminal.Plural(r.Log.Records, "record"), terminal.Plural(r.Log.Keys, "key"))
 	fmt.Fprintf(out, "  compacted from %s to %s in %.1f s, using %.1f s of CPU; then read %s in %.1f s\n",
 		terminal.BytesText(r.BytesBefore), terminal.BytesText(r.BytesAfter), r.Seconds, r.CPUSeconds,
 		terminal.Plural(r.Restore.Records, "record"), r.Restore.Seconds)

@@ -235,7 +235,7 @@ var kinds = []ErrorKind{
 		"A reassignment of the partition is in progress. Wait for it to finish, or cancel it by assigning the " +
 			"original brokers.", detailsNone},
 	{CodeNotRecoverable, "NOT_RECOVERABLE", false, NotDone,
-		"The partition cannot be recovered: a majority of its replicas may still be available, or no replica is " +
+		"Recovery was refused: the partition may not have lost its quorum, or no replica is " +
 			"suitable to recover from.", detailsNone},
 	{CodeNotCompacted, "TOPIC_NOT_COMPACTED", false, NotDone,
 		"Compaction is not enabled for the topic. The message gives the reason.", detailsNone},
