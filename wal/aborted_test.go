@@ -301,9 +301,9 @@ func TestCompactionEndsWithMarkers(t *testing.T) {
 func TestQuarantineReadsCommitted(t *testing.T) {
 	t.Parallel()
 	k := newTransactionLog(t, Options{}, 1)
-	k.alternate(20)
+	k.alternate(16) // ends with the last checkpoint
 	k.write(2)
-	for range 60 { // no abort, so no further checkpoint
+	for range 60 {
 		k.write(3)
 	}
 	k.end(2, false)
