@@ -135,7 +135,7 @@ func (g *Group) beginTopic(all []*progress) error {
 		if !still(p, begins) {
 			continue
 		}
-		p.stage, p.deleted = reads, NoOffset
+		p.stage, p.deleted, p.rewound = reads, NoOffset, false
 		p.committed, p.done, p.handed = min(places[i].committed, places[i].next), places[i].next, places[i].next
 		if !p.told {
 			p.told = true
@@ -200,6 +200,9 @@ func (g *Group) places(t *topic, all []*progress, numbers []int32) ([]place, err
 			if next != NoOffset {
 				places[i].next = next
 			}
+		}
+		if places[i].next == NoOffset && p.rewound && g.settings.from.kind != atStart {
+			places[i].next = p.done // resolving FromEnd again would skip the records of the transaction
 		}
 		if places[i].next <= p.deleted || places[i].next == NoOffset {
 			fresh, at = append(fresh, p.partition), append(at, i)

@@ -46,6 +46,7 @@ type progress struct {
 	done      id.Offset // of the next record that is not processed
 	handed    id.Offset // of the next record that Poll has not returned
 	deleted   id.Offset // where reading found the next record deleted: it is not begun there again, nor before; else NoOffset
+	rewound   bool      // a transaction has aborted: reading resumes at done if nothing is committed
 }
 
 // turn begins the next Poll: nothing that was handed out before is under way.

@@ -120,7 +120,7 @@ func (g *Group) endTransaction(polled []polledOffset, committed bool) {
 		}
 		p.handed = p.done
 		if p.stage == reads {
-			p.stage = begins
+			p.stage, p.rewound = begins, true
 			g.reader.forget(p.topic, []int32{p.partition})
 			g.notify()
 		}

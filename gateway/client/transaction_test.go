@@ -67,6 +67,9 @@ func (c *fakeCoordinator) respond(m protocol.Message) (kind string, resp protoco
 		if m.TransactionalID != "" {
 			return "offsets", &protocol.CommitOffsetsResponse{Offsets: make([]protocol.GroupOffset, len(m.Offsets))}
 		}
+		if len(c.faults["plain offsets"]) > 0 {
+			return "plain offsets", &protocol.CommitOffsetsResponse{}
+		}
 	}
 	return "", nil
 }
@@ -286,4 +289,31 @@ func TestGroupTransactRewinds(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestGroupTransactRewindsWithoutACommit fails the first commit of a group that starts at the end.
+func TestGroupTransactRewindsWithoutACommit(t *testing.T) {
+	story(t, func(t *testing.T) {
+		b := newGroupBroker(t, 3)
+		b.script(map[string][]protocol.Code{"plain offsets": {protocol.CodeInternal}})
+		g := join(t, b.client(t), GroupFrom(FromEnd()))
+		pass(time.Second)
+		b.fill(t, 0, 2, 1)
+		var got []Offset
+		process := func(_ *Tx, f Fetches) error {
+			for r := range f.Records() {
+				got = append(got, r.Offset)
+			}
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := g.Transact(ctx, process); !errors.Is(err, ErrAborted) {
+			t.Fatalf("first transaction: %v", err)
+		}
+		b.script(nil)
+		if err := g.Transact(ctx, process); err != nil || !slices.Equal(got, []Offset{3, 4}) {
+			t.Errorf("processed %v: %v", got, err)
+		}
+	})
 }
