@@ -297,7 +297,7 @@ func TestListTransactionsReadsEveryPage(t *testing.T) {
 }
 
 func TestWriteTxnMarkersMarksOnlyOrphans(t *testing.T) {
-	orphan := partitions.Marker{Producer: 5, Epoch: 2, Number: 7}
+	orphan := partitions.Marker{Producer: 5, Epoch: 3, Number: 7}
 	for _, c := range []struct {
 		name   string
 		abort  error

@@ -103,7 +103,9 @@ func (s *Session) abortOrphan(q abortRequest, open partitions.OpenTransaction, d
 		case p.Open.Number != open.Number:
 			done(partitions.ErrTransactionState)
 		default:
-			marker := partitions.Marker{Producer: open.Producer, Epoch: open.Epoch, Number: open.Number}
+			// The higher epoch fences the producer, which would otherwise commit without the aborted records.
+			epoch := min(open.Epoch, transactions.MaxEpoch) + 1
+			marker := partitions.Marker{Producer: open.Producer, Epoch: epoch, Number: open.Number}
 			s.terms.Broker.Mark(q.partition, marker, func(a partitions.MarkerAnswer) { done(a.Err) })
 		}
 	})
