@@ -152,7 +152,7 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 		return i, nil
 	}
 	if i.newest == nil {
-		i.found(Finding{Health: HealthAmnesia, Text: "no valid checkpoint exists, so the partition's voters and the " +
+		i.found(Finding{Health: HealthAmnesia, Text: "no valid checkpoint exists, so the partition's replicas and the " +
 			"log start are unknown"})
 	}
 	if err := i.inspectSegments(names); err != nil {

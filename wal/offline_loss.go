@@ -98,7 +98,7 @@ func (i *Inspection) beyondRepair() error {
 	case i.slot.Phase == PhaseEmpty && health == HealthHole:
 		return fmt.Errorf("%s: it is waiting for its first snapshot: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
 	case i.newest == nil:
-		return refuse("no valid checkpoint exists, so the partition's voters are unknown; " +
+		return refuse("no valid checkpoint exists, so the partition's replicas are unknown; " +
 			"restore a checkpoint from a backup of the directory, or delete and recreate the topic")
 	case health == HealthWrong:
 		return refuse("the log is inconsistent although its checksums are valid, so the disk is not the cause; " +

@@ -133,7 +133,7 @@ var compactionSettings = []Setting{
 		from("log.cleaner." + minCompactionLag),
 	{
 		Name: dirtyRatio, Type: TypeDouble, Unit: "ratio", Range: "0 to 1", Default: "0.5",
-		Description: "fraction of a partition's bytes that must be eligible for compaction before compaction starts",
+		Description: "compaction starts when the uncompacted share of a partition's eligible bytes exceeds this ratio",
 		Synonym:     "log.cleaner.min.cleanable.ratio", max: 1, since: KafkaParity,
 	},
 	{
