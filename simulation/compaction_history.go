@@ -93,7 +93,7 @@ type committedPoint struct {
 
 // enabled reports whether any partition of the run has a history.
 func (c *compactionChecker) enabled() bool {
-	return c.world.options.Compaction || c.world.transactions.enabled()
+	return c.world.options.Compaction || c.world.options.Transactions.Producers > 0
 }
 
 // history returns the history of a partition, or nil if it has neither keys nor transactions.

@@ -42,12 +42,15 @@ var plantedInTransactions = []bug{
 	},
 	{
 		// Peer connections keep their order, so a marker can overtake the answer to an enlist only when the
-		// coordinator changes. That is too rare to wait for, so the bug also delays the answers by 200 ms.
+		// coordinator changes. That is too rare to wait for, so the bug also delays the answers by 200 ms,
+		// and clients abort more often in that time.
 		name: "a transaction begins after its marker",
 		changes: []change{
 			{"partitions/transaction_write.go", "if e.number <= max(ended, e.ended) || open != nil", "if open != nil"},
 			{"actors/partition_transactions.go", "resume(func() { enlisted(resp, p.moment()) })",
 				"p.router.After(200e6, func() { resume(func() { enlisted(resp, p.moment()) }) })"},
+			{"simulation/transaction_producer.go", "chance(s.random, 10) { // abort", "chance(s.random, 70) { // abort"},
+			{"simulation/transaction_producer.go", "after(40*time.Millisecond", "after(300*time.Millisecond"},
 		},
 		found: []string{"transaction-hanging"}, transactions: true, nodes: "3", length: "10s", faults: "none",
 	},

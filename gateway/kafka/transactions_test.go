@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/exchange"
@@ -232,8 +231,8 @@ func TestOutdatedFeatureLevelIsRetriableForTransactionalBatches(t *testing.T) {
 	b := newMute(t, partitions.ErrNotReady) // its catalog cannot be refreshed
 	b.state.Level = catalog.Compaction
 	resp := newLine(t, b).ask(transactionalProduce(t)).(*kmsg.ProduceResponse)
-	if code := resp.Topics[0].Partitions[0].ErrorCode; !kerr.IsRetriable(kerr.ErrorForCode(code)) {
-		t.Errorf("error code %d is not retriable", code)
+	if code := resp.Topics[0].Partitions[0].ErrorCode; code != 5 && code != 6 {
+		t.Errorf("error code %d, want LEADER_NOT_AVAILABLE or NOT_LEADER_OR_FOLLOWER", code)
 	}
 }
 
