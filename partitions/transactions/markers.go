@@ -129,8 +129,8 @@ func (c *Coordinator) tickMarkers() {
 		m := s.awaited[name]
 		m.waiting = slices.DeleteFunc(m.waiting, func(x *call) bool {
 			if x.deadline <= c.now.Elapsed {
-				c.abandon(x, fmt.Errorf("transaction %d of %q still needs a marker in partition %v: %w",
-					m.marker.Number, m.id, m.unmarked()[0], partitions.ErrTransactionBusy))
+				c.abandon(x, fmt.Errorf("transactional id %q: the marker of transaction %d is not written to %v yet: %w",
+					m.id, m.marker.Number, m.unmarked()[0], partitions.ErrTransactionBusy))
 			}
 			return c.calls[x.number] != x
 		})

@@ -88,7 +88,7 @@ func (c *Coordinator) Concluded(proposal uint64, outcome partitions.ProduceAnswe
 	delete(c.log.proposed, proposal)
 	answers, _ := outcome.Result.([]Answer)
 	if outcome.Err == nil && len(answers) != len(commands) {
-		panic(&partitions.InvariantError{Invariant: "each transaction command must have an answer",
+		panic(&partitions.InvariantError{Invariant: "the number of results must equal the number of commands",
 			Got: len(answers), Want: len(commands)})
 	}
 	for i, p := range commands {
