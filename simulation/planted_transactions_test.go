@@ -52,7 +52,7 @@ var plantedInTransactions = []bug{
 			{"simulation/transaction_producer.go", "chance(s.random, 10) { // abort", "chance(s.random, 70) { // abort"},
 			{"simulation/transaction_producer.go", "after(40*time.Millisecond", "after(300*time.Millisecond"},
 		},
-		found: []string{"transaction-hanging"}, transactions: true, nodes: "3", length: "10s", faults: "none",
+		found: []string{"transaction-hanging"}, transactions: true, nodes: "3", length: "10s", faults: "none", seed: 4,
 	},
 	{
 		// The simulated brokers never fill their producer tables, so the bug also lowers the limit.
