@@ -4,9 +4,12 @@
 
 KAFKA        := 4.4.0
 JAVA_CLIENTS := 3.9.2 4.4.0
+FLINK        := 2.2.1
+FLINK_KAFKA  := 5.0.0-2.2
 
 BIN := ../../bin/interop
-MVN := mvn -q -B -f clients/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime
+# Copies the jars of a rule's first prerequisite, a POM, to the directory of its target.
+MVN = mvn -q -B -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(abspath $(@D))
 
 .PHONY: clients applications kafka programs check
 .DELETE_ON_ERROR:
@@ -14,6 +17,7 @@ MVN := mvn -q -B -f clients/java/pom.xml dependency:copy-dependencies -DincludeS
 clients: programs $(BIN)/python/installed $(BIN)/node/client.mjs $(JAVA_CLIENTS:%=$(BIN)/java-%/Client.class)
 
 applications: $(BIN)/tools-$(KAFKA)/LineSource.class $(BIN)/streams-$(KAFKA)/Visits.class
+applications: $(BIN)/smoke-$(KAFKA)/installed $(BIN)/flink-$(FLINK)/FlinkCopy.class $(BIN)/kgo.test
 
 kafka: $(BIN)/kafka-$(KAFKA)/installed
 
@@ -49,7 +53,7 @@ $(BIN)/node/client.mjs: $(wildcard clients/node/*.mjs) $(BIN)/node/installed
 .PRECIOUS: $(BIN)/java-%/installed
 $(BIN)/java-%/installed: clients/java/pom.xml
 	rm -rf $(@D)
-	$(MVN) -Dkafka.artifact=kafka-clients -Dkafka.version=$* -DoutputDirectory=$(abspath $(@D))
+	$(MVN) -Dkafka.artifact=kafka-clients -Dkafka.version=$*
 	@touch $@
 
 $(BIN)/java-%/Client.class: clients/java/Client.java $(BIN)/java-%/installed
@@ -57,13 +61,13 @@ $(BIN)/java-%/Client.class: clients/java/Client.java $(BIN)/java-%/installed
 
 $(BIN)/kafka-%/installed: clients/java/pom.xml
 	rm -rf $(@D)
-	$(MVN) -Dkafka.artifact=kafka_2.13 -Dkafka.version=$* -DoutputDirectory=$(abspath $(@D))
+	$(MVN) -Dkafka.artifact=kafka_2.13 -Dkafka.version=$*
 	@touch $@
 
 # kafka-tools depends on Connect's runtime, so one directory serves both.
 $(BIN)/tools-$(KAFKA)/installed $(BIN)/streams-$(KAFKA)/installed: $(BIN)/%-$(KAFKA)/installed: clients/java/pom.xml
 	rm -rf $(@D)
-	$(MVN) -Dkafka.artifact=kafka-$* -Dkafka.version=$(KAFKA) -DoutputDirectory=$(abspath $(@D))
+	$(MVN) -Dkafka.artifact=kafka-$* -Dkafka.version=$(KAFKA)
 	@touch $@
 
 # -path: the manifests of some jars name optional jars that are absent.
@@ -74,3 +78,20 @@ $(BIN)/tools-$(KAFKA)/LineSource.class: clients/java/LineSource.java $(BIN)/tool
 
 $(BIN)/streams-$(KAFKA)/Visits.class: clients/java/Visits.java $(BIN)/streams-$(KAFKA)/installed
 	javac -Xlint:all -Werror -cp '$(@D)/*' -d $(@D) $<
+
+$(BIN)/smoke-$(KAFKA)/installed: clients/java/smoke.pom.xml
+	rm -rf $(@D)
+	$(MVN) -Dkafka.version=$(KAFKA)
+	@touch $@
+
+$(BIN)/flink-$(FLINK)/installed: clients/java/flink.pom.xml
+	rm -rf $(@D)
+	$(MVN) -Dflink.version=$(FLINK) -Dconnector.version=$(FLINK_KAFKA)
+	@touch $@
+
+$(BIN)/flink-$(FLINK)/FlinkCopy.class: clients/java/FlinkCopy.java $(BIN)/flink-$(FLINK)/installed
+	javac -Xlint:all,-path -Werror -proc:none -cp '$(@D)/*' -d $(@D) $<
+
+# franz-go's own tests, compiled from the module cache.
+$(BIN)/kgo.test: go.mod
+	go test -c -o $@ github.com/twmb/franz-go/pkg/kgo

@@ -17,18 +17,26 @@ type application struct {
 	name string
 	// run returns a summary with the figures, or the reason why the scenario failed.
 	run func(context.Context, *trial) (string, error)
+	// proxied is set if the program cannot handle a refused connection. See startProxies.
+	proxied bool
 }
 
 var applications = []application{
-	{"epochs", readOldEpochs},
-	{"compaction-tester", runCompactionTester},
-	{"streams", restoreStreams},
-	{"connect", restoreConnect},
+	{name: "epochs", run: readOldEpochs},
+	{name: "compaction-tester", run: runCompactionTester},
+	{name: "streams", run: restoreStreams},
+	{name: "connect", run: restoreConnect},
+	{name: "transactions", run: copyInTransactions},
+	{name: "franz-etl", run: runFranzETL, proxied: true},
+	{name: "message-copier", run: runMessageCopier},
+	{name: "streams-smoke", run: runStreamsSmokeTest},
+	{name: "flink", run: runFlink},
 }
 
 // check runs the scenario on a new cluster and prints its verdict.
 func (a application) check(ctx context.Context, o options, sys system) error {
 	var summary string
+	o.proxied = a.proxied
 	err := withTrial(ctx, o, sys, a.name, func(t *trial) (err error) {
 		summary, err = a.run(ctx, t)
 		return err
@@ -41,7 +49,7 @@ func (a application) check(ctx context.Context, o options, sys system) error {
 	return nil
 }
 
-// program is a running Java application. Its standard output goes to a file.
+// program is a running application. Its standard output goes to a file.
 type program struct {
 	*process
 	stdin            io.Writer
@@ -49,11 +57,19 @@ type program struct {
 }
 
 // startProgram starts a main class from the jars of an artifact, such as "tools" for kafka-tools.
-// Its output and its log are files that begin with name.
 func (t *trial) startProgram(name, artifact, class string, args ...string) (*program, error) {
+	return t.startCommand(name, t.javaCommand(artifact+"-"+kafkaVersion, class, args...))
+}
+
+// javaCommand returns the command for a main class from the jars in a directory of bin/interop.
+func (t *trial) javaCommand(dir, class string, args ...string) *exec.Cmd {
+	argv := jvm(t.dirs.installed(dir), class, args...)
+	return exec.Command(argv[0], slices.Insert(argv[1:], 0, "-Djava.io.tmpdir="+t.cluster.layout.dir)...)
+}
+
+// startCommand starts a program. Its output and its log are files that begin with name.
+func (t *trial) startCommand(name string, cmd *exec.Cmd) (*program, error) {
 	p := &program{outFile: t.file(name + ".out"), logFile: t.file(name + ".log")}
-	argv := jvm(t.dirs.installed(artifact+"-"+kafkaVersion), class, args...)
-	cmd := exec.Command(argv[0], slices.Insert(argv[1:], 0, "-Djava.io.tmpdir="+t.cluster.layout.dir)...)
 	out, err := os.Create(p.outFile)
 	if err != nil {
 		return nil, err
@@ -74,6 +90,22 @@ func (t *trial) startProgram(name, artifact, class string, args ...string) (*pro
 func (p *program) output() string {
 	text, _ := os.ReadFile(p.outFile) // Callers report the lines that they miss.
 	return string(text)
+}
+
+// log returns what the program has logged so far.
+func (p *program) log() string {
+	text, _ := os.ReadFile(p.logFile) // Callers report the lines that they miss.
+	return string(text)
+}
+
+// awaitOutput waits until the program has printed text.
+func (p *program) awaitOutput(ctx context.Context, timeout time.Duration, text string) error {
+	return p.await(ctx, timeout, func(context.Context) error {
+		if !strings.Contains(p.output(), text) {
+			return fmt.Errorf("the program has not printed %q; see %s", text, p.logFile)
+		}
+		return nil
+	})
 }
 
 // await polls until condition returns nil. It fails at once if the program exits.

@@ -23,6 +23,9 @@ type client struct {
 	// pipelines is set if the producer has no limit on requests in flight. Only such a producer can
 	// fill a partition's queue on the broker, so it sends a larger burst in the overload scenario.
 	pipelines bool
+	// hangs is set if a transactional call may never return after its coordinator has died. The
+	// program gives up on such a call and reports an error.
+	hangs bool
 	// gzipOnly is set if the library needs third-party plugins for the other codecs.
 	gzipOnly bool
 	// These describe how the library handles INVALID_RECORD, also on Kafka: it has no name for the
@@ -36,11 +39,11 @@ var clients = []client{
 	{name: "java4", library: "Java", version: "4.4.0", defaults: allGuarantees, command: java},
 	{name: "java4-consumer", library: "Java", version: "4.4.0", protocol: "consumer",
 		defaults: allGuarantees, command: java},
-	{name: "librdkafka", library: "librdkafka", version: "2.16.2", pipelines: true,
+	{name: "librdkafka", library: "librdkafka", version: "2.16.2", pipelines: true, hangs: true,
 		defaults: guarantees{durable: true, retries: true}, command: python("librdkafka_client.py")},
-	{name: "librdkafka-consumer", library: "librdkafka", version: "2.16.2", protocol: "consumer", pipelines: true,
+	{name: "librdkafka-consumer", library: "librdkafka", version: "2.16.2", protocol: "consumer", pipelines: true, hangs: true,
 		defaults: guarantees{durable: true, retries: true}, command: python("librdkafka_client.py")},
-	{name: "kafka-python", library: "kafka-python", version: "3.0.13", invalidIsFatal: true,
+	{name: "kafka-python", library: "kafka-python", version: "3.0.13", invalidIsFatal: true, hangs: true,
 		defaults: allGuarantees, command: python("kafka_python_client.py")},
 	{name: "aiokafka", library: "aiokafka", version: "0.15.0", invalidIsUnknown: true,
 		defaults: guarantees{ordered: true}, command: python("aiokafka_client.py")},

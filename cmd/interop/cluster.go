@@ -30,11 +30,12 @@ type cluster struct {
 	layout  layout
 	brokers [brokerCount]*process
 	admin   *kgo.Client
+	proxies []net.Listener
 }
 
-// startCluster starts a new cluster in dir and waits until it is healthy.
-func startCluster(ctx context.Context, sys system, dir string, firstPort int) (_ *cluster, err error) {
-	c := &cluster{system: sys, layout: layout{dir: dir}}
+// startCluster starts a new cluster and waits until it is healthy.
+func startCluster(ctx context.Context, sys system, l layout, firstPort int) (_ *cluster, err error) {
+	c := &cluster{system: sys, layout: l}
 	if err := c.layout.choosePorts(firstPort); err != nil {
 		return nil, err
 	}
@@ -46,6 +47,11 @@ func startCluster(ctx context.Context, sys system, dir string, firstPort int) (_
 			err = errors.Join(err, c.close())
 		}
 	}()
+	if l.proxied {
+		if err := c.startProxies(); err != nil {
+			return nil, err
+		}
+	}
 	for i := range brokerCount {
 		if err := sys.prepare(ctx, c.layout, i); err != nil {
 			return nil, err
@@ -111,8 +117,22 @@ func (c *cluster) restart(ctx context.Context, i int, signal syscall.Signal, whi
 	if err := c.stop(ctx, i, signal); err != nil {
 		return err
 	}
+	if err := c.awaitFailover(ctx, i); err != nil {
+		return err
+	}
+	if whileDown != nil {
+		whileDown()
+	}
+	if err := c.start(i); err != nil {
+		return err
+	}
+	return c.awaitHealthy(ctx)
+}
+
+// awaitFailover waits until other brokers lead the partitions of broker i, which has stopped.
+func (c *cluster) awaitFailover(ctx context.Context, i int) error {
 	stopped := c.layout.addresses[i][clientPort]
-	err := retry(ctx, clusterTimeout, func(ctx context.Context) error {
+	return retry(ctx, clusterTimeout, func(ctx context.Context) error {
 		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.admin.SeedBrokers()[(i+1)%brokerCount])
 		if err != nil {
 			return err
@@ -126,16 +146,6 @@ func (c *cluster) restart(ctx context.Context, i int, signal syscall.Signal, whi
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	if whileDown != nil {
-		whileDown()
-	}
-	if err := c.start(i); err != nil {
-		return err
-	}
-	return c.awaitHealthy(ctx)
 }
 
 // brokerAddress returns the address of the broker with an ID, or "" if it is not listed.
@@ -151,6 +161,9 @@ func brokerAddress(resp *kmsg.MetadataResponse, id int32) string {
 // close kills the brokers and deletes their data. Their logs are kept.
 func (c *cluster) close() (err error) {
 	c.admin.Close()
+	for _, proxy := range c.proxies {
+		proxy.Close()
+	}
 	for i, broker := range c.brokers {
 		if broker != nil {
 			broker.kill()

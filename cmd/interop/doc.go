@@ -2,7 +2,7 @@
 // cluster of Troupe or Apache Kafka, disrupts the cluster, and judges what each client experienced.
 // It is a separate module, so the broker does not depend on the clients. README.md describes the
 // scenarios and the verdicts; scenarios.go and judge.go implement them. applications.go lists the
-// scenarios that are not in the table, such as those for Kafka Streams and Kafka Connect.
+// scenarios that are not in the table, such as those for transactions, Streams and Flink.
 //
 // # Client programs
 //
@@ -17,6 +17,8 @@
 //	join MEMBER              start a consumer in the group
 //	read MEMBER OFFSET...    start a consumer outside the group, with an offset for each partition
 //	leave                    close all consumers
+//	copy OUTPUT              start to copy TOPIC to OUTPUT in transactions
+//	commit, abort            end the prepared transaction
 //
 // It writes events to standard output and its log to standard error:
 //
@@ -24,8 +26,16 @@
 //	fail KEY ERROR                             the library gave up on the record
 //	record MEMBER PARTITION OFFSET KEY VALUE   a consumer received a record
 //	left                                       all consumers are closed
+//	prepared                                   a transaction waits for commit or abort
+//	committed, aborted                         the library reported the transaction's outcome
+//	error ERROR                                the library reported an error while copying
 //
 // VALUE is the value's SHA-256 in hexadecimal. A null key or value is written as "-". The keys of
 // sends count up from 0, so a key identifies a record and tells when it was sent. The program exits
 // on any error that would end an application written like the library's own examples.
+//
+// A copy uses a read_committed consumer in the group, and a producer whose transactional id is GROUP.
+// Each transaction holds up to 250 records and their offsets. It is prepared once the records are
+// acknowledged. After an abort, the program copies the records again. After an error, it replaces
+// both clients and resumes at the group's committed offsets.
 package main

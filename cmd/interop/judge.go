@@ -19,6 +19,8 @@ const (
 
 	acceptsKeyless verdict = "accepts keyless"
 	unclearError   verdict = "unclear error"
+
+	transactionFailed verdict = "fails transactions"
 )
 
 // outcome is a verdict with its evidence.

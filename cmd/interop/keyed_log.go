@@ -114,9 +114,19 @@ func (c *cluster) produce(ctx context.Context, records []*kgo.Record, opts ...kg
 var manualPartitions = kgo.RecordPartitioner(kgo.ManualPartitioner())
 
 // endOffsets returns the high watermark of each partition.
-func (c *cluster) endOffsets(ctx context.Context, topic string) (ends []int64, err error) {
+func (c *cluster) endOffsets(ctx context.Context, topic string) ([]int64, error) {
+	return c.listOffsets(ctx, topic, (*kadm.Client).ListEndOffsets)
+}
+
+// stableOffsets returns the last stable offset of each partition.
+func (c *cluster) stableOffsets(ctx context.Context, topic string) ([]int64, error) {
+	return c.listOffsets(ctx, topic, (*kadm.Client).ListCommittedOffsets)
+}
+
+func (c *cluster) listOffsets(ctx context.Context, topic string,
+	list func(*kadm.Client, context.Context, ...string) (kadm.ListedOffsets, error)) (ends []int64, err error) {
 	err = c.administer(ctx, []string{topic}, nil, func(ctx context.Context, a *kadm.Client, topic string) error {
-		listed, err := a.ListEndOffsets(ctx, topic)
+		listed, err := list(a, ctx, topic)
 		if err := errors.Join(err, listed.Error()); err != nil {
 			return err
 		}

@@ -29,6 +29,7 @@ type options struct {
 	port         int
 	logDir       string
 	out          io.Writer
+	proxied      bool // It is not a flag: an application sets it.
 }
 
 func main() {
@@ -143,6 +144,10 @@ func run(ctx context.Context, o options) error {
 	return errors.Join(failures...)
 }
 
+func (o options) printOutcome(scenario string, c client, got outcome) {
+	fmt.Fprintf(o.out, "%-10s %-20s %-14s %s\n", scenario, c.name, got.verdict, got.detail)
+}
+
 // report prints a scenario's outcomes, records them if requested, and returns the regressions.
 func report(o options, sc scenario, outcomes []outcome) error {
 	kafka, kafkaErr := loadResults(o.dirs, "kafka")
@@ -153,7 +158,7 @@ func report(o options, sc scenario, outcomes []outcome) error {
 	var failures []error
 	for i, c := range o.clients {
 		got := outcomes[i]
-		fmt.Fprintf(o.out, "%-10s %-20s %-14s %s\n", sc.name, c.name, got.verdict, got.detail)
+		o.printOutcome(sc.name, c, got)
 		recorded[c.title()][sc.name] = got.verdict
 		if o.system == "troupe" && got.verdict != "" && isRegression(got.verdict, kafka[c.title()][sc.name]) {
 			failures = append(failures, fmt.Errorf("%s %s in scenario %s: %s", c.name, got.verdict, sc.name, got.detail))

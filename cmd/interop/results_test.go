@@ -39,6 +39,7 @@ func TestEveryCellIsRecorded(t *testing.T) {
 func TestVersionsArePinned(t *testing.T) {
 	pins := map[string]struct{ file, prefix string }{
 		"Kafka":        {"Makefile", "KAFKA "},
+		"Flink":        {"Makefile", "FLINK "},
 		"Java":         {"Makefile", "JAVA_CLIENTS "},
 		"librdkafka":   {"clients/python/requirements.txt", "confluent-kafka=="},
 		"kafka-python": {"clients/python/requirements.txt", "kafka-python=="},
@@ -47,7 +48,7 @@ func TestVersionsArePinned(t *testing.T) {
 		"Sarama":       {"go.mod", "github.com/IBM/sarama "},
 		"franz-go":     {"go.mod", "github.com/twmb/franz-go "},
 	}
-	for _, c := range append([]client{{library: "Kafka", version: kafkaVersion}}, clients...) {
+	for _, c := range append([]client{{library: "Kafka", version: kafkaVersion}, {library: "Flink", version: flinkVersion}}, clients...) {
 		pin := pins[c.library]
 		text, err := os.ReadFile(pin.file)
 		if err != nil {

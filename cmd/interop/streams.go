@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -59,17 +58,6 @@ func restoreStreams(ctx context.Context, t *trial) (string, error) {
 		return "", fmt.Errorf("%d records were restored, but the compacted changelog has %d", restored, changelog.len())
 	}
 	return fmt.Sprintf("restored %d records, left of %d; all %d counts are right", restored, len(lines)/2, len(want)), nil
-}
-
-// killEachBroker kills and restarts the brokers in turn, so that they serve what is on their disks.
-func (t *trial) killEachBroker(ctx context.Context) error {
-	for i := range brokerCount {
-		t.logf("killing broker %d", i)
-		if err := t.cluster.restart(ctx, i, syscall.SIGKILL, nil); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // aggregate writes lines to the input and runs the application until it has processed them. It

@@ -28,6 +28,7 @@ const (
 	peerPort
 	gossipPort
 	nativePort
+	proxiedPort
 	portsPerBroker
 )
 
@@ -36,6 +37,15 @@ type layout struct {
 	dir       string
 	addresses [brokerCount][portsPerBroker]string
 	spare     string // It is a free address for an application.
+	proxied   bool   // Clients reach the brokers through proxies.
+}
+
+// listener returns the address at which broker i listens for Kafka clients.
+func (l layout) listener(i int) string {
+	if l.proxied {
+		return l.addresses[i][proxiedPort]
+	}
+	return l.addresses[i][clientPort]
 }
 
 func (l layout) dataDir(i int) string { return filepath.Join(l.dir, fmt.Sprintf("data-%d", i)) }
@@ -56,8 +66,8 @@ func (troupeSystem) prepare(context.Context, layout, int) error { return nil }
 
 func (t troupeSystem) command(l layout, i int) *exec.Cmd {
 	a := l.addresses[i]
-	cmd := exec.Command(t.binary, "serve", "--data", l.dataDir(i), "--kafka", a[clientPort], "--peer", a[peerPort],
-		"--gossip", a[gossipPort], "--gateway", a[nativePort], "--http", "",
+	cmd := exec.Command(t.binary, "serve", "--data", l.dataDir(i), "--kafka", l.listener(i), "--peer", a[peerPort],
+		"--kafka-advertise", a[clientPort], "--gossip", a[gossipPort], "--gateway", a[nativePort], "--http", "",
 		"--join", strings.Join(l.all(gossipPort), ","), "--bootstrap-expect", fmt.Sprint(brokerCount))
 	cmd.Env = append(os.Environ(), "TROUPE_KAFKA_CREATE_TOPICS=false")
 	return cmd
@@ -77,18 +87,22 @@ const kafkaVersion = "4.4.0"
 // kafkaSystem runs Apache Kafka with three combined brokers and controllers.
 type kafkaSystem struct{ jars string }
 
-// kafkaProperties departs from Kafka's defaults in three ways: min.insync.replicas has its usual
-// production value, the offsets topic is smaller to save CPU, and retention and compaction are
-// checked every second instead of every five minutes and every 15 seconds.
+// kafkaProperties departs from Kafka's defaults in four ways: min.insync.replicas has its usual
+// production value, the internal topics are smaller to save CPU, Flink's default transaction timeout
+// is allowed, and retention and compaction are checked every second instead of every five minutes
+// and every 15 seconds.
 const kafkaProperties = `process.roles=broker,controller
 node.id=%d
 listeners=PLAINTEXT://%s,CONTROLLER://%s
+advertised.listeners=PLAINTEXT://%s
 controller.listener.names=CONTROLLER
 controller.quorum.voters=%s
 log.dirs=%s
 auto.create.topics.enable=false
 min.insync.replicas=2
 offsets.topic.num.partitions=6
+transaction.state.log.num.partitions=6
+transaction.max.timeout.ms=3600000
 log.retention.check.interval.ms=1000
 log.cleaner.backoff.ms=1000
 log.initial.task.delay.ms=1000
@@ -104,7 +118,8 @@ func (k kafkaSystem) prepare(ctx context.Context, l layout, i int) error {
 		voters = append(voters, fmt.Sprintf("%d@%s", id, address))
 	}
 	a := l.addresses[i]
-	config := fmt.Appendf(nil, kafkaProperties, i, a[clientPort], a[peerPort], strings.Join(voters, ","), l.dataDir(i))
+	config := fmt.Appendf(nil, kafkaProperties, i, l.listener(i), a[peerPort], a[clientPort],
+		strings.Join(voters, ","), l.dataDir(i))
 	if err := os.WriteFile(kafkaConfigFile(l, i), config, 0o644); err != nil {
 		return err
 	}

@@ -108,7 +108,13 @@ func (c *cluster) awaitPartitions(ctx context.Context, topics []string, n int) e
 func (c *cluster) committedOffsets(ctx context.Context, group, topic string) (map[int]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	resp, err := kadm.NewClient(c.admin).FetchOffsets(ctx, group)
+	// A long-lived client would keep sending OffsetFetch to a coordinator that is down.
+	admin, err := c.newClient(kgo.RequestRetries(1))
+	if err != nil {
+		return nil, err
+	}
+	defer admin.Close()
+	resp, err := kadm.NewClient(admin).FetchOffsets(ctx, group)
 	offsets := map[int]int64{}
 	for partition, o := range resp[topic] {
 		offsets[int(partition)] = o.At

@@ -21,6 +21,7 @@ type trial struct {
 	sessions   []*session
 	topics     []string
 	partitions int // Every topic currently has this many.
+	kills      int // It counts the calls of killNextBroker.
 	started    time.Time
 	stops      []func() // They kill the programs that the trial has started.
 }
@@ -33,7 +34,7 @@ func withTrial(ctx context.Context, o options, sys system, name string, run func
 		return err
 	}
 	t.logf("%s: starting three brokers; logs are in %s", name, dir)
-	if t.cluster, err = startCluster(ctx, sys, dir, o.port); err != nil {
+	if t.cluster, err = startCluster(ctx, sys, layout{dir: dir, proxied: o.proxied}, o.port); err != nil {
 		return err
 	}
 	defer func() {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"os"
 	"time"
@@ -13,12 +14,16 @@ import (
 type franz struct{ config }
 
 func (f franz) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(f.options(opts...)...)
+}
+
+func (f franz) options(opts ...kgo.Opt) []kgo.Opt {
 	logger := kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, func() string { return time.Now().Format(time.StampMilli) })
 	opts = append(opts, kgo.SeedBrokers(f.brokers...), kgo.WithLogger(logger))
 	if f.metadataAge > 0 {
 		opts = append(opts, kgo.MetadataMaxAge(f.metadataAge))
 	}
-	return kgo.NewClient(opts...)
+	return opts
 }
 
 func (f franz) newProducer() (func(key, value []byte), error) {
@@ -56,4 +61,32 @@ func (f franz) poll(ctx context.Context, member string, opts ...kgo.Opt) error {
 		fetches.EachRecord(func(r *kgo.Record) { reportRecord(member, r.Partition, r.Offset, r.Key, r.Value) })
 	}
 	return nil
+}
+
+// copy uses a GroupTransactSession, which adds the offsets when it commits, and rewinds after an abort.
+func (f franz) copy(output string) error {
+	session, err := kgo.NewGroupTransactSession(f.options(kgo.TransactionalID(f.group), kgo.ConsumerGroup(f.group),
+		kgo.ConsumeTopics(f.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	for ctx := context.Background(); ; {
+		fetches := session.PollRecords(ctx, transactionRecords)
+		if err := errors.Join(fetches.Err(), session.Begin()); err != nil {
+			return err
+		}
+		var records []*kgo.Record
+		for r := range fetches.RecordsAll() {
+			records = append(records, &kgo.Record{Topic: output, Key: r.Key, Value: r.Value})
+		}
+		if err := session.ProduceSync(ctx, records...).FirstErr(); err != nil {
+			return err
+		}
+		committed, err := session.End(ctx, kgo.TransactionEndTry(prepared()))
+		if err != nil {
+			return err
+		}
+		reportOutcome(committed)
+	}
 }

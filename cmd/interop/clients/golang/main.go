@@ -32,6 +32,8 @@ type library interface {
 	consume(ctx context.Context, member string) error
 	// read consumes each partition from its offset, outside the group, until ctx is done.
 	read(ctx context.Context, reader string, offsets []int64) error
+	// copy copies the topic in transactions, with new clients, until it fails.
+	copy(output string) error
 }
 
 func main() {
@@ -85,6 +87,10 @@ func serve(lib library) {
 				offsets = append(offsets, must(strconv.ParseInt(offset, 10, 64)))
 			}
 			start(func(ctx context.Context) error { return lib.read(ctx, f[1], offsets) })
+		case "copy":
+			go keepCopying(lib, f[1])
+		case "commit", "abort":
+			decisions <- f[0] == "commit"
 		case "leave":
 			for _, cancel := range cancels {
 				cancel()
@@ -94,6 +100,33 @@ func serve(lib library) {
 		default:
 			log.Fatalf("unknown command %q", commands.Text())
 		}
+	}
+}
+
+// transactionRecords is the max number of records in a transaction.
+const transactionRecords = 250
+
+// decisions carries the runner's command for the prepared transaction: true to commit.
+var decisions = make(chan bool)
+
+func keepCopying(lib library, output string) {
+	for {
+		fmt.Printf("error %q\n", lib.copy(output))
+		time.Sleep(time.Second)
+	}
+}
+
+// prepared reports a prepared transaction, and returns whether the runner wants it committed.
+func prepared() bool {
+	fmt.Println("prepared")
+	return <-decisions
+}
+
+func reportOutcome(committed bool) {
+	if committed {
+		fmt.Println("committed")
+	} else {
+		fmt.Println("aborted")
 	}
 }
 

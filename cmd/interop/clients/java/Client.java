@@ -11,11 +11,15 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
@@ -26,11 +30,13 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public final class Client {
     /** Stands for a missing key or value. */
     private static final String NULL = "-";
+    private static final int TRANSACTION_RECORDS = 250;
 
     private final Properties producerConfig = new Properties();
     private final Properties consumerConfig = new Properties();
     private final Map<String, KafkaProducer<String, byte[]>> producers = new HashMap<>();
     private final List<Thread> members = new ArrayList<>();
+    private final BlockingQueue<Boolean> decisions = new LinkedBlockingQueue<>();
     private final String topic;
     private final String group;
     private volatile boolean leaving;
@@ -61,6 +67,8 @@ public final class Client {
                 case "send" -> client.send(f[1], f[2], Integer.parseInt(f[3]));
                 case "join" -> client.join(f[1]);
                 case "read" -> client.read(f[1], List.of(f).subList(2, f.length));
+                case "copy" -> new Thread(() -> client.copy(f[1])).start();
+                case "commit", "abort" -> client.decisions.add(f[0].equals("commit"));
                 case "leave" -> client.leave();
                 default -> throw new IllegalArgumentException("unknown command: " + line);
             }
@@ -108,6 +116,56 @@ public final class Client {
         });
         members.add(thread);
         thread.start();
+    }
+
+    private void copy(String output) {
+        var writing = new Properties();
+        writing.putAll(producerConfig);
+        writing.put("transactional.id", group);
+        var reading = new Properties();
+        reading.putAll(consumerConfig);
+        reading.putAll(Map.of("group.id", group, "isolation.level", "read_committed", "enable.auto.commit", false,
+            "auto.offset.reset", "earliest", "max.poll.records", TRANSACTION_RECORDS));
+        while (true) {
+            try (var producer = new KafkaProducer<>(writing, new StringSerializer(), new ByteArraySerializer());
+                var consumer = new KafkaConsumer<>(reading, new StringDeserializer(), new ByteArrayDeserializer())) {
+                producer.initTransactions();
+                consumer.subscribe(List.of(topic));
+                while (true) {
+                    transact(consumer, producer, output);
+                }
+            } catch (KafkaException e) {
+                e.printStackTrace();
+                System.out.println("error " + e);
+            } catch (InterruptedException e) {
+                throw new IllegalStateException(e);
+            }
+        }
+    }
+
+    /** Copies the records of one poll in a transaction. */
+    private void transact(KafkaConsumer<String, byte[]> consumer, KafkaProducer<String, byte[]> producer, String output)
+        throws InterruptedException {
+        var records = consumer.poll(Duration.ofSeconds(1));
+        if (records.isEmpty()) {
+            return;
+        }
+        producer.beginTransaction();
+        records.forEach(r -> producer.send(new ProducerRecord<>(output, r.key(), r.value())));
+        producer.flush();
+        var offsets = new HashMap<TopicPartition, OffsetAndMetadata>();
+        records.partitions().forEach(p -> offsets.put(p, new OffsetAndMetadata(consumer.position(p))));
+        producer.sendOffsetsToTransaction(offsets, consumer.groupMetadata());
+        System.out.println("prepared");
+        if (decisions.take()) {
+            producer.commitTransaction();
+            System.out.println("committed");
+            return;
+        }
+        producer.abortTransaction();
+        System.out.println("aborted");
+        var committed = consumer.committed(records.partitions());
+        records.partitions().forEach(p -> consumer.seek(p, committed.get(p) == null ? 0 : committed.get(p).offset()));
     }
 
     private static String digest(byte[] value) {

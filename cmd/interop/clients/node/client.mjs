@@ -2,12 +2,15 @@
 
 import console from "node:console";
 import { createHash, randomBytes } from "node:crypto";
+import { EventEmitter, once } from "node:events";
 import process from "node:process";
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 import kafkajs from "kafkajs";
 
 /** Stands for a missing key or value. */
 const NULL = "-";
+const TRANSACTION_RECORDS = 250;
 
 const [bootstrap, topic, group, metadataAge] = process.argv.slice(2);
 const config = metadataAge === "0" ? {} : { metadataMaxAge: Number(metadataAge) };
@@ -69,6 +72,83 @@ async function join(member, groupId, offsets) {
   return consumer;
 }
 
+/** Emits "decision" with the runner's command for the prepared transaction. */
+const runner = new EventEmitter();
+
+/**
+ * Copies messages in one transaction.
+ *
+ * @param {import("kafkajs").Producer} producer
+ * @param {string} output
+ * @param {number} partition the messages' partition
+ * @param {import("kafkajs").KafkaMessage[]} messages
+ * @returns {Promise<boolean>} whether the transaction was committed
+ */
+async function transact(producer, output, partition, messages) {
+  const transaction = await producer.transaction();
+  // A send has one partition, for the reason given at Sender.
+  await transaction.send({ topic: output, messages: messages.map(({ key, value }) => ({ key, value, partition })) });
+  const offset = String(Number(messages[messages.length - 1].offset) + 1);
+  await transaction.sendOffsets({ consumerGroupId: group, topics: [{ topic, partitions: [{ partition, offset }] }] });
+  console.log("prepared");
+  const commit = (await once(runner, "decision"))[0] === "commit";
+  await (commit ? transaction.commit() : transaction.abort());
+  console.log(commit ? "committed" : "aborted");
+  return commit;
+}
+
+/**
+ * Copies the topic with a new producer and a new consumer, until one of them fails.
+ *
+ * @param {string} output
+ * @returns {Promise<void>}
+ */
+async function copy(output) {
+  const producer = kafka.producer({ transactionalId: group, idempotent: true, maxInFlightRequests: 1, ...config });
+  // The default isolation level is read_committed.
+  const consumer = kafka.consumer({ groupId: group, retry: { restartOnFailure: async () => false }, ...config });
+  const failure = new EventEmitter();
+  let failed = false;
+  consumer.on(consumer.events.CRASH, ({ payload }) => failure.emit("failed", payload.error));
+  /** @type {import("kafkajs").EachBatchHandler} */
+  const eachBatch = async ({ batch: { partition, messages }, heartbeat, resolveOffset }) => {
+    for (let i = 0; i < messages.length && !failed; await heartbeat()) {
+      try {
+        const next = messages.slice(i, i + TRANSACTION_RECORDS);
+        if (await transact(producer, output, partition, next)) {
+          i += next.length;
+          resolveOffset(messages[i - 1].offset); // After a failed heartbeat, kafkajs resumes here.
+        }
+      } catch (error) {
+        failed = true;
+        failure.emit("failed", error);
+      }
+    }
+  };
+  try {
+    await producer.connect();
+    // The first transaction ends that of the previous producer. Only then are the group's offsets final.
+    await (await producer.transaction()).abort();
+    await consumer.connect();
+    await consumer.subscribe({ topics: [topic], fromBeginning: true });
+    const [[error]] = await Promise.all([once(failure, "failed"), consumer.run({ autoCommit: false, eachBatch })]);
+    throw error;
+  } finally {
+    await Promise.allSettled([consumer.disconnect(), producer.disconnect()]);
+  }
+}
+
+/**
+ * @param {string} output
+ * @returns {Promise<never>}
+ */
+async function keepCopying(output) {
+  for (;;) {
+    await copy(output).catch((error) => console.log(`error ${JSON.stringify(String(error))}`));
+    await setTimeout(1000);
+  }
+}
+
 /** @type {Map<string, Sender>} */
 const senders = new Map();
 /** @type {ReturnType<typeof join>[]} */
@@ -85,6 +165,10 @@ for await (const line of createInterface({ input: process.stdin })) {
   } else if (command === "read") {
     // kafkajs consumes only in groups, so the reader gets its own.
     members.push(join(id, `${group}-${id}`, rest));
+  } else if (command === "copy") {
+    void keepCopying(id);
+  } else if (command === "commit" || command === "abort") {
+    runner.emit("decision", command);
   } else if (command === "leave") {
     await Promise.all(members.splice(0).map(async (member) => (await member).disconnect()));
     console.log("left");

@@ -2,8 +2,9 @@
 
 import logging
 import threading
+from contextlib import closing
 
-from kafka import KafkaConsumer, KafkaProducer, TopicPartition
+from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
 from kafka.errors import KafkaError
 
 import protocol
@@ -42,5 +43,39 @@ def consume(member: str, offsets: list[int], leaving: threading.Event) -> None:
     consumer.close()
 
 
+def copy(output: str) -> None:
+    reading = {"isolation_level": "read_committed", "enable_auto_commit": False, "auto_offset_reset": "earliest"}
+    producer = KafkaProducer(transactional_id=protocol.GROUP, **config)
+    try:
+        protocol.with_timeout(producer.init_transactions)
+        with closing(KafkaConsumer(protocol.TOPIC, group_id=protocol.GROUP, **reading, **config)) as consumer:
+            while True:
+                transact(consumer, producer, output)
+    finally:
+        producer.close(timeout=0)
+
+
+def transact(consumer: KafkaConsumer, producer: KafkaProducer, output: str) -> None:
+    """Every call has a timeout: the library drops a request if it cannot connect to the coordinator."""
+    batches = consumer.poll(timeout_ms=1000, max_records=protocol.TRANSACTION_RECORDS)
+    if not batches:
+        return
+    producer.begin_transaction()
+    for records in batches.values():
+        for record in records:
+            producer.send(output, record.value, record.key)
+    protocol.with_timeout(producer.flush)
+    offsets = {partition: OffsetAndMetadata(records[-1].offset + 1, "", -1) for partition, records in batches.items()}
+    protocol.with_timeout(lambda: producer.send_offsets_to_transaction(offsets, consumer.group_metadata()))
+    if protocol.prepared():
+        protocol.with_timeout(producer.commit_transaction)
+        protocol.emit("committed")
+        return
+    protocol.with_timeout(producer.abort_transaction)
+    protocol.emit("aborted")
+    for partition, records in batches.items():
+        consumer.seek(partition, records[0].offset)
+
+
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(name)s %(message)s")
-protocol.serve(send, consume)
+protocol.serve(send, consume, copy)

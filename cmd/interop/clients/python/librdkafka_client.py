@@ -2,6 +2,7 @@
 
 import logging
 import threading
+from contextlib import closing
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
@@ -54,4 +55,40 @@ def consume(member: str, offsets: list[int], leaving: threading.Event) -> None:
     consumer.close()
 
 
-protocol.serve(send, consume)
+def copy(output: str) -> None:
+    producer = Producer({**config, "transactional.id": protocol.GROUP})
+    producer.init_transactions()
+    # The default isolation level is read_committed.
+    group = {"group.id": protocol.GROUP, "enable.auto.commit": "false", "auto.offset.reset": "earliest"}
+    if protocol.GROUP_PROTOCOL:
+        group["group.protocol"] = protocol.GROUP_PROTOCOL
+    with closing(Consumer({**config, **group})) as consumer:
+        consumer.subscribe([protocol.TOPIC])
+        while True:
+            transact(consumer, producer, output)
+
+
+def transact(consumer: Consumer, producer: Producer, output: str) -> None:
+    messages = consumer.consume(protocol.TRANSACTION_RECORDS, 0.1)
+    if not messages:
+        return
+    producer.begin_transaction()
+    for message in messages:
+        if error := message.error():
+            raise KafkaException(error)
+        producer.produce(output, message.value(), message.key())
+    producer.flush()
+    offsets, member = consumer.position(consumer.assignment()), consumer.consumer_group_metadata()
+    # If the group's coordinator is down, the library may wait for it instead of looking up the new one.
+    protocol.with_timeout(lambda: producer.send_offsets_to_transaction(offsets, member))
+    if protocol.prepared():
+        producer.commit_transaction()
+        protocol.emit("committed")
+        return
+    producer.abort_transaction()
+    protocol.emit("aborted")
+    for partition in consumer.committed(consumer.assignment()):
+        consumer.seek(TopicPartition(partition.topic, partition.partition, max(partition.offset, 0)))
+
+
+protocol.serve(send, consume, copy)

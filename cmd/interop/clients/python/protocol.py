@@ -2,10 +2,13 @@
 
 import hashlib
 import os
+import queue
 import sys
 import threading
+import time
 import traceback
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from typing import NoReturn
 
 BOOTSTRAP = sys.argv[1]
@@ -16,6 +19,11 @@ GROUP_PROTOCOL = sys.argv[5] if len(sys.argv) > 5 else None
 
 # Stands for a missing key or value.
 NULL = "-"
+
+TRANSACTION_RECORDS = 250
+CALL_TIMEOUT_SECONDS = 10
+
+decisions: queue.SimpleQueue[bool] = queue.SimpleQueue()
 
 
 def emit(line: str) -> None:
@@ -37,6 +45,28 @@ def report_record(
     emit(f"record {member} {partition} {offset} {(key or b'').decode()} {digest}")
 
 
+def prepared() -> bool:
+    """Reports a prepared transaction, and returns whether the runner wants it committed."""
+    emit("prepared")
+    return decisions.get()
+
+
+def with_timeout(call: Callable[[], object]) -> None:
+    """Runs a library call that may never return. Raises TimeoutError if it takes too long."""
+    ThreadPoolExecutor(1).submit(call).result(CALL_TIMEOUT_SECONDS)
+
+
+def keep_copying(copy: Callable[[str], None], output: str) -> None:
+    """Calls copy again after each error."""
+    while True:
+        try:
+            copy(output)
+        except Exception as error:  # noqa: BLE001 - the libraries share no base class
+            traceback.print_exception(error)
+            emit(f"error {error!r}")
+            time.sleep(1)
+
+
 def crash(error: BaseException | None) -> NoReturn:
     """Ends the process, as an unhandled error would end an application."""
     traceback.print_exception(error)
@@ -44,7 +74,9 @@ def crash(error: BaseException | None) -> NoReturn:
 
 
 def serve(
-    send: Callable[[str, bytes | None, bytes], None], consume: Callable[[str, list[int], threading.Event], None]
+    send: Callable[[str, bytes | None, bytes], None],
+    consume: Callable[[str, list[int], threading.Event], None],
+    copy: Callable[[str], None],
 ) -> NoReturn:
     """Executes commands until standard input ends.
 
@@ -62,6 +94,10 @@ def serve(
             case ["join" | "read", member, *offsets]:
                 members.append(threading.Thread(target=consume, args=(member, list(map(int, offsets)), leaving)))
                 members[-1].start()
+            case ["copy", output]:
+                threading.Thread(target=keep_copying, args=(copy, output)).start()
+            case ["commit" | "abort" as decision]:
+                decisions.put(decision == "commit")
             case ["leave"]:
                 leaving.set()
                 while members:
