@@ -14,7 +14,7 @@ DESTDIR  ?=
 BUILT    ?= bin/troupe
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall packages check-packages run demo test check rest race lint released sim planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-backup bench-compact bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
+.PHONY: help build install uninstall packages check-packages run demo test check rest race lint released sim planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-backup bench-compact bench-transactions bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' Makefile
@@ -135,6 +135,10 @@ bench-compact: build ## measure log compaction of 10 GB, and compare its speed w
 	bin/troupe bench compact rest producer $(if $(IN),--in $(IN))
 	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers compact --out $(or $(IN),$(RESULTS))
+
+bench-transactions: build ## compare transactions per second with Kafka, and measure memory over a million transactions; data goes in IN=dir
+	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+	bin/peers transactions --out $(or $(IN),$(RESULTS))
 
 bench-idle: build ## measure memory and CPU of an idle broker with 1,000 partitions of 1 MB; data goes in IN=dir
 	bin/troupe bench idle $(if $(IN),--in $(IN))
