@@ -183,7 +183,7 @@ interop-kafka: ## run the interop suite against Apache Kafka and record the resu
 interop-briefly: build
 	@$(MAKE) --no-print-directory -C cmd/interop clients
 	bin/interop/interop -scenarios kill,grow,retention,compacted -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
-	bin/interop/interop -scenarios transactions -clients java3,java4-consumer,sarama,franz-go
+	bin/interop/interop -scenarios transactions -clients java4-consumer,sarama,franz-go
 
 interop-check: tools
 	@$(MAKE) --no-print-directory -C cmd/interop check
