@@ -14,7 +14,7 @@ DESTDIR  ?=
 BUILT    ?= bin/troupe
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall packages check-packages run demo test check rest race lint released sim planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-backup bench-compact bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
+.PHONY: help build install uninstall packages check-packages run demo test check rest race lint released sim planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-backup bench-compact bench-transactions bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' Makefile
@@ -136,6 +136,10 @@ bench-compact: build ## measure log compaction of 10 GB, and compare its speed w
 	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers compact --out $(or $(IN),$(RESULTS))
 
+bench-transactions: build ## compare transactions per second with Kafka, and measure memory over a million transactions; data goes in IN=dir
+	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+	bin/peers transactions --out $(or $(IN),$(RESULTS))
+
 bench-idle: build ## measure memory and CPU of an idle broker with 1,000 partitions of 1 MB; data goes in IN=dir
 	bin/troupe bench idle $(if $(IN),--in $(IN))
 
@@ -168,7 +172,7 @@ verify-logins: build ## test every authentication mechanism with Kafka's Java to
 INTEROP = bin/interop/interop -scenarios '$(SCENARIOS)' -clients '$(CLIENTS)'
 
 .PHONY: interop interop-kafka interop-briefly interop-check
-interop: build ## test real Kafka clients through kills, restarts, overload, topic changes and compaction, and update KAFKA.md; select with SCENARIOS=a,b and CLIENTS=a,b
+interop: build ## test real Kafka clients through kills, restarts, overload, topic changes, compaction and transactions, and update KAFKA.md; select with SCENARIOS=a,b and CLIENTS=a,b
 	@$(MAKE) --no-print-directory -C cmd/interop clients applications
 	$(INTEROP) -record
 
@@ -179,6 +183,7 @@ interop-kafka: ## run the interop suite against Apache Kafka and record the resu
 interop-briefly: build
 	@$(MAKE) --no-print-directory -C cmd/interop clients
 	bin/interop/interop -scenarios kill,grow,retention,compacted -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
+	bin/interop/interop -scenarios transactions -clients java4-consumer,sarama,franz-go
 
 interop-check: tools
 	@$(MAKE) --no-print-directory -C cmd/interop check
