@@ -101,6 +101,7 @@ var plantedInTransactions = []bug{
 `},
 		},
 		found: []string{"transaction-outcome"}, transactions: true, nodes: "3", faults: "lost-link,cut-leader,cut-alone,crash",
+		seed: 4,
 	},
 	{
 		name:    "an aborted record wins a compaction pass",
