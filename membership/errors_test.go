@@ -10,7 +10,7 @@ import (
 func TestProblemsHaveANextStep(t *testing.T) {
 	for err, want := range map[error]string{
 		ErrSecret: "--secret-file", ErrForeign: "different cluster secrets", ErrEpoch: "troupe cluster adopt", ErrCrowd: "few connections", ErrTwin: "was copied",
-		ErrContested: "previous incarnation", ErrNewer: "upgrade", ErrTags: "its Troupe version",
+		ErrContested: "previous process", ErrNewer: "upgrade", ErrTags: "its Troupe version",
 	} {
 		p := Problem{Err: fmt.Errorf("from somewhere: %w", err)}
 		if got := p.Next(); !strings.Contains(got, want) {

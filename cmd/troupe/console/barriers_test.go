@@ -1,6 +1,7 @@
 package console
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -11,7 +12,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
 )
@@ -171,6 +174,11 @@ func TestNoBarriers(t *testing.T) {
 		i.pages("/", "/moves", "/topics", "/topics?q=nothing", "/topics/pets", "/topics/pets/records", "/topics/numbers/records/0-0", search,
 			"/topics/pets/records?from=yonder", "/groups", "/group?name=readers", "/users", "/users?user=*", "/nowhere", "/topics/none",
 			"/topics/pets/produce?produced=0-0", "/topics/state", brokerPath(c.Broker(0).Inside().Cluster().Self))
+		must(t, c.Client(t, client.WithTransactionTimeout(time.Hour)).Transact(t.Context(), func(tx *client.Tx) error {
+			err := errors.Join(tx.Produce(t.Context(), &client.Record{Topic: "numbers"}), tx.Flush(t.Context()))
+			i.pages("/transactions")
+			return err
+		}))
 		i.visit(i.address + "/topics")
 		i.submit("/topics", "name", "a b")
 		i.visit(i.address + "/group?name=idle")

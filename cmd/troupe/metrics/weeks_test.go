@@ -35,7 +35,7 @@ var held = map[string][]string{
 // those alerts; alerts_test.yml and TestPrometheusAlertsOnIdleCluster in cmd/troupe test them.
 var unrecorded = []string{
 	"troupe_partitions_group_lag_records", "troupe_partitions_offline", "troupe_partitions_under_replicated",
-	"troupe_wal_disk_total_bytes", "troupe_partitions_compactions_waiting",
+	"troupe_wal_disk_total_bytes", "troupe_partitions_compactions_waiting", "troupe_partitions_held_by_transaction_seconds",
 }
 
 const (
