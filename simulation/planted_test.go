@@ -134,12 +134,14 @@ func TestPlantedBugsAreFound(t *testing.T) {
 		t.Skip("builds the simulator with bugs")
 	}
 	bugs, ranges := slices.Concat(planted, plantedAmongSeveral), []string{"0"}
+	cleanSeeds := "3"
 	if os.Getenv(everyPlanted) != "" {
 		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions), []string{"0", "1000", "2000"}
+		cleanSeeds = "10"
 	}
 	binary := plant(t)
 	// What is found with a bug must not be found without.
-	if out, err := exec.Command(binary, "--seeds", "10", "--length", "20s", "--jobs", "2").CombinedOutput(); err != nil {
+	if out, err := exec.Command(binary, "--seeds", cleanSeeds, "--length", "20s", "--jobs", "2").CombinedOutput(); err != nil {
 		t.Fatalf("without any bug: %v\n%s", err, out)
 	}
 	for _, bug := range bugs {

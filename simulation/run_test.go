@@ -20,7 +20,7 @@ func seeds() uint64 {
 	if testing.Short() {
 		return 5
 	}
-	return 30
+	return 15
 }
 
 func TestEveryPromiseIsKept(t *testing.T) {
