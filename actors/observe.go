@@ -34,14 +34,14 @@ type Meter interface {
 
 type unmetered struct{}
 
-func (unmetered) Counted(partitions.Counts)   {}
-func (unmetered) Synced(time.Duration, int)   {}
-func (unmetered) Read(time.Duration)          {}
-func (unmetered) Scrubbed(int64, bool)        {}
-func (unmetered) CaughtUp(int64, int64)       {}
-func (unmetered) Coordinated(groups.Counts)   {}
+func (unmetered) Counted(partitions.Counts)      {}
+func (unmetered) Synced(time.Duration, int)      {}
+func (unmetered) Read(time.Duration)             {}
+func (unmetered) Scrubbed(int64, bool)           {}
+func (unmetered) CaughtUp(int64, int64)          {}
+func (unmetered) Coordinated(groups.Counts)      {}
 func (unmetered) Transacted(transactions.Counts) {}
-func (unmetered) Restarted()                  {}
+func (unmetered) Restarted()                     {}
 
 // elapsed reads the stopwatch.
 func (s *shared) elapsed() time.Duration {
