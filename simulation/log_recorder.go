@@ -166,6 +166,7 @@ func (l *recordedLog) term(i id.Index) id.Term {
 // Append implements partitions.Log.
 func (l *recordedLog) Append(writes []partitions.Write) error {
 	l.checker.world.compaction.appending(l, writes)
+	l.checker.appending(l.partition, writes)
 	if err := l.Log.Append(writes); err != nil {
 		return err
 	}

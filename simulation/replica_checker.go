@@ -28,6 +28,8 @@ type group struct {
 	partition id.Partition
 	leaders   map[id.Term]id.Replica
 	entries   map[entryKey]entrySum
+	// appending has the start of each append that has not succeeded yet.
+	appending map[attempt]time.Duration
 	// committed is the term of each entry that some replica has applied, from entry 1 on; 0 where it is not known.
 	committed []id.Term
 	next      id.Offset    // behind the last batch of committed; -1 while not known
@@ -169,6 +171,10 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 	key := entryKey{e.Index, e.Term}
 	sum := entrySum{sum: crc32.Checksum(e.Payload, castagnoli) ^ uint32(e.Type)<<24 ^ uint32(e.AppendTime), before: before, time: e.AppendTime}
 	sum.kind, sum.size, sum.appended = e.Type, len(e.Payload), l.world.scheduler.Now()
+	if began, ok := g.appending[attempt{key, e.AppendTime}]; ok {
+		sum.appended = began
+		delete(g.appending, attempt{key, e.AppendTime})
+	}
 	was, known := g.entries[key]
 	if known && was.only != r {
 		was.only = 0

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"slices"
+	"time"
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -101,4 +102,28 @@ func (l *recordedLog) Fill(entries []partitions.Entry) error {
 		l.checker.appended(l.partition, l.replica, &entries[i], 0)
 	}
 	return nil
+}
+
+// attempt identifies an entry that is being appended. The time distinguishes the entries of a sole
+// voter that begins a term again.
+type attempt struct {
+	entryKey
+	time id.Timestamp
+}
+
+// appending records when entries first go to a log. An entry can survive a crash during its append,
+// and its age then counts from here.
+func (l *ReplicaChecker) appending(p id.Partition, writes []partitions.Write) {
+	g := l.group(p)
+	if g.appending == nil {
+		g.appending = map[attempt]time.Duration{}
+	}
+	for i := range writes {
+		for _, e := range writes[i].Entries {
+			a := attempt{entryKey{e.Index, e.Term}, e.AppendTime}
+			if _, begun := g.appending[a]; !begun {
+				g.appending[a] = l.world.scheduler.Now()
+			}
+		}
+	}
 }
