@@ -68,7 +68,7 @@ LONG  := cmd/troupe simulation simulation/real actors
 SPACE := $(subst ,, )
 
 test: ## run the unit tests, CLI tests, the README's commands and a short simulation
-	@echo "This takes about 7 minutes on 2 idle cores, mostly in the last packages: $(LONG)."
+	@echo "This takes about 8 minutes on 2 idle cores, mostly in the last packages: $(LONG)."
 	go build ./...
 	@failed=; \
 	  go test -p 3 -timeout 30m $$(go list ./... | grep -vE '/($(subst $(SPACE),|,$(LONG)))$$') || failed=yes; \
