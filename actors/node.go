@@ -107,6 +107,7 @@ func NewNode(o Options) (*Node, error) {
 		}))
 	}
 	n := &Node{options: o, routing: newRoutingTable()}
+	n.routing.disk, _ = o.Seams.Disk.(LeveledDisk)
 	n.shared = &shared{
 		system: o.System, seams: o.Seams, log: o.Log, meter: o.Meter, limits: o.Limits.orDefaults(), node: o.Node,
 		incarnation: o.Incarnation, leaders: newLeaders(), space: &diskSpace{reserve: partitions.Reserve{Bytes: o.DiskReserve}}, check: o.Check, watch: o.Watch,

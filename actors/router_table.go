@@ -23,6 +23,8 @@ type routingTable struct {
 	problem atomic.Pointer[string]
 	// strays names replicas on this disk that the catalog does not know; nil: none.
 	strays atomic.Pointer[string]
+	// disk receives the feature level of every newer state. It may be nil.
+	disk LeveledDisk
 }
 
 // table holds the addresses of a topic's replicas here, by partition number; nil for partitions without one.
@@ -124,6 +126,9 @@ func (b *routingTable) noteState(state *catalog.State) bool {
 			return false
 		}
 		if b.fold.CompareAndSwap(last, state) {
+			if b.disk != nil {
+				b.disk.SetFeatureLevel(state.Level)
+			}
 			return true
 		}
 	}

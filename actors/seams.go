@@ -94,3 +94,11 @@ type Disk interface {
 	// Space tells how much room there is.
 	Space() (partitions.Space, error)
 }
+
+// LeveledDisk is implemented by a Disk whose formats depend on the cluster's feature level.
+type LeveledDisk interface {
+	Disk
+	// SetFeatureLevel allows the formats up to a level. It must not block, and ignores a level that is
+	// lower than an earlier one.
+	SetFeatureLevel(id.Level)
+}

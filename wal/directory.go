@@ -72,6 +72,7 @@ type Directory struct {
 	spare   spare
 	awake   *awakeLogs
 	births  *births
+	level   featureLevel
 	settled bool // whatever name an earlier process gave is durable
 
 	mu         sync.Mutex

@@ -21,6 +21,7 @@ type Log struct {
 	directory    string
 	owner        id.Replica
 	segmentBytes int
+	level        *featureLevel
 	recovered    partitions.Recovered
 	// released is told once, when the log lets go of its files: why it is poisoned, and if so up to where it was
 	// durable.

@@ -27,6 +27,7 @@ type opening struct {
 	segmentBytes int
 	spare        *spare // nil: none
 	awake        *awakeLogs
+	level        *featureLevel
 	// doubted: this process remembers a doubt about the log. Its durable index is raised to what the survey finds, so that
 	// it can be remembered if this opening fails too.
 	doubted bool
@@ -302,8 +303,8 @@ func (o *opening) log() *Log {
 	l := &Log{
 		sys: o.sys, directory: o.directory, owner: o.owner, segmentBytes: o.segmentBytes, awake: o.awake,
 		recovered: o.recovered, checkpoints: o.checkpoints, state: o.recovered.HardState,
-		phase: o.slot.Phase,
-		last:  o.verdict.Last, durable: o.verdict.Last,
+		phase: o.slot.Phase, level: o.level,
+		last: o.verdict.Last, durable: o.verdict.Last,
 	}
 	l.begin, l.commit, l.requiredEnd = o.firsts[0], l.state.Commit, o.requiredEnd
 	l.compacted.open(l, o.manifest, o.compacted)

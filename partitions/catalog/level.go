@@ -39,6 +39,10 @@ const (
 	Compaction id.Level = 6
 	// Transactions adds transactional producers and markers.
 	Transactions id.Level = 7
+	// Journal makes small writes durable in one commit journal per broker.
+	Journal id.Level = 8
+	// SegmentIndexes stores the offset and time indexes of closed segments on disk.
+	SegmentIndexes id.Level = 8
 )
 
 // levels says in a few words what each level brings.
@@ -51,6 +55,7 @@ var levels = [...]string{
 	Operations:   "restoring backups, and revoking client certificates",
 	Compaction:   "log compaction",
 	Transactions: "transactions",
+	Journal:      "the commit journal, and segment indexes on disk",
 }
 
 // NewestLevel is the highest one that this program knows.

@@ -1,0 +1,17 @@
+package actors
+
+import (
+	"testing"
+
+	"troupe/partitions/catalog"
+	"troupe/wal"
+)
+
+var _ LeveledDisk = (*wal.Directory)(nil)
+
+func TestDiskFormatsUseTheCatalogsLevels(t *testing.T) {
+	if wal.JournalLevel != catalog.Journal || wal.IndexLevel != catalog.SegmentIndexes {
+		t.Errorf("wal has levels %d and %d, the catalog %d and %d",
+			wal.JournalLevel, wal.IndexLevel, catalog.Journal, catalog.SegmentIndexes)
+	}
+}
