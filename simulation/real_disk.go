@@ -41,7 +41,6 @@ func openRealDisk(w *World, device *Device, mirror *Mirror, path string) (*RealD
 	var err error
 	d.Directory, err = wal.OpenDirectory(path, wal.Options{
 		SegmentBytes: w.options.SegmentBytes, AwakeLogs: awake, Random: w.streams.Named("node id in " + path), Steps: d.device, SyncAllFrom: 1,
-		AwakeBytes: 2 * int64(w.options.SegmentBytes),
 	})
 	return d, err
 }

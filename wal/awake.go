@@ -11,23 +11,19 @@ import (
 // is not written to at this moment. Where all are, it waits for the first that is not.
 //
 // That is no deadlock: a log enters before it writes, and never waits while it has a place. Nil has room for all.
-//
-// Their memory is bounded in the same way, since tidwall keeps the whole last segment of each: see holds.
 type awakeLogs struct {
 	most      func() int // nil: any number
-	mostBytes int64      // 0: any number
 	displaced func()     // nil: nobody is told
 
 	mu      sync.Mutex
 	order   list.List // of *Log; the one written to longest ago is in front
-	bytes   int64     // the sum of Log.held over order
 	closing int       // logs that have lost their place and not closed their files yet
 	waiting atomic.Int32
 	free    *sync.Cond // some log is not in use any more, or has closed its files
 }
 
 func newAwakeLogs(o *Options) *awakeLogs {
-	a := &awakeLogs{most: o.AwakeLogs, mostBytes: o.AwakeBytes, displaced: o.Displaced}
+	a := &awakeLogs{most: o.AwakeLogs, displaced: o.Displaced}
 	a.free = sync.NewCond(&a.mu)
 	return a
 }
@@ -57,10 +53,10 @@ func (d *Directory) MakeRoom() {
 // shrink has logs rest until so many more may wake. The lock is held, but not while they do.
 func (a *awakeLogs) shrink(more int) {
 	for a.most != nil && a.order.Len()+a.closing+more > max(a.most(), 1) {
-		other := a.idlest(0)
+		other := a.idlest()
 		if other == nil {
 			a.waiting.Add(1) // from here on, whoever stops writing tells
-			if other = a.idlest(0); other == nil {
+			if other = a.idlest(); other == nil {
 				a.free.Wait()
 			}
 			a.waiting.Add(-1)
@@ -71,31 +67,11 @@ func (a *awakeLogs) shrink(more int) {
 	}
 }
 
-// holds notes the size of a log's last segment, and has other logs rest while all together hold too much. It passes over those below the average: they
-// would free little, and leave small files. It waits for none that is in use, since the caller holds its own lock for writing: the next write looks again.
-func (a *awakeLogs) holds(l *Log, bytes int64) {
-	if a == nil || a.mostBytes == 0 {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.bytes += bytes - l.held
-	l.held = bytes
-	for excess := a.bytes - a.mostBytes; excess > 0 && a.bytes > a.mostBytes; { // not what others add meanwhile, or this write might never end
-		other := a.idlest(max(1, a.bytes/int64(a.order.Len())))
-		if other == nil {
-			return
-		}
-		excess -= other.held
-		a.displace(other)
-	}
-}
-
-// idlest returns the log that was written to longest ago among those that hold so many bytes or more, locked for writing. Nil: all are in use. The
-// lock is held.
-func (a *awakeLogs) idlest(bytes int64) *Log {
+// idlest returns the least recently written log that is not in use, locked for writing, or nil.
+// The lock is held.
+func (a *awakeLogs) idlest() *Log {
 	for e := a.order.Front(); e != nil; e = e.Next() {
-		if l := e.Value.(*Log); l.held >= bytes && l.writing.TryLock() {
+		if l := e.Value.(*Log); l.writing.TryLock() {
 			return l
 		}
 	}
@@ -133,8 +109,7 @@ func (a *awakeLogs) leave(l *Log) {
 // remove takes a log out of order. The lock is held.
 func (a *awakeLogs) remove(l *Log) {
 	a.order.Remove(l.place)
-	a.bytes -= l.held
-	l.place, l.held = nil, 0
+	l.place = nil
 }
 
 // unlock ends the use of the writer's fields, and tells who waits for a log that is not in use.

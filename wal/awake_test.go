@@ -194,33 +194,3 @@ func TestAwakeLogFailsToRest(t *testing.T) {
 	m.write(0)
 	m.stories[1].check(t, m.logs[1])
 }
-
-// TestLastSegmentsAreBoundedTogether: logs that are written to in turn never hold more than the bound, the small one is left alone, and nothing is lost.
-func TestLastSegmentsAreBoundedTogether(t *testing.T) {
-	const most = 8 * restBytes
-	m := newMany(t, 7, Options{AwakeBytes: most, SegmentBytes: defaultSegmentBytes})
-	m.write(0)
-	for turn := range 120 {
-		i := 1 + turn%6
-		m.stories[i].commit(t, m.logs[i], m.stories[i].batches(1, 16<<10)...)
-		var held int64
-		for _, l := range m.logs {
-			if l.tail != nil {
-				held += l.segments[len(l.segments)-1].size
-			}
-		}
-		if counted := m.directory.awake.bytes; held > most || counted != held {
-			t.Fatalf("turn %d: last segments of %d bytes are in memory, counted as %d; want at most %d", turn, held, counted, most)
-		}
-	}
-	if m.logs[0].tail == nil {
-		t.Error("the small log had to rest")
-	}
-	for _, l := range m.logs {
-		must(t, l.Close())
-	}
-	m.openAll()
-	for i, l := range m.logs {
-		m.stories[i].check(t, l)
-	}
-}

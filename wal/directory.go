@@ -17,15 +17,16 @@ import (
 
 // Options open a Directory. Zero fields take their defaults.
 type Options struct {
-	// SegmentBytes is the size at which a log begins a new segment file: 1 to 4 MiB, by default 2 MiB. The last segment
-	// of every open log is held in memory.
+	// SegmentBytes is the size at which a log begins a new segment file: 1 to 4 MiB, by default 2 MiB.
 	SegmentBytes int
 	// AwakeLogs tells how many logs may hold files open now, each two; above it those that were written to longest ago rest.
 	// nil: any number may.
 	AwakeLogs func() int
-	// AwakeBytes is how large their last segments may be together; above it some rest, and begin their next segment early. 0: any size.
+	// AwakeBytes has no effect.
+	//
+	// Deprecated: Open logs keep no segments in memory.
 	AwakeBytes int64
-	// Displaced is told of each log that rests for one of these reasons; nil: nobody is.
+	// Displaced is told of each log that rests for that reason; nil: nobody is.
 	Displaced func()
 	// Random draws the node id when the directory is new. It is needed only then.
 	Random *rand.Rand

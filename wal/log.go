@@ -32,7 +32,6 @@ type Log struct {
 	writing sync.Mutex
 	awake   *awakeLogs
 	place   *list.Element // in awake, and guarded by it; nil while the log rests
-	held    int64         // bytes of the last segment in memory; likewise, and 0 while it rests
 
 	// The writer's. tail and slots are nil where the log is damaged: it can only be read. tail is nil while it rests.
 	tail        tail
@@ -72,8 +71,7 @@ var _ partitions.Log = (*Log)(nil)
 // buffers are what an Append needs while it runs. Logs share them, since most are idle at any moment.
 type buffers struct {
 	batch  tidwall.Batch
-	bytes  int    // in batch
-	frame  []byte // the one being made
+	bytes  int // in batch
 	places []place
 }
 
@@ -106,8 +104,7 @@ func (l *Log) Append(writes []partitions.Write) error {
 	if err := l.writable(); err != nil {
 		return err
 	}
-	awake := slices.ContainsFunc(writes, needsFiles)
-	if awake {
+	if slices.ContainsFunc(writes, needsFiles) {
 		l.awake.enter(l)
 	}
 	b := bufferPool.Get().(*buffers)
@@ -149,13 +146,7 @@ func (l *Log) Append(writes []partitions.Write) error {
 			}
 		}
 	}
-	if err := l.flush(b); err != nil {
-		return err
-	}
-	if awake {
-		l.awake.holds(l, l.segments[len(l.segments)-1].size)
-	}
-	return nil
+	return l.flush(b)
 }
 
 // needsFiles tells that a write is more than a hard state.
@@ -182,10 +173,10 @@ func (l *Log) poisoned(what string, err error) error {
 
 // stage makes the frame of an entry.
 func (l *Log) stage(b *buffers, e *partitions.Entry) {
-	b.frame = AppendFrame(b.frame[:0], l.owner, *e, l.durable)
-	b.batch.Write(uint64(e.Index), b.frame)
-	b.bytes += len(b.frame)
-	p := place{index: e.Index, size: entryBytes(len(b.frame))}
+	frame := AppendFrame(nextEntryBuffer(&b.batch, FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
+	b.batch.Write(uint64(e.Index), frame)
+	b.bytes += len(frame)
+	p := place{index: e.Index, size: entryBytes(len(frame))}
 	p.span, p.batch = spanOf(e)
 	b.places = append(b.places, p)
 }
@@ -284,11 +275,6 @@ func (l *Log) syncSegments() error {
 	if l.tail != nil { // a log that rests has nothing to fsync but a name
 		if err := l.tail.Sync(); err != nil {
 			return err
-		}
-		if l.renamed {
-			if err := l.tail.ClearCache(); err != nil {
-				return err
-			}
 		}
 	}
 	if l.renamed {

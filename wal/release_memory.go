@@ -2,8 +2,8 @@ package wal
 
 import "fmt"
 
-// restBytes is the size from which a resting log begins a new segment: tidwall keeps the whole last one in memory whenever
-// the log is open for appending, and an election opens all of them.
+// restBytes is the size from which a resting log begins a new segment: tidwall reads the whole last one whenever
+// the log is opened for appending, and an election opens all of them.
 const restBytes = 64 << 10
 
 // Rest implements partitions.Log.

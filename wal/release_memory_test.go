@@ -60,46 +60,6 @@ func TestRest(t *testing.T) {
 	s.check(t, l)
 }
 
-// clearing counts how often the logs of a directory let go of full segments.
-type clearing struct {
-	system
-	times int
-}
-
-type clearingTail struct {
-	tail
-	of *clearing
-}
-
-func (c *clearing) openTail(directory string, segmentBytes int) (tail, error) {
-	t, err := c.system.openTail(directory, segmentBytes)
-	return &clearingTail{t, c}, err
-}
-
-func (t *clearingTail) ClearCache() error {
-	t.of.times++
-	return t.tail.ClearCache()
-}
-
-// A log that is written to keeps one segment in memory, not the full one before it, too.
-func TestFullSegmentIsReleased(t *testing.T) {
-	c := &clearing{system: disk{}}
-	b := newBench(t, Options{system: c, SegmentBytes: 64 << 10})
-	l, s := b.open(), newStory()
-	s.commit(t, l, s.empty())
-	for range 10 {
-		segments, times := l.Size().Segments, c.times
-		s.commit(t, l, s.batch(40_000))
-		if rolled := l.Size().Segments - segments; c.times-times != rolled {
-			t.Errorf("%d segments were begun, %d times memory was released", rolled, c.times-times)
-		}
-	}
-	s.check(t, l)
-	if c.times == 0 {
-		t.Error("no segment was full")
-	}
-}
-
 // TestRestFrontLeaves: an empty last segment lets everything before it leave.
 func TestRestFrontLeaves(t *testing.T) {
 	b := newBench(t, Options{})

@@ -40,8 +40,6 @@ type tail interface {
 	Sync() error
 	Close() error
 	LastIndex() (uint64, error)
-	// ClearCache lets go of the full segment that was written last: tidwall keeps it for its Read.
-	ClearCache() error
 }
 
 // disk is the real system.
@@ -80,9 +78,11 @@ func (disk) remove(path string) error { return os.Remove(path) }
 func (disk) truncate(f *os.File, size int64) error { return f.Truncate(size) }
 
 func (disk) openTail(directory string, segmentBytes int) (tail, error) {
-	return tidwall.Open(directory, &tidwall.Options{
-		NoSync: true, AllowEmpty: true, SegmentSize: segmentBytes, SegmentCacheSize: 1, DirPerms: 0o750, FilePerms: modeIn(directory),
-	})
+	t, err := openTidwall(directory, segmentBytes)
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
 }
 
 // newSuffix marks a file or directory that is not finished. Whatever bears it at an opening is removed.

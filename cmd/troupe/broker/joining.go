@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
-
 	"troupe/cmd/troupe/terminal"
 	"troupe/membership"
 	"troupe/partitions/catalog"
@@ -37,7 +35,7 @@ func (b *service) openAndJoin(ctx context.Context) error {
 			Syncs:     b.config.Data.Syncs,
 			Random:    rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 			Holder:    fmt.Sprintf("process %d, clients at %s", os.Getpid(), b.listener.Addr()),
-			AwakeLogs: b.files.logs, AwakeBytes: segmentMemory(memlimit.FromSystem), Displaced: b.http.metrics.Displaced.Inc,
+			AwakeLogs: b.files.logs, Displaced: b.http.metrics.Displaced.Inc,
 		})
 		if err != nil {
 			return CannotOpen(b.config.Data.Directory, err)

@@ -66,20 +66,6 @@ func fitMemory(c *config.Effective) {
 	}
 }
 
-// segmentMemory is how many bytes the last segments of all logs may have together: an eighth of what Go may use, or else of the machine's memory; 0
-// where neither is known. With the garbage of their growth they take two to three times that.
-func segmentMemory(machine func() (uint64, error)) int64 {
-	const share = 8
-	if limit, limited := memoryLimited(); limited {
-		return limit / share
-	}
-	all, err := machine()
-	if err != nil {
-		return 0
-	}
-	return int64(all / share)
-}
-
 // newHeadroom returns headroomBytes, or nil where memory is limited: there they would count as used.
 func newHeadroom() []byte {
 	if _, limited := memoryLimited(); limited {

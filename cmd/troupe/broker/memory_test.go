@@ -58,10 +58,6 @@ func TestMemoryIsLimited(t *testing.T) {
 			if err := effective.Gateway.Limits.Validate(); err != nil {
 				t.Error(err)
 			}
-			const machine = 1 << 50
-			if got, want := segmentMemory(func() (uint64, error) { return machine, nil }), min(c.limit, machine)/8; got != want {
-				t.Errorf("%d bytes for last segments, want %d", got, want)
-			}
 			if got := len(newHeadroom()); got != c.headrooms {
 				t.Errorf("headroom of %d bytes, want %d", got, c.headrooms)
 			}

@@ -19,7 +19,7 @@ type Metrics struct {
 	Gateway *GatewayMeter
 	// Kafka is given to the gateway for the clients that speak Kafka's protocol, which Gateway counts, too.
 	Kafka *ClientsMeter
-	// Displaced counts the logs that had to rest because others needed their files or memory.
+	// Displaced counts the logs that had to rest because others needed their files.
 	Displaced prometheus.Counter
 	// CertificateEnds is set to the end of an operator's certificate for clients.
 	CertificateEnds prometheus.Gauge
@@ -39,8 +39,8 @@ func New(version string, series int) *Metrics {
 	}
 	m.Peers = newPeersMeter(m.node.Load)
 	m.Displaced = counter("troupe_wal_displaced_logs_total",
-		"Number of times that the broker closed a partition's files to free file descriptors or memory for other "+
-			"partitions. If this grows steadily, raise the open file limit or give the broker more memory.")
+		"Number of times that the broker closed a partition's files to free file descriptors for other "+
+			"partitions. If this grows steadily, raise the open file limit.")
 	m.CertificateEnds = prometheus.NewGauge(prometheus.GaugeOpts{Name: "troupe_gateway_certificate_end_timestamp_seconds",
 		Help: "Expiry time of the TLS certificate configured for the client listeners, as a Unix timestamp. The " +
 			"value is 0 if the broker issues and renews its own certificate."})

@@ -1,0 +1,172 @@
+package wal
+
+import (
+	"errors"
+	"reflect"
+	"slices"
+	"sync"
+	"unsafe"
+
+	tidwall "github.com/tidwall/wal"
+)
+
+// tidwall keeps the whole last segment of an open log in a buffer that it grows by appending, and
+// a description of every other segment. Both serve only its Read and its truncations, which this
+// package does not call, and no option turns them off. The buffer would cost megabytes for each
+// busy partition, and its growth more CPU than the write itself.
+//
+// So this file, and no other, accesses the library's private fields. It lends the library a pooled
+// buffer for the duration of each write. The library still encodes the entries, writes them and
+// rolls the segments. It reads only the length of the buffer and the bytes that it has just
+// appended, so the content before them does not matter.
+
+// These types mirror private types of tidwall/wal v1.2.1. segmentsOffset verifies them.
+type (
+	tidwallSegment struct {
+		path  string
+		index uint64
+		ebuf  []byte
+		epos  []tidwallPosition
+	}
+	tidwallPosition struct{ pos, end int }
+	tidwallBatch    struct {
+		entries []tidwallEntry
+		datas   []byte
+	}
+	tidwallEntry struct {
+		index uint64
+		size  int
+	}
+)
+
+// segmentsOffset returns the offset of the list of segments in a tidwall.Log. It returns an error
+// if the program was built with a version of the library whose types differ from their mirrors.
+var segmentsOffset = sync.OnceValues(func() (uintptr, error) {
+	field, ok := reflect.TypeFor[tidwall.Log]().FieldByName("segments")
+	if !ok || !sameLayout(field.Type, reflect.TypeFor[[]*tidwallSegment]()) ||
+		!sameLayout(reflect.TypeFor[tidwall.Batch](), reflect.TypeFor[tidwallBatch]()) {
+		return 0, errors.New("unsupported version of github.com/tidwall/wal: build with v1.2.1")
+	}
+	return field.Offset, nil
+})
+
+// sameLayout reports whether two types have the same kinds and field names throughout.
+func sameLayout(a, b reflect.Type) bool {
+	switch {
+	case a.Kind() != b.Kind():
+		return false
+	case a.Kind() == reflect.Slice || a.Kind() == reflect.Pointer:
+		return sameLayout(a.Elem(), b.Elem())
+	case a.Kind() != reflect.Struct:
+		return a == b
+	case a.NumField() != b.NumField():
+		return false
+	}
+	for i := range a.NumField() {
+		if a.Field(i).Name != b.Field(i).Name || !sameLayout(a.Field(i).Type, b.Field(i).Type) {
+			return false
+		}
+	}
+	return true
+}
+
+// batchFields returns the private fields of a batch. They are valid if segmentsOffset succeeds.
+func batchFields(b *tidwall.Batch) *tidwallBatch { return (*tidwallBatch)(unsafe.Pointer(b)) }
+
+// tidwallTail is a tidwall log that holds no entries in memory between writes.
+type tidwallTail struct {
+	*tidwall.Log
+	// segments is the library's list. Between writes it has only the last segment, without buffers.
+	segments     *[]*tidwallSegment
+	size         int // of the last segment's file
+	segmentBytes int
+}
+
+// openTidwall opens the segments in a directory for appending.
+func openTidwall(directory string, segmentBytes int) (*tidwallTail, error) {
+	offset, err := segmentsOffset()
+	if err != nil {
+		return nil, err
+	}
+	log, err := tidwall.Open(directory, &tidwall.Options{
+		NoSync: true, AllowEmpty: true, SegmentSize: segmentBytes, SegmentCacheSize: 1,
+		DirPerms: 0o750, FilePerms: modeIn(directory),
+	})
+	if err != nil {
+		return nil, err
+	}
+	segments := (*[]*tidwallSegment)(unsafe.Add(unsafe.Pointer(log), offset))
+	t := &tidwallTail{Log: log, segments: segments, segmentBytes: segmentBytes}
+	t.reclaim()
+	return t, nil
+}
+
+// reclaim records the size of the last segment, and takes all buffers from the library.
+func (t *tidwallTail) reclaim() {
+	all := *t.segments
+	last := all[len(all)-1]
+	t.size = len(last.ebuf)
+	for _, s := range all {
+		s.ebuf, s.epos = nil, nil
+	}
+	if len(all) > 1 {
+		*t.segments = []*tidwallSegment{last}
+	}
+}
+
+// loan is the memory that the library uses during one write.
+type loan struct {
+	bytes     []byte
+	positions []tidwallPosition
+	part      tidwall.Batch
+}
+
+var loans = sync.Pool{New: func() any { return new(loan) }}
+
+// WriteBatch appends the entries of b, which it leaves unchanged. It passes them to the library in
+// one part for each segment, because the library would allocate a buffer for a new segment.
+func (t *tidwallTail) WriteBatch(b *tidwall.Batch) error {
+	l := loans.Get().(*loan)
+	defer loans.Put(l)
+	for rest := *batchFields(b); len(rest.entries) > 0; {
+		entries, data, encoded := 0, 0, 0
+		for entries < len(rest.entries) && (entries == 0 || t.size+encoded < t.segmentBytes) {
+			size := rest.entries[entries].size
+			entries, data, encoded = entries+1, data+size, encoded+int(entryBytes(size))
+		}
+		*batchFields(&l.part) = tidwallBatch{rest.entries[:entries], rest.datas[:data]}
+		if err := t.write(l, entries, encoded); err != nil {
+			return err
+		}
+		rest = tidwallBatch{rest.entries[entries:], rest.datas[data:]}
+	}
+	return nil
+}
+
+// write appends l.part, which has the given number of entries and size on disk.
+func (t *tidwallTail) write(l *loan, entries, encoded int) error {
+	// New bytes always begin at the same position of the buffer, which stays in the CPU's cache.
+	at := max(t.segmentBytes, t.size)
+	if cap(l.bytes) < at+encoded {
+		l.bytes = make([]byte, at+2*encoded)
+	}
+	if cap(l.positions) < entries {
+		l.positions = make([]tidwallPosition, 2*entries)
+	}
+	last := (*t.segments)[0]
+	last.ebuf, last.epos = l.bytes[at-t.size:at], l.positions[:0]
+	defer t.reclaim()
+	defer func() { l.part = tidwall.Batch{} }()
+	return t.Log.WriteBatch(&l.part)
+}
+
+// nextEntryBuffer returns an empty slice with a capacity of at least n bytes, at the position where b
+// stores its next entry. Batch.Write does not copy an entry that was encoded there.
+func nextEntryBuffer(b *tidwall.Batch, n int) []byte {
+	if _, err := segmentsOffset(); err != nil {
+		return nil
+	}
+	fields := batchFields(b)
+	fields.datas = slices.Grow(fields.datas, n)
+	return fields.datas[len(fields.datas):]
+}

@@ -1,0 +1,99 @@
+package wal
+
+import (
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"reflect"
+	"runtime"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	tidwall "github.com/tidwall/wal"
+)
+
+// With borrowed buffers, the library writes the same files as it does on its own.
+func TestTailWritesTheSameFiles(t *testing.T) {
+	for seed := range uint64(10) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		plainPath, lentPath, index := t.TempDir(), t.TempDir(), uint64(1)
+		for range 4 { // a smaller segment size finds the last segment above it
+			segmentBytes := 200 << r.IntN(5)
+			plain, err := tidwall.Open(plainPath, &tidwall.Options{NoSync: true, AllowEmpty: true, SegmentSize: segmentBytes})
+			must(t, err)
+			lent, err := openTidwall(lentPath, segmentBytes)
+			must(t, err)
+			for range 4 {
+				var b tidwall.Batch
+				for range 1 + r.IntN(4) {
+					entry := nextEntryBuffer(&b, 600)[:1+r.IntN(600)]
+					for i := range entry {
+						entry[i] = byte(r.Uint32())
+					}
+					b.Write(index, entry)
+					index++
+				}
+				must(t, lent.WriteBatch(&b))
+				must(t, plain.WriteBatch(&b))
+			}
+			must(t, plain.Close())
+			must(t, lent.Close())
+		}
+		if diff := cmp.Diff(fileContents(t, plainPath), fileContents(t, lentPath)); diff != "" {
+			t.Fatalf("seed %d: files differ (-plain +lent):\n%s", seed, diff)
+		}
+	}
+}
+
+func fileContents(t *testing.T, directory string) map[string][]byte {
+	entries, err := os.ReadDir(directory)
+	must(t, err)
+	files := map[string][]byte{}
+	for _, e := range entries {
+		files[e.Name()], err = os.ReadFile(filepath.Join(directory, e.Name()))
+		must(t, err)
+	}
+	return files
+}
+
+func TestOpenLogsHoldNoEntriesInMemory(t *testing.T) {
+	const logs, entryBytes = 8, 600 << 10
+	heap := func() int64 {
+		runtime.GC()
+		runtime.GC() // empties the pools
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	before := heap()
+	for range logs {
+		tail, err := openTidwall(t.TempDir(), 1<<20)
+		must(t, err)
+		defer tail.Close()
+		var b tidwall.Batch
+		for index := range uint64(3) { // one full segment, and one entry in the next
+			b.Write(index+1, make([]byte, entryBytes))
+		}
+		must(t, tail.WriteBatch(&b))
+	}
+	if held := heap() - before; held > entryBytes {
+		t.Errorf("%d open logs hold %d bytes", logs, held)
+	}
+}
+
+func TestSameLayout(t *testing.T) {
+	for _, c := range []struct {
+		other any
+		want  bool
+	}{
+		{[]struct{ pos, end int }{}, true},
+		{[]struct{ end, pos int }{}, false},
+		{[]struct{ pos, end int32 }{}, false},
+		{[]struct{ pos, end, more int }{}, false},
+		{[]*struct{ pos, end int }{}, false},
+	} {
+		if got := sameLayout(reflect.TypeOf(c.other), reflect.TypeFor[[]tidwallPosition]()); got != c.want {
+			t.Errorf("sameLayout(%T) = %v", c.other, got)
+		}
+	}
+}
