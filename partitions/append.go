@@ -29,12 +29,14 @@ type leading struct {
 	enlisting enlisting
 	begins    int  // proposals with an EntryBegin
 	undrained bool // raft was given proposals, and has not been asked since what they lead to
-	// data is what raft was last given, to be written over by the next batch: raft has a copy of its own.
-	data []byte
 }
 
-// keptDataBytes bounds leading.data, which every partition that is written to has.
-const keptDataBytes = 512 << 10
+// Scratch lends buffers for the duration of one call of a Replica.
+type Scratch interface {
+	// Get returns a buffer of any size and content. The caller may replace it with a larger one.
+	Get() *[]byte
+	Put(*[]byte)
+}
 
 // proposal is a batch on its way through raft.
 type proposal struct {
@@ -182,9 +184,14 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 // append proposes a batch, after an EntryBegin unless begin is nil.
 func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (err error) {
 	clock := max(r.leading.clock, r.clock.read(now))
-	data := carry(r.leading.data, EntryBatch, clock, p.Batch)
-	if r.leading.data = data; len(data) > keptDataBytes {
-		r.leading.data = nil
+	var data []byte
+	if scratch := r.options.Scratch; scratch != nil {
+		buffer := scratch.Get()
+		defer scratch.Put(buffer) // raft copies a proposal
+		data = carry(*buffer, EntryBatch, clock, p.Batch)
+		*buffer = data
+	} else {
+		data = carry(nil, EntryBatch, clock, p.Batch)
 	}
 	stored := data[carriedHeader:]
 	batch.Stamp(stored, r.leading.next, r.term)

@@ -27,6 +27,8 @@ type Options struct {
 	Congested func(id.Node) bool
 	// Prove has every election written before it counts: the log failed lately, and a leader that cannot write would refuse nobody.
 	Prove bool
+	// Scratch provides the buffers in which proposals are encoded. nil: each one is allocated.
+	Scratch Scratch
 }
 
 // Limits bound what a replica holds in memory.
@@ -286,13 +288,10 @@ func (r *Replica) Configure(s Settings) {
 }
 
 // CachedBytes is how much memory DropCache lets go of.
-func (r *Replica) CachedBytes() int { return r.log.tail.cached + cap(r.leading.data) }
+func (r *Replica) CachedBytes() int { return r.log.tail.cached }
 
 // DropCache lets go of the memory that only makes the next requests quicker. Fetches of what was written until now are answered from the log.
-func (r *Replica) DropCache() {
-	r.log.tail.dropApplied()
-	r.leading.data = nil
-}
+func (r *Replica) DropCache() { r.log.tail.dropApplied() }
 
 // Rest drops the cache, because nobody has written for a while. The log has closed the segment that was written to: what was deleted in there can
 // leave now.
