@@ -34,6 +34,7 @@ type connection struct {
 	gone    chan struct{} // closed when no more requests are read
 	readBy  time.Time     // the socket's read deadline, as the reader set it; only the reader touches it
 	began   time.Time     // when the newest frame's first byte came; zero: the whole frame was there. Only the reader touches it
+	largest int           // size of the largest complete frame; only the reader touches it
 	// accepted is when the client's time for Hello began. Only the reader touches it.
 	accepted time.Time
 	place    *loginRate // where the client's login under way is counted; nil: nowhere. Only the reader touches it
@@ -234,6 +235,9 @@ func (c *connection) frame(from *bufio.Reader, held *exchange.Hold, begun deadli
 			return nil, until, err
 		}
 	}
+	if payload, err := c.pooledFrame(from, held); payload != nil || err != nil {
+		return payload, until, err
+	}
 	payload, err := protocol.ReadFrameWithin(from, c.session.FrameLimit(), func(more int) error {
 		if held.Try(more) {
 			return nil
@@ -245,12 +249,43 @@ func (c *connection) frame(from *bufio.Reader, held *exchange.Hold, begun deadli
 		until.at = until.at.Add(time.Since(asked))
 		return c.hurry(until)
 	})
+	c.largest = max(c.largest, len(payload))
 	return payload, until, err
 }
 
+// pooledFrame reads a large frame into a pooled buffer. It returns nil and consumes nothing if the
+// frame must be read in steps. A client has to send a frame of at least half the size first, so
+// that merely announcing large frames takes no memory from other clients.
+func (c *connection) pooledFrame(from *bufio.Reader, held *exchange.Hold) ([]byte, error) {
+	length, err := from.Peek(lengthBytes)
+	if err == io.EOF {
+		return nil, nil // ReadFrameWithin reports the truncated frame
+	} else if err != nil {
+		return nil, err
+	}
+	n := int64(binary.BigEndian.Uint32(length))
+	if n < exchange.MinPooledFrame || n > int64(min(2*c.largest, c.session.FrameLimit())) {
+		return nil, nil
+	}
+	payload := held.Frame(int(n))
+	if payload == nil {
+		return nil, nil
+	}
+	_, _ = from.Discard(lengthBytes) // they are buffered
+	if _, err := io.ReadFull(from, payload); err == io.EOF {
+		return nil, io.ErrUnexpectedEOF
+	} else if err != nil {
+		return nil, err
+	}
+	c.largest = max(c.largest, len(payload))
+	return payload, nil
+}
+
+// lengthBytes is the size of the length that precedes a frame, in both protocols.
+const lengthBytes = 4
+
 // holdsFrame tells whether a whole frame is in the buffer, as most small ones are. Such a frame needs no deadline.
 func holdsFrame(from *bufio.Reader) bool {
-	const lengthBytes = 4
 	there := from.Buffered()
 	if there < lengthBytes {
 		return false

@@ -51,6 +51,9 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 	}
 	told := &protocol.ProduceResponse{TopicID: topic.ID, Partitions: make([]protocol.ProducedPartition, len(r.Partitions))}
 	all := exchange.NewGatherParts(len(r.Partitions), func(last exchange.Part) {
+		if last.Copied {
+			c.hold.RecycleFrame()
+		}
 		c.send(&answer{call: c, message: told, last: last, brief: len(r.Partitions) <= exchange.BriefParts})
 	})
 	now := s.broker.Now()
@@ -79,7 +82,7 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 				produced.BaseOffset, produced.AppendTime, produced.Duplicate = a.Base, a.AppendTime, a.Duplicate
 				produced.LogStart, produced.HighWatermark = a.LogStart, a.HighWatermark
 			}
-			all.DonePart(exchange.Part{Topic: r.Topic, Number: wanted.Partition, Taken: a.Taken})
+			all.DonePart(exchange.AppendedPart(r.Topic, wanted.Partition, a))
 		}
 		next := exchange.Append{
 			Partition: id.Partition{Topic: topic.ID, Number: wanted.Partition}, Deadline: deadline, Done: done,

@@ -38,6 +38,7 @@ type Account struct {
 // Hold is the part of a budget that one request holds.
 type Hold struct {
 	account *Account
+	frame   *[]byte // from Frame, until RecycleFrame; only the request's current owner uses it
 	// budget.mu guards the rest.
 	bytes    int
 	reserved int // its part of budget.reserved

@@ -3,12 +3,16 @@ package exchange
 import (
 	"sync/atomic"
 	"time"
+
+	"troupe/partitions"
 )
 
 // Gather calls then after a known number of completions, on the goroutine of the last one.
 type Gather struct {
 	left atomic.Int32
-	then func(last Part)
+	// shared is set if a part was not Copied.
+	shared atomic.Bool
+	then   func(last Part)
 }
 
 // Part is the completion of one partition's part of a request.
@@ -16,6 +20,15 @@ type Part struct {
 	Topic  string
 	Number int32
 	Taken  time.Duration // when its leader took the request: see partitions.ProduceAnswer
+	// Copied reports that nothing refers to the part's bytes in the request any more. The last part
+	// of a Gather has it only if all parts do.
+	Copied bool
+}
+
+// AppendedPart returns the Part of a batch. A leader on this broker has copied the batches that it
+// accepted, whereas the connection to another broker may still refer to them.
+func AppendedPart(topic string, number int32, a partitions.ProduceAnswer) Part {
+	return Part{Topic: topic, Number: number, Taken: a.Taken, Copied: a.Err == nil && a.Taken != 0}
 }
 
 // NewGather waits for n completions; for none, then is called at once. What then makes use of and no completion stands for has to be there
@@ -37,7 +50,11 @@ func (g *Gather) Done() { g.DonePart(Part{}) }
 
 // DonePart is the completion of a partition's part.
 func (g *Gather) DonePart(p Part) {
+	if !p.Copied {
+		g.shared.Store(true)
+	}
 	if g.left.Add(-1) == 0 {
+		p.Copied = !g.shared.Load()
 		g.then(p)
 	}
 }

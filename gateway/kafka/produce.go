@@ -80,6 +80,9 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 
 // end answers when every partition has.
 func (p *produced) end(last exchange.Part) {
+	if last.Copied {
+		p.hold.RecycleFrame()
+	}
 	p.last, p.brief = last, p.parts <= exchange.BriefParts
 	if p.request.Acks == 0 {
 		p.turn.last = p.failed() // a later response would suggest that the batches were appended
@@ -123,7 +126,7 @@ func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRe
 			return
 		}
 		told.BaseOffset, told.LogAppendTime = int64(a.Base), int64(a.AppendTime)
-		p.all.DonePart(exchange.Part{Topic: string(topic.Name), Number: asked.Partition, Taken: a.Taken})
+		p.all.DonePart(exchange.AppendedPart(string(topic.Name), asked.Partition, a))
 	}
 	if err := admission.Recompress(&next, p.hold, terms.Run); err != nil {
 		next.Done(partitions.ProduceAnswer{Err: err, LogStart: -1})
