@@ -2,13 +2,13 @@ package simulation
 
 import (
 	"bytes"
-	"errors"
-	"io"
-	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"golang.org/x/sys/unix"
 )
 
 // Mirror stands beside a directory of real files and knows what a power loss would leave of it: the bytes of each file as of
@@ -24,10 +24,11 @@ type Mirror struct {
 // inode is a file or a directory, whatever it is called.
 type inode struct {
 	// handle keeps the operating system from giving a new file the identity of this one. Nil while it is not laid out.
-	handle *os.File
-	info   os.FileInfo
-	file   *file             // nil for a directory; its data and dirty are as of the last look
-	names  map[string]*inode // of a directory, as of the last look
+	handle *handle
+	// changed is set if a file's bytes may differ from the synced ones, so that a syncfs must read it.
+	changed bool
+	file    *file             // nil for a directory; its data and dirty are as of the last look
+	names   map[string]*inode // of a directory, as of the last look
 	// durable are the names as of the directory's last sync.
 	durable map[string]*inode
 }
@@ -51,23 +52,14 @@ func (m *Mirror) layOut(path string) {
 
 func (p *inode) layOut(path string) {
 	if p.file != nil {
-		demand(os.WriteFile(path, p.file.data, 0o640))
-	} else {
-		demand(os.Mkdir(path, 0o750))
-		for _, name := range sortedKeys(p.names) {
-			p.names[name].layOut(filepath.Join(path, name))
-		}
+		p.handle, p.changed = createHandle(path, p.file.data), len(p.file.dirty) > 0
+		return
 	}
-	p.meet(path)
-}
-
-// meet takes hold of what a path leads to.
-func (p *inode) meet(path string) {
-	var err error
-	p.handle, err = os.Open(path)
-	demand(err)
-	p.info, err = p.handle.Stat()
-	demand(err)
+	demand(os.Mkdir(path, 0o750))
+	for _, name := range sortedKeys(p.names) {
+		p.names[name].layOut(filepath.Join(path, name))
+	}
+	p.handle = openHandle(path)
 }
 
 // leave removes the files of this life. What they held when they were captured stays known.
@@ -83,7 +75,7 @@ func (m *Mirror) leave() {
 // release lets go of a file, or of a directory with all that is in it.
 func (p *inode) release() {
 	if p.handle != nil {
-		p.handle.Close() // it was only read from
+		p.handle.close()
 		p.handle = nil
 	}
 	for _, inside := range p.names { // any order: nothing depends on it
@@ -121,22 +113,18 @@ func (f *file) compare() {
 
 // look notes the names in a directory. What has got another name is known again.
 func (p *inode) look(path string) {
-	entries, err := os.ReadDir(path)
-	demand(err)
+	entries := slices.DeleteFunc(p.handle.entries(), func(e directoryEntry) bool { return e.name == spareFile })
+	if len(entries) == len(p.names) && !slices.ContainsFunc(entries, p.differs) {
+		return
+	}
 	now := make(map[string]*inode, len(entries))
 	kept := map[*inode]bool{}
 	for _, e := range entries {
-		info, err := e.Info()
-		demand(err)
-		found := p.recognise(e.Name(), info)
+		found := p.recognise(e)
 		if found == nil {
-			found = &inode{file: &file{dirty: map[int]bool{}}}
-			if info.IsDir() {
-				found = newDirectory()
-			}
-			found.meet(filepath.Join(path, e.Name()))
+			found = p.adopt(path, e.name)
 		}
-		now[e.Name()], kept[found] = found, true
+		now[e.name], kept[found] = found, true
 	}
 	for _, old := range p.names { // any order: nothing depends on it
 		if !kept[old] {
@@ -147,13 +135,38 @@ func (p *inode) look(path string) {
 	p.names = now
 }
 
+// adopt returns the inode for a name that its directory entry does not identify.
+func (p *inode) adopt(path, name string) *inode {
+	h := openHandle(filepath.Join(path, name))
+	// On an overlay file system, the number in a directory entry need not be the inode's.
+	if known := p.recognise(directoryEntry{name, h.number}); known != nil {
+		h.close()
+		return known
+	}
+	found := &inode{file: &file{dirty: map[int]bool{}}, changed: true}
+	if h.directory {
+		found = newDirectory()
+	}
+	found.handle = h
+	return found
+}
+
+// spareFile is not mirrored: it is large, holds nothing, and wal creates it at every start.
+const spareFile = "spare"
+
+// differs reports whether a directory entry is not as it was at the last look.
+func (p *inode) differs(e directoryEntry) bool {
+	known := p.names[e.name]
+	return known == nil || known.handle.number != e.number
+}
+
 // recognise finds the inode that a name leads to among those known, whatever their names were.
-func (p *inode) recognise(name string, info os.FileInfo) *inode {
-	if same := p.names[name]; same != nil && os.SameFile(same.info, info) {
-		return same
+func (p *inode) recognise(e directoryEntry) *inode {
+	if !p.differs(e) {
+		return p.names[e.name]
 	}
 	for _, other := range p.names { // any order: one can be the same only
-		if os.SameFile(other.info, info) {
+		if other.handle.number == e.number {
 			return other
 		}
 	}
@@ -181,49 +194,43 @@ func (m *Mirror) find(path string) *inode {
 	if !within {
 		return nil
 	}
-	at, p := m.path, m.top
-	for _, name := range strings.Split(rest, "/") {
-		info, err := os.Lstat(filepath.Join(at, name))
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		demand(err)
-		if next := p.names[name]; next == nil || !os.SameFile(next.info, info) {
-			p.look(at)
-		}
-		at, p = filepath.Join(at, name), p.names[name]
+	var info unix.Stat_t
+	err := unix.Lstat(path, &info)
+	if err == unix.ENOENT {
+		return nil
 	}
-	return p
+	demand(err)
+	known := m.top
+	for name := range strings.SplitSeq(rest, "/") {
+		if known = known.names[name]; known == nil {
+			break
+		}
+	}
+	if known != nil && known.handle.number == info.Ino {
+		return known
+	}
+	directory := filepath.Dir(path)
+	parent := m.find(directory)
+	parent.look(directory)
+	return parent.names[filepath.Base(path)]
 }
 
 // size tells how long a file is now.
-func (p *inode) size() int64 {
-	info, err := p.handle.Stat()
-	demand(err)
-	return info.Size()
-}
+func (p *inode) size() int64 { return p.handle.size() }
 
 // read returns what a file holds from a position on.
-func (p *inode) read(from int64) []byte {
-	b := make([]byte, max(p.size()-from, 0))
-	_, err := p.handle.ReadAt(b, from)
-	if err != io.EOF {
-		demand(err)
-	}
-	return b
-}
+func (p *inode) read(from int64) []byte { return p.handle.appendFrom(nil, from) }
 
 // sync notes that all bytes of a file are durable. Those in front of from are so already.
 func (p *inode) sync(from int64) {
-	p.file.synced = append(p.file.synced[:from], p.read(from)...)
+	p.file.synced, p.changed = p.handle.appendFrom(p.file.synced[:from], from), false
 }
 
 // syncNames notes that a directory's names are durable.
 func (p *inode) syncNames(path string) {
 	p.look(path)
-	p.durable = make(map[string]*inode, len(p.names))
-	for name, inside := range p.names {
-		p.durable[name] = inside
+	if !maps.Equal(p.durable, p.names) {
+		p.durable = maps.Clone(p.names)
 	}
 }
 
@@ -232,7 +239,9 @@ func (p *inode) syncAll(path string, but map[*inode]bool) {
 	if p.file == nil {
 		p.syncNames(path)
 		for name, inside := range p.names { // any order: each is noted alone
-			inside.syncAll(filepath.Join(path, name), but)
+			if inside.file == nil || inside.changed {
+				inside.syncAll(path+"/"+name, but)
+			}
 		}
 	} else if !but[p] {
 		p.sync(0)

@@ -93,11 +93,13 @@ func (d *realDevice) nameOf(path string) string {
 // write is a pwrite. Where it fails or the broker dies, some of it may be done.
 func (d *realDevice) write(s wal.Step, do func() error, err error) error {
 	d.inPlace = d.inPlace || strings.HasSuffix(s.Path, "/"+hardStateFile)
-	if err == nil {
-		var info os.FileInfo
-		if info, err = os.Stat(s.Path); err == nil && d.room() == 0 && s.At+int64(len(s.Bytes)) > info.Size() {
-			err = d.full(s)
-		}
+	p := d.mirror.find(s.Path)
+	if p == nil {
+		return &fs.PathError{Op: "stat", Path: s.Path, Err: syscall.ENOENT}
+	}
+	p.changed = true
+	if err == nil && d.room() == 0 && s.At+int64(len(s.Bytes)) > p.size() {
+		err = d.full(s)
 	}
 	if err == nil {
 		d.trace.mixBytes(s.Bytes)
@@ -127,6 +129,7 @@ func (d *realDevice) append(s wal.Step, do func() error, err error) error {
 	}
 	tail := d.tails[s.Path]
 	before := tail.size()
+	tail.changed = true
 	if called := do(); called != nil {
 		return called
 	}
@@ -176,6 +179,8 @@ func (d *realDevice) synced(s wal.Step) {
 		if p := d.mirror.find(s.Path); p != nil {
 			p.syncNames(s.Path)
 		}
+	case wal.StepTruncate:
+		d.mirror.find(s.Path).changed = true
 	case wal.StepOpenTail:
 		d.tails[s.Path] = d.lastSegment(s.Path)
 	}
@@ -192,6 +197,10 @@ func (d *realDevice) lastSegment(directory string) *tailEnd {
 		}
 	}
 	tail := &tailEnd{path: filepath.Join(directory, last), inode: p.names[last]}
+	if !tail.changed {
+		tail.settled = int64(len(tail.file.synced))
+		return tail
+	}
 	written, synced := tail.read(0), tail.file.synced
 	for end := int64(min(len(written), len(synced))); tail.settled < end && written[tail.settled] == synced[tail.settled]; {
 		tail.settled++
