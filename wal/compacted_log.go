@@ -32,22 +32,18 @@ func (s *compactedStore) FrontIndex(bytes int64) id.Index {
 	l := s.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, segment := range l.segments[:len(l.segments)-1] {
-		if bytes -= segment.size; bytes <= 0 {
-			return l.segments[i+1].first - 1
-		}
+	closed, total := len(l.segments)-1, l.bytesFrom(0)
+	if i := sort.Search(closed, func(i int) bool { return total-l.bytesFrom(i+1) >= bytes }); i < closed {
+		return l.segments[i+1].first - 1
 	}
 	return l.last
 }
 
 // LogBytes implements partitions.CompactedStore.
-func (s *compactedStore) LogBytes() (bytes int64) {
+func (s *compactedStore) LogBytes() int64 {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	for _, segment := range s.log.segments {
-		bytes += segment.size
-	}
-	return bytes
+	return s.log.bytesFrom(0)
 }
 
 // BytesFrom implements partitions.CompactedStore.
@@ -58,10 +54,8 @@ func (s *compactedStore) BytesFrom(index id.Index) (bytes int64, err error) {
 	}
 	defer l.fileLock.RUnlock()
 	l.mu.Lock()
-	i := sort.Search(len(l.segments), func(i int) bool { return l.segments[i].first > index }) - 1
-	for _, segment := range l.segments[max(i, 0):] {
-		bytes += segment.size
-	}
+	i := l.segmentOf(index)
+	bytes = l.bytesFrom(max(i, 0))
 	atEnd, atStart := index > l.last, i < 0 || l.segments[i].first == index
 	l.mu.Unlock()
 	switch {
@@ -112,8 +106,5 @@ func (l *Log) batchBytesAbove(offset id.Offset) (bytes int64, err error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i := first; i < len(l.segments); i++ {
-		bytes += l.batchBytes(i)
-	}
-	return bytes, nil
+	return l.batchBytesFrom(first), nil
 }

@@ -63,6 +63,7 @@ const defaultSegmentBytes = 2 << 20
 //	    base-<index>            what the log continues from, once its front was dropped or a snapshot replaced it
 //	    snapshot-<index>        one that is being installed
 //	    <first index>           segments
+//	    index                   offset and time bounds of the closed segments: index_record.go
 //	aside/t7-p0-r12-1/          what a repair found or another epoch left, kept for its owner to delete: offline_repair.go, epoch.go
 //
 // Its methods may be called by any number of goroutines.
@@ -75,6 +76,8 @@ type Directory struct {
 	births  *births
 	level   featureLevel
 	settled bool // whatever name an earlier process gave is durable
+
+	indexCache indexCache
 
 	mu         sync.Mutex
 	making     map[id.Replica]bool // ids that begin now
@@ -116,6 +119,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 		path: path, options: options, spare: spare{path: filepath.Join(path, spareName)}, awake: newAwakeLogs(&options),
 		open: make(map[id.Replica]bool), making: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), doubts: make(map[id.Replica]doubt),
 	}
+	d.indexCache.maxBytes = indexCacheBytes
 	var err error
 	if d.lock, err = lockDirectory(path, options.Holder); err != nil {
 		return nil, err

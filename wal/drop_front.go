@@ -22,7 +22,7 @@ import (
 // truncate, which is never asked of it; appending, rolling, fsyncs and its last index concern the last segment, which never
 // leaves.
 
-// FrontEnd implements partitions.Log. It may read segments that were not read since the log was opened.
+// FrontEnd implements partitions.Log. It may read segments whose bounds are unknown.
 func (l *Log) FrontEnd(start id.Offset, below id.Index) (id.Index, error) {
 	if err := l.reading(); err != nil {
 		return 0, err
@@ -34,14 +34,14 @@ func (l *Log) FrontEnd(start id.Offset, below id.Index) (id.Index, error) {
 		if err != nil || !more {
 			return end, err
 		}
-		if len(v.index.points) > 0 && v.index.next > start {
+		if v.bounds.hasOffsets && v.bounds.next > start {
 			return end, nil
 		}
 		end = v.want - 1
 	}
 }
 
-// frontView returns segment i with its index, if it is one that may leave as far as names tell.
+// frontView returns segment i with its bounds, if it is one that may leave as far as names tell.
 func (l *Log) frontView(i int, below id.Index) (v view, ok bool, err error) {
 	l.mu.Lock()
 	ok = i+1 < len(l.segments) && l.segments[i+1].first <= below+1
@@ -49,7 +49,7 @@ func (l *Log) frontView(i int, below id.Index) (v view, ok bool, err error) {
 	if !ok {
 		return view{}, false, nil
 	}
-	return l.indexed(i)
+	return l.bounded(i, unlimited())
 }
 
 // DropFront implements partitions.Log. An error from before the base has its name leaves the log as it was, and not
@@ -74,6 +74,7 @@ func (l *Log) DropFront(base *partitions.Checkpoint) error {
 	if err := l.checkpoints.thin(); err != nil {
 		return l.poisoned("prefix truncation", err)
 	}
+	l.index.shrink()
 	return nil
 }
 
@@ -81,9 +82,9 @@ func (l *Log) DropFront(base *partitions.Checkpoint) error {
 func (l *Log) behind(base *partitions.Checkpoint) []id.Index {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	firsts := make([]id.Index, len(l.segments))
-	for i, s := range l.segments {
-		firsts[i] = s.first
+	firsts := make([]id.Index, max(l.segmentOf(base.Index+1), 0)+1)
+	for i := range firsts {
+		firsts[i] = l.segments[i].first
 	}
 	n := FrontSegments(firsts, base.Index)
 	if firsts[n] != base.Index+1 {
@@ -99,7 +100,7 @@ func (l *Log) forgetFront(n int, base *partitions.Checkpoint) {
 	defer l.fileLock.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.segments = append([]*segment(nil), l.segments[n:]...)
+	l.dropFirst(n)
 	l.front, l.begin, l.repairing = base.NextOffset, base.Index+1, nil
 	l.requiredEnd = base.RequiredEnd
 }

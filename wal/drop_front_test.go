@@ -178,7 +178,7 @@ func checkpointFiles(t *testing.T, b *bench) (names []string) {
 func TestDropFrontInterrupted(t *testing.T) {
 	b, l, s := longLog(t, Options{})
 	before := readFiles(t, b.replicaPath())
-	front := l.segments[:4]
+	front := slices.Clone(l.segments[:4])
 	base := s.baseAt(l.segments[4].first - 1)
 	must(t, l.DropFront(base))
 	must(t, l.Close())

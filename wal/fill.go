@@ -68,10 +68,7 @@ func (l *Log) examine(index id.Index) (*SegmentRepair, error) {
 	}
 	defer l.fileLock.RUnlock()
 	l.mu.Lock()
-	i := -1
-	for i+1 < len(l.segments) && l.segments[i+1].first <= index {
-		i++
-	}
+	i := l.segmentOf(index)
 	v := view{first: l.begin, want: l.segments[0].first}
 	if i >= 0 {
 		v = l.viewLocked(i)
@@ -166,8 +163,12 @@ func (l *Log) takePlace(first id.Index, path string, size int64) error {
 		l.segments = slices.Insert(l.segments, i, &segment{first: first})
 	}
 	if i > 0 && !found {
-		l.segments[i-1].index = nil // it ends earlier than it seemed
+		l.resetBounds(i - 1) // it ends earlier than it seemed
 	}
-	l.segments[i].size, l.segments[i].index = size, nil
+	l.resetBounds(i)
+	l.segments[i].size = size
+	for i = max(i, 1); i < len(l.segments); i++ {
+		l.sumBefore(i)
+	}
 	return nil
 }

@@ -13,16 +13,23 @@ import (
 // an offset.
 const pointBytes = 16 << 10
 
-// sparse tells roughly where in a segment an entry, an offset or a time is. It is made while appending, and by one scan
-// for a segment from before the opening; it is never stored. An answer leads to the last point at or before what is
-// wanted, so a reader only ever walks forward from it.
+// sparse locates an entry, an offset or a time within a segment, approximately. It is built while appending or
+// by a scan of the segment, and only its bounds are stored. A lookup returns the last point at or before its
+// target, so a reader only walks forward.
 type sparse struct {
 	points []point
-	// next is the offset behind the last batch; newest is the largest timestamp. Both only count where points is not
-	// empty: a segment without batches has none.
-	next   id.Offset
-	newest id.Timestamp
-	// damaged: some bytes do not verify, or entries are missing at the end. damagedEnd: so behind the last batch.
+	bounds
+}
+
+// bounds are the offsets and times in one segment.
+type bounds struct {
+	// The offsets range from base to below next, and newest is the largest timestamp. All are zero unless
+	// hasOffsets is set.
+	base, next id.Offset
+	newest     id.Timestamp
+	hasOffsets bool
+	// damaged is set if some bytes do not verify or entries are missing at the end, and damagedEnd if that is
+	// so after the last batch.
 	damaged, damagedEnd bool
 }
 
@@ -71,7 +78,7 @@ func (x *sparse) add(at int64, index id.Index, s span) {
 		x.points[n-1].newest = max(x.points[n-1].newest, s.newest)
 	}
 	if n == 0 {
-		x.newest = s.newest
+		x.base, x.newest, x.hasOffsets = s.base, s.newest, true
 	}
 	x.next, x.newest = s.next, max(x.newest, s.newest)
 	x.damagedEnd = false

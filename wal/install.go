@@ -55,6 +55,7 @@ func (l *Log) install(w *partitions.Write) error {
 	if err := replaceLog(l.sys, l.directory, l.checkpoints, old, c.Index); err != nil {
 		return err
 	}
+	l.index.shrink()
 	s.Phase = PhaseBegun
 	return l.slots.renew(s)
 }
@@ -83,6 +84,7 @@ func (l *Log) forgetAll(c *partitions.Checkpoint) (old []id.Index) {
 		old = append(old, s.first)
 	}
 	l.segments = []*segment{{first: c.Index + 1, index: &sparse{}}}
+	l.index.times, l.index.unstored = timeTree{}, nil
 	l.last, l.front, l.begin = c.Index, c.NextOffset, c.Index+1
 	l.requiredEnd = c.RequiredEnd
 	l.terms, l.repairing = KnownTerms{Base: c.Term}, nil

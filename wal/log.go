@@ -63,6 +63,7 @@ type Log struct {
 	// requiredEnd is the compacted end that the base checkpoint relies on.
 	requiredEnd id.Offset
 
+	index     segmentIndex
 	compacted compactedStore
 }
 
@@ -107,6 +108,7 @@ func (l *Log) Append(writes []partitions.Write) error {
 	if slices.ContainsFunc(writes, needsFiles) {
 		l.awake.enter(l)
 	}
+	defer l.index.store()
 	b := bufferPool.Get().(*buffers)
 	b.reset() // a panic may have left it half-filled
 	defer bufferPool.Put(b)
@@ -216,7 +218,7 @@ func (l *Log) flush(b *buffers) error {
 // roll follows tidwall's rule: it begins a new segment before a write to one above the size, and after the entry that
 // reaches it. Sync compares.
 func (l *Log) roll() {
-	l.segments = append(l.segments, &segment{first: l.last + 1, index: &sparse{}})
+	l.addSegment(&segment{first: l.last + 1, index: &sparse{}})
 	l.renamed = true
 }
 
@@ -337,9 +339,7 @@ func (l *Log) Size() partitions.LogSize {
 	defer l.mu.Unlock()
 	size.Bytes += HardStateBytes + l.checkpoints.bytes.Load()
 	size.Segments += len(l.segments)
-	for _, s := range l.segments {
-		size.Bytes += s.size
-	}
+	size.Bytes += l.bytesFrom(0) + l.index.fileBytes.Load()
 	return size
 }
 
@@ -359,6 +359,7 @@ func (l *Log) Close() error {
 			}
 		}
 	}
+	l.index.flush()
 	return errors.Join(err, l.letGo())
 }
 

@@ -28,6 +28,7 @@ type opening struct {
 	spare        *spare // nil: none
 	awake        *awakeLogs
 	level        *featureLevel
+	indexCache   *indexCache
 	// doubted: this process remembers a doubt about the log. Its durable index is raised to what the survey finds, so that
 	// it can be remembered if this opening fails too.
 	doubted bool
@@ -37,6 +38,7 @@ type opening struct {
 
 	names       []string
 	firsts      []id.Index // of all segments but the leftovers
+	sizes       []int64    // of the first segments, as far as discontinuity has looked
 	leftovers   []id.Index // of segments that the base has replaced; still on disk
 	slot        Slot
 	kept        int // the place where slot is certainly durable; -1: none
@@ -238,7 +240,7 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 		if err != nil {
 			return nil, err
 		}
-		if info.Size() == 0 {
+		if o.sizes = append(o.sizes, info.Size()); info.Size() == 0 {
 			return &partitions.Damage{
 				Kind: partitions.DamageHole, File: segmentName(first), Index: first,
 				Reason: fmt.Sprintf("segment %s is empty, but is not the last segment", segmentName(first)),
@@ -315,12 +317,15 @@ func (o *opening) log() *Log {
 	if o.base != nil {
 		l.front, l.terms.Base = o.base.NextOffset, o.base.Term
 	}
-	for _, first := range o.firsts[:o.lo+o.verdict.Segment+1] {
+	l.index.log, l.index.cache = l, o.indexCache
+	for i, first := range o.firsts[:o.lo+o.verdict.Segment+1] {
 		s := &segment{first: first}
-		if info, err := os.Stat(l.path(s)); err == nil {
+		if i < len(o.sizes) {
+			s.size = o.sizes[i]
+		} else if info, err := os.Stat(l.path(s)); err == nil {
 			s.size = info.Size() // a file that is gone has none: reading it reports damage
 		}
-		l.segments = append(l.segments, s)
+		l.addSegment(s)
 	}
 	l.segments[len(l.segments)-1].size = int64(o.verdict.At)
 	return l
@@ -360,6 +365,7 @@ func (o *opening) writable() (*Log, error) {
 	if end.index, err = scan(o.owner, tailBytes, l.last+1); err != nil {
 		return nil, err
 	}
+	l.index.load()
 	l.slots = slotsOf(o.sys, o.directory, o.slot, max(o.kept, 0))
 	return l, nil
 }

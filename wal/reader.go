@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"sort"
+	"sync"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -21,7 +23,10 @@ type view struct {
 	place int // in Log.segments
 	first id.Index
 	size  int64
-	index *sparse // complete up to size; nil if not built yet
+	index *sparse // complete up to size; nil if it is not in memory
+	// bounds are valid if known is set. They may be intact although index has found damage since.
+	bounds bounds
+	known  bool
 	// want is the index that must follow the segment's last entry.
 	want id.Index
 }
@@ -40,41 +45,90 @@ func (l *Log) reading() error {
 // newest of the last one ever changes, and atTime is called under mu.
 func (l *Log) viewLocked(i int) view {
 	s := l.segments[i]
-	v := view{place: i, first: s.first, size: s.size, index: s.index, want: l.last + 1}
+	v := view{place: i, first: s.first, size: s.size, want: l.last + 1}
 	if i+1 < len(l.segments) {
-		v.want = l.segments[i+1].first
+		v.want, v.index, v.bounds, v.known = l.segments[i+1].first, s.cached.Load(), s.bounds, s.known
 	} else if s.index != nil {
 		x := *s.index
-		v.index = &x
+		v.index, v.bounds, v.known = &x, x.bounds, true
 	}
 	return v
 }
 
-// indexed returns segment i with its sparse index, which it builds if need be. ok is false behind the last segment.
-func (l *Log) indexed(i int) (v view, ok bool, err error) {
+// viewAt describes segment i. ok is false after the last segment.
+func (l *Log) viewAt(i int) (v view, ok bool) {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	if i >= len(l.segments) {
-		l.mu.Unlock()
-		return view{}, false, nil
+		return view{}, false
 	}
-	v = l.viewLocked(i)
-	l.mu.Unlock()
-	if v.index != nil {
-		return v, true, nil
+	return l.viewLocked(i), true
+}
+
+// indexed returns segment i with its sparse index, which it builds if necessary. ok is false after the last segment.
+func (l *Log) indexed(i int) (v view, ok bool, err error) {
+	if v, ok = l.viewAt(i); !ok || v.index != nil {
+		return v, ok, nil
 	}
-	s, err := readSegment(l.directory, v.first)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return view{}, false, err
+	v, err = l.scanSegment(v, true)
+	return v, err == nil, err
+}
+
+// scanBudget limits how much a caller scans to find the bounds of segments.
+type scanBudget struct {
+	bytes    int64
+	uncached bool // the sparse indexes are not kept
+}
+
+func unlimited() *scanBudget { return &scanBudget{bytes: math.MaxInt64} }
+
+// bounded returns segment i with its bounds. ok is false after the last segment. It returns
+// partitions.ErrIndexing if that takes a scan and the budget is used up.
+func (l *Log) bounded(i int, budget *scanBudget) (v view, ok bool, err error) {
+	if v, ok = l.viewAt(i); !ok || v.known {
+		return v, ok, nil
 	}
-	// A log that is only read may end in bytes that are not believed.
-	s.Bytes = s.Bytes[:min(int64(len(s.Bytes)), v.size)]
-	if v.index, err = scan(l.owner, s, v.want); err != nil {
-		return view{}, false, fmt.Errorf("segment %s: %w", segmentName(v.first), err)
+	if budget.bytes <= 0 {
+		return view{}, false, partitions.ErrIndexing
 	}
+	budget.bytes -= max(v.size, minScanCost)
+	l.index.scanning.Lock()
+	defer l.index.scanning.Unlock()
+	if v, _ = l.viewAt(i); !v.known {
+		v, err = l.scanSegment(v, !budget.uncached)
+	}
+	return v, err == nil, err
+}
+
+// minScanCost is what the scan of a small segment is charged for opening its file, in bytes.
+const minScanCost = 32 << 10
+
+var scanBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// scanSegment reads a whole segment, records its bounds, and returns it with its sparse index.
+func (l *Log) scanSegment(v view, cache bool) (_ view, err error) {
+	buffer := scanBuffers.Get().(*[]byte)
+	defer scanBuffers.Put(buffer)
+	// A log that is only read may end in bytes that are not believed, so the file's size does not count.
+	if *buffer, err = readStart(l.directory, v.first, v.size, *buffer); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return view{}, err
+	}
+	if v.index, err = scan(l.owner, SegmentBytes{First: v.first, Bytes: *buffer}, v.want); err != nil {
+		return view{}, fmt.Errorf("segment %s: %w", segmentName(v.first), err)
+	}
+	v.bounds, v.known = v.index.bounds, true
 	l.mu.Lock()
-	l.segments[i].index = v.index // only cut, DropFront and Close change the list, and all wait for this read
-	l.mu.Unlock()
-	return v, true, nil
+	defer l.mu.Unlock()
+	s := l.segments[v.place] // whatever moves a segment in the list waits for this read
+	if v.place+1 == len(l.segments) {
+		s.index = v.index
+		return v, nil
+	}
+	l.setBounds(v.place, v.bounds)
+	if cache {
+		l.index.cache.add(s, v.index)
+	}
+	return v, nil
 }
 
 // Entries implements partitions.Log. It returns ErrRange for entries that are not in the log.
@@ -116,7 +170,7 @@ func (l *Log) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error)
 // is returned however large if always is set.
 func (l *Log) entriesOfSegment(lo, hi id.Index, maxBytes int, always bool) (entries []partitions.Entry, full bool, err error) {
 	l.mu.Lock()
-	i := sort.Search(len(l.segments), func(i int) bool { return l.segments[i].first > lo }) - 1
+	i := l.segmentOf(lo)
 	v := l.viewLocked(i)
 	l.mu.Unlock()
 	at, from := int64(0), v.first
@@ -210,7 +264,7 @@ func (l *Log) find(from id.Offset) (v view, ok bool, lost, err error) {
 	n := len(l.segments)
 	l.mu.Unlock()
 	i := sort.Search(n, func(i int) bool {
-		next, e := l.nextOffset(i)
+		next, _, e := l.nextOffset(i, unlimited())
 		if e != nil && err == nil {
 			err = e
 		}
@@ -221,14 +275,14 @@ func (l *Log) find(from id.Offset) (v view, ok bool, lost, err error) {
 	}
 	found := false // a batch
 	for before := i - 1; before >= 0; before-- {
-		p, _, err := l.indexed(before)
+		p, _, err := l.bounded(before, unlimited())
 		if err != nil {
 			return view{}, false, nil, err
 		}
-		if p.index.damagedEnd {
+		if p.bounds.damagedEnd {
 			lost = l.damaged(p, p.size, p.want)
 		}
-		if found = len(p.index.points) > 0; found {
+		if found = p.bounds.hasOffsets; found {
 			break
 		}
 	}
@@ -249,18 +303,19 @@ func (l *Log) lostFront() error {
 	return l.damaged(view{first: l.begin}, 0, l.begin)
 }
 
-// nextOffset tells the offset behind the last batch in segment i or, if it has none, in those before it.
-func (l *Log) nextOffset(i int) (id.Offset, error) {
+// nextOffset returns the offset after the last batch in the segments up to position i, and the position of
+// the segment with that batch. Both are -1 if there is none.
+func (l *Log) nextOffset(i int, budget *scanBudget) (next id.Offset, place int, err error) {
 	for ; i >= 0; i-- {
-		v, _, err := l.indexed(i)
+		v, _, err := l.bounded(i, budget)
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
-		if len(v.index.points) > 0 {
-			return v.index.next, nil
+		if v.bounds.hasOffsets {
+			return v.bounds.next, i, nil
 		}
 	}
-	return -1, nil
+	return -1, -1, nil
 }
 
 // batchesOfSegment goes on with a query in one segment.
@@ -306,75 +361,6 @@ func (q *query) take(s span, payload []byte) {
 		q.done = true
 	default:
 		q.batches, q.left, q.lost = append(q.batches, payload), q.left-len(payload), nil
-	}
-}
-
-// FindTime implements partitions.Log. It returns ErrDamaged if bytes that do not verify come before the batch found.
-func (l *Log) FindTime(t id.Timestamp, from, until id.Offset) (at id.Offset, stamp id.Timestamp, found bool, err error) {
-	if err := l.reading(); err != nil {
-		return 0, 0, false, err
-	}
-	defer l.fileLock.RUnlock()
-	if at, stamp, found, err = l.compacted.findTime(t, from); found || err != nil {
-		return at, stamp, found && at < until, err
-	}
-	from = at
-	lost := l.lostFront()
-	for i := 0; ; i++ {
-		v, ok, err := l.indexed(i)
-		if err != nil || !ok {
-			return 0, 0, false, err
-		}
-		x := v.index
-		if len(x.points) > 0 && x.points[0].base <= from {
-			lost = nil // it was in front of what is wanted
-		}
-		if lost != nil {
-			return 0, 0, false, lost
-		}
-		if len(x.points) > 0 && x.next <= from && !x.damagedEnd {
-			continue
-		}
-		if x.damaged {
-			return 0, 0, false, l.damaged(v, 0, v.first)
-		}
-		if len(x.points) == 0 || x.newest < t {
-			continue
-		}
-		if x.points[0].base >= until {
-			return 0, 0, false, nil
-		}
-		s, ok, err := l.timeInSegment(v, t, from)
-		if err != nil || ok {
-			return max(s.base, from), s.newest, ok && s.next <= until, err
-		}
-	}
-}
-
-// timeInSegment finds the first batch that is young enough and ends above from, if the segment has one.
-func (l *Log) timeInSegment(v view, t id.Timestamp, from id.Offset) (s span, found bool, err error) {
-	l.mu.Lock()
-	at, index, _ := v.index.atTime(t)
-	l.mu.Unlock()
-	if later, i := v.index.atOffset(v.first, from); later > at {
-		at, index = later, i
-	}
-	c, err := l.open(v, at, index, pointBytes)
-	if err != nil {
-		return span{}, false, err
-	}
-	defer c.close()
-	for {
-		st, ok, err := c.next()
-		if st.bad && err == nil {
-			err = l.damaged(v, c.base+int64(st.at), c.expect)
-		}
-		if err != nil || !ok {
-			return span{}, false, err
-		}
-		if s, ok := batchSpan(&st.frame.Entry); ok && s.newest >= t && s.next > from {
-			return s, true, nil
-		}
 	}
 }
 

@@ -23,6 +23,7 @@ func (l *Log) rest() error {
 		return err
 	}
 	defer l.awake.leave(l)
+	defer l.index.flush()
 	if err := l.slots.close(); err != nil {
 		return l.poisoned("idle close", err)
 	}
@@ -54,7 +55,7 @@ func (l *Log) beginEmptySegment() error {
 		return l.poisoned("idle close", err)
 	}
 	l.mu.Lock()
-	l.segments = append(l.segments, next)
+	l.addSegment(next)
 	l.mu.Unlock()
 	return nil
 }

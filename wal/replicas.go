@@ -146,7 +146,7 @@ func (d *Directory) begin(p id.Partition, r id.Replica) (*opening, error) {
 	}
 	o := &opening{
 		sys: d.options.system, directory: d.replica(p, r), owner: r, segmentBytes: d.options.SegmentBytes, spare: &d.spare, awake: d.awake,
-		level: &d.level,
+		level: &d.level, indexCache: &d.indexCache,
 	}
 	o.doubt, o.doubted = d.doubts[r]
 	o.named = d.fresh[r] || d.settled

@@ -2,23 +2,21 @@ package wal
 
 import (
 	"encoding/binary"
+	"sort"
 
 	"troupe/partitions/id"
 )
 
-// StartKeeping implements partitions.Log. It may read a segment that was not read since the log was opened.
+// StartKeeping implements partitions.Log. It may read a segment whose bounds are unknown.
 func (l *Log) StartKeeping(bytes int64) (id.Offset, error) {
 	if err := l.reading(); err != nil {
 		return 0, err
 	}
 	defer l.fileLock.RUnlock()
 	l.mu.Lock()
-	first := len(l.segments) - 1
-	for left := bytes - l.batchBytes(first); first > 0 && left > 0; left -= l.batchBytes(first) {
-		first--
-	}
+	first := sort.Search(len(l.segments)-1, func(i int) bool { return l.batchBytesFrom(i+1) < bytes })
 	l.mu.Unlock()
-	next, err := l.nextOffset(first - 1)
+	next, _, err := l.nextOffset(first-1, unlimited())
 	if err == nil && max(next, 0) < l.compacted.Manifest().Through {
 		return l.compacted.startKeeping(bytes)
 	}

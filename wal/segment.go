@@ -2,10 +2,13 @@ package wal
 
 import (
 	"encoding/binary"
+	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync/atomic"
 
 	"troupe/partitions/id"
 )
@@ -15,8 +18,30 @@ type segment struct {
 	first id.Index
 	// size grows while the segment is the last one, and shrinks with a cut. Guarded by Log.mu.
 	size int64
-	// index is nil until it is needed, but for the last segment of a log that can be appended to. Guarded by Log.mu.
+	// bytesBefore and batchBytesBefore are running totals over the earlier segments, including dropped ones.
+	// Guarded by Log.mu.
+	bytesBefore, batchBytesBefore int64
+
+	// index is set only in the last segment; in a damaged log, not before it is read. Guarded by Log.mu.
 	index *sparse
+	// cached is the index of a closed segment while the directory's indexCache holds it.
+	cached atomic.Pointer[sparse]
+
+	// bounds are valid if known is set, which it never is in the last segment. stored is set if the index
+	// file has them. All are guarded by Log.mu.
+	bounds        bounds
+	known, stored bool
+}
+
+// newest returns the latest time for which a lookup must examine the segment. The caller holds Log.mu.
+func (s *segment) newest() id.Timestamp {
+	switch {
+	case !s.known || s.bounds.damaged:
+		return math.MaxInt64
+	case !s.bounds.hasOffsets:
+		return math.MinInt64
+	}
+	return s.bounds.newest
 }
 
 // segmentNames picks the segment files out of a directory's names, in order.
@@ -38,6 +63,21 @@ func segmentNames(names []string) []id.Index {
 func readSegment(directory string, first id.Index) (SegmentBytes, error) {
 	b, err := os.ReadFile(filepath.Join(directory, segmentName(first)))
 	return SegmentBytes{First: first, Bytes: b}, err
+}
+
+// readStart reads up to n bytes from the start of a segment file. It uses buffer if that is large enough.
+func readStart(directory string, first id.Index, n int64, buffer []byte) ([]byte, error) {
+	f, err := os.Open(filepath.Join(directory, segmentName(first)))
+	if err != nil {
+		return buffer[:0], err
+	}
+	defer f.Close()
+	buffer = slices.Grow(buffer[:0], int(n))[:n]
+	read, err := f.ReadAt(buffer, 0)
+	if err == io.EOF {
+		err = nil
+	}
+	return buffer[:read], err
 }
 
 // entryBytes is what an entry with a frame of n bytes takes in a segment.

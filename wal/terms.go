@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"troupe/partitions"
@@ -76,6 +77,9 @@ func (t *termFinder) first(i int) (start, error) {
 	if i == t.lo {
 		return t.surveyed(), nil
 	}
+	if s, ok := t.firstEntry(i); ok {
+		return s, nil
+	}
 	s, err := readSegment(t.directory, t.firsts[i])
 	if err != nil {
 		return start{}, err
@@ -94,6 +98,19 @@ func (t *termFinder) first(i int) (start, error) {
 		}
 		t.damaged(i, w, partitions.DamageHole)
 	}
+}
+
+// firstEntry reads only the first entry of a segment, and reports whether it verifies.
+func (t *termFinder) firstEntry(i int) (s start, ok bool) {
+	b, _ := readStart(t.directory, t.firsts[i], binary.MaxVarintLen32, nil) // an error recurs in the full read
+	size, n := binary.Uvarint(b)
+	if n <= 0 || size > uint64(t.segmentBytes) {
+		return start{}, false
+	}
+	b, _ = readStart(t.directory, t.firsts[i], int64(n)+int64(size), nil)
+	w := walk(t.owner, b, t.firsts[i])
+	st, ok, _ := w.next()
+	return start{index: st.index, term: st.frame.Entry.Term}, ok && !st.bad
 }
 
 // within adds the terms that begin within a segment, and the one with which the next segment begins.

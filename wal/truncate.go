@@ -74,6 +74,7 @@ func (l *Log) cutFiles(index id.Index) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.segments = l.segments[:keep+1]
+	l.resetBounds(keep)
 	l.segments[keep].size, l.segments[keep].index = int64(len(s.Bytes)), x
 	l.terms, l.repairing = l.terms.Through(index-1), nil
 	l.last, l.renamed = index-1, l.renamed && len(later) == 0

@@ -1,0 +1,46 @@
+package partitions
+
+import (
+	"fmt"
+
+	"troupe/partitions/id"
+)
+
+// ErrIndexing is returned by one step of a lookup by time that needs further steps. What the step has
+// scanned is not scanned again. It unwraps to ErrNotReady.
+var ErrIndexing = fmt.Errorf("%w: the lookup by time has more of the log to read; retry", ErrNotReady)
+
+// SegmentIndex has the offset and time bounds of a Log's closed segments. Only package wal implements it.
+// Bounds that are not stored on disk are found by scanning the segment.
+//
+// All methods may be called while the log is written and read.
+type SegmentIndex interface {
+	// FindTime is Log.FindTime, but returns ErrIndexing once it has scanned about maxBytes of segments.
+	FindTime(t id.Timestamp, from, until id.Offset, maxBytes int64) (at id.Offset, stamp id.Timestamp, found bool, err error)
+
+	// Complete reports whether Build has nothing to do.
+	Complete() bool
+
+	// Build scans about maxBytes of the segments without bounds, and stores the result if the feature level
+	// allows that. Only read errors are returned, and no error affects the log.
+	Build(maxBytes int64) error
+}
+
+// IndexOf returns the segment index of a log, or nil if the log has none.
+func IndexOf(log Log) SegmentIndex {
+	if l, ok := log.(interface{ Index() SegmentIndex }); ok {
+		return l.Index()
+	}
+	return nil
+}
+
+// lookupStepBytes is about how much one step of a lookup by time reads.
+const lookupStepBytes = 8 << 20
+
+// findTimeStep is Log.FindTime, but may return ErrIndexing.
+func findTimeStep(log Log, t id.Timestamp, from, until id.Offset) (id.Offset, id.Timestamp, bool, error) {
+	if index := IndexOf(log); index != nil {
+		return index.FindTime(t, from, until, lookupStepBytes)
+	}
+	return log.FindTime(t, from, until)
+}
