@@ -1,7 +1,6 @@
 package batch
 
 import (
-	"encoding/binary"
 	"math"
 
 	"troupe/partitions/id"
@@ -46,29 +45,23 @@ type view struct {
 // readRecord reads the record that body begins with and returns what follows it. It is the one reader of records: it checks
 // every length, the headers' too, and allocates nothing.
 func readRecord(body []byte, v *view) (rest []byte, ok bool) {
-	length, b, ok := readLength(body)
-	if !ok || length < smallestRecord-1 || length > len(b) {
+	length, at := varintAt(body, 0)
+	if length < smallestRecord-1 || length > int64(len(body)-at) {
 		return nil, false
 	}
-	b, rest = b[:length], b[length:]
-	b = b[1:] // attributes
-	if v.timestampDelta, b, ok = readVarint(b); !ok {
+	end := at + int(length)
+	b, rest := body[:end], body[end:]
+	v.timestampDelta, at = varintAt(b, at+1) // after the attributes
+	delta, at := varintAt(b, at)
+	size, at := varintAt(b, at)
+	v.key, at = bytesAt(b, at, size)
+	size, at = varintAt(b, at)
+	v.value, at = bytesAt(b, at, size)
+	headers, at := varintAt(b, at)
+	if at < 0 || uint64(delta) > math.MaxInt32 || uint64(headers) > math.MaxInt32 {
 		return nil, false
 	}
-	delta, b, ok := readVarint(b)
-	if !ok || delta < 0 || delta > math.MaxInt32 {
-		return nil, false
-	}
-	v.offsetDelta = int32(delta)
-	if v.key, b, ok = readBytes(b); !ok {
-		return nil, false
-	}
-	if v.value, b, ok = readBytes(b); !ok {
-		return nil, false
-	}
-	if v.headers, b, ok = readLength(b); !ok || v.headers < 0 {
-		return nil, false
-	}
+	v.offsetDelta, v.headers, b = int32(delta), int(headers), b[at:]
 	v.headerBytes = b
 	for range v.headers {
 		var key []byte
@@ -80,6 +73,32 @@ func readRecord(body []byte, v *view) (rest []byte, ok bool) {
 		}
 	}
 	return rest, len(b) == 0
+}
+
+// varintAt decodes the varint at b[at] and returns the position after it. It returns 0 and -1 if the
+// varint is truncated or too large, or if at is -1, so callers need to check only the last position.
+// It and bytesAt are small enough to be inlined, which matters for the cost of each record.
+func varintAt(b []byte, at int) (value int64, next int) {
+	var u uint64
+	for shift := 0; uint(at) < uint(len(b)) && (shift < 63 || b[at] < 2); shift += 7 {
+		u |= uint64(b[at]&0x7f) << (shift & 63)
+		if at++; b[at-1] < 0x80 {
+			return int64(u>>1) ^ -int64(u&1), at
+		}
+	}
+	return 0, -1
+}
+
+// bytesAt returns the size bytes at b[at], or nil for the size -1. Positions are as in varintAt.
+func bytesAt(b []byte, at int, size int64) (value []byte, next int) {
+	if size == -1 {
+		return nil, at
+	}
+	if at < 0 || uint64(size) > uint64(len(b)-at) {
+		return nil, -1
+	}
+	next = at + int(size)
+	return b[at:next:next], next
 }
 
 // appendHeaders decodes the headers of a view that readRecord filled.
@@ -115,18 +134,11 @@ func readLength(b []byte) (int, []byte, bool) {
 }
 
 func readVarint(b []byte) (int64, []byte, bool) {
-	if len(b) > 0 && b[0] < 0x80 { // by far the most common
-		return int64(b[0]>>1) ^ -int64(b[0]&1), b[1:], true
-	}
-	if len(b) > 1 && b[1] < 0x80 { // most others: offsets in a batch, and lengths of up to 8 KiB
-		u := int64(b[0]&0x7f) | int64(b[1])<<7
-		return u>>1 ^ -(u & 1), b[2:], true
-	}
-	v, n := binary.Varint(b)
-	if n <= 0 {
+	v, next := varintAt(b, 0)
+	if next < 0 {
 		return 0, nil, false
 	}
-	return v, b[n:], true
+	return v, b[next:], true
 }
 
 // varintSize returns the bytes that binary.AppendVarint takes for v.
