@@ -2,32 +2,70 @@ package actors
 
 import "sync"
 
-// RealPool runs jobs on goroutines, which it starts as jobs come and ends when there are none.
+// RealPool runs jobs on goroutines, which it starts as jobs come.
 type RealPool struct {
 	mu    sync.Mutex
 	queue JobQueue
+	// idle has the goroutines that wait for a job, at most maxIdle. Reusing them avoids growing a new
+	// stack for every write.
+	idle    []chan poolJob
+	maxIdle int
 }
 
-// NewPool makes a pool for a disk that does n fsyncs, and n cold reads, at once.
+type poolJob struct {
+	kind Work
+	run  func()
+}
+
+// idleWorkers is how many goroutines the pool of RealSeams keeps while there is no work.
+const idleWorkers = 64
+
+// NewPool makes a pool for a disk that does n fsyncs, and n cold reads, at once. Its goroutines end
+// when there are no jobs.
 func NewPool(n int) *RealPool { return &RealPool{queue: NewJobQueue(n)} }
 
-// Run queues a job, and starts a goroutine for it unless as many run as may. Bounds: each partition has one job for its
+// Run queues a job, and passes it to a goroutine unless as many run as may. Bounds: each partition has one job for its
 // storage and one for each of its reads, and both are bounded by the requests that a broker lets in.
 func (p *RealPool) Run(kind Work, job func()) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.queue.Add(kind, job)
-	if kind, job := p.queue.Next(); job != nil {
-		go p.work(kind, job)
+	kind, job = p.queue.Next()
+	var worker chan poolJob
+	if n := len(p.idle); job != nil && n > 0 {
+		worker, p.idle = p.idle[n-1], p.idle[:n-1]
+	}
+	p.mu.Unlock()
+	if worker != nil {
+		worker <- poolJob{kind, job}
+	} else if job != nil {
+		go p.work(poolJob{kind, job})
 	}
 }
 
-func (p *RealPool) work(kind Work, job func()) {
-	for job != nil {
-		job()
+func (p *RealPool) work(job poolJob) {
+	next := make(chan poolJob, 1)
+	for job.run != nil {
+		job.run()
 		p.mu.Lock()
-		p.queue.Ended(kind)
-		kind, job = p.queue.Next()
+		p.queue.Ended(job.kind)
+		job.kind, job.run = p.queue.Next()
+		waits := job.run == nil && len(p.idle) < p.maxIdle
+		if waits {
+			p.idle = append(p.idle, next)
+		}
 		p.mu.Unlock()
+		if waits {
+			job = <-next
+		}
 	}
+}
+
+// stop makes goroutines exit once they are idle. Later jobs still run.
+func (p *RealPool) stop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, worker := range p.idle {
+		close(worker)
+	}
+	p.idle, p.maxIdle = nil, 0
 }

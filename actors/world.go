@@ -38,12 +38,15 @@ func NewStopwatch() func() time.Duration {
 }
 
 // RealSeams returns the seams of a broker on a real machine. syncs is passed to NewPool, and peers
-// may be nil. Call release after the node has stopped, to end the goroutines that ran its actors.
+// may be nil. Call release after the node has stopped, to end the goroutines that ran its actors and jobs.
 func RealSeams(disk Disk, syncs int, peers Peers) (seams Seams, release func()) {
-	crew := NewCrew()
+	crew, pool := NewCrew(), &RealPool{queue: NewJobQueue(syncs), maxIdle: idleWorkers}
 	return Seams{
-		Clock: RealClock{}, Disk: disk, Pool: NewPool(syncs), Stopwatch: NewStopwatch(), Dispatcher: crew, Peers: peers,
-	}, crew.Stop
+			Clock: RealClock{}, Disk: disk, Pool: pool, Stopwatch: NewStopwatch(), Dispatcher: crew, Peers: peers,
+		}, func() {
+			crew.Stop()
+			pool.stop()
+		}
 }
 
 // HandOverTime is how long a stopping broker waits for HandOver. It takes a moment if other brokers
