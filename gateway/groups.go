@@ -166,6 +166,9 @@ var groupOffsetsAPI = api{
 func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exchange.CatalogView) {
 	answer := &protocol.GroupOffsetsResponse{}
 	q := &groups.FetchOffsets{Group: r.Group, All: len(r.Partitions) == 0}
+	if r.IgnorePending {
+		q.Pending = groups.IgnorePending
+	}
 	answer.Offsets, q.Partitions = s.named(r.Partitions, seen)
 	coordinate(s, c, r.Group, q, func(a *groups.Fetched) {
 		known := make(map[id.Partition]groups.Commit, len(a.Offsets))

@@ -95,7 +95,7 @@ func partitionLags(ctx context.Context, broker *client.Client, group string,
 // protocol.MaxLagRows, or a coordinator that is changing. It waits for partitions that are offline.
 func partitionLagsByTopic(ctx context.Context, broker *client.Client, group string,
 	members []protocol.GroupMember) (*protocol.GroupLag, error) {
-	offsets, err := broker.GroupOffsets(ctx, group, nil)
+	offsets, err := broker.GroupOffsetsNoWait(ctx, group)
 	if err != nil {
 		return nil, err
 	}

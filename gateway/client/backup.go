@@ -127,6 +127,16 @@ func (c *Client) AdvanceRestore(ctx context.Context, topic string, topicID Topic
 	return c.cluster.persist(ctx, "restore topic "+topic, req, new(protocol.AdvanceRestoreResponse), askAgain)
 }
 
+// GroupOffsetsNoWait returns all of a group's committed offsets. Unlike [Client.GroupOffsets], it does
+// not wait for open transactions that have pending offsets, so do not start to consume at its results.
+func (c *Client) GroupOffsetsNoWait(ctx context.Context, group string) ([]GroupOffset, error) {
+	req, resp := &protocol.GroupOffsetsRequest{Group: group, IgnorePending: true}, new(protocol.GroupOffsetsResponse)
+	if err := c.cluster.look(ctx, "look up offsets of group "+group, req, resp); err != nil {
+		return nil, err
+	}
+	return resp.Offsets, nil
+}
+
 // CommitGroupOffsets is SetGroupOffsets with metadata and topic IDs.
 func (c *Client) CommitGroupOffsets(ctx context.Context, group string, offsets []OffsetCommit) ([]GroupOffset, error) {
 	req, resp := &protocol.CommitOffsetsRequest{Group: group, Epoch: -1, Offsets: offsets}, new(protocol.CommitOffsetsResponse)

@@ -101,6 +101,9 @@ type CommitOffsetsResponse struct{ Offsets []GroupOffset }
 type GroupOffsetsRequest struct {
 	Group      string
 	Partitions []GroupPartitions
+	// IgnorePending returns the committed offsets without waiting for transactions that have pending
+	// ones. A consumer must not set it: it could repeat work that is about to be committed.
+	IgnorePending bool
 }
 
 // GroupOffsetsResponse lists the partitions asked for, in that order, or all in which something was committed.

@@ -160,6 +160,7 @@ func (m *GroupOffsetsRequest) layout() []field {
 	return []field{
 		textField("group", &m.Group).required(),
 		listField("partitions", &m.Partitions, MaxTopics),
+		boolField("ignore_pending", &m.IgnorePending),
 	}
 }
 

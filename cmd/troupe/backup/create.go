@@ -169,7 +169,7 @@ func (b *creation) readGroups(ctx context.Context, configured []protocol.Exporte
 		partitions[t.ID] = len(t.Partitions)
 	}
 	return all, forEach(ctx, pointers(all), func(ctx context.Context, g *Group) error {
-		offsets, err := b.client.GroupOffsets(ctx, g.Name, nil)
+		offsets, err := b.client.GroupOffsetsNoWait(ctx, g.Name)
 		for _, o := range offsets {
 			if o.Offset >= 0 && int(o.Partition) < partitions[o.TopicID] {
 				g.Offsets = append(g.Offsets, GroupOffset{o.Topic, o.Partition, o.Offset, []byte(o.Metadata)})

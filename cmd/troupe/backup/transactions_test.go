@@ -7,6 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
@@ -116,4 +121,31 @@ func TestBackupOfCompactedTransactions(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestBackupIgnoresPendingOffsets(t *testing.T) {
+	t.Parallel()
+	ctx, broker := t.Context(), troupetest.Start(t, troupetest.WithTopic("t", 1))
+	c := broker.Client(t)
+	must(c.SetGroupOffsets(ctx, "g", map[string]map[int32]id.Offset{"t": {0: 0}}))
+	k := must(kgo.NewClient(kgo.SeedBrokers(broker.KafkaAddr()), kgo.TransactionalID("x"),
+		kgo.TransactionTimeout(time.Hour), kgo.MaxVersions(kversion.V4_0_0())))
+	defer k.Close()
+	producer, epoch, err := k.ProducerID(ctx)
+	check(err)
+	pending := must((&kmsg.TxnOffsetCommitRequest{
+		TransactionalID: "x", ProducerID: producer, ProducerEpoch: epoch, Group: "g", Generation: -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{
+			{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 7}}},
+		},
+	}).RequestWith(ctx, k))
+	check(kerr.ErrorForCode(pending.Topics[0].Partitions[0].ErrorCode))
+
+	m, err := Create(ctx, c, t.TempDir(), CreateOptions{Observer: &recorder{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(m.Groups) != 1 || len(m.Groups[0].Offsets) != 1 || m.Groups[0].Offsets[0].Offset != 0 {
+		t.Errorf("got the groups %+v, want only the committed offset 0", m.Groups)
+	}
 }

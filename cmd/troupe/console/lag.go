@@ -21,7 +21,7 @@ type lagRow struct {
 // groupLag returns the lag of a group, with a row for every partition of the topics that it reads.
 func (v *visit) groupLag(group string, members []protocol.GroupMember) (protocol.GroupLag, []*lagRow, error) {
 	offsets, resp := new(protocol.GroupOffsetsResponse), new(protocol.GroupLagResponse)
-	err := v.ask(v.r.Context(), &protocol.GroupOffsetsRequest{Group: group}, offsets)
+	err := v.ask(v.r.Context(), &protocol.GroupOffsetsRequest{Group: group, IgnorePending: true}, offsets)
 	if err == nil {
 		err = v.ask(v.r.Context(), &protocol.GroupLagRequest{Groups: []string{group}, Partitions: true}, resp)
 	}
