@@ -44,9 +44,12 @@ func (p *GroupPattern) narrow(seen CatalogView, pattern string) (kept string, to
 		return pattern, nil
 	}
 	if p.pattern != pattern || p.version != seen.Version {
+		if groups.CheckPattern(pattern) != nil {
+			return pattern, nil // the coordinator refuses it
+		}
 		whole, err := regexp.Compile("^(?:" + pattern + ")$")
 		if err != nil {
-			return pattern, nil // the coordinator refuses it
+			return pattern, nil // likewise
 		}
 		*p = GroupPattern{Operation: p.Operation, pattern: pattern, version: seen.Version, all: true}
 		for name, topic := range seen.ByName.All() {

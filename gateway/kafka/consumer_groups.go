@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -102,8 +101,15 @@ func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *group
 			q.Same |= same.field
 		}
 	}
-	if _, err := regexp.Compile(orEmpty(r.SubscribedTopicRegex)); err != nil {
-		return nil, codeInvalidPattern, err.Error()
+	if pattern := orEmpty(r.SubscribedTopicRegex); pattern != "" {
+		bytes := groups.PatternMemory(pattern)
+		if !c.hold.Try(bytes) {
+			return nil, codeCoordinatorNotAvailable, "the broker has no memory to compile the pattern now"
+		}
+		defer c.hold.GiveBack(bytes)
+		if err := groups.CheckPattern(pattern); err != nil {
+			return nil, codeInvalidPattern, err.Error()
+		}
 	}
 	if !s.subscribe(q, r, seen) {
 		return nil, codeCoordinatorNotAvailable, "the broker has not received the member's subscription on this " +

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 
@@ -10,13 +9,10 @@ import (
 
 	"troupe/gateway/exchange"
 	"troupe/partitions"
+	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
 )
-
-// maxPatternBytes is the longest pattern for transactional ids. Compiling one takes far more memory
-// than its text.
-const maxPatternBytes = 4 << 10
 
 // transientStates are states that Kafka has and Troupe does not. As filters they match nothing.
 var transientStates = []string{"Dead", "PrepareEpochFence"}
@@ -35,6 +31,10 @@ type transactionListing struct {
 // single-address mode. Clients ask every broker and concatenate the responses.
 func (s *Session) listTransactions(c *call, r *kmsg.ListTransactionsRequest) {
 	l := &transactionListing{call: c, req: r, resp: r.ResponseKind().(*kmsg.ListTransactionsResponse)}
+	if !c.hold.Try(groups.PatternMemory(orEmpty(r.TransactionalIDPattern))) {
+		l.finish(errNoRoom)
+		return
+	}
 	if err := l.parseFilters(); err != nil {
 		c.code(err)
 		l.resp.ErrorCode, l.resp.UnknownStateFilters = codeInvalidPattern, nil
@@ -65,13 +65,13 @@ func (l *transactionListing) parseFilters() (err error) {
 	if pattern == "" {
 		return nil
 	}
-	if len(pattern) <= maxPatternBytes {
-		if l.pattern, err = regexp.Compile(pattern); err == nil {
-			l.pattern.Longest() // so that a match of the whole id is found if there is one
-			return nil
-		}
+	if err := groups.CheckPattern(pattern); err != nil {
+		return err
 	}
-	return fmt.Errorf("invalid transactional id pattern: %w", errInvalidRequest)
+	if l.pattern, err = regexp.Compile(pattern); err == nil {
+		l.pattern.Longest() // so that a match of the whole id is found if there is one
+	}
+	return err
 }
 
 // findPartitions selects the partitions that this broker lists. It first has every leader confirm

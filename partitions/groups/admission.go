@@ -69,6 +69,9 @@ func (l *Limits) beat(q *Beat) error {
 			return fmt.Errorf("subscribed topic %.260q is invalid or listed twice: %w", t, ErrInvalidRequest)
 		}
 	}
+	if err := CheckPattern(q.Pattern); err != nil {
+		return fmt.Errorf("subscription %q: %w", q.Pattern, err)
+	}
 	if _, err := wholeName(q.Pattern); err != nil {
 		return fmt.Errorf("invalid subscription pattern %q: %v: %w", q.Pattern, err, ErrInvalidRequest)
 	}
