@@ -170,7 +170,7 @@ func (r interruptingReader) Read(b []byte) (int, error) {
 	return r.blocked.Read(b)
 }
 
-func testTransactionErrors(_ *testing.T, c transactionTest) {
+func testTransactionErrors(t *testing.T, c transactionTest) {
 	for _, line := range []string{
 		"produce errors --transaction=", "produce errors --transaction x --acks none", "transaction abort",
 		"produce errors --transaction x --partition 0 --expect-end 0", "produce errors --transaction-timeout 1s",
@@ -181,7 +181,12 @@ func testTransactionErrors(_ *testing.T, c transactionTest) {
 	}
 	c.run("a\n", "produce errors --transaction x --transaction-timeout 2h", exitFailed, "timeout")
 	c.run("a\n", "produce missing --transaction x", exitFailed, "missing")
-	c.run("", "transaction describe nobody", exitFailed, "nobody")
+	c.run("", "topic create elsewhere", exitFine)
+	c.run("a\n", "produce elsewhere --transaction somebody", exitFine) // so that coordinators exist
+	if r := troupe(t, "", "transaction", "describe", "nobody", "--broker="+c.broker); r.code != exitFailed ||
+		strings.Count(r.problems, "nobody") != 1 {
+		t.Errorf("the error must name the id once; exit %d: %s", r.code, r.problems)
+	}
 	c.run("", "transaction abort --partition errors/0", exitFailed)
 	c.prints("consume errors --until end --uncommitted", "")
 }

@@ -37,7 +37,7 @@ func (c *Client) ListTransactions(ctx context.Context, states ...string) ([]Tran
 func (c *Client) DescribeTransaction(ctx context.Context, transactionalID string) (*Transaction, error) {
 	req := &protocol.DescribeTransactionRequest{TransactionalID: transactionalID}
 	resp := new(protocol.DescribeTransactionResponse)
-	if err := c.cluster.look(ctx, "describe transaction "+transactionalID, req, resp); err != nil {
+	if err := c.cluster.look(ctx, "describe transaction", req, resp); err != nil {
 		return nil, explainOldBroker(err)
 	}
 	return &resp.Transaction, nil

@@ -176,7 +176,7 @@ func (q *Abort) apply(f *Fold, at id.Offset) Answer {
 	r := f.records[q.ID]
 	switch {
 	case r == nil:
-		return q.Refuse(fmt.Errorf("%q was never initialized or has expired: %w", q.ID, ErrUnknownID))
+		return q.Refuse(errNoRecord)
 	case r.open.number != 0 && (q.Number == 0 || q.Number == r.open.number):
 		if err := f.decide(r, at, ByOperator, false, true); err != nil {
 			return q.Refuse(err)

@@ -8,7 +8,7 @@ import (
 func (c *Coordinator) describe(q *Describe) Answer {
 	r := c.fold.records[q.ID]
 	if r == nil {
-		return q.Refuse(fmt.Errorf("%q was never initialized or has expired: %w", q.ID, ErrUnknownID))
+		return q.Refuse(errNoRecord)
 	}
 	c.sync(q.ID)
 	return &Described{Transaction: r.describe(c.markers.byID[q.ID].unmarked())}
@@ -36,3 +36,6 @@ func (c *Coordinator) list(q *List) Answer {
 	}
 	return page
 }
+
+// errNoRecord does not name the transactional id, because the gateway's message begins with it.
+var errNoRecord = fmt.Errorf("it was never initialized or has expired: %w", ErrUnknownID)
