@@ -55,6 +55,9 @@ func (b *rebuilding) build(i *Inspection, l *Loss) error {
 	if err := b.end(); err != nil {
 		return err
 	}
+	if err := b.correctCheckpoints(i, l); err != nil {
+		return err
+	}
 	slot := Slot{Sequence: i.slot.Sequence + 1, Replica: b.owner, HardState: l.state, Durable: l.state.Commit}
 	if err := writeNewFile(b.sys, filepath.Join(b.to, hardStateName), NewSlots(slot)); err != nil {
 		return err
