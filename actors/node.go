@@ -253,6 +253,7 @@ func (n *Node) Cluster() partitions.ClusterView {
 		p := n.shared.peers.to(m.Node)
 		node.Problems, node.AgeMillis = p.health(now)
 		node.Usage = p.lastUsage.Load()
+		node.Disconnected = node.AgeMillis >= 0 && !p.up.Load() // a health report proves that there was a link
 		if why := p.absence(m); why != "" {
 			node.Alive, node.Problems, node.Usage = false, []string{why}, nil // its last report may be stale
 		} else if old := n.shared.limits.outdated(node.AgeMillis); old != "" {

@@ -186,3 +186,15 @@ func TestHealthIsBounded(t *testing.T) {
 		t.Errorf("%v: %s", err, cmp.Diff(few, got))
 	}
 }
+
+func TestEndedLinkIsReportedAtOnce(t *testing.T) {
+	c := newCluster(t, 3, Limits{})
+	asked, other := c.brokers[0], c.brokers[2]
+	c.until("the first health report", func() bool { return asked.seen(3).AgeMillis >= 0 })
+	for _, apart := range []bool{true, false} {
+		c.split(asked, other, apart)
+		if v := asked.seen(3); !v.Alive || v.Disconnected != apart || asked.seen(2).Disconnected {
+			t.Errorf("link ended=%t: got %+v", apart, v)
+		}
+	}
+}

@@ -43,6 +43,9 @@ type NodeView struct {
 	Peer    string // host:port where other brokers reach it
 	Version string
 	Alive   bool
+	// Disconnected is set if the link to the broker has ended and no new one is up. After a crash it
+	// is set at once, while Alive stays true for a second, in case the broker reconnects.
+	Disconnected bool
 	// Problems are sentences for an operator: replicas quarantined, stopped, a disk below its reserve. They are what the broker
 	// last told of itself; that it has told nothing for long, while it seems alive, is one of them.
 	Problems []string

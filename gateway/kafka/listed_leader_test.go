@@ -7,6 +7,7 @@ import (
 
 	"troupe/gateway/exchange"
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -47,5 +48,33 @@ func TestMetadataNamesOnlyListedLeaders(t *testing.T) {
 			t.Errorf("%s: leader %d, epoch %d, error %d; want leader %d, epoch %d",
 				name, got.Leader, got.LeaderEpoch, got.ErrorCode, c.want, c.epoch)
 		}
+	}
+}
+
+// disconnected is a cluster in which this broker's link to the first node has just ended.
+type disconnected struct{ *numbered }
+
+func (b disconnected) Cluster() partitions.ClusterView {
+	v := b.numbered.Cluster()
+	v.Nodes[0].Disconnected = true
+	return v
+}
+
+// Metadata and FindCoordinator name only listed brokers, so clients avoid a crashed one at once.
+func TestDisconnectedBrokerIsNotListed(t *testing.T) {
+	cluster := &numbered{fold: catalog.NewFold()}
+	cluster.apply(t, catalog.Bootstrap{Cluster: 1, Node: 6})
+	cluster.apply(t, catalog.Raise{Level: catalog.KafkaParity})
+	for n, host := range []string{"a", "b", "c"} {
+		advertise := brokerOn(host, host, 1)
+		advertise.Node = id.Node(6 + n)
+		cluster.apply(t, catalog.Enlist{Node: advertise.Node, Level: catalog.KafkaParity})
+		cluster.apply(t, advertise)
+	}
+	own := brokerOn("b", "b", 1)
+	view := Advertised{Here: own.Kafka, Setup: own.Setup}.Look(disconnected{cluster})
+	leader, epoch := view.leader(id.Partition{}, []partitions.Placed{{Node: 6}, {Node: 8}}, 6, 3)
+	if len(view.Brokers) != 2 || view.listed(6) || leader != 2 || epoch != anyEpoch {
+		t.Errorf("got brokers %v and leader %d in epoch %d, want brokers 1 and 2, and leader 2", view.Brokers, leader, epoch)
 	}
 }

@@ -59,9 +59,12 @@ func (v View) listed(n id.Node) bool {
 	return n != 0 && slices.ContainsFunc(v.Brokers, func(b Broker) bool { return b.Number == number })
 }
 
-// alive reports whether gossip sees a node as alive.
+// alive reports whether clients may be sent to a node. A node whose link has just ended has probably
+// crashed. Any other broker can take its requests, and some clients give up after refused connections.
 func (v View) alive(n id.Node) bool {
-	return slices.ContainsFunc(v.Nodes, func(seen partitions.NodeView) bool { return seen.Node == n && seen.Alive })
+	return slices.ContainsFunc(v.Nodes, func(seen partitions.NodeView) bool {
+		return seen.Node == n && seen.Alive && !seen.Disconnected
+	})
 }
 
 // leader returns the broker that clients should use for a partition, and the leader epoch. node and
