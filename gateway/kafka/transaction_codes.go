@@ -93,7 +93,7 @@ func (c *call) transactionalCommitCode(err error) int16 {
 		switch {
 		case code == codeGroupFull:
 			return codeCommitTooLarge
-		case code == codeUnknownGroup && c.version < commitTopicIDVersion:
+		case (code == codeUnknownGroup || code == codeStaleMember) && c.version < commitTopicIDVersion:
 			return codeIllegalGeneration
 		}
 		return code

@@ -82,15 +82,15 @@ func errTransactionEnded(transactionalID string, n partitions.TransactionNumber)
 
 // checkMember applies Kafka's rules for TxnOffsetCommit. They differ from mayCommit in three ways:
 // a request that names no member is accepted while the group has members, a classic member need not
-// wait for its assignment, and every wrong epoch is reported as ErrStaleEpoch alone.
+// wait for its assignment, and a classic member's wrong epoch is never reported as a rebalance.
 func (c *pend) checkMember(g *Group) error {
 	k := &c.Commit
 	switch {
 	case k.Epoch < 0 && (g == nil || len(g.Members) == 0 || k.Member == "" && c.Instance == ""):
 		return nil
 	case g == nil:
-		return fmt.Errorf("group %q does not exist, but the offset commit claims group epoch %d: %w",
-			k.Group, k.Epoch, ErrStaleEpoch)
+		return fmt.Errorf("group %q does not exist, but the offset commit claims group epoch %d: %w: %w",
+			k.Group, k.Epoch, ErrStaleEpoch, ErrUnknownGroup)
 	}
 	m := g.Member(k.Member)
 	if g.Kind == Classic {
@@ -104,7 +104,7 @@ func (c *pend) checkMember(g *Group) error {
 	if m == nil {
 		return fmt.Errorf("group %q, member %q: %w", k.Group, k.Member, ErrUnknownMember)
 	}
-	epoch := m.Epoch
+	epoch, stale := m.Epoch, ErrStaleEpoch
 	if g.Kind == Classic && m.Epoch == 0 {
 		epoch = g.Epoch
 		if k.Epoch == epoch {
@@ -112,9 +112,11 @@ func (c *pend) checkMember(g *Group) error {
 		}
 	} else if k.Epoch == epoch && c.AnyPartition || g.mayCommitTo(m, k.Epoch, k.Offsets) == nil {
 		return nil
+	} else if !m.UsesClassic() {
+		stale = m.staleCommit(k.Epoch)
 	}
 	return fmt.Errorf("group %q: member %q is at epoch %d, and cannot commit these offsets with epoch %d: %w",
-		k.Group, k.Member, epoch, k.Epoch, ErrStaleEpoch)
+		k.Group, k.Member, epoch, k.Epoch, stale)
 }
 
 // apply also aborts an open transaction with a lower number. A coordinator decides nothing until

@@ -179,7 +179,7 @@ func TestMembershipOfTransactionalCommits(t *testing.T) {
 		want                    error
 	}{
 		{"new", "", "", -1, false, nil},
-		{"new", "a", "", 1, false, ErrStaleEpoch},
+		{"new", "a", "", 1, false, ErrUnknownGroup},
 		{"tool", "a", "i", -1, false, nil},
 		{"tool", "a", "", 1, false, ErrUnknownMember},
 		{"classic", "", "", -1, false, nil},
@@ -193,9 +193,9 @@ func TestMembershipOfTransactionalCommits(t *testing.T) {
 		{"classic", "a", "j", 1, false, ErrUnknownMember},
 		{"heartbeat", "", "", -1, false, nil},
 		{"heartbeat", "x", "", 2, false, nil},
-		{"heartbeat", "x", "", 1, true, ErrStaleEpoch},
-		{"heartbeat", "x", "", 3, true, ErrStaleEpoch},
-		{"heartbeat", "y", "", 3, false, ErrStaleEpoch}, // x owns the partition
+		{"heartbeat", "x", "", 1, true, ErrHeartbeatDue},
+		{"heartbeat", "x", "", 3, true, ErrHeartbeatDue},
+		{"heartbeat", "y", "", 3, false, ErrHeartbeatDue}, // x owns the partition
 		{"heartbeat", "y", "", 3, true, nil},
 		{"heartbeat", "z", "", 3, true, ErrUnknownMember},
 	} {
@@ -209,7 +209,7 @@ func TestMembershipOfTransactionalCommits(t *testing.T) {
 		}
 		err := k.apply(f, 1)
 		expect(t, fmt.Sprint("case ", i), err, c.want)
-		if f.Check(); errors.Is(err, ErrHeartbeatDue) || bytes.Equal(f.Snapshot(), before) != (c.want != nil) {
+		if f.Check(); errors.Is(err, ErrRebalancing) || bytes.Equal(f.Snapshot(), before) != (c.want != nil) {
 			t.Errorf("case %d: error %v, %d bytes pending", i, err, f.pending.bytes)
 		}
 	}

@@ -14,12 +14,6 @@ import (
 // randomGroupsSuite has members of the given protocols join, leave, restart, resubscribe and commit,
 // while an admin client fetches and deletes offsets and describes and deletes the group.
 func randomGroupsSuite(name string, protocols ...groupProtocol) suite {
-	setUp := func(b *broker) {
-		b.coordinate()
-		for name, partitions := range groupTopics {
-			b.create(topic{name: name, partitions: partitions})
-		}
-	}
 	sequences := seeded(10, func(seed int, r *rand.Rand) (steps []step) {
 		g := &groupGenerator{r: r, protocols: protocols, present: map[string]profile{}}
 		g.group = &group{name: fmt.Sprint(name, "-", seed)}
@@ -29,7 +23,14 @@ func randomGroupsSuite(name string, protocols ...groupProtocol) suite {
 		}
 		return append(steps, g.group.fetchAll())
 	})
-	return suite{name: "random-groups-" + name, setUp: setUp, concurrent: true, sequences: sequences}
+	return suite{name: "random-groups-" + name, setUp: setUpGroups, concurrent: true, sequences: sequences}
+}
+
+func setUpGroups(b *broker) {
+	b.coordinate()
+	for name, partitions := range groupTopics {
+		b.create(topic{name: name, partitions: partitions})
+	}
 }
 
 // profile is how a member is configured.
