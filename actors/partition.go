@@ -335,6 +335,7 @@ func (p *partition) fail(err error) {
 	p.cached.Store(0)
 	p.leads.Store(0)
 	p.leaders.doubt(p.partition, p.shared.node)
+	p.publishBounds()
 	p.alone.Store(true)
 	p.unled.Store(0) // the failure is the problem to show now
 	if !p.leaving() && err != errRepaired {
@@ -421,6 +422,7 @@ func (p *partition) leave(m leave) {
 	}
 	p.exit, p.removes = exitLeaving, m.remove
 	p.refuseEach(p.queue.close(p.leaveReason()), p.leaveReason())
+	p.publishBounds()
 	switch p.phase {
 	case phaseQueued, phaseWaiting, phaseStopped: // nothing is open: the close order only brings the answer
 		p.slots.release(p.replica)
@@ -472,5 +474,6 @@ func (p *partition) abandon() {
 		p.complain("the replica stopped unexpectedly")
 	}
 	p.refuseEach(p.queue.close(why), why)
+	p.address.publish(servedBounds{})
 	p.refuseAll(why)
 }

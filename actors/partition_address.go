@@ -28,6 +28,7 @@ type address struct {
 	unled      atomic.Int64  // monotonic time since which the replica knows no leader; 0: it knows one, or does not run
 	announced  id.Term       // what other brokers were last told of leads; only the ticker uses it
 	route      *route
+	served     servedBounds              // for Router.Watch; route.watches.mu guards it
 	inbox      requestQueue[peerMessage] // messages from replicas on other brokers
 	inboxBytes atomic.Int64              // bytes in inbox
 	problem    atomic.Pointer[string]

@@ -203,6 +203,7 @@ func (p *partition) finishTurn() {
 // carryOutReplica carries out the replica's Outbox.
 func (p *partition) carryOutReplica() {
 	out := p.life.replica.Outbox()
+	p.publishBounds()
 	p.postMessages(out.Messages)
 	if len(out.Writes) > 0 {
 		p.send(p.storage, writeOrder{instance: p.instance, writes: out.Writes})
@@ -295,7 +296,9 @@ func (p *partition) status() partitions.Status {
 	s := partitions.Status{Partition: p.partition, Replica: p.replica, Node: p.shared.node, Problem: p.readProblem()}
 	switch {
 	case p.running():
+		p.publishBounds()
 		s = p.life.replica.Describe()
+		s.Parked += p.route.watches.waiting()
 		s.Problem = cmp.Or(p.readProblem(), p.keepsAll(p.address))
 		p.describeCompaction(&s.Compaction)
 		if c := p.coordination.coordinator; c != nil {

@@ -24,6 +24,7 @@ type route struct {
 	seen      atomic.Uint64 // the highest term heard of
 	node      id.Node       // the leader in that term; 0: unknown; leaders.mu guards it
 	order     produceOrder
+	watches   watchList
 }
 
 func newLeaders() *leaders { return &leaders{routes: map[id.Partition]*route{}} }
@@ -47,10 +48,9 @@ func (l *leaders) find(p id.Partition) *route {
 // learn notes the leader of a partition in a term; 0: the term has no known leader.
 func (l *leaders) learn(p id.Partition, term id.Term, node id.Node) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	r := l.find(p)
-	before := r.node
-	switch seen := id.Term(r.seen.Load()); {
+	before, seen := r.node, id.Term(r.seen.Load())
+	switch {
 	case term > seen:
 		r.seen.Store(uint64(term))
 		r.node = node
@@ -59,6 +59,10 @@ func (l *leaders) learn(p id.Partition, term id.Term, node id.Node) {
 	}
 	if r.node != 0 && r.node != before {
 		l.news.Add(1)
+	}
+	l.mu.Unlock()
+	if term > seen {
+		r.watches.notify()
 	}
 }
 

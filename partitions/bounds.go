@@ -33,3 +33,20 @@ func (b Bounds) OffsetAnswer(q Request, offset id.Offset, err error) OffsetAnswe
 func (b Bounds) OutOfRange(offset id.Offset) error {
 	return &RangeError{Err: ErrOffsetOutOfRange, Asked: offset, LogStart: b.LogStart, LogEnd: b.HighWatermark}
 }
+
+// ServedBounds returns the bounds, and reports whether the replica answers fetches as the leader.
+func (r *Replica) ServedBounds() (Bounds, bool) {
+	if r.failure != nil || r.role != RoleLeader || !r.ready {
+		return Bounds{}, false
+	}
+	return r.Bounds(), true
+}
+
+// Observer is a reader that wants to know when a partition's bounds or leader change. Its methods
+// may be called on any goroutine, and must not block.
+type Observer interface {
+	// Changed is called at most once for each registration.
+	Changed()
+	// Waiting reports whether the reader is waiting for records right now. It must take no lock.
+	Waiting() bool
+}

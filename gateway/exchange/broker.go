@@ -95,3 +95,26 @@ type Broker interface {
 	// see transactions.Abort.
 	Mark(p id.Partition, m partitions.Marker, done func(partitions.MarkerAnswer))
 }
+
+// Watcher is an optional interface of a Broker. It lets a fetch skip idle partitions; without it,
+// every fetch asks each of its partitions. actors.Router implements it.
+//
+// These methods, and the functions that they return, never call back before they return. So they
+// may be called under a lock that the callbacks take.
+type Watcher interface {
+	// Watch returns a partition's bounds if this broker leads it, and arranges one call of o.Changed
+	// when the bounds or the leader change. That call precedes every answer that shows the change,
+	// such as the acknowledgement of a produce. It may still come shortly after cancel.
+	Watch(p id.Partition, o partitions.Observer) (bounds partitions.Bounds, local bool, cancel func())
+	// Timer is Broker.After with a function that cancels the call.
+	Timer(d time.Duration, f func()) (cancel func())
+}
+
+// watcherOf returns the broker's Watcher, or nil.
+func watcherOf(b Broker) Watcher {
+	if a, ok := b.(*audited); ok {
+		b = a.Broker
+	}
+	w, _ := b.(Watcher)
+	return w
+}

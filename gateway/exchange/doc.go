@@ -4,6 +4,6 @@
 // It knows no socket, no goroutine and no frame. Its errors are those of the rooms behind the gateway, and each language translates them into its
 // own.
 //
-// Start reading at broker.go, then catalog_view.go (which topic a request means), fetch.go (how partitions share the bytes of an answer) and
-// budget.go.
+// Start reading at broker.go, then catalog_view.go (which topic a request means), fetch.go (how partitions share the bytes of an answer),
+// fetch_set.go (how a fetch skips idle partitions) and budget.go.
 package exchange

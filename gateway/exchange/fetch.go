@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"troupe/partitions"
@@ -30,21 +29,24 @@ type fetchStage uint8
 
 const (
 	fetchReading fetchStage = iota // reads the partitions; none of them waits for records
-	fetchWaiting                   // every partition waits for records, until one has enough
-	fetchEnding                    // asks nothing more; some answers are still to come
+	fetchWaiting                   // waits for records, until there are enough
+	fetchEnding                    // waits no more; some answers are still to come
 	fetchEnded                     // has called its completion
 )
 
-// Fetch is one fetch under way. It first reads the partitions without waiting, a window of them at a time. Those that are left share what remains of
-// MaxBytes. If at least an eighth of it remains in the end, partitions that have more are read again.
+// Fetch is one fetch in progress. It first reads the partitions without waiting, a window of them
+// at a time. Those that are left share what remains of MaxBytes. If at least an eighth of it remains
+// in the end, partitions that have more are read again. Partitions that are known to have nothing
+// are not asked at all: they rest (see FetchSet).
 //
-// If the result has less than MinBytes, and no partition failed or has more, every partition is asked to wait for records. All waits end with the
-// first answer that makes it enough, with an error, or when the time is up.
+// If the result has less than MinBytes, and no partition failed or has more, the fetch waits. A
+// resting partition is read when it wakes, and each of the others is asked to wait for records. The
+// wait ends with the first answer that makes it enough, with an error, or when the time is up.
 //
-// The broker is never called with mu held, because its completions may come before it returns.
+// Broker.Fetch is never called under the set's lock, because it may complete before it returns.
 type Fetch struct {
 	FetchRequest
-	broker  Broker
+	set     *FetchSet // FetchRequest.Set, or one of the parking's
 	parking *Parking
 	done    func(*Fetch, error)
 
@@ -52,18 +54,24 @@ type Fetch struct {
 	serial   bool           // partitions are read one at a time
 	catalog  *catalog.State // as it was when the fetch began
 
-	mu          sync.Mutex
+	// set.mu guards the rest, and Parts.
 	stage       fetchStage
 	queue       []int // parts to ask in this pass, in order
 	passes      int   // that were begun after the first
 	total       int   // bytes of batches so far
 	refusal     error
-	outstanding int  // parts that were asked and have not answered
-	launching   bool // a goroutine is in advance; completions leave the next step to it
+	outstanding int    // parts that were asked and have not answered
+	launching   bool   // a goroutine is in advance; completions leave the next step to it
+	final       bool   // no partition is asked any more
+	stopTimer   func() // set if a timer ends the wait; without one, every part is asked to wait
 }
 
 // FetchRequest says what is to be read.
 type FetchRequest struct {
+	// Set holds the partitions of a consumer whose requests do not list them all. Parts then holds
+	// only parts with an error, and the fetch appends a part for each entry that is due. If the set's
+	// previous fetch still waits, it ends. With a nil Set, Parts lists all partitions.
+	Set      *FetchSet
 	Parts    []FetchPart
 	MinBytes int
 	MaxBytes int
@@ -75,7 +83,7 @@ type FetchRequest struct {
 	// Until is the monotonic time at which the wait ends; 0: the fetch does not wait.
 	Until time.Duration
 	// First is the part to serve first. A conversation counts its fetches with it, so that each partition comes first in turn and none starves behind
-	// those that fill the answers.
+	// those that fill the answers. A Set keeps its own order.
 	First int
 	// Hold accounts for the batches. At the beginning it holds Reserved bytes for them, and while the fetch waits, and afterwards, only what was
 	// read.
@@ -88,22 +96,27 @@ type FetchPart struct {
 	Partition id.Partition
 	Offset    id.Offset // of the first record to read
 	MostBytes int       // to read of this partition
+	// Entry is set by the fetch. With a Set, it is nil only in the parts that the request had.
+	Entry *FetchEntry
 
 	// Err says why the partition is not read, or not further. If it is set before the fetch begins, the partition is not asked. Together with batches
 	// it is partitions.ErrDamaged: the batches are sound, and later ones are lost.
 	Err     error
 	Batches [][]byte
 	Next    id.Offset // where the next fetch continues
-	// LogStart, HighWatermark and Term are the leader's. NotTold if it did not answer.
+	// LogStart, HighWatermark and Term are the leader's. NotTold if it failed, or is another
+	// broker and was not asked.
 	LogStart, HighWatermark id.Offset
 	Term                    id.Term
 	// Withheld belongs to HighWatermark. It is zero if the leader did not answer.
 	Withheld partitions.Withheld
 
-	bytes  int    // of batches so far
-	dry    bool   // the last answer had no batch, so asking again without a wait is useless
-	giveUp func() // ends the wait of the last call of the broker
-	asks   int    // counts these calls, so that an older one's giveUp does not replace a newer one's
+	bytes   int    // of batches so far
+	dry     bool   // the last answer had no batch, so asking again without a wait is useless
+	pending bool   // it is queued, or was asked and has not answered
+	resting bool   // its entry is at rest at Next
+	giveUp  func() // ends the wait of the last call of the broker
+	asks    int    // counts these calls, so that an older one's giveUp does not replace a newer one's
 }
 
 // NotTold stands for an unknown offset.
@@ -112,16 +125,21 @@ const NotTold id.Offset = -1
 // Start begins a fetch. It calls done once, perhaps before it returns. The error is a *LimitError if a limit left no room for any answer. Otherwise
 // the parts have their answers, and do not change any more.
 func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, error)) {
-	f := &Fetch{FetchRequest: r, broker: broker, parking: parking, done: done, rotation: r.First}
-	f.resumeLarge()
-	for n := range f.Parts {
-		i := f.Turn(n)
+	f := &Fetch{FetchRequest: r, set: r.Set, parking: parking, done: done}
+	if f.set == nil {
+		f.set, f.rotation = parking.takeSet(broker, r.Parts), r.First
+	}
+	for i := range f.Parts {
 		p := &f.Parts[i]
 		p.Next, p.LogStart, p.HighWatermark = p.Offset, NotTold, NotTold
-		if p.Err == nil {
-			f.queue = append(f.queue, i)
-		}
 	}
+	f.set.mu.Lock()
+	f.attach()
+	f.resumeLarge()
+	for n := range f.Parts {
+		f.consider(f.Turn(n))
+	}
+	f.set.unlock()
 	f.advance()
 }
 
@@ -144,38 +162,40 @@ type ask struct {
 // advance makes the calls that are due, until everything else depends on a completion. Only one goroutine at a time is in it, and it also handles
 // completions that come meanwhile.
 func (f *Fetch) advance() {
-	for {
-		f.mu.Lock()
-		if f.launching {
-			f.mu.Unlock()
-			return
-		}
+	s := f.set
+	s.mu.Lock()
+	for !f.launching && f.stage != fetchEnded {
 		asks := f.due()
-		f.launching = len(asks) > 0
-		ends := f.stage != fetchEnded && len(asks) == 0 && f.outstanding == 0
-		if ends {
-			f.stage = fetchEnded
-		}
-		f.mu.Unlock()
-		if ends {
-			f.end()
-			return
-		}
 		if len(asks) == 0 {
-			return
+			if f.outstanding == 0 && (f.stage != fetchWaiting || f.stopTimer == nil) {
+				f.stage = fetchEnded
+				f.detach()
+				s.unlock()
+				f.end()
+				return
+			}
+			break
 		}
+		f.launching = true
+		s.unlock()
 		for _, a := range asks {
 			f.launch(a)
 		}
-		f.mu.Lock()
+		s.mu.Lock()
 		f.launching = false
-		f.mu.Unlock()
 	}
+	s.unlock()
 }
 
 // end calls the completion. No goroutine uses the fetch after that.
 func (f *Fetch) end() {
+	if f.stopTimer != nil {
+		f.stopTimer()
+	}
 	f.parking.unpark(f)
+	if f.Set == nil {
+		f.parking.keepSet(f.set)
+	}
 	if f.Sparse && f.Isolation == partitions.ReadCommitted {
 		for i := range f.Parts {
 			f.total -= f.Parts[i].dropHoles()
@@ -204,20 +224,24 @@ func (p *FetchPart) dropHoles() (dropped int) {
 }
 
 func (f *Fetch) launch(a ask) {
-	giveUp := f.broker.Fetch(a.p, a.request, func(answer partitions.FetchAnswer) { f.answered(a.part, answer) })
-	f.mu.Lock()
-	p := &f.Parts[a.part]
-	if p.asks == a.number {
-		p.giveUp = giveUp
+	s := f.set
+	giveUp := s.broker.Fetch(a.p, a.request, func(answer partitions.FetchAnswer) { f.answered(a.part, answer) })
+	if a.request.Until == 0 {
+		return
 	}
-	ending := f.stage >= fetchEnding
-	f.mu.Unlock()
-	if ending {
-		giveUp()
+	s.mu.Lock()
+	defer s.unlock()
+	switch p := &f.Parts[a.part]; {
+	case p.asks != a.number || !p.pending: // it has answered
+	case f.stage >= fetchEnding:
+		s.deferred = append(s.deferred, giveUp)
+	default:
+		p.giveUp = giveUp
 	}
 }
 
-// due returns the next calls. If it returns none and none is outstanding, the fetch ends.
+// due returns the next calls. If it returns none and none is outstanding, the fetch ends, unless it
+// waits for its timer.
 func (f *Fetch) due() []ask {
 	switch {
 	case f.stage == fetchReading && f.outstanding == 0:
@@ -229,7 +253,14 @@ func (f *Fetch) due() []ask {
 		}
 		return f.beginWait()
 	case f.stage == fetchWaiting:
-		return f.window() // partitions that have answered, and must wait for more
+		f.considerDue()
+		return f.window()
+	case f.stage == fetchEnding && f.outstanding == 0 && !f.final:
+		f.final, f.queue = true, nil
+		if f.total == 0 && f.refusal == nil && !f.enough() {
+			f.queueUnconfirmed()
+		}
+		return f.window()
 	}
 	return nil
 }
@@ -242,6 +273,7 @@ func (f *Fetch) nextPass() {
 	for n := range f.Parts {
 		i := f.Turn(n)
 		if p := &f.Parts[i]; p.asks > 0 && f.hasMore(p) && p.bytes < p.MostBytes {
+			p.pending = true
 			f.queue = append(f.queue, i)
 		}
 	}
@@ -256,7 +288,7 @@ func (f *Fetch) window() []ask {
 	}
 	share := max(room/len(f.queue), 1)
 	n := len(f.queue)
-	if f.stage != fetchWaiting {
+	if f.stage == fetchReading {
 		n = f.windowSize()
 	}
 	asks := make([]ask, 0, n)
@@ -287,9 +319,10 @@ func (f *Fetch) enough() bool {
 	return false
 }
 
-// beginWait asks every partition to wait for records. Meanwhile the fetch holds only the memory of what it has read, because waiting fetches are
-// many. If the conversation has ended, the fetch does not wait. Neither does it if too many others do: then it is refused unless it has read
-// something.
+// beginWait asks the partitions that cannot rest to wait for records. Meanwhile the fetch holds only
+// the memory of what it has read, because waiting fetches are many. If the conversation has ended,
+// the fetch does not wait. Neither does it if too many others do: then it is refused unless it has
+// read something.
 func (f *Fetch) beginWait() []ask {
 	if err := f.parking.park(f); err != nil {
 		f.Until = 0 // look once more without waiting
@@ -301,47 +334,63 @@ func (f *Fetch) beginWait() []ask {
 	f.Hold.GiveBack(f.Reserved - f.total)
 	f.Reserved = f.total
 	f.stage = fetchWaiting
-	for n := range f.Parts {
-		f.queue = append(f.queue, f.Turn(n))
+	if s := f.set; s.watcher != nil && f.Until != 0 && !s.closed {
+		s.waiting.Store(true)
+		f.stopTimer = s.watcher.Timer(max(f.Until-s.broker.Now().Elapsed, 0), f.timeUp)
 	}
+	for n := range f.Parts {
+		if i := f.Turn(n); !f.Parts[i].resting || f.Until == 0 {
+			f.consider(i)
+		}
+	}
+	f.considerDue()
 	return f.window()
+}
+
+// timeUp ends the wait. Until is on the broker's monotonic clock, which the timer may run ahead of.
+func (f *Fetch) timeUp() {
+	s := f.set
+	s.mu.Lock()
+	if f.stage == fetchWaiting {
+		if left := f.Until - s.broker.Now().Elapsed; left > 0 {
+			f.stopTimer = s.watcher.Timer(max(left, time.Millisecond), f.timeUp)
+		} else {
+			f.endWaits()
+		}
+	}
+	s.unlock()
+	f.advance()
 }
 
 // answered handles a partition's answer.
 func (f *Fetch) answered(part int, a partitions.FetchAnswer) {
-	f.mu.Lock()
+	f.set.mu.Lock()
 	f.outstanding--
 	p := &f.Parts[part]
+	p.pending, p.giveUp = false, nil
+	if p.Entry != nil {
+		p.Entry.noteAnswer(&a, max(p.Next, a.Skip))
+	}
 	if !f.afford(a) {
 		a.Batches = nil // the client's next fetch reads them
-		f.stage = fetchEnding
+		f.endWaits()
 	}
 	f.total += p.take(a)
 	if f.stage == fetchWaiting {
 		if p.dry || f.enough() {
-			f.stage = fetchEnding
+			f.endWaits()
 		} else {
-			f.queue = append(f.queue, part)
+			f.consider(part)
 		}
 	}
-	var waits []func()
-	if f.stage == fetchEnding {
-		waits = f.takeWaits()
-	}
-	f.mu.Unlock()
-	for _, giveUp := range waits {
-		giveUp()
-	}
+	f.set.unlock()
 	f.advance()
 }
 
 // afford reserves the bytes that an answer brings beyond the reservation. That happens after a wait, or if several partitions each returned more than
 // their share.
 func (f *Fetch) afford(a partitions.FetchAnswer) bool {
-	more := f.total - f.Reserved
-	for _, b := range a.Batches {
-		more += len(b)
-	}
+	more := f.total - f.Reserved + bytesOf(a.Batches)
 	if more <= 0 || f.Hold.Try(more) {
 		f.Reserved += max(more, 0)
 		return true
@@ -384,9 +433,7 @@ func (p *FetchPart) take(a partitions.FetchAnswer) (brought int) {
 		p.Next = max(p.Next, a.Skip)
 		return 0
 	}
-	for _, b := range a.Batches {
-		brought += len(b)
-	}
+	brought = bytesOf(a.Batches)
 	if p.Batches == nil {
 		p.Batches = a.Batches[:len(a.Batches):len(a.Batches)] // what follows goes elsewhere: the rest of the list may be the broker's
 	} else {
@@ -408,41 +455,41 @@ func (p *FetchPart) overlaps(batches [][]byte) bool {
 	return err == nil && first.BaseOffset < p.Next
 }
 
-// giveUp ends the fetch's wait.
+// giveUp ends the fetch with what it has.
 func (f *Fetch) giveUp() {
-	f.mu.Lock()
-	f.stage = max(f.stage, fetchEnding)
-	waits := f.takeWaits()
-	f.mu.Unlock()
-	for _, giveUp := range waits {
-		giveUp()
-	}
+	f.set.mu.Lock()
+	f.final = true
+	f.endWaits()
+	f.set.unlock()
+	f.advance()
 }
 
-// takeWaits returns the functions that end all waits, and forgets them.
-func (f *Fetch) takeWaits() []func() {
-	var waits []func()
-	for i := range f.Parts {
-		if giveUp := f.Parts[i].giveUp; giveUp != nil {
-			waits = append(waits, giveUp)
-			f.Parts[i].giveUp = nil
+// endWaits moves on to fetchEnding, and has the partitions that were asked to wait answer now.
+func (f *Fetch) endWaits() {
+	f.stage = max(f.stage, fetchEnding)
+	for i := 0; i < len(f.Parts) && f.outstanding > 0; i++ {
+		if p := &f.Parts[i]; p.giveUp != nil {
+			f.set.deferred = append(f.set.deferred, p.giveUp)
+			p.giveUp = nil
 		}
 	}
-	return waits
 }
 
 // Recheck drops what the client may no longer read, because users and rules may have changed during the wait. seen is the catalog as it was when the
 // request came, and topic returns the name of a part's topic.
 func (f *Fetch) Recheck(seen CatalogView, topic func(part int) string) {
 	now := seen
-	if now.State = f.broker.Catalog(); now.Security == seen.Security {
+	if now.State = f.set.broker.Catalog(); now.Security == seen.Security {
 		return
 	}
 	for i := range f.Parts {
 		p := &f.Parts[i]
 		if err := now.CheckTopic(topic(i)); err != nil {
 			f.total -= p.bytes
-			*p = FetchPart{Partition: p.Partition, Offset: p.Offset, Next: p.Offset, Err: err, LogStart: NotTold, HighWatermark: NotTold}
+			*p = FetchPart{
+				Partition: p.Partition, Offset: p.Offset, Entry: p.Entry,
+				Next: p.Offset, Err: err, LogStart: NotTold, HighWatermark: NotTold,
+			}
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (f *Fetch) resumeLarge() {
 	f.parking.mu.Lock()
 	large := f.parking.large
 	f.parking.mu.Unlock()
-	f.serial, f.catalog = large.seen, f.broker.Catalog()
+	f.serial, f.catalog = large.seen, f.set.broker.Catalog()
 	if large.skipped == (id.Partition{}) {
 		return
 	}

@@ -33,6 +33,7 @@ type Parking struct {
 	closed bool                // nobody waits any more
 	parked map[*Fetch]struct{} // empty once closed
 	large  largeBatches
+	sets   []*FetchSet // idle, the least recently used first; empty once closed
 }
 
 // NewParking returns a parking for a conversation that draws on what all share.
@@ -73,7 +74,10 @@ func (p *Parking) Close() {
 	for f := range p.parked {
 		parked = append(parked, f)
 	}
+	sets := p.sets
+	p.sets = nil
 	p.mu.Unlock()
+	p.closeSets(sets)
 	// In the order they came: what happens must not depend on the order of a map.
 	slices.SortFunc(parked, func(a, b *Fetch) int { return a.First - b.First })
 	for _, f := range parked {

@@ -8,6 +8,8 @@ type Shared struct {
 	Bytes   *Budget
 	parked  atomic.Int64 // fetches that wait for records, at most Limits.ParkedFetchesInAll
 
+	idleEntries atomic.Int64 // in the sets that connections keep between fetches
+
 	transcoders transcoders
 
 	throttleMillis int
