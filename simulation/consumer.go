@@ -110,11 +110,16 @@ func (c *Consumer) fetch(asked []*position, wait int32, done func()) {
 			return
 		}
 		answers := m.(*protocol.FetchResponse).Partitions
+		empty := !slices.ContainsFunc(answers, tellsSomething)
+		c.checkWake(asked, from, invoked)
 		for i, answer := range answers {
+			if !empty && !tellsSomething(answer) && answer.HighWatermark == protocol.NoOffset {
+				continue // it was not read; an empty response must have the bounds of every partition
+			}
 			c.take(asked[i], from[i], invoked, &answer)
 		}
 		waited := c.world.scheduler.Now() - invoked
-		if waited < time.Duration(wait)*time.Millisecond && !slices.ContainsFunc(answers, tellsSomething) && c.hurried() {
+		if waited < time.Duration(wait)*time.Millisecond && empty && c.hurried() {
 			c.fetch(asked, wait, done)
 			return
 		}

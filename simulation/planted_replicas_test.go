@@ -157,6 +157,24 @@ var plantedInReplicas = []bug{
 		nodes:   "3",
 	},
 	{
+		name:    "new bounds are published without waking their observers",
+		changes: []change{{"actors/router_watch.go", "	a.route.watches.notify()\n", ""}},
+		found:   []string{"wake-lost", "watermark-fell"},
+		nodes:   "1", length: "5s", faults: "none",
+	},
+	{
+		name:    "the answer of a long poll does not wake its partition",
+		changes: []change{{"gateway/exchange/fetch_remote.go", "	e.wake()\n", ""}},
+		found:   []string{"wake-lost"},
+		nodes:   "3", faults: "none",
+	},
+	{
+		name:    "an empty response does not wait for remote leaders to confirm it",
+		changes: []change{{"gateway/exchange/fetch.go", "			f.queueUnconfirmed()\n", ""}},
+		found:   []string{"watermark-fell"},
+		nodes:   "3",
+	},
+	{
 		name: "waits are measured by the wall clock, whose highest time counts",
 		changes: []change{
 			{"simulation/clock.go", "	now.Time += id.Timestamp(c.drift.ahead / time.Millisecond)\n",

@@ -99,6 +99,12 @@ var planted = []bug{
 		found:   []string{"rights-outlive-deletion"},
 	},
 	{
+		name:    "a partition that advances does not wake the fetch that waits for it",
+		changes: []change{{"gateway/exchange/fetch_set.go", "f != nil && f.stage == fetchWaiting {", "f != nil && false {"}},
+		found:   []string{"wake-lost"},
+		nodes:   "1", length: "5s", faults: "none",
+	},
+	{
 		name:    "a syncfs that failed counts",
 		changes: []change{{"wal/group_sync.go", "if failed != nil {", "if false {"}},
 		found:   []string{"ack-before-durable"},

@@ -455,10 +455,9 @@ func (p *FetchPart) overlaps(batches [][]byte) bool {
 	return err == nil && first.BaseOffset < p.Next
 }
 
-// giveUp ends the fetch with what it has.
+// giveUp ends the fetch's wait.
 func (f *Fetch) giveUp() {
 	f.set.mu.Lock()
-	f.final = true
 	f.endWaits()
 	f.set.unlock()
 	f.advance()
