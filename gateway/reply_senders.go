@@ -6,12 +6,17 @@ import (
 )
 
 // replySenders send the brief replies of all connections. One fsync answers many clients at once. One goroutine that writes to their sockets in turn
-// needs less processor time than a wake-up of one goroutine for each client. Senders never wait for a client. They are started when there are
-// replies, and end when there are none. The zero value is ready to use.
+// needs less processor time than a wake-up of one goroutine for each client. Senders never wait for a client.
+//
+// Senders start when there are replies and end when there are none. While the server has connections,
+// one parks instead, because a new goroutine would have to grow its stack again for every reply.
+// The zero value is ready to use.
 type replySenders struct {
 	mu      sync.Mutex
 	waiting []*connection // with replies to send, in turn; each is in here at most once
 	working int           // running senders, at most GOMAXPROCS
+	parks   bool          // a sender may park
+	parked  chan struct{} // wakes the parked sender, which does not count as working; nil if there is none
 }
 
 // senderShare is how many connections a sender takes at a time. If more wait for each sender, another one starts.
@@ -22,20 +27,40 @@ func (s *replySenders) add(c *connection) {
 	s.mu.Lock()
 	s.waiting = append(s.waiting, c)
 	helps := s.working == 0 || len(s.waiting) > s.working*senderShare && s.working < runtime.GOMAXPROCS(0)
+	var wake chan struct{}
 	if helps {
 		s.working++
+		wake, s.parked = s.parked, nil
 	}
 	s.mu.Unlock()
-	if helps {
+	if wake != nil {
+		wake <- struct{}{}
+	} else if helps {
 		go s.work()
+	}
+}
+
+// setParking sets whether a sender may park. If not, the parked one ends.
+func (s *replySenders) setParking(parks bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.parks = parks; !parks && s.parked != nil {
+		close(s.parked)
+		s.parked = nil
 	}
 }
 
 // work sends replies until no connection waits.
 func (s *replySenders) work() {
 	var turn [senderShare]*connection
+	wake := make(chan struct{}, 1)
 	for {
-		n := s.next(turn[:])
+		n, parks := s.next(turn[:], wake)
+		if parks {
+			if _, woken := <-wake; woken {
+				continue
+			}
+		}
 		if n == 0 {
 			return
 		}
@@ -44,19 +69,24 @@ func (s *replySenders) work() {
 				s.add(c) // behind the others, which have waited longer
 			}
 		}
+		clear(turn[:n]) // a parked sender must not keep closed connections alive
 	}
 }
 
-// next moves the first connections from the queue to turn. If it returns 0, the sender ends.
-func (s *replySenders) next(turn []*connection) int {
+// next moves the first connections from the queue to turn. If there are none, the sender parks on wake
+// or ends.
+func (s *replySenders) next(turn []*connection, wake chan struct{}) (n int, parks bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := copy(turn, s.waiting)
+	n = copy(turn, s.waiting)
 	rest := copy(s.waiting, s.waiting[n:])
 	clear(s.waiting[rest:])
 	s.waiting = s.waiting[:rest]
 	if n == 0 {
 		s.working--
+		if parks = s.parks && s.parked == nil; parks {
+			s.parked = wake
+		}
 	}
-	return n
+	return n, parks
 }

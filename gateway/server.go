@@ -131,6 +131,7 @@ func (s *Server) take(conn net.Conn, from *port) {
 	default:
 		s.connections[c] = struct{}{}
 		s.addresses[c.address]++
+		s.senders.setParking(true)
 		s.ended.Add(1)
 		from.meter.Connected()
 		go c.run()
@@ -169,6 +170,7 @@ func (s *Server) turnAway(c *connection, limit string, most int) {
 func (s *Server) forget(c *connection) {
 	s.mu.Lock()
 	delete(s.connections, c)
+	s.senders.setParking(len(s.connections) > 0)
 	if s.addresses[c.address]--; s.addresses[c.address] == 0 {
 		delete(s.addresses, c.address)
 	}
