@@ -54,6 +54,7 @@ type Pipeline struct {
 	attempts uint64 // the last Link.Number
 	closed   bool
 	lanes    map[id.Partition]*lane // partitions that have unfinished batches or are fenced
+	spare    *lane                  // the last lane that was removed from lanes, for reuse; or nil
 }
 
 // lane holds the unfinished batches for one partition.
@@ -63,6 +64,7 @@ type Pipeline struct {
 type lane struct {
 	partition id.Partition
 	queue     []*queuedBatch
+	short     [1]*queuedBatch // the memory of queue until it grows
 	sent      int
 	inFlight  int
 	// window bounds inFlight. It is 1 after a refusal and grows with each success, so that a busy
@@ -96,7 +98,11 @@ func (p *Pipeline) Append(a Append) {
 	}
 	l := p.lanes[a.Partition]
 	if l == nil {
-		l = &lane{partition: a.Partition, window: math.MaxInt32}
+		if l, p.spare = p.spare, nil; l == nil {
+			l = new(lane)
+		}
+		*l = lane{partition: a.Partition, window: math.MaxInt32}
+		l.queue = l.short[:0]
 		p.lanes[a.Partition] = l
 	}
 	if err := l.fenced; err != nil {
@@ -104,7 +110,9 @@ func (p *Pipeline) Append(a Append) {
 		a.Done(refusal(err))
 		return
 	}
-	l.queue = append(l.queue, &queuedBatch{Append: a})
+	if l.queue = append(l.queue, &queuedBatch{Append: a}); len(l.queue) > 1 {
+		l.short[0] = nil // the queue has moved
+	}
 	p.advanceAndUnlock(l)
 }
 
@@ -123,37 +131,43 @@ func (p *Pipeline) advanceAndUnlock(l *lane) {
 		return
 	}
 	l.running = true
-	for step := p.next(l); step != nil; step = p.next(l) {
+	for send, step := p.next(l); send != nil || step != nil; send, step = p.next(l) {
 		p.mu.Unlock()
-		step()
+		if b := send; b != nil {
+			p.broker.Produce(b.Partition, b.Produce, func(a partitions.ProduceAnswer) { p.answered(l, b, a) })
+		} else {
+			step()
+		}
 		p.mu.Lock()
 	}
 	l.running = false
 	if len(l.queue) == 0 && l.fenced == nil {
 		delete(p.lanes, l.partition)
+		p.spare, l.short[0] = l, nil // no attempt, timer or Prepare refers to an empty lane
 	}
 	p.mu.Unlock()
 }
 
-// next returns the lane's next step, to be run without mu, or nil if the lane has to wait.
-func (p *Pipeline) next(l *lane) func() {
+// next returns a batch to send or another step to run, both without mu. It returns neither if the
+// lane has to wait.
+func (p *Pipeline) next(l *lane) (send *queuedBatch, step func()) {
 	for l.sent > 0 && l.queue[0].appended {
 		l.queue[0] = nil
 		l.queue, l.sent = l.queue[1:], l.sent-1
 	}
 	switch {
 	case l.refused && l.inFlight == 0:
-		return p.restart(l)
+		return nil, p.restart(l)
 	case l.refused || l.paused || l.sent == len(l.queue) || l.inFlight >= l.window:
-		return nil
+		return nil, nil
 	}
 	b := l.queue[l.sent]
 	if b.Prepare != nil {
 		if l.sent > 0 {
-			return nil
+			return nil, nil
 		}
 		l.paused = true
-		return func() { b.Prepare(func(batch []byte, err error) { p.prepared(l, b, batch, err) }) }
+		return nil, func() { b.Prepare(func(batch []byte, err error) { p.prepared(l, b, batch, err) }) }
 	}
 	p.attempts++
 	b.Produce.Link = partitions.Link{Stream: partitions.StreamID{Number: p.stream}, Number: p.attempts}
@@ -163,9 +177,7 @@ func (p *Pipeline) next(l *lane) func() {
 	b.answer.Err = nil
 	l.sent++
 	l.inFlight++
-	return func() {
-		p.broker.Produce(b.Partition, b.Produce, func(a partitions.ProduceAnswer) { p.answered(l, b, a) })
-	}
+	return b, nil
 }
 
 // prepared records the outcome of a Prepare.

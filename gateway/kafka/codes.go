@@ -126,7 +126,7 @@ func (c *call) code(err error) int16 {
 	switch {
 	case errors.Is(err, errReplicas):
 		return codeInvalidReplication
-	case (exchange.NoLeader(err) || code == protocol.CodeThrottled) && c.api != nil && c.api.needsController():
+	case (exchange.NoLeader(err) || code == protocol.CodeThrottled) && c.api != nil && c.api.needsController:
 		return codeNotController
 	case code != protocol.CodeInvalidBatch:
 	case errors.Is(err, batch.ErrChecksum):

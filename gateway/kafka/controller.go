@@ -21,9 +21,9 @@ const (
 // codeNotController makes admin clients refresh their metadata and retry.
 const codeNotController int16 = 41
 
-// needsController reports whether requests of the API change the catalog, which is what Kafka's
+// changesCatalog reports whether requests of the API change the catalog, which is what Kafka's
 // controller does. It goes by Kafka's naming, so a new admin API is covered without a flag.
-func (a *api) needsController() bool {
+func (a *api) changesCatalog() bool {
 	switch a.name {
 	case "DeleteRecords", "DeleteGroups", "AlterReplicaLogDirs":
 		return false

@@ -19,9 +19,9 @@ var (
 	polling = exchange.Ordering{After: exchange.AllEffects &^ exchange.Reads}
 )
 
-// ordering returns how requests of the API are ordered on their connection. An API that is not
+// orderingByName returns how requests of the API are ordered on their connection. An API that is not
 // known to be safe runs alone.
-func (a *api) ordering() exchange.Ordering {
+func (a *api) orderingByName() exchange.Ordering {
 	switch a.name {
 	case "Produce":
 		return appending

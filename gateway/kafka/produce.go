@@ -31,11 +31,30 @@ const (
 type produced struct {
 	*call
 	request  *kmsg.ProduceRequest
-	answer   *kmsg.ProduceResponse
+	answer   kmsg.ProduceResponse
 	seen     exchange.CatalogView
 	parts    int              // partitions of the request
 	deadline time.Duration    // monotonic time until which its batches wait for busy partitions
 	all      *exchange.Gather // of the partitions
+	now      id.Timestamp     // when the request began
+
+	// Memory for the response to the most common request, which has one partition.
+	oneTopic     [1]kmsg.ProduceResponseTopic
+	onePartition [1]kmsg.ProduceResponseTopicPartition
+}
+
+// writtenTopic caches the settings of the topic that a connection wrote to last. The catalog is
+// immutable, so a topic with other settings is another pointer.
+type writtenTopic struct {
+	topic    *catalog.Topic
+	settings partitions.Settings
+}
+
+func (w *writtenTopic) settingsOf(t *catalog.Topic) partitions.Settings {
+	if w.topic != t {
+		w.topic, w.settings = t, t.Effective()
+	}
+	return w.settings
 }
 
 // produce checks every batch and hands it to its partition's leader. Partitions succeed and fail one by one; the answer leaves when the last
@@ -43,21 +62,26 @@ type produced struct {
 // A busy partition makes its batches wait: see exchange.Pipeline.
 func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 	seen := c.view(nil)
-	answer := &kmsg.ProduceResponse{Version: r.Version, Topics: make([]kmsg.ProduceResponseTopic, len(r.Topics))}
-	n := 0
+	now := s.terms.Broker.Now()
+	p := &produced{call: c, request: r, seen: seen, now: now.Time}
+	answer, single := &p.answer, len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1
+	if answer.Version, answer.Topics = r.Version, p.oneTopic[:]; !single {
+		answer.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
+	}
 	for i := range r.Topics { // before the first partition can complete: without any, the answer leaves at once
 		asked, told := &r.Topics[i], &answer.Topics[i]
 		told.Topic, _ = c.topicName(seen, asked.Topic, asked.TopicID)
-		told.TopicID, told.Partitions = asked.TopicID, make([]kmsg.ProduceResponseTopicPartition, len(asked.Partitions))
-		n += len(asked.Partitions)
+		if told.TopicID, told.Partitions = asked.TopicID, p.onePartition[:]; !single {
+			told.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(asked.Partitions))
+		}
+		p.parts += len(asked.Partitions)
 	}
-	p := &produced{call: c, request: r, answer: answer, seen: seen, parts: n}
 	timeout := requestTimeout(r.TimeoutMillis)
 	if r.Acks == 0 {
 		timeout = max(timeout, minUnacknowledgedWait)
 	}
-	p.deadline = s.terms.Broker.Now().Elapsed + timeout
-	p.all = exchange.NewGatherParts(n, p.end)
+	p.deadline = now.Elapsed + timeout
+	p.all = exchange.NewGatherParts(p.parts, p.end)
 	for i := range r.Topics {
 		asked, told := &r.Topics[i], &answer.Topics[i]
 		var topic *catalog.Topic
@@ -89,7 +113,7 @@ func (p *produced) end(last exchange.Part) {
 		p.silence()
 		return
 	}
-	p.session.hintProduced(p.seen, p.answer)
+	p.session.hintProduced(p.seen, &p.answer)
 	p.send(p.encodeAnswer)
 }
 
@@ -100,7 +124,7 @@ func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRe
 	var admission exchange.Admission
 	terms := &p.session.terms
 	if err == nil {
-		admission = terms.Shared.Admission(&terms.Limits, topic.Effective(), terms.Broker.Now().Time)
+		admission = terms.Shared.Admission(&terms.Limits, p.session.written.settingsOf(topic), p.now)
 		admission.Limits.AllowTransactional = p.seen.Level >= catalog.Transactions
 	}
 	header, code, err := admit(p.call, p.request, &admission, err, asked)

@@ -13,7 +13,7 @@ import (
 func (p *produced) encodeAnswer() protocol.Frame {
 	version := p.answer.Version
 	if version < batchVersion || p.failed() {
-		return p.framed(p.answer)
+		return p.framed(&p.answer)
 	}
 	w := writer{piece: p.header(), flexible: p.flexible()}
 	w.length(len(p.answer.Topics))

@@ -45,6 +45,7 @@ type Session struct {
 	// Only whoever carries out requests touches it: see exchange.Backlog.
 	fetches    int // counts fetches, so that each begins at another partition
 	subscribed subscribed
+	written    writtenTopic
 
 	// Only Take touches what follows.
 	client string // what the client called itself in its newest request

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/access"
+	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 )
 
@@ -20,6 +21,10 @@ type api struct {
 	needs       access.Needs
 	// serve decodes a body that walk has gone over, and carries the request out.
 	serve func(*Session, *call, []byte) error
+
+	// These follow from the name. They are set by named, so that requests need not compare names.
+	ordering        exchange.Ordering
+	needsController bool
 }
 
 // apis is the one table of APIs, in the order of their keys.
@@ -223,10 +228,11 @@ func APINames() []string {
 	return names
 }
 
-// named tells the requests of this language from those of others.
+// named fills in the fields that follow from each API's name.
 func named(all []api) []api {
 	for i := range all {
-		all[i].told = "Kafka" + all[i].name
+		a := &all[i]
+		a.told, a.ordering, a.needsController = "Kafka"+a.name, a.orderingByName(), a.changesCatalog()
 	}
 	return all
 }

@@ -14,23 +14,23 @@ func (s *Session) mustWait(c *call, r kmsg.Request) bool {
 	if c.api.beforeLogin() {
 		return false
 	}
-	ordering := c.api.ordering()
+	ordering := c.api.ordering
 	c.effects = ordering.Is
-	return c.api.needsController() || !c.allowed(r, s.terms.Broker.Catalog()) || !s.backlog.TryBegin(ordering)
+	return c.api.needsController || !c.allowed(r, s.terms.Broker.Catalog()) || !s.backlog.TryBegin(ordering)
 }
 
 // wait has a request carried out when its turn has come, and the catalog is as new as the cluster's was or gives the right.
 func (s *Session) wait(c *call, r kmsg.Request, carryOut func()) {
 	c.waited = true
 	s.backlog.Add(exchange.Waiting{
-		Ordering: c.api.ordering(),
+		Ordering: c.api.ordering,
 		// awaitController refreshes the catalog in any case.
-		Knows: func(state *catalog.State) bool { return c.api.needsController() || c.allowed(r, state) },
+		Knows: func(state *catalog.State) bool { return c.api.needsController || c.allowed(r, state) },
 		CarryOut: func(state *catalog.State, doubt error) {
 			c.doubt = doubt
 			_, produces := r.(*kmsg.ProduceRequest)
 			switch ended := s.ended.Load(); {
-			case c.api.needsController():
+			case c.api.needsController:
 				s.awaitController(s.terms.Broker.Now().Elapsed+controllerWait(r), carryOut)
 			case produces && ended != nil:
 				c.hangUp(*ended) // it could overtake the batch that has ended the connection
