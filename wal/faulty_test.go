@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 
+	"troupe/partitions/id"
+
 	tidwall "github.com/tidwall/wal"
 )
 
@@ -67,10 +69,10 @@ func (f *faulty) truncate(file *os.File, size int64) error {
 	return f.step("truncate", func() error { return disk{}.truncate(file, size) })
 }
 
-func (f *faulty) openTail(directory string, segmentBytes int) (tail, error) {
+func (f *faulty) openTail(directory string, segmentBytes int, last id.Index) (tail, error) {
 	var t tail
 	err := f.step("open", func() (err error) {
-		t, err = disk{}.openTail(directory, segmentBytes)
+		t, err = disk{}.openTail(directory, segmentBytes, last)
 		return err
 	})
 	if err != nil {

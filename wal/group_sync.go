@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"troupe/partitions/id"
 )
 
 // groupSync makes files durable for all logs of a data directory. While few wait, each does its own fsync, a bounded number
@@ -174,8 +176,8 @@ func (s *grouped) syncDirectory(path string) error {
 	return s.group.sync(1, func() bool { return s.group.coversPath(path) }, func() error { return s.system.syncDirectory(path) })
 }
 
-func (s *grouped) openTail(directory string, segmentBytes int) (tail, error) {
-	t, err := s.system.openTail(directory, segmentBytes)
+func (s *grouped) openTail(directory string, segmentBytes int, last id.Index) (tail, error) {
+	t, err := s.system.openTail(directory, segmentBytes, last)
 	if err != nil {
 		return nil, err
 	}

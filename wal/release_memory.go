@@ -1,6 +1,10 @@
 package wal
 
-import "fmt"
+import (
+	"fmt"
+
+	"troupe/partitions/id"
+)
 
 // restBytes is the size from which a resting log begins a new segment: tidwall reads the whole last one whenever
 // the log is opened for appending, and an election opens all of them.
@@ -74,10 +78,17 @@ func (l *Log) wake() error {
 	return nil
 }
 
+// maxListedSegments is the number of segments up to which listing the directory is cheaper than avoiding that.
+const maxListedSegments = 128
+
 // openTail opens the log for appending.
 func (l *Log) openTail() error {
 	l.checkpoints.spare.extend(l.path(l.segments[len(l.segments)-1]))
-	t, err := l.sys.openTail(l.directory, l.segmentBytes)
+	var last id.Index
+	if len(l.segments) > maxListedSegments {
+		last = l.segments[len(l.segments)-1].first
+	}
+	t, err := l.sys.openTail(l.directory, l.segmentBytes, last)
 	if err != nil {
 		return err
 	}

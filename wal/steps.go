@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"troupe/partitions/id"
+
 	tidwall "github.com/tidwall/wal"
 )
 
@@ -81,10 +83,10 @@ func (s stepwise) truncate(f *os.File, size int64) error {
 	return s.steps.Do(Step{Kind: StepTruncate, Path: f.Name(), At: size}, func() error { return disk{}.truncate(f, size) })
 }
 
-func (s stepwise) openTail(directory string, segmentBytes int) (tail, error) {
+func (s stepwise) openTail(directory string, segmentBytes int, last id.Index) (tail, error) {
 	var opened tail
 	err := s.steps.Do(Step{Kind: StepOpenTail, Path: directory}, func() (err error) {
-		opened, err = disk{}.openTail(directory, segmentBytes)
+		opened, err = disk{}.openTail(directory, segmentBytes, last)
 		return err
 	})
 	if err != nil {

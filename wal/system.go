@@ -29,8 +29,9 @@ type system interface {
 	rename(from, to string) error
 	remove(path string) error
 	truncate(f *os.File, size int64) error
-	// openTail opens the segments in a directory for appending.
-	openTail(directory string, segmentBytes int) (tail, error)
+	// openTail opens the segments in a directory for appending. If last is not 0 it names the last segment, and
+	// the directory is not listed.
+	openTail(directory string, segmentBytes int, last id.Index) (tail, error)
 }
 
 // tail is what of tidwall/wal is used. Its Read is not, because two at a time race for its cache; nor are its truncations, which unlink
@@ -77,7 +78,12 @@ func (disk) remove(path string) error { return os.Remove(path) }
 
 func (disk) truncate(f *os.File, size int64) error { return f.Truncate(size) }
 
-func (disk) openTail(directory string, segmentBytes int) (tail, error) {
+func (disk) openTail(directory string, segmentBytes int, last id.Index) (tail, error) {
+	if last != 0 {
+		if t, err := openLastSegment(directory, segmentBytes, last); err == nil {
+			return t, nil
+		} // the disk may be full, or have no symbolic links
+	}
 	t, err := openTidwall(directory, segmentBytes)
 	if err != nil {
 		return nil, err

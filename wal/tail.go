@@ -2,10 +2,14 @@ package wal
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"sync"
 	"unsafe"
+
+	"troupe/partitions/id"
 
 	tidwall "github.com/tidwall/wal"
 )
@@ -39,11 +43,16 @@ type (
 	}
 )
 
+// pathField is the position of the directory's path among the fields of a tidwall.Log.
+const pathField = 1
+
 // segmentsOffset returns the offset of the list of segments in a tidwall.Log. It returns an error
 // if the program was built with a version of the library whose types differ from their mirrors.
 var segmentsOffset = sync.OnceValues(func() (uintptr, error) {
 	field, ok := reflect.TypeFor[tidwall.Log]().FieldByName("segments")
-	if !ok || !sameLayout(field.Type, reflect.TypeFor[[]*tidwallSegment]()) ||
+	path := reflect.TypeFor[tidwall.Log]().FieldByIndex([]int{pathField})
+	if !ok || path.Name != "path" || path.Type != reflect.TypeFor[string]() ||
+		!sameLayout(field.Type, reflect.TypeFor[[]*tidwallSegment]()) ||
 		!sameLayout(reflect.TypeFor[tidwall.Batch](), reflect.TypeFor[tidwallBatch]()) {
 		return 0, errors.New("unsupported version of github.com/tidwall/wal: build with v1.2.1")
 	}
@@ -84,13 +93,17 @@ type tidwallTail struct {
 
 // openTidwall opens the segments in a directory for appending.
 func openTidwall(directory string, segmentBytes int) (*tidwallTail, error) {
+	return openTidwallWithMode(directory, segmentBytes, modeIn(directory))
+}
+
+func openTidwallWithMode(directory string, segmentBytes int, mode os.FileMode) (*tidwallTail, error) {
 	offset, err := segmentsOffset()
 	if err != nil {
 		return nil, err
 	}
 	log, err := tidwall.Open(directory, &tidwall.Options{
 		NoSync: true, AllowEmpty: true, SegmentSize: segmentBytes, SegmentCacheSize: 1,
-		DirPerms: 0o750, FilePerms: modeIn(directory),
+		DirPerms: 0o750, FilePerms: mode,
 	})
 	if err != nil {
 		return nil, err
@@ -98,6 +111,30 @@ func openTidwall(directory string, segmentBytes int) (*tidwallTail, error) {
 	segments := (*[]*tidwallSegment)(unsafe.Add(unsafe.Pointer(log), offset))
 	t := &tidwallTail{Log: log, segments: segments, segmentBytes: segmentBytes}
 	t.reclaim()
+	return t, nil
+}
+
+// openLastSegment is openTidwall in constant time. The library stats every file in the directory, which
+// takes seconds for 1 TB, on the first write after each idle period. So it is opened in a temporary
+// directory with only a link to the last segment, and then given the real path for the following ones.
+func openLastSegment(directory string, segmentBytes int, last id.Index) (*tidwallTail, error) {
+	directory, err := filepath.Abs(directory)
+	if err != nil {
+		return nil, err
+	}
+	temporary, name := filepath.Join(directory, "tail"+newSuffix), segmentName(last)
+	defer os.RemoveAll(temporary) // what stays is removed by the next opening
+	if err := os.Mkdir(temporary, 0o750); err != nil {
+		return nil, err
+	}
+	if err := os.Symlink(filepath.Join("..", name), filepath.Join(temporary, name)); err != nil {
+		return nil, err
+	}
+	t, err := openTidwallWithMode(temporary, segmentBytes, modeIn(directory))
+	if err != nil {
+		return nil, err
+	}
+	*(*string)(reflect.ValueOf(t.Log).Elem().Field(pathField).Addr().UnsafePointer()) = directory
 	return t, nil
 }
 
