@@ -252,6 +252,7 @@ func (p *partition) opened(m opened) {
 	p.startCoordinator()
 	p.configureReplica()
 	p.tellDiskFull()
+	p.checkIndex()
 	p.ticking.Store(true)
 	if s := p.life.replica.Standing(); p.slots == p.births || s.Role != partitions.RoleLeader && s.Role != partitions.RoleCandidate {
 		p.slots.release(p.replica) // the replica now waits for others, which may need slots on their brokers

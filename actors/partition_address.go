@@ -22,6 +22,7 @@ type address struct {
 	cached     atomic.Int64  // bytes that the replica can let go of
 	retains    atomic.Bool   // the topic bounds the age or size of what is kept
 	ages       atomic.Bool   // the topic bounds the age, or the partition has a coordinator, whose state expires
+	unindexed  atomic.Bool   // the log has segments to index in the background
 	leads      atomic.Uint64 // the term in which the replica leads and serves; 0: it does not
 	alone      atomic.Bool   // the replica has not heard from a leader for silentTicks
 	opens      atomic.Int64  // monotonic time at which it began to open, for the first time since the broker's start; 0: it has opened, or shown why not

@@ -14,6 +14,9 @@ var errJobCanceled = fmt.Errorf("%w: the partition is closing", partitions.ErrNo
 type jobs struct {
 	running  int
 	canceled *atomic.Bool // set when the life ends; nil before its first job
+
+	searches searchQueue
+	indexing bool // a step of buildIndex is running
 }
 
 // cancel asks all jobs to end early.

@@ -107,6 +107,8 @@ func (p *partition) work(message any) {
 		}
 	case scrub:
 		p.scrub(m)
+	case buildIndex:
+		p.buildIndex()
 	case jobEnded:
 		p.jobEnded(m)
 	case resume:

@@ -43,21 +43,15 @@ func (p *partition) rebuildAborted(err error) bool {
 	return true
 }
 
-func (p *partition) search(q partitions.Search) {
-	s := p.shared
-	p.runJob(WorkRead, "search", func(j job) error { return q.Run(j.log, s.inflate.lend) }, func(err error) {
-		a := q.Answer
-		a.Err, a.Verified = p.answerDamage(both(a.Err, err)), a.Verified && err == nil
-		if a.Found() && p.phase == phaseServing {
-			a.Epoch = p.life.replica.EpochAt(a.Offset)
-		}
-		p.answerOffsets(a)
-	})
-}
-
 // survey has the pool look for the first record to keep.
 func (p *partition) survey(q *partitions.Survey) {
-	p.runJob(WorkBackground, "survey", func(j job) error { return q.Run(j.log) }, func(err error) {
+	p.runJob(WorkBackground, "survey", func(j job) error { return q.Step(j.log) }, func(err error) {
+		if errors.Is(err, partitions.ErrIndexing) {
+			if p.running() {
+				p.survey(q)
+			}
+			return
+		}
 		p.note(err)
 		if err != nil && p.phase == phaseServing && p.readProblem() == "" {
 			p.complain("serving, but cannot apply the topic's retention: " + err.Error())

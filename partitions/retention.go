@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"errors"
 	"math"
 	"time"
 
@@ -102,11 +103,23 @@ func (r *Replica) Retain(now Moment, agreed bool) {
 
 // Run searches the log. Errors are the log's; nothing leaves then.
 func (s *Survey) Run(log Log) error {
+	for {
+		if err := s.Step(log); !errors.Is(err, ErrIndexing) {
+			return err
+		}
+	}
+}
+
+// Step is Run, but returns ErrIndexing after a bounded amount of reading. The next call continues the search.
+func (s *Survey) Step(log Log) error {
 	keep, due, size := s.from, id.Timestamp(0), s.size
 	s.size = 0 // unless the search succeeds
 	if s.aged {
-		at, stamp, found, err := log.FindTime(s.oldest, s.from, s.graced)
+		at, stamp, found, err := findTimeStep(log, s.oldest, s.from, s.graced)
 		switch {
+		case errors.Is(err, ErrIndexing):
+			s.size = size
+			return err
 		case err != nil:
 			return err
 		case found:

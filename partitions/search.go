@@ -19,8 +19,21 @@ const searchedBytes = 1 << 30
 // lend calls what it is given with a decompressor, before it returns. Errors are the log's, or ErrDamaged where the records of a batch
 // cannot be read.
 func (s *Search) Find(log Log, lend func(func(*batch.Decompressor))) (at id.Offset, stamp id.Timestamp, found bool, err error) {
-	for from := s.From; ; {
-		base, _, found, err := log.FindTime(s.Time, from, s.Until)
+	for rest := *s; ; {
+		if at, stamp, found, err = rest.findStep(log, lend); !errors.Is(err, ErrIndexing) {
+			return at, stamp, found, err
+		}
+	}
+}
+
+// minBatchCost is what reading a small batch is charged, in bytes.
+const minBatchCost = 32 << 10
+
+// findStep is Find, but returns ErrIndexing after a bounded amount of reading. It advances From past the
+// batches that it has examined.
+func (s *Search) findStep(log Log, lend func(func(*batch.Decompressor))) (at id.Offset, stamp id.Timestamp, found bool, err error) {
+	for read := 0; read < lookupStepBytes; {
+		base, _, found, err := findTimeStep(log, s.Time, s.From, s.Until)
 		if err != nil || !found {
 			return 0, 0, false, err
 		}
@@ -42,14 +55,23 @@ func (s *Search) Find(log Log, lend func(func(*batch.Decompressor))) (at id.Offs
 		if err != nil {
 			return 0, 0, false, fmt.Errorf("batch at offset %d: %w: %v", base, ErrDamaged, err)
 		}
-		from = h.NextOffset()
+		s.From, read = h.NextOffset(), read+max(len(batches[0]), minBatchCost)
 	}
+	return 0, 0, false, ErrIndexing
 }
 
 // Run calls Find, and puts the record that it finds into Answer. As in Kafka, that may be a marker or
 // an aborted record: a read from there misses no committed record of that time or later.
 func (s *Search) Run(log Log, lend func(func(*batch.Decompressor))) error {
-	at, stamp, found, err := s.Find(log, lend)
+	return s.respond(s.Find(log, lend))
+}
+
+// Step is Run, but returns ErrIndexing after a bounded amount of reading. The next call continues the search.
+func (s *Search) Step(log Log, lend func(func(*batch.Decompressor))) error {
+	return s.respond(s.findStep(log, lend))
+}
+
+func (s *Search) respond(at id.Offset, stamp id.Timestamp, found bool, err error) error {
 	if !found || err != nil {
 		return err
 	}

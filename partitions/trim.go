@@ -13,9 +13,14 @@ type trimming struct {
 	base    *Checkpoint
 	start   id.Offset // the log start that the last Trim went for
 	pending bool
+	partial bool // the last Trim was limited to trimBytes
 
 	compacted compactedTrim
 }
+
+// trimBytes is how much of the log one Trim drops at most. Appends wait while it reads the entries and
+// removes the files, so a large deletion takes many.
+const trimBytes = 32 << 20
 
 // considerTrim asks for the front of the log to be dropped, after a checkpoint with a newer log start became durable: from
 // then on a restart does not need those entries. Entries whose records are in compacted segments are dropped likewise.
@@ -30,8 +35,18 @@ func (r *Replica) considerTrim() {
 	}
 	if r.checkpoint.start > t.start || r.trimCompacted(&trim) {
 		t.pending, t.start = true, r.checkpoint.start
+		r.limitTrim(&trim)
 		r.outbox.Trim = new(trim)
 	}
+}
+
+// limitTrim limits a Trim to trimBytes. One that follows a pass limits itself.
+func (r *Replica) limitTrim(trim *Trim) {
+	below := trim.Below
+	if store := r.compactor.store; store != nil && !trim.compacted {
+		trim.Below = min(below, store.FrontIndex(trimBytes))
+	}
+	r.trimming.partial = trim.Below < below
 }
 
 // Trimmed tells that a Trim has been run, and what it returned.
@@ -49,6 +64,9 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 	}
 	if base.Index > r.trimming.base.Index {
 		r.trimming.compacted.below = 0 // there may be more
+		if r.trimming.partial {
+			r.trimming.start = 0
+		}
 	}
 	r.trimming.base = base
 	r.log.rebase(base)

@@ -1,0 +1,133 @@
+package actors
+
+import (
+	"errors"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+)
+
+// searchTimeout ends a lookup by time that has to scan segments. A client that is still waiting retries,
+// and its next lookup continues where this one stopped. It is below the request timeouts of clients.
+const searchTimeout = 5 * time.Second
+
+// searchQueue holds the lookups by time of one life while any of them needs several steps, which happens
+// where segments are not indexed yet. They take turns, so that retries never scan in parallel.
+//
+// Invariant: waiting is empty unless busy is set, and then the step of one lookup is on the pool.
+type searchQueue struct {
+	waiting []*timeSearch
+	busy    bool
+}
+
+type timeSearch struct {
+	partitions.Search
+	deadline time.Duration // monotonic
+}
+
+// search starts a lookup by time.
+func (p *partition) search(q partitions.Search) {
+	s := &timeSearch{Search: q, deadline: p.seams.Clock.Now().Elapsed + searchTimeout}
+	if queue := &p.jobs.searches; queue.busy {
+		queue.waiting = append(queue.waiting, s)
+		return
+	}
+	p.stepSearch(s, false)
+}
+
+// stepSearch runs one step of a lookup on the pool. queued is set if the step has the queue's turn.
+func (p *partition) stepSearch(s *timeSearch, queued bool) {
+	lend := p.shared.inflate.lend
+	p.runJob(WorkRead, "search", func(j job) error { return s.Step(j.log, lend) }, func(err error) {
+		queue := &p.jobs.searches
+		if errors.Is(err, partitions.ErrIndexing) {
+			queue.waiting = append(queue.waiting, s)
+		} else {
+			p.answerSearch(s, err)
+		}
+		if queued || !queue.busy {
+			p.nextSearch()
+		}
+	})
+}
+
+// nextSearch gives the turn to the next lookup whose client may still be waiting.
+func (p *partition) nextSearch() {
+	queue := &p.jobs.searches
+	for queue.busy = false; !queue.busy && len(queue.waiting) > 0; {
+		s := queue.waiting[0]
+		queue.waiting[0], queue.waiting = nil, queue.waiting[1:]
+		switch {
+		case !p.logOpen(): // the request was refused when the life ended
+		case p.seams.Clock.Now().Elapsed >= s.deadline:
+			p.answerOffsets(offsetsRefusal(s.Answer.Request, partitions.ErrIndexing))
+		default:
+			queue.busy = true
+			p.stepSearch(s, true)
+		}
+	}
+}
+
+func offsetsRefusal(n partitions.Request, err error) partitions.OffsetAnswer {
+	return partitions.OffsetAnswer{Request: n, Err: err, Time: -1}
+}
+
+func (p *partition) answerSearch(s *timeSearch, err error) {
+	a := s.Answer
+	a.Err, a.Verified = p.answerDamage(both(a.Err, err)), a.Verified && err == nil
+	if a.Found() && p.phase == phaseServing {
+		a.Epoch = p.life.replica.EpochAt(a.Offset)
+	}
+	p.answerOffsets(a)
+}
+
+// indexStepBytes is how much a broker scans per tick to index segments in the background: 40 MiB/s.
+const indexStepBytes = 2 << 20
+
+// buildIndex asks a partition for one step of indexing.
+type buildIndex struct{ unlogged }
+
+// indexNext sends buildIndex to the first partition that needs it, so a broker indexes one log at a time.
+// Below the feature level nothing could be stored, and every restart would read all logs again.
+func (t *ticker) indexNext(all []*address) {
+	for _, a := range all {
+		if a.unindexed.Load() {
+			if t.level() >= catalog.SegmentIndexes {
+				t.send(a.pid, buildIndex{})
+			}
+			return
+		}
+	}
+}
+
+// checkIndex publishes whether the log has segments to index.
+func (p *partition) checkIndex() {
+	var index partitions.SegmentIndex
+	if p.running() {
+		index = partitions.IndexOf(p.life.log)
+	}
+	p.unindexed.Store(index != nil && !index.Complete())
+}
+
+// buildIndex runs one step of indexing on the pool. After a read error the log is left alone until it is
+// opened again: reads and the scrub report what is wrong with it.
+func (p *partition) buildIndex() {
+	if p.jobs.indexing || !p.unindexed.Load() {
+		return
+	}
+	if p.checkIndex(); !p.unindexed.Load() {
+		return
+	}
+	p.jobs.indexing = true
+	p.runJob(WorkBackground, "index", func(j job) error {
+		return partitions.IndexOf(j.log).Build(indexStepBytes)
+	}, func(err error) {
+		p.jobs.indexing = false
+		if p.checkIndex(); err != nil && p.running() {
+			p.unindexed.Store(false)
+			p.log.Warn("cannot index old segments; lookups by time will read them",
+				"partition", p.title(p.partition), "error", err)
+		}
+	})
+}

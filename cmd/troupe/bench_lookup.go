@@ -1,0 +1,79 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/bench/experiment"
+	"troupe/cmd/troupe/terminal"
+)
+
+func benchLookupCommand(s *session) *cobra.Command {
+	var flags fillFlags
+	var rounds int
+	command := &cobra.Command{
+		Use:   "lookup",
+		Short: "Measure a lookup by time after a restart",
+		Long: `Start a temporary broker on this machine and fill a topic. Each round kills the broker (SIGKILL), restarts it,
+and looks up the offset for a time near the end of partition 0. The benchmark reports the duration of the start
+and of the lookup, and how many bytes the broker read for each. It fails if the offset is wrong.
+
+The byte counts include reads from the page cache, and are available only on Linux.`,
+		Example: `  troupe bench lookup --in /var/lib
+  troupe bench lookup --bytes 1GB --rounds 1 --output json`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if rounds < 1 {
+				return terminal.Usagef("invalid value %d for --rounds: must be at least 1", rounds)
+			}
+			return s.benchLookup(c.Context(), flags, rounds)
+		},
+	}
+	flags.add(command, "20GB", 1)
+	command.Flags().IntVar(&rounds, "rounds", 3, "number of rounds; each round has one restart and one lookup")
+	return command
+}
+
+func (s *session) benchLookup(ctx context.Context, flags fillFlags, rounds int) (err error) {
+	own, err := s.fill(ctx, flags)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, own.Remove()) }()
+	mark, err := own.Mark(ctx)
+	if err != nil {
+		return err
+	}
+	// One percent more, so that the result is in a closed segment.
+	if err := own.Fill(ctx, max(own.Written/100, 1)*experiment.RecordBytes); err != nil {
+		return err
+	}
+	lookups := make([]experiment.Lookup, rounds)
+	for i := range lookups {
+		if lookups[i], err = own.RestartAndLookUp(ctx, mark); err != nil {
+			return err
+		}
+	}
+	if s.Output == "json" {
+		return s.JSON(map[string]any{
+			"partitions": own.Partitions, "records": own.Written, "record_bytes": experiment.RecordBytes, "rounds": lookups,
+		})
+	}
+	fmt.Fprintf(s.Out, "lookup by time after a restart, with %s (%d bytes each) in %s\n",
+		terminal.Plural(own.Written, "record"), experiment.RecordBytes, terminal.Plural(int64(own.Partitions), "partition"))
+	for i, l := range lookups {
+		fmt.Fprintf(s.Out, "%2d: the start took %.2f s and read %s; the lookup took %.1f ms and read %s\n",
+			i+1, l.StartSeconds, bytesReadText(l.StartBytes), 1000*l.Seconds, bytesReadText(l.Bytes))
+	}
+	return nil
+}
+
+func bytesReadText(n int64) string {
+	if n < 0 {
+		return "an unknown amount"
+	}
+	return terminal.BytesText(n)
+}
