@@ -1,6 +1,8 @@
 package actors
 
 import (
+	"bytes"
+
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/partitions"
@@ -18,7 +20,7 @@ type peerSender struct {
 	taken []outgoing // from the queue, in order; those before at have been handled
 	at    int
 
-	merged  []byte // a frame of messages in the making; nil: none
+	merged  messageFrame
 	sources []messageSource
 	urgent  bool // that frame must not wait for the next tick
 
@@ -93,7 +95,7 @@ func (c *peerSender) skip(err error) {
 
 // noteBusy makes the ticker call while anything waits.
 func (c *peerSender) noteBusy() {
-	busy := c.merged != nil || len(c.asked) > 0 || c.chunked.waits() || len(c.lateReplies) > 0
+	busy := c.merged.size > 0 || len(c.asked) > 0 || c.chunked.waits() || len(c.lateReplies) > 0
 	if c.busy.Load() != busy {
 		c.busy.Store(busy)
 	}
@@ -117,13 +119,34 @@ func (c *peerSender) sendFrame(frame []byte) bool {
 	if c.seams.Peers == nil || !c.seams.Peers.Send(c.peer.node, frame) {
 		return false
 	}
-	c.chunked.sentSince += n
-	c.load.bytes.Add(int64(n))
+	c.countSent(n)
 	return true
 }
 
-// mergeBytes is the size up to which messages are put into one frame. A larger message has a frame of its own.
+// sendParts is like sendFrame for the frame of n bytes that is the concatenation of parts.
+func (c *peerSender) sendParts(parts [][]byte, n int) bool {
+	link, ok := c.seams.Peers.(ScatterPeers)
+	if !ok {
+		return c.sendFrame(bytes.Join(parts, nil))
+	}
+	if !link.SendParts(c.peer.node, parts) {
+		return false
+	}
+	c.countSent(n)
+	return true
+}
+
+func (c *peerSender) countSent(n int) {
+	c.chunked.sentSince += n
+	c.load.bytes.Add(int64(n))
+}
+
+// mergeBytes is the size up to which messages are put into one frame.
 const mergeBytes = 1 << 20
+
+// ownFrameBytes is the size from which a message gets a frame of its own. The receiver can then keep
+// the frame instead of copying the message out of it.
+const ownFrameBytes = 32 << 10
 
 // replicaMessage is a message to a replica.
 type replicaMessage struct {
@@ -158,26 +181,25 @@ func (l *replicaMessage) abandon(c *peerSender) {
 }
 
 func (l *replicaMessage) send(c *peerSender) {
-	size := frameHeader + l.size()
-	if c.merged != nil && len(c.merged)+size > mergeBytes {
+	size := l.size()
+	if size >= ownFrameBytes || c.merged.size+size > mergeBytes {
 		c.sendMerged()
 	}
-	if c.merged == nil {
-		c.merged = startFrame(frameMessages, l.size())
-	}
-	c.merged = l.appendTo(c.merged)
+	c.merged.add(l.carriedMessage)
 	c.sources = append(c.sources, messageSource{l.address, l.message.To})
 	c.urgent = c.urgent || l.message.Urgent()
+	if size >= ownFrameBytes {
+		c.sendMerged()
+	}
 }
 
 // sendMerged sends the frame of messages.
 func (c *peerSender) sendMerged() {
-	if c.merged == nil {
+	if c.merged.size == 0 {
 		return
 	}
-	frame := c.merged
-	c.merged, c.urgent = nil, false
-	if !c.sendFrame(frame) {
+	c.urgent = false
+	if !c.sendParts(c.merged.take()) {
 		c.unreachable(c.sources)
 	}
 	clear(c.sources)

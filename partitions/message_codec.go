@@ -46,8 +46,14 @@ func (m Message) Size() int {
 	return n
 }
 
-// AppendTo appends the encoded message to dst and returns the result. It copies the entries: once, into the frame.
+// AppendTo appends the encoded message to dst and returns the result. It copies the entries.
 func (m Message) AppendTo(dst []byte) []byte {
+	return m.AppendWith(dst, func(dst, data []byte) []byte { return append(dst, data...) })
+}
+
+// AppendWith is like AppendTo, but calls appendData to append the data of each entry. The data is
+// immutable, so appendData may keep a reference to it instead of copying it.
+func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte) []byte {
 	le, r := binary.LittleEndian, m.raft
 	flags := byte(0)
 	if r.GetReject() {
@@ -67,7 +73,7 @@ func (m Message) AppendTo(dst []byte) []byte {
 		if e.GetType() != pb.EntryNormal {
 			form = formConfiguration
 		}
-		dst = appendBytes(append(dst, form), e.GetData())
+		dst = appendData(le.AppendUint32(append(dst, form), uint32(len(e.GetData()))), e.GetData())
 	}
 	return appendBytes(dst, r.GetSnapshot().GetData())
 }
@@ -86,8 +92,9 @@ func ParseMessage(b []byte) (Message, error) {
 	}
 	kind, flags := Kind(d.u8()), d.u8()
 	m := Message{From: id.Replica(d.u64()), To: id.Replica(d.u64())}
-	r := &pb.Message{From: new(uint64(m.From)), To: new(uint64(m.To)), Term: new(d.u64()), LogTerm: new(d.u64()),
-		Index: new(d.u64()), Commit: new(d.u64()), RejectHint: new(d.u64()), Reject: new(flags&flagRejected != 0)}
+	f := &messageFields{from: uint64(m.From), to: uint64(m.To), term: d.u64(), logTerm: d.u64(), index: d.u64(),
+		commit: d.u64(), rejectHint: d.u64(), reject: flags&flagRejected != 0}
+	r := f.link()
 	m.raft = r
 	r.Context = nilIfEmpty(d.take(d.count(1)))
 	r.Entries = d.entries(r.GetIndex())
@@ -99,7 +106,7 @@ func ParseMessage(b []byte) (Message, error) {
 		return Message{}, fmt.Errorf("invalid %v message with %d entries and a checkpoint of %d bytes: %w",
 			kind, len(r.Entries), len(checkpoint), ErrMalformed)
 	}
-	r.Type = kindToRaft[kind].Enum()
+	f.kind = kindToRaft[kind]
 	if kind == KindSnapshot {
 		c, err := ParseCheckpoint(checkpoint)
 		if err != nil {
@@ -108,6 +115,23 @@ func ParseMessage(b []byte) (Message, error) {
 		r.Snapshot = c.toRaft(checkpoint)
 	}
 	return m, nil
+}
+
+// messageFields is a raft message together with the values that its fields point to, so that one
+// allocation holds them all.
+type messageFields struct {
+	message                                            pb.Message
+	from, to, term, logTerm, index, commit, rejectHint uint64
+	kind                                               pb.MessageType
+	reject                                             bool
+}
+
+// link points the message's fields at their values, and returns the message.
+func (f *messageFields) link() *pb.Message {
+	m := &f.message
+	m.Type, m.From, m.To, m.Term, m.LogTerm = &f.kind, &f.from, &f.to, &f.term, &f.logTerm
+	m.Index, m.Commit, m.RejectHint, m.Reject = &f.index, &f.commit, &f.rejectHint, &f.reject
+	return m
 }
 
 // entries reads the entries that follow index.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
-	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
@@ -23,9 +23,10 @@ type dialedLink struct {
 
 	// The peer's lock guards what follows.
 	//
-	// Invariants: waiting holds what was given to the library and not sent, in that order; bytes is what it is charged, at
+	// Invariants: waiting holds the unsent frames, in order, and the library has a placeholder for each;
+	// bytes is what it is charged, at
 	// most PeerBytes; a dialedLink that is over holds nothing.
-	waiting []*queuedFrame
+	waiting []queuedFrame
 	bytes   int
 	cancel  context.CancelCauseFunc // of its stream; nil until it dials
 	met     Identity                // who answered; zero: nobody yet
@@ -35,31 +36,41 @@ type dialedLink struct {
 	over    bool
 }
 
-// queuedFrame is a frame on its way through the library. To the library it is a message of type frameType.
+// queuedFrame is a frame that waits to be sent: the concatenation of its parts.
 type queuedFrame struct {
-	dialed *dialedLink
-	frame  []byte // nil when sent or dropped; the peer's lock guards it
+	parts [][]byte
+	size  int
 }
 
-// ProtoReflect implements proto.Message: the bytes on the wire are those of a BytesValue.
-func (f *queuedFrame) ProtoReflect() protoreflect.Message {
-	f.dialed.to.mu.Lock()
-	defer f.dialed.to.mu.Unlock()
-	return (&wrapperspb.BytesValue{Value: f.frame}).ProtoReflect()
-}
+// placeholder passes through the library in place of a frame; see codec.go.
+var placeholder = new(wrapperspb.BytesValue)
 
-// String says nothing of the frame: the library prints what it drops.
-func (f *queuedFrame) String() string { return "a frame for " + f.dialed.key }
-
-// sent takes the oldest frames out of the account.
-func (d *dialedLink) sent(frames int) {
+// oldest appends the oldest n frames to dst. ok is false if the link is over.
+func (d *dialedLink) oldest(dst []queuedFrame, n int) (frames []queuedFrame, ok bool) {
 	d.to.mu.Lock()
 	defer d.to.mu.Unlock()
-	for _, f := range d.waiting[:min(frames, len(d.waiting))] {
-		d.bytes -= charge(len(f.frame))
-		f.frame = nil
+	if d.over {
+		return dst, false
 	}
-	d.waiting = d.waiting[min(frames, len(d.waiting)):]
+	return append(dst, d.waiting[:n]...), true
+}
+
+// sent drops the oldest n frames.
+func (d *dialedLink) sent(n int) {
+	d.to.mu.Lock()
+	defer d.to.mu.Unlock()
+	if d.over {
+		return
+	}
+	for _, f := range d.waiting[:n] {
+		d.bytes -= charge(f.size)
+	}
+	if n == len(d.waiting) {
+		d.waiting = slices.Delete(d.waiting, 0, n) // keeps the array
+		return
+	}
+	clear(d.waiting[:n])
+	d.waiting = d.waiting[n:]
 }
 
 // claim permits one stream, once.
@@ -71,12 +82,6 @@ func (d *dialedLink) claim(cancel context.CancelCauseFunc) error {
 	}
 	d.cancel = cancel
 	return nil
-}
-
-func (d *dialedLink) ended() bool {
-	d.to.mu.Lock()
-	defer d.to.mu.Unlock()
-	return d.over
 }
 
 // up tells that the peer answers.
@@ -105,9 +110,6 @@ func (d *dialedLink) end(err error) {
 	d.over = true
 	if d.trouble != nil {
 		err = d.trouble
-	}
-	for _, f := range d.waiting {
-		f.frame = nil
 	}
 	d.waiting, d.bytes = nil, 0
 	now := l.now()

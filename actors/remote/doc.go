@@ -30,8 +30,13 @@
 //   - A frame is delivered at most once, whole, under the node that its stream was authenticated as. Frames from one caller to one node that arrive,
 //     arrive in order. If a node has two streams, only frames of the newer one are delivered.
 //   - Send never blocks. Bytes that wait for a peer are bounded by PeerBytes until gRPC has taken them, whatever the library's queues hold. Bytes
-//     that wait for Receive are bounded by mostUndelivered and one message for each peer. Beyond that a peer's stream is not read.
+//     that wait for Receive are bounded by windowBytes and one message for each peer: a stream is not read while its
+//     frames are delivered (mailbox.go).
 //   - Nothing of one attempt at a link reaches the next one, because the library sees a new address each time (outbound.go).
+//
+// The library connects, batches and dispatches, but it sees only a placeholder for each frame. The
+// frames bypass its serializer (codec.go), so a sender copies a frame only into the connection's
+// write buffer, and a receiver allocates it once.
 //
 // A process has one Link: the library's Start replaces gRPC's logger, which a second Link would read meanwhile.
 //

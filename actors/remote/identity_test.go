@@ -68,24 +68,21 @@ func FuzzGuard(f *testing.F) {
 			return
 		}
 		g := guard{connected: true}
-		charged, err := g.pass(m)
-		if err != nil {
+		if err := g.pass(m); err != nil {
 			if !errors.Is(err, errForeign) {
 				t.Fatal(err)
 			}
 			return
 		}
-		sum := 0
 		for _, e := range m.GetMessageBatch().GetEnvelopes() {
 			frame, err := remote.Deserialize(e.MessageData, m.GetMessageBatch().TypeNames[e.TypeId], e.SerializerId)
 			if err != nil {
 				t.Fatal(err)
 			}
-			sum += charge(len(frame.(interface{ GetValue() []byte }).GetValue()))
+			if n := len(frame.(interface{ GetValue() []byte }).GetValue()); n > MaxFrame {
+				t.Fatalf("a frame of %d bytes passed", n)
+			}
 			_, _ = m.GetMessageBatch().Targets[e.Target], m.GetMessageBatch().Senders[e.Sender-1]
-		}
-		if sum != charged {
-			t.Fatalf("frames of %d are charged %d", sum, charged)
 		}
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
@@ -25,10 +24,6 @@ const helloKey = "troupe-link-bin"
 // another's: without a word, the stream of the mistake would replace the one by which the same dialer does mean that other.
 const meantKey = "troupe-link-meant"
 
-// mostUndelivered bounds the bytes of one peer's frames that wait for Receive: beyond it the peer's stream is not read, and
-// its own budget fills.
-const mostUndelivered = 16 << 20
-
 // inbound is a stream on which a peer sends frames. It stands between gRPC and the library: what it returns from RecvMsg is
 // all that the library ever sees.
 type inbound struct {
@@ -39,8 +34,10 @@ type inbound struct {
 	name  *actor.PID // that its frames come from, on this stream alone
 	guard guard
 
-	undelivered atomic.Int64
-	delivered   chan struct{} // told after each delivery; holds one
+	// The last message, and how many of its frames the receiver has taken. The receiver takes all of
+	// them on this stream's goroutine, before RecvMsg is called again.
+	last  incomingMessage
+	taken int
 }
 
 // refuseCall refuses every call that is no stream.
@@ -110,7 +107,6 @@ func (l *Link) welcome(s grpc.ServerStream) (*inbound, error) {
 	name := l.system.NewLocalPID(fmt.Sprintf("%v/%d", i.Node, l.numbers.Add(1)))
 	return &inbound{
 		ServerStream: s, link: l, conn: conn, peer: i, name: name, guard: guard{receiver: l.receiver, peer: name},
-		delivered: make(chan struct{}, 1),
 	}, nil
 }
 
@@ -138,38 +134,31 @@ func (l *Link) recognise(given metadata.MD, c *secureConn) (Identity, error) {
 
 // RecvMsg implements grpc.ServerStream: it returns the next message that may pass.
 func (in *inbound) RecvMsg(m any) error {
-	for in.undelivered.Load() > mostUndelivered {
-		select {
-		case <-in.delivered:
-		case <-in.Context().Done():
-			return in.Context().Err()
-		}
+	message, ok := m.(*remote.RemoteMessage)
+	if !ok {
+		return in.link.refuse(in.Context(), fmt.Errorf("a %T: %w", m, errForeign))
 	}
-	if err := in.ServerStream.RecvMsg(m); err != nil {
+	clear(in.last.frames)
+	in.last, in.taken = incomingMessage{message: message, frames: in.last.frames[:0]}, 0
+	if err := in.ServerStream.RecvMsg(&in.last); err != nil {
 		if status.Code(err) == codes.ResourceExhausted {
 			return in.link.refuse(in.Context(), fmt.Errorf("%w: %w", errForeign, err))
 		}
 		return err
 	}
-	message, ok := m.(*remote.RemoteMessage)
-	if !ok {
-		return in.link.refuse(in.Context(), fmt.Errorf("a %T: %w", m, errForeign))
-	}
-	n, err := in.guard.pass(message)
-	if err != nil {
+	if err := in.guard.pass(message); err != nil {
 		return in.link.refuse(in.Context(), err)
 	}
-	in.undelivered.Add(int64(n))
 	return nil
 }
 
-// release tells that a frame was given to Receive, or dropped.
-func (in *inbound) release(n int) {
-	in.undelivered.Add(-int64(n))
-	select {
-	case in.delivered <- struct{}{}:
-	default:
+// frame returns the frame of the next envelope, for which the library has decoded value.
+func (in *inbound) frame(value []byte) []byte {
+	if len(in.last.frames) == 0 {
+		return value
 	}
+	in.taken++
+	return in.last.frames[in.taken-1]
 }
 
 // cut ends the stream: one connection carries one. Not at once: closing may wait for the network.

@@ -412,7 +412,7 @@ func TestSlowReceiverHoldsPeersBack(t *testing.T) {
 			t.Fatalf("%d MiB were taken for a peer that handles nothing", taken)
 		}
 	}
-	if most := (2*mostUndelivered + mergedFrames*size + 2*MaxFrame) / size * 2; taken > most {
+	if most := (2*windowBytes + mergedFrames*size + 2*MaxFrame) / size * 2; taken > most {
 		t.Errorf("%d MiB are under way, expected below %d", taken, most)
 	}
 	close(gate)

@@ -100,7 +100,8 @@ func (l *Link) start(host string, port int) (err error) {
 		remote.WithEndpointManagerQueueSize(queueFrames),
 		oneAttempt))
 	r := &receiver{link: l, streams: map[string]*inbound{}, newest: map[id.Node]*inbound{}, up: map[id.Node]bool{}, ended: l.ended}
-	l.receiver, err = l.system.Root.SpawnNamed(actor.PropsFromFunc(r.Receive), receiverName)
+	props := actor.PropsFromFunc(r.Receive, actor.WithMailbox(func() actor.Mailbox { return new(inlineMailbox) }))
+	l.receiver, err = l.system.Root.SpawnNamed(props, receiverName)
 	if err != nil {
 		return err
 	}
@@ -130,8 +131,16 @@ func (l *Link) Addr() string { return l.system.Address() }
 // Send hands a frame, which nobody changes from here on, to the link to a node. It never blocks, and frames of one caller
 // arrive in their order. It returns false for a frame that was not taken: too large, no address known, no link and the next
 // attempt still to come, the peer's budget exhausted, the link closed. true promises nothing.
-func (l *Link) Send(to id.Node, frame []byte) bool {
-	if len(frame) > MaxFrame || to == l.options.Identity.Node || to == 0 {
+func (l *Link) Send(to id.Node, frame []byte) bool { return l.SendParts(to, [][]byte{frame}) }
+
+// SendParts is like Send for the frame that is the concatenation of parts. It does not copy them:
+// neither the slice nor the bytes may be changed afterwards.
+func (l *Link) SendParts(to id.Node, parts [][]byte) bool {
+	frame := queuedFrame{parts: parts}
+	for _, part := range parts {
+		frame.size += len(part)
+	}
+	if frame.size > MaxFrame || to == l.options.Identity.Node || to == 0 {
 		return false
 	}
 	l.mu.RLock()

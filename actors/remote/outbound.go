@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 )
 
 // dial connects to the address of a dialedLink.
@@ -142,23 +143,34 @@ type outbound struct {
 	grpc.ClientStream
 	dialed *dialedLink
 	conn   *grpc.ClientConn
-	late   *time.Timer // ends a stream whose peer does not answer
-	heard  bool        // the answer came; RecvMsg has one caller
+	late   *time.Timer   // ends a stream whose peer does not answer
+	heard  bool          // the answer came; RecvMsg has one caller
+	batch  outgoingBatch // reused; SendMsg has one caller
 }
 
-// SendMsg implements grpc.ClientStream. What it returns from has left this process's hands. Nothing leaves once the dialedLink is over:
-// its frames were dropped, and the library may have made empty ones of them.
-func (s *outbound) SendMsg(m any) error {
-	if s.dialed.ended() {
+// SendMsg implements grpc.ClientStream. It sends a batch of placeholders as the oldest frames that
+// wait. RecvMsg learns the reason for an error.
+func (s *outbound) SendMsg(m any) (err error) {
+	message, _ := m.(*remote.RemoteMessage)
+	batch := message.GetMessageBatch()
+	var open bool
+	if s.batch.frames, open = s.dialed.oldest(s.batch.frames[:0], len(batch.GetEnvelopes())); !open {
 		return status.Error(codes.Unavailable, errReplaced.Error())
 	}
-	if err := s.ClientStream.SendMsg(m); err != nil {
-		return err // RecvMsg is told the reason
+	defer clear(s.batch.frames)
+	if batch == nil {
+		return s.ClientStream.SendMsg(m)
 	}
-	if message, ok := m.(*remote.RemoteMessage); ok {
-		s.dialed.sent(len(message.GetMessageBatch().GetEnvelopes()))
+	if s.batch.header == nil { // all batches of a stream have the same type and target
+		s.batch.header, err = proto.Marshal(&remote.MessageBatch{TypeNames: batch.TypeNames, Targets: batch.Targets})
 	}
-	return nil
+	if err == nil {
+		err = s.ClientStream.SendMsg(&s.batch)
+	}
+	if err == nil {
+		s.dialed.sent(len(s.batch.frames))
+	}
+	return err
 }
 
 // RecvMsg implements grpc.ClientStream. A peer answers once; whatever it says later ends the stream.

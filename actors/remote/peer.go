@@ -31,22 +31,20 @@ type peer struct {
 }
 
 // send hands over a frame, and begins a link where there is none.
-func (p *peer) send(frame []byte) bool {
+func (p *peer) send(frame queuedFrame) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.dialed == nil && !p.begin() {
 		return false
 	}
 	d := p.dialed
-	n := charge(len(frame))
+	n := charge(frame.size)
 	if d.bytes+n > p.link.options.PeerBytes {
 		return false
 	}
-	f := &queuedFrame{dialed: d, frame: frame}
-	d.waiting = append(d.waiting, f)
+	d.waiting = append(d.waiting, frame)
 	d.bytes += n
-	// Under the lock: the library must get frames in the order of waiting.
-	p.link.system.Root.Send(d.target, f)
+	p.link.system.Root.Send(d.target, placeholder)
 	return true
 }
 

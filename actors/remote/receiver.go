@@ -75,13 +75,12 @@ func (r *receiver) lost(node id.Node) {
 }
 
 // deliver hands over a frame, unless a newer stream of its node has arrived since.
-func (r *receiver) deliver(name *actor.PID, frame []byte) {
+func (r *receiver) deliver(name *actor.PID, value []byte) {
 	in := r.streams[name.GetId()]
 	if in == nil {
 		return
 	}
-	defer in.release(charge(len(frame)))
-	if r.newest[in.peer.Node] == in {
+	if frame := in.frame(value); r.newest[in.peer.Node] == in {
 		r.guarded(func() { r.link.options.Receive(in.peer.Node, frame) })
 	}
 }

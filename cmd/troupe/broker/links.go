@@ -56,6 +56,20 @@ func (l *links) Send(to id.Node, frame []byte) bool {
 	return sent
 }
 
+var _ actors.ScatterPeers = (*links)(nil)
+
+// SendParts implements actors.ScatterPeers.
+func (l *links) SendParts(to id.Node, parts [][]byte) bool {
+	bytes := 0
+	for _, part := range parts {
+		bytes += len(part)
+	}
+	link := l.link.Load()
+	sent := link != nil && link.SendParts(to, parts)
+	l.meter.Sent(bytes, sent)
+	return sent
+}
+
 var _ actors.QueuedPeers = (*links)(nil)
 
 // Queued implements actors.QueuedPeers.
