@@ -43,6 +43,7 @@ type comparing struct {
 	placed    []partitions.Placed
 	done      func(partitions.Comparison)
 	again     bool // the survey was made once more, since a log's front was dropped meanwhile
+	waited    bool // for followers to learn the commit index
 
 	answer  partitions.Comparison
 	fit     []int               // of placed: those that are compared
@@ -87,8 +88,27 @@ func (c *comparing) survey() {
 	}
 }
 
+// commitWait is how long a follower may take to learn of a commit: until the next heartbeat, which
+// waits one more tick to be sent with others.
+const commitWait = (partitions.HeartbeatTicks + 2) * tickTime
+
+// awaitsCommit reports whether a replica holds an entry that only another replica has applied so
+// far. A comparison would leave that entry out, although it was acknowledged.
+func awaitsCommit(all []partitions.Status) bool {
+	var applied id.Index
+	for _, s := range all {
+		applied = max(applied, s.Applied)
+	}
+	return slices.ContainsFunc(all, func(s partitions.Status) bool { return s.Applied < min(applied, s.Last) })
+}
+
 // surveyed decides what is to be compared, and which replicas take part.
 func (c *comparing) surveyed(all []partitions.Status) {
+	if c.asked.End == 0 && c.asked.Scope != partitions.CompareCompacted && !c.waited && awaitsCommit(all) {
+		c.waited = true
+		c.router.After(commitWait, c.survey)
+		return
+	}
 	c.fit = nil
 	var fit []partitions.Status
 	for i, s := range all {

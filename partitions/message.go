@@ -15,7 +15,8 @@ type Message struct {
 	// Node is where To lives, as far as From knows: 0 where it does not. It does not travel.
 	Node id.Node
 
-	raft *pb.Message
+	raft        *pb.Message
+	mergedBytes int // of entry data, once other appends were merged into this one
 }
 
 // Kind tells messages apart for whoever moves them.

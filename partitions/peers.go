@@ -31,6 +31,8 @@ type peers struct {
 	// heard has for each replica the tick at which it was last heard. Those that are silent for longer than ElectionTicks are dropped after a while.
 	// Raft's own record does not serve, because it begins anew with every election timeout.
 	heard map[id.Replica]int
+	// probing is set while raft handles a message for which triggersProbe is true.
+	probing bool
 }
 
 // tick counts a tick, and now and then drops silent replicas.
@@ -78,10 +80,12 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if r.holdsSnapshot(from, m) {
 		return
 	}
+	r.peers.probing = triggersProbe(m)
 	// The only possible error concerns answers of peers that have left.
 	if err := r.step(func() error { return r.node.Step(r.voteAfterRemoval(m).raft) }); err != nil && err != raft.ErrStepPeerNotFound {
 		panic(&InvariantError{"Raft must accept messages from peers", err, m.Kind()})
 	}
+	r.peers.probing = false
 }
 
 // Unreachable says that a message for a peer was certainly not sent. A snapshot on its way to that peer counts as lost.
@@ -130,6 +134,9 @@ func (r *Replica) part(before []Placed) {
 
 // post puts a message of raft's for a peer into the outbox.
 func (r *Replica) post(m *pb.Message) {
+	if m.GetType() == pb.MsgApp && r.onlyAdvancesCommit(m) || r.merge(m) {
+		return
+	}
 	to := id.Replica(m.GetTo())
 	if m.GetType() == pb.MsgSnap {
 		m = r.addressed(m)

@@ -19,8 +19,9 @@ type writes struct {
 	// told is the highest commit index that the disk was given. Above that of state it is only by what commitsAlone allows.
 	told id.Index
 	// deferred tells that only the commit index changed since the last write. Nothing waits for that, so it travels with
-	// the next write, or alone at the next tick.
-	deferred bool
+	// the next write, or alone after commitDelayTicks.
+	deferred      bool
+	deferredTicks int
 	// withheld are the empty entries of elections that the disk has not been told of: see withhold. elected tells that there was one.
 	withheld []Entry
 	elected  bool
@@ -104,9 +105,17 @@ func (r *Replica) respondAfterPending(responses []*pb.Message) {
 	}
 }
 
-// flushCommit hands over a commit index that no other write took along.
+// commitDelayTicks is how long the commit index of a replicated partition waits for a write to take
+// it along. No guarantee depends on the stored index: see committed.
+const commitDelayTicks = 20
+
+// flushCommit hands over a commit index that no other write took along. It is called with every tick.
 func (r *Replica) flushCommit() {
-	if r.failure == nil && r.writes.deferred {
+	if r.failure != nil || !r.writes.deferred {
+		return
+	}
+	r.writes.deferredTicks++
+	if r.writes.deferredTicks >= commitDelayTicks || r.log.changed > r.writes.told || r.fold != nil || r.votesAlone() {
 		r.hand(Write{}, pendingWrite{})
 	}
 }
@@ -124,6 +133,7 @@ func (r *Replica) hand(w Write, p pendingWrite) {
 		w.Entries = append(r.writes.withheld, w.Entries...)
 	}
 	r.writes.told, r.writes.deferred, r.writes.withheld, r.writes.elected = commit, false, nil, false
+	r.writes.deferredTicks = 0
 	r.writes.pending = append(r.writes.pending, p)
 	r.outbox.Writes = append(r.outbox.Writes, w)
 }
