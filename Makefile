@@ -149,9 +149,14 @@ bench-protocols: build ## compare broker CPU per record for the Kafka and native
 bench-many: build ## measure scaling to thousands of partitions and topics and hundreds of clients; data goes in IN=dir
 	bin/troupe bench many $(if $(IN),--in $(IN))
 
-bench-peers: build ## compare with NATS JetStream and Apache Kafka, where available; raw results go in RESULTS=dir
+bench-peers: build ## compare with Apache Kafka, using one client for both (15 minutes); results go in RESULTS=dir, flags in ARGS=
+	cd cmd/peers && go vet -mod=mod ./... && go test -mod=mod ./... && go build -mod=mod -o $(CURDIR)/bin/peers .
+	bin/peers kafka --out $(RESULTS) $(ARGS)
+
+.PHONY: bench-nats
+bench-nats: build ## compare with NATS JetStream, and with Kafka for 500 connections, where available; results go in RESULTS=dir
 	@test -x bin/nats-server || GOBIN=$(CURDIR)/bin go install $(NATS_SERVER) || echo "cannot install nats-server; continuing without it"
-	cd cmd/peers && go vet -mod=mod . && go test -mod=mod . && go build -mod=mod -o $(CURDIR)/bin/peers .
+	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers --out $(RESULTS)
 	bin/peers small --out $(RESULTS)
 

@@ -139,8 +139,9 @@ var house = []room{
 	{folder: "cmd/troupe-sim", rooms: append([]string{"simulation", "simulation/oracle", "simulation/real", "cmd/released"}, everyRoom...), doors: []string{"github.com/spf13/cobra"}},
 	{folder: "cmd/packages", doors: []string{"github.com/google/rpmpack"}, tests: []string{"cmd/released", "simulation/real"}},
 	// A module of its own, so that its doors open for nobody else.
-	{folder: "cmd/peers", rooms: []string{"cmd/troupe/bench", "simulation/real"},
-		doors: []string{"github.com/nats-io/nats.go", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go"}},
+	{folder: "cmd/peers", rooms: []string{"cmd/troupe/bench", "simulation/real"}, tests: []string{"gateway/troupetest"},
+		doors: []string{"github.com/nats-io/nats.go", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go",
+			"golang.org/x/sys/unix"}},
 	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
 	{folder: "cmd/interop", doors: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama"}},
 	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config"}, everyRoom...), banned: []string{"net"}},

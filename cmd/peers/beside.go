@@ -18,15 +18,14 @@ func besideKafka(ctx context.Context, k *kafka, command []string, out io.Writer)
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(directory)) }()
-	l := &kafkaLoad{plan: plan{directory: directory, partitions: 1}}
-	s, err := k.start(ctx, l)
+	s, address, err := k.start(ctx, directory)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.stop()) }()
 	for i := range command {
 		if command[i] == "KAFKA" {
-			command[i] = l.address
+			command[i] = address
 		}
 	}
 	c := exec.CommandContext(ctx, command[0], command[1:]...)

@@ -1,29 +1,35 @@
-// Command peers puts the same load on Troupe, on nats-server's JetStream and on Apache Kafka, on this machine, one after the
-// other, and prints one table of ratios. It is a module of its own: the broker does not carry its peers' libraries.
+// Command peers compares Troupe with Apache Kafka and NATS JetStream on the local machine. It is a
+// separate module, so the broker does not depend on their client libraries. Kafka's jars are
+// downloaded with Maven and need Java 17.
 //
-// Each system runs as a server process and a load generator process, on loopback, with one node, six partitions (streams in
-// NATS), and values of 100 random bytes; NATS and Kafka twice, as they come and so that an acknowledged record is on the
-// disk, which Troupe always does. Kafka is measured by its own tools, whose latencies count from the call of send and are
-// whole milliseconds; the others by open loop from the time a record was due. Troupe is measured both ways: servers are compared by
-// what the same client got of them.
+//	peers kafka          throughput, CPU, latency and memory against Kafka (versus.go)
+//	peers report         the table and chart of `peers kafka`, from its results files
+//	peers                Troupe and NATS JetStream, each with its own client (main.go)
+//	peers small          hundreds of connections with one record in flight each (small.go)
+//	peers compact        log compaction against Kafka's log cleaner (compact.go)
+//	peers transactions   transactions per second against Kafka, and memory (transactions.go)
+//	peers verify         Kafka's VerifiableProducer while brokers are killed (verify.go)
+//	peers logins         every authentication mechanism with Kafka's clients (logins.go)
+//	peers -beside-kafka  another command, while a Kafka broker runs (beside.go)
 //
-// Where others use the machine, several rounds (-rounds) say more than a long one: each measures all systems, and ratios are those of a
-// round.
+// # The comparison with Kafka
 //
-// What is missing on the machine (Java, Maven, a way to fetch a server) is said, and left out of the table. Every raw result
-// is kept in a directory.
+// Package workload generates the load, and package results turns measurements into the table and
+// the chart. suite.go holds the method, which cmd/troupe/bench/FIGURES.md describes. For each
+// cluster size it starts all systems. For each workload it then creates topics, warms up, runs the
+// rounds, verifies the topics and deletes them.
 //
-// With the word small it puts hundreds of clients on them instead that each send one record and wait for its acknowledgement (small.go). All
-// servers run at once and are measured in turns, by the same program, which sends bytes that it made before.
+// The results file kafka.json is saved after every workload. `peers report` merges several of them,
+// and a later file replaces the workloads that it repeats:
 //
-// With the word compact it times Troupe's log compaction and Kafka's log cleaner on the same records (compact.go).
+//	peers kafka -brokers 1 -out one
+//	peers kafka -brokers 3 -out three
+//	peers report -chart kafka.svg one/kafka.json three/kafka.json
 //
-// With the word transactions it compares transactions per second with Kafka's, using franz-go for both, and then follows Troupe's memory
-// over a million transactions (transactions.go).
+// To measure a change to Troupe without Kafka, and save the brokers' CPU and allocation profiles:
 //
-// With the word verify it measures nothing: Kafka's VerifiableProducer writes to brokers of Troupe that are killed meanwhile (verify.go).
-// With the word logins Kafka's clients log in at a broker of Troupe by every mechanism (logins.go).
-// With -beside-kafka it measures nothing, and runs a command while Kafka runs.
+//	peers kafka -systems troupe -before old/troupe -brokers 1 -workloads write-1k -profile 3s
 //
-// Start reading at main.go; there is a file for each system.
+// Brokers inherit the environment, so GOMEMLIMIT and TROUPE_ variables apply to them. CPU time and
+// memory are read from /proc, so they are reported only on Linux.
 package main

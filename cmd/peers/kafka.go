@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,24 +11,13 @@ import (
 	"time"
 )
 
-// kafka is Apache Kafka from its published jars: one node, KRaft, no ZooKeeper. The load generators are the tools that come
-// with it.
+// kafka is Apache Kafka from its published jars: one node, KRaft, no ZooKeeper.
 type kafka struct {
 	cache   string // where the jars are, or will be
 	durable bool   // log.flush.interval.messages=1: an fsync for every append; otherwise the default, none
 	rules   bool   // it keeps ACLs, and everybody may do everything
 	extra   string // more lines for server.properties
 }
-
-func (k *kafka) name() string {
-	if k.durable {
-		return "kafka-durable"
-	}
-	return "kafka-default"
-}
-
-// kafkaClient is what Kafka's tools are called in the table.
-const kafkaClient = "Kafka's tools"
 
 // kafkaVersion is the release of Kafka that is measured.
 const kafkaVersion = "4.4.0"
@@ -69,18 +57,6 @@ group.initial.rebalance.delay.ms=0
 // The heap and collector of Kafka's own start scripts.
 var serverJVM = []string{"-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"}
 
-func (k *kafka) measure(ctx context.Context, p plan) (got outcome, err error) {
-	got = outcome{System: "Apache Kafka " + kafkaVersion, Client: kafkaClient, Settings: k.settings(), Durable: k.durable}
-	l := &kafkaLoad{plan: p}
-	s, err := k.start(ctx, l)
-	if err != nil {
-		return got, err
-	}
-	defer func() { err = errors.Join(err, s.stop()) }()
-	l.process = s.command.Process.Pid
-	return got, l.measure(ctx, &got)
-}
-
 func (k *kafka) settings() string {
 	if k.durable {
 		return "log.flush.interval.messages=1"
@@ -88,19 +64,26 @@ func (k *kafka) settings() string {
 	return "default (no fsync)"
 }
 
-// start starts a server for the plan of a load, and tells the load where it is.
-func (k *kafka) start(ctx context.Context, l *kafkaLoad) (_ *server, err error) {
-	if l.jars, err = k.fetch(ctx); err != nil {
-		return nil, err
-	}
-	if l.address, err = freeAddress(); err != nil {
-		return nil, err
-	}
-	config, err := k.configure(ctx, l.jars, l.address, l.plan)
+// start starts a single broker in the directory, and returns its address.
+func (k *kafka) start(ctx context.Context, directory string) (*server, string, error) {
+	jars, err := k.fetch(ctx)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	return startServer(ctx, l.plan.directory, l.address, "java", append(serverJVM, "-cp", l.jars, "kafka.Kafka", config)...)
+	addresses, err := freeAddresses(1, 2)
+	if err != nil {
+		return nil, "", err
+	}
+	address, controller := addresses[0][0], addresses[0][1]
+	text := fmt.Sprintf(properties, address, controller, filepath.Join(directory, "data")) + k.extra
+	if k.durable {
+		text += "log.flush.interval.messages=1\n"
+	}
+	if k.rules {
+		text += "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n"
+	}
+	s, err := startKafka(ctx, jars, directory, address, newClusterID(), text)
+	return s, address, err
 }
 
 // fetch returns the class path, having Maven fill the cache if it is empty.
@@ -136,26 +119,22 @@ func (k *kafka) fetch(ctx context.Context) (string, error) {
 	return jars, os.Rename(wanted, complete)
 }
 
-// configure writes the server's properties and formats its directory.
-func (k *kafka) configure(ctx context.Context, jars, address string, p plan) (string, error) {
-	controller, err := freeAddress()
-	if err != nil {
-		return "", err
+// newClusterID returns a random Kafka cluster id.
+func newClusterID() string {
+	var id [16]byte
+	_, _ = rand.Read(id[1:]) // never fails; a first byte of 0 keeps the id from starting with a dash
+	return base64.RawURLEncoding.EncodeToString(id[:])
+}
+
+// startKafka formats the data directory named in the properties, and starts a broker.
+func startKafka(ctx context.Context, jars, directory, address, clusterID, properties string) (*server, error) {
+	config := filepath.Join(directory, "server.properties")
+	if err := os.WriteFile(config, []byte(properties), 0o644); err != nil {
+		return nil, err
 	}
-	text := fmt.Sprintf(properties, address, controller, filepath.Join(p.directory, "data")) + k.extra
-	if k.durable {
-		text += "log.flush.interval.messages=1\n"
+	if _, _, err := run(ctx, filepath.Join(directory, "format.log"), "java", "-XX:TieredStopAtLevel=1", "-cp", jars,
+		"kafka.tools.StorageTool", "format", "-t", clusterID, "-c", config); err != nil {
+		return nil, err
 	}
-	if k.rules {
-		text += "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n"
-	}
-	config := filepath.Join(p.directory, "server.properties")
-	if err := os.WriteFile(config, []byte(text), 0o644); err != nil {
-		return "", err
-	}
-	var cluster [16]byte
-	_, _ = rand.Read(cluster[:]) // never fails
-	_, _, err = run(ctx, filepath.Join(p.directory, "format.log"), "java", "-cp", jars, "kafka.tools.StorageTool", "format",
-		"-t", base64.RawURLEncoding.EncodeToString(cluster[:]), "-c", config)
-	return config, err
+	return startServer(ctx, directory, address, "java", append(serverJVM, "-cp", jars, "kafka.Kafka", config)...)
 }

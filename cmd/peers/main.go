@@ -31,6 +31,10 @@ func main() {
 			does, arguments = compact, arguments[1:]
 		case "transactions":
 			does, arguments = transactions, arguments[1:]
+		case "kafka":
+			does, arguments = versus, arguments[1:]
+		case "report":
+			does, arguments = rewrite, arguments[1:]
 		case "small":
 			does, arguments = small, arguments[1:]
 		}
@@ -48,7 +52,7 @@ type report struct {
 	Outcomes    [][]outcome       `json:"outcomes"` // of each system, round by round
 }
 
-// compare measures every system and prints the table.
+// compare measures Troupe and NATS JetStream, each with its own client, and prints the table.
 func compare(ctx context.Context, arguments []string, out io.Writer) error {
 	flags := flag.NewFlagSet("peers", flag.ContinueOnError)
 	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")
@@ -68,6 +72,9 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 	if *beside {
 		return besideKafka(ctx, &kafka{cache: *cache, rules: true}, flags.Args(), out)
 	}
+	if strings.Contains(*only, "kafka") {
+		return errors.New("the comparison with Kafka is `peers kafka`")
+	}
 	directory, err := prepare(*results)
 	if err != nil {
 		return err
@@ -82,10 +89,7 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 		"acks=all, over loopback\n\n",
 		e.CPU, e.Cores, e.Kernel, directory, e.Filesystem, e.Fsync.MedianMS, e.LoadAverage)
 	var systems []system
-	for _, s := range []system{
-		&ours{*troupe}, &jetStream{*nats, true}, &jetStream{*nats, false},
-		&oursByKafka{*troupe, kafka{cache: *cache}}, &kafka{cache: *cache, durable: true}, &kafka{cache: *cache, durable: false},
-	} {
+	for _, s := range []system{&ours{*troupe}, &jetStream{*nats, true}, &jetStream{*nats, false}} {
 		if strings.HasPrefix(s.name(), "troupe") || strings.Contains(s.name(), *only) {
 			systems = append(systems, s)
 		}
@@ -119,12 +123,10 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 // tell says what the figures mean.
 func tell(out io.Writer, directory string) error {
 	_, err := fmt.Fprintf(out, `
-OURS/THEIRS is Troupe's throughput divided by the throughput in the row, measured with the same client where possible.
-Where the clients differ, the ratio also reflects the difference between the clients.
-PRODUCED/s and CONSUMED/s are max throughput. SERVER µs is the server's CPU time per record produced.
-Latency is measured from the scheduled send time to the acknowledgement. Kafka's tool measures from the call to send, in
-whole milliseconds, and its rates exclude the first five seconds of JVM warm-up.
-Consumers read the records just produced; Kafka's tools read them from one partition.
+OURS/THEIRS is Troupe's throughput divided by the throughput in the row. Each system has its own client, so the ratio
+also reflects the difference between the clients.
+PRODUCED/s and CONSUMED/s are max throughput. Consumers read the records just produced.
+Latency is measured from the scheduled send time to the acknowledgement.
 Raw results: %s
 `, directory)
 	return err

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,48 +11,6 @@ import (
 
 	"troupe/cmd/troupe/bench"
 )
-
-// What the tools of Kafka 4.1 print.
-const (
-	producerOutput = `Reading payloads from: values.txt
-Number of messages read: 10000
-200000 records sent, 40000.0 records/sec (4.32 MB/sec), 137.0 ms avg latency, 1893.0 ms max latency.
-1000000 records sent, 200000.0 records/sec (16.82 MB/sec), 401.2 ms avg latency, 1654.0 ms max latency.
-500000 records sent, 100000.0 records/sec (11.00 MB/sec), 2174.8 ms avg latency, 3740.0 ms max latency.
-2000000 records sent, 139264.1 records/sec (13.28 MB/sec), 2958.05 ms avg latency, 6363.00 ms max latency, 3494 ms 50th, 5689 ms 95th, 6015 ms 99th, 6275 ms 99.9th.
-`
-)
-
-func TestParseProducer(t *testing.T) {
-	p, err := parseProducer(producerOutput)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if p.records != 2_000_000 || p.rate != 139264.1 || p.p50 != 3494 || p.p99 != 6015 || math.Abs(p.warm-150_000) > 1 {
-		t.Errorf("%+v", p)
-	}
-	summary := lastLine(producerOutput)
-	if p, err := parseProducer(summary); err != nil || p.warm != p.rate {
-		t.Errorf("a run too short for intervals: %+v, %v", p, err)
-	}
-	for _, text := range []string{"", "killed", strings.TrimSuffix(producerOutput, summary+"\n")} {
-		if p, err := parseProducer(text); err == nil {
-			t.Errorf("%q says %+v", text, p)
-		}
-	}
-}
-
-// TestCheckConsumed takes what ConsoleConsumer says of a run that read all, and of one that gave up.
-func TestCheckConsumed(t *testing.T) {
-	if err := checkConsumed("SLF4J: no logger\nProcessed a total of 200 messages\n", 200); err != nil {
-		t.Error(err)
-	}
-	for _, text := range []string{"", "no such topic", "Processed a total of 20 messages"} {
-		if checkConsumed(text, 200) == nil {
-			t.Errorf("%q is taken for 200 records", text)
-		}
-	}
-}
 
 func TestTable(t *testing.T) {
 	var out strings.Builder
@@ -64,8 +21,6 @@ func TestTable(t *testing.T) {
 			{System: "Troupe", Client: "own", Produce: 4_000_000},
 		},
 		{{System: "Snail", Client: "its", Settings: "durable", Durable: true, Produce: 1000, Consume: 800_000}, {Produce: 1000}, {Produce: 5000}},
-		{{System: "Troupe", Client: "theirs", Produce: 600, Cost: 0.5}, {Produce: 700}, {}},
-		{{System: "Turtle", Client: "theirs", Produce: 400}, {Produce: 350}, {Produce: 800}},
 		{{System: "Ghost", Settings: "default", Problem: "java is not installed"}, {}, {}},
 	}, 20_000)
 	if err != nil {
@@ -73,12 +28,10 @@ func TestTable(t *testing.T) {
 	}
 	lines := strings.Split(out.String(), "\n")
 	for i, want := range []string{
-		"SYSTEM CLIENT SETTINGS DURABLE PRODUCED/s OURS/THEIRS SERVER µs CONSUMED/s OURS/THEIRS AT 20000/s p50 ms p99 ms",
-		"Troupe own always yes 2000000 1.00 - 2000000 1.00 20000 1.23 15.00",
-		"Snail its durable yes 1000 1000 - 800000 2.50 - - -",
-		"Troupe theirs no 650 1.00 0.50 - - - - -",
-		"Turtle theirs no 400 1.75 - - - - - -",
-		"Ghost default no - - - - - - - -",
+		"SYSTEM CLIENT SETTINGS DURABLE PRODUCED/s OURS/THEIRS CONSUMED/s OURS/THEIRS AT 20000/s p50 ms p99 ms",
+		"Troupe own always yes 2000000 1.00 2000000 1.00 20000 1.23 15.00",
+		"Snail its durable yes 1000 1000 800000 2.50 - - -",
+		"Ghost default no - - - - - - -",
 		"Ghost, , default: java is not installed",
 	} {
 		if got := strings.Join(strings.Fields(lines[i]), " "); got != want {
@@ -97,7 +50,7 @@ func TestMissingSystemsAreTold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"absent/troupe not found", "absent/nats-server not found", "java is not installed", "fsync median"} {
+	for _, want := range []string{"absent/troupe not found", "absent/nats-server not found", "fsync median"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("lacks %q:\n%s", want, out.String())
 		}

@@ -114,12 +114,6 @@ func (k *smallKafka) row() smallRow {
 }
 func (k *smallKafka) protocol() bench.Protocol { return bench.Protocols()[1] }
 
-func (k *smallKafka) start(ctx context.Context, directory string) (*server, string, error) {
-	l := &kafkaLoad{plan: plan{directory: directory}}
-	s, err := k.kafka.start(ctx, l)
-	return s, l.address, err
-}
-
 // smallNats is JetStream, with a stream for each partition.
 type smallNats struct {
 	jetStream

@@ -34,9 +34,6 @@ type outcome struct {
 	Durable  bool    `json:"durable"` // an acknowledged record survives a power failure
 	Produce  float64 `json:"produce_per_second"`
 	Consume  float64 `json:"consume_per_second"`
-	// Cost is the processor time that the server spent on each record that was produced, in microseconds. What else a machine does changes
-	// it little.
-	Cost float64 `json:"server_cpu_us_per_record"`
 	// At the plan's rate: what was achieved and how long acknowledgements took.
 	Achieved float64       `json:"achieved_per_second"`
 	P50      float64       `json:"p50_ms"`

@@ -7,25 +7,20 @@ import (
 	"text/tabwriter"
 )
 
-// writeTable prints the medians of each system's rounds. The ratios say how many times as fast Troupe is, under the load of the same client
-// where there is such a row, else by its own, which is the first. They are medians, too, of what was measured in the same round.
+// writeTable prints the medians of each system's rounds. The ratios say how many times as fast Troupe, the first system, is.
+// They are medians, too, of what was measured in the same round.
 func writeTable(w io.Writer, systems [][]outcome, rate float64) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(t, "SYSTEM\tCLIENT\tSETTINGS\tDURABLE\tPRODUCED/s\tOURS/THEIRS\tSERVER µs\tCONSUMED/s\tOURS/THEIRS\tAT %.0f/s\tp50 ms\tp99 ms\n", rate)
+	fmt.Fprintf(t, "SYSTEM\tCLIENT\tSETTINGS\tDURABLE\tPRODUCED/s\tOURS/THEIRS\tCONSUMED/s\tOURS/THEIRS\tAT %.0f/s\tp50 ms\tp99 ms\n", rate)
 	for _, rounds := range systems {
 		o, ours := rounds[0], systems[0]
-		for _, other := range systems {
-			if other[0].System == ours[0].System && other[0].Client == o.Client {
-				ours = other
-			}
-		}
 		durable := "no"
 		if o.Durable {
 			durable = "yes"
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", o.System, o.Client, o.Settings, durable,
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", o.System, o.Client, o.Settings, durable,
 			figure(median(rounds, produced), 0), ratio(ours, rounds, produced),
-			figure(median(rounds, func(o outcome) float64 { return o.Cost }), 2), figure(median(rounds, consumed), 0), ratio(ours, rounds, consumed),
+			figure(median(rounds, consumed), 0), ratio(ours, rounds, consumed),
 			figure(median(rounds, func(o outcome) float64 { return o.Achieved }), 0),
 			figure(median(rounds, func(o outcome) float64 { return o.P50 }), 2), figure(median(rounds, func(o outcome) float64 { return o.P99 }), 2))
 	}

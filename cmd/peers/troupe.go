@@ -71,30 +71,3 @@ func (o *ours) measure(ctx context.Context, p plan) (got outcome, err error) {
 	got.Achieved, got.P50, got.P99 = timed.Achieved, timed.Produce.P50, timed.Produce.P99
 	return got, nil
 }
-
-// oursByKafka is Troupe under the load that Kafka gets, from Kafka's tools.
-type oursByKafka struct {
-	binary string
-	kafka
-}
-
-func (o *oursByKafka) name() string { return "troupe-by-kafka" }
-
-func (o *oursByKafka) measure(ctx context.Context, p plan) (got outcome, err error) {
-	got = outcome{System: "Troupe", Client: kafkaClient, Settings: always, Durable: true}
-	jars, err := o.fetch(ctx)
-	if err != nil {
-		return got, err
-	}
-	address, err := freeAddress()
-	if err != nil {
-		return got, err
-	}
-	s, err := startTroupe(ctx, o.binary, p.directory, address, "--gateway", "127.0.0.1:0", "--kafka", address)
-	if err != nil {
-		return got, err
-	}
-	defer func() { err = errors.Join(err, s.stop()) }()
-	l := &kafkaLoad{plan: p, jars: jars, address: address, process: s.command.Process.Pid}
-	return got, l.measure(ctx, &got)
-}

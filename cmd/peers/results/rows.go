@@ -1,0 +1,177 @@
+package results
+
+import (
+	"fmt"
+	"slices"
+
+	"troupe/cmd/peers/workload"
+)
+
+// The targets. A ratio is always oriented so that above 1 is better for Troupe.
+const (
+	goalThroughput = 1.5 // times Kafka's
+	diskShare      = 0.9 // of the synced bandwidth, at which the disk limits throughput
+	goalCost       = 2.0 // half of Kafka's CPU
+	allowedFsyncs  = 2   // added to Kafka's latency
+	requiredMiB    = 1536
+	goalMiB        = 512
+)
+
+// The verdicts, from best to worst.
+const (
+	goal   = "goal"
+	met    = "met"
+	missed = "**missed**"
+)
+
+// A measure is a figure that is reported for some kinds of workload.
+type measure struct {
+	section string // consecutive measures may share a section
+	suffix  string // for the workload's title
+	kinds   []workload.Kind
+	figure  func(Sample) float64
+	higher  bool // is better
+	// verdict judges a cell with results of Kafka, or of Troupe alone if absolute is set. Nil means
+	// that there is no target.
+	verdict  func(cell) string
+	absolute bool
+}
+
+const (
+	costSection    = "Broker CPU, µs per record"
+	latencySection = "Latency at 2,000 records/s, ms"
+)
+
+var measures = []measure{
+	{section: "Throughput, records/s", kinds: []workload.Kind{workload.Write, workload.Single, workload.Read},
+		figure: Sample.Rate, higher: true, verdict: throughputVerdict},
+	{section: costSection, kinds: []workload.Kind{workload.Write, workload.Single}, figure: Sample.Cost,
+		verdict: func(c cell) string { return grade(c.ratio(Kafka) >= goalCost, c.ratio(Kafka) >= 1) }},
+	{section: costSection, kinds: []workload.Kind{workload.Read}, figure: Sample.Cost},
+	{section: latencySection, suffix: ", p50", kinds: []workload.Kind{workload.Latency}, figure: p50,
+		verdict: func(c cell) string { return latencyVerdict(c, fsyncP50) }},
+	{section: latencySection, suffix: ", p99", kinds: []workload.Kind{workload.Latency}, figure: p99,
+		verdict: func(c cell) string { return latencyVerdict(c, fsyncP99) }},
+	{section: "Peak resident memory of a broker, MiB", kinds: []workload.Kind{workload.Memory}, figure: peakMiB,
+		verdict:  func(c cell) string { return grade(c.value(Troupe) <= goalMiB, c.value(Troupe) < requiredMiB) },
+		absolute: true},
+}
+
+func bandwidth(d Disk) float64 { return d.BytesPerSecond }
+func fsyncP50(d Disk) float64  { return d.FsyncP50 }
+func fsyncP99(d Disk) float64  { return d.FsyncP99 }
+
+func grade(reachedGoal, reachedRequired bool) string {
+	switch {
+	case reachedGoal:
+		return goal
+	case reachedRequired:
+		return met
+	}
+	return missed
+}
+
+// throughputVerdict counts the bytes of all replicas against the disk, because they share it.
+func throughputVerdict(c cell) string {
+	ratio, disk := c.ratio(Kafka), median(c.Disk, bandwidth)
+	if ratio >= 1 || disk == 0 {
+		return grade(ratio >= goalThroughput, ratio >= 1)
+	}
+	share := median(c.Rounds[Troupe], func(s Sample) float64 { return float64(s.Bytes) / s.Seconds }) *
+		float64(c.Brokers) / disk
+	return fmt.Sprintf("%s (%d %% of disk)", grade(false, share >= diskShare), int(100*share))
+}
+
+func latencyVerdict(c cell, fsync func(Disk) float64) string {
+	excess := median(c.paired(Kafka, func(ours, theirs float64) float64 { return ours - theirs }), identity)
+	return grade(excess < 0, excess <= allowedFsyncs*median(c.Disk, fsync))
+}
+
+func identity(v float64) float64 { return v }
+
+// A cell is one measure of one series. Its Series is empty if the workload was not run.
+type cell struct {
+	*Series
+	*measure
+}
+
+func (c cell) value(system string) float64 { return median(c.Rounds[system], c.figure) }
+
+// paired combines Troupe's figure with another system's, round by round, and sorts the results. It
+// skips rounds that were too short to measure a figure.
+func (c cell) paired(system string, combine func(ours, theirs float64) float64) (all []float64) {
+	for i := range min(len(c.Rounds[Troupe]), len(c.Rounds[system])) {
+		if ours, theirs := c.figure(c.Rounds[Troupe][i]), c.figure(c.Rounds[system][i]); ours > 0 && theirs > 0 {
+			all = append(all, combine(ours, theirs))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// ratios returns how many times better Troupe was than the system in each round, sorted.
+func (c cell) ratios(system string) []float64 {
+	return c.paired(system, func(ours, theirs float64) float64 {
+		if c.higher {
+			return ours / theirs
+		}
+		return theirs / ours
+	})
+}
+
+// ratio returns the median of the rounds' ratios, or 0 if there are none.
+func (c cell) ratio(system string) float64 { return median(c.ratios(system), identity) }
+
+// judge returns the verdict, or "" if there is no target or nothing to compare.
+func (c cell) judge() string {
+	if c.verdict == nil || c.value(Troupe) == 0 || !c.absolute && c.ratio(Kafka) == 0 {
+		return ""
+	}
+	return c.verdict(c)
+}
+
+// A row is one measure of one workload, with a cell per cluster size.
+type row struct {
+	section, title string
+	cells          []cell
+}
+
+// sizes returns the measured cluster sizes in ascending order.
+func (r *Report) sizes() (sizes []int) {
+	for _, s := range r.Series {
+		sizes = append(sizes, s.Brokers)
+	}
+	slices.Sort(sizes)
+	return slices.Compact(sizes)
+}
+
+func (r *Report) has(system string) bool {
+	return slices.ContainsFunc(r.Series, func(s Series) bool { return len(s.Rounds[system]) > 0 })
+}
+
+// rows returns the rows with at least one result, in an order that does not depend on the order of
+// the runs.
+func (r *Report) rows() (rows []row) {
+	for i := range measures {
+		m := &measures[i]
+		for _, kind := range m.kinds {
+			for _, w := range workload.All {
+				if w.Kind == kind && slices.ContainsFunc(r.Series, func(s Series) bool { return s.Workload == w.Name }) {
+					rows = append(rows, row{m.section, w.Title + m.suffix, r.cells(w.Name, m)})
+				}
+			}
+		}
+	}
+	return rows
+}
+
+func (r *Report) cells(name string, m *measure) (cells []cell) {
+	for _, size := range r.sizes() {
+		c := cell{new(Series), m}
+		if i := slices.IndexFunc(r.Series, func(s Series) bool { return s.Workload == name && s.Brokers == size }); i >= 0 {
+			c.Series = &r.Series[i]
+		}
+		cells = append(cells, c)
+	}
+	return cells
+}

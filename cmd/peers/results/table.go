@@ -1,0 +1,134 @@
+package results
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var labels = map[string]string{Troupe: "Troupe", Before: "before", Kafka: "Kafka", KafkaFsync: "Kafka with fsync"}
+
+// A column appears once per cluster size.
+type column struct {
+	heading string
+	text    func(cell) string
+}
+
+// columns returns the figures of Troupe and of the first other system, the ratio to every other
+// system, and the verdict.
+func (r *Report) columns() []column {
+	others := slices.DeleteFunc([]string{Kafka, KafkaFsync, Before}, func(system string) bool { return !r.has(system) })
+	var columns []column
+	for _, system := range append([]string{Troupe}, others[:min(len(others), 1)]...) {
+		columns = append(columns, column{labels[system], func(c cell) string { return formatFigure(c.value(system)) }})
+	}
+	for _, system := range others {
+		columns = append(columns, column{"vs " + labels[system], func(c cell) string { return formatRatio(c.ratio(system)) }})
+	}
+	return append(columns, column{"Verdict", cell.judge})
+}
+
+// Table returns the results as a Markdown table, followed by the conditions of the run.
+func (r *Report) Table() string {
+	var b strings.Builder
+	line := func(fields []string) { fmt.Fprintf(&b, "| %s |\n", strings.Join(fields, " | ")) }
+	columns, headings := r.columns(), []string{"Workload"}
+	for _, size := range r.sizes() {
+		for i, c := range columns {
+			if i == 0 {
+				c.heading = sizeLabel(size) + ": " + c.heading
+			}
+			headings = append(headings, c.heading)
+		}
+	}
+	line(headings)
+	fmt.Fprintf(&b, "|---%s|\n", strings.Repeat("|--:", len(headings)-1))
+	section := ""
+	for _, row := range r.rows() {
+		if row.section != section {
+			section = row.section
+			line(append([]string{"**" + section + "**"}, make([]string, len(headings)-1)...))
+		}
+		fields := []string{row.title}
+		for _, cell := range row.cells {
+			for _, c := range columns {
+				fields = append(fields, c.text(cell))
+			}
+		}
+		line(fields)
+	}
+	e := r.Environment
+	fmt.Fprintf(&b, "\nA ratio above 1 means that Troupe is better. Machine: %s, %d cores, %s.\n\n", e.CPU, e.Cores, e.Filesystem)
+	for _, size := range r.sizes() {
+		fmt.Fprintf(&b, "- %s: %s.\n", sizeLabel(size), r.conditions(size))
+	}
+	return b.String()
+}
+
+// conditions describes the disk and the disturbances during the runs of one cluster size.
+func (r *Report) conditions(size int) string {
+	var disks []Disk
+	var cold []string
+	var seconds, stolen, idle, worst float64
+	for _, s := range r.Series {
+		if s.Brokers != size {
+			continue
+		}
+		disks = append(disks, s.Disk...)
+		if s.Cold {
+			cold = append(cold, s.Workload)
+		}
+		for _, system := range []string{Troupe, Before, Kafka, KafkaFsync} {
+			for _, run := range s.Rounds[system] {
+				seconds, stolen, idle = seconds+run.Seconds, stolen+run.Steal*run.Seconds, idle+run.IdleCPU
+				worst = max(worst, run.Steal)
+			}
+		}
+	}
+	text := fmt.Sprintf("CPU steal %.1f %% (%.1f %% in the worst run); idle systems used %.1f %% of a core",
+		100*stolen/seconds, 100*worst, 100*idle/seconds)
+	if len(disks) > 0 {
+		text += fmt.Sprintf("; fsync p50 %.2f ms, p99 %.2f ms", median(disks, fsyncP50), median(disks, fsyncP99))
+	}
+	if disks = slices.DeleteFunc(disks, func(d Disk) bool { return d.BytesPerSecond == 0 }); len(disks) > 0 {
+		text += fmt.Sprintf("; synced disk bandwidth %.0f MB/s", median(disks, bandwidth)/1e6)
+	}
+	if len(cold) > 0 {
+		text += "; Kafka's warm-up reached its time limit in " + strings.Join(cold, ", ")
+	}
+	return text
+}
+
+func sizeLabel(brokers int) string {
+	if brokers == 1 {
+		return "1 broker"
+	}
+	return fmt.Sprintf("%d brokers", brokers)
+}
+
+// formatFigure rounds to three significant digits. It returns "" for 0, which means not measured.
+func formatFigure(v float64) string {
+	v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'g', 3, 64), 64)
+	switch {
+	case v == 0:
+		return ""
+	case v >= 1e6:
+		return fmt.Sprintf("%#.3g M", v/1e6)
+	case v >= 1000:
+		return fmt.Sprintf("%d,%03d", int(v)/1000, int(v)%1000)
+	case v >= 100:
+		return fmt.Sprintf("%.0f", v)
+	}
+	return fmt.Sprintf("%#.3g", v)
+}
+
+func formatRatio(v float64) string {
+	switch {
+	case v == 0:
+		return ""
+	case v >= 10:
+		return fmt.Sprintf("%.1f", v)
+	}
+	return fmt.Sprintf("%.2f", v)
+}

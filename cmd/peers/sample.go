@@ -1,0 +1,158 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"syscall"
+	"time"
+
+	"troupe/cmd/peers/results"
+	"troupe/cmd/peers/workload"
+	"troupe/cmd/troupe/bench"
+)
+
+// probe measures the disk once per round of the workloads whose verdict depends on it.
+func (s *suite) probe(series *results.Series) error {
+	if !slices.Contains(s.systems, results.Kafka) || series.Kind != workload.Write && series.Kind != workload.Latency {
+		return nil
+	}
+	s.settle()
+	var d time.Duration
+	if series.Kind == workload.Write {
+		const maxBytesPerSecond = 2e9
+		d = s.duration / 4
+		if err := touchPages(s.directory, int64(maxBytesPerSecond*d.Seconds())); err != nil {
+			return err
+		}
+	}
+	disk, err := probeDisk(s.directory, d)
+	series.Disk = append(series.Disk, disk)
+	return err
+}
+
+// sum adds up a figure of all clusters.
+func (s *suite) sum(figure func(*cluster) float64) (total float64) {
+	for _, c := range s.clusters {
+		total += figure(c)
+	}
+	return total
+}
+
+// settle keeps one run's deferred work out of the next. It collects the client's garbage, writes
+// back the page cache, and waits for the brokers to become idle: for up to half a second, or ten
+// times as long while a JVM is compiling.
+func (s *suite) settle() {
+	const interval, busyShare, limit = 50 * time.Millisecond, 0.3, 500 * time.Millisecond
+	runtime.GC()
+	syscall.Sync()
+	for began := time.Now(); time.Since(began) < 10*limit; {
+		jit, all := s.sum((*cluster).jitCPU), s.sum((*cluster).cpu)
+		time.Sleep(interval)
+		busy := busyShare * interval.Seconds()
+		if s.sum((*cluster).cpu)-all < busy || time.Since(began) > limit && s.sum((*cluster).jitCPU)-jit < busy {
+			return
+		}
+	}
+}
+
+// sample measures one run on a settled machine.
+func (s *suite) sample(ctx context.Context, c *contender, series *results.Series, d time.Duration) (results.Sample, error) {
+	s.settle()
+	switch series.Kind {
+	case workload.Memory:
+		c.cluster.resetPeakRSS()
+		sample, err := s.measure(ctx, c, d)
+		sample.PeakRSS = c.cluster.peakRSS()
+		return sample, err
+	case workload.Write:
+		var largest int64
+		for _, run := range slices.Concat(series.WarmUp[c.name], series.Rounds[c.name]) {
+			largest = max(largest, run.Bytes)
+		}
+		if err := touchPages(s.directory, largest*int64(s.size)*5/4); err != nil {
+			return results.Sample{}, err
+		}
+		return s.measureAndEvict(ctx, c, d)
+	}
+	return s.measure(ctx, c, d)
+}
+
+// measureAndEvict frees the pages that the run wrote, for the next run to reuse.
+func (s *suite) measureAndEvict(ctx context.Context, c *contender, d time.Duration) (results.Sample, error) {
+	sizes := c.cluster.fileSizes()
+	sample, err := s.measure(ctx, c, d)
+	syscall.Sync()
+	c.cluster.evictAppended(sizes)
+	return sample, err
+}
+
+func (s *suite) measure(ctx context.Context, c *contender, d time.Duration) (results.Sample, error) {
+	if err := checkFreeSpace(s.directory); err != nil {
+		return results.Sample{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, d+stepTime)
+	defer cancel()
+	jit, machine := c.cluster.jitCPU(), bench.Watch()
+	all, brokers, client := s.sum((*cluster).cpu), c.cluster.cpu(), ownCPU()
+	r, err := c.load.Run(ctx, d)
+	all, brokers, client = s.sum((*cluster).cpu)-all, c.cluster.cpu()-brokers, ownCPU()-client
+	if err == nil && r.Records == 0 {
+		err = errors.New("the run completed no records")
+	}
+	return results.Sample{
+		Records: r.Records, Bytes: r.Bytes, Seconds: r.Elapsed.Seconds(), P50: 1e3 * r.P50.Seconds(), P99: 1e3 * r.P99.Seconds(),
+		BrokerCPU: brokers, JITCPU: max(c.cluster.jitCPU()-jit, 0), ClientCPU: client, IdleCPU: max(all-brokers, 0),
+		Steal: machine().Stolen,
+	}, err
+}
+
+// warm runs the load without counting it: once for Troupe, and for Kafka until it is warm or the
+// limit has passed.
+func (s *suite) warm(ctx context.Context, c *contender, series *results.Series, limit time.Duration) error {
+	if series.Kind == workload.Memory {
+		return nil
+	}
+	measure := s.measure
+	if series.Kind == workload.Write {
+		measure = s.measureAndEvict
+	}
+	for began := time.Now(); ; {
+		sample, err := measure(ctx, c, s.duration)
+		if err != nil {
+			return err
+		}
+		series.WarmUp[c.name] = append(series.WarmUp[c.name], sample)
+		// The topic with fsync runs almost the same code as the one without.
+		shared := c.name == results.KafkaFsync && len(series.WarmUp[results.Kafka]) > 0
+		if !c.isKafka() || shared || isWarm(series.WarmUp[c.name]) {
+			return nil
+		}
+		if time.Since(began) >= limit {
+			series.Cold = true
+			return nil
+		}
+	}
+}
+
+// isWarm reports whether a JVM's last two runs were at most 3 % faster than its best earlier run,
+// and spent less than 5 % of their time compiling. The rate alone can be flat for many seconds
+// while the compilers are busy.
+func isWarm(runs []results.Sample) bool {
+	const recent, maxGain, maxJITShare = 2, 1.03, 0.05
+	if len(runs) <= recent {
+		return false
+	}
+	var best, jit, seconds float64
+	for _, r := range runs[:len(runs)-recent] {
+		best = max(best, r.Rate())
+	}
+	for _, r := range runs[len(runs)-recent:] {
+		if r.Rate() > maxGain*best {
+			return false
+		}
+		jit, seconds = jit+r.JITCPU, seconds+r.Seconds
+	}
+	return jit < maxJITShare*seconds
+}

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// The functions in this file read /proc, and return 0 where it does not exist.
+
+// cpuSeconds returns the user and system time in a stat file of proc(5).
+func cpuSeconds(stat []byte) float64 {
+	const user, system, ticksPerSecond = 11, 12, 100 // fields after the name
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	if len(fields) <= system {
+		return 0
+	}
+	u, _ := strconv.ParseFloat(fields[user], 64)
+	s, _ := strconv.ParseFloat(fields[system], 64)
+	return (u + s) / ticksPerSecond
+}
+
+func (s *server) proc(name string) string {
+	return fmt.Sprintf("/proc/%d/%s", s.command.Process.Pid, name)
+}
+
+// cpu returns the CPU seconds that the brokers have used.
+func (c *cluster) cpu() (seconds float64) {
+	for _, b := range c.brokers {
+		stat, _ := os.ReadFile(b.proc("stat"))
+		seconds += cpuSeconds(stat)
+	}
+	return seconds
+}
+
+// jitCPU returns the CPU seconds that the compiler threads of the brokers' JVMs have used.
+func (c *cluster) jitCPU() (seconds float64) {
+	for _, b := range c.brokers {
+		threads, _ := filepath.Glob(b.proc("task/*/stat"))
+		for _, path := range threads {
+			if stat, _ := os.ReadFile(path); bytes.Contains(stat, []byte(" CompilerThre")) {
+				seconds += cpuSeconds(stat)
+			}
+		}
+	}
+	return seconds
+}
+
+// resetPeakRSS sets each broker's peak resident memory to its current resident memory. If that
+// fails, peakRSS covers the whole life of the broker, which can only overstate it.
+func (c *cluster) resetPeakRSS() {
+	for _, b := range c.brokers {
+		_ = os.WriteFile(b.proc("clear_refs"), []byte("5"), 0)
+	}
+}
+
+// peakRSS returns the highest peak resident memory among the brokers, in bytes.
+func (c *cluster) peakRSS() (peak int64) {
+	for _, b := range c.brokers {
+		status, _ := os.ReadFile(b.proc("status"))
+		_, rest, _ := strings.Cut(string(status), "VmHWM:")
+		var kilobytes int64
+		_, _ = fmt.Sscan(rest, &kilobytes)
+		peak = max(peak, kilobytes<<10)
+	}
+	return peak
+}
+
+// ownCPU returns the CPU seconds that this process has used.
+func ownCPU() float64 {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // cannot fail with these arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()).Seconds()
+}

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"troupe/cmd/peers/results"
+	"troupe/cmd/peers/workload"
+	"troupe/cmd/troupe/bench"
+)
+
+// versusPlan holds the flags of `peers kafka`.
+type versusPlan struct {
+	troupe, before, cache, directory string
+	systems                          []string
+	workloads                        []workload.Workload
+	brokers                          []int
+	rounds                           int
+	duration, warmUp, profile        time.Duration
+}
+
+func parseVersus(arguments []string) (p versusPlan, err error) {
+	flags := flag.NewFlagSet("peers kafka", flag.ContinueOnError)
+	flags.StringVar(&p.troupe, "troupe", "bin/troupe", "path to the troupe binary")
+	flags.StringVar(&p.before, "before", "", "path to a second troupe binary to measure, as the system \"before\"")
+	flags.StringVar(&p.cache, "cache", "bin", "cache directory for Kafka jars")
+	flags.StringVar(&p.directory, "out", "", "directory for data, results and logs (default: a new temporary directory)")
+	systems := flags.String("systems", "troupe,kafka,kafka-fsync", "systems to measure")
+	workloads := flags.String("workloads", "all",
+		"workloads to run: all; the kinds write, single, read and latency; or "+workload.Names())
+	brokers := flags.String("brokers", "1,3", "cluster sizes; the replication factor equals the size")
+	flags.IntVar(&p.rounds, "rounds", 5, "number of rounds; each runs every system once")
+	flags.DurationVar(&p.duration, "duration", 800*time.Millisecond, "duration of a run; latency runs take twice as long")
+	flags.DurationVar(&p.warmUp, "warm-up", 10*time.Second,
+		"max time to warm up Kafka for a workload; the first workload gets four times this per broker")
+	flags.DurationVar(&p.profile, "profile", 0,
+		"after each workload, save Troupe's CPU and allocation profiles from an extra run of this duration")
+	if err := flags.Parse(arguments); err != nil {
+		return p, err
+	}
+	if flags.NArg() > 0 || p.rounds < 1 || p.duration <= 0 || p.warmUp < 0 || p.profile < 0 || p.profile%time.Second != 0 {
+		return p, errors.New("kafka takes only flags; -rounds and -duration must be positive, " +
+			"-warm-up must not be negative, and -profile must be whole seconds")
+	}
+	for name := range strings.SplitSeq(*systems, ",") {
+		if !slices.Contains([]string{results.Troupe, results.Kafka, results.KafkaFsync}, name) || slices.Contains(p.systems, name) {
+			return p, fmt.Errorf("unknown or repeated system %q; choose from troupe, kafka and kafka-fsync", name)
+		}
+		p.systems = append(p.systems, name)
+	}
+	if p.before != "" {
+		p.systems = append(p.systems, results.Before)
+	}
+	for word := range strings.SplitSeq(*brokers, ",") {
+		n, err := strconv.Atoi(word)
+		if err != nil || n < 1 || n > 5 {
+			return p, fmt.Errorf("invalid cluster size %q; use 1 to 5", word)
+		}
+		p.brokers = append(p.brokers, n)
+	}
+	p.workloads, err = workload.Select(*workloads)
+	return p, err
+}
+
+// versus compares Troupe with Kafka, or with another build of Troupe. Progress goes to standard
+// error. The results file is saved after every workload, so an interrupted run keeps its results.
+func versus(ctx context.Context, arguments []string, out io.Writer) error {
+	p, err := parseVersus(arguments)
+	if err != nil {
+		return err
+	}
+	if p.directory, err = prepare(p.directory); err != nil {
+		return err
+	}
+	// The client shares the CPUs with the brokers, so it trades memory for fewer collections.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
+	report := &results.Report{Environment: bench.Observe(p.directory), KafkaVersion: kafkaVersion}
+	path := filepath.Join(p.directory, "kafka.json")
+	for _, brokers := range p.brokers {
+		s := &suite{versusPlan: p, size: brokers, progress: os.Stderr, began: time.Now()}
+		if failed := s.run(ctx, func(series results.Series) error {
+			report.Series = append(report.Series, series)
+			return report.Save(path)
+		}); failed != nil && ctx.Err() == nil {
+			err = errors.Join(err, fmt.Errorf("%d brokers: %w", brokers, failed))
+		} else if failed != nil {
+			return ctx.Err()
+		}
+	}
+	fmt.Fprintln(os.Stderr, "results and logs:", p.directory)
+	if len(report.Series) == 0 {
+		return err
+	}
+	return errors.Join(err, publish(report, filepath.Join(p.directory, "kafka.svg"), out))
+}
+
+// rewrite prints the table and draws the chart from the results files of earlier runs.
+func rewrite(_ context.Context, arguments []string, out io.Writer) error {
+	flags := flag.NewFlagSet("peers report", flag.ContinueOnError)
+	chart := flags.String("chart", "", "path of the SVG chart to write (default: no chart)")
+	if err := flags.Parse(arguments); err != nil {
+		return err
+	}
+	if flags.NArg() == 0 {
+		return errors.New("usage: peers report [-chart FILE.svg] kafka.json...")
+	}
+	report, err := results.Load(flags.Args()...)
+	if err != nil {
+		return err
+	}
+	return publish(report, *chart, out)
+}
+
+// publish prints the table, and writes the chart if there is a path and a comparison with Kafka.
+func publish(report *results.Report, chartPath string, out io.Writer) error {
+	if _, err := io.WriteString(out, report.Table()); err != nil {
+		return err
+	}
+	if chart := report.Chart(); chart != "" && chartPath != "" {
+		return os.WriteFile(chartPath, []byte(chart), 0o644)
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// adminTime limits each administrative operation, including the wait for leaders.
+const adminTime = 90 * time.Second
+
+// A Topic describes a topic to create.
+type Topic struct {
+	Name                 string
+	Partitions, Replicas int
+	Configs              map[string]string
+}
+
+// withAdmin calls do with a new client.
+func withAdmin(ctx context.Context, seeds []string, do func(context.Context, *kgo.Client) error) error {
+	c, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }), kgo.DisableClientMetrics())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, adminTime)
+	defer cancel()
+	return do(ctx, c)
+}
+
+// retry calls try until it succeeds, and returns its last error if ctx ends first.
+func retry(ctx context.Context, try func() error) error {
+	for {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return errors.Join(err, ctx.Err())
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}
+
+// Create creates the topic, and waits until every partition has a leader and all replicas in sync.
+// It retries while the cluster is starting.
+func (t Topic) Create(ctx context.Context, seeds []string) error {
+	topic := kmsg.NewCreateTopicsRequestTopic()
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = t.Name, int32(t.Partitions), int16(t.Replicas)
+	for name, value := range t.Configs {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	request := kmsg.NewPtrCreateTopicsRequest()
+	request.Topics = append(request.Topics, topic)
+	return withAdmin(ctx, seeds, func(ctx context.Context, c *kgo.Client) error {
+		if err := retry(ctx, func() error {
+			response, err := request.RequestWith(ctx, c)
+			if err != nil || len(response.Topics) != 1 {
+				return errors.Join(errors.New("no response for the topic"), err)
+			}
+			if code := response.Topics[0].ErrorCode; code != kerr.TopicAlreadyExists.Code {
+				return kerr.ErrorForCode(code)
+			}
+			return nil // an earlier attempt succeeded
+		}); err != nil {
+			return fmt.Errorf("create topic %s: %w", t.Name, err)
+		}
+		return retry(ctx, func() error { return t.checkReady(ctx, c) })
+	})
+}
+
+func (t Topic) checkReady(ctx context.Context, c *kgo.Client) error {
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &t.Name}}
+	response, err := request.RequestWith(ctx, c)
+	if err != nil {
+		return err
+	}
+	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != t.Partitions {
+		return fmt.Errorf("topic %s does not have %d partitions", t.Name, t.Partitions)
+	}
+	for _, p := range response.Topics[0].Partitions {
+		if p.Leader < 0 || len(p.ISR) != t.Replicas {
+			return fmt.Errorf("partition %d of %s has leader %d and in-sync replicas %v", p.Partition, t.Name, p.Leader, p.ISR)
+		}
+	}
+	_, err = endOffsets(ctx, c, t.Name, t.Partitions) // the leaders have opened their logs
+	return err
+}
+
+// Delete deletes the topic. The brokers remove its files later.
+func (t Topic) Delete(ctx context.Context, seeds []string) error {
+	request := kmsg.NewPtrDeleteTopicsRequest()
+	request.TopicNames, request.Topics = []string{t.Name}, []kmsg.DeleteTopicsRequestTopic{{Topic: &t.Name}}
+	return withAdmin(ctx, seeds, func(ctx context.Context, c *kgo.Client) error {
+		response, err := request.RequestWith(ctx, c)
+		if err != nil || len(response.Topics) != 1 {
+			return errors.Join(fmt.Errorf("delete topic %s: no response", t.Name), err)
+		}
+		return kerr.ErrorForCode(response.Topics[0].ErrorCode)
+	})
+}
+
+// endOffsets returns the high watermark of each partition.
+func endOffsets(ctx context.Context, c *kgo.Client, topic string, partitions int) ([]int64, error) {
+	request := kmsg.NewPtrListOffsetsRequest()
+	request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic}}
+	for i := range partitions {
+		p := kmsg.NewListOffsetsRequestTopicPartition()
+		p.Partition, p.Timestamp = int32(i), -1
+		request.Topics[0].Partitions = append(request.Topics[0].Partitions, p)
+	}
+	response, err := request.RequestWith(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	offsets := make([]int64, partitions)
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return nil, fmt.Errorf("end offset of partition %d of %s: %w", p.Partition, topic, err)
+			}
+			offsets[p.Partition] = p.Offset
+		}
+	}
+	return offsets, nil
+}
+
+// ends returns the topic's end offsets and their sum.
+func (t *target) ends(ctx context.Context) (offsets []int64, total int64, err error) {
+	err = withAdmin(ctx, t.seeds, func(ctx context.Context, c *kgo.Client) error {
+		return retry(ctx, func() (err error) {
+			offsets, err = endOffsets(ctx, c, t.topic, t.Partitions)
+			return err
+		})
+	})
+	for _, offset := range offsets {
+		total += offset
+	}
+	return offsets, total, err
+}
