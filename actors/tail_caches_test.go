@@ -10,10 +10,10 @@ import (
 // next time it is the turn of those that were spared.
 func TestCachesAreBoundedTogether(t *testing.T) {
 	const partitions = 8
-	value := strings.Repeat("v", 10_000) // a leader holds it twice
+	value := strings.Repeat("v", 10_000)
 	w := newWorld(t)
 	w.disk.powerLoss()
-	if err := w.boot(func(o *Options) { o.Limits.CacheBytes = 130_000 }); err != nil {
+	if err := w.boot(func(o *Options) { o.Limits.CacheBytes = 65_000 }); err != nil {
 		t.Fatal(err)
 	}
 	topic := w.create("many", partitions)
