@@ -7,7 +7,11 @@ import (
 	"troupe/wal"
 )
 
-var _ LeveledDisk = (*wal.Directory)(nil)
+var (
+	_ LeveledDisk = (*wal.Directory)(nil)
+	_ JournalDisk = (*wal.Directory)(nil)
+	_ CommitLog   = (*wal.Log)(nil)
+)
 
 func TestDiskFormatsUseTheCatalogsLevels(t *testing.T) {
 	if wal.JournalLevel != catalog.Journal || wal.IndexLevel != catalog.SegmentIndexes {

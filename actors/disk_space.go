@@ -103,8 +103,10 @@ func (w *diskMonitor) Receive(c actor.Context) {
 	case *actor.Started:
 		w.self, w.cancel = c.Self(), func() {}
 		w.watch = w.later(w.limits.SpaceEvery, w.self, watchWrites{})
+		w.useJournal()
 		w.look()
 	case watchWrites:
+		w.tickJournal()
 		w.watch = w.later(w.limits.SpaceEvery, w.self, watchWrites{})
 		if w.space.watchWrites(w.seams.Clock.Now().Elapsed) {
 			w.tellPartitions()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -136,12 +137,17 @@ func (s *storage) next() {
 
 // run gives the pool a job that carries out the first n orders.
 func (s *storage) run(kind Work, n int, job func() done) {
+	self := s.self
+	s.start(kind, n, func() { s.send(self, job()) })
+}
+
+// start is run for a job that sends done itself.
+func (s *storage) start(kind Work, n int, job func()) {
 	rest := copy(s.queue, s.queue[n:])
 	clear(s.queue[rest:])
 	s.queue = s.queue[:rest]
 	s.running = true
-	self := s.self
-	s.seams.Pool.Run(kind, func() { s.send(self, job()) })
+	s.seams.Pool.Run(kind, job)
 }
 
 func (s *storage) finish(d done) {
@@ -181,14 +187,23 @@ func (s *storage) write(instance uint64) {
 	s.written = true
 	s.watch()
 	log, writes := s.log, s.batch
+	if log, ok := log.(CommitLog); ok {
+		s.start(WorkWrite, n, s.commitJob(instance, log, writes))
+		return
+	}
 	s.run(WorkWrite, n, func() (d done) {
 		defer s.rescue("write", func(err error) { d = s.failure(instance, "write", err) })
 		if err := s.commit(log, writes); err != nil {
 			return s.failure(instance, "write", err)
 		}
-		entries := slices.ContainsFunc(writes, func(w partitions.Write) bool { return len(w.Entries) > 0 })
-		return done{report: persisted{instance: instance, through: writes[len(writes)-1].Sequence, entries: entries}}
+		return persistedWrites(instance, writes)
 	})
+}
+
+// persistedWrites is the end of a job that has made writes durable.
+func persistedWrites(instance uint64, writes []partitions.Write) done {
+	entries := slices.ContainsFunc(writes, func(w partitions.Write) bool { return len(w.Entries) > 0 })
+	return done{report: persisted{instance: instance, through: writes[len(writes)-1].Sequence, entries: entries}}
 }
 
 // commit appends writes to the log and makes them durable. Every acknowledgement relies on the Sync.
@@ -201,6 +216,12 @@ func (s *shared) commit(log partitions.Log, writes []partitions.Write) error {
 	if err := log.Sync(); err != nil {
 		return err
 	}
+	s.committed(writes, s.elapsed()-began)
+	return nil
+}
+
+// committed accounts for writes that have become durable.
+func (s *shared) committed(writes []partitions.Write, took time.Duration) {
 	entries, bytes, batches := 0, int64(0), false
 	for i := range writes {
 		entries += len(writes[i].Entries)
@@ -209,14 +230,13 @@ func (s *shared) commit(log partitions.Log, writes []partitions.Write) error {
 			batches = batches || writes[i].Entries[k].Type == partitions.EntryBatch
 		}
 	}
-	s.meter.Synced(s.elapsed()-began, entries)
+	s.meter.Synced(took, entries)
 	if batches {
 		s.compactions.written.Add(bytes)
 	}
 	if s.space.spent(bytes) {
 		s.send(s.diskMonitor, crossed{})
 	}
-	return nil
 }
 
 // save makes a checkpoint durable. Where there is no room for it, it is tried again later: the log is as it was.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -28,7 +29,8 @@ type Options struct {
 	AwakeBytes int64
 	// Displaced is told of each log that rests for that reason; nil: nobody is.
 	Displaced func()
-	// Random draws the node id when the directory is new. It is needed only then.
+	// Random draws the node id when the directory is new, and is required only then. It also draws the ids
+	// of commit journals, so nothing else may use it while the directory is open.
 	Random *rand.Rand
 	// Holder says, for people, who opens the directory: whoever finds it locked is told. Optional.
 	Holder string
@@ -39,6 +41,14 @@ type Options struct {
 	// SyncAllFrom is how many files that wait are made durable by a syncfs instead. By default 32, where its result can be
 	// trusted; elsewhere, and below Steps, there is none.
 	SyncAllFrom int
+	// JournalBytes bounds both files of the commit journal together. It is at least 64 KiB. The default
+	// is 1/128 of the disk, from 2 to 128 MiB.
+	JournalBytes int64
+	// JournalRecordBytes is the max size of a commit that goes to the journal: 64 KiB by default.
+	JournalRecordBytes int
+	// JournalAge is how long a commit may be durable only in the journal before its log is synced in the
+	// background: 30 s by default.
+	JournalAge time.Duration
 	// Steps sees every storage step. Nil: nobody does.
 	Steps Steps
 
@@ -51,6 +61,7 @@ const defaultSegmentBytes = 2 << 20
 //
 //	lock                        held while the directory is open
 //	identity                    node, cluster, incarnation, epoch
+//	journal-0, journal-1        the commit journal, while a broker runs and after a crash: journal_format.go
 //	register                    every replica id ever started here
 //	lives                       in which start every other broker was met last
 //	reservations                the incarnations that other brokers have reserved: reservations.go
@@ -75,7 +86,10 @@ type Directory struct {
 	awake   *awakeLogs
 	births  *births
 	level   featureLevel
+	journal *journal
 	settled bool // whatever name an earlier process gave is durable
+	// journalDamage is set while the directory is opened: see JournalDamage.
+	journalDamage error
 
 	indexCache indexCache
 
@@ -91,7 +105,7 @@ type Directory struct {
 
 	// storedMu orders writes of the identity file. It is taken after mu, or alone.
 	storedMu sync.Mutex
-	stored   Identity // stored is identity with the highest reserved incarnation.
+	stored   Identity // stored is identity with the highest reserved incarnation, and the journal's state.
 }
 
 // OpenDirectory opens a data directory, or makes it where there is none, locks it against other processes, and counts its
@@ -133,7 +147,9 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 		return nil, errors.Join(err, d.lock.Close())
 	}
 	d.options.system = sys
-	if s, err := d.measure(); err == nil && s.Free < startBytes {
+	space, err := d.measure()
+	d.journal = newJournal(d, options.system, space.Total)
+	if err == nil && space.Free < startBytes {
 		d.spare.cut(startBytes, spareBytes/2)
 	}
 	d.settled = d.births.file != nil && d.births.syncAll() == nil
@@ -242,6 +258,7 @@ func (d *Directory) load() error {
 		if d.identity, err = ParseIdentity(b); err != nil {
 			return fmt.Errorf("%s: %w", identityName, err)
 		}
+		d.stored.Journal, d.identity.Journal = d.identity.Journal, JournalState{}
 	}
 	if d.identity.Recovering && !d.options.Recovers {
 		return ErrRecovering
@@ -260,7 +277,10 @@ func (d *Directory) load() error {
 	if err := d.setIdentity(next); err != nil {
 		return err
 	}
-	return d.sweep()
+	if err := d.sweep(); err != nil {
+		return err
+	}
+	return d.recoverJournal()
 }
 
 // make makes everything but the identity.
@@ -303,7 +323,9 @@ func (d *Directory) sweep() error {
 func (d *Directory) setIdentity(i Identity) error {
 	d.storedMu.Lock()
 	defer d.storedMu.Unlock()
-	if err := d.storeIdentity(i); err != nil {
+	stored := i
+	stored.Journal = d.stored.Journal
+	if err := d.storeIdentity(stored); err != nil {
 		return err
 	}
 	d.identity = i
@@ -401,6 +423,7 @@ func (d *Directory) Space() (partitions.Space, error) {
 	s, err := d.measure()
 	if err == nil {
 		d.spare.measured(s.Free)
+		d.journal.free.Store(s.Free)
 	}
 	return s, err
 }
@@ -421,5 +444,6 @@ func (d *Directory) Close() error {
 	if len(d.open) > 0 {
 		return fmt.Errorf("cannot close data directory %s with %d open logs: %w", d.path, len(d.open), ErrOpen)
 	}
+	d.journal.close()
 	return errors.Join(d.register.file.Close(), d.births.close(), d.lock.Close())
 }

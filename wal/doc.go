@@ -89,6 +89,43 @@
 //     their names, one new file for the register. A crash leaves each of them before or behind a step, as if it had begun alone. That
 //     syncfs has a descriptor of its own, which is told of every error, and is given up after one like the other.
 //
+// # The commit journal
+//
+// From feature level 8, Log.Commit appends to the log's segment as usual, but makes a small write durable in a
+// journal that all logs share, with one fdatasync for all that wait. The journal is a physical redo log: a record
+// has the bytes, their position in the segment, and the hard state. Large writes, truncations, snapshots, writes
+// that start a segment, and all writes of the catalog sync the log's own files. So does every write that the
+// journal refuses or fails to store.
+//
+//   - Everything above still describes the log's own files. In particular synced, the durable index in a slot,
+//     and checkpoints never count what is durable only in the journal.
+//   - Replay comes before repair. It writes the bytes of the records again, syncs the segment, and then stores their
+//     last index and hard state in a slot. The opening then sees what it would see if each commit had synced the
+//     log's own files. Replay always writes, because pages that read correctly may have been marked clean.
+//   - A record carries the sequence of the log's newest slot. No slot is written until the log's own files hold all
+//     its records, so a slot with a higher sequence makes a record obsolete. Such a slot is durable before a
+//     truncation, a snapshot or a fill changes a segment, so replay cannot undo them. Replay creates no file, so
+//     it cannot undo a deletion, and it skips removed replicas, whose ids are never reused. It can be repeated.
+//   - The journal alternates between two files, one generation each. The identity file names the oldest generation
+//     that is needed. It names the next one only after every log with records in the old one has synced its segment,
+//     and has its durable index in a synced slot or in a later record. Only then is the old file reused.
+//   - Each group of records has the journal's random id, its generation and its position under a checksum, so
+//     nothing in reused space is replayed. It starts at a new block, so it cannot tear an earlier group.
+//   - A group is durable before the next is written, and none follows a failed one. So an invalid group at the end
+//     is a torn write, and one before a valid group is damage. Each group repeats the record headers of the previous
+//     one. If a single group is lost, replay still raises the durable index, and the opening of each affected log
+//     finds out whether its segment has the entries.
+//   - Any wider damage, or a missing or truncated file, may have hit any replica except the catalog's. Each gets the
+//     file journal-lost before the journal is given up, and opens with amnesia.
+//   - The stated limit applies here, too: damage to nothing but the last groups, together with a power failure before
+//     their logs were written back, reads as a torn write.
+//   - A failed fsync of a log may drop pages that only the journal has. A log that is closed without a final sync
+//     therefore keeps its generation alive until its records are replayed, in the background or before it is opened
+//     again. While that fails, the log does not open, the journal fills up, and other logs sync their own files.
+//     Removing the replica ends that, too.
+//   - The identity file has a version that older programs refuse from before the first record until after the last
+//     one is obsolete. Closing the directory removes the journal, and so does a replay.
+//
 // # Why an accepted loss gives no offset twice
 //
 // A log whose damage is accepted (`troupe log repair --accept-loss`, one replica that votes alone) goes on with a gap in place
@@ -124,6 +161,9 @@
 // deleted, and install.go replaces it all by a snapshot. fill.go puts back what was damaged, as segment_repair.go decides. release_memory.go lets
 // go of memory and files, and awake.go bounds what all logs hold of both. reader.go reads, scrub.go verifies what nobody reads, spare.go has room for
 // a full disk, owner.go leaves files to their owner. compacted*.go store and read compacted segments.
+//
+// journal_format.go draws the bytes of the commit journal. journal_log.go decides what goes into it, journal.go forms the groups,
+// journal_flush.go frees its space, and journal_replay.go and journal_recovery.go replay it.
 //
 // The offline_*.go files work on logs at rest: offline_inspect.go looks at them, offline_loss.go tells what their damage costs, offline_repair.go repairs
 // them, and offline_compacted*.go do all three for compacted segments.

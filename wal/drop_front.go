@@ -60,6 +60,9 @@ func (l *Log) DropFront(base *partitions.Checkpoint) error {
 	if err := l.writable(); err != nil {
 		return err
 	}
+	if err := l.syncThrough(base.Index); err != nil {
+		return err
+	}
 	if base.Index > l.durable {
 		panic(&partitions.InvariantError{Invariant: "a base checkpoint must cover only durable entries", Got: base.Index, Want: l.durable})
 	}

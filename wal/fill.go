@@ -95,6 +95,9 @@ func (l *Log) Fill(entries []partitions.Entry) error {
 	if l.closed || l.poison != nil {
 		return l.writable()
 	}
+	if err := l.fenceJournal(); err != nil {
+		return err
+	}
 	terms := l.terms
 	terms.Highest = l.state.Term
 	for _, e := range entries {

@@ -19,13 +19,18 @@ import (
 // Version 1 has no flags and no epoch, which is 0 then, and is written wherever it is: only a cluster whose catalog was
 // recovered is closed to the programs that know nothing else. Version 2 has an epoch above 0. Flag 1: the recovery into that epoch
 // is not finished.
+//
+// Version 3 is written only while the commit journal may hold records, so that programs that would ignore it
+// refuse the directory. Its epoch may be 0, and is followed by the journal's id and generation, 8 bytes each.
 const (
-	identityVersion      = 1
-	identityVersionEpoch = 2
-	identityBytes        = 40
-	identityEpochBytes   = 48
-	identityRecovering   = 1
-	identityName         = "identity"
+	identityVersionJournal = 3
+	identityJournalBytes   = 64
+	identityVersion        = 1
+	identityVersionEpoch   = 2
+	identityBytes          = 40
+	identityEpochBytes     = 48
+	identityRecovering     = 1
+	identityName           = "identity"
 )
 
 var identityMagic = [4]byte{0xF5, 'T', 'R', 'I'}
@@ -41,6 +46,8 @@ type Identity struct {
 	Epoch id.Epoch
 	// Recovering: the catalog's log for Epoch, which is above 0, is being made. No broker may run here before it is.
 	Recovering bool
+	// Journal names the commit journal that must be replayed. Directory.Identity leaves it zero.
+	Journal JournalState
 }
 
 // AppendTo appends the bytes of an identity file to dst and returns the result.
@@ -51,6 +58,9 @@ func (i Identity) AppendTo(dst []byte) []byte {
 	if i.Epoch != 0 {
 		version = identityVersionEpoch
 	}
+	if i.Journal.ID != 0 {
+		version = identityVersionJournal
+	}
 	if i.Recovering {
 		flags = identityRecovering
 	}
@@ -59,8 +69,11 @@ func (i Identity) AppendTo(dst []byte) []byte {
 	dst = le.AppendUint64(dst, uint64(i.Node))
 	dst = le.AppendUint64(dst, uint64(i.Cluster))
 	dst = le.AppendUint64(dst, i.Incarnation)
-	if version == identityVersionEpoch {
+	if version >= identityVersionEpoch {
 		dst = le.AppendUint64(dst, uint64(i.Epoch))
+	}
+	if version == identityVersionJournal {
+		dst = le.AppendUint64(le.AppendUint64(dst, i.Journal.ID), i.Journal.Generation)
 	}
 	le.PutUint32(dst[at+4:], checksum(0, dst[at+8:]))
 	return dst
@@ -77,7 +90,11 @@ func ParseIdentity(b []byte) (Identity, error) {
 		Cluster:     id.Cluster(le.Uint64(b[24:])),
 		Incarnation: le.Uint64(b[32:]),
 	}
-	if b[8] == identityVersionEpoch && len(b) == identityEpochBytes {
+	journal := b[8] == identityVersionJournal && len(b) == identityJournalBytes
+	if journal {
+		i.Journal = JournalState{ID: le.Uint64(b[identityEpochBytes:]), Generation: le.Uint64(b[identityEpochBytes+8:])}
+	}
+	if journal || b[8] == identityVersionEpoch && len(b) == identityEpochBytes {
 		i.Epoch, i.Recovering = id.Epoch(le.Uint64(b[identityBytes:])), b[9] == identityRecovering
 	}
 	if string(i.AppendTo(nil)) != string(b) { // one identity has one form

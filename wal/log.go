@@ -22,6 +22,7 @@ type Log struct {
 	owner        id.Replica
 	segmentBytes int
 	level        *featureLevel
+	journal      *journal // nil for the catalog, and for a log that is opened offline
 	recovered    partitions.Recovered
 	// released is told once, when the log lets go of its files: why it is poisoned, and if so up to where it was
 	// durable.
@@ -41,8 +42,9 @@ type Log struct {
 	poison error
 	// state is the newest hard state handed over; slots tells what of it the disk has.
 	state partitions.HardState
-	// durable is the highest index known to be durable; never above last.
-	durable id.Index
+	// durable is the highest index known to be durable in the log's own files; never above last.
+	durable   id.Index
+	journaled journaled
 	// renamed: a segment file was created since the directory was last made durable.
 	renamed   bool
 	phase     Phase
@@ -102,6 +104,10 @@ func (l *Log) Recovered() partitions.Recovered { return l.recovered }
 func (l *Log) Append(writes []partitions.Write) error {
 	l.writing.Lock()
 	defer l.unlock()
+	return l.append(writes)
+}
+
+func (l *Log) append(writes []partitions.Write) error {
 	if err := l.writable(); err != nil {
 		return err
 	}
@@ -313,6 +319,9 @@ func (l *Log) SaveCheckpoint(c *partitions.Checkpoint) error {
 	if err := l.writable(); err != nil {
 		return err
 	}
+	if err := l.syncThrough(c.Index); err != nil {
+		return err
+	}
 	if c.Index > l.durable {
 		panic(&partitions.InvariantError{
 			Invariant: "a checkpoint must cover only durable entries", Got: c.Index, Want: l.durable})
@@ -389,6 +398,7 @@ func (l *Log) letGo() (err error) {
 		err = errors.Join(err, l.slots.close())
 	}
 	l.awake.leave(l)
+	l.leaveJournal()
 	l.released(l.poison, l.durable)
 	return err
 }

@@ -29,6 +29,7 @@ type opening struct {
 	awake        *awakeLogs
 	level        *featureLevel
 	indexCache   *indexCache
+	journal      *journal // nil: none
 	// doubted: this process remembers a doubt about the log. Its durable index is raised to what the survey finds, so that
 	// it can be remembered if this opening fails too.
 	doubted bool
@@ -94,7 +95,7 @@ func (o *opening) open() (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	damage = worst(damage, o.verdict.Damage, missing, terms.damage, o.compacted, aborted)
+	damage = worst(journalLoss(o.names), damage, o.verdict.Damage, missing, terms.damage, o.compacted, aborted)
 	o.recover(damage, terms.found)
 	if damage != nil {
 		return o.log(), nil
@@ -305,7 +306,7 @@ func (o *opening) log() *Log {
 	l := &Log{
 		sys: o.sys, directory: o.directory, owner: o.owner, segmentBytes: o.segmentBytes, awake: o.awake,
 		recovered: o.recovered, checkpoints: o.checkpoints, state: o.recovered.HardState,
-		phase: o.slot.Phase, level: o.level,
+		phase: o.slot.Phase, level: o.level, journal: o.journal,
 		last: o.verdict.Last, durable: o.verdict.Last,
 	}
 	l.begin, l.commit, l.requiredEnd = o.firsts[0], l.state.Commit, o.requiredEnd

@@ -115,8 +115,12 @@ func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	}
 	if p.Topic == catalogTopic {
 		restrict(o.directory)
+		o.journal = nil // the catalog must outlive the loss of the journal
 	}
-	l, err := o.open()
+	var l *Log
+	if err = d.journal.beforeOpen(r); err == nil {
+		l, err = o.open()
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil {
@@ -146,7 +150,7 @@ func (d *Directory) begin(p id.Partition, r id.Replica) (*opening, error) {
 	}
 	o := &opening{
 		sys: d.options.system, directory: d.replica(p, r), owner: r, segmentBytes: d.options.SegmentBytes, spare: &d.spare, awake: d.awake,
-		level: &d.level, indexCache: &d.indexCache,
+		level: &d.level, indexCache: &d.indexCache, journal: d.journal,
 	}
 	o.doubt, o.doubted = d.doubts[r]
 	o.named = d.fresh[r] || d.settled
@@ -201,5 +205,6 @@ func (d *Directory) Remove(p id.Partition, r id.Replica) error {
 	d.register.ids[r] = record
 	delete(d.doubts, r)
 	d.mu.Unlock()
+	d.journal.forget(r)
 	return os.RemoveAll(d.replica(p, r)) // what a power loss brings back goes with the next start
 }

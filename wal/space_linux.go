@@ -23,3 +23,6 @@ func allocate(f *os.File, at, bytes int64, grow bool) error {
 	}
 	return unix.Fallocate(int(f.Fd()), mode, at, bytes)
 }
+
+// directIO is the flag that opens a file without the page cache.
+const directIO = unix.O_DIRECT

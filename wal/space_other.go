@@ -15,3 +15,6 @@ func blockBytes(s *unix.Statfs_t) int64 { return int64(s.Bsize) }
 
 // allocate would take room on the disk in advance.
 func allocate(*os.File, int64, int64, bool) error { return errors.ErrUnsupported }
+
+// directIO is the flag that opens a file without the page cache. It is used only on Linux.
+const directIO = 0

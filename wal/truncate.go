@@ -21,6 +21,9 @@ func (l *Log) cut(index id.Index) error {
 		panic(&partitions.InvariantError{
 			Invariant: "committed entries must not be replaced", Got: index, Want: l.state.Commit + 1})
 	}
+	if err := l.fenceJournal(); err != nil {
+		return err
+	}
 	if l.durable >= index {
 		l.durable = index - 1
 		s := l.slots.noted

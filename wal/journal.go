@@ -1,0 +1,251 @@
+package wal
+
+import (
+	"cmp"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"troupe/partitions/id"
+)
+
+const (
+	// By default the journal takes 1/128 of the disk, within these bounds.
+	minDefaultJournalBytes = 2 << 20
+	maxDefaultJournalBytes = 128 << 20
+	minJournalBytes        = 64 << 10
+	// defaultJournalRecordBytes is about where writing the bytes twice takes a disk as long as one
+	// more fsync.
+	defaultJournalRecordBytes = 64 << 10
+	// defaultJournalAge equals the time for which Linux keeps dirty pages.
+	defaultJournalAge = 30 * time.Second
+	// maxGroupBytes bounds the memory for records that wait.
+	maxGroupBytes = 8 << 20
+)
+
+// journal is the commit journal of a data directory: see the package comment. It is in one of three
+// states:
+//
+//   - off: state is zero. The first commit that could use it has it created.
+//   - accepting: commits are written to generation current.
+//   - draining: state is set, but commits are refused, after an error or because the disk is nearly
+//     full. Once all members are flushed it is off again.
+//
+// This file has the commit path. Locks are taken in the order admin, writing, mu. A log's lock may
+// be held when mu is taken, but not with the others.
+type journal struct {
+	dir         *Directory
+	sys         system // without the group: the journal's fdatasync waits for no other
+	fileBytes   int64
+	recordBytes int
+	age         time.Duration
+	free        atomic.Int64 // bytes on the disk, as last measured
+
+	// admin is held while the journal is created, replayed, released or removed.
+	admin sync.Mutex
+	// writing is held while the files are written or read.
+	writing sync.Mutex
+	writer  *journalWriter // nil while off, and for a journal that an earlier process left
+
+	mu     sync.Mutex
+	run    func(job func()) // nil until UseJournal
+	report func(error)
+	// state changes only with admin held, too. The identity file never names an older generation.
+	state     JournalState
+	current   uint64 // state.Generation or the next one; changes only with writing held, too
+	accepting bool
+	full      bool // both generations are in use, and the current one has no space left
+	closed    bool
+	// members are the replicas with records that may still be needed.
+	members map[id.Replica]*journalMember
+	// waiting is the next group. If it has commits, a writeGroups job is scheduled or running.
+	waiting, idle *journalGroup
+	committing    bool
+	flusher       journalFlusher
+	stats         JournalStats
+}
+
+// journalMember is a replica with records in the journal.
+type journalMember struct {
+	log       *Log // nil if it was closed before its files had the records: they must be replayed
+	directory string
+	sequence  uint64 // of its newest record, even if writing that failed
+	// oldest is the generation that cannot be released before the member is flushed. newest is the
+	// generation of its newest durable record.
+	oldest, newest uint64
+}
+
+// journalGroup is the commits that share one write and one fdatasync.
+type journalGroup struct {
+	bytes   []byte // space for the header, then the records; aligned
+	commits []journalCommit
+}
+
+// journalCommit is a Log.Commit that waits for the journal.
+type journalCommit struct {
+	log      *Log
+	done     func(error)
+	at       int // of its record in the group
+	sequence uint64
+	member   *journalMember // set when the group is written
+}
+
+// JournalStats describes the work of the commit journal since the directory was opened.
+type JournalStats struct {
+	// Syncs counts the groups that were made durable, Commits their records, and Bytes their size.
+	Syncs, Commits, Bytes int64
+	// Overflows counts the commits that needed their own fsync because the journal was full.
+	Overflows int64
+	// Releases counts the generations whose space was freed for reuse.
+	Releases int64
+	// Errors counts the failures to write, flush or replay the journal.
+	Errors int64
+	// Active reports whether the journal currently accepts commits.
+	Active bool
+}
+
+func newJournal(d *Directory, sys system, diskBytes int64) *journal {
+	o := &d.options
+	bytes := cmp.Or(o.JournalBytes, min(max(diskBytes/128, minDefaultJournalBytes), maxDefaultJournalBytes))
+	return &journal{
+		dir: d, sys: sys, fileBytes: wholeBlocks(max(bytes, minJournalBytes) / 2),
+		recordBytes: cmp.Or(o.JournalRecordBytes, defaultJournalRecordBytes), age: cmp.Or(o.JournalAge, defaultJournalAge),
+		members: map[id.Replica]*journalMember{}, waiting: &journalGroup{}, idle: &journalGroup{},
+	}
+}
+
+// UseJournal lets Log.Commit use the commit journal from JournalLevel on. The journal does all its
+// I/O in jobs that it passes to run. run must return without blocking and without calling the job.
+// report receives errors, none of which loses a write; it must not block. The caller must also
+// call TickJournal.
+func (d *Directory) UseJournal(run func(job func()), report func(error)) {
+	j := d.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.run, j.report = run, report
+}
+
+// JournalStats returns the counters of the commit journal.
+func (d *Directory) JournalStats() JournalStats {
+	j := d.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	stats := j.stats
+	stats.Active = j.accepting
+	return stats
+}
+
+// submit adds a record to the next group, and reports whether it did. appendBytes must append the
+// record's length bytes.
+func (j *journal) submit(c journalCommit, r *JournalRecord, length int, appendBytes func([]byte) []byte) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if !j.accepting {
+		if j.state.ID == 0 && j.mayCreate() {
+			j.startMaintenance()
+		}
+		return false
+	}
+	g := j.waiting
+	// An empty file has space for any group, together with the headers that it repeats.
+	if j.full || int64(len(g.bytes)+recordHeaderBytes+length) > min(j.fileBytes/4, maxGroupBytes) {
+		j.stats.Overflows++
+		return false
+	}
+	g.bytes = growAligned(g.bytes, groupHeaderBytes+recordHeaderBytes+length)
+	g.bytes = g.bytes[:max(len(g.bytes), groupHeaderBytes)]
+	c.at, c.sequence = len(g.bytes), r.Sequence
+	g.bytes = appendBytes(r.appendHeader(g.bytes, length))
+	g.commits = append(g.commits, c)
+	if !j.committing {
+		j.committing = true
+		j.run(j.writeGroups)
+	}
+	return true
+}
+
+// writeGroups writes groups until no commit waits. There is no timer: a group is whatever arrived
+// while the previous one was written.
+func (j *journal) writeGroups() {
+	for {
+		g, durable := j.writeGroup()
+		if g == nil {
+			return
+		}
+		for i := range g.commits {
+			if log, done := g.commits[i].log, g.commits[i].done; durable {
+				done(nil)
+			} else {
+				j.run(func() { done(log.Sync()) })
+			}
+		}
+		clear(g.commits)
+		g.bytes, g.commits = g.bytes[:0], g.commits[:0]
+	}
+}
+
+// writeGroup takes the waiting group and tries to make it durable. It returns nil if none waits.
+func (j *journal) writeGroup() (g *journalGroup, durable bool) {
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if g = j.waiting; len(g.commits) == 0 {
+		j.committing = false
+		return nil, false
+	}
+	j.waiting, j.idle = j.idle, g
+	if !j.admit(g) {
+		return g, false
+	}
+	j.mu.Unlock()
+	err := j.writer.write(g)
+	j.mu.Lock()
+	if err != nil {
+		// The group may be on the disk in part or whole. No group may follow it.
+		j.accepting = false
+		j.failed(fmt.Errorf("cannot write the commit journal: %w", err))
+		j.startMaintenance()
+		return g, false
+	}
+	for i := range g.commits {
+		g.commits[i].member.newest = j.current
+	}
+	j.stats.Syncs++
+	j.stats.Commits += int64(len(g.commits))
+	j.stats.Bytes += wholeBlocks(int64(len(g.bytes)))
+	return g, true
+}
+
+// admit finds space for a group and makes its logs members. writing and mu are held.
+func (j *journal) admit(g *journalGroup) bool {
+	if !j.accepting {
+		return false
+	}
+	if !j.writer.fits(g) {
+		if j.current != j.state.Generation {
+			j.full = true
+			j.stats.Overflows += int64(len(g.commits))
+			return false
+		}
+		j.rotate()
+		j.startMaintenance()
+	}
+	for i := range g.commits {
+		c := &g.commits[i]
+		if c.member = j.members[c.log.owner]; c.member == nil {
+			c.member = &journalMember{log: c.log, directory: c.log.directory, oldest: j.current}
+			j.members[c.log.owner] = c.member
+		}
+		c.member.sequence = c.sequence
+	}
+	return true
+}
+
+// rotate starts the next generation. writing and mu are held.
+func (j *journal) rotate() {
+	j.writer.rotate()
+	j.current++
+	j.flusher.rotatedAt = j.flusher.now
+}

@@ -1,0 +1,316 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"troupe/partitions/id"
+)
+
+// A generation of the journal is released, so that its file can be reused, in three steps:
+//
+//  1. maintain starts the next generation, unless a full file already has;
+//  2. flushNext syncs the files of each member that has records in the generation;
+//  3. release replays the records of members whose logs failed, and then durably stores the next
+//     generation in the identity file.
+//
+// Each step is a job. Commits continue meanwhile, except to the log that is being synced.
+
+// flushJobs is how many logs are synced at a time. More would delay the journal's own fdatasync.
+const flushJobs = 4
+
+// journalFlusher is the state of the journal's background work. journal.mu guards it.
+type journalFlusher struct {
+	busy    bool   // from startMaintenance until the last job has ended
+	through uint64 // the generation that is being released
+	logs    []*Log // that still have to be synced
+	jobs    int    // of flushNext
+	// now is the time of the last tick. After an error, ticks start nothing before retryAt.
+	now, rotatedAt, retryAt time.Duration
+}
+
+// TickJournal lets the commit journal flush logs whose records are old, and retry what has failed.
+// Call it about once a second, with a reading of a monotonic clock. It does not block.
+func (d *Directory) TickJournal(now time.Duration) {
+	j := d.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	f := &j.flusher
+	f.now = now
+	if len(j.members) == 0 {
+		f.rotatedAt = now
+	}
+	due := !j.accepting || j.current != j.state.Generation || j.diskIsFull() || now-f.rotatedAt >= j.age
+	if j.state.ID != 0 && due && now >= f.retryAt {
+		j.startMaintenance()
+	}
+}
+
+// diskIsFull reports whether the journal has to give up its space. A replay needs some, too.
+func (j *journal) diskIsFull() bool { return j.free.Load() < 4*j.fileBytes }
+
+// mayCreate reports whether a journal that is off may be created. mu is held.
+func (j *journal) mayCreate() bool {
+	return j.flusher.now >= j.flusher.retryAt && j.free.Load() >= 8*j.fileBytes
+}
+
+// failed reports an error, and delays the next attempt. mu is held.
+func (j *journal) failed(err error) {
+	j.stats.Errors++
+	j.flusher.retryAt = j.flusher.now + j.age
+	if j.report != nil {
+		j.report(err)
+	}
+}
+
+// startMaintenance schedules maintain, unless background work is in progress. mu is held.
+func (j *journal) startMaintenance() {
+	if !j.flusher.busy && !j.closed && j.run != nil {
+		j.flusher.busy = true
+		j.run(j.maintain)
+	}
+}
+
+// maintain creates the journal if it is off, and otherwise starts to release a generation.
+func (j *journal) maintain() {
+	j.admin.Lock()
+	defer j.admin.Unlock()
+	if j.closed {
+		return
+	}
+	if j.state.ID == 0 {
+		j.finish(j.create())
+		return
+	}
+	j.writing.Lock() // no group is being written
+	defer j.writing.Unlock()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	f := &j.flusher
+	if j.accepting = j.accepting && !j.diskIsFull(); j.accepting && j.current == j.state.Generation {
+		j.rotate()
+	}
+	if f.through = j.current; j.accepting {
+		f.through--
+	}
+	for _, r := range slices.Sorted(maps.Keys(j.members)) {
+		if m := j.members[r]; m.log != nil && m.oldest <= f.through {
+			f.logs = append(f.logs, m.log)
+		}
+	}
+	f.jobs = max(min(len(f.logs), flushJobs), 1)
+	for range f.jobs {
+		j.run(j.flushNext)
+	}
+}
+
+// finish ends the background work.
+func (j *journal) finish(err error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.flusher.busy = false
+	if err != nil {
+		j.failed(err)
+	} else if j.accepting && j.current != j.state.Generation && j.flusher.through < j.state.Generation {
+		j.startMaintenance() // the next generation has filled up meanwhile
+	}
+}
+
+// create creates the files and names them in the identity file. admin is held.
+func (j *journal) create() error {
+	d := j.dir
+	if err := d.checkPath(); err != nil {
+		return err
+	}
+	state := JournalState{ID: d.newJournalID(), Generation: 1}
+	w, err := createJournal(j.sys, d.path, state.ID, j.fileBytes)
+	if err != nil {
+		return fmt.Errorf("cannot create the commit journal: %w", err)
+	}
+	err = d.storeJournal(state) // after an error the file may have either state, so drain
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.writer, j.state, j.current, j.accepting, j.full = w, state, state.Generation, err == nil, false
+	return err
+}
+
+// flushNext syncs one log and schedules itself again. The last job to end releases the generation.
+func (j *journal) flushNext() {
+	j.mu.Lock()
+	f := &j.flusher
+	if len(f.logs) == 0 {
+		f.jobs--
+		last := f.jobs == 0
+		j.mu.Unlock()
+		if last {
+			j.finish(j.release())
+		}
+		return
+	}
+	l, through := f.logs[0], f.through
+	f.logs[0], f.logs = nil, f.logs[1:]
+	j.mu.Unlock()
+	err := l.flushGeneration(through)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if err != nil {
+		j.stats.Errors++
+		j.report(err) // the log is poisoned: it stays a member until it is closed and replayed
+	}
+	j.run(j.flushNext)
+}
+
+// advance moves a member past a generation if it has a durable record in a later one, and reports
+// whether it has. The log's own files must hold all its entries.
+func (j *journal) advance(r id.Replica, generation uint64) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	m := j.members[r]
+	if m == nil || m.newest <= generation {
+		return false
+	}
+	m.oldest = generation + 1
+	return true
+}
+
+// leave ends a membership. The replica's records must be obsolete durably.
+func (j *journal) leave(r id.Replica) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if m := j.members[r]; m != nil && m.log == nil {
+		j.flusher.retryAt = 0 // it may have been the obstacle
+	}
+	delete(j.members, r)
+}
+
+// abandon records that a log was closed with records that are not obsolete.
+func (j *journal) abandon(r id.Replica) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if m := j.members[r]; m != nil {
+		m.log = nil
+	}
+}
+
+// release releases the generations up to flusher.through, if no member needs them.
+func (j *journal) release() error {
+	j.admin.Lock()
+	defer j.admin.Unlock()
+	if j.closed {
+		return nil
+	}
+	if err := errors.Join(slices.Collect(maps.Values(j.replayAbandoned()))...); err != nil {
+		return err
+	}
+	j.mu.Lock()
+	through, needed := j.flusher.through, false
+	for _, m := range j.members { // any order: one is enough
+		needed = needed || m.oldest <= through
+	}
+	next, drained := JournalState{ID: j.state.ID, Generation: through + 1}, through == j.current
+	j.mu.Unlock()
+	switch {
+	case needed: // by a poisoned log that is still open; the next tick tries again
+		return nil
+	case drained:
+		return j.remove()
+	}
+	if err := j.dir.storeJournal(next); err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.state, j.full = next, false
+	j.stats.Releases++
+	return nil
+}
+
+// remove turns off a journal that has no members and accepts no commits. admin is held.
+func (j *journal) remove() error {
+	if err := j.dir.storeJournal(JournalState{}); err != nil {
+		return err
+	}
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	j.closeFiles()
+	j.mu.Lock()
+	j.state = JournalState{}
+	j.mu.Unlock()
+	return removeJournalFiles(j.sys, j.dir.path)
+}
+
+func (j *journal) closeFiles() {
+	if j.writer != nil {
+		j.writer.close()
+		j.writer = nil
+	}
+}
+
+// removeJournalFiles removes files that the identity does not name. A power loss may undo that.
+func removeJournalFiles(sys system, data string) error {
+	for _, name := range journalNames {
+		if !holds(data, name) {
+			continue
+		}
+		if err := sys.remove(filepath.Join(data, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// close removes the journal after all logs were closed. If that fails, the next opening of the
+// directory replays it.
+func (j *journal) close() {
+	j.admin.Lock()
+	defer j.admin.Unlock()
+	j.writing.Lock()
+	j.mu.Lock()
+	j.closed, j.accepting = true, false
+	j.mu.Unlock()
+	j.writing.Unlock()
+	if j.state.ID == 0 {
+		return
+	}
+	err := errors.Join(slices.Collect(maps.Values(j.replayAbandoned()))...)
+	j.mu.Lock()
+	empty := len(j.members) == 0
+	j.mu.Unlock()
+	if empty {
+		err = j.remove()
+	}
+	j.writing.Lock()
+	j.closeFiles()
+	j.writing.Unlock()
+	j.finish(err)
+}
+
+// newJournalID returns an id that no other journal has and, with Options.Random, no client can guess.
+func (d *Directory) newJournalID() uint64 {
+	d.storedMu.Lock()
+	defer d.storedMu.Unlock()
+	n := uint64(d.stored.Node) + d.stored.Incarnation<<1
+	if d.options.Random != nil {
+		n ^= d.options.Random.Uint64()
+	}
+	return n | 1
+}
+
+// storeJournal durably changes the journal's state in the identity file.
+func (d *Directory) storeJournal(state JournalState) error {
+	if err := d.checkPath(); err != nil {
+		return err
+	}
+	d.storedMu.Lock()
+	defer d.storedMu.Unlock()
+	next := d.stored
+	next.Journal = state
+	return d.storeIdentity(next)
+}

@@ -1,0 +1,181 @@
+package wal
+
+import (
+	"errors"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// journaled describes the newest record that a log has submitted to the journal.
+type journaled struct {
+	sequence uint64 // JournalRecord.Sequence; 0 if there is no record, since slots count from 1
+	last     id.Index
+	state    partitions.HardState
+}
+
+// Commit appends writes and makes them durable, like Append and Sync, but small writes share one
+// fdatasync of the commit journal with those of other logs. It calls done exactly once, before it
+// returns or later from one of the journal's jobs. done must not block. Until then the caller must
+// not write to the log or close it.
+func (l *Log) Commit(writes []partitions.Write, done func(error)) {
+	if submitted, err := l.commitOrSubmit(writes, done); !submitted {
+		done(err)
+	}
+}
+
+func (l *Log) commitOrSubmit(writes []partitions.Write, done func(error)) (submitted bool, err error) {
+	l.writing.Lock()
+	defer l.unlock()
+	length, small := l.recordLength(writes)
+	if err := l.append(writes); err != nil {
+		return false, err
+	}
+	switch {
+	case !small || l.renamed:
+	case length > 0 || l.hasNewVote():
+		if l.submit(writes, length, done) {
+			return true, nil
+		}
+	case l.needsJournal():
+		return false, nil // only the commit index changed: the next record or the flush stores it
+	}
+	if l.elects() {
+		l.awake.enter(l)
+	}
+	return false, l.sync()
+}
+
+// recordLength returns how many bytes the writes add to the log, and reports whether the journal
+// may take them: they are small, and only append to entries that are durable somewhere.
+func (l *Log) recordLength(writes []partitions.Write) (length int, ok bool) {
+	if l.journal == nil || !l.level.reached(JournalLevel) || l.writable() != nil ||
+		l.durable != l.last && !(l.needsJournal() && l.journaled.last == l.last) {
+		return 0, false
+	}
+	next := l.last + 1
+	for i := range writes {
+		w := &writes[i]
+		if w.Snapshot != nil || len(w.Entries) > 0 && w.Entries[0].Index != next {
+			return 0, false
+		}
+		for k := range w.Entries {
+			length += int(entryBytes(FrameOverhead + len(w.Entries[k].Payload)))
+		}
+		next += id.Index(len(w.Entries))
+	}
+	return length, length <= l.journal.recordBytes
+}
+
+// submit passes the writes that were just appended to the journal, and reports whether it took them.
+func (l *Log) submit(writes []partitions.Write, length int, done func(error)) bool {
+	s := l.segments[len(l.segments)-1]
+	r := JournalRecord{
+		Replica: l.owner, Sequence: l.slots.noted.Sequence, HardState: l.state,
+		Last: l.last, Segment: s.first, At: s.size - int64(length),
+	}
+	submitted := r.Sequence != 0 && l.journal.submit(journalCommit{log: l, done: done}, &r, length, func(b []byte) []byte {
+		for i := range writes {
+			for k := range writes[i].Entries {
+				b = AppendEntry(b, l.owner, writes[i].Entries[k], l.durable)
+			}
+		}
+		return b
+	})
+	if submitted {
+		l.journaled = journaled{sequence: r.Sequence, last: r.Last, state: r.HardState}
+	}
+	return submitted
+}
+
+// needsJournal reports whether some commit of this log is durable only in the journal. Every sync
+// of the log's own files ends that by writing a slot.
+func (l *Log) needsJournal() bool {
+	return l.journaled.sequence != 0 && l.journaled.sequence == l.slots.noted.Sequence
+}
+
+// mayBeReplayed reports whether a replay after a power loss could apply records of this log.
+func (l *Log) mayBeReplayed() bool {
+	return l.journaled.sequence != 0 && l.journaled.sequence >= l.slots.kept.Sequence
+}
+
+// hasNewVote reports whether term or vote are durable neither in a slot nor in the journal.
+func (l *Log) hasNewVote() bool {
+	if !l.needsJournal() {
+		return l.elects()
+	}
+	return l.journaled.state.Term != l.state.Term || l.journaled.state.Vote != l.state.Vote
+}
+
+// syncJournaled makes the log's own files hold what is durable only in the journal.
+func (l *Log) syncJournaled() error {
+	if !l.needsJournal() {
+		return nil
+	}
+	return l.withoutWaking(l.sync)
+}
+
+// syncThrough is syncJournaled for a checkpoint, which needs only the entries up to an index.
+func (l *Log) syncThrough(index id.Index) error {
+	if index <= l.durable {
+		return nil
+	}
+	return l.syncJournaled()
+}
+
+// fenceJournal durably makes all records of the log obsolete. It must precede any change to a
+// segment other than an append, or a replay could undo that change.
+func (l *Log) fenceJournal() error {
+	if !l.mayBeReplayed() {
+		return nil
+	}
+	return l.withoutWaking(func() error {
+		if err := l.sync(); err != nil || !l.mayBeReplayed() {
+			return err
+		}
+		if err := l.slots.keep(l.slot()); err != nil {
+			return l.poisoned("hard state write", err)
+		}
+		return nil
+	})
+}
+
+// withoutWaking calls write, which may open the hard state file. A log that rests keeps no file open.
+func (l *Log) withoutWaking(write func() error) error {
+	if !l.resting() {
+		return write()
+	}
+	return errors.Join(write(), l.slots.close())
+}
+
+// flushGeneration makes the log independent of the journal up to a generation.
+func (l *Log) flushGeneration(generation uint64) error {
+	l.writing.Lock()
+	defer l.unlock()
+	if l.writable() != nil {
+		return nil // closing it has ended its membership or will have its records replayed
+	}
+	if err := l.syncJournaled(); err != nil {
+		return err
+	}
+	// The durable index must survive, too: it tells damage from a torn write. A later record
+	// carries it, which saves a busy log the second fsync.
+	if l.journal.advance(l.owner, generation) {
+		return nil
+	}
+	if err := l.fenceJournal(); err != nil {
+		return err
+	}
+	l.journal.leave(l.owner)
+	return nil
+}
+
+// leaveJournal is called when the log is closed.
+func (l *Log) leaveJournal() {
+	switch {
+	case l.mayBeReplayed():
+		l.journal.abandon(l.owner)
+	case l.journaled.sequence != 0:
+		l.journal.leave(l.owner)
+	}
+}

@@ -1,0 +1,192 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"troupe/partitions/id"
+)
+
+// journalRecovery replays the journal that a crashed process left in a data directory.
+type journalRecovery struct {
+	sys   system
+	data  string
+	state JournalState
+	// directories has every replica that was not removed for good, except those of the catalog.
+	directories map[id.Replica]string
+	// together replays a batch of replicas with shared syncs, and reports whether it did. It may be nil.
+	together func([]*redo) bool
+	// clear durably stores in the identity file that there is no journal.
+	clear func() error
+
+	// damage is why all replicas were marked as lost, or nil.
+	damage error
+}
+
+// run replays the journal and removes it. If some replicas cannot be replayed, it returns them and
+// keeps the journal.
+func (v *journalRecovery) run() (failed []*redo, err error) {
+	if v.state.ID == 0 {
+		return nil, removeJournalFiles(v.sys, v.data)
+	}
+	c, err := readJournal(v.data, v.state)
+	if err != nil {
+		return nil, err
+	}
+	replicas := slices.Sorted(maps.Keys(v.directories))
+	var all []*redo
+	for _, r := range replicas {
+		if len(c.Records[r]) > 0 {
+			all = append(all, newRedo(r, v.directories[r], c))
+		}
+	}
+	v.replay(all)
+	if v.damage = c.Damage; v.damage == nil {
+		if failed = slices.DeleteFunc(all, func(r *redo) bool { return r.err == nil }); len(failed) > 0 {
+			return failed, nil
+		}
+		if err := v.clear(); err != nil {
+			return nil, err
+		}
+		return nil, removeJournalFiles(v.sys, v.data)
+	}
+	for _, r := range replicas {
+		if err := markLost(v.sys, v.directories[r]); err != nil {
+			return nil, fmt.Errorf("%w; cannot mark %s: %w", c.Damage, v.directories[r], err)
+		}
+	}
+	if err := v.clear(); err != nil {
+		return nil, err
+	}
+	return nil, v.moveAside()
+}
+
+// replay replays replicas in batches.
+func (v *journalRecovery) replay(all []*redo) {
+	for len(all) > 0 {
+		n := 0
+		for bytes := 0; n < len(all) && bytes < replayBatchBytes; n++ {
+			bytes += 3 * journalBlock // the pages of its hard state, and a partial one of its segment
+			for _, r := range all[n].records {
+				bytes += len(r.Bytes)
+			}
+		}
+		if v.together == nil || !v.together(all[:n]) {
+			for _, r := range all[:n] {
+				r.run(v.sys)
+			}
+		}
+		all = all[n:]
+	}
+}
+
+// moveAside keeps what is left of a damaged journal for the operator.
+func (v *journalRecovery) moveAside() error {
+	for _, name := range journalNames {
+		if !holds(v.data, name) {
+			continue
+		}
+		to, err := asidePath(v.sys, v.data, name)
+		if err != nil {
+			return err
+		}
+		if err := os.Rename(filepath.Join(v.data, name), to); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recoverJournal runs before any log is opened. Replicas that cannot be replayed stay members of a
+// draining journal: they do not open until a replay succeeds, and all others sync their own files.
+func (d *Directory) recoverJournal() error {
+	j := d.journal
+	v := &journalRecovery{
+		sys: j.sys, data: d.path, state: d.stored.Journal, together: d.replayTogether,
+		clear: func() error { return d.storeJournal(JournalState{}) },
+	}
+	if v.state.ID != 0 {
+		var err error
+		if v.directories, err = d.replicaDirectories(); err != nil {
+			return err
+		}
+	}
+	failed, err := v.run()
+	if len(failed) > 0 {
+		j.state, j.current = v.state, v.state.Generation+1
+	}
+	for _, r := range failed {
+		j.members[r.replica] = &journalMember{directory: r.directory, sequence: r.sequence, oldest: v.state.Generation}
+	}
+	d.journalDamage = v.damage
+	return err
+}
+
+// JournalDamage returns why the commit journal could not be replayed whole when the directory was
+// opened, or nil. All replicas that were here at that time have amnesia, except the catalog's.
+func (d *Directory) JournalDamage() error { return d.journalDamage }
+
+// replicaDirectories lists the registered replicas, and those that a damaged register has lost.
+func (d *Directory) replicaDirectories() (map[id.Replica]string, error) {
+	names, err := namesIn(d.replicas())
+	if err != nil {
+		return nil, err
+	}
+	all := map[id.Replica]string{}
+	for r, p := range d.Held() { // any order: into a map
+		if p.Topic != catalogTopic {
+			all[r] = d.replica(p, r)
+		}
+	}
+	for _, name := range names {
+		p, r, ok := parseReplicaName(name)
+		if ok && p.Topic != catalogTopic && !d.Registered(r) && d.register.refusal() != nil {
+			all[r] = d.replica(p, r)
+		}
+	}
+	return all, nil
+}
+
+// replayTogether implements journalRecovery.together with syncfs.
+func (d *Directory) replayTogether(batch []*redo) bool {
+	b := d.births
+	return b.file != nil && !b.failed && len(batch) >= b.sys.group.from &&
+		!slices.ContainsFunc(batch, func(r *redo) bool { return !b.sys.group.coversPath(r.directory) }) &&
+		runTogether(b.sys.system, batch, b.syncAll) == nil
+}
+
+// ReplayJournal does what a broker does when it starts: it writes the records of the commit journal
+// into the replicas' files, and removes the journal. If the journal is damaged, it marks every
+// replica as having amnesia and returns the damage. After an error the journal is still there.
+func (o *Offline) ReplayJournal() (damage, err error) {
+	if o.Data == "" || o.IdentityErr != nil || o.Identity.Journal.ID == 0 {
+		return nil, nil
+	}
+	if o.readOnly {
+		return nil, fmt.Errorf("cannot replay the commit journal of %s: it was opened read-only", o.Data)
+	}
+	v := &journalRecovery{sys: o.sys, data: o.Data, state: o.Identity.Journal, directories: map[id.Replica]string{}}
+	v.clear = func() error {
+		next := o.Identity
+		next.Journal = JournalState{}
+		if err := replaceFile(o.sys, filepath.Join(o.Data, identityName), next.AppendTo(nil)); err != nil {
+			return err
+		}
+		o.Identity = next
+		return nil
+	}
+	for _, s := range o.All {
+		if s.Partition.Topic != catalogTopic {
+			v.directories[s.Replica] = s.Path
+		}
+	}
+	failed, err := v.run()
+	for _, r := range failed {
+		err = errors.Join(err, fmt.Errorf("cannot replay the commit journal into %s: %w", r.directory, full(r.err)))
+	}
+	return v.damage, err
+}

@@ -1,0 +1,296 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// A replay writes the bytes of records to the positions in the segments where they were written
+// before, and then a slot that makes the records obsolete. It creates no file, and can be repeated
+// after a crash at any point. The log is opened and repaired afterwards, as if every commit had
+// synced the log's own files.
+
+// replayBatchBytes bounds what a replay writes before a syncfs, well below crowdedBytes.
+const replayBatchBytes = 16 << 20
+
+// readJournal reads the journal of a data directory.
+func readJournal(data string, state JournalState) (*JournalContents, error) {
+	var files [2][]byte
+	for i, name := range journalNames {
+		b, err := os.ReadFile(filepath.Join(data, name))
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return nil, fmt.Errorf("cannot read the commit journal: %w", err)
+		}
+		files[i] = b
+	}
+	return ParseJournal(state, files), nil
+}
+
+// redo is the replay of one replica's records.
+type redo struct {
+	replica   id.Replica
+	directory string
+	records   []JournalRecord // of one sequence
+	sequence  uint64          // no record of the replica has a higher one
+	err       error
+
+	slots *slots // set by writeEntries; nil if the hard state is damaged
+	next  Slot
+}
+
+func newRedo(r id.Replica, directory string, c *JournalContents) *redo {
+	todo := &redo{replica: r, directory: directory, records: c.Records[r]}
+	if len(todo.records) > 0 {
+		todo.sequence = todo.records[0].Sequence
+	}
+	return todo
+}
+
+// run replays the records. Between its steps sys must make each file durable.
+func (r *redo) run(sys system) {
+	r.err = r.writeEntries(sys)
+	if r.err == nil {
+		r.err = r.writeSlot()
+	}
+	if r.err == nil {
+		r.err = r.repeatSlot()
+	}
+}
+
+// writeEntries writes the bytes of the records, unless they are obsolete. It also rewrites the
+// newest slot to the scratch position, so that the next step cannot tear its only durable copy.
+func (r *redo) writeEntries(sys system) error {
+	if _, err := os.Stat(r.directory); err != nil {
+		return err
+	}
+	buffer := slotsBuffers.Get().(*slotsBuffer)
+	defer slotsBuffers.Put(buffer)
+	b, err := buffer.read(r.directory)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	stands, err := ParseSlots(b)
+	if errors.Is(err, partitions.ErrNewer) {
+		return err
+	}
+	if err != nil || stands.Replica != r.replica {
+		// The log opens as damaged. The records may be obsolete, so they only add to the segment.
+		return r.writeSegment(sys, true)
+	}
+	r.next = stands
+	if n := len(r.records); n > 0 && r.records[0].Sequence >= stands.Sequence {
+		if err := r.writeSegment(sys, false); err != nil {
+			return err
+		}
+		r.next.HardState, r.next.Durable = r.records[n-1].HardState, r.records[n-1].Last
+	}
+	r.next.Sequence = max(stands.Sequence, r.sequence) + 1
+	r.slots = slotsOf(sys, r.directory, stands, NewestPlace(b))
+	return r.put(stands, scratchPlace, true)
+}
+
+func (r *redo) writeSlot() error {
+	if r.slots == nil {
+		return nil
+	}
+	return r.put(r.next, 1-r.slots.place, true)
+}
+
+func (r *redo) repeatSlot() error {
+	if r.slots == nil {
+		return nil
+	}
+	return r.put(r.next, scratchPlace, false)
+}
+
+func (r *redo) put(s Slot, place int, sync bool) error {
+	err := r.slots.write(s, place)
+	if err == nil && sync {
+		err = r.slots.sys.syncBytes(r.slots.file)
+	}
+	return errors.Join(err, r.slots.close())
+}
+
+// writeSegment writes the bytes of the records, which all belong to one segment: a new segment
+// starts with a sync of the log's own files. A segment that is gone was deleted by retention, or
+// is reported by the opening.
+func (r *redo) writeSegment(sys system, onlyExtend bool) error {
+	if !slices.ContainsFunc(r.records, func(r JournalRecord) bool { return len(r.Bytes) > 0 || r.At > 0 }) {
+		return nil
+	}
+	f, err := os.OpenFile(filepath.Join(r.directory, segmentName(r.records[0].Segment)), os.O_WRONLY, 0)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var from int64
+	if onlyExtend {
+		info, err := f.Stat()
+		if err != nil {
+			return err
+		}
+		from = info.Size()
+	}
+	var run []byte
+	for rest := r.records; len(rest) > 0; {
+		at := rest[0].At
+		for run = run[:0]; len(rest) > 0 && rest[0].At == at+int64(len(run)); rest = rest[1:] {
+			run = append(run, rest[0].Bytes...)
+		}
+		if skip := max(from-at, 0); skip < int64(len(run)) {
+			if err := sys.writeAt(f, run[skip:], at+skip); err != nil {
+				return err
+			}
+		}
+	}
+	return sys.syncFile(f)
+}
+
+// unsynced is a system whose caller makes the files durable by a syncfs.
+type unsynced struct{ system }
+
+func (unsynced) syncFile(*os.File) error  { return nil }
+func (unsynced) syncBytes(*os.File) error { return nil }
+
+// runTogether replays many replicas with two calls of syncAll instead of three fsyncs for each.
+// After an error, each must be replayed on its own.
+func runTogether(sys system, batch []*redo, syncAll func() error) error {
+	steps := []func(*redo) error{
+		func(r *redo) error { return r.writeEntries(unsynced{sys}) }, (*redo).writeSlot, (*redo).repeatSlot,
+	}
+	for i, step := range steps {
+		if i > 0 {
+			if err := syncAll(); err != nil {
+				return err
+			}
+		}
+		for _, r := range batch {
+			if r.err == nil {
+				r.err = step(r)
+			}
+		}
+	}
+	return nil
+}
+
+// markLost durably marks a replica's directory, so that its log opens with amnesia.
+func markLost(sys system, directory string) error {
+	err := writeNewFile(sys, filepath.Join(directory, journalLostName), nil)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil // it has amnesia already
+	}
+	if err != nil {
+		return err
+	}
+	return sys.syncDirectory(directory)
+}
+
+// journalLoss returns the damage of a replica whose directory has the given names, or nil.
+func journalLoss(names []string) *partitions.Damage {
+	if !slices.Contains(names, journalLostName) {
+		return nil
+	}
+	return &partitions.Damage{
+		Kind: partitions.DamageAmnesia, File: journalLostName,
+		Reason: "the broker's commit journal was missing or corrupt after a crash, so the replica's last writes may be lost",
+	}
+}
+
+// replayAbandoned replays the records of all members whose logs are closed, and returns the errors
+// of those that stay members. admin is held.
+func (j *journal) replayAbandoned() map[id.Replica]error {
+	j.mu.Lock()
+	abandoned := map[id.Replica]journalMember{}
+	for r, m := range j.members { // any order: into a map
+		if m.log == nil {
+			abandoned[r] = *m
+		}
+	}
+	j.mu.Unlock()
+	if len(abandoned) == 0 {
+		return nil
+	}
+	c, unreadable := j.read()
+	failed := map[id.Replica]error{}
+	for _, r := range slices.Sorted(maps.Keys(abandoned)) {
+		m, err := abandoned[r], unreadable
+		if err == nil {
+			todo := newRedo(r, m.directory, c)
+			todo.sequence = m.sequence
+			todo.run(j.sys)
+			if err = todo.err; c.Damage != nil {
+				err = markLost(j.sys, m.directory)
+			}
+		}
+		if err != nil {
+			failed[r] = fmt.Errorf("cannot replay the commit journal into %s: %w", m.directory, full(err))
+		} else {
+			j.leave(r)
+		}
+	}
+	return failed
+}
+
+// read reads the journal while it is in use. A damaged one stops accepting commits. admin is held.
+func (j *journal) read() (*JournalContents, error) {
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	c, err := readJournal(j.dir.path, j.state)
+	if err != nil {
+		return nil, err
+	}
+	if w := j.writer; w != nil && c.Damage == nil {
+		generation, groups := w.next.generation, w.next.number
+		if groups == 0 && generation > j.state.Generation {
+			generation, groups = generation-1, w.next.prior
+		}
+		if c.generation < generation || c.generation == generation && c.groups < groups {
+			c.Damage = fmt.Errorf("commit journal: the last commits are corrupt: %w", partitions.ErrDamaged)
+		}
+	}
+	if c.Damage != nil {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.accepting = false
+		j.failed(c.Damage)
+		j.startMaintenance()
+	}
+	return c, nil
+}
+
+// isAbandoned reports whether a replica has records that must be replayed.
+func (j *journal) isAbandoned(r id.Replica) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	m := j.members[r]
+	return m != nil && m.log == nil
+}
+
+// beforeOpen replays a replica's records, if its log was closed without syncing them.
+func (j *journal) beforeOpen(r id.Replica) error {
+	if !j.isAbandoned(r) {
+		return nil
+	}
+	j.admin.Lock()
+	defer j.admin.Unlock()
+	return j.replayAbandoned()[r]
+}
+
+// forget drops the records of a replica that was removed for good.
+func (j *journal) forget(r id.Replica) {
+	if j.isAbandoned(r) {
+		j.admin.Lock() // a replay may be writing to its directory
+		defer j.admin.Unlock()
+		j.leave(r)
+	}
+}

@@ -1,0 +1,375 @@
+package wal
+
+import (
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+func (r *journalRig) wantSyncs(want map[string]int) {
+	r.t.Helper()
+	if diff := cmp.Diff(want, r.cache.syncs); diff != "" {
+		r.t.Fatalf("syncs (-want +got):\n%s", diff)
+	}
+	clear(r.cache.syncs)
+}
+
+func TestJournalSyncsOnceForAllLogs(t *testing.T) {
+	r := newJournalRig(t, 20, Options{})
+	r.commit(0, 100) // grows the file
+	clear(r.cache.syncs)
+	var acknowledged []*bool
+	for i := range r.logs {
+		r.stories[i].term++
+		acknowledged = append(acknowledged, r.submit(i, 100))
+	}
+	if slices.ContainsFunc(acknowledged, func(b *bool) bool { return *b }) {
+		t.Fatal("a commit was acknowledged before the journal was written")
+	}
+	r.runJobs()
+	if slices.ContainsFunc(acknowledged, func(b *bool) bool { return !*b }) {
+		t.Fatal("a commit was not acknowledged")
+	}
+	r.wantSyncs(map[string]int{"journal-1": 1})
+	after := r.powerLoss()
+	after.verify()
+	for i, l := range after.logs {
+		if got := l.Recovered(); got.HardState != r.stories[i].state(bornAt) || got.Durable != got.Last {
+			t.Errorf("log %d recovered %+v", i, got)
+		}
+	}
+	if after.storedJournal() != (JournalState{}) || holds(after.path, journalNames[:]...) {
+		t.Error("the journal is still there after its replay")
+	}
+}
+
+func TestJournalIsBypassed(t *testing.T) {
+	for name, prepare := range map[string]func(*journalRig) (size int){
+		"by a large commit": func(*journalRig) int { return 2000 },
+		"below its level": func(r *journalRig) int {
+			r.directory.level.value.Store(uint32(JournalLevel - 1))
+			return 100
+		},
+		"after a write without a sync": func(r *journalRig) int {
+			must(t, r.logs[0].Append([]partitions.Write{{Entries: r.stories[0].batches(1, 100)}}))
+			return 100
+		},
+		"on a full disk": func(r *journalRig) int {
+			r.directory.journal.free.Store(minJournalBytes)
+			r.age()
+			if holds(r.path, journalNames[:]...) {
+				t.Error("the journal keeps its space on a full disk")
+			}
+			return 100
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newJournalRig(t, 1, Options{JournalRecordBytes: 1000})
+			r.commit(0, 100)
+			size := prepare(r)
+			clear(r.cache.syncs)
+			r.commit(0, size)
+			r.wantSyncs(map[string]int{"segment": 1})
+			r.powerLoss().verify()
+		})
+	}
+}
+
+func TestJournalReusesItsSpace(t *testing.T) {
+	r := newJournalRig(t, 2, Options{})
+	for i := range 40 {
+		r.commit(i%2, 100+i*100)
+	}
+	if stats := r.directory.JournalStats(); stats.Releases < 4 || stats.Commits != 40 {
+		t.Errorf("stats: %+v", stats)
+	}
+	for _, name := range journalNames {
+		if size := len(r.cache.read(filepath.Join(r.path, name))); size > minJournalBytes/2 {
+			t.Errorf("%s has %d bytes", name, size)
+		}
+	}
+	r.powerLoss().verify()
+}
+
+func TestFullJournalFallsBackToOwnSync(t *testing.T) {
+	r := newJournalRig(t, 1, Options{})
+	r.directory.journal.flusher.busy = true // the flush makes no progress
+	for range 20 {
+		r.commit(0, 100)
+	}
+	if stats := r.directory.JournalStats(); stats.Commits != 12 || stats.Overflows != 8 {
+		t.Errorf("stats: %+v", stats)
+	}
+	r.powerLoss().verify()
+}
+
+func TestOrderlyStopLeavesNoJournal(t *testing.T) {
+	r := newJournalRig(t, 2, Options{})
+	r.commit(0, 100)
+	r.commit(1, 100)
+	identity := r.cache.read(filepath.Join(r.path, identityName))
+	if identity[8] != identityVersionJournal {
+		t.Errorf("identity has version %d, which older programs accept", identity[8])
+	}
+	must(t, r.logs[0].Close())
+	must(t, r.logs[1].Discard())
+	must(t, r.directory.Close())
+	if identity = r.cache.read(filepath.Join(r.path, identityName)); identity[8] != identityVersion ||
+		holds(r.path, journalNames[:]...) {
+		t.Errorf("identity has version %d, or the files remain", identity[8])
+	}
+	r.powerLoss().verify()
+}
+
+func TestReplayDoesNotUndoATruncation(t *testing.T) {
+	r := newJournalRig(t, 1, Options{JournalRecordBytes: 1000})
+	s := r.stories[0]
+	kept := *s
+	r.commit(0, 100)
+	r.commit(0, 100)
+	*s = kept
+	s.term++
+	r.commit(0, 2000)
+	r.powerLoss().verify()
+}
+
+func TestFlushKeepsTheDurableIndex(t *testing.T) {
+	r := newJournalRig(t, 1, Options{})
+	r.commit(0, 100)
+	r.age()
+	if n := len(r.contents().Records); n != 0 {
+		t.Fatalf("%d replicas still have records", n)
+	}
+	after := r.powerLoss()
+	after.verify()
+	if got := after.logs[0].Recovered(); got.Durable != got.Last {
+		t.Errorf("entry %d is known to be durable, want %d", got.Durable, got.Last)
+	}
+}
+
+func TestFailedJournalWriteFailsNoCommit(t *testing.T) {
+	r := newJournalRig(t, 2, Options{})
+	r.commit(1, 100)
+	r.failing("journal-", StepSync)
+	r.commit(0, 100)
+	if len(r.errors) != 1 || r.storedJournal().ID != 0 {
+		t.Errorf("errors %v, journal %+v", r.errors, r.storedJournal())
+	}
+	r.powerLoss().verify()
+	r.cache.before = nil
+	r.age()
+	if r.commit(0, 100); !r.directory.JournalStats().Active {
+		t.Error("the journal was not created again")
+	}
+}
+
+func TestFailedFlushLosesNothing(t *testing.T) {
+	r := newJournalRig(t, 2, Options{})
+	r.commit(0, 100)
+	r.commit(1, 100)
+	r.failing("-r10/", StepSyncTail, StepSync, StepCloseTail)
+	r.age()
+	wantErr(t, r.logs[0].Sync(), partitions.ErrPoisoned)
+	must(t, r.logs[0].Close())
+	r.age()
+	if _, err := r.directory.Open(rigReplica(0)); err == nil || r.directory.JournalStats().Releases != 0 {
+		t.Fatalf("the log opened, or its records were released: %v", err)
+	}
+	r.powerLoss().verify()
+
+	r.cache.before = nil
+	r.age()
+	if r.directory.JournalStats().Releases != 1 {
+		t.Error("the closed log still pins the journal")
+	}
+	r.powerLoss().verify()
+	r.stories[0].check(t, r.open(0))
+}
+
+func TestReplicaThatCannotBeReplayedHoldsUpNoOther(t *testing.T) {
+	for _, removed := range []bool{false, true} {
+		r := newJournalRig(t, 2, Options{})
+		r.commit(0, 100)
+		r.commit(1, 100)
+		r = r.powerLoss()
+		r.failing("-r11/", StepWrite)
+		r.start()
+		r.logs = []*Log{r.open(0)}
+		r.commit(0, 100)
+		if _, err := r.directory.Open(rigReplica(1)); err == nil {
+			t.Fatal("a log opened without its records")
+		}
+		r.age()
+		r.powerLoss().verify()
+		if removed {
+			must(t, r.directory.Remove(rigReplica(1)))
+		} else {
+			r.cache.before = nil
+			r.stories[1].check(t, r.open(1))
+		}
+		if r.age(); r.storedJournal().ID != 0 {
+			t.Errorf("removed=%v: the old journal is still needed", removed)
+		}
+	}
+}
+
+func TestReplayOfManyReplicasSharesSyncs(t *testing.T) {
+	r := newJournalRig(t, 8, Options{SyncAllFrom: 4})
+	for i := range r.logs {
+		r.submit(i, 100)
+	}
+	r.runJobs()
+	r = r.powerLoss()
+	r.start()
+	if syncs := r.cache.syncs; syncs["segment"]+syncs[hardStateName] != 0 || syncs["syncfs"] != 3 {
+		t.Errorf("syncs: %v", syncs)
+	}
+	r.powerLoss().verify()
+}
+
+func TestJournalDamage(t *testing.T) {
+	type files = map[string][]byte
+	flip := func(groups ...int) func(files, []JournalExtent) {
+		return func(f files, all []JournalExtent) {
+			for _, i := range groups {
+				f[all[i].File][all[i].End-1] ^= 1
+			}
+		}
+	}
+	// Log 0 writes the groups 0 to 5, which fill the first file, and log 1 the groups 6 to 8.
+	for name, c := range map[string]struct {
+		spoil   func(files, []JournalExtent)
+		damaged []int
+	}{
+		"a torn last group":              {flip(8), nil},
+		"one group":                      {flip(2), []int{0}},
+		"the last group of a generation": {flip(5), []int{0}},
+		"the first of a generation":      {flip(6), []int{1}},
+		"two groups":                     {flip(2, 3), []int{0, 1, 2}},
+		"two groups in two files":        {flip(5, 6), []int{0, 1, 2}},
+		"a file header alone":            {func(f files, _ []JournalExtent) { f["journal-0"][20] ^= 1 }, nil},
+		"a missing file":                 {func(f files, _ []JournalExtent) { delete(f, "journal-0") }, []int{0, 1, 2}},
+		"a zeroed file":                  {func(f files, _ []JournalExtent) { clear(f["journal-0"]) }, []int{0, 1, 2}},
+		"a truncated file": {
+			func(f files, all []JournalExtent) { f["journal-0"] = f["journal-0"][:all[8].At] }, []int{0, 1, 2},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newJournalRig(t, 3, Options{})
+			catalog := id.Partition{Topic: catalogTopic}
+			must(t, r.directory.Create(catalog, 1, born(), partitions.HardState{Term: 1, Commit: 1}))
+			r.directory.journal.flusher.busy = true
+			for i := range 9 {
+				r.commit(i/6, 100)
+			}
+			left := r.cache.powerLoss(rand.New(rand.NewPCG(0, 0)), 0)
+			c.spoil(left, r.contents().Groups)
+			r = layOutRig(t, r.options, left)
+			r.start()
+			if lost := r.directory.JournalDamage() != nil; lost != (len(c.damaged) == 3) {
+				t.Errorf("journal damage: %v", r.directory.JournalDamage())
+			}
+			r = r.powerLoss() // the verdict must last
+			r.start()
+			var damaged []int
+			for i := range 3 {
+				if r.open(i).Recovered().Damage != nil {
+					damaged = append(damaged, i)
+				}
+			}
+			if !slices.Equal(damaged, c.damaged) {
+				t.Errorf("damaged logs: %v, want %v", damaged, c.damaged)
+			}
+			if l, err := r.directory.Open(catalog, 1); err != nil || l.Recovered().Damage != nil {
+				t.Errorf("the catalog is affected: %v", err)
+			}
+		})
+	}
+}
+
+// TestJournalWithGoroutines runs commits, flushes and displacements at the same time, with direct
+// I/O if the file system has it.
+func TestJournalWithGoroutines(t *testing.T) {
+	const logs = 6
+	b := newBench(t, Options{JournalBytes: 128 << 10, SegmentBytes: 8 << 10, AwakeLogs: atMost(4)})
+	var jobs, writers sync.WaitGroup
+	b.directory.SetFeatureLevel(JournalLevel)
+	b.directory.UseJournal(jobs.Go, func(err error) { t.Error(err) })
+	stories := make([]*story, logs)
+	for i := range stories {
+		p, replica := rigReplica(i)
+		must(t, b.directory.Create(p, replica, born(), partitions.HardState{Term: 1, Commit: 1}))
+		opened, err := b.directory.Open(p, replica)
+		must(t, err)
+		s, done := newStory(), make(chan error, 1)
+		stories[i] = s
+		writers.Go(func() {
+			for n := 0; n < 100 || b.directory.JournalStats().Releases == 0; n++ {
+				w := partitions.Write{Entries: s.batches(1, 200), HardState: s.state(bornAt), Changed: true}
+				opened.(*Log).Commit([]partitions.Write{w}, func(err error) { done <- err })
+				if err := <-done; err != nil || t.Failed() {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	writers.Wait()
+	jobs.Wait()
+	b.restart()
+	for i, s := range stories {
+		l, err := b.directory.Open(rigReplica(i))
+		must(t, err)
+		s.check(t, l.(*Log))
+	}
+}
+
+func goldenJournal(t testing.TB) (state JournalState, files [2][]byte) {
+	path := t.TempDir()
+	w, err := createJournal(disk{}, path, 0x0102030405060708, minJournalBytes/2)
+	must(t, err)
+	defer w.close()
+	record := JournalRecord{Replica: 7, Sequence: 8, HardState: goldenSlot.HardState, Last: 9, Segment: 2, At: 0x1234}
+	for range 2 {
+		b := record.appendHeader(growAligned(nil, journalBlock)[:groupHeaderBytes], 5)
+		must(t, w.write(&journalGroup{bytes: append(b, "bytes"...), commits: []journalCommit{{at: groupHeaderBytes}}}))
+	}
+	for i, name := range journalNames {
+		files[i], err = os.ReadFile(filepath.Join(path, name))
+		must(t, err)
+	}
+	return JournalState{ID: 0x0102030405060708, Generation: 1}, files
+}
+
+func TestJournalGolden(t *testing.T) {
+	state, files := goldenJournal(t)
+	second := ParseJournal(state, files).Groups[1]
+	golden(t, "journal", slices.Concat(files[1][:groupHeaderBytes], files[1][second.At:second.End]))
+	identity := goldenIdentity
+	identity.Journal = state
+	golden(t, "identity-journal", identity.AppendTo(nil))
+}
+
+// FuzzJournalGroup replaces the body of a group and gives it a valid checksum.
+func FuzzJournalGroup(f *testing.F) {
+	state, files := goldenJournal(f)
+	f.Add(files[1][2*journalBlock+groupHeaderBytes:][:2*recordHeaderBytes+5], uint32(1), uint32(1))
+	f.Fuzz(func(t *testing.T, body []byte, number, count uint32) {
+		file := slices.Clone(files[1])
+		group := file[2*journalBlock:]
+		group = group[:groupHeaderBytes+copy(group[groupHeaderBytes:], body)]
+		groupHeader{id: state.ID, generation: 1, block: 2, number: number, count: count}.seal(group)
+		c := ParseJournal(state, [2][]byte{files[0], file})
+		if len(c.Groups) == 0 || c.Groups[0].At != journalBlock {
+			t.Errorf("the first group was lost: %+v", c.Groups)
+		}
+	})
+}

@@ -1,0 +1,160 @@
+package wal
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// A journal file is filled with zeros before groups are written there, so that their fdatasync has
+// no metadata to write. It grows by its size, within these bounds, whenever a group needs the space.
+const (
+	minJournalGrowth = 128 << 10
+	maxJournalGrowth = 1 << 20
+)
+
+// zeroBytes is never written to, so it occupies no memory.
+var zeroBytes [maxJournalGrowth + journalBlock]byte
+
+// aligned returns the part of b that starts at a block boundary in memory, as direct I/O requires.
+func aligned(b []byte) []byte {
+	return b[-uintptr(unsafe.Pointer(unsafe.SliceData(b)))&(journalBlock-1):]
+}
+
+// growAligned returns b, or an aligned copy of it, with capacity for n more bytes.
+func growAligned(b []byte, n int) []byte {
+	if len(b)+n <= cap(b) {
+		return b
+	}
+	return append(aligned(make([]byte, 2*(len(b)+n)+journalBlock))[:0], b...)
+}
+
+// journalWriter writes groups to the two files of a journal. After an error it must not be used.
+type journalWriter struct {
+	sys       system
+	fileBytes int64 // the max size of a file
+	files     [2]*os.File
+	sizes     [2]int64    // durable; at least one block more than any group reaches
+	next      groupHeader // of the next group
+	repeated  []byte      // the record headers of the previous group
+}
+
+// createJournal durably creates the files of an empty journal at generation 1.
+func createJournal(sys system, data string, journal uint64, fileBytes int64) (*journalWriter, error) {
+	w := &journalWriter{sys: sys, fileBytes: fileBytes, next: groupHeader{id: journal, generation: 1, block: 1}}
+	for i, name := range journalNames {
+		b := growAligned(nil, 2*journalBlock)[:2*journalBlock]
+		groupHeader{id: journal, number: uint32(i)}.seal(b[:groupHeaderBytes])
+		f, err := createJournalFile(sys, filepath.Join(data, name), b)
+		if err != nil {
+			w.close()
+			return nil, err
+		}
+		w.files[i], w.sizes[i] = f, int64(len(b))
+	}
+	if err := sys.syncDirectory(data); err != nil {
+		w.close()
+		return nil, err
+	}
+	return w, nil
+}
+
+// createJournalFile bypasses the page cache if the file system allows it. That halves the CPU time
+// of a commit. The file is read only for a replay.
+func createJournalFile(sys system, path string, b []byte) (*os.File, error) {
+	create := func(flags int) (*os.File, error) {
+		f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY|flags, logMode)
+		if err != nil {
+			return nil, err
+		}
+		if err = keepOwner(path); err == nil {
+			err = sys.writeAt(f, b, 0)
+		}
+		if err == nil {
+			err = sys.syncFile(f)
+		}
+		if err != nil {
+			return nil, errors.Join(err, f.Close())
+		}
+		return f, nil
+	}
+	if sys == (disk{}) {
+		if f, err := create(directIO); !errors.Is(err, unix.EINVAL) {
+			return f, err
+		}
+	}
+	return create(0)
+}
+
+// end returns where a group with n bytes of header and records would end.
+func (w *journalWriter) end(n int) int64 {
+	return int64(w.next.block)*journalBlock + wholeBlocks(int64(n+len(w.repeated)))
+}
+
+// fits reports whether the current generation has space for a group.
+func (w *journalWriter) fits(g *journalGroup) bool {
+	return w.end(len(g.bytes))+journalBlock <= w.fileBytes
+}
+
+// rotate starts the next generation. The one before the current one must have been released.
+func (w *journalWriter) rotate() {
+	w.next = groupHeader{id: w.next.id, generation: w.next.generation + 1, block: 1, prior: w.next.number}
+}
+
+// write makes a group durable. The group must fit.
+func (w *journalWriter) write(g *journalGroup) error {
+	file, at, end := w.next.generation%2, int64(w.next.block)*journalBlock, w.end(len(g.bytes))
+	if err := w.grow(file, end+journalBlock); err != nil {
+		return err
+	}
+	g.bytes = append(growAligned(g.bytes, len(w.repeated)+journalBlock), w.repeated...)
+	w.next.count = uint32(len(w.repeated) / recordHeaderBytes)
+	w.next.seal(g.bytes)
+	padded := g.bytes[:end-at]
+	clear(padded[len(g.bytes):])
+	if err := w.sys.writeAt(w.files[file], padded, at); err != nil {
+		return err
+	}
+	if err := w.sys.syncBytes(w.files[file]); err != nil {
+		return err
+	}
+	w.next.block, w.next.number = uint32(end/journalBlock), w.next.number+1
+	w.repeated = w.repeated[:0]
+	for i := range g.commits {
+		w.repeated = append(w.repeated, g.bytes[g.commits[i].at:][:recordHeaderBytes]...)
+	}
+	return nil
+}
+
+// grow durably extends a file to at least the given size.
+func (w *journalWriter) grow(file uint64, least int64) error {
+	size := w.sizes[file]
+	if size >= least {
+		return nil
+	}
+	target := min(least+min(max(size, minJournalGrowth), maxJournalGrowth), w.fileBytes)
+	for size < target {
+		n := min(target-size, maxJournalGrowth)
+		if err := w.sys.writeAt(w.files[file], aligned(zeroBytes[:])[:n], size); err != nil {
+			return err
+		}
+		size += n
+	}
+	if err := w.sys.syncBytes(w.files[file]); err != nil {
+		return err
+	}
+	w.sizes[file] = size
+	return nil
+}
+
+// close closes the files. Every group that counts was synced, so an error would mean nothing.
+func (w *journalWriter) close() {
+	for _, f := range w.files {
+		if f != nil {
+			_ = f.Close()
+		}
+	}
+}
