@@ -14,7 +14,7 @@ DESTDIR  ?=
 BUILT    ?= bin/troupe
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall packages check-packages run demo test check rest race lint released sim planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-backup bench-compact bench-transactions bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
+.PHONY: help build install uninstall packages check-packages run demo test check rest race lint released sim planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-lookup bench-backup bench-compact bench-transactions bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' Makefile
@@ -127,6 +127,9 @@ bench-catch-up: build ## measure produce latency while a follower catches up
 
 bench-open: build ## measure startup time with 10 GB in 100 partitions, after a stop and after kill -9; data goes in IN=dir
 	bin/troupe bench open $(if $(IN),--in $(IN))
+
+bench-lookup: build ## measure a lookup by time in a 20 GB partition after a restart; data goes in IN=dir
+	bin/troupe bench lookup $(if $(IN),--in $(IN))
 
 bench-backup: build ## compare the throughput of a 10 GB backup with consuming the same data; data goes in IN=dir
 	bin/troupe bench backup $(if $(IN),--in $(IN))

@@ -1,6 +1,6 @@
 // Package actors acts: it runs each decision of package partitions as a supervised actor, and moves the messages.
 //
-//	node ─┬─ ticker                one clock for all partitions; tells other brokers which ones this broker leads
+//	node ─┬─ ticker                one clock for all partitions; tells other brokers which ones this broker leads; paces indexing
 //	      ├─ disk-monitor          watches the free space
 //	      ├─ scrubber              has old segments verified
 //	      ├─ catalog               follows __catalog-0: starts and removes partitions, writes the routing table

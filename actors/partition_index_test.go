@@ -26,7 +26,8 @@ type segmentedWorld struct {
 }
 
 func newSegmentedWorld(t *testing.T, level id.Level) *segmentedWorld {
-	w := &segmentedWorld{testWorld: &testWorld{t: t, now: 1_000_000}, path: t.TempDir(), level: level}
+	w := &segmentedWorld{path: t.TempDir(), level: level}
+	w.testWorld = &testWorld{t: t, disk: newMemoryDisk(), now: 1_000_000}
 	w.start()
 	t.Cleanup(w.end)
 	w.p = id.Partition{Topic: w.create("orders", 1).ID}
@@ -96,7 +97,7 @@ func (w *segmentedWorld) lookUp(at id.Timestamp) *answers[partitions.OffsetAnswe
 	return a
 }
 
-// These many bytes in each of 30 segments take three steps to scan.
+// threeStepBytes is the segment size at which a lookup scans 30 segments in three steps.
 const threeStepBytes = 700 << 10
 
 func TestLookupsInAnUnindexedLogTakeTurnsAndTimeOut(t *testing.T) {

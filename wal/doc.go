@@ -76,6 +76,11 @@
 //     store changes no name, because the next opening produces the same names and may list them.
 //   - Files of aborted ranges are durable before the checkpoint that lists them (aborted.go). They are derived from the entries, so
 //     a missing or corrupt one costs only a replay from the base.
+//   - The index file is derived from the entries too, and appends to it are never fsynced (index_file.go). A record is written
+//     only for a closed segment whose entries are durable and committed. It is used only if its checksum, first and last
+//     entry, size and term match the log. So no crash, truncation, snapshot or fill has to update the file, and a missing or
+//     corrupt record costs one scan of its segment. An offline repair builds a directory without the file. A failed write
+//     to it is retried later, and does not poison the log.
 //   - A disk that is full to the last byte is freed by what takes room itself, in the same order as ever: the log start first, then
 //     the base, then the removals. The room comes from a file that holds nothing (spare.go). It is never read, so nothing above
 //     depends on it; where it is used up, or taken by others, the steps fail as without it, and are tried again.
@@ -161,6 +166,9 @@
 // deleted, and install.go replaces it all by a snapshot. fill.go puts back what was damaged, as segment_repair.go decides. release_memory.go lets
 // go of memory and files, and awake.go bounds what all logs hold of both. reader.go reads, scrub.go verifies what nobody reads, spare.go has room for
 // a full disk, owner.go leaves files to their owner. compacted*.go store and read compacted segments.
+//
+// segment_table.go finds a segment by entry, size or time in logarithmic time, index_file.go stores the bounds of closed segments,
+// and find_time.go uses both. index.go locates an entry within a segment, and index_cache.go limits the memory for that.
 //
 // journal_format.go draws the bytes of the commit journal. journal_log.go decides what goes into it, journal.go forms the groups,
 // journal_flush.go frees its space, and journal_replay.go and journal_recovery.go replay it.

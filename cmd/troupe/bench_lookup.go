@@ -17,9 +17,10 @@ func benchLookupCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "lookup",
 		Short: "Measure a lookup by time after a restart",
-		Long: `Start a temporary broker on this machine and fill a topic. Each round kills the broker (SIGKILL), restarts it,
-and looks up the offset for a time near the end of partition 0. The benchmark reports the duration of the start
-and of the lookup, and how many bytes the broker read for each. It fails if the offset is wrong.
+		Long: `Start a temporary broker on this machine and fill a topic. Each round restarts the broker and looks up the
+offset for a time near the end of partition 0. Rounds alternate between a graceful stop (SIGTERM) and a SIGKILL
+during writes. The benchmark reports the duration of the start and of the lookup, and how many bytes the broker
+read for each. It fails if the offset is wrong.
 
 The byte counts include reads from the page cache, and are available only on Linux.`,
 		Example: `  troupe bench lookup --in /var/lib
@@ -33,7 +34,7 @@ The byte counts include reads from the page cache, and are available only on Lin
 		},
 	}
 	flags.add(command, "20GB", 1)
-	command.Flags().IntVar(&rounds, "rounds", 3, "number of rounds; each round has one restart and one lookup")
+	command.Flags().IntVar(&rounds, "rounds", 4, "number of rounds; each round has one restart and one lookup")
 	return command
 }
 
@@ -53,7 +54,7 @@ func (s *session) benchLookup(ctx context.Context, flags fillFlags, rounds int) 
 	}
 	lookups := make([]experiment.Lookup, rounds)
 	for i := range lookups {
-		if lookups[i], err = own.RestartAndLookUp(ctx, mark); err != nil {
+		if lookups[i], err = own.RestartAndLookUp(ctx, mark, i%2 == 1); err != nil {
 			return err
 		}
 	}
@@ -65,8 +66,12 @@ func (s *session) benchLookup(ctx context.Context, flags fillFlags, rounds int) 
 	fmt.Fprintf(s.Out, "lookup by time after a restart, with %s (%d bytes each) in %s\n",
 		terminal.Plural(own.Written, "record"), experiment.RecordBytes, terminal.Plural(int64(own.Partitions), "partition"))
 	for i, l := range lookups {
-		fmt.Fprintf(s.Out, "%2d: the start took %.2f s and read %s; the lookup took %.1f ms and read %s\n",
-			i+1, l.StartSeconds, bytesReadText(l.StartBytes), 1000*l.Seconds, bytesReadText(l.Bytes))
+		after := "graceful stop"
+		if l.Killed {
+			after = "kill"
+		}
+		fmt.Fprintf(s.Out, "%2d: after a %s, the start took %.2f s and read %s; the lookup took %.1f ms and read %s\n",
+			i+1, after, l.StartSeconds, bytesReadText(l.StartBytes), 1000*l.Seconds, bytesReadText(l.Bytes))
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 // Lookup is the cost of the first lookup by time after a restart. The byte counts include reads from the
 // page cache, and are -1 where the operating system does not report them.
 type Lookup struct {
+	Killed       bool    `json:"killed"` // instead of stopped gracefully
 	StartSeconds float64 `json:"start_seconds"`
 	StartBytes   int64   `json:"start_read_bytes"`
 	Seconds      float64 `json:"lookup_seconds"`
@@ -40,10 +41,13 @@ func (b *Broker) Mark(ctx context.Context) (Mark, error) {
 	return Mark{Time: at, Offset: record.Offset}, nil
 }
 
-// RestartAndLookUp kills the broker, starts it again, and looks up the time of a mark.
-func (b *Broker) RestartAndLookUp(ctx context.Context, mark Mark) (Lookup, error) {
-	b.Process.Kill()
-	started, err := b.startAgain(ctx)
+// RestartAndLookUp stops the broker or kills it during writes, starts it again, and looks up the time of a mark.
+func (b *Broker) RestartAndLookUp(ctx context.Context, mark Mark, kill bool) (Lookup, error) {
+	restart := b.StopAndStart
+	if kill {
+		restart = b.KillAndStart
+	}
+	started, err := restart(ctx)
 	if err != nil {
 		return Lookup{}, err
 	}
@@ -57,7 +61,9 @@ func (b *Broker) RestartAndLookUp(ctx context.Context, mark Mark) (Lookup, error
 	if err != nil {
 		return Lookup{}, err
 	}
-	l := Lookup{StartSeconds: started.Seconds(), StartBytes: before, Seconds: time.Since(began).Seconds(), Bytes: -1}
+	l := Lookup{
+		Killed: kill, StartSeconds: started.Seconds(), StartBytes: before, Seconds: time.Since(began).Seconds(), Bytes: -1,
+	}
 	if before >= 0 {
 		l.Bytes = bench.BytesRead(b.Process.PID()) - before
 	}
