@@ -131,6 +131,9 @@ func (c *Cluster) Trouble() {
 		c.again(o.GossipEvery, c.gossip.err)
 		c.again(o.ChangeEvery, c.world.operator.act)
 		c.network.Trouble(c.again, c)
+		if o.Journal.Damage > 0 {
+			c.again(journalLossEvery, c.exposeJournal)
+		}
 		if o.Compaction {
 			c.again(absenceEvery, c.keepAway)
 		}

@@ -42,7 +42,7 @@ func (v victim) compacted() bool {
 // of the first, and with both nobody can tell it from a tear.
 func (b *Broker) injure() {
 	w := b.world
-	if !w.trouble || !chance(b.damage, w.options.Damage) {
+	if !w.trouble || b.injureJournal() || !chance(b.damage, w.options.Damage) {
 		return
 	}
 	segments, compacted := chance(b.damage, 60), w.options.Compaction && chance(b.damage, 70)

@@ -121,6 +121,10 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 		}
 	}
 	d.logs[r] = l
+	l.checker.reopened(l)
+	if l.disk != nil {
+		return committingLog{l}, nil
+	}
 	return l, nil
 }
 
@@ -165,11 +169,23 @@ func (l *recordedLog) term(i id.Index) id.Term {
 
 // Append implements partitions.Log.
 func (l *recordedLog) Append(writes []partitions.Write) error {
-	l.checker.world.compaction.appending(l, writes)
-	l.checker.appending(l.partition, writes)
+	l.appending(writes)
 	if err := l.Log.Append(writes); err != nil {
 		return err
 	}
+	l.appended(writes)
+	return nil
+}
+
+// appending records writes that may reach the disk from now on.
+func (l *recordedLog) appending(writes []partitions.Write) {
+	l.checker.world.compaction.appending(l, writes)
+	l.checker.appending(l.partition, writes)
+	l.checker.replacing(l, writes)
+}
+
+// appended records writes that the log has accepted.
+func (l *recordedLog) appended(writes []partitions.Write) {
 	for i := range writes {
 		w := &writes[i]
 		if s := w.Snapshot; s != nil {
@@ -192,19 +208,23 @@ func (l *recordedLog) Append(writes []partitions.Write) error {
 			l.terms = append(l.terms, e.Term)
 		}
 	}
-	return nil
 }
 
 // Sync implements partitions.Log.
 func (l *recordedLog) Sync() error {
 	err := l.Log.Sync()
 	if err == nil {
-		l.checker.synced(l.replica, l.state)
-		last := l.first + id.Index(len(l.terms)) - 1
-		for i := max(l.synced+1, l.first); i <= last; i++ {
-			l.checker.durable(l.partition, i, l.term(i))
-		}
-		l.synced = last
+		l.madeDurable()
 	}
 	return err
+}
+
+// madeDurable records that everything appended so far must survive any crash.
+func (l *recordedLog) madeDurable() {
+	last := l.first + id.Index(len(l.terms)) - 1
+	l.checker.synced(l.replica, l.state, entryKey{last, l.term(last)})
+	for i := max(l.synced+1, l.first); i <= last; i++ {
+		l.checker.durable(l.partition, i, l.term(i))
+	}
+	l.synced = last
 }

@@ -51,6 +51,15 @@ const (
 	MarkEpochsExhausted      // a transactional producer got a new producer id
 	MarkCopied               // the copying group committed the copy of a record
 
+	// The marks of runs with real files.
+	MarkJournalCommit   // a write became durable through the journal
+	MarkJournalFull     // a small write needed its own fsync, because the journal was full
+	MarkJournalReused   // journal space was written again
+	MarkJournalReplayed // a start restored a record that a power loss had taken from its log
+	MarkJournalObsolete // a start found a record that must not be replayed
+	MarkJournalCrash    // a broker crashed during a start that had a journal to replay
+	MarkJournalDamaged  // one group of records in the journal was damaged
+
 	MarkInstalled       // a snapshot replaced a log
 	MarkInstallFinished // the installation of a snapshot was finished at opening
 	MarkStaleAnswer     // an answer came from a leader that was deposed
@@ -63,6 +72,10 @@ const (
 	MarkDismissed       // a broker left for ever
 	MarkSpareless       // a broker could not leave: too few were left
 	MarkHalfUpgraded    // a cluster at rest had brokers of two programs, and upgraded them then
+
+	// The marks of runs with real files and several brokers.
+	MarkJournalLost     // a journal was damaged beyond use, or removed
+	MarkJournalUpgraded // a broker began to use the journal under load, after the feature level had risen
 
 	// The marks of runs with compaction.
 	MarkCompacted        // a replica installed a manifest with a higher compacted end
@@ -93,8 +106,11 @@ var markNames = [markKinds]string{
 	"quarantined", "damage-read", "damage-mended", "front-dropped", "drop-finished", "rest", "scrub", "refused-full", "checkpoint-postponed", "slots-in-place", "trimmed-away",
 	"taken-over", "member-out",
 	"transaction-committed", "transaction-aborted", "transaction-refused", "epochs-exhausted", "copied",
+	"journal-commit", "journal-full", "journal-reused", "journal-replayed", "journal-obsolete", "journal-crash",
+	"journal-damaged",
 	"installed", "install-finished", "stale-answer", "replaced", "hole-filled", "caught-up", "withheld",
 	"moved", "led-on-moving", "dismissed", "spareless", "half-upgraded",
+	"journal-lost", "journal-upgraded",
 	"compacted", "spilled", "segment-kept", "segments-merged", "purged", "keyless-kept", "keyless-refused",
 	"policy-switched", "pass-forced", "table-read", "compacted-damaged", "compacted-at-rest", "pulled", "compacted-repaired",
 }
@@ -104,6 +120,11 @@ func (m Mark) String() string { return markNames[m] }
 
 // transactional reports whether the mark needs transactional clients.
 func (m Mark) transactional() bool { return m >= MarkTransactionCommitted && m <= MarkCopied }
+
+// journaled reports whether the mark needs the journal, which only wal has.
+func (m Mark) journaled() bool {
+	return m >= MarkJournalCommit && m <= MarkJournalDamaged || m == MarkJournalLost || m == MarkJournalUpgraded
+}
 
 // Marks counts what was seen.
 type Marks [markKinds]int

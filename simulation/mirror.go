@@ -19,6 +19,8 @@ import (
 type Mirror struct {
 	path string // where the files are; empty while there are none
 	top  *inode
+	// injured is the id of the commit journal that was damaged last.
+	injured uint64
 }
 
 // inode is a file or a directory, whatever it is called.

@@ -22,6 +22,8 @@ type realDevice struct {
 	lost map[*inode]bool
 	// rolled is told of each segment that was begun.
 	rolled func()
+	// reused is called when space in the commit journal is written again.
+	reused func()
 	// renaming is called before a file is renamed.
 	renaming func(path string)
 	inPlace  bool // a hard state was written where one stood
@@ -98,6 +100,9 @@ func (d *realDevice) write(s wal.Step, do func() error, err error) error {
 		return &fs.PathError{Op: "stat", Path: s.Path, Err: syscall.ENOENT}
 	}
 	p.changed = true
+	if reusesJournal(d.nameOf(s.Path), p, s.At) {
+		d.reused()
+	}
 	if err == nil && d.room() == 0 && s.At+int64(len(s.Bytes)) > p.size() {
 		err = d.full(s)
 	}

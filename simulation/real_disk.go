@@ -20,7 +20,8 @@ type RealDisk struct {
 	world          *World
 	device         *realDevice
 	mirror         *Mirror
-	refused        bool // the register takes nothing any more
+	refused        bool     // the register takes nothing any more
+	level          id.Level // the highest feature level that the broker has set
 	// logs are those opened last for each replica, closed or not; doubted saw an error in this life.
 	logs    map[id.Replica]*realLog
 	doubted map[id.Replica]bool
@@ -32,16 +33,22 @@ func openRealDisk(w *World, device *Device, mirror *Mirror, path string) (*RealD
 	d.device = &realDevice{
 		Device: device, mirror: mirror, segmentBytes: int64(w.options.SegmentBytes), tails: map[string]*tailEnd{}, lost: map[*inode]bool{},
 		rolled: func() { w.marks.count(MarkRoll) }, renaming: d.checkManifestRename,
+		reused: func() { w.marks.count(MarkJournalReused) },
 	}
 	mirror.layOut(path)
 	var awake func() int // any number
 	if w.options.AwakeLogs > 0 {
 		awake = func() int { return w.options.AwakeLogs }
 	}
+	replays, journal := mirror.markReplay(&w.marks), w.options.Journal
 	var err error
 	d.Directory, err = wal.OpenDirectory(path, wal.Options{
 		SegmentBytes: w.options.SegmentBytes, AwakeLogs: awake, Random: w.streams.Named("node id in " + path), Steps: d.device, SyncAllFrom: 1,
+		JournalBytes: journal.Bytes, JournalRecordBytes: journal.RecordBytes, JournalAge: journal.Age, Measure: device.space,
 	})
+	if replays && device.dead {
+		w.marks.count(MarkJournalCrash)
+	}
 	return d, err
 }
 
@@ -121,9 +128,6 @@ func (d *RealDisk) unfinished(p id.Partition, r id.Replica) (marks []Mark) {
 	return nil
 }
 
-// Space implements actors.Disk.
-func (d *RealDisk) Space() (partitions.Space, error) { return d.device.space(), nil }
-
 // quarantined implements brokerDisk.
 func (d *RealDisk) quarantined(p id.Partition) bool {
 	for _, l := range d.logs { // any order: one of them is the partition's
@@ -150,6 +154,9 @@ func (d *RealDisk) cease() {
 		_ = d.logs[r].Log.Close() // it says that the broker is dead
 	}
 	if d.Directory != nil {
+		stats := d.JournalStats()
+		d.world.marks[MarkJournalCommit] += int(stats.Commits)
+		d.world.marks[MarkJournalFull] += int(stats.Overflows)
 		demand(d.Directory.Close())
 	}
 	d.mirror.leave()
@@ -162,6 +169,7 @@ func (d *RealDisk) missing(p id.Partition, base id.Offset, sent []byte) string {
 	if replicas == nil {
 		return why
 	}
+	_, journal := parseJournal(d.mirror.top.syncedBytes)
 	prefix := strings.TrimPrefix(replicaDirectory(p, 0), "replicas/")
 	prefix = strings.TrimSuffix(prefix, "0")
 	for _, name := range sortedKeys(replicas.durable) {
@@ -169,6 +177,9 @@ func (d *RealDisk) missing(p id.Partition, base id.Offset, sent []byte) string {
 		digits, ok := strings.CutPrefix(name, prefix)
 		if n, _ := fmt.Sscanf(digits, "%d", &r); !ok || n != 1 || strings.HasSuffix(name, unfinished) {
 			continue
+		}
+		if replicas.durable[name].journaled(journal.Records[r], base, sent) {
+			return ""
 		}
 		if why = replicas.durable[name].lacks(r, base, sent); why == "" {
 			return ""

@@ -38,7 +38,11 @@ func (l *realLog) noted(err error) error {
 
 // Append implements partitions.Log.
 func (l *realLog) Append(writes []partitions.Write) error {
-	err := l.Log.Append(writes)
+	return l.appended(writes, l.Log.Append(writes))
+}
+
+// appended notes the result of writes.
+func (l *realLog) appended(writes []partitions.Write, err error) error {
 	if slices.ContainsFunc(writes, func(w partitions.Write) bool { return w.Snapshot != nil }) {
 		return l.mark(MarkInstalled, err)
 	}
@@ -123,20 +127,23 @@ func (p *inode) lacks(owner id.Replica, base id.Offset, sent []byte) string {
 		if !(victim{name: name}).segment() {
 			continue
 		}
-		held := false
-		eachFrame(b, owner, func(_, _ int, f wal.Frame) {
-			h, err := batch.ParseHeader(f.Entry.Payload)
-			if f.Entry.Type != partitions.EntryBatch || err != nil || h.BaseOffset != base {
-				return
-			}
-			// The newest one counts: an earlier one was cut off, and only its bytes are left.
-			if held = bytes.Equal(f.Entry.Payload[batch.HeaderSize:], sent[batch.HeaderSize:]); !held {
-				why = "the disk has different records at that offset"
-			}
-		})
-		if held {
+		if found, same := findBatch(b, owner, base, sent); same {
 			return ""
+		} else if found {
+			why = "the disk has different records at that offset"
 		}
 	}
 	return why
+}
+
+// findBatch reports whether frames hold a batch at an offset, and whether it has the records that were sent.
+func findBatch(frames []byte, owner id.Replica, base id.Offset, sent []byte) (found, same bool) {
+	eachFrame(frames, owner, func(_, _ int, f wal.Frame) {
+		h, err := batch.ParseHeader(f.Entry.Payload)
+		if f.Entry.Type == partitions.EntryBatch && err == nil && h.BaseOffset == base {
+			// The newest one counts: an earlier one was cut off, and only its bytes are left.
+			found, same = true, bytes.Equal(f.Entry.Payload[batch.HeaderSize:], sent[batch.HeaderSize:])
+		}
+	})
+	return found, same
 }

@@ -85,7 +85,9 @@ type replicaPromises struct {
 	partition id.Partition
 	node      id.Node
 	durable   partitions.HardState // what a sync has covered: the least of what it must know after any crash
-	applied   id.Index
+	// last is the newest entry that was reported durable and not replaced since. Its term is 0 if unknown.
+	last    entryKey
+	applied id.Index
 }
 
 func newReplicaChecker(w *World) *ReplicaChecker {
@@ -157,10 +159,41 @@ func (l *ReplicaChecker) stored(r id.Replica, was, is partitions.HardState) {
 	}
 }
 
-// synced notes a hard state that no crash can take any more.
-func (l *ReplicaChecker) synced(r id.Replica, s partitions.HardState) {
+// synced notes a hard state and a last entry that no crash can take any more.
+func (l *ReplicaChecker) synced(r id.Replica, s partitions.HardState, last entryKey) {
 	if c := l.replicas[r]; c != nil {
-		c.durable = s
+		c.durable, c.last = s, last
+	}
+}
+
+// replacing releases a log from keeping the entries that writes replace.
+func (l *ReplicaChecker) replacing(log *recordedLog, writes []partitions.Write) {
+	c := l.replicas[log.replica]
+	if c == nil {
+		return
+	}
+	for i := range writes {
+		if w := &writes[i]; w.Snapshot != nil {
+			c.last = entryKey{}
+		} else if len(w.Entries) > 0 && w.Entries[0].Index <= c.last.index {
+			before := w.Entries[0].Index - 1
+			c.last = entryKey{before, log.term(before)}
+		}
+	}
+}
+
+// reopened checks that a log which reports no damage has the last entry that it reported durable.
+func (l *ReplicaChecker) reopened(log *recordedLog) {
+	c, found := l.replicas[log.replica], log.Recovered()
+	if c == nil || found.Damage != nil {
+		return
+	}
+	term := log.term(c.last.index)
+	if found.Last < c.last.index || term != 0 && c.last.term != 0 && term != c.last.term {
+		l.world.violate(oracle.NewViolation("entry-forgotten",
+			"replica %d of %v had persisted entry %d of term %d, but after reopening its log ends at entry %d "+
+				"and has term %d at that index",
+			log.replica, c.partition, c.last.index, c.last.term, found.Last, term))
 	}
 }
 
@@ -372,6 +405,11 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 // forget drops what is known of a partition whose only replica may have lost its end by the stated limit.
 func (l *ReplicaChecker) forget(p id.Partition) {
 	delete(l.groups, p)
+	for _, c := range l.replicas { // any order: each is reset alone
+		if c.partition == p {
+			c.last = entryKey{}
+		}
+	}
 	l.world.compaction.forget(p)
 }
 

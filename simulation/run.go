@@ -142,6 +142,9 @@ func newWorld(c Config) *World {
 	if c.transacts() {
 		w.options.enableTransactions(streams.Named("transaction options"))
 	}
+	if w.realFiles {
+		w.options.Journal = drawJournal(streams.Named("journal"))
+	}
 	if c.calm {
 		w.options.calm()
 	}

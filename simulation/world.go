@@ -119,6 +119,7 @@ type Options struct {
 	TrimDelay        time.Duration // for which a leader keeps compacted entries for a lagging follower
 	CompactionBytes  int64         // the I/O per second that passes are always allowed
 	Transactions     TransactionOptions
+	Journal          JournalOptions
 	Faults           FaultSet // that may happen
 }
 

@@ -51,6 +51,8 @@ type Options struct {
 	JournalAge time.Duration
 	// Steps sees every storage step. Nil: nobody does.
 	Steps Steps
+	// Measure, if it is set, replaces the file system's own figures of its space. It is for simulations.
+	Measure func() partitions.Space
 
 	system system // nil for the real one
 }
@@ -429,6 +431,9 @@ func (d *Directory) Space() (partitions.Space, error) {
 }
 
 func (d *Directory) measure() (partitions.Space, error) {
+	if d.options.Measure != nil {
+		return d.options.Measure(), nil
+	}
 	var s unix.Statfs_t
 	if err := unix.Statfs(d.path, &s); err != nil {
 		return partitions.Space{}, fmt.Errorf("cannot determine the free space of %s: %w", d.path, err)
