@@ -7,8 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 )
 
 // Mirror stands beside a directory of real files and knows what a power loss would leave of it: the bytes of each file as of
@@ -196,9 +195,9 @@ func (m *Mirror) find(path string) *inode {
 	if !within {
 		return nil
 	}
-	var info unix.Stat_t
-	err := unix.Lstat(path, &info)
-	if err == unix.ENOENT {
+	var info syscall.Stat_t
+	err := syscall.Lstat(path, &info)
+	if err == syscall.ENOENT {
 		return nil
 	}
 	demand(err)

@@ -3,9 +3,8 @@ package simulation
 import (
 	"bytes"
 	"encoding/binary"
+	"syscall"
 	"unsafe"
-
-	"golang.org/x/sys/unix"
 )
 
 // handle is an open file or directory. It bypasses package os, whose extra system calls for each
@@ -25,13 +24,13 @@ type directoryEntry struct {
 // scratch is the buffer for all reads. A process runs one simulation at a time.
 var scratch [256 << 10]byte
 
-func openHandle(path string) *handle { return newHandle(path, unix.O_RDONLY) }
+func openHandle(path string) *handle { return newHandle(path, syscall.O_RDONLY) }
 
 // createHandle creates a file with the given content.
 func createHandle(path string, content []byte) *handle {
-	h := newHandle(path, unix.O_RDWR|unix.O_CREAT|unix.O_EXCL)
+	h := newHandle(path, syscall.O_RDWR|syscall.O_CREAT|syscall.O_EXCL)
 	for len(content) > 0 {
-		n, err := unix.Write(h.descriptor, content)
+		n, err := syscall.Write(h.descriptor, content)
 		demand(err)
 		content = content[n:]
 	}
@@ -39,25 +38,25 @@ func createHandle(path string, content []byte) *handle {
 }
 
 func newHandle(path string, flags int) *handle {
-	descriptor, err := unix.Open(path, flags|unix.O_CLOEXEC, 0o640)
+	descriptor, err := syscall.Open(path, flags|syscall.O_CLOEXEC, 0o640)
 	demand(err)
-	var info unix.Stat_t
-	demand(unix.Fstat(descriptor, &info))
-	return &handle{descriptor: descriptor, number: info.Ino, directory: info.Mode&unix.S_IFMT == unix.S_IFDIR}
+	var info syscall.Stat_t
+	demand(syscall.Fstat(descriptor, &info))
+	return &handle{descriptor: descriptor, number: info.Ino, directory: info.Mode&syscall.S_IFMT == syscall.S_IFDIR}
 }
 
-func (h *handle) close() { demand(unix.Close(h.descriptor)) }
+func (h *handle) close() { demand(syscall.Close(h.descriptor)) }
 
 func (h *handle) size() int64 {
-	var info unix.Stat_t
-	demand(unix.Fstat(h.descriptor, &info))
+	var info syscall.Stat_t
+	demand(syscall.Fstat(h.descriptor, &info))
 	return info.Size
 }
 
 // appendFrom appends the file's bytes from a position on to b.
 func (h *handle) appendFrom(b []byte, from int64) []byte {
 	for {
-		n, err := unix.Pread(h.descriptor, scratch[:], from)
+		n, err := syscall.Pread(h.descriptor, scratch[:], from)
 		demand(err)
 		b, from = append(b, scratch[:n]...), from+int64(n)
 		if n < len(scratch) {
@@ -68,11 +67,11 @@ func (h *handle) appendFrom(b []byte, from int64) []byte {
 
 // entries lists a directory.
 func (h *handle) entries() (all []directoryEntry) {
-	_, err := unix.Seek(h.descriptor, 0, 0)
+	_, err := syscall.Seek(h.descriptor, 0, 0)
 	demand(err)
-	var layout unix.Dirent
+	var layout syscall.Dirent
 	for {
-		n, err := unix.ReadDirent(h.descriptor, scratch[:])
+		n, err := syscall.ReadDirent(h.descriptor, scratch[:])
 		demand(err)
 		if n == 0 {
 			return all

@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -157,36 +156,4 @@ func (d *Directory) replayTogether(batch []*redo) bool {
 	return b.file != nil && !b.failed && len(batch) >= b.sys.group.from &&
 		!slices.ContainsFunc(batch, func(r *redo) bool { return !b.sys.group.coversPath(r.directory) }) &&
 		runTogether(b.sys.system, batch, b.syncAll) == nil
-}
-
-// ReplayJournal does what a broker does when it starts: it writes the records of the commit journal
-// into the replicas' files, and removes the journal. If the journal is damaged, it marks every
-// replica as having amnesia and returns the damage. After an error the journal is still there.
-func (o *Offline) ReplayJournal() (damage, err error) {
-	if o.Data == "" || o.IdentityErr != nil || o.Identity.Journal.ID == 0 {
-		return nil, nil
-	}
-	if o.readOnly {
-		return nil, fmt.Errorf("cannot replay the commit journal of %s: it was opened read-only", o.Data)
-	}
-	v := &journalRecovery{sys: o.sys, data: o.Data, state: o.Identity.Journal, directories: map[id.Replica]string{}}
-	v.clear = func() error {
-		next := o.Identity
-		next.Journal = JournalState{}
-		if err := replaceFile(o.sys, filepath.Join(o.Data, identityName), next.AppendTo(nil)); err != nil {
-			return err
-		}
-		o.Identity = next
-		return nil
-	}
-	for _, s := range o.All {
-		if s.Partition.Topic != catalogTopic {
-			v.directories[s.Replica] = s.Path
-		}
-	}
-	failed, err := v.run()
-	for _, r := range failed {
-		err = errors.Join(err, fmt.Errorf("cannot replay the commit journal into %s: %w", r.directory, full(r.err)))
-	}
-	return v.damage, err
 }

@@ -32,6 +32,10 @@ type Offline struct {
 	lock     *os.File // nil if a read-only directory has no lock file
 	readOnly bool
 	sys      system
+	// journal is nil if there is none, or once it was replayed into all logs.
+	journal *JournalContents
+	// unreplayed is nil until the journal was replayed, and then has the logs for which that failed.
+	unreplayed []*redo
 }
 
 // Stored is one replica's directory.
@@ -79,7 +83,7 @@ func openOffline(path, holder string, readOnly bool) (*Offline, error) {
 		}
 	}
 	if o.Data != "" {
-		err = o.list()
+		err = errors.Join(o.list(), o.readJournal())
 	}
 	o.Replicas = o.All
 	if alone && err == nil {

@@ -93,7 +93,7 @@ func (l *CompactedLoss) preferLog(i *Inspection) error {
 // below end. It returns end if there is none.
 func (i *Inspection) completeFrom(end id.Offset) (id.Offset, error) {
 	var run partitions.Span // of consecutive batches
-	err := frames(i.Stored, i.First, func(f Stretch) (bool, error) {
+	err := i.overlay.frames(i.Stored, i.First, func(f Stretch) (bool, error) {
 		s, ok := batchSpan(&f.Frame.Entry)
 		if ok && !f.Bad && f.Index <= i.verdict.Last && s.base >= i.Compacted.RequiredEnd {
 			if s.base != run.Next {
@@ -156,7 +156,7 @@ func (l *CompactedLoss) chooseSegments(i *Inspection, required id.Offset) error 
 	}
 	// A pass continues in the log at the compacted end, so that must not be inside a batch.
 	inside := make([]bool, len(l.segments))
-	err := frames(i.Stored, i.First, func(f Stretch) (bool, error) {
+	err := i.overlay.frames(i.Stored, i.First, func(f Stretch) (bool, error) {
 		if s, ok := batchSpan(&f.Frame.Entry); ok {
 			n, _ := slices.BinarySearchFunc(l.segments, s.base+1, func(s SegmentFound, at id.Offset) int {
 				return cmp.Compare(s.Next, at)

@@ -22,16 +22,25 @@ type Stretch struct {
 // Frames shows every frame of a log from an entry on, and what does not verify between them, until visit returns false or
 // an error. Its errors are visit's, partitions.ErrNewer and the operating system's. One segment is in memory at a time.
 func (o *Offline) Frames(s Stored, from id.Index, visit func(Stretch) (more bool, err error)) error {
-	return frames(s, from, visit)
+	v, err := o.overlay(s)
+	if err != nil {
+		return err
+	}
+	return v.frames(s, from, visit)
 }
 
+// frames is Frames for a log that has nothing in the commit journal.
 func frames(s Stored, from id.Index, visit func(Stretch) (more bool, err error)) error {
+	return journalOverlay{}.frames(s, from, visit)
+}
+
+func (v journalOverlay) frames(s Stored, from id.Index, visit func(Stretch) (more bool, err error)) error {
 	firsts := segmentsIn(s.Path)
 	for n, first := range firsts {
 		if n+1 < len(firsts) && firsts[n+1] <= from {
 			continue
 		}
-		segment, err := readSegment(s.Path, first)
+		segment, err := v.readSegment(s.Path, first)
 		if err != nil {
 			return err
 		}

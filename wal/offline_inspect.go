@@ -76,7 +76,13 @@ type Inspection struct {
 	// Compacted is nil if the replica has no compacted segments and needs none. The counts above do
 	// not include them.
 	Compacted *CompactedFound
+	// Journaled counts the commits that the next start replays from the commit journal. Everything
+	// above includes them, except Slots.
+	Journaled int
+	// JournalLost is set if the commit journal was missing or corrupt after a crash.
+	JournalLost bool
 
+	overlay  journalOverlay
 	slot     Slot // zero where none verifies
 	newest   *partitions.Checkpoint
 	pieces   []piece
@@ -133,9 +139,13 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	if err != nil {
 		return nil, err
 	}
+	if i.overlay, err = o.overlay(s); err != nil {
+		return nil, err
+	}
 	if err := i.inspectSlots(); err != nil {
 		return nil, err
 	}
+	i.inspectJournal(names)
 	if err := i.inspectCheckpoints(names); err != nil {
 		return nil, err
 	}
@@ -288,7 +298,7 @@ func (i *Inspection) inspectSegments(names []string) error {
 	firsts = firsts[FrontSegments(firsts, i.dropped()):]
 	var walked surveyor
 	for n, first := range firsts {
-		s, err := readSegment(i.Stored.Path, first)
+		s, err := i.overlay.readSegment(i.Stored.Path, first)
 		if err != nil {
 			return err
 		}

@@ -47,6 +47,14 @@ const (
 	forgottenEntries = 64 << 20 / batch.HeaderSize
 )
 
+// maxForgotten returns how many entries may have been acknowledged beyond the last trace of them.
+func (i *Inspection) maxForgotten() int64 {
+	if i.JournalLost {
+		return forgottenEntries + journalEntries
+	}
+	return forgottenEntries
+}
+
 // Loss tells what has to be given up. It returns an error that unwraps to ErrBeyondRepair where that would not do.
 func (i *Inspection) Loss() (*Loss, error) {
 	if err := i.beyondRepair(); err != nil {
@@ -95,7 +103,7 @@ func (i *Inspection) beyondRepair() error {
 	case i.Stored.Missing:
 		return refuse("the replica's directory is missing, so its end offset is unknown; " +
 			"restore the directory from a backup, or delete the topic and create a new one")
-	case i.slot.Phase == PhaseEmpty && health == HealthHole:
+	case i.slot.Phase == PhaseEmpty && (health == HealthHole || i.JournalLost):
 		return fmt.Errorf("%s: it is waiting for its first snapshot: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
 	case i.newest == nil:
 		return refuse("no valid checkpoint exists, so the partition's replicas are unknown; " +
@@ -171,7 +179,7 @@ func (l *Loss) findHoles(i *Inspection) (forgotten bool) {
 		next = r.last + 1
 	}
 	tail := max(i.slot.Durable, i.slot.HardState.Commit, i.newest.Index, i.verdict.Durable)
-	forgotten = next <= tail || i.slot.Replica != i.Stored.Replica
+	forgotten = next <= tail || i.slot.Replica != i.Stored.Replica || i.JournalLost
 	if forgotten {
 		hole(max(tail, next))
 	}
@@ -201,7 +209,7 @@ func (l *Loss) place(i *Inspection, forgotten bool) error {
 		if !known {
 			entries := int64(h.To - h.From + 1)
 			if forgotten && n == len(l.Holes)-1 {
-				entries += forgottenEntries
+				entries += i.maxForgotten()
 			}
 			used := max(at, l.CompactedEnd())
 			if at < 0 || entries > (math.MaxInt64-int64(used))/mostOffsets {
@@ -253,7 +261,7 @@ func (l *Loss) hardState(i *Inspection, last id.Index, forgotten bool) partition
 	}
 	state.Term = max(state.Term, i.newest.Term)
 	if forgotten {
-		state.Term += id.Term(forgottenEntries)
+		state.Term += id.Term(i.maxForgotten())
 		for _, h := range l.Holes {
 			state.Term += id.Term(h.To - h.From + 1)
 		}

@@ -36,9 +36,12 @@ type Repaired struct {
 	Holes []Hole
 	// Finished: an earlier repair had been interrupted, and its last step was made up for.
 	Finished bool
+	// Replayed is set if the commit journal was replayed first, into all logs of the data directory.
+	Replayed bool
 }
 
 // Repair makes a log usable. A tear is cut as an opening would cut it. Damage is only repaired with a loss that was accepted; with nil it returns partitions.ErrDamaged.
+// Unless it refuses, it first replays the commit journal.
 func (o *Offline) Repair(i *Inspection, accepted *Loss) (*Repaired, error) {
 	if o.readOnly {
 		return nil, fmt.Errorf("cannot repair %s: it was opened read-only", i.Stored.Path)
@@ -58,10 +61,22 @@ func (o *Offline) Repair(i *Inspection, accepted *Loss) (*Repaired, error) {
 		return nil, fmt.Errorf("%s: %w; nothing was changed; use the newer version", i.Stored, partitions.ErrNewer)
 	case health >= HealthHole && accepted == nil:
 		return nil, fmt.Errorf("%s: %w; nothing was changed", i.Stored, partitions.ErrDamaged)
-	case health >= HealthHole:
-		return o.salvage(i, accepted)
 	}
-	return o.keepAndRepair(i)
+	// The inspection has already seen the files as the replay leaves them.
+	replayed, err := o.replayFor(i.Stored)
+	if err != nil {
+		return nil, err
+	}
+	var done *Repaired
+	if i.Health() >= HealthHole {
+		done, err = o.salvage(i, accepted)
+	} else {
+		done, err = o.keepAndRepair(i)
+	}
+	if done != nil {
+		done.Replayed = replayed
+	}
+	return done, err
 }
 
 // keepAndRepair does what an opening does, having kept what that cuts off; to a log in which nothing was interrupted it does nothing. A

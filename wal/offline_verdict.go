@@ -15,7 +15,7 @@ func (i *Inspection) decide(w *surveyor) {
 	known := Known{
 		Durable: max(i.slot.Durable, i.newest.Index), Commit: max(i.slot.HardState.Commit, i.newest.Index),
 	}
-	if i.slot.Replica == 0 {
+	if i.slot.Replica == 0 || i.JournalLost {
 		// Nothing tells any more what was durable: everything that verifies is kept, and what is missing before it counts.
 		for _, r := range w.runs {
 			known.Durable = max(known.Durable, r.last)

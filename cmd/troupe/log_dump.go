@@ -265,6 +265,10 @@ func (s *session) dumpState(l *logs, i *wal.Inspection) error {
 		registered = "not registered"
 	}
 	fmt.Fprintf(s.Out, "\n%s, replica %d, %s: %s\n", l.title(i.Stored), i.Stored.Replica, registered, i.Health())
+	if i.Journaled > 0 {
+		fmt.Fprintf(s.Out, "the entries include %s from the commit journal; the slots do not\n",
+			terminal.Plural(int64(i.Journaled), "commit"))
+	}
 	var rows [][]string
 	for place, slot := range i.Slots {
 		if slot.Err != nil {

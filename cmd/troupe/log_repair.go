@@ -19,7 +19,9 @@ import (
 type repairing struct {
 	partition  string
 	acceptLoss bool
-	rehearse   bool
+	// acceptJournalLoss is acceptLoss for every log whose commit journal was lost.
+	acceptJournalLoss bool
+	rehearse          bool
 }
 
 func logRepairCommand(s *session) *cobra.Command {
@@ -27,9 +29,9 @@ func logRepairCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "repair DIR",
 		Short: "Truncate torn writes, or discard the corrupt parts of a log",
-		Long: `Repair the logs in DIR. The broker must be stopped. By default, the command only truncates torn
-writes: incomplete writes that were never acknowledged. A broker does the same at startup. Corrupt
-logs are left unchanged unless you pass --accept-loss.
+		Long: `Repair the logs in DIR. The broker must be stopped. By default, the command only replays the
+commit journal and truncates torn writes: incomplete writes that were never acknowledged. A broker
+does the same at startup. Corrupt logs are left unchanged unless you pass --accept-loss.
 
 If a damaged partition has other replicas, start the broker: it repairs the log from those replicas.
 If there is no other replica, the partition is read-only: the broker serves the intact records, and
@@ -38,6 +40,10 @@ reports the damage in its responses.
 --accept-loss discards the corrupt entries of one log and makes it writable again. The lost records
 leave a gap in the offsets, which is reported to consumers. These offsets are never reused. If the
 number of lost records is unknown, the gap covers the largest possible number.
+
+If the commit journal is missing or corrupt after a crash, every log on the broker may have lost its
+last writes. --accept-journal-loss applies --accept-loss to all these logs, except those that have
+other replicas. Each log keeps its intact records, and continues after a gap in the offsets.
 
 In a compacted partition, --accept-loss also discards the corrupt blocks of compacted segments, and
 rebuilds a missing or corrupt manifest from the segments. If records are lost, keys may be missing
@@ -70,6 +76,8 @@ Before you accept a loss, try to restore the files from a backup or a disk mirro
 	}
 	partitionFlag(command, &r.partition)
 	command.Flags().BoolVar(&r.acceptLoss, "accept-loss", false, "discard the corrupt entries of one log")
+	command.Flags().BoolVar(&r.acceptJournalLoss, "accept-journal-loss", false,
+		"make all logs writable again that may have lost writes with the commit journal")
 	command.Flags().BoolVar(&r.rehearse, "dry-run", false, "show the repairs without changing anything")
 	return command
 }
@@ -87,6 +95,8 @@ type repairedLog struct {
 
 	Compacted *repairedCompacted `json:"compacted,omitempty"`
 	Warning   string             `json:"warning,omitempty"`
+	// Replayed is set for the log before whose repair the commit journal was replayed.
+	Replayed bool `json:"replayed_journal,omitempty"`
 
 	did string // a sentence
 }
@@ -161,7 +171,10 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 				"reused; restore the directory from a backup", report.Partition, wal.ErrBeyondRepair))
 		case l.peers(i.Stored) != "":
 			return refuse(l.leftToPeers(i.Stored, " ("+l.peers(i.Stored)+")"))
-		case !r.acceptLoss:
+		case i.JournalLost && !r.acceptLoss && !r.acceptJournalLoss:
+			return refuse(fmt.Errorf("%s: %w: its last writes may be lost with the commit journal; nothing was changed; "+
+				"use `--accept-journal-loss` to continue without them", report.Partition, partitions.ErrDamaged))
+		case !i.JournalLost && !r.acceptLoss:
 			return refuse(fmt.Errorf(
 				"%s: %w (%s); nothing was changed; use `--partition %s --accept-loss` to discard %s", report.Partition,
 				partitions.ErrDamaged, health, report.Partition, report.loss()))
@@ -180,7 +193,7 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 		return refuse(err)
 	}
 	report.Repaired = done.Finished || done.Torn > 0 || accepted != nil
-	report.Torn, report.Aside = done.Torn, done.Aside
+	report.Torn, report.Aside, report.Replayed = done.Torn, done.Aside, done.Replayed
 	report.did = report.sentence(done, health)
 	return report, nil
 }
@@ -261,6 +274,8 @@ func (l *logs) rehearsal(i *wal.Inspection, p *repairedLog) string {
 		return "would discard " + p.loss()
 	case i.Torn > 0:
 		return fmt.Sprintf("would truncate a torn write of %s (never acknowledged)", terminal.Plural(i.Torn, "byte"))
+	case i.Journaled > 0:
+		return fmt.Sprintf("would replay %s from the commit journal", terminal.Plural(int64(i.Journaled), "commit"))
 	}
 	return "intact; nothing to repair"
 }
@@ -285,6 +300,9 @@ func (p *repairedLog) sentence(done *wal.Repaired, health wal.Health) string {
 func (s *session) printRepaired(report []repairedLog, rehearsed, refusals bool) error {
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"dry_run": rehearsed, "logs": report})
+	}
+	if slices.ContainsFunc(report, func(p repairedLog) bool { return p.Replayed }) {
+		fmt.Fprintln(s.Out, "replayed the commit journal")
 	}
 	for _, p := range report {
 		if p.Refusal == "" {

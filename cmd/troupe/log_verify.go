@@ -27,6 +27,9 @@ For a compacted partition it also verifies the manifest and every compacted segm
 there is no gap between those segments and the start of the log. Compacted segments are listed in a
 second table and are not counted in the first.
 
+After a crash, the last writes may be only in the broker's commit journal. The command includes
+them, as the next start will, unless DIR is a replica directory outside its data directory.
+
 HEALTH is one of:
   whole                no problems found
   torn                 a crash left an unacknowledged partial write; the next start truncates it
@@ -82,6 +85,8 @@ type verifiedLog struct {
 	Findings   []finding  `json:"findings"`
 
 	Compacted *compactedSummary `json:"compacted,omitempty"`
+	// Journaled counts the commits that are included from the commit journal.
+	Journaled int `json:"journal_commits,omitempty"`
 }
 
 // finding is one thing that is wrong.
@@ -99,7 +104,7 @@ func (l *logs) verified(i *wal.Inspection) verifiedLog {
 		Partition: l.title(i.Stored), Replica: i.Stored.Replica, Directory: i.Stored.Path, Base64: terminal.CodedText(i.Stored.Path), Registered: i.Stored.Registered,
 		Health: i.Health().String(), First: i.First, Last: i.Last, Entries: i.Frames, Batches: i.Batches, Records: i.Records,
 		LogStart: i.LogStart, Next: i.Next, Durable: i.Durable, Segments: i.Segments, Bytes: i.Bytes, Torn: i.Torn, Findings: []finding{},
-		Compacted: compactedSummaryOf(i.Compacted),
+		Compacted: compactedSummaryOf(i.Compacted), Journaled: i.Journaled,
 	}
 	for _, f := range i.Findings {
 		v.Findings = append(v.Findings, finding{f.Health.String(), f.File, f.At, f.Index, f.Text})
@@ -110,13 +115,13 @@ func (l *logs) verified(i *wal.Inspection) verifiedLog {
 // verifyLogs inspects all and tells what it found.
 func (s *session) verifyLogs(l *logs) error {
 	all := []verifiedLog{}
-	worst, damaged := wal.HealthWhole, 0
+	worst, damaged, journalLost := wal.HealthWhole, 0, false
 	for _, stored := range l.Replicas {
 		i, err := l.Inspect(stored)
 		if err != nil {
 			return err
 		}
-		worst = max(worst, i.Health())
+		worst, journalLost = max(worst, i.Health()), journalLost || i.JournalLost
 		if i.Health() >= wal.HealthSpare {
 			damaged++
 		}
@@ -133,6 +138,9 @@ func (s *session) verifyLogs(l *logs) error {
 	case problem != nil:
 		return &damagedError{fmt.Sprintf(
 			"%s: %v; a broker cannot start on this directory until you restore that file from a backup", l.Data, problem)}
+	case journalLost:
+		return &damagedError{fmt.Sprintf("found damage in %d of %s: the commit journal was missing or corrupt after a "+
+			"crash; see --accept-journal-loss in `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))}
 	case damaged > 0:
 		return &damagedError{fmt.Sprintf("found damage in %d of %s; see `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))}
 	}
@@ -149,7 +157,9 @@ func (s *session) printVerified(l *logs, all []verifiedLog, problem error) error
 		return s.JSON(answer)
 	}
 	var rows [][]string
+	var journaled int64
 	for _, v := range all {
+		journaled += int64(v.Journaled)
 		rows = append(rows, []string{
 			v.Partition, strconv.FormatUint(uint64(v.Replica), 10), v.Health, humanize.Comma(v.Entries), humanize.Comma(v.Records),
 			offsets(v.LogStart, v.Next), strconv.Itoa(v.Segments), terminal.BytesText(v.Bytes),
@@ -160,6 +170,10 @@ func (s *session) printVerified(l *logs, all []verifiedLog, problem error) error
 	}
 	if err := s.printCompactedSummaries(all); err != nil {
 		return err
+	}
+	if journaled > 0 {
+		fmt.Fprintf(s.Out, "\nincludes %s from the commit journal, which the next start or repair replays\n",
+			terminal.Plural(journaled, "commit"))
 	}
 	for _, v := range all {
 		if !v.Registered && l.Data != "" {

@@ -1,0 +1,136 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// After a crash, acknowledged writes may be only in the commit journal. The offline tools show each
+// log as a replay would leave it, by laying the journal's records over the bytes that they read.
+// Only Repair replays the journal.
+
+// journalEntries is the max number of entries that a commit journal can hold.
+const journalEntries = maxDefaultJournalBytes / FrameOverhead
+
+// readJournal reads the data directory's commit journal, if its identity names one.
+func (o *Offline) readJournal() (err error) {
+	if o.IdentityErr == nil && o.Identity.Journal.ID != 0 {
+		o.journal, err = readJournal(o.Data, o.Identity.Journal)
+	}
+	return err
+}
+
+// journalOverlay is what a replay would do to one log. The zero value does nothing.
+type journalOverlay struct {
+	records []JournalRecord // that are not obsolete
+	// onlyExtend is set if the hard state is damaged: the records may be obsolete, so they replace no byte.
+	onlyExtend bool
+	sequence   uint64 // the highest of the log's records, obsolete or not
+	damage     error  // why a replay would mark the log as lost, or nil
+}
+
+// overlay returns what a replay would do to a log.
+func (o *Offline) overlay(s Stored) (journalOverlay, error) {
+	if o.journal == nil || s.Partition.Topic == catalogTopic {
+		return journalOverlay{}, nil
+	}
+	v := journalOverlay{records: o.journal.Records[s.Replica], damage: o.journal.Damage}
+	if len(v.records) == 0 {
+		return v, nil
+	}
+	v.sequence = v.records[0].Sequence
+	b, err := os.ReadFile(filepath.Join(s.Path, hardStateName))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return journalOverlay{}, err
+	}
+	switch stands, err := ParseSlots(b); {
+	case errors.Is(err, partitions.ErrNewer), err == nil && stands.Replica == s.Replica && stands.Sequence > v.sequence:
+		v.records = nil
+	case err != nil || stands.Replica != s.Replica:
+		v.onlyExtend = true
+	}
+	return v, nil
+}
+
+// readSegment reads a segment as a replay would leave it.
+func (v journalOverlay) readSegment(directory string, first id.Index) (SegmentBytes, error) {
+	s, err := readSegment(directory, first)
+	if err != nil {
+		return s, err
+	}
+	var from int64
+	if v.onlyExtend {
+		from = int64(len(s.Bytes))
+	}
+	for _, r := range v.records {
+		skip, end := max(from-r.At, 0), r.At+int64(len(r.Bytes))
+		if r.Segment != first || skip >= int64(len(r.Bytes)) {
+			continue
+		}
+		s.Bytes = append(s.Bytes, make([]byte, max(end-int64(len(s.Bytes)), 0))...)
+		copy(s.Bytes[r.At+skip:], r.Bytes[skip:])
+	}
+	return s, nil
+}
+
+// inspectJournal adds what the journal says to the hard state that was read.
+func (i *Inspection) inspectJournal(names []string) {
+	v := i.overlay
+	if i.Journaled = len(v.records); i.Journaled > 0 && !v.onlyExtend {
+		newest := v.records[len(v.records)-1]
+		i.slot.HardState, i.slot.Durable = newest.HardState, newest.Last
+	}
+	if marked := journalLoss(names); marked != nil {
+		i.JournalLost = true
+		i.found(Finding{Health: HealthAmnesia, File: marked.File, Text: marked.Reason})
+	} else if v.damage != nil {
+		i.JournalLost = true
+		i.found(Finding{Health: HealthAmnesia, Text: fmt.Sprintf("the replica's last writes may be lost: %v", v.damage)})
+	}
+}
+
+// replayFor replays the journal before a log is repaired, and reports whether this call did.
+// It is no error if the replay fails for other logs; the journal then stays for them.
+func (o *Offline) replayFor(s Stored) (replayed bool, err error) {
+	if o.journal == nil || s.Partition.Topic == catalogTopic {
+		return false, nil
+	}
+	if replayed = o.unreplayed == nil; replayed {
+		if o.unreplayed, err = o.replayJournal(); err != nil {
+			return false, fmt.Errorf("cannot replay the commit journal of %s: %w", o.Data, full(err))
+		}
+		if len(o.unreplayed) == 0 {
+			o.journal = nil
+		}
+	}
+	if n := slices.IndexFunc(o.unreplayed, func(r *redo) bool { return r.replica == s.Replica }); n >= 0 {
+		return false, fmt.Errorf("cannot replay the commit journal into %s: %w", s.Path, full(o.unreplayed[n].err))
+	}
+	return replayed, nil
+}
+
+// replayJournal does what a broker does when it starts. It returns the replicas that it failed for.
+func (o *Offline) replayJournal() (failed []*redo, err error) {
+	v := &journalRecovery{sys: o.sys, data: o.Data, state: o.Identity.Journal, directories: map[id.Replica]string{}}
+	v.clear = func() error {
+		next := o.Identity
+		next.Journal = JournalState{}
+		if err := replaceFile(o.sys, filepath.Join(o.Data, identityName), next.AppendTo(nil)); err != nil {
+			return err
+		}
+		o.Identity = next
+		return nil
+	}
+	for _, s := range o.All {
+		if s.Partition.Topic != catalogTopic {
+			v.directories[s.Replica] = s.Path
+		}
+	}
+	return v.run()
+}
