@@ -11,6 +11,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/actors"
+	"troupe/gateway/exchange"
+	"troupe/gateway/kafka"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -57,6 +59,8 @@ type Broker struct {
 	node   *actors.Node
 	ready  bool
 	wires  []*Wire
+
+	fetchSessions *kafka.FetchSessions
 }
 
 // downAtMost is how long a broker that crashed stays down.
@@ -182,6 +186,8 @@ func (b *Broker) begin() error {
 		return err
 	}
 	b.node = node
+	sessionIDs := w.streams.Named(fmt.Sprintf("%s's fetch sessions %d", b.name, b.lives))
+	b.fetchSessions = kafka.NewFetchSessions(exchange.Limits{}, sessionIDs.Uint64)
 	b.cluster.network.Join(b.number, b.identity, life, node)
 	b.cluster.gossip.joined(b)
 	return node.Start(func(err error) {

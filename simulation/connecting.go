@@ -46,7 +46,8 @@ func (c *Cluster) connectKafka(at catalog.Listener, caller caller, name string, 
 			Broker: readRecorder{b.node.Router(), b}, Limits: limits, Shared: exchange.NewShared(limits, 1), Identity: access.Anybody(), Send: send, Run: func(f func()) { f() },
 			HangUp: hangUp,
 		}
-		return kafkaSession{kafka.NewSession(terms, kafka.Language{Numbers: kafka.Advertised{Here: b.listener()}}), terms.Shared}
+		language := kafka.Language{Numbers: kafka.Advertised{Here: b.listener()}, FetchSessions: b.fetchSessions}
+		return kafkaSession{kafka.NewSession(terms, language), terms.Shared}
 	})
 }
 

@@ -21,13 +21,15 @@ type kafkaTranslator struct {
 	// transactions is kafkaV1 or kafkaV2 for a client that writes transactions or reads committed.
 	transactions transactionProtocol
 	coordinator  catalog.Listener // zero if unknown
+
+	fetchSessions map[string]*kafkaFetchSession // by host
 }
 
 // speakKafka has a client that has not connected yet speak Kafka's protocol from now on.
 func (c *Client) speakKafka() {
 	k := c.world.newKafkaClient(c.name)
 	k.life = c.life
-	c.kafka = &kafkaTranslator{client: k, routes: kafkaRoutes{client: k}}
+	c.kafka = &kafkaTranslator{client: k, routes: kafkaRoutes{client: k}, fetchSessions: map[string]*kafkaFetchSession{}}
 }
 
 // topics are those that the client works on. Kafka's clients know topics by their names, and those that were made under load share theirs.
@@ -171,18 +173,18 @@ func (t *kafkaTranslator) fetch(k *call, r *protocol.FetchRequest, patience time
 	left := len(leaders)
 	for _, at := range leaders {
 		parts := asked[at]
-		t.ask(at, &kafkaCall{request: t.fetchRequest(r, parts), done: func(response kmsg.Response, err error) {
+		t.fetchInSession(at, t.fetchRequest(r, parts), patience, func(fetched []kmsg.FetchResponseTopicPartition, err error) {
 			if err != nil {
 				k.end(nil, err)
 				return
 			}
-			for n, p := range response.(*kmsg.FetchResponse).Topics[0].Partitions {
+			for n, p := range fetched {
 				answer.Partitions[parts[n]] = t.fetched(&r.Partitions[parts[n]], &p)
 			}
 			if left--; left == 0 {
 				k.end(answer, nil)
 			}
-		}}, patience)
+		})
 	}
 }
 

@@ -24,6 +24,7 @@ const (
 	codeInvalidTopic            int16 = 17
 	codeNotEnoughReplicas       int16 = 19
 	codeFetchSessionNotFound    int16 = 70
+	codeInvalidSessionEpoch     int16 = 71
 	codeCoordinatorNotAvailable int16 = 15
 	codeInvalidAcks             int16 = 21
 	codeOldFormat               int16 = 43
@@ -53,6 +54,8 @@ const (
 	codeDuplicateResource       int16 = 92
 	codeUnacceptableCredential  int16 = 93
 	codeUnknownTopicID          int16 = 100
+	codeInconsistentTopicID     int16 = 103
+	codeSessionTopicIDError     int16 = 106
 )
 
 // codes are what Kafka's clients are told of the gateway's codes: those that may try again are told so, and no others.
@@ -170,6 +173,9 @@ func (c *call) readCode(err error) int16 {
 	case protocol.CodeUnknownTopic:
 		return codeUnknownTopic
 	case protocol.CodeTopicRecreated:
+		if errors.Is(err, errInconsistentTopicID) {
+			return codeInconsistentTopicID
+		}
 		return codeUnknownTopicID
 	case protocol.CodeNotLeader, protocol.CodeStaleLeader:
 		return codeNotLeader

@@ -9,6 +9,8 @@
 //   - A connection is closed where Kafka's brokers close it: for unknown APIs and versions, and for frames that cannot be read.
 //   - An outcome of a transaction that is not known is reported as retriable (transaction_codes.go). An
 //     EndTxn of protocol v1 carries the number of the transaction that it was sent for (stamps.go).
+//   - A fetch session (fetch_session.go) is visible only to its owner, and its requests check the
+//     client's current rights. The cache of sessions is bounded (fetch_session_cache.go).
 //   - Answers name brokers only by their Numbers.
 //
 // A Session has no socket, no goroutine and no clock: gateway.Server drives it, or a simulation. A new API is a file with its handler, and a row in

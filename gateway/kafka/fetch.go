@@ -1,8 +1,6 @@
 package kafka
 
 import (
-	"cmp"
-	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,11 +8,9 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
-
-// endOfSession is the epoch of a fetch that ends its session, and needs none.
-const endOfSession = -1
 
 // readCommitted is Kafka's isolation level read_committed. Its default is read_uncommitted.
 const readCommitted = 1
@@ -26,37 +22,27 @@ func isolationOf(level int8) partitions.Isolation {
 	return partitions.ReadUncommitted
 }
 
-// fetch reads batches, and waits for some where there are none. Fetch sessions are not kept: clients that are told so send every partition
-// each time.
+// fetch reads batches, and waits for some if there are none.
 func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
-	answer := &fetched{request: r, throttle: 0}
-	if r.SessionID != 0 && r.SessionEpoch != endOfSession {
-		answer.code = codeFetchSessionNotFound
-		c.sendFetched(answer)
-		return
-	}
-	limits, most := s.terms.Limits, min(int(max(r.MaxBytes, 0)), s.terms.Limits.FetchBytes)
+	limits, most := &s.terms.Limits, min(int(max(r.MaxBytes, 0)), s.terms.Limits.FetchBytes)
 	f := exchange.FetchRequest{MaxBytes: most, First: s.fetches, Hold: c.hold, Reserved: limits.FetchReserve(most)}
 	f.Isolation, f.Sparse = isolationOf(r.IsolationLevel), true
 	s.fetches++
 	f.MinBytes = min(int(r.MinBytes), most)
 	seen := c.view(nil)
-	for i := range r.Topics {
-		t := &r.Topics[i]
-		var unknown error
-		t.Topic, unknown = c.topicName(seen, t.Topic, t.TopicID)
-		for j := range t.Partitions {
-			asked := &t.Partitions[j]
-			p := exchange.FetchPart{Offset: id.Offset(asked.FetchOffset), MostBytes: min(int(max(asked.PartitionMaxBytes, 1)), most)}
-			topic, err := seen.ResolveRecords(t.Topic, 0, asked.Partition)
-			if p.Err = cmp.Or(unknown, err); p.Err == nil {
-				p.Partition = id.Partition{Topic: topic.ID, Number: asked.Partition}
-				p.Err = s.fenced(p.Partition, asked.CurrentLeaderEpoch)
-			}
-			f.Parts = append(f.Parts, p)
-		}
+	answer := &fetched{request: r}
+	if answer.session, answer.code = s.enterSession(c, r, seen, &f); answer.code != codeNone {
+		c.sendFetched(answer)
+		return
 	}
-	if wait := min(int(r.MaxWaitMillis), limits.WaitMillis); wait > 0 && f.MinBytes > 0 && len(f.Parts) > 0 {
+	var count int // of partitions
+	if answer.session != nil {
+		count = answer.session.size.partitions
+	} else {
+		f.Parts = s.listedParts(c, r, seen, most)
+		count = len(f.Parts)
+	}
+	if wait := min(int(r.MaxWaitMillis), limits.WaitMillis); wait > 0 && f.MinBytes > 0 && count > 0 {
 		f.Until = s.terms.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
 	}
 	if !c.expect(f.Reserved) {
@@ -64,15 +50,68 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 		return
 	}
 	exchange.Start(s.terms.Broker, s.parking, f, func(f *exchange.Fetch, err error) {
-		if limit := (*exchange.LimitError)(nil); errors.As(err, &limit) {
+		if answer.session != nil {
+			answer.session.identify(f.Parts)
+		}
+		if err != nil {
 			s.throttle(c, answer, f.Parts)
 			return
 		}
-		f.Recheck(seen, func(part int) string { return topicAt(r, part) })
-		answer.fetch = f
-		answer.parts = f.Parts
-		s.confirm(f.Parts, func() { s.fillWatermarks(f.Parts, func() { c.sendFetched(answer) }) })
+		f.Recheck(seen, answer.topicOf)
+		f.Cut()
+		answer.setParts(f.Parts)
+		c.brief = len(answer.parts) <= exchange.BriefParts && f.Total() <= briefFetchBytes
+		s.confirm(answer.parts, func() { s.fillWatermarks(answer.parts, func() { c.sendFetched(answer) }) })
 	})
+}
+
+// briefFetchBytes is how many bytes of batches a brief reply may have. They are copied once more.
+const briefFetchBytes = 8 << 10
+
+// listedParts resolves the partitions of a request that has no session.
+func (s *Session) listedParts(c *call, r *kmsg.FetchRequest, seen exchange.CatalogView, maxBytes int) []exchange.FetchPart {
+	n := 0
+	for i := range r.Topics {
+		n += len(r.Topics[i].Partitions)
+	}
+	parts := make([]exchange.FetchPart, 0, n)
+	for i := range r.Topics {
+		t := &r.Topics[i]
+		var topic *catalog.Topic
+		var unknown error
+		if t.Topic, unknown = c.topicName(seen, t.Topic, t.TopicID); unknown == nil {
+			topic, unknown = seen.Resolve(t.Topic, 0)
+		}
+		for j := range t.Partitions {
+			asked := &t.Partitions[j]
+			p := exchange.FetchPart{Offset: id.Offset(asked.FetchOffset), Err: unknown}
+			p.MostBytes = min(int(max(asked.PartitionMaxBytes, 1)), maxBytes)
+			if p.Err == nil {
+				p.Err = seen.Serves(topic, asked.Partition)
+			}
+			if p.Err == nil {
+				p.Partition = id.Partition{Topic: topic.ID, Number: asked.Partition}
+				p.Err = s.fenced(p.Partition, asked.CurrentLeaderEpoch)
+			}
+			parts = append(parts, p)
+		}
+	}
+	return parts
+}
+
+// setParts takes the outcome of the fetch.
+func (a *fetched) setParts(parts []exchange.FetchPart) {
+	if a.parts = parts; a.session != nil {
+		a.parts = a.session.candidates(parts)
+	}
+}
+
+// topicOf returns the name of a part's topic.
+func (a *fetched) topicOf(part int) string {
+	if a.session != nil {
+		return a.session.topicOf(part)
+	}
+	return topicAt(a.request, part)
 }
 
 // topicAt names the topic of a partition by its place in the request.
@@ -90,21 +129,16 @@ func topicAt(r *kmsg.FetchRequest, part int) string {
 // throttle answers a fetch for which there is no room with nothing, and asks the client to wait: of Kafka's errors there is none that all
 // clients take for that.
 func (s *Session) throttle(c *call, answer *fetched, parts []exchange.FetchPart) {
-	answer.parts, answer.throttle = parts, int32(s.terms.Shared.ThrottleMillis())
+	answer.throttle = int32(s.terms.Shared.ThrottleMillis())
 	for i := range parts {
 		p := &parts[i]
 		p.Batches, p.LogStart, p.HighWatermark = nil, exchange.NotTold, exchange.NotTold
-		p.Withheld = partitions.Withheld{}
+		p.Withheld, p.Next = partitions.Withheld{}, p.Offset
 	}
-	s.fillWatermarks(parts, func() { c.sendFetched(answer) })
+	answer.setParts(parts)
+	s.fillWatermarks(answer.parts, func() { c.sendFetched(answer) })
 }
 
-// sendFetched answers a fetch. What goes beyond its limit is cut when the frame is made.
 func (c *call) sendFetched(answer *fetched) {
-	c.send(func() protocol.Frame {
-		if answer.fetch != nil {
-			answer.fetch.Cut()
-		}
-		return answer.frame(c)
-	})
+	c.send(func() protocol.Frame { return answer.frame(c) })
 }

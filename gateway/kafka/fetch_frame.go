@@ -14,8 +14,8 @@ import (
 // socket from where they are.
 type fetched struct {
 	request  *kmsg.FetchRequest
-	fetch    *exchange.Fetch      // nil: nothing was read
-	parts    []exchange.FetchPart // in the order of the request; nil where code says why there are none
+	session  *sessionFetch        // nil if the request has no session
+	parts    []exchange.FetchPart // in the order of the request, or of session.members
 	code     int16                // of the whole request
 	throttle int32                // milliseconds
 }
@@ -132,26 +132,24 @@ func (w *writer) cut() {
 func (a *fetched) frame(c *call) protocol.Frame {
 	version := a.request.Version
 	w, h := writer{piece: c.header(), flexible: c.flexible()}, hints{session: c.session}
+	code, session := a.code, int32(noSession)
+	var changed []listed
+	if a.session != nil {
+		var current bool
+		if changed, current = a.session.changes(a.parts); !current {
+			code = codeInvalidSessionEpoch
+		}
+		session = a.session.session.id
+	}
 	w.int32(a.throttle)
 	if version >= 7 {
-		w.int16(a.code)
-		w.int32(0) // no fetch session
+		w.int16(code)
+		w.int32(session)
 	}
-	if a.parts == nil {
-		w.length(0)
+	if a.session != nil || code != codeNone {
+		a.changedTopics(&w, c, &h, changed)
 	} else {
-		w.length(len(a.request.Topics))
-		rest := a.parts
-		for i := range a.request.Topics {
-			t := &a.request.Topics[i]
-			w.topic(version, t.Topic, t.TopicID)
-			w.length(len(t.Partitions))
-			for j := range t.Partitions {
-				a.partition(&w, c, &h, &t.Partitions[j], &rest[j])
-			}
-			rest = rest[len(t.Partitions):]
-			w.noTags()
-		}
+		a.requestedTopics(&w, c, &h)
 	}
 	if version >= endpointsFrom && len(h.named) > 0 {
 		w.endpoints(h.named)
@@ -163,20 +161,66 @@ func (a *fetched) frame(c *call) protocol.Frame {
 	return w.frame
 }
 
-// partition encodes what one partition has answered. An error beside batches is left for the client's next fetch to meet: clients look at no
-// records beside an error.
-func (a *fetched) partition(w *writer, c *call, h *hints, asked *kmsg.FetchRequestTopicPartition, p *exchange.FetchPart) {
-	if err := checkEpoch(asked.CurrentLeaderEpoch, p.Term); p.Err == nil && err != nil {
+// requestedTopics encodes every partition of a request without a session.
+func (a *fetched) requestedTopics(w *writer, c *call, h *hints) {
+	w.length(len(a.request.Topics))
+	rest := a.parts
+	for i := range a.request.Topics {
+		t := &a.request.Topics[i]
+		w.topic(a.request.Version, t.Topic, t.TopicID)
+		w.length(len(t.Partitions))
+		for j := range t.Partitions {
+			finishPart(&rest[j], t.Partitions[j].CurrentLeaderEpoch)
+			a.partition(w, c, h, t.Partitions[j].Partition, &rest[j])
+		}
+		rest = rest[len(t.Partitions):]
+		w.noTags()
+	}
+}
+
+// changedTopics encodes partitions of a session, which are ordered by topic.
+func (a *fetched) changedTopics(w *writer, c *call, h *hints, changed []listed) {
+	topics := 0
+	for i := range changed {
+		if i == 0 || changed[i].topic != changed[i-1].topic {
+			topics++
+		}
+	}
+	w.length(topics)
+	for len(changed) > 0 {
+		t, n := changed[0].topic, 1
+		for n < len(changed) && changed[n].topic == t {
+			n++
+		}
+		w.topic(a.request.Version, t.name, t.uuid)
+		w.length(n)
+		for _, p := range changed[:n] {
+			a.partition(w, c, h, p.number, p.part)
+		}
+		changed = changed[n:]
+		w.noTags()
+	}
+}
+
+// finishPart checks the client's leader epoch against the leader's response, and adds an empty batch
+// that moves the client past a recorded gap.
+func finishPart(p *exchange.FetchPart, leaderEpoch int32) {
+	if err := checkEpoch(leaderEpoch, p.Term); p.Err == nil && err != nil {
 		p.Err, p.Batches = err, nil
 	}
-	version, batches, code := a.request.Version, p.Batches, codeNone
-	if len(batches) == 0 && p.Err == nil && p.Next > p.Offset { // a recorded gap: the client is to go on behind it
-		batches = [][]byte{batch.Hole(p.Offset, p.Next)}
+	if len(p.Batches) == 0 && p.Err == nil && p.Next > p.Offset {
+		p.Batches = [][]byte{batch.Hole(p.Offset, p.Next)}
 	}
+}
+
+// partition encodes a finished part. An error beside batches is left for the client's next fetch,
+// because clients ignore the records of a partition that has an error.
+func (a *fetched) partition(w *writer, c *call, h *hints, number int32, p *exchange.FetchPart) {
+	version, batches, code := a.request.Version, p.Batches, codeNone
 	if len(batches) == 0 {
 		code = c.readCode(p.Err)
 	}
-	w.int32(asked.Partition)
+	w.int32(number)
 	w.int16(code)
 	w.int64(int64(p.HighWatermark))
 	w.int64(int64(p.Withheld.StableOffset(p.HighWatermark)))

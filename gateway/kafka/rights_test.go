@@ -90,7 +90,7 @@ func single(a *api) kmsg.Request {
 	case *kmsg.ListGroupsRequest:
 		r.StatesFilter, r.TypesFilter = nil, nil
 	case *kmsg.FetchRequest:
-		r.SessionID, r.Version = 0, topicIDsFrom-1 // see TestTopicIDs
+		r.SessionID, r.SessionEpoch, r.Version = noSession, finalEpoch, topicIDsFrom-1 // see TestTopicIDs
 	case *kmsg.ProduceRequest:
 		r.Version = topicIDsFrom - 1
 	}

@@ -16,6 +16,8 @@ type Language struct {
 	Numbers Numbers // how clients know the brokers
 	// CreatesTopics has a topic made when a client asks for one that is not there, and does not say that it only looks.
 	CreatesTopics bool
+	// FetchSessions is shared by all Kafka listeners of a broker. If it is nil, no client gets a session.
+	FetchSessions *FetchSessions
 }
 
 // Begin returns a Session.
@@ -42,6 +44,9 @@ type Session struct {
 	closed   atomic.Bool
 	ended    atomic.Pointer[error] // what the connection ends with when another request comes; nil: it goes on
 
+	fetchSessions *FetchSessions
+	attached      attachedSessions
+
 	// Only whoever carries out requests touches it: see exchange.Backlog.
 	fetches    int // counts fetches, so that each begins at another partition
 	subscribed subscribed
@@ -58,7 +63,7 @@ type Session struct {
 func NewSession(t exchange.Terms, l Language) *Session {
 	return &Session{
 		terms: t, apis: apis, numbers: l.Numbers, creates: l.CreatesTopics, parking: exchange.NewParking(t.Shared, t.Limits), order: order{send: t.Send},
-		backlog: exchange.NewBacklog(t.Broker, t.Run), pipeline: exchange.NewPipeline(t.Broker),
+		backlog: exchange.NewBacklog(t.Broker, t.Run), pipeline: exchange.NewPipeline(t.Broker), fetchSessions: l.FetchSessions,
 	}
 }
 
@@ -193,5 +198,6 @@ func (s *Session) Close() {
 	s.pipeline.Close()
 	s.backlog.Close()
 	s.parking.Close()
+	s.detachSessions()
 	s.waits.Close()
 }

@@ -14,6 +14,10 @@ const topicIDsFrom = 13
 // another id, so a client that still uses the old one never reads or writes the wrong topic.
 var errUnknownTopicID = fmt.Errorf("unknown topic id: %w", partitions.ErrTopicRecreated)
 
+// errInconsistentTopicID is reported as INCONSISTENT_TOPIC_ID, for a topic that was re-created while
+// it was in a fetch session.
+var errInconsistentTopicID = fmt.Errorf("the topic has a new id: %w", partitions.ErrTopicRecreated)
+
 // topicName returns the name of a topic in a Produce or Fetch request.
 func (c *call) topicName(seen exchange.CatalogView, name string, uuid [16]byte) (string, error) {
 	if c.version < topicIDsFrom {

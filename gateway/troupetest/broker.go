@@ -246,7 +246,8 @@ func (b *Broker) serve(listener, kafkaListener net.Listener, advertised kafka.Ad
 	b.server = gateway.NewServer(b.node.Router(), b.options.limits, b.options.log)
 	b.served = make(chan error, 2)
 	go func() { b.served <- b.server.ServeAt(b.security.guard(listener, nil)) }()
-	language := kafka.Language{Numbers: advertised, CreatesTopics: true}
+	sessions := kafka.NewFetchSessions(b.options.limits, rand.Uint64)
+	language := kafka.Language{Numbers: advertised, CreatesTopics: true, FetchSessions: sessions}
 	go func() { b.served <- b.server.ServeAt(b.security.guard(kafkaListener, language)) }()
 }
 

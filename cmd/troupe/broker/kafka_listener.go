@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"syscall"
@@ -130,10 +131,12 @@ func (b *service) kafkaAdvertised() (standard catalog.Listener, setup catalog.Ka
 // serveKafka serves every Kafka listener in the background. Each sends one result to served.
 func (b *service) serveKafka(served chan<- error) {
 	standard, setup := b.kafkaAdvertised()
+	sessions := kafka.NewFetchSessions(b.config.Gateway.Limits, rand.Uint64)
+	b.http.metrics.WatchFetchSessions(sessions)
 	for _, l := range b.kafka {
 		at := b.admits(l.Listener, l.config.Address)
 		numbers := kafka.Advertised{Here: standard, Setup: setup, Listener: l.config.Name}
-		at.Language = kafka.Language{Numbers: numbers, CreatesTopics: b.config.Kafka.CreateTopics}
+		at.Language = kafka.Language{Numbers: numbers, CreatesTopics: b.config.Kafka.CreateTopics, FetchSessions: sessions}
 		at.Meters = []gateway.Meter{b.http.metrics.Kafka}
 		go func() { served <- b.server.ServeAt(at) }()
 	}

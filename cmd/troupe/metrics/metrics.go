@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"troupe/actors"
+	"troupe/gateway/kafka"
 	"troupe/membership"
 )
 
@@ -28,6 +29,8 @@ type Metrics struct {
 
 	registry *prometheus.Registry
 	node     atomic.Pointer[actors.Node] // nil before the broker has its data open
+
+	fetchSessions atomic.Pointer[kafka.FetchSessions] // nil before the Kafka listeners are served
 }
 
 // New makes metrics that count from 0. Partitions are not looked at before Watch. series is how many partitions at most have
@@ -55,6 +58,7 @@ func New(version string, series int) *Metrics {
 	m.registry.MustRegister(m.Actors.collectors()...)
 	m.registry.MustRegister(m.Gateway.collectors()...)
 	m.registry.MustRegister(m.Kafka.collectors()...)
+	m.registry.MustRegister(m.fetchSessionCollectors()...)
 	m.registry.MustRegister(m.Peers.collectors()...)
 	return m
 }

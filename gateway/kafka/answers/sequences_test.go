@@ -64,7 +64,7 @@ func suites() []suite {
 	return []suite{
 		valuesSuite(), randomTopicsSuite(), randomDefaultsSuite(), randomGroupConfigsSuite(),
 		randomGroupsSuite("classic", classic), randomGroupsSuite("consumer", consumer),
-		randomGroupsSuite("mixed", classic, consumer), randomTransactionsSuite(), transactionalCommitsSuite(),
+		randomGroupsSuite("mixed", classic, consumer), randomTransactionsSuite(), fetchSessionsSuite(), transactionalCommitsSuite(),
 	}
 }
 
