@@ -44,7 +44,7 @@ func (s *suite) sum(figure func(*cluster) float64) (total float64) {
 // back the page cache, and waits for the brokers to become idle: for up to half a second, or ten
 // times as long while a JVM is compiling.
 func (s *suite) settle() {
-	const interval, busyShare, limit = 50 * time.Millisecond, 0.3, 500 * time.Millisecond
+	const interval, busyShare, limit = 100 * time.Millisecond, 0.35, 500 * time.Millisecond
 	runtime.GC()
 	syscall.Sync()
 	for began := time.Now(); time.Since(began) < 10*limit; {
@@ -108,17 +108,24 @@ func (s *suite) measure(ctx context.Context, c *contender, d time.Duration) (res
 	}, err
 }
 
-// warm runs the load without counting it: once for Troupe, and for Kafka until it is warm or the
-// limit has passed.
-func (s *suite) warm(ctx context.Context, c *contender, series *results.Series, limit time.Duration) error {
+// warm runs the load without counting it: once for Troupe, and for Kafka until it is warm or has
+// used up s.warmUpLeft.
+func (s *suite) warm(ctx context.Context, c *contender, series *results.Series) error {
 	if series.Kind == workload.Memory {
 		return nil
+	}
+	began := time.Now()
+	if c.isKafka() {
+		// On a few saturated CPUs, the compilers otherwise need minutes to work through their queues.
+		c.cluster.reniceCompilers(-10)
+		defer c.cluster.reniceCompilers(0)
+		defer func() { s.warmUpLeft = max(s.warmUpLeft-time.Since(began), 0) }()
 	}
 	measure := s.measure
 	if series.Kind == workload.Write {
 		measure = s.measureAndEvict
 	}
-	for began := time.Now(); ; {
+	for {
 		sample, err := measure(ctx, c, s.duration)
 		if err != nil {
 			return err
@@ -129,7 +136,7 @@ func (s *suite) warm(ctx context.Context, c *contender, series *results.Series, 
 		if !c.isKafka() || shared || isWarm(series.WarmUp[c.name]) {
 			return nil
 		}
-		if time.Since(began) >= limit {
+		if time.Since(began) >= s.warmUpLeft {
 			series.Cold = true
 			return nil
 		}

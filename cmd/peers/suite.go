@@ -35,6 +35,7 @@ type suite struct {
 	began      time.Time
 	clusters   []*cluster
 	contenders []*contender
+	warmUpLeft time.Duration // what Kafka may still spend on warm-ups
 }
 
 func (s *suite) logf(format string, values ...any) {
@@ -51,17 +52,15 @@ func (s *suite) run(ctx context.Context, save func(results.Series) error) (err e
 	if err := s.start(ctx); err != nil {
 		return err
 	}
+	s.warmUpLeft = time.Duration(4*s.size) * s.warmUp // each JVM starts cold, on shared CPUs
 	for i, w := range s.workloads {
 		if i > 0 && w.Topic != s.workloads[i-1].Topic {
 			if err := s.deleteTopics(ctx); err != nil {
 				return err
 			}
 		}
-		limit := s.warmUp
-		if i == 0 {
-			limit *= time.Duration(4 * s.size) // each JVM compiles for itself, on shared CPUs
-		}
-		series, err := s.runWorkload(ctx, w, limit)
+		s.warmUpLeft += s.warmUp
+		series, err := s.runWorkload(ctx, w)
 		if err != nil {
 			return fmt.Errorf("%s: %w", w.Name, err)
 		}
@@ -97,15 +96,17 @@ func (s *suite) start(ctx context.Context) (err error) {
 	return nil
 }
 
-// entrants returns the contenders that run a workload. Fsync has no part in reading, and Kafka's
-// memory is set by its heap size.
+// entrants returns the contenders that run a workload. Kafka's memory is set by its heap size, and
+// fsync has no part in reading. Kafka's followers visit every partition in each fetch, so a second
+// topic with many replicated partitions would slow Kafka without fsync.
 func (s *suite) entrants(w workload.Workload) []*contender {
+	crowded := s.size > 1 && w.Partitions > fewPartitions && slices.Contains(s.systems, results.Kafka)
 	return slices.DeleteFunc(slices.Clone(s.contenders), func(c *contender) bool {
-		return w.Kind == workload.Read && c.name == results.KafkaFsync || w.Kind == workload.Memory && c.isKafka()
+		return w.Kind == workload.Memory && c.isKafka() || c.name == results.KafkaFsync && (w.Kind == workload.Read || crowded)
 	})
 }
 
-func (s *suite) runWorkload(ctx context.Context, w workload.Workload, warmUp time.Duration) (results.Series, error) {
+func (s *suite) runWorkload(ctx context.Context, w workload.Workload) (results.Series, error) {
 	series := results.Series{Workload: w.Name, Kind: w.Kind, Brokers: s.size,
 		Rounds: map[string][]results.Sample{}, WarmUp: map[string][]results.Sample{}}
 	entrants := s.entrants(w)
@@ -117,7 +118,7 @@ func (s *suite) runWorkload(ctx context.Context, w workload.Workload, warmUp tim
 	}
 	opened := time.Now()
 	for _, c := range entrants {
-		if err := s.warm(ctx, c, &series, warmUp); err != nil {
+		if err := s.warm(ctx, c, &series); err != nil {
 			return series, fmt.Errorf("%s: %w", c.name, err)
 		}
 	}

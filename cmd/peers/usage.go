@@ -38,17 +38,36 @@ func (c *cluster) cpu() (seconds float64) {
 	return seconds
 }
 
-// jitCPU returns the CPU seconds that the compiler threads of the brokers' JVMs have used.
-func (c *cluster) jitCPU() (seconds float64) {
+// compilerThreads returns the CPU seconds of each JIT compiler thread of the brokers, by thread id.
+func (c *cluster) compilerThreads() map[int]float64 {
+	threads := map[int]float64{}
 	for _, b := range c.brokers {
-		threads, _ := filepath.Glob(b.proc("task/*/stat"))
-		for _, path := range threads {
-			if stat, _ := os.ReadFile(path); bytes.Contains(stat, []byte(" CompilerThre")) {
-				seconds += cpuSeconds(stat)
+		paths, _ := filepath.Glob(b.proc("task/*/stat"))
+		for _, path := range paths {
+			stat, _ := os.ReadFile(path)
+			id, err := strconv.Atoi(filepath.Base(filepath.Dir(path)))
+			if err == nil && bytes.Contains(stat, []byte(" CompilerThre")) {
+				threads[id] = cpuSeconds(stat)
 			}
 		}
 	}
-	return seconds
+	return threads
+}
+
+// jitCPU returns the CPU seconds that the brokers' JIT compilers have used.
+func (c *cluster) jitCPU() (total float64) {
+	for _, seconds := range c.compilerThreads() {
+		total += seconds
+	}
+	return total
+}
+
+// reniceCompilers sets the nice value of the brokers' JIT compilers. Lowering it needs privileges;
+// without them the warm-up takes longer.
+func (c *cluster) reniceCompilers(nice int) {
+	for id := range c.compilerThreads() {
+		_ = syscall.Setpriority(syscall.PRIO_PROCESS, id, nice)
+	}
 }
 
 // resetPeakRSS sets each broker's peak resident memory to its current resident memory. If that

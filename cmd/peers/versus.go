@@ -40,9 +40,9 @@ func parseVersus(arguments []string) (p versusPlan, err error) {
 		"workloads to run: all; the kinds write, single, read and latency; or "+workload.Names())
 	brokers := flags.String("brokers", "1,3", "cluster sizes; the replication factor equals the size")
 	flags.IntVar(&p.rounds, "rounds", 5, "number of rounds; each runs every system once")
-	flags.DurationVar(&p.duration, "duration", 800*time.Millisecond, "duration of a run; latency runs take twice as long")
-	flags.DurationVar(&p.warmUp, "warm-up", 10*time.Second,
-		"max time to warm up Kafka for a workload; the first workload gets four times this per broker")
+	flags.DurationVar(&p.duration, "duration", 700*time.Millisecond, "duration of a run; latency runs take twice as long")
+	flags.DurationVar(&p.warmUp, "warm-up", 8*time.Second,
+		"max time to warm up Kafka per workload, plus four times this per broker at the start; unused time carries over")
 	flags.DurationVar(&p.profile, "profile", 0,
 		"after each workload, save Troupe's CPU and allocation profiles from an extra run of this duration")
 	if err := flags.Parse(arguments); err != nil {

@@ -38,7 +38,7 @@ type measure struct {
 }
 
 const (
-	costSection    = "Broker CPU, µs per record"
+	costSection    = "Broker CPU per record, µs"
 	latencySection = "Latency at 2,000 records/s, ms"
 )
 

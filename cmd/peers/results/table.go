@@ -70,7 +70,8 @@ func (r *Report) Table() string {
 func (r *Report) conditions(size int) string {
 	var disks []Disk
 	var cold []string
-	var seconds, stolen, idle, worst float64
+	var seconds, stolen, worst float64
+	runs := map[string][]Sample{}
 	for _, s := range r.Series {
 		if s.Brokers != size {
 			continue
@@ -80,14 +81,19 @@ func (r *Report) conditions(size int) string {
 			cold = append(cold, s.Workload)
 		}
 		for _, system := range []string{Troupe, Before, Kafka, KafkaFsync} {
+			runs[system] = append(runs[system], s.Rounds[system]...)
 			for _, run := range s.Rounds[system] {
-				seconds, stolen, idle = seconds+run.Seconds, stolen+run.Steal*run.Seconds, idle+run.IdleCPU
+				seconds, stolen = seconds+run.Seconds, stolen+run.Steal*run.Seconds
 				worst = max(worst, run.Steal)
 			}
 		}
 	}
-	text := fmt.Sprintf("CPU steal %.1f %% (%.1f %% in the worst run); idle systems used %.1f %% of a core",
-		100*stolen/seconds, 100*worst, 100*idle/seconds)
+	text := fmt.Sprintf("CPU steal %.1f %% (%.1f %% in the worst run)", 100*stolen/seconds, 100*worst)
+	if len(runs[Troupe]) > 0 && len(runs[Kafka]) > 0 {
+		idle := func(s Sample) float64 { return 100 * s.IdleCPU / s.Seconds }
+		text += fmt.Sprintf("; idle Kafka used %.0f %% of a core during Troupe's runs, and idle Troupe %.0f %% during Kafka's",
+			median(runs[Troupe], idle), median(runs[Kafka], idle))
+	}
 	if len(disks) > 0 {
 		text += fmt.Sprintf("; fsync p50 %.2f ms, p99 %.2f ms", median(disks, fsyncP50), median(disks, fsyncP99))
 	}
