@@ -26,8 +26,9 @@ type Decompressor struct {
 	scratch []byte // what Validate decompresses into
 }
 
-// keptScratch is the largest buffer that a Decompressor keeps between calls.
-const keptScratch = 1 << 20
+// keptScratch is the largest buffer that a Decompressor keeps between calls. It leaves room for
+// what append adds to a full batch of 1 MiB, the default limit of clients.
+const keptScratch = 2 << 20
 
 // xerial is the beginning of snappy as Java's producers write it: magic, two version numbers, then blocks, each behind its
 // length, big endian:
