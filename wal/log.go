@@ -93,8 +93,9 @@ type place struct {
 
 var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 
-// flushBytes bounds what is handed to tidwall at once, and so what the shared buffers keep.
-const flushBytes = 8 << 20
+// flushBytes is how much is staged before it is written. It keeps the shared buffers small enough
+// for the CPU's cache.
+const flushBytes = 256 << 10
 
 // Recovered tells what Open found.
 func (l *Log) Recovered() partitions.Recovered { return l.recovered }
