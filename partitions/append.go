@@ -25,11 +25,15 @@ type leading struct {
 	proposals []proposal
 	bytes     int
 	producers map[id.Producer]*inFlight
+	spare     []*inFlight // for reuse, at most maxSpareInFlight; nothing else refers to them
 	streams   streamTable
 	enlisting enlisting
 	begins    int  // proposals with an EntryBegin
 	undrained bool // raft was given proposals, and has not been asked since what they lead to
 }
+
+// maxSpareInFlight bounds leading.spare, which saves two allocations for most batches.
+const maxSpareInFlight = 16
 
 // Scratch lends buffers for the duration of one call of a Replica.
 type Scratch interface {
@@ -265,10 +269,17 @@ func (r *Replica) producer(p id.Producer) *ProducerState {
 func (r *Replica) addInFlight(p id.Producer) *inFlight {
 	f := r.leading.producers[p]
 	if f == nil {
-		f = &inFlight{state: ProducerState{Producer: p}, open: r.applied.transactions.find(p)}
-		if s := r.applied.producers.find(p); s != nil {
-			f.state = s.clone()
+		if n := len(r.leading.spare); n > 0 {
+			f, r.leading.spare = r.leading.spare[n-1], r.leading.spare[:n-1]
+		} else {
+			f = new(inFlight)
 		}
+		window := f.state.Last[:0]
+		*f = inFlight{state: ProducerState{Producer: p}, open: r.applied.transactions.find(p)}
+		if s := r.applied.producers.find(p); s != nil {
+			f.state = *s
+		}
+		f.state.Last = append(window, f.state.Last...)
 		r.leading.producers[p] = f
 	}
 	f.batches++
@@ -320,6 +331,9 @@ func (r *Replica) settle(index id.Index, result any) {
 	if f := r.leading.producers[q.producer]; f != nil {
 		if f.batches--; f.batches == 0 {
 			delete(r.leading.producers, q.producer)
+			if len(r.leading.spare) < maxSpareInFlight {
+				r.leading.spare = append(r.leading.spare, f)
+			}
 		}
 	}
 	for _, w := range q.waiting {
