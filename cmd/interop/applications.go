@@ -26,7 +26,6 @@ var applications = []application{
 	{name: "compaction-tester", run: runCompactionTester},
 	{name: "streams", run: restoreStreams},
 	{name: "connect", run: restoreConnect},
-	{name: "transactions", run: copyInTransactions},
 	{name: "franz-etl", run: runFranzETL, proxied: true},
 	{name: "message-copier", run: runMessageCopier},
 	{name: "streams-smoke", run: runStreamsSmokeTest},
@@ -36,7 +35,7 @@ var applications = []application{
 // check runs the scenario on a new cluster and prints its verdict.
 func (a application) check(ctx context.Context, o options, sys system) error {
 	var summary string
-	o.proxied = a.proxied
+	o.proxied = a.proxied && !o.direct
 	err := withTrial(ctx, o, sys, a.name, func(t *trial) (err error) {
 		summary, err = a.run(ctx, t)
 		return err

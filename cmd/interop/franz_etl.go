@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 )
 
@@ -16,7 +15,7 @@ const etlSubtests = 6
 // runFranzETL runs TestTxnEtl of franz-go's own tests, and kills the brokers in turn until it exits.
 func runFranzETL(ctx context.Context, t *trial) (string, error) {
 	cmd := exec.Command(t.dirs.installed("kgo.test"), "-test.run", "^TestTxnEtl$", "-test.v")
-	cmd.Env = slices.Concat([]string{"KGO_TEST_RECORDS=100000"}, os.Environ(), []string{"KGO_SEEDS=" + t.cluster.bootstrap()})
+	cmd.Env = append(os.Environ(), "KGO_SEEDS="+t.cluster.bootstrap())
 	test, err := t.startCommand("etl", cmd)
 	if err != nil {
 		return "", err

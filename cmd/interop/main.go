@@ -29,6 +29,7 @@ type options struct {
 	port         int
 	logDir       string
 	out          io.Writer
+	direct       bool
 	proxied      bool // It is not a flag: an application sets it.
 }
 
@@ -60,6 +61,7 @@ func parseFlags(args []string) (options, error) {
 	flags.DurationVar(&o.timeout, "timeout", 2*time.Minute, "how long a client may take for a step before it has stalled")
 	flags.DurationVar(&o.metadataAge, "metadata-age", 5*time.Second,
 		"the clients' metadata refresh interval in the scenarios recreate and grow; 0 keeps their defaults")
+	flags.BoolVar(&o.direct, "direct", false, "run franz-etl without proxies, so that a killed broker refuses connections")
 	flags.IntVar(&o.port, "port", 25500, "the lowest loopback port to use")
 	flags.StringVar(&o.logDir, "logs", "", "the directory for logs and data (default bin/interop/logs/SYSTEM)")
 	if err := flags.Parse(args); err != nil {

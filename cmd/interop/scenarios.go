@@ -34,6 +34,7 @@ var scenarios = []scenario{
 	{name: "grow", title: "added partitions", partitions: 3, changesLeaders: true, changesTopic: true, disrupt: grow},
 	{name: "retention", title: "overtaken by retention", partitions: 3, disrupt: overtake},
 	{name: "compacted", title: "compacted topic", run: readCompacted},
+	{name: "transactions", title: "transactions", run: copyInTransactions},
 }
 
 // restartEach stops each broker in turn with a signal. Clients must make progress while it is down.

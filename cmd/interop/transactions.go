@@ -98,46 +98,43 @@ type copying struct {
 
 // copyInTransactions has each client copy the access log to its own topic, with its group's offsets
 // in the transactions. Each broker is killed while every client has an open transaction.
-func copyInTransactions(ctx context.Context, t *trial) (string, error) {
+func copyInTransactions(ctx context.Context, t *trial) ([]outcome, error) {
 	source, err := t.newSource(ctx, 1+2*brokerCount, true)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	c := copying{t, source, map[*session]*copier{}}
 	for _, client := range t.clients {
 		t.topics = append(t.topics, client.name)
 	}
 	if err := errors.Join(t.cluster.createTopics(ctx, t.topics, sourcePartitions, nil), source.writePart(ctx)); err != nil {
-		return "", err
+		return nil, err
 	}
 	for _, client := range t.clients {
 		s := newSession(client)
 		c.copiers[s] = &copier{command: s.command}
 		s.onEvent = c.copiers[s].apply
 		if err := t.startSession(ctx, s, sourceTopic, 0); err != nil {
-			return "", err
+			return nil, err
 		}
 		s.command("copy " + s.name)
 	}
 	c.awaitCopied(ctx, "warming up")
 	for i := range brokerCount {
 		if err := c.killBroker(ctx, i); err != nil {
-			return "", err
+			return nil, err
 		}
 	}
 	c.awaitCopied(ctx, "copying the rest")
-	var failures []error
+	var outcomes []outcome
 	for _, s := range t.sessions {
 		o, err := c.judge(ctx, s)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
-		t.printOutcome("transactions", s.client, o)
-		if o.verdict != pass {
-			failures = append(failures, fmt.Errorf("%s %s: %s", s.name, o.verdict, o.detail))
-		}
+		outcomes = append(outcomes, o)
 	}
-	return fmt.Sprintf("%d clients copied each line once; %d kills", len(t.sessions), brokerCount), errors.Join(failures...)
+	return outcomes, nil
 }
 
 func (c copying) judge(ctx context.Context, s *session) (outcome, error) {
