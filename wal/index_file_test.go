@@ -220,11 +220,11 @@ func (k *timedLog) randomStep(r *rand.Rand, saved *[]byte) {
 		k.add(times...)
 	case 0, 1:
 		k.commitAll()
-	case 2: // a new leader replaces entries by others of the same size
+	case 2: // a new leader replaces entries by as many of the same size, or by one
 		if n := int(k.next - 1 - k.commit); n > 0 {
 			n = 1 + r.IntN(n)
 			k.rewind(k.next - id.Index(n))
-			k.add(slices.Repeat([]id.Timestamp{id.Timestamp(r.IntN(500))}, n)...)
+			k.add(slices.Repeat([]id.Timestamp{id.Timestamp(r.IntN(500))}, max(1, n*r.IntN(2)))...)
 		}
 	case 3: // segments without offsets
 		from := len(k.entries)
