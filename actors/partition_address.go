@@ -28,6 +28,7 @@ type address struct {
 	opens      atomic.Int64  // monotonic time at which it began to open, for the first time since the broker's start; 0: it has opened, or shown why not
 	unled      atomic.Int64  // monotonic time since which the replica knows no leader; 0: it knows one, or does not run
 	announced  id.Term       // what other brokers were last told of leads; only the ticker uses it
+	deferred   deferredTicks
 	route      *route
 	served     servedBounds              // for Router.Watch; route.watches.mu guards it
 	inbox      requestQueue[peerMessage] // messages from replicas on other brokers

@@ -64,9 +64,10 @@ type (
 func (p *partition) work(message any) {
 	switch m := message.(type) {
 	case wake:
+		p.deliverOwedTicks()
 		p.takeRequests()
 	case tick:
-		p.tick()
+		p.handleTick()
 	case unreachable:
 		if p.running() {
 			p.life.replica.Unreachable(m.replica)
@@ -193,6 +194,7 @@ func (p *partition) finishTurn() {
 	if idle := p.life.replica.Idle() && p.coordination.idle(); p.ticking.Load() == idle {
 		p.ticking.Store(!idle)
 	}
+	p.allowDeferral()
 	p.cached.Store(int64(p.life.replica.CachedBytes()))
 	if p.check {
 		p.life.replica.Check()

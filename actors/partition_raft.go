@@ -48,7 +48,8 @@ func (n *Node) deliver(from *peer, frame []byte) error {
 
 // receive puts a message into the inbox, which drops it when it is full, as a link would.
 func (a *address) receive(m peerMessage) {
-	if held := a.inboxBytes.Add(m.bytes); held > max(inboxBytesMost, m.bytes) || a.inbox.push(m) != nil {
+	wake := !m.message.Deferrable() || !a.deferred.responses.Load()
+	if held := a.inboxBytes.Add(m.bytes); held > max(inboxBytesMost, m.bytes) || a.inbox.add(m, a.inbox.limit, wake) != nil {
 		a.inboxBytes.Add(-m.bytes)
 	}
 }

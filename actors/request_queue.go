@@ -27,14 +27,15 @@ type wake struct{ unlogged }
 
 // push queues a request. If it returns an error, the caller must complete the request: partitions.ErrThrottled when the queue is full, or the error
 // that it was closed with.
-func (d *requestQueue[T]) push(request T) error { return d.add(request, d.limit) }
+func (d *requestQueue[T]) push(request T) error { return d.add(request, d.limit, true) }
 
 // pushAlways queues a request even if the queue is full. It is for requests that end one which is queued already.
-func (d *requestQueue[T]) pushAlways(request T) error { return d.add(request, int(^uint(0)>>1)) }
+func (d *requestQueue[T]) pushAlways(request T) error { return d.add(request, int(^uint(0)>>1), true) }
 
 var errFull = errors.Join(partitions.ErrThrottled, errors.New("the partition's request queue is full"))
 
-func (d *requestQueue[T]) add(request T, limit int) error {
+// add queues a request unless limit are queued. Without wake, it waits until the actor pops for another reason.
+func (d *requestQueue[T]) add(request T, limit int, wake bool) error {
 	d.mu.Lock()
 	if d.closed != nil {
 		d.mu.Unlock()
@@ -45,8 +46,8 @@ func (d *requestQueue[T]) add(request T, limit int) error {
 		return errFull
 	}
 	d.queue = append(d.queue, request)
-	first := !d.woken
-	d.woken = true
+	first := wake && !d.woken
+	d.woken = d.woken || wake
 	d.mu.Unlock()
 	if first {
 		d.wake()

@@ -67,7 +67,7 @@ func (t *ticker) tick() {
 	all, cached := t.routing.published.Load().order(), int64(0)
 	for _, a := range all {
 		cached += a.cached.Load()
-		if a.ticking.Load() {
+		if a.ticking.Load() && !a.deferred.add() {
 			t.send(a.pid, tick{})
 		}
 		if t.sinceRetained == 0 && a.retains.Load() && a.leads.Load() != 0 {

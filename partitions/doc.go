@@ -9,7 +9,8 @@
 //     then it has applied everything that any earlier leader acknowledged.
 //   - What is answered with acks=quorum is durable on a majority of the voters; during a change of the voters, on one of the
 //     old and one of the new.
-//   - The high watermark is what is applied. It never falls, within a term or from one to the next.
+//   - The high watermark is what is applied. It never falls, within a term or from one to the next. A follower's may trail
+//     the leader's by a heartbeat (coalesce.go).
 //   - Who votes changes by entries of the log alone, one change at a time; an assignment older than the one the log has
 //     followed changes nothing.
 //   - A vote, and that an entry is held, is told to others only after it is durable. A replica that was always its partition's only one has

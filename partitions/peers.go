@@ -31,6 +31,8 @@ type peers struct {
 	// heard has for each replica the tick at which it was last heard. Those that are silent for longer than ElectionTicks are dropped after a while.
 	// Raft's own record does not serve, because it begins anew with every election timeout.
 	heard map[id.Replica]int
+	// lastHeartbeat is the value of ticks before the tick that last sent heartbeats.
+	lastHeartbeat int
 	// probing is set while raft handles a message for which triggersProbe is true.
 	probing bool
 }
@@ -136,6 +138,9 @@ func (r *Replica) part(before []Placed) {
 func (r *Replica) post(m *pb.Message) {
 	if m.GetType() == pb.MsgApp && r.onlyAdvancesCommit(m) || r.merge(m) {
 		return
+	}
+	if m.GetType() == pb.MsgHeartbeat && len(m.Context) == 0 {
+		r.peers.lastHeartbeat = r.peers.ticks
 	}
 	to := id.Replica(m.GetTo())
 	if m.GetType() == pb.MsgSnap {

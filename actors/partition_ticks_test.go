@@ -1,0 +1,59 @@
+package actors
+
+import (
+	"testing"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// An idle replica takes one turn per heartbeat, and still notices in time that its leader is gone.
+func TestIdleReplicasTakeOneTurnPerHeartbeat(t *testing.T) {
+	c := newStoppedCluster(t, Limits{}, make([]id.Level, 3)...)
+	turns := map[id.Node]int{}
+	c.configure = func(b *testBroker, o *Options) {
+		o.Watch = func(r *partitions.Replica) {
+			if r.Fold() == nil {
+				turns[b.id]++
+			}
+		}
+	}
+	c.startAll()
+	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
+	c.pass(5 * time.Second)
+	leader := c.leader(p)
+	term := leader.node.router.find(p).leads.Load()
+
+	const heartbeats = 20
+	clear(turns)
+	c.pass(heartbeats * partitions.HeartbeatTicks * tickTime)
+	for _, b := range c.brokers {
+		if got := turns[b.id]; got < heartbeats || got > heartbeats*3/2 { // a leader also checks retention
+			t.Errorf("broker %v took %d turns in %d heartbeats", b.id, got, heartbeats)
+		}
+	}
+	if got := leader.node.router.find(p).leads.Load(); got != term {
+		t.Fatalf("the leader of term %d now leads term %d", term, got)
+	}
+
+	firstCampaign, ticks := 0, 0
+	c.lose = func(_, _ id.Node, frame []byte) bool {
+		if kind, body, _ := openFrame(frame); kind == frameMessages && firstCampaign == 0 {
+			all, _ := body.messages()
+			for _, m := range all {
+				if m.partition == p && m.message.Kind() == partitions.KindPreVote {
+					firstCampaign = ticks
+				}
+			}
+		}
+		return false
+	}
+	leader.kill()
+	for ticks = 1; ticks <= 2*partitions.ElectionTicks; ticks++ {
+		c.pass(tickTime)
+	}
+	if firstCampaign < partitions.ElectionTicks-partitions.HeartbeatTicks {
+		t.Errorf("the first campaign began %d ticks after the leader died (0: not in time)", firstCampaign)
+	}
+}

@@ -1,0 +1,39 @@
+package partitions
+
+import "time"
+
+// quietParkedMost bounds the parked fetches whose deadlines QuietTicks examines.
+const quietParkedMost = 8
+
+// QuietTicks returns how many of the next ticks would only advance counters: they send no message
+// and end no wait. The owner may put them off, and deliver them before the next Step or the next tick
+// that is due. Any call that changes the replica can change the result.
+//
+// A follower that hears heartbeats needs no tick of its own, and a leader one for each heartbeat.
+func (r *Replica) QuietTicks(now time.Duration) int {
+	if r.failure != nil || r.fold != nil || !r.reconfiguration.sealed || !r.settled() {
+		return 0
+	}
+	if r.role == RoleFollower && r.leader != 0 {
+		return max(0, overdueTicks-r.peers.silent)
+	}
+	if !r.ready || len(r.parked) > quietParkedMost || len(r.leading.enlisting.byRequest) > 0 || len(r.peers.snapshots) > 0 {
+		return 0
+	}
+	if want := r.reconfiguration.want.Replicas; len(want) > 0 && want[0].Replica != r.options.Replica ||
+		r.full != nil || r.log.unserved {
+		return 0 // it may hand over its leadership
+	}
+	ticks := HeartbeatTicks - (r.peers.ticks - r.peers.lastHeartbeat)
+	for i := range r.parked {
+		ticks = min(ticks, int((r.parked[i].Until-now)/(TickMillis*time.Millisecond)))
+	}
+	return max(0, ticks)
+}
+
+// Deferrable reports whether m is the response to a periodic heartbeat. A leader that has applied its
+// whole log does not need it before its next tick.
+func (m Message) Deferrable() bool { return m.Kind() == KindHeartbeatReply && !m.Urgent() }
+
+// AppliedAll reports whether every entry in the log is applied.
+func (r *Replica) AppliedAll() bool { return r.applied.index == r.log.last }
