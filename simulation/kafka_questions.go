@@ -27,7 +27,7 @@ func (t *kafkaTranslator) listOffsets(k *call, asked *protocol.OffsetPartition, 
 		t.listOffset(k, asked, since, latest.LeaderEpoch, patience, func(second *kmsg.ListOffsetsResponseTopicPartition) {
 			told := protocol.ListedOffset{
 				Topic: asked.Topic, TopicID: asked.TopicID, Partition: asked.Partition, Offset: id.Offset(second.Offset), Time: protocol.NoTimestamp,
-				HighWatermark: id.Offset(latest.Offset), Term: id.Term(latest.LeaderEpoch),
+				HighWatermark: id.Offset(latest.Offset), Term: id.Term(max(latest.LeaderEpoch, 0)), // -1 is an unknown epoch
 			}
 			switch {
 			case asked.At == protocol.OffsetLatest:
