@@ -208,7 +208,7 @@ func (r *Replica) raftConfig(found Recovered) *raft.Config {
 		Storage:                   r.raftStorage(found),
 		Applied:                   uint64(r.applied.index),
 		AsyncStorageWrites:        true,
-		MaxSizePerMsg:             1 << 20,
+		MaxSizePerMsg:             maxAppendBytes,
 		MaxCommittedSizePerReady:  4 << 20,
 		MaxUncommittedEntriesSize: uint64(r.limits.UncommittedBytes),
 		MaxInflightMsgs:           64,
