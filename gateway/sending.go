@@ -231,6 +231,9 @@ func (c *connection) settle(replies []Reply) {
 	bytes := 0
 	for i := range replies {
 		bytes += replies[i].Reserved
+		if hold := replies[i].Hold; hold != nil {
+			hold.RecycleBatches() // the socket has copied them
+		}
 		replies[i].Done()
 	}
 	c.mu.Lock()

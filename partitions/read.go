@@ -5,6 +5,18 @@ import (
 	"troupe/partitions/id"
 )
 
+// Lease is the reusable memory that some batches were read into. Releasing it is optional.
+type Lease interface {
+	// Release hands the memory to later reads. Nothing may use the batches afterwards.
+	Release()
+}
+
+// LeasingLog is an optional interface of a Log.
+type LeasingLog interface {
+	// LeaseBatches is ReadBatches into reusable memory. The Lease may be nil.
+	LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, Lease, error)
+}
+
 // newRead returns the Read for a fetch that ends at until.
 func newRead(f Fetch, until id.Offset, aborted *AbortedRanges, answer FetchAnswer) Read {
 	r := Read{From: f.Offset, Until: until, MaxBytes: f.MaxBytes, Answer: answer}
@@ -17,7 +29,16 @@ func newRead(f Fetch, until id.Offset, aborted *AbortedRanges, answer FetchAnswe
 // Run reads the batches into Answer, or sets its Skip if the range has only a recorded gap. Errors
 // are those of the log and its AbortedStore; Answer is then unchanged.
 func (r *Read) Run(log Log) error {
-	batches, err := log.ReadBatches(r.From, r.Until, r.MaxBytes)
+	var (
+		batches [][]byte
+		lease   Lease
+		err     error
+	)
+	if l, ok := log.(LeasingLog); ok {
+		batches, lease, err = l.LeaseBatches(r.From, r.Until, r.MaxBytes)
+	} else {
+		batches, err = log.ReadBatches(r.From, r.Until, r.MaxBytes)
+	}
 	if err == nil {
 		batches, err = r.aborted.filter(AbortedStoreOf(log), batches)
 	}
@@ -25,7 +46,7 @@ func (r *Read) Run(log Log) error {
 		return err
 	}
 	a := &r.Answer
-	if a.Batches = batches; len(batches) == 0 {
+	if a.Batches, a.Lease = batches, lease; len(batches) == 0 {
 		a.Skip = r.Until
 	} else if h, _ := batch.ParseHeader(batches[len(batches)-1]); h.NextOffset() > r.Until {
 		// A pass has ended meanwhile. Its batches hold only committed records.

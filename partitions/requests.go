@@ -80,6 +80,8 @@ type FetchAnswer struct {
 	Verified bool
 	// Batches are whole RecordBatch v2, in order; the first may begin below the offset asked for. They are immutable.
 	Batches [][]byte
+	// Lease holds the memory of Batches, or is nil. It belongs to the receiver of the answer.
+	Lease Lease
 	// Skip is where to go on instead, when there are no batches because a recorded gap reaches from the offset asked for up to
 	// it; 0 otherwise.
 	Skip          id.Offset

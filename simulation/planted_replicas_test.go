@@ -179,6 +179,13 @@ var plantedInReplicas = []bug{
 		changes: []change{
 			{"simulation/clock.go", "	now.Time += id.Timestamp(c.drift.ahead / time.Millisecond)\n",
 				"	now.Time += id.Timestamp(c.drift.ahead / time.Millisecond)\n	now.Elapsed += c.drift.ahead\n"},
+			{"gateway/exchange/fetch.go", "	f.stage = fetchWaiting\n", `	f.stage = fetchWaiting
+	highest := &f.parking.shared.throttled
+	highest.Store(max(highest.Load(), uint32(f.set.broker.Now().Elapsed/time.Millisecond)))
+	if f.Until <= time.Duration(highest.Load())*time.Millisecond {
+		f.Until = 0
+	}
+`},
 			{"partitions/replica.go", "	r.endWaits(now)\n", "	r.clock.since = max(r.clock.since, now)\n	r.endWaits(r.clock.since)\n"},
 			{"partitions/fetch.go", "	if f.Until <= now {\n		r.answerFetch(f, nil, nil)\n		return\n	}\n	if len",
 				"	r.clock.since = max(r.clock.since, now)\n	if f.Until <= r.clock.since {\n		r.answerFetch(f, nil, nil)\n		return\n	}\n	if len"},

@@ -128,6 +128,20 @@ func (x *sparse) atOffset(first id.Index, offset id.Offset) (at int64, from id.I
 	return x.points[i-1].at, x.points[i-1].index
 }
 
+// readSize returns how many bytes to read at a position of a segment, to get batches of up to
+// maxBytes. It stops shortly after the last point in range, because the rest of the range may be
+// the start of a large batch that does not fit.
+func (x *sparse) readSize(at, segmentSize int64, maxBytes int) int {
+	end := at + min(int64(max(maxBytes, 0)), segmentSize) + pointBytes
+	if end >= segmentSize {
+		return int(segmentSize - at)
+	}
+	if i := sort.Search(len(x.points), func(i int) bool { return x.points[i].at > end }); i > 0 {
+		end = min(end, max(x.points[i-1].at, at)+pointBytes)
+	}
+	return int(end - at)
+}
+
 // atTime returns the first point with a batch whose largest timestamp is at or after t.
 func (x *sparse) atTime(t id.Timestamp) (at int64, from id.Index, ok bool) {
 	for _, p := range x.points {

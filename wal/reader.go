@@ -216,6 +216,11 @@ func (l *Log) damaged(v view, at int64, index id.Index) error {
 
 // ReadBatches implements partitions.Log.
 func (l *Log) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error) {
+	return l.readBatches(from, until, maxBytes, nil)
+}
+
+// readBatches reads into the buffers of a lease, or into new memory if that is nil.
+func (l *Log) readBatches(from, until id.Offset, maxBytes int, buffers *lease) ([][]byte, error) {
 	if err := l.reading(); err != nil {
 		return nil, err
 	}
@@ -231,7 +236,7 @@ func (l *Log) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error)
 		return nil, l.trimmed(from, front)
 	}
 	v, ok, lost, err := l.find(from)
-	q := query{from: from, until: until, left: maxBytes, lost: lost}
+	q := query{from: from, until: until, left: maxBytes, lost: lost, buffers: buffers}
 	for ok && err == nil {
 		if err = l.batchesOfSegment(v, &q); err != nil || q.done {
 			break
@@ -252,6 +257,7 @@ type query struct {
 	from, until id.Offset
 	left        int // bytes
 	batches     [][]byte
+	buffers     *lease // may be nil
 	// lost is set while bytes that do not verify may have held the next batch.
 	lost error
 	done bool
@@ -329,7 +335,11 @@ func (l *Log) batchesOfSegment(v view, q *query) error {
 		return err
 	}
 	defer c.close()
+	c.lease = q.buffers
 	for !q.done {
+		if err := q.readAhead(c, v.index); err != nil || q.done {
+			return err
+		}
 		st, ok, err := c.next()
 		if err != nil {
 			return err
@@ -346,6 +356,21 @@ func (l *Log) batchesOfSegment(v view, q *query) error {
 		}
 	}
 	return nil
+}
+
+// readAhead buffers the cursor's next entry, and what else may fit. It ends the query if the entry's
+// length shows that it does not fit: such an entry is neither read nor verified.
+func (q *query) readAhead(c *cursor, index *sparse) error {
+	for {
+		need := c.need()
+		q.done = len(q.batches) > 0 && need-FrameOverhead-binary.MaxVarintLen32 > q.left
+		if q.done || need <= len(c.bytes)-c.at || c.base+int64(len(c.bytes)) >= c.size {
+			return nil
+		}
+		if err := c.fill(max(need, index.readSize(c.base+int64(c.at), c.size, q.left))); err != nil {
+			return err
+		}
+	}
 }
 
 // take decides about the next batch of the log.
@@ -375,6 +400,8 @@ type cursor struct {
 	short error
 	// shared is what fill reads into, where whoever walks keeps nothing of a frame beyond the next one; nil: memory of its own.
 	shared *[]byte
+	// lease, if set, provides the memory of each fill.
+	lease *lease
 }
 
 // open begins at a place where an entry begins, and will read want bytes at once and what the sparse index may be off by.
@@ -455,6 +482,9 @@ func (c *cursor) fill(n int) error {
 
 // memory returns n bytes to read into.
 func (c *cursor) memory(n int) []byte {
+	if c.lease != nil {
+		return c.lease.take(n)
+	}
 	if c.shared == nil {
 		return make([]byte, n)
 	}

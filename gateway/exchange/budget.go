@@ -1,6 +1,10 @@
 package exchange
 
-import "sync"
+import (
+	"sync"
+
+	"troupe/partitions"
+)
 
 // Budget bounds the memory of the requests of all connections together: frames from their first byte on, and the responses.
 //
@@ -38,7 +42,8 @@ type Account struct {
 // Hold is the part of a budget that one request holds.
 type Hold struct {
 	account *Account
-	frame   *[]byte // from Frame, until RecycleFrame; only the request's current owner uses it
+	frame   *[]byte            // from Frame, until RecycleFrame; only the request's current owner uses it
+	leases  []partitions.Lease // of the batches that a fetch has read, until RecycleBatches
 	// budget.mu guards the rest.
 	bytes    int
 	reserved int // its part of budget.reserved

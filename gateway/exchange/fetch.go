@@ -16,6 +16,10 @@ import (
 // for, so it is fewer where batches may be large: see windowSize.
 const fetchWindow = 16
 
+// minRead is the smallest share of a partition in a large response. Each read from disk has a fixed
+// cost, so a consumer that lags on many partitions gets a few of them per fetch, in turn.
+const minRead = 256 << 10
+
 // maxFetchPasses bounds how often a fetch reads its partitions before it returns. A read of aborted
 // batches returns almost no bytes, so MaxBytes alone would not end the fetch.
 const maxFetchPasses = 32
@@ -59,6 +63,7 @@ type Fetch struct {
 	queue       []int // parts to ask in this pass, in order
 	passes      int   // that were begun after the first
 	total       int   // bytes of batches so far
+	answerBytes int   // estimated size of the next answer with batches; 0 if unknown
 	refusal     error
 	outstanding int    // parts that were asked and have not answered
 	launching   bool   // a goroutine is in advance; completions leave the next step to it
@@ -282,14 +287,17 @@ func (f *Fetch) nextPass() {
 // window takes parts from the queue and gives each a share of the bytes that are left.
 func (f *Fetch) window() []ask {
 	room := f.MaxBytes - f.total
-	if room <= 0 && f.total > 0 || len(f.queue) == 0 {
+	if f.full() || len(f.queue) == 0 {
 		f.queue = nil // the answer is full; the client's next fetch reads the rest
 		return nil
 	}
 	share := max(room/len(f.queue), 1)
 	n := len(f.queue)
 	if f.stage == fetchReading {
-		n = f.windowSize()
+		n = min(f.windowSize(), max(room/max(f.answerBytes, 1), 1))
+		if f.MaxBytes >= 4*minRead {
+			share = max(share, min(room, minRead))
+		}
 	}
 	asks := make([]ask, 0, n)
 	for _, i := range f.queue[:n] {
@@ -304,6 +312,12 @@ func (f *Fetch) window() []ask {
 	f.queue = f.queue[n:]
 	f.outstanding += n
 	return asks
+}
+
+// full reports whether reading further partitions is pointless, because Cut would drop their batches.
+func (f *Fetch) full() bool {
+	room := f.MaxBytes - f.total
+	return f.total > 0 && (room <= 0 || f.total >= f.MinBytes && room < min(f.answerBytes, f.MaxBytes/8))
 }
 
 // enough tells whether the fetch must not wait: it has MinBytes, a partition failed, or one has more than fits.
@@ -375,7 +389,13 @@ func (f *Fetch) answered(part int, a partitions.FetchAnswer) {
 		a.Batches = nil // the client's next fetch reads them
 		f.endWaits()
 	}
-	f.total += p.take(a)
+	if a.Lease != nil && a.Batches != nil {
+		f.Hold.leases = append(f.Hold.leases, a.Lease)
+	}
+	if brought := p.take(a); brought > 0 {
+		f.total += brought
+		f.answerBytes = max(brought, f.answerBytes/2)
+	}
 	if f.stage == fetchWaiting {
 		if p.dry || f.enough() {
 			f.endWaits()
@@ -491,6 +511,15 @@ func (f *Fetch) Recheck(seen CatalogView, topic func(part int) string) {
 			}
 		}
 	}
+}
+
+// RecycleBatches lets later reads reuse the memory of the batches that the request has fetched. Call
+// it only when nothing refers to them any more. Without it, the garbage collector frees them.
+func (h *Hold) RecycleBatches() {
+	for _, lease := range h.leases {
+		lease.Release()
+	}
+	h.leases = nil
 }
 
 // Total returns how many bytes of batches were read.

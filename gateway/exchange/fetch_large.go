@@ -15,9 +15,11 @@ import (
 type largeBatches struct {
 	// seen is set if the last fetch that returned records met a large batch.
 	seen bool
-	// skipped is a partition whose large batch was cut from a response, or the zero value. It is
-	// read first next time, because a large batch may only fit as the first of a response.
+	// skipped is the first partition that a full response left out, or the zero value. It is read
+	// first next time: partitions take turns, and a large batch may only fit as the first one.
 	skipped id.Partition
+	// answerBytes is the last fetch's estimate of what one partition returns.
+	answerBytes int
 }
 
 // resumeLarge applies what the connection remembers. It is called before the fetch begins.
@@ -25,7 +27,7 @@ func (f *Fetch) resumeLarge() {
 	f.parking.mu.Lock()
 	large := f.parking.large
 	f.parking.mu.Unlock()
-	f.serial, f.catalog = large.seen, f.set.broker.Catalog()
+	f.serial, f.answerBytes, f.catalog = large.seen, large.answerBytes, f.set.broker.Catalog()
 	if large.skipped == (id.Partition{}) {
 		return
 	}
@@ -39,16 +41,16 @@ func (f *Fetch) rememberLarge() {
 	if f.total == 0 {
 		return
 	}
-	var large largeBatches
+	large := largeBatches{answerBytes: f.answerBytes}
 	before := 0
 	for n := range f.Parts {
 		p := &f.Parts[f.Turn(n)]
 		if len(p.Batches) > 0 && len(p.Batches[0]) > ordinaryBatchBytes {
 			large.seen = true
-			if before > 0 && before+len(p.Batches[0]) > f.MaxBytes {
-				large.skipped = p.Partition
-				break
-			}
+		}
+		cut := len(p.Batches) > 0 && before > 0 && before+len(p.Batches[0]) > f.MaxBytes
+		if (cut || p.pending && p.asks == 0) && large.skipped == (id.Partition{}) {
+			large.skipped = p.Partition
 		}
 		before += p.bytes
 	}

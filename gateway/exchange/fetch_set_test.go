@@ -154,6 +154,7 @@ type testConsumer struct {
 	next    []id.Offset
 	ends    []id.Offset // the last high watermarks that it received
 	waiting bool
+	closed  bool
 	last    *Fetch
 }
 
@@ -185,6 +186,9 @@ func (c *testConsumer) fetch(wait time.Duration) {
 	Start(c.broker, c.parking, r, func(f *Fetch, err error) {
 		defer r.Hold.Release()
 		c.waiting, c.last = false, f
+		if c.closed && r.Set != nil {
+			return // a closed set has no partitions to report on
+		}
 		f.Cut()
 		for n, l := range before {
 			if f.Total() == 0 && c.next[n] < r.Isolation.End(l.HighWatermark, l.Withheld) || err != nil {
@@ -207,7 +211,7 @@ func (c *testConsumer) fetch(wait time.Duration) {
 }
 
 func (c *testConsumer) close() {
-	if c.request.Set != nil {
+	if c.closed = true; c.request.Set != nil {
 		c.request.Set.Close()
 	}
 	c.parking.Close()
