@@ -181,6 +181,9 @@ func (c *Client) emitted(payload []byte) {
 			return
 		}
 		for _, p := range response.Partitions {
+			if p.HighWatermark == protocol.NoOffset && len(p.Batches) == 0 {
+				continue // it failed, or was not read because the response was full
+			}
 			c.admitted(id.Partition{Topic: p.TopicID, Number: p.Partition}, p.Err)
 		}
 	}
