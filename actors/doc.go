@@ -31,6 +31,7 @@
 //     once (peer_serve.go), and its answer finds it by that number.
 //   - A request that may have had an effect is never reported as not done. If its answer is lost after it was sent, the outcome is unknown.
 //   - A partition is called unknown only if this broker's catalog is as new as the leader's was when the request came (catalog_refresh.go).
+//   - A leader publishes its bounds, and wakes their observers, before any answer shows them (router_watch.go).
 //   - A partition that stops serving stays in the table and says why.
 //   - Actors of one broker do the same things in the same order if they get the same messages in the same order. So no map is walked where its order
 //     can be seen.
@@ -49,9 +50,11 @@
 // (partitions/coalesce.go). Messages of all partitions for one broker share frames, which refer to large entries instead of copying them
 // (frame_messages.go). A replica that only exchanges heartbeats takes one turn for each, not one for each tick (partition_ticks.go).
 //
-// A fetch: the session asks the partition's leader. Below the log's start, the answer is an error with both bounds. Below the high watermark, it
-// comes from the replica's tail (partitions/tail.go), or from the segment files without the actor (wal/reader.go), and every checksum is verified. At
-// the high watermark the fetch is parked (partitions/fetch.go) until a record commits or its time is up.
+// A fetch: the gateway first looks at the bounds that a local leader has published (router_watch.go). If there is nothing to read, it only registers to
+// be woken when they change. Otherwise it asks the partition's leader. Below the log's start, the answer is an error with both bounds. Below the high
+// watermark, it comes from the replica's tail (partitions/tail.go), or from the segment files without the actor (wal/reader.go), and every checksum is
+// verified. A fetch that reaches the leader at the high watermark, such as one from another broker, is parked (partitions/fetch.go) until a record
+// commits or its time is up.
 //
 // A request to a coordinator, such as that of a consumer group, goes to the leader of a partition of the coordinator's internal topic
 // (router_coordinator.go). The coordinator runs in that partition's actor, beside the replica (partition_coordinator.go). Its decisions are batches
