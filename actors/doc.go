@@ -45,7 +45,7 @@
 //
 // In the leader's actor the replica decides (partitions/append.go): does it lead, is the producer's sequence new, which offsets does the batch get.
 // It returns an Outbox. Messages for the followers leave at once (peer_send.go). The storage child (storage.go) takes all entries that have queued
-// up, writes them together and fsyncs once (wal/log.go). The followers do the same and answer. When a majority has the batch, the high watermark
+// up and makes them durable together (wal/journal_log.go). The followers do the same and answer. When a majority has the batch, the high watermark
 // rises (partitions/apply.go), and the client gets its answer. The followers learn of the commit with the next append or heartbeat
 // (partitions/coalesce.go). Messages of all partitions for one broker share frames, which refer to large entries instead of copying them
 // (frame_messages.go). A replica that only exchanges heartbeats takes one turn for each, not one for each tick (partition_ticks.go).

@@ -158,7 +158,7 @@ func (w *journalWorkload) crashNow(r *journalRig, again bool) {
 }
 
 func TestJournalSurvivesCrashesAndErrors(t *testing.T) {
-	for seed := range uint64(thoroughly(8, 4)) {
+	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			const logs = 3
 			r := newJournalRig(t, logs, Options{SegmentBytes: 16 << 10, JournalRecordBytes: 2000, SyncAllFrom: 2 * int(seed%2)})

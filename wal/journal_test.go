@@ -135,8 +135,7 @@ func TestReplayDoesNotUndoATruncation(t *testing.T) {
 	kept := *s
 	r.commit(0, 100)
 	r.commit(0, 100)
-	*s = kept
-	s.term++
+	*s = kept // in the same term: a new one would sync a slot anyway
 	r.commit(0, 2000)
 	r.powerLoss().verify()
 }
@@ -372,4 +371,61 @@ func FuzzJournalGroup(f *testing.F) {
 			t.Errorf("the first group was lost: %+v", c.Groups)
 		}
 	})
+}
+
+func TestCheckpointsOfJournaledEntries(t *testing.T) {
+	r := newJournalRig(t, 1, Options{SegmentBytes: 1000})
+	l, s := r.logs[0], r.stories[0]
+	checkpoint := func() *partitions.Checkpoint {
+		c := born()
+		c.Index, c.NextOffset = s.next-1, s.offset
+		return c
+	}
+	r.commit(0, 100)
+	r.commit(0, 1000) // fills the segment that the record before it belongs to
+	base := checkpoint()
+	must(t, l.DropFront(base))
+	after := r.powerLoss()
+	after.start()
+	if got := after.open(0).Recovered(); got.Damage != nil || got.First != base.Index+1 || got.Last != base.Index {
+		t.Errorf("after the deletion: %+v", got)
+	}
+
+	r.commit(0, 100)
+	clear(r.cache.syncs)
+	must(t, l.SaveCheckpoint(checkpoint()))
+	if r.cache.syncs["segment"] != 1 {
+		t.Errorf("the checkpoint covers an entry that only the journal has: %v", r.cache.syncs)
+	}
+}
+
+func TestReplayWithoutHardStateRestoresEntries(t *testing.T) {
+	r := newJournalRig(t, 1, Options{})
+	r.commit(0, 100)
+	r = r.powerLoss()
+	must(t, os.Remove(filepath.Join(r.path, replicasName, replicaName(rigReplica(0)), hardStateName)))
+	r.start()
+	if got := r.open(0).Recovered(); got.Damage == nil || got.Last != r.stories[0].next-1 || r.storedJournal().ID != 0 {
+		t.Errorf("recovered %+v, journal %+v", got, r.storedJournal())
+	}
+}
+
+func TestJournalDamageWhileRunning(t *testing.T) {
+	r := newJournalRig(t, 2, Options{})
+	r.commit(1, 100)
+	r.commit(0, 100)
+	must(t, r.logs[0].Discard())
+	last := r.contents().Groups[1]
+	b := r.cache.read(filepath.Join(r.path, last.File))
+	b[last.End-1] ^= 1
+	must(t, os.WriteFile(filepath.Join(r.path, last.File), b, 0o640))
+	if r.open(0).Recovered().Damage == nil {
+		t.Error("an acknowledged group was taken for a torn write")
+	}
+	if r.runJobs(); r.storedJournal().ID != 0 {
+		t.Error("the damaged journal is still in use")
+	}
+	r = r.powerLoss()
+	r.start()
+	r.stories[1].check(t, r.open(1))
 }

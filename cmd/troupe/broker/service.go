@@ -104,6 +104,7 @@ func (b *service) open(ctx context.Context) (err error) {
 func (b *service) start(ctx context.Context) error {
 	identity, cluster := b.directory.Identity(), b.cluster.ID()
 	b.files.tell(len(b.directory.Held()), b.log)
+	b.exportJournal()
 	b.links = newLinks(b.http.metrics.Peers)
 	founding := b.bootstraps(cluster)
 	seams, release := actors.RealSeams(b.directory, b.config.Data.Syncs, b.links)

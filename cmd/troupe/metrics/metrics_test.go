@@ -246,6 +246,7 @@ func rows(t *testing.T) []row {
 	node := running(t, m)
 	m.Watch(node, membership.Single(membership.Member{Node: 1}))
 	m.ExportLag(1)
+	m.ExportJournal(func() JournalCounts { return JournalCounts{} })
 	commit(t, node, "billing", id.Partition{Topic: create(t, node, "orders", 1).ID}, 0)
 	families, err := m.registry.Gather()
 	if err != nil {
