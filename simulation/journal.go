@@ -124,7 +124,7 @@ func (p *inode) capturedBytes(name string) []byte {
 // superseded reports whether a hard state file makes a replica's records obsolete.
 func superseded(records []wal.JournalRecord, hardState []byte) bool {
 	slot, err := wal.ParseSlots(hardState)
-	return err == nil && slot.Sequence > records[0].Sequence
+	return err == nil && slot.Sequence > records[len(records)-1].Sequence
 }
 
 // journaled reports whether a replay of records would put a batch into the replica's directory p

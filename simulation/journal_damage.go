@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -82,26 +83,36 @@ func (b *Broker) damageGroup(state wal.JournalState, group wal.JournalExtent, at
 }
 
 // journalReplicas lists the replicas that the loss of the journal damages, and reports whether the
-// cluster can survive that.
+// cluster can survive that. It sees the directory as it was last synced or captured.
 func (b *Broker) journalReplicas() (lost map[id.Replica]id.Partition, permitted bool) {
 	w := b.world
 	if !w.several() || !b.cluster.founded || b.absent || w.scheduler.Now() < w.lonely {
 		return nil, false
 	}
-	if _, permitted = b.cluster.heldBy(b.identity); !permitted {
-		return nil, false
-	}
-	lost = map[id.Replica]id.Partition{}
 	replicas := b.mirror.top.names["replicas"]
 	if replicas == nil {
 		return nil, false
 	}
-	for name := range replicas.names { // any order: into a map
-		if p, r, ok := parseReplicaDirectory(name); ok && p != catalog.Partition() {
-			lost[r] = p
+	lost, living := map[id.Replica]id.Partition{}, w.livingPartitions()
+	for name := range replicas.names { // all or nothing: the order does not matter
+		p, r, ok := parseReplicaDirectory(name)
+		if !ok || p == catalog.Partition() {
+			continue
 		}
+		if !w.deleted[id.Partition{Topic: p.Topic}] && !(slices.Contains(living, p) && w.mayLose(p, r)) {
+			return nil, false
+		}
+		lost[r] = p
 	}
 	return lost, true
+}
+
+// mayLose is DamageMap.permits, but does not wait for the voters of a new partition to settle: they
+// have never changed. Otherwise nearly every broker would have one replica that must be spared.
+func (w *World) mayLose(p id.Partition, r id.Replica) bool {
+	g := w.replicas.group(p)
+	unchanged := g.voted == 0 && !g.joint && g.fewest == 0 && g.replicas == g.voters
+	return w.damageMap.permits(p, r) || unchanged && g.voters >= 3 && w.damageMap.without(p, r) == 0
 }
 
 // loseJournal removes a file, truncates it within a group, or zeroes all groups before the last.
@@ -123,13 +134,46 @@ func (b *Broker) loseJournal(journal *wal.JournalContents, group wal.JournalExte
 		b.volume.files[group.File].damage(what, at, 0)
 		w.trace.event("damage", what.String(), "%s: from byte %d", group.File, at)
 	default:
-		delete(b.mirror.top.names, group.File)
-		delete(b.mirror.top.durable, group.File)
-		w.trace.event("damage", "removed", "%s", group.File)
+		b.removeJournalFile(group.File)
 	}
+	w.lostJournal(lost)
+	return true
+}
+
+func (b *Broker) removeJournalFile(name string) {
+	delete(b.mirror.top.names, name)
+	delete(b.mirror.top.durable, name)
+	b.world.trace.event("damage", "removed", "%s", name)
+}
+
+// lostJournal records the replicas that the loss of a journal has damaged.
+func (w *World) lostJournal(lost map[id.Replica]id.Partition) {
 	for _, r := range slices.Sorted(maps.Keys(lost)) {
 		w.damageMap.harm(lost[r], r)
 	}
 	w.marks.count(MarkJournalLost)
-	return true
+}
+
+// droppingJournal parses the scenario action that removes the journal of a broker that is down.
+func (w *words) droppingJournal() (action, error) {
+	w.scenario.journal = true
+	return each(func(p *script, b *Broker) error {
+		if !b.life.over {
+			return fmt.Errorf("%s is running: kill or unplug it first", b.name)
+		}
+		b.cutPower() // real files are accessible only after a power loss
+		if state, _ := parseJournal(b.volume.Synced); state.ID == 0 {
+			return fmt.Errorf("%s has no commit journal: produce records first, and do not stop it gracefully", b.name)
+		}
+		lost, permitted := b.journalReplicas()
+		if !permitted {
+			return fmt.Errorf("cannot drop the journal of %s: a quorum of replicas would be damaged, or the voters "+
+				"are changing", b.name)
+		}
+		for _, name := range wal.JournalFiles() {
+			b.removeJournalFile(name)
+		}
+		p.world.lostJournal(lost)
+		return nil
+	})(w)
 }

@@ -142,7 +142,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	bugs, ranges := slices.Concat(planted, plantedAmongSeveral), []string{"0"}
 	cleanSeeds := "3"
 	if os.Getenv(everyPlanted) != "" {
-		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions), []string{"0", "1000", "2000"}
+		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal), []string{"0", "1000", "2000"}
 		cleanSeeds = "10"
 	}
 	binary := plant(t)
@@ -215,7 +215,7 @@ func plant(t *testing.T) string {
 	must(t, err)
 	directory := t.TempDir()
 	sources, variants := map[string]string{}, map[string]map[int]string{} // by file; variants also by the function's number
-	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions) {
+	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal) {
 		changed := map[string]string{}
 		for _, c := range b.changes {
 			if sources[c.file] == "" {

@@ -40,6 +40,7 @@ type Scenario struct {
 	replace    time.Duration // without a broker, until its replicas are made anew elsewhere
 	trimDelay  time.Duration // see Options.TrimDelay
 	lines      []line
+	journal    bool // an action needs the commit journal, and so real files
 }
 
 // layout is a topic and how many replicas its partitions have, on the first brokers.
@@ -133,7 +134,7 @@ var fates = []Fault{FaultLostAll, FaultKeptAll, FaultLostSuffix, FaultLostPages,
 
 // Run runs the scenario. Like the Run of a seed, only one may run in a process at a time.
 func (s *Scenario) Run(trace io.Writer) *Report {
-	c := Config{Seed: s.Seed, Nodes: s.machines, Trace: trace, calm: true, Choice: Choice{Faults: only(fates)}}
+	c := Config{Seed: s.Seed, Nodes: s.machines, Trace: trace, RealDisk: s.journal, calm: true, Choice: Choice{Faults: only(fates)}}
 	if c.Compaction = s.compaction(); c.realFiles() {
 		leave, err := enterRoot()
 		demand(err)

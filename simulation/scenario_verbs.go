@@ -50,6 +50,8 @@ var verbs = map[string]verb{
 	"free":      {"free (BROKER[,BROKER]|all)", each((*script).free)},
 	"corrupt":   {"corrupt BROKER TOPIC[/PARTITION] (flip|zero|cut) [compacted|manifest]", (*words).corrupting},
 	"expect":    {"expect CONDITION [(within|for) DURATION]", (*words).expecting},
+
+	"drop-journal": {"drop-journal BROKER", (*words).droppingJournal},
 }
 
 // action reads a line behind its time.

@@ -43,8 +43,9 @@ var varies = []struct{ pattern, mask string }{
 	{`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z`, "0000-00-00T00:00:00.000Z"},
 	{`"append_time_ms":\d{10,}`, `"append_time_ms":TIME`},
 	{`[0-9a-f]{16}, cluster [0-9a-f]{16}`, "NODE, cluster CLUSTER"},
-	{`(?m)^[012]     \d+ .*$`, "a slot"},    // the last commit index may have come with a write of its own
-	{`(?m)^(3 .*Z  )[12] `, "${1}1 "},       // the entry before it, with which a term begins, may have been synced or not
+	{`(?m)^[012]     \d+ .*$`, "a slot"}, // the last commit index may have come with a write of its own
+	{`(?m)^(\d .*Z  )\d `, "${1}N "},     // the log's own file is synced until the commit journal is ready
+	{`"synced":\d+`, `"synced":N`},
 	{`(__catalog/0 .* )\d+ B`, "${1}430 B"}, // ids that were drawn take more bytes or fewer
 	{`"sequence": \d+`, `"sequence": N`},
 	{`process \d+, clients at [0-9.:]+`, "process PID, clients at HOST:PORT"},

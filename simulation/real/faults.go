@@ -34,6 +34,7 @@ var faults = []fault{
 	{name: "wiped", damaging: true, strike: (*run).wipe},
 	{name: "flipped byte", damaging: true, strike: (*run).flip},
 	{name: "compacted file damage", damaging: true, needs: needsCompaction, strike: (*run).damageCompacted},
+	{name: "lost journal", damaging: true, needs: currentOnly, strike: (*run).loseJournal},
 	{name: "twin", damaging: true, strike: (*run).twin},
 	{name: "rolling restart", damaging: true, needs: currentOnly, strike: (*run).roll},
 	{name: "rolling wipe", damaging: true, needs: currentOnly, strike: (*run).rollWithWipe},

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"troupe/wal"
+)
+
+// TestLostJournal follows RECOVERY.md on a single broker whose journal is gone after a crash.
+func TestLostJournal(t *testing.T) {
+	directory := t.TempDir()
+	data := filepath.Join(directory, "data")
+	p := brokerAt(t, directory, "127.0.0.1:0")
+	must(t, "", "topic", "create", "hurt", "--broker", p.Gateway)
+	want := ""
+	for n := 0; !hasJournal(t, data); n++ { // the first write has it created in the background
+		if n == 100 {
+			t.Fatal("the broker does not use a journal")
+		}
+		must(t, "old\n", "produce", "hurt", "--broker", p.Gateway)
+		want += fmt.Sprintf("%d old\n", n)
+	}
+	p.Kill()
+	if err := os.Remove(filepath.Join(data, wal.JournalFiles()[1])); err != nil {
+		t.Fatal(err)
+	}
+	for verb, code := range map[string]int{"verify": exitUnhealthy, "repair": exitFailed} {
+		if r := troupe(t, "", "log", verb, data); r.code != code || !strings.Contains(r.problems, "--accept-journal-loss") {
+			t.Errorf("log %s: exit %d, want %d and the way out\n%s%s", verb, r.code, code, r.out, r.problems)
+		}
+	}
+	must(t, "", "log", "repair", data, "--accept-journal-loss")
+	must(t, "", "log", "verify", data)
+
+	p = brokerAt(t, directory, "127.0.0.1:0")
+	must(t, "new\n", "produce", "hurt", "--broker", p.Gateway)
+	r := troupe(t, "", "consume", "hurt", "--from", "0", "--until", "end", "--format", `%o %v\n`, "--broker", p.Gateway)
+	rest, kept := strings.CutPrefix(r.out, want)
+	var offset int64
+	// A journal holds up to 3 million entries, and each may have used 2³¹ offsets.
+	if _, err := fmt.Sscanf(rest, "%d new\n", &offset); !kept || err != nil || offset < 3_000_000<<31 {
+		t.Errorf("got %q, want %q and a record at an offset that cannot have been used\n%s", r.out, want, r.problems)
+	}
+}
+
+func hasJournal(t *testing.T, data string) bool {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(data, "identity"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	identity, err := wal.ParseIdentity(b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return identity.Journal.ID != 0
+}

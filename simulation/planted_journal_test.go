@@ -1,0 +1,67 @@
+package simulation
+
+// The bugs of the commit journal.
+var plantedInJournal = []bug{
+	{
+		name: "acknowledge before the journal is synced",
+		changes: []change{{"wal/journal_writer.go",
+			"if err := w.sys.syncBytes(w.files[file]); err != nil {\n\t\treturn err\n\t}\n\tw.next.block", "w.next.block"}},
+		found: []string{"ack-before-durable"},
+		nodes: "1", disk: "real",
+	},
+	{
+		name: "reuse journal space before the logs are synced",
+		changes: []change{{"wal/journal_flush.go", "err := l.flushGeneration(through)",
+			"var err error\nif !j.advance(l.owner, through) {\nj.leave(l.owner)\n}"}},
+		found: []string{"entry-forgotten"},
+		nodes: "1", disk: "real",
+	},
+	{
+		name: "a replay undoes a truncation",
+		changes: []change{
+			{"wal/journal_format.go", "known[0].Sequence != r.Sequence", "known[0].Segment != r.Segment"},
+			{"wal/journal_replay.go", "todo.sequence = todo.records[0].Sequence",
+				"todo.sequence = todo.records[len(todo.records)-1].Sequence"},
+			{"wal/journal_replay.go", "if n := len(r.records); n > 0 && r.records[0].Sequence >= stands.Sequence {",
+				"if err := r.writeSegment(sys, false); err != nil {\nreturn err\n}\n" +
+					"if n := len(r.records); n > 0 && r.records[n-1].Sequence >= stands.Sequence {"},
+		},
+		// The old entry takes the place of the new one, or of a part of it.
+		found: []string{"entry-forgotten", "false-damage"},
+		nodes: "3", disk: "real",
+	},
+	{
+		name:    "replay obsolete records",
+		changes: []change{{"wal/journal_replay.go", "n > 0 && r.records[0].Sequence >= stands.Sequence", "n > 0"}},
+		found:   []string{"term-forgotten", "vote-forgotten"},
+		nodes:   "3", disk: "real",
+	},
+	{
+		name: "replay what is left in reused journal space",
+		changes: []change{
+			{"wal/journal_format.go", "g.generation != generation ||", "g.generation%2 != generation%2 && at > 0 ||"},
+			{"wal/journal_format.go", `missing != 0 && problem == ""`, "false"},
+		},
+		// An old record hides the one that was just acknowledged.
+		found: []string{"ack-before-durable"},
+		nodes: "1", disk: "real",
+	},
+	{
+		name:    "the durable index counts what only the journal has",
+		changes: []change{{"wal/journal_log.go", "l.journaled = journaled{", "l.durable = l.last\nl.journaled = journaled{"}},
+		found:   []string{"false-damage"},
+		nodes:   "1", disk: "real",
+	},
+	{
+		name:    "a replay does not sync the segment",
+		changes: []change{{"wal/journal_replay.go", "return sys.syncFile(f)", "return nil"}},
+		found:   []string{"false-damage"},
+		nodes:   "1", disk: "real",
+	},
+	{
+		name:     "cut a damaged journal silently",
+		changes:  []change{{"wal/journal_recovery.go", "v.damage = c.Damage;", "v.damage = nil;"}},
+		found:    []string{"entry-forgotten", "term-forgotten", "vote-forgotten"},
+		scenario: "journal_lost",
+	},
+}
