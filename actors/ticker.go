@@ -75,6 +75,7 @@ func (t *ticker) tick() {
 		}
 	}
 	t.caches.shrink(all, cached)
+	t.indexNext(all)
 	t.status.tick()
 	for _, p := range t.peers.order() {
 		p.load.tick()
