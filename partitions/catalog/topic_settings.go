@@ -158,7 +158,7 @@ var positiveOrUnlimited = &releasedRange{min: 1, max: math.MaxInt64, unlimited: 
 const (
 	withoutTiering = "no effect without tiered storage"
 	alwaysSynced   = "not needed: every append is fsynced"
-	noIndexFiles   = "not needed: indexes are kept in memory"
+	noIndexFiles   = "not needed: Troupe manages its indexes automatically"
 )
 
 // storedTopicSettings are validated, stored and read back, so that Kafka's topic definitions apply.
