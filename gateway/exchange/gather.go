@@ -25,8 +25,8 @@ type Part struct {
 	Copied bool
 }
 
-// AppendedPart returns the Part of a batch. A leader on this broker has copied the batches that it
-// accepted, whereas the connection to another broker may still refer to them.
+// AppendedPart returns the Part of a batch. Only a batch that a leader on this broker has accepted
+// counts as copied: Broker.Produce promises nothing about the bytes of others.
 func AppendedPart(topic string, number int32, a partitions.ProduceAnswer) Part {
 	return Part{Topic: topic, Number: number, Taken: a.Taken, Copied: a.Err == nil && a.Taken != 0}
 }
