@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partitions/catalog"
@@ -14,6 +13,9 @@ import (
 
 // fetchSessionsFrom is the first version of Fetch that has sessions.
 const fetchSessionsFrom = 7
+
+// fetchSessionNotFound is the error code FETCH_SESSION_ID_NOT_FOUND.
+const fetchSessionNotFound = 70
 
 // kafkaFetchSession is a client's side of an incremental fetch session with one broker. It outlives
 // connections and restarts of the broker.
@@ -47,7 +49,7 @@ func (t *kafkaTranslator) fetchInSession(at catalog.Listener, request *kmsg.Fetc
 			return
 		}
 		response := r.(*kmsg.FetchResponse)
-		if response.ErrorCode == kerr.FetchSessionIDNotFound.Code && s.epoch > 0 {
+		if response.ErrorCode == fetchSessionNotFound && s.epoch > 0 {
 			s.id, s.epoch = 0, 0
 			done(nil, errRefused)
 			return
