@@ -2,12 +2,9 @@ package exchange
 
 import (
 	"errors"
-	"fmt"
-	"slices"
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -96,37 +93,6 @@ type FetchRequest struct {
 	Reserved int
 }
 
-// FetchPart is one partition of a fetch, with its answer.
-type FetchPart struct {
-	Partition id.Partition
-	Offset    id.Offset // of the first record to read
-	MostBytes int       // to read of this partition
-	// Entry is set by the fetch. With a Set, it is nil only in the parts that the request had.
-	Entry *FetchEntry
-
-	// Err says why the partition is not read, or not further. If it is set before the fetch begins, the partition is not asked. Together with batches
-	// it is partitions.ErrDamaged: the batches are sound, and later ones are lost.
-	Err     error
-	Batches [][]byte
-	Next    id.Offset // where the next fetch continues
-	// LogStart, HighWatermark and Term are the leader's. NotTold if it failed, or is another
-	// broker and was not asked.
-	LogStart, HighWatermark id.Offset
-	Term                    id.Term
-	// Withheld belongs to HighWatermark. It is zero if the leader did not answer.
-	Withheld partitions.Withheld
-
-	bytes   int    // of batches so far
-	dry     bool   // the last answer had no batch, so asking again without a wait is useless
-	pending bool   // it is queued, or was asked and has not answered
-	resting bool   // its entry is at rest at Next
-	giveUp  func() // ends the wait of the last call of the broker
-	asks    int    // counts these calls, so that an older one's giveUp does not replace a newer one's
-}
-
-// NotTold stands for an unknown offset.
-const NotTold id.Offset = -1
-
 // Start begins a fetch. It calls done once, perhaps before it returns. The error is a *LimitError if a limit left no room for any answer. Otherwise
 // the parts have their answers, and do not change any more.
 func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, error)) {
@@ -211,21 +177,6 @@ func (f *Fetch) end() {
 		f.refusal = nil // the client's next fetch will meet the limit
 	}
 	f.done(f, f.refusal)
-}
-
-// dropHoles removes the batches without records, unless the part has no others. It returns their size.
-func (p *FetchPart) dropHoles() (dropped int) {
-	isHole := func(b []byte) bool { return len(b) == batch.HeaderSize }
-	if !slices.ContainsFunc(p.Batches, isHole) {
-		return 0
-	}
-	kept := slices.DeleteFunc(slices.Clone(p.Batches), isHole) // the list may be the broker's
-	if len(kept) == 0 {
-		return 0
-	}
-	dropped = (len(p.Batches) - len(kept)) * batch.HeaderSize
-	p.Batches, p.Next, p.bytes = kept, NextOffset(kept[len(kept)-1]), p.bytes-dropped
-	return dropped
 }
 
 func (f *Fetch) launch(a ask) {
@@ -384,6 +335,9 @@ func (f *Fetch) answered(part int, a partitions.FetchAnswer) {
 	p.pending, p.giveUp = false, nil
 	if p.Entry != nil {
 		p.Entry.noteAnswer(&a, max(p.Next, a.Skip))
+		if f.set.fetch != f {
+			p.Entry.wake() // a later fetch may rest on the poll that this answer has stopped
+		}
 	}
 	if !f.afford(a) {
 		a.Batches = nil // the client's next fetch reads them
@@ -419,60 +373,6 @@ func (f *Fetch) afford(a partitions.FetchAnswer) bool {
 		f.refusal = ErrBytesInAll
 	}
 	return false
-}
-
-// take adds an answer to the part and returns how many bytes it brought. An error after something was read is dropped: the client's next fetch will
-// meet it.
-func (p *FetchPart) take(a partitions.FetchAnswer) (brought int) {
-	if p.overlaps(a.Batches) {
-		a.Batches = nil // the client's next fetch reads them
-	}
-	err := a.Err
-	var last batch.Header
-	if n := len(a.Batches); (err == nil || a.Verified) && n > 0 {
-		var broken error
-		if last, broken = batch.ParseHeader(a.Batches[n-1]); broken != nil {
-			err, a.Verified = fmt.Errorf("%w: %w", partitions.ErrDamaged, broken), false
-		}
-	}
-	p.dry = err != nil || len(a.Batches) == 0
-	if a.Verified && p.bytes == 0 {
-		p.Err = err
-		p.dry = len(a.Batches) == 0
-	} else if err != nil {
-		if p.bytes == 0 {
-			p.Err = err
-			if errors.Is(err, partitions.ErrOffsetOutOfRange) { // the client needs the leader's term, because the leader may have been deposed
-				p.LogStart, p.HighWatermark, p.Withheld, p.Term = a.LogStart, a.HighWatermark, a.Withheld, a.Term
-			}
-		}
-		return 0
-	}
-	p.LogStart, p.HighWatermark, p.Withheld, p.Term = a.LogStart, a.HighWatermark, a.Withheld, a.Term
-	if p.dry {
-		p.Next = max(p.Next, a.Skip)
-		return 0
-	}
-	brought = bytesOf(a.Batches)
-	if p.Batches == nil {
-		p.Batches = a.Batches[:len(a.Batches):len(a.Batches)] // what follows goes elsewhere: the rest of the list may be the broker's
-	} else {
-		p.Batches = append(p.Batches, a.Batches...)
-	}
-	p.Next = max(p.Next, last.NextOffset())
-	p.bytes += brought
-	return brought
-}
-
-// overlaps reports whether further batches would repeat offsets that the part already has. Batch
-// boundaries can change between two reads, because of a compaction pass or a new leader, and clients
-// skip only the records below the offset that they requested.
-func (p *FetchPart) overlaps(batches [][]byte) bool {
-	if len(p.Batches) == 0 || len(batches) == 0 {
-		return false
-	}
-	first, err := batch.ParseHeader(batches[0])
-	return err == nil && first.BaseOffset < p.Next
 }
 
 // giveUp ends the fetch's wait.
@@ -545,13 +445,4 @@ func (f *Fetch) Cut() {
 			kept += len(b)
 		}
 	}
-}
-
-// NextOffset returns the offset after a batch. The batch comes from a log, so its header is sound.
-func NextOffset(b []byte) id.Offset {
-	h, err := batch.ParseHeader(b)
-	if err != nil {
-		panic(fmt.Sprintf("gateway: cannot parse the header of a batch that was already validated: %v", err))
-	}
-	return h.NextOffset()
 }

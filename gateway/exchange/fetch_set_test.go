@@ -311,6 +311,26 @@ func TestFetchEndsTheSetsPreviousFetch(t *testing.T) {
 	c.close()
 }
 
+// The late answer to a fetch that was replaced stops the long poll on which its successor rests.
+func TestLateAnswerWakesTheNextFetch(t *testing.T) {
+	b := newWatchedBroker(t, 1, true, 1)
+	c := newTestConsumer(t, b, true)
+	for range minBusy {
+		c.fetch(0)
+		b.settle()
+	}
+	r := c.request
+	r.Hold, r.Until = c.parking.shared.Bytes.Hold(), time.Second
+	Start(b, c.parking, r, func(*Fetch, error) {})
+	b.produce(0)        // answers the poll
+	b.pass(time.Second) // the fetch asks the leader to confirm that there is nothing
+	c.fetch(time.Second)
+	b.deliver(1)
+	if b.settle(); c.next[0] != 1 {
+		t.Error("the second fetch did not get the record")
+	}
+}
+
 // Whatever the order of records, answers, timeouts and leader changes, a fetch never keeps waiting
 // once it could have MinBytes.
 func TestNoWakeUpIsLost(t *testing.T) {
