@@ -3,7 +3,6 @@ package remote
 import (
 	"bytes"
 	"math/rand/v2"
-	"net"
 	"testing"
 
 	"github.com/asynkron/protoactor-go/remote"
@@ -113,42 +112,4 @@ func FuzzCodec(f *testing.F) {
 			t.Fatalf("decoded %v, want %v", in.message, want)
 		}
 	})
-}
-
-// recordedConn records the writes to a connection.
-type recordedConn struct {
-	net.Conn
-	writes [][]byte
-}
-
-func (c *recordedConn) Write(b []byte) (int, error) {
-	c.writes = append(c.writes, bytes.Clone(b))
-	return len(b), nil
-}
-
-// recordWriter writes in records, as package tls does.
-type recordWriter struct{ net.Conn }
-
-func (w recordWriter) Write(b []byte) (int, error) {
-	for at := 0; at < len(b); at += tlsRecordBytes {
-		if _, err := w.Conn.Write(b[at:min(len(b), at+tlsRecordBytes)]); err != nil {
-			return at, err
-		}
-	}
-	return len(b), nil
-}
-
-func TestRecordsShareOneWrite(t *testing.T) {
-	wire := new(recordedConn)
-	socket := &corkedSocket{Conn: wire}
-	conn := corkedTLS{Conn: recordWriter{socket}, socket: socket}
-	want := [][]byte{bytes.Repeat([]byte("a"), 5*tlsRecordBytes), []byte("b"), bytes.Repeat([]byte("c"), tlsRecordBytes+1)}
-	for _, b := range want {
-		if n, err := conn.Write(b); n != len(b) || err != nil {
-			t.Fatalf("wrote %d of %d bytes: %v", n, len(b), err)
-		}
-	}
-	if !cmp.Equal(want, wire.writes, cmp.Comparer(bytes.Equal)) {
-		t.Errorf("the socket got %d writes that differ from the %d that were made", len(wire.writes), len(want))
-	}
 }

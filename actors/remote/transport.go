@@ -89,18 +89,11 @@ func (t *transport) inner(host string) credentials.TransportCredentials {
 
 // ClientHandshake implements credentials.TransportCredentials. key names a dialedLink.
 func (t *transport) ClientHandshake(ctx context.Context, key string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	socket := &corkedSocket{Conn: raw}
-	if t.keys.secured() {
-		raw = socket
-	}
 	conn, info, err := t.inner(t.host(key)).ClientHandshake(ctx, key, raw)
 	if err != nil {
 		err = explainTLS(err)
 		t.failed(key, err)
 		return nil, nil, err
-	}
-	if t.keys.secured() {
-		conn = corkedTLS{Conn: conn, socket: socket}
 	}
 	return conn, t.newSecureConn(conn, info), nil
 }

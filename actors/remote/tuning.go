@@ -27,7 +27,7 @@ const (
 	// Receive. It is the largest window that gRPC would choose itself. To choose one, gRPC answers
 	// data with a ping, which doubles the packets and wake-ups for small frames.
 	windowBytes = 16 << 20
-	// socketBytes is the most that one system call writes or reads.
+	// socketBytes is the size of gRPC's write and read buffers for frames.
 	socketBytes = 256 << 10
 	// dataFrameBytes is the size of the largest HTTP/2 frame that gRPC accepts.
 	dataFrameBytes = 16 << 10
