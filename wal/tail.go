@@ -1,3 +1,5 @@
+//lint:file-ignore U1000 The mirrored types need fields that only the library uses.
+
 package wal
 
 import (
