@@ -13,7 +13,7 @@ import (
 // no metadata to write. It grows by its size, within these bounds, whenever a group needs the space.
 const (
 	minJournalGrowth = 128 << 10
-	maxJournalGrowth = 1 << 20
+	maxJournalGrowth = 256 << 10
 )
 
 // zeroBytes is never written to, so it occupies no memory.
