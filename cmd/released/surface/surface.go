@@ -5,7 +5,6 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -17,8 +16,7 @@ var record = flag.Bool("record", false, "write down the surface as it is now, at
 // helps to tell what has become of it.
 func Hold(t *testing.T, list string, today []string) {
 	t.Helper()
-	_, self, _, _ := runtime.Caller(0)
-	file := filepath.Join(filepath.Dir(self), list+".txt")
+	file := filepath.Join(directory(t), list+".txt")
 	today = slices.Compact(slices.Sorted(slices.Values(today)))
 	if *record {
 		if err := os.WriteFile(file, []byte(strings.Join(today, "\n")+"\n"), 0o644); err != nil {
@@ -34,6 +32,23 @@ func Hold(t *testing.T, list string, today []string) {
 		t.Errorf("%s: %s", list, complaint)
 	}
 }
+
+// directory returns this package's directory. It searches upwards from the directory of the running
+// test, because a build with -trimpath has no source paths.
+func directory(t *testing.T) string {
+	t.Helper()
+	for dir := testDirectory; ; dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "released", "surface")); err == nil {
+			return filepath.Join(dir, "released", "surface")
+		}
+		if dir == filepath.Dir(dir) {
+			t.Fatalf("no directory above %s contains released/surface", testDirectory)
+		}
+	}
+}
+
+// testDirectory is read before any test can change the working directory.
+var testDirectory, _ = os.Getwd()
 
 //go:embed changed.txt
 var changed string
