@@ -90,7 +90,9 @@ func TestShrinkFindsThePlantedBug(t *testing.T) {
 	for _, strike := range s.Strikes {
 		t.Log(strike)
 	}
-	if s.Whole.Struck.Len() < 10 || s.Least.Struck.Len() > 5 || len(s.Strikes) != s.Least.Struck.Len() {
+	// Removing a fault shifts the timing of all later events, so a few unrelated faults may remain.
+	most := max(5, s.Whole.Struck.Len()/10)
+	if s.Whole.Struck.Len() < 10 || s.Least.Struck.Len() > most || len(s.Strikes) != s.Least.Struck.Len() {
 		t.Errorf("%d faults are shrunk to %d, of which %d are told", s.Whole.Struck.Len(), s.Least.Struck.Len(), len(s.Strikes))
 	}
 	arguments := strings.Fields(strings.TrimPrefix(s.Least.Replay(), "go run ./cmd/troupe-sim "))
