@@ -170,6 +170,8 @@
 // segment_table.go finds a segment by entry, size or time in logarithmic time, index_file.go stores the bounds of closed segments,
 // and find_time.go uses both. index.go locates an entry within a segment, and index_cache.go limits the memory for that.
 //
+// tail.go lends tidwall its buffers, and read_buffers.go pools those of fetches.
+//
 // journal_format.go draws the bytes of the commit journal. journal_log.go decides what goes into it, journal.go forms the groups,
 // journal_flush.go frees its space, and journal_replay.go and journal_recovery.go replay it.
 //

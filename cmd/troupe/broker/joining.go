@@ -42,7 +42,8 @@ func (b *service) openAndJoin(ctx context.Context) error {
 		}
 		if err := b.directory.JournalDamage(); err != nil {
 			b.log.Error("the commit journal is damaged, so this broker's replicas may have lost their last writes; "+
-				"they stay offline until they are replaced from other brokers or repaired with `troupe log repair`", "error", err)
+				"each replica stays offline until it is copied from another broker or repaired with `troupe log repair`",
+				"error", err)
 		}
 		if err := b.checkNotRefused(); err != nil {
 			return err
