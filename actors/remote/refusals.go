@@ -44,8 +44,8 @@ var nextSteps = []struct {
 		"either copy"},
 	{errCluster, "another cluster", "a data directory cannot move to another cluster; " +
 		"correct --join, or start the broker with an empty data directory"},
-	{errEpoch, "another epoch", "the cluster's catalog was recovered; stop the broker that has the lower catalog " +
-		"epoch, and run `troupe cluster adopt` on its data directory"},
+	{errEpoch, "another epoch", "a recovery of the cluster's metadata started a new catalog epoch; stop the broker " +
+		"that has the lower epoch, and run `troupe cluster adopt` on its data directory"},
 	{errVersion, "incompatible version", "upgrade one broker at a time, without skipping versions; " +
 		"`troupe cluster status` shows the versions"},
 	{errHandshake, "no handshake", "if the remote host is not a broker, block it from this port"},

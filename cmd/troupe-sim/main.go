@@ -125,7 +125,8 @@ func (f *flags) declare(c *cobra.Command) {
 	c.Flags().StringVar(&f.only, "only", everything,
 		"individual faults to inject, as KIND:NUMBERS, such as crash:1,lost-frame:3-5")
 	c.Flags().StringVar(&f.operations, "operations", everything,
-		"client operations to run, as CLIENT:NUMBERS, such as producer-a:1-9,trimmer:2")
+		"client operations to run, as CLIENT:NUMBERS, numbered from 1 for each client; "+
+			"producer-a:1-9,trimmer:2 runs the first nine of producer-a and the second of trimmer")
 	c.Flags().IntVar(&f.shrink, "shrink", 300,
 		"max runs to spend shrinking the first failing seed; 0 disables shrinking (with --json, the default is 0)")
 	c.Flags().StringVar(&f.scenario, "scenario", "",

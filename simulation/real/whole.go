@@ -176,7 +176,9 @@ func (r *run) replace(ctx context.Context) error {
 		select {
 		case <-time.After(500 * time.Millisecond):
 		case <-ctx.Done():
-			return errors.Join(fmt.Errorf("after %v the new broker is %w: %s", settlePatience, errNotWhole, missing), errors.Join(errs...))
+			err := fmt.Errorf("timed out after %v waiting for the new broker; the cluster is still %w: %s",
+				settlePatience, errNotWhole, missing)
+			return errors.Join(err, errors.Join(errs...))
 		}
 	}
 }

@@ -18,8 +18,8 @@ type staleCopyError struct {
 // Error gives the reason and the remedy. No broker can be certain which of two directories the
 // operator regards as the original, so the remedy never discards one.
 func (e *staleCopyError) Error() string {
-	return fmt.Sprintf("this data directory is a copy or is out of date: %s. No records were changed. Run the "+
-		"broker only with its most recent data directory. If %s is the most recent one, keep it and see `troupe "+
+	return fmt.Sprintf("this data directory is a copy or is out of date: %s. No records were changed. To continue, run the "+
+		"broker on its most recent directory only. If %s is the most recent one, keep it and see `troupe "+
 		"cluster readmit --help`", e.reason, e.directory)
 }
 
