@@ -129,7 +129,9 @@
 //     again. While that fails, the log does not open, the journal fills up, and other logs sync their own files.
 //     Removing the replica ends that, too.
 //   - The identity file has a version that older programs refuse from before the first record until after the last
-//     one is obsolete. Closing the directory removes the journal, and so does a replay.
+//     one is obsolete. Closing the directory removes the journal, and so does a replay. An identity file from a
+//     backup hides no record: files that it does not name are replayed if a log needs them, and a generation that
+//     is newer than it allows is damage.
 //
 // # Why an accepted loss gives no offset twice
 //

@@ -207,6 +207,9 @@ func (c *JournalContents) read(file []byte, journal, generation uint64) (problem
 	if file == nil {
 		return "is missing"
 	}
+	if g := firstGroup(file); g.valid && g.id == journal && g.generation > generation {
+		return "is newer than the identity file"
+	}
 	end := int64(journalBlock) // of the last valid group
 	for at := end; at+journalBlock <= size; {
 		g := parseGroup(file, at, journal, generation)

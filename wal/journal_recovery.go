@@ -108,8 +108,13 @@ func (d *Directory) recoverJournal() error {
 		sys: j.sys, data: d.path, state: d.stored.Journal, together: d.replayTogether,
 		clear: func() error { return d.storeJournal(JournalState{}) },
 	}
+	var err error
+	if v.state.ID == 0 {
+		if v.state, err = unnamedJournal(d.path); err != nil {
+			return err
+		}
+	}
 	if v.state.ID != 0 {
-		var err error
 		if v.directories, err = d.replicaDirectories(); err != nil {
 			return err
 		}

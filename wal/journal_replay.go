@@ -22,15 +22,21 @@ const replayBatchBytes = 16 << 20
 
 // readJournal reads the journal of a data directory.
 func readJournal(data string, state JournalState) (*JournalContents, error) {
-	var files [2][]byte
-	for i, name := range journalNames {
-		b, err := os.ReadFile(filepath.Join(data, name))
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return nil, fmt.Errorf("cannot read the commit journal: %w", err)
-		}
-		files[i] = b
+	files, err := readJournalFiles(data)
+	if err != nil {
+		return nil, err
 	}
 	return ParseJournal(state, files), nil
+}
+
+// readJournalFiles returns nil for a missing file.
+func readJournalFiles(data string) (files [2][]byte, err error) {
+	for i, name := range journalNames {
+		if files[i], err = os.ReadFile(filepath.Join(data, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return files, fmt.Errorf("cannot read the commit journal: %w", err)
+		}
+	}
+	return files, nil
 }
 
 // redo is the replay of one replica's records.

@@ -294,6 +294,54 @@ func TestJournalDamage(t *testing.T) {
 	}
 }
 
+func TestJournalWithAnIdentityFromABackup(t *testing.T) {
+	crash := func(t *testing.T, commits int, journal func(JournalState) JournalState) *journalRig {
+		r := newJournalRig(t, 2, Options{})
+		for i := range commits {
+			r.commit(i%2, 100)
+		}
+		identity := r.directory.stored
+		identity.Journal = journal(identity.Journal)
+		left := r.cache.powerLoss(rand.New(rand.NewPCG(0, 0)), 0)
+		left[identityName] = identity.AppendTo(nil)
+		after := layOutRig(t, r.options, left)
+		after.stories = r.stories
+		return after
+	}
+	for _, commits := range []int{3, 8, 21} {
+		crash(t, commits, func(JournalState) JournalState { return JournalState{} }).verify()
+	}
+	r := crash(t, 21, func(s JournalState) JournalState { return JournalState{ID: s.ID, Generation: 1} })
+	r.start()
+	wantErr(t, r.directory.JournalDamage(), partitions.ErrDamaged)
+}
+
+func TestObsoleteJournalFilesAreRemoved(t *testing.T) {
+	r := newJournalRig(t, 1, Options{})
+	r.commit(0, 100)
+	stale := r.cache.read(filepath.Join(r.path, journalNames[1]))
+	must(t, r.logs[0].Close())
+	must(t, r.directory.Close())
+	left := r.cache.powerLoss(rand.New(rand.NewPCG(0, 0)), 0)
+	left[journalNames[1]] = stale // without the other file, a replay would report damage
+	after := layOutRig(t, r.options, left)
+	after.stories = r.stories
+	after.verify()
+	if holds(after.path, journalNames[:]...) {
+		t.Error("the files remain")
+	}
+}
+
+func TestRestLeavesNothingToFlush(t *testing.T) {
+	r := newJournalRig(t, 1, Options{})
+	r.commit(0, 100)
+	must(t, r.logs[0].Rest())
+	if r.logs[0].mayBeReplayed() {
+		t.Error("an idle log still depends on the journal")
+	}
+	r.powerLoss().verify()
+}
+
 // TestJournalWithGoroutines runs commits, flushes and displacements at the same time, with direct
 // I/O if the file system has it.
 func TestJournalWithGoroutines(t *testing.T) {

@@ -18,12 +18,32 @@ import (
 // journalEntries is the max number of entries that a commit journal can hold.
 const journalEntries = maxDefaultJournalBytes / FrameOverhead
 
-// readJournal reads the data directory's commit journal, if its identity names one.
+// readJournal reads the data directory's commit journal, if it has one.
 func (o *Offline) readJournal() (err error) {
-	if o.IdentityErr == nil && o.Identity.Journal.ID != 0 {
+	if o.IdentityErr != nil {
+		return nil
+	}
+	if o.Identity.Journal.ID == 0 {
+		if o.Identity.Journal, err = unnamedJournal(o.Data); err != nil {
+			return err
+		}
+	}
+	if o.Identity.Journal.ID != 0 {
 		o.journal, err = readJournal(o.Data, o.Identity.Journal)
 	}
 	return err
+}
+
+// removeObsoleteJournal durably removes journal files that hold no needed record. A repair writes
+// new slots, after which unnamedJournal could not tell that the records are obsolete.
+func (o *Offline) removeObsoleteJournal() error {
+	if o.Identity.Journal.ID != 0 {
+		return nil
+	}
+	if err := removeJournalFiles(o.sys, o.Data); err != nil {
+		return err
+	}
+	return disk{}.syncDirectory(o.Data)
 }
 
 // journalOverlay is what a replay would do to one log. The zero value does nothing.

@@ -69,7 +69,9 @@ func (o *Offline) Repair(i *Inspection, accepted *Loss) (*Repaired, error) {
 	}
 	var done *Repaired
 	if i.Health() >= HealthHole {
-		done, err = o.salvage(i, accepted)
+		if err = o.removeObsoleteJournal(); err == nil {
+			done, err = o.salvage(i, accepted)
+		}
 	} else {
 		done, err = o.keepAndRepair(i)
 	}

@@ -14,6 +14,13 @@ const restBytes = 64 << 10
 func (l *Log) Rest() error {
 	l.writing.Lock()
 	defer l.unlock()
+	// Leaving the journal now, and not in its background flush, lets the caller see a failure.
+	if err := l.writable(); err != nil {
+		return err
+	}
+	if err := l.fenceJournal(); err != nil {
+		return err
+	}
 	return l.rest()
 }
 
