@@ -126,7 +126,7 @@ func (f *flags) declare(c *cobra.Command) {
 		"individual faults to inject, as KIND:NUMBERS, such as crash:1,lost-frame:3-5")
 	c.Flags().StringVar(&f.operations, "operations", everything,
 		"client operations to run, as CLIENT:NUMBERS, numbered from 1 for each client; "+
-			"producer-a:1-9,trimmer:2 runs the first nine of producer-a and the second of trimmer")
+			"for example, producer-a:1-9,trimmer:2 runs operations 1 to 9 of producer-a and operation 2 of trimmer")
 	c.Flags().IntVar(&f.shrink, "shrink", 300,
 		"max runs to spend shrinking the first failing seed; 0 disables shrinking (with --json, the default is 0)")
 	c.Flags().StringVar(&f.scenario, "scenario", "",

@@ -127,8 +127,8 @@ func (c *Coordinator) Check() {
 			holds(a.member == (now.Member(id) != nil), "a session must be marked as a member if and only if the "+
 				"stored group lists that member", id, a.member)
 			holds(a.instance == "" || g.instances[a.instance] == a, "an instance id must belong to only one member", a.instance, id)
-			holds(a.classic.waits == nil || c.open[a.classic.waits.number] == a.classic.waits, "a waiting member's "+
-				"request must not have been answered yet", id, a.classic.waits)
+			holds(a.classic.waits == nil || c.open[a.classic.waits.number] == a.classic.waits, "a waiting member "+
+				"must have a pending request", id, a.classic.waits)
 			holds(a.classic.wants == nil || g.classic.joining, "join requests must be pending only during the join phase", id, g.classic.joining)
 			if a.member {
 				members++

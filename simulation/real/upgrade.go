@@ -159,7 +159,7 @@ func (r *run) command(ctx context.Context, p program, in string, gateways []stri
 	command.Stdin, command.Stderr, command.SysProcAttr = strings.NewReader(in), &problems, childAttributes()
 	said, err := command.Output()
 	if err != nil {
-		return "", fmt.Errorf("`%s`, run with %s: %w: %s%s", line, p.path, err, said, problems.String())
+		return "", fmt.Errorf("command `%s` failed (binary %s): %w: %s%s", line, p.path, err, said, problems.String())
 	}
 	return string(said), nil
 }
