@@ -62,6 +62,38 @@ func (b disconnected) Cluster() partitions.ClusterView {
 
 // Metadata and FindCoordinator name only listed brokers, so clients avoid a crashed one at once.
 func TestDisconnectedBrokerIsNotListed(t *testing.T) {
+	own := brokerOn("b", "b", 1)
+	view := Advertised{Here: own.Kafka, Setup: own.Setup}.Look(disconnected{threeBrokers(t)})
+	leader, epoch := view.leader(id.Partition{}, []partitions.Placed{{Node: 6}, {Node: 8}}, 6, 3)
+	if len(view.Brokers) != 2 || view.listed(6) || leader != 2 || epoch != anyEpoch {
+		t.Errorf("got brokers %v and leader %d in epoch %d, want brokers 1 and 2, and leader 2", view.Brokers, leader, epoch)
+	}
+}
+
+// cutOff is a cluster in which this broker reaches no other, and knows no leader.
+type cutOff struct{ *numbered }
+
+func (b cutOff) Cluster() partitions.ClusterView {
+	v := b.numbered.Cluster()
+	for i := range v.Nodes {
+		v.Nodes[i].Alive = v.Nodes[i].Node == v.Self
+	}
+	return v
+}
+
+func (cutOff) Leader(id.Partition) (id.Node, id.Term) { return 0, 0 }
+
+func TestIsolatedBrokerSendsClientsToOthers(t *testing.T) {
+	own := brokerOn("b", "b", 1)
+	view := Advertised{Here: own.Kafka, Setup: own.Setup}.Look(cutOff{threeBrokers(t)})
+	leader, _ := view.leader(id.Partition{}, []partitions.Placed{{Node: 7}, {Node: 8}, {Node: 6}}, 0, 0)
+	if len(view.Brokers) != 3 || leader != 2 {
+		t.Errorf("got brokers %v and leader %d, want all three, and leader 2", view.Brokers, leader)
+	}
+}
+
+// threeBrokers returns a cluster of the nodes 6, 7 and 8, as seen by 7.
+func threeBrokers(t *testing.T) *numbered {
 	cluster := &numbered{fold: catalog.NewFold()}
 	cluster.apply(t, catalog.Bootstrap{Cluster: 1, Node: 6})
 	cluster.apply(t, catalog.Raise{Level: catalog.KafkaParity})
@@ -71,10 +103,5 @@ func TestDisconnectedBrokerIsNotListed(t *testing.T) {
 		cluster.apply(t, catalog.Enlist{Node: advertise.Node, Level: catalog.KafkaParity})
 		cluster.apply(t, advertise)
 	}
-	own := brokerOn("b", "b", 1)
-	view := Advertised{Here: own.Kafka, Setup: own.Setup}.Look(disconnected{cluster})
-	leader, epoch := view.leader(id.Partition{}, []partitions.Placed{{Node: 6}, {Node: 8}}, 6, 3)
-	if len(view.Brokers) != 2 || view.listed(6) || leader != 2 || epoch != anyEpoch {
-		t.Errorf("got brokers %v and leader %d in epoch %d, want brokers 1 and 2, and leader 2", view.Brokers, leader, epoch)
-	}
+	return cluster
 }

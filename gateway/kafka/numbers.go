@@ -24,6 +24,9 @@ type View struct {
 	partitions.ClusterView
 	Brokers []Broker          // that clients are told of, ascending by number: one at least
 	numbers map[id.Node]int32 // nil: the one broker stands for every node
+	// isolated is set if this broker may be the one that is cut off. It then lists the brokers that it
+	// cannot reach too, because a client that knows only this broker could never leave it.
+	isolated bool
 }
 
 // Broker is a broker as Kafka's clients know it.
@@ -88,7 +91,7 @@ func (v View) leader(p id.Partition, replicas []partitions.Placed, node id.Node,
 // proxy picks a listed broker to forward the requests for a partition, a replica if possible.
 func (v View) proxy(p id.Partition, replicas []partitions.Placed) int32 {
 	for _, r := range replicas {
-		if v.listed(r.Node) {
+		if v.listed(r.Node) && !(v.isolated && r.Node == v.Self) {
 			return v.number(r.Node)
 		}
 	}
@@ -148,13 +151,14 @@ func (a Advertised) Look(b exchange.Broker) View {
 		return cmp.Compare(state.Nodes[x.Node].Number, state.Nodes[y.Node].Number)
 	})
 	hasPeers := false
+	view.isolated = view.inMinority(b, state)
 	for _, e := range endpoints {
 		node := state.Nodes[e.Node]
 		view.numbers[e.Node] = node.Number
 		if e.Node == own.Node {
 			view.add(node, own.Listener)
 		} else if own.Lists(e) {
-			if hasPeers = true; view.alive(e.Node) {
+			if hasPeers = true; view.alive(e.Node) || view.isolated && (e.Host != own.Host || e.Port != own.Port) {
 				view.add(node, e.Listener)
 			}
 		}
@@ -163,6 +167,24 @@ func (a Advertised) Look(b exchange.Broker) View {
 		return single
 	}
 	return view
+}
+
+// inMinority reports whether this broker reaches neither a majority of the brokers nor a leader of
+// the catalog.
+func (v View) inMinority(b exchange.Broker, state *catalog.State) bool {
+	members, reached := 0, 0
+	for n, node := range state.Nodes { // any order: it only counts
+		if node.State != catalog.Gone {
+			if members++; v.alive(n) {
+				reached++
+			}
+		}
+	}
+	if 2*reached > members {
+		return false
+	}
+	leader, _ := b.Leader(catalog.Partition())
+	return !v.alive(leader)
 }
 
 // add lists a broker, unless another is listed at its address: clients would confuse the two.

@@ -29,6 +29,9 @@ func (b *numbered) Cluster() partitions.ClusterView {
 	return v
 }
 
+// Leader makes this broker the leader of every partition.
+func (b *numbered) Leader(id.Partition) (id.Node, id.Term) { return 7, 1 }
+
 func (b *numbered) apply(t *testing.T, c catalog.Command) {
 	t.Helper()
 	if r := b.fold.Apply(b.next, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
