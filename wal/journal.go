@@ -22,6 +22,9 @@ const (
 	defaultJournalAge = 30 * time.Second
 	// maxGroupBytes bounds the memory for records that wait.
 	maxGroupBytes = 8 << 20
+	// defaultJournalLogs bounds the time of a replay, which writes several files for each log and
+	// delays the start of all partitions.
+	defaultJournalLogs = 2048
 )
 
 // journal is the commit journal of a data directory: see the package comment. It is in one of three
@@ -39,6 +42,7 @@ type journal struct {
 	sys         system // without the group: the journal's fdatasync waits for no other
 	fileBytes   int64
 	recordBytes int
+	maxMembers  int // new members are refused from here on, so only groups in progress exceed it
 	age         time.Duration
 	free        atomic.Int64 // bytes on the disk, as last measured
 
@@ -111,7 +115,7 @@ func newJournal(d *Directory, sys system, diskBytes int64) *journal {
 	return &journal{
 		dir: d, sys: sys, fileBytes: wholeBlocks(max(bytes, minJournalBytes) / 2),
 		recordBytes: cmp.Or(o.JournalRecordBytes, defaultJournalRecordBytes), age: cmp.Or(o.JournalAge, defaultJournalAge),
-		members: map[id.Replica]*journalMember{}, waiting: &journalGroup{}, idle: &journalGroup{},
+		maxMembers: defaultJournalLogs, members: map[id.Replica]*journalMember{}, waiting: &journalGroup{}, idle: &journalGroup{},
 	}
 }
 
@@ -149,7 +153,8 @@ func (j *journal) submit(c journalCommit, r *JournalRecord, length int, appendBy
 	}
 	g := j.waiting
 	// An empty file has space for any group, together with the headers that it repeats.
-	if j.full || int64(len(g.bytes)+recordHeaderBytes+length) > min(j.fileBytes/4, maxGroupBytes) {
+	if j.full || int64(len(g.bytes)+recordHeaderBytes+length) > min(j.fileBytes/4, maxGroupBytes) ||
+		len(j.members)+len(g.commits) >= j.maxMembers && j.members[r.Replica] == nil {
 		j.stats.Overflows++
 		return false
 	}

@@ -111,6 +111,18 @@ func TestFullJournalFallsBackToOwnSync(t *testing.T) {
 	r.powerLoss().verify()
 }
 
+func TestJournalTakesALimitedNumberOfLogs(t *testing.T) {
+	r := newJournalRig(t, 3, Options{})
+	r.directory.journal.maxMembers = 2
+	for _, i := range []int{0, 1, 2, 0} {
+		r.commit(i, 100)
+	}
+	if stats := r.directory.JournalStats(); stats.Commits != 3 || stats.Overflows != 1 {
+		t.Errorf("stats: %+v", stats)
+	}
+	r.powerLoss().verify()
+}
+
 func TestOrderlyStopLeavesNoJournal(t *testing.T) {
 	r := newJournalRig(t, 2, Options{})
 	r.commit(0, 100)
