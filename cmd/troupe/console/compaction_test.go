@@ -1,6 +1,7 @@
 package console
 
 import (
+	"bytes"
 	"fmt"
 	"html"
 	"net/http"
@@ -194,7 +195,7 @@ func (b skewedBroker) Fetch(_ id.Partition, r partitions.Fetch, done func(partit
 	if from >= b.dense {
 		from, until = b.end-1, b.end
 	}
-	builder, padding := batch.NewBuilder(batch.None), []batch.RecordHeader{{Key: "padding", Value: make([]byte, 1000)}}
+	builder, padding := batch.NewBuilder(batch.None), []batch.RecordHeader{{Key: "padding", Value: bytes.Repeat([]byte("x"), 1000)}}
 	for offset := from; offset < until; offset++ {
 		builder.Append(1, []byte("key"), fmt.Appendf(nil, `{"n":%d}`, offset), padding)
 	}

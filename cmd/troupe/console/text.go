@@ -42,7 +42,7 @@ func visible(text string) string {
 
 // hidden tells whether a character cannot be seen, or changes how others are.
 func hidden(r rune) bool {
-	if r == '\n' || r == '\t' {
+	if r == '\n' || r == '\t' || ' ' <= r && r < 0x7f {
 		return false
 	}
 	return r == utf8.RuneError || unicode.IsControl(r) || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Co)
