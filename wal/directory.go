@@ -27,7 +27,7 @@ type Options struct {
 	//
 	// Deprecated: Open logs keep no segments in memory.
 	AwakeBytes int64
-	// Displaced is told of each log that rests for that reason; nil: nobody is.
+	// Displaced is called for each log that is closed for that reason. It may be nil.
 	Displaced func()
 	// Random draws the node id when the directory is new, and is required only then. It also draws the ids
 	// of commit journals, so nothing else may use it while the directory is open.
