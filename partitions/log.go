@@ -23,6 +23,9 @@ const (
 	EntryCompaction EntryType = 6
 	// EntryBegin opens a transaction: see Begin. It uses no offset, and needs feature level 7.
 	EntryBegin EntryType = 7
+	// EntryQueue changes a queue's delivery state: see queues.Update. It uses no offset, and needs
+	// feature level 9.
+	EntryQueue EntryType = 8
 )
 
 // Entry is one position of the log. It is immutable once it is proposed or read: its Payload may share memory with other entries.

@@ -43,6 +43,8 @@ const (
 	Journal id.Level = 8
 	// SegmentIndexes stores the offset and time indexes of closed segments on disk.
 	SegmentIndexes id.Level = 8
+	// Queues adds share groups, with their delivery state in the partitions' logs.
+	Queues id.Level = 9
 )
 
 // levels says in a few words what each level brings.
@@ -56,6 +58,7 @@ var levels = [...]string{
 	Compaction:   "log compaction",
 	Transactions: "transactions",
 	Journal:      "the commit journal, and segment indexes on disk",
+	Queues:       "queues (share groups)",
 }
 
 // NewestLevel is the highest one that this program knows.

@@ -1,0 +1,30 @@
+// Package queues decides which record of a partition is delivered to which worker. A queue is what
+// Kafka calls a share group: many workers take records of one partition and acknowledge each one.
+//
+// A queue's State in a partition is an offset, Next, and the unfinished ranges below it. Every other
+// offset below Next is finished.
+//
+//	             ┌──────── delayed ◄───────┐ released or expired
+//	             ▼                         │
+//	Next ──► available ──────► locked ─────┼──► finished
+//	             ▲                         │       ▲
+//	             └─────────────────────────┴──► dead (rejected or exhausted; awaits its dead letter)
+//
+// The state lives in the partition's own Raft log. Only an Update changes it, and an Update holds
+// the resulting ranges rather than the request, so replicas need no settings and no clock.
+//
+// All decisions are made by the Leader, which exists only beside a partition's leader. It works on a
+// copy of the state that includes its own uncommitted updates. That copy is exact, because Raft applies
+// all of a leader's entries in order, or else the leader resigns.
+//
+// Invariants:
+//   - No response leaves before the updates that it depends on are committed. So a record is
+//     delivered only under a committed lock, and a deposed leader delivers nothing.
+//   - A record has at most one lock, and lock numbers are never reused within a queue.
+//   - A finished record returns only by OpReset or OpRedrive.
+//   - With Config.KeyOrder, a record is locked only if no earlier record with its key is unfinished.
+//   - Memory depends on the number of unfinished records, not on the backlog.
+//
+// Like package partitions, this package has no clock, I/O or goroutine. Start reading at request.go,
+// then state.go and leader.go.
+package queues
