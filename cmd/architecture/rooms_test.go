@@ -100,7 +100,7 @@ var house = []room{
 		banned: []string{"net"}, exempt: []string{"simulation/bounds.go"}, clockless: true, sequential: true},
 	// It spells and compares text. Whoever tests what processes print may use it.
 	{folder: "simulation/leaks", banned: []string{"os", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
-	{folder: "simulation/oracle", rooms: []string{"partitions/id", "gateway/protocol"}, doors: []string{"github.com/anishathalye/porcupine"},
+	{folder: "simulation/oracle", rooms: []string{"partitions/id", "partitions/queues", "gateway/protocol"}, doors: []string{"github.com/anishathalye/porcupine"},
 		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
 	{folder: "simulation/real", rooms: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "actors/remote"}, everyRoom...), doors: []string{"github.com/twmb/franz-go"}},
 	{folder: "cmd/troupe",
