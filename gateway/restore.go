@@ -58,11 +58,13 @@ func (s *Session) restoreGroup(c call, r *protocol.RestoreGroupRequest, _ exchan
 	}
 	s.broker.Refresh(func(err error) {
 		state := s.broker.Catalog()
-		command := catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: r.Group, Set: r.Settings}
-		if err == nil {
+		settings := catalog.UpgradeGroupSettings(r.Settings, state.Level)
+		command := catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: r.Group, Set: settings}
+		obsolete := len(settings) == 0 && len(r.Settings) > 0
+		if err == nil && !obsolete {
 			err = command.Check(state)
 		}
-		if err != nil || state.GroupSettings.At(r.Group) != nil {
+		if err != nil || obsolete || state.GroupSettings.At(r.Group) != nil {
 			done(err)
 			return
 		}

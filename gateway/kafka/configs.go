@@ -186,6 +186,9 @@ func groupConfigs(state *catalog.State, group string) (all []config) {
 	for _, setting := range catalog.ScopeGroup.Settings() {
 		o := config{Setting: setting}
 		o.fromStored(kmsg.ConfigSourceGroupConfig, o.Name, state.GroupSettings.At(group))
+		if o.sources == nil && !catalog.KafkaHas(o.Name) {
+			continue // Kafka would refuse it from a tool that copies the settings there
+		}
 		o.from(kmsg.ConfigSourceDefaultConfig, "group."+o.Name, o.Default)
 		all = append(all, o)
 	}

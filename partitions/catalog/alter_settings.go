@@ -109,7 +109,9 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 			"of another broker or group first: %w",
 			MaxConfigured, ErrInvalidSetting)
 	case c.Scope == ScopeGroup:
-		err = checkGroupSettings(settings)
+		if err = checkGroupSettings(settings); err == nil && s.Level >= Queues {
+			err = c.checkQueueSettings(s, settings)
+		}
 	}
 	return settings, err
 }
@@ -147,6 +149,9 @@ func (c AlterSettings) apply(next *State) (Result, error) {
 		*all = all.Without(c.Name)
 	default:
 		*all = all.With(c.Name, settings)
+	}
+	if c.Scope == ScopeGroup {
+		next.reconfigureQueue(c.Name)
 	}
 	return Result{}, nil
 }

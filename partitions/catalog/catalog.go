@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 	"troupe/partitions/sorted"
 )
 
@@ -71,8 +72,13 @@ type State struct {
 	ClusterSettings map[string]string
 	BrokerSettings  sorted.Map[string, map[string]string]
 	GroupSettings   sorted.Map[string, map[string]string]
+	// Queues holds the queues by name, and LastQueue is the highest queue ID that was assigned. Both
+	// are empty below feature level Queues.
+	Queues    sorted.Map[string, *Queue]
+	LastQueue queues.ID
 
-	totals totals // of Topics
+	totals     totals // of Topics
+	queueIndex queueIndex
 }
 
 // Topic is one topic with its partitions.

@@ -46,6 +46,8 @@ import (
 //	31 RestoreUser      as kind 20
 //	32 RevokeCertificates   revocations
 //	33 UnrevokeCertificates revocations
+//	34 OpenQueue        name string | uvarint n, n × topic uvarint | time varint
+//	35 DeleteQueue      name string | uvarint n, n × topic uvarint | drop settings u8: 0 or 1
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -103,13 +105,18 @@ const (
 	kindRevokeCertificates   commandKind = 32
 	kindUnrevokeCertificates commandKind = 33
 
-	newestKind = kindUnrevokeCertificates
+	kindOpenQueue   commandKind = 34
+	kindDeleteQueue commandKind = 35
+
+	newestKind = kindDeleteQueue
 )
 
 // since tells with which feature level a kind of command came: a program that does not know the level does not know the kind. Until the
 // cluster is there it is refused; Raise alone goes before.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindOpenQueue:
+		return Queues
 	case k >= kindRestoreTopic:
 		return Operations
 	case k >= kindCreateInheriting:
@@ -242,6 +249,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return decodeCreateInternal(r)
 	case kindAdvertiseKafka:
 		return decodeAdvertiseKafka(r)
+	case kindOpenQueue, kindDeleteQueue:
+		return decodeQueueCommand(kind, r)
 	case kindDrain:
 		return Drain{Node: id.Node(r.fixed()), On: r.bool()}
 	case kindDismiss:

@@ -117,6 +117,9 @@ var golden = []struct {
 	},
 	{AdvanceRestore{Topic: 300, To: RestoreLoaded}, "011e" + "ac02" + "02"},
 	{RestoreUser{User: "ann"}, "011f" + "03616e6e" + "00"},
+	{OpenQueue{Name: "q", Topics: []id.TopicID{300, 16}, Time: -1}, "0122" + "0171" + "02ac0210" + "01"},
+	{DeleteQueue{Name: "q", Topics: []id.TopicID{16}}, "0123" + "0171" + "0110" + "00"},
+	{DeleteQueue{Name: "q", DropSettings: true}, "0123" + "0171" + "00" + "01"},
 }
 
 func TestCommandBytes(t *testing.T) {
@@ -384,6 +387,11 @@ func FuzzRestore(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(access)
+	queued, err := hex.DecodeString(goldenSnapshotQueues)
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(queued)
 	f.Add(NewFold().Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fold := NewFold()

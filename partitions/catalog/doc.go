@@ -8,7 +8,7 @@
 //
 // What holds:
 //   - Equal logs give equal states and equal snapshots, to the byte, in every program that knows the cluster's feature level.
-//   - An id of a topic, a replica or a producer is never given twice.
+//   - An id of a topic, a replica, a producer or a queue is never given twice.
 //   - A State that was handed out never changes.
 //   - A refused or unreadable command changes nothing but Version. Nothing is applied from the first command on that a newer program wrote.
 //   - Only a Doomed replica may have its bytes deleted. A replica is Doomed after its topic was deleted, or after its partition's leader has said
@@ -16,6 +16,6 @@
 //
 // Start reading at catalog.go (the State), then commands.go (what can change it), assignment.go (how a partition moves), recovery.go (how a partition
 // continues without its majority), succession.go (how the catalog itself does), nodes.go (brokers), fold.go (how commands are applied), codec.go
-// (their bytes), topic_settings.go (the table of topic settings) and effective.go (where a value comes from).
+// (their bytes), topic_settings.go (the table of topic settings), effective.go (where a value comes from) and queues.go.
 // To add a command, a setting or a rule, begin with level.go.
 package catalog

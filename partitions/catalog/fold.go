@@ -132,6 +132,9 @@ func (s *State) add(t *Topic) {
 func (s *State) remove(t *Topic) {
 	s.totals.count(t, -1)
 	s.Topics, s.ByName = s.Topics.Without(t.ID), s.ByName.Without(t.Name)
+	for _, name := range s.QueuesOf(t.ID) {
+		s.removeQueueTopic(name, t.ID)
+	}
 }
 
 func (s *State) forget(replicas []id.Replica) {

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 	"troupe/partitions/sorted"
 
 	"github.com/google/go-cmp/cmp"
@@ -16,11 +17,16 @@ import (
 
 // plainMaps has cmp compare what the maps of a State hold, and its totals.
 var plainMaps = cmp.Options{
-	cmp.AllowUnexported(State{}, totals{}),
+	cmp.AllowUnexported(State{}, totals{}, queueIndex{}, opening{}), plain[queues.ID, opening](),
+	plain[string, *Queue](), plain[id.TopicID, queues.ID](), plain[queues.ID, *queues.Config](), plain[id.TopicID, []string](),
 	cmp.Transformer("topics", func(m sorted.Map[id.TopicID, *Topic]) map[id.TopicID]*Topic { return maps.Collect(m.All()) }),
 	cmp.Transformer("users", func(m sorted.Map[string, *User]) map[string]*User { return maps.Collect(m.All()) }),
 	cmp.Transformer("settings", func(m sorted.Map[string, settings]) map[string]settings { return maps.Collect(m.All()) }),
 	cmp.Transformer("names", func(m sorted.Map[id.Topic, id.TopicID]) map[id.Topic]id.TopicID { return maps.Collect(m.All()) }),
+}
+
+func plain[K ~string | ~uint64, V any]() cmp.Option {
+	return cmp.Transformer("plain", func(m sorted.Map[K, V]) map[K]V { return maps.Collect(m.All()) })
 }
 
 // story feeds commands to a fold as its replica would: one batch each, at dense offsets.

@@ -7,42 +7,24 @@ import (
 	"strings"
 )
 
-// The names of the group settings that have an effect.
+// The names of the settings of consumer groups.
 const (
 	GroupSessionTimeout     = "consumer.session.timeout.ms"
 	GroupHeartbeatInterval  = "consumer.heartbeat.interval.ms"
 	GroupAssignmentInterval = "consumer.assignment.interval.ms"
 )
 
-// Why a group setting is stored without an effect.
-const (
-	untilShareGroups = "no effect: share groups are not supported yet"
-	noStreamsGroups  = "no effect: with Troupe, Kafka Streams uses the classic group protocol"
-)
+// noStreamsGroups is why the settings of streams groups are stored without an effect.
+const noStreamsGroups = "no effect: with Troupe, Kafka Streams uses the classic group protocol"
 
 // groupTable holds Kafka's group settings. Kafka's operators can widen the ranges of timeouts and
 // intervals with static settings; here the wide ranges always apply.
-var groupTable = newTable([]Setting{
+var groupTable = newTable(queueSettings, []Setting{
 	sessionTimeout("consumer",
 		"a member with group.protocol=consumer is removed after this time without a heartbeat").common(),
 	heartbeatInterval("consumer", "heartbeat interval of members with group.protocol=consumer").common(),
 	assignmentInterval("consumer", "min time between two computations of the group's partition assignment; "+
 		"applies only if it is set explicitly"),
-
-	sessionTimeout("share", untilShareGroups),
-	heartbeatInterval("share", untilShareGroups),
-	assignmentInterval("share", untilShareGroups),
-	{
-		Name: "share.auto.offset.reset", Type: TypeString, Unit: "name", Range: offsetResets, Default: "latest",
-		Description: untilShareGroups, check: checkOffsetReset, since: KafkaParity,
-	},
-	choice("share.isolation.level", untilShareGroups, "read_uncommitted", "read_committed"),
-	integer("share.delivery.count.limit", "count", 5, 2, math.MaxInt32, untilShareGroups),
-	integer("share.partition.max.record.locks", "count", 2000, 100, math.MaxInt32, untilShareGroups),
-	integer("share.record.lock.duration.ms", "ms", 30_000, 1000, math.MaxInt32, untilShareGroups),
-	boolean("share.renew.acknowledge.enable", true, untilShareGroups),
-	boolean("errors.deadletterqueue.copy.record.enable", false, untilShareGroups),
-	choice("errors.deadletterqueue.topic.name", untilShareGroups),
 
 	sessionTimeout("streams", noStreamsGroups),
 	heartbeatInterval("streams", noStreamsGroups),
@@ -73,6 +55,7 @@ func assignmentInterval(protocol, description string) Setting {
 
 const offsetResets = "latest, earliest or by_duration:PnDTnHnMn.nS"
 
+// checkOffsetReset is the rule for share.auto.offset.reset below feature level Queues.
 func checkOffsetReset(value string) error {
 	if value == "latest" || value == "earliest" || strings.HasPrefix(value, "by_duration:P") {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // Brokers of different releases form one cluster while it is upgraded. Whatever an older one would not understand, or would judge in
@@ -105,6 +106,10 @@ func (c Raise) apply(next *State) (Result, error) {
 	next.raiseKafka(from)
 	if from < Compaction {
 		next.allowCompaction()
+	}
+	if from < Queues && c.Level >= Queues {
+		// The majority that an earlier epoch lost may have reached this level and assigned IDs.
+		next.LastQueue = queues.ID(next.Epoch.Number()) * InheritedIDs
 	}
 	return Result{}, nil
 }

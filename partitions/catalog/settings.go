@@ -47,6 +47,9 @@ type Setting struct {
 	since    id.Level                 // the feature level that introduced the setting
 	// released is the narrower range that applies below KafkaParity. It is nil if that is the same.
 	released *releasedRange
+	// previous validates values below the feature level revised. It is nil if the rules never changed.
+	previous *Setting
+	revised  id.Level
 	// Topics created below the feature level changed have the default earlier.
 	changed id.Level
 	earlier string
@@ -175,6 +178,9 @@ func (t settingTable) values(own, inherited map[string]string) []Value {
 func (s *Setting) Canonical(value string) (string, error) { return s.canonical(value, NewestLevel) }
 
 func (s *Setting) canonical(value string, level id.Level) (string, error) {
+	if level < s.revised {
+		return s.previous.canonical(value, level)
+	}
 	if len(value) > MaxValueBytes && level >= KafkaParity {
 		return "", fmt.Errorf("the value of %s has %d bytes: must be at most %d: %w", s.Name, len(value), MaxValueBytes, ErrInvalidSetting)
 	}
@@ -319,6 +325,20 @@ func (s Setting) from(synonym string) Setting {
 // checked adds a rule.
 func (s Setting) checked(check func(string) error) Setting {
 	s.check = check
+	return s
+}
+
+// addedAt sets the feature level that introduced the setting.
+func (s Setting) addedAt(level id.Level) Setting {
+	s.since = level
+	return s
+}
+
+// revisedAt records that the setting's rules changed at a feature level. revert restores the old ones.
+func (s Setting) revisedAt(level id.Level, revert func(*Setting)) Setting {
+	previous := s
+	revert(&previous)
+	s.previous, s.revised = &previous, level
 	return s
 }
 

@@ -13,7 +13,7 @@ import (
 //
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	| format  | version | cluster | epoch | level   | next topic | next replica | next producer | topics | doomed | nodes |
-//	| u8 = 9  | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
+//	| u8 = 10 | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	topics      uvarint n, n × topic, ids ascending
 //	topic       id uvarint | name string | created varint | level uvarint | inherits retention u8 | legacy policy u8
@@ -30,10 +30,13 @@ import (
 //	configs     cluster: settings | brokers, groups: uvarint n, n × (name string | settings), names ascending; behind the security
 //	kafka       per broker u8: 0 or 1 | uvarint n, n × (node u64 | setup), ids ascending; behind the configs
 //	revoked     last user deleted u8: 0 or 1 | revocations, ascending; behind kafka, from format 9 on
+//	queues      last id uvarint | uvarint n, n × (name string | uvarint m, m × queue topic), names ascending;
+//	            behind revoked, from format 10 on
+//	queue topic topic uvarint | id uvarint | opened varint | partitions varint, topics ascending
 //	placed      replica uvarint | node u64
 //
-// Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 9 is written from feature level Operations on,
-// and format 8 from KafkaParity on.
+// Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 10 is written from feature level Queues on,
+// format 9 from Operations on, and format 8 from KafkaParity on.
 // Format 7, which ends with the security and lacks a topic's two flags, is written from Access on, and
 // format 6, which has no security, from NodeLevels on. Formats 3 to 5, which have no levels (a topic's neither), numbers or listeners, are
 // written below that: brokers of the first release read them. Format 4 has no fresh, and is written where that is 0 everywhere: while no new
@@ -42,6 +45,7 @@ import (
 // format 2 has no recoveries, and format 1 ends an assignment with replicas, and the snapshot with doomed: its one node is the
 // catalog's founder.
 const (
+	snapshotFormatQueues     = 10
 	snapshotFormatOperations = 9
 	snapshotFormatParity     = 8
 	snapshotFormatAccess     = 7
@@ -59,6 +63,8 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format is the oldest one that can tell the state.
 func (s *State) format() byte {
 	switch {
+	case s.Level >= Queues:
+		return snapshotFormatQueues
 	case s.Level >= Operations:
 		return snapshotFormatOperations
 	case s.Level >= KafkaParity:
@@ -121,6 +127,9 @@ func (s *State) encode() []byte {
 	}
 	if format >= snapshotFormatOperations {
 		b = s.Security.encodeRevoked(b)
+	}
+	if format >= snapshotFormatQueues {
+		b = s.encodeQueues(b)
 	}
 	return b
 }
@@ -230,6 +239,18 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 		}
 	}
 	decodeNodes(r, s, format)
+	decodeSections(r, s, format)
+	if format > snapshotFormatSettled && s.format() != format { // what an older one can tell has one encoding
+		r.fail()
+	}
+	if r.bad || len(r.rest) != 0 {
+		return nil, fmt.Errorf("cannot decode snapshot of %d bytes: %w", len(b), ErrInvalidSnapshot)
+	}
+	return s, nil
+}
+
+// decodeSections reads what later formats have added behind the nodes.
+func decodeSections(r *reader, s *State, format byte) {
 	if format >= snapshotFormatAccess {
 		s.Security = decodeSecurity(r)
 	}
@@ -240,13 +261,9 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 	if format >= snapshotFormatOperations {
 		s.Security.decodeRevoked(r)
 	}
-	if format > snapshotFormatSettled && s.format() != format { // what an older one can tell has one encoding
-		r.fail()
+	if format >= snapshotFormatQueues {
+		s.decodeQueues(r)
 	}
-	if r.bad || len(r.rest) != 0 {
-		return nil, fmt.Errorf("cannot decode snapshot of %d bytes: %w", len(b), ErrInvalidSnapshot)
-	}
-	return s, nil
 }
 
 func decodeTopic(r *reader, format byte) *Topic {

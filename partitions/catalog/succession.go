@@ -44,6 +44,9 @@ func (c Succeed) apply(next *State) (Result, error) {
 	if next.Level >= NodeLevels {
 		next.NextNumber = min(next.NextNumber+maxNodes, MostNumber+1) // each of the lost can have enlisted others
 	}
+	if next.Level >= Queues {
+		next.LastQueue += InheritedIDs
+	}
 	for was := range next.Topics.Values() {
 		t := *was
 		t.Partitions = slices.Clone(t.Partitions)

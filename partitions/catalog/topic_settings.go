@@ -72,6 +72,7 @@ var activeTopicSettings = []Setting{
 		from("compression.gzip.level").checked(checkGzipLevel),
 	integer(lz4Level, "count", 9, 1, 17, "level for compression.type=lz4").from("compression.lz4.level"),
 	integer(zstdLevel, "count", 3, -1<<17, 22, "level for compression.type=zstd").from("compression.zstd.level"),
+	boolean(DeadLettersEnable, false, "whether queues can write their dead letters to this topic"),
 	throttledReplicas("follower.replication.throttled.replicas", "follower.replication.throttled.rate"),
 	throttledReplicas("leader.replication.throttled.replicas", "leader.replication.throttled.rate"),
 	integer(maxDecompressedBytes, "bytes", math.MaxInt32-8, 1, math.MaxInt32-8,
@@ -171,7 +172,6 @@ var storedTopicSettings = []Setting{
 	long("local.retention.bytes", "bytes", -2, -2, withoutTiering).from("log.local.retention.bytes"),
 	long("local.retention.ms", "ms", -2, -2, withoutTiering).from("log.local.retention.ms"),
 
-	boolean("errors.deadletterqueue.group.enable", false, untilShareGroups),
 	boolean("unclean.leader.election.enable", false,
 		"no effect: an out-of-sync replica becomes the leader only through `troupe partition recover`").
 		from("unclean.leader.election.enable"),

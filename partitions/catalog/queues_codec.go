@@ -1,0 +1,77 @@
+package catalog
+
+import (
+	"encoding/binary"
+
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// The formats are drawn in codec.go (commands) and snapshot.go.
+
+func (OpenQueue) kind() commandKind   { return kindOpenQueue }
+func (DeleteQueue) kind() commandKind { return kindDeleteQueue }
+
+func (c OpenQueue) encode(b []byte) []byte {
+	return binary.AppendVarint(appendTopics(appendString(b, c.Name), c.Topics), int64(c.Time))
+}
+
+func (c DeleteQueue) encode(b []byte) []byte {
+	return appendBool(appendTopics(appendString(b, c.Name), c.Topics), c.DropSettings)
+}
+
+func decodeQueueCommand(kind commandKind, r *reader) Command {
+	name := r.string()
+	topics := list(r, 1, func() id.TopicID { return id.TopicID(r.uvarint()) })
+	if kind == kindOpenQueue {
+		return OpenQueue{Name: name, Topics: topics, Time: id.Timestamp(r.varint())}
+	}
+	return DeleteQueue{Name: name, Topics: topics, DropSettings: r.bool()}
+}
+
+func appendTopics(b []byte, topics []id.TopicID) []byte {
+	b = binary.AppendUvarint(b, uint64(len(topics)))
+	for _, t := range topics {
+		b = binary.AppendUvarint(b, uint64(t))
+	}
+	return b
+}
+
+// encodeQueues appends the queues to a snapshot.
+func (s *State) encodeQueues(b []byte) []byte {
+	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(s.LastQueue)), uint64(s.Queues.Len()))
+	for q := range s.Queues.Values() {
+		b = binary.AppendUvarint(appendString(b, q.Name), uint64(q.Topics.Len()))
+		for topic, queue := range q.Topics.All() {
+			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(topic)), uint64(queue))
+			o := s.queueIndex.opened.At(queue)
+			b = binary.AppendVarint(binary.AppendVarint(b, int64(o.at)), int64(o.partitions))
+		}
+	}
+	return b
+}
+
+// decodeQueues reads what encodeQueues wrote. The state must have its topics and settings already.
+func (s *State) decodeQueues(r *reader) {
+	s.LastQueue = queues.ID(r.uvarint())
+	lastName := ""
+	for range r.count(3) {
+		name, lastTopic := r.string(), id.TopicID(0)
+		if name <= lastName {
+			r.fail()
+			return
+		}
+		s.Queues, lastName = s.Queues.With(name, &Queue{Name: name}), name
+		config := s.QueueSettings(name)
+		for range r.count(4) {
+			topic, q := id.TopicID(r.uvarint()), queues.ID(r.uvarint())
+			o := opening{id.Timestamp(r.varint()), int32(r.within(r.varint(), MaxPartitions))}
+			if _, unused := s.QueueConfig(q); !unused || topic <= lastTopic || s.Topics.At(topic) == nil {
+				r.fail()
+				return
+			}
+			s.addQueueTopic(config, topic, q, o)
+			lastTopic = topic
+		}
+	}
+}
