@@ -14,7 +14,7 @@ DESTDIR  ?=
 BUILT    ?= bin/troupe
 
 .DEFAULT_GOAL := help
-.PHONY: help build install uninstall packages check-packages run demo test check rest race lint released sim planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-lookup bench-backup bench-compact bench-transactions bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
+.PHONY: help build install uninstall packages check-packages run demo test check rest race lint released sim planted torture torture-briefly growth upgrade bench bench-failover bench-catch-up bench-open bench-lookup bench-backup bench-compact bench-transactions bench-queues bench-idle bench-protocols bench-many bench-peers kafka-answers fuzz fuzz-briefly fmt tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' Makefile
@@ -142,6 +142,10 @@ bench-compact: build ## measure log compaction of 10 GB, and compare its speed w
 bench-transactions: build ## compare transactions per second with Kafka, and measure memory over a million transactions; data goes in IN=dir
 	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
 	bin/peers transactions --out $(or $(IN),$(RESULTS))
+
+bench-queues: build ## compare share groups with Kafka, and measure memory with a backlog of ten million records; data goes in IN=dir, flags in ARGS=
+	cd cmd/peers && go build -mod=mod -o $(CURDIR)/bin/peers .
+	bin/peers queues --out $(or $(IN),$(RESULTS)) $(ARGS)
 
 bench-idle: build ## measure memory and CPU of an idle broker with 1,000 partitions of 1 MB; data goes in IN=dir
 	bin/troupe bench idle $(if $(IN),--in $(IN))

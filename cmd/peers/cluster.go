@@ -51,6 +51,19 @@ func (c *cluster) start(startBroker func(i int, directory string) (*server, erro
 	})
 }
 
+// restart stops the brokers and starts them again on their data.
+func (c *cluster) restart(ctx context.Context) error {
+	return c.each(func(i int) (err error) {
+		old := c.brokers[i]
+		c.brokers[i] = nil
+		if err := old.stop(); err != nil {
+			return err
+		}
+		c.brokers[i], err = startServer(ctx, filepath.Dir(c.data(i)), c.seeds[i], old.command.Path, old.command.Args[1:]...)
+		return err
+	})
+}
+
 func (c *cluster) each(do func(i int) error) error {
 	errs := make([]error, len(c.brokers))
 	var running sync.WaitGroup
@@ -125,8 +138,8 @@ log.segment.delete.delay.ms=200
 log.initial.task.delay.ms=1000
 `
 
-// startKafka starts n brokers of Kafka.
-func (c *cluster) startKafka(ctx context.Context, cache string, n int) error {
+// startKafka starts n brokers of Kafka. It appends extra to their properties.
+func (c *cluster) startKafka(ctx context.Context, cache string, n int, extra string) error {
 	jars, err := (&kafka{cache: cache}).fetch(ctx)
 	if err != nil {
 		return err
@@ -143,6 +156,6 @@ func (c *cluster) startKafka(ctx context.Context, cache string, n int) error {
 	id := newClusterID()
 	return c.start(func(i int, directory string) (*server, error) {
 		return startKafka(ctx, jars, directory, c.seeds[i], id,
-			fmt.Sprintf(clusterProperties, i, c.seeds[i], addresses[1][i], strings.Join(voters, ","), c.data(i), n/2+1))
+			fmt.Sprintf(clusterProperties, i, c.seeds[i], addresses[1][i], strings.Join(voters, ","), c.data(i), n/2+1)+extra)
 	})
 }

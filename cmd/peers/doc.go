@@ -8,6 +8,7 @@
 //	peers small          hundreds of connections with one record in flight each (small.go)
 //	peers compact        log compaction against Kafka's log cleaner (compact.go)
 //	peers transactions   transactions per second against Kafka, and memory (transactions.go)
+//	peers queues         share group throughput against Kafka, and memory by backlog (queues.go)
 //	peers verify         Kafka's VerifiableProducer while brokers are killed (verify.go)
 //	peers logins         every authentication mechanism with Kafka's clients (logins.go)
 //	peers -beside-kafka  another command, while a Kafka broker runs (beside.go)

@@ -31,6 +31,8 @@ func main() {
 			does, arguments = compact, arguments[1:]
 		case "transactions":
 			does, arguments = transactions, arguments[1:]
+		case "queues":
+			does, arguments = queues, arguments[1:]
 		case "kafka":
 			does, arguments = versus, arguments[1:]
 		case "report":

@@ -36,6 +36,8 @@ type suite struct {
 	clusters   []*cluster
 	contenders []*contender
 	warmUpLeft time.Duration // what Kafka may still spend on warm-ups
+
+	kafkaProperties string // more lines for server.properties
 }
 
 func (s *suite) logf(format string, values ...any) {
@@ -87,7 +89,7 @@ func (s *suite) start(ctx context.Context) (err error) {
 		case results.Before:
 			err = c.cluster.startTroupe(ctx, s.before, s.size, s.profile > 0)
 		default:
-			kafkaCluster, err = c.cluster, c.cluster.startKafka(ctx, s.cache, s.size)
+			kafkaCluster, err = c.cluster, c.cluster.startKafka(ctx, s.cache, s.size, s.kafkaProperties)
 		}
 		if err != nil {
 			return err

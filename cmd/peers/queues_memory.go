@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"troupe/cmd/peers/workload"
+)
+
+const (
+	smallBacklog    = 100_000
+	memoryConsumers = 4
+	// minMemoryRecords is the least that a measurement consumes, so that the heap reaches its steady
+	// state. Several queues in a row work on a smaller backlog.
+	minMemoryRecords = 1_000_000
+)
+
+// queueMemory is a broker's resident memory while queues work through a whole backlog.
+type queueMemory struct {
+	Backlog   int     `json:"backlog"`
+	Order     string  `json:"order"`
+	IdleBytes int64   `json:"idle_bytes"` // before the first queue
+	PeakBytes int64   `json:"peak_bytes"`
+	PerSecond float64 `json:"records_per_second"`
+}
+
+// measureMemory grows the backlog of one partition in steps. The broker restarts before each
+// measurement, so that the figures include neither the writes nor the previous measurement.
+func (p *queuePlan) measureMemory(ctx context.Context, tool *sharePerf, out io.Writer) (all []queueMemory, err error) {
+	c := &cluster{directory: filepath.Join(p.directory, "queues-memory")}
+	defer func() { err = errors.Join(err, c.close()) }()
+	if err := c.startTroupe(ctx, p.troupe, 1, false); err != nil {
+		return nil, err
+	}
+	topic := workload.Topic{Name: "jobs", Partitions: 1, Replicas: 1}
+	if err := topic.Create(ctx, c.seeds); err != nil {
+		return nil, err
+	}
+	fmt.Fprintf(out, "\nTroupe's resident memory while %d consumers finish a backlog in one partition; 9 of 10 keys are new\n"+
+		"%10s %6s %9s %9s %10s\n", memoryConsumers, "BACKLOG", "ORDER", "IDLE MiB", "PEAK MiB", "RECORDS/s")
+	written := 0
+	for _, backlog := range slices.Compact([]int{smallBacklog, max(p.memoryBacklog/10, smallBacklog), p.memoryBacklog}) {
+		if err := topic.Fill(ctx, c.seeds, written, backlog, true); err != nil {
+			return all, err
+		}
+		written = backlog
+		for _, order := range []string{"none", "key"} {
+			m := queueMemory{Backlog: backlog, Order: order}
+			if err := m.measure(ctx, c, topic, tool); err != nil {
+				return all, err
+			}
+			all = append(all, m)
+			fmt.Fprintf(out, "%10d %6s %9.1f %9.1f %10.0f\n", backlog, order,
+				float64(m.IdleBytes)/(1<<20), float64(m.PeakBytes)/(1<<20), m.PerSecond)
+		}
+	}
+	return all, nil
+}
+
+func (m *queueMemory) measure(ctx context.Context, c *cluster, topic workload.Topic, tool *sharePerf) error {
+	if err := c.restart(ctx); err != nil {
+		return err
+	}
+	if err := topic.Create(ctx, c.seeds); err != nil { // It exists, so this waits for its leader.
+		return err
+	}
+	c.resetPeakRSS()
+	m.IdleBytes = c.peakRSS()
+	for consumed := 0; consumed < minMemoryRecords; consumed += m.Backlog {
+		run, err := tool.consume(ctx, c, topic, memoryConsumers, m.Backlog, m.Order)
+		if err != nil {
+			return err
+		}
+		m.PerSecond = run.rate()
+	}
+	m.PeakBytes = c.peakRSS()
+	return nil
+}
