@@ -63,6 +63,16 @@ const (
 	APIDescribeTransaction       API = 61
 	APIAbortTransaction          API = 62
 	APIAbortPartitionTransaction API = 63
+
+	APIAcquire       API = 64
+	APIAcknowledge   API = 65
+	APICreateQueue   API = 66
+	APIAlterQueue    API = 67
+	APIListQueues    API = 68
+	APIDescribeQueue API = 69
+	APIResetQueue    API = 70
+	APIRedriveQueue  API = 71
+	APIDeleteQueue   API = 72
 )
 
 // apis is the one table of APIs, in the order of their numbers. Each exists in versions 1 to max.
@@ -132,6 +142,24 @@ var apis = []struct {
 		func() Message { return new(AbortTransactionResponse) }},
 	{APIAbortPartitionTransaction, "AbortPartitionTransaction", 1, func() Message { return new(AbortPartitionTransactionRequest) },
 		func() Message { return new(AbortPartitionTransactionResponse) }},
+	{APIAcquire, "Acquire", 1, func() Message { return new(AcquireRequest) },
+		func() Message { return new(AcquireResponse) }},
+	{APIAcknowledge, "Acknowledge", 1, func() Message { return new(AcknowledgeRequest) },
+		func() Message { return new(AcknowledgeResponse) }},
+	{APICreateQueue, "CreateQueue", 1, func() Message { return new(CreateQueueRequest) },
+		func() Message { return new(CreateQueueResponse) }},
+	{APIAlterQueue, "AlterQueue", 1, func() Message { return new(AlterQueueRequest) },
+		func() Message { return new(AlterQueueResponse) }},
+	{APIListQueues, "ListQueues", 1, func() Message { return new(ListQueuesRequest) },
+		func() Message { return new(ListQueuesResponse) }},
+	{APIDescribeQueue, "DescribeQueue", 1, func() Message { return new(DescribeQueueRequest) },
+		func() Message { return new(DescribeQueueResponse) }},
+	{APIResetQueue, "ResetQueue", 1, func() Message { return new(ResetQueueRequest) },
+		func() Message { return new(ResetQueueResponse) }},
+	{APIRedriveQueue, "RedriveQueue", 1, func() Message { return new(RedriveQueueRequest) },
+		func() Message { return new(RedriveQueueResponse) }},
+	{APIDeleteQueue, "DeleteQueue", 1, func() Message { return new(DeleteQueueRequest) },
+		func() Message { return new(DeleteQueueResponse) }},
 }
 
 // String returns the API's name, or its number if it has none.

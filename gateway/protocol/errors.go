@@ -93,6 +93,13 @@ const (
 	CodeTransactionBusy           Code = 94
 	CodeProducerMismatch          Code = 95
 	CodeTooManyTransactions       Code = 96
+
+	CodeUnknownQueue   Code = 100
+	CodeQueueExists    Code = 101
+	CodeQueueInUse     Code = 102
+	CodeQueueLimit     Code = 103
+	CodeLockLost       Code = 104
+	CodeRecordFinished Code = 105
 )
 
 // Outcome reports whether a failed request took effect.
@@ -313,6 +320,20 @@ var kinds = []ErrorKind{
 		"The producer id does not belong to the transactional id.", detailsNone},
 	{CodeTooManyTransactions, "TOO_MANY_TRANSACTIONS", false, NotDone,
 		"A limit on transactional ids or open transactions was reached. The message names it.", detailsNone},
+
+	{CodeUnknownQueue, "UNKNOWN_QUEUE", false, NotDone,
+		"The queue does not exist, or does not read the topic.", detailsNone},
+	{CodeQueueExists, "QUEUE_EXISTS", false, NotDone, "A queue with this name already exists.", detailsNone},
+	{CodeQueueInUse, "QUEUE_IN_USE", false, NotDone,
+		"Workers hold records of the queue, or Kafka share consumers are members of it. Stop them first.",
+		detailsNone},
+	{CodeQueueLimit, "QUEUE_LIMIT", false, NotDone,
+		"A limit on queues or on their unfinished records was reached. The message names it.", detailsNone},
+	{CodeLockLost, "LOCK_LOST", false, NotDone,
+		"The lock on the record has expired or was released. The record is delivered again.", detailsNone},
+	{CodeRecordFinished, "RECORD_FINISHED", false, NotDone,
+		"The record is already finished, by an earlier send of this acknowledgement or by another worker.",
+		detailsNone},
 }
 
 // Kinds returns the table of errors, in the order of their codes. The caller must not change it.

@@ -75,7 +75,7 @@ func samples() []sample {
 	const node, other, cluster = id.Node(0x1122334455667788), id.Node(0x99), id.Cluster(0xcafe)
 	large := bytes.Repeat([]byte("batch"), 2000) // long enough to be referred to, not copied
 	recovery := Recovery{At: 1700000000000, Node: node, Survivor: 6, Heir: 9, Assigned: 12, GivenUp: []id.Replica{7, 8}, Nodes: []id.Node{other, other}}
-	return []sample{
+	return append([]sample{
 		{"HelloRequest", &HelloRequest{Client: "troupe-go 1"}},
 		{"HelloResponse", &HelloResponse{Cluster: cluster, Node: node, Version: "1.0",
 			APIs:   []APIVersions{{API: APIProduce, Name: "Produce", Min: 1, Max: 1}},
@@ -237,7 +237,7 @@ func samples() []sample {
 		{"DeleteRecordsResponse", &DeleteRecordsResponse{Partitions: []DeletedRecords{
 			{Topic: "orders", TopicID: 17, Partition: 3, LogStart: 60, HighWatermark: 75, Term: 2},
 			{Topic: "orders", Partition: 4, Err: sampleRange(), LogStart: NoOffset, HighWatermark: NoOffset}}}},
-	}
+	}, queueSamples()...)
 }
 
 func sampleCompaction() *CompactionState {

@@ -1,0 +1,224 @@
+package protocol
+
+import (
+	"slices"
+	"strings"
+)
+
+// oneOf reads a word, and returns its index among names.
+func (r *reader) oneOf(names []string) int {
+	word := r.str()
+	i := slices.Index(names, word)
+	if i < 0 {
+		r.fail("invalid value %q: must be one of %s", word, strings.Join(names, ", "))
+	}
+	return max(i, 0)
+}
+
+func wordField[T ~uint8](key string, v *T, names []string) field {
+	return field{key: key, write: func(w *writer) { w.str(names[*v]) }, read: func(r *reader) { *v = T(r.oneOf(names)) }}
+}
+
+func queueField(v *string) field { return textField("queue", v).required() }
+
+func (m *CreateQueueRequest) layout() []field {
+	return []field{
+		queueField(&m.Queue), textsField("topics", &m.Topics, MaxTopics).required(), settingsField("settings", &m.Settings),
+		boolField("bare", &m.Bare),
+	}
+}
+
+func (m *AlterQueueRequest) layout() []field {
+	return []field{
+		queueField(&m.Queue), textsField("add_topics", &m.AddTopics, MaxTopics), settingsField("settings", &m.Settings),
+		textsField("unset", &m.Unset, MaxSettings),
+	}
+}
+
+func (q *QueueInfo) layout() []field {
+	return []field{
+		textField("queue", &q.Queue), textsField("topics", &q.Topics, maxAnswers), settingsField("settings", &q.Settings),
+	}
+}
+
+func (*ListQueuesRequest) layout() []field { return nil }
+
+func (m *ListQueuesResponse) layout() []field {
+	return []field{listField("queues", &m.Queues, maxAnswers)}
+}
+
+func (m *DescribeQueueRequest) layout() []field {
+	return []field{queueField(&m.Queue), boolField("detail", &m.Detail)}
+}
+
+func (m *DescribeQueueResponse) layout() []field {
+	return append(m.QueueInfo.layout(), settingsField("default_settings", &m.Defaults),
+		intField("members", &m.Members, -1), listField("partitions", &m.Partitions, maxAnswers))
+}
+
+func (p *QueuePartition) layout() []field {
+	return []field{
+		textField("topic", &p.Topic), topicIDField(&p.TopicID), intField("partition", &p.Partition, 0), errorField(&p.Err),
+		boolField("started", &p.Started), intField("start", &p.Start, -1), intField("next", &p.Next, -1),
+		intField("log_start", &p.LogStart, -1), intField("high_watermark", &p.HighWatermark, -1),
+		intField("waiting", &p.Waiting, 0), intField("locked", &p.Locked, 0), intField("delayed", &p.Delayed, 0),
+		intField("dead", &p.Dead, 0), intField("oldest_age_ms", &p.OldestAgeMillis, -1),
+		intField("delivered", &p.Delivered, 0), intField("accepted", &p.Accepted, 0), intField("released", &p.Released, 0),
+		intField("expired", &p.Expired, 0), intField("rejected", &p.Rejected, 0), intField("exhausted", &p.Exhausted, 0),
+		intField("dead_lettered", &p.DeadLettered, 0), intField("trimmed", &p.Trimmed, 0),
+		intField("redriven", &p.Redriven, 0), textField("limit", &p.Limit), textField("problem", &p.Problem),
+		listField("unfinished", &p.Unfinished, maxAnswers),
+	}
+}
+
+func (s *OffsetSpan) layout() []field {
+	return []field{intField("first", &s.First, 0).required(), intField("next", &s.Next, 0).required()}
+}
+
+func (m *ResetQueueRequest) layout() []field {
+	return []field{
+		queueField(&m.Queue), textField("topic", &m.Topic), numbersField("partitions", &m.Partitions),
+		wordField("to", &m.To, resetToNames).required(), intField("offset", &m.Offset, 0), intField("time", &m.Time, 0),
+		listField("unfinished", &m.Unfinished, maxAnswers), boolField("dry_run", &m.DryRun),
+	}
+}
+
+func (m *ResetQueueResponse) layout() []field {
+	return []field{listField("partitions", &m.Partitions, maxAnswers)}
+}
+
+func (p *ResetPartition) layout() []field {
+	return []field{
+		textField("topic", &p.Topic), intField("partition", &p.Partition, 0), errorField(&p.Err),
+		intField("before", &p.Before, -1), intField("offset", &p.Offset, -1),
+	}
+}
+
+// maxRedriveRanges is the most partitions that a topic can have.
+const maxRedriveRanges = 10_000
+
+func (m *RedriveQueueRequest) layout() []field {
+	return []field{
+		queueField(&m.Queue), wordField("missing", &m.Missing, missingNames),
+		listField("cursor", &m.Cursor, maxRedriveRanges),
+	}
+}
+
+func (r *RedriveRange) layout() []field {
+	return []field{
+		intField("partition", &r.Partition, 0).required(), intField("next", &r.Next, 0).required(),
+		intField("end", &r.End, 0).required(),
+	}
+}
+
+func (m *RedriveQueueResponse) layout() []field {
+	return []field{
+		textField("dead_letter_topic", &m.DeadLetterTopic), listField("cursor", &m.Cursor, maxRedriveRanges),
+		boolField("done", &m.Done), errorField(&m.Err), intField("redriven", &m.Redriven, 0),
+		intField("copied", &m.Copied, 0), intField("missing", &m.Missing, 0), intField("skipped", &m.Skipped, 0),
+	}
+}
+
+func (m *DeleteQueueRequest) layout() []field {
+	return []field{queueField(&m.Queue), textsField("topics", &m.Topics, MaxTopics), boolField("force", &m.Force)}
+}
+
+func (*DeleteQueueResponse) layout() []field { return nil }
+
+func (m *CreateQueueRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *CreateQueueRequest) decode(r *reader) {
+	*m = CreateQueueRequest{}
+	r.get(m.layout())
+}
+
+func (m *CreateQueueResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *CreateQueueResponse) decode(r *reader) {
+	*m = CreateQueueResponse{}
+	r.get(m.layout())
+}
+
+func (m *AlterQueueRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *AlterQueueRequest) decode(r *reader) {
+	*m = AlterQueueRequest{}
+	r.get(m.layout())
+}
+
+func (m *AlterQueueResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *AlterQueueResponse) decode(r *reader) {
+	*m = AlterQueueResponse{}
+	r.get(m.layout())
+}
+
+func (m *ListQueuesRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *ListQueuesRequest) decode(r *reader) {
+	*m = ListQueuesRequest{}
+	r.get(m.layout())
+}
+
+func (m *ListQueuesResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *ListQueuesResponse) decode(r *reader) {
+	*m = ListQueuesResponse{}
+	r.get(m.layout())
+}
+
+func (m *DescribeQueueRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *DescribeQueueRequest) decode(r *reader) {
+	*m = DescribeQueueRequest{}
+	r.get(m.layout())
+}
+
+func (m *DescribeQueueResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *DescribeQueueResponse) decode(r *reader) {
+	*m = DescribeQueueResponse{}
+	r.get(m.layout())
+}
+
+func (m *ResetQueueRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *ResetQueueRequest) decode(r *reader) {
+	*m = ResetQueueRequest{}
+	r.get(m.layout())
+}
+
+func (m *ResetQueueResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *ResetQueueResponse) decode(r *reader) {
+	*m = ResetQueueResponse{}
+	r.get(m.layout())
+}
+
+func (m *RedriveQueueRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *RedriveQueueRequest) decode(r *reader) {
+	*m = RedriveQueueRequest{}
+	r.get(m.layout())
+}
+
+func (m *RedriveQueueResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *RedriveQueueResponse) decode(r *reader) {
+	*m = RedriveQueueResponse{}
+	r.get(m.layout())
+}
+
+func (m *DeleteQueueRequest) encode(w *writer) { w.put(m.layout()) }
+
+func (m *DeleteQueueRequest) decode(r *reader) {
+	*m = DeleteQueueRequest{}
+	r.get(m.layout())
+}
+
+func (m *DeleteQueueResponse) encode(w *writer) { w.put(m.layout()) }
+
+func (m *DeleteQueueResponse) decode(r *reader) {
+	*m = DeleteQueueResponse{}
+	r.get(m.layout())
+}
