@@ -355,8 +355,18 @@ func (l *memoryLog) FindTime(t id.Timestamp, from, until id.Offset) (id.Offset, 
 func (l *memoryLog) StartKeeping(bytes int64) (id.Offset, error) {
 	defer l.use()()
 	start := id.Offset(0)
-	for left, i := l.bytes(), 0; i < len(l.entries)-1 && left-int64(len(l.entries[i].Payload)) >= bytes; i++ {
-		left -= int64(len(l.entries[i].Payload))
+	counted := func(e partitions.Entry) int64 {
+		if e.Type == partitions.EntryQueue {
+			return 0
+		}
+		return int64(len(e.Payload))
+	}
+	var left int64
+	for _, e := range l.entries {
+		left += counted(e)
+	}
+	for i := 0; i < len(l.entries)-1 && left-counted(l.entries[i]) >= bytes; i++ {
+		left -= counted(l.entries[i])
 		if h, err := batch.ParseHeader(l.entries[i].Payload); l.entries[i].Type == partitions.EntryBatch && err == nil {
 			start = h.NextOffset()
 		}

@@ -96,11 +96,11 @@ func (s *logSource) Rewind() { s.next = s.first }
 // Next implements compaction.Log.
 func (s *logSource) Next(maxBytes int) (all []compaction.Entry, err error) {
 	for len(all) == 0 && s.next <= s.last {
-		entries, err := s.log.Entries(s.next, s.last+1, maxBytes)
+		entries, next, err := readOffsets(s.log, s.next, s.last+1, maxBytes)
 		if err != nil {
 			return nil, err
 		}
-		s.next += id.Index(len(entries))
+		s.next = next
 		all = make([]compaction.Entry, 0, len(entries))
 		for i := range entries {
 			e := &entries[i]

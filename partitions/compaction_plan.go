@@ -1,7 +1,6 @@
 package partitions
 
 import (
-	"fmt"
 	"math"
 	"time"
 
@@ -60,12 +59,13 @@ func (p *CompactionPlan) Proposes() bool { return p.through != 0 || p.purges }
 // Run searches the log. Ages are entry times. Errors are the log's.
 func (p *CompactionPlan) Run(log Log) error {
 	store, s := StoreOf(log), p.Settings
-	// Compacted records that share a segment with dirty ones count as dirty: a pass would free them.
+	// Compacted records that share a segment with dirty ones count as dirty, and so do queue entries: a
+	// pass would free them.
 	total, err := p.dirty.open(store)
 	if err != nil {
 		return err
 	}
-	oldest, found, err := p.oldestDirty(log)
+	oldest, found, err := p.firstDirty(log, p.dirty.first, p.dirty.last)
 	if err != nil || !found {
 		p.next = planTrigger{math.MaxInt64, p.logBytes + 1}
 		return err
@@ -88,7 +88,7 @@ func (p *CompactionPlan) Run(log Log) error {
 	if err != nil || !found {
 		return err
 	}
-	rest, err := store.BytesFrom(newest.index + 1)
+	rest, err := p.bytesAfter(log, newest)
 	eligible := total - rest
 	rested := int64(p.now-p.previous) >= grace || eligible >= s.SegmentBytes
 	if err == nil && (forced || rested && p.missingBytes(eligible) == 0) {
@@ -112,21 +112,25 @@ func after(t id.Timestamp, millis int64) id.Timestamp {
 	return t + id.Timestamp(min(millis, math.MaxInt64/2))
 }
 
-func (p *CompactionPlan) oldestDirty(log Log) (b loggedBatch, found bool, err error) {
-	const readBytes = 64 << 10
-	for next := p.dirty.first; next <= p.dirty.last; {
-		entries, err := log.Entries(next, p.dirty.last+1, readBytes)
-		if err != nil {
-			return loggedBatch{}, false, err
-		}
-		for _, e := range entries {
-			if s, _, _ := e.Span(); e.Type == EntryBatch && s.Next > p.dirty.from {
-				return loggedBatch{e.Index, s.Next, e.AppendTime}, true, nil
-			}
-		}
-		next += id.Index(len(entries))
+// firstDirty returns the first batch from entry lo to entry hi that is not compacted yet.
+func (p *CompactionPlan) firstDirty(log Log, lo, hi id.Index) (b loggedBatch, found bool, err error) {
+	e, s, found, err := findEntry(log, lo, hi+1, func(e *Entry, s Span) bool {
+		return e.Type == EntryBatch && s.Next > p.dirty.from
+	})
+	return loggedBatch{e.Index, s.Next, e.AppendTime}, found, err
+}
+
+// bytesAfter returns the size of the log from the batch after b on. A pass through b frees the rest,
+// including the queue entries that follow b.
+func (p *CompactionPlan) bytesAfter(log Log, b loggedBatch) (int64, error) {
+	next, found, err := p.firstDirty(log, b.index+1, p.dirty.last)
+	if err != nil {
+		return 0, err
 	}
-	return loggedBatch{}, false, nil
+	if !found {
+		next.index = p.dirty.last + 1
+	}
+	return StoreOf(log).BytesFrom(next.index)
 }
 
 // newestEligible finds the last batch that may be compacted, by binary search: entry times never
@@ -134,34 +138,20 @@ func (p *CompactionPlan) oldestDirty(log Log) (b loggedBatch, found bool, err er
 func (p *CompactionPlan) newestEligible(log Log, oldest loggedBatch) (b loggedBatch, found bool, err error) {
 	for lo, hi := oldest.index, p.dirty.last; lo <= hi; {
 		middle := lo + (hi-lo)/2
-		candidate, err := batchAtOrBefore(log, middle, oldest)
-		if err != nil {
-			return loggedBatch{}, false, err
+		candidate, ok, err := p.firstDirty(log, middle, hi)
+		if ok {
+			ok, err = p.eligible(log, candidate)
 		}
-		switch ok, err := p.eligible(log, candidate); {
+		switch {
 		case err != nil:
 			return loggedBatch{}, false, err
 		case ok:
-			b, found, lo = candidate, true, middle+1
+			b, found, lo = candidate, true, candidate.index+1
 		default:
-			hi = candidate.index - 1
+			hi = middle - 1
 		}
 	}
 	return b, found, nil
-}
-
-func batchAtOrBefore(log Log, index id.Index, oldest loggedBatch) (loggedBatch, error) {
-	for ; index > oldest.index; index-- {
-		entries, err := log.Entries(index, index+1, 1)
-		if err != nil {
-			return loggedBatch{}, fmt.Errorf("entry %d: %w", index, err)
-		}
-		if e := entries[0]; e.Type == EntryBatch {
-			s, _, err := e.Span()
-			return loggedBatch{index, s.Next, e.AppendTime}, err
-		}
-	}
-	return oldest, nil
 }
 
 func (p *CompactionPlan) eligible(log Log, b loggedBatch) (bool, error) {

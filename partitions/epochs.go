@@ -17,9 +17,6 @@ import (
 // at, so a value never changes.
 type epochStarts map[id.Term]id.Offset
 
-// epochScanBytes is how much payload one read takes while looking for a term's first record.
-const epochScanBytes = 4 << 10
-
 // noteEpoch records where a term begins, and forgets the terms that have left the log.
 func (r *Replica) noteEpoch(term id.Term, start id.Offset) {
 	if r.epochs == nil {
@@ -69,23 +66,6 @@ func (r *Replica) firstEpochStart() id.Offset {
 	default:
 		return max(r.applied.logStart, base.NextOffset)
 	}
-}
-
-// firstOffset returns the first offset that the entries from lo to below hi use, if they use any.
-func firstOffset(log Log, lo, hi id.Index) (at id.Offset, found bool, err error) {
-	for lo < hi {
-		entries, err := log.Entries(lo, hi, epochScanBytes)
-		if err != nil {
-			return 0, false, err
-		}
-		for _, e := range entries {
-			if s, ok, err := e.Span(); ok || err != nil {
-				return s.First, ok, err
-			}
-		}
-		lo += id.Index(len(entries))
-	}
-	return 0, false, nil
 }
 
 // answerEpochEnd answers OffsetEpochEnd for a term before the leader's own. Those have ended for

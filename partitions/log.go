@@ -94,13 +94,15 @@ type Log interface {
 	// again. All other methods work as before. It is called like Append, and fails like it.
 	Rest() error
 
-	// Entries returns entries from lo to below hi, at least one and then as many as fit into maxBytes of payload. Every
+	// Entries returns entries from lo to below hi, at least one and then as many as fit into maxBytes of payload;
+	// a queue entry may count with its frame. Every
 	// checksum has been verified. It returns ErrDamaged where one fails.
 	Entries(lo, hi id.Index, maxBytes int) ([]Entry, error)
 
 	// ReadBatches returns whole record batches, in order: first the one that holds offset from (or, after a gap, the next
 	// one), at least that one, then as many as fit into maxBytes and end at or below until. None when no batch ends in
-	// (from, until]. The slices may share memory. It returns ErrDamaged where a checksum fails.
+	// (from, until]. The slices may share memory. It returns ErrDamaged where a checksum fails. It may return fewer
+	// batches if many queue entries lie between them.
 	ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error)
 
 	// FindTime returns the base offset and largest timestamp of the first batch above from and below until whose largest
@@ -110,6 +112,7 @@ type Log interface {
 
 	// StartKeeping returns the highest offset at a segment boundary from which on the log's batches take at least the given
 	// number of bytes, not counting their frames, or 0 if there is none. The segment that is written to is always kept.
+	// Queue entries do not count. After ErrIndexing, the next call continues the search.
 	StartKeeping(bytes int64) (id.Offset, error)
 
 	// Holes reads the whole log and lists, in order, the entries at or below the known commit index that are not there or do

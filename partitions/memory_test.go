@@ -173,9 +173,15 @@ func (l *memoryLog) FindTime(t id.Timestamp, from, until id.Offset) (id.Offset, 
 	return 0, 0, false, nil
 }
 
-// StartKeeping counts one byte for each entry.
+// StartKeeping counts one byte for each entry that is no queue entry.
 func (l *memoryLog) StartKeeping(bytes int64) (next id.Offset, err error) {
-	for _, e := range l.entries[:max(0, len(l.entries)-int(max(bytes, 1)))] {
+	kept := len(l.entries)
+	for left := max(bytes, 1); kept > 0 && left > 0; {
+		if kept--; l.entries[kept].Type != partitions.EntryQueue {
+			left--
+		}
+	}
+	for _, e := range l.entries[:kept] {
 		if h, err := batch.ParseHeader(e.Payload); e.Type == partitions.EntryBatch && err == nil {
 			next = h.NextOffset()
 		}

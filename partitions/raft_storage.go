@@ -35,6 +35,7 @@ type raftLog struct {
 	terms       []TermStart
 	tail        tail
 	changed     id.Index // no change of the configuration lies behind it
+	queued      id.Index // the last queue entry that was appended since the opening, or 0
 	unserved    bool     // somebody needs the state that the log continues from, which does not verify here
 	damage      error    // what made raft panic when it read
 }
@@ -154,6 +155,9 @@ func (l *raftLog) append(entries []*pb.Entry) []Entry {
 		}
 		if converted[i].Type == EntryConfiguration {
 			l.changed = converted[i].Index
+		}
+		if converted[i].Type == EntryQueue {
+			l.queued = converted[i].Index
 		}
 		l.tail.push(converted[i], e)
 	}

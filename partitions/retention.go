@@ -21,7 +21,8 @@ type Retention struct {
 	ByAge  bool
 	Millis int64
 	// With BySize, the oldest segment is deleted while the batches in the others take at least
-	// Bytes (retention.bytes). The segment that is written to always stays.
+	// Bytes (retention.bytes). The segment that is written to always stays. Queue entries do not
+	// count, or else acknowledging a backlog would delete its unread part.
 	BySize bool
 	Bytes  int64
 }
@@ -130,6 +131,9 @@ func (s *Survey) Step(log Log) error {
 	}
 	if size > 0 {
 		at, err := log.StartKeeping(s.kept.Bytes)
+		if errors.Is(err, ErrIndexing) {
+			s.size = size
+		}
 		if err != nil {
 			return err
 		}

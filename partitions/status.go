@@ -192,10 +192,8 @@ func (r *Replica) Describe() Status {
 	return s
 }
 
-// lacking returns the first offset that a follower is not known to hold: the first batch behind its last entry. There are few entries without records
-// between two batches.
+// lacking returns the first offset that a follower is not known to hold: the first batch after its last entry.
 func (r *Replica) lacking(p PeerStatus) id.Offset {
-	const patience = 8
 	next := p.Match + 1
 	switch known := p.Match > 0 || p.State == peerStates[tracker.StateSnapshot]; {
 	case !known:
@@ -205,19 +203,17 @@ func (r *Replica) lacking(p PeerStatus) id.Offset {
 	case next < r.log.first:
 		return r.applied.logStart // a snapshot comes first, then every record there is
 	}
-	for ; next < r.log.tail.first && next < p.Match+patience; next++ {
-		read, err := r.log.disk.Entries(next, next+1, 1)
-		if err != nil {
-			return noOffset // a reader of these entries will report the damage
-		}
-		if s, ok, _ := read[0].Span(); ok {
-			return s.First
-		}
+	at, found, err := firstOffset(r.log.disk, next, r.log.tail.first)
+	if err != nil {
+		return noOffset // a reader of these entries will report the damage
 	}
-	if next < r.log.tail.first {
-		return noOffset
+	if !found {
+		at = r.log.tail.from(max(next, r.log.tail.first))
 	}
-	return r.log.tail.from(next)
+	if at == noOffset {
+		return r.applied.next // it lacks only entries without records
+	}
+	return at
 }
 
 // Followers returns the other members as the leader sees them, ordered by replica. It is nil for a replica that does not lead.

@@ -12,7 +12,7 @@ import (
 // Its entries share raft's memory, and each counts with what it keeps alive.
 //
 // Invariants: the indices of items are consecutive from first; evicted items lie at or below the applied index; bytes is
-// the sum of the payloads; offsets rise along items.
+// the sum of their sizes; offsets rise along items.
 type tail struct {
 	first   id.Index // of items[0]; the next index when there are none
 	items   []tailItem
@@ -36,6 +36,20 @@ type tailItem struct {
 	base, next id.Offset // equal for an entry without records, unless it is a gap
 }
 
+// queueEntryOverhead is about the memory that an entry takes in addition to its data. It is several
+// times the size of a typical queue entry.
+const queueEntryOverhead = 200
+
+// size returns what the item counts toward the tail's limit. Entries of other types than batches and
+// queue entries are rare.
+func (i *tailItem) size() int {
+	if data := i.raft.GetData(); i.payload == nil && len(data) > 0 && i.raft.GetType() == pb.EntryNormal &&
+		EntryType(data[0]) == EntryQueue {
+		return len(data) + queueEntryOverhead
+	}
+	return len(i.payload)
+}
+
 func newTail(first id.Index, limit int) tail {
 	return tail{first: first, recent: first, limit: limit, next: noOffset}
 }
@@ -57,7 +71,7 @@ func (t *tail) push(e Entry, raft *pb.Entry) {
 		item.payload = e.Payload
 	}
 	t.items = append(t.items, item)
-	t.bytes += len(item.payload)
+	t.bytes += item.size()
 	t.next = item.next
 }
 
@@ -69,7 +83,7 @@ func (t *tail) cut(from id.Index) {
 	}
 	for keep := int(from - t.first); len(t.items) > keep; {
 		last := len(t.items) - 1
-		t.bytes -= len(t.items[last].payload)
+		t.bytes -= t.items[last].size()
 		t.next = t.items[last].base
 		t.items[last] = tailItem{}
 		t.items = t.items[:last]
@@ -87,15 +101,18 @@ func (t *tail) changed() id.Index {
 }
 
 // evict drops the oldest applied entries above the limit. It always keeps the last one, so that a reader at the end is served from memory, however
-// large the batches are.
+// large the batches are. For the same reason it keeps the last batch until the entries after it exceed the limit.
 func (t *tail) evict(applied id.Index) {
 	for ; t.applied < len(t.items) && t.first+id.Index(t.applied) <= applied; t.applied++ {
-		t.cached += len(t.items[t.applied].payload)
+		t.cached += t.items[t.applied].size()
 	}
 	drop := 0
 	for t.bytes > t.limit && drop < min(t.applied, len(t.items)-1) {
-		t.bytes -= len(t.items[drop].payload)
-		t.cached -= len(t.items[drop].payload)
+		if item := &t.items[drop]; item.payload != nil && item.next == t.next && t.bytes-item.size() <= t.limit {
+			break
+		}
+		t.bytes -= t.items[drop].size()
+		t.cached -= t.items[drop].size()
 		t.items[drop] = tailItem{}
 		drop++
 	}
@@ -131,8 +148,9 @@ func (t *tail) raftEntries(lo, hi id.Index, maxSize uint64) []*pb.Entry {
 
 // from returns the offset of the first record at or behind an index; noOffset if the tail does not know it.
 func (t *tail) from(i id.Index) id.Offset {
-	if at := int(i - t.first); at < len(t.items) {
-		return t.items[at].base
+	rest := t.items[min(int(i-t.first), len(t.items)):]
+	if at := sort.Search(len(rest), func(i int) bool { return rest[i].base != noOffset }); at < len(rest) {
+		return rest[at].base
 	}
 	return t.next
 }
@@ -140,14 +158,13 @@ func (t *tail) from(i id.Index) id.Offset {
 // batches returns whole batches, beginning with the one that holds offset from, up to until and maxBytes, but at least one. ok is false if the tail
 // no longer has the first one.
 func (t *tail) batches(from, until id.Offset, maxBytes int) (out [][]byte, ok bool) {
-	oldest := 0
-	for oldest < len(t.items) && t.items[oldest].payload == nil {
-		oldest++
+	at := sort.Search(len(t.items), func(i int) bool { return t.items[i].next > from })
+	if at == len(t.items) {
+		return nil, t.next != noOffset && from >= t.next
 	}
-	if oldest == len(t.items) || from < t.items[oldest].base {
+	if from < t.items[at].base {
 		return nil, false
 	}
-	at := sort.Search(len(t.items), func(i int) bool { return t.items[i].next > from })
 	size := 0
 	for _, item := range t.items[at:] {
 		if item.next > until {
@@ -159,7 +176,9 @@ func (t *tail) batches(from, until id.Offset, maxBytes int) (out [][]byte, ok bo
 		if size += len(item.payload); size > maxBytes && len(out) > 0 {
 			break
 		}
-		out = append(out, item.payload)
+		if out = append(out, item.payload); item.next == until {
+			break
+		}
 	}
 	return out, true
 }
@@ -173,7 +192,7 @@ func (t *tail) check() {
 		if item.base < next {
 			panic(&InvariantError{"offsets in the log tail must increase", item.base, next})
 		}
-		size, next = size+len(item.payload), item.next
+		size, next = size+item.size(), item.next
 		if i < t.applied {
 			cached = size
 		}

@@ -49,3 +49,55 @@ func TestGapInTheTail(t *testing.T) {
 		t.Errorf("behind the gap the offsets go on at %d", r.log.tail.next)
 	}
 }
+
+func TestQueueEntriesInTheTail(t *testing.T) {
+	const limit = 10_000
+	tail, last := newTail(1, limit), id.Index(0)
+	push := func(kind EntryType, payload []byte) {
+		last++
+		e := Entry{Index: last, Type: kind, Payload: payload}
+		tail.push(e, toRaft(e))
+		tail.evict(last)
+		tail.check()
+	}
+	pushBatch := func(base id.Offset, size int) {
+		b := batch.NewBuilder(batch.None)
+		b.Append(1, nil, make([]byte, size), nil)
+		out, err := b.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
+		if err != nil {
+			t.Fatal(err)
+		}
+		batch.Stamp(out, base, 1)
+		push(EntryBatch, out)
+	}
+	cached := func(from id.Offset, want int) {
+		t.Helper()
+		if got, ok := tail.batches(from, tail.next, 1<<20); len(got) != want || ok != (want > 0) {
+			t.Errorf("after entry %d, from offset %d: %d batches, %v; want %d", last, from, len(got), ok, want)
+		}
+	}
+	push(EntryQueue, make([]byte, 20))
+	pushBatch(7, 10)
+	if at := tail.from(1); at != 7 {
+		t.Errorf("the first record is at %d, want 7", at)
+	}
+	cached(6, 0)
+	pushBatch(8, 2*limit)
+	for range 10 {
+		push(EntryQueue, make([]byte, 20))
+	}
+	cached(7, 0)
+	cached(8, 1)
+	for range 1000 {
+		push(EntryQueue, make([]byte, 20))
+	}
+	if n := len(tail.items); n > limit/queueEntryOverhead {
+		t.Errorf("the tail holds %d entries", n)
+	}
+	cached(8, 0)
+	pushBatch(9, 10)
+	push(EntryQueue, make([]byte, 20))
+	pushBatch(10, 10)
+	cached(8, 0)
+	cached(9, 2)
+}

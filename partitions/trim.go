@@ -12,6 +12,7 @@ import (
 type trimming struct {
 	base    *Checkpoint
 	start   id.Offset // the log start that the last Trim went for
+	saved   id.Index  // the newest durable checkpoint at the last Trim
 	pending bool
 	partial bool // the last Trim was limited to trimBytes
 
@@ -33,10 +34,22 @@ func (r *Replica) considerTrim() {
 		Base: t.base, Start: r.checkpoint.start, End: r.compactor.manifest.Through, Below: r.checkpoint.saved,
 		producers: r.limits.Producers, fold: r.options.Fold,
 	}
-	if r.checkpoint.start > t.start || r.trimCompacted(&trim) {
-		t.pending, t.start = true, r.checkpoint.start
+	// Segments of queue entries can become obsolete while the log start stays.
+	if r.checkpoint.start > t.start || r.trimCompacted(&trim) ||
+		trim.End <= trim.Start && r.checkpoint.saved > t.saved && r.hasQueueEntries() {
+		t.pending, t.start, t.saved = true, r.checkpoint.start, r.checkpoint.saved
 		r.limitTrim(&trim)
 		r.outbox.Trim = new(trim)
+	}
+}
+
+// hasQueueEntries reports whether the log may have queue entries.
+func (r *Replica) hasQueueEntries() bool { return r.log.queued >= r.log.first }
+
+// checkpointQueueEntries asks for a checkpoint if nothing else keeps the log's queue entries on disk.
+func (r *Replica) checkpointQueueEntries() {
+	if r.hasQueueEntries() && r.applied.next <= max(r.applied.logStart, r.compactor.manifest.Through) {
+		r.SaveCheckpoint()
 	}
 }
 
@@ -65,7 +78,7 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 	if base.Index > r.trimming.base.Index {
 		r.trimming.compacted.below = 0 // there may be more
 		if r.trimming.partial {
-			r.trimming.start = 0
+			r.trimming.start, r.trimming.saved = 0, 0
 		}
 	}
 	r.trimming.base = base

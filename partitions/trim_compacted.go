@@ -29,14 +29,16 @@ type compactedTrim struct {
 func (r *Replica) trimCompacted(trim *Trim) bool {
 	t := &r.trimming.compacted
 	t.delayed = false
-	if trim.End <= trim.Base.NextOffset {
+	// Queue entries may follow the last compacted record, and are dropped without another pass.
+	done := trim.End < trim.Base.NextOffset || trim.End == trim.Base.NextOffset && (trim.End == 0 || !r.hasQueueEntries())
+	if done {
 		t.ticks = 0
 	} else if slowest := r.slowestFollower(); slowest >= trim.Below {
 		t.ticks = 0
 	} else if t.ticks < r.limits.TrimDelayTicks && r.full == nil {
 		t.delayed, trim.Below = true, slowest
 	}
-	if trim.End <= trim.Base.NextOffset || trim.Below <= trim.Base.Index || trim.End == t.end && trim.Below <= t.below {
+	if done || trim.Below <= trim.Base.Index || trim.End == t.end && trim.Below <= t.below {
 		return false
 	}
 	t.end, t.below, trim.compacted = trim.End, trim.Below, true

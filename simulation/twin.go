@@ -60,6 +60,7 @@ type twinEntry struct {
 	base, next id.Offset
 	newest     id.Timestamp
 	batch      bool
+	queue      bool
 	lost       bool // it does not verify: nothing else is known
 }
 
@@ -155,7 +156,7 @@ func (t *Twin) note(s *twinSegment, at, size int64, e *partitions.Entry) {
 
 // placed is the place of an entry.
 func placed(segment id.Index, at, size int64, e *partitions.Entry) twinEntry {
-	place := twinEntry{segment: segment, at: at, size: size}
+	place := twinEntry{segment: segment, at: at, size: size, queue: e.Type == partitions.EntryQueue}
 	if e.Type == partitions.EntryBatch {
 		if h, err := batch.ParseHeader(e.Payload); err == nil {
 			place.base, place.next, place.newest, place.batch = h.BaseOffset, h.NextOffset(), partitions.RetentionTime(&h, e.AppendTime), true

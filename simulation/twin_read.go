@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"encoding/binary"
 	"fmt"
 	"sort"
 
@@ -49,7 +50,7 @@ func (t *Twin) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error
 		if err != nil {
 			return nil, err
 		}
-		if bytes += len(e.Payload); bytes > maxBytes && len(entries) > 0 {
+		if bytes += wal.ReadCost(&e); bytes > maxBytes && len(entries) > 0 {
 			break
 		}
 		entries = append(entries, e)
@@ -154,7 +155,13 @@ func (t *Twin) StartKeeping(bytes int64) (next id.Offset, err error) {
 	first := len(t.segments) - 1
 	for next := t.first + id.Index(len(t.entries)); first > 0; first-- {
 		s := t.segments[first]
-		if bytes -= wal.MinBatchBytes(s.size, int64(next-s.first)); bytes <= 0 {
+		size, entries := s.size, int64(next-s.first)
+		for _, e := range t.entries[max(s.first, t.first)-t.first : max(next, t.first)-t.first] {
+			if e.queue {
+				size, entries = size-e.size-int64(len(binary.AppendUvarint(nil, uint64(e.size)))), entries-1
+			}
+		}
+		if bytes -= wal.MinBatchBytes(size, entries); bytes <= 0 {
 			break
 		}
 		next = s.first

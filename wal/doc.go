@@ -171,6 +171,7 @@
 //
 // segment_table.go finds a segment by entry, size or time in logarithmic time, index_file.go stores the bounds of closed segments,
 // and find_time.go uses both. index.go locates an entry within a segment, and index_cache.go limits the memory for that.
+// queue_entries.go lets lookups skip long runs of queue entries, and retention.go leaves them out of retention.bytes.
 //
 // tail.go lends tidwall its buffers, and read_buffers.go pools those of fetches.
 //

@@ -113,6 +113,7 @@ func (l *Log) timeInSegment(i int, t id.Timestamp, from id.Offset) (s span, foun
 	}
 	defer c.close()
 	for {
+		c.skipRun(&v)
 		st, ok, err := c.next()
 		if st.bad && err == nil {
 			err = l.damaged(v, c.base+int64(st.at), c.expect)

@@ -18,6 +18,7 @@ const pointBytes = 16 << 10
 // target, so a reader only walks forward.
 type sparse struct {
 	points []point
+	marks  []mark
 	bounds
 }
 
@@ -31,6 +32,9 @@ type bounds struct {
 	// damaged is set if some bytes do not verify or entries are missing at the end, and damagedEnd if that is
 	// so after the last batch.
 	damaged, damagedEnd bool
+	// queueBytes is the part of MinBatchBytes that is due to queue entries: their size on disk, less
+	// maxEntryOverhead for each. It may be negative.
+	queueBytes int64
 }
 
 // point is the place of one batch.
@@ -102,6 +106,8 @@ func scan(owner id.Replica, s SegmentBytes, want id.Index) (*sparse, error) {
 		}
 		if sp, ok := spanOf(&st.frame.Entry); ok {
 			x.add(int64(st.at), st.index, sp)
+		} else if st.frame.Entry.Type == partitions.EntryQueue {
+			x.addQueueEntry(int64(st.at), st.index, int64(st.end-st.at))
 		}
 	}
 	if want != 0 && w.expect != want {
@@ -113,10 +119,13 @@ func scan(owner id.Replica, s SegmentBytes, want id.Index) (*sparse, error) {
 // atIndex returns the last known place at or before an entry; first is the segment's first index.
 func (x *sparse) atIndex(first, index id.Index) (at int64, from id.Index) {
 	i := sort.Search(len(x.points), func(i int) bool { return x.points[i].index > index })
-	if i == 0 {
-		return 0, first
+	if at, from = 0, first; i > 0 {
+		at, from = x.points[i-1].at, x.points[i-1].index
 	}
-	return x.points[i-1].at, x.points[i-1].index
+	if m := x.markAt(index); m.index > from {
+		return m.at, m.index
+	}
+	return at, from
 }
 
 // atOffset likewise, for the batch that holds an offset.
@@ -133,13 +142,16 @@ func (x *sparse) atOffset(first id.Index, offset id.Offset) (at int64, from id.I
 // the start of a large batch that does not fit.
 func (x *sparse) readSize(at, segmentSize int64, maxBytes int) int {
 	end := at + min(int64(max(maxBytes, 0)), segmentSize) + pointBytes
-	if end >= segmentSize {
+	if end >= segmentSize && len(x.marks) == 0 {
 		return int(segmentSize - at)
+	}
+	if i := sort.Search(len(x.marks), func(i int) bool { return x.marks[i].at > at }); i < len(x.marks) {
+		end = min(end, x.marks[i].at) // a run of queue entries is skipped from there
 	}
 	if i := sort.Search(len(x.points), func(i int) bool { return x.points[i].at > end }); i > 0 {
 		end = min(end, max(x.points[i-1].at, at)+pointBytes)
 	}
-	return int(end - at)
+	return int(min(end, segmentSize) - at)
 }
 
 // atTime returns the first point with a batch whose largest timestamp is at or after t.

@@ -26,7 +26,7 @@ type cachedIndex struct {
 // size includes the segment, which the cache keeps in memory after its log has dropped it.
 func (c cachedIndex) size() int {
 	return int(unsafe.Sizeof(c)+unsafe.Sizeof(*c.segment)+unsafe.Sizeof(*c.index)) +
-		cap(c.index.points)*int(unsafe.Sizeof(point{}))
+		cap(c.index.points)*int(unsafe.Sizeof(point{})) + cap(c.index.marks)*int(unsafe.Sizeof(mark{}))
 }
 
 // add makes x the cached index of s. Nothing may change x afterwards.

@@ -84,6 +84,7 @@ func (x *segmentIndex) apply(r indexRecord) {
 	if s.first == r.first && l.segments[i+1].first == r.end && s.size == int64(r.size) &&
 		(later == len(terms) || terms[later].Index >= r.end) {
 		s.bounds, s.known, s.stored = r.bounds, true, true
+		l.staleTotals = l.staleTotals || r.bounds.queueBytes != 0
 	}
 }
 
@@ -136,7 +137,7 @@ func (x *segmentIndex) takeUnstored() (records []byte, segments []*segment) {
 	var waiting []*segment
 	for _, s := range x.unstored {
 		switch i := l.segmentOf(s.first); {
-		case i < 0 || l.segments[i] != s || !s.known || s.stored || s.bounds.damaged || s.size > math.MaxUint32:
+		case i < 0 || l.segments[i] != s || !s.known || s.stored || s.bounds.damaged || s.size > math.MaxInt32:
 		case l.segments[i+1].first-1 > min(l.commit, l.durable):
 			waiting = append(waiting, s)
 		default:

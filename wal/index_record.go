@@ -21,13 +21,17 @@ import (
 // when the record was written. Flag 1 is set if the segment holds offsets: they range from base to below
 // next, and newest is their largest timestamp. Otherwise these three fields are zero.
 //
+// Version 2 is for segments with queue entries. It has two fields of 4 bytes in the place of end: the
+// number of entries, and bounds.queueBytes, which is signed and not zero.
+//
 // A record that does not verify, or has an unknown version or flag, is skipped. No record spans two disk
 // sectors, and none depends on another.
 const (
-	indexName        = "index"
-	indexVersion     = 1
-	indexRecordBytes = 64
-	indexHasOffsets  = 1
+	indexName         = "index"
+	indexVersion      = 1
+	indexVersionQueue = 2
+	indexRecordBytes  = 64
+	indexHasOffsets   = 1
 )
 
 var indexMagic = [4]byte{0xF5, 'T', 'R', 'X'}
@@ -45,11 +49,15 @@ func (r indexRecord) appendTo(dst []byte, owner id.Replica) []byte {
 	if r.bounds.hasOffsets {
 		flags = indexHasOffsets
 	}
+	version, end := byte(indexVersion), uint64(r.end)
+	if r.bounds.queueBytes != 0 {
+		version, end = indexVersionQueue, uint64(r.end-r.first)|uint64(r.bounds.queueBytes)<<32
+	}
 	dst = append(dst, indexMagic[:]...)
-	dst = append(dst, 0, 0, 0, 0, indexVersion, flags, 0, 0)
+	dst = append(dst, 0, 0, 0, 0, version, flags, 0, 0)
 	dst = le.AppendUint32(dst, r.size)
 	dst = le.AppendUint64(dst, uint64(r.first))
-	dst = le.AppendUint64(dst, uint64(r.end))
+	dst = le.AppendUint64(dst, end)
 	dst = le.AppendUint64(dst, uint64(r.term))
 	dst = le.AppendUint64(dst, uint64(r.bounds.base))
 	dst = le.AppendUint64(dst, uint64(r.bounds.next))
@@ -62,7 +70,7 @@ func (r indexRecord) appendTo(dst []byte, owner id.Replica) []byte {
 func parseIndexRecord(b []byte, owner id.Replica) (indexRecord, bool) {
 	le := binary.LittleEndian
 	if len(b) != indexRecordBytes || [4]byte(b) != indexMagic || le.Uint32(b[4:]) != checksum(owner, b[8:]) ||
-		b[8] != indexVersion || b[9]&^indexHasOffsets != 0 || le.Uint16(b[10:]) != 0 {
+		b[8] != indexVersion && b[8] != indexVersionQueue || b[9]&^indexHasOffsets != 0 || le.Uint16(b[10:]) != 0 {
 		return indexRecord{}, false
 	}
 	r := indexRecord{
@@ -73,5 +81,10 @@ func parseIndexRecord(b []byte, owner id.Replica) (indexRecord, bool) {
 			newest: id.Timestamp(le.Uint64(b[56:])),
 		},
 	}
-	return r, r.first < r.end && (r.bounds == bounds{} || r.bounds.hasOffsets && r.bounds.base < r.bounds.next)
+	valid := r.bounds == bounds{} || r.bounds.hasOffsets && r.bounds.base < r.bounds.next
+	if b[8] == indexVersionQueue {
+		r.end, r.bounds.queueBytes = r.first+id.Index(le.Uint32(b[24:])), int64(int32(le.Uint32(b[28:])))
+		valid = valid && r.bounds.queueBytes != 0
+	}
+	return r, valid && r.first < r.end
 }

@@ -13,6 +13,8 @@ const (
 	JournalLevel id.Level = 8
 	// IndexLevel allows segment index files.
 	IndexLevel id.Level = 8
+	// QueueLevel allows queue entries.
+	QueueLevel id.Level = 9
 )
 
 // featureLevel is the cluster's feature level as far as this process knows it. It is not stored: it

@@ -64,6 +64,9 @@ type Log struct {
 	commit   id.Index  // highest index known committed
 	// requiredEnd is the compacted end that the base checkpoint relies on.
 	requiredEnd id.Offset
+	// staleTotals is set if segment.batchBytesBefore must be computed again, because the queue entries
+	// of a closed segment have become known.
+	staleTotals bool
 
 	index     segmentIndex
 	compacted compactedStore
@@ -89,6 +92,7 @@ type place struct {
 	size  int64
 	span  span
 	batch bool // or a gap
+	queue bool
 }
 
 var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
@@ -185,7 +189,7 @@ func (l *Log) stage(b *buffers, e *partitions.Entry) {
 	frame := AppendFrame(nextEntryBuffer(&b.batch, FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
 	b.batch.Write(uint64(e.Index), frame)
 	b.bytes += len(frame)
-	p := place{index: e.Index, size: entryBytes(len(frame))}
+	p := place{index: e.Index, size: entryBytes(len(frame)), queue: e.Type == partitions.EntryQueue}
 	p.span, p.batch = spanOf(e)
 	b.places = append(b.places, p)
 }
@@ -212,6 +216,8 @@ func (l *Log) flush(b *buffers) error {
 		s := l.segments[len(l.segments)-1]
 		if p.batch {
 			s.index.add(s.size, p.index, p.span)
+		} else if p.queue {
+			s.index.addQueueEntry(s.size, p.index, p.size)
 		}
 		s.size += p.size
 		l.last = p.index

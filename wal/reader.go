@@ -160,7 +160,7 @@ func (l *Log) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error)
 		}
 		lo += id.Index(len(more))
 		for i := range more {
-			left -= len(more[i].Payload)
+			left -= ReadCost(&more[i])
 		}
 	}
 	return entries, nil
@@ -198,7 +198,7 @@ func (l *Log) entriesOfSegment(lo, hi id.Index, maxBytes int, always bool) (entr
 		if st.bad || st.index < lo {
 			continue
 		}
-		left -= len(st.frame.Entry.Payload)
+		left -= ReadCost(&st.frame.Entry)
 		if left < 0 && (len(entries) > 0 || !always) {
 			return entries, true, nil
 		}
@@ -236,12 +236,12 @@ func (l *Log) readBatches(from, until id.Offset, maxBytes int, buffers *lease) (
 		return nil, l.trimmed(from, front)
 	}
 	v, ok, lost, err := l.find(from)
-	q := query{from: from, until: until, left: maxBytes, lost: lost, buffers: buffers}
+	q := query{from: from, until: until, left: maxBytes, slack: max(maxBytes, minReadSlack), lost: lost, buffers: buffers}
 	for ok && err == nil {
 		if err = l.batchesOfSegment(v, &q); err != nil || q.done {
 			break
 		}
-		v, ok, err = l.indexed(v.place + 1)
+		v, ok, err = l.indexed(l.nextWithOffsets(v.place + 1))
 	}
 	if len(q.batches) > 0 {
 		return q.batches, nil // what verifies is returned; the next call meets the error
@@ -252,12 +252,18 @@ func (l *Log) readBatches(from, until id.Offset, maxBytes int, buffers *lease) (
 	return nil, err
 }
 
+// minReadSlack is how many bytes of queue entries a ReadBatches may read whatever its maxBytes.
+const minReadSlack = 1 << 20
+
 // query is a ReadBatches under way.
 type query struct {
 	from, until id.Offset
 	left        int // bytes
-	batches     [][]byte
-	buffers     *lease // may be nil
+	// slack is how many more bytes of queue entries may be read once there is a batch. The batches keep
+	// them in memory.
+	slack   int
+	batches [][]byte
+	buffers *lease // may be nil
 	// lost is set while bytes that do not verify may have held the next batch.
 	lost error
 	done bool
@@ -280,7 +286,7 @@ func (l *Log) find(from id.Offset) (v view, ok bool, lost, err error) {
 		return view{}, false, nil, err
 	}
 	found := false // a batch
-	for before := i - 1; before >= 0; before-- {
+	for before := l.previousWithOffsets(i - 1); before >= 0; before = l.previousWithOffsets(before - 1) {
 		p, _, err := l.bounded(before, unlimited())
 		if err != nil {
 			return view{}, false, nil, err
@@ -312,7 +318,7 @@ func (l *Log) lostFront() error {
 // nextOffset returns the offset after the last batch in the segments up to position i, and the position of
 // the segment with that batch. Both are -1 if there is none.
 func (l *Log) nextOffset(i int, budget *scanBudget) (next id.Offset, place int, err error) {
-	for ; i >= 0; i-- {
+	for ; i >= 0; i = l.previousWithOffsets(i - 1) {
 		v, _, err := l.bounded(i, budget)
 		if err != nil {
 			return 0, 0, err
@@ -337,6 +343,9 @@ func (l *Log) batchesOfSegment(v view, q *query) error {
 	defer c.close()
 	c.lease = q.buffers
 	for !q.done {
+		if len(v.index.marks) > 0 {
+			q.slack -= c.skipRun(&v)
+		}
 		if err := q.readAhead(c, v.index); err != nil || q.done {
 			return err
 		}
@@ -353,6 +362,8 @@ func (l *Log) batchesOfSegment(v view, q *query) error {
 		}
 		if s, ok := batchSpan(&st.frame.Entry); ok && !st.bad {
 			q.take(s, st.frame.Entry.Payload)
+		} else if st.frame.Entry.Type == partitions.EntryQueue {
+			q.slack -= st.end - st.at
 		}
 	}
 	return nil
@@ -363,7 +374,7 @@ func (l *Log) batchesOfSegment(v view, q *query) error {
 func (q *query) readAhead(c *cursor, index *sparse) error {
 	for {
 		need := c.need()
-		q.done = len(q.batches) > 0 && need-FrameOverhead-binary.MaxVarintLen32 > q.left
+		q.done = len(q.batches) > 0 && (need-FrameOverhead-binary.MaxVarintLen32 > q.left || q.slack < 0)
 		if q.done || need <= len(c.bytes)-c.at || c.base+int64(len(c.bytes)) >= c.size {
 			return nil
 		}
@@ -386,6 +397,7 @@ func (q *query) take(s span, payload []byte) {
 		q.done = true
 	default:
 		q.batches, q.left, q.lost = append(q.batches, payload), q.left-len(payload), nil
+		q.done = s.next == q.until
 	}
 }
 

@@ -41,7 +41,18 @@ func (s *segment) newest() id.Timestamp {
 	case !s.bounds.hasOffsets:
 		return math.MinInt64
 	}
-	return s.bounds.newest
+	return max(s.bounds.newest, anyOffsets)
+}
+
+// queueBytes returns bounds.queueBytes, or 0 if it is not known. The caller holds Log.mu.
+func (s *segment) queueBytes() int64 {
+	switch {
+	case s.index != nil:
+		return s.index.queueBytes
+	case s.known:
+		return s.bounds.queueBytes
+	}
+	return 0
 }
 
 // segmentNames picks the segment files out of a directory's names, in order.

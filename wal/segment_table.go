@@ -39,6 +39,7 @@ func (l *Log) setBounds(i int, b bounds) {
 	if s.known && (s.bounds == b || b.damaged && !s.bounds.damaged) {
 		return
 	}
+	l.staleTotals = l.staleTotals || s.queueBytes() != b.queueBytes
 	s.bounds, s.known, s.stored = b, true, false
 	l.index.times.set(i, s.newest())
 	if !b.damaged {
@@ -81,20 +82,31 @@ func (l *Log) batchBytesFrom(i int) int64 {
 	if i > last {
 		return 0
 	}
+	if l.staleTotals {
+		for k := 1; k <= last; k++ {
+			l.sumBefore(k)
+		}
+		l.staleTotals = false
+	}
 	return l.segments[last].batchBytesBefore + l.batchBytes(last) - l.segments[i].batchBytesBefore
 }
 
 // nextCandidate returns the position of the first segment from i on that a lookup of time t cannot skip.
 // The last segment is never skipped.
 func (l *Log) nextCandidate(i int, t id.Timestamp) int {
+	if i >= len(l.segments) {
+		return i
+	}
+	return l.times().first(i, t)
+}
+
+// times returns the tree of the segments' timestamps, which it builds if necessary.
+func (l *Log) times() *timeTree {
 	times := &l.index.times
 	if len(l.segments) > times.capacity() {
 		times.build(len(l.segments), func(i int) id.Timestamp { return l.segments[i].newest() })
 	}
-	if i >= len(l.segments) {
-		return i
-	}
-	return times.first(i, t)
+	return times
 }
 
 // timeTree finds the first of a list of timestamps that is at least a given one, in logarithmic time.
@@ -159,4 +171,24 @@ func (t *timeTree) first(i int, stamp id.Timestamp) int {
 		}
 	}
 	return node - leaves - t.dropped
+}
+
+// last returns the last position up to i whose timestamp is at least stamp, or -1.
+func (t *timeTree) last(i int, stamp id.Timestamp) int {
+	leaves := len(t.nodes) / 2
+	node := leaves + t.dropped + i
+	for t.nodes[node] < stamp { // move to the largest subtree that ends before this one
+		for node%2 == 0 {
+			node /= 2
+		}
+		if node--; node == 0 {
+			return -1
+		}
+	}
+	for node < leaves {
+		if node = 2*node + 1; t.nodes[node] < stamp {
+			node--
+		}
+	}
+	return max(node-leaves-t.dropped, -1)
 }

@@ -1,0 +1,49 @@
+package partitions
+
+import "troupe/partitions/id"
+
+// SkippingLog is an optional interface of a Log that can pass over runs of queue entries without
+// reading them.
+type SkippingLog interface {
+	// SkipToOffsets returns an index at or above from, such that no entry from from to below it is a
+	// batch or a gap with offsets. It may not skip the first few kilobytes of a run, so a caller calls
+	// it before each read.
+	SkipToOffsets(from id.Index) (id.Index, error)
+}
+
+// readOffsets is Log.Entries for a caller that needs only the entries with offsets. It may omit the
+// others, and so return none. next is above lo, and is where the caller continues.
+func readOffsets(log Log, lo, hi id.Index, maxBytes int) (entries []Entry, next id.Index, err error) {
+	if l, ok := log.(SkippingLog); ok {
+		if lo, err = l.SkipToOffsets(lo); err != nil || lo >= hi {
+			return nil, hi, err
+		}
+	}
+	entries, err = log.Entries(lo, hi, maxBytes)
+	return entries, lo + id.Index(len(entries)), err
+}
+
+// seekBytes is how much one read of findEntry takes.
+const seekBytes = 16 << 10
+
+// findEntry returns the first entry from lo to below hi that has offsets and is accepted by match.
+func findEntry(log Log, lo, hi id.Index, match func(*Entry, Span) bool) (e Entry, s Span, found bool, err error) {
+	for lo < hi {
+		var entries []Entry
+		if entries, lo, err = readOffsets(log, lo, hi, seekBytes); err != nil {
+			return Entry{}, Span{}, false, err
+		}
+		for i := range entries {
+			if s, ok, err := entries[i].Span(); err != nil || ok && match(&entries[i], s) {
+				return entries[i], s, ok, err
+			}
+		}
+	}
+	return Entry{}, Span{}, false, nil
+}
+
+// firstOffset returns the first offset that the entries from lo to below hi use, if they use any.
+func firstOffset(log Log, lo, hi id.Index) (at id.Offset, found bool, err error) {
+	_, s, found, err := findEntry(log, lo, hi, func(*Entry, Span) bool { return true })
+	return s.First, found, err
+}
