@@ -21,6 +21,8 @@ const (
 	forProduce
 	forFetch
 	forGroup // heartbeats wait at the broker, too
+	forAcquire
+	forAcknowledge // never waits behind an Acquire, a produce or an admin request
 )
 
 // cluster holds the connections, one for each broker and purpose, and knows the brokers' addresses.

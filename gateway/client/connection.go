@@ -81,6 +81,8 @@ func dialConnection(ctx context.Context, s *settings, address string, p purpose,
 	switch p {
 	case forFetch:
 		c.doubt += s.fetchWait
+	case forAcquire:
+		c.doubt += max(s.fetchWait, emptyPause)
 	case forGroup:
 		c.doubt += groupWait
 	}

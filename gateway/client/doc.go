@@ -31,6 +31,12 @@
 // [Client.Records]. The client prefetches records; see [WithFetchBytes]. It ignores responses from
 // former leaders and from brokers with stale metadata.
 //
+// # Work queues
+//
+// [Client.Queue] opens a work queue (a Kafka share group), whose workers share even a single
+// partition and acknowledge each record separately. [Queue.Work] runs a handler for each record, with
+// retries and dead letters. [Queue.Acquire] and [Queue.Acknowledge] are the steps that it is built on.
+//
 // # Transactions
 //
 // [Client.Transact] writes records to any number of topics atomically. [Group.Transact] also commits

@@ -174,4 +174,11 @@ const (
 	CodeTransactionBusy           = protocol.CodeTransactionBusy
 	CodeProducerMismatch          = protocol.CodeProducerMismatch
 	CodeTooManyTransactions       = protocol.CodeTooManyTransactions
+
+	CodeUnknownQueue   = protocol.CodeUnknownQueue
+	CodeQueueExists    = protocol.CodeQueueExists
+	CodeQueueInUse     = protocol.CodeQueueInUse
+	CodeQueueLimit     = protocol.CodeQueueLimit
+	CodeLockLost       = protocol.CodeLockLost
+	CodeRecordFinished = protocol.CodeRecordFinished
 )

@@ -1,0 +1,206 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"troupe/gateway/protocol"
+)
+
+// A Queue takes records from a work queue, which Kafka calls a share group. Any number of workers
+// share the records of the queue's topics, even within one partition, and acknowledge each record
+// separately. Delivery is at least once.
+//
+// Most programs only call [Queue.Work]. A Queue is safe for concurrent use. It has no session with
+// the cluster, so it needs no closing.
+type Queue struct {
+	client *Client
+	name   string
+	topics []string
+
+	mu sync.Mutex // also guards Delivery.lease
+	// lanes holds the acknowledgements that wait to be sent. A partition has an entry exactly while a
+	// goroutine sends its acknowledgements.
+	lanes map[share][]*pendingAck
+}
+
+// A Delivery is a record that a queue has locked for this client. No other worker gets the record
+// until it is acknowledged or its lock expires.
+type Delivery struct {
+	Record
+	// Count is how often the queue has delivered the record, including this time.
+	Count int
+	// LockDuration is how long the lock lasts from the delivery, unless it is renewed.
+	LockDuration time.Duration
+
+	lock  deliveryLock
+	lease lease
+}
+
+// A deliveryLock names a lock in an acknowledgement.
+type deliveryLock struct {
+	share
+	queueID, number uint64
+	offset          Offset
+}
+
+// A lease bounds when a lock expires. The leader starts its timer at some moment between the request
+// and the response.
+type lease struct {
+	duration         time.Duration
+	earliest, latest time.Time
+}
+
+func newLease(sent time.Time, millis int64) lease {
+	duration := time.Duration(millis) * time.Millisecond
+	return lease{duration: duration, earliest: sent.Add(duration), latest: time.Now().Add(duration)}
+}
+
+func (q *Queue) leaseOf(d *Delivery) lease {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return d.lease
+}
+
+// Queue returns a handle for taking records of the given topics from a queue. It creates the queue
+// and adds the topics to it if necessary. A new queue starts at the oldest record, unless its setting
+// share.auto.offset.reset says otherwise. Without topics, the queue must exist, and the handle takes
+// records of all its topics.
+//
+// Error codes: UNKNOWN_QUEUE, UNKNOWN_TOPIC_OR_PARTITION, QUEUE_LIMIT, and OTHER_GROUP_KIND if a
+// consumer group has the name.
+func (c *Client) Queue(ctx context.Context, name string, topics []string) (*Queue, error) {
+	q := &Queue{client: c, name: name, topics: slices.Clone(topics), lanes: map[share][]*pendingAck{}}
+	if err := q.open(ctx); err != nil {
+		return nil, err
+	}
+	return q, nil
+}
+
+func (q *Queue) open(ctx context.Context) error {
+	if len(q.topics) == 0 {
+		_, err := q.client.DescribeQueue(ctx, q.name)
+		return err
+	}
+	_, err := q.client.CreateQueue(ctx, q.name, q.topics, nil)
+	if errors.Is(err, protocol.CodeQueueExists) {
+		return nil
+	}
+	return err
+}
+
+// Acquire locks and returns up to maxRecords records, of which the protocol allows 10,000. It returns
+// as soon as there is one record, or with none after maxWait. The caller must pass each delivery to
+// [Queue.Acknowledge] before its lock expires.
+//
+// Acquire retries for up to the request timeout. If ctx ends or a response is lost, records may have
+// been locked; they are delivered again when their locks expire.
+func (q *Queue) Acquire(ctx context.Context, maxRecords int, maxWait time.Duration) ([]*Delivery, error) {
+	if maxRecords < 1 {
+		return nil, fmt.Errorf("maxRecords must be greater than 0, got %d: %w", maxRecords, ErrOption)
+	}
+	c := q.client
+	until := time.Now().Add(maxWait)
+	for failures, failing := 0, time.Now(); ; {
+		deliveries, err := q.acquireOnce(ctx, maxRecords, min(max(time.Until(until), 0), q.maxWait()))
+		switch {
+		case len(deliveries) > 0 || err == nil && !time.Now().Before(until):
+			return deliveries, nil
+		case err == nil:
+			failures, failing = 0, time.Now()
+		case !mayRecover(err) || time.Since(failing) > c.settings.requestTimeout ||
+			wait(ctx, c.closing, backoff(failures, err)) != nil:
+			return nil, err
+		default:
+			failures++
+		}
+	}
+}
+
+// maxWait returns how long one Acquire request may wait at the broker.
+func (q *Queue) maxWait() time.Duration { return max(q.client.settings.fetchWait, emptyPause) }
+
+// mayRecover reports whether an Acquire or Acknowledge request may succeed after it failed with err.
+func mayRecover(err error) bool {
+	if permanent(err) || errors.Is(err, ErrClosed) {
+		return false
+	}
+	if refusal, ok := errors.AsType[*protocol.Error](err); ok {
+		return refusal.Retriable || refusal.Outcome() == protocol.Unknown
+	}
+	return errors.Is(err, errNotSent) || errors.Is(err, errLost)
+}
+
+// acquireOnce sends one Acquire request. It returns the errors of partitions only if there are no
+// records: an error that lasts comes back with a later request.
+func (q *Queue) acquireOnce(ctx context.Context, maxRecords int, maxWait time.Duration) ([]*Delivery, error) {
+	request := &protocol.AcquireRequest{
+		Queue: q.name, Topics: q.topics, MaxRecords: int32(min(maxRecords, protocol.MaxAcquireRecords)),
+		WaitMillis: ceilMillis(maxWait),
+	}
+	response, sent := new(protocol.AcquireResponse), time.Now()
+	action := "acquire records of queue " + q.name
+	if err := q.client.cluster.request(ctx, forAcquire, "", request, response); err != nil {
+		return nil, explain(action, err)
+	}
+	var deliveries []*Delivery
+	failure := explain(action, asError(response.Err))
+	for i := range response.Deliveries {
+		p := &response.Deliveries[i]
+		var err error
+		if deliveries, err = appendDeliveries(deliveries, p, newLease(sent, p.LockMillis)); err == nil {
+			continue
+		}
+		if failure == nil || !mayRecover(err) {
+			failure = explain(fmt.Sprintf("%s from %s/%d", action, p.Topic, p.Partition), err)
+		}
+	}
+	if len(deliveries) > 0 {
+		return deliveries, nil
+	}
+	return nil, failure
+}
+
+func ceilMillis(d time.Duration) int32 { return int32((d + time.Millisecond - 1).Milliseconds()) }
+
+// appendDeliveries appends the acquired records of one partition. Its batches may hold others too.
+func appendDeliveries(dst []*Delivery, p *protocol.Delivery, l lease) ([]*Delivery, error) {
+	if p.Err != nil {
+		return dst, p.Err
+	}
+	d := queueDecoders.Get().(*decoder)
+	defer queueDecoders.Put(d)
+	acquired := p.Acquired
+	for _, b := range p.Batches {
+		records, err := d.Decode(d.scratch[:0], b, mostDecompressed)
+		if err != nil {
+			return dst, fmt.Errorf("cannot decode a batch: %w", err)
+		}
+		for i := range records {
+			r := &records[i]
+			for len(acquired) > 0 && r.Offset >= acquired[0].Offset+Offset(acquired[0].Count) {
+				acquired = acquired[1:]
+			}
+			if len(acquired) == 0 || r.Offset < acquired[0].Offset {
+				continue
+			}
+			dst = append(dst, &Delivery{
+				Record: Record{
+					Topic: p.Topic, Partition: p.Partition, Offset: r.Offset,
+					Timestamp: time.UnixMilli(int64(r.Timestamp)), Key: r.Key, Value: r.Value, Headers: r.Headers,
+				},
+				Count: int(acquired[0].Deliveries), LockDuration: l.duration, lease: l,
+				lock: deliveryLock{share{p.Topic, p.Partition}, p.QueueID, p.Lock, r.Offset},
+			})
+		}
+		clear(records) // or the pool would keep the frame's memory alive
+		d.scratch = records
+	}
+	return dst, nil
+}
+
+var queueDecoders = sync.Pool{New: func() any { return new(decoder) }}

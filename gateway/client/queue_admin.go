@@ -1,0 +1,143 @@
+package client
+
+import (
+	"context"
+
+	"troupe/gateway/protocol"
+)
+
+// Argument and result types of the methods that administer queues. See package protocol for their
+// fields.
+type (
+	AlterQueueRequest     = protocol.AlterQueueRequest
+	DeleteQueueRequest    = protocol.DeleteQueueRequest
+	DescribeQueueResponse = protocol.DescribeQueueResponse
+	QueueInfo             = protocol.QueueInfo
+	QueuePartition        = protocol.QueuePartition
+	ResetPartition        = protocol.ResetPartition
+	ResetQueueRequest     = protocol.ResetQueueRequest
+	ResetTo               = protocol.ResetTo
+	// Missing selects what [Client.RedriveQueue] does if a dead letter's original record is gone.
+	Missing = protocol.Missing
+)
+
+// Positions for [Client.ResetQueue].
+const (
+	ResetEarliest = protocol.ResetEarliest // the log start
+	ResetLatest   = protocol.ResetLatest   // the end of the log
+	ResetOffset   = protocol.ResetOffset   // ResetQueueRequest.Offset, clamped to the log's bounds
+	ResetTime     = protocol.ResetTime     // the first record at or after ResetQueueRequest.Time
+)
+
+// Choices for [Client.RedriveQueue].
+const (
+	MissingKeep    = protocol.MissingKeep    // keep the dead letter for a later redrive
+	MissingCopy    = protocol.MissingCopy    // produce its copy of the record to the original topic
+	MissingDiscard = protocol.MissingDiscard // never redrive it
+)
+
+// CreateQueue creates a queue that reads the given topics, with group settings such as
+// {"share.retry.backoff.ms": "1s"}. If they name a dead-letter topic, the broker creates or enables
+// that topic. A queue with default settings needs no CreateQueue: see [Client.Queue].
+//
+// Error codes: QUEUE_EXISTS, UNKNOWN_TOPIC_OR_PARTITION, INVALID_SETTING, QUEUE_LIMIT, and
+// OUTCOME_UNKNOWN if the response was lost.
+func (c *Client) CreateQueue(ctx context.Context, queue string, topics []string,
+	settings map[string]string) (*QueueInfo, error) {
+	req := &protocol.CreateQueueRequest{Queue: queue, Topics: topics, Settings: settings}
+	resp := new(protocol.CreateQueueResponse)
+	if err := c.cluster.persist(ctx, "create queue "+queue, req, resp, unlessFull(doAgain)); err != nil {
+		return nil, err
+	}
+	return &resp.QueueInfo, nil
+}
+
+// AlterQueue changes a queue's settings and adds topics to it. It is idempotent and retries if a
+// response is lost.
+//
+// Error codes: UNKNOWN_QUEUE, UNKNOWN_TOPIC_OR_PARTITION, INVALID_SETTING and QUEUE_LIMIT.
+func (c *Client) AlterQueue(ctx context.Context, req AlterQueueRequest) (*QueueInfo, error) {
+	resp := new(protocol.AlterQueueResponse)
+	if err := c.cluster.persist(ctx, "alter queue "+req.Queue, &req, resp, unlessFull(askAgain)); err != nil {
+		return nil, err
+	}
+	return &resp.QueueInfo, nil
+}
+
+// ListQueues returns all queues, including Kafka clients' share groups, sorted by name.
+func (c *Client) ListQueues(ctx context.Context) ([]QueueInfo, error) {
+	resp := new(protocol.ListQueuesResponse)
+	if err := c.cluster.look(ctx, "list queues", &protocol.ListQueuesRequest{}, resp); err != nil {
+		return nil, err
+	}
+	return resp.Queues, nil
+}
+
+// DescribeQueue returns a queue's settings and its state in each partition. A partition whose leader
+// does not respond has an error in its Err field. It fails with UNKNOWN_QUEUE if the queue does not
+// exist.
+func (c *Client) DescribeQueue(ctx context.Context, queue string) (*DescribeQueueResponse, error) {
+	resp := new(protocol.DescribeQueueResponse)
+	if err := c.cluster.look(ctx, "describe queue "+queue, &protocol.DescribeQueueRequest{Queue: queue}, resp); err != nil {
+		return nil, err
+	}
+	return resp, nil
+}
+
+// ResetQueue moves a queue to a position: earlier records count as finished, and later ones are
+// delivered again. It returns a result for each partition, whose Err field is set if that partition
+// was not reset.
+//
+// Error codes: UNKNOWN_QUEUE, and QUEUE_IN_USE while records are locked or the queue has Kafka
+// members.
+func (c *Client) ResetQueue(ctx context.Context, req ResetQueueRequest) ([]ResetPartition, error) {
+	resp := new(protocol.ResetQueueResponse)
+	if err := c.cluster.persist(ctx, "reset queue "+req.Queue, &req, resp, doAgain); err != nil {
+		return nil, err
+	}
+	return resp.Partitions, nil
+}
+
+// DeleteQueue deletes a queue with its settings, or only its state in some topics. The topics and the
+// dead-letter topic remain.
+//
+// Error codes: UNKNOWN_QUEUE, and QUEUE_IN_USE while the queue has Kafka members or, without Force,
+// locked records.
+func (c *Client) DeleteQueue(ctx context.Context, req DeleteQueueRequest) error {
+	return c.cluster.persist(ctx, "delete queue "+req.Queue, &req, new(protocol.DeleteQueueResponse), doAgain)
+}
+
+// A RedriveResult counts the dead letters that [Client.RedriveQueue] has read.
+type RedriveResult struct {
+	DeadLetterTopic string
+	Redriven        int64 // the original record is available again
+	Copied          int64 // the original is gone, and the dead letter's copy was produced to its topic
+	Missing         int64 // the original is gone, and nothing was produced
+	Skipped         int64 // the original is unfinished anyway
+}
+
+// RedriveQueue makes the original records of a queue's dead letters available again, to this queue
+// only and with a delivery count of 0. It covers the dead letters that exist when it starts and that
+// no earlier redrive has covered. The result is valid even if there is an error.
+//
+// Error codes: UNKNOWN_QUEUE, and QUEUE_LIMIT if a partition has too many unfinished records. Call it
+// again once workers have finished some.
+func (c *Client) RedriveQueue(ctx context.Context, queue string, missing Missing) (RedriveResult, error) {
+	var total RedriveResult
+	action := "redrive queue " + queue
+	for req := (&protocol.RedriveQueueRequest{Queue: queue, Missing: missing}); ; {
+		resp := new(protocol.RedriveQueueResponse)
+		if err := c.cluster.persist(ctx, action, req, resp, doAgain); err != nil {
+			return total, err
+		}
+		total.DeadLetterTopic = resp.DeadLetterTopic
+		total.Redriven += resp.Redriven
+		total.Copied += resp.Copied
+		total.Missing += resp.Missing
+		total.Skipped += resp.Skipped
+		if resp.Err != nil || resp.Done {
+			return total, explain(action, asError(resp.Err))
+		}
+		req.Cursor = resp.Cursor
+	}
+}
