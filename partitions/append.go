@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // leading is what a leader knows beyond the applied state, from the moment it is ready until it resigns. It starts from
@@ -30,6 +31,9 @@ type leading struct {
 	enlisting enlisting
 	begins    int  // proposals with an EntryBegin
 	undrained bool // raft was given proposals, and has not been asked since what they lead to
+
+	queues     *queues.Leader // nil until it is needed
+	lastQueued id.Index       // of the newest EntryQueue that was proposed
 }
 
 // maxSpareInFlight bounds leading.spare, which saves two allocations for most batches.
@@ -239,7 +243,7 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 // nextIndex is the index of the entry that raft is given next. Batches are in the log only once raft is drained, which Outbox does: all
 // that the owner hands over before it takes the Outbox become one write.
 func (r *Replica) nextIndex() id.Index {
-	next := r.log.last + 1
+	next := max(r.log.last, r.leading.lastQueued) + 1
 	if n := len(r.leading.proposals); n > 0 {
 		next = max(next, r.leading.proposals[n-1].index+1)
 	}
@@ -370,6 +374,7 @@ func (r *Replica) resign(err error) {
 		}
 	}
 	r.abandonEnlistments(err)
+	r.abandonQueues(err)
 	r.leading, r.ready, r.log.unserved = leading{}, false, false
 	r.reconfiguration.proposed, r.peers.snapshots = 0, nil
 	r.abandonStarts()

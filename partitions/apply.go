@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // applied is the state of the partition as of its last applied entry: what a checkpoint holds.
@@ -26,6 +27,7 @@ type applied struct {
 	producers     producers
 	compaction    CompactionState
 	transactions  transactionTable
+	queues        queues.Table
 	// aborted has the ranges that the last entry aborted. It is valid until the next step, and is not
 	// part of a checkpoint.
 	aborted []AbortedRange
@@ -40,6 +42,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.producers.restore(c.Producers)
 	a.compaction = c.Compaction
 	a.transactions.restore(c)
+	a.queues = restoreQueues(c)
 }
 
 // checkpoint copies the state; the fold's is not in it.
@@ -47,7 +50,7 @@ func (a *applied) checkpoint() *Checkpoint {
 	return &Checkpoint{
 		Index: a.index, Term: a.term, Configuration: a.configuration, Nodes: a.nodes, Assignment: a.assignment,
 		NextOffset: a.next, LogStart: a.logStart, Clock: a.clock, Producers: a.producers.snapshot(), Compaction: a.compaction,
-		Transactions: a.transactions.snapshot(),
+		Transactions: a.transactions.snapshot(), Queues: a.queues.Encode(),
 	}
 }
 
@@ -73,6 +76,8 @@ func (a *applied) step(e Entry) (err error) {
 		return a.reconfigure(e)
 	case EntryCompaction:
 		return a.compact(e)
+	case EntryQueue:
+		return a.stepQueue(e)
 	}
 	return nil
 }
@@ -150,6 +155,8 @@ func (r *Replica) applyEntry(e Entry) {
 		r.settle(e.Index, nil)
 	case EntryCompaction:
 		r.applyCompaction(e)
+	case EntryQueue:
+		r.applyQueue(e)
 	}
 }
 

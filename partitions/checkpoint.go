@@ -32,6 +32,9 @@ type Checkpoint struct {
 	Transactions *TransactionState
 	// Aborted is this replica's own, and is empty in a base or a snapshot.
 	Aborted AbortedRanges
+
+	// Queues is an encoded queues.Table. It is nil if the partition has no queues.
+	Queues []byte
 }
 
 // Configuration is raft's whole ConfState: who votes and who only listens. Every list is sorted.

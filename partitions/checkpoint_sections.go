@@ -18,6 +18,7 @@ import (
 //	2 required end   offset i64
 //	3 transactions   see TransactionState
 //	4 aborted        see aborted_codec.go
+//	5 queues         see queues.Table
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
 	encode func(c *Checkpoint, dst []byte) []byte
@@ -30,6 +31,7 @@ var sections = [...]section{
 	2: {encodeRequiredEnd, decodeRequiredEnd},
 	3: {encodeTransactions, decodeTransactions},
 	4: {encodeAborted, decodeAborted},
+	5: {encodeQueues, decodeQueues},
 }
 
 // encodeSections returns the checkpoint's sections, or nil if it has none.

@@ -41,6 +41,9 @@
 //   - The stable offset never falls. Retention stops there; DeleteRecords may pass it, as in Kafka.
 //   - A gap may hide a marker, so it aborts the open transactions.
 //
+// Queues (queue.go) keep their delivery state in the log, as entries without offsets. Package queues
+// has their rules.
+//
 // Start reading at replica.go, then append.go, apply.go and fetch.go for a leader's day; peers.go, assignment.go and
 // configuration.go for its dealings with the others; survivor.go and inherit.go for what is left when most of them are lost;
 // log.go is what it needs from a disk, message.go what it says.

@@ -20,9 +20,8 @@ func (r *Replica) Fetch(f Fetch, now time.Duration) {
 		r.answerFetch(f, nil, r.Bounds().OutOfRange(f.Offset))
 		return
 	}
-	if f.Offset < r.applied.compaction.Settled && r.behindSettled() {
-		r.answerFetch(f, nil, fmt.Errorf("the leader has not finished compacting the log below offset %d: %w",
-			r.applied.compaction.Settled, ErrNotReady))
+	if err := r.unsettled(f.Offset); err != nil {
+		r.answerFetch(f, nil, err)
 		return
 	}
 	if f.Offset < r.readEnd(f.Isolation) {
@@ -38,6 +37,15 @@ func (r *Replica) Fetch(f Fetch, now time.Duration) {
 		return
 	}
 	r.parked = append(r.parked, f)
+}
+
+// unsettled returns an error if a read from an offset must wait for this replica's compaction.
+func (r *Replica) unsettled(from id.Offset) error {
+	if from < r.applied.compaction.Settled && r.behindSettled() {
+		return fmt.Errorf("the leader has not finished compacting the log below offset %d: %w",
+			r.applied.compaction.Settled, ErrNotReady)
+	}
+	return nil
 }
 
 // readEnd returns the offset below which a read may return records.

@@ -37,15 +37,13 @@ type Inheritance struct {
 // What can have happened among the others that the survivor does not know of. These are stated limits.
 const (
 	// InheritedOffsets: at ten million records a second, more than ten months of them.
-	InheritedOffsets = 1 << 48
+	InheritedOffsets = id.RecoveryGap
 	// InheritedTerms: with an election every second, half a year of nothing else. A batch's header has 31 bits for a term.
 	InheritedTerms = 1 << 24
 )
 
 // Between returns how many offsets from start to below end can hold records: those that an inheritance has skipped hold none.
-func Between(start, end id.Offset) int64 {
-	return int64(end%InheritedOffsets) - int64(start%InheritedOffsets)
-}
+func Between(start, end id.Offset) int64 { return id.Between(start, end) }
 
 // Inherit begins with what a survivor's log was found to hold. It returns ErrDamaged for one that is damaged, and
 // ErrUnavailable for one that cannot stand for the partition.

@@ -31,6 +31,8 @@ func (r *Replica) Check() {
 	r.log.tail.check()
 	a.producers.check(&a.transactions)
 	a.transactions.check(a.next)
+	err := a.queues.Check()
+	holds(err == nil, "the state of queues must be consistent", err, nil)
 	r.checkLeading(holds)
 }
 

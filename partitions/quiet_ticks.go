@@ -28,7 +28,7 @@ func (r *Replica) QuietTicks(now time.Duration) int {
 	for i := range r.parked {
 		ticks = min(ticks, int((r.parked[i].Until-now)/(TickMillis*time.Millisecond)))
 	}
-	return max(0, ticks)
+	return max(0, int(min(time.Duration(ticks), (r.queueWakeAt()-max(now, 0))/(TickMillis*time.Millisecond))))
 }
 
 // Deferrable reports whether m is the response to a periodic heartbeat. A leader that has applied its

@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // Options make a Replica.
@@ -29,6 +30,8 @@ type Options struct {
 	Prove bool
 	// Scratch provides the buffers in which proposals are encoded. nil: each one is allocated.
 	Scratch Scratch
+	// Queues returns the settings of queues. nil: none is known.
+	Queues queues.Lookup
 }
 
 // Limits bound what a replica holds in memory.
@@ -259,6 +262,9 @@ func (r *Replica) Tick(now time.Duration) {
 	}
 	r.endWaits(now)
 	r.expireEnlistments(now)
+	if l := r.leading.queues; l != nil {
+		l.Tick(now)
+	}
 	r.watchSnapshots()
 	r.tickTrim()
 	r.stepReconfiguration()
@@ -269,7 +275,7 @@ func (r *Replica) Tick(now time.Duration) {
 // handed to the disk, and no other replica is wanted.
 func (r *Replica) Idle() bool {
 	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.reconfiguration.sealed &&
-		len(r.leading.enlisting.byRequest) == 0
+		len(r.leading.enlisting.byRequest) == 0 && r.queueWakeAt() == queues.Never
 }
 
 // Fold is the partition's state machine as of the last applied entry; nil for ordinary partitions. It is the replica's own: whoever looks at
@@ -288,10 +294,15 @@ func (r *Replica) Configure(s Settings) {
 }
 
 // CachedBytes is how much memory DropCache lets go of.
-func (r *Replica) CachedBytes() int { return r.log.tail.cached }
+func (r *Replica) CachedBytes() int { return r.log.tail.cached + r.queueCachedBytes() }
 
 // DropCache lets go of the memory that only makes the next requests quicker. Fetches of what was written until now are answered from the log.
-func (r *Replica) DropCache() { r.log.tail.dropApplied() }
+func (r *Replica) DropCache() {
+	r.log.tail.dropApplied()
+	if l := r.leading.queues; l != nil {
+		l.DropCache()
+	}
+}
 
 // Rest drops the cache, because nobody has written for a while. The log has closed the segment that was written to: what was deleted in there can
 // leave now.
@@ -318,6 +329,7 @@ func (r *Replica) Outbox() Outbox {
 		r.leading.undrained = false
 		r.drain()
 	}
+	r.collectQueues()
 	o := r.outbox
 	r.outbox = Outbox{}
 	return o

@@ -5,6 +5,7 @@ import (
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // Request is the number by which an answer finds its request. The caller chooses it, and must not use it again before the answer.
@@ -208,6 +209,10 @@ type Outbox struct {
 
 	Enlists []Enlist // to be sent to the coordinators; then Enlisted for each
 	Marked  []MarkerAnswer
+
+	Queued      []QueueAnswer
+	QueueReads  []*QueueRead          // to be run beside the replica; then QueueReadDone for each
+	DeadLetters []*queues.DeadLetters // to be written; then DeadLettersDone for each
 
 	Compacted []CompactAnswer
 	Plan      *CompactionPlan // to be run beside the replica; then Planned

@@ -1,0 +1,223 @@
+package queues
+
+import (
+	"iter"
+
+	"troupe/partitions/id"
+)
+
+// admit moves Next until enough records are deliverable, the log ends, or a limit is reached. It
+// proposes an update only to skip offsets without a record.
+func (q *queue) admit(want, readBytes int) error {
+	for q.deliverable() < want {
+		if q.keys != nil {
+			progress, err := q.indexKeys(readBytes)
+			if err != nil {
+				return err
+			}
+			if progress {
+				continue
+			}
+		}
+		room := MaxUnfinished - q.unfinished()
+		if q.Next >= q.end() || room <= 0 || q.leader.full() {
+			return nil
+		}
+		c := q.chunkAt(q.Next)
+		if c == nil {
+			q.startRead([]Span{{q.Next, q.end()}}, readBytes)
+			return errReading
+		}
+		if err := q.admitChunks(c, min(room, int64(want-q.deliverable())), room); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// admitChunks admits the chunk at Next, and those that follow it in the window until it has admitted
+// want records. It admits at most room.
+func (q *queue) admitChunks(c *chunk, want, room int64) error {
+	u, end := q.update(), q.end()
+	for c != nil && want > 0 && u.Next < end {
+		for s, present := range c.split(Span{u.Next, min(c.Next, end)}) {
+			if present {
+				s.Next = s.First + id.Offset(min(int64(s.Len()), room))
+				want, room = want-int64(s.Len()), room-int64(s.Len())
+			} else {
+				u.set(Range{Span: s})
+			}
+			if u.Next = s.Next; room == 0 {
+				break
+			}
+		}
+		c = q.window.find(u.Next)
+	}
+	if len(u.Ranges) > 0 {
+		return q.commit(&u, nil)
+	}
+	q.moveNext(u.Next)
+	return nil
+}
+
+// candidates yields the deliverable records in ascending order.
+func (q *queue) candidates() iter.Seq[Range] {
+	return func(yield func(Range) bool) {
+		end := q.end()
+		if q.keys != nil {
+			for _, offset := range q.keys.free {
+				if offset >= end || !yield(q.at(offset)) {
+					return
+				}
+			}
+			return
+		}
+		for i, left := 0, q.records[Available]; left > 0 && q.Ranges[i].First < end; i++ {
+			if r := &q.Ranges[i]; r.Phase == Available {
+				if left -= int64(r.Len()); !yield(r.within(Span{0, end})) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// delivery collects the records for one OpAcquire.
+type delivery struct {
+	*queue
+	call   *call
+	update Update
+	lock   Range // the state that the records get, without a span and a count
+
+	// room is how many more records may be added, and extra how many of the last batch.
+	room, extra int
+	bytes       int
+	last        id.Offset // the end of the last batch
+	suspect     bool      // the records have failed repeatedly
+	missing     bool      // the next record is not in memory
+
+	acquired []Acquired
+	batches  [][]byte
+}
+
+// acquire locks records for a call, and reports whether there were any.
+func (q *queue) acquire(c *call) (bool, error) {
+	for q.lockRoom() > 0 {
+		want := min(int(c.MaxRecords), q.lockRoom())
+		err := q.admit(want, readSize(c))
+		if q.deliverable() == 0 || err != nil && err != errReading {
+			return false, err
+		}
+		d := q.newDelivery(c, want)
+		for r := range q.candidates() {
+			if !d.add(r) {
+				break
+			}
+		}
+		if len(d.acquired) > 0 {
+			err := d.finish()
+			return err == nil, err
+		}
+		if len(d.update.Ranges) == 0 {
+			if d.missing {
+				q.startRead(q.missing(want), readSize(c))
+				return false, errReading
+			}
+			return false, nil
+		}
+		if err := q.commit(&d.update, nil); err != nil { // compaction has removed the records
+			return false, err
+		}
+	}
+	return false, nil
+}
+
+func (q *queue) newDelivery(c *call, want int) delivery {
+	d := delivery{queue: q, call: c, update: q.update(), room: want}
+	if c.WholeBatches {
+		d.extra = MaxLocks - int(q.records[Locked]) - want
+	}
+	// The term keeps the numbers unique even if a recovery has lost the end of the log.
+	lock := max(q.LastLock+1, Lock(q.leader.term)<<32)
+	d.lock = q.timed(Range{Phase: Locked, Lock: lock, Holder: c.Holder}, q.config.LockDuration)
+	return d
+}
+
+// add adds deliverable records, and reports whether more may follow.
+func (d *delivery) add(r Range) bool {
+	for r.First < r.Next {
+		if r.First >= d.last && (d.room <= 0 || d.suspect) {
+			return false
+		}
+		c := d.chunkAt(r.First)
+		if d.missing = c == nil; d.missing {
+			return false
+		}
+		for s, present := range c.split(Span{r.First, min(r.Next, c.Next)}) {
+			if !present {
+				d.update.set(Range{Span: s})
+			} else if !d.addRecords(c, s, r.Count) {
+				return false
+			}
+		}
+		r.First = c.Next
+	}
+	return true
+}
+
+// addRecords adds records of one batch, and reports whether all of them fit.
+func (d *delivery) addRecords(c *chunk, s Span, count int16) bool {
+	if limit, suspect := d.suspectLimit(c, count); suspect && len(d.acquired) == 0 {
+		d.room, d.extra, d.suspect = min(limit, d.room+d.extra), 0, true
+	} else if suspect != d.suspect || suspect && count != d.acquired[0].Count-1 {
+		return false
+	}
+	if c.Next != d.last {
+		if len(d.batches) > 0 && d.bytes+len(c.batch) > int(d.call.MaxBytes) {
+			return false
+		}
+		d.batches, d.bytes, d.last = append(d.batches, c.batch), d.bytes+len(c.batch), c.Next
+	}
+	n := min(s.Len(), d.room+d.extra)
+	if n == 0 {
+		return false
+	}
+	r := d.lock
+	r.Span, r.Count = Span{s.First, s.First + id.Offset(n)}, count+1
+	d.room -= n
+	d.update.set(r)
+	d.update.Totals.Delivered += int64(n)
+	if i := len(d.acquired) - 1; i >= 0 && d.acquired[i].Next == r.First && d.acquired[i].Count == r.Count {
+		d.acquired[i].Next = r.Next
+	} else {
+		d.acquired = append(d.acquired, Acquired{r.Span, r.Count})
+	}
+	return n == s.Len()
+}
+
+// suspectLimit reports whether a member's records have used half of their deliveries, and returns how
+// many of them it gets at once. A consumer that crashes on one record fails all that it holds. As in
+// Kafka, the number is halved with each delivery, and the last one brings a single record.
+func (d *delivery) suspectLimit(c *chunk, count int16) (limit int, suspect bool) {
+	excess := int(count) - max(2, (d.config.DeliveryLimit+1)/2)
+	switch {
+	case d.call.Holder.Member == 0 || excess < 0:
+		return 0, false
+	case int(count) >= d.config.DeliveryLimit-1:
+		return 1, true
+	}
+	return max(1, min(c.Len(), MaxLocks)>>(excess+1)), true
+}
+
+// finish proposes the lock and fills in the response.
+func (d *delivery) finish() error {
+	d.update.Lock = d.lock.Lock
+	if err := d.commit(&d.update, d.call); err != nil {
+		return err
+	}
+	d.promised = max(0, d.promised-int(d.update.Totals.Delivered))
+	a := &d.call.answer
+	a.Acquired, a.Batches, a.Lock = d.acquired, d.batches, d.lock.Lock
+	a.LockDuration, a.Ready = d.config.LockDuration, d.ready()
+	return nil
+}

@@ -1,0 +1,292 @@
+package queues
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"troupe/partitions/id"
+)
+
+// Host is the leading replica, as a Leader uses it.
+type Host interface {
+	// Propose appends a queue entry, and does not keep the payload. After an error nothing was appended.
+	// The host calls Leader.Committed once for each entry, in order, or else Leader.Resign.
+	Propose(payload []byte, at id.Timestamp) error
+	// Cached returns batches as a fetch would, if they are in memory.
+	Cached(from, until id.Offset, maxBytes int, readCommitted bool) (batches [][]byte, ok bool)
+}
+
+// Bounds are the committed bounds of the log.
+type Bounds struct{ LogStart, Stable, HighWatermark id.Offset }
+
+// View is the partition and its clocks at the time of a call.
+type View struct {
+	Bounds
+	Time id.Timestamp  // entry time
+	Now  time.Duration // monotonic
+}
+
+// Reply is the Answer to the request with a number.
+type Reply struct {
+	Request uint64
+	Answer
+}
+
+// Output is the work that a Leader asks of its host.
+type Output struct {
+	Replies     []Reply
+	Reads       []*Read        // each is followed by ReadDone
+	DeadLetters []*DeadLetters // each is followed by DeadLettersDone
+}
+
+// Never is the time of a timer that is not set.
+const Never time.Duration = math.MaxInt64
+
+// Leader serves the queues of a partition during one term. Its methods only collect work. Serve
+// does it, and must follow them before the host takes the Output.
+type Leader struct {
+	host   Host
+	lookup Lookup
+	term   id.Term
+	view   View
+
+	queues []*queue // in ascending order of their IDs
+	// proposed and committed count the updates of this term.
+	proposed, committed uint64
+	// committing has the calls whose response is ready, but depends on an uncommitted update.
+	committing []*call
+
+	due    bool          // Serve has something to do
+	wakeAt time.Duration // when Serve has something to do at the latest
+	buffer []byte        // for encoding updates
+	output Output
+}
+
+// call is a request that has not been answered.
+type call struct {
+	Request
+	number  uint64
+	arrived time.Duration
+	answer  Answer
+	// after is how many updates must be committed before the response is sent, and acksAfter how many
+	// before Answer.Acked holds.
+	after, acksAfter uint64
+	// wrote is set if one of the updates is the call's own.
+	wrote bool
+}
+
+// NewLeader returns the leader of a term. The table must reflect all entries of earlier terms.
+func NewLeader(host Host, lookup Lookup, term id.Term, table Table, view View) *Leader {
+	l := &Leader{host: host, lookup: lookup, term: term, view: view, due: true}
+	for _, s := range table {
+		l.queues = append(l.queues, l.inherit(s))
+	}
+	return l
+}
+
+func (l *Leader) find(q ID) (int, bool) {
+	return slices.BinarySearchFunc(l.queues, q, func(a *queue, b ID) int { return cmp.Compare(a.Queue, b) })
+}
+
+// Handle takes a request for a queue that the catalog lists with the given settings.
+func (l *Leader) Handle(number uint64, req Request, config *Config, view View) {
+	l.view, l.due = view, true
+	c := &call{Request: req, number: number, arrived: view.Now}
+	if err := req.validate(); err != nil {
+		l.fail(c, err)
+		return
+	}
+	i, started := l.find(req.Queue)
+	if !started {
+		l.handleUnstarted(c, config, i)
+		return
+	}
+	q := l.queues[i]
+	q.configure(config)
+	if err := q.handle(c); err != nil {
+		l.fail(c, err)
+	}
+}
+
+// handleUnstarted handles a request for a queue that has no state, and would have index i.
+func (l *Leader) handleUnstarted(c *call, config *Config, i int) {
+	q := newQueue(l, State{Queue: c.Queue})
+	q.configure(config)
+	switch c.Op {
+	case OpStart, OpReset:
+		if err := q.reset(c); err != nil {
+			l.fail(c, err)
+			return
+		}
+		l.queues = slices.Insert(l.queues, i, q)
+	case OpDescribe:
+		c.answer.Status = &Status{Queue: c.Queue, LogStart: l.view.LogStart, HighWatermark: l.view.HighWatermark}
+	default:
+		if c.Op != OpReleaseAll || len(c.Acks) > 0 {
+			c.answer.Err = ErrNotStarted
+		}
+	}
+	l.respondCommitted(c)
+}
+
+// propose appends an update to the log.
+func (l *Leader) propose(u *Update) error {
+	l.buffer = u.AppendTo(l.buffer[:0])
+	err := l.host.Propose(l.buffer, l.view.Time)
+	if cap(l.buffer) > 4<<10 {
+		l.buffer = nil
+	}
+	if err == nil {
+		l.proposed++
+	}
+	return err
+}
+
+func (l *Leader) fail(c *call, err error) {
+	c.answer.Err = err
+	l.respond(c)
+}
+
+// respondCommitted sends a response that depends on the whole present state.
+func (l *Leader) respondCommitted(c *call) {
+	c.after = l.proposed
+	l.respond(c)
+}
+
+// respond sends a response as soon as the updates up to c.after are committed.
+func (l *Leader) respond(c *call) {
+	if c.after > l.committed {
+		l.committing = append(l.committing, c)
+		return
+	}
+	l.reply(c)
+}
+
+func (l *Leader) reply(c *call) {
+	c.answer.Term = l.term
+	l.output.Replies = append(l.output.Replies, Reply{c.number, c.answer})
+}
+
+// Committed reports that the oldest uncommitted update is committed.
+func (l *Leader) Committed() {
+	l.committed++
+	l.committing = slices.DeleteFunc(l.committing, func(c *call) bool {
+		if c.after <= l.committed {
+			l.reply(c)
+		}
+		return c.after <= l.committed
+	})
+	for _, q := range l.queues {
+		q.sendDeadLetters()
+	}
+}
+
+// EndWait answers a request that waits for records without any. It ignores other requests.
+func (l *Leader) EndWait(number uint64) {
+	for _, q := range l.queues {
+		q.endWaits(nil, func(c *call) bool { return c.number == number })
+	}
+	l.due = true
+}
+
+// Resign answers all requests: with unknown if one of their updates may still commit, and otherwise
+// with notDone. Only Output may be called afterwards.
+func (l *Leader) Resign(notDone, unknown error) {
+	calls := l.committing
+	for _, q := range l.queues {
+		calls = append(calls, q.waiting...)
+	}
+	for _, c := range calls {
+		a := Answer{Err: notDone}
+		if c.wrote && c.after > l.committed {
+			a.Err = unknown
+		}
+		if c.answer.Acked && c.acksAfter <= l.committed {
+			a.Acked, a.AckErrs, a.LockDuration = true, c.answer.AckErrs, c.answer.LockDuration
+		}
+		c.answer = a
+		l.reply(c)
+	}
+	l.committing, l.queues = nil, nil
+	l.output.Reads, l.output.DeadLetters = nil, nil
+}
+
+// Tick makes Serve due if a timer has run out.
+func (l *Leader) Tick(now time.Duration) { l.due = l.due || now >= l.wakeAt }
+
+// WakeAt returns the time of the earliest timer as of the last Serve, or Never.
+func (l *Leader) WakeAt() time.Duration { return l.wakeAt }
+
+// Due reports whether Serve has something to do in a log with the given bounds.
+func (l *Leader) Due(b Bounds) bool { return l.due || len(l.queues) > 0 && b != l.view.Bounds }
+
+// Serve ends locks, delays and waits whose time is over, and delivers records. It also applies
+// changed settings, drops deleted queues and frees unused memory, so the host should call it about
+// once a second even if it is not due.
+func (l *Leader) Serve(view View) {
+	l.view, l.due, l.wakeAt = view, false, Never
+	for i := 0; i < len(l.queues); i++ {
+		q := l.queues[i]
+		switch config, deleted := l.lookup(q.Queue); {
+		case config != nil:
+			q.configure(config)
+			l.wakeAt = min(l.wakeAt, q.serve())
+		case deleted:
+			q.endWaits(ErrUnknown, func(*call) bool { return true })
+			if l.propose(&Update{Queue: q.Queue, Drop: true}) == nil {
+				l.queues = slices.Delete(l.queues, i, i+1)
+				i--
+			}
+		}
+	}
+}
+
+// Output returns the work since the last call.
+func (l *Leader) Output() Output {
+	out := l.output
+	l.output = Output{}
+	return out
+}
+
+// Waiting returns the number of requests that wait for records of a queue.
+func (l *Leader) Waiting(q ID) int {
+	if i, ok := l.find(q); ok {
+		return len(l.queues[i].waiting)
+	}
+	return 0
+}
+
+// Statuses describes all queues as of the last Serve. They may reflect uncommitted updates.
+func (l *Leader) Statuses() []Status {
+	all := make([]Status, len(l.queues))
+	for i, q := range l.queues {
+		all[i] = *q.status(false)
+	}
+	return all
+}
+
+// CachedBytes returns how much memory DropCache frees.
+func (l *Leader) CachedBytes() (n int) {
+	for _, q := range l.queues {
+		n += q.window.bytes
+	}
+	return n
+}
+
+// DropCache frees the batches that were read ahead.
+func (l *Leader) DropCache() {
+	for _, q := range l.queues {
+		q.window = window{}
+	}
+}
+
+// full reports whether the state of all queues has reached MaxStateBytes.
+func (l *Leader) full() bool {
+	size := 0
+	for _, q := range l.queues {
+		size += q.size()
+	}
+	return size >= MaxStateBytes
+}

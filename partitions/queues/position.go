@@ -1,0 +1,148 @@
+package queues
+
+import (
+	"fmt"
+
+	"troupe/partitions/id"
+)
+
+// end returns the offset below which the queue may deliver records.
+func (q *queue) end() id.Offset {
+	if q.config.ReadCommitted {
+		return q.leader.view.Stable
+	}
+	return q.leader.view.HighWatermark
+}
+
+// trim finishes the records that were deleted from the log. Locked ones stay, because their workers
+// have them, and dead ones stay until a dead letter reports them.
+func (q *queue) trim() error {
+	logStart := q.leader.view.LogStart
+	if q.start() >= logStart {
+		return nil
+	}
+	u := q.update()
+	for r := range q.cover(Span{q.start(), min(logStart, q.Next)}) {
+		if r.Phase == Available || r.Phase == Delayed {
+			u.Totals.Trimmed += int64(r.Len())
+			u.set(Range{Span: r.Span})
+		}
+	}
+	if q.Next < logStart {
+		u.Totals.Trimmed += max(0, id.Between(q.Next, logStart))
+		u.set(Range{Span: Span{q.Next, logStart}})
+		u.Next = logStart
+	}
+	return q.commitRanges(&u, nil)
+}
+
+// reset carries out an OpStart or OpReset.
+func (q *queue) reset(c *call) error {
+	if n := q.records[Locked]; n > 0 {
+		return fmt.Errorf("cannot reset the queue while records are in flight (%d): %w", n, ErrInUse)
+	}
+	v := &q.leader.view
+	u := q.update()
+	if u.Next = c.Offset; u.Next == End {
+		u.Next = q.end()
+	}
+	u.Next = max(min(u.Next, v.HighWatermark), v.LogStart)
+
+	target := State{Next: u.Next}
+	for _, s := range clip(c.Spans, Span{v.LogStart, u.Next}) {
+		target.overwrite([]Range{{Span: s, Phase: Available}})
+	}
+	if n := target.unfinished(); n > MaxUnfinished {
+		return fmt.Errorf("%d unfinished records exceed the limit of %d per partition: %w", n, MaxUnfinished, ErrLimit)
+	}
+	for r := range q.cover(Span{0, u.Next}) {
+		if r.Phase == Dead {
+			target.overwrite([]Range{r})
+		}
+	}
+	for r := range target.cover(Span{0, u.Next}) {
+		u.set(r)
+	}
+	q.keys = nil
+	if err := q.commit(&u, c); err != nil {
+		return err
+	}
+	q.window = window{}
+	c.answer.Status = q.status(c.Detail)
+	return nil
+}
+
+// redrive carries out an OpRedrive.
+func (q *queue) redrive(c *call) error {
+	u := q.update()
+	var redriven []Span
+	for _, s := range clip(c.Spans, Span{q.leader.view.LogStart, q.Next}) {
+		for r := range q.cover(s) {
+			// A dead record's letter may be readable before the record is finished here.
+			if r.Phase == Finished || r.Phase == Dead {
+				u.Totals.Redriven += int64(r.Len())
+				u.set(Range{Span: r.Span, Phase: Available})
+				redriven = appendSpan(redriven, r.Span)
+			}
+		}
+	}
+	if n := u.Totals.Redriven; n > 0 {
+		if q.unfinished()+n > MaxUnfinished {
+			return fmt.Errorf("cannot redrive %d records: %d are unfinished, and the limit is %d per partition: %w",
+				n, q.unfinished(), MaxUnfinished, ErrLimit)
+		}
+		if q.leader.full() {
+			return fmt.Errorf("cannot redrive records: %s: %w", stateLimit, ErrLimit)
+		}
+		q.keys = nil
+		if err := q.commit(&u, c); err != nil {
+			return err
+		}
+		q.letters.forget()
+	}
+	c.answer.Redriven, c.answer.Status = redriven, q.status(c.Detail)
+	return nil
+}
+
+// clip returns the parts of spans that lie within bounds.
+func clip(spans []Span, bounds Span) (clipped []Span) {
+	for _, s := range spans {
+		if s = (Span{max(s.First, bounds.First), min(s.Next, bounds.Next)}); s.First < s.Next {
+			clipped = append(clipped, s)
+		}
+	}
+	return clipped
+}
+
+// The values of Status.Limit.
+var (
+	locksLimit      = "share.partition.max.record.locks"
+	unfinishedLimit = fmt.Sprintf("max %d unfinished records per partition", MaxUnfinished)
+	stateLimit      = fmt.Sprintf("max %d MiB of queue state per partition", MaxStateBytes>>20)
+)
+
+func (q *queue) status(detail bool) *Status {
+	v := &q.leader.view
+	backlog := max(0, id.Between(q.Next, v.HighWatermark))
+	s := &Status{
+		Queue: q.Queue, Started: true, Start: q.start(), Next: q.Next, LogStart: v.LogStart, HighWatermark: v.HighWatermark,
+		Waiting: q.records[Available] + backlog, Locked: q.records[Locked], Delayed: q.records[Delayed],
+		Dead: q.records[Dead], Totals: q.Totals, Problem: q.letters.problem,
+	}
+	switch {
+	case q.config == nil || s.Waiting == 0:
+	case q.lockRoom() <= 0:
+		s.Limit = locksLimit
+	case backlog == 0 || q.deliverable() > 0:
+	case q.unfinished() >= MaxUnfinished:
+		s.Limit = unfinishedLimit
+	case q.leader.full():
+		s.Limit = stateLimit
+	}
+	if detail {
+		for _, r := range q.Ranges {
+			s.Unfinished = appendSpan(s.Unfinished, r.Span)
+		}
+	}
+	return s
+}

@@ -1,0 +1,161 @@
+package queues
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// queue is a Leader's view of one queue.
+type queue struct {
+	// State includes the uncommitted updates, and records that were admitted since the last one.
+	State
+	leader *Leader
+	config *Config // nil until the broker's catalog lists the queue
+
+	// expiry is at most the earliest deadline in Ranges.
+	expiry time.Duration
+
+	waiting []*call // for records, in order of arrival
+	// promised records are set aside for woken OpAwait requests, until promiseEnd.
+	promised   int
+	promiseEnd time.Duration
+	used       time.Duration // when a request last waited for records
+
+	window  window
+	reading *Read     // at most one runs at a time
+	keys    *keyIndex // only with Config.KeyOrder
+	letters deadLetterWriter
+}
+
+func newQueue(l *Leader, s State) *queue { return &queue{State: s, leader: l, expiry: Never} }
+
+// idleTime is how long a queue without requests keeps its window and key index.
+const idleTime = 10 * time.Second
+
+// configure applies settings, and drops what was derived from other ones.
+func (q *queue) configure(c *Config) {
+	if old := q.config; old != nil && (old.KeyOrder != c.KeyOrder || old.ReadCommitted != c.ReadCommitted) {
+		q.window, q.keys = window{}, nil
+	}
+	q.config = c
+}
+
+func (r *Request) validate() error {
+	switch {
+	case r.Op < OpAcquire || r.Op > OpRedrive:
+		return fmt.Errorf("unknown operation %d: %w", r.Op, ErrInvalid)
+	case r.Op > OpReleaseAll && len(r.Acks) > 0:
+		return fmt.Errorf("operation %d takes no acknowledgements: %w", r.Op, ErrInvalid)
+	case r.Op == OpReleaseAll && r.Holder.Member == 0:
+		return fmt.Errorf("releasing all locks needs a member: %w", ErrInvalid)
+	case r.Offset < End:
+		return fmt.Errorf("offset %d is negative: %w", r.Offset, ErrInvalid)
+	}
+	var previous Span
+	for _, s := range r.Spans {
+		if s.First < previous.Next || s.Next <= s.First {
+			return fmt.Errorf("offset ranges must be ascending and not empty: %w", ErrInvalid)
+		}
+		previous = s
+	}
+	return nil
+}
+
+// handle responds to a call or makes it wait, unless it returns an error.
+func (q *queue) handle(c *call) (err error) {
+	c.answer.LockDuration = q.config.LockDuration
+	if err := q.acknowledge(c); err != nil {
+		return err
+	}
+	switch c.Op {
+	case OpAcquire, OpAwait:
+		return q.wait(c)
+	case OpAcknowledge:
+		c.answer.Ready = q.ready()
+	case OpReleaseAll:
+		err = q.releaseAll(c, func(h Holder) bool { return c.Holder.Session == 0 || h.Session == c.Holder.Session })
+	case OpDescribe, OpStart:
+		_ = q.trim() // if that fails, the status is merely older
+		c.answer.Status = q.status(c.Detail)
+	case OpReset:
+		err = q.reset(c)
+	case OpRedrive:
+		err = q.redrive(c)
+	}
+	if err == nil {
+		q.leader.respondCommitted(c)
+	}
+	return err
+}
+
+// update returns an update that changes nothing yet.
+func (q *queue) update() Update { return Update{Queue: q.Queue, Next: q.Next} }
+
+// set adds a range to the update. It must lie above the others.
+func (u *Update) set(r Range) { u.Ranges = appendRange(u.Ranges, r) }
+
+// commit proposes an update and applies it to the leader's copy. c may be nil.
+func (q *queue) commit(u *Update, c *call) error {
+	if err := q.leader.propose(u); err != nil {
+		return err
+	}
+	if c != nil {
+		c.after, c.wrote = q.leader.proposed, true
+	}
+	if q.keys != nil {
+		q.keys.apply(&q.State, u)
+	} else {
+		q.apply(u)
+	}
+	for i := range u.Ranges {
+		if r := &u.Ranges[i]; r.Phase == Locked || r.Phase == Delayed {
+			q.expiry = min(q.expiry, r.deadline)
+		}
+	}
+	if q.records[Locked]+q.records[Delayed] == 0 {
+		q.expiry = Never
+	}
+	return nil
+}
+
+// commitRanges is commit, unless the update has no ranges.
+func (q *queue) commitRanges(u *Update, c *call) error {
+	if len(u.Ranges) == 0 {
+		return nil
+	}
+	return q.commit(u, c)
+}
+
+// serve does what is due, and returns when to call it again at the latest.
+func (q *queue) serve() time.Duration {
+	now := q.leader.view.Now
+	err := q.expire()
+	if err == nil {
+		err = q.trim()
+	}
+	if err == nil {
+		err = q.writeDeadLetters()
+	}
+	if err != nil { // Raft takes no proposals at the moment
+		q.endWaits(err, func(*call) bool { return true })
+		return now
+	}
+	wakeAt := q.serveWaiting()
+	if now-q.used >= idleTime {
+		q.window, q.keys = window{}, nil
+	}
+	q.window.evict(q.start(), q.Next)
+	return min(wakeAt, q.expiry, q.letters.wakeAt(now))
+}
+
+// endWaits responds to the waiting calls that match, without records. err may be nil.
+func (q *queue) endWaits(err error, match func(*call) bool) {
+	q.waiting = slices.DeleteFunc(q.waiting, func(c *call) bool {
+		if !match(c) {
+			return false
+		}
+		q.leader.fail(c, err)
+		return true
+	})
+}

@@ -1,0 +1,130 @@
+package queues
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+
+	"troupe/partitions/codec"
+	"troupe/partitions/id"
+)
+
+// ErrMalformed means that an encoded Update or Table is invalid.
+var ErrMalformed = errors.New("queues: malformed state")
+
+// Update changes the state of one queue. It is the payload of a queue entry. Numbers are varints,
+// signed ones (s) in zigzag form:
+//
+//	update  queue | drop | next | lock | totals | count | count × range
+//	totals  delivered s | accepted s | released s | expired s | rejected s | exhausted s |
+//	        dead-lettered s | trimmed s | redriven s
+//	range   distance from the end of the previous range, or from 0 | length | phase | and then for
+//	        finished   nothing
+//	        available  count s
+//	        locked     count s | millis s | until s | lock | member | session
+//	        delayed    count s | millis s | until s
+//	        dead       count s | cause | length | reason
+//
+// If drop is 1, the update ends there.
+type Update struct {
+	Queue ID
+	// Drop deletes the queue's state.
+	Drop bool
+	// Next replaces State.Next. The offsets that it passes become available, unless Ranges say
+	// otherwise. So a leader needs no entry to admit records, and an entry that is lost with a damaged
+	// log causes redeliveries, but skips no record.
+	Next id.Offset
+	// Lock is the number of the lock that the update creates, or 0.
+	Lock Lock
+	// Totals are added to the state's.
+	Totals Totals
+	// Ranges overwrite the state of their offsets. They are ascending, disjoint and below Next.
+	Ranges []Range
+}
+
+// AppendTo appends the encoded update to dst.
+func (u *Update) AppendTo(dst []byte) []byte {
+	c := codec.Writer(dst)
+	u.code(c)
+	return c.Written()
+}
+
+// ParseUpdate decodes the payload of a queue entry. Errors unwrap to ErrMalformed.
+func ParseUpdate(payload []byte) (Update, error) {
+	var u Update
+	c := codec.Reader(payload)
+	if u.code(c); !c.Whole() || u.Queue == 0 {
+		return Update{}, fmt.Errorf("invalid queue entry (%d bytes): %w", len(payload), ErrMalformed)
+	}
+	return u, nil
+}
+
+func (u *Update) code(c *codec.Coder) {
+	codec.Uint(c, &u.Queue)
+	if c.Bool(&u.Drop); u.Drop {
+		return
+	}
+	u.Next = codeOffset(c, 0, u.Next)
+	codec.Uint(c, &u.Lock)
+	for _, total := range u.Totals.fields() {
+		codec.Int(c, total)
+	}
+	var end id.Offset
+	codec.List(c, &u.Ranges, func(r *Range) {
+		r.code(c, end)
+		end = r.Next
+	})
+	if c.Reading() && end > u.Next {
+		c.Refuse()
+	}
+}
+
+// codeOffset codes an offset as its distance from a base, and returns it.
+func codeOffset(c *codec.Coder, base, offset id.Offset) id.Offset {
+	distance := uint64(offset - base)
+	if codec.Uint(c, &distance); distance > uint64(math.MaxInt64-base) {
+		c.Refuse()
+		return base
+	}
+	return base + id.Offset(distance)
+}
+
+func (r *Range) code(c *codec.Coder, previous id.Offset) {
+	r.First = codeOffset(c, previous, r.First)
+	r.Next = codeOffset(c, r.First, r.Next)
+	if codec.Uint(c, &r.Phase); r.Phase != Finished {
+		codec.Int(c, &r.Count)
+	}
+	if r.Phase == Locked || r.Phase == Delayed {
+		codec.Int(c, &r.Millis)
+		codec.Int(c, &r.Until)
+	}
+	switch r.Phase {
+	case Locked:
+		codec.Uint(c, &r.Lock)
+		codec.Uint(c, &r.Holder.Member)
+		codec.Uint(c, &r.Holder.Session)
+	case Dead:
+		codec.Uint(c, &r.Cause)
+		codec.Text(c, &r.Reason)
+	}
+	if c.Reading() && (r.First == r.Next || r.Phase > Dead || r.Count < 0 || r.Millis < 0 || r.Cause > Exhausted) {
+		c.Refuse()
+	}
+}
+
+// String describes the update in one line. It omits reasons, which are users' text.
+func (u Update) String() string {
+	if u.Drop {
+		return fmt.Sprintf("queue %d: deleted", u.Queue)
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "queue %d: next offset %d", u.Queue, u.Next)
+	for _, r := range u.Ranges {
+		if fmt.Fprintf(&b, "; %d-%d %v", r.First, r.Next-1, r.Phase); r.Count > 0 {
+			fmt.Fprintf(&b, " (delivery %d)", r.Count)
+		}
+	}
+	return b.String()
+}
