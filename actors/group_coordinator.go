@@ -30,6 +30,11 @@ func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp 
 			plain.Pending, q = groups.AwaitPending, &plain
 		}
 	}
+	if _, share := q.(*groups.ShareBeat); share && r.shared.level() < catalog.Queues {
+		done(q.Refuse(fmt.Errorf("share groups need feature level %d, but the cluster is at level %d: %w",
+			catalog.Queues, r.shared.level(), catalog.ErrLevel)))
+		return func() {}
+	}
 	return groupKind.send(r, q, done)
 }
 
@@ -129,7 +134,8 @@ func maxGroupWait(req groups.Request, limits *Limits) time.Duration {
 
 func createsGroup(req groups.Request) bool {
 	switch req.(type) {
-	case *groups.ClassicJoin, *groups.Beat, *groups.CommitOffsets, *groups.CommitInTransaction, *groups.EndTransaction:
+	case *groups.ClassicJoin, *groups.Beat, *groups.CommitOffsets, *groups.CommitInTransaction, *groups.EndTransaction,
+		*groups.ShareBeat:
 		return true
 	}
 	return false

@@ -38,7 +38,7 @@ func (s *Session) listGroups(c call, _ *protocol.ListGroupsRequest, seen exchang
 		s.coordination.Coordinate(s.broker, &groups.List{Number: number}, func(a groups.Answer) {
 			mu.Lock()
 			for _, g := range a.(*groups.Listed).Groups {
-				if !seen.ListsGroup(g.Name) {
+				if !seen.ListsGroup(g.Name) || g.Kind == groups.Share { // queues have their own list
 					continue
 				}
 				answer.Groups = append(answer.Groups, protocol.ListedGroup{Group: g.Name, Kind: g.Kind.String(), State: g.State.String(), Members: g.Members})
@@ -59,6 +59,10 @@ var describeGroupAPI = api{
 func (s *Session) describeGroup(c call, r *protocol.DescribeGroupRequest, seen exchange.CatalogView) {
 	coordinate(s, c, r.Group, &groups.Describe{Group: r.Group}, func(a *groups.Described) {
 		g, state := &a.Group, s.broker.Catalog()
+		if g.Kind == groups.Share {
+			s.refuseQueue(c, r.Group, "describe")
+			return
+		}
 		answer := &protocol.DescribeGroupResponse{Kind: g.Kind.String(), State: a.State.String(), Epoch: g.Epoch, Protocol: g.Protocol}
 		for i := range g.Members {
 			m := &g.Members[i]

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"troupe/gateway/access"
@@ -220,9 +221,28 @@ var deleteGroupAPI = api{
 	needs: access.Needs{Group: catalog.OperationDelete},
 }
 
-// deleteGroup ends a group.
-func (s *Session) deleteGroup(c call, r *protocol.DeleteGroupRequest, _ exchange.CatalogView) {
-	coordinate(s, c, r.Group, &groups.Delete{Group: r.Group}, func(*groups.Done) { c.reply(&protocol.DeleteGroupResponse{}) })
+// deleteGroup deletes a consumer group. It leaves a queue alone.
+func (s *Session) deleteGroup(c call, r *protocol.DeleteGroupRequest, seen exchange.CatalogView) {
+	remove := func() {
+		coordinate(s, c, r.Group, &groups.Delete{Group: r.Group}, func(*groups.Done) { c.reply(&protocol.DeleteGroupResponse{}) })
+	}
+	if seen.Queue(r.Group) == nil {
+		remove()
+		return
+	}
+	coordinate(s, c, r.Group, &groups.Describe{Group: r.Group}, func(a *groups.Described) {
+		if a.Group.Kind == groups.Share {
+			s.refuseQueue(c, r.Group, "delete")
+			return
+		}
+		s.run(remove)
+	})
+}
+
+// refuseQueue rejects a request about a consumer group that names a queue, and suggests a command.
+func (s *Session) refuseQueue(c call, name, command string) {
+	err := fmt.Errorf("%q is a queue, not a consumer group; run `troupe queue %s`: %w", name, command, groups.ErrUnknownGroup)
+	c.refuse(s.refusal("group "+quote(name), err))
 }
 
 // named resolves partitions that a request names: an answer for each, and those that there are.

@@ -99,7 +99,9 @@ func (m *lagMeasurement) listGroups() {
 		collect: func(_ int32, a groups.Answer) {
 			m.fail(a.Refused())
 			for _, g := range a.(*groups.Listed).Groups {
-				m.want(g.Name)
+				if g.Kind != groups.Share {
+					m.want(g.Name)
+				}
 			}
 		},
 	}
@@ -115,6 +117,7 @@ func (m *lagMeasurement) readGroups() {
 		send:   func(name string, done func(groups.Answer)) { m.broker.Coordinate(&groups.Describe{Group: name}, done) },
 		collect: func(name string, a groups.Answer) {
 			switch err := a.Refused(); {
+			case err == nil && a.(*groups.Described).Group.Kind == groups.Share: // a queue has no offsets
 			case err == nil:
 				m.report.addGroup(name, a.(*groups.Described), m.broker.Catalog())
 			case !errors.Is(err, groups.ErrUnknownGroup) && !errors.Is(err, groups.ErrInvalidGroup):

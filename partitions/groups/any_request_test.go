@@ -82,7 +82,7 @@ func (r *anything) draw() Request {
 			member, instance = m.ID, m.Instance
 		}
 	}
-	switch r.random.IntN(17) {
+	switch r.random.IntN(21) {
 	case 0, 1, 2:
 		q := joinRequest(member, pick(r, "range:1", "range:2", "sticky"), pick(r, "roundrobin", "", "range", "other"))
 		q.Group, q.Instance, q.Named, q.Type = group, instance, r.random.IntN(2) == 0, pick(r, "consumer", "consumer", "other")
@@ -115,6 +115,11 @@ func (r *anything) draw() Request {
 		return q
 	case 15:
 		return marker(id.Producer(r.random.IntN(3)), partitions.TransactionNumber(r.random.IntN(4)), pick(r, true, false))
+	case 16, 17, 18, 19:
+		return &ShareBeat{
+			Group: pick(r, group, "j"), Member: member, Epoch: pick(r, epoch, 0, 0, EpochLeaves), Rack: pick(r, "", "r"),
+			Topics: []id.Topic{"topic-t16", "topic-t17"}[:r.random.IntN(3)], SameTopics: r.random.IntN(4) == 0,
+		}
 	default:
 		known := topics(18, pick(r, [][]id.TopicID{{16}, {16, 17}, {17}}...)...)
 		known.Level = catalog.NewestLevel

@@ -3,6 +3,8 @@ package groups
 import (
 	"fmt"
 	"time"
+
+	"troupe/partitions/id"
 )
 
 // attended is what only the leader knows of a group that has members, or somebody who is about to be one.
@@ -18,6 +20,7 @@ type attended struct {
 	leaving   []leaving
 	classic   classic
 	heartbeat heartbeat
+	share     sharing
 }
 
 // attendee is what only the leader knows of a member.
@@ -31,6 +34,9 @@ type attendee struct {
 	session time.Duration
 	classic joining
 	reader  reader
+	// assigned has all partitions that a share group's member has had in this term, in order. It may
+	// hold locks in them.
+	assigned []id.Partition
 }
 
 // attended returns what the leader knows of a group, from now on if it knew nothing.
@@ -87,7 +93,7 @@ func (c *Coordinator) dismiss(g *attended, a *attendee) {
 
 // tidy forgets a group that nobody is in, or waits for.
 func (c *Coordinator) tidy(g *attended) {
-	waits := g.changing || len(g.after)+len(g.leaving)+len(g.heartbeat.beats) > 0
+	waits := g.changing || len(g.after)+len(g.leaving)+len(g.heartbeat.beats)+len(g.share.beats) > 0
 	if len(g.members) == 0 && !waits && c.groups[g.name] == g {
 		c.timers.stop(&g.classic.end)
 		c.timers.stop(&g.heartbeat.again)

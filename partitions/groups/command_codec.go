@@ -34,6 +34,7 @@ const (
 	kindCommitAny     commandKind = 9
 	kindPend          commandKind = 10
 	kindEnd           commandKind = 11
+	kindChangeShare   commandKind = 12
 )
 
 func encodeCommand(k command) []byte {
@@ -50,13 +51,13 @@ func decodeCommand(b []byte) (command, error) {
 	if b[0] == commandVersion {
 		for _, k := range []command{
 			new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny),
-			new(pend), new(end),
+			new(pend), new(end), &change{Kind: Share},
 		} {
 			if byte(k.kind()) != b[1] {
 				continue
 			}
 			c := codec.Reader(b[2:])
-			if k.code(c); !c.Whole() {
+			if k.code(c); !c.Whole() || byte(k.kind()) != b[1] {
 				return nil, fmt.Errorf("cannot decode command of kind %d (%d bytes): %w",
 					b[1], len(b), ErrInvalidRequest)
 			}
@@ -66,7 +67,13 @@ func decodeCommand(b []byte) (command, error) {
 	return nil, fmt.Errorf("unsupported command (version %d, kind %d): %w", b[0], b[1], partitions.ErrNewer)
 }
 
-func (*change) kind() commandKind        { return kindChange }
+func (k *change) kind() commandKind {
+	if k.Kind == Share {
+		return kindChangeShare
+	}
+	return kindChange
+}
+
 func (*assign) kind() commandKind        { return kindAssign }
 func (*commit) kind() commandKind        { return kindCommit }
 func (*remove) kind() commandKind        { return kindRemove }
@@ -89,6 +96,7 @@ func (k *change) code(c *codec.Coder) {
 	codec.Text(c, &k.Leader)
 	codec.List(c, &k.Put, func(e *Member) { e.code(c) })
 	codec.List(c, &k.Gone, func(e *string) { codec.Text(c, e) })
+	codeRacks(c, k.Kind, k.Put)
 }
 
 func (k *convert) code(c *codec.Coder) {

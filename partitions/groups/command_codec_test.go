@@ -25,7 +25,9 @@ func commands() []command {
 	for _, k := range all {
 		fill(reflect.ValueOf(k).Elem())
 	}
-	return all
+	share := *all[0].(*change)
+	share.Kind, share.Put = Share, []Member{{ID: "a", Rack: "r", Topics: []id.Topic{"t"}, Target: []id.Partition{first}}}
+	return append(all, &share)
 }
 
 // pinned compares text with a file in testdata.
@@ -59,7 +61,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		}
 	}
 	pinned(t, "commands.txt", text.String())
-	for _, newer := range []string{"\x02\x01", "\x01\x0c"} {
+	for _, newer := range []string{"\x02\x01", "\x01\x0d"} {
 		if _, err := decodeCommand([]byte(newer)); !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("%q: %v", newer, err)
 		}
@@ -133,6 +135,7 @@ func FuzzCommands(f *testing.F) {
 func FuzzSnapshot(f *testing.F) {
 	f.Add(everything().Snapshot())
 	f.Add(everythingPending().Snapshot())
+	f.Add(withShareGroup(everythingPending()).Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fold := NewFold()
 		if fold.Restore(b) == nil {

@@ -22,7 +22,8 @@ type command interface {
 type (
 	// change changes a group's members, or their partitions. A member in Put replaces the one with the same id.
 	//
-	// In a classic group a higher epoch removes all assignments: see assign.
+	// In a classic group a higher epoch removes all assignments: see assign. The change of a share
+	// group is stored as its own kind of command, which older brokers recognize as newer.
 	change struct {
 		Group string
 		From  int32 // the group's present epoch; 0 for a new group
@@ -81,10 +82,14 @@ func (c *change) apply(f *Fold, at id.Timestamp) error {
 		g = &Group{Name: c.Group}
 	}
 	switch {
+	case g.Kind == Share && c.Kind != Share:
+		return notConsumerGroup(c.Group, ErrOtherProtocol)
+	case g.Kind != Share && c.Kind == Share && f.groups[c.Group] != nil:
+		return notShareGroup(c.Group)
 	case g.Epoch != c.From:
 		return fmt.Errorf("group %q is at epoch %d, but the update expects epoch %d: %w",
 			c.Group, g.Epoch, c.From, ErrStaleEpoch)
-	case c.Epoch < c.From || c.Kind != Classic && c.Kind != Heartbeat:
+	case c.Epoch < c.From || c.Kind < Classic || c.Kind > Share:
 		return fmt.Errorf("group %q: invalid change from epoch %d to %d (kind %d): %w",
 			c.Group, c.From, c.Epoch, c.Kind, ErrInvalidRequest)
 	case len(g.Members) > 0 && g.Kind != c.Kind:
@@ -117,7 +122,7 @@ func (c *change) apply(f *Fold, at id.Timestamp) error {
 func (c *convert) apply(f *Fold, _ id.Timestamp) error {
 	g := f.groups[c.Group]
 	switch {
-	case g == nil || len(g.Members) == 0 || g.Epoch != c.Epoch || g.Kind == c.Kind:
+	case g == nil || len(g.Members) == 0 || g.Epoch != c.Epoch || g.Kind == c.Kind || g.Kind == Share:
 		return fmt.Errorf("cannot switch the protocol of group %q, because the group has changed since epoch %d: %w",
 			c.Group, c.Epoch, ErrRebalancing)
 	case c.Kind != Classic && c.Kind != Heartbeat:
@@ -162,7 +167,8 @@ func (c *commit) apply(f *Fold, at id.Timestamp) error {
 }
 
 func (c *commitAny) apply(f *Fold, at id.Timestamp) error {
-	if m := f.groups[c.Group].Member(c.Member); m == nil || m.Epoch == 0 || m.Epoch != c.Epoch {
+	if m := f.groups[c.Group].Member(c.Member); m == nil || m.Epoch == 0 || m.Epoch != c.Epoch ||
+		f.groups[c.Group].Kind == Share {
 		return (*commit)(c).apply(f, at)
 	}
 	(*commit)(c).store(f, at)

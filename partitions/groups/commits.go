@@ -71,6 +71,9 @@ func (f *Fold) end(g *Group) {
 // In a classic group the members of an epoch may commit while others join, until the next epoch begins. Then no member may commit until the new
 // leader has assigned partitions, because none reads any.
 func (g *Group) mayCommit(group, member string, epoch int32, offsets []Commit) error {
+	if g != nil && g.Kind == Share {
+		return notConsumerGroup(group, ErrUnknownGroup)
+	}
 	if member == "" && epoch < 0 {
 		if g != nil && len(g.Members) > 0 {
 			return fmt.Errorf("group %q has %d members, and only members can commit offsets: %w",

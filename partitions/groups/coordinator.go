@@ -51,6 +51,7 @@ type Coordinator struct {
 	open     map[partitions.Request]*asked // requests without an answer
 	counts   Counts
 	answers  []Answered
+	releases []Release
 	gathered []proposed // commands for the next Outbox
 	proposed map[uint64][]proposed
 	number   uint64 // of the last proposal
@@ -81,7 +82,9 @@ type Outbox struct {
 	Proposals []Proposal
 	// Enlists go to the transactions' coordinators. The owner passes each answer to Coordinator.Enlisted.
 	Enlists []partitions.Enlist
-	Answers []Answered
+	// Releases go to the leaders of their partitions as queues.OpReleaseAll. Their outcome is ignored.
+	Releases []Release
+	Answers  []Answered
 }
 
 // Proposal is a record batch to append with AcksQuorum. The owner reports the outcome to Coordinator.Concluded.
@@ -128,9 +131,12 @@ func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 		for i := range now.Members {
 			c.attend(g, &now.Members[i])
 		}
-		if now.Kind == Classic {
+		switch now.Kind {
+		case Classic:
 			c.resumeClassic(g, now)
-		} else {
+		case Share:
+			c.resumeShare(g, now)
+		default:
 			c.resumeHeartbeat(g, now)
 		}
 	}
@@ -185,6 +191,10 @@ func (c *Coordinator) handle(x *asked) {
 	if c.term == 0 {
 		return // Resign answers it
 	}
+	if err := c.checkNotQueue(x.request); err != nil {
+		c.refuse(x, err)
+		return
+	}
 	switch q := x.request.(type) {
 	case *ClassicJoin:
 		c.classicJoin(x, q)
@@ -194,6 +204,8 @@ func (c *Coordinator) handle(x *asked) {
 		c.classicBeat(x, q)
 	case *Beat:
 		c.beat(x, q)
+	case *ShareBeat:
+		c.shareBeat(x, q)
 	case *Leave:
 		c.leave(x, q)
 	case *CommitOffsets:

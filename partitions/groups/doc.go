@@ -11,6 +11,8 @@
 // member assigns the partitions to all. In a heartbeat group the coordinator assigns them. It moves them one by one, and only the partitions that
 // move stop. A group of Kafka consumers changes its kind while it runs: see migration.go.
 //
+// A share group is a third kind. It holds the Kafka members of a queue, and has no offsets: see share.go.
+//
 // Offsets can be committed in a transaction. They are pending until the transaction's marker arrives, and keep their
 // group from being deleted. pending.go has their state, enlist.go the leader's part, and fetch_offsets.go their effect
 // on readers.

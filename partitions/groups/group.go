@@ -28,11 +28,14 @@ const (
 	Classic Kind = 1
 	// Heartbeat: the coordinator divides the partitions.
 	Heartbeat Kind = 2
+	// Share: the members are workers of a queue, and share partitions. Such a group has no offsets, and
+	// never changes its kind. It needs feature level catalog.Queues.
+	Share Kind = 3
 )
 
 // String returns the kind's name for people.
 func (k Kind) String() string {
-	return [...]string{"offsets only", "classic", "heartbeat"}[min(k, Heartbeat)]
+	return [...]string{"offsets only", "classic", "heartbeat", "share"}[min(k, Share)]
 }
 
 // Group is what every replica of the partition knows of a group.
@@ -87,6 +90,9 @@ type Member struct {
 	Target []id.Partition
 	// Since has for each of Owned the epoch in which the member got it.
 	Since []int32
+
+	// Rack is stored only in a share group. Of the fields above, its members use Topics, Epoch and Target.
+	Rack string
 }
 
 // Protocol is a way to divide partitions that a member of a classic group knows, with its metadata for the leader.

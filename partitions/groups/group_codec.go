@@ -19,6 +19,14 @@ func (g *Group) code(c *codec.Coder) {
 	codec.Text(c, &g.Protocol)
 	codec.Text(c, &g.Leader)
 	c.Bool(&g.Assigned)
+	codeRacks(c, g.Kind, g.Members)
+}
+
+// codeRacks codes the rack of each member of a share group. For other kinds there are no bytes.
+func codeRacks(c *codec.Coder, k Kind, members []Member) {
+	for i := 0; k == Share && i < len(members); i++ {
+		codec.Text(c, &members[i].Rack)
+	}
 }
 
 func (m *Member) code(c *codec.Coder) {

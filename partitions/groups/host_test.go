@@ -21,9 +21,10 @@ type host struct {
 	request partitions.Request
 	answers map[partitions.Request]Answer
 	// taken batches are not applied while paused is set.
-	paused  bool
-	taken   []Proposal
-	enlists []partitions.Enlist // that have no answer yet
+	paused   bool
+	taken    []Proposal
+	enlists  []partitions.Enlist // that have no answer yet
+	releases []Release
 }
 
 func newHost(t testing.TB, l Limits) *host {
@@ -71,6 +72,7 @@ func (h *host) run() {
 		}
 		h.taken = append(h.taken, out.Proposals...)
 		h.enlists = append(h.enlists, out.Enlists...)
+		h.releases = append(h.releases, out.Releases...)
 		if h.paused || len(h.taken) == 0 {
 			return
 		}

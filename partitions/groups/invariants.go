@@ -63,9 +63,12 @@ func (f *Fold) checkPending(topics map[id.TopicID]int) {
 
 // fault returns in what a group contradicts itself, or nil.
 func (g *Group) fault() error {
-	if g.Name == "" || g.Epoch < 0 || g.Kind > Heartbeat || len(g.Members) > 0 && (g.Kind == Offsets || g.Epoch == 0 || g.Emptied != 0) {
+	if g.Name == "" || g.Epoch < 0 || g.Kind > Share || len(g.Members) > 0 && (g.Kind == Offsets || g.Epoch == 0 || g.Emptied != 0) {
 		return fmt.Errorf("invalid group state: kind %v, epoch %d, %d members, empty since timestamp %d", g.Kind,
 			g.Epoch, len(g.Members), g.Emptied)
+	}
+	if g.Kind == Share && len(g.Commits) > 0 {
+		return fmt.Errorf("a share group has %d committed offsets", len(g.Commits))
 	}
 	instances, owners := map[string]string{}, map[id.Partition]string{}
 	for i, m := range g.Members {
@@ -121,6 +124,8 @@ func (c *Coordinator) Check() {
 		if g.changing { // the fold may be ahead
 			continue
 		}
+		holds(now == nil || len(now.Members) == 0 || g.share.active == (now.Kind == Share), "the coordinator and "+
+			"the stored group must agree on whether it is a share group", name, g.share.active)
 		members, missing, offers, bytes := 0, 0, 0, 0
 		for id, a := range g.members { // any order: only sums
 			holds(a.id == id && a.silent.place > 0, "every member must have a session timer", id, a.silent)

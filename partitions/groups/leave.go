@@ -81,6 +81,9 @@ func (c *Coordinator) expel(g *attended, a *attendee) {
 			if err != nil && g.members[a.id] == a {
 				c.heard(a) // not for ever: the log may take it then
 			}
+			if err == nil {
+				c.releaseLocks(g, a)
+			}
 		})
 	}
 }

@@ -15,6 +15,7 @@ type Limits struct {
 	MetadataBytes int           // of one commit; above it ErrMetadataTooLong; default 4,096
 	GroupBytes    int           // of all that is known of a group; above it ErrGroupFull; default 3 MiB, for it has to fit one batch
 	Members       int           // of one group; above it ErrGroupFull; default 5,000
+	ShareMembers  int           // of one share group, in place of Members; default 1,000
 	Groups        int           // in one partition of __groups; above it ErrTooManyGroups; default 5,000, for a list of them has to fit one frame
 	Bytes         int           // of all that is known of these groups; above it ErrTooManyGroups; default 128 MiB
 	AllMembers    int           // of all these groups, those included that were only given a name; above it ErrGroupFull; default 100,000
@@ -35,6 +36,7 @@ var DefaultLimits = Limits{
 	MetadataBytes: 4096,
 	GroupBytes:    3 << 20,
 	Members:       5000,
+	ShareMembers:  1000,
 	Groups:        5000,
 	Bytes:         128 << 20,
 	AllMembers:    100_000,
@@ -54,6 +56,7 @@ func (l Limits) orDefaults() Limits {
 	orDefault(&l.MetadataBytes, DefaultLimits.MetadataBytes)
 	orDefault(&l.GroupBytes, DefaultLimits.GroupBytes)
 	orDefault(&l.Members, DefaultLimits.Members)
+	orDefault(&l.ShareMembers, DefaultLimits.ShareMembers)
 	orDefault(&l.Groups, DefaultLimits.Groups)
 	orDefault(&l.Bytes, DefaultLimits.Bytes)
 	orDefault(&l.AllMembers, DefaultLimits.AllMembers)

@@ -31,6 +31,8 @@ const (
 	kindEndTransaction      kind = 13
 	kindFetchReportPending  kind = 14
 	kindFetchIgnorePending  kind = 15
+	// This needs feature level catalog.Queues.
+	kindShareBeat kind = 16
 
 	kindDone            kind = 32
 	kindClassicJoined   kind = 33
@@ -56,7 +58,7 @@ func DecodeRequest(b []byte) (Request, error) {
 	for _, q := range []Request{
 		new(ClassicJoin), new(ClassicSync), new(ClassicBeat), new(Beat), new(Leave), new(CommitOffsets),
 		new(FetchOffsets), new(Describe), new(List), new(Delete), new(DeleteOffsets),
-		new(CommitInTransaction), new(EndTransaction),
+		new(CommitInTransaction), new(EndTransaction), new(ShareBeat),
 		&FetchOffsets{Pending: ReportPending}, &FetchOffsets{Pending: IgnorePending},
 	} {
 		if len(b) > 0 && kind(b[0]) == q.kind() {

@@ -14,7 +14,7 @@ import (
 
 var requests = []Request{
 	new(ClassicJoin), new(ClassicSync), new(ClassicBeat), new(Beat), new(Leave), new(CommitOffsets), new(FetchOffsets), new(Describe), new(List),
-	new(Delete), new(DeleteOffsets), new(CommitInTransaction), new(EndTransaction),
+	new(Delete), new(DeleteOffsets), new(CommitInTransaction), new(EndTransaction), new(ShareBeat),
 }
 
 // fill sets every field that is not an error, so that one which is forgotten by a codec is missed.
@@ -22,7 +22,9 @@ func fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			fill(v.Field(i))
+			if v.Type() != reflect.TypeFor[Member]() || v.Type().Field(i).Name != "Rack" { // only in share groups
+				fill(v.Field(i))
+			}
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))

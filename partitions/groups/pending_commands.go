@@ -34,6 +34,9 @@ func (c *pend) apply(f *Fold, at id.Timestamp) error {
 	if err := c.checkTransaction(t); err != nil {
 		return err
 	}
+	if g != nil && g.Kind == Share {
+		return notConsumerGroup(g.Name, ErrUnknownGroup)
+	}
 	if err := c.checkMember(g); err != nil {
 		return err
 	}

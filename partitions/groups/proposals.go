@@ -90,6 +90,7 @@ func (c *Coordinator) Outbox() Outbox {
 	}
 	c.gathered = nil
 	out.Enlists, c.enlisting.outbox = c.enlisting.outbox, nil
+	out.Releases, c.releases = c.releases, nil
 	out.Answers, c.answers = c.answers, nil
 	return out
 }

@@ -108,6 +108,8 @@ func (c *Coordinator) proceed(g *attended) {
 	case g.changing || c.term == 0: // the end of the change calls proceed again; without a term there is nothing to do
 	case len(g.leaving) > 0:
 		c.removeLeaving(g)
+	case c.revisesShare(g):
+		c.reviseShare(g)
 	case c.downgrades(g):
 		c.downgrade(g)
 	case c.revises(g):

@@ -63,7 +63,16 @@ type (
 		Wait                                  int32          // milliseconds; 0: the answer comes at once
 		Same                                  Same           // what the client leaves out, because nothing has changed about it
 	}
-	// Leave takes members out of a group of either kind: Left.
+	// ShareBeat is the heartbeat of a share group's member. It joins with epoch 0, and leaves with
+	// EpochLeaves. The answer is Beaten: see NeedsAssignment. It needs feature level catalog.Queues.
+	ShareBeat struct {
+		Group, Member, Client, Host string // Member is drawn by the client
+		Rack                        string // "" leaves it unchanged
+		Epoch                       int32
+		Topics                      []id.Topic // ascending
+		SameTopics                  bool       // instead of Topics
+	}
+	// Leave takes members out of a consumer group of either kind: Left.
 	Leave struct {
 		Group   string
 		Members []Leaving
@@ -132,6 +141,9 @@ const MaxPendingWait = 2 * time.Second
 
 // EpochAway is the epoch of a Beat by which a member goes and keeps its place for a session.
 const EpochAway = -2
+
+// EpochLeaves is the epoch of a ShareBeat by which a member leaves.
+const EpochLeaves = -1
 
 // Same is a set of fields of a Beat that hold what they held in the one before.
 type Same uint8

@@ -208,3 +208,22 @@ func (q *EndTransaction) code(c *codec.Coder) {
 	codec.Int(c, &q.Marker.Number)
 	c.Bool(&q.Marker.Commit)
 }
+
+// At returns the group's partition.
+func (q *ShareBeat) At() id.Partition { return PartitionOf(q.Group) }
+
+// Refuse returns a Beaten.
+func (q *ShareBeat) Refuse(err error) Answer { return &Beaten{Outcome: Outcome{err}} }
+
+func (q *ShareBeat) kind() kind { return kindShareBeat }
+
+func (q *ShareBeat) code(c *codec.Coder) {
+	codec.Text(c, &q.Group)
+	codec.Text(c, &q.Member)
+	codec.Text(c, &q.Client)
+	codec.Text(c, &q.Host)
+	codec.Text(c, &q.Rack)
+	codec.Int(c, &q.Epoch)
+	codec.List(c, &q.Topics, func(e *id.Topic) { codec.Text(c, e) })
+	c.Bool(&q.SameTopics)
+}

@@ -15,12 +15,27 @@ import (
 //	+---------+---------+-------------------+--------------------------------------+
 //
 // testdata/snapshot.txt pins the bytes. While a transaction is open, the version is 2 and the open
-// transactions follow: see pending_codec.go.
+// transactions follow: see pending_codec.go. With a share group the version is 3, and a byte after the
+// groups is 1 if open transactions follow, and otherwise 0.
 
 const (
-	plainSnapshotVersion = 1
-	snapshotVersion      = 2
+	plainSnapshotVersion   = 1
+	pendingSnapshotVersion = 2
+	snapshotVersion        = 3
 )
+
+// snapshotVersion returns the oldest version that can hold the groups.
+func (f *Fold) snapshotVersion() byte {
+	for _, g := range f.groups { // any order: one is enough
+		if g.Kind == Share {
+			return snapshotVersion
+		}
+	}
+	if len(f.pending.transactions) > 0 {
+		return pendingSnapshotVersion
+	}
+	return plainSnapshotVersion
+}
 
 // Snapshot encodes all groups. Equal ones have equal bytes.
 func (f *Fold) Snapshot() []byte {
@@ -28,14 +43,14 @@ func (f *Fold) Snapshot() []byte {
 	for _, name := range f.names() {
 		all = append(all, f.groups[name])
 	}
-	version := byte(plainSnapshotVersion)
-	if len(f.pending.transactions) > 0 {
-		version = snapshotVersion
-	}
+	version, open := f.snapshotVersion(), len(f.pending.transactions) > 0
 	c := codec.Writer([]byte{version})
 	codec.Int(c, &f.clock)
 	codec.List(c, &all, func(g **Group) { (*g).code(c) })
 	if version == snapshotVersion {
+		c.Bool(&open)
+	}
+	if open {
 		f.writePending(c)
 	}
 	return c.Written()
@@ -66,10 +81,14 @@ func (f *Fold) Restore(snapshot []byte) error {
 			restored.topics[o.Partition.Topic]++
 		}
 	})
+	open := snapshot[0] == pendingSnapshotVersion
 	if snapshot[0] == snapshotVersion {
+		c.Bool(&open)
+	}
+	if open {
 		restored.readPending(c)
 	}
-	if !c.Whole() {
+	if !c.Whole() || restored.snapshotVersion() != snapshot[0] {
 		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
 	}
 	*f = *restored
