@@ -21,7 +21,7 @@ import (
 // reach clients as INTERNAL.
 func TestEverySentinelHasACode(t *testing.T) {
 	want := map[string]bool{}
-	for _, dir := range []string{"../partitions", "../partitions/catalog", "../partitions/batch", "../partitions/groups"} {
+	for _, dir := range []string{"../partitions", "../partitions/catalog", "../partitions/batch", "../partitions/groups", "../partitions/queues"} {
 		for _, name := range sentinels(t, dir+"/errors.go") {
 			want[name] = true
 		}

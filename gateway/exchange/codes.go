@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
+	"troupe/partitions/queues"
 	"troupe/partitions/transactions"
 )
 
@@ -96,6 +97,14 @@ var Codes = []struct {
 	{partitions.ErrTransactionBusy, protocol.CodeTransactionBusy},
 	{partitions.ErrProducerMismatch, protocol.CodeProducerMismatch},
 	{partitions.ErrTooManyTransactions, protocol.CodeTooManyTransactions},
+
+	{queues.ErrUnknown, protocol.CodeUnknownQueue},
+	{queues.ErrNotStarted, protocol.CodeNotReady},
+	{queues.ErrInvalid, protocol.CodeInvalidRequest},
+	{queues.ErrLockLost, protocol.CodeLockLost},
+	{queues.ErrFinished, protocol.CodeRecordFinished},
+	{queues.ErrInUse, protocol.CodeQueueInUse},
+	{queues.ErrLimit, protocol.CodeQueueLimit},
 
 	// What only the broker itself can cause.
 	{groups.ErrMemberNamed, protocol.CodeInternal},

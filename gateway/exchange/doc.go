@@ -5,5 +5,5 @@
 // own.
 //
 // Start reading at broker.go, then catalog_view.go (which topic a request means), fetch.go (how partitions share the bytes of an answer),
-// fetch_set.go (how a fetch skips idle partitions) and budget.go.
+// fetch_set.go (how a fetch skips idle partitions) and budget.go. Work queues begin at queues.go and acquire.go.
 package exchange

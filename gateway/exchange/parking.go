@@ -32,8 +32,10 @@ type Parking struct {
 	mu     sync.Mutex
 	closed bool                // nobody waits any more
 	parked map[*Fetch]struct{} // empty once closed
-	large  largeBatches
-	sets   []*FetchSet // idle, the least recently used first; empty once closed
+	// acquisitions wait for records of queues, and count as fetches. They are in order of arrival.
+	acquisitions []*Acquisition
+	large        largeBatches
+	sets         []*FetchSet // idle, the least recently used first; empty once closed
 }
 
 // NewParking returns a parking for a conversation that draws on what all share.
@@ -45,15 +47,45 @@ func NewParking(shared *Shared, limits Limits) *Parking {
 func (p *Parking) park(f *Fetch) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	err := p.admit()
+	if err == nil {
+		p.parked[f] = struct{}{}
+	}
+	return err
+}
+
+// parkAcquisition is park for a request to a queue.
+func (p *Parking) parkAcquisition(a *Acquisition) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	err := p.admit()
+	if err == nil {
+		p.acquisitions = append(p.acquisitions, a)
+	}
+	return err
+}
+
+// unparkAcquisition forgets a request, if it is parked. It reports whether the conversation has ended.
+func (p *Parking) unparkAcquisition(a *Acquisition) (closed bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i := slices.Index(p.acquisitions, a); i >= 0 {
+		p.acquisitions = slices.Delete(p.acquisitions, i, i+1)
+		p.shared.parked.Add(-1)
+	}
+	return p.closed
+}
+
+// admit counts one more waiting request, unless a limit prevents it. The caller holds mu.
+func (p *Parking) admit() error {
 	switch {
 	case p.closed:
 		return errNobodyToServe
-	case len(p.parked) >= p.most[0]:
+	case len(p.parked)+len(p.acquisitions) >= p.most[0]:
 		return errParked
 	case !p.shared.park(p.most[1]):
 		return errParkedInAll
 	}
-	p.parked[f] = struct{}{}
 	return nil
 }
 
@@ -74,7 +106,7 @@ func (p *Parking) Close() {
 	for f := range p.parked {
 		parked = append(parked, f)
 	}
-	sets := p.sets
+	sets, acquisitions := p.sets, slices.Clone(p.acquisitions)
 	p.sets = nil
 	p.mu.Unlock()
 	p.closeSets(sets)
@@ -82,5 +114,8 @@ func (p *Parking) Close() {
 	slices.SortFunc(parked, func(a, b *Fetch) int { return a.First - b.First })
 	for _, f := range parked {
 		f.giveUp()
+	}
+	for _, a := range acquisitions {
+		a.GiveUp()
 	}
 }

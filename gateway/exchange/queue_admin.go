@@ -1,0 +1,298 @@
+package exchange
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/groups"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+var errReservedName = fmt.Errorf("names that begin with %q are reserved for the brokers' own queues: %w",
+	catalog.RedrivePrefix, groups.ErrInvalidGroup)
+
+// ValidateQueueName returns groups.ErrInvalidGroup, wrapped, for a name that clients cannot use.
+func ValidateQueueName(name string) error {
+	switch {
+	case name == "" || len(name) > catalog.MaxQueueNameBytes:
+		return fmt.Errorf("the name has %d bytes: must be 1 to %d: %w", len(name), catalog.MaxQueueNameBytes,
+			groups.ErrInvalidGroup)
+	case strings.HasPrefix(name, catalog.RedrivePrefix):
+		return errReservedName
+	}
+	return nil
+}
+
+// CheckName checks that a new queue may have the name. If a consumer group has it, the error is
+// groups.ErrOtherProtocol.
+func (q *Queues) CheckName(name string, done func(error)) {
+	if err := ValidateQueueName(name); err != nil {
+		done(err)
+		return
+	}
+	q.group(name, func(g *groups.Group, err error) {
+		if g != nil && g.Kind <= groups.Heartbeat {
+			err = fmt.Errorf("a consumer group has this name; choose another name, or delete the group: %w",
+				groups.ErrOtherProtocol)
+		}
+		done(err)
+	})
+}
+
+// group returns the group with the name, or nil if there is none.
+func (q *Queues) group(name string, done func(*groups.Group, error)) {
+	q.broker.Coordinate(&groups.Describe{Group: name}, func(a groups.Answer) {
+		switch err := a.Refused(); {
+		case err == nil:
+			done(&a.(*groups.Described).Group, nil)
+		case errors.Is(err, groups.ErrUnknownGroup):
+			done(nil, nil)
+		default:
+			done(nil, nothingDone(err))
+		}
+	})
+}
+
+// nothingDone converts the error of a read that precedes a change, whose outcome is never unknown.
+func nothingDone(err error) error {
+	if errors.Is(err, partitions.ErrOutcomeUnknown) {
+		return fmt.Errorf("%v: %w", err, partitions.ErrNotReady)
+	}
+	return err
+}
+
+// Members counts the Kafka share consumers of a queue.
+func (q *Queues) Members(name string, done func(int, error)) {
+	q.group(name, func(g *groups.Group, err error) {
+		if g == nil || g.Kind <= groups.Heartbeat {
+			done(0, err)
+			return
+		}
+		done(len(g.Members), nil)
+	})
+}
+
+// QueueStatus is a queue's state in one partition.
+type QueueStatus struct {
+	Partition id.Partition
+	Err       error
+	queues.Status
+	// Oldest is the timestamp of the batch that holds the oldest unfinished record. It is -1 if there is
+	// none, if it cannot be read, or if it was not asked for.
+	Oldest id.Timestamp
+}
+
+// DescribeOptions selects the parts of a QueueStatus that cost more.
+type DescribeOptions struct {
+	Unfinished bool // Status.Unfinished
+	Oldest     bool // reads one batch per partition
+}
+
+// oldestWindow is how many batches a Describe reads at the same time.
+const oldestWindow = 8
+
+// Describe returns the queue's state in each partition, in the order given.
+func (q *Queues) Describe(name string, all []id.Partition, o DescribeOptions, done func([]QueueStatus)) {
+	statuses := make([]QueueStatus, len(all))
+	finish := func() { done(statuses) }
+	each(len(all), partitionWindow, func(i int, next func()) {
+		q.Do(name, all[i], queues.Request{Op: queues.OpDescribe, Detail: o.Unfinished}, func(a queues.Answer) {
+			statuses[i] = QueueStatus{Partition: all[i], Err: nothingDone(a.Err), Oldest: noTimestamp}
+			if a.Err == nil {
+				statuses[i].Status = *a.Status
+			}
+			next()
+		})
+	}, func() {
+		if !o.Oldest {
+			finish()
+			return
+		}
+		each(len(all), oldestWindow, func(i int, next func()) { q.findOldest(&statuses[i], next) }, finish)
+	})
+}
+
+// findOldest uses only the batch's header, because a completion must not decompress.
+func (q *Queues) findOldest(s *QueueStatus, done func()) {
+	if s.Lag() == 0 {
+		done()
+		return
+	}
+	q.broker.Fetch(s.Partition, partitions.Fetch{Offset: max(s.Start, s.LogStart), MaxBytes: 1}, func(a partitions.FetchAnswer) {
+		for _, b := range a.Batches {
+			if h, err := batch.ParseHeader(b); err == nil && h.Records > 0 {
+				if s.Oldest = min(h.FirstTimestamp, h.MaxTimestamp); h.AppendTime() {
+					s.Oldest = h.MaxTimestamp
+				}
+				break
+			}
+		}
+		if a.Lease != nil {
+			a.Lease.Release()
+		}
+		done()
+	})
+}
+
+// checkUnused returns the partitions' states, or queues.ErrInUse if the queue has Kafka members or
+// locked records in one of the partitions.
+func (q *Queues) checkUnused(name string, all []id.Partition, done func([]QueueStatus, error)) {
+	q.Members(name, func(members int, err error) {
+		if members > 0 {
+			err = fmt.Errorf("the queue has Kafka share consumers (%d); stop them first: %w", members, queues.ErrInUse)
+		}
+		if err != nil {
+			done(nil, err)
+			return
+		}
+		q.Describe(name, all, DescribeOptions{}, func(statuses []QueueStatus) {
+			var locked int64
+			for i := range statuses {
+				locked += statuses[i].Locked
+			}
+			if locked > 0 {
+				err = fmt.Errorf("workers hold locks on records (%d); stop the workers, and wait until the locks "+
+					"are released or have expired: %w", locked, queues.ErrInUse)
+			}
+			done(statuses, err)
+		})
+	})
+}
+
+// QueueReset moves a queue in one partition.
+type QueueReset struct {
+	Partition id.Partition
+	// Offset is the position, which is clamped to the log: 0 is the earliest record, and queues.End the
+	// end. With ByTime, the position is the first record at or after Time. Reset sets Offset to the
+	// resulting position.
+	Offset id.Offset
+	ByTime bool
+	Time   id.Timestamp
+	// Unfinished lists offsets below the position that are delivered too.
+	Unfinished []queues.Span
+
+	Err    error
+	Before id.Offset // the previous start; -1 if the queue had not started
+}
+
+// Reset moves a queue that is open for the partitions' topics. If it completes with an error, such as
+// queues.ErrInUse, nothing has changed. Otherwise each of the resets has its result. A dry run only
+// finds the positions, and works while the queue is in use.
+func (q *Queues) Reset(name string, resets []QueueReset, dryRun bool, done func(error)) {
+	all := make([]id.Partition, len(resets))
+	for i := range resets {
+		all[i] = resets[i].Partition
+	}
+	config := q.broker.Catalog().QueueSettings(name)
+	apply := func(statuses []QueueStatus, err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		each(len(resets), partitionWindow, func(i int, next func()) {
+			q.reset(&config, &resets[i], &statuses[i], dryRun, next)
+		}, func() { done(nil) })
+	}
+	if dryRun {
+		q.Describe(name, all, DescribeOptions{}, func(statuses []QueueStatus) { apply(statuses, nil) })
+		return
+	}
+	q.checkUnused(name, all, apply)
+}
+
+func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus, dryRun bool, done func()) {
+	if r.Before = -1; status.Started {
+		r.Before = status.Start
+	}
+	moveTo := func(offset id.Offset, err error) {
+		switch {
+		case err != nil:
+			r.Err = nothingDone(err)
+		case dryRun && offset == queues.End:
+			r.Offset = status.HighWatermark
+		case dryRun:
+			r.Offset = max(min(offset, status.HighWatermark), status.LogStart)
+		default:
+			request := queues.Request{Op: queues.OpReset, Offset: offset, Spans: r.Unfinished}
+			q.Do(config.Name, r.Partition, request, func(a queues.Answer) {
+				if r.Err = a.Err; a.Err == nil {
+					r.Offset = a.Status.Next
+				}
+				done()
+			})
+			return
+		}
+		done()
+	}
+	if !r.ByTime || status.Err != nil {
+		moveTo(r.Offset, status.Err)
+		return
+	}
+	q.findTime(r.Partition, config, r.Time, func(a partitions.OffsetAnswer) { moveTo(a.Offset, a.Err) })
+}
+
+// Delete deletes a queue, or its state in some topics. With the whole queue go its Kafka group and its
+// redrive position. The error is queues.ErrInUse if the queue has Kafka members. Unless force is set,
+// it is also that if records are locked, and a partition's error if that cannot be checked.
+func (q *Queues) Delete(c catalog.DeleteQueue, force bool, done func(error)) {
+	state := q.broker.Catalog()
+	if err := c.Check(state); err != nil {
+		done(err)
+		return
+	}
+	var all []id.Partition
+	if queue := state.Queue(c.Name); queue != nil && !force {
+		topics := slices.Collect(queue.Topics.Keys())
+		if len(c.Topics) > 0 {
+			topics = slices.DeleteFunc(topics, func(t id.TopicID) bool { return !slices.Contains(c.Topics, t) })
+		}
+		all = PartitionsOf(state, topics)
+	}
+	q.checkUnused(c.Name, all, func(statuses []QueueStatus, err error) {
+		for i := 0; err == nil && i < len(statuses); i++ {
+			if err = statuses[i].Err; err != nil {
+				err = fmt.Errorf("cannot check partition %d for locked records (force the deletion to skip this): %w",
+					statuses[i].Partition.Number, err)
+			}
+		}
+		switch {
+		case err != nil:
+			done(err)
+		case len(c.Topics) > 0:
+			q.leaders.ChangeQueues(c, done)
+		default: // the queue goes last, so that a retry finds it
+			q.deleteCompanions(c.Name, func(err error) {
+				if err != nil {
+					done(err)
+					return
+				}
+				q.leaders.ChangeQueues(c, done)
+			})
+		}
+	})
+}
+
+// deleteCompanions deletes a queue's share group and its redrive position, if they exist.
+func (q *Queues) deleteCompanions(name string, done func(error)) {
+	deletePosition := func(err error) {
+		position := catalog.DeleteQueue{Name: catalog.RedrivePrefix + name}
+		if err != nil || q.broker.Catalog().Queue(position.Name) == nil {
+			done(err)
+			return
+		}
+		q.leaders.ChangeQueues(position, done)
+	}
+	q.group(name, func(g *groups.Group, err error) {
+		if g == nil || g.Kind <= groups.Heartbeat {
+			deletePosition(err)
+			return
+		}
+		q.broker.Coordinate(&groups.Delete{Group: name}, func(a groups.Answer) { deletePosition(a.Refused()) })
+	})
+}

@@ -1,0 +1,259 @@
+package exchange
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// QueueBroker is an optional interface of a Broker, with the same rules for completions. Without it,
+// requests about queues fail with catalog.ErrLevel. actors.Router implements it.
+type QueueBroker interface {
+	// Queue sends a request to a partition's leader. giveUp ends its wait for records, as for Fetch.
+	Queue(p id.Partition, q queues.Request, done func(queues.Answer)) (giveUp func())
+	// ChangeQueues completes when this broker's Catalog shows the change.
+	ChangeQueues(c catalog.QueueCommand, done func(error))
+}
+
+// QueueBrokerOf returns the broker's QueueBroker. It keeps the audit log of an Audited broker.
+func QueueBrokerOf(b Broker) QueueBroker {
+	if a, ok := b.(*audited); ok {
+		return &auditedQueues{QueueBroker: QueueBrokerOf(a.Broker), audit: a}
+	}
+	if q, ok := b.(QueueBroker); ok {
+		return q
+	}
+	return noQueues{}
+}
+
+// noQueues is the QueueBroker of a Broker that is none.
+type noQueues struct{}
+
+var errNoQueues = fmt.Errorf("this broker does not support queues: %w", catalog.ErrLevel)
+
+func (noQueues) Queue(_ id.Partition, _ queues.Request, done func(queues.Answer)) func() {
+	done(queues.Answer{Err: errNoQueues})
+	return func() {}
+}
+
+func (noQueues) ChangeQueues(_ catalog.QueueCommand, done func(error)) { done(errNoQueues) }
+
+// Queues performs the operations on queues that both protocols need. It has no state, and checks no
+// permissions. Its completions follow the rules of Broker.
+type Queues struct {
+	broker  Broker
+	leaders QueueBroker
+	watcher Watcher // may be nil
+	start   queues.StartPolicy
+}
+
+// NewQueues returns the operations for a client. defaultStart applies to queues without
+// share.auto.offset.reset: StartLatest for Kafka's clients, and StartEarliest for native ones.
+func NewQueues(b Broker, defaultStart queues.StartPolicy) *Queues {
+	return &Queues{broker: b, leaders: QueueBrokerOf(b), watcher: watcherOf(b), start: defaultStart}
+}
+
+// Do sends one request to a partition, and fills in Request.Queue unless it is set. It neither opens
+// nor starts the queue, and is not for requests that wait.
+func (q *Queues) Do(name string, p id.Partition, r queues.Request, done func(queues.Answer)) {
+	if r.Queue == 0 {
+		r.Queue = q.broker.Catalog().QueueID(name, p.Topic)
+	}
+	if r.Queue != 0 {
+		q.leaders.Queue(p, r, done)
+		return
+	}
+	q.broker.Refresh(func(err error) { // another broker may just have opened the queue
+		switch r.Queue = q.broker.Catalog().QueueID(name, p.Topic); {
+		case r.Queue != 0:
+			q.leaders.Queue(p, r, done)
+		case err != nil:
+			done(queues.Answer{Err: staleCatalog(err)})
+		default:
+			done(queues.Answer{Err: errNotRead})
+		}
+	})
+}
+
+var errNotRead = fmt.Errorf("the queue does not exist, or does not read the topic: %w", queues.ErrUnknown)
+
+// staleCatalog returns the error for a request that did nothing, because a Refresh failed.
+func staleCatalog(err error) error {
+	return fmt.Errorf("this broker's metadata may be stale (%v): %w", err, partitions.ErrNotReady)
+}
+
+// Open creates the queue if needed, and adds the topics to it. It starts no partition. If a consumer
+// group has the name, the error is groups.ErrOtherProtocol.
+func (q *Queues) Open(name string, topics []id.TopicID, done func(error)) {
+	state := q.broker.Catalog()
+	command := catalog.OpenQueue{Name: name, Topics: topics, Time: q.broker.Now().Time}
+	exists := state.Queue(name) != nil
+	if exists && len(command.Missing(state)) == 0 {
+		done(nil)
+		return
+	}
+	if err := command.Check(state); err != nil {
+		done(err)
+		return
+	}
+	if exists {
+		q.leaders.ChangeQueues(command, done)
+		return
+	}
+	q.CheckName(name, func(err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		q.leaders.ChangeQueues(command, done)
+	})
+}
+
+// Start is Open, and then applies the start policy in every partition of the topics. It waits for
+// them at most for patience, and ignores their errors: a partition that is left out starts when it is
+// first read, at the same position.
+func (q *Queues) Start(name string, topics []id.TopicID, patience time.Duration, done func(error)) {
+	q.Open(name, topics, func(err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		all := PartitionsOf(q.broker.Catalog(), topics)
+		finish := sync.OnceFunc(func() { done(nil) })
+		cancel := q.timer(patience, finish)
+		each(len(all), partitionWindow, func(i int, next func()) {
+			q.startPartition(name, all[i], func(error) { next() })
+		}, func() {
+			cancel()
+			finish()
+		})
+	})
+}
+
+// startPartition applies the start policy, unless the queue has started in the partition.
+func (q *Queues) startPartition(name string, p id.Partition, done func(error)) {
+	state := q.broker.Catalog()
+	queue := state.QueueID(name, p.Topic)
+	config, _ := state.QueueConfig(queue)
+	if config == nil {
+		done(errNotRead)
+		return
+	}
+	startAt := func(offset id.Offset, err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		r := queues.Request{Op: queues.OpStart, Queue: queue, Offset: offset}
+		q.leaders.Queue(p, r, func(a queues.Answer) { done(a.Err) })
+	}
+	policy := config.Start
+	if policy == queues.StartDefault {
+		policy = q.start
+	}
+	switch opened, count := state.QueueOpened(name, p.Topic); {
+	case policy == queues.StartByAge:
+		since := max(q.broker.Now().Time-id.Timestamp(config.StartAge.Milliseconds()), 0)
+		q.findTime(p, config, since, func(a partitions.OffsetAnswer) { startAt(a.Offset, a.Err) })
+	case policy != queues.StartLatest || p.Number >= count: // all records of an added partition are new
+		startAt(0, nil)
+	case opened == 0:
+		startAt(queues.End, nil)
+	default:
+		// "Latest" means the end when the queue was opened. The partition may have had no leader then,
+		// or no worker. A timestamp in the future says nothing about when its record was written.
+		q.findTime(p, config, opened+1, func(a partitions.OffsetAnswer) {
+			if a.Time > q.broker.Now().Time {
+				a.Offset = isolationOf(config).End(a.HighWatermark, a.Withheld)
+			}
+			startAt(a.Offset, a.Err)
+		})
+	}
+}
+
+// findTime finds the first record at or after a time that the queue may read, or else the end.
+func (q *Queues) findTime(p id.Partition, c *queues.Config, t id.Timestamp, done func(partitions.OffsetAnswer)) {
+	q.broker.ListOffsets(p, partitions.ListOffsets{At: partitions.OffsetAtTime, Time: t, Isolation: isolationOf(c)}, done)
+}
+
+func isolationOf(c *queues.Config) partitions.Isolation {
+	if c.ReadCommitted {
+		return partitions.ReadCommitted
+	}
+	return partitions.ReadUncommitted
+}
+
+// timer calls f after d, which must be positive. The call may still come after cancel.
+func (q *Queues) timer(d time.Duration, f func()) (cancel func()) {
+	if q.watcher != nil {
+		return q.watcher.Timer(d, f)
+	}
+	q.broker.After(d, f)
+	return func() {}
+}
+
+// PartitionsOf returns the partitions of those of the topics that exist.
+func PartitionsOf(state *catalog.State, topics []id.TopicID) []id.Partition {
+	var all []id.Partition
+	for _, topic := range topics {
+		if t := state.Topics.At(topic); t != nil {
+			for n := range t.Partitions {
+				all = append(all, id.Partition{Topic: topic, Number: int32(n)})
+			}
+		}
+	}
+	return all
+}
+
+// partitionWindow is how many partitions an operation on a whole queue asks at the same time.
+const partitionWindow = 256
+
+// each calls step for 0 to n-1, with at most window of them unfinished, and then calls done. A step
+// calls next once when it has finished. Steps that finish before they return do not recurse.
+func each(n, window int, step func(i int, next func()), done func()) {
+	var (
+		mu              sync.Mutex
+		begun, finished int
+		stepping        bool // a goroutine is in the loop, and sees what finishes meanwhile
+		advance         func(int)
+	)
+	next := func() { advance(1) }
+	advance = func(completed int) {
+		mu.Lock()
+		finished += completed
+		if stepping {
+			mu.Unlock()
+			return
+		}
+		for stepping = true; begun < n && begun-finished < window; {
+			i := begun
+			begun++
+			mu.Unlock()
+			step(i, next)
+			mu.Lock()
+		}
+		stepping = false
+		last := finished == n
+		mu.Unlock()
+		if last {
+			done()
+		}
+	}
+	advance(0)
+}
+
+// isAny reports whether err wraps one of the targets.
+func isAny(err error, targets ...error) bool {
+	for _, target := range targets {
+		if errors.Is(err, target) {
+			return true
+		}
+	}
+	return false
+}
