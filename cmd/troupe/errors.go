@@ -158,6 +158,9 @@ var nextSteps = map[protocol.Code]string{
 	protocol.CodeDamaged:       "see `troupe cluster status` and the broker's log",
 	protocol.CodeUnknownUser:   "list users with `troupe user list`",
 	protocol.CodeUnknownGroup:  "list groups with `troupe group list`",
+	protocol.CodeUnknownQueue:  "list queues with `troupe queue list`",
+	protocol.CodeQueueExists:   "use --if-not-exists to ignore this error",
+	protocol.CodeQueueInUse:    "see what is in flight with `troupe queue describe`",
 	protocol.CodeLoginRequired: "log in with --user, --login or --secret-file",
 	protocol.CodeLoginFailed:   "to reset a password, use `troupe user password`",
 }

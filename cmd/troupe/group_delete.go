@@ -20,6 +20,9 @@ Consumers that join it later start from their configured start position.`,
 		ValidArgsFunction: s.groupNames,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
+				if err := refuseQueue(c.Context(), broker, arguments[0], "delete"); err != nil {
+					return err
+				}
 				if err := broker.DeleteGroup(c.Context(), arguments[0]); err != nil {
 					return inUse(err)
 				}

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -60,6 +61,9 @@ type lagRow struct {
 
 func (s *session) describeGroup(ctx context.Context, broker *client.Client, group string) error {
 	described, err := broker.DescribeGroup(ctx, group)
+	if errors.Is(err, client.CodeUnknownGroup) || err == nil && described.Kind == "share" {
+		err = cmp.Or(refuseQueue(ctx, broker, group, "describe"), err)
+	}
 	if err != nil {
 		return err
 	}

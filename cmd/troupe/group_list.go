@@ -22,7 +22,9 @@ func groupListCommand(s *session) *cobra.Command {
   NO COMMIT  number of partitions without a committed offset; all their records count as lag
 
 LAG is a lower bound, shown as "at least", if a partition is offline or you lack permission to
-describe one of the topics. LAG is "-" if you lack permission to describe the group.`,
+describe one of the topics. LAG is "-" if you lack permission to describe the group.
+
+Queues (share groups) follow in a second table, as in "troupe queue list".`,
 		Args: onlyVerbs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
@@ -30,7 +32,8 @@ describe one of the topics. LAG is "-" if you lack permission to describe the gr
 				if err != nil {
 					return err
 				}
-				return s.listedGroups(listed, s.lagByGroup(c.Context(), broker, listed))
+				return s.listedGroups(listed, s.lagByGroup(c.Context(), broker, listed),
+					s.otherQueues(c.Context(), broker, ""))
 			})
 		},
 	}
@@ -68,7 +71,7 @@ func (s *session) lagByGroup(ctx context.Context, broker *client.Client,
 	return byGroup
 }
 
-func (s *session) listedGroups(listed []protocol.ListedGroup, lags map[string]jsonLag) error {
+func (s *session) listedGroups(listed []protocol.ListedGroup, lags map[string]jsonLag, queues []queueRow) error {
 	rows, all := [][]string{}, []groupRow{}
 	for _, g := range listed {
 		all = append(all, groupRow{g.Group, g.Kind, g.State, g.Members, lags[g.Group]})
@@ -76,11 +79,17 @@ func (s *session) listedGroups(listed []protocol.ListedGroup, lags map[string]js
 		rows = append(rows, append(row, lags[g.Group].cells()...))
 	}
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"groups": all})
+		return s.JSON(map[string]any{"groups": all, "queues": queues})
+	}
+	if len(listed) == 0 && len(queues) > 0 {
+		return s.queueTable(queues)
 	}
 	if len(listed) == 0 {
 		fmt.Fprintln(s.Out, "no groups found; create one with `troupe consume TOPIC --group NAME`")
 		return nil
 	}
-	return s.Table([]string{"GROUP", "STATE", "MEMBERS", "KIND", "LAG", "NO COMMIT"}, rows)
+	if err := s.Table([]string{"GROUP", "STATE", "MEMBERS", "KIND", "LAG", "NO COMMIT"}, rows); err != nil {
+		return err
+	}
+	return s.queuesBelow(queues)
 }

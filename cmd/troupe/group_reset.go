@@ -79,6 +79,9 @@ type resetRow struct {
 }
 
 func (s *session) resetGroup(ctx context.Context, broker *client.Client, group string, at position, r resetting) error {
+	if err := refuseQueue(ctx, broker, group, "reset"); err != nil {
+		return err
+	}
 	known, err := broker.GroupOffsets(ctx, group, nil)
 	if err != nil {
 		return err

@@ -39,13 +39,18 @@ func main() { os.Exit(run(untilSignalled(), os.Args[1:], os.Stdin, os.Stdout, os
 // untilSignalled returns a context that the first signal ends. The command then ends in order: a broker drains, a consumer stops. The second signal
 // ends the process.
 func untilSignalled() context.Context {
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
+	context.AfterFunc(ctx, stop)
+	return ctx
+}
+
+// stopSignals returns the signals that stop a command.
+func stopSignals() []os.Signal {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it, so that the command outlives its terminal
 		signals = append(signals, syscall.SIGHUP)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), signals...)
-	context.AfterFunc(ctx, stop)
-	return ctx
+	return signals
 }
 
 // run executes one command line and returns its exit code.
@@ -162,7 +167,7 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 	root.AddCommand(serveCommand(s), devCommand(s), topicCommand(s), produceCommand(s), consumeCommand(s), groupCommand(s), clusterCommand(s), partitionCommand(s), logCommand(s), configCommand(s), secretCommand(s), certCommand(s),
 		demoCommand(s), benchCommand(s), versionCommand(s), manCommand(), exitCodesTopic())
 	root.AddCommand(initCommand(s), userCommand(s), aclCommand(s), backupCommand(s), restoreCommand(s),
-		transactionCommand(s))
+		transactionCommand(s), queueCommand(s))
 	return root
 }
 

@@ -36,18 +36,23 @@ func parsePlace(flag, text string, now time.Time) (position, error) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 {
 		return position{client.FromOffset(id.Offset(n)), id.Offset(n)}, nil
 	}
-	if ago, ok := strings.CutPrefix(text, "-"); ok {
-		if d, err := parseDuration(ago); err == nil {
-			return position{client.FromTime(now.Add(-d)), noOffset}, nil
-		}
-	}
-	if t, ok := parseTime(text, now.Location()); ok {
+	if t, ok := parseMoment(text, now); ok {
 		return position{client.FromTime(t), noOffset}, nil
 	}
 	return position{},
 		terminal.Usagef("invalid value %q for %s: must be start, end, an offset such as 42, "+
 			"a time such as 2015-05-17 or "+
 			"2015-05-17T10:05:03Z, or a relative time such as -1h or -7d", text, flag)
+}
+
+// parseMoment reads a time, or a duration before now such as -1h.
+func parseMoment(text string, now time.Time) (time.Time, bool) {
+	if ago, ok := strings.CutPrefix(text, "-"); ok {
+		if d, err := parseDuration(ago); err == nil {
+			return now.Add(-d), true
+		}
+	}
+	return parseTime(text, now.Location())
 }
 
 // isoTime is a date, with a time of day or without, with a zone or without: ISO 8601, and what programs and people make of it.

@@ -16,6 +16,7 @@ type topicMonitoring struct {
 	Offline         int          `json:"offline"`
 	Groups          []topicGroup `json:"groups"`
 	GroupsComplete  bool         `json:"groups_complete"` // false if groups may be missing
+	Queues          []queueRow   `json:"queues"`          // with their records in this topic
 }
 
 // topicGroup is a group with its lag in one topic.
@@ -29,7 +30,7 @@ type topicGroup struct {
 func (s *session) monitorTopic(ctx context.Context, broker *client.Client,
 	topic *protocol.DescribeTopicResponse) topicMonitoring {
 	lags, complete := s.groupLags(ctx, broker, protocol.GroupLagRequest{Topic: topic.Topic})
-	m := topicMonitoring{Groups: []topicGroup{}, GroupsComplete: complete}
+	m := topicMonitoring{Groups: []topicGroup{}, GroupsComplete: complete, Queues: s.otherQueues(ctx, broker, topic.Topic)}
 	for i, g := range lags {
 		m.Groups = append(m.Groups, topicGroup{g.Group, g.State, g.Members, jsonLagOf(&lags[i])})
 	}
@@ -47,12 +48,16 @@ func (s *session) monitorTopic(ctx context.Context, broker *client.Client,
 func (s *session) printTopicMonitoring(m topicMonitoring) error {
 	fmt.Fprintf(s.Out, "\npartitions: %d under-replicated, %d offline\n", m.UnderReplicated, m.Offline)
 	if len(m.Groups) == 0 {
-		return nil
+		return s.queuesBelow(m.Queues)
 	}
 	var rows [][]string
 	for _, g := range m.Groups {
 		rows = append(rows, append([]string{printable(g.Group), g.State, strconv.Itoa(int(g.Members))}, g.cells()...))
 	}
 	fmt.Fprintln(s.Out)
-	return terminal.WriteList(s.Out, []string{"GROUP", "STATE", "MEMBERS", "LAG", "NO COMMIT"}, rows, s.Rows(), "group")
+	titles := []string{"GROUP", "STATE", "MEMBERS", "LAG", "NO COMMIT"}
+	if err := terminal.WriteList(s.Out, titles, rows, s.Rows(), "group"); err != nil {
+		return err
+	}
+	return s.queuesBelow(m.Queues)
 }

@@ -123,7 +123,7 @@ func (w *worker) take(ctx context.Context) error {
 		if w.untilDrained {
 			maxWait = min(maxWait, backoff(empty, nil))
 		}
-		// The request outlives ctx, so that the records that it locks can be returned.
+		sent := time.Now()
 		deliveries, err := w.acquire(ctx, int(min(int64(free), w.limit)), maxWait)
 		w.limit -= int64(len(deliveries))
 		for _, d := range deliveries {
@@ -148,7 +148,10 @@ func (w *worker) take(ctx context.Context) error {
 			if w.retries != nil {
 				w.retries(err)
 			}
-			_ = wait(ctx, closing, backoff(failures, err)) // awaitCapacity checks both contexts
+			// A request that has waited needs no pause, which would delay the healthy partitions.
+			if time.Since(sent) < maxWait {
+				_ = wait(ctx, closing, backoff(failures, err)) // awaitCapacity checks both contexts
+			}
 			failures++
 		}
 	}
@@ -179,6 +182,7 @@ func (q *Queue) drained(ctx context.Context) (bool, error) {
 // acquireGrace is how long after its wait an Acquire request may still complete when Work stops.
 const acquireGrace = 2 * time.Second
 
+// acquire sends a request that outlives ctx, so that the records that it locks can be returned.
 func (w *worker) acquire(ctx context.Context, maxRecords int, maxWait time.Duration) ([]*Delivery, error) {
 	request, cancel := context.WithCancel(w.ctx)
 	defer cancel()

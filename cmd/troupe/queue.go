@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"troupe/gateway/client"
+)
+
+func queueCommand(s *session) *cobra.Command {
+	command := noun("queue", "Create, work on and manage queues (share groups)",
+		queueCreateCommand(s), queueWorkCommand(s), queueListCommand(s), queueDescribeCommand(s), queueAlterCommand(s),
+		queueResetCommand(s), queueRedriveCommand(s), queueDeleteCommand(s))
+	command.Long = `A queue delivers each record of its topics to one of any number of workers, which accept, release or
+reject it. Failed records are retried, and can end in a dead-letter topic. Kafka calls a queue a share group.`
+	command.Example = `  troupe queue create mail --topic jobs --backoff 1s --dead-letters jobs.dead
+  troupe queue work mail --parallel 8 -- ./send.sh
+  troupe queue describe mail`
+	return command
+}
+
+// oneQueue requires the name of a queue as the only argument.
+func oneQueue(c *cobra.Command, arguments []string) error {
+	if len(arguments) != 1 {
+		return fmt.Errorf("expected one queue name, got %d arguments; usage: %s", len(arguments), c.UseLine())
+	}
+	return nil
+}
+
+// queueNames completes the name of a queue.
+func (s *session) queueNames(c *cobra.Command, arguments []string, begun string) ([]string, cobra.ShellCompDirective) {
+	if len(arguments) > 0 {
+		return nil, cobra.ShellCompDirectiveDefault // work takes a program there
+	}
+	return s.complete(c.Context(), begun, func(ctx context.Context, broker *client.Client) (names []string, err error) {
+		listed, err := broker.ListQueues(ctx)
+		for _, q := range listed {
+			if printable(q.Queue) == q.Queue {
+				names = append(names, q.Queue)
+			}
+		}
+		return names, err
+	})
+}
+
+// completeTopicFlag makes a flag complete the names of topics.
+func (s *session) completeTopicFlag(command *cobra.Command, flag string) {
+	complete := func(c *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+		return s.topicNames(c, nil, begun)
+	}
+	_ = command.RegisterFlagCompletionFunc(flag, complete) // fails only for a flag that does not exist
+}
+
+// completeWords makes a flag complete a fixed set of words.
+func completeWords(command *cobra.Command, flag string, words ...string) {
+	_ = command.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// refuseQueue returns an error if a command for consumer groups was given the name of a queue. It
+// leaves other errors to that command.
+func refuseQueue(ctx context.Context, broker *client.Client, name, verb string) error {
+	listed, _ := broker.ListQueues(ctx)
+	if slices.ContainsFunc(listed, func(q client.QueueInfo) bool { return q.Queue == name }) {
+		return fmt.Errorf("%s is a queue, not a consumer group; use `troupe queue %s`", printable(name), verb)
+	}
+	return nil
+}
+
+// topicsText lists topics in a sentence.
+func topicsText(topics []string) string {
+	switch topics = slices.Compact(slices.Sorted(slices.Values(topics))); len(topics) {
+	case 0:
+		return "no topics"
+	case 1:
+		return "topic " + topics[0]
+	}
+	return "topics " + strings.Join(topics, ", ")
+}

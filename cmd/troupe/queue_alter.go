@@ -1,0 +1,110 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+)
+
+func queueAlterCommand(s *session) *cobra.Command {
+	var req client.AlterQueueRequest
+	command := &cobra.Command{
+		Use:   "alter QUEUE",
+		Short: "Change a queue's settings or add topics",
+		Long: `Change a queue's settings or add topics to it. Changes apply to running workers. Other settings keep their
+values. To remove a topic, use "troupe queue delete QUEUE --topic TOPIC".
+
+` + queueSettingsHelp,
+		Example: `  troupe queue alter mail --max-deliveries 10 --backoff 5s
+  troupe queue alter mail --add-topic reminders
+  troupe queue alter mail --unset share.retry.backoff.ms`,
+		Args:              oneQueue,
+		ValidArgsFunction: s.queueNames,
+		RunE: func(c *cobra.Command, arguments []string) (err error) {
+			req.Queue = arguments[0]
+			if req.Settings, err = queueSettingsOf(c); err != nil {
+				return err
+			}
+			for _, name := range req.Unset {
+				if _, err := queueSetting(name); err != nil {
+					return err
+				}
+				if _, both := req.Settings[name]; both {
+					return terminal.Usagef("setting %s is both set and unset", name)
+				}
+			}
+			if len(req.Settings)+len(req.Unset)+len(req.AddTopics) == 0 {
+				return terminal.Usagef("no change specified; use a flag such as --backoff, --set name=value, " +
+					"--unset name or --add-topic TOPIC")
+			}
+			return s.with(c.Context(), func(broker *client.Client) error { return s.alterQueue(c.Context(), broker, req) })
+		},
+	}
+	command.Flags().StringSliceVar(&req.AddTopics, "add-topic", nil, "further `TOPIC` to read (repeatable)")
+	command.Flags().StringArrayVar(&req.Unset, "unset", nil, "name of a setting to reset to its default (repeatable)")
+	s.addQueueSettingFlags(command)
+	s.completeTopicFlag(command, "add-topic")
+	return command
+}
+
+func (s *session) alterQueue(ctx context.Context, broker *client.Client, req client.AlterQueueRequest) error {
+	before, err := broker.DescribeQueue(ctx, req.Queue)
+	if err != nil {
+		return err
+	}
+	after, err := broker.AlterQueue(ctx, req)
+	if err != nil {
+		return err
+	}
+	added := slices.DeleteFunc(append([]string{}, after.Topics...), func(t string) bool { return slices.Contains(before.Topics, t) })
+	changes := changedQueueSettings(before, after.Settings)
+	if s.Output == "json" {
+		return s.JSON(map[string]any{"queue": req.Queue, "altered": len(added)+len(changes) > 0, "settings": changes,
+			"added_topics": added})
+	}
+	switch name := printable(req.Queue); {
+	case len(added) > 0:
+		_, err = fmt.Fprintf(s.Out, "altered queue %s; it now also reads %s\n", name, topicsText(added))
+	case len(changes) > 0:
+		_, err = fmt.Fprintf(s.Out, "altered queue %s\n", name)
+	default:
+		_, err = fmt.Fprintf(s.Out, "queue %s already has these settings and topics; nothing changed\n", name)
+	}
+	if len(changes) == 0 {
+		return err
+	}
+	var rows [][]string
+	for _, c := range changes {
+		rows = append(rows, []string{c.Name, printable(c.Before), printable(c.After)})
+	}
+	fmt.Fprintln(s.Out)
+	return s.Table([]string{"SETTING", "OLD VALUE", "NEW VALUE"}, rows)
+}
+
+// changedQueueSettings compares the explicit settings of a queue before and after a change.
+func changedQueueSettings(before *client.DescribeQueueResponse, after map[string]string) []changedSetting {
+	text := func(settings map[string]string, name string) string {
+		if value, ok := settings[name]; ok {
+			return value
+		}
+		if value := before.Defaults[name]; value != "" {
+			return value + " (default)"
+		}
+		return "default"
+	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(before.Settings)), maps.Keys(after))
+	slices.Sort(names)
+	changes := []changedSetting{}
+	for _, name := range slices.Compact(names) {
+		if c := (changedSetting{name, text(before.Settings, name), text(after, name)}); c.Before != c.After {
+			changes = append(changes, c)
+		}
+	}
+	return changes
+}

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+)
+
+func queueDeleteCommand(s *session) *cobra.Command {
+	var req client.DeleteQueueRequest
+	var ifExists, rehearse bool
+	command := &cobra.Command{
+		Use:     "delete QUEUE",
+		Aliases: []string{"rm"},
+		Short:   "Delete a queue, or remove topics from it",
+		Long: `Delete a queue with its settings and its knowledge of which records are finished. With --topic, only remove
+those topics from the queue. No records are deleted, and the dead-letter topic remains. A queue that is created again
+under the same name inherits nothing, so by default it delivers all records again.
+
+Stop the workers first: the command is refused while the queue has Kafka members or, without --force, while records
+are in flight.`,
+		Example: `  troupe queue delete mail --dry-run   # preview the deletion
+  troupe queue delete mail --topic reminders`,
+		Args:              oneQueue,
+		ValidArgsFunction: s.queueNames,
+		RunE: func(c *cobra.Command, arguments []string) error {
+			req.Queue = arguments[0]
+			if c.Flags().Changed("topic") && len(req.Topics) == 0 {
+				return terminal.Usagef("--topic is empty; leave it out to delete the whole queue")
+			}
+			return s.with(c.Context(), func(broker *client.Client) error {
+				return s.deleteQueue(c.Context(), broker, req, ifExists, rehearse)
+			})
+		},
+	}
+	f := command.Flags()
+	f.StringSliceVar(&req.Topics, "topic", nil, "only remove this `TOPIC` from the queue (repeatable)")
+	f.BoolVar(&req.Force, "force", false, "delete even if records are in flight or partitions are unavailable")
+	f.BoolVar(&ifExists, "if-exists", false, "succeed if the queue does not exist")
+	f.BoolVar(&rehearse, "dry-run", false, "show what would be deleted without deleting it")
+	s.completeTopicFlag(command, "topic")
+	return command
+}
+
+func (s *session) deleteQueue(ctx context.Context, broker *client.Client, req client.DeleteQueueRequest,
+	ifExists, rehearse bool) error {
+	name := printable(req.Queue)
+	q, err := broker.DescribeQueue(ctx, req.Queue)
+	if err == nil {
+		for _, topic := range req.Topics {
+			if !slices.Contains(q.Topics, topic) {
+				return fmt.Errorf("queue %s does not read topic %s; it reads %s", name, printable(topic), topicsText(q.Topics))
+			}
+		}
+		if !rehearse {
+			err = broker.DeleteQueue(ctx, req)
+		}
+	}
+	absent := errors.Is(err, client.CodeUnknownQueue)
+	switch {
+	case err != nil && !(absent && ifExists):
+		return err
+	case s.Output == "json":
+		return s.JSON(map[string]any{"queue": req.Queue, "topics": append([]string{}, req.Topics...),
+			"deleted": !absent && !rehearse})
+	case absent:
+		_, err = fmt.Fprintf(s.Out, "queue %s does not exist; nothing changed\n", name)
+		return err
+	}
+	what := "queue " + name
+	if len(req.Topics) > 0 {
+		what += " in " + topicsText(req.Topics)
+		q.Partitions = slices.DeleteFunc(q.Partitions, func(p client.QueuePartition) bool {
+			return !slices.Contains(req.Topics, p.Topic)
+		})
+	}
+	done := "deleted"
+	if rehearse {
+		done = "would delete"
+	}
+	_, err = fmt.Fprintf(s.Out, "%s %s with %s\n", done, what,
+		terminal.Plural(countQueue(q.Partitions, "").Lag, "unfinished record"))
+	return err
+}

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+)
+
+func queueRedriveCommand(s *session) *cobra.Command {
+	var copies, discards bool
+	command := &cobra.Command{
+		Use:   "redrive QUEUE",
+		Short: "Deliver the records of a queue's dead letters again",
+		Long: `Make the original records of a queue's dead letters available again, with a delivery count of 0. Only this
+queue gets them: nothing is written to the topic. Workers can keep running. The dead letters stay in their topic, but
+a later redrive does not repeat them.
+
+If retention or compaction has removed an original, the command fails after redriving the others. Then run it with
+--copy to produce the dead letter's copy to the original topic, where all readers of that topic see it, or with
+--discard-missing to give those records up.`,
+		Example: `  troupe consume jobs.dead --until end --format json   # see why the records failed
+  troupe queue redrive mail`,
+		Args:              oneQueue,
+		ValidArgsFunction: s.queueNames,
+		RunE: func(c *cobra.Command, arguments []string) error {
+			missing := client.MissingKeep
+			switch {
+			case copies && discards:
+				return terminal.Usagef("--copy and --discard-missing cannot be used together")
+			case copies:
+				missing = client.MissingCopy
+			case discards:
+				missing = client.MissingDiscard
+			}
+			return s.with(c.Context(), func(broker *client.Client) error {
+				return s.redriveQueue(c.Context(), broker, arguments[0], missing)
+			})
+		},
+	}
+	command.Flags().BoolVar(&copies, "copy", false, "produce a record again from its dead letter if the original is gone")
+	command.Flags().BoolVar(&discards, "discard-missing", false, "give up the dead letters whose original is gone")
+	return command
+}
+
+func (s *session) redriveQueue(ctx context.Context, broker *client.Client, name string, missing client.Missing) error {
+	r, failure := broker.RedriveQueue(ctx, name, missing)
+	if failure != nil && r.DeadLetterTopic == "" {
+		return failure
+	}
+	switch {
+	case errors.Is(failure, client.CodeQueueLimit):
+		failure = fmt.Errorf("%w; run the command again when workers have finished some records", failure)
+	case failure != nil || r.Missing == 0 || missing == client.MissingDiscard:
+	case missing == client.MissingCopy:
+		failure = fmt.Errorf("cannot redrive %s: the original is gone, and the dead letter has no usable copy; "+
+			"give up with --discard-missing", terminal.Plural(r.Missing, "record"))
+	default:
+		failure = fmt.Errorf("cannot redrive %s: the original is gone from the log; produce the dead letter's copy "+
+			"with --copy, or give up with --discard-missing", terminal.Plural(r.Missing, "record"))
+	}
+	if s.Output == "json" {
+		return errors.Join(failure, s.JSON(map[string]any{"queue": name, "dead_letter_topic": r.DeadLetterTopic,
+			"redriven": r.Redriven, "copied": r.Copied, "missing": r.Missing, "skipped": r.Skipped}))
+	}
+	line := fmt.Sprintf("redrove %s of queue %s from %s", terminal.Plural(r.Redriven, "record"), printable(name),
+		r.DeadLetterTopic)
+	if r.Copied > 0 {
+		line += "; produced " + terminal.Plural(r.Copied, "record") + " again"
+	}
+	if r.Skipped > 0 {
+		line += "; skipped " + terminal.Plural(r.Skipped, "record") + " that the queue already holds"
+	}
+	if r.Missing > 0 && missing == client.MissingDiscard {
+		line += "; discarded " + terminal.Plural(r.Missing, "missing record")
+	}
+	_, err := fmt.Fprintln(s.Out, line)
+	return errors.Join(failure, err)
+}

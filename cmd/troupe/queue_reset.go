@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/partitions/id"
+)
+
+func queueResetCommand(s *session) *cobra.Command {
+	var (
+		req       client.ResetQueueRequest
+		to        string
+		partition int32
+	)
+	command := &cobra.Command{
+		Use:   "reset QUEUE",
+		Short: "Move a queue to another position",
+		Long: `Move a queue to another position. Records before it count as finished. All later records are delivered
+again, even if they were accepted, and their delivery counts start over. Other readers of the topics are not affected.
+
+Stop the workers first: a reset is refused while records are in flight or the queue has Kafka members.
+An offset outside a partition's range is replaced by the partition's start or end offset.`,
+		Example: `  troupe queue reset mail --to end --dry-run   # preview skipping the backlog
+  troupe queue reset mail --to -1h             # repeat the last hour
+  troupe queue reset mail --to 42 --topic jobs --partition 0`,
+		Args:              oneQueue,
+		ValidArgsFunction: s.queueNames,
+		RunE: func(c *cobra.Command, arguments []string) error {
+			switch {
+			case to == "":
+				return terminal.Usagef("specify the position with --to (start, end, an offset, a time such as " +
+					"2015-05-17, or a relative time such as -1h)")
+			case partition < -1:
+				return terminal.Usagef("invalid value %d for --partition: must not be negative", partition)
+			case partition >= 0 && req.Topic == "":
+				return terminal.Usagef("--partition %d requires --topic", partition)
+			case partition >= 0:
+				req.Partitions = []int32{partition}
+			}
+			req.Queue = arguments[0]
+			if err := parseResetPosition(&req, to, time.Now()); err != nil {
+				return err
+			}
+			return s.with(c.Context(), func(broker *client.Client) error { return s.resetQueue(c.Context(), broker, req) })
+		},
+	}
+	f := command.Flags()
+	f.StringVar(&to, "to", "", "new position: start, end, an offset, a time, or a relative time such as -1h or -7d")
+	f.StringVar(&req.Topic, "topic", "", "topic to reset (default: all topics of the queue)")
+	f.Int32Var(&partition, "partition", -1, "partition to reset (requires --topic); -1 resets all partitions")
+	f.BoolVar(&req.DryRun, "dry-run", false, "show the new positions without applying them")
+	s.completeTopicFlag(command, "topic")
+	completeWords(command, "to", "start", "end")
+	return command
+}
+
+// parseResetPosition sets the position of a request from the value of --to.
+func parseResetPosition(req *client.ResetQueueRequest, text string, now time.Time) error {
+	at, err := parsePlace("--to", text, now)
+	switch {
+	case err != nil:
+		return err
+	case text == "start":
+		req.To = client.ResetEarliest
+	case text == "end":
+		req.To = client.ResetLatest
+	case at.offset != noOffset:
+		req.To, req.Offset = client.ResetOffset, at.offset
+	default:
+		t, _ := parseMoment(text, now)
+		req.To, req.Time = client.ResetTime, id.Timestamp(max(0, t.UnixMilli()))
+	}
+	return nil
+}
+
+func (s *session) resetQueue(ctx context.Context, broker *client.Client, req client.ResetQueueRequest) error {
+	results, err := broker.ResetQueue(ctx, req)
+	if err != nil {
+		return err
+	}
+	rows, table := []resetRow{}, [][]string{}
+	var failure error
+	for _, p := range results {
+		if p.Err != nil {
+			failure = fmt.Errorf("%s/%d: %w", p.Topic, p.Partition, p.Err)
+			continue
+		}
+		before := "-"
+		if p.Before != noOffset {
+			before = decimal(p.Before)
+		}
+		rows = append(rows, resetRow{Topic: p.Topic, Partition: p.Partition, Was: p.Before, Is: p.Offset})
+		table = append(table, []string{p.Topic, decimal(p.Partition), before, decimal(p.Offset)})
+	}
+	if s.Output == "json" {
+		err = s.JSON(map[string]any{"queue": req.Queue, "reset": !req.DryRun && failure == nil, "partitions": rows})
+	} else if len(rows) > 0 || failure == nil {
+		done := "reset"
+		if req.DryRun {
+			done = "would reset"
+		}
+		fmt.Fprintf(s.Out, "%s queue %s in %s\n\n", done, printable(req.Queue), terminal.Plural(int64(len(rows)), "partition"))
+		err = s.Table([]string{"TOPIC", "PARTITION", "OLD START", "NEW START"}, table)
+	}
+	if failure != nil {
+		return fmt.Errorf("cannot reset %s, such as %w", terminal.Plural(int64(len(results)-len(rows)), "partition"), failure)
+	}
+	return err
+}

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/partitions/catalog"
+)
+
+// queueSettingFlags are the flags of create and alter that each set one group setting.
+var queueSettingFlags = []struct{ flag, setting, usage string }{
+	{"backoff", catalog.QueueBackoff, "`DURATION` before the first retry, doubled for each further one (default 0s)"},
+	{"max-backoff", catalog.QueueMaxBackoff, "longest `DURATION` before a retry (default 15m)"},
+	{"max-deliveries", catalog.QueueDeliveryLimit, "give a record up after `N` deliveries (default 5)"},
+	{"dead-letters", catalog.QueueDeadLetterTopic, "`TOPIC` for the records that are given up; created if necessary"},
+	{"lock-duration", catalog.QueueLockDuration,
+		"`DURATION` after which the records of an unresponsive worker are delivered again (default 30s)"},
+	{"order", catalog.QueueOrder, "`ORDER` of delivery: none (default), or key for one record of a key at a time"},
+}
+
+const queueSettingsHelp = `Each flag sets one group setting. Use --set for the others, which "troupe queue describe" shows and
+QUEUES.md explains. Durations take a unit, as in 500ms, 30s or 2h.`
+
+// addQueueSettingFlags adds the flags that queueSettingsOf reads.
+func (s *session) addQueueSettingFlags(command *cobra.Command) {
+	for _, f := range queueSettingFlags {
+		command.Flags().String(f.flag, "", f.usage)
+	}
+	command.Flags().StringArray("set", nil, "queue setting as name=value (repeatable)")
+	s.completeTopicFlag(command, "dead-letters")
+	completeWords(command, "order", "none", "key")
+}
+
+// queueSettingsOf returns the settings on a command line, validated and in canonical form.
+func queueSettingsOf(c *cobra.Command) (map[string]string, error) {
+	pairs, err := c.Flags().GetStringArray("set")
+	if err != nil {
+		return nil, err
+	}
+	settings, err := parseSettings(pairs)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		setting, err := queueSetting(name)
+		if err != nil {
+			return nil, err
+		}
+		if settings[name], err = setting.Canonical(settings[name]); err != nil {
+			return nil, asUsageError(err)
+		}
+	}
+	for _, f := range queueSettingFlags {
+		if !c.Flags().Changed(f.flag) {
+			continue
+		}
+		if _, twice := settings[f.setting]; twice {
+			return nil, terminal.Usagef("--%s and --set %s cannot be used together", f.flag, f.setting)
+		}
+		if settings[f.setting], err = flagSetting(f.flag, f.setting, c.Flags().Lookup(f.flag).Value.String()); err != nil {
+			return nil, err
+		}
+	}
+	return settings, nil
+}
+
+// flagSetting returns the canonical value of the setting behind a flag.
+func flagSetting(flag, name, text string) (string, error) {
+	setting, err := queueSetting(name)
+	if err != nil {
+		return "", err
+	}
+	value := text
+	if setting.Unit == "ms" {
+		d, err := parseDuration(text)
+		if err != nil {
+			return "", terminal.Usagef("invalid value %q for --%s: must be a duration such as 500ms, 30s or 2h", text, flag)
+		}
+		value = decimal(d.Milliseconds())
+	}
+	value, err = setting.Canonical(value)
+	switch {
+	case err == nil:
+		return value, nil
+	case setting.Unit == "ms":
+		return "", terminal.Usagef("invalid value %q for --%s: must be %s ms", text, flag, setting.Range)
+	}
+	return "", terminal.Usagef("%s", strings.Replace(asUsageError(err).Error(), " for "+name, " for --"+flag, 1))
+}
+
+// queueSetting returns the group setting of queues with the given name.
+func queueSetting(name string) (*catalog.Setting, error) {
+	var names []string
+	for _, setting := range catalog.ScopeGroup.Settings() {
+		switch {
+		case !strings.HasPrefix(setting.Name, "share.") && !strings.HasPrefix(setting.Name, "errors."):
+		case setting.Name == name:
+			return &setting, nil
+		default:
+			names = append(names, setting.Name)
+		}
+	}
+	for _, f := range queueSettingFlags {
+		if f.flag == name {
+			return nil, terminal.Usagef("unknown queue setting %q; --%s sets %s", name, f.flag, f.setting)
+		}
+	}
+	return nil, terminal.Usagef("unknown queue setting %q (closest match: %s)", name, catalog.Nearest(name, names))
+}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"syscall"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+)
+
+// A workReport prints what becomes of the deliveries of queue work.
+type workReport struct {
+	queue, broker string
+	problems      io.Writer
+	lines         io.Writer   // gets a JSON line for each delivery; nil without --output json
+	stop          func(error) // stops the work if lines fails
+
+	// Only result changes these.
+	confirmed   map[client.AckType]int64
+	unconfirmed int64
+	err         error // from writing to lines
+
+	// Only retry uses these.
+	failingSince, lastFailure, lastNotice time.Time
+}
+
+// outcomeWords name the acknowledgements that Queue.Work sends.
+var outcomeWords = map[client.AckType]string{
+	client.AckAccept: "accepted", client.AckRelease: "released", client.AckReject: "rejected", client.AckReturn: "returned",
+}
+
+// jsonOutcome is the line that --output json prints for a delivery.
+type jsonOutcome struct {
+	Topic         string        `json:"topic"`
+	Partition     int32         `json:"partition"`
+	Offset        client.Offset `json:"offset"`
+	Key           *string       `json:"key"`
+	KeyBase64     string        `json:"key_base64,omitempty"`
+	DeliveryCount int           `json:"delivery_count"`
+	Outcome       string        `json:"outcome"`
+	Reason        string        `json:"reason,omitempty"`
+	Confirmed     bool          `json:"confirmed"`       // the cluster has stored the outcome
+	Error         string        `json:"error,omitempty"` // why it is not confirmed
+}
+
+func (w *workReport) result(r client.WorkResult) {
+	d := r.Delivery
+	o := jsonOutcome{
+		Topic: d.Topic, Partition: d.Partition, Offset: d.Offset, DeliveryCount: d.Count,
+		Outcome: outcomeWords[r.Type], Reason: r.Reason, Confirmed: r.Err == nil,
+	}
+	if r.Err == nil {
+		w.confirmed[r.Type]++
+	} else {
+		w.unconfirmed++
+		o.Error = oneLine(r.Err)
+	}
+	switch {
+	case w.lines != nil:
+		o.Key, o.KeyBase64 = terminal.JSONText(d.Key)
+		w.writeLine(o)
+	case r.Err != nil:
+		fmt.Fprintf(w.problems, "warning: the record may be delivered again: %s\n", controlsEscaped(o.Error))
+	case r.Reason != "":
+		fmt.Fprintf(w.problems, "%s %s/%d offset %d after delivery %d: %s\n", o.Outcome, d.Topic, d.Partition, d.Offset,
+			d.Count, controlsEscaped(r.Reason))
+	}
+}
+
+func (w *workReport) writeLine(o jsonOutcome) {
+	encoder := json.NewEncoder(w.lines)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(o)
+	if err == nil || w.err != nil {
+		return
+	}
+	if w.err = err; errors.Is(err, syscall.EPIPE) {
+		w.err = terminal.ErrUnread
+	}
+	w.stop(w.err)
+}
+
+// retry says why no records come, once that has lasted for a moment, and then at intervals.
+func (w *workReport) retry(err error) {
+	now := time.Now()
+	if now.Sub(w.lastFailure) > retryInterval {
+		w.failingSince = now
+	}
+	w.lastFailure = now
+	if now.Sub(w.failingSince) < retryPatience || now.Sub(w.lastNotice) < retryInterval {
+		return
+	}
+	w.lastNotice = now
+	reason := oneLine(err)
+	if errors.Is(err, client.ErrUnreachable) {
+		reason = "cannot reach a broker at " + w.broker
+	}
+	fmt.Fprintf(w.problems, "waiting for queue %s: %s\n", printable(w.queue), controlsEscaped(reason))
+}
+
+func (w *workReport) summary() {
+	line := fmt.Sprintf("%s accepted, %s released, %s rejected", humanize.Comma(w.confirmed[client.AckAccept]),
+		humanize.Comma(w.confirmed[client.AckRelease]), humanize.Comma(w.confirmed[client.AckReject]))
+	if w.unconfirmed > 0 {
+		line += ", " + humanize.Comma(w.unconfirmed) + " unconfirmed"
+	}
+	fmt.Fprintln(w.problems, line)
+}
