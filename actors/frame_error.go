@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 	"troupe/partitions/transactions"
 )
 
@@ -104,12 +105,21 @@ var sentinels = [...]error{
 	76: transactions.ErrUnknownID,
 	77: transactions.ErrInvalidTimeout,
 	78: groups.ErrUnstableOffsets,
+	79: queues.ErrUnknown,
+	80: queues.ErrNotStarted,
+	81: queues.ErrInvalid,
+	82: queues.ErrLockLost,
+	83: queues.ErrFinished,
+	84: queues.ErrInUse,
+	85: queues.ErrLimit,
 }
 
 // sentinelSince is the feature level from which on a number may travel: a broker that does not know one cannot read the whole answer.
 // 0: it always may.
 func sentinelSince(number int) id.Level {
 	switch {
+	case number >= 79:
+		return catalog.Queues
 	case number >= 71:
 		return catalog.Transactions
 	case number >= 70:

@@ -121,7 +121,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 	elsewhere := fmt.Errorf("t16/0: %w", &partitions.NotLeaderError{Leader: 8, Term: 9})
 	compact := requestFrame(3, p, &compactRequest{}, 0)
 	setNumber(compact, 0x31)
-	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p), transactionalProduceFrames(p)),
+	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p), transactionalProduceFrames(p), queueFrames(p)),
 		namedFrame{"answer 1", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
 		namedFrame{"answer 1 of the catalog", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
 		namedFrame{"answer 1 refused", ask(askProduce).refused(elsewhere)},
@@ -301,6 +301,8 @@ func answerAgain(r frameReader) ([]byte, error) {
 	case askProducers, askOpenProducers:
 		all, refused, err := r.activeProducers(q.what == askOpenProducers)
 		return q.activeProducers(all, refused), err
+	case askQueue:
+		return queueAnswerAgain(q, r)
 	case askMark:
 		resp, err := markKind.decodeResponse(&r)
 		return markKind.encodeResponse(q, resp), err

@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
+	"troupe/partitions/queues"
 	"troupe/partitions/transactions"
 )
 
@@ -84,10 +85,20 @@ func (c *groupCoordinator) flush(host coordinatorHost[groups.Request, groups.Ans
 	for _, e := range out.Enlists {
 		host.p.enlist(e, c.Enlisted)
 	}
+	for _, r := range out.Releases {
+		host.p.router.releaseMember(r)
+	}
 	for _, a := range out.Answers {
 		host.answer(a.Request, a.Answer)
 	}
 	return len(out.Proposals)+len(out.Enlists)+len(out.Answers) > 0
+}
+
+// releaseMember releases the locks of a share group's member in one partition. It is not retried,
+// because the locks expire anyway, and the member may have joined again by then.
+func (r *Router) releaseMember(release groups.Release) {
+	req := queues.Request{Op: queues.OpReleaseAll, Queue: release.Queue, Holder: queues.Holder{Member: release.Member}}
+	r.Queue(release.Partition, req, func(queues.Answer) {})
 }
 
 func (c *groupCoordinator) report(m Meter) {

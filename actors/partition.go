@@ -94,6 +94,7 @@ type partition struct {
 	coordination coordination
 	compaction   compactionRunner
 	transfer     segmentTransfer
+	letters      letterWriters
 	logRepair
 }
 
@@ -331,6 +332,7 @@ func (p *partition) fail(err error) {
 	p.jobs.cancel()
 	p.closeCompaction()
 	p.transfer.cancel()
+	p.closeQueues()
 	p.slots.release(p.replica)
 	p.ticking.Store(false)
 	p.cached.Store(0)

@@ -23,6 +23,7 @@ type address struct {
 	retains    atomic.Bool   // the topic bounds the age or size of what is kept
 	ages       atomic.Bool   // the topic bounds the age, or the partition has a coordinator, whose state expires
 	unindexed  atomic.Bool   // the log has segments to index in the background
+	hasQueues  atomic.Bool   // the replica needs tendQueues
 	leads      atomic.Uint64 // the term in which the replica leads and serves; 0: it does not
 	alone      atomic.Bool   // the replica has not heard from a leader for silentTicks
 	opens      atomic.Int64  // monotonic time at which it began to open, for the first time since the broker's start; 0: it has opened, or shown why not
@@ -36,7 +37,8 @@ type address struct {
 	problem    atomic.Pointer[string]
 	lags       atomic.Pointer[[]lag] // followers that were behind at the last look; nil: none
 
-	compactionStall atomic.Pointer[string] // why compaction cannot proceed, or nil
+	compactionStall atomic.Pointer[string]      // why compaction cannot proceed, or nil
+	letterStall     atomic.Pointer[letterStall] // nil unless dead letters cannot be written
 }
 
 // newAddress makes the address of a partition whose actor is a child of node.

@@ -106,6 +106,8 @@ func (p *partition) work(message any) {
 		if m.instance == p.instance {
 			p.fail(m.err)
 		}
+	case tendQueues:
+		p.tendQueues()
 	case scrub:
 		p.scrub(m)
 	case buildIndex:
@@ -183,6 +185,7 @@ func (p *partition) finishTurn() {
 	}
 	p.carryOutReplica()
 	p.noteStanding()
+	p.settleQueues()
 	p.carryOutCoordinator()
 	p.yieldLeadership()
 	p.windDown()
@@ -195,6 +198,7 @@ func (p *partition) finishTurn() {
 		p.ticking.Store(!idle)
 	}
 	p.allowDeferral()
+	p.publishQueues()
 	p.cached.Store(int64(p.life.replica.CachedBytes()))
 	if p.check {
 		p.life.replica.Check()
@@ -206,6 +210,7 @@ func (p *partition) finishTurn() {
 
 // carryOutReplica carries out the replica's Outbox.
 func (p *partition) carryOutReplica() {
+	p.serveQueues()
 	out := p.life.replica.Outbox()
 	p.publishBounds()
 	p.postMessages(out.Messages)
@@ -242,6 +247,7 @@ func (p *partition) carryOutReplica() {
 	for _, r := range out.Reads {
 		p.read(r)
 	}
+	p.carryOutQueues(&out)
 	for _, s := range out.Searches {
 		p.search(s)
 	}
@@ -318,11 +324,16 @@ func (p *partition) status() partitions.Status {
 	return s
 }
 
-// answerParked answers every parked fetch without records, because the broker stops.
+// answerParked answers every parked fetch and queue request without records, because the broker stops.
 func (p *partition) answerParked() {
 	for _, n := range p.numbers() {
-		if q, ok := p.waiting[n].(*fetchRequest); ok && !q.reading {
-			p.answerEmpty(q)
+		switch q := p.waiting[n].(type) {
+		case *fetchRequest:
+			if !q.reading {
+				p.answerEmpty(q)
+			}
+		case *queueRequest:
+			p.endQueueWait(q)
 		}
 	}
 }
@@ -341,7 +352,7 @@ func (p *partition) yieldLeadership() {
 // windDown ends a stopping partition step by step. It answers the requests under way, hands over the leadership if another replica can take it, and
 // saves a last checkpoint, which spares the next start the replay. Then the log closes.
 func (p *partition) windDown() {
-	if !p.leaving() || !p.running() || len(p.waiting) > 0 || p.handOver() {
+	if !p.leaving() || !p.running() || len(p.waiting) > 0 || p.letters.producing > 0 || p.handOver() {
 		return
 	}
 	if p.exit == exitLeaving {

@@ -76,7 +76,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openOrder) (*life, 
 	l.replica, err = partitions.New(partitions.Options{
 		Partition: p.address.partition, Replica: p.address.replica, Node: s.node,
 		Log: log, Fold: p.fold, Settings: p.settings, Limits: p.limits, CatchUp: partitionQuota{s, p.address.partition}, Full: s.fullLately,
-		Prove: o.again, Congested: s.congested, Scratch: &scratch,
+		Prove: o.again, Congested: s.congested, Scratch: &scratch, Queues: s.queueConfig,
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {
 		l.replica, l.quarantine = nil, partitions.NewQuarantine(log, err)

@@ -64,6 +64,8 @@ func (p *partition) handle(q request, now partitions.Moment) {
 		switch q := q.(type) {
 		case coordinatorRequest:
 			p.consult(q)
+		case *queueRequest:
+			p.askQueue(q, now)
 		case *producersRequest:
 			p.scanProducers(q)
 		case *compactRequest:
@@ -137,6 +139,9 @@ func (p *partition) giveUp(n partitions.Request) {
 		return
 	case coordinatorRequest:
 		p.abandonWait(q)
+		return
+	case *queueRequest:
+		p.endQueueWait(q)
 		return
 	}
 	for i, h := range p.held {

@@ -42,6 +42,8 @@ type chunkedFrame struct {
 	paced   bool // it holds a snapshot, which is sent at Limits.ChunkedATick
 	message *replicaMessage
 	request *forward
+	// undelivered is set for a guardedReply.
+	undelivered func(why error)
 
 	stream stream
 	behind []ordered // later frames of the stream, which leave when this one has
@@ -232,6 +234,8 @@ func (c *peerSender) dropChunked(drop func(*chunkedFrame) bool) {
 			l.message.abandon(c)
 		case l.request != nil:
 			l.request.abandon(c)
+		case l.undelivered != nil:
+			c.notDelivered(l.undelivered)
 		}
 		for _, o := range l.behind {
 			o.abandon(c)

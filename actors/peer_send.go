@@ -2,6 +2,7 @@ package actors
 
 import (
 	"bytes"
+	"fmt"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -241,6 +242,31 @@ func (r reply) deliver(c *peerSender) {
 	case !c.sendFrame(r.encodedFrame) && len(c.lateReplies) < mostLateReplies:
 		c.lateReplies = append(c.lateReplies, lateReply{r.encodedFrame, lateReplyTicks})
 	}
+}
+
+// guardedReply is a response whose sender must learn if it is certainly not delivered. It is not
+// retried, because the other broker has probably stopped waiting for it by then.
+type guardedReply struct {
+	encodedFrame
+	undelivered func(why error)
+}
+
+func (r guardedReply) deliver(c *peerSender) {
+	switch frame := r.encodedFrame; {
+	case len(frame) <= MaxFrameBytes:
+		if !c.sendFrame(frame) {
+			c.notDelivered(r.undelivered)
+		}
+	case !c.sendChunked(&chunkedFrame{size: len(frame), frame: frame, undelivered: r.undelivered}):
+		c.safely(func() { r.undelivered(c.sendQueueFull()) })
+	}
+}
+
+// notDelivered reports that the link did not take a guardedReply.
+func (c *peerSender) notDelivered(undelivered func(why error)) {
+	c.safely(func() {
+		undelivered(fmt.Errorf("broker %v could not send its response: %w", c.shared.node, partitions.ErrNotReady))
+	})
 }
 
 // lateReply is an answer that could not be sent yet.

@@ -83,7 +83,7 @@ func (n *Node) serve(from *peer, r frameReader) error {
 	if kind == nil {
 		return fmt.Errorf("unknown request kind %d: %w", head.what, partitions.ErrMalformed)
 	}
-	in := inbound{peerRequest: head, sender: from.node, responder: from}
+	in := inbound{peerRequest: head, sender: from.node, responder: from, router: n.router}
 	if kind == &foldKind {
 		return n.serveFold(in, r)
 	}
@@ -141,6 +141,18 @@ func (p *peer) respond(head peerRequest, frame []byte) {
 	p.reply(head, frame)
 }
 
+// respondOr implements responder.
+func (p *peer) respondOr(head peerRequest, frame []byte, undelivered func(why error)) {
+	p.incoming.answered(head.number)
+	if !p.post(guardedReply{frame, undelivered}) {
+		undelivered(p.sendQueueFull())
+	}
+}
+
+func (p *peer) sendQueueFull() error {
+	return fmt.Errorf("the send queue of broker %v is full: %w", p.shared.node, partitions.ErrThrottled)
+}
+
 // reply sends an answer. If too much waits for the link already, it sends an error in place of a large answer.
 func (p *peer) reply(q peerRequest, frame []byte) {
 	if len(frame) < smallReply {
@@ -148,8 +160,7 @@ func (p *peer) reply(q peerRequest, frame []byte) {
 		return
 	}
 	if !p.post(reply{frame}) {
-		p.pass(reply{q.refused(fmt.Errorf("the send queue of broker %v is full: %w",
-			p.shared.node, partitions.ErrThrottled))})
+		p.pass(reply{q.refused(p.sendQueueFull())})
 	}
 }
 

@@ -33,6 +33,7 @@ func init() {
 		&chunkKind,
 		&recordDigestKind,
 		markKind.row(),
+		&queueKind,
 	} {
 		addRequestKind(kind)
 	}
@@ -120,11 +121,15 @@ type inbound struct {
 	// now is the monotonic time of arrival. It is set only for kinds that park.
 	now       time.Duration
 	responder responder
+	router    *Router
 }
 
 // responder sends a response to the broker that sent the request.
 type responder interface {
 	respond(head peerRequest, frame []byte)
+	// respondOr is like respond. If the frame certainly cannot be delivered, it calls undelivered,
+	// on any goroutine, which must then send another response.
+	respondOr(head peerRequest, frame []byte, undelivered func(why error))
 }
 
 func (in inbound) respond(frame []byte) { in.responder.respond(in.peerRequest, frame) }

@@ -16,6 +16,10 @@ type recordedResponses [][]byte
 
 func (r *recordedResponses) respond(_ peerRequest, frame []byte) { *r = append(*r, frame) }
 
+func (r *recordedResponses) respondOr(head peerRequest, frame []byte, _ func(error)) {
+	r.respond(head, frame)
+}
+
 // decodeRequestFrame decodes a request as the receiving broker does.
 func decodeRequestFrame(t *testing.T, frame []byte, to responder) (peerRequest, forwarded) {
 	t.Helper()

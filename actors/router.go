@@ -24,6 +24,7 @@ type Router struct {
 	streams atomic.Uint64 // the last number that NewStream returned
 	// creations has the requests that wait for a coordinator topic, by topic ID.
 	creations [catalog.FirstUserTopic]topicCreation
+	acks      pendingAcks
 }
 
 // Catalog returns the newest state by which this broker routes. It is immutable.

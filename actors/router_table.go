@@ -152,7 +152,7 @@ func (b *routingTable) problems() []string {
 	if p := v.compactionProblem(); p != "" {
 		all = append(all, p)
 	}
-	return all
+	return append(all, v.deadLetterProblems()...)
 }
 
 // title names a partition by its topic's name.

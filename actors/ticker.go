@@ -25,6 +25,7 @@ type ticker struct {
 	caches        tailCaches
 	cancel        func()
 	sinceRetained int // ticks since partitions were last told to look at what they keep
+	sinceTended   int // ticks since the last tendQueues
 }
 
 // nextTick is the ticker's own timer.
@@ -64,6 +65,7 @@ func (t *ticker) tick() {
 	if t.sinceRetained = (t.sinceRetained + 1) % t.limits.RetainEvery; t.sinceRetained == 0 {
 		t.compareClocks()
 	}
+	t.sinceTended = (t.sinceTended + 1) % tendTicks
 	all, cached := t.routing.published.Load().order(), int64(0)
 	for _, a := range all {
 		cached += a.cached.Load()
@@ -72,6 +74,9 @@ func (t *ticker) tick() {
 		}
 		if t.sinceRetained == 0 && a.retains.Load() && a.leads.Load() != 0 {
 			t.send(a.pid, retain{})
+		}
+		if t.sinceTended == 0 && a.hasQueues.Load() {
+			t.send(a.pid, tendQueues{})
 		}
 	}
 	t.caches.shrink(all, cached)

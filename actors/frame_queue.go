@@ -1,0 +1,195 @@
+package actors
+
+import (
+	"encoding/binary"
+	"math"
+	"time"
+	"unicode/utf8"
+
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// A request about a queue, and its response, from feature level 9 on. Fields without a size are
+// u64, a list is a count u32 and its items, and text is a length u32 and its bytes.
+//
+//	34 queue   op u8 | queue | member | session | max records u32 | max bytes u32 | wait u32: milliseconds |
+//	           whole batches u8 | detail u8 | offset | list of ack | list of span
+//
+//	           term | acked u8 | list of error | lock | lock duration: nanoseconds | ready u32 |
+//	           list of { span | count u16 } | list of { length u32, batch } | list of span: redriven |
+//	           0 u8, or 1 u8 and a status
+//
+//	span       first | next
+//	ack        span | type u8 | lock | delay: nanoseconds | reason: text
+//	status     queue | started u8 | the numbers of queueStatusNumbers | limit: text | problem: text | list of span
+const (
+	askQueue = 34
+
+	spanBytes          = 2 * 8
+	ackBytes           = spanBytes + 1 + 8 + 8 + 4
+	acquiredBytes      = spanBytes + 2
+	queueRequestBytes  = 1 + 3*8 + 3*4 + 2 + 8 + 2*4
+	queueResponseBytes = 8 + 1 + 2*8 + 4 + 4*4 + 1
+
+	// maxReasonBytes leaves the leader enough to truncate a reason at a character boundary.
+	maxReasonBytes = queues.MaxReasonBytes + utf8.UTFMax
+)
+
+func queueRequestSize(q *queues.Request) int {
+	size := queueRequestBytes + len(q.Acks)*ackBytes + len(q.Spans)*spanBytes
+	for i := range q.Acks {
+		size += min(len(q.Acks[i].Reason), maxReasonBytes)
+	}
+	return size
+}
+
+func appendQueueRequest(b []byte, q *queues.Request, now time.Duration) []byte {
+	b = appendNumbers(append(b, byte(q.Op)), int64(q.Queue), int64(q.Holder.Member), int64(q.Holder.Session))
+	b = binary.LittleEndian.AppendUint32(b, uint32(q.MaxRecords))
+	b = binary.LittleEndian.AppendUint32(b, uint32(min(q.MaxBytes, fetchAnswerBytes)))
+	wait := min(max(q.Until-now, 0), math.MaxUint32*time.Millisecond)
+	b = binary.LittleEndian.AppendUint32(b, uint32((wait+time.Millisecond-1)/time.Millisecond))
+	b = appendNumbers(appendBool(appendBool(b, q.WholeBatches), q.Detail), int64(q.Offset))
+	b = appendCount(b, len(q.Acks))
+	for i := range q.Acks {
+		ack := &q.Acks[i]
+		b = appendNumbers(append(appendSpan(b, ack.Span), byte(ack.Type)), int64(ack.Lock), int64(ack.Delay))
+		b = appendBytes(b, ack.Reason[:min(len(ack.Reason), maxReasonBytes)])
+	}
+	return appendSpans(b, q.Spans)
+}
+
+// queueRequest reads a request. The leader validates its meaning, as it does for a local one.
+func (r *frameReader) queueRequest(now time.Duration) (queues.Request, error) {
+	q := queues.Request{
+		Op: queues.Op(r.u8()), Queue: queues.ID(r.u64()), Holder: queues.Holder{Member: r.u64(), Session: r.u64()},
+		MaxRecords: int32(r.u32()), MaxBytes: int32(r.u32()), Until: now + time.Duration(r.u32())*time.Millisecond,
+		WholeBatches: r.bool(), Detail: r.bool(), Offset: id.Offset(r.u64()),
+	}
+	r.short = r.short || q.MaxBytes > fetchAnswerBytes
+	q.Acks = readList(r, ackBytes, func() queues.Ack {
+		ack := queues.Ack{
+			Span: r.span(), Type: queues.AckType(r.u8()), Lock: queues.Lock(r.u64()), Delay: time.Duration(r.u64()),
+		}
+		reason := r.bytes()
+		if r.short = r.short || len(reason) > maxReasonBytes; !r.short {
+			ack.Reason = string(reason)
+		}
+		return ack
+	})
+	q.Spans = readList(r, spanBytes, r.span)
+	return q, r.end("queue request")
+}
+
+func (q peerRequest) queued(a queues.Answer) []byte {
+	q.level = max(q.level, catalog.Queues) // the sender has this level, even if this broker's catalog lags
+	size := queueResponseBytes + len(a.AckErrs) + len(a.Acquired)*acquiredBytes + len(a.Redriven)*spanBytes
+	for _, batch := range a.Batches {
+		size += 4 + len(batch)
+	}
+	b := appendBool(appendNumbers(q.answerFrame(a.Err, size), int64(a.Term)), a.Acked)
+	b = appendCount(b, len(a.AckErrs))
+	for _, err := range a.AckErrs {
+		b = appendError(b, err, q.level)
+	}
+	b = binary.LittleEndian.AppendUint32(appendNumbers(b, int64(a.Lock), int64(a.LockDuration)), uint32(a.Ready))
+	b = appendCount(b, len(a.Acquired))
+	for _, acquired := range a.Acquired {
+		b = binary.LittleEndian.AppendUint16(appendSpan(b, acquired.Span), uint16(acquired.Count))
+	}
+	b = appendCount(b, len(a.Batches))
+	for _, batch := range a.Batches {
+		b = appendBytes(b, batch)
+	}
+	b = appendBool(appendSpans(b, a.Redriven), a.Status != nil)
+	if s := a.Status; s != nil {
+		b = appendBool(appendNumbers(b, int64(s.Queue)), s.Started)
+		for _, n := range queueStatusNumbers(s) {
+			b = appendNumbers(b, *n)
+		}
+		b = appendSpans(appendBytes(appendBytes(b, s.Limit), s.Problem), s.Unfinished)
+	}
+	return b
+}
+
+// queued reads the answer to a request with so many acknowledgements. Its batches share the
+// frame's memory.
+func (r *frameReader) queued(acks int) (queues.Answer, error) {
+	a := queues.Answer{Err: r.error(), Term: id.Term(r.u64()), Acked: r.bool()}
+	switch n := r.count(1); n {
+	case 0:
+	case acks:
+		a.AckErrs = make([]error, n)
+		for i := range a.AckErrs {
+			a.AckErrs[i] = r.error()
+		}
+	default:
+		r.short = true
+	}
+	a.Lock, a.LockDuration, a.Ready = queues.Lock(r.u64()), time.Duration(r.u64()), int32(r.u32())
+	a.Acquired = readList(r, acquiredBytes, func() queues.Acquired {
+		return queues.Acquired{Span: r.resultSpan(), Count: int16(r.u8()) | int16(r.u8())<<8}
+	})
+	a.Batches = readList(r, 4, r.bytes)
+	a.Redriven = readList(r, spanBytes, r.resultSpan)
+	if r.bool() {
+		s := &queues.Status{Queue: queues.ID(r.u64()), Started: r.bool()}
+		for _, n := range queueStatusNumbers(s) {
+			*n = int64(r.u64())
+		}
+		s.Limit, s.Problem = string(r.bytes()), string(r.bytes())
+		s.Unfinished, a.Status = readList(r, spanBytes, r.resultSpan), s
+	}
+	return a, r.end("queue response")
+}
+
+// queueStatusNumbers lists the numbers of a status in the order in which they are encoded.
+func queueStatusNumbers(s *queues.Status) [17]*int64 {
+	t := &s.Totals
+	return [...]*int64{
+		(*int64)(&s.Start), (*int64)(&s.Next), (*int64)(&s.LogStart), (*int64)(&s.HighWatermark),
+		&s.Waiting, &s.Locked, &s.Delayed, &s.Dead,
+		&t.Delivered, &t.Accepted, &t.Released, &t.Expired, &t.Rejected, &t.Exhausted, &t.DeadLettered,
+		&t.Trimmed, &t.Redriven,
+	}
+}
+
+func appendCount(b []byte, n int) []byte { return binary.LittleEndian.AppendUint32(b, uint32(n)) }
+
+func appendSpan(b []byte, s queues.Span) []byte {
+	return appendNumbers(b, int64(s.First), int64(s.Next))
+}
+
+func appendSpans(b []byte, spans []queues.Span) []byte {
+	b = appendCount(b, len(spans))
+	for _, s := range spans {
+		b = appendSpan(b, s)
+	}
+	return b
+}
+
+func (r *frameReader) span() queues.Span {
+	return queues.Span{First: id.Offset(r.u64()), Next: id.Offset(r.u64())}
+}
+
+// resultSpan reads a span of a response, which callers use without checking it.
+func (r *frameReader) resultSpan() queues.Span {
+	s := r.span()
+	r.short = r.short || s.First < 0 || s.Next <= s.First
+	return s
+}
+
+// readList reads a count, and that many items of at least size bytes. It returns nil for none.
+func readList[T any](r *frameReader, size int, item func() T) []T {
+	n := r.count(size)
+	if n == 0 {
+		return nil
+	}
+	list := make([]T, n)
+	for i := range list {
+		list[i] = item()
+	}
+	return list
+}

@@ -1,0 +1,222 @@
+package actors
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// letterWriters is the state of dead letters in one life of a partition.
+type letterWriters struct {
+	// byQueue has the queues that have had dead letters in the present term.
+	byQueue map[queues.ID]*letterWriter
+	// producing counts the batches in flight. A stopping partition waits for them, or they would be
+	// written again after the restart.
+	producing int
+}
+
+// letterWriter writes the dead letters of one queue in one leadership term, one batch per job:
+//
+//	check the topic ──► get a producer ID ──► build on the pool ──► produce ──► DeadLettersDone
+//
+// It is an idempotent producer, so a lost response duplicates no dead letter. A change of this
+// partition's leader still can. Any failure ends the job, and the replica retries later.
+type letterWriter struct {
+	term id.Term
+	// producer has written sequence records to target. It is 0 until the writer has an ID.
+	producer id.Producer
+	target   id.Partition
+	sequence int32
+	// unconfirmed is the batch that target may have appended at sequence, or nil. No other batch may
+	// use that sequence, because it could be dropped as a duplicate.
+	unconfirmed *letterBatch
+
+	letterProblem
+}
+
+// letterBatch is a batch with the dead letters of records, which end at through.
+type letterBatch struct {
+	bytes   []byte
+	count   int32
+	records []queues.DeadRecords
+	through id.Offset
+}
+
+// restart makes the writer continue with a new producer ID.
+func (w *letterWriter) restart() { w.producer, w.sequence, w.unconfirmed = 0, 0, nil }
+
+// letterJob is one run of a queues.DeadLetters. Its methods run in the partition's actor.
+type letterJob struct {
+	*queues.DeadLetters
+	p *partition
+	w *letterWriter
+}
+
+// writeDeadLetters starts a job of the replica's.
+func (p *partition) writeDeadLetters(job *queues.DeadLetters) {
+	w, term := p.letters.byQueue[job.Queue], p.life.replica.Standing().Term
+	if w == nil || w.term != term {
+		if p.letters.byQueue == nil {
+			p.letters.byQueue = map[queues.ID]*letterWriter{}
+		}
+		w = &letterWriter{term: term}
+		p.letters.byQueue[job.Queue] = w
+	}
+	p.resumer()(letterJob{job, p, w}.start) // in a later turn, because it may call the replica
+}
+
+func (j letterJob) start() {
+	p, w := j.p, j.w
+	state := p.router.Catalog()
+	topic, err := deadLetterTopic(state, j.Config)
+	if err != nil {
+		j.fail(err)
+		return
+	}
+	target := id.Partition{Topic: topic.ID, Number: queues.LetterPartition(p.partition.Number, len(topic.Partitions))}
+	if b := w.unconfirmed; target != w.target || b != nil && !slices.Equal(b.records, j.Below(b.through)) {
+		w.restart()
+		w.target = target
+	}
+	switch source := state.Topics.At(p.partition.Topic); {
+	case source == nil:
+		j.fail(unknown(p.partition))
+	case w.unconfirmed != nil:
+		j.produce(w.unconfirmed)
+	case w.producer == 0:
+		j.initProducer()
+	default:
+		j.build(source.Name, topic.Effective())
+	}
+}
+
+// deadLetterTopic returns a queue's dead-letter topic, or why it cannot be used.
+func deadLetterTopic(state *catalog.State, c *queues.Config) (*catalog.Topic, error) {
+	switch t := state.Topic(c.DeadLetterTopic); {
+	case t == nil:
+		return nil, fmt.Errorf("the topic does not exist; create it with %s=true", catalog.DeadLettersEnable)
+	case t.ID < catalog.FirstUserTopic:
+		return nil, errors.New("it is an internal topic; choose another one")
+	case !t.AcceptsDeadLetters():
+		return nil, fmt.Errorf("the topic does not accept dead letters; set %s=true on it", catalog.DeadLettersEnable)
+	case state.QueueID(c.Name, t.ID) != 0:
+		return nil, errors.New("the queue itself reads the topic; choose another one")
+	case t.Restore.Phase == catalog.RestoreLoading:
+		return nil, errors.New("the topic is being restored from a backup")
+	default:
+		return t, nil
+	}
+}
+
+func (j letterJob) initProducer() {
+	resume := j.p.resumer()
+	j.p.router.InitProducer(func(producer id.Producer, _ int16, err error) {
+		resume(func() {
+			if err != nil {
+				j.fail(err)
+				return
+			}
+			j.w.producer = producer
+			j.start()
+		})
+	})
+}
+
+// build reads the originals and builds the next batch on the pool.
+func (j letterJob) build(source id.Topic, settings partitions.Settings) {
+	p, producer, sequence := j.p, j.w.producer, j.w.sequence
+	o := queues.LetterOptions{
+		Topic: source, Partition: p.partition.Number, Lend: p.inflate.lend, Now: p.seams.Clock.Now().Time,
+		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey,
+	}
+	var b letterBatch
+	p.runJob(WorkRead, "dead letters", func(pool job) error {
+		o.Read = pool.log.ReadBatches
+		letters, through, err := j.Build(o)
+		if err != nil {
+			return err
+		}
+		b = letterBatch{count: int32(letters.Count()), records: j.Below(through), through: through}
+		if b.bytes, err = letters.Build(producer, 0, sequence); err == nil && settings.Recompress {
+			b.bytes = compressLetters(b.bytes, settings)
+		}
+		return err
+	}, func(err error) {
+		switch {
+		case !p.running():
+		case err != nil:
+			p.note(err)
+			j.fail(err)
+		default:
+			j.produce(&b)
+		}
+	})
+}
+
+// transcoders keeps the buffers of codecs between batches of dead letters.
+var transcoders = sync.Pool{New: func() any { return new(batch.Transcoder) }}
+
+// compressLetters applies the topic's compression.type, unless the result would be too large.
+func compressLetters(plain []byte, settings partitions.Settings) []byte {
+	transcoder := transcoders.Get().(*batch.Transcoder)
+	defer transcoders.Put(transcoder)
+	compressed, err := transcoder.Transcode(plain, settings.Compression, batch.Limits{Decompressed: len(plain)})
+	if err != nil || len(compressed) > settings.MaxBatchBytes {
+		return plain
+	}
+	return compressed
+}
+
+func (j letterJob) produce(b *letterBatch) {
+	if j.p.leads.Load() != uint64(j.w.term) || j.p.leaving() { // the next leader writes the same dead letters
+		j.p.life.replica.DeadLettersDone(j.DeadLetters, 0, "")
+		return
+	}
+	j.p.letters.producing++
+	resume := j.p.resumer()
+	j.p.router.Produce(j.w.target, partitions.Produce{
+		Batch: b.bytes, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation,
+	}, func(a partitions.ProduceAnswer) { resume(func() { j.produced(b, a.Err) }) })
+}
+
+func (j letterJob) produced(b *letterBatch, err error) {
+	w := j.w
+	j.p.letters.producing--
+	switch {
+	case err == nil:
+		w.sequence, w.unconfirmed = batch.NextSequence(w.sequence, b.count), nil
+		j.p.lettersWritten(j.Queue, w)
+		j.p.life.replica.DeadLettersDone(j.DeadLetters, b.through, "")
+		return
+	case errors.Is(err, partitions.ErrOutcomeUnknown):
+		w.unconfirmed = b
+	case w.sequence != 0 && errors.Is(err, partitions.ErrUnknownProducer): // evicted while it was idle
+		w.restart()
+		j.start()
+		return
+	case !mayRetryBatch(err):
+		w.restart()
+	}
+	j.fail(err)
+}
+
+// mayRetryBatch reports whether the same batch may succeed after it was refused with err.
+func mayRetryBatch(err error) bool {
+	return !slices.ContainsFunc([]error{
+		partitions.ErrBatchTooLarge, partitions.ErrInvalidBatch, partitions.ErrUnknownProducer,
+		partitions.ErrOutOfOrderSequence, partitions.ErrDuplicate, partitions.ErrFencedProducer,
+	}, func(permanent error) bool { return errors.Is(err, permanent) })
+}
+
+func (j letterJob) fail(err error) {
+	problem := fmt.Sprintf("cannot write dead letters to topic %q: %v", j.Config.DeadLetterTopic, err)
+	j.w.failed(problem, j.p.seams.Clock.Now().Elapsed)
+	j.p.life.replica.DeadLettersDone(j.DeadLetters, 0, problem)
+}

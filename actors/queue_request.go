@@ -1,0 +1,189 @@
+package actors
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// Queue sends a request about a queue to a partition's leader. Calling giveUp ends a wait for
+// records; the request may still return some. giveUp may be called at any time, more than once.
+//
+// An OpReleaseAll takes effect after the acknowledgements that the same member has passed to this
+// method before, and ends the waits of those requests.
+//
+// The answer's error is one of package queues, one of a produce, catalog.ErrLevel, or
+// catalog.ErrInvalidName for an internal topic.
+func (r *Router) Queue(p id.Partition, q queues.Request, done func(queues.Answer)) (giveUp func()) {
+	call := &queueRequest{req: q, done: done}
+	if err := r.checkQueueRequest(p, q.Op); err != nil {
+		call.refuse(err)
+		return func() {}
+	}
+	w := &routedRequest{router: r, partition: p}
+	member := queueMember{p, q.Queue, q.Holder.Member}
+	switch {
+	case q.Op == queues.OpReleaseAll:
+		r.acks.after(member, func() { w.send(call) })
+	case q.Holder.Member != 0 && len(q.Acks) > 0:
+		r.acks.add(member, w)
+		call.done = func(a queues.Answer) {
+			r.acks.remove(member, w)
+			done(a)
+		}
+		w.send(call)
+	default:
+		w.send(call)
+	}
+	return w.endWait
+}
+
+func (r *Router) checkQueueRequest(p id.Partition, op queues.Op) error {
+	switch {
+	case p.Topic < catalog.FirstUserTopic:
+		return fmt.Errorf("partition %v belongs to an internal topic: %w", p, catalog.ErrInvalidName)
+	case op == queues.OpDescribe:
+	case r.shared.fence.err() != nil:
+		return r.shared.fence.err()
+	}
+	return r.checkQueueLevel()
+}
+
+// checkQueueLevel returns an error unless every broker knows queues.
+func (r *Router) checkQueueLevel() error {
+	switch state := r.Catalog(); {
+	case state.Level >= catalog.Queues:
+		return nil
+	case state.Cluster == 0:
+		return fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady)
+	default:
+		return r.plannerInput(state).Below("queues need", catalog.Queues)
+	}
+}
+
+var queueKind = requestKind{
+	number: askQueue, level: catalog.Queues, parks: true, largeResponse: true,
+	decode: func(in inbound, r frameReader) (forwarded, error) {
+		req, err := r.queueRequest(in.now)
+		return &queueRequest{req: req, done: func(a queues.Answer) { in.respondQueued(&req, a) }}, err
+	},
+	encodeRefusal: func(head peerRequest, err error) []byte { return head.queued(queues.Answer{Err: err}) },
+	collect:       collectQueued,
+	writes:        func(q forwarded) bool { return q.(*queueRequest).writes() },
+}
+
+// queueRequest is a queues.Request on its way to the partition's leader.
+type queueRequest struct {
+	redirectable
+	req     queues.Request
+	request partitions.Request
+	done    completion[queues.Answer]
+	// acked is the answer of a former leader that committed the request's Acks, or nil. The request
+	// goes on to the next leader without them.
+	acked *queues.Answer
+	// awaitsCatalog is set while the partition holds the request until its catalog has the queue.
+	awaitsCatalog bool
+}
+
+func (q *queueRequest) number() partitions.Request    { return q.request }
+func (q *queueRequest) renumber(n partitions.Request) { q.request = n }
+func (q *queueRequest) what() byte                    { return askQueue }
+func (q *queueRequest) size() int                     { return queueRequestSize(&q.req) }
+func (q *queueRequest) until() time.Duration          { return q.req.Until }
+func (q *queueRequest) refuse(err error)              { q.answer(queues.Answer{Err: err}) }
+
+func (q *queueRequest) hand(r *partitions.Replica, now partitions.Moment) {
+	r.Queue(q.request, q.req, now)
+}
+
+func (q *queueRequest) appendTo(b []byte, now time.Duration) []byte {
+	return appendQueueRequest(b, &q.req, now)
+}
+
+// writes reports whether the request may have changed the queue.
+func (q *queueRequest) writes() bool { return !q.awaitsCatalog && changesQueue(&q.req) }
+
+func changesQueue(req *queues.Request) bool {
+	return len(req.Acks) > 0 || req.Op != queues.OpDescribe && req.Op != queues.OpAwait
+}
+
+func (q *queueRequest) answer(a queues.Answer) {
+	if a.Acked && len(q.req.Acks) > 0 && errors.Is(a.Err, partitions.ErrNotLeader) {
+		q.acked, q.req.Acks = new(a), nil
+	}
+	if q.routed.redirected(q, a.Err) {
+		return
+	}
+	if q.acked != nil {
+		a.Acked, a.AckErrs = true, q.acked.AckErrs
+		if a.LockDuration == 0 {
+			a.LockDuration = q.acked.LockDuration
+		}
+	}
+	q.done.call(a)
+}
+
+func (q *queueRequest) readAnswer(r *frameReader, h answerContext) error {
+	a, err := r.queued(len(q.req.Acks))
+	if err != nil {
+		return err
+	}
+	h.learn(a.Term, a.Err)
+	q.answer(q.rejectStale(h.leaders.route(h.partition), a))
+	return nil
+}
+
+// rejectStale replaces a description by an earlier leader than the newest known. Any other answer
+// reports committed changes, and is true whichever leader sends it.
+func (q *queueRequest) rejectStale(r *route, a queues.Answer) queues.Answer {
+	if q.req.Op == queues.OpDescribe {
+		if err := r.stale(a.Term, a.Err); err != nil {
+			return queues.Answer{Err: err}
+		}
+	}
+	return a
+}
+
+func collectQueued(p *partition, out partitions.Outbox) {
+	for i := range out.Queued {
+		resp := &out.Queued[i]
+		if q, ok := p.finish(resp.Request).(*queueRequest); ok {
+			q.answer(q.rejectStale(p.route, resp.Answer))
+		}
+	}
+}
+
+// respondQueued sends an answer to the broker that asked. If it certainly cannot be delivered, its
+// records are returned, so that they neither wait for their locks to expire nor lose an attempt.
+func (in inbound) respondQueued(req *queues.Request, a queues.Answer) {
+	frame := in.queued(a)
+	switch {
+	case len(a.Acquired) > 0:
+		in.responder.respondOr(in.peerRequest, frame, func(why error) {
+			in.router.Queue(in.partition, returnRequest(req, &a), func(queues.Answer) {})
+			in.respondQueued(req, queues.Answer{
+				Err: why, Term: a.Term, Acked: a.Acked, AckErrs: a.AckErrs, LockDuration: a.LockDuration,
+			})
+		})
+	case len(frame) >= smallReply && changesQueue(req):
+		in.responder.respondOr(in.peerRequest, frame, func(why error) {
+			in.respond(in.refused(fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why)))
+		})
+	default:
+		in.respond(frame)
+	}
+}
+
+// returnRequest returns the request that undoes the delivery in an answer.
+func returnRequest(req *queues.Request, a *queues.Answer) queues.Request {
+	acks := make([]queues.Ack, len(a.Acquired))
+	for i, acquired := range a.Acquired {
+		acks[i] = queues.Ack{Span: acquired.Span, Type: queues.AckReturn, Lock: a.Lock}
+	}
+	return queues.Request{Op: queues.OpAcknowledge, Queue: req.Queue, Holder: req.Holder, Acks: acks}
+}
