@@ -95,10 +95,13 @@ func (q *queue) redrive(c *call) error {
 			return fmt.Errorf("cannot redrive records: %s: %w", stateLimit, ErrLimit)
 		}
 		q.keys = nil
+		dead := q.records[Dead]
 		if err := q.commit(&u, c); err != nil {
 			return err
 		}
-		q.letters.forget()
+		if q.records[Dead] < dead {
+			q.letters.forget()
+		}
 	}
 	c.answer.Redriven, c.answer.Status = redriven, q.status(c.Detail)
 	return nil

@@ -1,0 +1,91 @@
+package queues
+
+import (
+	"bytes"
+	"encoding/hex"
+	"flag"
+	"fmt"
+	"os"
+	"reflect"
+	"testing"
+)
+
+var updateGolden = flag.Bool("update", false, "rewrite the golden files; released formats must not change")
+
+var sampleUpdates = []Update{
+	{Queue: 3, Next: 100, Ranges: []Range{{Span: Span{0, 100}}}},
+	{Queue: 3, Next: 300, Lock: 2 << 32, Totals: Totals{1, 2, 3, 4, 5, 6, 7, 8, 9}, Ranges: []Range{
+		{Span: Span{100, 101}},
+		{Span: Span{102, 104}, Phase: Available, Count: 2},
+		{Span: Span{104, 200}, Phase: Locked, Count: 1, Millis: 30_000, Until: 1_800_000_000_000, Lock: 2 << 32,
+			Holder: Holder{MemberHash("member"), 77}},
+		{Span: Span{200, 201}, Phase: Delayed, Count: 3, Millis: 4000, Until: 1_800_000_004_000},
+		{Span: Span{290, 291}, Phase: Dead, Count: 5, Cause: Exhausted, Reason: "timeout"},
+	}},
+	{Queue: 1},
+	{Queue: 2},
+	{Queue: 2, Drop: true},
+}
+
+func sampleTable(t testing.TB) (table Table) {
+	for _, u := range sampleUpdates {
+		if err := table.Apply(u.AppendTo(nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return table
+}
+
+func TestFormats(t *testing.T) {
+	var got bytes.Buffer
+	for _, u := range sampleUpdates {
+		b := u.AppendTo(nil)
+		if parsed, err := ParseUpdate(b); err != nil || !reflect.DeepEqual(parsed, u) {
+			t.Errorf("%v was decoded as %v, %v", u, parsed, err)
+		}
+		for n := range b {
+			if _, err := ParseUpdate(b[:n]); err == nil {
+				t.Errorf("%d of %d bytes were accepted", n, len(b))
+			}
+		}
+		fmt.Fprintf(&got, "%v\n%s\n", u, hex.Dump(b))
+	}
+	fmt.Fprintf(&got, "table\n%s", hex.Dump(sampleTable(t).Encode()))
+
+	const path = "testdata/formats.txt"
+	if *updateGolden {
+		if err := os.WriteFile(path, got.Bytes(), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want, err := os.ReadFile(path); err != nil || !bytes.Equal(got.Bytes(), want) {
+		t.Errorf("the encoding differs from %s (%v):\n%s", path, err, &got)
+	}
+}
+
+func FuzzQueueUpdate(f *testing.F) {
+	for _, u := range sampleUpdates {
+		f.Add(u.AppendTo(nil))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		table := sampleTable(t)
+		if table.Apply(b) != nil {
+			return
+		}
+		if u, _ := ParseUpdate(b); !bytes.Equal(u.AppendTo(nil), b) {
+			t.Errorf("%v has two encodings", u)
+		}
+		if _, err := ParseTable(table.Encode()); err != nil || table.Check() != nil {
+			t.Errorf("the update broke the table: %v, %v", err, table.Check())
+		}
+	})
+}
+
+func FuzzQueueTable(f *testing.F) {
+	f.Add(sampleTable(f).Encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if table, err := ParseTable(b); err == nil && (table.Check() != nil || !bytes.Equal(table.Encode(), b)) {
+			t.Errorf("accepted an invalid table: %v", table.Check())
+		}
+	})
+}
