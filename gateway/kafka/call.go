@@ -127,6 +127,10 @@ func (c *call) Describe() exchange.Description {
 		if len(r.Topics) > 0 {
 			d.About = fmt.Sprintf("topic %q", r.Topics[0].Topic)
 		}
+	case *kmsg.ShareFetchRequest:
+		d.MayWait, d.About = wait(r.MaxWaitMillis), fmt.Sprintf("group %q", orEmpty(r.GroupID))
+	case *kmsg.ShareAcknowledgeRequest:
+		d.About = fmt.Sprintf("group %q", orEmpty(r.GroupID))
 	case *kmsg.JoinGroupRequest:
 		d.MayWait, d.About = wait(max(r.RebalanceTimeoutMillis, r.SessionTimeoutMillis)), fmt.Sprintf("group %q", r.Group)
 	case *kmsg.EndTxnRequest:

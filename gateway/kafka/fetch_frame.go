@@ -97,20 +97,25 @@ const endpointsFrom = 16
 // endpoints ends a Fetch response with one tagged field, number 0: the addresses of brokers.
 func (w *writer) endpoints(brokers []Broker) {
 	field := writer{flexible: true}
-	field.length(len(brokers))
-	for _, b := range brokers {
-		field.int32(b.Number)
-		field.text(b.Host)
-		field.int32(b.Port)
-		if b.Rack == "" {
-			field.noText()
-		} else {
-			field.text(b.Rack)
-		}
-		field.noTags()
-	}
+	field.brokers(brokers)
 	w.piece = binary.AppendUvarint(append(w.piece, 1, 0), uint64(len(field.piece)))
 	w.piece = append(w.piece, field.piece...)
+}
+
+// brokers writes a list of brokers with their addresses.
+func (w *writer) brokers(brokers []Broker) {
+	w.length(len(brokers))
+	for _, b := range brokers {
+		w.int32(b.Number)
+		w.text(b.Host)
+		w.int32(b.Port)
+		if b.Rack == "" {
+			w.noText()
+		} else {
+			w.text(b.Rack)
+		}
+		w.noTags()
+	}
 }
 
 // put has memory of others follow, without a copy.

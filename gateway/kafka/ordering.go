@@ -25,9 +25,9 @@ func (a *api) orderingByName() exchange.Ordering {
 	switch a.name {
 	case "Produce":
 		return appending
-	case "OffsetCommit":
+	case "OffsetCommit", "ShareAcknowledge":
 		return committing
-	case "Fetch", "JoinGroup", "SyncGroup":
+	case "Fetch", "ShareFetch", "JoinGroup", "SyncGroup":
 		return polling
 	case "Metadata", "OffsetFetch", "OffsetForLeaderEpoch", "FindCoordinator", "Heartbeat", "ConsumerGroupDescribe":
 		return reading

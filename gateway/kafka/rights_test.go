@@ -39,7 +39,8 @@ var takes = map[string][]string{
 	"DescribeUserScramCredentials": {"describe cluster"}, "AlterUserScramCredentials": {"alter cluster"},
 	"AddPartitionsToTxn": {"write transactional-id, write topic"}, "AddOffsetsToTxn": {"write transactional-id, read group"},
 	"TxnOffsetCommit": {"write transactional-id, read group, read topic"}, "EndTxn": {"write transactional-id"},
-	"WriteTxnMarkers":      {"alter cluster", "cluster-action cluster"},
+	"WriteTxnMarkers": {"alter cluster", "cluster-action cluster"},
+	"ShareFetch":      {"read group"}, "ShareAcknowledge": {"read group"}, // for topics, see TestShareFetchNeedsACLs
 	"DescribeTransactions": {"describe transactional-id"}, "ListTransactions": {"describe transactional-id"},
 }
 
@@ -91,6 +92,8 @@ func single(a *api) kmsg.Request {
 		r.StatesFilter, r.TypesFilter = nil, nil
 	case *kmsg.FetchRequest:
 		r.SessionID, r.SessionEpoch, r.Version = noSession, finalEpoch, topicIDsFrom-1 // see TestTopicIDs
+	case *kmsg.ShareFetchRequest:
+		r.IsRenewAck = false
 	case *kmsg.ProduceRequest:
 		r.Version = topicIDsFrom - 1
 	}

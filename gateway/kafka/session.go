@@ -9,6 +9,7 @@ import (
 
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions/queues"
 )
 
 // Language is Kafka's.
@@ -18,6 +19,8 @@ type Language struct {
 	CreatesTopics bool
 	// FetchSessions is shared by all Kafka listeners of a broker. If it is nil, no client gets a session.
 	FetchSessions *FetchSessions
+	// ShareSessions is shared in the same way. If it is nil, no client can consume in a share group.
+	ShareSessions *ShareSessions
 }
 
 // Begin returns a Session.
@@ -47,6 +50,10 @@ type Session struct {
 	fetchSessions *FetchSessions
 	attached      attachedSessions
 
+	queues        *exchange.Queues
+	shareSessions *ShareSessions
+	openShares    []*shareSession // that end with this connection; ShareSessions.mu guards it
+
 	// Only whoever carries out requests touches it: see exchange.Backlog.
 	fetches    int // counts fetches, so that each begins at another partition
 	subscribed subscribed
@@ -64,6 +71,7 @@ func NewSession(t exchange.Terms, l Language) *Session {
 	return &Session{
 		terms: t, apis: apis, numbers: l.Numbers, creates: l.CreatesTopics, parking: exchange.NewParking(t.Shared, t.Limits), order: order{send: t.Send},
 		backlog: exchange.NewBacklog(t.Broker, t.Run), pipeline: exchange.NewPipeline(t.Broker), fetchSessions: l.FetchSessions,
+		queues: exchange.NewQueues(t.Broker, queues.StartLatest), shareSessions: l.ShareSessions,
 	}
 }
 
@@ -193,11 +201,13 @@ func (s *Session) end(reason error) {
 
 // Close gives up the waits of fetches, those for other members of groups, those for the catalog, and
 // those for busy partitions. Batches with acks=0 keep waiting: their client counts them as sent.
+// It closes the share sessions that the connection has opened.
 func (s *Session) Close() {
 	s.closed.Store(true)
 	s.pipeline.Close()
 	s.backlog.Close()
 	s.parking.Close()
 	s.detachSessions()
+	s.closeShareSessions()
 	s.waits.Close()
 }

@@ -193,6 +193,13 @@ var apis = named([]api{
 	{key: 75, name: "DescribeTopicPartitions", least: 0, most: 0, flexible: 0, serve: by((*Session).describeTopicPartitions), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
 		list(text), fixed(4), optional(text, fixed(4)),
 	}},
+	{key: 78, name: "ShareFetch", least: 1, most: 2, flexible: 0, serve: by((*Session).shareFetch), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}, shape: []field{
+		text, text, fixed(24), fixed(2).from(2),
+		list(fixed(16), list(fixed(4), list(fixed(16), values(fixed(1))))), list(fixed(16), values(fixed(4))),
+	}},
+	{key: 79, name: "ShareAcknowledge", least: 1, most: 2, flexible: 0, serve: by((*Session).shareAcknowledge), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}, shape: []field{
+		text, text, fixed(4), fixed(1).from(2), list(fixed(16), list(fixed(4), list(fixed(16), values(fixed(1))))),
+	}},
 })
 
 // keyApiVersions is the API whose answers have a header of the oldest form in every version: a client may not know yet what it speaks to.

@@ -72,6 +72,10 @@ func (c *call) allowed(r kmsg.Request, state *catalog.State) bool {
 			name, err := c.topicName(seen, t.Topic, t.TopicID)
 			return err == nil && seen.CheckTopic(name) == nil
 		})
+	case *kmsg.ShareFetchRequest:
+		return group(orEmpty(r.GroupID)) && allowedAll(r.Topics, func(t *kmsg.ShareFetchRequestTopic) bool { return allowedShare(seen, t.TopicID) })
+	case *kmsg.ShareAcknowledgeRequest:
+		return group(orEmpty(r.GroupID)) && allowedAll(r.Topics, func(t *kmsg.ShareAcknowledgeRequestTopic) bool { return allowedShare(seen, t.TopicID) })
 	case *kmsg.ListOffsetsRequest:
 		return allowedAll(r.Topics, func(t *kmsg.ListOffsetsRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
 	case *kmsg.OffsetForLeaderEpochRequest:

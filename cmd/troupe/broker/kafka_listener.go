@@ -133,10 +133,14 @@ func (b *service) serveKafka(served chan<- error) {
 	standard, setup := b.kafkaAdvertised()
 	sessions := kafka.NewFetchSessions(b.config.Gateway.Limits, rand.Uint64)
 	b.http.metrics.WatchFetchSessions(sessions)
+	shares := kafka.NewShareSessions(b.config.Gateway.Limits, rand.Uint64)
+	b.http.metrics.WatchShareSessions(shares)
 	for _, l := range b.kafka {
 		at := b.admits(l.Listener, l.config.Address)
 		numbers := kafka.Advertised{Here: standard, Setup: setup, Listener: l.config.Name}
-		at.Language = kafka.Language{Numbers: numbers, CreatesTopics: b.config.Kafka.CreateTopics, FetchSessions: sessions}
+		at.Language = kafka.Language{
+			Numbers: numbers, CreatesTopics: b.config.Kafka.CreateTopics, FetchSessions: sessions, ShareSessions: shares,
+		}
 		at.Meters = []gateway.Meter{b.http.metrics.Kafka}
 		go func() { served <- b.server.ServeAt(at) }()
 	}

@@ -31,6 +31,7 @@ type Metrics struct {
 	node     atomic.Pointer[actors.Node] // nil before the broker has its data open
 
 	fetchSessions atomic.Pointer[kafka.FetchSessions] // nil before the Kafka listeners are served
+	shareSessions atomic.Pointer[kafka.ShareSessions] // likewise
 }
 
 // New makes metrics that count from 0. Partitions are not looked at before Watch. series is how many partitions at most have
@@ -59,6 +60,7 @@ func New(version string, series int) *Metrics {
 	m.registry.MustRegister(m.Gateway.collectors()...)
 	m.registry.MustRegister(m.Kafka.collectors()...)
 	m.registry.MustRegister(m.fetchSessionCollectors()...)
+	m.registry.MustRegister(m.shareSessionCollectors()...)
 	m.registry.MustRegister(m.Peers.collectors()...)
 	return m
 }

@@ -50,7 +50,7 @@ func scenes() []scene {
 	return []scene{
 		clusterScene(), metadataScene(), topicsScene(), partitionsScene(), reassignmentsScene(), configsScene(),
 		produceScene(), producersScene(), fetchScene(), offsetsScene(), deleteRecordsScene(), securityScene(),
-		adminScene(), compactionScene(),
+		adminScene(), compactionScene(), shareFetchScene(),
 		coordinatorsScene(), groupsScene(), consumersScene(), transactionsScene(), // last: until then Kafka has no topics of its own
 	}
 }

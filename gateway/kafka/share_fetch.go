@@ -1,0 +1,131 @@
+package kafka
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/exchange"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// renewFrom is the first version of ShareFetch and ShareAcknowledge that can renew locks.
+const renewFrom = 2
+
+// The acquire modes of a ShareFetch.
+const (
+	batchOptimized = 0 // MaxRecords is rounded up to the end of a batch
+	recordLimit    = 1
+)
+
+// shareFetch applies acknowledgements, and then locks records in the partitions of the member's session.
+// It waits only for the first record, whatever MinBytes is. BatchSize has no effect, because locks are
+// not kept by batch.
+func (s *Session) shareFetch(c *call, req *kmsg.ShareFetchRequest) {
+	r := &shareRequest{call: c, isFetch: true, group: orEmpty(req.GroupID), epoch: req.ShareSessionEpoch, seen: c.view(nil)}
+	change := shareChange{fetches: req.MaxRecords > 0 && req.MaxBytes > 0}
+	for i := range req.Topics {
+		t := &req.Topics[i]
+		for j := range t.Partitions {
+			p := &t.Partitions[j]
+			key := shareKey{t.TopicID, p.Partition}
+			change.add = append(change.add, key)
+			for k := range p.AcknowledgementBatches {
+				r.addAcks(key, &p.AcknowledgementBatches[k], req.IsRenewAck)
+			}
+		}
+	}
+	for _, t := range req.ForgottenTopicsData {
+		for _, number := range t.Partitions {
+			change.forget = append(change.forget, shareKey{t.TopicID, number})
+		}
+	}
+	if r.err = r.check(req.MemberID); r.err == nil {
+		r.err = checkShareFetch(req, len(r.parts) > 0)
+	}
+	if r.err == nil {
+		r.err = r.enter(*req.MemberID, change)
+	}
+	if r.err != nil {
+		r.refuse()
+		return
+	}
+	a := exchange.AcquireRequest{WholeBatches: req.ShareAcquireMode == batchOptimized}
+	if r.turn.fetch != 0 {
+		limits := &s.terms.Limits
+		a.MaxRecords, a.MaxBytes = int(req.MaxRecords), min(int(req.MaxBytes), limits.FetchBytes)
+		if wait := min(int(req.MaxWaitMillis), limits.WaitMillis); wait > 0 && req.MinBytes > 0 {
+			a.Until = s.terms.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
+		}
+		if a.Reserved = limits.FetchReserve(a.MaxBytes); !c.expect(a.Reserved) {
+			a, r.throttleMillis = exchange.AcquireRequest{}, int32(s.terms.Shared.ThrottleMillis())
+		}
+	}
+	r.run(a)
+}
+
+// checkShareFetch returns an error if the fields of a request contradict each other.
+func checkShareFetch(r *kmsg.ShareFetchRequest, acknowledges bool) error {
+	switch {
+	case r.ShareAcquireMode != batchOptimized && r.ShareAcquireMode != recordLimit:
+		return fmt.Errorf("unknown acquire mode %d: %w", r.ShareAcquireMode, errInvalidRequest)
+	case r.IsRenewAck && (r.MaxWaitMillis != 0 || r.MinBytes != 0 || r.MaxBytes != 0 || r.MaxRecords != 0):
+		return fmt.Errorf("with IsRenewAck, MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0: %w", errInvalidRequest)
+	case r.ShareSessionEpoch == 0 && acknowledges:
+		return fmt.Errorf("a request that opens a share session cannot acknowledge records: %w", errInvalidRequest)
+	}
+	return nil
+}
+
+// shareAcknowledge applies acknowledgements. It cannot open a session.
+func (s *Session) shareAcknowledge(c *call, req *kmsg.ShareAcknowledgeRequest) {
+	r := &shareRequest{call: c, group: orEmpty(req.GroupID), epoch: req.ShareSessionEpoch, seen: c.view(nil)}
+	for i := range req.Topics {
+		t := &req.Topics[i]
+		for j := range t.Partitions {
+			p := &t.Partitions[j]
+			for k := range p.AcknowledgementBatches {
+				r.addAcks(shareKey{t.TopicID, p.Partition}, (*ackBatch)(&p.AcknowledgementBatches[k]), req.IsRenewAck)
+			}
+		}
+	}
+	switch r.err = r.check(req.MemberID); {
+	case r.err != nil:
+	case r.epoch == 0:
+		r.err = fmt.Errorf("%w 0: only ShareFetch opens a session", errShareEpoch)
+	default:
+		r.err = r.enter(*req.MemberID, shareChange{})
+	}
+	if r.err != nil {
+		r.refuse()
+		return
+	}
+	r.run(exchange.AcquireRequest{})
+}
+
+// closeShareSessions closes the sessions of a connection that has ended.
+func (s *Session) closeShareSessions() {
+	for _, session := range s.shareSessions.removeOf(s) {
+		s.releaseLocks(session, session.close())
+	}
+}
+
+// releaseLocks makes the records that a closed session holds available again. If that fails, the locks
+// expire, or the member's next session releases them.
+func (s *Session) releaseLocks(session *shareSession, keys []shareKey) {
+	state := s.terms.Broker.Catalog()
+	for _, k := range keys {
+		if t := find(state, nil, k.topicID); t != nil {
+			release := queues.Request{Op: queues.OpReleaseAll, Holder: session.holder}
+			s.queues.Do(session.key.group, id.Partition{Topic: t.ID, Number: k.number}, release, func(queues.Answer) {})
+		}
+	}
+}
+
+// allowedShare is call.allowed for the topics of a ShareFetch or a ShareAcknowledge.
+func allowedShare(seen exchange.CatalogView, topicID [16]byte) bool {
+	t := find(seen.State, nil, topicID)
+	return t != nil && seen.CheckTopic(string(t.Name)) == nil
+}
