@@ -32,6 +32,8 @@
 //   - A request that may have had an effect is never reported as not done. If its answer is lost after it was sent, the outcome is unknown.
 //   - A partition is called unknown only if this broker's catalog is as new as the leader's was when the request came (catalog_refresh.go).
 //   - A leader publishes its bounds, and wakes their observers, before any answer shows them (router_watch.go).
+//   - A share group member's release never overtakes the acknowledgements that it sent through the
+//     same broker before (router_acks.go).
 //   - A partition that stops serving stays in the table and says why.
 //   - Actors of one broker do the same things in the same order if they get the same messages in the same order. So no map is walked where its order
 //     can be seen.
@@ -59,6 +61,12 @@
 // A request to a coordinator, such as that of a consumer group, goes to the leader of a partition of the coordinator's internal topic
 // (router_coordinator.go). The coordinator runs in that partition's actor, beside the replica (partition_coordinator.go). Its decisions are batches
 // like any other, and no client learns of them before they are applied.
+//
+// A request about a queue (queue_request.go) goes to the partition's leader like a produce, and may
+// wait there like a fetch. The replica decides it (partitions/queue.go), and the actor runs the reads
+// that it asks for (partition_queues.go). A partition with queues takes one turn a second to notice
+// changes in the catalog; one without takes none. The leader produces dead letters through the router
+// (partition_dead_letters.go), and reports why it cannot (dead_letter_problem.go).
 //
 // When a broker dies, the other replicas of its partitions no longer hear a leader, and elect one that has everything acknowledged
 // (partitions/replica.go). Gossip notices a little later (membership/watch.go). When the broker comes back, its logs repair themselves (wal/doc.go),
