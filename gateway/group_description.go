@@ -59,10 +59,6 @@ var describeGroupAPI = api{
 func (s *Session) describeGroup(c call, r *protocol.DescribeGroupRequest, seen exchange.CatalogView) {
 	coordinate(s, c, r.Group, &groups.Describe{Group: r.Group}, func(a *groups.Described) {
 		g, state := &a.Group, s.broker.Catalog()
-		if g.Kind == groups.Share {
-			s.refuseQueue(c, r.Group, "describe")
-			return
-		}
 		answer := &protocol.DescribeGroupResponse{Kind: g.Kind.String(), State: a.State.String(), Epoch: g.Epoch, Protocol: g.Protocol}
 		for i := range g.Members {
 			m := &g.Members[i]
@@ -75,6 +71,9 @@ func (s *Session) describeGroup(c call, r *protocol.DescribeGroupRequest, seen e
 					told.Topics = append(told.Topics, string(name))
 				}
 				told.Partitions = byTopic(seen, m.Owned)
+				if g.Kind == groups.Share {
+					told.Partitions = byTopic(seen, m.Target)
+				}
 			}
 			answer.Members = append(answer.Members, told)
 		}

@@ -232,17 +232,12 @@ func (s *Session) deleteGroup(c call, r *protocol.DeleteGroupRequest, seen excha
 	}
 	coordinate(s, c, r.Group, &groups.Describe{Group: r.Group}, func(a *groups.Described) {
 		if a.Group.Kind == groups.Share {
-			s.refuseQueue(c, r.Group, "delete")
+			err := fmt.Errorf("it is a queue; run `troupe queue delete`: %w", groups.ErrUnknownGroup)
+			c.refuse(s.refusal("group "+quote(r.Group), err))
 			return
 		}
 		s.run(remove)
 	})
-}
-
-// refuseQueue rejects a request about a consumer group that names a queue, and suggests a command.
-func (s *Session) refuseQueue(c call, name, command string) {
-	err := fmt.Errorf("%q is a queue, not a consumer group; run `troupe queue %s`: %w", name, command, groups.ErrUnknownGroup)
-	c.refuse(s.refusal("group "+quote(name), err))
 }
 
 // named resolves partitions that a request names: an answer for each, and those that there are.

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -142,7 +143,7 @@ func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.Al
 		return command, err
 	}
 	if len(command.Set)+len(command.Unset) > 0 {
-		err = command.Check(seen.State)
+		err = cmp.Or(command.Check(seen.State), checkDeadLetterTopic(seen, command))
 	}
 	if a.of == kmsg.ConfigResourceTypeBroker && errors.Is(err, catalog.ErrInvalidSetting) {
 		err = fmt.Errorf("%w: %w", err, errInvalidRequest) // Kafka's code for an invalid broker setting

@@ -24,7 +24,7 @@ type feature struct {
 	level    int16 // what the cluster has finalized; 0 means disabled
 }
 
-// features lists the supported features. Kafka's others, such as share.version, are left out,
+// features lists the supported features. Kafka's others, such as streams.version, are left out,
 // which clients read as level 0.
 func features(state *catalog.State) []feature {
 	groups := feature{name: "group.version", max: 1}
@@ -35,9 +35,14 @@ func features(state *catalog.State) []feature {
 	if state.Level >= catalog.Transactions {
 		transactions.level = 2 // each request's version selects its rules, so v1 clients work too
 	}
+	shares := feature{name: "share.version", max: 1}
+	if state.Level >= catalog.Queues {
+		shares.level = 1
+	}
 	return []feature{
 		groups,
 		{"metadata.version", metadataVersion, metadataVersion, metadataVersion},
+		shares,
 		transactions,
 		{"troupe.feature.level", int16(catalog.FirstLevel), int16(catalog.NewestLevel), int16(state.Level)},
 	}

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 
@@ -96,7 +97,7 @@ func (c *call) tell(codes []*int16, a *groups.Committed) {
 	switch {
 	case whole == codeGroupFull:
 		whole = codeCommitTooLarge
-	case whole == codeUnknownGroup && c.version < groupNotFoundVersion:
+	case whole == codeUnknownGroup && c.version < groupNotFoundVersion && errors.Is(a.Err, groups.ErrStaleEpoch):
 		whole = codeIllegalGeneration
 	}
 	for i, code := range codes {

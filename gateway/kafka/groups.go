@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -27,7 +29,9 @@ const describeNotFoundVersion = 6
 const consumerType = "consumer"
 
 // groupTypes are what Kafka calls the kinds of groups.
-var groupTypes = map[groups.Kind]string{groups.Offsets: "classic", groups.Classic: "classic", groups.Heartbeat: "consumer"}
+var groupTypes = map[groups.Kind]string{
+	groups.Offsets: "classic", groups.Classic: "classic", groups.Heartbeat: "consumer", groups.Share: shareType,
+}
 
 // groupBytes and memberBytes bound what a group and a member take in an answer, but for what clients have put there.
 const (
@@ -39,29 +43,35 @@ const (
 // are told of.
 func (s *Session) listGroups(c *call, r *kmsg.ListGroupsRequest) {
 	answer := r.ResponseKind().(*kmsg.ListGroupsResponse)
-	c.see(func(seen exchange.CatalogView) bool { return seen.Topics.At(groups.TopicID) != nil }, func(seen exchange.CatalogView) {
-		topic := seen.Topics.At(groups.TopicID)
+	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) { // a queue may be new
+		topic, count := seen.Topics.At(groups.TopicID), groups.Partitions
 		if topic == nil { // nobody has needed it yet, unless this broker does not know
 			answer.ErrorCode = c.listCode(seen.Doubt)
-			c.reply(answer)
-			return
+		} else {
+			count = int32(len(topic.Partitions))
 		}
 		view, here := s.numbers.Look(s.terms.Broker), []int32(nil)
-		for number := range topic.Partitions {
-			if s.lists(id.Partition{Topic: groups.TopicID, Number: int32(number)}, view) {
-				here = append(here, int32(number))
+		for number := range count {
+			if s.lists(id.Partition{Topic: groups.TopicID, Number: number}, view) {
+				here = append(here, number)
 			}
 		}
 		lists := make([]*groups.Listed, len(here))
 		all := exchange.NewGather(len(here), func() {
 			c.replyWith(func() kmsg.Response {
-				for _, l := range lists {
+				for i, l := range lists {
+					l.Groups = withQueues(l.Groups, here[i], seen.State)
 					c.list(answer, r, l, seen)
 				}
 				return answer
 			})
 		})
 		for i, number := range here {
+			if topic == nil {
+				lists[i] = &groups.Listed{}
+				all.Done()
+				continue
+			}
 			s.terms.Broker.Coordinate(&groups.List{Number: number}, func(a groups.Answer) {
 				lists[i] = a.(*groups.Listed)
 				all.Done()
@@ -117,8 +127,11 @@ func wants(filter []string, word string) bool {
 
 // typeOf is what Kafka's clients are told that the members of a group are.
 func typeOf(k groups.Kind, classic string) string {
-	if k == groups.Heartbeat {
+	switch k {
+	case groups.Heartbeat:
 		return consumerType
+	case groups.Share:
+		return shareType
 	}
 	return classic
 }
@@ -142,6 +155,9 @@ func (s *Session) describeGroups(c *call, r *kmsg.DescribeGroupsRequest) {
 }
 
 func (c *call) describeGroup(told *kmsg.DescribeGroupsResponseGroup, a *groups.Described, state *catalog.State) {
+	if a.Group.Kind == groups.Share {
+		a.Err = fmt.Errorf("%q is a share group, not a consumer group: %w", a.Group.Name, groups.ErrUnknownGroup)
+	}
 	code, g, protocol := c.groupCode(a.Err), &a.Group, ""
 	if code == codeUnknownGroup || code == codeInvalidGroup {
 		told.State, code = unknownGroupState, codeUnknownGroup
@@ -217,18 +233,17 @@ func assignment(m *groups.Member, state *catalog.State) []byte {
 func (s *Session) deleteGroups(c *call, r *kmsg.DeleteGroupsRequest) {
 	answer := r.ResponseKind().(*kmsg.DeleteGroupsResponse)
 	answer.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(r.Groups))
-	all := exchange.NewGather(len(r.Groups), func() { c.reply(answer) })
-	for i, name := range r.Groups {
-		answer.Groups[i].Group = name
-		ask(c, name, &groups.Delete{Group: name}, func(a *groups.Done) {
-			result := &answer.Groups[i]
-			if result.ErrorCode = c.groupCode(a.Err); a.Err != nil {
-				result.ErrorMessage = new(a.Err.Error())
-			}
-			if result.ErrorCode == codeInvalidGroup {
-				result.ErrorCode = codeUnknownGroup
-			}
-			all.Done()
-		})
-	}
+	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) { // a queue may be new
+		all := exchange.NewGather(len(r.Groups), func() { c.reply(answer) })
+		for i, name := range r.Groups {
+			answer.Groups[i].Group = name
+			s.deleteGroup(c, seen, name, func(err error) {
+				result := &answer.Groups[i]
+				if result.ErrorCode, result.ErrorMessage = c.shareGroupRefusal(err); errors.Is(err, groups.ErrInvalidGroup) {
+					result.ErrorCode = codeUnknownGroup
+				}
+				all.Done()
+			})
+		}
+	})
 }

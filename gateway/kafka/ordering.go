@@ -29,7 +29,8 @@ func (a *api) orderingByName() exchange.Ordering {
 		return committing
 	case "Fetch", "ShareFetch", "JoinGroup", "SyncGroup":
 		return polling
-	case "Metadata", "OffsetFetch", "OffsetForLeaderEpoch", "FindCoordinator", "Heartbeat", "ConsumerGroupDescribe":
+	case "Metadata", "OffsetFetch", "OffsetForLeaderEpoch", "FindCoordinator", "Heartbeat", "ConsumerGroupDescribe",
+		"ShareGroupDescribe":
 		return reading
 	}
 	if a.namedLike("Describe", "List") {

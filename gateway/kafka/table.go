@@ -193,12 +193,27 @@ var apis = named([]api{
 	{key: 75, name: "DescribeTopicPartitions", least: 0, most: 0, flexible: 0, serve: by((*Session).describeTopicPartitions), needs: access.Needs{Topic: catalog.OperationDescribe}, shape: []field{
 		list(text), fixed(4), optional(text, fixed(4)),
 	}},
+	{key: 76, name: "ShareGroupHeartbeat", least: 1, most: 1, flexible: 0, serve: by((*Session).shareGroupHeartbeat), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe}, shape: []field{
+		text, text, fixed(4), text, values(text),
+	}},
+	{key: 77, name: "ShareGroupDescribe", least: 1, most: 1, flexible: 0, serve: by((*Session).shareGroupDescribe), needs: access.Needs{Group: catalog.OperationDescribe}, shape: []field{
+		values(text), fixed(1),
+	}},
 	{key: 78, name: "ShareFetch", least: 1, most: 2, flexible: 0, serve: by((*Session).shareFetch), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}, shape: []field{
 		text, text, fixed(24), fixed(2).from(2),
 		list(fixed(16), list(fixed(4), list(fixed(16), values(fixed(1))))), list(fixed(16), values(fixed(4))),
 	}},
 	{key: 79, name: "ShareAcknowledge", least: 1, most: 2, flexible: 0, serve: by((*Session).shareAcknowledge), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}, shape: []field{
 		text, text, fixed(4), fixed(1).from(2), list(fixed(16), list(fixed(4), list(fixed(16), values(fixed(1))))),
+	}},
+	{key: 90, name: "DescribeShareGroupOffsets", least: 0, most: 1, flexible: 0, serve: by((*Session).describeShareOffsets), needs: access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe}, shape: []field{
+		list(text, list(text, values(fixed(4)))),
+	}},
+	{key: 91, name: "AlterShareGroupOffsets", least: 0, most: 0, flexible: 0, serve: by((*Session).alterShareOffsets), needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationRead}, shape: []field{
+		text, list(text, list(fixed(12))),
+	}},
+	{key: 92, name: "DeleteShareGroupOffsets", least: 0, most: 0, flexible: 0, serve: by((*Session).deleteShareOffsets), needs: access.Needs{Group: catalog.OperationDelete, Topic: catalog.OperationRead}, shape: []field{
+		text, list(text),
 	}},
 })
 

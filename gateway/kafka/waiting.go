@@ -86,6 +86,9 @@ func (c *call) allowed(r kmsg.Request, state *catalog.State) bool {
 		return group(r.Group) && allowedCommits(seen, r)
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return group(r.Group) && checkSubscription(seen, r) == nil
+	case *kmsg.ShareGroupHeartbeatRequest:
+		return group(r.GroupID) && seen.Level >= catalog.Queues &&
+			allowedAll(r.SubscribedTopicNames, func(name *string) bool { return seen.CheckTopic(*name) == nil })
 	case *kmsg.OffsetDeleteRequest:
 		return group(r.Group) && allowedAll(r.Topics, func(t *kmsg.OffsetDeleteRequestTopic) bool { return seen.CheckTopic(t.Topic) == nil })
 	case *kmsg.FindCoordinatorRequest:

@@ -51,7 +51,7 @@ func scenes() []scene {
 		clusterScene(), metadataScene(), topicsScene(), partitionsScene(), reassignmentsScene(), configsScene(),
 		produceScene(), producersScene(), fetchScene(), offsetsScene(), deleteRecordsScene(), securityScene(),
 		adminScene(), compactionScene(), shareFetchScene(),
-		coordinatorsScene(), groupsScene(), consumersScene(), transactionsScene(), // last: until then Kafka has no topics of its own
+		coordinatorsScene(), groupsScene(), consumersScene(), shareGroupsScene(), transactionsScene(), // last: until then Kafka has no topics of its own
 	}
 }
 

@@ -50,6 +50,9 @@ func (b *broker) tell(answer kmsg.Response, err error) []fact {
 	if resp, is := answer.(*kmsg.ConsumerGroupHeartbeatResponse); is && resp.MemberEpoch > 0 {
 		b.epoch = resp.MemberEpoch
 	}
+	if resp, is := answer.(*kmsg.ShareGroupHeartbeatResponse); is && resp.MemberEpoch > 0 {
+		b.epoch = resp.MemberEpoch
+	}
 	t := teller{broker: b, quorum: answer.Key() == kmsg.DescribeQuorum.Int16()}
 	t.structure(whole, "", reflect.ValueOf(answer).Elem())
 	return t.facts
@@ -89,7 +92,7 @@ func (t *teller) structure(of, key string, v reflect.Value) {
 }
 
 // keys are the fields by which elements of lists are called, the likeliest first.
-var keys = []string{"Topic", "TopicID", "ResourceName", "Name", "Partition", "Group", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir", "Mechanism", "Feature", "TransactionalID"}
+var keys = []string{"Topic", "TopicID", "ResourceName", "Name", "Partition", "Group", "GroupID", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir", "Mechanism", "Feature", "TransactionalID"}
 
 // hasOnlyID reports whether an element identifies its topic by id and leaves the name empty.
 func hasOnlyID(v reflect.Value) bool {
@@ -187,7 +190,7 @@ func (t *teller) number(name string, n int64) string {
 		return told
 	case name == "LeaderEpoch", name == "ProducerID", name == "SessionID", name == "FinalizedFeaturesEpoch", name == "Size", name == "TotalBytes", name == "UsableBytes":
 		return "some"
-	case name == "MemberEpoch", name == "Epoch", name == "AssignmentEpoch": // clients only compare them
+	case name == "MemberEpoch", name == "Epoch", name == "GroupEpoch", name == "AssignmentEpoch": // clients only compare them
 		return [...]string{"earlier", "current", "later"}[1+cmp.Compare(n, int64(t.broker.epoch))]
 	case t.quorum && (name == "HighWatermark" || name == "LogEndOffset" || name == "Port"):
 		return "some"

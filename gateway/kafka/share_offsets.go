@@ -1,0 +1,256 @@
+package kafka
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/groups"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// The offsets of a share group are its queue's state in the partitions. Clients send these requests
+// to the group's coordinator, and any broker answers them by asking the partitions' leaders.
+
+type (
+	shareOffsetsGroup     = kmsg.DescribeShareGroupOffsetsResponseGroup
+	shareOffsetsTopic     = kmsg.DescribeShareGroupOffsetsResponseGroupTopic
+	shareOffsetsPartition = kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition
+)
+
+// shareOffsetBytes bounds the memory for one partition's offsets, with its request to the leader.
+const shareOffsetBytes = 512
+
+// describeShareOffsets returns the start offsets and the lag of share groups.
+func (s *Session) describeShareOffsets(c *call, r *kmsg.DescribeShareGroupOffsetsRequest) {
+	resp := r.ResponseKind().(*kmsg.DescribeShareGroupOffsetsResponse)
+	resp.Groups = make([]shareOffsetsGroup, len(r.Groups))
+	c.see(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) {
+		all := exchange.NewGather(len(r.Groups), func() { c.reply(resp) })
+		for i := range r.Groups {
+			req, group := &r.Groups[i], &resp.Groups[i]
+			group.GroupID = req.GroupID
+			s.describeGroupOffsets(c, seen, req, group, func(err error) {
+				if err != nil {
+					group.Topics = nil
+					group.ErrorCode, group.ErrorMessage = c.shareAdminRefusal(err)
+				}
+				all.Done()
+			})
+		}
+	})
+}
+
+func (s *Session) describeGroupOffsets(c *call, seen exchange.CatalogView, req *kmsg.DescribeShareGroupOffsetsRequestGroup,
+	group *shareOffsetsGroup, done func(error),
+) {
+	if err := checkShareAdmin(c, seen, req.GroupID); errors.Is(err, groups.ErrInvalidGroup) {
+		done(nil) // as in Kafka, it has no offsets
+		return
+	} else if err != nil {
+		done(err)
+		return
+	}
+	topics, count := req.Topics, 0
+	if topics == nil {
+		topics = queueTopics(seen, req.GroupID)
+	}
+	for _, t := range topics {
+		count += len(t.Partitions)
+	}
+	if !c.hold.Try(count * shareOffsetBytes) {
+		done(errNoRoom)
+		return
+	}
+	var read []id.Partition
+	var results []*shareOffsetsPartition
+	for _, t := range topics {
+		out := shareOffsetsTopic{Topic: t.Topic, Partitions: make([]shareOffsetsPartition, len(t.Partitions))}
+		topic, denied := seen.Topic(id.Topic(t.Topic)), seen.CheckTopic(t.Topic)
+		if topic != nil && denied == nil {
+			out.TopicID = uuidOf(seen.Cluster, topic.ID)
+		}
+		for i, number := range t.Partitions {
+			p := &out.Partitions[i]
+			*p = shareOffsetsPartition{Partition: number, StartOffset: -1, Lag: -1}
+			p.ErrorCode, p.ErrorMessage = c.refusal(denied)
+			if topic != nil && denied == nil && seen.Knows(t.Topic, 0, number) && seen.QueueID(req.GroupID, topic.ID) != 0 {
+				read, results = append(read, id.Partition{Topic: topic.ID, Number: number}), append(results, p)
+			}
+		}
+		group.Topics = append(group.Topics, out)
+	}
+	s.queues.Describe(req.GroupID, read, exchange.DescribeOptions{}, func(statuses []exchange.QueueStatus) {
+		var failure error
+		for i := range statuses {
+			switch status := &statuses[i]; {
+			case errors.Is(status.Err, queues.ErrUnknown), errors.Is(status.Err, partitions.ErrUnknownTopic):
+			case status.Err != nil: // clients retry only the errors of a whole group
+				failure = fmt.Errorf("cannot read partition %d: %w", status.Partition.Number, status.Err)
+			case status.Started:
+				results[i].StartOffset, results[i].Lag = int64(status.Start), status.Lag()
+			}
+		}
+		done(failure)
+	})
+}
+
+// queueTopics lists all partitions of the topics that a queue reads and the client may describe.
+func queueTopics(seen exchange.CatalogView, name string) (topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic) {
+	q := seen.Queue(name)
+	if q == nil {
+		return nil
+	}
+	for topic := range q.Topics.Keys() {
+		t := seen.Topics.At(topic)
+		if seen.CheckTopic(string(t.Name)) != nil {
+			continue
+		}
+		numbers := make([]int32, len(t.Partitions))
+		for i := range numbers {
+			numbers[i] = int32(i)
+		}
+		topics = append(topics, kmsg.DescribeShareGroupOffsetsRequestGroupTopic{Topic: string(t.Name), Partitions: numbers})
+	}
+	return topics
+}
+
+// checkShareAdmin returns an error unless a request about a group's offsets can be served.
+func checkShareAdmin(c *call, seen exchange.CatalogView, group string) error {
+	return cmp.Or(c.checkGroup(group), requireQueues(seen), exchange.ValidateQueueName(group), seen.Doubt)
+}
+
+// shareAdminRefusal is shareGroupRefusal for requests that report an invalid name as such.
+func (c *call) shareAdminRefusal(err error) (int16, *string) {
+	if errors.Is(err, groups.ErrInvalidGroup) {
+		return codeInvalidGroup, new(err.Error())
+	}
+	return c.shareGroupRefusal(err)
+}
+
+// shareTopicRefusal returns the code and the message for one topic or partition of such a request.
+func (c *call) shareTopicRefusal(err error) (int16, *string) {
+	if errors.Is(err, partitions.ErrUnknownTopic) || errors.Is(err, access.ErrNotAuthorized) {
+		return c.refusal(err)
+	}
+	return c.shareGroupRefusal(err)
+}
+
+// alterShareOffsets resets a share group that is not in use. It creates the group if necessary.
+func (s *Session) alterShareOffsets(c *call, r *kmsg.AlterShareGroupOffsetsRequest) {
+	resp, seen := r.ResponseKind().(*kmsg.AlterShareGroupOffsetsResponse), c.view(c.doubt)
+	finish := func(err error) {
+		if err != nil {
+			resp.Topics = nil
+			resp.ErrorCode, resp.ErrorMessage = c.shareAdminRefusal(err)
+		}
+		c.reply(resp)
+	}
+	if err := checkShareAdmin(c, seen, r.GroupID); err != nil {
+		finish(err)
+		return
+	}
+	resets, results := c.shareResets(seen, r, resp)
+	topics := make([]id.TopicID, len(resets))
+	for i := range resets {
+		topics[i] = resets[i].Partition.Topic
+	}
+	reset := func(err error) {
+		if err != nil {
+			finish(err)
+			return
+		}
+		s.queues.Reset(r.GroupID, resets, false, func(err error) {
+			for i := range resets {
+				results[i].ErrorCode, results[i].ErrorMessage = c.shareTopicRefusal(resets[i].Err)
+			}
+			finish(err)
+		})
+	}
+	c.describeShare(seen, r.GroupID, func(a *groups.Described) {
+		switch {
+		case a.Err != nil && !errors.Is(a.Err, groups.ErrUnknownGroup):
+			finish(a.Err)
+		case len(a.Group.Members) > 0: // before a topic is added to the queue
+			finish(fmt.Errorf("share group %q has members; stop them first: %w", r.GroupID, groups.ErrGroupInUse))
+		default:
+			s.queues.Open(r.GroupID, slices.Compact(topics), reset)
+		}
+	})
+}
+
+// shareResets fills in a response's topics. It returns the valid resets, and the result of each.
+func (c *call) shareResets(seen exchange.CatalogView, r *kmsg.AlterShareGroupOffsetsRequest,
+	resp *kmsg.AlterShareGroupOffsetsResponse,
+) (resets []exchange.QueueReset, results []*kmsg.AlterShareGroupOffsetsResponseTopicPartition) {
+	for _, t := range r.Topics {
+		out := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic}
+		out.Partitions = make([]kmsg.AlterShareGroupOffsetsResponseTopicPartition, len(t.Partitions))
+		if topic, err := seen.Resolve(t.Topic, 0); err == nil {
+			out.TopicID = uuidOf(seen.Cluster, topic.ID)
+		}
+		for i, p := range t.Partitions {
+			result := &out.Partitions[i]
+			result.Partition = p.Partition
+			topic, err := seen.ResolvePartition(t.Topic, 0, p.Partition)
+			if err == nil && p.StartOffset < 0 {
+				err = fmt.Errorf("start offset %d must not be negative: %w", p.StartOffset, queues.ErrInvalid)
+			}
+			if result.ErrorCode, result.ErrorMessage = c.shareTopicRefusal(err); err == nil {
+				partition := id.Partition{Topic: topic.ID, Number: p.Partition}
+				resets = append(resets, exchange.QueueReset{Partition: partition, Offset: id.Offset(p.StartOffset)})
+				results = append(results, result)
+			}
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resets, results
+}
+
+// deleteShareOffsets removes topics from a share group that is not in use.
+func (s *Session) deleteShareOffsets(c *call, r *kmsg.DeleteShareGroupOffsetsRequest) {
+	resp, seen := r.ResponseKind().(*kmsg.DeleteShareGroupOffsetsResponse), c.view(c.doubt)
+	finish := func(err error) {
+		if err != nil {
+			resp.Topics = nil
+			resp.ErrorCode, resp.ErrorMessage = c.shareAdminRefusal(err)
+		}
+		c.reply(resp)
+	}
+	if err := checkShareAdmin(c, seen, r.GroupID); err != nil {
+		finish(err)
+		return
+	}
+	command := catalog.DeleteQueue{Name: r.GroupID}
+	for _, t := range r.Topics {
+		out := kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: t.Topic}
+		topic, err := seen.Resolve(t.Topic, 0)
+		if err == nil && seen.QueueID(r.GroupID, topic.ID) == 0 {
+			err = fmt.Errorf("the group has no offsets in topic %q: %w", t.Topic, partitions.ErrUnknownTopic)
+		}
+		if out.ErrorCode, out.ErrorMessage = c.shareTopicRefusal(err); err == nil {
+			out.TopicID, command.Topics = uuidOf(seen.Cluster, topic.ID), append(command.Topics, topic.ID)
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	c.describeShare(seen, r.GroupID, func(a *groups.Described) {
+		switch {
+		case a.Err != nil:
+			finish(a.Err)
+		case len(a.Group.Members) > 0:
+			finish(fmt.Errorf("share group %q has members; stop them first: %w", r.GroupID, groups.ErrGroupInUse))
+		case len(command.Topics) == 0: // such a command would delete the whole queue
+			finish(nil)
+		default:
+			s.queues.Delete(command, false, finish)
+		}
+	})
+}
