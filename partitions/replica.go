@@ -309,7 +309,8 @@ func (r *Replica) DropCache() {
 func (r *Replica) Rest() {
 	r.DropCache()
 	r.log.tail.recent = r.log.tail.first
-	r.trimming.start = 0
+	r.trimming.start, r.trimming.saved = 0, 0
+	r.checkpointQueueEntries()
 	r.considerTrim()
 }
 

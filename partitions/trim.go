@@ -44,7 +44,7 @@ func (r *Replica) considerTrim() {
 }
 
 // hasQueueEntries reports whether the log may have queue entries.
-func (r *Replica) hasQueueEntries() bool { return r.log.queued >= r.log.first }
+func (r *Replica) hasQueueEntries() bool { return r.HasQueues() || r.log.queued >= r.log.first }
 
 // checkpointQueueEntries asks for a checkpoint if nothing else keeps the log's queue entries on disk.
 func (r *Replica) checkpointQueueEntries() {

@@ -19,6 +19,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // keyedRecord is a record of a keyedLog. An empty Value is a tombstone.
@@ -42,6 +43,10 @@ type keyedLog struct {
 // keyedLimits make a few kilobytes into several segments of several blocks.
 var keyedLimits = partitions.Limits{Compaction: compaction.Limits{SegmentBytes: 600, BlockBytes: 256}, AbortedRanges: 4}
 
+var keyedSettings = partitions.Settings{MaxBatchBytes: 1 << 20, Compaction: partitions.CompactionSettings{
+	Enabled: true, MaxLag: math.MaxInt64, DirtyRatio: 1, SegmentBytes: 1 << 30, SegmentMillis: 1 << 30,
+}}
+
 func newKeyedLog(t testing.TB, options Options) *keyedLog {
 	options.SegmentBytes = 2048
 	k := &keyedLog{bench: newBench(t, options), random: rand.New(rand.NewPCG(3, 4)), now: partitions.Moment{Time: 1e6}}
@@ -56,9 +61,7 @@ func (k *keyedLog) lead() {
 	var err error
 	k.replica, err = partitions.New(partitions.Options{
 		Partition: testPartition, Replica: testReplica, Node: 9, Log: k.log, Limits: keyedLimits,
-		Settings: partitions.Settings{MaxBatchBytes: 1 << 20, Compaction: partitions.CompactionSettings{
-			Enabled: true, MaxLag: math.MaxInt64, DirtyRatio: 1, SegmentBytes: 1 << 30, SegmentMillis: 1 << 30,
-		}},
+		Settings: keyedSettings, Queues: func(queues.ID) (*queues.Config, bool) { return keyedQueue, false },
 	}, k.now)
 	must(k.t, err)
 	must(k.t, k.settle())

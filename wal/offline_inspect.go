@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // Health is how whole a log is; a higher one is worse.
@@ -372,13 +373,15 @@ func (i *Inspection) look(w *surveyor, st step, file string) {
 	}
 }
 
-// checkPayload decodes a compaction point, the begin of a transaction or a marker, as a replica would.
+// checkPayload decodes a compaction point, the begin of a transaction, a marker or a queue entry, as a replica would.
 func checkPayload(e *partitions.Entry) (err error) {
 	switch e.Type {
 	case partitions.EntryCompaction:
 		_, err = partitions.ParseCompactionPoint(e.Payload)
 	case partitions.EntryBegin:
 		_, err = partitions.ParseBegin(e.Payload)
+	case partitions.EntryQueue:
+		_, err = queues.ParseUpdate(e.Payload)
 	case partitions.EntryBatch:
 		if h, _ := batch.ParseHeader(e.Payload); h.Control() {
 			_, err = batch.ParseMarker(e.Payload)

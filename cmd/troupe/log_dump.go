@@ -16,6 +16,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 	"troupe/wal"
 )
 
@@ -39,6 +40,7 @@ The output shows the broker and cluster IDs, the stored Raft term and vote (hard
 checkpoints and one row per log entry. Corrupt ranges are marked where they occur. For the catalog's
 log it also shows the metadata commands, with user credentials hidden. A transaction appears as a
 begin entry, its batches, and a commit or abort marker; --output json adds their producer IDs.
+A queue entry shows the queue's ID and the new state of the offsets that it changes.
 
 For a compacted partition it also shows the manifest, the compacted segments and one row per
 compacted batch, unless --from is set. With --records, it shows one row per compacted record, with
@@ -84,6 +86,13 @@ type dumpedFrame struct {
 	Compaction *dumpedPoint `json:"compaction,omitempty"`
 
 	Transaction *dumpedTransaction `json:"transaction,omitempty"`
+	Queue       *dumpedQueue       `json:"queue,omitempty"`
+}
+
+// dumpedQueue is the content of a queue entry.
+type dumpedQueue struct {
+	ID     queues.ID `json:"id"`
+	Change string    `json:"change"`
 }
 
 // dumpedTransaction is the transaction of a begin entry, a transactional batch or a marker.
@@ -93,6 +102,9 @@ type dumpedTransaction struct {
 	Epoch    int16       `json:"producer_epoch"`
 	Number   int64       `json:"number,omitempty"` // not in a batch
 }
+
+// maxDumpedChange is how much of a queue entry a table shows. One may have thousands of ranges.
+const maxDumpedChange = 100
 
 // typeBad stands for bytes that do not verify.
 const typeBad = "DOES NOT VERIFY"
@@ -130,6 +142,11 @@ func dumped(f wal.Stretch) dumpedFrame {
 		d.Type = "begin"
 		if b, err := partitions.ParseBegin(e.Payload); err == nil {
 			d.Transaction = &dumpedTransaction{ID: b.ID, Producer: b.Producer, Epoch: b.Epoch, Number: int64(b.Number)}
+		}
+	case partitions.EntryQueue:
+		d.Type = "queue"
+		if u, err := queues.ParseUpdate(e.Payload); err == nil {
+			d.Queue = &dumpedQueue{ID: u.Queue, Change: u.String()}
 		}
 	case partitions.EntryLogStart:
 		d.Type = "log start"
@@ -170,6 +187,10 @@ func (d dumpedFrame) row() []string {
 		span = fmt.Sprintf("from %d", *d.First)
 	case d.Compaction != nil:
 		span = d.Compaction.String()
+	case d.Queue != nil:
+		if span = d.Queue.Change; len(span) > maxDumpedChange {
+			span = span[:maxDumpedChange] + "..."
+		}
 	case d.Transaction != nil:
 		span = fmt.Sprintf("transaction %d of %q", d.Transaction.Number, d.Transaction.ID)
 	}
