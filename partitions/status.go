@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // Role is what a replica does in its partition.
@@ -44,6 +45,9 @@ type Status struct {
 	// OpenTransactions counts the open transactions. The oldest one determines the stable offset.
 	OpenTransactions  int
 	OldestTransaction OpenTransaction
+	// Queues is set only by Replica.Describe, and is not sent to other brokers. Except on a leader, each
+	// has only its ID and its Totals.
+	Queues []queues.Status
 
 	Applied     id.Index
 	First, Last id.Index // of the log; First = Last + 1: it is empty
@@ -186,6 +190,7 @@ func (r *Replica) Standing() Standing {
 // holds.
 func (r *Replica) Describe() Status {
 	s := r.Status()
+	s.Queues = r.describeQueues()
 	for i := range s.Peers {
 		s.Peers[i].Next = r.lacking(s.Peers[i])
 	}

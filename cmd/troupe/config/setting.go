@@ -195,7 +195,7 @@ var table = []Setting{
 		"false", func(c *Config) any { return &c.HTTP.MetricsLogin }},
 	{"http.partition_series", "", Count, "max partitions for which per-partition metrics are exported", "1000",
 		func(c *Config) any { return &c.HTTP.PartitionSeries }},
-	{"http.group_series", "", Count, "max combinations of consumer group and topic for which lag metrics are exported",
+	{"http.group_series", "", Count, "max pairs of consumer group and topic, and of queue and topic, with their own metrics",
 		"1000",
 		func(c *Config) any { return &c.HTTP.GroupSeries }},
 	{"http.pprof", "pprof", Switch, "serve Go profiles at /debug/pprof/; requires a loopback --http address", "false",

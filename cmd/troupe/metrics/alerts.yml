@@ -160,6 +160,36 @@ groups:
           summary: "Transaction {{ $labels.transactional_id }} has held back the consumers of {{ $labels.topic }}/{{ $labels.partition }} for {{ $value | humanizeDuration }}"
           next: "Restart its producer. If the producer will not resume, run `troupe transaction abort`; this discards the transaction's records."
 
+      # The sums follow a queue's partitions to their next leaders.
+      - alert: TroupeQueueDeadLettersStuck
+        expr: sum by (job, queue, topic) (max_over_time(troupe_partitions_queue_stuck_dead_letter_partitions[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} cannot write the dead letters of topic {{ $labels.topic }}"
+          next: "Run `troupe queue describe` for the reason. The records are kept until their dead letters are written, or until retention deletes them."
+
+      # The second term covers a series whose first sample is not 0, which increase() ignores.
+      - alert: TroupeQueueRecordsLost
+        expr: |
+          sum by (job, queue, topic) (
+            increase(troupe_partitions_queue_lost_records_total[1h]) > 0
+              or troupe_partitions_queue_lost_records_total > 0 unless last_over_time(troupe_partitions_queue_lost_records_total[1h] offset 1h)
+          )
+        labels: {severity: critical}
+        annotations:
+          summary: "Records of topic {{ $labels.topic }} were deleted before queue {{ $labels.queue }} had finished them"
+          next: "Raise the topic's retention.ms and retention.bytes, or add workers. If the queue is no longer used, run `troupe queue delete`."
+
+      # A busy queue reaches its limit of locks routinely, so only the limits of size count.
+      - alert: TroupeQueueLimitReached
+        expr: sum by (job, queue, topic) (max_over_time(troupe_partitions_queue_limited_partitions{limit="size"}[2m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} has too many unfinished records in topic {{ $labels.topic }}, and admits no new ones"
+          next: "Run `troupe queue describe` for the limit. Look for records that keep failing, a key that blocks its successors, or stuck dead letters."
+
       - alert: TroupeLinksMissing
         expr: troupe_actors_peer_links < on (job, instance) troupe_membership_members{state="alive"} - 1
         for: 2m

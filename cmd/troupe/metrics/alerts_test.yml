@@ -231,6 +231,55 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: dead letters that stay stuck across a change of leaders, but not a short outage
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_queue_stuck_dead_letter_partitions{job="troupe", instance="a", queue="bad", topic="jobs"}', values: '0 1x2 stale'}
+      - {series: 'troupe_partitions_queue_stuck_dead_letter_partitions{job="troupe", instance="b", queue="bad", topic="jobs"}', values: '_x4 0 1x10'}
+      - {series: 'troupe_partitions_queue_stuck_dead_letter_partitions{job="troupe", instance="a", queue="good", topic="jobs"}', values: '0 1x1 0x12'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 7m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeQueueDeadLettersStuck", alertstate="firing", job="troupe", queue="bad", topic="jobs", severity="warning"}', value: 1}
+      - expr: count_over_time(ALERTS{alertstate="firing", queue=~"good.*"}[15m])
+        eval_time: 15m
+        exp_samples: []
+
+  - name: records lost to retention, also before the first scrape of a queue
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_queue_lost_records_total{job="troupe", instance="a", queue="bad", topic="jobs"}', values: '0x80 5x100'}
+      - {series: 'troupe_partitions_queue_lost_records_total{job="troupe", instance="a", queue="new", topic="jobs"}', values: '_x80 5x100'}
+      - {series: 'troupe_partitions_queue_lost_records_total{job="troupe", instance="a", queue="good", topic="jobs"}', values: '0x180'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 90m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeQueueRecordsLost", alertstate="firing", job="troupe", queue="bad", topic="jobs", severity="critical"}', value: 1}
+          - {labels: 'ALERTS{alertname="TroupeQueueRecordsLost", alertstate="firing", job="troupe", queue="new", topic="jobs", severity="critical"}', value: 1}
+      - expr: count_over_time(ALERTS{alertstate="firing", queue=~"good.*"}[180m])
+        eval_time: 180m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 150m
+        exp_samples: []
+
+  - name: a queue that stays at a limit of size, but not a burst or the limit of locks
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_queue_limited_partitions{job="troupe", instance="a", queue="bad", topic="jobs", limit="size"}', values: '0 1x15'}
+      - {series: 'troupe_partitions_queue_limited_partitions{job="troupe", instance="a", queue="good", topic="jobs", limit="size"}', values: '0 1x4 0x10'}
+      - {series: 'troupe_partitions_queue_limited_partitions{job="troupe", instance="a", queue="good and busy", topic="jobs", limit="locks"}', values: '1x16'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 12m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeQueueLimitReached", alertstate="firing", job="troupe", queue="bad", topic="jobs", severity="warning"}', value: 1}
+      - expr: count_over_time(ALERTS{alertstate="firing", queue=~"good.*"}[16m])
+        eval_time: 16m
+        exp_samples: []
+
   - name: a transaction that stays open, but not one that ends after ten minutes
     interval: 1m
     input_series:

@@ -7,7 +7,7 @@
 //   - What is counted on a hot path costs a few atomic additions for each batch, request or fsync, never for each record.
 //     Whatever needs a look at every partition is asked for when somebody scrapes.
 //   - The number of series is bounded: labels are roles, APIs, error codes (all fixed lists) and, for three gauges only, the
-//     first Series partitions. The three lag gauges have a limit too, and sum the groups beyond it in one series.
+//     first Series partitions. The metrics of consumer lag and of queues have a limit too, and sum the rest under one label.
 //   - The registry is its own: what a library registers globally does not appear.
 //
 // Start reading at metrics.go.

@@ -27,8 +27,9 @@ type Metrics struct {
 	// Peers is given to whoever links this broker to others.
 	Peers *PeersMeter
 
-	registry *prometheus.Registry
-	node     atomic.Pointer[actors.Node] // nil before the broker has its data open
+	registry   *prometheus.Registry
+	partitions *partitionsCollector
+	node       atomic.Pointer[actors.Node] // nil before the broker has its data open
 
 	fetchSessions atomic.Pointer[kafka.FetchSessions] // nil before the Kafka listeners are served
 	shareSessions atomic.Pointer[kafka.ShareSessions] // likewise
@@ -53,7 +54,8 @@ func New(version string, series int) *Metrics {
 		ConstLabels: prometheus.Labels{"version": version},
 	})
 	build.Set(1)
-	m.registry.MustRegister(build, m.Displaced, m.CertificateEnds, &partitionsCollector{node: m.node.Load, series: series},
+	m.partitions = &partitionsCollector{node: m.node.Load, series: series}
+	m.registry.MustRegister(build, m.Displaced, m.CertificateEnds, m.partitions,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.registry.MustRegister(&replicationCollector{node: m.node.Load})
 	m.registry.MustRegister(m.Actors.collectors()...)
@@ -65,10 +67,11 @@ func New(version string, series int) *Metrics {
 	return m
 }
 
-// ExportLag adds consumer lag to every scrape. At most series pairs of group and topic get their own
-// series. It may be called once.
+// ExportLag adds consumer lag and queues to every scrape. At most series pairs of group and topic get
+// their own series, and as many of queue and topic. It may be called once.
 func (m *Metrics) ExportLag(series int) {
 	m.registry.MustRegister(&lagCollector{node: m.node.Load, series: series})
+	m.partitions.queues.Store(&queueCollector{series: series})
 }
 
 // Watch has every scrape look at a broker's partitions, and at whom it sees.

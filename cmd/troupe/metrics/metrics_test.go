@@ -247,7 +247,9 @@ func rows(t *testing.T) []row {
 	m.Watch(node, membership.Single(membership.Member{Node: 1}))
 	m.ExportLag(1)
 	m.ExportJournal(func() JournalCounts { return JournalCounts{} })
-	commit(t, node, "billing", id.Partition{Topic: create(t, node, "orders", 1).ID}, 0)
+	orders := id.Partition{Topic: create(t, node, "orders", 1).ID}
+	commit(t, node, "billing", orders, 0)
+	startQueue(t, node, "mail", orders)
 	families, err := m.registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -3,6 +3,7 @@ package metrics
 import (
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,8 +19,9 @@ const patience = 2 * time.Second
 
 // partitionsCollector asks a broker's partitions how they are, at every scrape.
 type partitionsCollector struct {
-	node   func() *actors.Node // nil before there is one
-	series int                 // partitions that have series of their own
+	node   func() *actors.Node            // nil before there is one
+	series int                            // partitions that have series of their own
+	queues atomic.Pointer[queueCollector] // nil before ExportLag
 }
 
 func gauge(name, help string, labels ...string) *prometheus.Desc {
@@ -78,7 +80,7 @@ func (c *partitionsCollector) Describe(to chan<- *prometheus.Desc) {
 		silentDesc, problemsDesc, freeDesc, totalDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc} {
 		to <- d
 	}
-	for _, d := range slices.Concat(compactionDescs, transactionDescs) {
+	for _, d := range slices.Concat(compactionDescs, transactionDescs, queueDescs) {
 		to <- d
 	}
 }
@@ -130,6 +132,9 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	send(levelDesc, float64(node.Router().Catalog().Level))
 	collectCompaction(seen.Partitions, node.Router().Catalog(), send)
 	collectTransactions(seen.Partitions, node.Router().Catalog(), time.Now(), send)
+	if queues := c.queues.Load(); queues != nil {
+		queues.collect(to, seen.Partitions, node.Router().Catalog(), time.Now(), node.Router().Fetch)
+	}
 	send(omittedDesc, float64(c.each(seen.Partitions, node.Router().Catalog(), send)))
 }
 

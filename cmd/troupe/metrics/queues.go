@@ -1,0 +1,229 @@
+package metrics
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+var (
+	queueRecordsDesc = gauge("troupe_partitions_queue_unfinished_records",
+		"Records that the queue has not finished, in the partitions that this broker leads.", "queue", "topic", "state")
+	queueAgeDesc = gauge("troupe_partitions_queue_oldest_record_age_seconds",
+		"Age of the queue's oldest unfinished record in the partitions that this broker leads, by the record's "+
+			"timestamp. 0 if there is none.", "queue", "topic")
+	queueLimitedDesc = gauge("troupe_partitions_queue_limited_partitions",
+		"Partitions that this broker leads in which a limit keeps the queue from delivering more records.",
+		"queue", "topic", "limit")
+	queueStuckDesc = gauge("troupe_partitions_queue_stuck_dead_letter_partitions",
+		"Partitions that this broker leads in which the queue's dead letters cannot be written.", "queue", "topic")
+	queueEventsDesc = prometheus.NewDesc("troupe_partitions_queue_events_total",
+		"Events of the queue's records while this broker led their partition.", []string{"queue", "topic", "event"}, nil)
+	queueLostDesc = prometheus.NewDesc("troupe_partitions_queue_lost_records_total",
+		"Records that retention or a trim deleted before the queue had finished them.", []string{"queue", "topic"}, nil)
+	omittedQueuesDesc = gauge("troupe_cmd_omitted_queues",
+		`Pairs of a queue and a topic beyond the http.group_series limit. They are exported under the label value "(other)".`)
+
+	queueDescs = []*prometheus.Desc{
+		queueRecordsDesc, queueAgeDesc, queueLimitedDesc, queueStuckDesc, queueEventsDesc, queueLostDesc, omittedQueuesDesc,
+	}
+)
+
+// queueEvents are the values of the label event.
+var queueEvents = [...]string{
+	"delivered", "accepted", "released", "expired", "rejected", "exhausted", "dead_lettered", "redriven",
+}
+
+// queueCounts holds queues.Totals in the order of queueEvents, and then the lost records.
+type queueCounts [len(queueEvents) + 1]int64
+
+func countsOf(t queues.Totals) queueCounts {
+	return queueCounts{
+		t.Delivered, t.Accepted, t.Released, t.Expired, t.Rejected, t.Exhausted, t.DeadLettered, t.Redriven, t.Trimmed,
+	}
+}
+
+// otherQueues is the key of the series that sums the omitted queues.
+const otherQueues queues.ID = 0
+
+type queuePartition struct {
+	queue     queues.ID
+	partition id.Partition
+}
+
+// queueCollector exports the queues in a broker's partitions.
+//
+// A partition's totals are replicated, so their sum over the partitions that a broker leads would jump
+// with each change of leaders. The counters therefore add what the totals have gained since the
+// previous scrape, at which the replica may have been a follower.
+type queueCollector struct {
+	series int // max pairs of a queue and a topic that have their own series
+
+	mu       sync.Mutex
+	previous map[queuePartition]queueCounts // nil before the first scrape
+	counters map[queues.ID]*queueCounts
+	// lastQueue is the highest ID at the previous scrape. The totals of later queues count from 0.
+	lastQueue queues.ID
+	stamps    stampCache
+}
+
+// queueSeries is what one scrape exports for a pair of a queue and a topic.
+type queueSeries struct {
+	queue, topic                   string
+	counts                         queueCounts
+	led                            bool // the remaining fields are valid
+	waiting, locked, delayed, dead int64
+	lockLimited, sizeLimited       int
+	stuck                          int
+	starts                         []position // of the oldest unfinished record in each partition
+}
+
+func (s *queueSeries) add(p id.Partition, q *queues.Status) {
+	s.led = true
+	s.waiting, s.locked, s.delayed, s.dead = s.waiting+q.Waiting, s.locked+q.Locked, s.delayed+q.Delayed, s.dead+q.Dead
+	if q.Limit == catalog.QueueMaxLocks {
+		s.lockLimited++
+	} else if q.Limit != "" {
+		s.sizeLimited++
+	}
+	if q.Problem != "" {
+		s.stuck++
+	}
+	if q.Lag() > 0 {
+		s.starts = append(s.starts, position{p, max(q.Start, q.LogStart)})
+	}
+}
+
+// collect sends the metrics of the queues in the given replicas.
+func (c *queueCollector) collect(to chan<- prometheus.Metric, all []partitions.Status, state *catalog.State,
+	now time.Time, fetch fetchFunc) {
+	series, omitted := c.update(all, state)
+	var starts []position
+	for _, s := range series {
+		starts = append(starts, s.starts...)
+	}
+	stamps := c.stamps.lookup(starts, fetch)
+	to <- prometheus.MustNewConstMetric(omittedQueuesDesc, prometheus.GaugeValue, float64(omitted))
+	for _, s := range series {
+		send := func(d *prometheus.Desc, kind prometheus.ValueType, v float64, label ...string) {
+			to <- prometheus.MustNewConstMetric(d, kind, v, append([]string{s.queue, s.topic}, label...)...)
+		}
+		for i, event := range queueEvents {
+			send(queueEventsDesc, prometheus.CounterValue, float64(s.counts[i]), event)
+		}
+		send(queueLostDesc, prometheus.CounterValue, float64(s.counts[len(queueEvents)]))
+		if !s.led {
+			continue
+		}
+		send(queueRecordsDesc, prometheus.GaugeValue, float64(s.waiting), "waiting")
+		send(queueRecordsDesc, prometheus.GaugeValue, float64(s.locked), "in_flight")
+		send(queueRecordsDesc, prometheus.GaugeValue, float64(s.delayed), "delayed")
+		send(queueRecordsDesc, prometheus.GaugeValue, float64(s.dead), "dead")
+		send(queueLimitedDesc, prometheus.GaugeValue, float64(s.lockLimited), "locks")
+		send(queueLimitedDesc, prometheus.GaugeValue, float64(s.sizeLimited), "size")
+		send(queueStuckDesc, prometheus.GaugeValue, float64(s.stuck))
+		if age, ok := oldestAge(s.starts, stamps, now); ok {
+			send(queueAgeDesc, prometheus.GaugeValue, age.Seconds())
+		}
+	}
+}
+
+// update advances the counters, and returns the series to export.
+func (c *queueCollector) update(all []partitions.Status, state *catalog.State) (map[queues.ID]*queueSeries, int) {
+	series, keys, omitted := c.selectQueues(all, state)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.previous == nil {
+		c.previous, c.counters, c.lastQueue = map[queuePartition]queueCounts{}, map[queues.ID]*queueCounts{}, state.LastQueue
+	}
+	for i := range all {
+		replica := &all[i]
+		for k := range replica.Queues {
+			q := &replica.Queues[k]
+			key, exported := keys[q.Queue]
+			if !exported {
+				continue
+			}
+			gained := c.advance(queuePartition{q.Queue, replica.Partition}, countsOf(q.Totals))
+			if c.counters[key] == nil {
+				c.counters[key] = new(queueCounts)
+			}
+			if q.Started { // the replica leads
+				series[key].add(replica.Partition, q)
+				for n := range gained {
+					c.counters[key][n] += gained[n]
+				}
+			}
+		}
+	}
+	for key, s := range series {
+		s.counts = *c.counters[key]
+	}
+	c.forget(all, state)
+	c.lastQueue = max(c.lastQueue, state.LastQueue)
+	return series, omitted
+}
+
+// advance records the totals of a queue in a partition, and returns what they have gained.
+func (c *queueCollector) advance(key queuePartition, totals queueCounts) (gained queueCounts) {
+	previous, seen := c.previous[key]
+	if !seen && key.queue <= c.lastQueue {
+		previous = totals
+	}
+	for n := range totals {
+		gained[n] = max(0, totals[n]-previous[n]) // a concurrent scrape may have seen a later state
+		previous[n] += gained[n]
+	}
+	c.previous[key] = previous
+	return gained
+}
+
+// forget drops the state of deleted queues, and of replicas that have left the broker or did not respond.
+func (c *queueCollector) forget(all []partitions.Status, state *catalog.State) {
+	deleted := func(q queues.ID) bool { _, deleted := state.QueueConfig(q); return deleted }
+	present := make(map[id.Partition]bool, len(all))
+	for i := range all {
+		present[all[i].Partition] = true
+	}
+	maps.DeleteFunc(c.counters, func(q queues.ID, _ *queueCounts) bool { return deleted(q) })
+	maps.DeleteFunc(c.previous, func(k queuePartition, _ queueCounts) bool { return deleted(k.queue) || !present[k.partition] })
+}
+
+// selectQueues chooses the pairs of a queue and a topic that get their own series: the oldest ones, so
+// that a pair keeps them. keys maps each exported queue to its series.
+func (c *queueCollector) selectQueues(all []partitions.Status, state *catalog.State) (
+	series map[queues.ID]*queueSeries, keys map[queues.ID]queues.ID, omitted int) {
+	series, keys = map[queues.ID]*queueSeries{}, map[queues.ID]queues.ID{}
+	for i := range all {
+		for k := range all[i].Queues {
+			q := all[i].Queues[k].Queue
+			if config, _ := state.QueueConfig(q); config != nil && !strings.HasPrefix(config.Name, catalog.RedrivePrefix) {
+				keys[q] = q
+			}
+		}
+	}
+	for _, q := range slices.Sorted(maps.Keys(keys)) {
+		config, _ := state.QueueConfig(q)
+		// Two names that are not UTF-8 could get the same label, which would fail the scrape.
+		if len(series) < c.series && utf8.ValidString(config.Name) {
+			series[q] = &queueSeries{queue: config.Name, topic: string(state.Topics.At(config.Topic).Name)}
+		} else {
+			keys[q] = otherQueues
+			omitted++
+		}
+	}
+	if omitted > 0 {
+		series[otherQueues] = &queueSeries{queue: otherLabel, topic: otherLabel}
+	}
+	return series, keys, omitted
+}
