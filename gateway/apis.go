@@ -30,6 +30,8 @@ var apis = arrange(
 	groupLagAPI,
 	initTransactionsAPI, endTransactionAPI, listTransactionsAPI, describeTransactionAPI, abortTransactionAPI,
 	abortPartitionTransactionAPI,
+	acquireAPI, acknowledgeAPI, createQueueAPI, alterQueueAPI, listQueuesAPI, describeQueueAPI, resetQueueAPI,
+	redriveQueueAPI, deleteQueueAPI,
 	listUsersAPI, putUserAPI, deleteUserAPI, listRulesAPI, putRulesAPI, deleteRulesAPI,
 	listRevocationsAPI, revokeCertificatesAPI, unrevokeCertificatesAPI,
 	exportMetadataAPI, restoreUserAPI, restoreGroupAPI, restoreTopicAPI, restoreRecordsAPI, advanceRestoreAPI,

@@ -14,7 +14,7 @@ import (
 func orderingOf(request protocol.Message, known bool) exchange.Ordering {
 	o := exchange.Ordering{After: exchange.Changes}
 	switch request.API() {
-	case protocol.APICreateTopic, protocol.APIAddPartitions:
+	case protocol.APICreateTopic, protocol.APIAddPartitions, protocol.APICreateQueue:
 		o.Is = exchange.Creates
 	case protocol.APIDeleteTopic, protocol.APIAlterTopic, protocol.APIAssignReplicas, protocol.APIDrainNode,
 		protocol.APIDismissNode, protocol.APIPutUser, protocol.APIDeleteUser, protocol.APIPutRules,

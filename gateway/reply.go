@@ -88,6 +88,8 @@ func (a *answer) Describe() exchange.Description {
 		if len(r.Partitions) > 0 {
 			d.About = subject(r.Partitions[0].Topic)
 		}
+	case *protocol.AcquireRequest:
+		d.MayWait, d.About = time.Duration(r.WaitMillis)*time.Millisecond, "queue "+quote(r.Queue)
 	case *protocol.GroupHeartbeatRequest:
 		d.MayWait, d.About = time.Duration(r.WaitMillis)*time.Millisecond, "group "+quote(r.Group)
 	}

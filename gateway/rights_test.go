@@ -65,6 +65,8 @@ func everyRequest(t testing.TB) map[protocol.API]asked {
 	one := func(all ...right) [][]right { return [][]right{all} }
 	const read, write, describe, alter, remove = catalog.OperationRead, catalog.OperationWrite, catalog.OperationDescribe, catalog.OperationAlter, catalog.OperationDelete
 	offset := []protocol.GroupPartitions{{Topic: "orders", Partitions: []int32{0}}}
+	orders, worker := []string{"orders"}, one(group(read), topic(read))
+	ack := protocol.Ack{Topic: "orders", QueueID: 1, Lock: 1, Count: 1}
 	return map[protocol.API]asked{
 		protocol.APIHello:                {&protocol.HelloRequest{}, one()},
 		protocol.APIPing:                 {&protocol.PingRequest{}, one()},
@@ -120,6 +122,16 @@ func everyRequest(t testing.TB) map[protocol.API]asked {
 		protocol.APIDescribeTransaction:       {&protocol.DescribeTransactionRequest{TransactionalID: "copier"}, one(transaction(describe))},
 		protocol.APIAbortTransaction:          {&protocol.AbortTransactionRequest{TransactionalID: "copier"}, one(transaction(write))},
 		protocol.APIAbortPartitionTransaction: {&protocol.AbortPartitionTransactionRequest{Topic: "orders"}, one(cluster(alter))},
+
+		protocol.APIAcquire:       {&protocol.AcquireRequest{Queue: "team", Topics: orders, MaxRecords: 1}, worker},
+		protocol.APIAcknowledge:   {&protocol.AcknowledgeRequest{Queue: "team", Acks: []protocol.Ack{ack}}, worker},
+		protocol.APICreateQueue:   {&protocol.CreateQueueRequest{Queue: "team", Topics: orders}, worker},
+		protocol.APIAlterQueue:    {&protocol.AlterQueueRequest{Queue: "team", AddTopics: orders}, one(group(catalog.OperationAlterConfigs), topic(read))},
+		protocol.APIListQueues:    {&protocol.ListQueuesRequest{}, [][]right{{group(describe)}, {cluster(describe)}}},
+		protocol.APIDescribeQueue: {&protocol.DescribeQueueRequest{Queue: "team"}, one(group(describe))},
+		protocol.APIResetQueue:    {&protocol.ResetQueueRequest{Queue: "team", Topic: "orders"}, worker},
+		protocol.APIRedriveQueue:  {&protocol.RedriveQueueRequest{Queue: "team"}, one(group(read))},
+		protocol.APIDeleteQueue:   {&protocol.DeleteQueueRequest{Queue: "team", Topics: orders}, one(group(remove), topic(read))},
 	}
 }
 
@@ -193,6 +205,7 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 			})
 			b := newFakeBroker(t, topic("orders", 1))
 			b.apply(catalog.Raise{Level: catalog.NewestLevel})
+			b.apply(catalog.OpenQueue{Name: "team"})
 			c := ruled(t, b, has...)
 			a := c.ask(ask.request)
 			codes := []protocol.Code{}
@@ -204,6 +217,9 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 			got := !slices.Contains(codes, protocol.CodeNotAuthorized)
 			if l, ok := a.message.(*protocol.ListGroupsResponse); ok {
 				got = len(l.Groups) > 0
+			}
+			if l, ok := a.message.(*protocol.ListQueuesResponse); ok {
+				got = len(l.Queues) > 0
 			}
 			if l, ok := a.message.(*protocol.GroupLagResponse); ok {
 				got = len(l.Groups) > 0

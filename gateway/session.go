@@ -9,6 +9,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
+	"troupe/partitions/queues"
 )
 
 // errHelloRequired ends a connection whose first request was another one.
@@ -23,6 +24,7 @@ type Session struct {
 	limits       Limits
 	shared       *exchange.Shared
 	parking      *exchange.Parking
+	queues       *exchange.Queues
 	address      string // the client's, without its port
 	coordination exchange.Waits
 	holes        holeLimiter
@@ -39,8 +41,9 @@ type Session struct {
 	ends    error  // set by a request after which the connection must end
 
 	// Only the goroutine that carries out requests uses these: see exchange.Backlog.
-	fetches int                   // counts fetches, so that each begins with another partition
-	pattern exchange.GroupPattern // of the group's member that uses this connection
+	fetches   int                              // counts fetches, so that each begins with another partition
+	pattern   exchange.GroupPattern            // of the group's member that uses this connection
+	rotations map[[2]string]*exchange.Rotation // by queue and topics
 
 	backlog  *exchange.Backlog
 	pipeline *exchange.Pipeline
@@ -62,7 +65,7 @@ func newSession(t exchange.Terms) *Session {
 	return &Session{
 		apis: apis, broker: t.Broker, limits: t.Limits, shared: t.Shared, send: t.Send, run: t.Run, began: t.Began, address: t.Client, identity: t.Identity,
 		parking: exchange.NewParking(t.Shared, t.Limits), backlog: exchange.NewBacklog(t.Broker, t.Run),
-		pipeline: exchange.NewPipeline(t.Broker),
+		pipeline: exchange.NewPipeline(t.Broker), queues: exchange.NewQueues(t.Broker, queues.StartEarliest),
 	}
 }
 

@@ -16,9 +16,9 @@ import (
 const (
 	// acquireWindow is how many partitions lock records for one request at the same time.
 	acquireWindow = 16
-	// stallTime is how long a partition may delay the records of the others.
-	stallTime = 250 * time.Millisecond
-	// writePatience replaces stallTime where giving up loses more: for acknowledgements, whose outcome
+	// StallTime is how long a partition may delay the records of the others.
+	StallTime = 250 * time.Millisecond
+	// writePatience replaces StallTime where giving up loses more: for acknowledgements, whose outcome
 	// is then unknown, and for locks if no other partition has records.
 	writePatience = 2 * time.Second
 	// retryInterval is how often a waiting request asks a partition again that has failed.
@@ -166,7 +166,7 @@ func (q *Queues) Acquire(r AcquireRequest, done func(*Acquisition)) *Acquisition
 	}
 	a.opening = true
 	if len(toOpen) > 0 {
-		q.Start(a.Queue, toOpen, stallTime, a.begin)
+		q.Start(a.Queue, toOpen, StallTime, a.begin)
 		return a
 	}
 	q.broker.Refresh(func(err error) { // another broker may just have opened the queue
@@ -240,6 +240,9 @@ func (a *Acquisition) Turn(n int) int { return (n + a.first) % len(a.Parts) }
 
 // Records returns how many records the completed request holds.
 func (a *Acquisition) Records() int { return a.records }
+
+// Bytes returns the size of the batches that the completed request has taken.
+func (a *Acquisition) Bytes() int { return a.bytes }
 
 func (a *Acquisition) now() time.Duration { return a.queues.broker.Now().Elapsed }
 

@@ -188,7 +188,7 @@ func (a *Acquisition) mayWait(now time.Duration) bool {
 // expire frees the budgets of stalled calls, and makes failed parts eligible again.
 func (a *Acquisition) expire(now time.Duration) {
 	for _, i := range a.locking {
-		if p := &a.Parts[i]; a.sources > 1 && now >= p.sent+stallTime {
+		if p := &a.Parts[i]; a.sources > 1 && now >= p.sent+StallTime {
 			p.budget = 0
 		}
 	}
@@ -214,7 +214,7 @@ func (a *Acquisition) settled(now time.Duration) bool {
 	if a.stage != fetchEnding {
 		for _, i := range a.locking {
 			if p := &a.Parts[i]; p.budget > 0 && a.sources > 1 {
-				at = min(at, p.sent+stallTime)
+				at = min(at, p.sent+StallTime)
 			}
 		}
 		if len(a.failed) > 0 {
@@ -237,7 +237,7 @@ func (a *Acquisition) deadline(now time.Duration, writes bool) time.Duration {
 	if a.acking > 0 || writes && a.records == 0 {
 		return since + writePatience
 	}
-	return since + stallTime
+	return since + StallTime
 }
 
 // setTimer makes sure that the request advances at the given time, or earlier.

@@ -114,21 +114,28 @@ func (q *Queues) Describe(name string, all []id.Partition, o DescribeOptions, do
 			finish()
 			return
 		}
-		each(len(all), oldestWindow, func(i int, next func()) { q.findOldest(&statuses[i], next) }, finish)
+		each(len(all), oldestWindow, func(i int, next func()) {
+			q.Oldest(all[i], &statuses[i].Status, func(t id.Timestamp) {
+				statuses[i].Oldest = t
+				next()
+			})
+		}, finish)
 	})
 }
 
-// findOldest uses only the batch's header, because a completion must not decompress.
-func (q *Queues) findOldest(s *QueueStatus, done func()) {
+// Oldest finds QueueStatus.Oldest for a status. It uses only the batch's header, because a completion
+// must not decompress.
+func (q *Queues) Oldest(p id.Partition, s *queues.Status, done func(id.Timestamp)) {
 	if s.Lag() == 0 {
-		done()
+		done(noTimestamp)
 		return
 	}
-	q.broker.Fetch(s.Partition, partitions.Fetch{Offset: max(s.Start, s.LogStart), MaxBytes: 1}, func(a partitions.FetchAnswer) {
+	q.broker.Fetch(p, partitions.Fetch{Offset: max(s.Start, s.LogStart), MaxBytes: 1}, func(a partitions.FetchAnswer) {
+		oldest := noTimestamp
 		for _, b := range a.Batches {
 			if h, err := batch.ParseHeader(b); err == nil && h.Records > 0 {
-				if s.Oldest = min(h.FirstTimestamp, h.MaxTimestamp); h.AppendTime() {
-					s.Oldest = h.MaxTimestamp
+				if oldest = min(h.FirstTimestamp, h.MaxTimestamp); h.AppendTime() {
+					oldest = h.MaxTimestamp
 				}
 				break
 			}
@@ -136,7 +143,7 @@ func (q *Queues) findOldest(s *QueueStatus, done func()) {
 		if a.Lease != nil {
 			a.Lease.Release()
 		}
-		done()
+		done(oldest)
 	})
 }
 

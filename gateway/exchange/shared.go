@@ -4,9 +4,10 @@ import "sync/atomic"
 
 // Shared is what the connections of a server draw on together.
 type Shared struct {
-	Inflate Decompressors
-	Bytes   *Budget
-	parked  atomic.Int64 // fetches that wait for records, at most Limits.ParkedFetchesInAll
+	Inflate  Decompressors
+	Bytes    *Budget
+	Excerpts *Excerpts
+	parked   atomic.Int64 // fetches that wait for records, at most Limits.ParkedFetchesInAll
 
 	idleEntries atomic.Int64 // in the sets that connections keep between fetches
 
@@ -21,6 +22,7 @@ func NewShared(limits Limits, decompressors int) *Shared {
 	return &Shared{
 		Inflate: NewDecompressors(decompressors), transcoders: newTranscoders(decompressors),
 		Bytes: NewBudget(limits.InflightBytesInAll), throttleMillis: limits.ThrottleMillis,
+		Excerpts: newExcerpts(decompressors),
 	}
 }
 

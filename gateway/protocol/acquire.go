@@ -55,11 +55,14 @@ type AckResult struct {
 // AcquireRequest applies acknowledgements, and then locks records of a queue. The response comes as
 // soon as there is one record, or when the wait is over. The first request creates the queue.
 type AcquireRequest struct {
-	Queue      string
-	Topics     []string // empty: all that the queue reads
-	Acks       []Ack    // in any order
-	MaxRecords int32    // over all partitions; never exceeded
-	MaxBytes   int32    // of stored batches; 0: the broker's limit. One record is returned however large.
+	Queue  string
+	Topics []string // empty: all that the queue reads
+	Acks   []Ack    // in any order
+	// Existing makes the request fail with CodeUnknownQueue instead of creating the queue or adding
+	// topics to it. Otherwise a waiting worker would bring a deleted queue back.
+	Existing   bool
+	MaxRecords int32 // over all partitions; never exceeded. 0 only opens and starts the queue.
+	MaxBytes   int32 // of stored batches; 0: the broker's limit. One record is returned however large.
 	WaitMillis int32
 }
 
@@ -121,8 +124,9 @@ func (*AcknowledgeResponse) API() API { return APIAcknowledge }
 // These messages are sent for every few records, so they do not use the closures of layout.go.
 
 func (m *AcquireRequest) encode(w *writer) {
-	w.fields(6)
+	w.fields(7)
 	w.putStr("queue", m.Queue)
+	w.putBool("existing", m.Existing)
 	w.putStrings("topics", m.Topics)
 	putListOf(w, "acks", m.Acks)
 	w.putInt("max_records", int64(m.MaxRecords))
@@ -141,8 +145,10 @@ func (m *AcquireRequest) decode(r *reader) {
 			m.Topics = r.strings(MaxTopics)
 		case "acks":
 			m.Acks = listOf[Ack](r, MaxAcks)
+		case "existing":
+			m.Existing = r.bool()
 		case "max_records":
-			m.MaxRecords = int32(r.int(1, MaxAcquireRecords))
+			m.MaxRecords = int32(r.int(0, MaxAcquireRecords))
 		case "max_bytes":
 			m.MaxBytes = int32(r.int(0, maxInt32))
 		case "max_wait_ms":

@@ -9,7 +9,7 @@ type CreateQueueRequest struct {
 	Topics   []string
 	Settings map[string]string // group settings, as people write them
 	// Bare creates only the queue and its settings, for a restore: it starts in no partition, and the
-	// dead-letter topic is left alone. Topics may then be empty.
+	// dead-letter topic is left alone. Topics may then be empty. An existing queue only gets the topics.
 	Bare bool
 }
 
@@ -32,7 +32,7 @@ type AlterQueueResponse struct{ QueueInfo }
 type QueueInfo struct {
 	Queue    string
 	Topics   []string          // those that the client may describe, ordered by name
-	Settings map[string]string // those that are set, in canonical form
+	Settings map[string]string // those that are set, in canonical form; nil without describe-configs
 }
 
 // ListQueuesRequest asks for the queues that the client may describe.

@@ -13,6 +13,7 @@ func queueSamples() []sample {
 	return []sample{
 		{"AcquireRequest", &AcquireRequest{
 			Queue: "mail", Topics: []string{"jobs"}, Acks: acks, MaxRecords: 8, MaxBytes: 4096, WaitMillis: 9000,
+			Existing: true,
 		}},
 		{"AcquireResponse", &AcquireResponse{Acks: results, Err: sampleLeader(), Deliveries: []Delivery{{
 			Topic: "jobs", TopicID: 17, Partition: 3, Err: sampleLeader(), QueueID: 5, Lock: 9, LockMillis: 30_000,

@@ -1,0 +1,239 @@
+package gateway
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// deadLetterOverhead bounds the bytes that a dead letter's headers add to its record.
+const deadLetterOverhead = 4 << 10
+
+var createQueueAPI = api{
+	number: protocol.APICreateQueue, needs: workerNeeds, run: by((*Session).createQueue), knows: neverKnown,
+}
+
+func (s *Session) createQueue(c call, r *protocol.CreateQueueRequest, seen exchange.CatalogView) {
+	change := &queueChange{
+		session: s, seen: seen, bare: r.Bare,
+		settings: catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: r.Queue, Set: r.Settings},
+	}
+	err := checkQueue(seen, r.Queue, r.Bare)
+	if err == nil {
+		change.added, err = resolveTopics(seen, r.Topics)
+	}
+	switch exists := seen.Queue(r.Queue) != nil; {
+	case err != nil:
+	case r.Bare && exists:
+		change.settings.Set = nil
+	case exists:
+		c.refuse(protocol.NewError(protocol.CodeQueueExists, "queue %s already exists", quote(r.Queue)))
+		return
+	case len(r.Topics) == 0 && !r.Bare:
+		err = fmt.Errorf("a queue needs at least one topic: %w", queues.ErrInvalid)
+	}
+	change.apply(c, err, func(info protocol.QueueInfo) { c.reply(&protocol.CreateQueueResponse{QueueInfo: info}) })
+}
+
+var alterQueueAPI = api{
+	number: protocol.APIAlterQueue, run: by((*Session).alterQueue), knows: neverKnown,
+	needs: access.Needs{Group: catalog.OperationAlterConfigs, Topic: catalog.OperationRead},
+}
+
+func (s *Session) alterQueue(c call, r *protocol.AlterQueueRequest, seen exchange.CatalogView) {
+	change := &queueChange{
+		session: s, seen: seen,
+		settings: catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: r.Queue, Set: r.Settings, Unset: r.Unset},
+	}
+	err := checkQueue(seen, r.Queue, false)
+	if err == nil {
+		change.added, err = resolveTopics(seen, r.AddTopics)
+	}
+	if err == nil {
+		_, err = queueTopics(seen, r.Queue, nil)
+	}
+	change.apply(c, err, func(info protocol.QueueInfo) { c.reply(&protocol.AlterQueueResponse{QueueInfo: info}) })
+}
+
+// queueChange creates or alters a queue. It checks everything first, and then proceeds in an order in
+// which a retry completes what a failure has left: dead-letter topic, settings, topics.
+type queueChange struct {
+	session  *Session
+	seen     exchange.CatalogView
+	settings catalog.AlterSettings
+	added    []*catalog.Topic
+	bare     bool
+
+	// At most one of these is set, if the dead-letter topic needs a change.
+	createTopic *catalog.CreateTopic
+	alterTopic  *catalog.AlterTopic
+}
+
+// apply performs the change, unless err is set.
+func (q *queueChange) apply(c call, err error, reply func(protocol.QueueInfo)) {
+	s, name := q.session, q.settings.Name
+	if err == nil {
+		err = q.check()
+	}
+	steps := []func(func(error)){q.checkName, q.prepareDeadLetters, q.storeSettings, q.open}
+	var next func(error)
+	next = func(err error) {
+		switch {
+		case err != nil:
+			c.refuse(s.queueRefusal(name, err))
+		case len(steps) == 0:
+			reply(queueInfo(s.view(c, s.broker.Catalog(), nil), name))
+		default:
+			step := steps[0]
+			steps = steps[1:]
+			step(next)
+		}
+	}
+	next(err)
+}
+
+func (q *queueChange) changesSettings() bool { return len(q.settings.Set)+len(q.settings.Unset) > 0 }
+
+func (q *queueChange) require(op catalog.Operation, of catalog.ResourceType, name string) error {
+	return q.seen.Identity.Require(q.seen.Security, op, of, name)
+}
+
+func (q *queueChange) check() error {
+	name := q.settings.Name
+	if q.changesSettings() {
+		err := cmp.Or(q.require(catalog.OperationAlterConfigs, catalog.ResourceGroup, name), q.settings.Check(q.seen.State))
+		if err != nil {
+			return err
+		}
+	}
+	if err := (catalog.OpenQueue{Name: name, Topics: topicIDs(q.added)}).Check(q.seen.State); err != nil {
+		return err
+	}
+	topic, named := q.settings.Set[catalog.QueueDeadLetterTopic]
+	if !named && !slices.Contains(q.settings.Unset, catalog.QueueDeadLetterTopic) && len(q.added) > 0 && !q.bare {
+		topic = q.seen.Stored(catalog.ScopeGroup, name)[catalog.QueueDeadLetterTopic]
+	}
+	if topic != "" {
+		if err := q.require(catalog.OperationWrite, catalog.ResourceTopic, topic); err != nil {
+			return err
+		}
+	}
+	if q.bare {
+		return nil
+	}
+	if err := checkServing(q.seen, q.added); err != nil || topic == "" {
+		return err
+	}
+	if named {
+		q.enableCopies()
+	}
+	if err := q.planDeadLetters(id.Topic(topic)); err != nil {
+		return fmt.Errorf("dead-letter topic %q: %w", topic, err)
+	}
+	return nil
+}
+
+// enableCopies turns copying on, unless the setting has a value or is being reset.
+func (q *queueChange) enableCopies() {
+	_, stored := q.seen.Stored(catalog.ScopeGroup, q.settings.Name)[catalog.QueueCopyRecords]
+	_, set := q.settings.Set[catalog.QueueCopyRecords]
+	if !stored && !set && !slices.Contains(q.settings.Unset, catalog.QueueCopyRecords) {
+		q.settings.Set = maps.Clone(q.settings.Set)
+		q.settings.Set[catalog.QueueCopyRecords] = "true"
+	}
+}
+
+// planDeadLetters decides how the dead-letter topic must change to take every record of the queue.
+func (q *queueChange) planDeadLetters(name id.Topic) error {
+	sources, size := slices.Clone(q.added), 0
+	if queue := q.seen.Queue(q.settings.Name); queue != nil {
+		for topic := range queue.Topics.Keys() {
+			sources = append(sources, q.seen.Topics.At(topic))
+		}
+	}
+	for _, t := range sources {
+		if t.Name == name {
+			return fmt.Errorf("a queue cannot read its own dead-letter topic: %w", catalog.ErrInvalidSetting)
+		}
+		size = max(size, min(t.Effective().MaxBatchBytes+deadLetterOverhead, batch.MaxBytes))
+	}
+	t, settings := q.seen.Topic(name), map[string]string{}
+	if t == nil || !t.AcceptsDeadLetters() {
+		settings[catalog.DeadLettersEnable] = "true"
+	}
+	if size > 0 && (t == nil || t.Effective().MaxBatchBytes < size) {
+		settings["max.message.bytes"] = strconv.Itoa(size)
+	}
+	switch {
+	case t == nil:
+		q.createTopic = &catalog.CreateTopic{Name: name, Partitions: 1, Settings: settings, At: q.session.broker.Now().Time}
+		return cmp.Or(q.seen.Identity.CheckTopic(q.seen.Security, createTopicAPI.needs, string(name)),
+			q.session.checkCreate(*q.createTopic, q.seen.State))
+	case t.Effective().RequireKey:
+		return fmt.Errorf("the topic is compacted, which would delete dead letters: %w", catalog.ErrInvalidSetting)
+	case len(settings) > 0:
+		q.alterTopic = &catalog.AlterTopic{Topic: t.ID, Set: settings}
+		return q.require(catalog.OperationAlterConfigs, catalog.ResourceTopic, string(name))
+	}
+	return nil
+}
+
+func (q *queueChange) checkName(done func(error)) {
+	if name := q.settings.Name; q.seen.Queue(name) == nil && exchange.ValidateQueueName(name) == nil {
+		q.session.queues.CheckName(name, done)
+		return
+	}
+	done(nil)
+}
+
+func (q *queueChange) prepareDeadLetters(done func(error)) {
+	broker := q.session.broker
+	changed := func(_ *catalog.Topic, err error) {
+		if err != nil {
+			err = fmt.Errorf("cannot prepare the dead-letter topic: %w", err)
+		}
+		done(err)
+	}
+	switch {
+	case q.createTopic != nil:
+		broker.CreateTopic(*q.createTopic, func(t *catalog.Topic, err error) {
+			if other := broker.Catalog().Topic(q.createTopic.Name); errors.Is(err, catalog.ErrTopicExists) &&
+				other != nil && other.AcceptsDeadLetters() {
+				err = nil // a concurrent request has created it
+			}
+			changed(t, err)
+		})
+	case q.alterTopic != nil:
+		broker.AlterTopic(*q.alterTopic, changed)
+	default:
+		done(nil)
+	}
+}
+
+func (q *queueChange) storeSettings(done func(error)) {
+	if !q.changesSettings() {
+		done(nil)
+		return
+	}
+	q.session.broker.AlterSettings(q.settings, done)
+}
+
+func (q *queueChange) open(done func(error)) {
+	s, name, topics := q.session, q.settings.Name, topicIDs(q.added)
+	if q.bare {
+		exchange.QueueBrokerOf(s.broker).ChangeQueues(catalog.OpenQueue{Name: name, Topics: topics, Time: s.broker.Now().Time}, done)
+		return
+	}
+	s.queues.Start(name, topics, startPatience, done)
+}

@@ -1,0 +1,138 @@
+package gateway
+
+import (
+	"slices"
+	"strings"
+
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+)
+
+var listQueuesAPI = api{
+	number: protocol.APIListQueues, run: by((*Session).listQueues), knows: neverKnown,
+	needs: access.Needs{Group: catalog.OperationDescribe, OrCluster: true},
+	size: sized(func(_ *Session, _ *protocol.ListQueuesRequest, state *catalog.State) int {
+		return answerBytes * state.Queues.Len()
+	}),
+}
+
+func (s *Session) listQueues(c call, _ *protocol.ListQueuesRequest, seen exchange.CatalogView) {
+	if err := doubted(seen, nil); err != nil {
+		c.refuse(s.refusal("cannot list queues", err))
+		return
+	}
+	resp := &protocol.ListQueuesResponse{}
+	for name, q := range seen.Queues.All() {
+		if !q.Internal() && seen.ListsGroup(name) {
+			resp.Queues = append(resp.Queues, queueInfo(seen, name))
+		}
+	}
+	c.reply(resp)
+}
+
+// queueInfo describes a queue as far as the client may see it.
+func queueInfo(seen exchange.CatalogView, name string) protocol.QueueInfo {
+	info := protocol.QueueInfo{Queue: name}
+	seen.Needs = describeQueueNeeds
+	topics, _ := queueTopics(seen, name, nil) // none if the queue has just been deleted
+	for _, t := range topics {
+		info.Topics = append(info.Topics, string(t.Name))
+	}
+	if showsQueueSettings(seen, name) {
+		info.Settings = seen.Stored(catalog.ScopeGroup, name)
+	}
+	return info
+}
+
+func showsQueueSettings(seen exchange.CatalogView, name string) bool {
+	return seen.Identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceGroup, name)
+}
+
+var describeQueueNeeds = access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe}
+
+var describeQueueAPI = api{
+	number: protocol.APIDescribeQueue, needs: describeQueueNeeds, run: by((*Session).describeQueue), knows: neverKnown,
+	size: sized(func(_ *Session, r *protocol.DescribeQueueRequest, state *catalog.State) int {
+		return answerBytes * queuePartitions(state, r.Queue)
+	}),
+	errors: parts(func(a *protocol.DescribeQueueResponse) []protocol.QueuePartition { return a.Partitions },
+		func(p *protocol.QueuePartition) *protocol.Error { return p.Err }),
+}
+
+func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen exchange.CatalogView) {
+	var topics []*catalog.Topic
+	err := checkQueue(seen, r.Queue, true)
+	if err == nil {
+		topics, err = queueTopics(seen, r.Queue, nil)
+	}
+	if err != nil {
+		c.refuse(s.queueRefusal(r.Queue, err))
+		return
+	}
+	resp := &protocol.DescribeQueueResponse{QueueInfo: queueInfo(seen, r.Queue)}
+	if showsQueueSettings(seen, r.Queue) {
+		resp.Defaults = queueDefaults(resp.Settings)
+	}
+	all := exchange.NewGather(2, func() { c.reply(resp) })
+	s.queues.Members(r.Queue, func(members int, err error) {
+		if resp.Members = int32(members); err != nil {
+			resp.Members = -1
+		}
+		all.Done()
+	})
+	options := exchange.DescribeOptions{Unfinished: r.Detail, Oldest: true}
+	partitions := exchange.PartitionsOf(seen.State, topicIDs(topics))
+	s.queues.Describe(r.Queue, partitions, options, func(statuses []exchange.QueueStatus) {
+		for i := range statuses {
+			status := &statuses[i]
+			resp.Partitions = append(resp.Partitions, s.queuePartition(seen.Topics.At(status.Partition.Topic), status))
+		}
+		all.Done()
+	})
+}
+
+// queueDefaults returns the settings of native workers that are not among those set.
+func queueDefaults(set map[string]string) map[string]string {
+	membersOnly := []string{catalog.QueueSessionTimeout, catalog.QueueHeartbeatInterval, "share.assignment.interval.ms"}
+	defaults := map[string]string{}
+	for _, setting := range catalog.ScopeGroup.Settings() {
+		name := setting.Name
+		if _, isSet := set[name]; isSet || slices.Contains(membersOnly, name) {
+			continue
+		}
+		if name == catalog.QueueOffsetReset {
+			defaults[name] = "earliest"
+		} else if strings.HasPrefix(name, "share.") || strings.HasPrefix(name, "errors.deadletterqueue.") {
+			defaults[name] = setting.Default
+		}
+	}
+	return defaults
+}
+
+func (s *Session) queuePartition(t *catalog.Topic, status *exchange.QueueStatus) protocol.QueuePartition {
+	totals, number := &status.Totals, status.Partition.Number
+	p := protocol.QueuePartition{
+		Topic: string(t.Name), TopicID: t.ID, Partition: number, Started: status.Started,
+		Err:   s.readRefusal(subjectPartition(string(t.Name), number), status.Err),
+		Start: status.Start, Next: status.Next, LogStart: status.LogStart, HighWatermark: status.HighWatermark,
+		Waiting: status.Waiting, Locked: status.Locked, Delayed: status.Delayed, Dead: status.Dead, OldestAgeMillis: -1,
+		Delivered: totals.Delivered, Accepted: totals.Accepted, Released: totals.Released, Expired: totals.Expired,
+		Rejected: totals.Rejected, Exhausted: totals.Exhausted, DeadLettered: totals.DeadLettered,
+		Trimmed: totals.Trimmed, Redriven: totals.Redriven, Limit: status.Limit, Problem: status.Problem,
+	}
+	if !status.Started {
+		p.Start, p.Next = protocol.NoOffset, protocol.NoOffset
+	}
+	if status.Err != nil {
+		p.LogStart, p.HighWatermark = protocol.NoOffset, protocol.NoOffset
+	}
+	if status.Oldest >= 0 {
+		p.OldestAgeMillis = int64(max(s.broker.Now().Time-status.Oldest, 0))
+	}
+	for _, span := range status.Unfinished {
+		p.Unfinished = append(p.Unfinished, protocol.OffsetSpan(span))
+	}
+	return p
+}

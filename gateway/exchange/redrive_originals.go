@@ -1,0 +1,264 @@
+package exchange
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"troupe/gateway/protocol"
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// This file has the phases of a redriveStep that deal with the partitions of the original records.
+
+// redriveWindow is how many of those partitions a step uses at the same time.
+const redriveWindow = 8
+
+// source is the letters whose originals belong to one partition.
+type source struct {
+	topic     *catalog.Topic
+	partition id.Partition
+	letters   []*letter // in ascending order of the originals' offsets
+}
+
+func (s *source) fail(err error) {
+	for _, l := range s.letters {
+		l.err = err
+	}
+}
+
+// bySource groups the letters for which target returns a topic, and checks a permission on it.
+func (s *redriveStep) bySource(op catalog.Operation, target func(*letter) *catalog.Topic) []*source {
+	var all []*source
+	index := map[id.Partition]*source{}
+	for i := range s.letters {
+		l := &s.letters[i]
+		t := target(l)
+		if t == nil {
+			continue
+		}
+		p := id.Partition{Topic: t.ID, Number: l.Partition}
+		if l.fate == fateMissing && !s.isOriginalTopic(l, t) { // the topic may have another size now
+			if p.Number %= int32(len(t.Partitions)); l.record.Key != nil {
+				p.Number = batch.PartitionFor(l.record.Key, int32(len(t.Partitions)))
+			}
+		}
+		if index[p] == nil {
+			index[p] = &source{topic: t, partition: p}
+			all = append(all, index[p])
+		}
+		index[p].letters = append(index[p].letters, l)
+	}
+	return slices.DeleteFunc(all, func(src *source) bool {
+		slices.SortStableFunc(src.letters, func(a, b *letter) int { return cmp.Compare(a.Offset, b.Offset) })
+		err := CatalogView{}.Serves(src.topic, src.partition.Number)
+		if s.Allowed != nil {
+			err = cmp.Or(s.Allowed(op, src.topic.Name), err)
+		}
+		src.fail(err)
+		return err != nil
+	})
+}
+
+// isOriginalTopic reports whether the letter's offset refers to t, and not to an earlier topic of
+// that name. A restore keeps offsets but changes topic IDs.
+func (s *redriveStep) isOriginalTopic(l *letter, t *catalog.Topic) bool {
+	restored := t.Restore.Backup != 0 && t.Restore.Backup == s.topic.Restore.Backup && l.written < t.Created
+	return (l.TopicID == t.ID || restored) && int(l.Partition) < len(t.Partitions)
+}
+
+// redriveOriginals makes the originals available that still exist.
+func (s *redriveStep) redriveOriginals(done func()) {
+	state := s.queues.broker.Catalog()
+	all := s.bySource(catalog.OperationRead, func(l *letter) *catalog.Topic {
+		switch t := state.Topic(l.Topic); {
+		case t == nil || !s.isOriginalTopic(l, t):
+			l.fate = fateMissing
+		case state.QueueID(s.Queue, t.ID) == 0:
+			l.fate = fateSkipped
+		default:
+			return t
+		}
+		return nil
+	})
+	each(len(all), redriveWindow, func(i int, next func()) {
+		if src := all[i]; src.topic.Compacted() {
+			s.findCompacted(src, 0, func() { s.redriveSource(src, true, next) })
+		} else {
+			s.redriveSource(src, true, next)
+		}
+	}, done)
+}
+
+// findCompacted marks the letters from the given one on whose originals compaction has removed. The
+// partition's queue would finish those offsets without a word.
+func (s *redriveStep) findCompacted(src *source, from int, done func()) {
+	if from == len(src.letters) {
+		done()
+		return
+	}
+	read := partitions.Fetch{Offset: src.letters[from].Offset, MaxBytes: redriveReadBytes / redriveWindow}
+	s.queues.broker.Fetch(src.partition, read, func(a partitions.FetchAnswer) {
+		s.Run(func() {
+			present, through, err := s.offsetsIn(&a, src.letters[from:])
+			for ; from < len(src.letters) && src.letters[from].Offset < through; from++ {
+				if l := src.letters[from]; !present[l.Offset] {
+					l.fate = fateMissing
+				}
+			}
+			switch {
+			case err != nil:
+				src.fail(nothingDone(err))
+				done()
+			case through <= read.Offset: // the rest is beyond the end of the log
+				done()
+			default:
+				s.findCompacted(src, from, done)
+			}
+		})
+	})
+}
+
+// offsetsIn reports which of the letters' originals an answer has, and below which offset it is complete.
+func (s *redriveStep) offsetsIn(a *partitions.FetchAnswer, letters []*letter) (
+	present map[id.Offset]bool, through id.Offset, err error,
+) {
+	if a.Lease != nil {
+		defer a.Lease.Release()
+	}
+	if bounds := (*partitions.RangeError)(nil); errors.As(a.Err, &bounds) && !errors.Is(a.Err, partitions.ErrDamaged) {
+		return nil, bounds.LogStart, nil
+	} else if a.Err != nil {
+		return nil, 0, a.Err
+	}
+	present, through = map[id.Offset]bool{}, a.Skip
+	s.Shared.Inflate.With(func(d *batch.Decompressor) {
+		for _, b := range a.Batches {
+			err = d.Walk(b, s.Limits.DecompressedBytes, s.Limits.BatchHeaders, func(r *batch.Record) bool {
+				for ; len(letters) > 0 && letters[0].Offset <= r.Offset; letters = letters[1:] {
+					present[letters[0].Offset] = letters[0].Offset == r.Offset
+				}
+				return len(letters) > 0
+			})
+			if err != nil {
+				return
+			}
+			through = NextOffset(b)
+		}
+	})
+	return present, through, err
+}
+
+// redriveSource sends the OpRedrive for one partition.
+func (s *redriveStep) redriveSource(src *source, mayStart bool, done func()) {
+	src.letters = slices.DeleteFunc(src.letters, func(l *letter) bool { return l.fate != fateOpen || l.err != nil })
+	r := queues.Request{Op: queues.OpRedrive}
+	for _, l := range src.letters {
+		r.Spans = appendOffset(r.Spans, l.Offset)
+	}
+	if len(r.Spans) == 0 {
+		done()
+		return
+	}
+	s.queues.Do(s.Queue, src.partition, r, func(a queues.Answer) {
+		if errors.Is(a.Err, queues.ErrNotStarted) && mayStart { // the queue was deleted and created again
+			s.queues.startPartition(s.Queue, src.partition, func(error) { s.redriveSource(src, false, done) })
+			return
+		}
+		defer done()
+		if src.fail(a.Err); a.Err != nil {
+			return
+		}
+		redriven := a.Redriven
+		for i, l := range src.letters {
+			for len(redriven) > 0 && redriven[0].Next <= l.Offset {
+				redriven = redriven[1:]
+			}
+			switch {
+			case i > 0 && src.letters[i-1].Offset == l.Offset: // a crash can write a letter twice
+				l.fate = fateSkipped
+			case len(redriven) > 0 && redriven[0].First <= l.Offset:
+				l.fate = fateRedriven
+			case l.Offset < a.Status.LogStart || l.Offset >= a.Status.HighWatermark:
+				l.fate = fateMissing
+			default:
+				l.fate = fateSkipped
+			}
+		}
+	})
+}
+
+// copyMissing produces the letters' copies of missing originals, if the client asked for that. A
+// letter stays missing if it has no copy, or the queue reads no topic that can take it.
+func (s *redriveStep) copyMissing(done func()) {
+	if s.Missing != protocol.MissingCopy {
+		done()
+		return
+	}
+	state := s.queues.broker.Catalog()
+	all := s.bySource(catalog.OperationWrite, func(l *letter) *catalog.Topic {
+		t := state.Topic(l.Topic)
+		if l.fate != fateMissing || l.err != nil || l.record == nil || t == nil || state.QueueID(s.Queue, t.ID) == 0 ||
+			l.record.Key == nil && t.Effective().RequireKey {
+			return nil
+		}
+		return t
+	})
+	each(len(all), redriveWindow, func(i int, next func()) { s.Run(func() { s.produceCopies(all[i], next) }) }, done)
+}
+
+// produceCopies produces a source's letters, one batch at a time.
+func (s *redriveStep) produceCopies(src *source, done func()) {
+	for len(src.letters) > 0 {
+		b, n := s.buildCopies(src)
+		sent := src.letters[:n]
+		if b == nil {
+			src.letters = src.letters[n:]
+			continue
+		}
+		r := partitions.Produce{Batch: b, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
+		s.queues.broker.Produce(src.partition, r, func(a partitions.ProduceAnswer) {
+			if a.Err != nil {
+				src.fail(a.Err)
+				done()
+				return
+			}
+			for _, l := range sent {
+				l.fate = fateCopied
+			}
+			src.letters = src.letters[n:]
+			s.Run(func() { s.produceCopies(src, done) })
+		})
+		return
+	}
+	done()
+}
+
+// buildCopies returns a batch with the copies of the first n letters. It is nil if the first copy
+// exceeds the topic's max.message.bytes.
+func (s *redriveStep) buildCopies(src *source) (b []byte, n int) {
+	settings, now := src.topic.Effective(), s.queues.broker.Now().Time
+	limit := s.Limits.Batches(settings.MaxBatchBytes).Bytes
+	bound := func(l *letter) int { return batch.RecordBound(l.record.Key, l.record.Value, l.record.Headers) }
+	codec := batch.None
+	if settings.Recompress {
+		codec = settings.Compression.Codec
+	} else if batch.HeaderSize+bound(src.letters[0]) > limit {
+		codec = batch.Zstd // the original can only have fit in compressed form
+	}
+	builder := batch.NewBuilder(codec)
+	// Half the limit leaves room for a codec that expands its input.
+	for ; n < len(src.letters) && (n == 0 || builder.Size()+bound(src.letters[n]) <= limit/2); n++ {
+		r := src.letters[n].record
+		builder.Append(now, r.Key, r.Value, r.Headers)
+	}
+	b, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
+	if err != nil || len(b) > limit {
+		return nil, n
+	}
+	return b, n
+}

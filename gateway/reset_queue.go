@@ -1,0 +1,180 @@
+package gateway
+
+import (
+	"fmt"
+	"slices"
+
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// This file has the requests that move or remove a queue's position: reset, redrive and delete.
+
+var resetQueueAPI = api{
+	number: protocol.APIResetQueue, needs: workerNeeds, run: by((*Session).resetQueue), knows: neverKnown,
+	size: sized(func(_ *Session, r *protocol.ResetQueueRequest, state *catalog.State) int {
+		return answerBytes * queuePartitions(state, r.Queue)
+	}),
+	errors: parts(func(a *protocol.ResetQueueResponse) []protocol.ResetPartition { return a.Partitions },
+		func(p *protocol.ResetPartition) *protocol.Error { return p.Err }),
+}
+
+func (s *Session) resetQueue(c call, r *protocol.ResetQueueRequest, seen exchange.CatalogView) {
+	all, err := partitionsToReset(seen, r)
+	if err != nil {
+		c.refuse(s.queueRefusal(r.Queue, err))
+		return
+	}
+	reset := exchange.QueueReset{ByTime: r.To == protocol.ResetTime, Time: r.Time}
+	switch r.To {
+	case protocol.ResetLatest:
+		reset.Offset = queues.End
+	case protocol.ResetOffset:
+		reset.Offset = r.Offset
+	}
+	for _, span := range r.Unfinished {
+		reset.Unfinished = append(reset.Unfinished, queues.Span(span))
+	}
+	resets := slices.Repeat([]exchange.QueueReset{reset}, len(all))
+	for i, p := range all {
+		resets[i].Partition = p
+	}
+	s.queues.Reset(r.Queue, resets, r.DryRun, func(err error) {
+		if err != nil {
+			c.refuse(s.queueRefusal(r.Queue, err))
+			return
+		}
+		resp := &protocol.ResetQueueResponse{}
+		for _, result := range resets {
+			topic, number := string(seen.Topics.At(result.Partition.Topic).Name), result.Partition.Number
+			p := protocol.ResetPartition{Topic: topic, Partition: number, Before: result.Before, Offset: result.Offset}
+			if result.Err != nil {
+				p.Offset, p.Err = protocol.NoOffset, s.refusal(subjectPartition(topic, number), result.Err)
+			}
+			resp.Partitions = append(resp.Partitions, p)
+		}
+		c.reply(resp)
+	})
+}
+
+// partitionsToReset checks a request, and returns its partitions.
+func partitionsToReset(seen exchange.CatalogView, r *protocol.ResetQueueRequest) ([]id.Partition, error) {
+	if err := checkQueue(seen, r.Queue, true); err != nil {
+		return nil, err
+	}
+	names := []string{r.Topic}
+	if q := seen.Queue(r.Queue); r.Topic == "" {
+		names = nil
+		if q != nil { // resetting only the topics that the client may read would surprise it
+			for topic := range q.Topics.Keys() {
+				names = append(names, string(seen.Topics.At(topic).Name))
+			}
+		}
+	}
+	topics, err := queueTopics(seen, r.Queue, names)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(r.Partitions) > 0 && r.Topic == "":
+		return nil, fmt.Errorf("partition numbers need a topic: %w", queues.ErrInvalid)
+	case len(r.Unfinished) > 0 && (r.To != protocol.ResetOffset || len(r.Partitions) != 1):
+		return nil, fmt.Errorf("unfinished offsets need a reset of one partition to an offset: %w", queues.ErrInvalid)
+	case len(r.Partitions) == 0:
+		return exchange.PartitionsOf(seen.State, topicIDs(topics)), nil
+	}
+	var all []id.Partition
+	for _, n := range slices.Compact(slices.Sorted(slices.Values(r.Partitions))) {
+		if err := seen.Holds(topics[0], n); err != nil {
+			return nil, fmt.Errorf("%s: %w", subjectPartition(r.Topic, n), err)
+		}
+		all = append(all, id.Partition{Topic: topics[0].ID, Number: n})
+	}
+	return all, nil
+}
+
+// redriveBytes is what a step of a redrive reserves for the letters that it reads and copies.
+const redriveBytes = 8 << 20
+
+var redriveQueueAPI = api{
+	number: protocol.APIRedriveQueue, needs: workerNeeds, run: by((*Session).redriveQueue), knows: neverKnown,
+	size: func(*Session, protocol.Message, *catalog.State) int { return redriveBytes },
+	errors: func(m protocol.Message) []protocol.Code {
+		if err := m.(*protocol.RedriveQueueResponse).Err; err != nil {
+			return []protocol.Code{err.Code}
+		}
+		return nil
+	},
+}
+
+func (s *Session) redriveQueue(c call, r *protocol.RedriveQueueRequest, seen exchange.CatalogView) {
+	topic, err := deadLetterTopic(seen, r.Queue)
+	if err != nil {
+		c.refuse(s.queueRefusal(r.Queue, err))
+		return
+	}
+	step := &exchange.Redrive{
+		Queue: r.Queue, Missing: r.Missing, Cursor: r.Cursor, Run: s.run, Shared: s.shared, Limits: &s.limits,
+		Allowed: func(op catalog.Operation, topic id.Topic) error {
+			return s.identity.Require(seen.Security, op, catalog.ResourceTopic, string(topic))
+		},
+	}
+	s.queues.Redrive(step, func(err error) {
+		c.reply(&protocol.RedriveQueueResponse{
+			DeadLetterTopic: topic, Cursor: step.Cursor, Done: step.Done, Err: s.queueRefusal(r.Queue, err),
+			Redriven: step.Redriven, Copied: step.Copied, Missing: step.Gone, Skipped: step.Skipped,
+		})
+	})
+}
+
+// deadLetterTopic returns the dead-letter topic of a queue, if the client may read both.
+func deadLetterTopic(seen exchange.CatalogView, queue string) (string, error) {
+	if err := checkQueue(seen, queue, false); err != nil {
+		return "", err
+	}
+	if _, err := queueTopics(seen, queue, nil); err != nil {
+		return "", err
+	}
+	name := string(seen.QueueSettings(queue).DeadLetterTopic)
+	if name == "" {
+		return "", fmt.Errorf("there is nothing to redrive, because %s is not set: %w", catalog.QueueDeadLetterTopic,
+			catalog.ErrInvalidSetting)
+	}
+	if _, err := seen.ResolveRecords(name, 0, 0); err != nil {
+		return "", fmt.Errorf("dead-letter topic %q: %w", name, err)
+	}
+	return name, nil
+}
+
+var deleteQueueAPI = api{
+	number: protocol.APIDeleteQueue, run: by((*Session).deleteQueue), knows: neverKnown,
+	needs: access.Needs{Group: catalog.OperationDelete, Topic: catalog.OperationRead},
+}
+
+func (s *Session) deleteQueue(c call, r *protocol.DeleteQueueRequest, seen exchange.CatalogView) {
+	done := func(err error) {
+		if err != nil {
+			c.refuse(s.queueRefusal(r.Queue, err))
+			return
+		}
+		c.reply(&protocol.DeleteQueueResponse{})
+	}
+	var topics []*catalog.Topic
+	err := checkQueue(seen, r.Queue, false)
+	if err == nil {
+		// The queue must exist: settings alone may be those of a consumer group.
+		topics, err = queueTopics(seen, r.Queue, r.Topics)
+	}
+	if err != nil {
+		done(err)
+		return
+	}
+	command := catalog.DeleteQueue{Name: r.Queue, DropSettings: true}
+	if len(r.Topics) > 0 {
+		command.Topics = topicIDs(topics)
+	}
+	s.queues.Delete(command, r.Force, done)
+}
