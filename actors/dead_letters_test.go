@@ -205,10 +205,17 @@ func TestShutdownDuplicatesNoDeadLetter(t *testing.T) {
 	dead := q.useDeadLetters(c.brokers[0])
 	q.reject("a")
 	q.expectLetters(dead, "0=a")
-	c.delay = 100 * time.Millisecond
+	c.hold = func(_, _ id.Node, frame []byte) bool {
+		kind, what := kindOf(frame)
+		return kind == frameAnswer && what == askProduce
+	}
 	q.reject("b")
+	if len(c.held) != 1 {
+		t.Fatalf("%d responses are held, want that to the dead letter", len(c.held))
+	}
+	c.After(time.Second, c.letGo)
 	b.stop()
-	c.delay = 0
+	c.hold = nil
 	b.startAgain()
 	q.expectLetters(dead, "0=a 1=b")
 }

@@ -58,6 +58,7 @@ type Limits struct {
 	// Mail waits for one partition's replica; what comes above it is lost.
 	Mail int // default 1024
 	// Forwards are requests that one other broker has not answered; above it ErrThrottled.
+	// Requests that wait for a queue's records have a separate limit, which is 16 times as high.
 	Forwards int // default 4096
 	// ForwardWait is how long a forwarded request waits for its answer, beyond the time that it asks to wait for itself.
 	// So long also waits who must first know that the catalog seen here is new enough.

@@ -16,6 +16,7 @@ type forward struct {
 	frame     []byte // until it is sent
 	number    uint64 // once it is sent
 	ticks     uint64 // that it waits for its answer; once it is sent, the tick at which it is given up
+	queueWait bool   // it may wait for a queue's records
 }
 
 // prepare makes the forward of a request, unless it is too large for the other broker.
@@ -23,6 +24,7 @@ func (p *peer) prepare(partition id.Partition, q forwarded) (*forward, error) {
 	now := p.shared.seams.Clock.Now().Elapsed
 	f := &forward{partition: partition, request: q, frame: requestFrame(p.shared.incarnation, partition, q, now)}
 	wait := max(q.until()-now, 0)
+	f.queueWait = wait > 0 && q.what() == askQueue
 	if requestKinds[q.what()].shortTimeout {
 		wait += p.shared.limits.ReadWait
 	} else {
@@ -65,10 +67,19 @@ func (f *forward) stream() stream {
 	return stream{partition: f.partition}
 }
 
+// queueWaitsPerForward scales Limits.Forwards to the limit for requests that wait for a queue's
+// records. Each idle worker has one per partition, so they must not use up the limit of producers
+// and acknowledgements.
+const queueWaitsPerForward = 16
+
 func (f *forward) deliver(c *peerSender) {
-	if len(c.asked) >= c.limits.Forwards {
+	pending, limit := len(c.asked)-c.queueWaits, c.limits.Forwards
+	if f.queueWait {
+		pending, limit = c.queueWaits, queueWaitsPerForward*limit
+	}
+	if pending >= limit {
 		f.request.refuse(fmt.Errorf("%v: %d requests are already waiting for broker %v: %w",
-			f.partition, len(c.asked), c.peer.node,
+			f.partition, pending, c.peer.node,
 			partitions.ErrThrottled))
 		return
 	}
@@ -112,6 +123,17 @@ func (c *peerSender) await(f *forward) {
 		c.nextExpiry = f.ticks
 	}
 	c.asked[f.number] = f
+	if f.queueWait {
+		c.queueWaits++
+	}
+}
+
+// forget undoes await.
+func (c *peerSender) forget(f *forward) {
+	delete(c.asked, f.number)
+	if f.queueWait {
+		c.queueWaits--
+	}
 }
 
 func (c *peerSender) unlinked(f *forward) error {
@@ -145,7 +167,7 @@ func (a *incomingAnswer) deliver(c *peerSender) {
 	if f == nil || a.request.incarnation != c.incarnation || a.request.what != f.request.what() {
 		return
 	}
-	delete(c.asked, f.number)
+	c.forget(f)
 	c.safely(func() {
 		if err := f.request.readAnswer(&a.body, answerContext{leaders: c.leaders, partition: f.partition, from: c.peer.node}); err != nil {
 			f.request.refuse(f.lost(err))
@@ -225,7 +247,7 @@ func (c *peerSender) refuseAsked(which func(*forward) bool, why error) {
 		if !which(f) {
 			continue
 		}
-		delete(c.asked, number)
+		c.forget(f)
 		c.leaders.doubt(f.partition, c.peer.node)
 		c.safely(func() { f.request.refuse(f.lost(why)) })
 	}

@@ -27,6 +27,7 @@ type peerSender struct {
 
 	number     uint64 // of the last request
 	asked      map[uint64]*forward
+	queueWaits int    // how many in asked have queueWait set
 	ticks      uint64 // counted while something waits
 	nextExpiry uint64 // the tick before which no request in asked expires
 	leaderNews uint64 // leaders.news when asked was last compared with the known leaders

@@ -14,8 +14,9 @@ import (
 // Queue sends a request about a queue to a partition's leader. Calling giveUp ends a wait for
 // records; the request may still return some. giveUp may be called at any time, more than once.
 //
-// An OpReleaseAll takes effect after the acknowledgements that the same member has passed to this
-// method before, and ends the waits of those requests.
+// A member's acknowledgements are retried for a few seconds while the leader changes. Its
+// OpReleaseAll takes effect after those that it has passed to this method before, and ends the waits
+// of their requests.
 //
 // The answer's error is one of package queues, one of a produce, catalog.ErrLevel, or
 // catalog.ErrInvalidName for an internal topic.
@@ -32,11 +33,10 @@ func (r *Router) Queue(p id.Partition, q queues.Request, done func(queues.Answer
 		r.acks.after(member, func() { w.send(call) })
 	case q.Holder.Member != 0 && len(q.Acks) > 0:
 		r.acks.add(member, w)
-		call.done = func(a queues.Answer) {
+		w.sendAcks(q, r.Now().Elapsed+ackPatience, func(a queues.Answer) {
 			r.acks.remove(member, w)
 			done(a)
-		}
-		w.send(call)
+		})
 	default:
 		w.send(call)
 	}

@@ -300,7 +300,7 @@ func TestWaitingQueueRequestFollowsTheLeader(t *testing.T) {
 	req.Acks = acksOf(q.acquire(sender, 1, "0-0/1"), queues.AckAccept)
 	waiting, _ := q.park(sender, req)
 
-	// The old leader names no successor when it resigns, so the sender must already know it.
+	// The response is held until the sender knows the next leader.
 	c.hold = func(from, to id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
 		return kind == frameAnswer && what == askQueue
@@ -666,4 +666,45 @@ func TestQueueReadFindsDamage(t *testing.T) {
 		t.Errorf("got records %q", got)
 	}
 	c.mended(old, q.p, old.node.router.find(q.p).replica)
+}
+
+func TestMemberAcknowledgementsOutlastAnElection(t *testing.T) {
+	c := newQueueCluster(t, 3, nil)
+	q := c.newTestQueue(c.brokers...)
+	old := c.leader(q.p)
+	sender := old.other()
+	old.produce(q.p, "a", "b")
+	req := acquireRequest(2)
+	req.Holder = queues.Holder{Member: 7, Session: 1}
+	q.expect(q.ask(sender, req), "0-1/1")
+	accept := func(offset id.Offset) queues.Answer {
+		acks := []queues.Ack{{Span: span(offset, offset+1), Type: queues.AckAccept}}
+		return q.ask(sender, queues.Request{Op: queues.OpAcknowledge, Holder: req.Holder, Acks: acks})
+	}
+	old.kill()
+	if a := accept(0); a.Err != nil || !a.Acked || a.AckErrs != nil {
+		t.Errorf("during an election: %+v", a)
+	}
+	sender.other().kill()
+	c.pass(5 * time.Second)
+	if a := accept(1); a.Err == nil || errors.Is(a.Err, partitions.ErrOutcomeUnknown) || a.Acked {
+		t.Errorf("without a quorum: %+v", a)
+	}
+}
+
+func TestIdleWorkersDoNotThrottleProducers(t *testing.T) {
+	const forwards = 4
+	c := newQueueCluster(t, 2, func(o *Options) { o.Limits.Forwards = forwards })
+	sender := c.brokers[0]
+	q := c.newTestQueue(c.brokers[1])
+	for range forwards * queueWaitsPerForward {
+		q.park(sender, acquireRequest(1))
+	}
+	req := acquireRequest(1)
+	req.Until = c.in(time.Hour)
+	if err := q.ask(sender, req).Err; !errors.Is(err, partitions.ErrThrottled) {
+		t.Errorf("one more wait: %v", err)
+	}
+	c.must(sender.produce(q.p, "a").Err)
+	q.park(sender, req) // it takes the place of the one that got the record
 }

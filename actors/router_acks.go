@@ -1,12 +1,33 @@
 package actors
 
 import (
+	"errors"
 	"slices"
 	"sync"
+	"time"
 
+	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
 )
+
+// ackPatience is how long a member's acknowledgements are retried. It covers an election.
+const ackPatience = 3 * time.Second
+
+// sendAcks sends a member's request with acknowledgements, and retries until the deadline if it finds
+// no leader. Kafka's clients do not retry acknowledgements, so otherwise every change of the leader
+// would cause records to be processed twice.
+func (w *routedRequest) sendAcks(req queues.Request, deadline time.Duration, done func(queues.Answer)) {
+	w.redirects = 0
+	w.send(&queueRequest{req: req, done: func(a queues.Answer) {
+		noLeader := errors.Is(a.Err, partitions.ErrNotReady) || errors.Is(a.Err, partitions.ErrNotLeader)
+		if !noLeader || a.Acked || errors.Is(a.Err, partitions.ErrOutcomeUnknown) || w.router.Now().Elapsed >= deadline {
+			done(a)
+			return
+		}
+		w.router.After(tickTime, func() { w.sendAcks(req, deadline, done) })
+	}})
+}
 
 // queueMember identifies a member of a share group in one partition.
 type queueMember struct {

@@ -52,7 +52,8 @@ func (l letterLog) options(maxBytes int) LetterOptions {
 }
 
 func letterJob(copyRecords bool, records ...DeadRecords) *DeadLetters {
-	return &DeadLetters{Config: &Config{Name: "mail", Topic: 17, CopyRecords: copyRecords}, Records: records, Until: 1 << 20}
+	config := &Config{Name: "mail", Topic: 17, CopyRecords: copyRecords}
+	return &DeadLetters{Config: config, Records: records, Until: 1 << 20}
 }
 
 func rejectedSpan(first, next id.Offset) DeadRecords {
@@ -147,7 +148,8 @@ func TestDeadLettersStopAtTheFirstProblem(t *testing.T) {
 	log.add(t, 0, batch.None, batch.Record{Key: []byte("k")}, batch.Record{}, batch.Record{Key: []byte("k")})
 	compacted := log.options(1000)
 	compacted.RequireKey = true
-	if letters, through := buildLetters(t, letterJob(true, rejectedSpan(0, 3)), compacted); len(letters) != 1 || through != 1 {
+	letters, through := buildLetters(t, letterJob(true, rejectedSpan(0, 3)), compacted)
+	if len(letters) != 1 || through != 1 {
 		t.Errorf("got %d dead letters through offset %d, want only the one before the null key", len(letters), through)
 	}
 
