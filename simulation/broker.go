@@ -61,6 +61,7 @@ type Broker struct {
 	wires  []*Wire
 
 	fetchSessions *kafka.FetchSessions
+	shareSessions *kafka.ShareSessions
 }
 
 // downAtMost is how long a broker that crashed stays down.
@@ -188,6 +189,8 @@ func (b *Broker) begin() error {
 	b.node = node
 	sessionIDs := w.streams.Named(fmt.Sprintf("%s's fetch sessions %d", b.name, b.lives))
 	b.fetchSessions = kafka.NewFetchSessions(exchange.Limits{}, sessionIDs.Uint64)
+	shareIDs := w.streams.Named(fmt.Sprintf("%s's share sessions %d", b.name, b.lives))
+	b.shareSessions = kafka.NewShareSessions(exchange.Limits{}, shareIDs.Uint64)
 	b.cluster.network.Join(b.number, b.identity, life, node)
 	b.cluster.gossip.joined(b)
 	return node.Start(func(err error) {

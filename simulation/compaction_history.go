@@ -13,11 +13,12 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 	"troupe/simulation/oracle"
 )
 
-// compactionChecker keeps the committed history of every partition with keys or transactions, and
-// checks compaction points, manifests and reads against it. It shares no code with package compaction.
+// compactionChecker keeps the committed history of every partition with keys, transactions or
+// queues, and checks compaction points, manifests and reads against it. It shares no code with package compaction.
 type compactionChecker struct {
 	world     *World
 	histories map[id.Partition]*keyedHistory
@@ -45,6 +46,8 @@ type keyedHistory struct {
 	// transactions is nil unless the topic has any. Then Records has only the committed records, and
 	// next is the first offset that is not stable.
 	transactions *transactionLog
+	// deadLetters is set for the dead-letter topic, whose records go to the queues' histories instead.
+	deadLetters bool
 
 	origins []origin       // one for each of Records
 	newest  map[string]int // the index in Records of each key's newest record
@@ -93,26 +96,31 @@ type committedPoint struct {
 
 // enabled reports whether any partition of the run has a history.
 func (c *compactionChecker) enabled() bool {
-	return c.world.options.Compaction || c.world.options.Transactions.Producers > 0
+	return c.world.options.Compaction || c.world.options.Transactions.Producers > 0 || c.world.queues.enabled()
 }
 
-// history returns the history of a partition, or nil if it has neither keys nor transactions.
+// history returns the history of a partition, or nil if it has no keys, transactions or queues.
 func (c *compactionChecker) history(p id.Partition) *keyedHistory {
 	w := c.world
 	if h := c.histories[p]; h != nil || !c.enabled() || p.Topic < catalog.FirstUserTopic {
 		return h
 	}
 	t := c.topic(p.Topic)
-	if t == nil || w.askedCompaction(string(t.Name)).keys == 0 && !isTransactionTopic(string(t.Name)) {
+	if t == nil {
+		return nil
+	}
+	name := string(t.Name)
+	if w.askedCompaction(name).keys == 0 && !isTransactionTopic(name) && !isQueueTopic(name) {
 		return nil
 	}
 	h := &keyedHistory{
-		partition: p, asked: w.askedCompaction(string(t.Name)), index: 1, pending: map[entryKey]*proposal{},
+		partition: p, asked: w.askedCompaction(name), index: 1, pending: map[entryKey]*proposal{},
 		newest: map[string]int{}, verified: map[string][]batch.Header{}, installed: map[id.Replica]id.Offset{},
+		deadLetters: name == deadLetterTopic,
 	}
-	if c.histories[p] = h; isTransactionTopic(string(t.Name)) {
+	if c.histories[p] = h; isTransactionTopic(name) {
 		h.transactions = &transactionLog{stable: map[id.Index]id.Offset{}}
-	} else {
+	} else if !isQueueTopic(name) {
 		w.history.Logs[p] = &h.KeyedLog
 	}
 	return h
@@ -241,7 +249,9 @@ func (c *compactionChecker) leaderApplied(l *recordedLog, s partitions.Standing)
 func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 	switch e.Type {
 	case partitions.EntryBatch:
-		if h.transactions == nil {
+		if h.deadLetters {
+			c.world.queues.applyLetters(e.Payload)
+		} else if h.transactions == nil {
 			c.applyBatch(h, e, e.Payload)
 		}
 	case partitions.EntryLogStart:
@@ -252,6 +262,10 @@ func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 		h.Gaps, h.next = append(h.Gaps, oracle.OffsetRange{First: gap.First, Next: gap.Next}), gap.Next
 	case partitions.EntryCompaction:
 		c.applyPoint(h, e)
+	case partitions.EntryQueue:
+		update, err := queues.ParseUpdate(e.Payload)
+		demand(err)
+		c.world.trace.event("queues", "committed", "entry %d of %v: %v", e.Index, h.partition, &update)
 	}
 	if h.transactions != nil {
 		c.world.transactions.apply(h, e)

@@ -131,6 +131,9 @@ func (a askedCompaction) settings() map[string]string {
 // askedSettings returns the retention and compaction settings that a topic starts with.
 func (w *World) askedSettings(topic string) map[string]string {
 	settings := w.askedRetention(topic).settings()
+	if topic == deadLetterTopic {
+		settings[deadLettersEnable] = "true"
+	}
 	switch a := w.askedCompaction(topic); {
 	case a.legacy:
 		settings["retention.ms"], settings["retention.bytes"] = "-1", strconv.FormatInt(math.MaxInt64, 10)

@@ -46,7 +46,9 @@ func (c *Cluster) connectKafka(at catalog.Listener, caller caller, name string, 
 			Broker: readRecorder{b.node.Router(), b}, Limits: limits, Shared: exchange.NewShared(limits, 1), Identity: access.Anybody(), Send: send, Run: func(f func()) { f() },
 			HangUp: hangUp,
 		}
-		language := kafka.Language{Numbers: kafka.Advertised{Here: b.listener()}, FetchSessions: b.fetchSessions}
+		language := kafka.Language{
+			Numbers: kafka.Advertised{Here: b.listener()}, FetchSessions: b.fetchSessions, ShareSessions: b.shareSessions,
+		}
 		return kafkaSession{kafka.NewSession(terms, language), terms.Shared}
 	})
 }

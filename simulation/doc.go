@@ -50,6 +50,13 @@
 // (transaction_history.go). Every marker, response, committed read (transaction_reader.go) and stable offset
 // must agree with it.
 //
+// # Queues
+//
+// Some seeds have work queues on a topic of their own (queue_workload.go, queue_admin.go). Native workers
+// (queue_native.go) and Kafka share consumers (queue_member.go) record what they receive and acknowledge.
+// queue_history.go adds the committed records and dead letters, and oracle/queues.go checks the result.
+// queue_replicas.go compares the replicas' states.
+//
 // # Several brokers
 //
 // The network between brokers keeps the promise of actors.Peers and no other (network.go, cuts.go), and gossip errs. A checker (replica_checker.go)

@@ -36,6 +36,7 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 	}
 	d.broker.world.compaction.leaderApplied(l, s)
 	d.broker.world.transactions.checkReplica(l, s.Applied)
+	d.broker.world.queues.checkReplica(l, s.Applied)
 	if s.Ready {
 		checker.counts(l.partition, s)
 		d.settle(l, r)
@@ -150,6 +151,8 @@ type recordedLog struct {
 	led     id.Term
 	// checkedStable is the last entry after which its stable offset was checked.
 	checkedStable id.Index
+	// checkedQueues is the last entry after which its queues were checked.
+	checkedQueues id.Index
 	// stands is how its replica stood after its last turn.
 	stands partitions.Standing
 	shown  *partitions.Replica // of this life, or the last one
@@ -193,6 +196,9 @@ func (l *recordedLog) appended(writes []partitions.Write) {
 			l.checker.world.compaction.checkBase(l, s)
 			l.terms, l.first, l.before = nil, s.Index+1, s.Term
 			l.checker.applied(l, s.Index)
+			if s.Queues != nil {
+				l.checker.world.marks.count(MarkQueueInstalled)
+			}
 		}
 		if w.Changed {
 			l.checker.stored(l.replica, l.state, w.HardState)

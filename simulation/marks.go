@@ -51,6 +51,28 @@ const (
 	MarkEpochsExhausted      // a transactional producer got a new producer id
 	MarkCopied               // the copying group committed the copy of a record
 
+	// The marks of runs with queues.
+	MarkQueueAccepted         // an accept was confirmed
+	MarkQueueReleased         // a release was confirmed
+	MarkQueueRejected         // a reject was confirmed
+	MarkQueueRenewed          // a renewal was confirmed
+	MarkQueueReturned         // a delivery was undone
+	MarkQueueLockLost         // an acknowledgement was refused, because its lock had ended
+	MarkQueueRedelivered      // records were delivered for at least the second time
+	MarkQueueExpired          // a lock expired
+	MarkQueueExhausted        // a record reached the delivery limit
+	MarkQueueTrimmed          // a record was deleted before it was finished
+	MarkQueueDeadLetter       // a dead letter was committed
+	MarkQueueDeadLetterWaited // a leader could not write dead letters
+	MarkQueueKeyOrdered       // a record was delivered under key order
+	MarkQueueAltered          // the settings of a queue were changed under load
+	MarkQueueReset            // a reset was confirmed
+	MarkQueueRedriven         // a redrive made records available
+	MarkQueueRecreated        // a queue got a new ID in a partition
+	MarkQueueMemberServed     // a Kafka share consumer acquired records
+	MarkQueueMemberExpired    // a Kafka share consumer found itself removed from its group
+	MarkQueueAbortedSkipped   // a queue with read_committed skipped an aborted record
+
 	// The marks of runs with real files.
 	MarkJournalCommit   // a write became durable through the journal
 	MarkJournalFull     // a small write needed its own fsync, because the journal was full
@@ -73,6 +95,11 @@ const (
 	MarkSpareless       // a broker could not leave: too few were left
 	MarkHalfUpgraded    // a cluster at rest had brokers of two programs, and upgraded them then
 
+	// The marks of runs with queues and several brokers.
+	MarkQueueLockInherited // a leader accepted an acknowledgement for a lock of an earlier term
+	MarkQueueInstalled     // a snapshot with the state of queues replaced a log
+	MarkQueueUpgraded      // queues started under load, after the feature level had risen
+
 	// The marks of runs with real files and several brokers.
 	MarkJournalLost     // a journal was damaged beyond use, or removed
 	MarkJournalUpgraded // a broker began to use the journal under load, after the feature level had risen
@@ -90,6 +117,7 @@ const (
 	MarkTableRead        // a reader restored a compacted partition within delete.retention.ms
 	MarkCompactedDamaged // a compacted segment or a manifest was damaged
 	MarkCompactedAtRest  // a partition came to rest within its bounds, with all tombstones purged
+	MarkQueueCompacted   // a queue was drained in a compacted partition
 
 	// The marks of runs with compaction and several brokers.
 	MarkPulled            // a replica installed a manifest from a peer
@@ -106,20 +134,31 @@ var markNames = [markKinds]string{
 	"quarantined", "damage-read", "damage-mended", "front-dropped", "drop-finished", "rest", "scrub", "refused-full", "checkpoint-postponed", "slots-in-place", "trimmed-away",
 	"taken-over", "member-out",
 	"transaction-committed", "transaction-aborted", "transaction-refused", "epochs-exhausted", "copied",
+	"queue-accepted", "queue-released", "queue-rejected", "queue-renewed", "queue-returned", "queue-lock-lost",
+	"queue-redelivered", "queue-expired", "queue-exhausted", "queue-trimmed", "queue-dead-letter",
+	"queue-dead-letter-waited", "queue-key-ordered", "queue-altered", "queue-reset", "queue-redriven", "queue-recreated",
+	"queue-member-served", "queue-member-expired", "queue-aborted-skipped",
 	"journal-commit", "journal-full", "journal-reused", "journal-replayed", "journal-obsolete", "journal-crash",
 	"journal-damaged",
 	"installed", "install-finished", "stale-answer", "replaced", "hole-filled", "caught-up", "withheld",
 	"moved", "led-on-moving", "dismissed", "spareless", "half-upgraded",
+	"queue-lock-inherited", "queue-installed", "queue-upgraded",
 	"journal-lost", "journal-upgraded",
 	"compacted", "spilled", "segment-kept", "segments-merged", "purged", "keyless-kept", "keyless-refused",
-	"policy-switched", "pass-forced", "table-read", "compacted-damaged", "compacted-at-rest", "pulled", "compacted-repaired",
+	"policy-switched", "pass-forced", "table-read", "compacted-damaged", "compacted-at-rest", "queue-compacted",
+	"pulled", "compacted-repaired",
 }
 
 // String returns the mark's name.
 func (m Mark) String() string { return markNames[m] }
 
 // transactional reports whether the mark needs transactional clients.
-func (m Mark) transactional() bool { return m >= MarkTransactionCommitted && m <= MarkCopied }
+func (m Mark) transactional() bool {
+	return m >= MarkTransactionCommitted && m <= MarkCopied || m == MarkQueueAbortedSkipped
+}
+
+// queued reports whether the mark needs queues.
+func (m Mark) queued() bool { return strings.HasPrefix(m.String(), "queue-") }
 
 // journaled reports whether the mark needs the journal, which only wal has.
 func (m Mark) journaled() bool {

@@ -34,7 +34,9 @@ type bug struct {
 	compaction bool
 	// transactions is set if the bug needs transactional clients. Otherwise no seed has any.
 	transactions bool
-	// seed is where the search starts if transactions is set. There is then only one search.
+	// queues is set if the bug needs work queues. Otherwise no seed has any.
+	queues bool
+	// seed is where the search starts if transactions or queues is set. There is then only one search.
 	seed int
 	// scenario, if set, is run with different seeds instead of random faults and load.
 	scenario string
@@ -125,9 +127,14 @@ func (b bug) flags() []string {
 	if b.transactions {
 		transactions = TransactionsAlways
 	}
+	queues := QueuesNever
+	if b.queues {
+		queues = QueuesAlways
+	}
 	return []string{
 		"--nodes", cmp.Or(b.nodes, "0"), "--length", cmp.Or(b.length, "20s"), "--disk", cmp.Or(b.disk, "twin"),
 		"--faults", cmp.Or(b.faults, "all"), "--compaction", string(mode), "--transactions", string(transactions),
+		"--queues", string(queues),
 	}
 }
 
@@ -142,7 +149,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	bugs, ranges := slices.Concat(planted, plantedAmongSeveral), []string{"0"}
 	cleanSeeds := "3"
 	if os.Getenv(everyPlanted) != "" {
-		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal), []string{"0", "1000", "2000"}
+		bugs, ranges = slices.Concat(bugs, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal, plantedInQueues), []string{"0", "1000", "2000"}
 		cleanSeeds = "10"
 	}
 	binary := plant(t)
@@ -153,7 +160,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	for _, bug := range bugs {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
-			if bug.transactions {
+			if bug.transactions || bug.queues {
 				find(t, binary, strconv.Itoa(bug.seed), bug)
 				return
 			}
@@ -215,7 +222,7 @@ func plant(t *testing.T) string {
 	must(t, err)
 	directory := t.TempDir()
 	sources, variants := map[string]string{}, map[string]map[int]string{} // by file; variants also by the function's number
-	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal) {
+	for _, b := range slices.Concat(planted, plantedAmongSeveral, plantedInReplicas, plantedInKafka, plantedInRetention, plantedInGroups, plantedInCompaction, plantedInTransactions, plantedInJournal, plantedInQueues) {
 		changed := map[string]string{}
 		for _, c := range b.changes {
 			if sources[c.file] == "" {

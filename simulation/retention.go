@@ -103,7 +103,7 @@ func (c *ReplicaChecker) judgeAges(g *group, kept askedRetention, gone, before i
 }
 
 // bytesFrom returns the size of the payloads that stay in front of an entry if the log begins at
-// start, or math.MaxInt64 if not all of them are known.
+// start, or math.MaxInt64 if not all of them are known. Queue entries do not count.
 func (g *group) bytesFrom(start id.Offset, e *partitions.Entry) (bytes int64) {
 	for key := (entryKey{e.Index, e.Term}); ; {
 		sum, known := g.entries[key]
@@ -113,7 +113,9 @@ func (g *group) bytesFrom(start id.Offset, e *partitions.Entry) (bytes int64) {
 		case sum.batch && sum.header.BaseOffset < start:
 			return bytes
 		}
-		bytes, key = bytes+int64(sum.size), entryKey{key.index - 1, sum.before}
+		if key = (entryKey{key.index - 1, sum.before}); sum.kind != partitions.EntryQueue {
+			bytes += int64(sum.size)
+		}
 	}
 }
 
@@ -134,7 +136,7 @@ func (w *World) bounded() bool {
 		s := newest.shown.Status()
 		segment := int64(w.options.SegmentBytes + w.options.CompactionLimits.SegmentBytes)
 		// Frames can double the size of small batches, and the oldest segment stays whole.
-		if kept.bySize() && s.Log.Bytes > 2*(kept.bytes+segment)+checkpointsMost {
+		if kept.bySize() && s.Log.Bytes > 2*(kept.bytes+segment)+checkpointsMost+newest.queueBytes() {
 			return false
 		}
 		first, found := w.replicas.group(p).first(s.LogStart)
@@ -146,6 +148,18 @@ func (w *World) bounded() bool {
 		}
 	}
 	return true
+}
+
+// queueBytes returns an upper bound of what the queue entries in the log take in its files.
+func (l *recordedLog) queueBytes() (bytes int64) {
+	const frameBytes = 64
+	entries := l.checker.group(l.partition).entries
+	for i, term := range l.terms {
+		if e := entries[entryKey{l.first + id.Index(i), term}]; e.kind == partitions.EntryQueue {
+			bytes += int64(e.size) + frameBytes
+		}
+	}
+	return bytes
 }
 
 const (

@@ -27,7 +27,7 @@ func (w *World) askedRetention(topic string) askedRetention {
 	// The first release has no retention, and scenarios need their records to stay. A topic that
 	// switches between compact and delete has no limits, which would apply only part of the time.
 	if w.cluster.begins() < catalog.Retention || w.options.TrimEvery == 0 || compaction.legacy || topic == inputTopic ||
-		compaction.switched && compaction.policy == policyCompact {
+		topic == deadLetterTopic || compaction.switched && compaction.policy == policyCompact {
 		return a
 	}
 	r := w.streams.Named("retention of " + topic)

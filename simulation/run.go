@@ -31,6 +31,8 @@ type Config struct {
 	Compaction CompactionMode
 	// Transactions says whether the run has transactional clients.
 	Transactions TransactionMode
+	// Queues says whether the run has work queues.
+	Queues QueueMode
 	// calm: the seed draws no fault.
 	calm bool
 }
@@ -48,6 +50,7 @@ type Report struct {
 	RealDisk     bool            `json:",omitempty"`
 	Compaction   CompactionMode  `json:",omitempty"`
 	Transactions TransactionMode `json:",omitempty"`
+	Queues       QueueMode       `json:",omitempty"`
 	Options      Options
 	Length       time.Duration
 	Simulated    time.Duration // virtual time that passed in all
@@ -84,6 +87,9 @@ func (r *Report) Replay() string {
 	}
 	if r.Transactions != TransactionsAuto {
 		disk += " --transactions " + string(r.Transactions)
+	}
+	if r.Queues != QueuesAuto {
+		disk += " --queues " + string(r.Queues)
 	}
 	return fmt.Sprintf("go run ./cmd/troupe-sim --seed %d --nodes %d --length %v%s%s --trace", r.Seed, r.Options.Nodes, r.Length, disk, r.Choice.flags())
 }
@@ -142,6 +148,9 @@ func newWorld(c Config) *World {
 	if c.transacts() {
 		w.options.enableTransactions(streams.Named("transaction options"))
 	}
+	if c.hasQueues() {
+		w.options.enableQueues(streams.Named("queue options"))
+	}
 	if w.realFiles {
 		w.options.Journal = drawJournal(streams.Named("journal"))
 	}
@@ -150,7 +159,7 @@ func newWorld(c Config) *World {
 	}
 	w.replicas, w.damageMap, w.operator = newReplicaChecker(w), newDamageMap(w), newOperator(w)
 	w.cluster, w.compaction = newCluster(w), newCompactionChecker(w)
-	w.transactions = newTransactionWorkload(w)
+	w.transactions, w.queues = newTransactionWorkload(w), newQueueWorkload(w)
 	w.scheduler.after = w.cluster.afterStep
 	w.leaderProbe, w.security = newLeaderProbe(w), newSecurityAdmin(w)
 	return w
@@ -166,7 +175,8 @@ func (w *World) live(length time.Duration) {
 	}
 	w.cluster.Start()
 	admin := w.setUp()
-	if !w.reach("setup", func() bool { return len(w.topics) == w.options.Topics && w.transactions.ready() }) {
+	ready := func() bool { return len(w.topics) == w.options.Topics && w.transactions.ready() && w.queues.ready() }
+	if !w.reach("setup", ready) {
 		return
 	}
 	w.trace.event("run", "load", "for %v", length)
@@ -206,7 +216,7 @@ func (w *World) rest(admin *Admin) {
 	if !w.reach("write", func() bool { return probe.probed && probe.settled() }) {
 		return
 	}
-	if !w.transactions.finish() || !w.finishCompaction() || !w.transactions.readAll() {
+	if !w.transactions.finish() || !w.queues.finish() || !w.finishCompaction() || !w.transactions.readAll() {
 		return
 	}
 	w.trace.event("run", "read", "all partitions, from the start")
@@ -276,6 +286,7 @@ func (w *World) setUp() *Admin {
 		admin.create("steady-"+strconv.Itoa(i), int32(between(draw, 1, w.options.Partitions)), func(*Topic) {})
 	}
 	w.transactions.setUp()
+	w.queues.setUp()
 	return admin
 }
 
@@ -300,6 +311,7 @@ func (w *World) startClients(admin *Admin) {
 	}
 	w.startCompactionClients()
 	w.transactions.start()
+	w.queues.start()
 	newTrimmer(w).Start()
 	w.security.Start()
 	admin.Start()
@@ -319,8 +331,8 @@ func (w *World) report(c Config) *Report {
 	r := &Report{
 		Seed: c.Seed, RealDisk: c.RealDisk, Compaction: c.Compaction, Options: w.options, Length: c.Length, Simulated: w.scheduler.Now(), Steps: w.trace.steps,
 		Sends: len(w.history.Sends), Polls: len(w.history.Polls), Faults: w.plan.Faults, Marks: w.marks,
-		Transactions: c.Transactions,
-		Hash:         fmt.Sprintf("%016x", w.trace.Hash()), Violation: w.broken,
+		Transactions: c.Transactions, Queues: c.Queues,
+		Hash: fmt.Sprintf("%016x", w.trace.Hash()), Violation: w.broken,
 		Choice: c.Choice, Struck: w.plan.struck(), Done: w.plan.done(), Loaded: w.loaded, strikes: w.plan.strikes,
 	}
 	for _, s := range w.history.Sends {

@@ -21,6 +21,7 @@ type Set struct {
 	Single        bool // some run had one
 	Compacted     int  // runs that had compaction
 	Transactional int  // runs that had transactions
+	Queued        int  // runs that had queues
 	Journaled     int  // runs that had real files, and so a journal
 	Chosen        bool // some run left out what was not chosen
 }
@@ -42,6 +43,9 @@ func (s *Set) Add(r *Report) {
 	}
 	if r.Options.Transactions.Producers > 0 {
 		s.Transactional++
+	}
+	if r.Options.Queues.Workers > 0 {
+		s.Queued++
 	}
 	if r.Options.Journal.Bytes > 0 {
 		s.Journaled++
@@ -68,6 +72,9 @@ func (s *Set) Err() error {
 	faults, marks := s.Faults.Missing(s.Several), s.Marks.Missing(s.Several, s.Single, s.Compacted > 0)
 	if s.Transactional == 0 {
 		faults, marks = slices.DeleteFunc(faults, Fault.transactional), slices.DeleteFunc(marks, Mark.transactional)
+	}
+	if s.Queued == 0 {
+		marks = slices.DeleteFunc(marks, Mark.queued)
 	}
 	if s.Journaled < enough {
 		marks = slices.DeleteFunc(marks, Mark.journaled)

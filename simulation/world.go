@@ -26,6 +26,7 @@ type World struct {
 	replicas     *ReplicaChecker
 	compaction   *compactionChecker
 	transactions *transactionWorkload
+	queues       *queueWorkload
 	damageMap    *DamageMap
 	history      oracle.History
 	topics       []*Topic
@@ -119,6 +120,7 @@ type Options struct {
 	TrimDelay        time.Duration // for which a leader keeps compacted entries for a lagging follower
 	CompactionBytes  int64         // the I/O per second that passes are always allowed
 	Transactions     TransactionOptions
+	Queues           QueueOptions
 	Journal          JournalOptions
 	Faults           FaultSet // that may happen
 }
@@ -194,9 +196,12 @@ func (w *World) newValue() oracle.Value {
 
 func (w *World) newTopic(name string, topic id.TopicID, partitions int32, replicas int) *Topic {
 	t := &Topic{Name: name, ID: topic, Born: partitions, Partitions: partitions, Wanted: partitions, Replicas: replicas}
-	if isTransactionTopic(name) {
+	switch {
+	case isTransactionTopic(name):
 		w.transactions.topics = append(w.transactions.topics, t)
-	} else {
+	case isQueueTopic(name):
+		w.queues.topics = append(w.queues.topics, t)
+	default:
 		w.topics = append(w.topics, t)
 	}
 	w.trace.event("catalog", "topic", "%s has ID %v, %d partitions and replication factor %d",

@@ -26,6 +26,8 @@ type flags struct {
 	compactionMode   simulation.CompactionMode
 	transactions     string
 	transactionMode  simulation.TransactionMode
+	queues           string
+	queueMode        simulation.QueueMode
 	trace            bool
 	checkDeterminism bool
 	failFast         bool
@@ -137,6 +139,7 @@ func (f *flags) declare(c *cobra.Command) {
 		"when to use compacted topics: auto (1 seed in 5), always or never; compacted topics imply --disk real")
 	c.Flags().StringVar(&f.transactions, "transactions", "auto",
 		"when to use transactional clients: auto (1 seed in 4), always or never")
+	c.Flags().StringVar(&f.queues, "queues", "auto", "when to use work queues: auto (1 seed in 4), always or never")
 	c.Flags().BoolVar(&f.trace, "trace", false, "print a trace of events")
 	c.Flags().BoolVar(&f.checkDeterminism, "check-determinism", false, "run every seed twice, in two processes, and compare the hashes")
 	c.Flags().BoolVar(&f.failFast, "fail-fast", false, "stop at the first seed that violates an invariant")
@@ -206,6 +209,6 @@ func (f *flags) one(p printer) error {
 func (f *flags) job(seed uint64) job {
 	return job{
 		Seed: seed, Length: int64(f.length), Nodes: f.nodes, RealDisk: f.disk == diskReal, Choice: f.choice, Scenario: f.scenario, Text: f.text,
-		Compaction: f.compactionMode, Transactions: f.transactionMode,
+		Compaction: f.compactionMode, Transactions: f.transactionMode, Queues: f.queueMode,
 	}
 }

@@ -201,6 +201,14 @@ func TestMemoryHasABound(t *testing.T) {
 	runtime.GC() // or it would count against whoever simulates next in this process
 }
 
+func TestQueuesCanBeForced(t *testing.T) {
+	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "2s", "--queues", "always", "--compaction", "never",
+		"--transactions", "never", "--check-determinism")
+	if !strings.Contains(out, "queue-accepted ") || strings.Contains(out, "queue-accepted 0 ") {
+		t.Errorf("no record was accepted:\n%s", out)
+	}
+}
+
 func TestTransactionsCanBeForced(t *testing.T) {
 	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "1s", "--transactions", "always", "--check-determinism")
 	if !strings.Contains(out, "transaction-committed ") || strings.Contains(out, "transaction-committed 0 ") {

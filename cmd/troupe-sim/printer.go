@@ -70,6 +70,7 @@ func (p printer) set(s *simulation.Set, took time.Duration) {
 		s.Simulated.Seconds(), took.Seconds(), s.Simulated.Seconds()/took.Seconds(), float64(s.Steps)/took.Seconds())
 	p.line("compaction", "in %d seeds", s.Compacted)
 	p.line("transactions", "in %d seeds", s.Transactional)
+	p.line("queues", "in %d seeds", s.Queued)
 	p.line("journal", "in %d seeds", s.Journaled)
 	p.line("verdict", "%d seeds, %d failed", s.Runs, len(s.Failed))
 }

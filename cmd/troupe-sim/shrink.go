@@ -35,7 +35,7 @@ func together(crew []*worker, configs []simulation.Config) ([]*simulation.Report
 		go func() {
 			r, err := once(&crew[i], job{
 				Seed: c.Seed, Length: int64(c.Length), Nodes: c.Nodes, RealDisk: c.RealDisk, Choice: c.Choice,
-				Compaction: c.Compaction, Transactions: c.Transactions,
+				Compaction: c.Compaction, Transactions: c.Transactions, Queues: c.Queues,
 			}, never)
 			outcomes <- outcome{i, r, err}
 		}()

@@ -56,6 +56,7 @@ const examples = `  troupe-sim --seed 7 --trace                         # run on
   troupe-sim --seeds 100 --disk real                  # store logs in real files with the production wal
   troupe-sim --seeds 100 --compaction always          # give every seed compacted topics
   troupe-sim --seeds 100 --transactions always        # give every seed transactional clients
+  troupe-sim --seeds 100 --queues always              # give every seed work queues
   troupe-sim --faults list                            # list the fault kinds
   troupe-sim --seeds 100 --faults cut-leader,crash    # inject only these fault kinds
   troupe-sim --seed 7 --only crash:1,cut-leader:2     # inject only two of this seed's faults
@@ -64,7 +65,7 @@ const examples = `  troupe-sim --seed 7 --trace                         # run on
 
 // choose reads what may come to pass.
 func (f *flags) choose(c *cobra.Command) error {
-	for _, choice := range []string{"faults", "only", "operations", "compaction", "transactions"} {
+	for _, choice := range []string{"faults", "only", "operations", "compaction", "transactions", "queues"} {
 		for _, other := range []string{"study", "real", "growth", "upgrade"} {
 			if c.Flags().Changed(choice) && c.Flags().Changed(other) {
 				return wrong(fmt.Errorf("--%s cannot be used with --%s", choice, other))
@@ -89,6 +90,9 @@ func (f *flags) choose(c *cobra.Command) error {
 	}
 	if f.transactionMode, err = simulation.ParseTransactionMode(f.transactions); err != nil {
 		return wrong(fmt.Errorf("--transactions: %w", err))
+	}
+	if f.queueMode, err = simulation.ParseQueueMode(f.queues); err != nil {
+		return wrong(fmt.Errorf("--queues: %w", err))
 	}
 	if f.shrink < 0 || f.shrink > mostShrinking {
 		return wrong(fmt.Errorf("invalid value %d for --shrink: must be from 0 to %d", f.shrink, mostShrinking))

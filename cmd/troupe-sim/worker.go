@@ -36,6 +36,7 @@ type job struct {
 	RealDisk     bool
 	Compaction   simulation.CompactionMode  `json:",omitempty"`
 	Transactions simulation.TransactionMode `json:",omitempty"`
+	Queues       simulation.QueueMode       `json:",omitempty"`
 	// Study, if it is set, is what is studied instead; Ending belongs to it.
 	Study  string
 	Ending simulation.Ending
@@ -60,7 +61,7 @@ func (r *result) hash() string {
 func (j job) config(trace io.Writer) simulation.Config {
 	return simulation.Config{
 		Seed: j.Seed, Length: time.Duration(j.Length), Nodes: j.Nodes, RealDisk: j.RealDisk, Trace: trace, Choice: j.Choice,
-		Compaction: j.Compaction, Transactions: j.Transactions,
+		Compaction: j.Compaction, Transactions: j.Transactions, Queues: j.Queues,
 	}
 }
 
@@ -72,7 +73,7 @@ func (j job) outOfMemory() *result {
 	}
 	return &result{Last: true, Report: &simulation.Report{
 		Scenario: j.Scenario, Seed: j.Seed, RealDisk: j.RealDisk, Options: simulation.Options{Nodes: j.Nodes}, Length: time.Duration(j.Length),
-		Choice: j.Choice, Compaction: j.Compaction, Transactions: j.Transactions, Violation: v,
+		Choice: j.Choice, Compaction: j.Compaction, Transactions: j.Transactions, Queues: j.Queues, Violation: v,
 	}}
 }
 

@@ -117,6 +117,9 @@ type QueueRewind struct {
 type DeadLetter struct {
 	Offset id.Offset // of the original
 	Count  int       // deliveries of the original
+	Value  Value     // of its copy; 0 if it has none
+	// Deleted is set if it says that the original was no longer in the log.
+	Deleted bool
 }
 
 // QueueEnd is the last status of a queue in a partition.

@@ -149,6 +149,9 @@ func (r *recordHistory) checkEach() *Violation {
 func (r *recordHistory) checkLetters() *Violation {
 	least, _ := r.queue.leastSettings(0, Never)
 	for _, l := range r.letters {
+		if l.Value != 0 && l.Value != r.Value || l.Deleted && !r.Removable {
+			return r.violation("queue-dead-letter", "its dead letter %+v has no copy of value %d", l, r.Value)
+		}
 		if l.Count < least.DeliveryLimit && !r.mayHave((*QueueAck).rejects, 0) {
 			return r.violation("queue-dead-letter", "it has a dead letter after %d of %d deliveries, but no worker "+
 				"rejected it", l.Count, least.DeliveryLimit)

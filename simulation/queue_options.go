@@ -1,0 +1,125 @@
+package simulation
+
+import (
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"time"
+
+	"troupe/partitions/catalog"
+	"troupe/simulation/oracle"
+)
+
+// QueueMode selects the seeds that have work queues.
+type QueueMode string
+
+// The modes. The zero value lets each seed choose.
+const (
+	QueuesAuto   QueueMode = ""
+	QueuesAlways QueueMode = "always"
+	QueuesNever  QueueMode = "never"
+)
+
+// queuePercent is the share of seeds that choose queues.
+const queuePercent = 25
+
+// ParseQueueMode parses "auto", "always" or "never".
+func ParseQueueMode(text string) (QueueMode, error) {
+	mode, err := ParseCompactionMode(text)
+	return QueueMode(mode), err
+}
+
+// hasQueues reports whether the run has work queues.
+func (c Config) hasQueues() bool {
+	if c.Queues != QueuesAuto || c.calm {
+		return c.Queues == QueuesAlways
+	}
+	return chance(Streams{c.Seed}.Named("queues"), queuePercent)
+}
+
+// QueueOptions are what a seed draws for its queues. The zero value means none.
+type QueueOptions struct {
+	Workers int // native workers of each queue
+	Members int // Kafka members of the steady queue
+	Keys    int // distinct keys in the jobs topic
+}
+
+// enableQueues adapts the options of a run to queues.
+func (o *Options) enableQueues(r *rand.Rand) {
+	o.Queues = QueueOptions{Workers: between(r, 1, 3), Members: r.IntN(3), Keys: 1 << between(r, 2, 5)}
+	// The queues' clients replace some of the others, which keeps the cost of a seed down.
+	o.Producers, o.Consumers = 2, 1
+	if !o.Compaction && o.Transactions.Producers == 0 {
+		// Every delivery and acknowledgement is a write, which multiplies the storage steps.
+		o.DiskCrash, o.DiskError = o.DiskCrash/3, o.DiskError/3
+		o.UpgradeEvery /= 8 // queues start after the last upgrade
+	}
+	if len(o.Earlier) > 0 && o.EarlierLevel == catalog.FirstLevel && chance(r, 50) {
+		o.EarlierLevel = catalog.Queues - 1
+	}
+}
+
+// The topics of the queues' clients. Other clients do not use them.
+const (
+	queueTopicPrefix = "queue-"
+	// jobsTopic is read by the queues. It may be trimmed, expired and compacted.
+	jobsTopic = queueTopicPrefix + "jobs"
+	// deadLetterTopic keeps all records, but is at times missing or disabled.
+	deadLetterTopic = queueTopicPrefix + "dead"
+)
+
+func isQueueTopic(name string) bool { return strings.HasPrefix(name, queueTopicPrefix) }
+
+// shareSessionTimeout is how long a member may be silent before it expires.
+const shareSessionTimeout = 6 * time.Second
+
+// queueSettings are the group settings that an administrator asks for.
+type queueSettings struct {
+	oracle.QueueSettings
+	maxLocks      int
+	readCommitted bool
+}
+
+// defaultQueueSettings returns the settings of a queue that a worker's request has created.
+func defaultQueueSettings() *oracle.QueueSettings {
+	return &oracle.QueueSettings{
+		Until: oracle.Never, LockDuration: 30 * time.Second, DeliveryLimit: 5, MaxBackoff: 15 * time.Minute,
+	}
+}
+
+// redraw returns s with new limits and durations.
+func (s queueSettings) redraw(r *rand.Rand) queueSettings {
+	millis := func(low, high int) time.Duration { return time.Duration(between(r, low, high)) * time.Millisecond }
+	s.LockDuration, s.DeliveryLimit, s.maxLocks = millis(1000, 2000), between(r, 1, 5), 1<<between(r, 2, 9)
+	if s.Backoff, s.MaxBackoff = 0, millis(200, 800); chance(r, 60) {
+		s.Backoff = millis(20, 200)
+	}
+	return s
+}
+
+// named returns the settings by their names.
+func (s queueSettings) named() map[string]string {
+	millis := func(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
+	named := map[string]string{
+		"share.auto.offset.reset":          "earliest",
+		"share.record.lock.duration.ms":    millis(s.LockDuration),
+		"share.delivery.count.limit":       strconv.Itoa(s.DeliveryLimit),
+		"share.partition.max.record.locks": strconv.Itoa(s.maxLocks),
+		"share.retry.backoff.ms":           millis(s.Backoff),
+		"share.retry.backoff.max.ms":       millis(s.MaxBackoff),
+		"share.heartbeat.interval.ms":      millis(shareSessionTimeout / 6),
+		"share.session.timeout.ms":         millis(shareSessionTimeout),
+		"share.order":                      "none",
+	}
+	if s.KeyOrder {
+		named["share.order"] = "key"
+	}
+	if s.readCommitted {
+		named["share.isolation.level"] = "read_committed"
+	}
+	if s.DeadLetters {
+		named["errors.deadletterqueue.topic.name"] = deadLetterTopic
+		named["errors.deadletterqueue.copy.record.enable"] = "true"
+	}
+	return named
+}
