@@ -48,6 +48,7 @@ type fakeBroker struct {
 	logins     *fakeLogins // nil: nobody is asked for one
 
 	coordinator *fakeCoordinator // nil for a broker without transactions
+	queue       *fakeQueue       // nil for a broker without queues
 }
 
 type fakeTopic struct {
@@ -262,6 +263,9 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if handled, connected := b.coordinator.handle(s, correlation, m); handled {
+		return connected
+	}
+	if handled, connected := b.queue.handle(s, correlation, m); handled {
 		return connected
 	}
 	var answer protocol.Message

@@ -21,6 +21,8 @@ type Queue struct {
 	client *Client
 	name   string
 	topics []string
+	// discovery is one of the queue's topics, or nil. Its metadata brings the brokers' addresses.
+	discovery *topic
 
 	mu sync.Mutex // also guards Delivery.lease
 	// lanes holds the acknowledgements that wait to be sent. A partition has an entry exactly while a
@@ -69,7 +71,7 @@ func (q *Queue) leaseOf(d *Delivery) lease {
 // Queue returns a handle for taking records of the given topics from a queue. It creates the queue
 // and adds the topics to it if necessary. A new queue starts at the oldest record, unless its setting
 // share.auto.offset.reset says otherwise. Without topics, the queue must exist, and the handle takes
-// records of all its topics.
+// records of all its topics. If the queue is deleted later, the handle does not create it again.
 //
 // Error codes: UNKNOWN_QUEUE, UNKNOWN_TOPIC_OR_PARTITION, QUEUE_LIMIT, and OTHER_GROUP_KIND if a
 // consumer group has the name.
@@ -81,15 +83,28 @@ func (c *Client) Queue(ctx context.Context, name string, topics []string) (*Queu
 	return q, nil
 }
 
+// open creates and starts the queue, and discovers the other brokers for failover.
 func (q *Queue) open(ctx context.Context) error {
-	if len(q.topics) == 0 {
-		_, err := q.client.DescribeQueue(ctx, q.name)
+	c := q.client
+	req := &protocol.AcquireRequest{Queue: q.name, Topics: q.topics}
+	if err := c.cluster.persist(ctx, "open queue "+q.name, req, new(protocol.AcquireResponse), mayRecover); err != nil {
 		return err
 	}
-	_, err := q.client.CreateQueue(ctx, q.name, q.topics, nil)
-	if errors.Is(err, protocol.CodeQueueExists) {
+	topics := q.topics
+	if len(topics) == 0 {
+		listed, err := c.ListQueues(ctx)
+		if err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(listed, func(info QueueInfo) bool { return info.Queue == q.name }); i >= 0 {
+			topics = listed[i].Topics
+		}
+	}
+	if len(topics) == 0 {
 		return nil
 	}
+	var err error
+	q.discovery, err = c.topics.get(ctx, topics[0])
 	return err
 }
 
@@ -124,10 +139,20 @@ func (q *Queue) Acquire(ctx context.Context, maxRecords int, maxWait time.Durati
 // maxWait returns how long one Acquire request may wait at the broker.
 func (q *Queue) maxWait() time.Duration { return max(q.client.settings.fetchWait, emptyPause) }
 
+// A partitionError is an error of one partition in an Acquire response. It never stops a worker, which
+// the other partitions still need. If the queue or a topic is gone, the next request fails as a whole.
+type partitionError struct{ error }
+
+// Unwrap returns the partition's error.
+func (e partitionError) Unwrap() error { return e.error }
+
 // mayRecover reports whether an Acquire or Acknowledge request may succeed after it failed with err.
 func mayRecover(err error) bool {
 	if permanent(err) || errors.Is(err, ErrClosed) {
 		return false
+	}
+	if _, ok := errors.AsType[partitionError](err); ok {
+		return true
 	}
 	if refusal, ok := errors.AsType[*protocol.Error](err); ok {
 		return refusal.Retriable || refusal.Outcome() == protocol.Unknown
@@ -139,8 +164,11 @@ func mayRecover(err error) bool {
 // records: an error that lasts comes back with a later request.
 func (q *Queue) acquireOnce(ctx context.Context, maxRecords int, maxWait time.Duration) ([]*Delivery, error) {
 	request := &protocol.AcquireRequest{
-		Queue: q.name, Topics: q.topics, MaxRecords: int32(min(maxRecords, protocol.MaxAcquireRecords)),
+		Queue: q.name, Topics: q.topics, Existing: true, MaxRecords: int32(min(maxRecords, protocol.MaxAcquireRecords)),
 		WaitMillis: ceilMillis(maxWait),
+	}
+	if q.discovery != nil {
+		q.client.topics.noteLeader(q.discovery, 0, 0, nil) // refreshes old metadata
 	}
 	response, sent := new(protocol.AcquireResponse), time.Now()
 	action := "acquire records of queue " + q.name
@@ -155,12 +183,13 @@ func (q *Queue) acquireOnce(ctx context.Context, maxRecords int, maxWait time.Du
 		if deliveries, err = appendDeliveries(deliveries, p, newLease(sent, p.LockMillis)); err == nil {
 			continue
 		}
-		if failure == nil || !mayRecover(err) {
-			failure = explain(fmt.Sprintf("%s from %s/%d", action, p.Topic, p.Partition), err)
-		}
+		failure = partitionError{explain(fmt.Sprintf("%s from %s/%d", action, p.Topic, p.Partition), err)}
 	}
 	if len(deliveries) > 0 {
 		return deliveries, nil
+	}
+	if elsewhere(failure) {
+		q.client.cluster.turn() // this broker may be cut off from the leaders
 	}
 	return nil, failure
 }

@@ -266,6 +266,9 @@ func (q *Queue) sendAcks(acks []*pendingAck) (retry []*pendingAck, transient err
 		}
 		acks = acks[r.Count:]
 	}
+	if failure == nil && elsewhere(transient) {
+		q.client.cluster.turn() // this broker may be cut off from the leader
+	}
 	return retry, transient
 }
 

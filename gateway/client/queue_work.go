@@ -231,7 +231,7 @@ func (w *worker) start(d *Delivery, attempt bool) {
 	w.add(1, 1)
 	w.handlers.Add(1)
 	w.deliveries.Go(func() {
-		if !attempt {
+		if !attempt || w.arrivedTooLate(d) {
 			w.finish(d, ErrNotAttempted)
 			return
 		}
@@ -241,6 +241,18 @@ func (w *worker) start(d *Delivery, attempt bool) {
 			w.finish(d, result)
 		})
 	})
+}
+
+// arrivedTooLate reports whether a delivery has lost its lock before its handler could start. That
+// takes a response slower than the lock's duration, for example after the process was paused.
+func (w *worker) arrivedTooLate(d *Delivery) bool {
+	if time.Now().Before(w.queue.leaseOf(d).earliest) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(w.ctx, d.LockDuration)
+	defer cancel()
+	err := w.queue.Acknowledge(ctx, Ack{Delivery: d, Type: AckRenew})[0]
+	return err != nil && !errors.Is(err, CodeInvalidRequest) // the queue may not allow renewals
 }
 
 // finish acknowledges a delivery and reports the result. The next record is taken meanwhile.
