@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,6 +24,9 @@ func groupMembersCommand(s *session) *cobra.Command {
 		RunE: func(c *cobra.Command, arguments []string) error {
 			return s.with(c.Context(), func(broker *client.Client) error {
 				described, err := broker.DescribeGroup(c.Context(), arguments[0])
+				if errors.Is(err, client.CodeUnknownGroup) {
+					err = cmp.Or(refuseQueue(c.Context(), broker, arguments[0], "describe"), err)
+				}
 				if err != nil {
 					return err
 				}

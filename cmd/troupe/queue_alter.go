@@ -64,6 +64,15 @@ func (s *session) alterQueue(ctx context.Context, broker *client.Client, req cli
 	}
 	added := slices.DeleteFunc(append([]string{}, after.Topics...), func(t string) bool { return slices.Contains(before.Topics, t) })
 	changes := changedQueueSettings(before, after.Settings)
+	if queueSettingsHidden(before) {
+		changes = changes[:0]
+		for _, name := range slices.Sorted(maps.Keys(req.Settings)) {
+			changes = append(changes, changedSetting{name, hiddenValue, req.Settings[name]})
+		}
+		for _, name := range req.Unset {
+			changes = append(changes, changedSetting{name, hiddenValue, "default"})
+		}
+	}
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"queue": req.Queue, "altered": len(added)+len(changes) > 0, "settings": changes,
 			"added_topics": added})

@@ -105,7 +105,8 @@ func queueNotes(q *client.DescribeQueueResponse, c queueCounts) []string {
 	if c.DeadPending > 0 {
 		notes = append(notes, terminal.Plural(c.DeadPending, "dead letter")+" not written yet")
 	}
-	if skipped := c.Dead - c.DeadPending - c.DeadLettered; skipped > 0 && q.Settings[catalog.QueueDeadLetterTopic] == "" {
+	if skipped := c.Dead - c.DeadPending - c.DeadLettered; skipped > 0 && !queueSettingsHidden(q) &&
+		q.Settings[catalog.QueueDeadLetterTopic] == "" {
 		notes = append(notes, fmt.Sprintf("%s skipped without a dead letter; to keep future ones, run "+
 			"`troupe queue alter` with --dead-letters", terminal.Plural(skipped, "dead record")))
 	}
@@ -146,7 +147,16 @@ func (s *session) queuePartitionTable(partitions []client.QueuePartition) error 
 	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "partition")
 }
 
+// queueSettingsHidden reports whether the user lacks the permission to read the queue's settings.
+func queueSettingsHidden(q *client.DescribeQueueResponse) bool {
+	return len(q.Settings)+len(q.Defaults) == 0
+}
+
 func (s *session) queueSettingsTable(q *client.DescribeQueueResponse) error {
+	if queueSettingsHidden(q) {
+		_, err := fmt.Fprintln(s.Out, "settings hidden: requires the describe-configs permission on group:"+printable(q.Queue))
+		return err
+	}
 	var rows [][]string
 	for _, setting := range queueSettingRows(q) {
 		source := "default"

@@ -65,13 +65,13 @@ func findProgram(name string) (string, error) {
 	switch {
 	case err == nil:
 		err = checkScript(path)
+	case errors.Is(err, fs.ErrPermission):
+		err = errors.New("permission denied; make the file executable with chmod +x")
 	case strings.ContainsAny(name, " |;<>$"):
 		err = errors.New("no such program; the command is not run by a shell, so pass its arguments separately, " +
 			"or use sh -c 'SCRIPT'")
 	case errors.Is(err, exec.ErrNotFound), errors.Is(err, exec.ErrDot):
 		err = errors.New("not found in $PATH; for a program in this directory, use ./" + printable(name))
-	case errors.Is(err, fs.ErrPermission):
-		err = errors.New("permission denied; make the file executable with chmod +x")
 	case errors.Is(err, fs.ErrNotExist):
 		err = errors.New("no such file")
 	default:

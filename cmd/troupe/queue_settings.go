@@ -1,9 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -83,11 +85,13 @@ func flagSetting(flag, name, text string) (string, error) {
 		value = decimal(d.Milliseconds())
 	}
 	value, err = setting.Canonical(value)
-	switch {
-	case err == nil:
+	if err == nil {
 		return value, nil
-	case setting.Unit == "ms":
-		return "", terminal.Usagef("invalid value %q for --%s: must be %s ms", text, flag, setting.Range)
+	}
+	var low, high time.Duration
+	if n, _ := fmt.Sscanf(setting.Range, "%d to %d", &low, &high); n == 2 && setting.Unit == "ms" {
+		return "", terminal.Usagef("invalid value %q for --%s: must be %v to %v", text, flag, low*time.Millisecond,
+			high*time.Millisecond)
 	}
 	return "", terminal.Usagef("%s", strings.Replace(asUsageError(err).Error(), " for "+name, " for --"+flag, 1))
 }

@@ -65,7 +65,7 @@ func (s step) run(t *testing.T, directory string, environment []string) {
 	want, got := loosely(s.output), loosely(strings.Split(string(printed), "\n"))
 	for _, line := range want {
 		if !slices.Contains(got, line) {
-			t.Errorf("%s\nthe README shows, somewhere in the output:\n%s\nbut it printed:\n%s", s.command, line, printed)
+			t.Errorf("%s\nthe page shows, somewhere in the output:\n%s\nbut it printed:\n%s", s.command, line, printed)
 		}
 	}
 }
@@ -105,7 +105,13 @@ func TestReadmeFromGo(t *testing.T) {
 // readmeSteps reads the commands of the README's console blocks, of the sections that are wanted.
 func readmeSteps(t *testing.T, wanted func(section string) bool) []step {
 	t.Helper()
-	text, err := os.ReadFile("../../README.md")
+	return pageSteps(t, "../../README.md", wanted)
+}
+
+// pageSteps is readmeSteps for any page.
+func pageSteps(t *testing.T, path string, wanted func(section string) bool) []step {
+	t.Helper()
+	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,233 @@
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/google/go-cmp/cmp"
+
+	"troupe/gateway/client"
+	"troupe/gateway/troupetest"
+	"troupe/partitions/queues"
+)
+
+// TestQueuePage runs the commands of QUEUES.md, as TestReadme does for the README.
+func TestQueuePage(t *testing.T) {
+	steps := pageSteps(t, "QUEUES.md", func(string) bool { return true })
+	if len(steps) < 6 {
+		t.Fatalf("the page shows only %d commands", len(steps))
+	}
+	directory := t.TempDir()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(self, filepath.Join(directory, "troupe")); err != nil {
+		t.Fatal(err)
+	}
+	environment := append(os.Environ(), "PATH="+directory+":"+os.Getenv("PATH"), "TROUPE_BROKER="+troupetest.Start(t).Addr())
+	for _, s := range steps {
+		s.run(t, directory, environment)
+	}
+}
+
+func TestQueueCommands(t *testing.T) {
+	at := "--broker=" + troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithTopic("more", 1)).Addr()
+	must(t, "a\nb\nc\n", "produce", "jobs", at)
+	for _, c := range []struct {
+		line string
+		code int
+		want string // part of the output
+	}{
+		{"queue list", exitFine, "no queues found"},
+		{"queue describe q", exitFailed, "list queues with `troupe queue list`"},
+		{"queue work q -- true", exitFailed, "add --topic to create it"},
+		{"queue work q true", exitUsage, "then -- and a command"},
+		{"queue work q --parallel 0 -- true", exitUsage, "--parallel"},
+		{"queue create q", exitUsage, "--topic"},
+		{"queue create q --topic absent", exitFailed, "troupe topic create"},
+		{"queue create q --topic jobs --backoff 5", exitUsage, "must be a duration"},
+		{"queue create q --topic jobs --lock-duration 1d", exitUsage, "must be 1s to 12h"},
+		{"queue create q --topic jobs --order time", exitUsage, `"time" for --order`},
+		{"queue create q --topic jobs --set share.ordre=key", exitUsage, "closest match: share.order"},
+		{"queue create q --topic jobs --max-deliveries 2", exitFine, "no dead-letter topic"},
+		{"queue create q --topic jobs", exitFailed, "--if-not-exists"},
+		{"queue create q --topic jobs --if-not-exists", exitFine, "nothing changed"},
+		{"queue work q -- ./absent", exitUsage, "no such file"},
+		{"queue describe q", exitFine, "3 waiting, 0 in flight, 0 delayed, 0 dead"},
+		{"queue work q -n 1 -- cat", exitFine, "a1 accepted, 0 released"},
+		{"queue work q -n 2 -- false", exitFine, "released jobs/0 offset 1 after delivery"},
+		{"queue work q --until drained -- false", exitFine, "0 accepted, 2 released"},
+		{"queue describe q", exitFine, "2 dead records skipped without a dead letter"},
+		{"queue redrive q", exitFailed, "nothing to redrive"},
+		{"queue reset q", exitUsage, "--to"},
+		{"queue reset q --to -1h --dry-run", exitFine, "would reset queue q in 1 partition"},
+		{"queue list --output json", exitFine, `"lag": 0`},
+		{"queue reset q --to 1", exitFine, "3          1"},
+		{"queue alter q", exitUsage, "no change specified"},
+		{"queue alter q --backoff 1h --add-topic more", exitFine, "share.retry.backoff.ms  0 (default)  3600000"},
+		{"queue work q -n 1 -- false", exitFine, "1 released"},
+		{"queue describe q", exitFine, "topics jobs, more: 1 waiting, 0 in flight, 1 delayed"},
+		{"topic describe jobs", exitFine, "IN FLIGHT"},
+		{"group list", exitFine, "IN FLIGHT"},
+		{"group describe q", exitFailed, "use `troupe queue describe`"},
+		{"group reset q --to end --topic jobs", exitFailed, "use `troupe queue reset`"},
+		{"group delete q", exitFailed, "use `troupe queue delete`"},
+		{"queue delete q --topic=", exitUsage, "--topic is empty"},
+		{"queue delete q --topic absent", exitFailed, "does not read topic absent"},
+		{"queue delete q --topic more", exitFine, "deleted queue q in topic more with 0 unfinished records"},
+		{"queue delete q --dry-run", exitFine, "would delete queue q with 2 unfinished records"},
+		{"queue delete q", exitFine, "deleted queue q"},
+		{"queue delete q", exitFailed, "UNKNOWN_QUEUE"},
+		{"queue delete q --if-exists", exitFine, "nothing changed"},
+	} {
+		got := troupe(t, "", append([]string{at}, strings.Fields(c.line)...)...)
+		if got.code != c.code || !strings.Contains(got.out+got.problems, c.want) {
+			t.Errorf("troupe %s: exit %d\n%s%s\nwant exit %d with %q", c.line, got.code, got.out, got.problems, c.code, c.want)
+		}
+	}
+}
+
+// A command gets the record as data, whatever its bytes, and need not read its input.
+func TestQueueWorkPassesRecords(t *testing.T) {
+	broker := troupetest.Start(t, troupetest.WithTopic("jobs", 1))
+	var records []*client.Record
+	for _, key := range [][]byte{[]byte("$(exit 9) 'x"), {0, 0xff}, nil, make([]byte, maxKeyVariable+1)} {
+		records = append(records, &client.Record{Topic: "jobs", Key: key, Value: []byte("v;" + strings.Repeat("x", 200_000))})
+	}
+	if err := broker.Client(t).ProduceSync(t.Context(), records...); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("TROUPE_RECORD_KEY", "of an enclosing worker")
+	const script = `echo noise; echo "$(head -c 2) $TROUPE_QUEUE $TROUPE_RECORD_TOPIC/$TROUPE_RECORD_PARTITION" \
+"$TROUPE_RECORD_OFFSET#$TROUPE_RECORD_DELIVERY_COUNT ${TROUPE_RECORD_KEY-unset} ${TROUPE_RECORD_KEY_BASE64-unset}" \
+"${TROUPE_RECORD_KEY_SIZE-unset}" >&2; exit 65`
+	out := must(t, "", "queue", "work", "q", "--topic=jobs", "--until=drained", "--output=json", "--broker="+broker.Addr(),
+		"--", "sh", "-c", script)
+	var got []string
+	for line := range strings.Lines(out) {
+		var o jsonOutcome
+		if err := json.Unmarshal([]byte(line), &o); err != nil || o.Outcome != "rejected" || !o.Confirmed {
+			t.Errorf("unexpected line %.200q: %v", line, err)
+		}
+		got = append(got, strings.TrimPrefix(o.Reason, "exit status 65: "))
+	}
+	want := []string{
+		"v; q jobs/0 0#1 $(exit 9) 'x JChleGl0IDkpICd4 12",
+		"v; q jobs/0 1#1 unset AP8= 2",
+		"v; q jobs/0 2#1 unset unset unset",
+		"v; q jobs/0 3#1 unset unset 65537",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("reasons (-want +got):\n%s", diff)
+	}
+}
+
+// The first signal lets the command finish. The second kills it. Its child never survives.
+func TestQueueWorkSignals(t *testing.T) {
+	at := "--broker=" + troupetest.Start(t, troupetest.WithTopic("jobs", 1)).Addr()
+	must(t, "a\nb\n", "produce", "jobs", at)
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, second := range []bool{false, true} {
+		fifo, childFifo := filepath.Join(t.TempDir(), "gate"), filepath.Join(t.TempDir(), "child")
+		if err := errors.Join(syscall.Mkfifo(fifo, 0o600), syscall.Mkfifo(childFifo, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		gate, err := os.OpenFile(fifo, os.O_RDWR, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer gate.Close()
+		worker := exec.CommandContext(t.Context(), self, at, "queue", "work", "q", "--topic=jobs", "--", "sh", "-c",
+			`sleep 60 >"$1" 2>&1 & echo started; read line <"$0"`, fifo, childFifo)
+		pipe, err := worker.StdoutPipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		worker.Stderr = worker.Stdout
+		if err := worker.Start(); err != nil {
+			t.Fatal(err)
+		}
+		output := bufio.NewReader(pipe)
+		expect := func(want string) {
+			t.Helper()
+			if line, err := output.ReadString('\n'); !strings.HasPrefix(line, want) {
+				t.Fatalf("got %q, %v; want %q", line, err, want)
+			}
+		}
+		expect("started")
+		child, err := os.Open(childFifo) // at its end when the child has exited
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer child.Close()
+		_ = worker.Process.Signal(os.Interrupt)
+		expect("waiting for running commands")
+		want, code := "1 accepted, 0 released", exitFine
+		if second {
+			want, code = "0 accepted, 1 released", exitFailed
+			_ = worker.Process.Signal(os.Interrupt)
+		} else {
+			_, _ = gate.WriteString("go on\n")
+		}
+		rest, _ := io.ReadAll(output)
+		_ = worker.Wait()
+		if !strings.Contains(string(rest), want) || worker.ProcessState.ExitCode() != code {
+			t.Errorf("%v with output %q, want exit %d with %q", worker.ProcessState, rest, code, want)
+		}
+		_ = child.SetReadDeadline(time.Now().Add(10 * time.Second))
+		if _, err := io.ReadAll(child); err != nil {
+			t.Errorf("the command's child outlived the worker: %v", err)
+		}
+	}
+}
+
+func TestFindProgram(t *testing.T) {
+	for _, c := range []struct {
+		text string
+		mode os.FileMode
+		want string
+	}{
+		{"#!/bin/sh\n", 0o700, ""},
+		{"#!/usr/bin/env sh\n", 0o700, ""},
+		{"#!/bin/sh\n", 0o600, "chmod +x"},
+		{"echo hello\n", 0o700, "names no interpreter"},
+		{"#!/bin/sh\r\n", 0o700, "Windows line endings"},
+		{"#!/absent/sh\n", 0o700, `interpreter "/absent/sh"`},
+		{"#!/usr/bin/env absent-interpreter\n", 0o700, `interpreter "absent-interpreter"`},
+	} {
+		path := filepath.Join(t.TempDir(), "my job")
+		if err := os.WriteFile(path, []byte(c.text), c.mode); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := findProgram(path); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("script %q with mode %v: got %v, want %q", c.text, c.mode, err, c.want)
+		}
+	}
+}
+
+func TestTailWriter(t *testing.T) {
+	var w tailWriter
+	for range 1000 {
+		_, _ = w.Write([]byte("é\xff"))
+	}
+	_, _ = w.Write([]byte("the end\n"))
+	got := w.reason("exit status 1")
+	if len(got) > queues.MaxReasonBytes || !utf8.ValidString(got) || !strings.HasPrefix(got, "exit status 1: ") ||
+		!strings.HasSuffix(got, "the end") {
+		t.Errorf("got %q", got)
+	}
+}
