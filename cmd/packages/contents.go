@@ -54,6 +54,7 @@ var sources = []struct{ path, from string }{
 	{documentation + "SETTINGS.md", "cmd/troupe/SETTINGS.md"},
 	{documentation + "COMPACTION.md", "cmd/troupe/COMPACTION.md"},
 	{documentation + "TRANSACTIONS.md", "cmd/troupe/TRANSACTIONS.md"},
+	{documentation + "QUEUES.md", "cmd/troupe/QUEUES.md"},
 	{documentation + "BACKUP.md", "cmd/troupe/BACKUP.md"},
 	{documentation + "RECOVERY.md", "cmd/troupe/RECOVERY.md"},
 	{documentation + "METRICS.md", "cmd/troupe/metrics/METRICS.md"},
