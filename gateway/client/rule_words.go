@@ -25,6 +25,10 @@ var resources = []struct {
 
 const everyRight = "all"
 
+// groupSettingRights apply to a group only if an ACL's text lists nothing but groups. Beside a topic or
+// the cluster, they apply to that alone, as they did before groups had settings.
+var groupSettingRights = []string{"describe-configs", "alter-configs"}
+
 // ParseRules returns ACLs that grant user the permissions in text. The syntax is that of "troupe
 // acl allow": comma-separated permissions followed by space-separated resources.
 //
@@ -32,7 +36,8 @@ const everyRight = "all"
 //	read topic:logs-*                       read every topic with the prefix logs-
 //	all                                     every permission on every resource
 //
-// Each permission is granted only on the listed resources that it applies to. Errors wrap
+// Each permission is granted only on the listed resources that it applies to. The permissions
+// describe-configs and alter-configs apply to groups only if all resources are groups. Errors wrap
 // [ErrRule].
 func ParseRules(user, text string) ([]protocol.Rule, error) {
 	words := strings.Fields(text)
@@ -50,10 +55,14 @@ func ParseRules(user, text string) ([]protocol.Rule, error) {
 	user = strings.TrimPrefix(user, "User:") // as Kafka's tools write it
 	var rules []protocol.Rule
 	unused := slices.Clone(rights)
+	onlyGroups := !slices.ContainsFunc(words[1:], func(w string) bool { return !strings.HasPrefix(strings.ToLower(w), "group:") })
 	for _, word := range words[1:] {
 		about, meaningful, err := parseResource(word)
 		if err != nil {
 			return nil, err
+		}
+		if onlyGroups {
+			meaningful = slices.Concat(meaningful, groupSettingRights)
 		}
 		about.User, about.Host = user, "*"
 		before := len(rules)

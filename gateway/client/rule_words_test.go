@@ -20,6 +20,8 @@ func TestParseRules(t *testing.T) {
 		"READ Topic:Orders":                     {rule("read", "topic", "Orders")},
 		"read topic:logs-*":                     {logs},
 		"describe topic:*":                      {rule("describe", "topic", "*")},
+		"alter-configs group:q":                 {rule("alter-configs", "group", "q")},
+		"read,alter-configs topic:x group:q":    {rule("read", "topic", "x"), rule("alter-configs", "topic", "x"), rule("read", "group", "q")},
 		"alter cluster":                         {rule("alter", "cluster", "")},
 		"all":                                   {rule("all", "topic", "*"), rule("all", "group", "*"), rule("all", "cluster", ""), rule("all", "transactional-id", "*")},
 	} {
