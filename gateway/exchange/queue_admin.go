@@ -37,7 +37,7 @@ func (q *Queues) CheckName(name string, done func(error)) {
 		return
 	}
 	q.group(name, func(g *groups.Group, err error) {
-		if g != nil && g.Kind <= groups.Heartbeat {
+		if g != nil && g.Kind != groups.Share {
 			err = fmt.Errorf("a consumer group has this name; choose another name, or delete the group: %w",
 				groups.ErrOtherProtocol)
 		}
@@ -70,7 +70,7 @@ func nothingDone(err error) error {
 // Members counts the Kafka share consumers of a queue.
 func (q *Queues) Members(name string, done func(int, error)) {
 	q.group(name, func(g *groups.Group, err error) {
-		if g == nil || g.Kind <= groups.Heartbeat {
+		if g == nil || g.Kind != groups.Share {
 			done(0, err)
 			return
 		}
@@ -296,7 +296,7 @@ func (q *Queues) deleteCompanions(name string, done func(error)) {
 		q.leaders.ChangeQueues(position, done)
 	}
 	q.group(name, func(g *groups.Group, err error) {
-		if g == nil || g.Kind <= groups.Heartbeat {
+		if g == nil || g.Kind != groups.Share {
 			deletePosition(err)
 			return
 		}

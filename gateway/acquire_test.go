@@ -1,0 +1,51 @@
+package gateway
+
+import (
+	"testing"
+
+	"troupe/gateway/exchange"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/partitions/queues"
+)
+
+// queueing is a broker whose requests to queues the test answers.
+type queueing struct {
+	*fakeBroker
+	requests []queues.Request
+	answer   func(queues.Answer)
+}
+
+func (b *queueing) Queue(_ id.Partition, r queues.Request, done func(queues.Answer)) func() {
+	b.requests, b.answer = append(b.requests, r), done
+	return func() {}
+}
+
+func (b *queueing) ChangeQueues(c catalog.QueueCommand, done func(error)) { done(b.apply(c).Err) }
+
+func TestAcquireChecksPermissionsAgainAfterItsWait(t *testing.T) {
+	rights := []right{{catalog.OperationRead, catalog.ResourceTopic}, {catalog.OperationRead, catalog.ResourceGroup}}
+	for _, revoked := range rights {
+		b := &queueing{fakeBroker: newFakeBroker(t, topic("orders", 1))}
+		b.apply(catalog.Raise{Level: catalog.NewestLevel})
+		b.apply(catalog.OpenQueue{Name: "team", Topics: []id.TopicID{b.Catalog().Topic("orders").ID}})
+		c := ruled(t, b.fakeBroker, rights...)
+		c.session.queues = exchange.NewQueues(b, queues.StartEarliest)
+		n := c.send(&protocol.AcquireRequest{Queue: "team", MaxRecords: 1, WaitMillis: 1000})
+
+		denial := revoked.rule()
+		denial.Permission = catalog.PermissionDeny
+		b.apply(catalog.PutRules{Rules: []catalog.Rule{denial}})
+		b.answer(queues.Answer{
+			Acquired: []queues.Acquired{{Span: queues.Span{Next: 1}}}, Batches: [][]byte{batchOf(t, "v", 1, testStart)}, Lock: 7,
+		})
+		d := as[*protocol.AcquireResponse](t, c.must(n)).Deliveries[0]
+		if codeOf(d.Err) != protocol.CodeNotAuthorized || len(d.Batches) > 0 {
+			t.Errorf("without %v: %+v", revoked, d)
+		}
+		if acks := b.requests[len(b.requests)-1].Acks; len(acks) != 1 || acks[0].Type != queues.AckReturn || acks[0].Lock != 7 {
+			t.Errorf("without %v, the record is not returned: %+v", revoked, acks)
+		}
+	}
+}
