@@ -186,7 +186,7 @@ func TestFeaturesFollowTheLevel(t *testing.T) {
 		want := map[string]int16{"metadata.version": metadataVersion, "troupe.feature.level": int16(level)}
 		if level > catalog.FirstLevel {
 			b.change(t, catalog.Raise{Level: level})
-			want["group.version"], want["transaction.version"] = 1, 2
+			want["group.version"], want["share.version"], want["transaction.version"] = 1, 2, 2
 		}
 		resp, got := tell[*kmsg.ApiVersionsResponse](t, b, &kmsg.ApiVersionsRequest{Version: 3}), map[string]int16{}
 		for _, f := range resp.FinalizedFeatures {

@@ -143,7 +143,7 @@ func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.Al
 		return command, err
 	}
 	if len(command.Set)+len(command.Unset) > 0 {
-		err = cmp.Or(command.Check(seen.State), checkDeadLetterTopic(seen, command))
+		err = cmp.Or(checkDeadLetterTopic(seen, command), command.Check(seen.State))
 	}
 	if a.of == kmsg.ConfigResourceTypeBroker && errors.Is(err, catalog.ErrInvalidSetting) {
 		err = fmt.Errorf("%w: %w", err, errInvalidRequest) // Kafka's code for an invalid broker setting

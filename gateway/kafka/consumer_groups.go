@@ -178,7 +178,8 @@ func (s *Session) consumerGroupDescribe(c *call, r *kmsg.ConsumerGroupDescribeRe
 		told.Group = name
 		ask(c, name, &groups.Describe{Group: name}, func(a *groups.Described) {
 			if a.Err == nil && a.Group.Kind != groups.Heartbeat {
-				a.Err = groups.ErrUnknownGroup
+				a.Err = fmt.Errorf("%q is a %s group, not one with group.protocol=consumer: %w",
+					name, groupTypes[a.Group.Kind], groups.ErrUnknownGroup)
 			}
 			if a.Err == nil && !s.mayDescribeTopics(&a.Group, state) {
 				told.ErrorCode = deniedCodes[catalog.ResourceTopic]

@@ -35,9 +35,9 @@ func features(state *catalog.State) []feature {
 	if state.Level >= catalog.Transactions {
 		transactions.level = 2 // each request's version selects its rules, so v1 clients work too
 	}
-	shares := feature{name: "share.version", max: 1}
+	shares := feature{name: "share.version", max: 2}
 	if state.Level >= catalog.Queues {
-		shares.level = 1
+		shares.level = 2 // with dead-letter topics
 	}
 	return []feature{
 		groups,

@@ -41,6 +41,9 @@ var takes = map[string][]string{
 	"TxnOffsetCommit": {"write transactional-id, read group, read topic"}, "EndTxn": {"write transactional-id"},
 	"WriteTxnMarkers": {"alter cluster", "cluster-action cluster"},
 	"ShareFetch":      {"read group"}, "ShareAcknowledge": {"read group"}, // for topics, see TestShareFetchNeedsACLs
+	"ShareGroupHeartbeat": {"read group, describe topic"}, "ShareGroupDescribe": {"describe group"},
+	// For their topics, see TestShareGroupsNeedTopicACLs in package troupetest.
+	"DescribeShareGroupOffsets": {"describe group"}, "AlterShareGroupOffsets": {"read group"}, "DeleteShareGroupOffsets": {"delete group"},
 	"DescribeTransactions": {"describe transactional-id"}, "ListTransactions": {"describe transactional-id"},
 }
 

@@ -65,7 +65,7 @@ func (s *Session) shareGroupHeartbeat(c *call, r *kmsg.ShareGroupHeartbeatReques
 // shareBeat validates a heartbeat, and returns the request for the coordinator.
 func (c *call) shareBeat(r *kmsg.ShareGroupHeartbeatRequest) (*groups.ShareBeat, error) {
 	seen := c.view(c.doubt)
-	if err := cmp.Or(c.checkGroup(r.GroupID), requireQueues(seen)); err != nil {
+	if err := c.checkGroup(r.GroupID); err != nil {
 		return nil, err
 	}
 	if r.RackID != nil && *r.RackID == "" {
@@ -85,8 +85,12 @@ func (c *call) shareBeat(r *kmsg.ShareGroupHeartbeatRequest) (*groups.ShareBeat,
 			open.Topics = append(open.Topics, t.ID)
 		}
 	}
+	if err := requireQueues(seen); err != nil {
+		return nil, err
+	}
 	slices.Sort(q.Topics)
-	q.Topics = slices.Compact(q.Topics)
+	// Kafka accepts names that no topic can have.
+	q.Topics = slices.DeleteFunc(slices.Compact(q.Topics), func(t id.Topic) bool { return t == "" || len(t) > catalog.MaxNameBytes })
 	if q.Epoch < 0 || len(open.Topics) == 0 {
 		return q, nil
 	}

@@ -132,15 +132,15 @@ func (v groupValues) duration(name string) time.Duration {
 }
 
 // checkQueueSettings applies the rules that involve more than one value to the settings that the
-// command leaves. A rule applies only if the command names one of its settings, so that values from
-// below Queues do not block other changes.
+// command leaves. The heartbeat interval is checked only if the command concerns it, so that a value
+// from below Queues does not block other changes.
 func (c AlterSettings) checkQueueSettings(s *State, settings groupValues) error {
-	names := func(a, b string) bool {
-		changed := slices.AppendSeq(slices.Clone(c.Unset), maps.Keys(c.Set))
-		return slices.Contains(changed, a) || slices.Contains(changed, b)
+	names := func(setting string) bool {
+		_, set := c.Set[setting]
+		return set || slices.Contains(c.Unset, setting)
 	}
 	interval, timeout := settings.number(QueueHeartbeatInterval), settings.number(QueueSessionTimeout)
-	if interval >= timeout && names(QueueHeartbeatInterval, QueueSessionTimeout) {
+	if interval >= timeout && (names(QueueHeartbeatInterval) || names(QueueSessionTimeout)) {
 		return fmt.Errorf("%s=%d must be below %s=%d: %w",
 			QueueHeartbeatInterval, interval, QueueSessionTimeout, timeout, ErrInvalidSetting)
 	}
@@ -163,7 +163,7 @@ func UpgradeGroupSettings(stored map[string]string, level id.Level) map[string]s
 	if level < Queues {
 		return settings
 	}
-	for name, value := range stored {
+	for name, value := range stored { // any order: settings are independent
 		s := groupTable.lookup(name)
 		if s == nil || s.previous == nil {
 			continue

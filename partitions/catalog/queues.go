@@ -107,10 +107,12 @@ type DeleteQueue struct {
 	DropSettings bool
 }
 
+// String describes the command for the audit log.
 func (c OpenQueue) String() string {
 	return fmt.Sprintf("queue %q opened for topics %v", c.Name, c.Topics)
 }
 
+// String describes the command for the audit log.
 func (c DeleteQueue) String() string {
 	if len(c.Topics) == 0 {
 		return fmt.Sprintf("queue %q deleted", c.Name)

@@ -151,6 +151,7 @@ func TestShareGroupLimits(t *testing.T) {
 	h.share(shareJoin("a"), 1, 3)
 	h.refusesWith(shareJoin("b"), ErrGroupFull)
 	h.refusesWith(shareBeat("b", 0), ErrInvalidRequest)
+	h.refusesWith(&ShareBeat{Group: "g", Member: "b", Topics: []id.Topic{"u", "t"}}, ErrInvalidRequest)
 	h.refusesWith(&ShareBeat{Group: catalog.RedrivePrefix + "g", Member: "a", Topics: []id.Topic{"t"}}, ErrInvalidGroup)
 	newHeartbeatHost(t, Limits{}, "t:3").refusesWith(shareJoin("a"), partitions.ErrNotReady)
 }
@@ -184,6 +185,21 @@ func TestNameIsQueueOrConsumerGroup(t *testing.T) {
 	h.c.Know(withQueue(t, "t:1"))
 	h.refusesWith(shareJoin("a"), ErrOtherProtocol)
 	h.refusesWith(commit, nil) // an existing consumer group keeps working
+}
+
+func TestShareJoinRacesWithDeletion(t *testing.T) {
+	h := newShareHost(t, Limits{}, "t:1")
+	h.share(shareJoin("a"), 1, 1)
+	h.share(shareBeat("a", EpochLeaves), EpochLeaves, 0)
+	h.paused = true
+	h.send(&Delete{Group: "g"})
+	joined := h.send(shareJoin("a"))
+	h.paused = false
+	h.run()
+	if err := h.answers[joined].Refused(); !errors.Is(err, partitions.ErrNotReady) {
+		t.Fatalf("the member would not retry after %v", err)
+	}
+	h.share(shareJoin("a"), 1, 1)
 }
 
 func TestSpread(t *testing.T) {
