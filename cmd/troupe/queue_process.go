@@ -149,10 +149,12 @@ func (c *recordCommand) handle(ctx context.Context, d *client.Delivery) error {
 		ctx, cancel = context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("timed out after %v", c.timeout))
 		defer cancel()
 	}
+	input, done := commandInput(d.Value)
+	defer done()
 	var tail tailWriter
 	cmd := exec.CommandContext(ctx, c.path)
 	cmd.Args, cmd.Env = c.args, slices.Concat(c.env, recordEnvironment(d))
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(d.Value), c.stdout, io.MultiWriter(&tail, c.stderr)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, c.stdout, io.MultiWriter(&tail, c.stderr)
 	cmd.SysProcAttr, cmd.WaitDelay = local.ChildAttributes(), killDelay
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	if err := cmd.Start(); err != nil {
