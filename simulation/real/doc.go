@@ -22,6 +22,9 @@
 // transactions, txn_native.go and txn_kafka.go run them, txn_history.go checks what was read, and
 // transactions.go has the final checks.
 //
+// Such a run also has two queues: queue_load.go has their producer and native workers, queue_kafka.go
+// their franz-go workers, queue_history.go records what these see, and queues.go has the final checks.
+//
 // Start reading at run.go (what a run is), then faults.go (what is done to brokers), growth.go (how they come and go), workload.go
 // (what clients do), ending.go (what must hold afterwards).
 package real

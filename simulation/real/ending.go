@@ -23,6 +23,9 @@ func (r *run) end(ctx context.Context) {
 	if r.keyed != nil {
 		r.keyed.stopWriting() // now, so that the last passes run during the next steps
 	}
+	if r.queues != nil {
+		r.queues.writing.cancel() // likewise, so that the queues drain
+	}
 	var ends map[int32]id.Offset
 	for _, step := range []struct {
 		name string
@@ -33,6 +36,7 @@ func (r *run) end(ctx context.Context) {
 		{"reading all partitions", func() (err error) { ends, err = r.readAll(ctx); return err }},
 		{"checking transactions", func() error { return r.checkTransactions(ctx) }},
 		{"checking the compacted topic", func() error { return r.checkCompacted(ctx) }},
+		{"checking the queues", func() error { return r.checkQueues(ctx) }},
 		{"stopping", r.stopAll},
 		{"comparing the replicas", func() error { return r.compare(ends) }},
 		{"checking the logs for secrets", r.secretive},
@@ -50,6 +54,7 @@ func (r *run) end(ctx context.Context) {
 	r.load.reading.Wait()
 	r.judgeCompacted(ctx)
 	r.countTransactions()
+	r.countQueues()
 	if r.verifiable != nil {
 		told := r.verifiable.account(r.chronicle)
 		r.report.Verifiable = &told

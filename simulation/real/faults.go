@@ -149,6 +149,8 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 		invariant = "hanging-transaction"
 	case errors.Is(err, errBadCopies):
 		invariant = "missing-copy"
+	case errors.Is(err, errNotDrained):
+		invariant = "queue-unfinished"
 	case errors.Is(err, errTwin):
 		invariant = "twin-let-in"
 	}

@@ -29,7 +29,8 @@ func TestRun(t *testing.T) {
 	for _, n := range report.Faults {
 		happened += n
 	}
-	if happened == 0 || report.Lists == 0 || report.Compaction.TimelyScans == 0 || report.Transactions.Copies == 0 {
+	if happened == 0 || report.Lists == 0 || report.Compaction.TimelyScans == 0 || report.Transactions.Copies == 0 ||
+		report.Queues.Confirmed == 0 || report.Queues.DeadLetters == 0 {
 		t.Errorf("too little happened: %+v", report)
 	}
 	if !strings.Contains(printed, "skipped    network faults: no network namespaces: disabled") {

@@ -37,6 +37,7 @@ type Report struct {
 	Verifiable   *Verifiable       `json:",omitempty"` // where it wrote, too
 	Compaction   *Compaction       `json:",omitempty"` // nil without a compacted topic
 	Transactions *Transactions     `json:",omitempty"` // nil without transactional clients
+	Queues       *Queues           `json:",omitempty"` // nil without queues
 	Violation    *oracle.Violation `json:",omitempty"`
 	Kept         string            `json:",omitempty"` // where the history and the brokers' logs are
 }
@@ -102,6 +103,9 @@ func (r *Report) Print(out io.Writer) {
 	}
 	if r.Transactions != nil {
 		r.Transactions.print(line)
+	}
+	if r.Queues != nil {
+		r.Queues.print(line)
 	}
 	if v := r.Verifiable; v != nil {
 		line("verifiable",

@@ -61,6 +61,7 @@ type shape struct {
 	programs      []program // of the brokers; none: Config.Binary
 	compacted     bool      // there is also a compacted topic with its own clients
 	transactional bool      // there are also transactional clients; needs kafka
+	queues        bool      // there are also queues with their workers; needs transactional
 	kafka         bool      // brokers serve Kafka's clients
 	gateways      []string  // of brokers that somebody else runs; none: the run has its own
 }
@@ -79,6 +80,7 @@ type run struct {
 	load      *workload
 	keyed     *keyedLoad // nil without a compacted topic
 	txns      *txnLoad   // nil without transactional clients
+	queues    *queueLoad // nil without queues
 	// verifiable also writes; nil: it does not.
 	verifiable *verifiable
 	spoken     sync.Mutex // of the trace
@@ -96,7 +98,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	s := shape{again: fmt.Sprintf("--real %.3g", c.Length.Minutes()), places: brokers + 1, partitions: 6,
 		rate: min(mostRate, mostRecords/c.Length.Seconds()), filling: 200, compacted: c.Released == "" && c.Observe == nil}
 	if s.compacted {
-		s = c.withTransactions(s)
+		s = c.withKafkaClients(s)
 	}
 	happens := (*run).harm
 	if c.Observe != nil {
@@ -108,9 +110,9 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	return c.run(ctx, s, happens)
 }
 
-// withTransactions adds the transactional workload, and the Kafka listeners that it needs.
-func (c Config) withTransactions(s shape) shape {
-	s.transactional, s.kafka, s.programs = true, true, []program{{path: c.Binary}}
+// withKafkaClients adds the workloads of transactions and queues, and the Kafka listeners that they need.
+func (c Config) withKafkaClients(s shape) shape {
+	s.transactional, s.queues, s.kafka, s.programs = true, true, true, []program{{path: c.Binary}}
 	return s
 }
 
@@ -214,6 +216,7 @@ func (r *run) begin(ctx context.Context) error {
 		r.report.Skipped[currentOnly] = "some brokers run an earlier release"
 		r.report.Skipped[needsCompaction] = "no compacted topic under load, because some brokers run an earlier release"
 		r.report.Skipped["transactions"] = "some brokers run an earlier release"
+		r.report.Skipped["queues"] = "some brokers run an earlier release"
 	}
 	if err := r.secure(); err != nil {
 		return err
@@ -336,6 +339,11 @@ func (r *run) create(ctx context.Context) error {
 			return err
 		}
 	}
+	if r.shape.queues {
+		if err := r.createQueues(ctx, c); err != nil {
+			return err
+		}
+	}
 	return r.awaitWhole(ctx)
 }
 
@@ -355,6 +363,9 @@ func (r *run) live(ctx context.Context, happens func(*run, context.Context)) {
 	}
 	if r.shape.transactional {
 		r.txns = startTxnLoad(context.WithoutCancel(ctx), r.load, r.kafkaListeners(), r.config.Length)
+	}
+	if r.shape.queues {
+		r.queues = startQueueLoad(context.WithoutCancel(ctx), r.load, r.kafkaListeners(), r.config.Length)
 	}
 	watching, stop := context.WithCancel(ctx)
 	var watch sync.WaitGroup
@@ -396,6 +407,9 @@ func (r *run) clean() {
 	if r.txns != nil {
 		r.txns.stop()
 	}
+	if r.queues != nil {
+		r.queues.stop()
+	}
 	for _, b := range slices.Concat(r.brokers, r.retired) {
 		b.kill()
 	}
@@ -426,6 +440,11 @@ func (r *run) keep() error {
 	}
 	if r.txns != nil {
 		if err := r.txns.history.save(filepath.Join(r.directory, txnHistoryName)); err != nil {
+			return err
+		}
+	}
+	if r.queues != nil {
+		if err := r.queues.history.save(filepath.Join(r.directory, queueHistoryName)); err != nil {
 			return err
 		}
 	}

@@ -155,6 +155,15 @@ func (l *txnLoad) tailNative(ctx context.Context) {
 
 // readTopic reads a topic from its start to its current end.
 func (l *txnLoad) readTopic(ctx context.Context, c *client.Client, reader txnReader, topic string) error {
+	return readToEnd(ctx, c, topic, func(fetches client.Fetches) {
+		for _, r := range nativeRecords(fetches) {
+			l.history.read(reader, r)
+		}
+	})
+}
+
+// readToEnd passes a topic to read, from offset 0 to the ends that it has now.
+func readToEnd(ctx context.Context, c *client.Client, topic string, read func(client.Fetches)) error {
 	listed, err := c.ListOffsets(ctx, topic, client.FromEnd())
 	if err != nil {
 		return err
@@ -177,9 +186,7 @@ func (l *txnLoad) readTopic(ctx context.Context, c *client.Client, reader txnRea
 			return fmt.Errorf("%s was not read to its end offsets %v: %w", topic, ends, ctx.Err())
 		}
 		fetches := c.Poll(ctx)
-		for _, r := range nativeRecords(fetches) {
-			l.history.read(reader, r)
-		}
+		read(fetches)
 		for _, f := range fetches.Partitions {
 			if f.Err != nil && !client.Retriable(f.Err) {
 				return f.Err

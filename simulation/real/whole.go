@@ -26,6 +26,9 @@ func (r *run) topics() []string {
 	if r.report.Transactions != nil {
 		topics = append(topics, txnReplicated...)
 	}
+	if r.report.Queues != nil {
+		topics = append(topics, jobsTopic, deadTopic)
+	}
 	return topics
 }
 
