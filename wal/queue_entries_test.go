@@ -220,3 +220,21 @@ func TestTimeTreeLast(t *testing.T) {
 		}
 	}
 }
+
+// BenchmarkReadAcrossQueueEntries reads two batches that have a million queue entries between them.
+func BenchmarkReadAcrossQueueEntries(b *testing.B) {
+	k := newQueueLog(b, 0)
+	defer func() { must(b, k.log.Discard()) }()
+	k.write(k.batches(1, 1000))
+	for range 10 {
+		k.write(k.queueEntries(100_000, 25))
+		k.entries = nil
+	}
+	k.write(k.batches(1, 1000))
+	b.ReportAllocs()
+	for b.Loop() {
+		if batches, err := k.log.ReadBatches(0, k.offset, 1<<20); len(batches) != 2 {
+			b.Fatalf("%d batches: %v", len(batches), err)
+		}
+	}
+}
