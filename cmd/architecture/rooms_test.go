@@ -132,7 +132,7 @@ var house = []room{
 		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
 	{folder: "cmd/troupe/local", rooms: []string{"cmd/troupe/terminal", "gateway/client", "gateway/protocol"}},
 	{folder: "cmd/troupe/metrics",
-		rooms: []string{"actors", "gateway", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
+		rooms: []string{"actors", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
 		doors: []string{"github.com/prometheus/client_golang/prometheus"}, tests: []string{"partitions/batch", "simulation/real", "wal"}},
 	{folder: "cmd/troupe/login", rooms: []string{"actors/remote", "cmd/troupe/charset", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},
 		doors: []string{"github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/term"}, banned: []string{"os/exec", "net/http"}},

@@ -9,9 +9,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"troupe/actors"
+	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // patience is how long Observe waits for partitions to answer. One that does not is counted as silent.
@@ -132,8 +134,9 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	send(levelDesc, float64(node.Router().Catalog().Level))
 	collectCompaction(seen.Partitions, node.Router().Catalog(), send)
 	collectTransactions(seen.Partitions, node.Router().Catalog(), time.Now(), send)
-	if queues := c.queues.Load(); queues != nil {
-		queues.collect(to, seen.Partitions, node.Router().Catalog(), time.Now(), node.Router().Fetch)
+	if collector := c.queues.Load(); collector != nil {
+		oldest := exchange.NewQueues(node.Router(), queues.StartDefault).Oldest
+		collector.collect(to, seen.Partitions, node.Router().Catalog(), time.Now(), oldest)
 	}
 	send(omittedDesc, float64(c.each(seen.Partitions, node.Router().Catalog(), send)))
 }

@@ -6,9 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"troupe/partitions"
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // position is an offset in a partition.
@@ -17,8 +16,8 @@ type position struct {
 	offset    id.Offset
 }
 
-// fetchFunc is actors.Router.Fetch.
-type fetchFunc func(id.Partition, partitions.Fetch, func(partitions.FetchAnswer)) (stop func())
+// oldestFunc is exchange.Queues.Oldest.
+type oldestFunc func(id.Partition, *queues.Status, func(id.Timestamp))
 
 // maxStampReads bounds the batches that one scrape reads at a time.
 const maxStampReads = 8
@@ -30,9 +29,9 @@ type stampCache struct {
 	known map[position]id.Timestamp // replaced, and never modified
 }
 
-// lookup returns the timestamp of the batch at each position, or a negative one if it has none. It
-// leaves out the positions that cannot be read within patience.
-func (c *stampCache) lookup(positions []position, fetch fetchFunc) map[position]id.Timestamp {
+// lookup returns the timestamp of the batch at each position. It leaves out those that have none,
+// or cannot be read within patience.
+func (c *stampCache) lookup(positions []position, oldest oldestFunc) map[position]id.Timestamp {
 	c.mu.Lock()
 	known := c.known
 	c.mu.Unlock()
@@ -44,38 +43,27 @@ func (c *stampCache) lookup(positions []position, fetch fetchFunc) map[position]
 			unknown[p] = true
 		}
 	}
-	readStamps(slices.Collect(maps.Keys(unknown)), fetch, stamps)
+	readStamps(slices.Collect(maps.Keys(unknown)), oldest, stamps)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.known = stamps
 	return stamps
 }
 
-func readStamps(positions []position, fetch fetchFunc, stamps map[position]id.Timestamp) {
+func readStamps(positions []position, oldest oldestFunc, stamps map[position]id.Timestamp) {
 	type result struct {
 		position
 		stamp id.Timestamp
-		err   error
 	}
 	results, timeout := make(chan result, maxStampReads), time.After(patience)
 	for started, ended := 0, 0; ended < len(positions); ended++ {
 		for ; started < min(len(positions), ended+maxStampReads); started++ {
 			p := positions[started]
-			fetch(p.partition, partitions.Fetch{Offset: p.offset, MaxBytes: 1}, func(a partitions.FetchAnswer) {
-				r := result{p, -1, a.Err}
-				if len(a.Batches) > 0 {
-					h, err := batch.ParseHeader(a.Batches[0])
-					r.stamp, r.err = h.MaxTimestamp, err
-				}
-				if a.Lease != nil {
-					a.Lease.Release()
-				}
-				results <- r
-			})
+			oldest(p.partition, &queues.Status{Start: p.offset, Waiting: 1}, func(t id.Timestamp) { results <- result{p, t} })
 		}
 		select {
 		case r := <-results:
-			if r.err == nil {
+			if r.stamp >= 0 {
 				stamps[r.position] = r.stamp
 			}
 		case <-timeout:
@@ -85,12 +73,11 @@ func readStamps(positions []position, fetch fetchFunc, stamps map[position]id.Ti
 }
 
 // oldestAge returns the highest age among the batches at some positions. ok is false if none of them
-// could be read.
+// has a known timestamp.
 func oldestAge(positions []position, stamps map[position]id.Timestamp, now time.Time) (age time.Duration, ok bool) {
 	for _, p := range positions {
-		stamp, read := stamps[p]
-		if ok = ok || read; read && stamp >= 0 {
-			age = max(age, now.Sub(time.UnixMilli(int64(stamp))))
+		if stamp, found := stamps[p]; found {
+			age, ok = max(age, now.Sub(time.UnixMilli(int64(stamp)))), true
 		}
 	}
 	return age, ok || len(positions) == 0

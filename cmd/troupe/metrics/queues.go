@@ -106,13 +106,13 @@ func (s *queueSeries) add(p id.Partition, q *queues.Status) {
 
 // collect sends the metrics of the queues in the given replicas.
 func (c *queueCollector) collect(to chan<- prometheus.Metric, all []partitions.Status, state *catalog.State,
-	now time.Time, fetch fetchFunc) {
+	now time.Time, oldest oldestFunc) {
 	series, omitted := c.update(all, state)
 	var starts []position
 	for _, s := range series {
 		starts = append(starts, s.starts...)
 	}
-	stamps := c.stamps.lookup(starts, fetch)
+	stamps := c.stamps.lookup(starts, oldest)
 	to <- prometheus.MustNewConstMetric(omittedQueuesDesc, prometheus.GaugeValue, float64(omitted))
 	for _, s := range series {
 		send := func(d *prometheus.Desc, kind prometheus.ValueType, v float64, label ...string) {

@@ -9,7 +9,6 @@ import (
 
 	"troupe/actors"
 	"troupe/partitions"
-	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
@@ -30,13 +29,9 @@ func (s *queueScene) Describe(to chan<- *prometheus.Desc) {
 }
 
 func (s *queueScene) Collect(to chan<- prometheus.Metric) {
-	s.collect(to, s.all, s.state, time.Unix(100, 0), func(_ id.Partition, f partitions.Fetch, done func(partitions.FetchAnswer)) func() {
+	s.collect(to, s.all, s.state, time.Unix(100, 0), func(_ id.Partition, q *queues.Status, done func(id.Timestamp)) {
 		s.fetches++
-		builder := batch.NewBuilder(batch.None)
-		builder.Append(id.Timestamp(f.Offset*1000), nil, nil, nil)
-		b, err := builder.Build(batch.NoProducer, -1, -1)
-		done(partitions.FetchAnswer{Batches: [][]byte{b}, Err: err})
-		return func() {}
+		done(id.Timestamp(q.Start * 1000))
 	})
 }
 
