@@ -169,6 +169,7 @@ func TestNoBarriers(t *testing.T) {
 		write(t, c.Broker(0), "numbers", 3000, 1000)
 		_, err = c.Client(t).CreateTopic(t.Context(), "state", 2, map[string]string{"cleanup.policy": "compact"})
 		must(t, err)
+		fillQueue(t, c.Client(t), "mail", "numbers")()
 		i := inspect(t, own, c.Broker(0), axe, seen)
 		search := "/topics/numbers/records?" + url.Values{"field": {"key"}, "is": {"is"}, "what": {"rare"}}.Encode()
 		i.pages("/", "/moves", "/topics", "/topics?q=nothing", "/topics/pets", "/topics/pets/records", "/topics/numbers/records/0-0", search,
@@ -183,6 +184,8 @@ func TestNoBarriers(t *testing.T) {
 		i.submit("/topics", "name", "a b")
 		i.visit(i.address + "/group?name=idle")
 		i.submit("/group/reset", "to", "start")
+		i.pages("/queues", "/topics/numbers", "/queue?name=mail")
+		i.submit("/queue/reset", "to", "start")
 		c.Kill(t, 2)
 		i.visit(i.address + "/")
 		i.until(`document.querySelector(".health .bad")`)
@@ -190,7 +193,7 @@ func TestNoBarriers(t *testing.T) {
 	})
 	t.Run("empty, then with its first user", func(t *testing.T) {
 		i := inspect(t, own, troupetest.Start(t), axe, seen)
-		i.pages("/", "/moves", "/topics", "/groups", "/users")
+		i.pages("/", "/moves", "/topics", "/groups", "/queues", "/users")
 		i.submit("/users", "name", "ann", "password", "secret word")
 		i.pages("/login")
 		i.submit("/login", "user", "ann", "password", "secret word")

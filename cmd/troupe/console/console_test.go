@@ -117,6 +117,7 @@ var links = regexp.MustCompile(`(?:href|action)="(/[^"#]*)"`)
 func TestEveryPageIsSafe(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("pets", 1), troupetest.WithTopic("a.b_c-d", 2))
 	fill(t, b, "pets")
+	fillQueue(t, b.Client(t), "q"+hostile[2], "pets")
 	s := serveConsole(t, b)
 	seen, waiting := map[string]bool{}, []string{"/", "/nowhere/" + url.PathEscape(hostile[0]), "/topics?q=" + url.QueryEscape(hostile[2]),
 		"/topics/pets/records?" + url.Values{"from": {hostile[3]}}.Encode(), "/topics/pets/records?" + url.Values{"field": {"value"}, "is": {"has"}, "what": {hostile[1]}}.Encode()}
@@ -153,7 +154,8 @@ func TestEveryPageIsSafe(t *testing.T) {
 			waiting = append(waiting, link[1])
 		}
 	}
-	for _, page := range []string{"/moves", "/topics/pets", "/topics/pets/records", "/groups", "/users", "/topics/a.b_c-d"} {
+	for _, page := range []string{"/moves", "/topics/pets", "/topics/pets/records", "/groups", "/users", "/topics/a.b_c-d",
+		"/queues", "/topics/pets.dead"} {
 		if !seen[page] {
 			t.Errorf("no link leads to %s", page)
 		}

@@ -1,5 +1,5 @@
 // Package console shows a cluster to people in their browsers, and has them change it: brokers and what is wrong with them, moves, topics,
-// records, groups, and users with what they may do.
+// records, groups, queues, and users with what they may do.
 //
 // It is a client of the broker that it runs in. Each page asks through a gateway.Session, so that what a page may see and do, and the words in
 // which it is refused, are those of every other client. Pages are HTML made by html/template, whole without a script; the script only renews

@@ -179,7 +179,8 @@ func (v *visit) refuse(err error) {
 // statusOf says in HTTP's words how a request was refused.
 func statusOf(e *protocol.Error) (status int, title string) {
 	switch {
-	case e.Code == protocol.CodeOffsetOutOfRange || e.Code == protocol.CodeUnknownTopic || e.Code == protocol.CodeUnknownGroup || e.Code == protocol.CodeUnknownBroker:
+	case e.Code == protocol.CodeOffsetOutOfRange || e.Code == protocol.CodeUnknownTopic || e.Code == protocol.CodeUnknownGroup || e.Code == protocol.CodeUnknownBroker,
+		e.Code == protocol.CodeUnknownQueue:
 		return http.StatusNotFound, "Not found"
 	case e.Code == protocol.CodeNotAuthorized:
 		return http.StatusForbidden, "Not authorized"
@@ -213,6 +214,7 @@ var notices = map[string]string{
 		"this name stay valid until you revoke them with troupe cert revoke --name.",
 	"compacting": "Compaction requested. The table in the Compaction section shows the progress.",
 	"ruled":      "ACL created.", "unruled": "ACL removed.",
+	"queue-reset": "Queue reset.", "queue-deleted": "Queue deleted.",
 }
 
 // seen describes the cluster, once a page. Those who may not see it get an empty description: they may still see topics.

@@ -54,10 +54,11 @@ func TestHostileTextsInABrowser(t *testing.T) {
 	own := browse(t)
 	b := troupetest.Start(t, troupetest.WithTopic("pets", 1))
 	fill(t, b, "pets")
+	fillQueue(t, b.Client(t), "q"+hostile[2], "pets")
 	s := serveConsole(t, b)
 	p := own.open(t)
 	pages := []string{"/", "/moves", "/topics", "/topics?q=" + url.QueryEscape(hostile[2]), "/topics/pets", "/topics/pets/records", "/groups", "/group?name=readers",
-		"/users", "/users?" + url.Values{"user": {hostile[2]}}.Encode(),
+		"/queues", queuePath("q" + hostile[2]), "/users", "/users?" + url.Values{"user": {hostile[2]}}.Encode(),
 		"/topics/pets/records?" + url.Values{"field": {"value"}, "is": {"has"}, "what": {hostile[2]}, "from": {"0"}}.Encode(), "/nowhere" + url.PathEscape(hostile[0])}
 	for i, text := range hostile {
 		pages = append(pages, fmt.Sprintf("/topics/pets/records/0-%d", i))

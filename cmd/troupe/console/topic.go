@@ -25,6 +25,7 @@ type topicPage struct {
 	UnderReplicated, Offline int
 	Charts                   []*chart
 	Readers                  groupTable
+	Queues                   *topicQueues
 	Compaction               *compactionSection
 	Held                     *heldSection
 	LegacyPolicy             string // see legacyPolicy
@@ -78,6 +79,9 @@ func (v *visit) topic() error {
 	}
 	p.Compaction, p.LegacyPolicy, p.Held = compactionOf(t), v.legacyPolicy(t), heldOf(t)
 	if p.Readers, err = v.topicGroups(t.Topic); err != nil {
+		return err
+	}
+	if p.Queues, err = v.queuesOf(t.Topic); err != nil {
 		return err
 	}
 	if !internal(t.TopicID) {

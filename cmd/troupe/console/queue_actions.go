@@ -1,0 +1,144 @@
+package console
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"troupe/gateway/protocol"
+)
+
+// queueForms is the state of the forms on a queue's page after one was submitted.
+type queueForms struct {
+	Form     resetForm
+	Preview  []protocol.ResetPartition // the result of a dry run, for at most mostRows partitions
+	Unshown  int                       // further partitions of the dry run
+	Redriven *protocol.RedriveQueueResponse
+}
+
+// resetQueue resets a queue if its name was typed. Otherwise it shows a preview.
+func (v *visit) resetQueue() error {
+	name := v.r.URL.Query().Get("name")
+	forms := queueForms{Form: resetForm{To: v.form("to"), Topic: v.r.PostFormValue("topic"), Partitions: v.form("partitions")}}
+	req, err := forms.Form.queueRequest(name)
+	resp := new(protocol.ResetQueueResponse)
+	if err == nil {
+		req.DryRun = !v.typed(name)
+		err = v.ask(v.r.Context(), req, resp)
+	}
+	if err == nil {
+		err = resetFailure(resp.Partitions, req.DryRun)
+	}
+	switch {
+	case err != nil:
+		return v.again(err, func() error { return v.describeQueue(name, forms) })
+	case !req.DryRun:
+		return v.leave(queuePath(name) + "&done=queue-reset")
+	case v.r.PostFormValue("typed") != "":
+		v.mend(&formError{"queue not reset: the name you typed does not match the queue name"})
+	}
+	forms.Unshown = max(0, len(resp.Partitions)-mostRows)
+	forms.Preview = resp.Partitions[:len(resp.Partitions)-forms.Unshown]
+	return v.describeQueue(name, forms)
+}
+
+// resetFailure returns an error if a reset has failed in some partition, or has none.
+func resetFailure(all []protocol.ResetPartition, dryRun bool) error {
+	var failed []protocol.ResetPartition
+	for _, p := range all {
+		if p.Err != nil {
+			failed = append(failed, p)
+		}
+	}
+	switch {
+	case len(all) == 0:
+		return &formError{"the queue reads no topic"}
+	case len(failed) == 0:
+		return nil
+	}
+	text := fmt.Sprintf("cannot reset %s/%d: %s", failed[0].Topic, failed[0].Partition, failed[0].Err.Message)
+	if !dryRun {
+		text += fmt.Sprintf(" (%d of %d partitions were reset)", len(all)-len(failed), len(all))
+	}
+	return &formError{text}
+}
+
+// queueRequest converts the form into a request to reset a queue.
+func (f resetForm) queueRequest(queue string) (*protocol.ResetQueueRequest, error) {
+	if f.To == "" {
+		return nil, &formError{"missing reset position: enter start, end, an offset, or a time such as 14:05 or -1h"}
+	}
+	to, err := parsePlace(f.To, protocol.OffsetLatest, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	req := &protocol.ResetQueueRequest{Queue: queue, Topic: f.Topic, To: protocol.ResetLatest}
+	switch {
+	case to.offset != protocol.NoOffset:
+		req.To, req.Offset = protocol.ResetOffset, to.offset
+	case to.at == protocol.OffsetAtTime:
+		req.To, req.Time = protocol.ResetTime, to.time
+	case to.at == protocol.OffsetEarliest:
+		req.To = protocol.ResetEarliest
+	}
+	if f.Partitions == "" {
+		return req, nil
+	}
+	if f.Topic == "" {
+		return nil, &formError{"to reset specific partitions, first select a topic"}
+	}
+	for field := range strings.SplitSeq(f.Partitions, ",") {
+		n, err := strconv.ParseInt(strings.TrimSpace(field), 10, 32)
+		if err != nil || n < 0 {
+			return nil, &formError{"invalid partitions: must be numbers with commas between them, such as 0,2"}
+		}
+		req.Partitions = append(req.Partitions, int32(n))
+	}
+	return req, nil
+}
+
+// redriveTime is how long one submission of the form redrives. The broker keeps the position, so
+// the next one continues.
+const redriveTime = 10 * time.Second
+
+// redriveQueue redrives the dead letters of a queue whose name was typed.
+func (v *visit) redriveQueue() error {
+	name := v.r.URL.Query().Get("name")
+	var forms queueForms
+	show := func() error { return v.describeQueue(name, forms) }
+	if !v.typed(name) {
+		return v.again(&formError{"nothing was redriven: the name you typed does not match the queue name"}, show)
+	}
+	req := &protocol.RedriveQueueRequest{Queue: name}
+	if v.form("copy") != "" {
+		req.Missing = protocol.MissingCopy
+	}
+	total := new(protocol.RedriveQueueResponse)
+	for deadline := time.Now().Add(redriveTime); !total.Done && time.Now().Before(deadline); {
+		step := new(protocol.RedriveQueueResponse)
+		if err := v.ask(v.r.Context(), req, step); err != nil {
+			return v.again(err, show)
+		}
+		total.Redriven, total.Copied = total.Redriven+step.Redriven, total.Copied+step.Copied
+		total.Missing, total.Skipped = total.Missing+step.Missing, total.Skipped+step.Skipped
+		forms.Redriven, total.Done, req.Cursor = total, step.Done && step.Err == nil, step.Cursor
+		if step.Err != nil {
+			return v.again(step.Err, show)
+		}
+	}
+	return show()
+}
+
+// deleteQueue deletes a queue whose name was typed.
+func (v *visit) deleteQueue() error {
+	name := v.r.URL.Query().Get("name")
+	err := error(&formError{"queue not deleted: the name you typed does not match the queue name"})
+	if v.typed(name) {
+		err = v.ask(v.r.Context(), &protocol.DeleteQueueRequest{Queue: name}, new(protocol.DeleteQueueResponse))
+	}
+	if err != nil {
+		return v.again(err, func() error { return v.describeQueue(name, queueForms{}) })
+	}
+	return v.leave("/queues?done=queue-deleted")
+}
