@@ -106,6 +106,7 @@ type backupSummary struct {
 	Started time.Time `json:"started"`
 	Topics  int       `json:"topics"`
 	Groups  int       `json:"groups"`
+	Queues  int       `json:"queues,omitempty"`
 	Users   int       `json:"users"`
 	ACLs    int       `json:"acls"`
 	backup.Totals
@@ -114,8 +115,18 @@ type backupSummary struct {
 func summarizeBackup(m *backup.Manifest) backupSummary {
 	return backupSummary{
 		Number: m.Number, Cluster: m.Cluster, Started: m.Started, Totals: backup.TotalsOf(m.Topics),
-		Topics: len(m.Topics), Groups: len(m.Groups), Users: len(m.Users), ACLs: len(m.ACLs),
+		Topics: len(m.Topics), Users: len(m.Users), ACLs: len(m.ACLs),
+		Groups: backup.CountGroups(m.Groups, m.Queues), Queues: backup.CountQueues(m.Queues),
 	}
+}
+
+// groupsAndQueues counts both for a summary. It mentions queues only if there are any.
+func groupsAndQueues(groups, queues int) string {
+	text := terminal.Plural(int64(groups), "group")
+	if queues > 0 {
+		text += ", " + terminal.Plural(int64(queues), "queue")
+	}
+	return text
 }
 
 // showBackup prints a backup's contents, and the work that the command did.
@@ -126,7 +137,7 @@ func (s *session) showBackup(m *backup.Manifest, verb, work string, done transfe
 	}
 	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s, %s\n%s %v\n",
 		verb, b.Number, b.Cluster, b.Started.Format(time.RFC3339), terminal.Plural(int64(b.Topics), "topic"),
-		terminal.BytesText(b.Bytes), terminal.Plural(int64(b.Groups), "group"), terminal.Plural(int64(b.Users), "user"),
+		terminal.BytesText(b.Bytes), groupsAndQueues(b.Groups, b.Queues), terminal.Plural(int64(b.Users), "user"),
 		terminal.Plural(int64(b.ACLs), "ACL"), work, done)
 	return nil
 }

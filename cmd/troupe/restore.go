@@ -14,7 +14,7 @@ import (
 
 const restoreHelp = `Restore a backup into a running cluster. Records keep their offsets and timestamps.
 
-The backup is verified first. Then users and ACLs are restored, followed by topics and consumer group offsets.
+The backup is verified first. Then users and ACLs are restored, followed by topics, group offsets and queues.
 Existing topics, users and group offsets are never replaced. If you pass --topic, or if the cluster is already in
 use, the restore skips users and restores only the ACLs for the restored topics. Add --all-access to restore all
 users and ACLs.
@@ -84,7 +84,7 @@ func (s *session) showRestore(m *backup.Manifest, r *backup.Restored, written tr
 	}
 	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s\n", verb, m.Number, m.Cluster,
 		m.Started.Format(time.RFC3339), terminal.Plural(int64(len(r.Topics)), "topic"),
-		terminal.Plural(int64(r.Groups), "group"), terminal.Plural(int64(r.Users), "user"), terminal.Plural(int64(r.ACLs), "ACL"))
+		groupsAndQueues(r.Groups, r.Queues), terminal.Plural(int64(r.Users), "user"), terminal.Plural(int64(r.ACLs), "ACL"))
 	if !dryRun && len(r.Topics) > 0 {
 		fmt.Fprintf(s.Out, "wrote %v\nRetention and compaction are suspended. Check the records, then run `troupe restore confirm`.\n", written)
 	}

@@ -80,6 +80,9 @@ func Create(ctx context.Context, c *client.Client, path string, o CreateOptions)
 	if m.Groups, err = b.readGroups(ctx, exported.Groups, m.Topics); err != nil {
 		return nil, err
 	}
+	if m.Queues, err = b.readQueues(ctx, m.Topics); err != nil {
+		return nil, err
+	}
 	if err := b.copyTopics(ctx, m.Topics); err != nil {
 		return nil, err
 	}
@@ -88,12 +91,15 @@ func Create(ctx context.Context, c *client.Client, path string, o CreateOptions)
 		g.Offsets = slices.DeleteFunc(g.Offsets, func(o GroupOffset) bool { return b.deleted[o.Topic] })
 	}
 	m.Groups = slices.DeleteFunc(m.Groups, func(g Group) bool { return len(g.Settings)+len(g.Offsets) == 0 })
+	if m.Queues = keepTopics(m.Queues, func(topic string) bool { return !b.deleted[topic] }); len(m.Queues) > 0 {
+		m.Format = queueFormat
+	}
 	return m, b.dir.commit(m)
 }
 
 // describe returns a manifest that lacks offsets and segments.
 func (b *creation) describe(e *protocol.ExportMetadataResponse) (*Manifest, error) {
-	m := &Manifest{Format: formatVersion, ID: rand.Uint64() | 1, Cluster: e.Cluster.String(), Settings: e.Settings}
+	m := &Manifest{Format: firstFormat, ID: rand.Uint64() | 1, Cluster: e.Cluster.String(), Settings: e.Settings}
 	topics, err := choose(b.Selection, e.Topics, func(t protocol.ExportedTopic) string { return t.Topic }, "the cluster")
 	if err != nil {
 		return nil, err

@@ -100,7 +100,7 @@ func initialize(path, cluster string) (*Directory, error) {
 		return strings.HasPrefix(e.Name(), ".") || e.Name() == "lost+found"
 	})
 	if len(entries) == 0 {
-		text, _ := json.Marshal(marker{Format: formatVersion, Cluster: cluster})
+		text, _ := json.Marshal(marker{Format: firstFormat, Cluster: cluster})
 		if err := writeFile(path, markerFile, append(text, '\n')); err != nil {
 			return nil, err
 		}

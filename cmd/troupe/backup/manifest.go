@@ -10,9 +10,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// formatVersion is the version of the directory's layout and of its files. A reader rejects a
-// higher one, so any field that a restore must not ignore needs a new version.
-const formatVersion = 1
+// The versions of the directory's layout and of its files. A reader rejects one above its
+// formatVersion, so any field that a restore must not ignore needs a new version. Each file is
+// written with the lowest version that has its fields.
+const (
+	firstFormat   = 1
+	queueFormat   = 2 // a manifest with queues
+	formatVersion = queueFormat
+)
 
 // Manifest describes one complete backup. It is stored as JSON.
 type Manifest struct {
@@ -31,6 +36,7 @@ type Manifest struct {
 	ACLs      []ACL             `json:"acls,omitempty"`
 	Topics    []Topic           `json:"topics"`
 	Groups    []Group           `json:"groups,omitempty"`
+	Queues    []Queue           `json:"queues,omitempty"`
 
 	Revocations []Revocation `json:"revocations,omitempty"`
 }
@@ -170,6 +176,11 @@ func (m *Manifest) validate() error {
 			if o.Partition < 0 || int(o.Partition) >= partitions[o.Topic] {
 				return fmt.Errorf("group %q has an offset for the unknown partition %s/%d", g.Name, o.Topic, o.Partition)
 			}
+		}
+	}
+	for _, q := range pointers(m.Queues) {
+		if err := q.validate(partitions); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -34,6 +34,7 @@ type Restored struct {
 	Users    int      `json:"users"`
 	ACLs     int      `json:"acls"`
 	Groups   int      `json:"groups"`
+	Queues   int      `json:"queues,omitempty"`
 }
 
 // restoration is a restore in progress.
@@ -48,17 +49,17 @@ type restoration struct {
 	ids      map[string]client.TopicID        // of these topics in the cluster
 }
 
-// Restore copies a backup into a cluster: first users and ACLs, then settings, records and group
-// offsets. Only then do the topics serve clients. Their retention is suspended until Confirm. A
-// restore that fails or is interrupted can be run again.
+// Restore copies a backup into a cluster: first users and ACLs, then settings, records, group
+// offsets and queues. Only then do the topics serve clients. Their retention is suspended until
+// Confirm. A restore that fails or is interrupted can be run again.
 func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, o RestoreOptions) (*Restored, error) {
 	r := &restoration{RestoreOptions: o, client: c, dir: d, manifest: m, throttle: throttle{rate: o.Rate}}
 	done, err := r.plan(ctx)
 	if err != nil || len(done.Topics) == 0 && len(done.Finished) > 0 && !o.AllAccess {
 		return done, err // repeating a finished restore must not bring back deleted users
 	}
-	users, acls, groups := r.users(), r.acls(), r.groups()
-	done.Users, done.ACLs, done.Groups = len(users), len(acls), len(groups)
+	users, acls, groups, queues := r.users(), r.acls(), r.groups(), r.queues()
+	done.Users, done.ACLs, done.Groups, done.Queues = len(users), len(acls), CountGroups(groups, queues), CountQueues(queues)
 	if len(users) > 0 && len(r.target.Users) == 0 && !o.Authenticated {
 		return nil, errors.New("--secret-file is required, because restoring the backup's users turns on " +
 			"authentication (if the broker generated its own secret, the file is DATA_DIR/secret)")
@@ -79,6 +80,9 @@ func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, 
 		return nil, err
 	}
 	if err := forEach(ctx, groups, r.restoreGroup); err != nil {
+		return nil, err
+	}
+	if err := r.restoreQueues(ctx, queues); err != nil {
 		return nil, err
 	}
 	return done, forEach(ctx, r.topics, func(ctx context.Context, t Topic) error {

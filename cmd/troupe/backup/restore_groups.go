@@ -20,6 +20,10 @@ func (r *restoration) groups() (all []Group) {
 	for _, t := range pointers(r.topics) {
 		topics[t.Name] = t
 	}
+	queues := map[string]bool{}
+	for _, q := range r.queues() {
+		queues[q.Name] = true
+	}
 	for _, g := range r.manifest.Groups {
 		byTopic := map[string][]GroupOffset{}
 		for _, o := range g.Offsets {
@@ -40,7 +44,7 @@ func (r *restoration) groups() (all []Group) {
 		for _, name := range slices.Sorted(maps.Keys(byTopic)) {
 			g.Offsets = append(g.Offsets, byTopic[name]...)
 		}
-		if len(g.Offsets) > 0 || len(g.Settings) > 0 && len(r.Topics) == 0 {
+		if len(g.Offsets) > 0 || len(g.Settings) > 0 && (len(r.Topics) == 0 || queues[g.Name]) {
 			all = append(all, g)
 		}
 	}
@@ -53,6 +57,9 @@ func (r *restoration) restoreGroup(ctx context.Context, g Group) error {
 		if err := r.client.RestoreGroup(ctx, protocol.ExportedGroup{Group: g.Name, Settings: g.Settings}); err != nil {
 			return err
 		}
+	}
+	if len(g.Offsets) == 0 {
+		return nil
 	}
 	commits, err := r.missingOffsets(ctx, g)
 	if err != nil {

@@ -11,10 +11,11 @@ import (
 	"troupe/partitions/batch"
 )
 
-// The feature levels that a cluster needs to restore any backup, and to restore compacted batches.
+// The feature levels that a cluster needs to restore any backup, compacted batches, and queues.
 const (
 	restoreLevel    = 5
 	compactionLevel = 6
+	queueLevel      = 9
 )
 
 // checkRestorable verifies the topics' files, and fails if the cluster's feature level is too low
@@ -47,6 +48,13 @@ func (r *restoration) checkRestorable(ctx context.Context) error {
 		}
 		if compacted[t.Name] {
 			need, causes[t.Name] = max(need, compactionLevel), t.Name+" (has compacted records)"
+		}
+	}
+	for _, q := range r.queues() {
+		for _, t := range q.Topics {
+			if cluster.Level < queueLevel {
+				need, causes[t.Topic] = max(need, queueLevel), t.Topic+" (is read by a queue)"
+			}
 		}
 	}
 	if need == 0 {

@@ -1,0 +1,229 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+	"troupe/partitions/id"
+)
+
+// redrivePrefix begins the name of the queue in which the brokers keep the position of a redrive.
+const redrivePrefix = "__redrive."
+
+// Queue holds a queue's positions. Its settings are those of the Group with its name.
+type Queue struct {
+	Name   string       `json:"name"`
+	Topics []QueueTopic `json:"topics"`
+}
+
+// QueueTopic holds a queue's position in each partition of a topic.
+type QueueTopic struct {
+	Topic      string          `json:"topic"`
+	Partitions []QueuePosition `json:"partitions"`
+}
+
+// QueuePosition says that the offsets below Next are finished, except for those in Unfinished. The
+// zero value, for a partition in which the queue has not started, finishes none.
+type QueuePosition struct {
+	Next id.Offset `json:"next"`
+	// Unfinished lists ranges in ascending order, each as its first offset and the one after its last.
+	Unfinished [][2]id.Offset `json:"unfinished,omitempty"`
+}
+
+// internal reports whether the queue holds the position of another queue's redrive.
+func (q *Queue) internal() bool { return strings.HasPrefix(q.Name, redrivePrefix) }
+
+// CountQueues returns the number of queues, without the brokers' own.
+func CountQueues(all []Queue) (n int) {
+	for _, q := range pointers(all) {
+		if !q.internal() {
+			n++
+		}
+	}
+	return n
+}
+
+// CountGroups returns the number of groups, without those that hold only the settings of a queue.
+func CountGroups(groups []Group, queues []Queue) (n int) {
+	isQueue := map[string]bool{}
+	for _, q := range queues {
+		isQueue[q.Name] = true
+	}
+	for _, g := range groups {
+		if len(g.Offsets) > 0 || !isQueue[g.Name] {
+			n++
+		}
+	}
+	return n
+}
+
+// validate checks a queue against the partition counts of the manifest's topics.
+func (q *Queue) validate(partitions map[string]int) error {
+	for _, t := range q.Topics {
+		if n := partitions[t.Topic]; n == 0 || n != len(t.Partitions) {
+			return fmt.Errorf("queue %q has positions for %d partitions of topic %q, which has %d",
+				q.Name, len(t.Partitions), t.Topic, n)
+		}
+		for i, p := range t.Partitions {
+			var at id.Offset
+			for _, s := range p.Unfinished {
+				if s[0] < at || s[1] <= s[0] || s[1] > p.Next {
+					return fmt.Errorf("queue %q has invalid unfinished offsets in %s/%d", q.Name, t.Topic, i)
+				}
+				at = s[1]
+			}
+		}
+	}
+	return nil
+}
+
+// keepTopics returns the queues with only the topics for which keep is true, and without those
+// queues that have none of them.
+func keepTopics(all []Queue, keep func(topic string) bool) (kept []Queue) {
+	for _, q := range all {
+		q.Topics = slices.DeleteFunc(slices.Clone(q.Topics), func(t QueueTopic) bool { return !keep(t.Topic) })
+		if len(q.Topics) > 0 {
+			kept = append(kept, q)
+		}
+	}
+	return kept
+}
+
+// readQueues returns the queues' positions in the given topics.
+func (b *creation) readQueues(ctx context.Context, topics []Topic) ([]Queue, error) {
+	cluster, err := b.client.DescribeCluster(ctx)
+	if err != nil || cluster.Level < queueLevel {
+		return nil, err
+	}
+	listed, err := b.client.ListQueues(ctx)
+	if err != nil {
+		return nil, err
+	}
+	byID := map[client.TopicID]*Topic{}
+	for _, t := range pointers(topics) {
+		byID[t.ID] = t
+	}
+	var redrives, queues []Queue
+	for _, q := range listed {
+		redrives, queues = append(redrives, Queue{Name: redrivePrefix + q.Queue}), append(queues, Queue{Name: q.Queue})
+	}
+	// A redrive makes a record unfinished before it passes the record's dead letter. So its position
+	// is read first: a redrive that runs meanwhile may be repeated after a restore, but is not lost.
+	for _, step := range [][]Queue{redrives, queues} {
+		err := forEach(ctx, pointers(step), func(ctx context.Context, q *Queue) error { return b.readQueue(ctx, q, byID) })
+		if err != nil {
+			return nil, err
+		}
+	}
+	return append(queues, redrives...), nil
+}
+
+// readQueue fills in a queue's topics, if it exists. It retries while a partition has no leader.
+func (b *creation) readQueue(ctx context.Context, q *Queue, topics map[client.TopicID]*Topic) error {
+	for deadline := time.Now().Add(leaderTimeout); ; {
+		described, err := b.client.ExportQueue(ctx, q.Name)
+		if errors.Is(err, protocol.CodeUnknownQueue) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if q.Topics, err = positionsOf(described, topics); err == nil || time.Now().After(deadline) {
+			return err
+		}
+		if err := awaitRetry(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+func positionsOf(q *protocol.DescribeQueueResponse, topics map[client.TopicID]*Topic) (all []QueueTopic, err error) {
+	for _, p := range q.Partitions {
+		t := topics[p.TopicID]
+		if t == nil || int(p.Partition) >= len(t.Partitions) {
+			continue
+		}
+		if p.Err != nil {
+			return nil, fmt.Errorf("cannot back up queue %q in %s/%d; repair the partition, or use --exclude-topic: %w",
+				q.Queue, t.Name, p.Partition, p.Err)
+		}
+		if len(all) == 0 || all[len(all)-1].Topic != t.Name {
+			all = append(all, QueueTopic{Topic: t.Name, Partitions: make([]QueuePosition, len(t.Partitions))})
+		}
+		if p.Started {
+			position := &all[len(all)-1].Partitions[p.Partition]
+			position.Next = p.Next
+			for _, s := range p.Unfinished {
+				position.Unfinished = append(position.Unfinished, [2]id.Offset{s.First, s.Next})
+			}
+		}
+	}
+	return all, nil
+}
+
+// queues returns the queues to restore, with their positions in the topics that are restored.
+func (r *restoration) queues() []Queue {
+	restored := map[string]bool{}
+	for _, t := range r.topics {
+		restored[t.Name] = true
+	}
+	return keepTopics(r.manifest.Queues, func(topic string) bool { return restored[topic] })
+}
+
+// restoreQueues creates the queues and sets their positions. The topics serve no worker yet, so a
+// position that the cluster already has cannot reflect any work, and is replaced.
+func (r *restoration) restoreQueues(ctx context.Context, queues []Queue) error {
+	topics := map[string]*Topic{}
+	for _, t := range pointers(r.topics) {
+		topics[t.Name] = t
+	}
+	var resets []protocol.ResetQueueRequest
+	for _, q := range queues {
+		var names []string
+		for _, t := range q.Topics {
+			names = append(names, t.Topic)
+			for i, p := range t.Partitions {
+				reset := p.within(topics[t.Topic].Partitions[i])
+				reset.Queue, reset.Topic, reset.Partitions = q.Name, t.Topic, []int32{int32(i)}
+				resets = append(resets, reset)
+			}
+		}
+		if err := r.client.RestoreQueue(ctx, q.Name, names); err != nil {
+			return err
+		}
+	}
+	return forEach(ctx, resets, r.resetQueue)
+}
+
+// within returns the reset that restores a position in a partition. The partition can end below the
+// position, and the offsets after its end will be given to new records.
+func (p QueuePosition) within(bounds Partition) protocol.ResetQueueRequest {
+	reset := protocol.ResetQueueRequest{To: protocol.ResetOffset, Offset: min(max(p.Next, bounds.Start), bounds.End)}
+	for _, s := range p.Unfinished {
+		if first, next := max(s[0], bounds.Start), min(s[1], reset.Offset); first < next {
+			reset.Unfinished = append(reset.Unfinished, protocol.OffsetSpan{First: first, Next: next})
+		}
+	}
+	return reset
+}
+
+func (r *restoration) resetQueue(ctx context.Context, reset protocol.ResetQueueRequest) error {
+	results, err := r.client.ResetQueue(ctx, reset)
+	if err == nil && len(results) > 0 && results[0].Err != nil {
+		err = results[0].Err
+	}
+	switch {
+	case errors.Is(err, protocol.CodeQueueInUse):
+		return fmt.Errorf("cannot restore the positions of queue %q, because it is in use; "+
+			"stop its workers and run the restore again", reset.Queue)
+	case err != nil:
+		return fmt.Errorf("cannot restore the position of queue %q in %s/%d: %w",
+			reset.Queue, reset.Topic, reset.Partitions[0], err)
+	}
+	return nil
+}

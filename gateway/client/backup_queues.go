@@ -1,0 +1,23 @@
+package client
+
+import (
+	"context"
+
+	"troupe/gateway/protocol"
+)
+
+// ExportQueue is [Client.DescribeQueue] with the unfinished offsets of each partition, for a backup.
+func (c *Client) ExportQueue(ctx context.Context, queue string) (*DescribeQueueResponse, error) {
+	req, resp := &protocol.DescribeQueueRequest{Queue: queue, Detail: true}, new(protocol.DescribeQueueResponse)
+	if err := c.cluster.look(ctx, "export queue "+queue, req, resp); err != nil {
+		return nil, err
+	}
+	return resp, nil
+}
+
+// RestoreQueue creates a queue if it does not exist, and adds topics to it. Unlike
+// [Client.CreateQueue] it gives the queue no position, so follow it with [Client.ResetQueue].
+func (c *Client) RestoreQueue(ctx context.Context, queue string, topics []string) error {
+	req := &protocol.CreateQueueRequest{Queue: queue, Topics: topics, Bare: true}
+	return c.cluster.persist(ctx, "restore queue "+queue, req, new(protocol.CreateQueueResponse), unlessFull(askAgain))
+}
