@@ -61,7 +61,7 @@ func (h queueHost) Propose(payload []byte, at id.Timestamp) error {
 }
 
 func (h queueHost) Cached(from, until id.Offset, maxBytes int, readCommitted bool) ([][]byte, bool) {
-	f := Fetch{Offset: from, MaxBytes: maxBytes}
+	f := Fetch{Offset: from, MaxBytes: maxBytes, Isolation: ReadUncommitted}
 	if readCommitted {
 		f.Isolation = ReadCommitted
 	}
