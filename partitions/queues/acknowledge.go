@@ -32,7 +32,12 @@ func (q *queue) acknowledge(c *call) error {
 			break
 		}
 	}
-	if err := q.commitRanges(&u, c); err != nil {
+	err := q.commitRanges(&u, c)
+	if errs != nil && len(u.Ranges) == 0 {
+		// A deposed leader does not know the newer locks. The commit of an empty update rules that out.
+		err = q.commit(new(q.update()), nil)
+	}
+	if err != nil {
 		return err
 	}
 	// Even an outcome without an update rests on earlier updates.

@@ -116,9 +116,17 @@ func (x *keyIndex) apply(s *State, u *Update) {
 }
 
 // indexKeys indexes the next batch with unfinished records, and reports whether there was one.
+//
+// It stops at a locked record that retention or compaction has removed, until that lock ends. The
+// record's key is unknown, so any later record may be its successor.
 func (q *queue) indexKeys(readBytes int) (progress bool, err error) {
 	x, end := q.keys, min(q.Next, q.end())
 	from := max(x.through, q.leader.view.LogStart)
+	for r := range q.cover(Span{x.through, from}) {
+		if r.Phase == Locked {
+			return false, nil
+		}
+	}
 	i := q.search(from)
 	if i == len(q.Ranges) || len(x.links) > MaxUnfinished {
 		return false, nil
@@ -134,7 +142,11 @@ func (q *queue) indexKeys(readBytes int) (progress bool, err error) {
 	span, u := Span{from, min(c.Next, end)}, q.update()
 	for r := range q.cover(span) {
 		for s, present := range c.split(r.Span) {
-			if !present && r.Phase == Available {
+			switch {
+			case present:
+			case r.Phase == Locked:
+				span.Next = min(span.Next, s.First)
+			case r.Phase == Available, r.Phase == Delayed: // the next leader may not have compacted it yet
 				u.set(Range{Span: s})
 			}
 		}
@@ -150,7 +162,7 @@ func (q *queue) indexKeys(readBytes int) (progress bool, err error) {
 		}
 	}
 	x.through = span.Next
-	return true, nil
+	return span.Next > from, nil
 }
 
 // unindexed returns the first unfinished spans from an offset on.

@@ -92,6 +92,16 @@ func TestHeldRecordBlocksNothing(t *testing.T) {
 	}
 }
 
+func TestDeposedLeaderRefusesNoAck(t *testing.T) {
+	r := newRig(t, nil)
+	r.produceN(1)
+	n := r.send(Request{Op: OpAcknowledge, Acks: []Ack{{Span: Span{0, 1}, Type: AckAccept, Lock: 9 << 32}}})
+	r.elect()
+	if a := r.answers[n]; a.Acked || a.Err != errNotDone {
+		t.Errorf("got %+v, want a request that the next leader can decide", a)
+	}
+}
+
 func TestAckErrors(t *testing.T) {
 	r := newRig(t, nil)
 	r.produceN(10)
@@ -372,6 +382,24 @@ func TestKeyOrder(t *testing.T) {
 	r.mustAck(r.take(9, "0#2 5").Lock, 0, 0, AckAccept)
 	r.mustAck(r.take(9, "1").Lock, 1, 1, AckAccept)
 	r.take(9, "6")
+}
+
+func TestKeyOrderWaitsForARemovedRecord(t *testing.T) {
+	for name, remove := range map[string]func(*rig){
+		"compaction": func(r *rig) { r.compact(func(offset id.Offset) bool { return offset == 0 }) },
+		"retention":  func(r *rig) { r.view.LogStart = 1 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, withKeyOrder)
+			r.produce("a", "a")
+			lock := r.take(9, "0").Lock
+			remove(r)
+			r.elect()
+			r.take(9, "")
+			r.mustAck(lock, 0, 0, AckRelease)
+			r.take(9, "1")
+		})
+	}
 }
 
 func TestKeyOrderIsTurnedOn(t *testing.T) {
