@@ -21,6 +21,9 @@ func (c *Consumer) checkWake(asked []*position, from []id.Offset, invoked time.D
 	if invoked >= limit || faults != (Faults{}) {
 		return
 	}
+	if c.client.kafka != nil && len(asked) > 1 && w.several() {
+		return // the client waits for the responses of all leaders
+	}
 	for _, s := range w.history.Sends {
 		if s.Outcome != oracle.OutcomeAcknowledged || s.Quiet || s.Completed >= limit {
 			continue

@@ -42,6 +42,11 @@ var plantedInQueues = []bug{
 		found: []string{"queue-unfinished"}, queues: true, nodes: "1", length: "5s", faults: "none",
 	},
 	{
+		name:    "a read_uncommitted queue skips aborted records",
+		changes: []change{{"partitions/queue.go", "MaxBytes: maxBytes, Isolation: ReadUncommitted}", "MaxBytes: maxBytes}"}},
+		found:   []string{"queue-unfinished"}, queues: true, transactions: true, nodes: "1", length: "5s", faults: "none",
+	},
+	{
 		name: "dead records are dropped while their topic is missing",
 		changes: []change{{"partitions/queues/dead_records.go", "	w := &l.queues[i].letters\n",
 			"	w := &l.queues[i].letters\n	through = job.Until\n"}},

@@ -22,6 +22,8 @@ type shareMember struct {
 	slot, run           int
 	heartbeats, fetches *KafkaClient
 	over                bool
+	// stalls is set if the member expires while it still fetches. It then keeps its ID for the whole run.
+	stalls bool
 
 	epoch    int32
 	assigned []kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition
@@ -64,6 +66,7 @@ func (x *queueWorkload) startMember(q *simulatedQueue, slot, run int) {
 		queueWorker: queueWorker{workload: x, queue: q, name: name, random: w.streams.Named(name)}, slot: slot, run: run,
 		heartbeats: w.newKafkaClient(name + "-heartbeats"), fetches: w.newKafkaClient(name),
 	}
+	m.stalls = chance(m.random, 15)
 	m.expiry = m.mayRelease(w.scheduler.Now() + earliestExpiry)
 	m.heartbeat(m.heartbeats.Bootstrap())
 	m.work()
@@ -111,8 +114,8 @@ func (m *shareMember) heartbeat(at catalog.Listener) {
 				m.expiry.Since = invoked + earliestExpiry
 			}
 			pause := time.Duration(resp.HeartbeatIntervalMillis) * time.Millisecond
-			if w.load && chance(m.random, 5) {
-				pause += shareSessionTimeout // the member expires while it still fetches
+			if w.load && m.stalls {
+				pause += shareSessionTimeout
 			}
 			w.scheduler.At(m.heartbeats.life, pause, func() { m.heartbeat(at) })
 			return
@@ -139,7 +142,7 @@ func (m *shareMember) work() {
 			m.fetch(nil)
 		case renew:
 			m.acknowledge(m.acknowledgements(true), m.sessionEpoch)
-		case draw < 1 && w.load:
+		case draw < 1 && w.load && !m.stalls:
 			m.restart()
 		case draw < 3 && w.load:
 			m.acknowledge(m.acknowledgements(false), closingEpoch)
@@ -207,7 +210,7 @@ func (m *shareMember) ask(req kmsg.Request, wait time.Duration, code func(kmsg.R
 // leaveSession makes the next fetch open a new session. Like Kafka's clients, the member forgets the
 // records that it holds.
 func (m *shareMember) leaveSession() {
-	if m.sessionEpoch > openingEpoch && chance(m.random, 60) {
+	if m.sessionEpoch > openingEpoch && !m.stalls && chance(m.random, 60) {
 		m.restart()
 	}
 	m.sessionEpoch, m.sessionLoss, m.held = openingEpoch, nil, nil

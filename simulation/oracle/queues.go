@@ -245,7 +245,10 @@ func (h *QueueHistory) checkFinished(records []*recordHistory) *Violation {
 		return NewViolation("queue-unfinished", "%s ends with a lag of %d", h.Name, h.End.Lag)
 	}
 	least, _ := h.leastSettings(0, Never)
-	var exhausted, unseen int64
+	var (
+		exhausted []id.Offset
+		unseen    int64
+	)
 	for _, r := range records {
 		since, owed := r.owedSince()
 		if !owed || r.mayHave((*QueueAck).finishes, since) {
@@ -257,12 +260,15 @@ func (h *QueueHistory) checkFinished(records []*recordHistory) *Violation {
 				seen++
 			}
 		}
-		exhausted, unseen = exhausted+1, unseen+int64(max(0, least.DeliveryLimit-seen))
+		exhausted, unseen = append(exhausted, r.Offset), unseen+int64(max(0, least.DeliveryLimit-seen))
 		totals := h.End.Totals
-		if totals != nil && (exhausted > totals.Exhausted || unseen > totals.Delivered-int64(len(h.Deliveries))) ||
-			totals == nil && least.DeadLetters && len(r.letters) == 0 && seen < least.DeliveryLimit {
+		if totals != nil && (int64(len(exhausted)) > totals.Exhausted || unseen > totals.Delivered-int64(len(h.Deliveries))) {
+			return NewViolation("queue-unfinished", "%s: no worker finished the offsets %v, and they cannot all be "+
+				"exhausted: workers saw %d deliveries, and the totals are %+v", h.Name, exhausted, len(h.Deliveries), *totals)
+		}
+		if totals == nil && least.DeadLetters && len(r.letters) == 0 && seen < least.DeliveryLimit {
 			return r.violation("queue-unfinished", "it was neither accepted, rejected nor exhausted after %v: workers "+
-				"saw %d of %d deliveries, and the totals are %+v", since, seen, least.DeliveryLimit, totals)
+				"saw %d of %d deliveries", since, seen, least.DeliveryLimit)
 		}
 	}
 	return nil
