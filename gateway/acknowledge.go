@@ -84,7 +84,7 @@ func sortAcks(seen exchange.CatalogView, queue string, acks []protocol.Ack, part
 		a, b := &acks[x.request], &acks[y.request]
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
 	})
-	part, ends := -1, map[uint64]id.Offset{} // ends: of the part's acknowledgements, by lock
+	part := -1
 	for i := range placed {
 		at, a := &placed[i], &acks[placed[i].request]
 		var p id.Partition
@@ -96,16 +96,11 @@ func sortAcks(seen exchange.CatalogView, queue string, acks []protocol.Ack, part
 				part, parts = len(parts), append(parts, exchange.QueuePart{Partition: p, AckOnly: true})
 			}
 			parts[part].Queue = queues.ID(a.QueueID)
-			clear(ends)
 		}
-		if a.Offset < ends[a.Lock] {
-			at.err = fmt.Errorf("the request acknowledges offset %d twice: %w", a.Offset, queues.ErrInvalid)
-			continue
-		}
-		ends[a.Lock] = a.Offset + id.Offset(a.Count)
 		at.part, at.index = part, len(parts[part].Acks)
 		parts[part].Acks = append(parts[part].Acks, queues.Ack{
-			Span: queues.Span{First: a.Offset, Next: ends[a.Lock]}, Type: ackTypes[a.Type], Lock: queues.Lock(a.Lock),
+			Span: queues.Span{First: a.Offset, Next: a.Offset + id.Offset(a.Count)},
+			Type: ackTypes[a.Type], Lock: queues.Lock(a.Lock),
 			Delay:  time.Duration(a.DelayMillis) * time.Millisecond,
 			Reason: strings.ToValidUTF8(a.Reason[:min(len(a.Reason), queues.MaxReasonBytes)], ""),
 		})

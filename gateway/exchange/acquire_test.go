@@ -254,6 +254,20 @@ func TestHangingPartitionDelaysOthersBriefly(t *testing.T) {
 	}
 }
 
+func TestStalledPartitionCannotExceedTheBudget(t *testing.T) {
+	c := newQueueCluster(1, 100, 0)
+	w := c.worker()
+	w.acquire(t, 1, 0)
+	c.queues[0].hangs, c.queues[1].available = true, 3
+	w.send(5, 30*time.Second)
+	c.run(time.Second, func() bool { return c.queues[1].locked > 0 })
+	c.queues[0].hangs = false
+	a, _ := w.await(t)
+	if c.run(0, never); a.Records() != 5 || c.queues[0].locked != 2 || c.queues[1].locked != 3 {
+		t.Errorf("%d records; locked: %d and %d", a.Records(), c.queues[0].locked, c.queues[1].locked)
+	}
+}
+
 func TestFailedPartitionIsAskedAgainDuringTheWait(t *testing.T) {
 	c := newQueueCluster(1, 1, 0)
 	c.queues[0].err = partitions.ErrNotLeader
