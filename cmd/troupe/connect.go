@@ -77,7 +77,11 @@ func (s *session) with(ctx context.Context, use func(*client.Client) error, opti
 		return err
 	}
 	defer broker.Close()
-	if _, err = broker.Ping(ctx); err == nil {
+	_, err = broker.Ping(ctx)
+	if errors.Is(err, client.ErrOutcomeUnknown) && len(addresses) > 1 {
+		_, err = broker.Ping(ctx) // That broker has just failed, but another one may respond.
+	}
+	if err == nil {
 		err = use(broker)
 	}
 	rejected := errors.Is(err, client.ErrTLS) || errors.Is(err, client.ErrLogin) || errors.Is(err, client.CodeLoginRequired)
