@@ -184,7 +184,7 @@ verify-logins: build ## test every authentication mechanism with Kafka's Java to
 INTEROP = bin/interop/interop -scenarios '$(SCENARIOS)' -clients '$(CLIENTS)'
 
 .PHONY: interop interop-kafka interop-briefly interop-check
-interop: build ## test real Kafka clients through kills, restarts, overload, topic changes, compaction and transactions, and update KAFKA.md; select with SCENARIOS=a,b and CLIENTS=a,b
+interop: build ## test real Kafka clients through kills, restarts, overload, topic changes, compaction, transactions and queues, and update KAFKA.md; select with SCENARIOS=a,b and CLIENTS=a,b
 	@$(MAKE) --no-print-directory -C cmd/interop clients applications
 	$(INTEROP) -record
 
@@ -193,9 +193,10 @@ interop-kafka: ## run the interop suite against Apache Kafka and record the resu
 	$(INTEROP) -record -system kafka
 
 interop-briefly: build
-	@$(MAKE) --no-print-directory -C cmd/interop clients
+	@$(MAKE) --no-print-directory -C cmd/interop clients franz-tests
 	bin/interop/interop -scenarios kill,grow,retention,compacted -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
 	bin/interop/interop -scenarios transactions -clients java4-consumer,sarama,franz-go
+	bin/interop/interop -scenarios share-franz-single,share-kills
 
 interop-check: tools
 	@$(MAKE) --no-print-directory -C cmd/interop check

@@ -11,13 +11,16 @@ BIN := ../../bin/interop
 # Copies the jars of a rule's first prerequisite, a POM, to the directory of its target.
 MVN = mvn -q -B -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(abspath $(@D))
 
-.PHONY: clients applications kafka programs check
+.PHONY: clients applications franz-tests kafka programs check
 .DELETE_ON_ERROR:
 
 clients: programs $(BIN)/python/installed $(BIN)/node/client.mjs $(JAVA_CLIENTS:%=$(BIN)/java-%/Client.class)
+clients: $(BIN)/java-$(KAFKA)/ShareWorker.class
 
 applications: $(BIN)/tools-$(KAFKA)/LineSource.class $(BIN)/streams-$(KAFKA)/Visits.class
-applications: $(BIN)/smoke-$(KAFKA)/installed $(BIN)/flink-$(FLINK)/FlinkCopy.class $(BIN)/kgo.test
+applications: $(BIN)/smoke-$(KAFKA)/installed $(BIN)/flink-$(FLINK)/FlinkCopy.class franz-tests
+
+franz-tests: $(BIN)/kgo.test
 
 kafka: $(BIN)/kafka-$(KAFKA)/installed
 
@@ -57,6 +60,9 @@ $(BIN)/java-%/installed: clients/java/pom.xml
 	@touch $@
 
 $(BIN)/java-%/Client.class: clients/java/Client.java $(BIN)/java-%/installed
+	javac -Xlint:all -Werror -cp '$(@D)/*' -d $(@D) $<
+
+$(BIN)/java-$(KAFKA)/ShareWorker.class: clients/java/ShareWorker.java $(BIN)/java-$(KAFKA)/installed
 	javac -Xlint:all -Werror -cp '$(@D)/*' -d $(@D) $<
 
 $(BIN)/kafka-%/installed: clients/java/pom.xml

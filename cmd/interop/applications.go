@@ -19,6 +19,10 @@ type application struct {
 	run func(context.Context, *trial) (string, error)
 	// proxied is set if the program cannot handle a refused connection. See startProxies.
 	proxied bool
+	// single is set if the scenario runs on one broker.
+	single bool
+	// troupeOnly is set if the scenario needs features that Kafka lacks.
+	troupeOnly bool
 }
 
 var applications = []application{
@@ -30,12 +34,26 @@ var applications = []application{
 	{name: "message-copier", run: runMessageCopier},
 	{name: "streams-smoke", run: runStreamsSmokeTest},
 	{name: "flink", run: runFlink},
+	{name: "share-franz", run: runFranzShareTests},
+	{name: "share-franz-single", run: runFranzShareTests, single: true},
+	{name: "share-java", run: runJavaShareTools},
+	{name: "share-java-single", run: runJavaShareTools, single: true},
+	{name: "share-python", run: pythonQueue.run},
+	{name: "share-python-single", run: pythonQueue.run, single: true},
+	{name: "share-kills", run: kafkaClientsQueue.run},
+	{name: "queue-kills", run: mixedQueue.run, troupeOnly: true},
+	{name: "queue-kills-ordered", run: orderedQueue.run, troupeOnly: true},
+	{name: "queue-held", run: holdOneRecord, troupeOnly: true},
 }
 
 // check runs the scenario on a new cluster and prints its verdict.
 func (a application) check(ctx context.Context, o options, sys system) error {
+	if a.troupeOnly && o.system != "troupe" {
+		fmt.Fprintf(o.out, "%-31s %-14s %s\n", a.name, "not run", "it needs features that only Troupe has")
+		return nil
+	}
 	var summary string
-	o.proxied = a.proxied && !o.direct
+	o.proxied, o.single = a.proxied && !o.direct, a.single
 	err := withTrial(ctx, o, sys, a.name, func(t *trial) (err error) {
 		summary, err = a.run(ctx, t)
 		return err
@@ -129,6 +147,17 @@ func (p *program) wait(ctx context.Context, timeout time.Duration) error {
 		}
 		return nil
 	})
+}
+
+// succeed waits for the program to exit with status 0.
+func (p *program) succeed(ctx context.Context, timeout time.Duration) error {
+	if err := p.wait(ctx, timeout); err != nil {
+		return err
+	}
+	if !p.cmd.ProcessState.Success() {
+		return fmt.Errorf("the program ended with %v; see %s and %s", p.cmd.ProcessState, p.outFile, p.logFile)
+	}
+	return nil
 }
 
 // writeProperties writes a Java properties file. Each prefix adds quickCompaction with that prefix.

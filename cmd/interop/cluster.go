@@ -17,6 +17,7 @@ import (
 )
 
 const (
+	// brokerCount is the size of a cluster, unless an application needs a single broker.
 	brokerCount = 3
 	// clusterTimeout bounds each operation on the cluster, such as a restart or an admin request.
 	clusterTimeout = 3 * time.Minute
@@ -24,18 +25,18 @@ const (
 	portRange = 400
 )
 
-// cluster is three broker processes on loopback.
+// cluster is a set of broker processes on loopback.
 type cluster struct {
 	system  system
 	layout  layout
-	brokers [brokerCount]*process
+	brokers []*process
 	admin   *kgo.Client
 	proxies []net.Listener
 }
 
 // startCluster starts a new cluster and waits until it is healthy.
 func startCluster(ctx context.Context, sys system, l layout, firstPort int) (_ *cluster, err error) {
-	c := &cluster{system: sys, layout: l}
+	c := &cluster{system: sys, layout: l, brokers: make([]*process, l.size())}
 	if err := c.layout.choosePorts(firstPort); err != nil {
 		return nil, err
 	}
@@ -52,12 +53,12 @@ func startCluster(ctx context.Context, sys system, l layout, firstPort int) (_ *
 			return nil, err
 		}
 	}
-	for i := range brokerCount {
+	for i := range c.brokers {
 		if err := sys.prepare(ctx, c.layout, i); err != nil {
 			return nil, err
 		}
 	}
-	for i := range brokerCount {
+	for i := range c.brokers {
 		if err := c.start(i); err != nil {
 			return nil, err
 		}
@@ -76,7 +77,7 @@ func (l *layout) choosePorts(first int) error {
 		}
 		address := listener.Addr().String()
 		listener.Close()
-		if n == brokerCount*portsPerBroker {
+		if n == l.size()*portsPerBroker {
 			l.spare = address
 			return nil
 		}
@@ -206,22 +207,22 @@ func (c *cluster) awaitMetadata(ctx context.Context, check func(*kmsg.MetadataRe
 
 // awaitHealthy waits until every partition has a leader and all its replicas in sync.
 func (c *cluster) awaitHealthy(ctx context.Context) error {
-	if err := c.awaitMetadata(ctx, checkInSync); err != nil {
+	if err := c.awaitMetadata(ctx, c.checkInSync); err != nil {
 		return err
 	}
 	return retry(ctx, clusterTimeout, func(ctx context.Context) error { return c.system.checkHealth(ctx, c.layout) })
 }
 
-func checkInSync(resp *kmsg.MetadataResponse) error {
-	if len(resp.Brokers) != brokerCount {
-		return fmt.Errorf("%d of %d brokers are listed", len(resp.Brokers), brokerCount)
+func (c *cluster) checkInSync(resp *kmsg.MetadataResponse) error {
+	if len(resp.Brokers) != len(c.brokers) {
+		return fmt.Errorf("%d of %d brokers are listed", len(resp.Brokers), len(c.brokers))
 	}
 	for _, t := range resp.Topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
 			return fmt.Errorf("topic %s: %w", *t.Topic, err)
 		}
 		for _, p := range t.Partitions {
-			if p.Leader < 0 || len(p.ISR) != brokerCount {
+			if p.Leader < 0 || len(p.ISR) != len(c.brokers) {
 				return fmt.Errorf("%s-%d has leader %d and in-sync replicas %v", *t.Topic, p.Partition, p.Leader, p.ISR)
 			}
 		}

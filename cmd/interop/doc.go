@@ -38,4 +38,20 @@
 // Each transaction holds up to 250 records and their offsets. It is prepared once the records are
 // acknowledged. After an abort, the program copies the records again. After an error, it replaces
 // both clients and resumes at the group's committed offsets.
+//
+// # Share group workers
+//
+// A worker of a share group takes no commands, and runs until it is killed. Its arguments are:
+//
+//	BOOTSTRAP TOPIC GROUP PAUSE_MS
+//
+// It takes up to 10 records at a time, pauses for each, releases those with status 404 and accepts the
+// others. The standard output of all workers is one file, so each event must be a single write:
+//
+//	received OFFSET COUNT KIND VALUE   the worker starts on a record; COUNT is the delivery count
+//	processed OFFSET COUNT             it is about to accept the record
+//	confirmed OFFSET COUNT             the library reported that the accept succeeded
+//
+// For `troupe queue work`, a script writes the first two events, and the command's own JSON output
+// replaces the third.
 package main

@@ -149,7 +149,7 @@ func (t *trial) writeEpochs(ctx context.Context) (keyedLog, []epochEnd, error) {
 			written = append(written, entryOf(r))
 		}
 		// The listed epoch may be newer than the records. It then also ends where they do.
-		_, epoch, err := t.cluster.epochsLeader(ctx)
+		_, epoch, err := t.cluster.leader(ctx, epochsTopic)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -158,15 +158,15 @@ func (t *trial) writeEpochs(ctx context.Context) (keyedLog, []epochEnd, error) {
 	return keyedLog{written}.latest(), epochs, nil
 }
 
-// epochsLeader returns the index of the broker that leads the partition, and its leader epoch.
-func (c *cluster) epochsLeader(ctx context.Context) (broker int, epoch int32, err error) {
+// leader returns the index of the broker that leads a topic's only partition, and its leader epoch.
+func (c *cluster) leader(ctx context.Context, topic string) (broker int, epoch int32, err error) {
 	err = retry(ctx, clusterTimeout, func(ctx context.Context) error {
 		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.admin)
 		if err != nil {
 			return err
 		}
 		for _, t := range resp.Topics {
-			if *t.Topic == epochsTopic && len(t.Partitions) == 1 {
+			if *t.Topic == topic && len(t.Partitions) == 1 {
 				p := t.Partitions[0]
 				broker, epoch = slices.Index(c.layout.all(clientPort), brokerAddress(resp, p.Leader)), p.LeaderEpoch
 				if broker >= 0 {
@@ -174,14 +174,14 @@ func (c *cluster) epochsLeader(ctx context.Context) (broker int, epoch int32, er
 				}
 			}
 		}
-		return fmt.Errorf("topic %s has no leader", epochsTopic)
+		return fmt.Errorf("topic %s has no leader", topic)
 	})
 	return broker, epoch, err
 }
 
 // restartLeader restarts the broker that leads the partition.
 func (t *trial) restartLeader(ctx context.Context, signal syscall.Signal, whileDown func()) error {
-	leader, epoch, err := t.cluster.epochsLeader(ctx)
+	leader, epoch, err := t.cluster.leader(ctx, epochsTopic)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,8 @@ type options struct {
 	logDir       string
 	out          io.Writer
 	direct       bool
-	proxied      bool // It is not a flag: an application sets it.
+
+	proxied, single bool // These are not flags: an application sets them.
 }
 
 func main() {

@@ -35,10 +35,12 @@ const (
 // layout is where a cluster's brokers keep their files and listen.
 type layout struct {
 	dir       string
-	addresses [brokerCount][portsPerBroker]string
-	spare     string // It is a free address for an application.
-	proxied   bool   // Clients reach the brokers through proxies.
+	addresses [][portsPerBroker]string // by broker
+	spare     string                   // It is a free address for an application.
+	proxied   bool                     // Clients reach the brokers through proxies.
 }
+
+func (l layout) size() int { return len(l.addresses) }
 
 // listener returns the address at which broker i listens for Kafka clients.
 func (l layout) listener(i int) string {
@@ -67,8 +69,10 @@ func (troupeSystem) prepare(context.Context, layout, int) error { return nil }
 func (t troupeSystem) command(l layout, i int) *exec.Cmd {
 	a := l.addresses[i]
 	cmd := exec.Command(t.binary, "serve", "--data", l.dataDir(i), "--kafka", l.listener(i), "--peer", a[peerPort],
-		"--kafka-advertise", a[clientPort], "--gossip", a[gossipPort], "--gateway", a[nativePort], "--http", "",
-		"--join", strings.Join(l.all(gossipPort), ","), "--bootstrap-expect", fmt.Sprint(brokerCount))
+		"--kafka-advertise", a[clientPort], "--gossip", a[gossipPort], "--gateway", a[nativePort], "--http", "")
+	if l.size() > 1 {
+		cmd.Args = append(cmd.Args, "--join", strings.Join(l.all(gossipPort), ","), "--bootstrap-expect", fmt.Sprint(l.size()))
+	}
 	cmd.Env = append(os.Environ(), "TROUPE_KAFKA_CREATE_TOPICS=false")
 	return cmd
 }
@@ -76,7 +80,7 @@ func (t troupeSystem) command(l layout, i int) *exec.Cmd {
 // checkHealth also covers the internal topics, which Metadata does not list.
 func (t troupeSystem) checkHealth(ctx context.Context, l layout) error {
 	return runToEnd(exec.CommandContext(ctx, t.binary, "cluster", "status", "--broker", l.addresses[0][nativePort],
-		"--exit-when-healthy", "--brokers", fmt.Sprint(brokerCount), "--timeout", "10s"))
+		"--exit-when-healthy", "--brokers", fmt.Sprint(l.size()), "--timeout", "10s"))
 }
 
 func (troupeSystem) rollsOnAppend() bool { return false }
@@ -84,7 +88,7 @@ func (troupeSystem) rollsOnAppend() bool { return false }
 // kafkaVersion is the Apache Kafka release that decides what may be expected.
 const kafkaVersion = "4.4.0"
 
-// kafkaSystem runs Apache Kafka with three combined brokers and controllers.
+// kafkaSystem runs Apache Kafka with combined brokers and controllers.
 type kafkaSystem struct{ jars string }
 
 // kafkaProperties departs from Kafka's defaults in four ways: min.insync.replicas has its usual
@@ -105,7 +109,15 @@ transaction.state.log.num.partitions=6
 transaction.max.timeout.ms=3600000
 log.retention.check.interval.ms=1000
 log.cleaner.backoff.ms=1000
+share.coordinator.state.topic.num.partitions=6
 log.initial.task.delay.ms=1000
+`
+
+// singleKafkaProperties overrides what a single broker cannot provide.
+const singleKafkaProperties = `min.insync.replicas=1
+offsets.topic.replication.factor=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
 `
 
 func kafkaConfigFile(l layout, i int) string {
@@ -120,6 +132,9 @@ func (k kafkaSystem) prepare(ctx context.Context, l layout, i int) error {
 	a := l.addresses[i]
 	config := fmt.Appendf(nil, kafkaProperties, i, l.listener(i), a[peerPort], a[clientPort],
 		strings.Join(voters, ","), l.dataDir(i))
+	if l.size() == 1 {
+		config = append(config, singleKafkaProperties...)
+	}
 	if err := os.WriteFile(kafkaConfigFile(l, i), config, 0o644); err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func (c *cluster) createTopics(ctx context.Context, topics []string, partitions 
 		values[name] = &value
 	}
 	err := c.administer(ctx, topics, kerr.TopicAlreadyExists, func(ctx context.Context, a *kadm.Client, t string) error {
-		_, err := a.CreateTopic(ctx, int32(partitions), brokerCount, values, t)
+		_, err := a.CreateTopic(ctx, int32(partitions), int16(len(c.brokers)), values, t)
 		return err
 	})
 	if err != nil {
@@ -100,7 +100,7 @@ func (c *cluster) awaitPartitions(ctx context.Context, topics []string, n int) e
 				return fmt.Errorf("topic %s has %d partitions, want %d", topic, partitions[topic], n)
 			}
 		}
-		return checkInSync(resp)
+		return c.checkInSync(resp)
 	})
 }
 

@@ -33,8 +33,12 @@ func withTrial(ctx context.Context, o options, sys system, name string, run func
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return err
 	}
-	t.logf("%s: starting three brokers; logs are in %s", name, dir)
-	if t.cluster, err = startCluster(ctx, sys, layout{dir: dir, proxied: o.proxied}, o.port); err != nil {
+	l := layout{dir: dir, proxied: o.proxied, addresses: make([][portsPerBroker]string, brokerCount)}
+	if o.single {
+		l.addresses = l.addresses[:1]
+	}
+	t.logf("%s: starting a cluster of %d; logs are in %s", name, l.size(), dir)
+	if t.cluster, err = startCluster(ctx, sys, l, o.port); err != nil {
 		return err
 	}
 	defer func() {

@@ -37,8 +37,13 @@ type library interface {
 }
 
 func main() {
+	if len(os.Args) == 6 && os.Args[1] == "share-worker" {
+		pause := time.Duration(must(strconv.Atoi(os.Args[5]))) * time.Millisecond
+		work(config{brokers: strings.Split(os.Args[2], ","), topic: os.Args[3], group: os.Args[4]}, pause)
+	}
 	if len(os.Args) != 6 {
-		log.Fatal("usage: golang sarama|franz-go BOOTSTRAP TOPIC GROUP METADATA_AGE_MS")
+		log.Fatal("usage: golang sarama|franz-go BOOTSTRAP TOPIC GROUP METADATA_AGE_MS\n" +
+			"       golang share-worker BOOTSTRAP TOPIC GROUP PAUSE_MS")
 	}
 	age := time.Duration(must(strconv.Atoi(os.Args[5]))) * time.Millisecond
 	cfg := config{brokers: strings.Split(os.Args[2], ","), topic: os.Args[3], group: os.Args[4], metadataAge: age}
