@@ -10,6 +10,7 @@ import (
 
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/partitions/catalog"
 )
 
 func queueAlterCommand(s *session) *cobra.Command {
@@ -62,7 +63,9 @@ func (s *session) alterQueue(ctx context.Context, broker *client.Client, req cli
 	if err != nil {
 		return err
 	}
-	added := slices.DeleteFunc(append([]string{}, after.Topics...), func(t string) bool { return slices.Contains(before.Topics, t) })
+	added := slices.DeleteFunc(append([]string{}, after.Topics...), func(t string) bool {
+		return slices.Contains(before.Topics, t)
+	})
 	changes := changedQueueSettings(before, after.Settings)
 	if queueSettingsHidden(before) {
 		changes = changes[:0]
@@ -82,6 +85,8 @@ func (s *session) alterQueue(ctx context.Context, broker *client.Client, req cli
 		_, err = fmt.Fprintf(s.Out, "altered queue %s; it now also reads %s\n", name, topicsText(added))
 	case len(changes) > 0:
 		_, err = fmt.Fprintf(s.Out, "altered queue %s\n", name)
+	case req.Settings[catalog.QueueDeadLetterTopic] != "": // the broker may have created or enabled it
+		_, err = fmt.Fprintf(s.Out, "queue %s already has these settings; its dead-letter topic is ready\n", name)
 	default:
 		_, err = fmt.Fprintf(s.Out, "queue %s already has these settings and topics; nothing changed\n", name)
 	}

@@ -79,7 +79,8 @@ func (s *session) createQueue(ctx context.Context, broker *client.Client, name s
 		return err
 	}
 	dead := "it has no dead-letter topic, so records that fail for good are skipped"
-	if topic := cmp.Or(settings[catalog.QueueDeadLetterTopic], created.Settings[catalog.QueueDeadLetterTopic]); topic != "" {
+	topic := cmp.Or(settings[catalog.QueueDeadLetterTopic], created.Settings[catalog.QueueDeadLetterTopic])
+	if topic != "" {
 		dead = "dead letters go to " + topic
 	}
 	_, err = fmt.Fprintf(s.Out, "created queue %s on %s; %s\n", printable(name), topicsText(topics), dead)

@@ -92,7 +92,7 @@ func queueNotes(q *client.DescribeQueueResponse, c queueCounts) []string {
 			add("no response", p.Err.Error()+"; run `troupe cluster status`")
 		}
 		add("limit reached", p.Limit)
-		add("cannot write dead letters", p.Problem)
+		add("problem", p.Problem)
 	}
 	var notes []string
 	for _, key := range slices.Sorted(maps.Keys(affected)) {

@@ -80,7 +80,9 @@ func listQueues(ctx context.Context, broker *client.Client, topic string) ([]que
 	if err != nil {
 		return []queueRow{}, err
 	}
-	listed = slices.DeleteFunc(listed, func(q client.QueueInfo) bool { return topic != "" && !slices.Contains(q.Topics, topic) })
+	listed = slices.DeleteFunc(listed, func(q client.QueueInfo) bool {
+		return topic != "" && !slices.Contains(q.Topics, topic)
+	})
 	rows := []queueRow{}
 	for chunk := range slices.Chunk(listed, concurrentDescribes) {
 		described, errs := make([]*client.DescribeQueueResponse, len(chunk)), make([]error, len(chunk))

@@ -24,8 +24,8 @@ var queueSettingFlags = []struct{ flag, setting, usage string }{
 	{"order", catalog.QueueOrder, "`ORDER` of delivery: none (default), or key for one record of a key at a time"},
 }
 
-const queueSettingsHelp = `Each flag sets one group setting. Use --set for the others, which "troupe queue describe" shows and
-QUEUES.md explains. Durations take a unit, as in 500ms, 30s or 2h.`
+const queueSettingsHelp = `Flags such as --backoff each set one group setting. Use --set for the others, which
+"troupe queue describe" shows and QUEUES.md explains. Durations take a unit, as in 500ms, 30s or 2h.`
 
 // addQueueSettingFlags adds the flags that queueSettingsOf reads.
 func (s *session) addQueueSettingFlags(command *cobra.Command) {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -17,8 +17,10 @@ import (
 	"troupe/gateway/client"
 )
 
-const queueWorkHelp = `Run a command once for each record of a queue. The command runs directly, not through a shell. It gets the
-record's value on standard input, and these environment variables:
+const queueWorkHelp = `Run a command once for each record of a queue.
+
+The command runs directly, not through a shell. It gets the record's value on standard input, and these
+environment variables:
 
   TROUPE_QUEUE                  name of the queue
   TROUPE_RECORD_TOPIC, TROUPE_RECORD_PARTITION, TROUPE_RECORD_OFFSET
@@ -79,7 +81,9 @@ func queueWorkCommand(s *session) *cobra.Command {
 			if err != nil {
 				return terminal.Usagef("%v", err)
 			}
-			run := &recordCommand{path: path, args: arguments[1:], env: commandEnvironment(arguments[0]), timeout: flags.timeout}
+			run := &recordCommand{
+				path: path, args: arguments[1:], env: commandEnvironment(arguments[0]), timeout: flags.timeout,
+			}
 			return s.WhileRead(c.Context(), func(ctx context.Context) error {
 				return s.with(ctx, func(broker *client.Client) error { return s.work(ctx, broker, arguments[0], run, flags) })
 			})
@@ -91,7 +95,8 @@ func queueWorkCommand(s *session) *cobra.Command {
 	f.IntVar(&flags.parallel, "parallel", 1, "number of commands to run at a time")
 	f.StringVar(&flags.until, "until", "", "with 'drained', stop when no record is waiting, in flight or delayed")
 	f.Int64VarP(&flags.count, "count", "n", 0, "stop after this many deliveries")
-	f.DurationVar(&flags.timeout, "timeout", 0, "stop a command after this time and release its record (default: no limit)")
+	f.DurationVar(&flags.timeout, "timeout", 0,
+		"stop a command after this time and release its record (default: no limit)")
 	s.completeTopicFlag(command, "topic")
 	completeWords(command, "until", "drained")
 	return command
@@ -132,8 +137,13 @@ func (s *session) work(ctx context.Context, broker *client.Client, name string, 
 	if _, isFile := run.stdout.(*os.File); !isFile { // commands write to a file directly
 		run.stdout = sharedWriter{&output, run.stdout}
 	}
+	var running atomic.Int32
 	var unwatch func()
-	run.killed, unwatch = watchSignals(report.problems, broker)
+	run.killed, unwatch = watchSignals(broker, func() {
+		if running.Load() > 0 {
+			fmt.Fprintln(report.problems, "waiting for running commands; press Ctrl-C again to kill them")
+		}
+	})
 	defer unwatch()
 
 	options := []client.WorkOption{client.WorkResults(report.result), client.WorkRetries(report.retry)}
@@ -144,6 +154,8 @@ func (s *session) work(ctx context.Context, broker *client.Client, name string, 
 		options = append(options, client.WorkLimit(flags.count))
 	}
 	err = queue.Work(ctx, flags.parallel, func(ctx context.Context, d *client.Delivery) error {
+		running.Add(1)
+		defer running.Add(-1)
 		err := run.handle(ctx, d)
 		if errors.As(err, new(*startError)) {
 			stop(err)
@@ -165,10 +177,9 @@ func (s *session) work(ctx context.Context, broker *client.Client, name string, 
 // releaseTime is how long the records of killed commands may take to be released.
 const releaseTime = time.Second
 
-// watchSignals returns a context that the second signal ends. The first one ends the context of the
-// whole command. Without this, the second would end the process and leave its commands' children
-// running.
-func watchSignals(problems io.Writer, broker *client.Client) (killed context.Context, stop func()) {
+// watchSignals calls first at the first signal, and returns a context that the second one ends.
+// Without it, the second signal would end the process and leave its commands' children running.
+func watchSignals(broker *client.Client, first func()) (killed context.Context, stop func()) {
 	signals, brokenPipes := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(signals, stopSignals()...)
 	signal.Notify(brokenPipes, syscall.SIGPIPE) // not Ignore, which the commands would inherit
@@ -187,8 +198,7 @@ func watchSignals(problems io.Writer, broker *client.Client) (killed context.Con
 		if !next() {
 			return
 		}
-		// The output may be blocked, which must not delay the second signal.
-		wg.Go(func() { fmt.Fprintln(problems, "waiting for running commands; press Ctrl-C again to kill them") })
+		wg.Go(first) // it may block on its output, which must not delay the second signal
 		if !next() {
 			return
 		}

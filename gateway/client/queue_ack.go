@@ -236,8 +236,8 @@ func (q *Queue) sendAcks(acks []*pendingAck) (retry []*pendingAck, transient err
 	if len(acks) == 0 {
 		return nil, nil
 	}
-	request, response := &protocol.AcknowledgeRequest{Queue: q.name, Acks: ackRanges(acks)}, new(protocol.AcknowledgeResponse)
-	sent := time.Now()
+	request := &protocol.AcknowledgeRequest{Queue: q.name, Acks: ackRanges(acks)}
+	response, sent := new(protocol.AcknowledgeResponse), time.Now()
 	failure := q.client.cluster.request(q.client.closing, forAcknowledge, "", request, response)
 	if failure == nil && len(response.Acks) != len(request.Acks) {
 		failure = lost(fmt.Errorf("sent %d acknowledgements but got %d results", len(request.Acks), len(response.Acks)))

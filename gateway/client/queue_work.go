@@ -171,7 +171,8 @@ func (q *Queue) drained(ctx context.Context) (bool, error) {
 		switch p := &described.Partitions[i]; {
 		case len(q.topics) > 0 && !slices.Contains(q.topics, p.Topic):
 		case p.Err != nil:
-			return false, explain(fmt.Sprintf("describe queue %s in %s/%d", q.name, p.Topic, p.Partition), p.Err)
+			action := fmt.Sprintf("describe queue %s in %s/%d", q.name, p.Topic, p.Partition)
+			return false, partitionError{explain(action, p.Err)}
 		case !p.Started, p.Waiting+p.Locked+p.Delayed > 0, p.Dead > 0 && p.Problem == "":
 			return false, nil
 		}
