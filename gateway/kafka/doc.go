@@ -11,6 +11,9 @@
 //     EndTxn of protocol v1 carries the number of the transaction that it was sent for (stamps.go).
 //   - A fetch session (fetch_session.go) is visible only to its owner, and its requests check the
 //     client's current rights. The cache of sessions is bounded (fetch_session_cache.go).
+//   - A share session (share_session.go) is visible only to its owner too. Its locks are released when it
+//     ends, and records that a fetch locks after that are given back. An acknowledgement succeeds only
+//     if the partition has committed it (share_codes.go).
 //   - Answers name brokers only by their Numbers.
 //
 // A Session has no socket, no goroutine and no clock: gateway.Server drives it, or a simulation. A new API is a file with its handler, and a row in

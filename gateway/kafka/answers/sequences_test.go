@@ -65,6 +65,7 @@ func suites() []suite {
 		valuesSuite(), randomTopicsSuite(), randomDefaultsSuite(), randomGroupConfigsSuite(),
 		randomGroupsSuite("classic", classic), randomGroupsSuite("consumer", consumer),
 		randomGroupsSuite("mixed", classic, consumer), randomTransactionsSuite(), fetchSessionsSuite(), transactionalCommitsSuite(),
+		shareFetchSuite(),
 	}
 }
 

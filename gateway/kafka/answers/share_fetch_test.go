@@ -34,6 +34,9 @@ func shareFetchSuite() suite {
 	return suite{name: "share-fetch", setUp: (*broker).coordinateShares, concurrent: true, sequences: all}
 }
 
+// noting extends the name of a step, so that a row of DIFFERENCES.md can match that step alone.
+func noting(suffix string, s step) step { return step{s.name + suffix, s.run} }
+
 // coordinateShares waits until Kafka has created and loaded its topic of share group state.
 func (b *broker) coordinateShares() {
 	if !b.slow {
@@ -132,7 +135,7 @@ func sharePartitions(g *shareGroup, a, b *shareMember) []step {
 		a.fetch(adding(0), ofUnknownTopic), a.fetch(atEpoch(0), adding(0), forgetting(0)),
 		a.acknowledge(acks(0, 0, accept), ofUnknownTopic),
 		{"DeleteTopics: share topic", func(b *broker) outcome { b.remove(g.name); return nil }},
-		b.fetch(), b.acknowledge(acks(2, 2, accept)),
+		b.fetch(), noting(", deleted topic", b.acknowledge(acks(2, 2, accept))),
 	}
 }
 
@@ -177,7 +180,8 @@ func shareFailing(g *shareGroup, a, _ *shareMember) []step {
 
 func shareStart(g *shareGroup, a, b *shareMember) []step {
 	return []step{
-		g.create(3), g.lag(), a.join(), g.lag(), a.fetch(adding(0)), g.write(0, 2), b.fetch(adding(0)), g.lag(), g.reset(0),
+		g.create(3), g.lag(), a.join(), g.lag(), a.fetch(adding(0)), g.write(0, 2), b.fetch(adding(0)),
+		noting(" after the first fetch", g.lag()), g.reset(0),
 		g.configure("share.auto.offset.reset", "earliest"), g.write(1, 2), a.fetch(adding(1)),
 	}
 }
@@ -185,8 +189,9 @@ func shareStart(g *shareGroup, a, b *shareMember) []step {
 func shareResets(g *shareGroup, a, _ *shareMember) []step {
 	return []step{
 		g.create(5, 5), g.reset(3), g.lag(), a.fetch(adding(0), about(1)), a.acknowledge(atEpoch(-1), acks(3, 4, accept)),
-		g.trim(7), a.fetch(adding(0)), a.fetch(), g.trim(9), a.acknowledge(atEpoch(-1), acks(7, 9, accept)), g.lag(),
-		g.reset(12), g.lag(), a.fetch(adding(0)), g.write(0, 4), a.fetch(),
+		g.trim(7), noting(", after the deletion", a.fetch(adding(0))), noting(", again after the deletion", a.fetch()),
+		g.trim(9), a.acknowledge(atEpoch(-1), acks(7, 9, accept)), g.lag(),
+		g.reset(12), noting(" beyond the end", g.lag()), a.fetch(adding(0)), g.write(0, 4), a.fetch(),
 	}
 }
 
