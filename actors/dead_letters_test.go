@@ -198,6 +198,27 @@ func TestLostResponseDuplicatesNoDeadLetter(t *testing.T) {
 	q.expectLetters(dead, "0=a 1=b 2=c 3=d 5=f 4=e 5=f")
 }
 
+func TestRedriveDuringAWriteLosesNoDeadLetter(t *testing.T) {
+	c := newQueueCluster(t, 2, nil)
+	b := c.brokers[1]
+	q := c.newTestQueue(b)
+	dead := q.useDeadLetters(c.brokers[0])
+	q.reject("a")
+	q.expectLetters(dead, "0=a")
+	c.hold = func(_, _ id.Node, frame []byte) bool {
+		kind, what := kindOf(frame)
+		return kind == frameAnswer && what == askProduce
+	}
+	q.reject("b")
+	c.hold = nil
+	b.node.router.Queue(q.p, queues.Request{
+		Op: queues.OpRedrive, Queue: q.describe().Queue, Spans: []queues.Span{{First: 1, Next: 2}},
+	}, func(a queues.Answer) { q.must(a.Err) })
+	q.acknowledge(b, acksOf(q.acquire(b, 1, "1-1/1"), queues.AckReject))
+	c.letGo()
+	q.expectLetters(dead, "0=a 1=b 1=b")
+}
+
 func TestShutdownDuplicatesNoDeadLetter(t *testing.T) {
 	c := newQueueCluster(t, 2, nil)
 	b := c.brokers[1]

@@ -29,7 +29,8 @@ type letterWriters struct {
 // It is an idempotent producer, so a lost response duplicates no dead letter. A change of this
 // partition's leader still can. Any failure ends the job, and the replica retries later.
 type letterWriter struct {
-	term id.Term
+	term       id.Term
+	generation uint64 // see queues.DeadLetters
 	// producer has written sequence records to target. It is 0 until the writer has an ID.
 	producer id.Producer
 	target   id.Partition
@@ -62,11 +63,11 @@ type letterJob struct {
 // writeDeadLetters starts a job of the replica's.
 func (p *partition) writeDeadLetters(job *queues.DeadLetters) {
 	w, term := p.letters.byQueue[job.Queue], p.life.replica.Standing().Term
-	if w == nil || w.term != term {
+	if w == nil || w.term != term || w.generation != job.Generation {
 		if p.letters.byQueue == nil {
 			p.letters.byQueue = map[queues.ID]*letterWriter{}
 		}
-		w = &letterWriter{term: term}
+		w = &letterWriter{term: term, generation: job.Generation}
 		p.letters.byQueue[job.Queue] = w
 	}
 	p.resumer()(letterJob{job, p, w}.start) // in a later turn, because it may call the replica

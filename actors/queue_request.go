@@ -116,6 +116,9 @@ func (q *queueRequest) answer(a queues.Answer) {
 	if a.Acked && len(q.req.Acks) > 0 && errors.Is(a.Err, partitions.ErrNotLeader) {
 		q.acked, q.req.Acks = new(a), nil
 	}
+	if a.Err != nil && q.routed != nil {
+		q.routed.dropAcquire(&q.req)
+	}
 	if q.routed.redirected(q, a.Err) {
 		return
 	}
@@ -126,6 +129,14 @@ func (q *queueRequest) answer(a queues.Answer) {
 		}
 	}
 	q.done.call(a)
+}
+
+// dropAcquire reduces a request that is sent again to its acknowledgements, if its wait has ended. The
+// member may have a new session by now, whose locks an OpAcquire of the old one would release.
+func (w *routedRequest) dropAcquire(req *queues.Request) {
+	if (req.Op == queues.OpAcquire || req.Op == queues.OpAwait) && w.waitEnded() {
+		req.Op, req.Until = queues.OpAcknowledge, 0
+	}
 }
 
 func (q *queueRequest) readAnswer(r *frameReader, h answerContext) error {

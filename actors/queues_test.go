@@ -708,3 +708,24 @@ func TestIdleWorkersDoNotThrottleProducers(t *testing.T) {
 	c.must(sender.produce(q.p, "a").Err)
 	q.park(sender, req) // it takes the place of the one that got the record
 }
+
+func TestAbandonedRequestOnlyRetriesItsAcknowledgements(t *testing.T) {
+	c := newQueueCluster(t, 3, nil)
+	q := c.newTestQueue(c.brokers...)
+	old := c.leader(q.p)
+	sender := old.other()
+	old.produce(q.p, "a", "b")
+	req := acquireRequest(1)
+	req.Holder, req.Queue = queues.Holder{Member: 7, Session: 1}, q.describe().Queue
+	q.expect(q.ask(sender, req), "0-0/1")
+
+	old.kill()
+	req.Acks = []queues.Ack{{Span: span(0, 1), Type: queues.AckAccept}}
+	var answer *queues.Answer
+	giveUp := sender.node.router.Queue(q.p, req, func(a queues.Answer) { answer = &a })
+	giveUp()
+	c.until("the request is answered", func() bool { return answer != nil })
+	if !answer.Acked || answer.AckErrs != nil || answer.Acquired != nil {
+		t.Errorf("got %+v", answer)
+	}
+}

@@ -25,7 +25,10 @@ func (w *routedRequest) sendAcks(req queues.Request, deadline time.Duration, don
 			done(a)
 			return
 		}
-		w.router.After(tickTime, func() { w.sendAcks(req, deadline, done) })
+		w.router.After(tickTime, func() {
+			w.dropAcquire(&req)
+			w.sendAcks(req, deadline, done)
+		})
 	}})
 }
 

@@ -125,6 +125,13 @@ func (w *routedRequest) endWait() {
 	}
 }
 
+// waitEnded reports whether endWait was called.
+func (w *routedRequest) waitEnded() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.over
+}
+
 // redirected is called before a request completes with err. It returns true if the request was sent to another broker instead.
 func (w *routedRequest) redirected(q forwarded, err error) bool {
 	if w == nil {

@@ -96,6 +96,10 @@ func (r *Replica) lookupQueue(q queues.ID) (config *queues.Config, deleted bool)
 // ErrNotReady, ErrThrottled, ErrOutcomeUnknown, and those of a read.
 func (r *Replica) Queue(n Request, q queues.Request, now Moment) {
 	config, deleted := r.lookupQueue(q.Queue)
+	crowded := q.Until > now.Elapsed && r.leading.queues != nil && r.leading.queues.Waiting(q.Queue) >= queues.MaxWaiters
+	if crowded {
+		q.Until = 0 // its acknowledgements are still applied
+	}
 	err := r.serving()
 	switch {
 	case err != nil:
@@ -103,7 +107,7 @@ func (r *Replica) Queue(n Request, q queues.Request, now Moment) {
 		err = queues.ErrUnknown
 	case config == nil:
 		err = fmt.Errorf("the leader's catalog does not list queue %d yet: %w", q.Queue, ErrNotReady)
-	case q.Until > now.Elapsed && r.leading.queues != nil && r.leading.queues.Waiting(q.Queue) >= queues.MaxWaiters:
+	case crowded && len(q.Acks) == 0:
 		err = fmt.Errorf("%d requests are waiting for records of the queue: %w", queues.MaxWaiters, ErrThrottled)
 	default:
 		leader, view := r.queueLeader(now)

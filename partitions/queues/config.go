@@ -17,7 +17,8 @@ const (
 	MaxUnfinished = 20_000
 	// MaxLocks bounds Config.MaxLocks, and the locks that Request.WholeBatches may add to that.
 	MaxLocks = 10_000
-	// MaxStateBytes bounds the state of all queues of a partition together.
+	// MaxStateBytes is the size of all queues' state in a partition at which they admit no more.
+	// Admitted records can still add to it, up to one range each.
 	MaxStateBytes = 8 << 20
 	// MaxPerTopic bounds the queues of a topic. The catalog enforces it.
 	MaxPerTopic = 100

@@ -99,7 +99,9 @@ func recordsIn(ranges []Range) (n int64) {
 
 func (q *queue) newDeadLetters() *DeadLetters {
 	v := &q.leader.view
-	job := &DeadLetters{Queue: q.Queue, Config: q.config, LogStart: v.LogStart, Until: v.HighWatermark}
+	job := &DeadLetters{
+		Queue: q.Queue, Config: q.config, LogStart: v.LogStart, Until: v.HighWatermark, Generation: q.generation,
+	}
 	room := id.Offset(maxDeadLetters)
 	for i := 0; i < len(q.Ranges) && room > 0; i++ {
 		if r := &q.Ranges[i]; r.Phase == Dead {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"sort"
 	"time"
 
 	"troupe/partitions/id"
@@ -55,7 +56,8 @@ type Leader struct {
 	queues []*queue // in ascending order of their IDs
 	// proposed and committed count the updates of this term.
 	proposed, committed uint64
-	// committing has the calls whose response is ready, but depends on an uncommitted update.
+	// committing has the calls whose response is ready, but depends on an uncommitted update. They
+	// are in ascending order of call.after.
 	committing []*call
 
 	due    bool          // Serve has something to do
@@ -158,7 +160,8 @@ func (l *Leader) respondCommitted(c *call) {
 // respond sends a response as soon as the updates up to c.after are committed.
 func (l *Leader) respond(c *call) {
 	if c.after > l.committed {
-		l.committing = append(l.committing, c)
+		i := sort.Search(len(l.committing), func(i int) bool { return l.committing[i].after > c.after })
+		l.committing = slices.Insert(l.committing, i, c)
 		return
 	}
 	l.reply(c)
@@ -172,12 +175,10 @@ func (l *Leader) reply(c *call) {
 // Committed reports that the oldest uncommitted update is committed.
 func (l *Leader) Committed() {
 	l.committed++
-	l.committing = slices.DeleteFunc(l.committing, func(c *call) bool {
-		if c.after <= l.committed {
-			l.reply(c)
-		}
-		return c.after <= l.committed
-	})
+	for len(l.committing) > 0 && l.committing[0].after <= l.committed {
+		l.reply(l.committing[0])
+		l.committing[0], l.committing = nil, l.committing[1:]
+	}
 	for _, q := range l.queues {
 		q.sendDeadLetters()
 	}

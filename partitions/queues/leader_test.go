@@ -416,6 +416,26 @@ func TestKeyOrderIsTurnedOn(t *testing.T) {
 	r.take(9, "3")
 }
 
+func TestDeletedRecordInFlightKeepsKeyOrder(t *testing.T) {
+	for name, remove := range map[string]func(*rig){
+		"compaction": func(r *rig) { r.compact(func(o id.Offset) bool { return o == 0 }) },
+		"retention":  func(r *rig) { r.view.LogStart = 1 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, withKeyOrder)
+			r.produce("a", "a", "b")
+			lock := r.take(1, "0").Lock
+			remove(r)
+			r.pass(2 * idleTime)
+			r.take(9, "2")
+			r.elect()
+			r.take(9, "")
+			r.mustAck(lock, 0, 0, AckAccept)
+			r.take(9, "1")
+		})
+	}
+}
+
 func TestHotKeyReachesTheLimit(t *testing.T) {
 	r := newRig(t, withKeyOrder)
 	r.produce(strings.Split(strings.Repeat("hot,", MaxUnfinished)+"cold", ",")...)

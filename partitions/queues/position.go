@@ -101,6 +101,7 @@ func (q *queue) redrive(c *call) error {
 		}
 		if q.records[Dead] < dead {
 			q.letters.forget()
+			q.generation++
 		}
 	}
 	c.answer.Redriven, c.answer.Status = redriven, q.status(c.Detail)

@@ -26,6 +26,8 @@ type queue struct {
 	reading *Read     // at most one runs at a time
 	keys    *keyIndex // only with Config.KeyOrder
 	letters deadLetterWriter
+	// generation is DeadLetters.Generation.
+	generation uint64
 }
 
 func newQueue(l *Leader, s State) *queue { return &queue{State: s, leader: l, expiry: Never} }
@@ -143,7 +145,9 @@ func (q *queue) serve() time.Duration {
 	}
 	wakeAt := q.serveWaiting()
 	if now-q.used >= idleTime {
-		q.window, q.keys = window{}, nil
+		if q.window = (window{}); q.records[Locked] == 0 {
+			q.keys = nil
+		}
 	}
 	q.window.evict(q.start(), q.Next)
 	return min(wakeAt, q.expiry, q.letters.wakeAt(now))

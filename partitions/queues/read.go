@@ -41,6 +41,7 @@ type Read struct {
 
 	queue    ID
 	keys     bool
+	ahead    bool   // no request waits for it yet
 	spans    []Span // ascending; the first offset is always read
 	maxBytes int
 	cached   [][]byte // the batches from the first offset on, if the host has them in memory
@@ -194,7 +195,7 @@ func (q *queue) readAhead() {
 	w := &q.window
 	if q.reading == nil && w.ahead.First <= q.Next && q.Next <= w.ahead.Next && w.ahead.Next < q.end() && w.aheadBytes > 0 {
 		q.startRead([]Span{{w.ahead.Next, q.end()}}, w.aheadBytes)
-		w.ahead, w.aheadBytes = Span{}, 0
+		q.reading.ahead, w.ahead, w.aheadBytes = true, Span{}, 0
 	}
 }
 
@@ -202,7 +203,7 @@ func (q *queue) readAhead() {
 func (r *Read) From() id.Offset { return r.spans[0].First }
 
 // ReadDone takes the outcome of a Read. An error goes to the waiting requests, unless the log start
-// has passed the read.
+// has passed the read or it was a read-ahead. Serve then starts the read that they need.
 func (l *Leader) ReadDone(r *Read, err error, logStart id.Offset) {
 	i, ok := l.find(r.queue)
 	if !ok || l.queues[i].reading != r {
@@ -211,7 +212,7 @@ func (l *Leader) ReadDone(r *Read, err error, logStart id.Offset) {
 	q := l.queues[i]
 	q.reading, l.due = nil, true
 	switch {
-	case err != nil && r.From() >= logStart:
+	case err != nil && r.From() >= logStart && !r.ahead:
 		q.endWaits(err, func(*call) bool { return true })
 	case err == nil && r.keys == q.config.KeyOrder && r.ReadCommitted == q.config.ReadCommitted:
 		for _, c := range r.chunks {

@@ -31,8 +31,8 @@ const (
 	// OpReset continues the queue at Offset, which is clamped to the log's bounds. Below it, only Spans
 	// and the dead records are unfinished. It fails with ErrInUse while records are locked.
 	OpReset Op = 7
-	// OpRedrive makes the finished records among Spans available again, with a delivery count of 0. It
-	// ignores offsets below the log start. It fails with ErrLimit if they would exceed MaxUnfinished.
+	// OpRedrive makes the finished and dead records among Spans available, with a delivery count of 0.
+	// It ignores offsets below the log start, and fails with ErrLimit above MaxUnfinished.
 	OpRedrive Op = 8
 )
 
@@ -217,11 +217,15 @@ type DeadRecords struct {
 	Reason string // from the worker; may be empty
 }
 
-// DeadLetters asks the leader's owner to write dead letters. A queue has at most one at a time.
+// DeadLetters asks the leader's owner to write dead letters. A queue has at most one at a time
+// in each Generation.
 type DeadLetters struct {
 	Queue   ID
 	Config  *Config
 	Records []DeadRecords // in ascending order
 	// LogStart and Until bound what may be read from the log. A record may be gone from it.
 	LogStart, Until id.Offset
+	// Generation changes when a redrive revives dead records. Jobs of an earlier one may still be
+	// running, and their letters must not be taken for retries of this job's.
+	Generation uint64
 }
