@@ -70,7 +70,7 @@ var queueKind = requestKind{
 	number: askQueue, level: catalog.Queues, parks: true, largeResponse: true,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		req, err := r.queueRequest(in.now)
-		return &queueRequest{req: req, done: func(a queues.Answer) { in.respondQueued(&req, a) }}, err
+		return &queueRequest{req: req, done: func(a queues.Answer) { in.respondExcerpt(&req, a) }}, err
 	},
 	encodeRefusal: func(head peerRequest, err error) []byte { return head.queued(queues.Answer{Err: err}) },
 	collect:       collectQueued,

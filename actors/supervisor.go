@@ -35,6 +35,7 @@ type shared struct {
 	clocks      clocks
 	fence       fence
 	inflate     inflater
+	excerpts    excerpts
 	diskMonitor *actor.PID
 	// openings are for partitions that open, births for those whose logs are made, removals for those whose bytes are deleted.
 	openings, births, removals *slots

@@ -28,7 +28,7 @@ const (
 )
 
 var everyRoom = []string{
-	"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/sorted", "wal", "membership", "actors",
+	"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/sorted", "wal", "membership", "actors",
 	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/client", "gateway/troupetest",
 }
 
@@ -50,6 +50,9 @@ var house = []room{
 	{folder: "partitions/compaction", rooms: []string{"partitions/id", "partitions/batch"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/excerpt", rooms: []string{"partitions/id", "partitions/batch", "partitions/queues"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/groups", rooms: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/queues"},
 		tests:     []string{"partitions/sorted"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
@@ -66,7 +69,7 @@ var house = []room{
 		clockless: true, sequential: true},
 	{folder: "membership", rooms: []string{"partitions/id"}, doors: []string{"github.com/hashicorp/serf", "github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack", "github.com/cespare/xxhash/v2"}},
 	{folder: "actors",
-		rooms: []string{"actors/planner", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/sorted", "membership"},
+		rooms: []string{"actors/planner", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/sorted", "membership"},
 		tests: []string{"wal"},
 		doors: []string{protoactor}, banned: []string{"os", "net", "math/rand", "crypto/rand"},
 		exempt: []string{"actors/world.go", "actors/pool.go"}, clockless: true, sequential: true},
@@ -83,7 +86,7 @@ var house = []room{
 		banned: []string{"os", "net"}, exempt: []string{"gateway/access/failures.go"}, clockless: true},
 	{folder: "gateway/certfile", banned: []string{"net", "os/exec"}, clockless: true, sequential: true},
 	{folder: "gateway/exchange",
-		rooms:  []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol"},
+		rooms:  []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol"},
 		banned: []string{"os", "net"}, exempt: []string{"gateway/exchange/rule_host.go"}, clockless: true}, // likewise
 	{folder: "gateway/kafka",
 		rooms: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange"},

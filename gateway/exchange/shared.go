@@ -6,7 +6,7 @@ import "sync/atomic"
 type Shared struct {
 	Inflate  Decompressors
 	Bytes    *Budget
-	Excerpts *Excerpts
+	Excerpts Excerpts
 	parked   atomic.Int64 // fetches that wait for records, at most Limits.ParkedFetchesInAll
 
 	idleEntries atomic.Int64 // in the sets that connections keep between fetches

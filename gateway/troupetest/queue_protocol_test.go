@@ -424,6 +424,19 @@ func TestQueueProtocolOnThreeBrokers(t *testing.T) {
 	at[2].settle(protocol.AckAccept, jobs[4:]...)
 	wantJobs(t, at[0].take(4), valuesOf(jobs[:4])...)
 
+	// A broker that is not the leader receives only the acquired records.
+	createTopic(t, c, "bulk", 1, map[string]string{"replicas": "3"})
+	enqueue(t, c, "bulk", 0, "first")
+	at[0].produce("bulk", 0, 5000, noHeaders)
+	remote := (cluster.Leader("bulk", 0) + 1) % 3
+	(&queueConn{at[remote].hostile, "bulk"}).take(1, "bulk")
+	inside, answers := cluster.Broker(remote).Inside(), make(chan queues.Answer, 1)
+	exchange.NewQueues(inside, queues.StartEarliest).Do("bulk", id.Partition{Topic: inside.Catalog().Topic("bulk").ID},
+		queues.Request{Op: queues.OpAcquire, MaxRecords: 1, MaxBytes: 1 << 20}, func(a queues.Answer) { answers <- a })
+	if a := <-answers; len(a.Batches) != 1 || len(a.Batches[0]) > 100 {
+		t.Errorf("one record comes in %d bytes: %v", len(slices.Concat(a.Batches...)), a.Err)
+	}
+
 	// A partition whose only broker is down does not hold up the others.
 	createTopic(t, c, "single", 3, map[string]string{"replicas": "1"})
 	for n := range int32(3) {

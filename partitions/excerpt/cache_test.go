@@ -1,4 +1,4 @@
-package exchange
+package excerpt
 
 import (
 	"fmt"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 )
+
+const cacheBytes = 4 << 20
 
 // jobBatch returns a batch of n records of about 250 bytes that compress to about half.
 func jobBatch(t testing.TB, codec batch.Codec, base id.Offset, n int) []byte {
@@ -51,7 +53,7 @@ func decodeAll(t *testing.T, batches ...[]byte) (records []batch.Record) {
 func TestExcerptsHoldExactlyTheAcquiredRecords(t *testing.T) {
 	// The second batch is larger than what is kept decoded.
 	batches := [][]byte{jobBatch(t, batch.Zstd, 100, 100), jobBatch(t, batch.None, 200, 20_000)}
-	all, e := decodeAll(t, batches...), newExcerpts(1)
+	all, e := decodeAll(t, batches...), NewCache(cacheBytes)
 	for _, offsets := range [][]id.Offset{{100}, {150, 151, 199, 200}, {20_199}, {201}, {7000, 9000}, {12_000, 12_002}} {
 		var want []batch.Record
 		for _, o := range offsets {
@@ -72,7 +74,7 @@ func TestExcerptsHoldExactlyTheAcquiredRecords(t *testing.T) {
 }
 
 func TestExcerptsDecodeABatchOnce(t *testing.T) {
-	e, batches := newExcerpts(1), [][]byte{jobBatch(t, batch.Zstd, 0, 100)}
+	e, batches := NewCache(cacheBytes), [][]byte{jobBatch(t, batch.Zstd, 0, 100)}
 	for o := range id.Offset(100) {
 		e.Cut(id.Partition{}, batches, acquiredAt(o))
 	}
@@ -84,10 +86,10 @@ func TestExcerptsDecodeABatchOnce(t *testing.T) {
 	if got := decodeAll(t, e.Cut(id.Partition{}, other, acquiredAt(5))...); !cmp.Equal(got[0], decodeAll(t, other...)[5]) {
 		t.Error("another batch at the same offsets is served from the cache")
 	}
-	for n := range int32(2 * excerptCacheBatches) {
+	for n := range int32(2 * maxCached) {
 		e.Cut(id.Partition{Number: n}, batches, acquiredAt(1))
 	}
-	if len(e.cached) > excerptCacheBatches || e.bytes > excerptCacheBytes {
+	if len(e.cached) > maxCached || e.bytes > cacheBytes {
 		t.Errorf("the cache holds %d batches and %d bytes", len(e.cached), e.bytes)
 	}
 }
@@ -95,7 +97,7 @@ func TestExcerptsDecodeABatchOnce(t *testing.T) {
 // BenchmarkExcerpt takes a compressed batch of 1 MiB one record at a time.
 func BenchmarkExcerpt(b *testing.B) {
 	const records = 4096
-	e, batches := newExcerpts(1), [][]byte{jobBatch(b, batch.Zstd, 0, records)}
+	e, batches := NewCache(cacheBytes), [][]byte{jobBatch(b, batch.Zstd, 0, records)}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		e.Cut(id.Partition{Number: int32(i / records)}, batches, acquiredAt(id.Offset(i%records)))
