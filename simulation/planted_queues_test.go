@@ -23,7 +23,7 @@ var plantedInQueues = []bug{
 		name: "an accept is confirmed before it is committed",
 		changes: []change{{"partitions/queues/leader.go", "	if c.after > l.committed {\n",
 			"	if c.after > l.committed && c.Op != OpAcknowledge {\n"}},
-		found: []string{"queue-returned"}, queues: true, nodes: "3", length: "10s", faults: "crash,cut-leader",
+		found: []string{"queue-returned"}, queues: true, nodes: "1", faults: "crash,crash-in-disk,slow-disk,lost-all",
 	},
 	{
 		name:    "a record gets one delivery too many",
@@ -75,8 +75,11 @@ var plantedInQueues = []bug{
 	},
 	{
 		name: "the ID of a deleted queue is reused",
-		changes: []change{{"partitions/catalog/queues.go", "	for _, topic := range c.Topics {\n		next.removeQueueTopic",
-			"	next.LastQueue--\n	for _, topic := range c.Topics {\n		next.removeQueueTopic"}},
+		changes: []change{{"partitions/catalog/queues.go", "		next.addQueueTopic(config, topic, next.LastQueue,", `		free := queues.ID(1)
+		for next.queueIndex.configs.At(free) != nil {
+			free++
+		}
+		next.addQueueTopic(config, topic, free,`}},
 		found: []string{"queue-inherited"}, queues: true, nodes: "1", length: "10s", faults: "none",
 	},
 }
