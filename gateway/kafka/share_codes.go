@@ -6,6 +6,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/queues"
 )
@@ -27,6 +28,8 @@ func (c *call) shareRefusal(err error) (int16, *string) {
 	case errors.Is(err, errShareSessions), errors.Is(err, errSharePartitions):
 		c.code(partitions.ErrThrottled)
 		return codeShareSessionLimit, new(err.Error())
+	case errors.Is(err, catalog.ErrLevel):
+		return c.shareGroupRefusal(err)
 	}
 	return c.refusal(err)
 }

@@ -361,6 +361,13 @@ func TestShareSessionLimits(t *testing.T) {
 	}
 }
 
+func TestShareFetchNeedsTheFeatureLevel(t *testing.T) {
+	b := newQueueBroker(t)
+	b.state = newMute(t, nil).state
+	c := b.connect("")
+	c.fetch(c.request(0, 0), codeUnsupportedVersion)
+}
+
 func TestShareSessionEpochWraps(t *testing.T) {
 	c := newQueueBroker(t).connect("")
 	c.fetch(c.request(0), codeNone)

@@ -81,7 +81,8 @@ func (r *shareRequest) addAcks(key shareKey, b *ackBatch, renews bool) {
 	}
 }
 
-// check returns an error unless the names are valid and the client may read from the group.
+// check returns an error unless the names are valid, the client may read from the group, and the
+// cluster has queues.
 func (r *shareRequest) check(member *string) error {
 	if err := exchange.ValidateQueueName(r.group); err != nil {
 		return fmt.Errorf("%v: %w", err, errInvalidRequest)
@@ -92,7 +93,7 @@ func (r *shareRequest) check(member *string) error {
 	if n := len(orEmpty(member)); n == 0 || n > maxShareMemberBytes {
 		return fmt.Errorf("the member ID has %d bytes: must be 1 to %d: %w", n, maxShareMemberBytes, errInvalidRequest)
 	}
-	return nil
+	return requireQueues(r.seen)
 }
 
 // enter advances the member's session, and adds the partitions that it fetches to the parts.
