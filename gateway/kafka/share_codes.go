@@ -25,7 +25,7 @@ func (c *call) shareRefusal(err error) (int16, *string) {
 		return codeShareSessionNotFound, new(err.Error())
 	case errors.Is(err, errShareEpoch):
 		return codeInvalidShareEpoch, new(err.Error())
-	case errors.Is(err, errShareSessions), errors.Is(err, errSharePartitions):
+	case errors.As(err, new(*exchange.LimitError)):
 		c.code(partitions.ErrThrottled)
 		return codeShareSessionLimit, new(err.Error())
 	case errors.Is(err, catalog.ErrLevel):

@@ -361,6 +361,38 @@ func TestShareSessionLimits(t *testing.T) {
 	}
 }
 
+// TestShareFetchIsChargedForItsSession sends small requests in a large session.
+func TestShareFetchIsChargedForItsSession(t *testing.T) {
+	const size = 2000
+	numbers := make([]int32, catalog.MaxPartitionsInAll+1)
+	for i := range numbers {
+		numbers[i] = int32(i + 1) // only partition 1 exists
+	}
+	b := newQueueBroker(t)
+	c := b.connect("")
+	c.fetch(c.request(0, numbers...), codeShareSessionLimit)
+	c.fetch(c.request(0, numbers[:size]...), codeNone)
+	b.answer = func(queues.Request) *queues.Answer { return nil }
+	r := c.request(1)
+	r.MaxWaitMillis = 500
+	c.send(r)
+	if used := c.shared.Bytes.Used(); len(*c.frames) > 0 || used < size*sharePartBytes {
+		t.Errorf("a waiting fetch holds %d bytes for %d partitions", used, size)
+	}
+	b.answer = nil
+	b.last().done(b.deliver(b.last().Request))
+	c.response()
+
+	c.shared.Bytes = exchange.NewBudget(size * sharePartBytes / 2)
+	if resp := c.fetch(c.request(2), codeNone); resp.ThrottleMillis == 0 || len(resp.Topics) > 0 {
+		t.Errorf("without memory: got %d topics and a throttle time of %d ms", len(resp.Topics), resp.ThrottleMillis)
+	}
+	large := c.openShares[0].rotation
+	if c.fetch(c.request(0), codeNone); c.openShares[0].rotation == large {
+		t.Error("an emptied session still remembers its partitions")
+	}
+}
+
 func TestShareFetchNeedsTheFeatureLevel(t *testing.T) {
 	b := newQueueBroker(t)
 	b.state = newMute(t, nil).state

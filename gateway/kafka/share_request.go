@@ -17,6 +17,10 @@ import (
 // maxShareMemberBytes is Kafka's limit on a member ID, which is the length of a UUID.
 const maxShareMemberBytes = 36
 
+// sharePartBytes bounds the memory that a fetch takes for a partition of its session, without batches:
+// its parts, its request to the leader, and its place in the response with an error message.
+const sharePartBytes = 1024
+
 var (
 	errRenewDisabled = fmt.Errorf("the group has share.renew.acknowledge.enable=false, so locks cannot be renewed: %w",
 		queues.ErrLockLost)
@@ -117,6 +121,10 @@ func (r *shareRequest) enter(member string, change shareChange) (err error) {
 	if r.epoch == finalEpoch {
 		r.release, keys = keys, nil
 	}
+	// The request's length says nothing about the size of its session. The memory stays held while it waits.
+	if len(keys) > 0 && !r.call.expect(len(keys)*sharePartBytes) {
+		keys, r.turn.fetch, r.throttleMillis = nil, 0, int32(s.terms.Shared.ThrottleMillis())
+	}
 	r.merge(keys)
 	return nil
 }
@@ -183,7 +191,7 @@ func (r *shareRequest) run(a exchange.AcquireRequest) {
 	r.lockDuration = config.LockDuration
 	a.Queue, a.Holder, a.Parking, a.Hold = r.group, session.holder, s.parking, r.call.hold
 	if a.MaxRecords > 0 {
-		a.Rotation = &session.rotation
+		a.Rotation = r.turn.rotation
 	}
 	a.Parts = make([]exchange.QueuePart, len(r.parts))
 	for i := range r.parts {
@@ -191,7 +199,9 @@ func (r *shareRequest) run(a exchange.AcquireRequest) {
 		if !config.Renew && renewsLocks(p.acks) {
 			p.acks, p.ackErr = nil, errRenewDisabled
 		}
-		a.Parts[i] = exchange.QueuePart{Partition: p.partition, Acks: p.acks, AckOnly: !p.fetches, Err: p.err}
+		if a.Parts[i] = (exchange.QueuePart{Acks: p.acks, AckOnly: !p.fetches, Err: p.err}); p.err == nil {
+			a.Parts[i].Partition = p.partition // the rotation must not remember partitions that do not exist
+		}
 	}
 	if running := s.queues.Acquire(a, r.finish); a.MaxRecords > 0 {
 		r.turn.waiting(running.GiveUp)

@@ -29,11 +29,10 @@ func (k shareKey) compare(other shareKey) int {
 // Epoch 0 opens a session or replaces its partitions, and keeps its locks. Each further request has the
 // next epoch. The final epoch closes the session and releases its locks, as does the loss of its connection.
 type shareSession struct {
-	all      *ShareSessions
-	key      shareSessionKey
-	holder   queues.Holder
-	rotation exchange.Rotation
-	conn     *Session // nil once the session is removed; ShareSessions.mu guards it
+	all    *ShareSessions
+	key    shareSessionKey
+	holder queues.Holder
+	conn   *Session // nil once the session is removed; ShareSessions.mu guards it
 
 	mu     sync.Mutex
 	closed bool
@@ -42,9 +41,11 @@ type shareSession struct {
 	// fetches of an earlier generation.
 	generation int
 	partitions []sharePartition // ascending
-	fetches    int              // the number of the latest fetch
-	finished   int              // the number of the latest fetch that has ended
-	giveUp     func()           // ends the wait of the latest fetch; nil if that has ended
+	rotation   *exchange.Rotation
+	peak       int    // the max number of partitions since rotation was created
+	fetches    int    // the number of the latest fetch
+	finished   int    // the number of the latest fetch that has ended
+	giveUp     func() // ends the wait of the latest fetch; nil if that has ended
 }
 
 // sharePartition is a partition of a session.
@@ -60,6 +61,7 @@ type sharePartition struct {
 type shareTurn struct {
 	session    *shareSession
 	generation int
+	rotation   *exchange.Rotation
 	fetch      int // counts from 1; 0 if the request does not fetch
 }
 
@@ -100,7 +102,7 @@ func (s *shareSession) advance(change shareChange) (turn shareTurn, keys []share
 		abandoned, s.giveUp = s.giveUp, nil
 	}
 	s.epoch = change.epoch%math.MaxInt32 + 1
-	turn = shareTurn{session: s, generation: s.generation}
+	turn = shareTurn{session: s, generation: s.generation, rotation: s.rotation}
 	if change.fetches {
 		s.fetches++
 		turn.fetch = s.fetches
@@ -140,8 +142,11 @@ func (s *shareSession) update(change shareChange) error {
 		}
 	}
 	next = slices.DeleteFunc(next, func(p sharePartition) bool { return p.forgotten && p.lockedUntil <= change.now })
-	if !s.all.resize(len(s.partitions), len(next)) {
-		return errSharePartitions
+	if err := s.all.resize(len(s.partitions), len(next)); err != nil {
+		return err
+	}
+	if s.peak = max(s.peak, len(next)); s.rotation == nil || len(next) < s.peak/2 {
+		s.rotation, s.peak = new(exchange.Rotation), len(next) // it has an entry for each former partition
 	}
 	s.partitions = slices.Clone(next) // without the spare capacity, which the limit does not count
 	return nil
@@ -170,8 +175,8 @@ func (s *shareSession) keys(match func(*sharePartition) bool) []shareKey {
 func (s *shareSession) close() []shareKey {
 	s.mu.Lock()
 	locked, giveUp := s.keys(func(p *sharePartition) bool { return p.lockedUntil != 0 }), s.giveUp
-	s.all.resize(len(s.partitions), 0)
-	s.closed, s.partitions, s.giveUp = true, nil, nil
+	_ = s.all.resize(len(s.partitions), 0) // shrinking cannot fail
+	s.closed, s.partitions, s.rotation, s.giveUp = true, nil, nil, nil
 	s.generation++
 	s.mu.Unlock()
 	if giveUp != nil {

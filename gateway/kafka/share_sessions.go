@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"troupe/gateway/exchange"
+	"troupe/partitions/catalog"
 	"troupe/partitions/queues"
 )
 
@@ -27,6 +28,8 @@ var (
 
 	errShareSessions = &exchange.LimitError{Limit: "share sessions per connection",
 		Sentence: "this connection has opened too many share sessions"}
+	errShareSessionSize = &exchange.LimitError{Limit: "partitions per share session",
+		Sentence: "the share session has more partitions than a cluster can have"}
 	errSharePartitions = &exchange.LimitError{Limit: "inflight_bytes_in_all",
 		Sentence: "the share sessions of this broker have too many partitions"}
 )
@@ -151,14 +154,18 @@ func (s *shareSession) untie() {
 	s.conn = nil
 }
 
-// resize accounts for a change in the number of a session's partitions, and reports whether the limit
-// allows it. It always allows a session to shrink.
-func (c *ShareSessions) resize(from, to int) bool {
+// resize accounts for a change in the number of a session's partitions, unless that exceeds a limit.
+// It always allows a session to shrink.
+func (c *ShareSessions) resize(from, to int) error {
+	if to > catalog.MaxPartitionsInAll {
+		c.refused.Add(1)
+		return errShareSessionSize
+	}
 	more := int64(max(to, freeSharePartitions) - max(from, freeSharePartitions))
 	if more != 0 && c.charged.Add(more) > c.maxCharged && more > 0 {
 		c.charged.Add(-more)
 		c.refused.Add(1)
-		return false
+		return errSharePartitions
 	}
-	return true
+	return nil
 }
