@@ -33,7 +33,7 @@ describe.
 
 RESOURCE is topic:NAME, group:NAME, transactional-id:NAME or cluster. 'topic:PREFIX*' matches topics by prefix, and
 'topic:*' matches all topics. A permission is skipped for any resource that does not support it.
-The permissions describe-configs and alter-configs apply to groups and queues only if all resources are groups.
+To apply describe-configs or alter-configs to a group or queue, list only group: resources in the command.
 
 A consumer in a group needs the read permission on both the topic and the group, as in "read topic:NAME group:NAME".`
 

@@ -33,8 +33,8 @@ If a listed broker already has a replica, that replica stays. A new replica catc
 counts toward the quorum. Replicas on unlisted brokers are removed once the partition no longer
 needs them. To cancel a reassignment, assign the partition back to its previous brokers.
 
-Automatic balancing may move the partition again later. However, it first moves the partitions that
-have gone longest without a reassignment.
+Automatic balancing may move the partition again later, but prefers the partitions that have gone
+longest without a reassignment.
 
 This command does not change the topic's replication factor: if you list fewer brokers, the cluster
 soon adds replicas again. To change the factor, run ` + "`troupe topic alter TOPIC --set replicas=N`" + `.

@@ -23,9 +23,9 @@ must be stopped. Once the broker has rejoined, the cluster rejects all other cop
 directory.
 
 Use this only as a last resort. If you still have the broker's most recent data directory, use that
-instead of DIR. Otherwise, check whether every partition has a quorum on the other brokers. If it
-does, you can avoid losing records: leave DIR unused, and start a new broker with an empty directory
-and --join.
+instead of DIR. Otherwise, check whether every partition has a quorum on the other brokers. If so,
+you can avoid losing records: leave DIR unused, and start a new broker with an empty directory and
+--join.
 
 Records that the broker acknowledged after the copy was made are missing from DIR. A partition with
 one replica loses those records. A replicated partition can lose them too if any of its other

@@ -35,7 +35,7 @@ lost and not just unreachable.
      with the highest entry number.
   3. On that broker, add --accept-loss. The broker becomes the catalog's only voter,
      in a new catalog epoch. The catalog regains its other replicas automatically.
-  4. On every other survivor, run ` + "`troupe cluster adopt`" + `. Its partitions are kept.
+  4. On every other survivor, run ` + "`troupe cluster adopt`" + `. These brokers keep their partitions.
      Brokers with an empty data directory join as usual.
   5. Start the brokers. Remove the lost brokers with ` + "`troupe cluster decommission`" + `.
   6. Run ` + "`troupe partition recover`" + ` for each partition that has also lost its quorum.

@@ -40,7 +40,7 @@ The output shows the broker and cluster IDs, the stored Raft term and vote (hard
 checkpoints and one row per log entry. Corrupt ranges are marked where they occur. For the catalog's
 log it also shows the metadata commands, with user credentials hidden. A transaction appears as a
 begin entry, its batches, and a commit or abort marker; --output json adds their producer IDs.
-A queue entry shows the queue's ID and the new state of the offsets that it changes.
+An entry that updates a queue shows the queue's ID and the new state of each affected offset.
 
 For a compacted partition it also shows the manifest, the compacted segments and one row per
 compacted batch, unless --from is set. With --records, it shows one row per compacted record, with
@@ -287,7 +287,7 @@ func (s *session) dumpState(l *logs, i *wal.Inspection) error {
 	}
 	fmt.Fprintf(s.Out, "\n%s, replica %d, %s: %s\n", l.title(i.Stored), i.Stored.Replica, registered, i.Health())
 	if i.Journaled > 0 {
-		fmt.Fprintf(s.Out, "the entries include %s from the commit journal; the slots do not\n",
+		fmt.Fprintf(s.Out, "the entries include %s from the commit journal, which the SLOT table does not reflect\n",
 			terminal.Plural(int64(i.Journaled), "commit"))
 	}
 	var rows [][]string

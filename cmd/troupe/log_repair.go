@@ -77,7 +77,7 @@ Before you accept a loss, try to restore the files from a backup or a disk mirro
 	partitionFlag(command, &r.partition)
 	command.Flags().BoolVar(&r.acceptLoss, "accept-loss", false, "discard the corrupt entries of one log")
 	command.Flags().BoolVar(&r.acceptJournalLoss, "accept-journal-loss", false,
-		"make all logs writable again that may have lost writes with the commit journal")
+		"accept the loss of writes in a missing or corrupt commit journal, and make the affected logs writable again")
 	command.Flags().BoolVar(&r.rehearse, "dry-run", false, "show the repairs without changing anything")
 	return command
 }

@@ -27,8 +27,9 @@ For a compacted partition it also verifies the manifest and every compacted segm
 there is no gap between those segments and the start of the log. Compacted segments are listed in a
 second table and are not counted in the first.
 
-After a crash, the last writes may be only in the broker's commit journal. The command includes
-them, as the next start will, unless DIR is a replica directory outside its data directory.
+After a crash, the last writes may be only in the broker's commit journal. The command counts
+these writes as part of the log, as the broker will at its next start. It cannot do so if DIR is a
+replica directory outside its data directory.
 
 HEALTH is one of:
   whole                no problems found

@@ -12,11 +12,12 @@ import (
 )
 
 func queueCommand(s *session) *cobra.Command {
-	command := noun("queue", "Create, work on and manage queues (share groups)",
+	command := noun("queue", "Manage queues (share groups) and process their records",
 		queueCreateCommand(s), queueWorkCommand(s), queueListCommand(s), queueDescribeCommand(s), queueAlterCommand(s),
 		queueResetCommand(s), queueRedriveCommand(s), queueDeleteCommand(s))
-	command.Long = `A queue delivers each record of its topics to one of any number of workers, which accept, release or
-reject it. Failed records are retried, and can end in a dead-letter topic. Kafka calls a queue a share group.`
+	command.Long = `A queue distributes the records of its topics among any number of workers. Each record goes to one
+worker, which accepts, releases or rejects it. Failed records are retried, and can end up in a dead-letter topic.
+Kafka calls a queue a share group.`
 	command.Example = `  troupe queue create mail --topic jobs --backoff 1s --dead-letters jobs.dead
   troupe queue work mail --parallel 8 -- ./send.sh
   troupe queue describe mail`

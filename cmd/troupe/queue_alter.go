@@ -47,7 +47,7 @@ values. To remove a topic, use "troupe queue delete QUEUE --topic TOPIC".
 			return s.with(c.Context(), func(broker *client.Client) error { return s.alterQueue(c.Context(), broker, req) })
 		},
 	}
-	command.Flags().StringSliceVar(&req.AddTopics, "add-topic", nil, "further `TOPIC` to read (repeatable)")
+	command.Flags().StringSliceVar(&req.AddTopics, "add-topic", nil, "`TOPIC` to add to the queue (repeatable)")
 	command.Flags().StringArrayVar(&req.Unset, "unset", nil, "name of a setting to reset to its default (repeatable)")
 	s.addQueueSettingFlags(command)
 	s.completeTopicFlag(command, "add-topic")

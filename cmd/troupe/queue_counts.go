@@ -68,9 +68,9 @@ func countQueue(partitions []client.QueuePartition, topic string) queueCounts {
 // queueCountTitles are the titles of queueCounts.cells.
 var queueCountTitles = []string{"WAITING", "IN FLIGHT", "DELAYED", "DEAD", "OLDEST"}
 
-const queueCountsHelp = `  WAITING    records that await delivery
-  IN FLIGHT  records that a worker holds
-  DELAYED    records that await the end of their back-off
+const queueCountsHelp = `  WAITING    records that are waiting to be delivered
+  IN FLIGHT  records that are locked by a worker
+  DELAYED    records that will be retried after a back-off
   DEAD       records that were rejected or reached the delivery limit, since the queue was created
   OLDEST     age of the oldest unfinished record`
 

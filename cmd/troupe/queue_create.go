@@ -22,8 +22,8 @@ func queueCreateCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "create QUEUE",
 		Short: "Create a queue",
-		Long: `Create a queue that delivers the records of existing topics. A queue with default settings needs no create:
-its first worker creates it.
+		Long: `Create a queue that delivers the records of existing topics. If the default settings are enough, you can
+skip this command: the first worker creates the queue.
 
 Without --dead-letters, a record that is rejected or reaches --max-deliveries is counted and skipped.
 
@@ -78,7 +78,7 @@ func (s *session) createQueue(ctx context.Context, broker *client.Client, name s
 		_, err = fmt.Fprintf(s.Out, "queue %s already exists; nothing changed\n", printable(name))
 		return err
 	}
-	dead := "it has no dead-letter topic, so records that fail for good are skipped"
+	dead := "it has no dead-letter topic, so records that fail permanently are skipped"
 	topic := cmp.Or(settings[catalog.QueueDeadLetterTopic], created.Settings[catalog.QueueDeadLetterTopic])
 	if topic != "" {
 		dead = "dead letters go to " + topic

@@ -19,12 +19,12 @@ func queueDeleteCommand(s *session) *cobra.Command {
 		Use:     "delete QUEUE",
 		Aliases: []string{"rm"},
 		Short:   "Delete a queue, or remove topics from it",
-		Long: `Delete a queue with its settings and its knowledge of which records are finished. With --topic, only remove
-those topics from the queue. No records are deleted, and the dead-letter topic remains. A queue that is created again
-under the same name inherits nothing, so by default it delivers all records again.
+		Long: `Delete a queue, including its settings and its progress. With --topic, only remove the given topics from
+the queue. No records are deleted, and the dead-letter topic remains. A new queue with the same name starts from
+scratch, so by default it delivers all records again.
 
-Stop the workers first: the command is refused while the queue has Kafka members or, without --force, while records
-are in flight.`,
+Stop the workers first. The command fails while the queue has members (Kafka share consumers). Unless you pass
+--force, it also fails while records are in flight.`,
 		Example: `  troupe queue delete mail --dry-run   # preview the deletion
   troupe queue delete mail --topic reminders`,
 		Args:              oneQueue,

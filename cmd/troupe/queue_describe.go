@@ -21,13 +21,14 @@ import (
 func queueDescribeCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "describe QUEUE",
-		Short: "Show a queue's records, settings and members",
-		Long: "Show a queue's records in each partition, its settings, and anything that holds it back.\n\n" +
+		Short: "Show a queue's record counts, settings and members",
+		Long: "Show a queue's settings, its record counts for each partition, and any problems or limits reached.\n\n" +
 			queueCountsHelp + `
-  START      lowest offset that is not finished
+  START      offset of the first unfinished record
   END        end offset (high watermark) of the partition
 
-Only Kafka share consumers are listed as members. "troupe queue work" and the Go client need no membership.`,
+Only Kafka share consumers are listed as members. Workers that use "troupe queue work" or the Go client
+are not listed.`,
 		Example:           "  troupe queue describe mail",
 		Args:              oneQueue,
 		ValidArgsFunction: s.queueNames,
@@ -107,7 +108,7 @@ func queueNotes(q *client.DescribeQueueResponse, c queueCounts) []string {
 	}
 	if skipped := c.Dead - c.DeadPending - c.DeadLettered; skipped > 0 && !queueSettingsHidden(q) &&
 		q.Settings[catalog.QueueDeadLetterTopic] == "" {
-		notes = append(notes, fmt.Sprintf("%s skipped without a dead letter; to keep future ones, run "+
+		notes = append(notes, fmt.Sprintf("%s skipped without a dead letter; to keep such records in future, run "+
 			"`troupe queue alter` with --dead-letters", terminal.Plural(skipped, "dead record")))
 	}
 	if c.Trimmed > 0 {
@@ -118,7 +119,7 @@ func queueNotes(q *client.DescribeQueueResponse, c queueCounts) []string {
 		notes = append(notes, "consumed by "+terminal.Plural(int64(q.Members), "Kafka member"))
 	}
 	if q.Members < 0 {
-		notes = append(notes, "the Kafka members are unknown, because their coordinator did not respond")
+		notes = append(notes, "cannot list the Kafka members, because the group coordinator did not respond")
 	}
 	return notes
 }

@@ -21,7 +21,7 @@ func queueListCommand(s *session) *cobra.Command {
 		Short:   "List queues and their backlogs",
 		Long: "List all queues, including the share groups of Kafka clients.\n\n" + queueCountsHelp + `
 
-STATE is "ok", or names what needs attention. "troupe queue describe" has the details.`,
+STATE is "ok" or the problem that needs attention. Run "troupe queue describe" for details.`,
 		Example: "  troupe queue list --output json",
 		Args:    onlyVerbs,
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -15,14 +15,14 @@ func queueRedriveCommand(s *session) *cobra.Command {
 	var copies, discards bool
 	command := &cobra.Command{
 		Use:   "redrive QUEUE",
-		Short: "Deliver the records of a queue's dead letters again",
-		Long: `Make the original records of a queue's dead letters available again, with a delivery count of 0. Only this
-queue gets them: nothing is written to the topic. Workers can keep running. The dead letters stay in their topic, but
-a later redrive does not repeat them.
+		Short: "Retry the records that a queue sent to its dead-letter topic",
+		Long: `Retry the records that a queue sent to its dead-letter topic. The queue delivers each original record
+again, and its delivery count restarts at 0. Nothing is written to the original topic, so other consumers are not
+affected. Workers can keep running. The dead letters stay in the dead-letter topic, but a later redrive skips them.
 
-If retention or compaction has removed an original, the command fails after redriving the others. Then run it with
---copy to produce the dead letter's copy to the original topic, where all readers of that topic see it, or with
---discard-missing to give those records up.`,
+If retention or compaction has removed some original records, the command redrives the others and then fails. Run it
+again with --discard-missing to skip the missing records, or with --copy to recreate them from their dead letters.
+--copy produces the records to the original topic, so all consumers of that topic see them.`,
 		Example: `  troupe consume jobs.dead --until end --format json   # see why the records failed
   troupe queue redrive mail`,
 		Args:              oneQueue,
@@ -42,8 +42,10 @@ If retention or compaction has removed an original, the command fails after redr
 			})
 		},
 	}
-	command.Flags().BoolVar(&copies, "copy", false, "produce a record again from its dead letter if the original is gone")
-	command.Flags().BoolVar(&discards, "discard-missing", false, "give up the dead letters whose original is gone")
+	command.Flags().BoolVar(&copies, "copy", false,
+		"if an original record has been deleted, produce it again from its dead letter")
+	command.Flags().BoolVar(&discards, "discard-missing", false,
+		"permanently skip dead letters whose original record has been deleted")
 	return command
 }
 
@@ -58,10 +60,10 @@ func (s *session) redriveQueue(ctx context.Context, broker *client.Client, name 
 	case failure != nil || r.Missing == 0 || missing == client.MissingDiscard:
 	case missing == client.MissingCopy:
 		failure = fmt.Errorf("cannot redrive %s: the original is gone, and the dead letter has no usable copy; "+
-			"give up with --discard-missing", terminal.Plural(r.Missing, "record"))
+			"use --discard-missing to skip such records", terminal.Plural(r.Missing, "record"))
 	default:
-		failure = fmt.Errorf("cannot redrive %s: the original is gone from the log; produce the dead letter's copy "+
-			"with --copy, or give up with --discard-missing", terminal.Plural(r.Missing, "record"))
+		failure = fmt.Errorf("cannot redrive %s: the original is gone from the log; use --copy to recreate such "+
+			"records from their dead letters, or --discard-missing to skip them", terminal.Plural(r.Missing, "record"))
 	}
 	if s.Output == "json" {
 		return errors.Join(failure, s.JSON(map[string]any{"queue": name, "dead_letter_topic": r.DeadLetterTopic,

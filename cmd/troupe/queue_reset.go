@@ -20,9 +20,10 @@ func queueResetCommand(s *session) *cobra.Command {
 	)
 	command := &cobra.Command{
 		Use:   "reset QUEUE",
-		Short: "Move a queue to another position",
-		Long: `Move a queue to another position. Records before it count as finished. All later records are delivered
-again, even if they were accepted, and their delivery counts start over. Other readers of the topics are not affected.
+		Short: "Rewind a queue or skip ahead",
+		Long: `Move a queue to another position in its topics. Records before that position count as finished. Records
+from that position on are delivered again, even if they were accepted, and their delivery counts start over. Other
+consumers of the topics are not affected.
 
 Stop the workers first: a reset is refused while records are in flight or the queue has Kafka members.
 An offset outside a partition's range is replaced by the partition's start or end offset.`,
@@ -109,7 +110,8 @@ func (s *session) resetQueue(ctx context.Context, broker *client.Client, req cli
 		err = s.Table([]string{"TOPIC", "PARTITION", "OLD START", "NEW START"}, table)
 	}
 	if failure != nil {
-		return fmt.Errorf("cannot reset %s, such as %w", terminal.Plural(int64(len(results)-len(rows)), "partition"), failure)
+		return fmt.Errorf("cannot reset %s, including %w",
+			terminal.Plural(int64(len(results)-len(rows)), "partition"), failure)
 	}
 	return err
 }

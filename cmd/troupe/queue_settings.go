@@ -15,17 +15,20 @@ import (
 
 // queueSettingFlags are the flags of create and alter that each set one group setting.
 var queueSettingFlags = []struct{ flag, setting, usage string }{
-	{"backoff", catalog.QueueBackoff, "`DURATION` before the first retry, doubled for each further one (default 0s)"},
-	{"max-backoff", catalog.QueueMaxBackoff, "longest `DURATION` before a retry (default 15m)"},
-	{"max-deliveries", catalog.QueueDeliveryLimit, "give a record up after `N` deliveries (default 5)"},
-	{"dead-letters", catalog.QueueDeadLetterTopic, "`TOPIC` for the records that are given up; created if necessary"},
+	{"backoff", catalog.QueueBackoff, "`DURATION` to wait before the first retry; doubles with each retry (default 0s)"},
+	{"max-backoff", catalog.QueueMaxBackoff, "max `DURATION` to wait before a retry (default 15m)"},
+	{"max-deliveries", catalog.QueueDeliveryLimit, "stop retrying a record after `N` deliveries (default 5)"},
+	{"dead-letters", catalog.QueueDeadLetterTopic,
+		"`TOPIC` for records that are rejected or reach --max-deliveries; created if necessary"},
 	{"lock-duration", catalog.QueueLockDuration,
 		"`DURATION` after which the records of an unresponsive worker are delivered again (default 30s)"},
-	{"order", catalog.QueueOrder, "`ORDER` of delivery: none (default), or key for one record of a key at a time"},
+	{"order", catalog.QueueOrder,
+		"delivery `ORDER`: none (default) or key (records with the same key are delivered in order, one at a time)"},
 }
 
-const queueSettingsHelp = `Flags such as --backoff each set one group setting. Use --set for the others, which
-"troupe queue describe" shows and QUEUES.md explains. Durations take a unit, as in 500ms, 30s or 2h.`
+const queueSettingsHelp = `Common settings have their own flags, such as --backoff. Use --set for any other setting.
+"troupe queue describe" shows the settings, and QUEUES.md explains them.
+Durations take a unit, as in 500ms, 30s or 2h.`
 
 // addQueueSettingFlags adds the flags that queueSettingsOf reads.
 func (s *session) addQueueSettingFlags(command *cobra.Command) {

@@ -35,12 +35,12 @@ The command's exit code decides what happens to the record:
   65     reject: the record becomes a dead letter
   other  release: the record is retried after the queue's back-off, up to its delivery limit
 
-The end of the command's standard error becomes the reason in a dead letter. The record's lock is renewed while the
-command runs. If the lock is lost or --timeout passes, the command gets SIGTERM, and SIGKILL 2 seconds later. Processes
-that it leaves in the background are killed.
+A dead letter stores the last part of the command's standard error as the failure reason. The record's lock is
+renewed while the command runs. If the lock is lost or --timeout expires, the command gets SIGTERM, and SIGKILL
+2 seconds later. Any background processes that the command leaves behind are killed.
 
-Ctrl-C or SIGTERM stops taking records and waits for the running commands. A second signal kills them.
-Records that fail do not change the exit code of this command.
+On Ctrl-C or SIGTERM, the worker stops taking records and waits for the running commands. A second signal kills
+those commands. Failed records do not affect the exit code of "troupe queue work".
 
 With --output json, standard output has one JSON line for each delivery, and the commands' own output goes to standard
 error.`
@@ -91,9 +91,9 @@ func queueWorkCommand(s *session) *cobra.Command {
 	}
 	f := command.Flags()
 	f.StringSliceVar(&flags.topics, "topic", nil,
-		"take records of this `TOPIC` only, and create the queue or add the topic if necessary (repeatable)")
+		"process only this `TOPIC`; if necessary, create the queue or add the topic to it (repeatable)")
 	f.IntVar(&flags.parallel, "parallel", 1, "number of commands to run at a time")
-	f.StringVar(&flags.until, "until", "", "with 'drained', stop when no record is waiting, in flight or delayed")
+	f.StringVar(&flags.until, "until", "", "set to 'drained' to stop when no record is waiting, in flight or delayed")
 	f.Int64VarP(&flags.count, "count", "n", 0, "stop after this many deliveries")
 	f.DurationVar(&flags.timeout, "timeout", 0,
 		"stop a command after this time and release its record (default: no limit)")
@@ -167,7 +167,7 @@ func (s *session) work(ctx context.Context, broker *client.Client, name string, 
 	case run.killed.Err() != nil:
 		return errors.New("interrupted twice; the running commands were killed")
 	case errors.As(cause, new(*startError)):
-		return fmt.Errorf("%w; its record was returned to the queue", cause)
+		return fmt.Errorf("%w; the record was returned to the queue", cause)
 	case report.err != nil:
 		return report.err
 	}

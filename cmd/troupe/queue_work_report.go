@@ -66,7 +66,7 @@ func (w *workReport) result(r client.WorkResult) {
 		o.Key, o.KeyBase64 = terminal.JSONText(d.Key)
 		w.writeLine(o)
 	case r.Err != nil:
-		fmt.Fprintf(w.problems, "warning: not confirmed: %s\n", controlsEscaped(o.Error))
+		fmt.Fprintf(w.problems, "warning: acknowledgement not confirmed: %s\n", controlsEscaped(o.Error))
 	case r.Reason != "":
 		fmt.Fprintf(w.problems, "%s %s/%d offset %d after delivery %d: %s\n", o.Outcome, d.Topic, d.Partition, d.Offset,
 			d.Count, controlsEscaped(r.Reason))

@@ -25,7 +25,7 @@ exits instead of starting with an empty directory (see ` + "`troupe init`" + `).
 The brokers of a cluster share a cluster secret (see ` + "`troupe secret new`" + `). Without a secret, they communicate
 only over loopback. The broker reloads --secret-file when the file changes.
 
-Local clients never need TLS. They need to log in only once the cluster has its first user. Remote clients must use
+Local clients never need TLS. They do not need to log in until the first user is created. Remote clients must use
 TLS and log in, unless --insecure is set. The broker generates its own certificate. Use the cluster secret to log in
 as the first administrator.
 

@@ -32,8 +32,8 @@ command, the brokers continue compacting.
 
 The reported sizes count only the records in the leader's replica. Unlike the size in "troupe topic describe", they
 exclude the replica's metadata files. The size after compaction is an estimate if this run left some records
-uncompacted. It excludes the old log files. These are deleted shortly afterwards, or up to 10 minutes later if a
-replica is unreachable or lagging.`,
+uncompacted. That size excludes the old log files, which are deleted shortly after compaction, or up to 10 minutes
+later if a replica is unreachable or lagging.`,
 		Example: `  troupe topic compact accounts
   troupe topic compact accounts --partition 3 --output json`,
 		Args:              oneTopic,

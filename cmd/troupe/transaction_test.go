@@ -134,7 +134,7 @@ func checkHeldPartition(t *testing.T, c transactionTest, broker *client.Client) 
 	if got := notices(-time.Hour); got != "" {
 		t.Errorf("notices about short transactions: %s", got)
 	}
-	for began := time.Now(); !strings.Contains(notices(time.Hour), "holds back the consumers of open/0"); {
+	for began := time.Now(); !strings.Contains(notices(time.Hour), "blocks read_committed consumers of open/0"); {
 		if time.Since(began) > time.Minute { // each attempt has a short timeout
 			t.Fatalf("notices: %s", notices(time.Hour))
 		}

@@ -121,7 +121,7 @@ func (p *partitionCopy) outrunCompaction(ctx context.Context) error {
 				return fmt.Errorf("%v: compaction keeps removing tombstones before they are copied; "+
 					"raise the topic's delete.retention.ms, or the backup's --rate", p.partitionRef)
 			}
-			p.Observer.Warn(fmt.Sprintf("%v is copied again, because compaction removed tombstones during the backup",
+			p.Observer.Warn(fmt.Sprintf("copying %v again, because compaction removed tombstones during the backup",
 				p.partitionRef))
 			if err := p.plan(c.Settled); err != nil {
 				return err

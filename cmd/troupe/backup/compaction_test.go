@@ -201,7 +201,7 @@ func TestTombstoneIsPurgedDuringTheBackup(t *testing.T) {
 		x.write("Ak")
 		x.purge()
 	})
-	if !r.warned("t/0 is copied again") {
+	if !r.warned("copying t/0 again") {
 		t.Errorf("warnings: %q", r.warnings)
 	}
 	x.restores()

@@ -67,7 +67,7 @@ func CountGroups(groups []Group, queues []Queue) (n int) {
 func (q *Queue) validate(partitions map[string]int) error {
 	for _, t := range q.Topics {
 		if n := partitions[t.Topic]; n == 0 || n != len(t.Partitions) {
-			return fmt.Errorf("queue %q has positions for %d partitions of topic %q, which has %d",
+			return fmt.Errorf("queue %q has positions for %d partitions of topic %q, but the topic has %d",
 				q.Name, len(t.Partitions), t.Topic, n)
 		}
 		for i, p := range t.Partitions {

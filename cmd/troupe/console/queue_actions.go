@@ -53,7 +53,7 @@ func resetFailure(all []protocol.ResetPartition, dryRun bool) error {
 	}
 	switch {
 	case len(all) == 0:
-		return &formError{"the queue reads no topic"}
+		return &formError{"the queue has no topics"}
 	case len(failed) == 0:
 		return nil
 	}
@@ -91,7 +91,7 @@ func (f resetForm) queueRequest(queue string) (*protocol.ResetQueueRequest, erro
 	for field := range strings.SplitSeq(f.Partitions, ",") {
 		n, err := strconv.ParseInt(strings.TrimSpace(field), 10, 32)
 		if err != nil || n < 0 {
-			return nil, &formError{"invalid partitions: must be numbers with commas between them, such as 0,2"}
+			return nil, &formError{"invalid partitions: must be comma-separated numbers, such as 0,2"}
 		}
 		req.Partitions = append(req.Partitions, int32(n))
 	}

@@ -41,7 +41,7 @@ func newActorsMeter() *ActorsMeter {
 		duplicates: counter("troupe_partitions_duplicate_batches_total",
 			"Duplicate batches that were acknowledged without being appended again."),
 		fetches: counter("troupe_partitions_fetches_total",
-			"Fetches served. A request counts once for each partition that it reads; idle ones are skipped."),
+			"Fetches served. A request counts once for each partition that it reads. Idle partitions are not counted."),
 		tailFetches: counter("troupe_partitions_tail_fetches_total",
 			"Fetches served from memory, without reading segment files."),
 		checkpoints: counter("troupe_partitions_checkpoints_total", "Partition checkpoints written."),

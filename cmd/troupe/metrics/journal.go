@@ -11,7 +11,8 @@ func (m *Metrics) ExportJournal(read func() JournalCounts) {
 		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},
 			func() float64 { return float64(value()) }))
 	}
-	count("troupe_wal_journal_syncs_total", "Fsyncs of the commit journal. Each serves all partitions that wait.",
+	count("troupe_wal_journal_syncs_total",
+		"Fsyncs of the commit journal. One fsync covers the pending writes of all partitions.",
 		func() int64 { return read().Syncs })
 	count("troupe_wal_journal_commits_total", "Log writes that the commit journal made durable.",
 		func() int64 { return read().Commits })

@@ -18,21 +18,26 @@ import (
 
 var (
 	queueRecordsDesc = gauge("troupe_partitions_queue_unfinished_records",
-		"Records that the queue has not finished, in the partitions that this broker leads.", "queue", "topic", "state")
+		"Unfinished records of the queue, by state. Covers the partitions that this broker leads.",
+		"queue", "topic", "state")
 	queueAgeDesc = gauge("troupe_partitions_queue_oldest_record_age_seconds",
-		"Age of the queue's oldest unfinished record in the partitions that this broker leads, by the record's "+
-			"timestamp. 0 if there is none.", "queue", "topic")
+		"Age of the queue's oldest unfinished record, measured from its timestamp, or 0 if there is none. "+
+			"Covers the partitions that this broker leads.", "queue", "topic")
 	queueLimitedDesc = gauge("troupe_partitions_queue_limited_partitions",
-		"Partitions that this broker leads in which a limit keeps the queue from delivering more records.",
+		"Partitions in which the queue has reached a limit and cannot deliver more records. "+
+			"Covers the partitions that this broker leads.",
 		"queue", "topic", "limit")
 	queueStuckDesc = gauge("troupe_partitions_queue_stuck_dead_letter_partitions",
-		"Partitions that this broker leads in which the queue's dead letters cannot be written.", "queue", "topic")
+		"Partitions for which the queue cannot write dead letters. Covers the partitions that this broker leads.",
+		"queue", "topic")
 	queueEventsDesc = prometheus.NewDesc("troupe_partitions_queue_events_total",
-		"Events of the queue's records while this broker led their partition.", []string{"queue", "topic", "event"}, nil)
+		"Record events in the queue, such as deliveries and rejections. Counted while this broker leads the partition.",
+		[]string{"queue", "topic", "event"}, nil)
 	queueLostDesc = prometheus.NewDesc("troupe_partitions_queue_lost_records_total",
 		"Records that retention or a trim deleted before the queue had finished them.", []string{"queue", "topic"}, nil)
 	omittedQueuesDesc = gauge("troupe_cmd_omitted_queues",
-		`Pairs of a queue and a topic beyond the http.group_series limit. They are exported under the label value "(other)".`)
+		"Number of (queue, topic) pairs beyond the http.group_series limit. "+
+			`Their metrics are exported under the label value "(other)".`)
 
 	queueDescs = []*prometheus.Desc{
 		queueRecordsDesc, queueAgeDesc, queueLimitedDesc, queueStuckDesc, queueEventsDesc, queueLostDesc, omittedQueuesDesc,
