@@ -104,11 +104,11 @@ func deadLetterTopic(state *catalog.State, c *queues.Config) (*catalog.Topic, er
 	case t == nil:
 		return nil, fmt.Errorf("the topic does not exist; create it with %s=true", catalog.DeadLettersEnable)
 	case t.ID < catalog.FirstUserTopic:
-		return nil, errors.New("it is an internal topic; choose another one")
+		return nil, errors.New("the topic is internal; choose another dead-letter topic")
 	case !t.AcceptsDeadLetters():
 		return nil, fmt.Errorf("the topic does not accept dead letters; set %s=true on it", catalog.DeadLettersEnable)
 	case state.QueueID(c.Name, t.ID) != 0:
-		return nil, errors.New("the queue itself reads the topic; choose another one")
+		return nil, errors.New("the queue reads from this topic; choose another dead-letter topic")
 	case t.Restore.Phase == catalog.RestoreLoading:
 		return nil, errors.New("the topic is being restored from a backup")
 	default:

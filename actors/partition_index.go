@@ -126,7 +126,7 @@ func (p *partition) buildIndex() {
 		p.jobs.indexing = false
 		if p.checkIndex(); err != nil && p.running() {
 			p.unindexed.Store(false)
-			p.log.Warn("cannot index old segments; lookups by time will read them",
+			p.log.Warn("cannot index old segments; timestamp lookups will scan those segments instead",
 				"partition", p.title(p.partition), "error", err)
 		}
 	})

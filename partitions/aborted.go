@@ -101,7 +101,7 @@ func endingAfter(ranges []AbortedRange, offset id.Offset) []AbortedRange {
 }
 
 // errNoAbortedStore means that a lookup without a store needs a file.
-var errNoAbortedStore = fmt.Errorf("this log has no store from which to read aborted ranges: %w", ErrAbortedFile)
+var errNoAbortedStore = fmt.Errorf("this log has no index files of aborted transactions: %w", ErrAbortedFile)
 
 // overlapping returns the ranges that overlap the offsets from from to below until. It reads only
 // the files that may have one. The store may be nil.

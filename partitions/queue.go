@@ -108,7 +108,8 @@ func (r *Replica) Queue(n Request, q queues.Request, now Moment) {
 	case config == nil:
 		err = fmt.Errorf("the leader's catalog does not list queue %d yet: %w", q.Queue, ErrNotReady)
 	case crowded && len(q.Acks) == 0:
-		err = fmt.Errorf("%d requests are waiting for records of the queue: %w", queues.MaxWaiters, ErrThrottled)
+		err = fmt.Errorf("%d requests are already waiting for records from this queue: %w",
+			queues.MaxWaiters, ErrThrottled)
 	default:
 		leader, view := r.queueLeader(now)
 		leader.Handle(uint64(n), q, config, view)

@@ -8,7 +8,7 @@ import (
 
 // ErrIndexing is returned by one step of a lookup by time that needs further steps. What the step has
 // scanned is not scanned again. It unwraps to ErrNotReady.
-var ErrIndexing = fmt.Errorf("%w: the lookup by time has more of the log to read; retry", ErrNotReady)
+var ErrIndexing = fmt.Errorf("%w: the timestamp lookup has not finished scanning the log; retry", ErrNotReady)
 
 // SegmentIndex has the offset and time bounds of a Log's closed segments. Only package wal implements it.
 // Bounds that are not stored on disk are found by scanning the segment.

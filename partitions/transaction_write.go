@@ -88,7 +88,7 @@ func (r *Replica) join(p *Produce, h batch.Header, now Moment) (*Begin, error) {
 	}
 	// A marker that has overtaken the answer will not be sent again, so nothing would end this Begin.
 	if e.number <= max(ended, e.ended) || open != nil && !open.lost() && e.number <= open.Number {
-		return nil, fmt.Errorf("transaction %d of producer %d has ended in %v: %w",
+		return nil, fmt.Errorf("transaction %d of producer %d has already ended in partition %v: %w",
 			e.number, h.Producer, r.options.Partition, ErrTransactionState)
 	}
 	return &Begin{ID: p.Transaction.ID, Producer: h.Producer, Epoch: h.Epoch, Number: e.number}, nil

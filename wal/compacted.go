@@ -156,7 +156,7 @@ func (s *compactedStore) checkInstall(from, to *compaction.Manifest) error {
 		return s.uncertain
 	}
 	if from != s.manifest {
-		return errors.New("the manifest has changed meanwhile")
+		return errors.New("the manifest was changed by another operation")
 	}
 	s.log.mu.Lock()
 	required := s.log.requiredEnd
@@ -170,7 +170,7 @@ func (s *compactedStore) checkInstall(from, to *compaction.Manifest) error {
 		}
 		// A damaged log keeps the unlisted segments that were committed before it was opened.
 		if info, err := os.Stat(s.path(segment.Name())); err != nil || info.Size() != segment.Size {
-			return fmt.Errorf("%s was not committed", segment.Name())
+			return fmt.Errorf("compacted segment %s was not committed", segment.Name())
 		}
 	}
 	return to.Check()

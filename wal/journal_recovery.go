@@ -55,7 +55,7 @@ func (v *journalRecovery) run() (failed []*redo, err error) {
 	}
 	for _, r := range replicas {
 		if err := markLost(v.sys, v.directories[r]); err != nil {
-			return nil, fmt.Errorf("%w; cannot mark %s: %w", c.Damage, v.directories[r], err)
+			return nil, fmt.Errorf("%w; cannot mark %s as possibly missing writes: %w", c.Damage, v.directories[r], err)
 		}
 	}
 	if err := v.clear(); err != nil {

@@ -17,7 +17,7 @@ import (
 const reservationsName = "reservations"
 
 // errMoved means that the directory's path now leads to another directory, or to none.
-var errMoved = errors.New("wal: the data directory is no longer at its path")
+var errMoved = errors.New("wal: the data directory was moved, deleted or unmounted")
 
 // Initialized reports whether path is a data directory that has been opened before. It creates nothing.
 func Initialized(path string) (bool, error) {

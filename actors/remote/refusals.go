@@ -18,7 +18,7 @@ var (
 	errReplaced  = errors.New("replaced by a newer peer connection")
 	errWithdrawn = errors.New("the cluster secret that the peer uses is no longer accepted")
 	errSilent    = errors.New("timed out")
-	errDisowned  = errors.New("the peer has seen another process run as this broker (a duplicate or a newer " +
+	errDisowned  = errors.New("the peer has seen another process with this broker's id (a duplicate or a newer " +
 		"incarnation)")
 	errRefused = errors.New("rejected by the peer")
 	errBroken  = errors.New("peer connection failed")

@@ -65,7 +65,7 @@ func (q *Queue) Acknowledge(ctx context.Context, acks ...Ack) []error {
 	var pending []*pendingAck
 	for i, a := range acks {
 		if a.Delivery == nil || a.Delivery.lock.number == 0 || a.Type > AckReturn {
-			errs[i] = fmt.Errorf("an Ack needs a valid Type and a Delivery from a Queue: %w", ErrOption)
+			errs[i] = fmt.Errorf("an Ack must have a valid Type, and its Delivery must come from a Queue: %w", ErrOption)
 			continue
 		}
 		waiting[i] = true

@@ -59,7 +59,7 @@ func (r *renewer) due() bool {
 	}
 	left := time.Until(r.queue.leaseOf(r.delivery).latest)
 	if left <= 0 {
-		r.cancel(fmt.Errorf("%w: it expired before it could be renewed", ErrLockLost))
+		r.cancel(fmt.Errorf("%w: the lock expired before it could be renewed", ErrLockLost))
 		return false
 	}
 	r.timer.Reset(left)

@@ -75,7 +75,7 @@ func (q *Queue) Work(ctx context.Context, parallel int, handler Handler, options
 	case parallel < 1:
 		return fmt.Errorf("parallel must be greater than 0, got %d: %w", parallel, ErrOption)
 	case w.limit < 1:
-		return fmt.Errorf("the limit must be greater than 0, got %d: %w", w.limit, ErrOption)
+		return fmt.Errorf("WorkLimit must be greater than 0, got %d: %w", w.limit, ErrOption)
 	case handler == nil:
 		return fmt.Errorf("handler must not be nil: %w", ErrOption)
 	}

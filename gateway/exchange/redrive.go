@@ -140,7 +140,8 @@ func (s *redriveStep) letterError(p id.Partition, err error) error {
 func (s *redriveStep) describe() {
 	r := s.Cursor[0]
 	if s.at = (id.Partition{Topic: s.topic.ID, Number: r.Partition}); int(r.Partition) >= len(s.topic.Partitions) {
-		s.done(fmt.Errorf("the cursor does not belong to the dead-letter topic %q: %w", s.topic.Name, queues.ErrInvalid))
+		s.done(fmt.Errorf("the redrive cursor names a partition that dead-letter topic %q does not have: %w",
+			s.topic.Name, queues.ErrInvalid))
 		return
 	}
 	s.queues.Do(s.position, s.at, queues.Request{Op: queues.OpDescribe, Detail: true}, func(a queues.Answer) {
@@ -156,8 +157,9 @@ func (s *redriveStep) describe() {
 		case from >= min(r.End, s.status.HighWatermark):
 			s.advanceCursor(r.End)
 		case from == s.status.Next && kept >= maxKeptLetters:
-			s.done(s.letterError(s.at, fmt.Errorf("%d letters were kept because their originals are gone, and the "+
-				"limit is %d; copy or discard them to continue: %w", kept, maxKeptLetters, queues.ErrLimit)))
+			s.done(s.letterError(s.at, fmt.Errorf("%d dead letters were not redriven because their original "+
+				"records no longer exist, and at most %d can be skipped; redrive them as copies, or discard them: %w",
+				kept, maxKeptLetters, queues.ErrLimit)))
 		default:
 			s.queues.broker.Fetch(s.at, partitions.Fetch{Offset: from, MaxBytes: redriveReadBytes},
 				func(a partitions.FetchAnswer) { s.Run(func() { s.fetched(a) }) })

@@ -104,7 +104,7 @@ func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *group
 	if pattern := orEmpty(r.SubscribedTopicRegex); pattern != "" {
 		bytes := groups.PatternMemory(pattern)
 		if !c.hold.Try(bytes) {
-			return nil, codeCoordinatorNotAvailable, "the broker has no memory to compile the pattern now"
+			return nil, codeCoordinatorNotAvailable, "the broker has no memory available to compile the pattern"
 		}
 		defer c.hold.GiveBack(bytes)
 		if err := groups.CheckPattern(pattern); err != nil {

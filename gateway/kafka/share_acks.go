@@ -26,11 +26,12 @@ func appendAcks(acks []queues.Ack, b *ackBatch, renews bool) ([]queues.Ack, erro
 	}
 	switch {
 	case first < 0 || first > last || last == math.MaxInt64:
-		return nil, invalid("not a range of offsets")
+		return nil, invalid("the offset range is not valid")
 	case id.Offset(first) < next:
 		return nil, invalid("ranges must be in ascending order and must not overlap")
 	case len(types) != 1 && int64(len(types)) != last-first+1:
-		return nil, invalid(fmt.Sprintf("got %d acknowledge types, want one, or one for each offset", len(types)))
+		return nil, invalid(fmt.Sprintf("got %d acknowledge types: must be one for the whole range or one per offset",
+			len(types)))
 	}
 	for i, t := range types {
 		switch kind := queues.AckType(t); {

@@ -72,7 +72,8 @@ func checkShareFetch(r *kmsg.ShareFetchRequest, acknowledges bool) error {
 	case r.ShareAcquireMode != batchOptimized && r.ShareAcquireMode != recordLimit:
 		return fmt.Errorf("unknown acquire mode %d: %w", r.ShareAcquireMode, errInvalidRequest)
 	case r.IsRenewAck && (r.MaxWaitMillis != 0 || r.MinBytes != 0 || r.MaxBytes != 0 || r.MaxRecords != 0):
-		return fmt.Errorf("with IsRenewAck, MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0: %w", errInvalidRequest)
+		return fmt.Errorf("MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0 if IsRenewAck is set: %w",
+			errInvalidRequest)
 	case r.ShareSessionEpoch == 0 && acknowledges:
 		return fmt.Errorf("a request that opens a share session cannot acknowledge records: %w", errInvalidRequest)
 	}

@@ -24,7 +24,8 @@ const sharePartBytes = 1024
 var (
 	errRenewDisabled = fmt.Errorf("the group has share.renew.acknowledge.enable=false, so locks cannot be renewed: %w",
 		queues.ErrLockLost)
-	errAcksTwice    = fmt.Errorf("the request acknowledges a partition in two places: %w", errInvalidRequest)
+	errAcksTwice = fmt.Errorf("the request lists acknowledgements for the same partition twice: %w",
+		errInvalidRequest)
 	errTopicDeleted = fmt.Errorf("the topic was deleted: %w", partitions.ErrUnknownTopic)
 )
 

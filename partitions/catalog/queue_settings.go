@@ -41,36 +41,40 @@ const maxDelayMillis = int64(queues.MaxDelay / time.Millisecond)
 // effect and with other ranges.
 var queueSettings = []Setting{
 	sessionTimeout("share", "a Kafka share consumer is removed after this time without a heartbeat, "+
-		"and its records are released"),
+		"and the records that it holds are released"),
 	heartbeatInterval("share", "heartbeat interval of Kafka share consumers"),
 	assignmentInterval("share", "not needed: a share consumer gets its partitions with its first heartbeat"),
 	Setting{
 		Name: QueueOffsetReset, Type: TypeString, Unit: "name", Range: offsetResets, Default: "latest",
-		Description: "where a queue starts in a partition that it has not read yet; if it is not set, " +
-			"native workers start at the earliest record",
+		Description: "where a queue starts in a partition that it has not read yet; if this setting is unset, " +
+			"workers that use Troupe's own protocol start at the earliest record",
 		check: checkStartPolicy, since: KafkaParity,
 	}.revisedAt(Queues, func(old *Setting) { old.check = checkOffsetReset }),
 	choice(QueueIsolationLevel, "with `read_committed`, a queue skips aborted records and waits for open transactions",
 		"read_uncommitted", "read_committed"),
 	integer(QueueDeliveryLimit, "count", 5, 1, queues.MaxDeliveries,
-		"max deliveries of a record; after that it becomes a dead letter, or is skipped without a dead-letter topic").
+		"max delivery attempts per record; if all of them fail, the record goes to the dead-letter topic, "+
+			"or is skipped if the queue has no such topic").
 		revisedAt(Queues, atLeast(2)),
 	integer(QueueMaxLocks, "count", 2000, 1, queues.MaxLocks,
-		"max records of a partition that a queue's workers can hold at a time").revisedAt(Queues, atLeast(100)),
+		"max records per partition that a queue's workers can have locked at once").revisedAt(Queues, atLeast(100)),
 	integer(QueueLockDuration, "ms", 30_000, 1000, maxDelayMillis,
 		"how long a worker can hold a record without acknowledging or renewing it").revisedAt(Queues, atLeast(1000)),
 	boolean(QueueRenew, true, "whether workers can renew their locks"),
 	integer(QueueBackoff, "ms", 0, 0, maxDelayMillis,
-		"delay before a released or expired record is delivered again; it doubles with each further failure").
+		"delay before a record is redelivered after it was released or its lock expired; "+
+			"the delay doubles with each failed attempt").
 		addedAt(Queues),
 	integer(QueueMaxBackoff, "ms", 15*60_000, 0, maxDelayMillis,
-		"max delay before a retry; if it is not set, it is at least "+QueueBackoff).addedAt(Queues),
-	choice(QueueOrder, "with `key`, a record is delivered only after all earlier records with its key in the "+
+		"max delay before a record is redelivered; if this setting is unset and "+QueueBackoff+
+			" is above the default, that value is the max").addedAt(Queues),
+	choice(QueueOrder, "with `key`, a record is delivered only after all earlier records with the same key in its "+
 		"partition are finished", "none", "key").addedAt(Queues),
 	Setting{
 		Name: QueueDeadLetterTopic, Type: TypeString, Unit: "name", Range: "a topic name, or empty",
-		Description: "topic that receives rejected and exhausted records; it needs " + DeadLettersEnable + "=true",
-		check:       checkDeadLetterTopic, since: KafkaParity,
+		Description: "topic for records that were rejected or reached the delivery limit; that topic must have " +
+			DeadLettersEnable + "=true",
+		check: checkDeadLetterTopic, since: KafkaParity,
 	}.revisedAt(Queues, func(old *Setting) { old.check = nil }),
 	boolean(QueueCopyRecords, false, "whether a dead letter includes the record's key, value and headers"),
 }
@@ -150,7 +154,7 @@ func (c AlterSettings) checkQueueSettings(s *State, settings groupValues) error 
 			QueueBackoff, backoff, QueueMaxBackoff, limit, ErrInvalidSetting)
 	}
 	if t := s.Topic(id.Topic(settings[QueueDeadLetterTopic])); t != nil && s.QueueID(c.Name, t.ID) != 0 {
-		return fmt.Errorf("queue %q reads topic %q, so that cannot be its dead-letter topic: %w",
+		return fmt.Errorf("queue %q reads topic %q, so it cannot use that topic for dead letters: %w",
 			c.Name, t.Name, ErrInvalidSetting)
 	}
 	return nil

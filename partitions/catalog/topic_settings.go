@@ -188,7 +188,7 @@ var storedTopicSettings = []Setting{
 func throttledReplicas(name, rate string) Setting {
 	return Setting{
 		Name: name, Type: TypeList, Unit: "list", Range: "* or a list of PARTITION:BROKER",
-		Description: "replicas that " + rate + " applies to", check: checkThrottledReplicas, since: KafkaParity,
+		Description: "replicas that are throttled by " + rate, check: checkThrottledReplicas, since: KafkaParity,
 	}
 }
 

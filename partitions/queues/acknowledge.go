@@ -51,9 +51,10 @@ func (q *queue) acknowledge(c *call) error {
 func (q *queue) checkAck(h Holder, a *Ack, u *Update) error {
 	switch {
 	case a.First < 0 || a.Next <= a.First || a.Type > AckReturn:
-		return fmt.Errorf("acknowledgement of type %d for offsets %d to %d: %w", a.Type, a.First, a.Next-1, ErrInvalid)
+		return fmt.Errorf("the acknowledgement has an invalid type (%d) or offset range (%d to %d): %w",
+			a.Type, a.First, a.Next-1, ErrInvalid)
 	case a.Lock == 0 && h.Member == 0:
-		return fmt.Errorf("the acknowledgement of offset %d names no lock: %w", a.First, ErrInvalid)
+		return fmt.Errorf("the acknowledgement of offset %d has no lock number: %w", a.First, ErrInvalid)
 	case a.Type == AckRenew && !q.config.Renew:
 		return fmt.Errorf("cannot renew a lock, because share.renew.acknowledge.enable is false: %w", ErrInvalid)
 	case a.Next > q.Next && a.Lock == 0:

@@ -39,7 +39,7 @@ func (q *queue) trim() error {
 // reset carries out an OpStart or OpReset.
 func (q *queue) reset(c *call) error {
 	if n := q.records[Locked]; n > 0 {
-		return fmt.Errorf("cannot reset the queue while records are in flight (%d): %w", n, ErrInUse)
+		return fmt.Errorf("cannot reset the queue while workers hold locks on %d record(s): %w", n, ErrInUse)
 	}
 	v := &q.leader.view
 	u := q.update()
@@ -88,7 +88,8 @@ func (q *queue) redrive(c *call) error {
 	}
 	if n := u.Totals.Redriven; n > 0 {
 		if q.unfinished()+n > MaxUnfinished {
-			return fmt.Errorf("cannot redrive %d records: %d are unfinished, and the limit is %d per partition: %w",
+			return fmt.Errorf("cannot redrive %d records: the queue already has %d unfinished records "+
+				"in this partition, and the limit is %d: %w",
 				n, q.unfinished(), MaxUnfinished, ErrLimit)
 		}
 		if q.leader.full() {

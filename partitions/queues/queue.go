@@ -50,14 +50,14 @@ func (r *Request) validate() error {
 	case r.Op > OpReleaseAll && len(r.Acks) > 0:
 		return fmt.Errorf("operation %d takes no acknowledgements: %w", r.Op, ErrInvalid)
 	case r.Op == OpReleaseAll && r.Holder.Member == 0:
-		return fmt.Errorf("releasing all locks needs a member: %w", ErrInvalid)
+		return fmt.Errorf("a request to release all locks must name a group member: %w", ErrInvalid)
 	case r.Offset < End:
 		return fmt.Errorf("offset %d is negative: %w", r.Offset, ErrInvalid)
 	}
 	var previous Span
 	for _, s := range r.Spans {
 		if s.First < previous.Next || s.Next <= s.First {
-			return fmt.Errorf("offset ranges must be ascending and not empty: %w", ErrInvalid)
+			return fmt.Errorf("offset ranges must be non-empty and in ascending order: %w", ErrInvalid)
 		}
 		previous = s
 	}

@@ -96,7 +96,7 @@ func (f *Fold) decide(r *record, at id.Offset, cause Cause, commit, bump bool) e
 }
 
 // errMarking refuses a command that the coordinator proposes again once the markers are applied.
-var errMarking = fmt.Errorf("its markers are not all written yet: %w", partitions.ErrTransactionBusy)
+var errMarking = fmt.Errorf("some transaction markers are not written yet: %w", partitions.ErrTransactionBusy)
 
 // owned returns the record of an id if w is its current writer.
 func (f *Fold) owned(transactionalID string, w Writer) (*record, error) {
