@@ -359,7 +359,7 @@ func (h *keyedHistory) checkEligible(i int, point *proposal) *oracle.Violation {
 			"%v was never given a compact policy, but entry %d compacts offset %d", h.partition, point.Index, offset)
 	case !written.enabled && point.enabledAt < written.version:
 		return oracle.NewViolation("compacted-unasked",
-			"entry %d of %v compacts the record at offset %d, but compaction was off when it was appended (at %s) "+
+			"entry %d of %v compacts the record at offset %d, but compaction was off when that record was appended (at %s) "+
 				"and has stayed off",
 			point.Index, h.partition, offset, oracle.Moment(written.at))
 	case written.youngerThan(h.asked.minLag, point):

@@ -161,7 +161,8 @@ func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Ma
 		return
 	}
 	if m.Through < previous.Through && w.damageMap.harmed[l.replica] == nil {
-		w.violate(oracle.NewViolation("compacted-end-fell", "replica %d of %v lowered its compacted end from %d to %d",
+		w.violate(oracle.NewViolation("compacted-end-fell",
+			"replica %d of %v moved the end of its compacted range back from offset %d to %d",
 			l.replica, l.partition, previous.Through, m.Through))
 	}
 	if durable {

@@ -19,7 +19,7 @@ const journalLossEvery = time.Second
 func (c *Cluster) exposeJournal() {
 	b := c.any()
 	if _, permitted := b.journalReplicas(); permitted && b.Up() && c.world.plan.strike(FaultCrash, b.name) {
-		b.losePower("while its replicas can be replaced")
+		b.losePower("at a moment when the cluster could survive the loss of this broker's journal")
 	}
 }
 
@@ -163,7 +163,7 @@ func (w *words) droppingJournal() (action, error) {
 		}
 		b.cutPower() // real files are accessible only after a power loss
 		if state, _ := parseJournal(b.volume.Synced); state.ID == 0 {
-			return fmt.Errorf("%s has no commit journal: produce records first, and do not stop it gracefully", b.name)
+			return fmt.Errorf("%s has no commit journal: produce records first, and do not stop the broker gracefully", b.name)
 		}
 		lost, permitted := b.journalReplicas()
 		if !permitted {

@@ -57,7 +57,7 @@ func (t *kafkaTranslator) fetchInSession(at catalog.Listener, request *kmsg.Fetc
 		partitions, valid := s.merge(response, wanted)
 		if !valid {
 			t.client.world.violate(oracle.NewViolation("malformed-answer",
-				"%s received a fetch response that does not fit epoch %d of its session: %+v",
+				"%s received a fetch response that is invalid for epoch %d of its fetch session: %+v",
 				t.client.name, request.SessionEpoch, response))
 			return
 		}

@@ -97,8 +97,8 @@ func (x *queueWorkload) rewinding(log *queueLog, req *queues.Request) (rewinds [
 			for offset := s.First; offset < s.Next; offset++ {
 				if !slices.ContainsFunc(log.Letters, func(l oracle.DeadLetter) bool { return l.Offset == offset }) &&
 					!x.excused(log.partition) {
-					x.world.violate(oracle.NewViolation("queue-returned", "%s: offset %d is redriven, but has no dead letter",
-						log.Name, offset))
+					x.world.violate(oracle.NewViolation("queue-returned",
+						"%s: offset %d is being redriven, but has no dead letter", log.Name, offset))
 				}
 			}
 		}
@@ -146,7 +146,8 @@ func (x *queueWorkload) applyLetters(payload []byte) {
 		p := id.Partition{Topic: letter.TopicID, Number: letter.Partition}
 		i := slices.IndexFunc(x.logs, func(l *queueLog) bool { return l.partition == p && l.queue.name == letter.Queue })
 		if !ok || i < 0 || !x.logs[i].queue.asked.DeadLetters {
-			w.violate(oracle.NewViolation("queue-dead-letter", "no queue can have written the dead letter %+v", letter))
+			w.violate(oracle.NewViolation("queue-dead-letter",
+				"the dead letter %+v does not belong to any queue that has dead letters enabled", letter))
 			return
 		}
 		log := x.logs[i]
@@ -155,7 +156,7 @@ func (x *queueWorkload) applyLetters(payload []byte) {
 		copied := oracle.DeadLetter{Offset: letter.Offset, Count: int(letter.Count), Deleted: letter.Copy == queues.CopyDeleted}
 		if !copied.Deleted {
 			if copied.Value, ok = w.identify(&batch.Record{Key: r.Key, Value: r.Value, Headers: own}); !ok {
-				w.violate(oracle.NewViolation("queue-dead-letter", "%s: the dead letter %+v is no copy of a record",
+				w.violate(oracle.NewViolation("queue-dead-letter", "%s: the dead letter %+v matches no produced record",
 					log.Name, letter))
 			}
 		}

@@ -31,8 +31,8 @@ func (x *queueWorkload) checkReplica(l *recordedLog, applied id.Index) {
 	if other, known := x.states[at]; !known {
 		x.states[at] = copyStates(table)
 	} else if !slices.EqualFunc(table, other, sameState) {
-		w.violate(oracle.NewViolation("queue-state-differs", "after entry %d of %v, replica %d has the queues %+v, "+
-			"but an earlier replica had %+v", applied, l.partition, l.replica, copyStates(table), other))
+		w.violate(oracle.NewViolation("queue-state-differs", "after entry %d of %v, replica %d has the queue state %+v, "+
+			"but another replica had %+v after the same entry", applied, l.partition, l.replica, copyStates(table), other))
 	}
 	for _, status := range l.shown.QueueStatuses() {
 		if status.Problem != "" {

@@ -262,7 +262,7 @@ func (c *Cluster) newestLevel() id.Level {
 func (x *queueWorkload) undrained() (lag int64, why string) {
 	s := x.world.operator.catalog()
 	if !x.started || x.busy > 0 || s == nil {
-		return 1 << 61, "an administrator cannot finish an operation"
+		return 1 << 61, "an admin operation on a queue has not finished"
 	}
 	if dead := s.Topics.At(x.dead.ID); dead != nil && !dead.AcceptsDeadLetters() {
 		x.enableDeadLetters(true, func() {}) // a late request has disabled them
@@ -275,9 +275,10 @@ func (x *queueWorkload) undrained() (lag int64, why string) {
 					continue
 				}
 				if why = cmp.Or(x.leftover(s, p), why); queue == 0 {
-					lag, why = lag+1<<30, fmt.Sprintf("queue %s does not read %s", q.name, t.Name)
+					lag, why = lag+1<<30, fmt.Sprintf("queue %s is not subscribed to topic %s", q.name, t.Name)
 				} else if log := x.log(q, queue, p); log.deleted {
-					x.world.violate(oracle.NewViolation("queue-inherited", "%s was deleted, but its ID is in use", log.Name))
+					x.world.violate(oracle.NewViolation("queue-inherited",
+						"%s was deleted, but its queue ID is still in use", log.Name))
 				} else if log.End == nil {
 					x.describe(log)
 					lag, why = lag+log.lag(), fmt.Sprintf("%s has the status %+v (error: %v)", log.Name, log.status, log.err)

@@ -169,7 +169,7 @@ func (x *transactionWorkload) uncopied() string {
 			continue
 		}
 		if len(h.transactions.open) > 0 {
-			return "the input has an open transaction"
+			return "the input topic has an open transaction"
 		}
 		for _, r := range h.Records {
 			if x.copies[r.Value] == nil {

@@ -118,7 +118,7 @@ func (s *producerSession) check(request string, err error) {
 	s.client.moveOn()
 	s.world.trace.event(s.client.name, "failed", "%s: %v", request, err)
 	if isAny(err, protocol.CodeInternal, protocol.CodeMalformed, protocol.CodeInvalidRequest, protocol.CodeTooManyTransactions) {
-		s.world.violate(oracle.NewViolation("refused", "a valid %s request of %s failed: %v", request, s.client.name, err))
+		s.world.violate(oracle.NewViolation("refused", "a valid %s request from %s failed: %v", request, s.client.name, err))
 	}
 }
 

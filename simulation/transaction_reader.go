@@ -180,7 +180,7 @@ func (r *committedReader) checkBounds(h *keyedHistory, next id.Offset, resp *pro
 			r.client.name, resp.StableOffset, h.partition, h.next)
 	case len(h.Range(next, resp.NextOffset)) > 0:
 		return oracle.NewViolation("committed-skipped",
-			"%s received records of %v up to offset %d, but the response skips committed records to continue at %d",
+			"%s received records of %v up to offset %d, but the response's next offset %d skips committed records",
 			r.client.name, h.partition, next, resp.NextOffset)
 	case resp.Term < last.term || resp.Term == 0 && r.workload.world.several():
 		// A deposed leader may be behind, and Kafka's responses have no term.

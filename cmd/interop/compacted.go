@@ -67,7 +67,8 @@ func readCompacted(ctx context.Context, t *trial) ([]outcome, error) {
 			outcomes = append(outcomes, *o)
 			continue
 		}
-		detail := fmt.Sprintf("%d records; without a key: %s", topics[s].log.len(), readings[s].result(null).err)
+		detail := fmt.Sprintf("%d records; error for a record without a key: %s",
+			topics[s].log.len(), readings[s].result(null).err)
 		outcomes = append(outcomes, outcome{pass, detail})
 	}
 	return outcomes, nil
@@ -136,7 +137,7 @@ func removedOffsets(log keyedLog) ([]int64, error) {
 			}
 		}
 		if len(offsets) == p {
-			return nil, fmt.Errorf("the second half of partition %d has no removed offset", p)
+			return nil, fmt.Errorf("compaction removed no record from the second half of partition %d", p)
 		}
 	}
 	return offsets, nil

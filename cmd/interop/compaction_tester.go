@@ -71,7 +71,8 @@ func runCompactionTester(ctx context.Context, t *trial) (string, error) {
 	if !tester.cmd.ProcessState.Success() || reduction == nil || verdict == "" {
 		return "", fmt.Errorf("the tester ended with %v; see %s and %s", tester.cmd.ProcessState, tester.outFile, tester.logFile)
 	}
-	summary := fmt.Sprintf("%s; %s; %d kills, %d of them while it produced", verdict, reduction[0], kills, killsWhileProducing)
+	summary := fmt.Sprintf("%s; %s; %d broker kills, %d of them while the tester was producing",
+		verdict, reduction[0], kills, killsWhileProducing)
 	if percent, _ := strconv.Atoi(reduction[1]); percent < minReduction {
 		return "", fmt.Errorf("the log shrank by less than %d%%: %s", minReduction, summary)
 	}

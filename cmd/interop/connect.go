@@ -46,7 +46,7 @@ func restoreConnect(ctx context.Context, t *trial) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		figures = append(figures, fmt.Sprintf("%s (%d records, left of %d)", topic, log.len(), sum(ends)))
+		figures = append(figures, fmt.Sprintf("%s (%d of %d records left after compaction)", topic, log.len(), sum(ends)))
 	}
 	if err := t.killEachBroker(ctx); err != nil {
 		return "", err

@@ -127,7 +127,7 @@ func (s *source) checkCopy(ctx context.Context, topic string) (o outcome, aborte
 func (s *source) requireCopy(ctx context.Context, topic string) (aborted int, err error) {
 	o, aborted, err := s.checkCopy(ctx, topic)
 	if err == nil && o.verdict != pass {
-		err = fmt.Errorf("the copy in topic %s %s: %s", topic, o.verdict, o.detail)
+		err = fmt.Errorf("the copy in topic %s has the verdict %s: %s", topic, o.verdict, o.detail)
 	}
 	return aborted, err
 }
@@ -145,9 +145,9 @@ func judgeCopy(records []*kgo.Record, lines []logLine) outcome {
 		case err != nil || n < 0 || n >= len(lines) || string(r.Value) != lines[n].text:
 			return outcome{misread, where + " is not a committed record of the source"}
 		case copied[n]:
-			return outcome{duplicated, where + " is a second copy"}
+			return outcome{duplicated, where + " is a duplicate"}
 		case n < last[via]:
-			return outcome{reordered, fmt.Sprintf("%s follows key %d", where, last[via])}
+			return outcome{reordered, fmt.Sprintf("%s is out of order: it follows key %d", where, last[via])}
 		}
 		copied[n], last[via] = true, n
 	}

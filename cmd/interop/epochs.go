@@ -104,7 +104,7 @@ func readOldEpochs(ctx context.Context, t *trial) (string, error) {
 		}
 		failures = append(failures, t.checkNoTruncation(s))
 	}
-	return fmt.Sprintf("%d clients each read %d records, left of %d in %d epochs, through %d leader kills",
+	return fmt.Sprintf("%d clients each read %d records (compacted from %d, in %d leader epochs) despite %d leader kills",
 		len(readings), log.len(), ends[0], len(epochs), len(gates)), errors.Join(failures...)
 }
 
@@ -112,7 +112,7 @@ func readOldEpochs(ctx context.Context, t *trial) (string, error) {
 func (t *trial) checkNoTruncation(s *session) error {
 	text, err := os.ReadFile(t.file(s.name + ".log"))
 	if line := truncationMessage.Find(text); line != nil {
-		s.fail(misread, "its log says: "+string(line))
+		s.fail(misread, "the client logged: "+string(line))
 	}
 	if o := s.failed(); o != nil {
 		err = errors.Join(err, fmt.Errorf("%s %s: %s", s.name, o.verdict, o.detail))

@@ -59,7 +59,8 @@ func parseFlags(args []string) (options, error) {
 	clientNames := flags.String("clients", "", "comma-separated clients (default all)")
 	flags.BoolVar(&o.record, "record", false, "store the verdicts in cmd/interop/results and update the table in KAFKA.md")
 	flags.BoolVar(&o.table, "table", false, "run nothing; rewrite the table in KAFKA.md from the stored verdicts")
-	flags.DurationVar(&o.timeout, "timeout", 2*time.Minute, "how long a client may take for a step before it has stalled")
+	flags.DurationVar(&o.timeout, "timeout", 2*time.Minute,
+		"how long a client may take for one step before it counts as stalled")
 	flags.DurationVar(&o.metadataAge, "metadata-age", 5*time.Second,
 		"the clients' metadata refresh interval in the scenarios recreate and grow; 0 keeps their defaults")
 	flags.BoolVar(&o.direct, "direct", false, "run franz-etl without proxies, so that a killed broker refuses connections")

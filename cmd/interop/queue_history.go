@@ -72,7 +72,7 @@ func (h *workHistory) apply(at int, event string) error {
 	switch line := &h.lines[offset]; f[0] {
 	case "received":
 		if f[4] != line.text {
-			return errors.New("the partition has another line at this offset")
+			return errors.New("the delivered line differs from the line written at this offset")
 		}
 		stale := slices.ContainsFunc(line.deliveries, func(d receipt) bool { return d.count > count }) &&
 			!slices.ContainsFunc(line.deliveries, func(d receipt) bool { return d.count == count })
@@ -112,7 +112,7 @@ func (h *workHistory) check(rules workRules) error {
 			return fmt.Errorf("offset %d %w", offset, err)
 		}
 		if p, ok := previous[line.address]; ok && rules.keyOrder && line.deliveries[0].at < h.lines[p].busyUntil() {
-			return fmt.Errorf("offset %d was delivered in event %d, but offset %d of the same address was unfinished until event %d",
+			return fmt.Errorf("offset %d was delivered in event %d, but offset %d with the same key was unfinished until event %d",
 				offset, line.deliveries[0].at, p, h.lines[p].busyUntil())
 		}
 		previous[line.address] = offset
@@ -131,18 +131,19 @@ func (l *lineHistory) check(rules workRules) error {
 	case !l.notFound() && l.processedAt == 0:
 		return errors.New("was never processed")
 	case rules.undisturbed && !l.notFound() && l.confirmedAt == 0:
-		return errors.New("has no confirmed accept")
+		return errors.New("has no confirmed acknowledgement")
 	case rules.undisturbed && len(l.deliveries) != want:
 		return fmt.Errorf("was delivered %d times, want %d", len(l.deliveries), want)
 	}
 	for i, d := range l.deliveries {
 		switch {
 		case l.confirmedAt > 0 && d.at > l.confirmedAt && !d.stale:
-			return fmt.Errorf("came back in event %d, after its accept was confirmed in event %d", d.at, l.confirmedAt)
+			return fmt.Errorf("was redelivered in event %d, after its acknowledgement was confirmed in event %d",
+				d.at, l.confirmedAt)
 		case d.count < 1 || d.count > rules.deliveryLimit:
-			return fmt.Errorf("has delivery count %d in event %d", d.count, d.at)
+			return fmt.Errorf("has the out-of-range delivery count %d in event %d", d.count, d.at)
 		case rules.exactCounts && slices.ContainsFunc(l.deliveries[:i], func(e receipt) bool { return e.count == d.count }):
-			return fmt.Errorf("has delivery count %d again in event %d", d.count, d.at)
+			return fmt.Errorf("was delivered twice with delivery count %d, the second time in event %d", d.count, d.at)
 		}
 	}
 	return nil
@@ -189,17 +190,17 @@ func checkDeadLetters(letters []*kgo.Record, lines []logLine, deliveryLimit int)
 		switch {
 		case err != nil || offset < 0 || offset >= len(lines) || headers["topic"] != sourceTopic || headers["group"] != queueName ||
 			headers["delivery.count"] != strconv.Itoa(deliveryLimit):
-			return fmt.Errorf("dead letter %d has the headers %v", letter.Offset, headers)
+			return fmt.Errorf("the dead letter at offset %d has wrong headers: %v", letter.Offset, headers)
 		case !lines[offset].notFound():
-			return fmt.Errorf("offset %d has a dead letter, but not status 404", offset)
+			return fmt.Errorf("the line at offset %d has a dead letter, but its HTTP status is not 404", offset)
 		case string(letter.Key) != lines[offset].address || string(letter.Value) != lines[offset].text:
-			return fmt.Errorf("the dead letter of offset %d is not a copy", offset)
+			return fmt.Errorf("the dead letter for offset %d differs from the original record", offset)
 		}
 		dead[offset] = true
 	}
 	for offset, line := range lines {
 		if line.notFound() && !dead[offset] {
-			return fmt.Errorf("offset %d has status 404, but no dead letter", offset)
+			return fmt.Errorf("the line at offset %d has HTTP status 404, but no dead letter", offset)
 		}
 	}
 	return nil

@@ -17,12 +17,12 @@ func TestWorkHistory(t *testing.T) {
 		{"r02 r12 p12 c12 r11 r01 r21 p21", ""}, // two stale deliveries
 		{"r01 r02 r11 p11", "offset 2 was never delivered"},
 		{"r01 r02 r11 p11 r21", "offset 2 was never processed"},
-		{"r01 r02 r11 p11 c11 r12 r21 p21", "offset 1 came back"},
-		{"r01 r02 r11 r12 p12 c12 r11 r21 p21", "offset 1 came back"},
-		{"r01 r01 r11 p11 r21 p21", "offset 0 has delivery count 1 again"},
-		{"r01 r03 r11 p11 r21 p21", "offset 0 has delivery count 3"},
-		{"r01 r11 p11 r02 r21 p21", "offset 0 of the same address was unfinished"},
-		{"r01 r02 r11 r21 p11 p21", "offset 1 of the same address was unfinished"},
+		{"r01 r02 r11 p11 c11 r12 r21 p21", "offset 1 was redelivered"},
+		{"r01 r02 r11 r12 p12 c12 r11 r21 p21", "offset 1 was redelivered"},
+		{"r01 r01 r11 p11 r21 p21", "offset 0 was delivered twice with delivery count 1"},
+		{"r01 r03 r11 p11 r21 p21", "offset 0 has the out-of-range delivery count 3"},
+		{"r01 r11 p11 r02 r21 p21", "offset 0 with the same key was unfinished"},
+		{"r01 r02 r11 r21 p11 p21", "offset 1 with the same key was unfinished"},
 	} {
 		var events strings.Builder
 		for e := range strings.FieldsSeq(test.events) {
@@ -48,10 +48,10 @@ func TestDeadLetters(t *testing.T) {
 		return r
 	}
 	for want, letters := range map[string][]*kgo.Record{
-		"<nil>":          {letter(0, 0), letter(0, 0)},
-		"no dead letter": nil,
-		"not status 404": {letter(0, 0), letter(1, 1)},
-		"not a copy":     {letter(0, 1)},
+		"<nil>":                     {letter(0, 0), letter(0, 0)},
+		"no dead letter":            nil,
+		"status is not 404":         {letter(0, 0), letter(1, 1)},
+		"differs from the original": {letter(0, 1)},
 	} {
 		if err := checkDeadLetters(letters, workLines, 2); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)

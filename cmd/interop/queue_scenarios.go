@@ -98,7 +98,7 @@ func (w *workers) killInRounds(ctx context.Context) (string, error) {
 		}
 		err := w.await(ctx, w.timeout, func(_ context.Context, h *workHistory) error {
 			if h.highest < busyAt {
-				return fmt.Errorf("no worker has received a line from offset %d on", busyAt)
+				return fmt.Errorf("no worker has received a line at offset %d or later", busyAt)
 			}
 			return nil
 		})
@@ -146,7 +146,7 @@ func holdOneRecord(ctx context.Context, t *trial) (string, error) {
 	rules := workRules{deliveryLimit: defaultDeliveryLimit, keyOrder: true, undisturbed: true, exactCounts: true}
 	err = w.await(ctx, holdTime, func(_ context.Context, h *workHistory) error {
 		if h.lines[0].processedAt > 0 {
-			return errors.New("the first line was finished before all lines of other addresses")
+			return errors.New("the held line was processed before the lines with other keys were all finished")
 		}
 		for offset, line := range h.lines {
 			if line.address != h.lines[0].address && line.confirmedAt == 0 && len(line.deliveries) < rules.deliveryLimit {
@@ -160,6 +160,6 @@ func holdOneRecord(ctx context.Context, t *trial) (string, error) {
 	}
 	others := time.Since(began).Round(time.Second)
 	summary, err := w.finish(ctx, rules)
-	return fmt.Sprintf("the other addresses were finished after %v, and the held one after %v; %s",
+	return fmt.Sprintf("the other keys were finished after %v, and the key of the held line after %v; %s",
 		others, time.Since(began).Round(time.Second), summary), err
 }

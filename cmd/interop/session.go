@@ -137,7 +137,7 @@ func (s *session) commandLocked(line string) {
 	select {
 	case s.commands <- line:
 	default:
-		s.failure = &outcome{stalled, fmt.Sprintf("%d commands are unread", len(s.commands))}
+		s.failure = &outcome{stalled, fmt.Sprintf("the client has not read %d commands", len(s.commands))}
 	}
 }
 

@@ -25,9 +25,9 @@ func (c *cluster) setGroupConfigs(ctx context.Context, group string, values map[
 		}
 		for _, r := range resp.Resources {
 			if err := kerr.ErrorForCode(r.ErrorCode); err != nil && r.ErrorMessage != nil {
-				return fmt.Errorf("configs of group %s: %w: %s", group, err, *r.ErrorMessage)
+				return fmt.Errorf("setting the configs of group %s: %w: %s", group, err, *r.ErrorMessage)
 			} else if err != nil {
-				return fmt.Errorf("configs of group %s: %w", group, err)
+				return fmt.Errorf("setting the configs of group %s: %w", group, err)
 			}
 		}
 		return nil
@@ -55,7 +55,8 @@ func (c *cluster) checkDrained(ctx context.Context, group string) error {
 			for _, p := range t.Partitions {
 				partitions++
 				if err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode)); err == nil && p.Lag != 0 {
-					err = fmt.Errorf("group %s has a lag of %d in %s-%d, and starts at %d", group, p.Lag, t.Topic, p.Partition, p.StartOffset)
+					err = fmt.Errorf("group %s has a lag of %d in %s-%d (start offset %d)",
+						group, p.Lag, t.Topic, p.Partition, p.StartOffset)
 				}
 			}
 		}

@@ -54,7 +54,8 @@ func runJavaShareTools(ctx context.Context, t *trial) (string, error) {
 			return "", err
 		}
 	}
-	return fmt.Sprintf("%d lines consumed before and after a reset; %d commands", source.written, j.commands), nil
+	return fmt.Sprintf("%d lines consumed before and after an offset reset; %d admin commands run",
+		source.written, j.commands), nil
 }
 
 // javaShareTools returns the steps of runJavaShareTools.
@@ -104,7 +105,7 @@ func (j *javaShareTools) expect(n int, pattern string, args ...string) func(cont
 			}
 			got := len(regexp.MustCompile(pattern).FindAllString(tool.output()+tool.log(), -1))
 			if got != n || n == 0 && !tool.cmd.ProcessState.Success() {
-				return fmt.Errorf("kafka-share-groups %s ended with %v and has %d matches of %q, want %d; see %s and %s",
+				return fmt.Errorf("kafka-share-groups %s ended with %v; its output has %d matches of %q, want %d; see %s and %s",
 					strings.Join(args, " "), tool.cmd.ProcessState, got, pattern, n, tool.outFile, tool.logFile)
 			}
 			return nil

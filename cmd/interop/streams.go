@@ -57,7 +57,8 @@ func restoreStreams(ctx context.Context, t *trial) (string, error) {
 	if restored < changelog.len() || restored >= len(lines)/2 {
 		return "", fmt.Errorf("%d records were restored, but the compacted changelog has %d", restored, changelog.len())
 	}
-	return fmt.Sprintf("restored %d records, left of %d; all %d counts are right", restored, len(lines)/2, len(want)), nil
+	return fmt.Sprintf("restored %d records (compacted from %d); all %d counts are correct",
+		restored, len(lines)/2, len(want)), nil
 }
 
 // aggregate writes lines to the input and runs the application until it has processed them. It

@@ -37,7 +37,7 @@ func withTrial(ctx context.Context, o options, sys system, name string, run func
 	if o.single {
 		l.addresses = l.addresses[:1]
 	}
-	t.logf("%s: starting a cluster of %d; logs are in %s", name, l.size(), dir)
+	t.logf("%s: starting a %d-broker cluster; logs are in %s", name, l.size(), dir)
 	if t.cluster, err = startCluster(ctx, sys, l, o.port); err != nil {
 		return err
 	}

@@ -53,7 +53,7 @@ func parseQueuePlan(arguments []string) (p queuePlan, err error) {
 	flags.IntVar(&p.rounds, "rounds", 3, "number of throughput rounds; 0 skips the throughput test")
 	flags.DurationVar(&p.duration, "round", time.Second, "approximate duration of each measurement in a round")
 	flags.DurationVar(&p.warmUp, "warm-up", 15*time.Second, "how long Kafka is warmed up, per broker")
-	flags.DurationVar(&p.profile, "profile", 0, "save profiles of this duration of Troupe's brokers for each workload")
+	flags.DurationVar(&p.profile, "profile", 0, "for each workload, profile Troupe's brokers for this long")
 	flags.IntVar(&p.backlog, "backlog", 2_000_000, "records in each topic of the throughput test")
 	flags.IntVar(&p.memoryBacklog, "memory-backlog", 10_000_000, "largest backlog of the memory test; 0 skips it")
 	if err := flags.Parse(arguments); err != nil {
@@ -64,10 +64,10 @@ func parseQueuePlan(arguments []string) (p queuePlan, err error) {
 	case flags.NArg() > 0:
 		return p, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	case slices.ContainsFunc(p.systems, func(s string) bool { return !slices.Contains(all, s) }):
-		return p, fmt.Errorf("-systems must be among %s", strings.Join(all, ", "))
+		return p, fmt.Errorf("-systems accepts only these names: %s", strings.Join(all, ", "))
 	case p.rounds < 0 || p.warmUp < 0 || p.duration <= 0 || p.backlog < 2*minShareRecords:
-		return p, fmt.Errorf("-rounds and -warm-up must not be negative, -round must be positive, and -backlog at least %d",
-			2*minShareRecords)
+		return p, fmt.Errorf("-rounds and -warm-up must not be negative, -round must be positive, "+
+			"and -backlog must be at least %d", 2*minShareRecords)
 	case p.profile < 0 || p.profile%time.Second != 0:
 		return p, errors.New("-profile must be whole seconds")
 	case p.memoryBacklog != 0 && p.memoryBacklog < smallBacklog:
@@ -298,7 +298,7 @@ func writeQueueComparisons(out io.Writer, systems []string, all []queueCompariso
 		return nil
 	}
 	fmt.Fprintf(out, "\nShareConsumerPerformance, records of %d bytes in batches of %d KiB; medians of %d rounds\n"+
-		"RECORDS/s excludes the time to join, and WITH JOIN includes it. CPU times are per record.\n",
+		"RECORDS/s excludes the time to join the group, and WITH JOIN includes it. CPU times are per record.\n",
 		workload.BacklogValueBytes, workload.BacklogBatchBytes>>10, len(all[0].Rounds[systems[0]]))
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "BROKERS\tPARTITIONS\tCONSUMERS\tSYSTEM\tRECORDS/s\tWITH JOIN\tBROKER µs\tCLIENT µs\tSTEAL %\tTROUPE/THIS")

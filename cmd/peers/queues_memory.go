@@ -40,7 +40,8 @@ func (p *queuePlan) measureMemory(ctx context.Context, tool *sharePerf, out io.W
 	if err := topic.Create(ctx, c.seeds); err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(out, "\nTroupe's resident memory while %d consumers finish a backlog in one partition; 9 of 10 keys are new\n"+
+	fmt.Fprintf(out, "\nTroupe's resident memory while %d consumers process a backlog in one partition;\n"+
+		"9 of 10 records have a new key\n"+
 		"%10s %6s %9s %9s %10s\n", memoryConsumers, "BACKLOG", "ORDER", "IDLE MiB", "PEAK MiB", "RECORDS/s")
 	written := 0
 	for _, backlog := range slices.Compact([]int{smallBacklog, max(p.memoryBacklog/10, smallBacklog), p.memoryBacklog}) {

@@ -48,7 +48,8 @@ func transactions(ctx context.Context, arguments []string, out io.Writer) (err e
 		return err
 	}
 	if flags.NArg() > 0 || p.rounds < 0 || p.total < 0 || p.warmUp < 0 || p.round <= 0 || p.limit <= 0 {
-		return errors.New("transactions takes only flags; they must not be negative, and -round and -limit must be positive")
+		return errors.New("`peers transactions` takes no positional arguments; -round and -limit must be positive, " +
+			"and no flag may be negative")
 	}
 	if p.directory, err = prepare(*results); err != nil {
 		return err

@@ -42,14 +42,15 @@ func parseVersus(arguments []string) (p versusPlan, err error) {
 	flags.IntVar(&p.rounds, "rounds", 5, "number of rounds; each runs every system once")
 	flags.DurationVar(&p.duration, "duration", 700*time.Millisecond, "duration of a run; latency runs take twice as long")
 	flags.DurationVar(&p.warmUp, "warm-up", 8*time.Second,
-		"max time to warm up Kafka per workload, plus four times this per broker at the start; unused time carries over")
+		"max Kafka warm-up time per workload; a new cluster gets an extra four times this value per broker, "+
+			"and unused time carries over")
 	flags.DurationVar(&p.profile, "profile", 0,
 		"after each workload, save Troupe's CPU and allocation profiles from an extra run of this duration")
 	if err := flags.Parse(arguments); err != nil {
 		return p, err
 	}
 	if flags.NArg() > 0 || p.rounds < 1 || p.duration <= 0 || p.warmUp < 0 || p.profile < 0 || p.profile%time.Second != 0 {
-		return p, errors.New("kafka takes only flags; -rounds and -duration must be positive, " +
+		return p, errors.New("`peers kafka` takes no positional arguments; -rounds and -duration must be positive, " +
 			"-warm-up must not be negative, and -profile must be whole seconds")
 	}
 	for name := range strings.SplitSeq(*systems, ",") {

@@ -16,10 +16,10 @@ func benchLookupCommand(s *session) *cobra.Command {
 	var rounds int
 	command := &cobra.Command{
 		Use:   "lookup",
-		Short: "Measure a lookup by time after a restart",
+		Short: "Measure an offset lookup by timestamp after a restart",
 		Long: `Start a temporary broker on this machine and fill a topic. Each round restarts the broker and looks up the
 offset for a time near the end of partition 0. Rounds alternate between a graceful stop (SIGTERM) and a SIGKILL
-during writes. The benchmark reports the duration of the start and of the lookup, and how many bytes the broker
+during writes. The benchmark reports how long the startup and the lookup took, and how many bytes the broker
 read for each. It fails if the offset is wrong.
 
 The byte counts include reads from the page cache, and are available only on Linux.`,
@@ -70,7 +70,7 @@ func (s *session) benchLookup(ctx context.Context, flags fillFlags, rounds int) 
 		if l.Killed {
 			after = "kill"
 		}
-		fmt.Fprintf(s.Out, "%2d: after a %s, the start took %.2f s and read %s; the lookup took %.1f ms and read %s\n",
+		fmt.Fprintf(s.Out, "%2d: after a %s, startup took %.2f s and read %s; the lookup took %.1f ms and read %s\n",
 			i+1, after, l.StartSeconds, bytesReadText(l.StartBytes), 1000*l.Seconds, bytesReadText(l.Bytes))
 	}
 	return nil

@@ -24,13 +24,15 @@ func (r *recordHistory) violation(invariant, format string, arguments ...any) *V
 
 // String describes the delivery for a violation.
 func (d *Delivery) String() string {
-	return fmt.Sprintf("delivery %d to %s (lock %d, from %v to %v)", d.Count, d.Worker, d.Lock, d.Invoked, d.Completed)
+	return fmt.Sprintf("delivery %d to %s (lock %d, requested at %v, received at %v)",
+		d.Count, d.Worker, d.Lock, d.Invoked, d.Completed)
 }
 
 // String describes the acknowledgement for a violation.
 func (a *QueueAck) String() string {
 	name := [...]string{"gap", "accept", "release", "reject", "renewal", "return"}[a.Type]
-	return fmt.Sprintf("the %s by %s (lock %d, from %v to %v)", name, a.Worker, a.Lock, a.Invoked, a.Completed)
+	return fmt.Sprintf("the %s request by %s (lock %d, sent at %v, completed at %v)",
+		name, a.Worker, a.Lock, a.Invoked, a.Completed)
 }
 
 // precedes reports whether d was certainly locked before other.

@@ -50,8 +50,8 @@ func (h *QueueHistory) byRecord() ([]*recordHistory, *Violation) {
 	for _, d := range h.Deliveries {
 		r := at[d.Offset]
 		if r == nil || r.Hidden || r.Value != d.Value {
-			return nil, NewViolation("queue-invented", "%s: %v has value %d at offset %d, which holds no such "+
-				"deliverable record", h.Name, d, d.Value, d.Offset)
+			return nil, NewViolation("queue-invented", "%s: %v has value %d at offset %d, but the partition has no "+
+				"deliverable record with that value at that offset", h.Name, d, d.Value, d.Offset)
 		}
 		r.deliveries = append(r.deliveries, d)
 	}
@@ -63,7 +63,7 @@ func (h *QueueHistory) byRecord() ([]*recordHistory, *Violation) {
 	for _, l := range h.Letters {
 		r := at[l.Offset]
 		if r == nil || r.Hidden {
-			return nil, NewViolation("queue-dead-letter", "%s: a dead letter names offset %d, which holds no "+
+			return nil, NewViolation("queue-dead-letter", "%s: a dead letter refers to offset %d, which holds no "+
 				"deliverable record", h.Name, l.Offset)
 		}
 		r.letters = append(r.letters, l)
@@ -79,7 +79,7 @@ func (r *recordHistory) checkPairs() *Violation {
 	for i, a := range r.deliveries {
 		for _, b := range r.deliveries[i+1:] {
 			if a.Lock != 0 && a.Lock == b.Lock || a.precedes(b) && b.precedes(a) {
-				return r.violation("queue-two-holders", "%v and %v have lock numbers that do not rise", a, b)
+				return r.violation("queue-two-holders", "%v and %v have equal or out-of-order lock numbers", a, b)
 			}
 			first, second := a, b
 			if b.precedes(a) || !a.precedes(b) && b.Count < a.Count {
@@ -102,22 +102,23 @@ func (r *recordHistory) checkSuccession(a, b *Delivery) *Violation {
 		switch {
 		case !r.applied(ack, a):
 		case ack.Invoked > b.Completed && ack.Lock != 0:
-			return r.violation("queue-two-holders", "%v succeeded after %v", ack, b)
+			return r.violation("queue-two-holders", "%v succeeded, but its lock had been replaced by %v", ack, b)
 		case ack.finishes() && ack.Invoked <= b.Completed && !r.mayBeRewound(ack.Invoked, b.Completed):
-			return r.violation("queue-returned", "%v came after %v had succeeded", b, ack)
+			return r.violation("queue-returned", "%v happened after %v had succeeded", b, ack)
 		}
 	}
 	held := timed && b.Completed < r.heldUntil(a, nil)
 	switch {
 	case held && b.Count <= a.Count:
-		return r.violation("queue-two-holders", "%v came while the lock of %v was held", b, a)
+		return r.violation("queue-two-holders", "%v happened while the record was still locked for %v", b, a)
 	case held:
-		return r.violation("queue-early", "%v came before the lock of %v could end at %v", b, a, r.heldUntil(a, nil))
+		return r.violation("queue-early", "%v happened too early: the lock of %v could not expire before %v",
+			b, a, r.heldUntil(a, nil))
 	case rewound:
 	case b.Count < a.Count || b.Count == a.Count && !r.mayBeReturned(a):
-		return r.violation("queue-count", "%v came after %v", b, a)
+		return r.violation("queue-count", "the delivery count did not increase: %v followed %v", b, a)
 	case timed && b.Completed < r.availableFrom(a, b.Completed):
-		return r.violation("queue-early", "%v came before the delay after %v could end at %v",
+		return r.violation("queue-early", "%v happened too early: the retry delay after %v could not end before %v",
 			b, a, r.availableFrom(a, b.Completed))
 	}
 	return nil
@@ -127,17 +128,17 @@ func (r *recordHistory) checkSuccession(a, b *Delivery) *Violation {
 func (r *recordHistory) checkEach() *Violation {
 	for _, d := range r.deliveries {
 		if _, limit := r.queue.leastSettings(0, d.Completed); d.Count < 1 || d.Count > limit {
-			return r.violation("queue-count", "%v is outside the delivery limit of %d", d, limit)
+			return r.violation("queue-count", "%v has a delivery count outside the range 1 to %d", d, limit)
 		}
 		for _, a := range r.acks {
 			// Even if a member's acknowledgement had no effect, the record was finished by then.
 			if a.finishes() && a.Outcome == OutcomeAcknowledged && a.Completed < d.Invoked &&
 				!r.mayBeRewound(a.Invoked, d.Completed) {
-				return r.violation("queue-returned", "%v came after %v had succeeded", d, a)
+				return r.violation("queue-returned", "%v happened after %v had succeeded", d, a)
 			}
 			if a.LockLost && a.Lock == d.Lock && !r.Removable && r.queue.soundUntil(a.Completed) &&
 				a.Completed < r.heldUntil(d, nil) {
-				return r.violation("queue-early", "%v was refused before the lock of %v could end at %v",
+				return r.violation("queue-early", "%v failed with a lost lock, but the lock of %v could not expire before %v",
 					a, d, r.heldUntil(d, nil))
 			}
 		}
@@ -150,21 +151,22 @@ func (r *recordHistory) checkLetters() *Violation {
 	least, _ := r.queue.leastSettings(0, Never)
 	for _, l := range r.letters {
 		if l.Value != 0 && l.Value != r.Value || l.Deleted && !r.Removable {
-			return r.violation("queue-dead-letter", "its dead letter %+v has no copy of value %d", l, r.Value)
+			return r.violation("queue-dead-letter", "the dead letter %+v does not contain the record's value %d", l, r.Value)
 		}
 		if l.Count < least.DeliveryLimit && !r.mayHave((*QueueAck).rejects, 0) {
-			return r.violation("queue-dead-letter", "it has a dead letter after %d of %d deliveries, but no worker "+
-				"rejected it", l.Count, least.DeliveryLimit)
+			return r.violation("queue-dead-letter", "the record has a dead letter after only %d of %d allowed "+
+				"deliveries, but no worker rejected the record", l.Count, least.DeliveryLimit)
 		}
 		if r.mayBeRewound(0, Never) {
 			continue
 		}
 		if a := r.certainly((*QueueAck).accepts); a != nil {
-			return r.violation("queue-dead-letter", "it has a dead letter, although %v succeeded", a)
+			return r.violation("queue-dead-letter", "the record has a dead letter, although %v succeeded", a)
 		}
 		for _, d := range r.deliveries {
 			if l.Count < d.Count && !r.mayBeReturned(d) {
-				return r.violation("queue-dead-letter", "its dead letter counts %d deliveries, after %v", l.Count, d)
+				return r.violation("queue-dead-letter", "the dead letter has delivery count %d, which is lower than that of %v",
+					l.Count, d)
 			}
 		}
 	}
@@ -187,8 +189,8 @@ func checkKeyOrder(records []*recordHistory) *Violation {
 			}
 			for _, p := range predecessors[max(0, len(predecessors)-keyWindow):] {
 				if witness := p.unfinishedDuring(d); witness != nil {
-					return r.violation("queue-key-order", "%v came while offset %d with the same key %q was "+
-						"unfinished: it has %v", d, p.Offset, r.Key, witness)
+					return r.violation("queue-key-order", "%v happened while offset %d with the same key %q was "+
+						"unfinished, as shown by that offset's %v", d, p.Offset, r.Key, witness)
 				}
 			}
 		}
@@ -263,12 +265,13 @@ func (h *QueueHistory) checkFinished(records []*recordHistory) *Violation {
 		exhausted, unseen = append(exhausted, r.Offset), unseen+int64(max(0, least.DeliveryLimit-seen))
 		totals := h.End.Totals
 		if totals != nil && (int64(len(exhausted)) > totals.Exhausted || unseen > totals.Delivered-int64(len(h.Deliveries))) {
-			return NewViolation("queue-unfinished", "%s: no worker finished the offsets %v, and they cannot all be "+
-				"exhausted: workers saw %d deliveries, and the totals are %+v", h.Name, exhausted, len(h.Deliveries), *totals)
+			return NewViolation("queue-unfinished", "%s: no worker accepted or rejected the offsets %v, and they "+
+				"cannot all have reached the delivery limit: workers saw %d deliveries, and the queue's totals are %+v",
+				h.Name, exhausted, len(h.Deliveries), *totals)
 		}
 		if totals == nil && least.DeadLetters && len(r.letters) == 0 && seen < least.DeliveryLimit {
-			return r.violation("queue-unfinished", "it was neither accepted, rejected nor exhausted after %v: workers "+
-				"saw %d of %d deliveries", since, seen, least.DeliveryLimit)
+			return r.violation("queue-unfinished", "since %v, the record was not accepted or rejected and did not "+
+				"reach the delivery limit: workers saw %d of %d allowed deliveries", since, seen, least.DeliveryLimit)
 		}
 	}
 	return nil
@@ -284,10 +287,10 @@ func (h *QueueHistory) checkMissingLetters(records []*recordHistory) *Violation 
 			continue
 		}
 		if a := r.certainly((*QueueAck).rejects); a != nil && !r.mayBeRewound(a.Invoked, Never) {
-			return r.violation("queue-dead-letter", "it has no dead letter, although %v succeeded", a)
+			return r.violation("queue-dead-letter", "the record has no dead letter, although %v succeeded", a)
 		}
 		if since, owed := r.owedSince(); owed && !r.mayHave((*QueueAck).accepts, since) {
-			return r.violation("queue-dead-letter", "it has no dead letter, although no worker accepted it")
+			return r.violation("queue-dead-letter", "the record was never accepted, but has no dead letter")
 		}
 	}
 	return nil

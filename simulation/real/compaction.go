@@ -45,7 +45,7 @@ func (c *Compaction) checkCoverage(length time.Duration) error {
 	case c.Passes == 0:
 		return fmt.Errorf("%w: no compaction pass was observed", errNotCompacted)
 	case c.Remaining >= c.Acknowledged:
-		return fmt.Errorf("%w: %d records remain of %d", errNotCompacted, c.Remaining, c.Acknowledged)
+		return fmt.Errorf("%w: %d records remain, and %d were acknowledged", errNotCompacted, c.Remaining, c.Acknowledged)
 	case c.Purged == 0 && length >= 15*deleteRetention:
 		return fmt.Errorf("%w: none of %d tombstones was purged", errNotCompacted, c.Tombstones)
 	}

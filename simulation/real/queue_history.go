@@ -82,7 +82,7 @@ func (h *queueHistory) describeLastError() string {
 	if h.lastError == "" {
 		return "no client has reported an error"
 	}
-	return "the last error was that of " + h.lastError
+	return "the last error came from " + h.lastError
 }
 
 // count adds the history's figures to a report.

@@ -129,7 +129,8 @@ func (h *queueHistory) judge(jobs, letters []client.Record, ends map[string][]pr
 	for _, letter := range letters {
 		d, _, ok := queues.ParseDeadLetter(letter.Headers)
 		if !ok || d.Topic != jobsTopic || int(d.Partition) >= len(h.queues[d.Queue]) || values[d.Partition][d.Offset] != string(letter.Value) {
-			return oracle.NewViolation("queue-dead-letter", "dead letter %d is not a copy of a job: %+v", letter.Offset, d)
+			return oracle.NewViolation("queue-dead-letter",
+				"the dead letter at offset %d matches no produced record: %+v", letter.Offset, d)
 		}
 		q := h.queues[d.Queue][d.Partition]
 		q.Letters = append(q.Letters, oracle.DeadLetter{Offset: d.Offset, Count: int(d.Count)})

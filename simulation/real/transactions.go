@@ -22,8 +22,9 @@ type Transactions struct {
 }
 
 func (t *Transactions) print(line func(name, format string, arguments ...any)) {
-	line("txns", "%d committed, %d aborted, %d abandoned, %d with unknown outcome; %d records and %d copies remain; "+
-		"%d records removed by compaction", t.Committed, t.Aborted, t.Abandoned, t.Unknown, t.Records, t.Copies, t.Compacted)
+	line("txns", "%d committed, %d aborted, %d abandoned, %d with unknown outcome; "+
+		"%d original and %d copied records remain; %d records removed by compaction",
+		t.Committed, t.Aborted, t.Abandoned, t.Unknown, t.Records, t.Copies, t.Compacted)
 }
 
 var (
@@ -179,7 +180,7 @@ func unfinishedTransaction(ctx context.Context, c *client.Client) string {
 	}
 	for _, t := range all {
 		if !slices.Contains([]string{"Empty", "CompleteCommit", "CompleteAbort"}, t.State) {
-			return fmt.Sprintf("%s is in state %s since %v", t.ID, t.State, time.UnixMilli(int64(t.Updated)).UTC())
+			return fmt.Sprintf("%s has been in state %s since %v", t.ID, t.State, time.UnixMilli(int64(t.Updated)).UTC())
 		}
 	}
 	return ""

@@ -135,9 +135,9 @@ func (h *txnHistory) read(reader txnReader, r txnRecord) int {
 	w := h.writes[n]
 	switch state := w.txn.State; {
 	case state == txnOpen:
-		h.violate("open-read", fmt.Sprintf("%v read %v at offset %d", reader, w, r.offset))
+		h.violate("open-read", fmt.Sprintf("%v read %v at offset %d while the transaction was open", reader, w, r.offset))
 	case state == txnAborted || state == txnAbandoned:
-		h.violate("aborted-read", fmt.Sprintf("%v read %v at offset %d", reader, w, r.offset))
+		h.violate("aborted-read", fmt.Sprintf("%v read %v at offset %d, but the transaction did not commit", reader, w, r.offset))
 	case w.readers != 0 && w.Offset != r.offset:
 		h.violate("duplicate-write", fmt.Sprintf("%v was read at offsets %d and %d", w, w.Offset, r.offset))
 	}
@@ -179,7 +179,7 @@ func (h *txnHistory) checkFinal() {
 				h.checkTails(w)
 			case w.Topic == txnTableTopic && newest[w.Key] > w.Number: // removed by compaction
 			case t.State == txnCommitted || w.readers != 0:
-				h.violate("lost-commit", fmt.Sprintf("%v is missing at the end", w))
+				h.violate("lost-commit", fmt.Sprintf("%v is missing at the end of the run", w))
 			default:
 				h.violate("torn-transaction", fmt.Sprintf("%v is missing, but other records of the transaction were read", w))
 			}
@@ -223,7 +223,7 @@ func (h *txnHistory) copyFault() (invariant, evidence string) {
 		}
 		for _, w := range h.writes {
 			if w.Topic == txnSourceTopic && w.readers != 0 && copies[w.Number] == nil {
-				return "missing-copy", fmt.Sprintf("group %s has not copied %v at offset %d", group, w, w.Offset)
+				return "missing-copy", fmt.Sprintf("group %s has not copied %v at offset %d to its output topic", group, w, w.Offset)
 			}
 		}
 	}

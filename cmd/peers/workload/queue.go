@@ -114,7 +114,7 @@ func (t Topic) CheckLag(ctx context.Context, seeds []string, group string, finis
 			}
 		}
 		if err == nil && got != finished {
-			err = fmt.Errorf("group %s consumed %d records, but by its lag it has finished %d", group, finished, got)
+			err = fmt.Errorf("group %s consumed %d records, but its lag implies %d", group, finished, got)
 		}
 		return err
 	})
