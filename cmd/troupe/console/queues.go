@@ -61,13 +61,16 @@ func sumQueue(partitions []protocol.QueuePartition, topic string) (s queueSum) {
 	return s
 }
 
+// Failed returns how many records have ever died. `troupe queue list` shows the same number.
+func (s queueSum) Failed() int64 { return s.Rejected + s.Exhausted }
+
 // State returns the worst state among the partitions.
 func (s queueSum) State() state {
 	switch {
 	case s.Offline > 0:
 		return state{Sign: "bad", Word: "offline", rank: 5}
 	case s.Problem != "":
-		return state{Sign: "bad", Word: "dead letters stuck", rank: 4}
+		return state{Sign: "bad", Word: "dead letters blocked", rank: 4}
 	case s.Limit != "":
 		return state{Sign: "warn", Word: "at a limit", rank: 3}
 	case s.Locked > 0:

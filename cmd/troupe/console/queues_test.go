@@ -52,7 +52,7 @@ func TestQueues(t *testing.T) {
 	finish, page := fillQueue(t, c, "mail", "jobs"), s+"/queue?name=mail"
 	awaitPage(t, page, nil, "<dt>Dead letters</dt><dd>1</dd>")
 
-	const counts = `<td class="n">6</td><td class="n">1</td><td class="n">2</td><td class="n">0</td>`
+	const counts = `<td class="n">6</td><td class="n">1</td><td class="n">2</td><td class="n">1</td>`
 	expectPage(t, page, nil, 200, counts, "working", "drained", `href="/topics/jobs.dead"`, "1 h</td><td>queue override")
 	expectPage(t, s+"/queues", nil, 200, counts, `href="/queue?name=mail"`)
 	expectPage(t, s+"/queues?q=x", nil, 200, "No queue name contains")
@@ -105,7 +105,7 @@ func TestQueueStateIsThatOfItsWorstPartition(t *testing.T) {
 		{protocol.QueuePartition{Delayed: 1}, "waiting"},
 		{protocol.QueuePartition{Locked: 1}, "working"},
 		{protocol.QueuePartition{Limit: "x"}, "at a limit"},
-		{protocol.QueuePartition{Problem: "x"}, "dead letters stuck"},
+		{protocol.QueuePartition{Problem: "x"}, "dead letters blocked"},
 		{protocol.QueuePartition{Err: protocol.NewError(protocol.CodeUnavailable, "x")}, "offline"},
 	} {
 		partitions = append([]protocol.QueuePartition{step.QueuePartition}, partitions...)
