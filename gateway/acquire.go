@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"troupe/gateway/exchange"
@@ -20,8 +19,9 @@ const (
 	acquireReserve = 64 << 10
 	// briefDeliveryBytes is the size up to which batches are sent without a look inside.
 	briefDeliveryBytes = 2 << 10
-	// maxRotations bounds the selections of a queue and topics that a connection remembers.
-	maxRotations = 64
+	// These bound the selections of a queue and topics that a connection remembers, and their partitions.
+	maxRotations          = 64
+	maxRotationPartitions = 20_000
 	// startPatience is how long a request that only starts a queue waits for its partitions.
 	startPatience = 2 * time.Second
 )
@@ -55,7 +55,7 @@ func (s *Session) acquire(c call, r *protocol.AcquireRequest, seen exchange.Cata
 		c.refuse(s.queueRefusal(r.Queue, err))
 		return
 	}
-	rotation := s.rotation(r)
+	rotation := s.rotations.of(r.Queue, topics)
 	if r.MaxRecords > 0 && knowsQueue(seen, r.Queue, r.Topics...) {
 		s.take(c, r, seen, topics, rotation)
 		return
@@ -90,16 +90,32 @@ func acquiredTopics(seen exchange.CatalogView, r *protocol.AcquireRequest) (topi
 	return topics, cmp.Or(err, checkServing(seen, topics))
 }
 
-// rotation returns the state that the connection's requests for the same queue and topics share.
-func (s *Session) rotation(r *protocol.AcquireRequest) *exchange.Rotation {
-	key := [2]string{r.Queue, strings.Join(r.Topics, " ")}
-	if s.rotations[key] == nil {
-		if s.rotations == nil || len(s.rotations) >= maxRotations {
-			s.rotations = map[[2]string]*exchange.Rotation{}
-		}
-		s.rotations[key] = new(exchange.Rotation)
+// rotations holds the state that a connection's requests for the same queue and topics share.
+type rotations struct {
+	byKey      map[rotationKey]*exchange.Rotation
+	partitions int // of all of them
+}
+
+// rotationKey has a hash of the topics' IDs. A collision affects only speed and fairness.
+type rotationKey struct {
+	queue  string
+	topics uint64
+}
+
+func (r *rotations) of(queue string, topics []*catalog.Topic) *exchange.Rotation {
+	const prime = 1099511628211 // FNV's
+	key, partitions := rotationKey{queue: queue}, 0
+	for _, t := range topics {
+		key.topics = (key.topics ^ uint64(t.ID)) * prime
+		partitions += len(t.Partitions)
 	}
-	return s.rotations[key]
+	if r.byKey[key] == nil {
+		if r.byKey == nil || len(r.byKey) >= maxRotations || r.partitions+partitions > maxRotationPartitions {
+			*r = rotations{byKey: map[rotationKey]*exchange.Rotation{}}
+		}
+		r.byKey[key], r.partitions = new(exchange.Rotation), r.partitions+partitions
+	}
+	return r.byKey[key]
 }
 
 // take performs an Acquire on a queue that is open for the topics.

@@ -5,6 +5,7 @@ import (
 
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
@@ -23,6 +24,26 @@ func (b *queueing) Queue(_ id.Partition, r queues.Request, done func(queues.Answ
 }
 
 func (b *queueing) ChangeQueues(c catalog.QueueCommand, done func(error)) { done(b.apply(c).Err) }
+
+func TestQueueDoesNotStartAtTheEndWithoutALeader(t *testing.T) {
+	b := leaderless{newFakeBroker(t, topic("orders", 1))}
+	b.apply(catalog.Raise{Level: catalog.NewestLevel})
+	b.apply(catalog.OpenQueue{Name: "team"})
+	c := mute(t, b, Limits{})
+	c.ask(&protocol.HelloRequest{})
+	a := c.ask(&protocol.AlterQueueRequest{
+		Queue: "team", AddTopics: []string{"orders"}, Settings: map[string]string{catalog.QueueOffsetReset: "latest"},
+	})
+	if codeOf(a.err) != protocol.CodeNotLeader || b.Catalog().GroupSettings.Len() != 0 {
+		t.Errorf("%v, and %d groups have settings", a.err, b.Catalog().GroupSettings.Len())
+	}
+}
+
+type leaderless struct{ *fakeBroker }
+
+func (leaderless) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+	done(partitions.OffsetAnswer{Err: partitions.ErrNotLeader})
+}
 
 func TestAcquireChecksPermissionsAgainAfterItsWait(t *testing.T) {
 	rights := []right{{catalog.OperationRead, catalog.ResourceTopic}, {catalog.OperationRead, catalog.ResourceGroup}}

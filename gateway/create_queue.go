@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
@@ -86,7 +87,7 @@ func (q *queueChange) apply(c call, err error, reply func(protocol.QueueInfo)) {
 	if err == nil {
 		err = q.check()
 	}
-	steps := []func(func(error)){q.checkName, q.prepareDeadLetters, q.storeSettings, q.open}
+	steps := []func(func(error)){q.checkName, q.checkLeaders, q.prepareDeadLetters, q.storeSettings, q.open}
 	var next func(error)
 	next = func(err error) {
 		switch {
@@ -112,7 +113,8 @@ func (q *queueChange) require(op catalog.Operation, of catalog.ResourceType, nam
 func (q *queueChange) check() error {
 	name := q.settings.Name
 	if q.changesSettings() {
-		err := cmp.Or(q.require(catalog.OperationAlterConfigs, catalog.ResourceGroup, name), q.settings.Check(q.seen.State))
+		err := cmp.Or(q.require(catalog.OperationAlterConfigs, catalog.ResourceGroup, name),
+			q.seen.CheckQueueTopics(name), q.settings.Check(q.seen.State))
 		if err != nil {
 			return err
 		}
@@ -121,6 +123,7 @@ func (q *queueChange) check() error {
 		return err
 	}
 	topic, named := q.settings.Set[catalog.QueueDeadLetterTopic]
+	topic = strings.TrimSpace(topic) // as the catalog stores it
 	if !named && !slices.Contains(q.settings.Unset, catalog.QueueDeadLetterTopic) && len(q.added) > 0 && !q.bare {
 		topic = q.seen.Stored(catalog.ScopeGroup, name)[catalog.QueueDeadLetterTopic]
 	}
@@ -197,6 +200,20 @@ func (q *queueChange) checkName(done func(error)) {
 	done(nil)
 }
 
+// checkLeaders refuses to start a queue at the end while a partition is unavailable. That partition
+// would start later, and could only guess from timestamps which records are new.
+func (q *queueChange) checkLeaders(done func(error)) {
+	policy, set := q.settings.Set[catalog.QueueOffsetReset]
+	if !set && !slices.Contains(q.settings.Unset, catalog.QueueOffsetReset) {
+		policy = q.seen.Stored(catalog.ScopeGroup, q.settings.Name)[catalog.QueueOffsetReset]
+	}
+	if q.bare || !strings.EqualFold(strings.TrimSpace(policy), "latest") {
+		done(nil)
+		return
+	}
+	q.session.queues.CheckLeaders(exchange.PartitionsOf(q.seen.State, topicIDs(q.added)), done)
+}
+
 func (q *queueChange) prepareDeadLetters(done func(error)) {
 	broker := q.session.broker
 	changed := func(_ *catalog.Topic, err error) {
@@ -232,7 +249,7 @@ func (q *queueChange) storeSettings(done func(error)) {
 func (q *queueChange) open(done func(error)) {
 	s, name, topics := q.session, q.settings.Name, topicIDs(q.added)
 	if q.bare {
-		exchange.QueueBrokerOf(s.broker).ChangeQueues(catalog.OpenQueue{Name: name, Topics: topics, Time: s.broker.Now().Time}, done)
+		exchange.QueueBrokerOf(s.broker).ChangeQueues(s.queues.OpenCommand(name, topics), done)
 		return
 	}
 	s.queues.Start(name, topics, startPatience, done)

@@ -8,6 +8,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
+	"troupe/partitions/queues"
 )
 
 var listQueuesAPI = api{
@@ -73,7 +74,11 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 	}
 	resp := &protocol.DescribeQueueResponse{QueueInfo: queueInfo(seen, r.Queue)}
 	if showsQueueSettings(seen, r.Queue) {
-		resp.Defaults = queueDefaults(resp.Settings)
+		start := "earliest"
+		if len(topics) > 0 && seen.QueueDefaultStart(r.Queue, topics[0].ID) == queues.StartLatest {
+			start = "latest"
+		}
+		resp.Defaults = queueDefaults(resp.Settings, start)
 	}
 	all := exchange.NewGather(2, func() { c.reply(resp) })
 	s.queues.Members(r.Queue, func(members int, err error) {
@@ -94,7 +99,7 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 }
 
 // queueDefaults returns the settings of native workers that are not among those set.
-func queueDefaults(set map[string]string) map[string]string {
+func queueDefaults(set map[string]string, start string) map[string]string {
 	membersOnly := []string{catalog.QueueSessionTimeout, catalog.QueueHeartbeatInterval, "share.assignment.interval.ms"}
 	defaults := map[string]string{}
 	for _, setting := range catalog.ScopeGroup.Settings() {
@@ -103,7 +108,7 @@ func queueDefaults(set map[string]string) map[string]string {
 			continue
 		}
 		if name == catalog.QueueOffsetReset {
-			defaults[name] = "earliest"
+			defaults[name] = start
 		} else if strings.HasPrefix(name, "share.") || strings.HasPrefix(name, "errors.deadletterqueue.") {
 			defaults[name] = setting.Default
 		}

@@ -66,14 +66,11 @@ func partitionsToReset(seen exchange.CatalogView, r *protocol.ResetQueueRequest)
 	if err := checkQueue(seen, r.Queue, true); err != nil {
 		return nil, err
 	}
-	names := []string{r.Topic}
-	if q := seen.Queue(r.Queue); r.Topic == "" {
-		names = nil
-		if q != nil { // resetting only the topics that the client may read would surprise it
-			for topic := range q.Topics.Keys() {
-				names = append(names, string(seen.Topics.At(topic).Name))
-			}
-		}
+	var names []string
+	if r.Topic != "" {
+		names = []string{r.Topic}
+	} else if err := seen.CheckQueueTopics(r.Queue); err != nil {
+		return nil, err
 	}
 	topics, err := queueTopics(seen, r.Queue, names)
 	switch {
@@ -167,6 +164,9 @@ func (s *Session) deleteQueue(c call, r *protocol.DeleteQueueRequest, seen excha
 	if err == nil {
 		// The queue must exist: settings alone may be those of a consumer group.
 		topics, err = queueTopics(seen, r.Queue, r.Topics)
+	}
+	if err == nil && len(r.Topics) == 0 {
+		err = seen.CheckQueueTopics(r.Queue)
 	}
 	if err != nil {
 		done(err)

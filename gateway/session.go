@@ -41,9 +41,9 @@ type Session struct {
 	ends    error  // set by a request after which the connection must end
 
 	// Only the goroutine that carries out requests uses these: see exchange.Backlog.
-	fetches   int                              // counts fetches, so that each begins with another partition
-	pattern   exchange.GroupPattern            // of the group's member that uses this connection
-	rotations map[[2]string]*exchange.Rotation // by queue and topics
+	fetches   int                   // counts fetches, so that each begins with another partition
+	pattern   exchange.GroupPattern // of the group's member that uses this connection
+	rotations rotations
 
 	backlog  *exchange.Backlog
 	pipeline *exchange.Pipeline

@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,6 +28,35 @@ func ValidateQueueName(name string) error {
 		return errReservedName
 	}
 	return nil
+}
+
+// CheckQueueTopics returns *access.Denied unless the client may read every topic of a queue. A change
+// to the whole queue needs that: dead letters, for example, would hand it the records of those topics.
+func (s CatalogView) CheckQueueTopics(name string) error {
+	q := s.Queue(name)
+	if q == nil {
+		return nil
+	}
+	for topic := range q.Topics.Keys() {
+		topic := string(s.Topics.At(topic).Name)
+		if err := s.Identity.Require(s.Security, catalog.OperationRead, catalog.ResourceTopic, topic); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckLeaders completes with the error of a partition whose leader cannot confirm the log's end.
+func (q *Queues) CheckLeaders(all []id.Partition, done func(error)) {
+	errs := make([]error, len(all))
+	each(len(all), partitionWindow, func(i int, next func()) {
+		q.broker.ListOffsets(all[i], partitions.ListOffsets{At: partitions.OffsetLatest}, func(a partitions.OffsetAnswer) {
+			if a.Err != nil {
+				errs[i] = fmt.Errorf("cannot find the end of partition %d: %w", all[i].Number, nothingDone(a.Err))
+			}
+			next()
+		})
+	}, func() { done(cmp.Or(errs...)) })
 }
 
 // CheckName checks that a new queue may have the name. If a consumer group has it, the error is

@@ -53,8 +53,8 @@ type Queues struct {
 	start   queues.StartPolicy
 }
 
-// NewQueues returns the operations for a client. defaultStart applies to queues without
-// share.auto.offset.reset: StartLatest for Kafka's clients, and StartEarliest for native ones.
+// NewQueues returns the operations for a client. defaultStart applies to the queues that it opens, unless
+// they have share.auto.offset.reset: StartLatest for Kafka's clients, and StartEarliest for native ones.
 func NewQueues(b Broker, defaultStart queues.StartPolicy) *Queues {
 	return &Queues{broker: b, leaders: QueueBrokerOf(b), watcher: watcherOf(b), start: defaultStart}
 }
@@ -88,11 +88,16 @@ func staleCatalog(err error) error {
 	return fmt.Errorf("this broker's metadata may be stale (%v): %w", err, partitions.ErrNotReady)
 }
 
+// OpenCommand returns the command with which this client opens a queue.
+func (q *Queues) OpenCommand(name string, topics []id.TopicID) catalog.OpenQueue {
+	return catalog.OpenQueue{Name: name, Topics: topics, Time: q.broker.Now().Time, Earliest: q.start == queues.StartEarliest}
+}
+
 // Open creates the queue if needed, and adds the topics to it. It starts no partition. If a consumer
 // group has the name, the error is groups.ErrOtherProtocol.
 func (q *Queues) Open(name string, topics []id.TopicID, done func(error)) {
 	state := q.broker.Catalog()
-	command := catalog.OpenQueue{Name: name, Topics: topics, Time: q.broker.Now().Time}
+	command := q.OpenCommand(name, topics)
 	exists := state.Queue(name) != nil
 	if exists && len(command.Missing(state)) == 0 {
 		done(nil)
@@ -117,7 +122,7 @@ func (q *Queues) Open(name string, topics []id.TopicID, done func(error)) {
 
 // Start is Open, and then applies the start policy in every partition of the topics. It waits for
 // them at most for patience, and ignores their errors: a partition that is left out starts when it is
-// first read, at the same position.
+// first read. See startPartition for how close that comes to the same position.
 func (q *Queues) Start(name string, topics []id.TopicID, patience time.Duration, done func(error)) {
 	q.Open(name, topics, func(err error) {
 		if err != nil {
@@ -155,7 +160,7 @@ func (q *Queues) startPartition(name string, p id.Partition, done func(error)) {
 	}
 	policy := config.Start
 	if policy == queues.StartDefault {
-		policy = q.start
+		policy = state.QueueDefaultStart(name, p.Topic)
 	}
 	switch opened, count := state.QueueOpened(name, p.Topic); {
 	case policy == queues.StartByAge:
@@ -167,13 +172,9 @@ func (q *Queues) startPartition(name string, p id.Partition, done func(error)) {
 		startAt(queues.End, nil)
 	default:
 		// "Latest" means the end when the queue was opened. The partition may have had no leader then,
-		// or no worker. A timestamp in the future says nothing about when its record was written.
-		q.findTime(p, config, opened+1, func(a partitions.OffsetAnswer) {
-			if a.Time > q.broker.Now().Time {
-				a.Offset = isolationOf(config).End(a.HighWatermark, a.Withheld)
-			}
-			startAt(a.Offset, a.Err)
-		})
+		// or no worker, so only timestamps tell. An older record with a later timestamp causes extra
+		// deliveries. Backdated records that were written before this start are skipped.
+		q.findTime(p, config, opened+1, func(a partitions.OffsetAnswer) { startAt(a.Offset, a.Err) })
 	}
 }
 

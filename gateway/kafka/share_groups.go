@@ -266,12 +266,22 @@ func (s *Session) deleteGroup(c *call, seen exchange.CatalogView, name string, d
 }
 
 // checkDeadLetterTopic returns *access.Denied if a command names a new dead-letter topic that the
-// client may not write to. The broker writes dead letters without a further check.
+// client may not write to, or changes what goes into dead letters of topics that it may not read. The
+// broker writes dead letters without a further check.
 func checkDeadLetterTopic(seen exchange.CatalogView, command catalog.AlterSettings) error {
-	topic := strings.TrimSpace(command.Set[catalog.QueueDeadLetterTopic])
-	if topic == "" || topic == seen.Stored(command.Scope, command.Name)[catalog.QueueDeadLetterTopic] {
+	changes := func(name string) bool {
+		value := strings.TrimSpace(command.Set[name])
+		return value != "" && value != seen.Stored(command.Scope, command.Name)[name]
+	}
+	if changes(catalog.QueueDeadLetterTopic) || changes(catalog.QueueCopyRecords) {
+		if err := seen.CheckQueueTopics(command.Name); err != nil {
+			return err
+		}
+	}
+	if !changes(catalog.QueueDeadLetterTopic) {
 		return nil
 	}
+	topic := strings.TrimSpace(command.Set[catalog.QueueDeadLetterTopic])
 	seen.Needs = access.Needs{Topic: catalog.OperationWrite}
 	return seen.CheckTopic(topic)
 }

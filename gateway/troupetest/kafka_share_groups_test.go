@@ -177,6 +177,8 @@ func TestShareGroupsNeedTopicACLs(t *testing.T) {
 	ann.deleteOffsets("jobs", nil)
 	root.offsets("", "secret 0 0 0")
 
+	ann.set(catalog.QueueDeadLetterTopic, "dead", kerr.TopicAuthorizationFailed) // the queue still reads secret
+	root.deleteOffsets("secret", nil)
 	ann.set(catalog.QueueDeadLetterTopic, " seen", kerr.TopicAuthorizationFailed)
 	ann.set(catalog.QueueDeadLetterTopic, "secret", kerr.TopicAuthorizationFailed)
 	ann.set(catalog.QueueDeadLetterTopic, "dead", nil)

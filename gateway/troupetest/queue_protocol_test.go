@@ -1,6 +1,7 @@
 package troupetest_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -181,7 +182,8 @@ func TestQueueProtocol(t *testing.T) {
 	b := troupetest.Start(t)
 	for name, test := range map[string]func(*testing.T, *queueConn, *client.Client){
 		"acks": testAcknowledgements, "excerpt": testExcerpt, "latest": testStartAtLatest, "age": testStartByAge,
-		"reset": testResetAndDelete, "create": testCreateQueue,
+		"default": func(t *testing.T, q *queueConn, _ *client.Client) { testDefaultStart(t, q, b) },
+		"reset":   testResetAndDelete, "create": testCreateQueue,
 		"redrive": testRedrive, "missing": testRedriveMissing, "limit": testRedriveLimit,
 		"compacted": func(t *testing.T, q *queueConn, c *client.Client) { testRedriveCompacted(t, q, c, b) },
 	} {
@@ -254,6 +256,17 @@ func testStartAtLatest(t *testing.T, q *queueConn, c *client.Client) {
 	enqueue(t, c, q.queue, 1, "new")
 	q.append(q.queue, 2, batchAt(t, 1, "backdated"))
 	wantJobs(t, q.take(2), "backdated", "new")
+}
+
+// The client that opens a queue decides its default start, also for partitions that another starts.
+func testDefaultStart(t *testing.T, q *queueConn, b *troupetest.Broker) {
+	q.append(q.queue, 0, batchAt(t, id.Timestamp(time.Now().UnixMilli()-1000), "old"))
+	ask[*protocol.CreateQueueResponse](q, &protocol.CreateQueueRequest{Queue: q.queue, Topics: []string{q.queue}, Bare: true})
+	topic, started := b.Inside().Catalog().Topic(id.Topic(q.queue)).ID, make(chan error, 1)
+	exchange.NewQueues(b.Inside(), queues.StartLatest).Start(q.queue, []id.TopicID{topic}, patience, func(err error) { started <- err })
+	if err := <-started; err != nil || q.describe()[0].Waiting != 1 {
+		t.Errorf("%+v, %v", q.describe()[0], err)
+	}
 }
 
 func batchAt(t *testing.T, at id.Timestamp, value string) []byte {
@@ -367,9 +380,10 @@ func TestQueuePermissionsAndAudit(t *testing.T) {
 		troupetest.WithUser("ann", "anns password", "read topic:jobs", "all group:mail", "write topic:shared",
 			"read,write,create topic:dead"))
 	ann := b.Client(t, client.WithLogin("ann", "anns password"))
-	for topic, lacks := range map[string]string{"wages": "write", "shared": "alter-configs"} {
+	for topic, lacks := range map[string]string{"wages": "write", " dead.secret": "write", "shared": "alter-configs"} {
 		_, err := ann.CreateQueue(t.Context(), "mail", []string{"jobs"}, deadLettersTo(topic))
-		if !errors.Is(err, client.CodeNotAuthorized) || !strings.Contains(err.Error(), "no "+lacks+" permission") {
+		want := fmt.Sprintf("no %s permission on topic %q", lacks, strings.TrimSpace(topic))
+		if !errors.Is(err, client.CodeNotAuthorized) || !strings.Contains(err.Error(), want) {
 			t.Errorf("dead letters to %s: %v", topic, err)
 		}
 	}
@@ -384,6 +398,7 @@ func TestQueuePermissionsAndAudit(t *testing.T) {
 	done := func(err error) { results <- err }
 	for _, change := range []func(){
 		func() { audited.Open("mail", []id.TopicID{wages}, done) },
+		func() { done(checkNeedsAllTopics(t.Context(), ann)) },
 		func() {
 			audited.Reset("mail", []exchange.QueueReset{{Partition: id.Partition{Topic: wages}}}, false, done)
 		},
@@ -401,6 +416,18 @@ func TestQueuePermissionsAndAudit(t *testing.T) {
 			t.Errorf("the audit log lacks %q", change)
 		}
 	}
+}
+
+// checkNeedsAllTopics checks that a user cannot change the queue mail, one of whose topics it cannot read.
+func checkNeedsAllTopics(ctx context.Context, c *client.Client) error {
+	_, alter := c.AlterQueue(ctx, client.AlterQueueRequest{Queue: "mail", Settings: map[string]string{catalog.QueueCopyRecords: "true"}})
+	_, reset := c.ResetQueue(ctx, client.ResetQueueRequest{Queue: "mail"})
+	for i, err := range []error{alter, reset, c.DeleteQueue(ctx, client.DeleteQueueRequest{Queue: "mail"})} {
+		if !errors.Is(err, client.CodeNotAuthorized) {
+			return fmt.Errorf("change %d without read permission: %v", i, err)
+		}
+	}
+	return nil
 }
 
 // Locks and the redrive position belong to the cluster, not to a connection or a broker.

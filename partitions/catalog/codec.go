@@ -46,7 +46,7 @@ import (
 //	31 RestoreUser      as kind 20
 //	32 RevokeCertificates   revocations
 //	33 UnrevokeCertificates revocations
-//	34 OpenQueue        name string | uvarint n, n × topic uvarint | time varint
+//	34 OpenQueue        name string | uvarint n, n × topic uvarint | time varint | earliest bool
 //	35 DeleteQueue      name string | uvarint n, n × topic uvarint | drop settings u8: 0 or 1
 //
 //	string     uvarint length, bytes

@@ -117,7 +117,7 @@ var golden = []struct {
 	},
 	{AdvanceRestore{Topic: 300, To: RestoreLoaded}, "011e" + "ac02" + "02"},
 	{RestoreUser{User: "ann"}, "011f" + "03616e6e" + "00"},
-	{OpenQueue{Name: "q", Topics: []id.TopicID{300, 16}, Time: -1}, "0122" + "0171" + "02ac0210" + "01"},
+	{OpenQueue{Name: "q", Topics: []id.TopicID{300, 16}, Time: -1, Earliest: true}, "0122" + "0171" + "02ac0210" + "01" + "01"},
 	{DeleteQueue{Name: "q", Topics: []id.TopicID{16}}, "0123" + "0171" + "0110" + "00"},
 	{DeleteQueue{Name: "q", DropSettings: true}, "0123" + "0171" + "00" + "01"},
 }

@@ -44,10 +44,11 @@ type queueIndex struct {
 	readers sorted.Map[id.TopicID, []string] // names of queues, ascending and never empty
 }
 
-// opening is what QueueOpened returns.
+// opening is what QueueOpened and QueueDefaultStart return.
 type opening struct {
 	at         id.Timestamp
 	partitions int32
+	earliest   bool
 }
 
 // Queue returns the queue with the given name, or nil.
@@ -66,6 +67,15 @@ func (s *State) QueueID(name string, topic id.TopicID) queues.ID {
 func (s *State) QueueOpened(name string, topic id.TopicID) (at id.Timestamp, partitions int32) {
 	o := s.queueIndex.opened.At(s.QueueID(name, topic))
 	return o.at, o.partitions
+}
+
+// QueueDefaultStart returns the start policy of a queue in a topic if share.auto.offset.reset is not
+// set. The client that added the topic has decided it for all partitions.
+func (s *State) QueueDefaultStart(name string, topic id.TopicID) queues.StartPolicy {
+	if s.queueIndex.opened.At(s.QueueID(name, topic)).earliest {
+		return queues.StartEarliest
+	}
+	return queues.StartLatest
 }
 
 // QueuesOf returns the names of the queues that read a topic, in order. Do not modify them.
@@ -95,6 +105,8 @@ type OpenQueue struct {
 	Topics []id.TopicID // in any order
 	// Time is the proposer's clock. It tells a partition that starts later which records are new.
 	Time id.Timestamp
+	// Earliest makes the default start policy for these topics earliest instead of latest.
+	Earliest bool
 }
 
 // DeleteQueue is a command that removes a queue's IDs for some topics, or without Topics the whole
@@ -187,7 +199,8 @@ func (c OpenQueue) apply(next *State) (Result, error) {
 	config := next.QueueSettings(c.Name)
 	for _, topic := range c.Missing(next) {
 		next.LastQueue++
-		next.addQueueTopic(config, topic, next.LastQueue, opening{c.Time, int32(len(next.Topics.At(topic).Partitions))})
+		o := opening{c.Time, int32(len(next.Topics.At(topic).Partitions)), c.Earliest}
+		next.addQueueTopic(config, topic, next.LastQueue, o)
 	}
 	return Result{}, nil
 }

@@ -13,7 +13,8 @@ func (OpenQueue) kind() commandKind   { return kindOpenQueue }
 func (DeleteQueue) kind() commandKind { return kindDeleteQueue }
 
 func (c OpenQueue) encode(b []byte) []byte {
-	return binary.AppendVarint(appendTopics(appendString(b, c.Name), c.Topics), int64(c.Time))
+	b = appendTopics(appendString(b, c.Name), c.Topics)
+	return appendBool(binary.AppendVarint(b, int64(c.Time)), c.Earliest)
 }
 
 func (c DeleteQueue) encode(b []byte) []byte {
@@ -24,7 +25,7 @@ func decodeQueueCommand(kind commandKind, r *reader) Command {
 	name := r.string()
 	topics := list(r, 1, func() id.TopicID { return id.TopicID(r.uvarint()) })
 	if kind == kindOpenQueue {
-		return OpenQueue{Name: name, Topics: topics, Time: id.Timestamp(r.varint())}
+		return OpenQueue{Name: name, Topics: topics, Time: id.Timestamp(r.varint()), Earliest: r.bool()}
 	}
 	return DeleteQueue{Name: name, Topics: topics, DropSettings: r.bool()}
 }
@@ -45,7 +46,7 @@ func (s *State) encodeQueues(b []byte) []byte {
 		for topic, queue := range q.Topics.All() {
 			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(topic)), uint64(queue))
 			o := s.queueIndex.opened.At(queue)
-			b = binary.AppendVarint(binary.AppendVarint(b, int64(o.at)), int64(o.partitions))
+			b = appendBool(binary.AppendVarint(binary.AppendVarint(b, int64(o.at)), int64(o.partitions)), o.earliest)
 		}
 	}
 	return b
@@ -63,9 +64,9 @@ func (s *State) decodeQueues(r *reader) {
 		}
 		s.Queues, lastName = s.Queues.With(name, &Queue{Name: name}), name
 		config := s.QueueSettings(name)
-		for range r.count(4) {
+		for range r.count(5) {
 			topic, q := id.TopicID(r.uvarint()), queues.ID(r.uvarint())
-			o := opening{id.Timestamp(r.varint()), int32(r.within(r.varint(), MaxPartitions))}
+			o := opening{id.Timestamp(r.varint()), int32(r.within(r.varint(), MaxPartitions)), r.bool()}
 			if _, unused := s.QueueConfig(q); !unused || topic <= lastTopic || s.Topics.At(topic) == nil {
 				r.fail()
 				return

@@ -198,13 +198,13 @@ func TestEarlierQueueSettingsAreClamped(t *testing.T) {
 const goldenSnapshotQueues = "0a0ec1000000000000000000000000000000091204020201095f5f636174616c6f67ce0f0000000000" +
 	"01010107000000000000000101070000000000000000000000000000100161000900000000010102070000000000000001020700" +
 	"000000000000000004040000000111000307000000000000000107000000000000000100090000000001000000000001000000" +
-	"01" + "02" + "0170" + "00" + "0171" + "01" + "10010a02" // last ID; p without topics; q with topic 16
+	"01" + "02" + "0170" + "00" + "0171" + "01" + "10010a0201" // last ID; p without topics; q with topic 16
 
 func TestQueuesSnapshotBytes(t *testing.T) {
 	s := withTopics(t, Queues)
 	s.want(DeleteTopic{Topic: 17}, nil)
 	s.want(open("p"), nil)
-	s.want(OpenQueue{Name: "q", Topics: []id.TopicID{16}, Time: 5}, nil)
+	s.want(OpenQueue{Name: "q", Topics: []id.TopicID{16}, Time: 5, Earliest: true}, nil)
 	s.golden(goldenSnapshotQueues)
 	if at, partitions := s.fold.State().QueueOpened("q", 16); at != 5 || partitions != 1 {
 		t.Errorf("opened at %d with %d partitions", at, partitions)
@@ -214,7 +214,7 @@ func TestQueuesSnapshotBytes(t *testing.T) {
 		t.Errorf("an older broker: %v", err)
 	}
 	for what, pair := range map[string][]byte{"ID 0": {16, 0}, "an unassigned ID": {16, 2}, "an unknown topic": {17, 1}} {
-		if err := NewFold().Restore(append(bytes.Clone(b[:len(b)-4]), pair[0], pair[1], 10, 2)); !errors.Is(err, ErrInvalidSnapshot) {
+		if err := NewFold().Restore(append(bytes.Clone(b[:len(b)-5]), pair[0], pair[1], 10, 2, 1)); !errors.Is(err, ErrInvalidSnapshot) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

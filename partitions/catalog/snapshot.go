@@ -32,7 +32,7 @@ import (
 //	revoked     last user deleted u8: 0 or 1 | revocations, ascending; behind kafka, from format 9 on
 //	queues      last id uvarint | uvarint n, n × (name string | uvarint m, m × queue topic), names ascending;
 //	            behind revoked, from format 10 on
-//	queue topic topic uvarint | id uvarint | opened varint | partitions varint, topics ascending
+//	queue topic topic uvarint | id uvarint | opened varint | partitions varint | earliest bool, topics ascending
 //	placed      replica uvarint | node u64
 //
 // Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 10 is written from feature level Queues on,
