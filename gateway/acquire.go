@@ -85,7 +85,7 @@ func acquiredTopics(seen exchange.CatalogView, r *protocol.AcquireRequest) (topi
 		topics, err = resolveTopics(seen, r.Topics)
 	}
 	if err == nil && len(topics) == 0 {
-		err = fmt.Errorf("the queue has no topic that this client may read: %w", queues.ErrUnknown)
+		err = fmt.Errorf("this client may not read any of the queue's topics: %w", queues.ErrUnknown)
 	}
 	return topics, cmp.Or(err, checkServing(seen, topics))
 }

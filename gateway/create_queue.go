@@ -184,7 +184,8 @@ func (q *queueChange) planDeadLetters(name id.Topic) error {
 		return cmp.Or(q.seen.Identity.CheckTopic(q.seen.Security, createTopicAPI.needs, string(name)),
 			q.session.checkCreate(*q.createTopic, q.seen.State))
 	case t.Effective().RequireKey:
-		return fmt.Errorf("the topic is compacted, which would delete dead letters: %w", catalog.ErrInvalidSetting)
+		return fmt.Errorf("the topic is compacted, and compaction would delete dead letters: %w",
+			catalog.ErrInvalidSetting)
 	case len(settings) > 0:
 		q.alterTopic = &catalog.AlterTopic{Topic: t.ID, Set: settings}
 		return q.require(catalog.OperationAlterConfigs, catalog.ResourceTopic, string(name))

@@ -77,9 +77,10 @@ func partitionsToReset(seen exchange.CatalogView, r *protocol.ResetQueueRequest)
 	case err != nil:
 		return nil, err
 	case len(r.Partitions) > 0 && r.Topic == "":
-		return nil, fmt.Errorf("partition numbers need a topic: %w", queues.ErrInvalid)
+		return nil, fmt.Errorf("a request that lists partitions must also name a topic: %w", queues.ErrInvalid)
 	case len(r.Unfinished) > 0 && (r.To != protocol.ResetOffset || len(r.Partitions) != 1):
-		return nil, fmt.Errorf("unfinished offsets need a reset of one partition to an offset: %w", queues.ErrInvalid)
+		return nil, fmt.Errorf("a request can list unfinished offsets only if it resets a single partition "+
+			"to a specific offset: %w", queues.ErrInvalid)
 	case len(r.Partitions) == 0:
 		return exchange.PartitionsOf(seen.State, topicIDs(topics)), nil
 	}

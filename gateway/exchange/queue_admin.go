@@ -182,7 +182,7 @@ func (q *Queues) Oldest(p id.Partition, s *queues.Status, done func(id.Timestamp
 func (q *Queues) checkUnused(name string, all []id.Partition, done func([]QueueStatus, error)) {
 	q.Members(name, func(members int, err error) {
 		if members > 0 {
-			err = fmt.Errorf("the queue has Kafka share consumers (%d); stop them first: %w", members, queues.ErrInUse)
+			err = fmt.Errorf("the queue has %d Kafka share consumer(s); stop them first: %w", members, queues.ErrInUse)
 		}
 		if err != nil {
 			done(nil, err)
@@ -194,7 +194,7 @@ func (q *Queues) checkUnused(name string, all []id.Partition, done func([]QueueS
 				locked += statuses[i].Locked
 			}
 			if locked > 0 {
-				err = fmt.Errorf("workers hold locks on records (%d); stop the workers, and wait until the locks "+
+				err = fmt.Errorf("workers still hold locks on %d record(s); stop the workers, and wait until the locks "+
 					"are released or have expired: %w", locked, queues.ErrInUse)
 			}
 			done(statuses, err)
@@ -294,7 +294,7 @@ func (q *Queues) Delete(c catalog.DeleteQueue, force bool, done func(error)) {
 	q.checkUnused(c.Name, all, func(statuses []QueueStatus, err error) {
 		for i := 0; err == nil && i < len(statuses); i++ {
 			if err = statuses[i].Err; err != nil {
-				err = fmt.Errorf("cannot check partition %d for locked records (force the deletion to skip this): %w",
+				err = fmt.Errorf("cannot check partition %d for locked records (a forced deletion skips this check): %w",
 					statuses[i].Partition.Number, err)
 			}
 		}

@@ -325,14 +325,14 @@ var kinds = []ErrorKind{
 		"The queue does not exist, or does not read the topic.", detailsNone},
 	{CodeQueueExists, "QUEUE_EXISTS", false, NotDone, "A queue with this name already exists.", detailsNone},
 	{CodeQueueInUse, "QUEUE_IN_USE", false, NotDone,
-		"Workers hold records of the queue, or Kafka share consumers are members of it. Stop them first.",
+		"Workers hold locks on the queue's records, or the queue has Kafka share consumers. Stop them first.",
 		detailsNone},
 	{CodeQueueLimit, "QUEUE_LIMIT", false, NotDone,
 		"A limit on queues or on their unfinished records was reached. The message names it.", detailsNone},
 	{CodeLockLost, "LOCK_LOST", false, NotDone,
 		"The lock on the record has expired or was released. The record is delivered again.", detailsNone},
 	{CodeRecordFinished, "RECORD_FINISHED", false, NotDone,
-		"The record is already finished, by an earlier send of this acknowledgement or by another worker.",
+		"The record is already finished: this acknowledgement is a repeat, or another worker finished the record.",
 		detailsNone},
 }
 

@@ -155,7 +155,7 @@ func (c OpenQueue) Check(s *State) error {
 		return fmt.Errorf("the cluster has reached its limit of %d queues; delete some queues: %w",
 			MaxQueues, queues.ErrLimit)
 	case s.queueIndex.configs.Len()+len(missing) > MaxQueueTopics:
-		return fmt.Errorf("the cluster has reached its limit of %d pairs of a queue and a topic; "+
+		return fmt.Errorf("the cluster has reached its limit of %d queue-topic pairs; "+
 			"delete some queues: %w", MaxQueueTopics, queues.ErrLimit)
 	}
 	for _, topic := range missing {
