@@ -115,7 +115,10 @@ func (m *shareMember) heartbeat(at catalog.Listener) {
 			}
 			pause := time.Duration(resp.HeartbeatIntervalMillis) * time.Millisecond
 			if w.load && m.stalls {
-				pause += shareSessionTimeout
+				// A new coordinator restarts the timeout, so most members expire only after the faults.
+				pause += 2 * shareSessionTimeout
+				x.busy++
+				w.scheduler.At(m.heartbeats.life, pause, func() { x.busy-- })
 			}
 			w.scheduler.At(m.heartbeats.life, pause, func() { m.heartbeat(at) })
 			return

@@ -34,7 +34,7 @@ type queueWorkload struct {
 	started  bool // the feature level allows queues, and the clients run
 	draining bool // workers accept every record that can succeed
 	stopped  bool
-	busy     int // unfinished operations of administrators
+	busy     int // unfinished operations of administrators, and stalled members
 }
 
 // queueRole says what an administrator does to a queue. The settings of every queue change.
