@@ -96,7 +96,8 @@ type committedPoint struct {
 
 // enabled reports whether any partition of the run has a history.
 func (c *compactionChecker) enabled() bool {
-	return c.world.options.Compaction || c.world.options.Transactions.Producers > 0 || c.world.queues.enabled()
+	o := &c.world.options
+	return o.Compaction || o.Transactions.Producers > 0 || o.Queues.Workers > 0
 }
 
 // history returns the history of a partition, or nil if it has no keys, transactions or queues.

@@ -182,7 +182,7 @@ func (q *Queues) Oldest(p id.Partition, s *queues.Status, done func(id.Timestamp
 func (q *Queues) checkUnused(name string, all []id.Partition, done func([]QueueStatus, error)) {
 	q.Members(name, func(members int, err error) {
 		if members > 0 {
-			err = fmt.Errorf("the queue has %d Kafka share consumer(s); stop them first: %w", members, queues.ErrInUse)
+			err = fmt.Errorf("the queue has active Kafka share consumers (%d); stop them first: %w", members, queues.ErrInUse)
 		}
 		if err != nil {
 			done(nil, err)
@@ -194,7 +194,7 @@ func (q *Queues) checkUnused(name string, all []id.Partition, done func([]QueueS
 				locked += statuses[i].Locked
 			}
 			if locked > 0 {
-				err = fmt.Errorf("workers still hold locks on %d record(s); stop the workers, and wait until the locks "+
+				err = fmt.Errorf("workers still hold locks on records (%d); stop the workers, and wait until the locks "+
 					"are released or have expired: %w", locked, queues.ErrInUse)
 			}
 			done(statuses, err)

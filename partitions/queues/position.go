@@ -39,7 +39,7 @@ func (q *queue) trim() error {
 // reset carries out an OpStart or OpReset.
 func (q *queue) reset(c *call) error {
 	if n := q.records[Locked]; n > 0 {
-		return fmt.Errorf("cannot reset the queue while workers hold locks on %d record(s): %w", n, ErrInUse)
+		return fmt.Errorf("cannot reset the queue while workers hold locks on records (%d): %w", n, ErrInUse)
 	}
 	v := &q.leader.view
 	u := q.update()

@@ -129,7 +129,7 @@ func (s site) addresses(moves int) (gateway, peer, gossip string, err error) {
 	}
 	free := make([]string, 3)
 	for i := range free {
-		l, err := net.Listen("tcp", net.JoinHostPort(s.address, "0"))
+		l, err := listenFree(s.address)
 		if err != nil {
 			return "", "", "", err
 		}
