@@ -33,4 +33,18 @@
 //
 // Brokers inherit the environment, so GOMEMLIMIT and TROUPE_ variables apply to them. CPU time and
 // memory are read from /proc, so they are reported only on Linux.
+//
+// # Queues
+//
+// `peers queues` runs Kafka's ShareConsumerPerformance in one JVM against all systems. Each run has a
+// new share group, and is measured from the moment when every consumer has received a record. The
+// group's lag must then match the consumed records exactly. "kafka-fsync" is the same cluster with
+// flush.messages=1 on __share_group_state. Kafka is not warm while the progress lines show JIT time
+// above a tenth of a run; raise -warm-up then.
+//
+// Without a memory limit, a broker allocates 128 MiB that it never touches, so that garbage is
+// collected less often. Only a long run fills the resulting heap. To compare backlogs without this
+// effect, set a limit that is never reached:
+//
+//	GOMEMLIMIT=8GiB peers queues -rounds 0
 package main
