@@ -73,7 +73,7 @@ func (h *hints) leader(p id.Partition) (leader Broker, epoch int32, ok bool) {
 		h.view = &view
 	}
 	node, term := h.session.terms.Broker.Leader(p)
-	if h.view.numbers == nil || node == 0 {
+	if h.view.numbers == nil || node == 0 || term == 0 {
 		return Broker{}, 0, false
 	}
 	number := h.view.number(node)

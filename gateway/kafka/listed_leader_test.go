@@ -70,6 +70,14 @@ func TestDisconnectedBrokerIsNotListed(t *testing.T) {
 	}
 }
 
+func TestLeaderWithoutATermHasNoEpoch(t *testing.T) {
+	own := brokerOn("b", "b", 1)
+	view := Advertised{Here: own.Kafka, Setup: own.Setup}.Look(threeBrokers(t))
+	if leader, epoch := view.leader(id.Partition{}, nil, 8, 0); leader != 2 || epoch != anyEpoch {
+		t.Errorf("got leader %d in epoch %d, want 2 without an epoch", leader, epoch)
+	}
+}
+
 // cutOff is a cluster in which this broker reaches no other, and knows no leader.
 type cutOff struct{ *numbered }
 

@@ -77,11 +77,14 @@ func (v View) alive(n id.Node) bool {
 // If the leader is dead or unknown, a live replica is a guess. A guess has no epoch, because
 // clients ignore metadata that is older than the newest epoch they have seen.
 func (v View) leader(p id.Partition, replicas []partitions.Placed, node id.Node, term id.Term) (number, epoch int32) {
+	if epoch = int32(term); term == 0 { // the leader is known only from a response without a term
+		epoch = anyEpoch
+	}
 	switch {
 	case v.listed(node):
-		return v.number(node), int32(term)
+		return v.number(node), epoch
 	case v.alive(node):
-		return v.proxy(p, replicas), int32(term)
+		return v.proxy(p, replicas), epoch
 	case slices.ContainsFunc(replicas, func(r partitions.Placed) bool { return v.alive(r.Node) }):
 		return v.proxy(p, replicas), anyEpoch
 	}
