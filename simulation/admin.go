@@ -71,7 +71,14 @@ func (a *Admin) replicas() int {
 
 // place makes a topic with several replicas on drawn brokers.
 func (a *Admin) place(name string, partitions int32, replicas int, done func(*Topic)) {
-	a.placeOn(name, func() [][]id.Node { return a.placements(partitions, replicas) }, done)
+	attempts := 0
+	a.placeOn(name, func() [][]id.Node {
+		// Once faults have ended, a broker that is being drained stays so, and takes no new replica.
+		if attempts++; !a.world.load && attempts > 20 {
+			replicas = min(replicas, 3)
+		}
+		return a.placements(partitions, replicas)
+	}, done)
 }
 
 // placeOn makes a topic, as whoever decides where its replicas live does: on a broker itself.
