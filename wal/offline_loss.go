@@ -104,7 +104,7 @@ func (i *Inspection) beyondRepair() error {
 		return refuse("the replica's directory is missing, so its end offset is unknown; " +
 			"restore the directory from a backup, or delete the topic and create a new one")
 	case i.slot.Phase == PhaseEmpty && (health == HealthHole || i.JournalLost):
-		return fmt.Errorf("%s: it is waiting for its first snapshot: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
+		return fmt.Errorf("%s: this replica has not received its first snapshot from the leader yet: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
 	case i.newest == nil:
 		return refuse("no valid checkpoint exists, so the partition's replicas are unknown; " +
 			"restore a checkpoint from a backup of the directory, or delete and recreate the topic")

@@ -98,7 +98,7 @@ func (c *canvas) legend(y float64, fsync bool) {
 	c.bar(160, 176, y, worseColor)
 	c.text(182, y, muted, "Kafka is better")
 	c.line(294, y, 314, y, textColor)
-	c.text(320, y, muted, "range of the rounds")
+	c.text(320, y, muted, "min to max result")
 	if fsync {
 		c.dot(464, y)
 		c.text(474, y, muted, "relative to Kafka with fsync")
