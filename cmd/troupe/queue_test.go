@@ -71,6 +71,7 @@ func TestQueueCommands(t *testing.T) {
 		{"queue describe q", exitFine, "2 dead records skipped without a dead letter"},
 		{"queue redrive q", exitFailed, "nothing to redrive"},
 		{"queue reset q", exitUsage, "--to"},
+		{"queue reset q --to end --topic=", exitUsage, "--topic is empty"},
 		{"queue reset q --to -1h --dry-run", exitFine, "would reset queue q in 1 partition"},
 		{"queue list --output json", exitFine, `"lag": 0`},
 		{"queue reset q --to 1", exitFine, "3          1"},

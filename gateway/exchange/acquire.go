@@ -27,7 +27,7 @@ const (
 var (
 	errAcksStalled = fmt.Errorf("the partition's leader did not respond within %v: %w",
 		writePatience, partitions.ErrOutcomeUnknown)
-	errAcksNotSent = fmt.Errorf("the request ended before its acknowledgements were sent: %w", partitions.ErrNotReady)
+	errAcksNotSent = fmt.Errorf("the request was canceled before its acknowledgements reached the leader: %w", partitions.ErrNotReady)
 )
 
 // AcquireRequest describes a request for records of one queue.

@@ -37,7 +37,7 @@ func NewCache(maxBytes int) *Cache { return &Cache{maxBytes: maxBytes} }
 // unpacked holds the records of a stored batch within a span of offsets. It is immutable.
 type unpacked struct {
 	partition id.Partition
-	crc       uint32 // of the batch; a partition that was recovered can reuse offsets
+	header    batch.Header // with its checksum and base offset: a recovered partition can reuse offsets
 	span      queues.Span
 	records   []unpackedRecord
 	fields    []byte
@@ -114,7 +114,7 @@ func (c *Cache) Cut(p id.Partition, batches [][]byte, acquired []queues.Acquired
 func (c *Cache) excerpt(p id.Partition, from *selection) []byte {
 	b, h := from.batch, from.header
 	all := queues.Span{First: from.span(0).First, Next: from.span(len(from.acquired) - 1).Next}
-	u := c.lookUp(p, h.CRC, all)
+	u := c.lookUp(p, &h, all)
 	if u == nil {
 		if u = c.unpack(p, b, &h, all); u == nil {
 			return b
@@ -142,9 +142,10 @@ func (c *Cache) excerpt(p id.Partition, from *selection) []byte {
 	return packed
 }
 
-func (c *Cache) lookUp(p id.Partition, crc uint32, wanted queues.Span) *unpacked {
+func (c *Cache) lookUp(p id.Partition, h *batch.Header, wanted queues.Span) *unpacked {
 	for i, u := range slices.Backward(c.cached) {
-		if u.crc == crc && u.partition == p && u.span.First <= wanted.First && wanted.Next <= u.span.Next {
+		if u.header.CRC == h.CRC && u.header.BaseOffset == h.BaseOffset && u.partition == p &&
+			u.span.First <= wanted.First && wanted.Next <= u.span.Next {
 			c.cached = append(slices.Delete(c.cached, i, i+1), u)
 			return u
 		}
@@ -156,7 +157,7 @@ func (c *Cache) lookUp(p id.Partition, crc uint32, wanted queues.Span) *unpacked
 // too far apart, or the batch is malformed.
 func (c *Cache) unpack(p id.Partition, b []byte, h *batch.Header, wanted queues.Span) *unpacked {
 	u := &unpacked{
-		partition: p, crc: h.CRC, span: queues.Span{First: h.BaseOffset, Next: h.NextOffset()},
+		partition: p, header: *h, span: queues.Span{First: h.BaseOffset, Next: h.NextOffset()},
 		records: make([]unpackedRecord, 0, min(h.Records, 4096)), fields: make([]byte, 0, min(len(b), unpackedBytes)),
 	}
 	err := c.scanner.Scan(b, func(r batch.RawRecord) bool {

@@ -165,7 +165,7 @@ func (r *run) twin(ctx context.Context, b *broker) error {
 		case <-time.After(200 * time.Millisecond):
 		}
 		if led := t.leads(ctx, b.node); len(led) > 0 {
-			return fmt.Errorf("%w: a copy of %s was elected leader of partitions %v", errTwin, b.name, led)
+			return fmt.Errorf("%w: a broker that runs on a copy of the directory of %s was elected leader of partitions %v", errTwin, b.name, led)
 		}
 	}
 }

@@ -14,7 +14,8 @@
 //   - A file is written under a temporary name, synced and renamed. It never changes afterwards.
 //   - A manifest is written after all its segments are durable, and removed before any of them.
 //   - Group offsets and queue positions are read before the end offsets, so a backup has every record
-//     that they point behind, and the dead letter of every record that a queue has given up.
+//     that they point behind, and the dead letter of every record that a queue has given up,
+//     unless an open transaction precedes that letter.
 //   - Segments hold only committed records. Empty batches cover markers and aborted records.
 //   - The segments of a compacted partition yield the same latest value of each key as the
 //     partition had at the backup's end offset.
