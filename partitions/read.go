@@ -46,11 +46,18 @@ func (r *Read) Run(log Log) error {
 		return err
 	}
 	a := &r.Answer
+	// A compaction pass may have been installed since Until was set. It covers only committed records,
+	// and may have removed some in favor of later ones anywhere below its end. The high watermark must
+	// include that end, or a consumer that stops at the high watermark would miss those keys.
+	end := ManifestOf(log).Through
 	if a.Batches, a.Lease = batches, lease; len(batches) == 0 {
 		a.Skip = r.Until
-	} else if h, _ := batch.ParseHeader(batches[len(batches)-1]); h.NextOffset() > r.Until {
-		// A pass has ended meanwhile. Its batches hold only committed records.
-		a.HighWatermark, a.Withheld = a.Withheld.including(a.HighWatermark, h.NextOffset())
+	} else {
+		h, _ := batch.ParseHeader(batches[len(batches)-1])
+		end = max(end, h.NextOffset())
+	}
+	if end > r.Until {
+		a.HighWatermark, a.Withheld = a.Withheld.including(a.HighWatermark, end)
 	}
 	return nil
 }

@@ -1,0 +1,46 @@
+package partitions
+
+import (
+	"testing"
+
+	"troupe/partitions/batch"
+	"troupe/partitions/compaction"
+	"troupe/partitions/id"
+)
+
+// compactingLog installs a compaction pass through offset 30 during a read.
+type compactingLog struct {
+	Log
+	store   manifestStore
+	batches [][]byte
+}
+
+func (l *compactingLog) Compacted() CompactedStore { return &l.store }
+
+func (l *compactingLog) ReadBatches(_, _ id.Offset, _ int) ([][]byte, error) {
+	l.store.manifest.Through = 30
+	return l.batches, nil
+}
+
+type manifestStore struct {
+	CompactedStore
+	manifest compaction.Manifest
+}
+
+func (s *manifestStore) Manifest() *compaction.Manifest { return &s.manifest }
+
+func TestReadRaisesHighWatermarkToCompactedEnd(t *testing.T) {
+	for name, batches := range map[string][][]byte{
+		"no batch":            nil,
+		"batch ends at until": {batch.Hole(0, 10)},
+		"batch spans until":   {batch.Hole(0, 20)},
+	} {
+		r := Read{Until: 10, MaxBytes: 1 << 10, Answer: FetchAnswer{HighWatermark: 10}}
+		if err := r.Run(&compactingLog{batches: batches}); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if a := r.Answer; a.HighWatermark != 30 || a.Withheld != (Withheld{}) {
+			t.Errorf("%s: high watermark %d, withheld %+v; want 30 and none", name, a.HighWatermark, a.Withheld)
+		}
+	}
+}
