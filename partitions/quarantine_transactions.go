@@ -31,12 +31,13 @@ func newTransactionScan(c *Checkpoint) *transactionScan {
 // step takes the next readable entry.
 func (s *transactionScan) step(e Entry) {
 	if !s.broken {
-		stable, next := s.state.stable(), s.state.next
+		// An open transaction counts even without records: the missing entry may be its first batch.
+		stable, open := s.state.stable(), len(s.state.transactions.open) > 0
 		if e.Index == s.state.index+1 && s.state.step(e) == nil {
 			s.aborted.Recent = append(s.aborted.Recent, s.state.aborted...)
 			return
 		}
-		if s.broken = true; stable < next {
+		if s.broken = true; open {
 			s.undecided = stable
 		}
 	}
