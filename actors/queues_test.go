@@ -447,7 +447,7 @@ func TestDeletedQueueLeavesNothing(t *testing.T) {
 	c := newQueueCluster(t, 3, func(o *Options) {
 		o.Watch = func(r *partitions.Replica) {
 			if r.Describe().Partition.Topic >= catalog.FirstUserTopic {
-				states[o.Node] = len(r.QueueState())
+				states[o.Node] = len(r.QueueState().States)
 			}
 		}
 	})

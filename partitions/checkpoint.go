@@ -33,7 +33,7 @@ type Checkpoint struct {
 	// Aborted is this replica's own, and is empty in a base or a snapshot.
 	Aborted AbortedRanges
 
-	// Queues is an encoded queues.Table. It is nil if the partition has no queues.
+	// Queues is an encoded queues.Table. It is nil if the partition never had a queue.
 	Queues []byte
 }
 

@@ -126,7 +126,7 @@ func (r *Replica) EndQueueWait(n Request) {
 }
 
 // HasQueues reports whether the partition has the state of any queue.
-func (r *Replica) HasQueues() bool { return len(r.applied.queues) > 0 }
+func (r *Replica) HasQueues() bool { return len(r.applied.queues.States) > 0 }
 
 // QueuesDue reports whether ServeQueues must be called before the next Outbox.
 func (r *Replica) QueuesDue() bool {
@@ -243,8 +243,8 @@ func encodeQueues(c *Checkpoint, dst []byte) []byte { return append(dst, c.Queue
 
 func decodeQueues(c *Checkpoint, d *decoder) {
 	c.Queues = append([]byte(nil), d.take(len(d.rest))...)
-	table, err := queues.ParseTable(c.Queues)
-	d.short = d.short || err != nil || len(table) == 0
+	_, err := queues.ParseTable(c.Queues)
+	d.short = d.short || err != nil || len(c.Queues) == 0
 }
 
 // restoreQueues returns the table of a checkpoint, which was validated when it was decoded.

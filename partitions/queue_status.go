@@ -8,7 +8,7 @@ func (r *Replica) describeQueues() []queues.Status {
 		return all
 	}
 	var all []queues.Status
-	for _, s := range r.applied.queues {
+	for _, s := range r.applied.queues.States {
 		all = append(all, queues.Status{Queue: s.Queue, Totals: s.Totals})
 	}
 	return all

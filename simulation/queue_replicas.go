@@ -29,10 +29,10 @@ func (x *queueWorkload) checkReplica(l *recordedLog, applied id.Index) {
 	// The states are compared in memory, so that the check also covers their encoding in checkpoints.
 	at, table := appliedEntry{l.partition, applied}, l.shown.QueueState()
 	if other, known := x.states[at]; !known {
-		x.states[at] = copyStates(table)
-	} else if !slices.EqualFunc(table, other, sameState) {
+		x.states[at] = copyTable(table)
+	} else if !slices.EqualFunc(table.States, other.states, sameState) || !slices.Equal(table.Dropped, other.dropped) {
 		w.violate(oracle.NewViolation("queue-state-differs", "after entry %d of %v, replica %d has the queue state %+v, "+
-			"but another replica had %+v after the same entry", applied, l.partition, l.replica, copyStates(table), other))
+			"but another replica had %+v after the same entry", applied, l.partition, l.replica, copyTable(table), other))
 	}
 	for _, status := range l.shown.QueueStatuses() {
 		if status.Problem != "" {
@@ -41,13 +41,19 @@ func (x *queueWorkload) checkReplica(l *recordedLog, applied id.Index) {
 	}
 }
 
-func copyStates(table queues.Table) []queues.State {
-	states := make([]queues.State, len(table))
-	for i, s := range table {
+// queueTableCopy is a queues.Table that shares no memory with its replica.
+type queueTableCopy struct {
+	states  []queues.State
+	dropped []queues.ID
+}
+
+func copyTable(table queues.Table) queueTableCopy {
+	states := make([]queues.State, len(table.States))
+	for i, s := range table.States {
 		states[i] = *s
 		states[i].Ranges = slices.Clone(s.Ranges)
 	}
-	return states
+	return queueTableCopy{states, slices.Clone(table.Dropped)}
 }
 
 func sameState(a *queues.State, b queues.State) bool {
@@ -58,7 +64,7 @@ func sameState(a *queues.State, b queues.State) bool {
 // leftover describes the state of a deleted queue that a partition's leader still has, or returns "".
 func (x *queueWorkload) leftover(s *catalog.State, p id.Partition) string {
 	if _, leader := x.world.cluster.leads(p); leader != nil {
-		for _, state := range leader.shown.QueueState() {
+		for _, state := range leader.shown.QueueState().States {
 			if _, deleted := s.QueueConfig(state.Queue); deleted {
 				return fmt.Sprintf("%v still has the state of the deleted queue %d", p, state.Queue)
 			}

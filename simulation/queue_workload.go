@@ -29,7 +29,7 @@ type queueWorkload struct {
 	queues []*simulatedQueue
 	logs   []*queueLog
 	// states has the state of all queues of a partition after each entry.
-	states map[appliedEntry][]queues.State
+	states map[appliedEntry]queueTableCopy
 
 	started  bool // the feature level allows queues, and the clients run
 	draining bool // workers accept every record that can succeed
@@ -69,7 +69,7 @@ func (q *simulatedQueue) topicNames() (names []string) {
 }
 
 func newQueueWorkload(w *World) *queueWorkload {
-	return &queueWorkload{world: w, random: w.streams.Named("queue workload"), states: map[appliedEntry][]queues.State{}}
+	return &queueWorkload{world: w, random: w.streams.Named("queue workload"), states: map[appliedEntry]queueTableCopy{}}
 }
 
 func (x *queueWorkload) enabled() bool { return x.world.options.Queues.Workers > 0 }

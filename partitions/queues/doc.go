@@ -22,6 +22,7 @@
 //     delivered only under a committed lock, and a deposed leader delivers nothing.
 //   - A record has at most one lock, and lock numbers are never reused within a queue.
 //   - A finished record returns only by OpReset or OpRedrive.
+//   - A deleted queue does not restart under a leader with a stale catalog; see Table.Dropped.
 //   - With Config.KeyOrder, a record is locked only if no earlier record with its key is unfinished.
 //   - Memory depends on the number of unfinished records, not on the backlog.
 //

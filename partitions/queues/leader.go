@@ -54,6 +54,8 @@ type Leader struct {
 	view   View
 
 	queues []*queue // in ascending order of their IDs
+	// dropped is Table.Dropped, including the uncommitted updates.
+	dropped []ID
 	// proposed and committed count the updates of this term.
 	proposed, committed uint64
 	// committing has the calls whose response is ready, but depends on an uncommitted update. They
@@ -81,8 +83,8 @@ type call struct {
 
 // NewLeader returns the leader of a term. The table must reflect all entries of earlier terms.
 func NewLeader(host Host, lookup Lookup, term id.Term, table Table, view View) *Leader {
-	l := &Leader{host: host, lookup: lookup, term: term, view: view, due: true}
-	for _, s := range table {
+	l := &Leader{host: host, lookup: lookup, term: term, view: view, dropped: slices.Clone(table.Dropped), due: true}
+	for _, s := range table.States {
 		l.queues = append(l.queues, l.inherit(s))
 	}
 	return l
@@ -114,6 +116,10 @@ func (l *Leader) Handle(number uint64, req Request, config *Config, view View) {
 
 // handleUnstarted handles a request for a queue that has no state, and would have index i.
 func (l *Leader) handleUnstarted(c *call, config *Config, i int) {
+	if slices.Contains(l.dropped, c.Queue) { // the catalog is stale
+		l.fail(c, ErrUnknown)
+		return
+	}
 	q := newQueue(l, State{Queue: c.Queue})
 	q.configure(config)
 	switch c.Op {
@@ -238,6 +244,7 @@ func (l *Leader) Serve(view View) {
 			q.endWaits(ErrUnknown, func(*call) bool { return true })
 			if l.propose(&Update{Queue: q.Queue, Drop: true}) == nil {
 				l.queues = slices.Delete(l.queues, i, i+1)
+				l.dropped = appendDropped(l.dropped, q.Queue)
 				i--
 			}
 		}

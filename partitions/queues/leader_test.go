@@ -86,7 +86,7 @@ func TestHeldRecordBlocksNothing(t *testing.T) {
 			r.produceN(100)
 			r.mustAck(r.take(100, fmt.Sprint(next, "-", next+99)).Lock, next, next+99, AckAccept)
 		}
-		if s := r.status(); s.Start != 0 || s.Lag() != 1 || len(r.table[0].Ranges) != 1 || r.leader.CachedBytes() > windowBytes {
+		if s := r.status(); s.Start != 0 || s.Lag() != 1 || len(r.table.States[0].Ranges) != 1 || r.leader.CachedBytes() > windowBytes {
 			t.Errorf("got %+v with %d cached bytes", s, r.leader.CachedBytes())
 		}
 	}
@@ -467,8 +467,40 @@ func TestDeletedQueue(t *testing.T) {
 	r.deleted = true
 	r.leader.Serve(r.view)
 	r.settle()
-	if wantError(t, r.answers[n].Err, ErrUnknown); len(r.table) != 0 {
+	if wantError(t, r.answers[n].Err, ErrUnknown); len(r.table.States) != 0 {
 		t.Errorf("the state is left: %v", r.table)
+	}
+}
+
+func TestDeletedQueueDoesNotRestartWithStaleCatalog(t *testing.T) {
+	r := newRig(t, nil)
+	r.deleted = true
+	r.leader.Serve(r.view)
+	r.settle()
+	r.deleted = false
+	for range 2 { // the leader that dropped the queue, and then one that starts from a checkpoint
+		for _, op := range []Op{OpStart, OpReset, OpAcquire, OpDescribe} {
+			n := r.send(Request{Op: op, MaxRecords: 1})
+			r.settle()
+			wantError(t, r.answers[n].Err, ErrUnknown)
+		}
+		if len(r.table.States) != 0 {
+			t.Fatalf("the queue restarted in term %d", r.term)
+		}
+		r.elect()
+	}
+}
+
+func TestTableKeepsTheLastDroppedIDs(t *testing.T) {
+	var table Table
+	for q := ID(maxDropped + 1); q > 0; q-- {
+		if err := table.Apply((&Update{Queue: q, Drop: true}).AppendTo(nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	table, err := ParseTable(table.Encode())
+	if d := table.Dropped; err != nil || len(d) != maxDropped || d[0] != maxDropped || d[len(d)-1] != 1 {
+		t.Errorf("got %v, %v; want the IDs from %d down to 1", d, err, maxDropped)
 	}
 }
 

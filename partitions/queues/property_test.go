@@ -31,7 +31,7 @@ func TestStateAgainstModel(t *testing.T) {
 				}
 			}
 			s.apply(&u)
-			if err := (Table{s}).Check(); err != nil {
+			if err := (Table{States: []*State{s}}).Check(); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 			for offset, want := range model {

@@ -8,11 +8,33 @@ import (
 	"troupe/partitions/codec"
 )
 
-// Table holds the state of all queues of a partition, in ascending order of their IDs.
+// Table holds the state of all queues of a partition.
 //
-// It is encoded as a count, and for each queue the Update that creates its state: Lock is the last
-// lock, and offsets outside Ranges are finished. An empty table is encoded as nothing.
-type Table []*State
+//	table  count | count × update | count | count × dropped ID
+//
+// Each Update creates the state of one queue: Lock is the last lock, and offsets outside Ranges are
+// finished. An empty table is encoded as nothing.
+type Table struct {
+	// States are in ascending order of their IDs.
+	States []*State
+	// Dropped has the IDs of the last maxDropped deleted queues, oldest first. A leader whose catalog
+	// is stale may still list them, and would otherwise restart them and redeliver finished records.
+	Dropped []ID
+}
+
+// maxDropped limits Table.Dropped. A deleted queue can restart only under a leader whose catalog has
+// missed more than this many deletions of the partition's queues.
+const maxDropped = 1024
+
+// appendDropped appends an ID to a list like Table.Dropped, and evicts the oldest if the list is full.
+func appendDropped(dropped []ID, q ID) []ID {
+	if len(dropped) == maxDropped {
+		dropped = slices.Delete(dropped, 0, 1)
+	}
+	return append(dropped, q)
+}
+
+func (t Table) empty() bool { return len(t.States) == 0 && len(t.Dropped) == 0 }
 
 // Apply applies the payload of a queue entry. Errors unwrap to ErrMalformed.
 func (t *Table) Apply(payload []byte) error {
@@ -20,15 +42,17 @@ func (t *Table) Apply(payload []byte) error {
 	if err != nil {
 		return err
 	}
-	i, found := slices.BinarySearchFunc(*t, u.Queue, func(s *State, q ID) int { return cmp.Compare(s.Queue, q) })
+	i, found := slices.BinarySearchFunc(t.States, u.Queue, func(s *State, q ID) int { return cmp.Compare(s.Queue, q) })
 	switch {
-	case u.Drop && found:
-		*t = slices.Delete(*t, i, i+1)
 	case u.Drop:
+		if found {
+			t.States = slices.Delete(t.States, i, i+1)
+		}
+		t.Dropped = appendDropped(t.Dropped, u.Queue)
 	case found:
-		(*t)[i].apply(&u)
+		t.States[i].apply(&u)
 	default:
-		*t = slices.Insert(*t, i, newState(&u))
+		t.States = slices.Insert(t.States, i, newState(&u))
 	}
 	return nil
 }
@@ -42,29 +66,30 @@ func newState(u *Update) *State {
 
 // Encode returns the encoded table, or nil if it is empty. Equal tables have equal encodings.
 func (t Table) Encode() []byte {
-	if len(t) == 0 {
+	if t.empty() {
 		return nil
 	}
 	c := codec.Writer(nil)
-	codec.List(c, (*[]*State)(&t), func(p **State) {
+	codec.List(c, &t.States, func(p **State) {
 		s := *p
 		u := Update{Queue: s.Queue, Next: s.Next, Lock: s.LastLock, Totals: s.Totals, Ranges: s.Ranges}
 		u.code(c)
 	})
+	codec.List(c, &t.Dropped, func(q *ID) { codec.Uint(c, q) })
 	return c.Written()
 }
 
 // ParseTable decodes what Encode returned. Errors unwrap to ErrMalformed.
 func ParseTable(b []byte) (Table, error) {
 	if len(b) == 0 {
-		return nil, nil
+		return Table{}, nil
 	}
 	var (
-		states []*State
-		last   ID
+		t    Table
+		last ID
 	)
 	c := codec.Reader(b)
-	codec.List(c, &states, func(s **State) {
+	codec.List(c, &t.States, func(s **State) {
 		var u Update
 		u.code(c)
 		if *s = (&State{Queue: u.Queue, Next: u.Next, LastLock: u.Lock, Totals: u.Totals, Ranges: u.Ranges}); u.Drop ||
@@ -75,15 +100,16 @@ func ParseTable(b []byte) (Table, error) {
 		(*s).count(u.Ranges, 1)
 		last = u.Queue
 	})
-	if !c.Whole() || len(states) == 0 {
-		return nil, fmt.Errorf("invalid state of queues (%d bytes): %w", len(b), ErrMalformed)
+	codec.List(c, &t.Dropped, func(q *ID) { codec.Uint(c, q) })
+	if !c.Whole() || t.empty() || len(t.Dropped) > maxDropped {
+		return Table{}, fmt.Errorf("invalid state of queues (%d bytes): %w", len(b), ErrMalformed)
 	}
-	return states, nil
+	return t, nil
 }
 
 // Check returns an error if a state violates its invariants.
 func (t Table) Check() error {
-	for _, s := range t {
+	for _, s := range t.States {
 		if err := s.checkRanges(); err != nil {
 			return err
 		}

@@ -29,7 +29,7 @@ var ErrMalformed = errors.New("queues: malformed state")
 // If drop is 1, the update ends there.
 type Update struct {
 	Queue ID
-	// Drop deletes the queue's state.
+	// Drop deletes the queue's state, and adds its ID to Table.Dropped.
 	Drop bool
 	// Next replaces State.Next. The offsets that it passes become available, unless Ranges say
 	// otherwise. So a leader needs no entry to admit records, and an entry that is lost with a damaged
