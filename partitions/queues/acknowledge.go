@@ -109,8 +109,17 @@ func (q *queue) settle(a *Ack, u *Update) {
 	}
 }
 
+// lastAttemptPause precedes the last delivery of a record that members release without a back-off,
+// if several of them read the partition. A consumer that stops releases the records that it has
+// prefetched. Members get their partitions at once and share most of them, so several that start and
+// stop together could otherwise use up a record's deliveries within milliseconds.
+const lastAttemptPause = 2 * time.Second
+
 // retry ends a failed delivery.
 func (q *queue) retry(r Range, delay time.Duration, reason string, u *Update) {
+	if limit := q.config.DeliveryLimit; delay == 0 && q.shared && r.Holder.Member != 0 && limit > 2 && int(r.Count) == limit-1 {
+		delay = lastAttemptPause
+	}
 	switch {
 	case int(r.Count) >= q.config.DeliveryLimit:
 		u.Totals.Exhausted += int64(r.Len())

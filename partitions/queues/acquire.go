@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"cmp"
 	"iter"
 
 	"troupe/partitions/id"
@@ -214,6 +215,10 @@ func (d *delivery) finish() error {
 	d.update.Lock = d.lock.Lock
 	if err := d.commit(&d.update, d.call); err != nil {
 		return err
+	}
+	if member := d.call.Holder.Member; member != 0 {
+		d.member = cmp.Or(d.member, member)
+		d.shared = d.shared || member != d.member
 	}
 	d.promised = max(0, d.promised-int(d.update.Totals.Delivered))
 	a := &d.call.answer

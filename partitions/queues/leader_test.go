@@ -206,6 +206,19 @@ func TestSessions(t *testing.T) {
 	r.take(9, "0#3")
 }
 
+func TestPauseBeforeTheLastAttempt(t *testing.T) {
+	r := newRig(t, nil)
+	r.produceN(1)
+	for i, want := range []string{"0", "0#2", "0#3", "0#4"} {
+		h := Holder{Member: uint64(i + 1)}
+		r.expect(Request{Op: OpAcquire, Holder: h, MaxRecords: 1}, want)
+		r.do(Request{Op: OpReleaseAll, Holder: h})
+	}
+	r.take(1, "")
+	r.pass(lastAttemptPause)
+	r.take(1, "0#5")
+}
+
 func TestFailingRecordsAreIsolated(t *testing.T) {
 	r := newRig(t, nil)
 	r.produceN(20)

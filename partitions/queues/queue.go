@@ -22,6 +22,10 @@ type queue struct {
 	promiseEnd time.Duration
 	used       time.Duration // when a request last waited for records
 
+	// member is the first member that locked records in this term. shared is set once another one has.
+	member uint64
+	shared bool
+
 	window  window
 	reading *Read     // at most one runs at a time
 	keys    *keyIndex // only with Config.KeyOrder
