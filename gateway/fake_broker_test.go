@@ -3,6 +3,7 @@ package gateway
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -52,6 +53,21 @@ type fakeLog struct {
 	end     id.Offset
 	parked  []*fakeFetch
 	err     error // what every request answers, if set
+	lend    bool  // reads return copies in a fakeLease
+	leases  []*fakeLease
+}
+
+// fakeLease overwrites its batches when it is released, as a later read would.
+type fakeLease struct {
+	batches  [][]byte
+	releases int
+}
+
+func (l *fakeLease) Release() {
+	l.releases++
+	for _, b := range l.batches {
+		clear(b)
+	}
 }
 
 type fakeFetch struct {
@@ -393,6 +409,13 @@ func (l *fakeLog) read(f partitions.Fetch) partitions.FetchAnswer {
 	}
 	if len(a.Batches) == 0 && f.Offset < l.end {
 		a.Skip = l.end // what was there was lost
+	}
+	if l.lend {
+		for i, b := range a.Batches {
+			a.Batches[i] = slices.Clone(b)
+		}
+		lease := &fakeLease{batches: slices.Clone(a.Batches)}
+		a.Lease, l.leases = lease, append(l.leases, lease)
 	}
 	return a
 }

@@ -47,6 +47,11 @@ func (f fetchAnswer) response() (protocol.Message, *protocol.Error) {
 			return nil, f.session.throttled(exchange.ErrBytesInAll)
 		}
 		f.session.shared.Inflate.With(func(d *batch.Decompressor) { f.spellOut(d, answer.Partitions) })
+		// The hold covers one copy of the data, and a slow client can keep the response for long.
+		for i := range f.Parts {
+			f.Parts[i].Batches = nil
+		}
+		f.hold.RecycleBatches()
 	}
 	return answer, nil
 }

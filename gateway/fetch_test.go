@@ -289,6 +289,27 @@ func TestFetchRecords(t *testing.T) {
 	}
 }
 
+// A fetch reserves memory for one copy of its data, so decoded records must replace their batches
+// while the response waits for the client.
+func TestDecodedRecordsReplaceTheirBatches(t *testing.T) {
+	for form, releases := range map[protocol.Form]int{protocol.FormRecords: 1, protocol.FormBatch: 0} {
+		b := newFakeBroker(t, topic("a", 1))
+		c := newTalk(t, b, Limits{})
+		c.produced("a", 0, batchOf(t, "x", 2, testStart))
+		log := b.logs[id.Partition{Topic: 16}]
+		log.lend = true
+		r := fetchOf("a", 0, 0)
+		r.Form = form
+		got := fetched(t, c.ask(r))[0]
+		if diff := cmp.Diff([]string{"x-0", "x-1"}, valuesOf(t, &got, 0)); diff != "" {
+			t.Errorf("%v: %s", form, diff)
+		}
+		if n := log.leases[0].releases; n != releases {
+			t.Errorf("%v: encoding released the batches %d times, want %d", form, n, releases)
+		}
+	}
+}
+
 // A gap that reaches to the end is told by where to go on, at once; behind it the fetch waits like any other.
 func TestFetchInAGap(t *testing.T) {
 	for _, form := range []protocol.Form{protocol.FormBatch, protocol.FormRecords} {

@@ -124,8 +124,9 @@ func allocated(f func()) int {
 	return int(after.TotalAlloc - before.TotalAlloc)
 }
 
-// held returns the heap that is in use.
+// held returns the heap that is in use. Idle buffers in a sync.Pool survive the first collection.
 func held() int {
+	runtime.GC()
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
