@@ -7,9 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -152,17 +150,7 @@ func TestShareGroupsNeedTopicACLs(t *testing.T) {
 		troupetest.WithUser("root", "root-password", "all"),
 		troupetest.WithUser("ann", "ann-password", "all group:q", "read topic:jobs",
 			"describe topic:seen", "write topic:dead"))
-	as := func(user string) shareAdmin {
-		c := franz(t, []string{b.KafkaAddr()}, kgo.SASL(scram.Auth{User: user, Pass: user + "-password"}.AsSha256Mechanism()))
-		return shareAdmin{t, func(r kmsg.Request) kmsg.Response {
-			resp, err := c.SeedBrokers()[0].Request(t.Context(), r)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return resp
-		}}
-	}
-	root, ann := as("root"), as("ann")
+	root, ann := shareAdminAs(t, b, "root"), shareAdminAs(t, b, "ann")
 	root.reset("secret", nil)
 	ann.heartbeat(0, kerr.TopicAuthorizationFailed, "jobs", "secret")
 	ann.heartbeat(0, nil, "jobs", "seen") // which opens only what she may read

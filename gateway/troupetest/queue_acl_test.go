@@ -1,0 +1,124 @@
+package troupetest_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"troupe/gateway/client"
+	"troupe/gateway/troupetest"
+	"troupe/partitions/catalog"
+)
+
+// TestQueueACLs covers the permissions that depend on a queue's topics and settings. Those that
+// every request needs are in TestEveryRequestTakesItsRights in package gateway.
+func TestQueueACLs(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithTopic("wages", 1),
+		troupetest.WithUser("root", "the password", "all"),
+		troupetest.WithUser("worker", "the password", "read group:mail group:other topic:jobs"),
+		troupetest.WithUser("redriver", "the password", "read group:mail topic:jobs topic:dead"),
+		troupetest.WithUser("outsider", "the password", "read group:mail topic:dead"),
+		troupetest.WithUser("owner", "the password", "all group:other group:__redrive.mail", "read topic:jobs",
+			"write topic:absent"))
+	as := func(user string) *client.Client { return b.Client(t, client.WithLogin(user, "the password")) }
+	ctx, root, worker, redriver := t.Context(), as("root"), as("worker"), as("redriver")
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	lacks := func(permission string) func(any, error) {
+		return func(_ any, err error) {
+			t.Helper()
+			if !errors.Is(err, client.CodeNotAuthorized) || !strings.Contains(err.Error(), "no "+permission) {
+				t.Errorf("got %v, want a denial of %s", err, permission)
+			}
+		}
+	}
+	must(root.CreateQueue(ctx, "mail", []string{"jobs", "wages"}, deadLettersTo("dead")))
+	enqueue(t, root, "wages", 0, "secret")
+	enqueue(t, root, "jobs", 0, "a", "b")
+
+	lacks(`alter-configs permission on group "other"`)(worker.CreateQueue(ctx, "other", []string{"jobs"},
+		map[string]string{catalog.QueueOrder: "key"}))
+	lacks(`create permission on topic "absent"`)(as("owner").CreateQueue(ctx, "other", []string{"jobs"},
+		deadLettersTo("absent")))
+
+	// A request without topics covers only those that the user may access.
+	described, err := worker.DescribeQueue(ctx, "mail")
+	if must(nil, err); !slices.Equal(described.Topics, []string{"jobs"}) || len(described.Partitions) != 1 ||
+		len(described.Settings)+len(described.Defaults) > 0 {
+		t.Errorf("the worker sees %+v", described)
+	}
+	q, err := worker.Queue(ctx, "mail", nil)
+	must(nil, err)
+	for rejected := 0; rejected < 2; {
+		deliveries, err := q.Acquire(ctx, 10, patience)
+		if must(nil, err); len(deliveries) == 0 {
+			t.Fatalf("got only %d records", rejected)
+		}
+		for _, d := range deliveries {
+			if rejected++; d.Topic != "jobs" {
+				t.Fatalf("the worker got a record of topic %s", d.Topic)
+			}
+			must(nil, q.Acknowledge(ctx, client.Ack{Delivery: d, Type: client.AckReject})[0])
+		}
+	}
+	consume(t, root, "dead", 2)
+
+	lacks(`read permission on topic "dead"`)(worker.RedriveQueue(ctx, "mail", client.MissingKeep))
+	lacks(`read permission on topic "jobs"`)(as("outsider").RedriveQueue(ctx, "mail", client.MissingKeep))
+	must(root.DeleteRecords(ctx, "jobs", map[int32]client.Offset{0: 1}))
+	if r, err := redriver.RedriveQueue(ctx, "mail", client.MissingKeep); err != nil || r.Redriven != 1 || r.Missing != 1 {
+		t.Errorf("redrive: %+v, %v", r, err)
+	}
+	lacks(`write permission on topic "jobs"`)(redriver.RedriveQueue(ctx, "mail", client.MissingCopy))
+
+	// The queue that holds the redrive position needs more than a permission on its name.
+	must(root.DescribeQueue(ctx, catalog.RedrivePrefix+"mail"))
+	if _, err := as("owner").DescribeQueue(ctx, catalog.RedrivePrefix+"mail"); !errors.Is(err, client.CodeInvalidGroup) {
+		t.Errorf("an internal queue: %v", err)
+	}
+}
+
+// The members' assignments and the topics' IDs are hidden from users that may not describe the topics.
+func TestShareGroupsHideTopics(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("secret", 1),
+		troupetest.WithUser("root", "root-password", "all"), troupetest.WithUser("ann", "ann-password", "all group:q"))
+	root, ann := shareAdminAs(t, b, "root"), shareAdminAs(t, b, "ann")
+	root.heartbeat(0, nil, "secret")
+	for _, c := range []struct {
+		shareAdmin
+		want error
+	}{{root, nil}, {ann, kerr.TopicAuthorizationFailed}} {
+		group := c.ask(&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"q"}}).(*kmsg.ShareGroupDescribeResponse).Groups[0]
+		c.shareAdmin.want("description", group.ErrorCode, c.want)
+		topic := c.ask(&kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{
+			GroupID: "q", Topics: []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: "secret", Partitions: []int32{0}}},
+		}}}).(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0].Topics[0]
+		if allowed := c.want == nil; allowed != (len(group.Members) > 0) || allowed != (topic.TopicID != [16]byte{}) {
+			t.Errorf("allowed: %t, but got %d members and topic ID %x", allowed, len(group.Members), topic.TopicID)
+		}
+	}
+}
+
+// shareAdminAs logs in with the password "<user>-password".
+func shareAdminAs(t *testing.T, b *troupetest.Broker, user string) shareAdmin {
+	c := franz(t, []string{b.KafkaAddr()}, kgo.SASL(scram.Auth{User: user, Pass: user + "-password"}.AsSha256Mechanism()))
+	return shareAdmin{t, func(r kmsg.Request) kmsg.Response {
+		resp, err := c.SeedBrokers()[0].Request(t.Context(), r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return resp
+	}}
+}
