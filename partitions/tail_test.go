@@ -100,4 +100,10 @@ func TestQueueEntriesInTheTail(t *testing.T) {
 	pushBatch(10, 10)
 	cached(8, 0)
 	cached(9, 2)
+
+	before := tail.bytes
+	tail.push(Entry{Index: last + 1, Type: EntryQueue}, toRaft(Entry{Index: last + 1, Type: EntryQueue}))
+	if tail.cut(last + 1); tail.bytes != before {
+		t.Errorf("the tail has %d bytes after a queue entry was cut off, want %d", tail.bytes, before)
+	}
 }

@@ -157,6 +157,19 @@ func TestReadKeepsFewQueueEntriesInMemory(t *testing.T) {
 	}
 }
 
+// Tiny queue entries must not make a message to a follower far larger than its limit.
+func TestEntriesCountsTheFramesOfQueueEntries(t *testing.T) {
+	k := newQueueLog(t, 0)
+	defer func() { must(t, k.log.Discard()) }()
+	const payload, want = 4, 10
+	all := k.queueEntries(100, payload)
+	k.write(all)
+	got, err := k.log.Entries(all[0].Index, k.next, want*(FrameOverhead+payload))
+	if err != nil || len(got) != want {
+		t.Errorf("got %d entries, %v; want %d", len(got), err, want)
+	}
+}
+
 func TestQueueEntriesDoNotCountForRetention(t *testing.T) {
 	k := newQueueLog(t, 4*timedBatchBytes)
 	defer func() { must(t, k.log.Close()) }()

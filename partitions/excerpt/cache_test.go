@@ -94,6 +94,19 @@ func TestExcerptsDecodeABatchOnce(t *testing.T) {
 	}
 }
 
+// A batch's checksum does not cover its base offset. A recovered partition can store the same batch
+// again at offsets that overlap the old ones, where each offset then has another record.
+func TestExcerptsOfTheSameBatchAtOtherOffsets(t *testing.T) {
+	cache, b := NewCache(cacheBytes), jobBatch(t, batch.Zstd, 0, 100)
+	for _, base := range []id.Offset{0, 10, 0} {
+		batch.Stamp(b, base, 3)
+		want := decodeAll(t, b)[50-base:][:1]
+		if diff := cmp.Diff(want, decodeAll(t, cache.Cut(id.Partition{}, [][]byte{b}, acquiredAt(50))...)); diff != "" {
+			t.Errorf("base offset %d (-want +got):\n%s", base, diff)
+		}
+	}
+}
+
 // BenchmarkExcerpt takes a compressed batch of 1 MiB one record at a time.
 func BenchmarkExcerpt(b *testing.B) {
 	const records = 4096

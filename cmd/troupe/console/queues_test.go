@@ -94,6 +94,15 @@ func TestQueues(t *testing.T) {
 	expectPage(t, page, as("cat"), 404)
 }
 
+func TestQueueSumOfOneTopic(t *testing.T) {
+	partitions := []protocol.QueuePartition{{Topic: "a", Waiting: 1}, {Topic: "b", Waiting: 2}, {Topic: "a", Waiting: 4}}
+	for topic, want := range map[string]int64{"a": 5, "b": 2, "": 7} {
+		if got := sumQueue(partitions, topic).Waiting; got != want {
+			t.Errorf("topic %q: %d waiting, want %d", topic, got, want)
+		}
+	}
+}
+
 func TestQueueStateIsThatOfItsWorstPartition(t *testing.T) {
 	var partitions []protocol.QueuePartition
 	for _, step := range []struct {
