@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -70,11 +69,7 @@ func compact(ctx context.Context, arguments []string, out io.Writer) error {
 		}
 		fmt.Fprintf(out, "Kafka takes %s%.2f times as long as Troupe\n", bound, rows[1].Seconds/rows[0].Seconds)
 	}
-	text, err := json.MarshalIndent(map[string]any{"environment": environment, "log": log, "rows": rows}, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(directory, "compact.json"), text, 0o644)
+	return writeJSON(directory, "compact.json", map[string]any{"environment": environment, "log": log, "rows": rows})
 }
 
 func (c compacted) write(out io.Writer) {

@@ -113,12 +113,8 @@ func compare(ctx context.Context, arguments []string, out io.Writer) error {
 			r.Outcomes[i] = append(r.Outcomes[i], got)
 		}
 	}
-	text, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return err
-	}
 	fmt.Fprintln(out)
-	return errors.Join(os.WriteFile(filepath.Join(directory, "peers.json"), text, 0o644), writeTable(out, r.Outcomes, *rate),
+	return errors.Join(writeJSON(directory, "peers.json", r), writeTable(out, r.Outcomes, *rate),
 		tell(out, directory))
 }
 
@@ -155,4 +151,22 @@ func prepare(wanted string) (string, error) {
 		return "", err
 	}
 	return absolute, os.MkdirAll(absolute, 0o755)
+}
+
+// describeMachine prints and returns the environment, including the fsync latency in a directory.
+func describeMachine(directory string, out io.Writer) (e bench.Environment, err error) {
+	e = bench.Observe(directory)
+	if e.Fsync, err = bench.ProbeFsync(directory); err == nil {
+		e.Write(out)
+	}
+	return e, err
+}
+
+// writeJSON writes raw results to a file in a directory.
+func writeJSON(directory, name string, results any) error {
+	text, err := json.MarshalIndent(results, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(directory, name), text, 0o644)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -131,11 +130,7 @@ func (l *natsLoad) measure(ctx context.Context, got *outcome) error {
 
 // keep writes the raw results.
 func (l *natsLoad) keep(results ...*bench.Result) error {
-	text, err := json.MarshalIndent(results, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(l.plan.directory, "results.json"), text, 0o644)
+	return writeJSON(l.plan.directory, "results.json", results)
 }
 
 // published is a record that waits for its acknowledgement.

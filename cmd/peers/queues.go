@@ -2,12 +2,10 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -104,11 +102,9 @@ func queues(ctx context.Context, arguments []string, out io.Writer) (err error) 
 		Throughput  []queueComparison `json:"throughput"`
 		Memory      []queueMemory     `json:"memory"`
 	}
-	report.Environment = bench.Observe(p.directory)
-	if report.Environment.Fsync, err = bench.ProbeFsync(p.directory); err != nil {
+	if report.Environment, err = describeMachine(p.directory, out); err != nil {
 		return err
 	}
-	report.Environment.Write(out)
 	tool, err := startSharePerf(ctx, p.cache, p.directory)
 	if err != nil {
 		return err
@@ -126,8 +122,7 @@ func queues(ctx context.Context, arguments []string, out io.Writer) (err error) 
 	if p.memoryBacklog > 0 && err == nil {
 		report.Memory, err = p.measureMemory(ctx, tool, out)
 	}
-	text, encodeErr := json.MarshalIndent(report, "", "  ")
-	return errors.Join(err, encodeErr, tool.close(), os.WriteFile(filepath.Join(p.directory, "queues.json"), text, 0o644))
+	return errors.Join(err, tool.close(), writeJSON(p.directory, "queues.json", report))
 }
 
 // queueComparison has the rounds of one workload, by system.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -85,11 +84,10 @@ func small(ctx context.Context, arguments []string, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	environment := bench.Observe(directory)
-	if environment.Fsync, err = bench.ProbeFsync(directory); err != nil {
+	environment, err := describeMachine(directory, out)
+	if err != nil {
 		return err
 	}
-	environment.Write(out)
 	var systems []smallSystem
 	for _, s := range []smallSystem{
 		&smallFrames{of: &smallOurs{*troupe, 0}}, &smallFrames{of: &smallOurs{*troupe, 1}},
@@ -101,11 +99,8 @@ func small(ctx context.Context, arguments []string, out io.Writer) (err error) {
 		}
 	}
 	rows, ended := f.measure(ctx, systems, directory, out) // an interrupt leaves what was measured before
-	text, err := json.MarshalIndent(map[string]any{"environment": environment, "clients": f.clients, "partitions": f.partitions, "rows": rows}, "", "  ")
-	if err != nil {
-		return err
-	}
-	return errors.Join(ended, os.WriteFile(filepath.Join(directory, "small.json"), text, 0o644), f.writeTable(out, rows))
+	report := map[string]any{"environment": environment, "clients": f.clients, "partitions": f.partitions, "rows": rows}
+	return errors.Join(ended, writeJSON(directory, "small.json", report), f.writeTable(out, rows))
 }
 
 // smallContest is one system while all of them run.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -59,19 +58,16 @@ func transactions(ctx context.Context, arguments []string, out io.Writer) (err e
 		Throughput  []txnComparison   `json:"throughput"`
 		Memory      []txnSample       `json:"memory"`
 	}
-	report.Environment = bench.Observe(p.directory)
-	if report.Environment.Fsync, err = bench.ProbeFsync(p.directory); err != nil {
+	if report.Environment, err = describeMachine(p.directory, out); err != nil {
 		return err
 	}
-	report.Environment.Write(out)
 	if p.rounds > 0 {
 		report.Throughput, err = p.compare(ctx, out)
 	}
 	if p.total > 0 && err == nil {
 		report.Memory, err = p.followMemory(ctx, out)
 	}
-	text, encodeErr := json.MarshalIndent(report, "", "  ")
-	return errors.Join(err, encodeErr, os.WriteFile(filepath.Join(p.directory, "transactions.json"), text, 0o644))
+	return errors.Join(err, writeJSON(p.directory, "transactions.json", report))
 }
 
 // txnServer is a running server with a topic and producers.
