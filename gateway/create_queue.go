@@ -202,7 +202,7 @@ func (q *queueChange) checkName(done func(error)) {
 }
 
 // checkLeaders refuses to start a queue at the end while a partition is unavailable. That partition
-// would start later, and could only guess from timestamps which records are new.
+// would start later, and could only tell from clocks which records are new.
 func (q *queueChange) checkLeaders(done func(error)) {
 	policy, set := q.settings.Set[catalog.QueueOffsetReset]
 	if !set && !slices.Contains(q.settings.Unset, catalog.QueueOffsetReset) {

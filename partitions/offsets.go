@@ -35,13 +35,15 @@ func (r *Replica) ListOffsets(l ListOffsets) {
 		r.latest = append(r.latest, latest{list: l})
 		r.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, uint64(l.Request)))
 		r.drain()
-	case OffsetAtTime:
+	case OffsetAtTime, OffsetAppended:
 		until := r.readEnd(l.Isolation)
-		r.outbox.Searches = append(r.outbox.Searches, Search{
-			Time: l.Time, From: r.applied.logStart, Until: until, Answer: r.offsetAnswer(l, until, nil),
-		})
+		s := Search{Time: l.Time, From: r.applied.logStart, Until: until, Answer: r.offsetAnswer(l, until, nil)}
+		if l.At == OffsetAppended {
+			s.appended = appendedSearch{lo: r.log.first, hi: r.applied.index + 1 - id.Index(len(r.writes.withheld)), stride: 1}
+		}
+		r.outbox.Searches = append(r.outbox.Searches, s)
 	default:
-		panic(&InvariantError{"an offset query must have a known kind", l.At, OffsetEpochEnd})
+		panic(&InvariantError{"an offset query must have a known kind", l.At, OffsetAppended})
 	}
 }
 

@@ -96,7 +96,7 @@ type FetchAnswer struct {
 type ListOffsets struct {
 	Request Request
 	At      OffsetAt
-	Time    id.Timestamp // for OffsetAtTime
+	Time    id.Timestamp // for OffsetAtTime and OffsetAppended
 	Epoch   id.Term      // for OffsetEpochEnd
 	// Isolation bounds OffsetAtTime. OffsetLatest always returns the high watermark, with Withheld.
 	Isolation Isolation
@@ -113,6 +113,9 @@ const (
 	// OffsetEpochEnd is where the first term above ListOffsets.Epoch begins, but at least the log
 	// start. If there is no such term it is OffsetLatest. It needs feature level 4.
 	OffsetEpochEnd OffsetAt = 4
+	// OffsetAppended is OffsetAtTime by the time at which a leader appended a record, whatever its
+	// timestamp is. OffsetAnswer.Found does not apply to it. It needs feature level 9.
+	OffsetAppended OffsetAt = 5
 )
 
 // OffsetAnswer answers ListOffsets. Found tells whether a search by time found a record; where it did not, Offset is the high watermark
@@ -188,6 +191,8 @@ type Search struct {
 	From   id.Offset // the log start
 	Until  id.Offset
 	Answer OffsetAnswer
+
+	appended appendedSearch // only for Step
 }
 
 // Outbox is everything a replica wants done. The caller runs it in any order, except that Writes keep theirs and the

@@ -32,6 +32,11 @@ const minBatchCost = 32 << 10
 // findStep is Find, but returns ErrIndexing after a bounded amount of reading. It advances From past the
 // batches that it has examined.
 func (s *Search) findStep(log Log, lend func(func(*batch.Decompressor))) (at id.Offset, stamp id.Timestamp, found bool, err error) {
+	if s.appended.stride != 0 {
+		if err := s.narrow(log); err != nil || s.From >= s.Until {
+			return 0, 0, false, err
+		}
+	}
 	for read := 0; read < lookupStepBytes; {
 		base, _, found, err := findTimeStep(log, s.Time, s.From, s.Until)
 		if err != nil || !found {

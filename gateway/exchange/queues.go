@@ -172,9 +172,9 @@ func (q *Queues) startPartition(name string, p id.Partition, done func(error)) {
 		startAt(queues.End, nil)
 	default:
 		// "Latest" means the end when the queue was opened. The partition may have had no leader then,
-		// or no worker, so only timestamps tell. An older record with a later timestamp causes extra
-		// deliveries. Backdated records that were written before this start are skipped.
-		q.findTime(p, config, opened+1, func(a partitions.OffsetAnswer) { startAt(a.Offset, a.Err) })
+		// so the append times of its records decide. That is as exact as the brokers' clocks agree.
+		find := partitions.ListOffsets{At: partitions.OffsetAppended, Time: opened + 1, Isolation: isolationOf(config)}
+		q.broker.ListOffsets(p, find, func(a partitions.OffsetAnswer) { startAt(a.Offset, a.Err) })
 	}
 }
 

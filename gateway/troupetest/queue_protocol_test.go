@@ -245,7 +245,7 @@ func testExcerpt(t *testing.T, q *queueConn, _ *client.Client) {
 
 func testStartAtLatest(t *testing.T, q *queueConn, c *client.Client) {
 	enqueue(t, c, q.queue, 0, "old")
-	enqueue(t, c, q.queue, 1, "old")
+	q.append(q.queue, 1, batchAt(t, id.Timestamp(time.Now().Add(time.Minute).UnixMilli()), "old, but dated ahead"))
 	// A bare queue is open but has started nowhere, as if no partition had had a leader.
 	ask[*protocol.CreateQueueResponse](q, &protocol.CreateQueueRequest{
 		Queue: q.queue, Topics: []string{q.queue}, Settings: map[string]string{catalog.QueueOffsetReset: "latest"}, Bare: true,
@@ -253,9 +253,11 @@ func testStartAtLatest(t *testing.T, q *queueConn, c *client.Client) {
 	ask[*protocol.AddPartitionsResponse](q, &protocol.AddPartitionsRequest{Topic: q.queue, Partitions: 3})
 	for opened := time.Now().UnixMilli(); time.Now().UnixMilli() == opened; {
 	}
+	q.append(q.queue, 0, batchAt(t, 1, "backdated"))
+	enqueue(t, c, q.queue, 0, "after the backdated one")
 	enqueue(t, c, q.queue, 1, "new")
-	q.append(q.queue, 2, batchAt(t, 1, "backdated"))
-	wantJobs(t, q.take(2), "backdated", "new")
+	q.append(q.queue, 2, batchAt(t, 1, "in an added partition"))
+	wantJobs(t, q.take(4), "after the backdated one", "backdated", "in an added partition", "new")
 }
 
 // The client that opens a queue decides its default start, also for partitions that another starts.
@@ -463,6 +465,16 @@ func TestQueueProtocolOnThreeBrokers(t *testing.T) {
 	if a := <-answers; len(a.Batches) != 1 || len(a.Batches[0]) > 100 {
 		t.Errorf("one record comes in %d bytes: %v", len(slices.Concat(a.Batches...)), a.Err)
 	}
+
+	// It also finds the start of a queue that was opened before a backdated record.
+	late := &queueConn{at[remote].hostile, "late"}
+	ask[*protocol.CreateQueueResponse](late, &protocol.CreateQueueRequest{
+		Queue: "late", Topics: []string{"bulk"}, Settings: map[string]string{catalog.QueueOffsetReset: "latest"}, Bare: true,
+	})
+	for opened := time.Now().UnixMilli(); time.Now().UnixMilli() == opened; {
+	}
+	late.append("bulk", 0, batchAt(t, 1, "backdated"))
+	wantJobs(t, late.take(1), "backdated")
 
 	// A partition whose only broker is down does not hold up the others.
 	createTopic(t, c, "single", 3, map[string]string{"replicas": "1"})

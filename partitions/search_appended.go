@@ -1,0 +1,75 @@
+package partitions
+
+import (
+	"errors"
+	"fmt"
+
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// appendedSearch is the state of a Search for OffsetAppended. Append times never decrease along the
+// log, so it is a binary search over the entries. It approaches from the end, where the result usually is.
+//
+// Invariant: the batches below lo were appended before Search.Time. Those from hi on were not, and
+// begin at or above Search.Until.
+type appendedSearch struct {
+	lo, hi id.Index
+	stride id.Index // the max distance of the next probe from hi; 0 in a search by timestamp
+	passed bool     // an entry from before Search.Time was found
+}
+
+// probeBytes is the size of one read of a probe.
+const probeBytes = 16 << 10
+
+// narrow makes one probe, and returns ErrIndexing if more are needed. At the end, Answer has the first
+// batch in the log that was appended at or after Time. The records that are left between From and Until
+// have no entries any more, because compaction has rewritten them. Only their timestamps can place them.
+func (s *Search) narrow(log Log) error {
+	a := &s.appended
+	if a.lo < a.hi {
+		mid := a.hi - min(a.stride, (a.hi-a.lo+1)/2)
+		a.stride = min(2*a.stride, a.hi)
+		switch e, err := firstBatchEntry(log, mid, a.hi); {
+		case err != nil:
+			return err
+		case e == nil:
+			a.hi = mid
+		case e.AppendTime < s.Time:
+			a.lo, a.passed = e.Index+1, true
+		default:
+			h, err := batch.ParseHeader(e.Payload)
+			if err != nil {
+				return fmt.Errorf("entry %d: %w: %v", e.Index, ErrDamaged, err)
+			}
+			a.hi, s.Until = mid, max(min(s.Until, h.BaseOffset), s.From)
+			s.Answer.Offset = s.Until
+		}
+	}
+	if a.lo < a.hi {
+		return ErrIndexing
+	}
+	if a.stride = 0; a.passed {
+		s.From = s.Until
+	}
+	return nil
+}
+
+// firstBatchEntry returns the first entry from lo to below hi that holds a batch, or nil.
+func firstBatchEntry(log Log, lo, hi id.Index) (*Entry, error) {
+	for lo < hi {
+		entries, err := log.Entries(lo, hi, probeBytes)
+		if errors.Is(err, ErrDamaged) {
+			return nil, err
+		} else if err != nil { // retention may have removed the entry meanwhile
+			return nil, fmt.Errorf("cannot read entry %d (%v): %w", lo, err, ErrNotReady)
+		}
+		for i := range entries {
+			if entries[i].Type == EntryBatch {
+				return &entries[i], nil
+			}
+		}
+		lo += id.Index(len(entries))
+	}
+	return nil, nil
+}
