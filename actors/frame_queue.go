@@ -15,7 +15,7 @@ import (
 // u64, a list is a count u32 and its items, and text is a length u32 and its bytes.
 //
 //	34 queue   op u8 | queue | member | session | max records u32 | max bytes u32 | wait u32: milliseconds |
-//	           whole batches u8 | detail u8 | offset | list of ack | list of span
+//	           whole batches u8 | detail u8 | offset | min bytes u32 | list of ack | list of span
 //
 //	           term | acked u8 | list of error | lock | lock duration: nanoseconds | ready u32 |
 //	           list of { span | count u16 } | list of { length u32, batch } | list of span: redriven |
@@ -30,7 +30,7 @@ const (
 	spanBytes          = 2 * 8
 	ackBytes           = spanBytes + 1 + 8 + 8 + 4
 	acquiredBytes      = spanBytes + 2
-	queueRequestBytes  = 1 + 3*8 + 3*4 + 2 + 8 + 2*4
+	queueRequestBytes  = 1 + 3*8 + 3*4 + 2 + 8 + 3*4
 	queueResponseBytes = 8 + 1 + 2*8 + 4 + 4*4 + 1
 
 	// maxReasonBytes leaves the leader enough to truncate a reason at a character boundary.
@@ -52,7 +52,7 @@ func appendQueueRequest(b []byte, q *queues.Request, now time.Duration) []byte {
 	wait := min(max(q.Until-now, 0), math.MaxUint32*time.Millisecond)
 	b = binary.LittleEndian.AppendUint32(b, uint32((wait+time.Millisecond-1)/time.Millisecond))
 	b = appendNumbers(appendBool(appendBool(b, q.WholeBatches), q.Detail), int64(q.Offset))
-	b = appendCount(b, len(q.Acks))
+	b = appendCount(binary.LittleEndian.AppendUint32(b, uint32(q.MinBytes)), len(q.Acks))
 	for i := range q.Acks {
 		ack := &q.Acks[i]
 		b = appendNumbers(append(appendSpan(b, ack.Span), byte(ack.Type)), int64(ack.Lock), int64(ack.Delay))
@@ -66,7 +66,7 @@ func (r *frameReader) queueRequest(now time.Duration) (queues.Request, error) {
 	q := queues.Request{
 		Op: queues.Op(r.u8()), Queue: queues.ID(r.u64()), Holder: queues.Holder{Member: r.u64(), Session: r.u64()},
 		MaxRecords: int32(r.u32()), MaxBytes: int32(r.u32()), Until: now + time.Duration(r.u32())*time.Millisecond,
-		WholeBatches: r.bool(), Detail: r.bool(), Offset: id.Offset(r.u64()),
+		WholeBatches: r.bool(), Detail: r.bool(), Offset: id.Offset(r.u64()), MinBytes: int32(r.u32()),
 	}
 	r.short = r.short || q.MaxBytes > fetchAnswerBytes
 	q.Acks = readList(r, ackBytes, func() queues.Ack {

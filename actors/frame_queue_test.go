@@ -28,7 +28,7 @@ var (
 			{Span: span(1, 3), Type: queues.AckAccept, Lock: 0x44},
 			{Span: span(5, 6), Type: queues.AckRelease, Lock: 0x45, Delay: time.Second, Reason: "timeout"},
 		},
-		MaxRecords: 500, MaxBytes: 1 << 20, WholeBatches: true, Until: 300 * time.Millisecond,
+		MaxRecords: 500, MaxBytes: 1 << 20, MinBytes: 0x47, WholeBatches: true, Until: 300 * time.Millisecond,
 		Offset: queues.End, Spans: []queues.Span{span(7, 9)}, Detail: true,
 	}
 	sampleQueueAnswer = queues.Answer{

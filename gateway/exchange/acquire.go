@@ -40,6 +40,9 @@ type AcquireRequest struct {
 	// With 0, the request only acknowledges. MaxBytes bounds the batches, except for the first part's.
 	MaxRecords, MaxBytes int
 	WholeBatches         bool
+	// MinBytes prolongs the wait until one partition has its equal share of that many bytes. So the
+	// request never waits while all of them together have more. See queues.Request.MinBytes.
+	MinBytes int
 	// Until is the monotonic time at which the wait for the first record ends; 0: no wait.
 	Until time.Duration
 	// Rotation may be nil for a request that has no successor.

@@ -41,7 +41,7 @@ func (a *Acquisition) due(now time.Duration) []queueCall {
 
 // firstCalls is step 1: it sends all acknowledgements, and takes from partitions that had records.
 func (a *Acquisition) firstCalls(now time.Duration) (calls []queueCall) {
-	if a.stage != fetchEnding {
+	if a.stage != fetchEnding && !a.awaitMinBytes(now) {
 		calls = a.allot(calls, now, true)
 	}
 	busy := len(calls) > 0
@@ -61,6 +61,27 @@ func (a *Acquisition) firstCalls(now time.Duration) (calls []queueCall) {
 		return calls
 	}
 	return a.watch(calls, now)
+}
+
+// awaitMinBytes reports whether step 1 must take no records, because the few that were left last time
+// may have fewer than MinBytes. It then drops the estimates, so that the partitions decide.
+func (a *Acquisition) awaitMinBytes(now time.Duration) bool {
+	if a.MinBytes <= 1 || a.Until <= now {
+		return false
+	}
+	ready := 0
+	for _, i := range a.idle {
+		if p := &a.Parts[i]; !p.AckOnly {
+			ready += p.ready
+		}
+	}
+	if ready >= a.MaxRecords {
+		return false
+	}
+	for _, i := range a.idle {
+		a.Parts[i].ready = 0
+	}
+	return true
 }
 
 // call prepares a call that does not wait. The part's first call carries its acknowledgements.
@@ -155,7 +176,7 @@ func (a *Acquisition) watch(calls []queueCall, now time.Duration) []queueCall {
 			c.request.MaxRecords, c.request.MaxBytes = toInt32(a.MaxRecords), toInt32(a.MaxBytes)
 		}
 		if waits {
-			c.request.Until = a.Until
+			c.request.Until, c.request.MinBytes = a.Until, toInt32(a.MinBytes/max(a.sources, 1))
 		}
 		calls = append(calls, c)
 	}

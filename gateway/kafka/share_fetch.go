@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,8 +22,6 @@ const (
 )
 
 // shareFetch applies acknowledgements, and then locks records in the partitions of the member's session.
-// It waits only for the first record, whatever MinBytes is. BatchSize has no effect, because locks are
-// not kept by batch.
 func (s *Session) shareFetch(c *call, req *kmsg.ShareFetchRequest) {
 	r := &shareRequest{call: c, isFetch: true, group: orEmpty(req.GroupID), epoch: req.ShareSessionEpoch, seen: c.view(nil)}
 	change := shareChange{fetches: req.MaxRecords > 0 && req.MaxBytes > 0}
@@ -53,10 +52,14 @@ func (s *Session) shareFetch(c *call, req *kmsg.ShareFetchRequest) {
 		return
 	}
 	a := exchange.AcquireRequest{WholeBatches: req.ShareAcquireMode == batchOptimized}
+	if a.WholeBatches {
+		r.batchSize = max(int(req.BatchSize), 1)
+	}
 	if r.turn.fetch != 0 {
 		limits := &s.terms.Limits
 		a.MaxRecords, a.MaxBytes = int(req.MaxRecords), min(int(req.MaxBytes), limits.FetchBytes)
 		if wait := min(int(req.MaxWaitMillis), limits.WaitMillis); wait > 0 && req.MinBytes > 0 {
+			a.MinBytes = int(req.MinBytes)
 			a.Until = s.terms.Broker.Now().Elapsed + time.Duration(wait)*time.Millisecond
 		}
 		if a.Reserved = limits.FetchReserve(a.MaxBytes); !c.expect(a.Reserved) {
@@ -64,6 +67,29 @@ func (s *Session) shareFetch(c *call, req *kmsg.ShareFetchRequest) {
 		}
 	}
 	r.run(a)
+}
+
+// splitAtBatches splits the ranges of first deliveries as Kafka does for a BatchSize: a range ends at the
+// first batch boundary at which it has that many records. Locks are not kept by range, so clients may
+// still acknowledge any part.
+func splitAtBatches(all []queues.Acquired, batches [][]byte, size int) []queues.Acquired {
+	if size == 0 || !slices.ContainsFunc(all, func(a queues.Acquired) bool { return a.Len() > size }) {
+		return all
+	}
+	var split []queues.Acquired
+	for _, a := range all {
+		for ; len(batches) > 0; batches = batches[1:] {
+			end := exchange.NextOffset(batches[0])
+			if end >= a.Next {
+				break
+			}
+			if head := (queues.Span{First: a.First, Next: end}); a.Count == 1 && head.Len() >= size {
+				split, a.First = append(split, queues.Acquired{Span: head, Count: 1}), end
+			}
+		}
+		split = append(split, a)
+	}
+	return split
 }
 
 // checkShareFetch returns an error if the fields of a request contradict each other.

@@ -36,6 +36,8 @@ type shareRequest struct {
 	group   string
 	epoch   int32
 	seen    exchange.CatalogView // as it was when the request began
+	// batchSize is the BatchSize of a fetch, or 0 if its acquire mode ignores that.
+	batchSize int
 
 	turn    shareTurn
 	release []shareKey  // with the final epoch: where the session may hold locks
@@ -215,7 +217,7 @@ func (r *shareRequest) finish(a *exchange.Acquisition) {
 	r.recheck(a)
 	for i := range r.parts {
 		p, result := &r.parts[i], &a.Parts[i]
-		p.err, p.acquired, p.batches = result.Err, result.Acquired, result.Batches
+		p.err, p.acquired, p.batches = result.Err, splitAtBatches(result.Acquired, result.Batches, r.batchSize), result.Batches
 		for j := 0; p.ackErr == nil && j < len(p.acks); j++ {
 			p.ackErr = result.AckResult(j)
 		}

@@ -220,6 +220,7 @@ func (d *delivery) finish() error {
 		d.member = cmp.Or(d.member, member)
 		d.shared = d.shared || member != d.member
 	}
+	d.withholding = false
 	d.promised = max(0, d.promised-int(d.update.Totals.Delivered))
 	a := &d.call.answer
 	a.Acquired, a.Batches, a.Lock = d.acquired, d.batches, d.lock.Lock

@@ -21,6 +21,9 @@ type queue struct {
 	promised   int
 	promiseEnd time.Duration
 	used       time.Duration // when a request last waited for records
+	// withholding is set from withheldAt, when records first waited for a MinBytes, until the next delivery.
+	withholding bool
+	withheldAt  time.Duration
 
 	// member is the first member that locked records in this term. shared is set once another one has.
 	member uint64

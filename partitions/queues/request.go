@@ -54,6 +54,9 @@ type Request struct {
 
 	// MaxRecords and MaxBytes bound what is locked. The first batch may exceed MaxBytes.
 	MaxRecords, MaxBytes int32
+	// MinBytes prolongs a wait until the batches of the available records have that size, or MaxRecords
+	// are available. At Until, the request gets what there is.
+	MinBytes int32
 	// WholeBatches locks the rest of the last batch too, even above MaxRecords and Config.MaxLocks.
 	// It is Kafka's acquire mode 0.
 	WholeBatches bool

@@ -72,8 +72,16 @@ func (q *queue) serveWaiting() time.Duration {
 // serveEach responds to the waiting calls with an operation, until serve has nothing for one.
 func (q *queue) serveEach(op Op, serve func(*call) (bool, error)) (err error) {
 	more := true
+	var short *call // there are too few records for it, and so for every call that wants as much
 	q.endWaits(nil, func(c *call) bool {
 		if c.Op != op || !more {
+			return false
+		}
+		if short != nil && c.MinBytes >= short.MinBytes && c.MaxRecords >= short.MaxRecords && c.Until >= short.Until {
+			return false
+		}
+		if q.withholds(c) {
+			short = c
 			return false
 		}
 		more, err = serve(c)

@@ -114,10 +114,10 @@ func TestAnswers(t *testing.T) {
 		}
 		compareScenes(t, page)
 	})
-	for _, s := range suites() {
+	for i, s := range suites() {
 		t.Run(s.name, func(t *testing.T) {
 			if ran++; *record != "" {
-				s.record(t)
+				suites()[i].record(t) // a copy, because share members keep their connections
 			}
 			s.compare(t, page)
 		})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,6 +36,8 @@ type shareMember struct {
 	id    string
 	conn  *broker
 	epoch int32 // of the next request
+	// showsSplits keeps adjacent acquired ranges apart in the summary of a fetch.
+	showsSplits bool
 }
 
 // shareOption changes a ShareFetch request. A ShareAcknowledge request is derived from the result.
@@ -233,7 +236,7 @@ func (m *shareMember) fetch(options ...shareOption) step {
 		m.advance(&o, r.ShareSessionEpoch, resp.ErrorCode, resp.AcquisitionLockTimeoutMillis)
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
-				o.add(m.label(t.TopicID, p.Partition), summarizeAcquired(&p))
+				o.add(m.label(t.TopicID, p.Partition), summarizeAcquired(&p, m.showsSplits))
 				o.addError(m.label(t.TopicID, p.Partition)+".ack", p.AcknowledgeErrorCode)
 			}
 		}
@@ -242,14 +245,28 @@ func (m *shareMember) fetch(options ...shareOption) step {
 	}}
 }
 
-func summarizeAcquired(p *kmsg.ShareFetchResponseTopicPartition) string {
+// fetchAtLeast is fetch with MinBytes. It also reports whether the response took most of the wait.
+func (m *shareMember) fetchAtLeast(minBytes, waitMillis int32, options ...shareOption) step {
+	fetch := m.fetch(append(options, shareOption{fmt.Sprint("MinBytes ", minBytes), func(r *kmsg.ShareFetchRequest) {
+		r.MinBytes, r.MaxWaitMillis = minBytes, waitMillis
+	}})...)
+	return step{fetch.name, func(b *broker) outcome {
+		began := time.Now()
+		o := fetch.run(b)
+		o.add("Waited", time.Since(began).Milliseconds() >= int64(waitMillis)*9/10)
+		return o
+	}}
+}
+
+func summarizeAcquired(p *kmsg.ShareFetchResponseTopicPartition, showsSplits bool) string {
 	if p.ErrorCode != 0 {
 		return errorName(p.ErrorCode)
 	}
 	var ranges, batches []string
 	for rest := p.AcquiredRecords; len(rest) > 0; {
-		a := rest[0] // where adjacent ranges are split means nothing to a client
-		for rest = rest[1:]; len(rest) > 0 && rest[0].FirstOffset == a.LastOffset+1 && rest[0].DeliveryCount == a.DeliveryCount; rest = rest[1:] {
+		a := rest[0] // where adjacent ranges are split means nothing to an application
+		for rest = rest[1:]; !showsSplits && len(rest) > 0 && rest[0].FirstOffset == a.LastOffset+1 &&
+			rest[0].DeliveryCount == a.DeliveryCount; rest = rest[1:] {
 			a.LastOffset = rest[0].LastOffset
 		}
 		ranges = append(ranges, fmt.Sprintf("%d-%d#%d", a.FirstOffset, a.LastOffset, a.DeliveryCount))
@@ -355,6 +372,10 @@ func acksIn(partition int32, first, last int64, types ...int8) shareOption {
 
 func atEpoch(epoch int32) shareOption {
 	return shareOption{fmt.Sprint("epoch ", epoch), func(r *kmsg.ShareFetchRequest) { r.ShareSessionEpoch = epoch }}
+}
+
+func batchSize(n int32) shareOption {
+	return shareOption{fmt.Sprint("BatchSize ", n), func(r *kmsg.ShareFetchRequest) { r.BatchSize = n }}
 }
 
 // about asks for n records in acquire mode 0, and exactly in acquire mode 1.

@@ -2,6 +2,7 @@ package answers
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,6 +32,8 @@ func shareFetchSuite() suite {
 	add("resets", 2, shareResets)
 	add("locks", 2, shareLocks)
 	add("dead", 2, shareDeadLetters)
+	add("ranges", 2, shareRanges)
+	add("minimum", 2, shareMinBytes)
 	return suite{name: "share-fetch", setUp: (*broker).coordinateShares, concurrent: true, sequences: all}
 }
 
@@ -105,13 +108,30 @@ func shareSizes(g *shareGroup, a, _ *shareMember) []step {
 	bytes := func(n int32) shareOption {
 		return shareOption{fmt.Sprint("MaxBytes ", n), func(r *kmsg.ShareFetchRequest) { r.MaxBytes = n }}
 	}
-	batchSize := func(n int32) shareOption {
-		return shareOption{fmt.Sprint("BatchSize ", n), func(r *kmsg.ShareFetchRequest) { r.BatchSize = n }}
-	}
 	return []step{
 		g.create(4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 4), g.reset(0),
 		a.fetch(adding(0), bytes(1)), a.fetch(about(16), batchSize(6)), a.fetch(exactly(8), batchSize(2)),
 		a.fetch(about(8), batchSize(0)), a.fetch(bytes(0)), a.fetch(),
+	}
+}
+
+// shareRanges shows where BatchSize splits the acquired records.
+func shareRanges(g *shareGroup, a, _ *shareMember) []step {
+	a.showsSplits = true
+	return []step{
+		g.create(slices.Repeat([]int{4}, 17)...), g.reset(2),
+		a.fetch(adding(0), about(18), batchSize(6)), a.fetch(about(12), batchSize(4)), a.fetch(about(8), batchSize(1)),
+		a.fetch(about(8), batchSize(8)), a.fetch(exactly(10), batchSize(2)),
+	}
+}
+
+func shareMinBytes(g *shareGroup, a, _ *shareMember) []step {
+	return []step{
+		g.create(1), g.reset(0), a.fetch(adding(0)),
+		g.write(0, 1), a.fetchAtLeast(1000, 300, acks(0, 0, accept)),
+		g.write(0, 1), g.write(0, 1), a.fetchAtLeast(100, 8000),
+		g.write(1, 1), a.fetchAtLeast(1000, 300, acks(1, 3, accept), adding(1)),
+		g.write(1, 200), a.fetchAtLeast(1000, 8000), a.fetchAtLeast(0, 8000),
 	}
 }
 

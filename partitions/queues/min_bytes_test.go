@@ -1,0 +1,56 @@
+package queues
+
+import (
+	"testing"
+	"time"
+)
+
+func TestMinBytes(t *testing.T) {
+	r := newRig(t, nil)
+	r.produceN(1)
+	size := int32(len(r.batches[0]))
+	send := func(op Op, maxRecords int32) uint64 {
+		n := r.send(Request{Op: op, MaxRecords: maxRecords, MinBytes: 3 * size, Until: r.view.Now + time.Second})
+		r.settle()
+		return n
+	}
+	want := func(n uint64, want string) {
+		t.Helper()
+		r.settle()
+		got := "waiting"
+		if a, ok := r.answers[n]; ok {
+			got = spans(a)
+		}
+		if got != want {
+			t.Fatalf("request %d: got %q, want %q", n, got, want)
+		}
+	}
+	n := send(OpAcquire, 10)
+	r.produceN(1)
+	want(n, "waiting")
+	r.produceN(1)
+	want(n, "0-2")
+
+	// The end of the wait brings what there is. Other requests do not wait behind it.
+	r.produceN(2)
+	n = send(OpAcquire, 10)
+	r.take(1, "3")
+	want(n, "waiting")
+	r.pass(time.Second)
+	want(n, "4")
+
+	r.produceN(2)
+	want(send(OpAcquire, 2), "5-6")
+
+	// Waits that end early do not withhold a record forever.
+	r.produceN(1)
+	for range 2 {
+		n = send(OpAwait, 10)
+		r.pass(500 * time.Millisecond)
+		r.leader.EndWait(n)
+		r.settle()
+	}
+	if a := r.answers[send(OpAwait, 10)]; a.Ready == 0 && r.answers[n].Ready == 0 {
+		t.Error("the record is still withheld after the length of one wait")
+	}
+}
