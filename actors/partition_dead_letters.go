@@ -135,7 +135,7 @@ func (j letterJob) build(source id.Topic, settings partitions.Settings) {
 	p, producer, sequence := j.p, j.w.producer, j.w.sequence
 	o := queues.LetterOptions{
 		Topic: source, Partition: p.partition.Number, Lend: p.inflate.lend, Now: p.seams.Clock.Now().Time,
-		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey,
+		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey, Cluster: p.router.Catalog().Cluster,
 	}
 	var b letterBatch
 	p.runJob(WorkRead, "dead letters", func(pool job) error {

@@ -64,8 +64,9 @@ type redriveStep struct {
 // letter is a dead letter of the queue that is not redriven yet.
 type letter struct {
 	queues.DeadLetter
-	at      id.Offset
-	written id.Timestamp
+	at id.Offset
+	// trusted is set if the letter names a present topic by its ID, so that its offset needs no proof.
+	trusted bool
 	record  *batch.Record // the copy of the original; nil unless it is complete and may be needed
 	fate    fate
 	err     error // why its fate is still open
@@ -201,7 +202,7 @@ func (s *redriveStep) fetched(a partitions.FetchAnswer) {
 // collect selects the queue's pending letters, and extends s.read over the records that it has seen.
 // A step reads either kept letters or new ones, so that the limit on kept ones holds.
 func (s *redriveStep) collect(d *batch.Decompressor, batches [][]byte) error {
-	end, copied := s.Cursor[0].End, 0
+	state, end, copied := s.queues.broker.Catalog(), s.Cursor[0].End, 0
 	if s.read.First < s.status.Next {
 		end = min(end, s.status.Next)
 	}
@@ -220,8 +221,12 @@ func (s *redriveStep) collect(d *batch.Decompressor, batches [][]byte) error {
 			if !ok || parsed.Queue != s.Queue {
 				return true
 			}
-			l := letter{DeadLetter: parsed, at: r.Offset, written: r.Timestamp}
-			if s.Missing == protocol.MissingCopy && parsed.Copy == queues.CopyComplete {
+			l := letter{DeadLetter: parsed, at: r.Offset}
+			l.trusted = l.Cluster == state.Cluster && state.Topics.At(l.TopicID) != nil
+			if l.trusted && l.QueueID < state.QueueID(s.Queue, l.TopicID) { // of an earlier queue with this name
+				return true
+			}
+			if (s.Missing == protocol.MissingCopy || !l.trusted) && parsed.Copy == queues.CopyComplete {
 				l.record = cloneRecord(r.Key, r.Value, own)
 				copied += batch.RecordBound(r.Key, r.Value, own)
 			}
@@ -245,6 +250,14 @@ func cloneRecord(key, value []byte, headers []batch.RecordHeader) *batch.Record 
 		r.Headers[i].Value = bytes.Clone(r.Headers[i].Value)
 	}
 	return r
+}
+
+// isCopyOf reports whether the letter has a complete copy that equals a record.
+func (l *letter) isCopyOf(r *batch.Record) bool {
+	return l.record != nil && bytes.Equal(l.record.Key, r.Key) && bytes.Equal(l.record.Value, r.Value) &&
+		slices.EqualFunc(l.record.Headers, r.Headers, func(a, b batch.RecordHeader) bool {
+			return a.Key == b.Key && bytes.Equal(a.Value, b.Value)
+		})
 }
 
 // store counts the letters' fates, and stores which letters are still pending.

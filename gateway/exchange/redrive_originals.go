@@ -42,7 +42,7 @@ func (s *redriveStep) bySource(op catalog.Operation, target func(*letter) *catal
 			continue
 		}
 		p := id.Partition{Topic: t.ID, Number: l.Partition}
-		if l.fate == fateMissing && !s.isOriginalTopic(l, t) { // the topic may have another size now
+		if l.fate == fateMissing && !l.mayBeFrom(t) { // the topic may have another size now
 			if p.Number %= int32(len(t.Partitions)); l.record.Key != nil {
 				p.Number = batch.PartitionFor(l.record.Key, int32(len(t.Partitions)))
 			}
@@ -64,11 +64,14 @@ func (s *redriveStep) bySource(op catalog.Operation, target func(*letter) *catal
 	})
 }
 
-// isOriginalTopic reports whether the letter's offset refers to t, and not to an earlier topic of
-// that name. A restore keeps offsets but changes topic IDs.
-func (s *redriveStep) isOriginalTopic(l *letter, t *catalog.Topic) bool {
-	restored := t.Restore.Backup != 0 && t.Restore.Backup == s.topic.Restore.Backup && l.written < t.Created
-	return (l.TopicID == t.ID || restored) && int(l.Partition) < len(t.Partitions)
+// mayBeFrom reports whether the letter's offset may refer to t, and not to another topic of that name.
+// A restore keeps offsets but changes topic IDs. So in a restored topic, only a comparison with the
+// letter's copy can prove that the record at the offset is the original.
+func (l *letter) mayBeFrom(t *catalog.Topic) bool {
+	if l.trusted {
+		return l.TopicID == t.ID && int(l.Partition) < len(t.Partitions)
+	}
+	return t.Restore.Backup != 0 && int(l.Partition) < len(t.Partitions)
 }
 
 // redriveOriginals makes the originals available that still exist.
@@ -76,7 +79,7 @@ func (s *redriveStep) redriveOriginals(done func()) {
 	state := s.queues.broker.Catalog()
 	all := s.bySource(catalog.OperationRead, func(l *letter) *catalog.Topic {
 		switch t := state.Topic(l.Topic); {
-		case t == nil || !s.isOriginalTopic(l, t):
+		case t == nil || !l.mayBeFrom(t) || !l.trusted && l.record == nil:
 			l.fate = fateMissing
 		case state.QueueID(s.Queue, t.ID) == 0:
 			l.fate = fateSkipped
@@ -86,17 +89,18 @@ func (s *redriveStep) redriveOriginals(done func()) {
 		return nil
 	})
 	each(len(all), redriveWindow, func(i int, next func()) {
-		if src := all[i]; src.topic.Compacted() {
-			s.findCompacted(src, 0, func() { s.redriveSource(src, true, next) })
+		src := all[i]
+		if src.topic.Compacted() || slices.ContainsFunc(src.letters, func(l *letter) bool { return !l.trusted }) {
+			s.findOriginals(src, 0, func() { s.redriveSource(src, true, next) })
 		} else {
 			s.redriveSource(src, true, next)
 		}
 	}, done)
 }
 
-// findCompacted marks the letters from the given one on whose originals compaction has removed. The
-// partition's queue would finish those offsets without a word.
-func (s *redriveStep) findCompacted(src *source, from int, done func()) {
+// findOriginals marks the letters from the given one on as missing whose offsets have no record, or
+// another one. The partition's queue would silently finish the former, and deliver the latter.
+func (s *redriveStep) findOriginals(src *source, from int, done func()) {
 	if from == len(src.letters) {
 		done()
 		return
@@ -104,9 +108,9 @@ func (s *redriveStep) findCompacted(src *source, from int, done func()) {
 	read := partitions.Fetch{Offset: src.letters[from].Offset, MaxBytes: redriveReadBytes / redriveWindow}
 	s.queues.broker.Fetch(src.partition, read, func(a partitions.FetchAnswer) {
 		s.Run(func() {
-			present, through, err := s.offsetsIn(&a, src.letters[from:])
+			present, through, err := s.originalsIn(&a, src.letters[from:])
 			for ; from < len(src.letters) && src.letters[from].Offset < through; from++ {
-				if l := src.letters[from]; !present[l.Offset] {
+				if l := src.letters[from]; !present[l] {
 					l.fate = fateMissing
 				}
 			}
@@ -115,17 +119,22 @@ func (s *redriveStep) findCompacted(src *source, from int, done func()) {
 				src.fail(nothingDone(err))
 				done()
 			case through <= read.Offset: // the rest is beyond the end of the log
+				for _, l := range src.letters[from:] {
+					if !l.trusted { // a new record may take the offset at any moment
+						l.fate = fateMissing
+					}
+				}
 				done()
 			default:
-				s.findCompacted(src, from, done)
+				s.findOriginals(src, from, done)
 			}
 		})
 	})
 }
 
-// offsetsIn reports which of the letters' originals an answer has, and below which offset it is complete.
-func (s *redriveStep) offsetsIn(a *partitions.FetchAnswer, letters []*letter) (
-	present map[id.Offset]bool, through id.Offset, err error,
+// originalsIn reports which of the letters' originals an answer has, and below which offset it is complete.
+func (s *redriveStep) originalsIn(a *partitions.FetchAnswer, letters []*letter) (
+	present map[*letter]bool, through id.Offset, err error,
 ) {
 	if a.Lease != nil {
 		defer a.Lease.Release()
@@ -135,12 +144,13 @@ func (s *redriveStep) offsetsIn(a *partitions.FetchAnswer, letters []*letter) (
 	} else if a.Err != nil {
 		return nil, 0, a.Err
 	}
-	present, through = map[id.Offset]bool{}, a.Skip
+	present, through = map[*letter]bool{}, a.Skip
 	s.Shared.Inflate.With(func(d *batch.Decompressor) {
 		for _, b := range a.Batches {
 			err = d.Walk(b, s.Limits.DecompressedBytes, s.Limits.BatchHeaders, func(r *batch.Record) bool {
 				for ; len(letters) > 0 && letters[0].Offset <= r.Offset; letters = letters[1:] {
-					present[letters[0].Offset] = letters[0].Offset == r.Offset
+					l := letters[0]
+					present[l] = l.Offset == r.Offset && (l.trusted || l.isCopyOf(r))
 				}
 				return len(letters) > 0
 			})

@@ -184,7 +184,8 @@ func TestQueueProtocol(t *testing.T) {
 		"acks": testAcknowledgements, "excerpt": testExcerpt, "latest": testStartAtLatest, "age": testStartByAge,
 		"default": func(t *testing.T, q *queueConn, _ *client.Client) { testDefaultStart(t, q, b) },
 		"reset":   testResetAndDelete, "create": testCreateQueue,
-		"redrive": testRedrive, "missing": testRedriveMissing, "limit": testRedriveLimit,
+		"redrive": testRedrive, "missing": testRedriveMissing,
+		"limit":     func(t *testing.T, q *queueConn, _ *client.Client) { testRedriveLimit(t, q, b) },
 		"compacted": func(t *testing.T, q *queueConn, c *client.Client) { testRedriveCompacted(t, q, c, b) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -93,6 +93,15 @@ func testRedrive(t *testing.T, q *queueConn, c *client.Client) {
 	}
 	ask[*protocol.DeleteQueueResponse](q, &protocol.DeleteQueueRequest{Queue: q.queue})
 	q.refuses(&protocol.DescribeQueueRequest{Queue: catalog.RedrivePrefix + q.queue}, protocol.CodeUnknownQueue, "")
+
+	// A new queue with the same name redrives only its own letters.
+	q.create(q.queue, deadLettersTo(dead))
+	jobs = q.take(2)
+	q.settle(protocol.AckReject, jobs[0])
+	q.settle(protocol.AckAccept, jobs[1])
+	consume(t, c, dead, 5)
+	q.wantRedrive(protocol.MissingKeep, redriven{Redriven: 1})
+	wantJobs(t, q.take(1), "a")
 }
 
 func testRedriveMissing(t *testing.T, q *queueConn, c *client.Client) {
@@ -139,7 +148,7 @@ func testRedriveCompacted(t *testing.T, q *queueConn, c *client.Client, b *troup
 
 // One partition reaches its limit in the middle of a step. Its letters wait, and those of the other
 // partition are not repeated.
-func testRedriveLimit(t *testing.T, q *queueConn, _ *client.Client) {
+func testRedriveLimit(t *testing.T, q *queueConn, b *troupetest.Broker) {
 	const dead, letters, room = "limit.dead", 2500, 600
 	q.produce(q.queue, 0, queues.MaxUnfinished+letters, noHeaders)
 	q.produce(q.queue, 1, letters, noHeaders)
@@ -152,9 +161,11 @@ func testRedriveLimit(t *testing.T, q *queueConn, _ *client.Client) {
 	}
 	reset(0, protocol.OffsetSpan{First: letters, Next: letters + queues.MaxUnfinished - room})
 	reset(1)
+	state := b.Inside().Catalog()
 	topic := q.describe()[0].TopicID
 	q.produce(dead, 0, letters, func(i int) []batch.RecordHeader {
 		d := queues.DeadLetter{Topic: id.Topic(q.queue), TopicID: topic, Partition: int32(i % 2), Offset: id.Offset(i), Queue: q.queue}
+		d.Cluster, d.QueueID = state.Cluster, state.QueueID(q.queue, topic)
 		return d.AppendHeaders(nil)
 	})
 	q.wantRedrive(protocol.MissingKeep, redriven{Redriven: 1500, Err: protocol.CodeQueueLimit})

@@ -1,6 +1,8 @@
 package queues
 
 import (
+	"bytes"
+	"fmt"
 	"strconv"
 
 	"troupe/partitions/batch"
@@ -18,6 +20,9 @@ const (
 	HeaderMessage       = "__dlq.errors.message"
 	// HeaderTopicID distinguishes the topic from a later one with the same name.
 	HeaderTopicID = "__dlq.errors.topic.id"
+	// HeaderQueueID distinguishes the queue from a later one with the same name. It also names the
+	// cluster, because a restore keeps the dead letters but assigns other IDs: "CLUSTER-QUEUE", in decimal.
+	HeaderQueueID = "__dlq.errors.group.id"
 	// HeaderCopy holds a Copy.
 	HeaderCopy = "__dlq.errors.copy"
 )
@@ -45,6 +50,8 @@ type DeadLetter struct {
 	Partition int32
 	Offset    id.Offset
 	Queue     string
+	Cluster   id.Cluster // in which TopicID and QueueID apply; 0 in a dead letter that Kafka wrote
+	QueueID   ID
 	Count     int16  // deliveries
 	Message   string // the worker's reason, or the cause
 	Copy      Copy   // empty in a dead letter that Kafka wrote
@@ -60,6 +67,7 @@ func (d *DeadLetter) AppendHeaders(own []batch.RecordHeader) []batch.RecordHeade
 		batch.RecordHeader{Key: HeaderDeliveryCount, Value: strconv.AppendInt(nil, int64(d.Count), 10)},
 		batch.RecordHeader{Key: HeaderMessage, Value: []byte(d.Message)},
 		batch.RecordHeader{Key: HeaderTopicID, Value: strconv.AppendUint(nil, uint64(d.TopicID), 10)},
+		batch.RecordHeader{Key: HeaderQueueID, Value: fmt.Appendf(nil, "%d-%d", uint64(d.Cluster), d.QueueID)},
 		batch.RecordHeader{Key: HeaderCopy, Value: []byte(d.Copy)},
 	)
 }
@@ -99,6 +107,9 @@ func ParseDeadLetter(headers []batch.RecordHeader) (d DeadLetter, own []batch.Re
 			d.Message = string(h.Value)
 		case HeaderTopicID:
 			d.TopicID = id.TopicID(number(h.Value, 64))
+		case HeaderQueueID:
+			cluster, queue, _ := bytes.Cut(h.Value, []byte("-"))
+			d.Cluster, d.QueueID = id.Cluster(number(cluster, 64)), ID(number(queue, 64))
 		case HeaderCopy:
 			d.Copy = Copy(h.Value)
 		}

@@ -28,6 +28,7 @@ const (
 
 // LetterOptions describe the partition of a DeadLetters job, and the dead-letter topic.
 type LetterOptions struct {
+	Cluster   id.Cluster
 	Topic     id.Topic
 	Partition int32
 	// Read is the partition's Log.ReadBatches.
@@ -147,7 +148,8 @@ func (b *letterBuilder) add(original batch.Record, copied Copy) error {
 	dead := &b.rest[0]
 	letter := DeadLetter{
 		Topic: b.Topic, TopicID: b.job.Config.Topic, Partition: b.Partition, Offset: b.next,
-		Queue: b.job.Config.Name, Count: dead.Count, Message: dead.message(), Copy: copied,
+		Queue: b.job.Config.Name, Cluster: b.Cluster, QueueID: b.job.Queue,
+		Count: dead.Count, Message: dead.message(), Copy: copied,
 	}
 	limit, size := min(b.MaxBatchBytes, batch.MaxBytes), 0
 	for {

@@ -46,14 +46,14 @@ func (l letterLog) read(from, _ id.Offset, maxBytes int) (batches [][]byte, _ er
 
 func (l letterLog) options(maxBytes int) LetterOptions {
 	return LetterOptions{
-		Topic: "jobs", Partition: 3, Now: 77, MaxBatchBytes: maxBytes, Read: l.read,
+		Cluster: 11, Topic: "jobs", Partition: 3, Now: 77, MaxBatchBytes: maxBytes, Read: l.read,
 		Lend: func(f func(*batch.Decompressor)) { f(new(batch.Decompressor)) },
 	}
 }
 
 func letterJob(copyRecords bool, records ...DeadRecords) *DeadLetters {
 	config := &Config{Name: "mail", Topic: 17, CopyRecords: copyRecords}
-	return &DeadLetters{Config: config, Records: records, Until: 1 << 20}
+	return &DeadLetters{Queue: testQueue, Config: config, Records: records, Until: 1 << 20}
 }
 
 func rejectedSpan(first, next id.Offset) DeadRecords {
@@ -101,7 +101,7 @@ func TestDeadLetterHeaders(t *testing.T) {
 			got = append(got, strings.ReplaceAll(line, "[]byte", ""))
 		}
 	}
-	const source, id = " .topic=jobs .partition=3 .offset=", " .topic.id=17 .copy="
+	const source, id = " .topic=jobs .partition=3 .offset=", " .topic.id=17 .group.id=11-7 .copy="
 	const first = source + "5 .group=mail .delivery.count=2 .message=Offset rejected by client." + id
 	const second = source + "6 .group=mail .delivery.count=5 .message=Offset delivery count exceeded the threshold." + id
 	const third = source + "7 .group=mail .delivery.count=1 .message=no such user" + id

@@ -106,6 +106,46 @@ func TestQueuesSurviveARestore(t *testing.T) {
 	}
 }
 
+// The dead letters of two topics named jobs have the same offsets. Only the second topic is restored.
+func TestRedriveAfterARestoreComparesTheOriginals(t *testing.T) {
+	t.Parallel()
+	ctx, dir := t.Context(), t.TempDir()
+	from := troupetest.Start(t, troupetest.WithTopic("jobs", 1)).Client(t)
+	put := func(c *client.Client, values ...string) {
+		for _, v := range values {
+			check(c.ProduceSync(ctx, &client.Record{Topic: "jobs", Value: []byte(v)}))
+		}
+	}
+	reject := func(id.Offset) client.Ack { return client.Ack{Type: client.AckReject} }
+	put(from, "old 0", "old 1", "old 2")
+	must(from.CreateQueue(ctx, "mail", []string{"jobs"}, settings{"errors.deadletterqueue.topic.name": "jobs.dead"}))
+	work(t, from, "mail", 3, reject)
+	awaitLag(t, from, "mail", 0)
+	check(from.DeleteTopic(ctx, "jobs"))
+	must(from.CreateTopic(ctx, "jobs", 1, nil))
+	put(from, "accepted", "rejected")
+	work(t, from, "mail", 1, accept)
+	work(t, from, "mail", 1, reject)
+	awaitLag(t, from, "mail", 0)
+	create(t, from, dir)
+
+	to := troupetest.Start(t).Client(t)
+	must(restore(ctx, to, dir, RestoreOptions{}))
+	if r := must(to.RedriveQueue(ctx, "mail", client.MissingKeep)); r.Redriven != 1 || r.Missing != 3 {
+		t.Fatalf("redrive: %+v", r)
+	}
+	if got := work(t, to, "mail", 1, accept); got[0] != "0/1" {
+		t.Errorf("the redrive has brought back %s", got)
+	}
+
+	// In the first cluster, only the topic is restored, and its dead-letter topic stays.
+	check(from.DeleteTopic(ctx, "jobs"))
+	must(restore(ctx, from, dir, RestoreOptions{Selection: Selection{Topics: []string{"jobs"}}}))
+	if r := must(from.RedriveQueue(ctx, "mail", client.MissingKeep)); r.Redriven != 1 || r.Missing != 3 {
+		t.Errorf("redrive with the original dead-letter topic: %+v", r)
+	}
+}
+
 func TestQueuePositionIsMovedIntoThePartition(t *testing.T) {
 	p := QueuePosition{Next: 100, Unfinished: [][2]id.Offset{{0, 5}, {8, 12}, {40, 60}, {70, 80}}}
 	want := protocol.ResetQueueRequest{
