@@ -206,11 +206,11 @@ func (q *Queues) checkUnused(name string, all []id.Partition, done func([]QueueS
 type QueueReset struct {
 	Partition id.Partition
 	// Offset is the position, which is clamped to the log: 0 is the earliest record, and queues.End the
-	// end. With ByTime, the position is the first record at or after Time. Reset sets Offset to the
-	// resulting position.
-	Offset id.Offset
-	ByTime bool
-	Time   id.Timestamp
+	// end. With ByTime, the position is the first record at or after Time. With ByPolicy, it is where a
+	// new queue with the same start policy would begin. Reset sets Offset to the resulting position.
+	Offset           id.Offset
+	ByTime, ByPolicy bool
+	Time             id.Timestamp
 	// Unfinished lists offsets below the position that are delivered too.
 	Unfinished []queues.Span
 
@@ -266,6 +266,16 @@ func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus
 			return
 		}
 		done()
+	}
+	if r.ByPolicy {
+		switch startPolicy(q.broker.Catalog(), config, r.Partition.Topic) {
+		case queues.StartByAge:
+			r.ByTime, r.Time = true, q.startTime(config)
+		case queues.StartLatest:
+			r.Offset = queues.End
+		default:
+			r.Offset = 0
+		}
 	}
 	if !r.ByTime || status.Err != nil {
 		moveTo(r.Offset, status.Err)

@@ -158,14 +158,10 @@ func (q *Queues) startPartition(name string, p id.Partition, done func(error)) {
 		r := queues.Request{Op: queues.OpStart, Queue: queue, Offset: offset}
 		q.leaders.Queue(p, r, func(a queues.Answer) { done(a.Err) })
 	}
-	policy := config.Start
-	if policy == queues.StartDefault {
-		policy = state.QueueDefaultStart(name, p.Topic)
-	}
+	policy := startPolicy(state, config, p.Topic)
 	switch opened, count := state.QueueOpened(name, p.Topic); {
 	case policy == queues.StartByAge:
-		since := max(q.broker.Now().Time-id.Timestamp(config.StartAge.Milliseconds()), 0)
-		q.findTime(p, config, since, func(a partitions.OffsetAnswer) { startAt(a.Offset, a.Err) })
+		q.findTime(p, config, q.startTime(config), func(a partitions.OffsetAnswer) { startAt(a.Offset, a.Err) })
 	case policy != queues.StartLatest || p.Number >= count: // all records of an added partition are new
 		startAt(0, nil)
 	case opened == 0:
@@ -176,6 +172,19 @@ func (q *Queues) startPartition(name string, p id.Partition, done func(error)) {
 		find := partitions.ListOffsets{At: partitions.OffsetAppended, Time: opened + 1, Isolation: isolationOf(config)}
 		q.broker.ListOffsets(p, find, func(a partitions.OffsetAnswer) { startAt(a.Offset, a.Err) })
 	}
+}
+
+// startPolicy returns a queue's start policy in a topic. It is never StartDefault.
+func startPolicy(state *catalog.State, c *queues.Config, topic id.TopicID) queues.StartPolicy {
+	if c.Start == queues.StartDefault {
+		return state.QueueDefaultStart(c.Name, topic)
+	}
+	return c.Start
+}
+
+// startTime returns the earliest timestamp that StartByAge includes now.
+func (q *Queues) startTime(c *queues.Config) id.Timestamp {
+	return max(q.broker.Now().Time-id.Timestamp(c.StartAge.Milliseconds()), 0)
 }
 
 // findTime finds the first record at or after a time that the queue may read, or else the end.

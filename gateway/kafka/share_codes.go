@@ -42,7 +42,8 @@ func (c *call) shareFetchRefusal(err error) (int16, *string) {
 	}
 	code := c.readCode(err)
 	switch {
-	case errors.Is(err, queues.ErrLimit), errors.Is(err, queues.ErrInvalid), errors.Is(err, groups.ErrOtherProtocol):
+	case errors.Is(err, queues.ErrLimit), errors.Is(err, queues.ErrInvalid), errors.Is(err, groups.ErrOtherProtocol),
+		errors.Is(err, groups.ErrInvalidGroup):
 		code = codeUnknownServerError // clients log it, because an operator has to act
 	case errors.Is(err, queues.ErrUnknown), errors.Is(err, queues.ErrNotStarted), code == codeOffsetOutOfRange:
 		code = codeOffsetNotAvailable // the group was deleted or reset meanwhile
@@ -64,7 +65,7 @@ func (c *call) shareAckRefusal(err error) (int16, *string) {
 		code = codeInvalidRecordState
 	case errors.Is(err, queues.ErrInvalid):
 		code = codeInvalidRequest
-	case errors.Is(err, queues.ErrUnknown), errors.Is(err, queues.ErrNotStarted):
+	case errors.Is(err, queues.ErrUnknown), errors.Is(err, queues.ErrNotStarted), errors.Is(err, groups.ErrInvalidGroup):
 		code = codeUnknownTopic // as in Kafka, for a partition from which the group has never fetched
 	}
 	return code, message

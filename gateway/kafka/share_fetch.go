@@ -41,7 +41,7 @@ func (s *Session) shareFetch(c *call, req *kmsg.ShareFetchRequest) {
 			change.forget = append(change.forget, shareKey{t.TopicID, number})
 		}
 	}
-	if r.err = r.check(req.MemberID); r.err == nil {
+	if r.err = r.check(req.GroupID, req.MemberID); r.err == nil {
 		r.err = checkShareFetch(req, len(r.parts) > 0)
 	}
 	if r.err == nil {
@@ -118,7 +118,7 @@ func (s *Session) shareAcknowledge(c *call, req *kmsg.ShareAcknowledgeRequest) {
 			}
 		}
 	}
-	switch r.err = r.check(req.MemberID); {
+	switch r.err = r.check(req.GroupID, req.MemberID); {
 	case r.err != nil:
 	case r.epoch == 0:
 		r.err = fmt.Errorf("%w 0: only ShareFetch opens a session", errShareEpoch)

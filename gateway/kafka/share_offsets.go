@@ -29,6 +29,9 @@ type (
 // shareOffsetBytes bounds the memory for one partition's offsets, with its request to the leader.
 const shareOffsetBytes = 512
 
+// noStartOffset is Kafka's start offset for a partition to which share.auto.offset.reset still applies.
+const noStartOffset = -1
+
 // describeShareOffsets returns the start offsets and the lag of share groups.
 func (s *Session) describeShareOffsets(c *call, r *kmsg.DescribeShareGroupOffsetsRequest) {
 	resp := r.ResponseKind().(*kmsg.DescribeShareGroupOffsetsResponse)
@@ -80,7 +83,7 @@ func (s *Session) describeGroupOffsets(c *call, seen exchange.CatalogView, req *
 		}
 		for i, number := range t.Partitions {
 			p := &out.Partitions[i]
-			*p = shareOffsetsPartition{Partition: number, StartOffset: -1, Lag: -1}
+			*p = shareOffsetsPartition{Partition: number, StartOffset: noStartOffset, Lag: -1}
 			p.ErrorCode, p.ErrorMessage = c.refusal(denied)
 			if topic != nil && denied == nil && seen.Knows(t.Topic, 0, number) && seen.QueueID(req.GroupID, topic.ID) != 0 {
 				read, results = append(read, id.Partition{Topic: topic.ID, Number: number}), append(results, p)
@@ -201,12 +204,11 @@ func (c *call) shareResets(seen exchange.CatalogView, r *kmsg.AlterShareGroupOff
 			result := &out.Partitions[i]
 			result.Partition = p.Partition
 			topic, err := seen.ResolvePartition(t.Topic, 0, p.Partition)
-			if err == nil && p.StartOffset < 0 {
-				err = fmt.Errorf("start offset %d must not be negative: %w", p.StartOffset, queues.ErrInvalid)
-			}
 			if result.ErrorCode, result.ErrorMessage = c.shareTopicRefusal(err); err == nil {
 				partition := id.Partition{Topic: topic.ID, Number: p.Partition}
-				resets = append(resets, exchange.QueueReset{Partition: partition, Offset: id.Offset(p.StartOffset)})
+				resets = append(resets, exchange.QueueReset{
+					Partition: partition, Offset: id.Offset(max(p.StartOffset, 0)), ByPolicy: p.StartOffset == noStartOffset,
+				})
 				results = append(results, result)
 			}
 		}

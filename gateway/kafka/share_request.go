@@ -89,9 +89,9 @@ func (r *shareRequest) addAcks(key shareKey, b *ackBatch, renews bool) {
 }
 
 // check returns an error unless the names are valid, the client may read from the group, and the
-// cluster has queues.
-func (r *shareRequest) check(member *string) error {
-	if err := exchange.ValidateQueueName(r.group); err != nil {
+// cluster has queues. As in Kafka, an empty group ID gets a session in which every partition fails.
+func (r *shareRequest) check(group, member *string) error {
+	if err := exchange.ValidateQueueName(r.group); err != nil && (group == nil || *group != "") {
 		return fmt.Errorf("%v: %w", err, errInvalidRequest)
 	}
 	if err := r.call.checkGroup(r.group); err != nil {

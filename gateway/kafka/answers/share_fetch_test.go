@@ -34,6 +34,11 @@ func shareFetchSuite() suite {
 	add("dead", 2, shareDeadLetters)
 	add("ranges", 2, shareRanges)
 	add("minimum", 2, shareMinBytes)
+	add("unnamed", 2, shareUnnamed)
+	add("unset-latest", 2, shareNegativeReset(-1, "latest"))
+	add("unset-earliest", 2, shareNegativeReset(-1, "earliest"))
+	add("unset-duration", 2, shareNegativeReset(-1, "by_duration:P36500D"))
+	add("negative", 2, shareNegativeReset(-2, "latest"))
 	return suite{name: "share-fetch", setUp: (*broker).coordinateShares, concurrent: true, sequences: all}
 }
 
@@ -132,6 +137,26 @@ func shareMinBytes(g *shareGroup, a, _ *shareMember) []step {
 		g.write(0, 1), g.write(0, 1), a.fetchAtLeast(100, 8000),
 		g.write(1, 1), a.fetchAtLeast(1000, 300, acks(1, 3, accept), adding(1)),
 		g.write(1, 200), a.fetchAtLeast(1000, 8000), a.fetchAtLeast(0, 8000),
+	}
+}
+
+// shareUnnamed fetches records with an empty group ID.
+func shareUnnamed(g *shareGroup, a, _ *shareMember) []step {
+	unnamed := shareOption{"no group name", func(r *kmsg.ShareFetchRequest) { r.GroupID = new("") }}
+	return []step{
+		g.create(1), a.fetch(unnamed, adding(0)), g.write(0, 2), a.fetch(unnamed),
+		a.acknowledge(unnamed, acks(1, 2, accept)),
+	}
+}
+
+// shareNegativeReset resets a group that has a position to a negative offset.
+func shareNegativeReset(offset int64, policy string) func(g *shareGroup, a, _ *shareMember) []step {
+	return func(g *shareGroup, a, _ *shareMember) []step {
+		after := fmt.Sprint(" after a reset to ", offset)
+		return []step{
+			g.create(5), g.configure("share.auto.offset.reset", policy), g.reset(3), g.reset(offset), noting(after, g.lag()),
+			noting(after, a.fetch(adding(0))), g.write(0, 1), noting(after, a.fetch()),
+		}
 	}
 }
 
