@@ -14,9 +14,8 @@ import (
 const (
 	smallBacklog    = 100_000
 	memoryConsumers = 4
-	// minMemoryRecords is the least that a measurement consumes, so that the heap reaches its steady
-	// state. Several queues in a row work on a smaller backlog.
-	minMemoryRecords = 1_000_000
+	// backlogRatio is the size of the large backlog relative to the small one.
+	backlogRatio = 20
 )
 
 // queueMemory is a broker's resident memory while queues work through a whole backlog.
@@ -29,7 +28,9 @@ type queueMemory struct {
 }
 
 // measureMemory grows the backlog of one partition in steps. The broker restarts before each
-// measurement, so that the figures include neither the writes nor the previous measurement.
+// measurement, so that the figures include neither the writes nor the previous measurement. Every
+// measurement consumes the same number of records, a small backlog through several queues in a row,
+// because resident memory also depends on how much garbage the broker has produced since it started.
 func (p *queuePlan) measureMemory(ctx context.Context, tool *sharePerf, out io.Writer) (all []queueMemory, err error) {
 	c := &cluster{directory: filepath.Join(p.directory, "queues-memory")}
 	defer func() { err = errors.Join(err, c.close()) }()
@@ -44,14 +45,14 @@ func (p *queuePlan) measureMemory(ctx context.Context, tool *sharePerf, out io.W
 		"9 of 10 records have a new key\n"+
 		"%10s %6s %9s %9s %10s\n", memoryConsumers, "BACKLOG", "ORDER", "IDLE MiB", "PEAK MiB", "RECORDS/s")
 	written := 0
-	for _, backlog := range slices.Compact([]int{smallBacklog, max(p.memoryBacklog/10, smallBacklog), p.memoryBacklog}) {
+	for _, backlog := range slices.Compact([]int{max(p.memoryBacklog/backlogRatio, smallBacklog), p.memoryBacklog}) {
 		if err := topic.Fill(ctx, c.seeds, written, backlog, true); err != nil {
 			return all, err
 		}
 		written = backlog
 		for _, order := range []string{"none", "key"} {
 			m := queueMemory{Backlog: backlog, Order: order}
-			if err := m.measure(ctx, c, topic, tool); err != nil {
+			if err := m.measure(ctx, c, topic, tool, p.memoryBacklog); err != nil {
 				return all, err
 			}
 			all = append(all, m)
@@ -62,7 +63,7 @@ func (p *queuePlan) measureMemory(ctx context.Context, tool *sharePerf, out io.W
 	return all, nil
 }
 
-func (m *queueMemory) measure(ctx context.Context, c *cluster, topic workload.Topic, tool *sharePerf) error {
+func (m *queueMemory) measure(ctx context.Context, c *cluster, topic workload.Topic, tool *sharePerf, records int) error {
 	if err := c.restart(ctx); err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func (m *queueMemory) measure(ctx context.Context, c *cluster, topic workload.To
 	}
 	c.resetPeakRSS()
 	m.IdleBytes = c.peakRSS()
-	for consumed := 0; consumed < minMemoryRecords; consumed += m.Backlog {
+	for consumed := 0; consumed < records; consumed += m.Backlog {
 		run, err := tool.consume(ctx, c, topic, memoryConsumers, m.Backlog, m.Order)
 		if err != nil {
 			return err
