@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -19,9 +18,6 @@ type appendedSearch struct {
 	passed bool     // an entry from before Search.Time was found
 }
 
-// probeBytes is the size of one read of a probe.
-const probeBytes = 16 << 10
-
 // narrow makes one probe, and returns ErrIndexing if more are needed. At the end, Answer has the first
 // batch in the log that was appended at or after Time. The records that are left between From and Until
 // have no entries any more, because compaction has rewritten them. Only their timestamps can place them.
@@ -30,19 +26,17 @@ func (s *Search) narrow(log Log) error {
 	if a.lo < a.hi {
 		mid := a.hi - min(a.stride, (a.hi-a.lo+1)/2)
 		a.stride = min(2*a.stride, a.hi)
-		switch e, err := firstBatchEntry(log, mid, a.hi); {
-		case err != nil:
+		switch e, span, found, err := findEntry(log, mid, a.hi, isBatch); {
+		case errors.Is(err, ErrDamaged):
 			return err
-		case e == nil:
+		case err != nil: // retention may have removed the entry meanwhile
+			return fmt.Errorf("cannot read the log from entry %d (%v): %w", mid, err, ErrNotReady)
+		case !found:
 			a.hi = mid
 		case e.AppendTime < s.Time:
 			a.lo, a.passed = e.Index+1, true
 		default:
-			h, err := batch.ParseHeader(e.Payload)
-			if err != nil {
-				return fmt.Errorf("entry %d: %w: %v", e.Index, ErrDamaged, err)
-			}
-			a.hi, s.Until = mid, max(min(s.Until, h.BaseOffset), s.From)
+			a.hi, s.Until = mid, max(min(s.Until, span.First), s.From)
 			s.Answer.Offset = s.Until
 		}
 	}
@@ -55,21 +49,4 @@ func (s *Search) narrow(log Log) error {
 	return nil
 }
 
-// firstBatchEntry returns the first entry from lo to below hi that holds a batch, or nil.
-func firstBatchEntry(log Log, lo, hi id.Index) (*Entry, error) {
-	for lo < hi {
-		entries, err := log.Entries(lo, hi, probeBytes)
-		if errors.Is(err, ErrDamaged) {
-			return nil, err
-		} else if err != nil { // retention may have removed the entry meanwhile
-			return nil, fmt.Errorf("cannot read entry %d (%v): %w", lo, err, ErrNotReady)
-		}
-		for i := range entries {
-			if entries[i].Type == EntryBatch {
-				return &entries[i], nil
-			}
-		}
-		lo += id.Index(len(entries))
-	}
-	return nil, nil
-}
+func isBatch(e *Entry, _ Span) bool { return e.Type == EntryBatch }
