@@ -283,7 +283,10 @@ func (m *shareMember) fetch(acks []pendingAck) {
 	req.ShareSessionEpoch, req.ShareAcquireMode = m.sessionEpoch, int8(m.random.IntN(2))
 	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, 1<<between(m.random, 7, 14), m.random.Int32N(400)
 	req.MaxRecords = int32(between(m.random, 1, 12))
-	req.BatchSize = req.MaxRecords
+	req.BatchSize = int32(between(m.random, 1, int(req.MaxRecords)))
+	if m.random.IntN(4) == 0 {
+		req.MinBytes += m.random.Int32N(req.MaxBytes)
+	}
 	for _, t := range m.queue.topics {
 		topic := kmsg.ShareFetchRequestTopic{TopicID: m.uuid(t.ID)}
 		for n := range t.Partitions {
