@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -22,6 +23,7 @@ type redriven struct {
 // wantRedrive runs a redrive until it is done or fails, and returns the number of steps.
 func (q *queueConn) wantRedrive(missing protocol.Missing, want redriven) (steps int) {
 	q.t.Helper()
+	q.awaitDeadLetters()
 	var got redriven
 	for r, done := (&protocol.RedriveQueueRequest{Queue: q.queue, Missing: missing}), false; !done; steps++ {
 		resp := ask[*protocol.RedriveQueueResponse](q, r)
@@ -35,6 +37,18 @@ func (q *queueConn) wantRedrive(missing protocol.Missing, want redriven) (steps 
 		q.t.Fatalf("redrive: %+v, want %+v", got, want)
 	}
 	return steps
+}
+
+// awaitDeadLetters waits until the queue knows that its dead letters are written, which is after they
+// become readable. A redrive in between makes it write the remaining ones again.
+func (q *queueConn) awaitDeadLetters() {
+	q.t.Helper()
+	pending := func(p protocol.QueuePartition) bool { return p.Dead > 0 }
+	for deadline := time.Now().Add(patience); slices.ContainsFunc(q.describe(), pending); {
+		if time.Now().After(deadline) {
+			q.t.Fatalf("dead letters are still pending: %+v", q.describe())
+		}
+	}
 }
 
 func (q *queueConn) produce(topic string, partition int32, n int, headers func(i int) []batch.RecordHeader) {
