@@ -61,19 +61,29 @@ run: build ## run the demo and keep its brokers running until Ctrl-C
 demo: build ## produce and consume an access log on three brokers while one is killed; fails on loss or duplicates
 	@bin/troupe demo
 
-# The quick packages come first, because go test prints a package only after all that started before it. Three run at a
-# time, since most wait more than they work. The long ones run two at a time, which keeps the total under 2 GB. They run
-# even if a quick one failed, so that one run reports everything.
-LONG  := cmd/troupe simulation simulation/real actors
-SPACE := $(subst ,, )
+# The simulation only computes, in virtual time, while most other tests wait more than they work. It therefore runs
+# beside them at the lowest priority, where it uses idle CPU time and delays no test that depends on the clock.
+# All packages run even if one fails, so that one run reports everything. make lint runs go vet.
+GO_TEST := MAKEFLAGS= go test -vet=off -timeout 30m
+LONG    := cmd/troupe simulation/real actors
+SPACE   := $(subst ,, )
 
 test: ## run the unit tests, CLI tests, the README's commands and a short simulation
-	@echo "This takes about 8 minutes on 2 idle cores, mostly in the last packages: $(LONG)."
+	@echo "This takes about 7 minutes on 2 idle cores, mostly in the last packages: $(LONG) simulation."
 	go build ./...
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation
+
+.PHONY: test-packages test-simulation
+# The quick packages come first, because go test prints a package only after all that started before it. The long ones
+# run two at a time, which keeps the total under 2 GB.
+test-packages:
 	@failed=; \
-	  go test -p 3 -timeout 30m $$(go list ./... | grep -vE '/($(subst $(SPACE),|,$(LONG)))$$') || failed=yes; \
-	  go test -p 2 -timeout 30m $(LONG:%=./%) || failed=yes; \
+	  $(GO_TEST) -p 3 $$(go list ./... | grep -vE '/($(subst $(SPACE),|,$(LONG))|simulation)$$') || failed=yes; \
+	  $(GO_TEST) -p 2 $(LONG:%=./%) || failed=yes; \
 	  test -z "$$failed"
+
+test-simulation:
+	@nice -n 19 env $(GO_TEST) ./simulation
 
 check: test rest ## run all checks: tests, race detector, linters, fuzzing, compatibility, torture, upgrade and packages
 

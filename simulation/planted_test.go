@@ -270,7 +270,7 @@ func plant(t *testing.T) string {
 	list := filepath.Join(directory, "overlay.json")
 	must(t, os.WriteFile(list, b, 0o600))
 	binary := filepath.Join(directory, "troupe-sim")
-	build := exec.Command("go", "build", "-overlay", list, "-o", binary, "./cmd/troupe-sim")
+	build := exec.Command("go", "build", "-ldflags=-s", "-overlay", list, "-o", binary, "./cmd/troupe-sim")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build with the bugs: %v\n%s", err, out)

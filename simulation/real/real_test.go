@@ -45,7 +45,8 @@ func tried(t *testing.T, run func(context.Context, Config) (*Report, error), len
 		t.Skip("it builds the broker and runs several of it")
 	}
 	binary := filepath.Join(t.TempDir(), "troupe")
-	if said, err := exec.Command("go", "build", "-o", binary, "troupe/cmd/troupe").CombinedOutput(); err != nil {
+	build := exec.Command("go", "build", "-ldflags=-s", "-o", binary, "troupe/cmd/troupe") // links faster without symbols
+	if said, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, said)
 	}
 	var out bytes.Buffer
