@@ -140,9 +140,12 @@ func shareMinBytes(g *shareGroup, a, _ *shareMember) []step {
 	}
 }
 
-// shareUnnamed fetches records with an empty group ID.
+// shareUnnamed fetches records with an empty group ID. It needs its own member ID, because shareNames
+// opens and closes a session of that group at the same time.
 func shareUnnamed(g *shareGroup, a, _ *shareMember) []step {
-	unnamed := shareOption{"no group name", func(r *kmsg.ShareFetchRequest) { r.GroupID = new("") }}
+	unnamed := shareOption{"no group name", func(r *kmsg.ShareFetchRequest) {
+		r.GroupID, r.MemberID = new(""), new("unnamed")
+	}}
 	return []step{
 		g.create(1), a.fetch(unnamed, adding(0)), g.write(0, 2), a.fetch(unnamed),
 		a.acknowledge(unnamed, acks(1, 2, accept)),
