@@ -28,8 +28,9 @@ func TestDashboard(t *testing.T) {
 	}
 	prometheus := watch(t, targets, filepath.Join(root, shared, "alerts.yml"))
 
-	// Something of everything that is counted: a group, fetches that memory cannot answer, an error.
+	// Something of everything that is counted: a group, a queue, fetches that memory cannot answer, an error.
 	script := `seq 100000 | troupe produce seen && troupe consume seen --group readers -n 1000 >/dev/null && troupe consume seen --until end >/dev/null
+		troupe queue work workers -n 10 -- true
 		troupe consume unseen --until end 2>/dev/null || true`
 	traffic := func() {
 		command := exec.CommandContext(t.Context(), "sh", "-ec", script)
@@ -39,6 +40,7 @@ func TestDashboard(t *testing.T) {
 		}
 	}
 	run(t, program, "topic", "create", "seen", "--partitions", "6", "--broker", brokers[0].Gateway)
+	run(t, program, "queue", "create", "workers", "--topic", "seen", "--broker", brokers[0].Gateway)
 
 	var board struct {
 		Panels []struct {
