@@ -42,6 +42,22 @@ func TestFetchesWaitWhateverTheClockSays(t *testing.T) {
 	}
 }
 
+// Append times ignore a jump of the wall clock for a while, so a search by them must ignore it too.
+func TestSearchByAppendTimeAfterAClockJump(t *testing.T) {
+	c, near, far, p := remote(t, Limits{})
+	near.produce(p, "old")
+	near.skew, far.skew = day, day
+	c.pass(time.Second)
+	req := partitions.ListOffsets{At: partitions.OffsetAppended, Time: near.node.Router().Now().Time}
+	near.produce(p, "new")
+	var a answers[partitions.OffsetAnswer]
+	near.node.Router().ListOffsets(p, req, a.take)
+	c.run()
+	if got := a.only(t); got.Err != nil || got.Offset != 1 {
+		t.Errorf("got offset %d (%v), want 1", got.Offset, got.Err)
+	}
+}
+
 // Who waits for what the catalog's leader knows is refused in time, though the clock is set back meanwhile.
 func TestRefreshUnderAWrongClock(t *testing.T) {
 	c, b, _ := behind(t)

@@ -29,7 +29,7 @@ var offsetsKind = callKind[partitions.ListOffsets, partitions.OffsetAnswer]{
 	requestKind: requestKind{number: askOffsets, level: catalog.FirstLevel, shortTimeout: true, collect: collectOffsets},
 
 	requestNumber: func(req *partitions.ListOffsets) *partitions.Request { return &req.Request },
-	hand:          func(r *partitions.Replica, req partitions.ListOffsets, _ partitions.Moment) { r.ListOffsets(req) },
+	hand:          handListOffsets,
 	refusal:       func(err error) partitions.OffsetAnswer { return partitions.OffsetAnswer{Err: err, Time: -1} },
 	outcome:       func(resp partitions.OffsetAnswer) (id.Term, error) { return resp.Term, resp.Err },
 	rejectStale:   (*route).rejectStaleOffsets,
@@ -39,6 +39,14 @@ var offsetsKind = callKind[partitions.ListOffsets, partitions.OffsetAnswer]{
 	decodeRequest:  decodeListOffsets,
 	encodeResponse: encodeOffsets,
 	decodeResponse: decodeOffsets,
+}
+
+func handListOffsets(r *partitions.Replica, req partitions.ListOffsets, now partitions.Moment) {
+	if req.At == partitions.OffsetAppended {
+		// The request has a wall-clock time, whereas append times ignore a large jump of that clock for a while.
+		req.Time -= now.Time - r.Believe(now).Time
+	}
+	r.ListOffsets(req)
 }
 
 func collectOffsets(p *partition, out partitions.Outbox) {
