@@ -10,8 +10,8 @@ func (q *queue) withholds(c *call) bool {
 		return false
 	}
 	want := min(int(c.MaxRecords), q.lockRoom())
-	if err := q.admit(want, readSize(c)); err != nil {
-		return err == errReading // the end of the read serves the waiting calls again
+	if err := q.admit(want, readSize(c)); err != nil && err != errReading {
+		return false
 	}
 	if n := q.deliverable(); n == 0 || n >= want {
 		return false

@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -52,5 +53,21 @@ func TestMinBytes(t *testing.T) {
 	}
 	if a := r.answers[send(OpAwait, 10)]; a.Ready == 0 && r.answers[n].Ready == 0 {
 		t.Error("the record is still withheld after the length of one wait")
+	}
+}
+
+func TestMinBytesNeedsOnlyOneRead(t *testing.T) {
+	r := newRig(t, nil)
+	key := strings.Repeat("k", 100<<10)
+	for range 40 {
+		r.produce(key)
+	}
+	n := r.send(Request{Op: OpAcquire, MaxRecords: 500, MinBytes: 1 << 10, Until: r.view.Now + time.Second})
+	r.read()
+	for len(r.uncommitted) > 0 {
+		r.commit()
+	}
+	if a := r.answers[n]; len(a.Acquired) == 0 {
+		t.Errorf("no records after a read of more than MinBytes: %+v", a)
 	}
 }
