@@ -1,6 +1,7 @@
 package troupetest_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -72,7 +73,8 @@ func TestQueueACLs(t *testing.T) {
 			must(nil, q.Acknowledge(ctx, client.Ack{Delivery: d, Type: client.AckReject})[0])
 		}
 	}
-	consume(t, root, "dead", 2)
+	// The queue is drained once it knows that the dead letters are written.
+	must(nil, q.Work(ctx, 1, func(context.Context, *client.Delivery) error { return nil }, client.WorkUntilDrained()))
 
 	lacks(`read permission on topic "dead"`)(worker.RedriveQueue(ctx, "mail", client.MissingKeep))
 	lacks(`read permission on topic "jobs"`)(as("outsider").RedriveQueue(ctx, "mail", client.MissingKeep))
