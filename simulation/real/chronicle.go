@@ -137,7 +137,7 @@ func (c *chronicle) falls(how string, led []int32) {
 func (c *chronicle) poll(reader int, invoked time.Duration, next id.Offset, f *client.Fetched) id.Offset {
 	p := &oracle.Poll{
 		Client: reader, Partition: id.Partition{Topic: c.topic, Number: f.Partition}, Invoked: invoked, Completed: c.now(), Offset: next,
-		LogStart: f.LogStart, HighWatermark: f.HighWatermark, Weak: true,
+		LogStart: f.LogStart, HighWatermark: f.HighWatermark, Weak: true, Damaged: errors.Is(f.Err, protocol.CodeDamaged),
 	}
 	for i := range f.Records {
 		r := &f.Records[i]
@@ -152,7 +152,7 @@ func (c *chronicle) poll(reader int, invoked time.Duration, next id.Offset, f *c
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if errors.Is(f.Err, protocol.CodeDamaged) {
+	if p.Damaged {
 		c.damaged++
 	}
 	if len(p.Records) > 0 {
