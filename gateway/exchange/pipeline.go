@@ -3,6 +3,7 @@ package exchange
 import (
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -263,7 +264,8 @@ func (p *Pipeline) resume(l *lane) {
 // failAll fails the first batch and all behind it, which must not be appended before the client
 // has retried the first.
 func (l *lane) failAll() func() {
-	failed, cause := l.queue, l.queue[0].answer.Err
+	// The result runs without the lock, while Append may change l.short.
+	failed, cause := slices.Clone(l.queue), l.queue[0].answer.Err
 	behind := fmt.Errorf("an earlier batch on this connection failed: %w", cause)
 	if kind := classify(cause); kind == failureUnknown || kind == failurePermanent {
 		behind = fmt.Errorf("an earlier batch on this connection failed: %v: %w", cause, partitions.ErrNotReady)

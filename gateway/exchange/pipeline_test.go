@@ -168,3 +168,20 @@ func TestPipelineWaitsAreBounded(t *testing.T) {
 		}
 	}
 }
+
+// The completions of failed batches run without the lock, so the connection may queue more meanwhile.
+func TestPipelineTakesBatchesWhileItFailsOthers(t *testing.T) {
+	m := &modelLeader{refuse: func() error { return partitions.ErrDiskFull }}
+	p, results := NewPipeline(m), map[byte]error{}
+	appendValue(t, p, Append{}, 0, results)
+	l := p.lanes[id.Partition{}]
+	l.running = true // as in advanceAndUnlock, up to where it releases the lock
+	m.run()
+	_, complete := p.next(l)
+	appendValue(t, p, Append{}, 1, results)
+	appendValue(t, p, Append{}, 2, results)
+	complete()
+	if len(results) != 1 || !errors.Is(results[0], partitions.ErrDiskFull) {
+		t.Errorf("got results %v, want only the failure of the first batch", results)
+	}
+}
