@@ -91,9 +91,10 @@ check: test rest ## run all checks: tests, race detector, linters, fuzzing, comp
 rest: lint race fuzz-briefly released torture-briefly upgrade check-packages
 
 # -short: the race detector is about ten times slower, and every interleaving it looks for occurs in the short forms. A simulation
-# runs on one goroutine, where it can find nothing.
+# runs on one goroutine, where it can find nothing. So of troupe-sim, only the tests of its worker processes run.
 race:
-	go test -race -short -timeout 30m $$(go list ./... | grep -v '/simulation$$')
+	go test -race -short -timeout 30m $$(go list ./... | grep -vE '/(simulation|troupe-sim)$$')
+	go test -race -short -run 'TestJobs|TestWorker' ./cmd/troupe-sim
 
 lint: tools
 	@unformatted=$$(gofmt -l actors cmd gateway membership partitions simulation wal); \
