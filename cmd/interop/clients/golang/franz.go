@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -73,7 +74,16 @@ func (f franz) copy(output string) error {
 	defer session.Close()
 	for ctx := context.Background(); ; {
 		fetches := session.PollRecords(ctx, transactionRecords)
-		if err := errors.Join(fetches.Err(), session.Begin()); err != nil {
+		for _, e := range fetches.Errors() {
+			if !isRefusedJoin(e.Err) {
+				return e.Err
+			}
+			log.Print(e.Err)
+		}
+		if fetches.NumRecords() == 0 {
+			continue
+		}
+		if err := session.Begin(); err != nil {
 			return err
 		}
 		var records []*kgo.Record
@@ -89,4 +99,10 @@ func (f franz) copy(output string) error {
 		}
 		reportOutcome(committed)
 	}
+}
+
+// isRefusedJoin reports whether the client tried to join its group at a broker that is down. The
+// library reports that in a poll, and joins again by itself.
+func isRefusedJoin(err error) bool {
+	return errors.As(err, new(*kgo.ErrGroupSession)) && errors.Is(err, syscall.ECONNREFUSED)
 }
