@@ -69,7 +69,7 @@ LONG    := cmd/troupe simulation/real actors
 SPACE   := $(subst ,, )
 
 test: ## run the unit tests, CLI tests, the README's commands and a short simulation
-	@echo "This takes about 7 minutes on 2 idle cores, mostly in the last packages: $(LONG) simulation."
+	@echo "This takes 7 to 8 minutes on 2 idle cores, mostly in the last packages: $(LONG) simulation."
 	go build ./...
 	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation
 
