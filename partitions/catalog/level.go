@@ -46,6 +46,14 @@ const (
 	SegmentIndexes id.Level = 8
 	// Queues adds share groups, with their delivery state in the partitions' logs.
 	Queues id.Level = 9
+	// Expiry removes idle producers, groups and transactional IDs, and makes their retention configurable.
+	Expiry id.Level = 10
+	// QueueKeys stores the hash of a record's key with its lock, and the user that chose a queue's dead-letter topic.
+	QueueKeys id.Level = 10
+	// DamagedRecovery recovers a partition that has no intact replica.
+	DamagedRecovery id.Level = 10
+	// GapCounts tracks the offsets that repairs skipped, so that record counts and lag leave them out.
+	GapCounts id.Level = 10
 )
 
 // levels says in a few words what each level brings.
@@ -60,6 +68,7 @@ var levels = [...]string{
 	Transactions: "transactions",
 	Journal:      "the commit journal, and segment indexes on disk",
 	Queues:       "queues (share groups)",
+	Expiry:       "expiry of idle producers, groups and transactional IDs, and recovery of partitions without an intact replica",
 }
 
 // NewestLevel is the highest one that this program knows.
