@@ -124,6 +124,7 @@ func (s *Session) redriveQueue(c call, r *protocol.RedriveQueueRequest, seen exc
 		c.reply(&protocol.RedriveQueueResponse{
 			DeadLetterTopic: topic, Cursor: step.Cursor, Done: step.Done, Err: s.queueRefusal(r.Queue, err),
 			Redriven: step.Redriven, Copied: step.Copied, Missing: step.Gone, Skipped: step.Skipped,
+			Compacted: step.Compacted,
 		})
 	})
 }

@@ -32,7 +32,7 @@ const (
 // Choices for [Client.RedriveQueue].
 const (
 	MissingKeep    = protocol.MissingKeep    // keep the dead letter for a later redrive
-	MissingCopy    = protocol.MissingCopy    // produce its copy of the record to the original topic
+	MissingCopy    = protocol.MissingCopy    // produce its copy to the original topic, unless that is compacted
 	MissingDiscard = protocol.MissingDiscard // never redrive it
 )
 
@@ -114,6 +114,9 @@ type RedriveResult struct {
 	Copied          int64 // the original is gone, and the dead letter's copy was produced to its topic
 	Missing         int64 // the original is gone, and nothing was produced
 	Skipped         int64 // the original is unfinished anyway
+	// Compacted counts those of the Missing dead letters whose topic is compacted. [MissingCopy] does
+	// not apply to them, because a copy could replace a newer value or restore a deleted key.
+	Compacted int64
 }
 
 // RedriveQueue makes the original records of a queue's dead letters available again, to this queue
@@ -135,6 +138,7 @@ func (c *Client) RedriveQueue(ctx context.Context, queue string, missing Missing
 		total.Copied += resp.Copied
 		total.Missing += resp.Missing
 		total.Skipped += resp.Skipped
+		total.Compacted += resp.Compacted
 		if resp.Err != nil || resp.Done {
 			return total, explain(action, asError(resp.Err))
 		}

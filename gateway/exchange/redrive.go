@@ -43,8 +43,8 @@ type Redrive struct {
 	Limits *Limits
 
 	// Done is set after the last step. The counts are as in protocol.RedriveQueueResponse.
-	Done                            bool
-	Redriven, Copied, Gone, Skipped int64
+	Done                                       bool
+	Redriven, Copied, Gone, Compacted, Skipped int64
 }
 
 // redriveStep is a Redrive in progress. Its phases run one after the other.
@@ -68,8 +68,10 @@ type letter struct {
 	// trusted is set if the letter names a present topic by its ID, so that its offset needs no proof.
 	trusted bool
 	record  *batch.Record // the copy of the original; nil unless it is complete and may be needed
-	fate    fate
-	err     error // why its fate is still open
+	// compacted is set if the letter's topic is compacted, so that its copy must not be produced.
+	compacted bool
+	fate      fate
+	err       error // why its fate is still open
 }
 
 // fate is what a step has found out about a letter.
@@ -159,7 +161,8 @@ func (s *redriveStep) describe() {
 			s.advanceCursor(r.End)
 		case from == s.status.Next && kept >= maxKeptLetters:
 			s.done(s.letterError(s.at, fmt.Errorf("%d dead letters were not redriven because their original "+
-				"records no longer exist, and at most %d can be skipped; redrive them as copies, or discard them: %w",
+				"records no longer exist, and at most %d can be skipped; discard them, or, unless their topic "+
+				"is compacted, redrive them as copies: %w",
 				kept, maxKeptLetters, queues.ErrLimit)))
 		default:
 			s.queues.broker.Fetch(s.at, partitions.Fetch{Offset: from, MaxBytes: redriveReadBytes},
@@ -292,8 +295,10 @@ func (s *redriveStep) store() {
 			return
 		}
 		for i := range s.letters {
-			if s.letters[i].fate == fateMissing {
-				s.Gone++
+			if l := &s.letters[i]; l.fate == fateMissing {
+				if s.Gone++; l.compacted {
+					s.Compacted++
+				}
 			}
 		}
 		s.advanceCursor(s.read.Next)

@@ -78,7 +78,9 @@ func (l *letter) mayBeFrom(t *catalog.Topic) bool {
 func (s *redriveStep) redriveOriginals(done func()) {
 	state := s.queues.broker.Catalog()
 	all := s.bySource(catalog.OperationRead, func(l *letter) *catalog.Topic {
-		switch t := state.Topic(l.Topic); {
+		t := state.Topic(l.Topic)
+		l.compacted = t != nil && t.Compacted()
+		switch {
 		case t == nil || !l.mayBeFrom(t) || !l.trusted && l.record == nil:
 			l.fate = fateMissing
 		case state.QueueID(s.Queue, t.ID) == 0:
@@ -204,6 +206,10 @@ func (s *redriveStep) redriveSource(src *source, mayStart bool, done func()) {
 
 // copyMissing produces the letters' copies of missing originals, if the client asked for that. A
 // letter stays missing if it has no copy, or the queue reads no topic that can take it.
+//
+// A compacted topic takes no copies: a copy would become the newest value of its key, and so undo any
+// later value or tombstone. Not even a search of the log could rule that out, because tombstones
+// expire and producers keep writing.
 func (s *redriveStep) copyMissing(done func()) {
 	if s.Missing != protocol.MissingCopy {
 		done()
@@ -214,6 +220,9 @@ func (s *redriveStep) copyMissing(done func()) {
 		t := state.Topic(l.Topic)
 		if l.fate != fateMissing || l.err != nil || l.record == nil || t == nil || state.QueueID(s.Queue, t.ID) == 0 ||
 			l.record.Key == nil && t.Effective().RequireKey {
+			return nil
+		}
+		if l.compacted = l.compacted || t.Compacted(); l.compacted { // the policy may just have changed
 			return nil
 		}
 		return t

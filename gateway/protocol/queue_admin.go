@@ -139,7 +139,7 @@ type Missing uint8
 // The choices.
 const (
 	MissingKeep    Missing = iota // "keep": count the letter, and keep it for a later redrive
-	MissingCopy                   // "copy": produce the letter's copy of the record to the topic
+	MissingCopy                   // "copy": produce the letter's copy of the record, unless the topic is compacted
 	MissingDiscard                // "discard": count the letter, and never redrive it
 )
 
@@ -176,6 +176,9 @@ type RedriveQueueResponse struct {
 	Missing  int64 // letters whose original is gone, and that were not copied
 	// Skipped counts letters whose original is unfinished anyway.
 	Skipped int64
+	// Compacted counts those of the Missing letters whose topic is compacted. They are never copied,
+	// because a copy could replace a newer value or restore a deleted key.
+	Compacted int64
 }
 
 // DeleteQueueRequest deletes a queue with its settings, or only its state in some topics. It is

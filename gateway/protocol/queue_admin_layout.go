@@ -116,6 +116,7 @@ func (m *RedriveQueueResponse) layout() []field {
 		textField("dead_letter_topic", &m.DeadLetterTopic), listField("cursor", &m.Cursor, maxRedriveRanges),
 		boolField("done", &m.Done), errorField(&m.Err), intField("redriven", &m.Redriven, 0),
 		intField("copied", &m.Copied, 0), intField("missing", &m.Missing, 0), intField("skipped", &m.Skipped, 0),
+		intField("compacted", &m.Compacted, 0),
 	}
 }
 

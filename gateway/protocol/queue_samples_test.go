@@ -49,7 +49,7 @@ func queueSamples() []sample {
 		{"RedriveQueueRequest", &RedriveQueueRequest{Queue: "mail", Missing: MissingCopy, Cursor: cursor}},
 		{"RedriveQueueResponse", &RedriveQueueResponse{
 			DeadLetterTopic: "jobs.dead", Cursor: cursor, Done: true, Err: sampleLeader(),
-			Redriven: 1, Copied: 2, Missing: 3, Skipped: 4,
+			Redriven: 1, Copied: 2, Missing: 3, Skipped: 4, Compacted: 2,
 		}},
 		{"DeleteQueueRequest", &DeleteQueueRequest{Queue: "mail", Topics: []string{"jobs"}, Force: true}},
 		{"DeleteQueueResponse", &DeleteQueueResponse{}},

@@ -16,8 +16,8 @@ import (
 )
 
 type redriven struct {
-	Redriven, Copied, Missing, Skipped int64
-	Err                                protocol.Code
+	Redriven, Copied, Missing, Compacted, Skipped int64
+	Err                                           protocol.Code
 }
 
 // wantRedrive runs a redrive until it is done or fails, and returns the number of steps.
@@ -27,7 +27,10 @@ func (q *queueConn) wantRedrive(missing protocol.Missing, want redriven) (steps 
 	var got redriven
 	for r, done := (&protocol.RedriveQueueRequest{Queue: q.queue, Missing: missing}), false; !done; steps++ {
 		resp := ask[*protocol.RedriveQueueResponse](q, r)
-		got = redriven{got.Redriven + resp.Redriven, got.Copied + resp.Copied, got.Missing + resp.Missing, got.Skipped + resp.Skipped, 0}
+		got = redriven{
+			Redriven: got.Redriven + resp.Redriven, Copied: got.Copied + resp.Copied, Missing: got.Missing + resp.Missing,
+			Compacted: got.Compacted + resp.Compacted, Skipped: got.Skipped + resp.Skipped,
+		}
 		if r.Cursor, done = resp.Cursor, resp.Done; resp.Err != nil {
 			got.Err, done = resp.Err.Code, true
 			q.t.Log(resp.Err)
@@ -147,7 +150,7 @@ func testRedriveMissing(t *testing.T, q *queueConn, c *client.Client) {
 
 func testRedriveCompacted(t *testing.T, q *queueConn, c *client.Client, b *troupetest.Broker) {
 	const topic, dead = "compacted.jobs", "compacted.dead"
-	createTopic(t, c, topic, 1, map[string]string{"cleanup.policy": "compact"})
+	createTopic(t, c, topic, 1, map[string]string{"cleanup.policy": "compact,delete"})
 	enqueue(t, c, topic, 0, "a1", "b1", "a2")
 	q.create(topic, deadLettersTo(dead))
 	jobs := q.take(3)
@@ -156,8 +159,27 @@ func testRedriveCompacted(t *testing.T, q *queueConn, c *client.Client, b *troup
 	if err := b.Compact(t.Context(), topic); err != nil {
 		t.Fatal(err)
 	}
-	q.wantRedrive(protocol.MissingKeep, redriven{Redriven: 1, Missing: 1})
-	wantJobs(t, q.take(1), "b1")
+	q.wantRedrive(protocol.MissingKeep, redriven{Redriven: 1, Missing: 1, Compacted: 1})
+	q.wantRedrive(protocol.MissingCopy, redriven{Missing: 1, Compacted: 1})
+	jobs = q.take(1)
+	wantJobs(t, jobs, "b1")
+
+	// No copy is produced for an original below the log start either, or into a new topic with the name.
+	q.settle(protocol.AckReject, jobs...)
+	consume(t, c, dead, 3)
+	if _, err := c.DeleteRecords(t.Context(), topic, map[int32]client.Offset{0: 2}); err != nil {
+		t.Fatal(err)
+	}
+	q.wantRedrive(protocol.MissingCopy, redriven{Missing: 2, Compacted: 2})
+	if end := q.describe()[0].HighWatermark; end != 3 {
+		t.Errorf("the topic ends at %d, want 3", end)
+	}
+	ask[*protocol.DeleteTopicResponse](q, &protocol.DeleteTopicRequest{Topic: topic})
+	createTopic(t, c, topic, 1, map[string]string{"cleanup.policy": "compact"})
+	ask[*protocol.AlterQueueResponse](q, &protocol.AlterQueueRequest{Queue: q.queue, AddTopics: []string{topic}})
+	q.wantRedrive(protocol.MissingCopy, redriven{Missing: 2, Compacted: 2})
+	q.wantRedrive(protocol.MissingDiscard, redriven{Missing: 2, Compacted: 2})
+	q.wantRedrive(protocol.MissingKeep, redriven{})
 }
 
 // One partition reaches its limit in the middle of a step. Its letters wait, and those of the other

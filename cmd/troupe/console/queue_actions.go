@@ -122,6 +122,7 @@ func (v *visit) redriveQueue() error {
 		}
 		total.Redriven, total.Copied = total.Redriven+step.Redriven, total.Copied+step.Copied
 		total.Missing, total.Skipped = total.Missing+step.Missing, total.Skipped+step.Skipped
+		total.Compacted += step.Compacted
 		forms.Redriven, total.Done, req.Cursor = total, step.Done && step.Err == nil, step.Cursor
 		if step.Err != nil {
 			return v.again(step.Err, show)
