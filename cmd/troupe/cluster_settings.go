@@ -33,7 +33,7 @@ Settings:
 				return err
 			}
 			if change := (catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set, Unset: unset}); len(set)+len(unset) > 0 {
-				if err := change.Check(&catalog.State{}); err != nil {
+				if err := change.CheckValues(); err != nil {
 					return asUsageError(err)
 				}
 			}

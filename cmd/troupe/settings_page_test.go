@@ -25,8 +25,8 @@ func TestSettingsPage(t *testing.T) {
 	}
 	topic := catalog.Settings()
 	table(heading, topic)
-	table("\n## Cluster and broker settings\n\nThese are in addition to the cluster-wide topic defaults above. All except `num.partitions` and\n"+
-		"`default.replication.factor` can also be set per broker.\n",
+	table("\n## Cluster and broker settings\n\nThese are in addition to the cluster-wide topic defaults above. The settings for threads, replication\n"+
+		"rates and the log cleaner can also be set per broker.\n",
 		slices.DeleteFunc(slices.Clone(catalog.ScopeCluster.Settings()), func(s catalog.Setting) bool {
 			return slices.ContainsFunc(topic, func(of catalog.Setting) bool { return of.Synonym == s.Name })
 		}))

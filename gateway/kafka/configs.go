@@ -249,8 +249,6 @@ func transactionConfigs() (all []config) {
 	}
 	add("transaction.max.timeout.ms", transactions.MaxTimeout.Milliseconds(), catalog.TypeInt,
 		"the longest transaction.timeout.ms that a producer can have")
-	add("transactional.id.expiration.ms", transactions.DefaultExpiry.Milliseconds(), catalog.TypeInt,
-		"how long an unused transactional id is kept")
 	add("transaction.two.phase.commit.enable", false, catalog.TypeBoolean, "two-phase commit is not supported")
 	return all
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -103,13 +104,14 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 	switch {
 	case err != nil:
 	case c.Scope == ScopeCluster:
-		err = checkClusterSettings(settings)
+		err = cmp.Or(checkClusterSettings(settings), checkSessionBounds(settings))
 	case stored == nil && settings != nil && s.configured(c.Scope).Len() >= MaxConfigured:
 		err = fmt.Errorf("at most %d brokers or groups can have individual settings; remove the settings "+
 			"of another broker or group first: %w",
 			MaxConfigured, ErrInvalidSetting)
 	case c.Scope == ScopeGroup:
-		if err = checkGroupSettings(settings); err == nil && s.Level >= Queues {
+		err = cmp.Or(c.checkSessionTimeouts(s, settings), checkGroupSettings(settings))
+		if err == nil && s.Level >= Queues {
 			err = c.checkQueueSettings(s, settings)
 		}
 	}

@@ -40,7 +40,7 @@ var brokerTable = newTable([]Setting{
 })
 
 // clusterTable holds the settings that can be set for the whole cluster.
-var clusterTable = newTable(brokerTable, topicDefaults(), []Setting{
+var clusterTable = newTable(brokerTable, topicDefaults(), expirySettings, []Setting{
 	integer(NumPartitions, "count", 1, 1, MaxPartitions,
 		"default partition count of topics created by Kafka clients").common(),
 	{

@@ -17,10 +17,10 @@ const (
 // noStreamsGroups is why the settings of streams groups are stored without an effect.
 const noStreamsGroups = "no effect: with Troupe, Kafka Streams uses the classic group protocol"
 
-// groupTable holds Kafka's group settings. Kafka's operators can widen the ranges of timeouts and
-// intervals with static settings; here the wide ranges always apply.
+// groupTable holds Kafka's group settings. Kafka's operators can widen the ranges of intervals with
+// static settings; here the wide ranges always apply.
 var groupTable = newTable(queueSettings, []Setting{
-	sessionTimeout("consumer",
+	boundedSessionTimeout("consumer",
 		"a member with group.protocol=consumer is removed after this time without a heartbeat").common(),
 	heartbeatInterval("consumer", "heartbeat interval of members with group.protocol=consumer").common(),
 	assignmentInterval("consumer", "min time between two computations of the group's partition assignment; "+
@@ -42,7 +42,8 @@ var groupTable = newTable(queueSettings, []Setting{
 })
 
 func sessionTimeout(protocol, description string) Setting {
-	return integer(protocol+".session.timeout.ms", "ms", 45_000, 6000, 1_800_000, description)
+	return integer(protocol+".session.timeout.ms", "ms", 45_000,
+		defaultMinSessionMillis, defaultMaxSessionMillis, description)
 }
 
 func heartbeatInterval(protocol, description string) Setting {

@@ -40,7 +40,7 @@ const maxDelayMillis = int64(queues.MaxDelay / time.Millisecond)
 // queueSettings are the group settings of queues. Kafka's were stored from KafkaParity on, without an
 // effect and with other ranges.
 var queueSettings = []Setting{
-	sessionTimeout("share", "a Kafka share consumer is removed after this time without a heartbeat, "+
+	boundedSessionTimeout("share", "a Kafka share consumer is removed after this time without a heartbeat, "+
 		"and the records that it holds are released"),
 	heartbeatInterval("share", "heartbeat interval of Kafka share consumers"),
 	assignmentInterval("share", "not needed: a share consumer gets its partitions with its first heartbeat"),

@@ -1,0 +1,161 @@
+package catalog
+
+import (
+	"fmt"
+	"math"
+	"time"
+)
+
+// The names of the cluster settings that say how long unused state is kept.
+const (
+	OffsetsRetention          = "offsets.retention.minutes"
+	TransactionalIDExpiration = "transactional.id.expiration.ms"
+	ProducerIDExpiration      = "producer.id.expiration.ms"
+)
+
+// The names of the cluster settings that bound session timeouts.
+const (
+	GroupMinSessionTimeout    = "group.min.session.timeout.ms"
+	GroupMaxSessionTimeout    = "group.max.session.timeout.ms"
+	ConsumerMinSessionTimeout = "group.consumer.min.session.timeout.ms"
+	ConsumerMaxSessionTimeout = "group.consumer.max.session.timeout.ms"
+	ShareMinSessionTimeout    = "group.share.min.session.timeout.ms"
+	ShareMaxSessionTimeout    = "group.share.max.session.timeout.ms"
+)
+
+// The default bounds of all session timeouts. Kafka's bounds for consumer and share groups are 45 s
+// to 60 s, but earlier releases accepted this wider range.
+const (
+	defaultMinSessionMillis = 6000
+	defaultMaxSessionMillis = 1_800_000
+)
+
+var expirySettings = []Setting{
+	expirySetting(OffsetsRetention, "minutes", 7*24*60,
+		"how long a group keeps its committed offsets after its last member left or it last committed").common(),
+	expirySetting(TransactionalIDExpiration, "ms", 7*86_400_000,
+		"how long an unused transactional id is kept").common(),
+	expirySetting(ProducerIDExpiration, "ms", 86_400_000,
+		"how long a partition remembers the sequence numbers of an idle producer that has no open transaction"),
+	expirySetting(GroupMinSessionTimeout, "ms", defaultMinSessionMillis,
+		"min session timeout that a member of a classic group, or a Go client, can request"),
+	expirySetting(GroupMaxSessionTimeout, "ms", defaultMaxSessionMillis,
+		"max session timeout that a member of a classic group, or a Go client, can request"),
+	expirySetting(ConsumerMinSessionTimeout, "ms", defaultMinSessionMillis, "min "+GroupSessionTimeout+" of a group"),
+	expirySetting(ConsumerMaxSessionTimeout, "ms", defaultMaxSessionMillis, "max "+GroupSessionTimeout+" of a group"),
+	expirySetting(ShareMinSessionTimeout, "ms", defaultMinSessionMillis, "min "+QueueSessionTimeout+" of a queue"),
+	expirySetting(ShareMaxSessionTimeout, "ms", defaultMaxSessionMillis, "max "+QueueSessionTimeout+" of a queue"),
+}
+
+func expirySetting(name, unit string, standard int64, description string) Setting {
+	return integer(name, unit, standard, 1, math.MaxInt32, description).addedAt(Expiry)
+}
+
+// ClusterDuration returns the value of a cluster setting whose unit is milliseconds or minutes, and
+// reports whether it is set. If it is not, or if s is nil, the value is the setting's default.
+func (s *State) ClusterDuration(name string) (d time.Duration, set bool) {
+	var stored map[string]string
+	if s != nil {
+		stored = s.ClusterSettings
+	}
+	unit := time.Millisecond
+	if clusterTable.lookup(name).Unit == "minutes" {
+		unit = time.Minute
+	}
+	_, set = stored[name]
+	// The largest number of minutes is 4,000 years, and a Duration holds only 292.
+	return time.Duration(min(clusterNumber(stored, name), int64(math.MaxInt64/unit))) * unit, set
+}
+
+// clusterNumber returns the stored value of an integer cluster setting, or its default.
+func clusterNumber(stored map[string]string, name string) int64 {
+	if v, ok := stored[name]; ok {
+		return storedNumber(v)
+	}
+	return storedNumber(clusterTable.lookup(name).Default)
+}
+
+// sessionBound names the two cluster settings that bound a session timeout.
+type sessionBound struct {
+	min, max string
+	// timeout is the group setting that they bound, and heartbeat its heartbeat interval. Both are
+	// empty if each member requests its own timeout.
+	timeout, heartbeat string
+}
+
+var sessionBounds = [...]sessionBound{
+	{min: GroupMinSessionTimeout, max: GroupMaxSessionTimeout},
+	{ConsumerMinSessionTimeout, ConsumerMaxSessionTimeout, GroupSessionTimeout, GroupHeartbeatInterval},
+	{ShareMinSessionTimeout, ShareMaxSessionTimeout, QueueSessionTimeout, QueueHeartbeatInterval},
+}
+
+// in returns the bounds in milliseconds under the given cluster settings.
+func (b sessionBound) in(cluster map[string]string) (low, high int64) {
+	return clusterNumber(cluster, b.min), clusterNumber(cluster, b.max)
+}
+
+// boundedSessionTimeout describes a session timeout whose range is set by cluster settings.
+func boundedSessionTimeout(protocol, description string) Setting {
+	fixed := sessionTimeout(protocol, description)
+	s := fixed
+	s.min, s.max = 1, math.MaxInt32
+	s.Range = fmt.Sprintf("%s, unless group.%s.{min,max}.session.timeout.ms are changed", fixed.Range, protocol)
+	return s.revisedAt(Expiry, func(old *Setting) { *old = fixed })
+}
+
+// checkSessionBounds rejects cluster settings that allow no session timeout.
+func checkSessionBounds(cluster map[string]string) error {
+	for _, b := range sessionBounds {
+		if low, high := b.in(cluster); low > high {
+			return fmt.Errorf("%s=%d must not be above %s=%d: %w", b.min, low, b.max, high, ErrInvalidSetting)
+		}
+	}
+	return nil
+}
+
+// checkSessionTimeouts rejects a session timeout that the command sets outside the cluster's bounds.
+// settings are those that the command leaves. A value that was stored under other bounds does not
+// block other changes; the coordinator clamps it.
+func (c AlterSettings) checkSessionTimeouts(s *State, settings map[string]string) error {
+	for _, b := range sessionBounds {
+		if _, set := c.Set[b.timeout]; !set {
+			continue
+		}
+		low, high := b.in(s.ClusterSettings)
+		if n := storedNumber(settings[b.timeout]); n < low || n > high {
+			return fmt.Errorf("invalid value %q for %s: must be %d to %d (the cluster settings %s and %s): %w",
+				c.Set[b.timeout], b.timeout, low, high, b.min, b.max, ErrInvalidSetting)
+		}
+	}
+	return nil
+}
+
+// ClampSessionTimeouts moves the session timeouts among a group's settings into this cluster's
+// bounds, and shortens a heartbeat interval that is no longer below its timeout. A restore needs
+// this, because the cluster that was backed up may have had other bounds.
+func (s *State) ClampSessionTimeouts(settings map[string]string) {
+	for _, b := range sessionBounds {
+		value, set := settings[b.timeout]
+		if !set {
+			continue
+		}
+		n, valid := parseCount(value, "ms")
+		low, high := b.in(s.ClusterSettings)
+		if clamped := min(max(n, low), high); valid && clamped != n {
+			settings[b.timeout] = fmt.Sprint(clamped)
+			if groupValues(settings).number(b.heartbeat) >= clamped {
+				settings[b.heartbeat] = fmt.Sprint(max(clamped/3, groupTable.lookup(b.heartbeat).min))
+			}
+		}
+	}
+}
+
+// CheckValues returns the error with which every cluster would refuse the command, or nil. Clients
+// use it before they know the cluster's feature level and other settings.
+func (c AlterSettings) CheckValues() error {
+	settings, err := c.Scope.table().altered(nil, c.Set, c.Unset, NewestLevel)
+	if err == nil && c.Scope == ScopeCluster {
+		err = checkClusterSettings(settings)
+	}
+	return err
+}
