@@ -215,10 +215,15 @@ func (c *Consumer) decode(p *position, poll *oracle.Poll, batches [][]byte) bool
 			return false
 		}
 		header, _ := batch.ParseHeader(b) // it was decoded
-		if i > 0 {
+		switch {
+		case c.client.kafka != nil: // its responses also jump over empty batches
+			if header.Control() && header.Producer == batch.NoProducer {
+				records = nil
+			}
+		case i > 0:
 			previous, _ := batch.ParseHeader(batches[i-1])
 			w.violate(w.compaction.checkJump(poll.Partition, previous.NextOffset(), header.BaseOffset))
-		} else if header.BaseOffset > from {
+		case header.BaseOffset > from:
 			w.violate(w.compaction.checkJump(poll.Partition, from, header.BaseOffset))
 		}
 		if poll.Next = 0; len(records) == 0 {

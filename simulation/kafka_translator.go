@@ -224,6 +224,11 @@ func (t *kafkaTranslator) fetched(asked *protocol.FetchPartition, p *kmsg.FetchR
 				t.client.name, asked.Topic, asked.Partition, err))
 			break
 		}
+		if header.Records == 0 {
+			t.client.world.violate(oracle.NewViolation("malformed-answer",
+				"%s received a batch without records at offset %d of %s/%d",
+				t.client.name, header.BaseOffset, asked.Topic, asked.Partition))
+		}
 		told.Batches, told.NextOffset = append(told.Batches, rest[:header.Size()]), header.NextOffset()
 		rest = rest[header.Size():]
 	}

@@ -79,8 +79,8 @@ type FetchRequest struct {
 	MaxBytes int
 	// Isolation selects the records. ReadCommitted returns a batch.Hole in place of aborted batches.
 	Isolation partitions.Isolation
-	// Sparse omits those holes from a part that has other batches. Set it for clients that accept a
-	// jump between batches.
+	// Sparse is for Kafka clients, which accept a jump between batches but need a record or a marker
+	// to advance. No part then has a batch without records: see FetchPart.replaceHoles.
 	Sparse bool
 	// Until is the monotonic time at which the wait ends; 0: the fetch does not wait.
 	Until time.Duration
@@ -167,9 +167,9 @@ func (f *Fetch) end() {
 	if f.Set == nil {
 		f.parking.keepSet(f.set)
 	}
-	if f.Sparse && f.Isolation == partitions.ReadCommitted {
+	if f.Sparse {
 		for i := range f.Parts {
-			f.total -= f.Parts[i].dropHoles()
+			f.total += f.Parts[i].replaceHoles(f.Isolation)
 		}
 	}
 	f.rememberLarge()
@@ -271,13 +271,14 @@ func (f *Fetch) full() bool {
 	return f.total > 0 && (room <= 0 || f.total >= f.MinBytes && room < min(f.answerBytes, f.MaxBytes/8))
 }
 
-// enough tells whether the fetch must not wait: it has MinBytes, a partition failed, or one has more than fits.
+// enough reports whether the fetch must not wait: it has MinBytes, a partition failed, one has more
+// than fits, or a marker will move the client past a gap.
 func (f *Fetch) enough() bool {
 	if f.total >= f.MinBytes {
 		return true
 	}
 	for i := range f.Parts {
-		if p := &f.Parts[i]; p.Err != nil || f.hasMore(p) {
+		if p := &f.Parts[i]; p.Err != nil || f.hasMore(p) || f.Sparse && p.skipped {
 			return true
 		}
 	}

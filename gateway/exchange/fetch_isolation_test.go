@@ -1,7 +1,6 @@
 package exchange
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -64,21 +63,5 @@ func TestFetchEndsInsideALongAbortedTransaction(t *testing.T) {
 	got, _ := b.fetch(FetchRequest{Sparse: true, MinBytes: 1 << 19, Until: time.Second})
 	if len(b.requests) != maxFetchPasses || got.Next != 10*maxFetchPasses || len(got.Batches) == 0 {
 		t.Errorf("%d reads returned %d batches up to offset %d", len(b.requests), len(got.Batches), got.Next)
-	}
-}
-
-func TestSparseFetchOmitsHolesBesideRecords(t *testing.T) {
-	record := batchOf(t, batch.None, []byte("v"), 1)
-	batch.Stamp(record, 2, 1)
-	served := [][]byte{batch.Hole(0, 2), record, batch.Hole(3, 5)}
-	b := &scriptedBroker{answer: func(partitions.Fetch) partitions.FetchAnswer {
-		return partitions.FetchAnswer{Batches: served, HighWatermark: 5}
-	}}
-	got, total := b.fetch(FetchRequest{Sparse: true})
-	if !slices.EqualFunc(got.Batches, served[1:2], slices.Equal) || got.Next != 3 || total != len(record) {
-		t.Errorf("sparse: got %d batches of %d bytes up to offset %d", len(got.Batches), total, got.Next)
-	}
-	if got, _ = b.fetch(FetchRequest{}); len(got.Batches) != 3 || NextOffset(got.Batches[0]) != 2 || got.Next != 5 {
-		t.Errorf("dense: got %d batches up to offset %d", len(got.Batches), got.Next)
 	}
 }

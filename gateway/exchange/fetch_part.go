@@ -3,7 +3,6 @@ package exchange
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -32,6 +31,7 @@ type FetchPart struct {
 
 	bytes   int    // of batches so far
 	dry     bool   // the last answer had no batch, so asking again without a wait is useless
+	skipped bool   // an answer has moved Next past a gap
 	pending bool   // it is queued, or was asked and has not answered
 	resting bool   // its entry is at rest at Next
 	giveUp  func() // ends the wait of the last call of the broker
@@ -70,7 +70,9 @@ func (p *FetchPart) take(a partitions.FetchAnswer) (brought int) {
 	}
 	p.LogStart, p.HighWatermark, p.Withheld, p.Term = a.LogStart, a.HighWatermark, a.Withheld, a.Term
 	if p.dry {
-		p.Next = max(p.Next, a.Skip)
+		if a.Skip > p.Next {
+			p.Next, p.skipped = a.Skip, true
+		}
 		return 0
 	}
 	brought = bytesOf(a.Batches)
@@ -93,21 +95,6 @@ func (p *FetchPart) overlaps(batches [][]byte) bool {
 	}
 	first, err := batch.ParseHeader(batches[0])
 	return err == nil && first.BaseOffset < p.Next
-}
-
-// dropHoles removes the batches without records, unless the part has no others. It returns their size.
-func (p *FetchPart) dropHoles() (dropped int) {
-	isHole := func(b []byte) bool { return len(b) == batch.HeaderSize }
-	if !slices.ContainsFunc(p.Batches, isHole) {
-		return 0
-	}
-	kept := slices.DeleteFunc(slices.Clone(p.Batches), isHole) // the list may be the broker's
-	if len(kept) == 0 {
-		return 0
-	}
-	dropped = (len(p.Batches) - len(kept)) * batch.HeaderSize
-	p.Batches, p.Next, p.bytes = kept, NextOffset(kept[len(kept)-1]), p.bytes-dropped
-	return dropped
 }
 
 // NextOffset returns the offset after a batch. The batch comes from a log, so its header is sound.

@@ -7,7 +7,6 @@ import (
 
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
-	"troupe/partitions/batch"
 )
 
 // fetched is the answer to a fetch. It is the one that kmsg does not encode: kmsg copies the batches into the frame, and here they go to the
@@ -207,14 +206,10 @@ func (a *fetched) changedTopics(w *writer, c *call, h *hints, changed []listed) 
 	}
 }
 
-// finishPart checks the client's leader epoch against the leader's response, and adds an empty batch
-// that moves the client past a recorded gap.
+// finishPart checks the client's leader epoch against the leader's response.
 func finishPart(p *exchange.FetchPart, leaderEpoch int32) {
 	if err := checkEpoch(leaderEpoch, p.Term); p.Err == nil && err != nil {
 		p.Err, p.Batches = err, nil
-	}
-	if len(p.Batches) == 0 && p.Err == nil && p.Next > p.Offset {
-		p.Batches = [][]byte{batch.Hole(p.Offset, p.Next)}
 	}
 }
 

@@ -41,6 +41,20 @@ func NewMarker(m Marker, t id.Timestamp) []byte {
 	return out
 }
 
+// SyntheticMarker returns a control batch that takes the place of an offset without a record. It is
+// only sent to Kafka clients, and never stored. It is a commit marker without a producer, a
+// timestamp or a header, so no client takes it for the end of a real transaction. A term of -1 means
+// that the leader epoch is unknown.
+func SyntheticMarker(offset id.Offset, term int32) []byte {
+	key, value := [4]byte{3: 1}, [6]byte{}
+	b := Builder{buf: make([]byte, HeaderSize, 80)}
+	b.Append(-1, key[:], value[:], nil)
+	out, _ := b.build(attributeTransactional|attributeControl, NoProducer, NoEpoch, NoSequence) // cannot fail
+	binary.BigEndian.PutUint64(out, uint64(offset))
+	binary.BigEndian.PutUint32(out[atTerm:], uint32(term))
+	return out
+}
+
 // ParseMarker decodes the control batch that b begins with. It does not verify the checksum and
 // does not allocate. It returns ErrMalformed, wrapped, for any other batch.
 func ParseMarker(b []byte) (Marker, error) {
