@@ -65,7 +65,7 @@ func hasTransactions(s *partitions.Status) bool {
 	return s.Withheld != partitions.Withheld{} || s.OpenTransactions != 0
 }
 
-// appendTransactionStatus appends the last part of a status:
+// appendTransactionStatus appends the part of a status that follows compaction:
 //
 //	unstable | unreadable | open | producer | number | first | started | epoch | id: length u32, bytes
 //
@@ -85,5 +85,5 @@ func (r *frameReader) transactionStatus(s *partitions.Status) {
 	}
 	epoch := int64(r.u64())
 	s.OldestTransaction.Epoch, s.OldestTransaction.ID = int16(epoch), string(r.bytes())
-	r.short = r.short || epoch != int64(int16(epoch)) || !hasTransactions(s)
+	r.short = r.short || epoch != int64(int16(epoch)) || !hasTransactions(s) && len(r.rest) == 0
 }

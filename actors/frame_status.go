@@ -28,6 +28,7 @@ import (
 //	+-----------------------------------+------------+--------------+-------------+----------------------------+
 //
 // A replica with transactions to report always sends that part, and then that of frame_isolation.go.
+// A replica with gaps always sends both, and then the part of frame_gaps.go.
 const (
 	placedBytes     = 2 * 8
 	peerStatusBytes = placedBytes + 2 + 2*8 + 4
@@ -85,7 +86,8 @@ func (q peerRequest) described(s partitions.Status) []byte {
 		b = appendBytes(appendNumbers(b, int64(p.Match), int64(p.Next)), p.State)
 	}
 	b = appendBytes(b, s.Problem)
-	if !hasTransactions(&s) && (q.level < catalog.Compaction || s.Compaction == (partitions.CompactionStatus{})) {
+	hasGaps := len(s.Gaps) > 0 && q.level >= catalog.GapCounts
+	if !hasGaps && !hasTransactions(&s) && (q.level < catalog.Compaction || s.Compaction == (partitions.CompactionStatus{})) {
 		return b
 	}
 	for _, v := range compactionNumbers(&s) {
@@ -93,8 +95,11 @@ func (q peerRequest) described(s partitions.Status) []byte {
 	}
 	c := &s.Compaction
 	b = appendBytes(appendNumbers(appendBool(b, c.Running), int64(c.Segments), int64(c.Percent)), c.Waiting)
-	if hasTransactions(&s) {
+	if hasGaps || hasTransactions(&s) {
 		b = appendTransactionStatus(b, &s)
+	}
+	if hasGaps {
+		b = appendGaps(b, s.Gaps)
 	}
 	return b
 }
@@ -134,6 +139,9 @@ func (r *frameReader) status() (s partitions.Status, err error) {
 	}
 	if len(r.rest) > 0 {
 		r.transactionStatus(&s)
+	}
+	if len(r.rest) > 0 {
+		s.Gaps = r.gaps()
 	}
 	return s, r.end("status")
 }

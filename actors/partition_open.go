@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -77,6 +78,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openOrder) (*life, 
 		Partition: p.address.partition, Replica: p.address.replica, Node: s.node,
 		Log: log, Fold: p.fold, Settings: p.settings, Limits: p.limits, CatchUp: partitionQuota{s, p.address.partition}, Full: s.fullLately,
 		Prove: o.again, Congested: s.congested, Scratch: &scratch, Queues: s.queueConfig,
+		ExtendCheckpoints: func() bool { return s.level() >= catalog.GapCounts },
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {
 		l.replica, l.quarantine = nil, partitions.NewQuarantine(log, err)

@@ -59,6 +59,9 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 			if c.version >= describeTransactionsVersion {
 				p.Transactions = partitionTransactions(seen, st)
 			}
+			if c.version >= gapsVersion {
+				p.Gaps = st.Gaps
+			}
 			if r.Replicas && p.Compaction != nil {
 				s.describeReplicas(at, p, answer.Compacted, all.Done)
 				return
@@ -77,6 +80,9 @@ func selectedPartitions(t *catalog.Topic, r *protocol.DescribeTopicRequest) (int
 	}
 	return first, selected
 }
+
+// gapsVersion is the first version of DescribeTopic with gaps.
+const gapsVersion = 9
 
 // inheritedVersion is the first version of DescribeTopic with inherited settings.
 const inheritedVersion = 5
@@ -139,7 +145,7 @@ func members(a catalog.Assignment, st partitions.Status) []protocol.DescribedRep
 		case p.Replica == st.Replica && st.Role == partitions.RoleLeader:
 			list[i].Lacks = 0
 		case at >= 0 && st.Peers[at].Next >= 0:
-			list[i].Lacks = max(0, partitions.Between(st.Peers[at].Next, st.HighWatermark))
+			list[i].Lacks = st.Gaps.Count(st.Peers[at].Next, st.HighWatermark)
 		}
 	}
 	return list

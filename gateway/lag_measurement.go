@@ -154,6 +154,10 @@ func (m *lagMeasurement) readOffsets() {
 			if s.Ready {
 				offsets := &r.topics[p.Topic].partitions[p.Number]
 				offsets.LogStart, offsets.HighWatermark = s.LogStart, s.Withheld.ReadableEnd(s.HighWatermark)
+				offsets.SetSkipped(s.Gaps)
+				if len(s.Gaps) > 0 {
+					r.topics[p.Topic].gaps[p.Number] = s.Gaps
+				}
 			}
 		},
 	}

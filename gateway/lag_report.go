@@ -33,6 +33,7 @@ type groupPosition struct {
 type topicOffsets struct {
 	name       string
 	partitions []protocol.PartitionLag
+	gaps       map[int32]id.Gaps // by partition
 }
 
 func (r *LagReport) addGroup(name string, d *groups.Described, state *catalog.State) {
@@ -59,6 +60,7 @@ func (r *LagReport) addTopic(t *catalog.Topic) {
 		return
 	}
 	offsets := &topicOffsets{name: string(t.Name), partitions: make([]protocol.PartitionLag, len(t.Partitions))}
+	offsets.gaps = map[int32]id.Gaps{}
 	for i := range offsets.partitions {
 		offsets.partitions[i] = protocol.PartitionLag{
 			Partition: int32(i), Committed: protocol.NoOffset, LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
@@ -147,6 +149,7 @@ func (r *LagReport) topicLag(topic id.TopicID, unread protocol.LagSum, commits [
 		p := offsets.partitions[c.Partition.Number]
 		t.Lag -= p.Sum().Lag
 		p.Committed = c.Offset
+		p.SetSkipped(offsets.gaps[p.Partition])
 		t.Lag += p.Sum().Lag
 		t.Uncommitted--
 		if r.query.Partitions {

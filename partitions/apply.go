@@ -28,6 +28,8 @@ type applied struct {
 	compaction    CompactionState
 	transactions  transactionTable
 	queues        queues.Table
+	gaps          id.Gaps // for counts only: see gap_tracking.go
+	extended      bool    // it was restored from a checkpoint of feature level 10
 	// aborted has the ranges that the last entry aborted. It is valid until the next step, and is not
 	// part of a checkpoint.
 	aborted []AbortedRange
@@ -43,6 +45,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.compaction = c.Compaction
 	a.transactions.restore(c)
 	a.queues = restoreQueues(c)
+	a.gaps, a.extended = c.Gaps, c.TracksGaps
 }
 
 // checkpoint copies the state; the fold's is not in it.
@@ -69,6 +72,7 @@ func (a *applied) step(e Entry) (err error) {
 	case EntryBegin:
 		return a.stepBegin(e)
 	case EntryGap:
+		a.gaps = a.gaps.From(a.logStart).With(id.Gap{First: base, Next: a.next})
 		a.stepGap(base) // it keeps the producers' sequences: a retried batch is still a duplicate after it
 	case EntryLogStart:
 		return a.moveStart(e)
@@ -179,6 +183,7 @@ func (r *Replica) becomeReady(term id.Term) {
 		return
 	}
 	r.ready, r.trimming.compacted.elected = true, r.peers.ticks
+	r.applied.findLargeGaps(r.options.Log) // a snapshot may have omitted them
 	r.reconfiguration.patience = preferAfterTicks
 	if r.full != nil {
 		r.reconfiguration.patience = fullAfterTicks
@@ -234,6 +239,9 @@ func (r *Replica) considerCheckpoint() {
 	c.pending, c.start = r.applied.index, r.applied.logStart
 	made := r.applied.checkpoint()
 	made.Aborted = r.aborted
+	if r.extendsCheckpoints() {
+		made.setGaps(r.applied.gaps)
+	}
 	if r.fold != nil {
 		made.Fold = r.fold.Snapshot()
 	}

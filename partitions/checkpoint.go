@@ -35,6 +35,10 @@ type Checkpoint struct {
 
 	// Queues is an encoded queues.Table. It is nil if the partition never had a queue.
 	Queues []byte
+
+	// TracksGaps is set from feature level 10 on. Only then is Gaps stored.
+	TracksGaps bool
+	Gaps       id.Gaps
 }
 
 // Configuration is raft's whole ConfState: who votes and who only listens. Every list is sorted.

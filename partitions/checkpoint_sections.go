@@ -19,6 +19,7 @@ import (
 //	3 transactions   see TransactionState
 //	4 aborted        see aborted_codec.go
 //	5 queues         see queues.Table
+//	6 gaps           see gap_tracking.go
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
 	encode func(c *Checkpoint, dst []byte) []byte
@@ -32,6 +33,7 @@ var sections = [...]section{
 	3: {encodeTransactions, decodeTransactions},
 	4: {encodeAborted, decodeAborted},
 	5: {encodeQueues, decodeQueues},
+	6: {encodeGaps, decodeGaps},
 }
 
 // encodeSections returns the checkpoint's sections, or nil if it has none.

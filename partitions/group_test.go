@@ -42,6 +42,8 @@ type group struct {
 	leaders map[id.Term]id.Replica
 	// congested is what replicas learn about every link.
 	congested bool
+	// extended reports that the cluster is at feature level 10.
+	extended bool
 	// sums holds what the fold of the first replica that came to an offset was there.
 	sums map[id.Offset]uint64
 	// observe, if set, sees every Outbox first, and removes the answers to its own requests.
@@ -109,6 +111,7 @@ func (g *group) start(r id.Replica) {
 		Partition: id.Partition{Topic: 16}, Replica: r, Node: nodeOf(r), Log: m.log,
 		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.pace, Full: func(n id.Node) bool { return g.full[n] },
 		Fold: fold, Congested: func(id.Node) bool { return g.congested },
+		ExtendCheckpoints: func() bool { return g.extended },
 	}, moment(g.now))
 	if err != nil {
 		g.t.Fatalf("replica %d: %v", r, err)

@@ -126,6 +126,9 @@ func (q *Quarantine) Status(s Status) Status {
 	if q.log != nil {
 		found := q.log.Recovered()
 		s.Last, s.Log = found.Last, q.log.Size()
+		if found.Newest != nil {
+			s.Gaps = found.Newest.Gaps.From(s.LogStart)
+		}
 		s.Compaction = compactionStatus(CompactionPoint{}, ManifestOf(q.log))
 		if n := len(found.Terms); n > 0 {
 			s.LastTerm = found.Terms[n-1].Term

@@ -78,6 +78,7 @@ func (r *Replica) queueBounds() queues.Bounds {
 // queueLeader returns the queues of a ready leader, and their view of it.
 func (r *Replica) queueLeader(now Moment) (*queues.Leader, queues.View) {
 	view := queues.View{Bounds: r.queueBounds(), Time: max(r.leading.clock, r.clock.read(now)), Now: now.Elapsed}
+	view.Gaps = &r.applied.gaps
 	if r.leading.queues == nil {
 		r.leading.queues = queues.NewLeader(queueHost{r}, r.lookupQueue, r.term, r.applied.queues, view)
 	}

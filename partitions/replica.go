@@ -32,6 +32,8 @@ type Options struct {
 	Scratch Scratch
 	// Queues returns the settings of queues. nil: none is known.
 	Queues queues.Lookup
+	// ExtendCheckpoints reports whether the cluster has reached feature level 10. nil: it has not.
+	ExtendCheckpoints func() bool
 }
 
 // Limits bound what a replica holds in memory.
@@ -150,6 +152,7 @@ func New(o Options, now Moment) (*Replica, error) {
 	if r.failure != nil {
 		return nil, fmt.Errorf("replica %d of %v: replay: %w", o.Replica, o.Partition, r.failure)
 	}
+	r.applied.findLargeGaps(o.Log)
 	if r.compactor.manifest.Through > 0 {
 		r.SaveCheckpoint() // the trim needs one
 	}

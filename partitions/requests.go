@@ -169,6 +169,8 @@ type Trim struct {
 
 	producers int         // Limits.Producers: the base forgets producers exactly as the replica did
 	fold      func() Fold // Options.Fold: the base has a fold of its own, which has applied what the log dropped
+	extended  bool        // the base may have the sections of feature level 10
+	gaps      id.Gaps     // the replica's gaps: those in compacted segments outlive their entries
 
 	compacted bool        // records below End are dropped, too
 	prepared  *Checkpoint // the new base, if Prepare has computed it

@@ -42,6 +42,8 @@ type Status struct {
 	LogStart      id.Offset
 	HighWatermark id.Offset
 	Withheld      Withheld
+	// Gaps lists the largest gaps above LogStart. Other brokers report them from feature level 10 on.
+	Gaps id.Gaps
 	// OpenTransactions counts the open transactions. The oldest one determines the stable offset.
 	OpenTransactions  int
 	OldestTransaction OpenTransaction
@@ -149,7 +151,7 @@ func (r *Replica) Status() Status {
 			s.Outgoing = append(s.Outgoing, p)
 		}
 	}
-	s.Withheld = r.applied.withheld()
+	s.Withheld, s.Gaps = r.applied.withheld(), r.applied.gaps.From(s.LogStart)
 	s.OpenTransactions, s.OldestTransaction = len(r.applied.transactions.open), r.applied.transactions.oldest()
 	s.LastTerm, _ = r.log.term(s.Last) // 0: it is empty
 	if r.failure != nil {

@@ -32,7 +32,7 @@ func (r *Replica) considerTrim() {
 	}
 	trim := Trim{
 		Base: t.base, Start: r.checkpoint.start, End: r.compactor.manifest.Through, Below: r.checkpoint.saved,
-		producers: r.limits.Producers, fold: r.options.Fold,
+		producers: r.limits.Producers, fold: r.options.Fold, extended: r.extendsCheckpoints(), gaps: r.applied.gaps,
 	}
 	// Segments of queue entries can become obsolete while the log start stays.
 	if r.checkpoint.start > t.start || r.trimCompacted(&trim) ||
@@ -142,6 +142,9 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 	}
 	c := a.checkpoint()
 	c.RequiredEnd = t.requiredEnd(c)
+	if t.extended {
+		c.setGaps(t.gaps)
+	}
 	if fold != nil {
 		c.Fold = fold.Snapshot()
 	}

@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions/id"
 )
 
 // jsonLag is the lag of a group as --output json shows it.
@@ -124,6 +125,12 @@ func partitionLagsByTopic(ctx context.Context, broker *client.Client, group stri
 		case err != nil:
 			return nil, err
 		}
+		gaps := map[int32]id.Gaps{}
+		if described, err := broker.DescribeTopic(ctx, topic); err == nil { // otherwise the lag is an upper bound
+			for _, p := range described.Partitions {
+				gaps[p.Partition] = p.Gaps
+			}
+		}
 		t := protocol.TopicLag{Topic: topic}
 		for _, end := range ends {
 			p := protocol.PartitionLag{
@@ -132,6 +139,7 @@ func partitionLagsByTopic(ctx context.Context, broker *client.Client, group stri
 			if commit, ok := commits[topicPartition{topic, end.Partition}]; ok {
 				p.Committed = commit.Offset
 			}
+			p.SetSkipped(gaps[p.Partition])
 			t.Add(p.Sum())
 			t.Partitions = append(t.Partitions, p)
 		}

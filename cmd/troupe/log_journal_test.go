@@ -45,6 +45,21 @@ func TestLostJournal(t *testing.T) {
 	if _, err := fmt.Sscanf(rest, "%d new\n", &offset); !kept || err != nil || offset < 3_000_000<<31 {
 		t.Errorf("got %q, want %q and a record at an offset that cannot have been used\n%s", r.out, want, r.problems)
 	}
+
+	must(t, "", "consume", "hurt", "--group", "g", "--from", "0", "-n", "1", "--broker", p.Gateway)
+	must(t, "", "queue", "create", "q", "--topic", "hurt", "--broker", p.Gateway)
+	records := strings.Count(want, "\n") + 1
+	for command, count := range map[string]string{
+		"topic describe hurt":                    fmt.Sprintf(" %d records", records),
+		"topic trim hurt --before end --dry-run": fmt.Sprintf(" %d records", records),
+		"group describe g":                       fmt.Sprintf("lag is %d record", records-1),
+		"queue describe q":                       fmt.Sprintf(" %d waiting", records),
+	} {
+		r := troupe(t, "", append(strings.Fields(command), "--broker", p.Gateway)...)
+		if !strings.Contains(r.out, count) {
+			t.Errorf("%s: want %q, without the gap\n%s%s", command, count, r.out, r.problems)
+		}
+	}
 }
 
 func hasJournal(t *testing.T, data string) bool {

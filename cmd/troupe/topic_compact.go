@@ -159,7 +159,7 @@ func compactionResultOf(topic string, all []client.CompactionProgress, elapsed t
 		one := compactedPartition{
 			Partition: p.Partition, CompactedEnd: int64(end), Unreachable: []string{},
 			compactionSizes: compactionSizes{p.Before.Records(), p.Now.Records(), dataSize(&p.Before), sizeAfter(p)},
-			Deferred:        int64(max(0, p.Before.HighWatermark-max(end, p.Now.LogStart))),
+			Deferred:        p.Before.Gaps.Count(max(end, p.Now.LogStart), p.Before.HighWatermark),
 		}
 		for _, node := range p.Unreachable {
 			one.Unreachable = append(one.Unreachable, node.String())
@@ -173,7 +173,7 @@ func compactionResultOf(topic string, all []client.CompactionProgress, elapsed t
 
 // uncompacted returns the number of offsets above the compacted end. p.Compaction must not be nil.
 func uncompacted(p *protocol.DescribedPartition) int64 {
-	return int64(max(0, p.HighWatermark-max(p.Compaction.End, p.LogStart)))
+	return p.Gaps.Count(max(p.Compaction.End, p.LogStart), p.HighWatermark)
 }
 
 // dataSize returns the size of the files that a partition's records are read from.

@@ -105,7 +105,12 @@ func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic st
 		}
 		for i, d := range deleted { // both are ordered by number
 			r := &report[i]
-			r.Start, r.End, r.Deleted = d.LogStart, d.HighWatermark, d.LogStart-r.Before
+			r.Start, r.End = d.LogStart, d.HighWatermark
+		}
+	}
+	for i := range report {
+		if r := &report[i]; int(r.Partition) < len(described.Partitions) {
+			r.Deleted = id.Offset(described.Partitions[r.Partition].Gaps.Count(r.Before, r.Start))
 		}
 	}
 	sparse := slices.ContainsFunc(described.Partitions, func(p protocol.DescribedPartition) bool {

@@ -62,6 +62,8 @@ type DescribedPartition struct {
 	Compaction *CompactionState
 	// Transactions is nil if no transaction is open and the partition is readable to HighWatermark.
 	Transactions *PartitionTransactions
+	// Gaps lists the largest ranges of offsets that repairs, recoveries and restores have skipped.
+	Gaps id.Gaps
 }
 
 // DescribedReplica describes a replica that is assigned to a partition or is still a member of its
@@ -153,12 +155,16 @@ func (m *DescribeTopicResponse) decode(r *reader) {
 }
 
 func (p *DescribedPartition) encode(w *writer) {
+	fields := 15 + min(1, len(p.Gaps))
 	if p.Transactions == nil {
-		w.fieldsWithCompaction(15, p.Compaction)
+		w.fieldsWithCompaction(fields, p.Compaction)
 	} else {
-		w.fieldsWithCompaction(16, p.Compaction)
+		w.fieldsWithCompaction(fields+1, p.Compaction)
 		w.str("transactions")
 		w.put(p.Transactions.layout())
+	}
+	if len(p.Gaps) > 0 {
+		w.putGaps(p.Gaps)
 	}
 	w.putInt("partition", int64(p.Partition))
 	w.putNode("leader", p.Leader)
@@ -223,6 +229,8 @@ func (p *DescribedPartition) decode(r *reader) {
 		case "transactions":
 			p.Transactions = new(PartitionTransactions)
 			r.get(p.Transactions.layout())
+		case "gaps":
+			p.Gaps = r.gaps()
 		case "recoveries":
 			p.Recoveries = listOf[Recovery](r, maxAnswers)
 		default:

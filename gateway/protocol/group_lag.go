@@ -57,15 +57,22 @@ type PartitionLag struct {
 	Committed     id.Offset // NoOffset if there is no commit
 	LogStart      id.Offset // NoOffset if the partition's leader did not respond
 	HighWatermark id.Offset // after the last committed record; NoOffset if the leader did not respond
+	Skipped       int64     // unread offsets that are in gaps, and so have no records
 }
 
 // Lag returns the number of records that the group has yet to read, or -1 if that is unknown.
-// Deleted records do not count. Without a commit, all other records do.
+// Deleted records and gaps do not count. Without a commit, all other records do.
 func (p PartitionLag) Lag() int64 {
 	if p.HighWatermark < 0 {
 		return -1
 	}
-	return max(0, int64(p.HighWatermark-max(p.Committed, p.LogStart)))
+	return max(0, int64(p.HighWatermark-max(p.Committed, p.LogStart))-p.Skipped)
+}
+
+// SetSkipped sets Skipped from the partition's gaps and the other fields.
+func (p *PartitionLag) SetSkipped(gaps id.Gaps) {
+	start := max(p.Committed, p.LogStart)
+	p.Skipped = max(0, int64(p.HighWatermark-start)) - gaps.Count(start, p.HighWatermark)
 }
 
 // Sum returns what the partition adds to a LagSum.
@@ -141,5 +148,6 @@ func (p *PartitionLag) layout() []field {
 		intField("committed", &p.Committed, -1),
 		intField("log_start", &p.LogStart, -1),
 		intField("high_watermark", &p.HighWatermark, -1),
+		intField("skipped", &p.Skipped, 0),
 	}
 }

@@ -2,21 +2,36 @@ package protocol
 
 import "troupe/partitions/id"
 
-// Records returns the number of records in the partition, or 0 if no replica responded. Offsets
-// whose records compaction has removed do not count. The result is an upper bound if the log start
-// is inside a compacted segment, or if a repair left a gap.
+// Records returns the number of records in the partition, or 0 if no replica responded. Gaps do not
+// count, nor do offsets whose records compaction has removed. The result is an upper bound if the
+// log start is inside a compacted segment.
 func (p *DescribedPartition) Records() int64 {
 	if p.Compaction == nil || p.Compaction.End <= p.LogStart {
-		return offsetsBetween(p.LogStart, p.HighWatermark)
+		return p.Gaps.Count(p.LogStart, p.HighWatermark)
 	}
 	end := min(p.Compaction.End, p.HighWatermark)
-	return min(p.Compaction.Records, offsetsBetween(p.LogStart, end)) + offsetsBetween(end, p.HighWatermark)
+	return min(p.Compaction.Records, p.Gaps.Count(p.LogStart, end)) + p.Gaps.Count(end, p.HighWatermark)
 }
 
-// recoverySkip is the number of offsets that the recovery of a partition skips.
-const recoverySkip = 1 << 48
+// gapBody is the encoding of an id.Gap.
+type gapBody id.Gap
 
-// offsetsBetween returns the number of offsets in [start, end), without those skipped by recoveries.
-func offsetsBetween(start, end id.Offset) int64 {
-	return max(0, int64(end%recoverySkip-start%recoverySkip))
+func (g *gapBody) layout() []field {
+	return []field{intField("first", &g.First, 0), intField("next", &g.Next, 0)}
+}
+
+func (w *writer) putGaps(gaps id.Gaps) {
+	w.putList("gaps", len(gaps))
+	for i := range gaps {
+		w.put((*gapBody)(&gaps[i]).layout())
+	}
+}
+
+func (r *reader) gaps() (gaps id.Gaps) {
+	r.list(maxAnswers, func(int) {
+		var g gapBody
+		r.get(g.layout())
+		gaps = append(gaps, id.Gap(g))
+	})
+	return gaps
 }

@@ -116,7 +116,8 @@ func samples() []sample {
 			Inherited: map[string]string{"flush.ms": "1"}, LegacyPolicy: true, SettingsHidden: true, Compacted: true, PartitionCount: 2,
 			Settings: map[string]string{"retention.ms": "7d"},
 			Partitions: []DescribedPartition{{Partition: 1, Leader: node, Role: "leader", Ready: true, Term: 3, LogStart: 4, HighWatermark: 500,
-				Bytes: 9000, Segments: 2, Replicas: []id.Node{node}, Problem: "none really", Transactions: samplePartitionTransactions(), Compaction: sampleCompaction(),
+				Bytes: 9000, Segments: 2, Replicas: []id.Node{node}, Problem: "none really", Gaps: id.Gaps{{First: 6, Next: 8}},
+				Transactions: samplePartitionTransactions(), Compaction: sampleCompaction(),
 				Assigned: 11, Settled: true, Members: []DescribedReplica{{Replica: 6, Node: node, Role: "voter", State: "behind", Match: 77, Lacks: 423, Compaction: sampleCompaction()}}, Recoveries: []Recovery{recovery}}}}},
 		{"CompareReplicasRequest", &CompareReplicasRequest{Topic: "orders", TopicID: 17, Partition: 3, From: 5, End: 900, Scope: CompareScopeCompacted, FromOffset: 40}},
 		{"CompareReplicasResponse", &CompareReplicasResponse{TopicID: 17, From: 5, Through: 80, End: 900, LogStart: 4, HighWatermark: 890, Offset: 70, Bytes: 4096,
@@ -178,7 +179,7 @@ func samples() []sample {
 		{"GroupLagResponse", &GroupLagResponse{Err: NewError(CodeUnavailable, "no coordinator"), Groups: []GroupLag{{
 			Group: "billing", State: "stable", Members: 3, LagSum: LagSum{Lag: 9, Uncommitted: 2, Unknown: 1}, HiddenTopics: 1,
 			Topics: []TopicLag{{Topic: "orders", LagSum: LagSum{Lag: 9, Uncommitted: 2, Unknown: 1},
-				Partitions: []PartitionLag{{Partition: 1, Committed: 5, LogStart: 2, HighWatermark: 14}}}}}}}},
+				Partitions: []PartitionLag{{Partition: 1, Committed: 5, LogStart: 2, HighWatermark: 16, Skipped: 2}}}}}}}},
 		{"DeleteGroupRequest", &DeleteGroupRequest{Group: "billing"}},
 		{"DeleteGroupResponse", &DeleteGroupResponse{}},
 		{"DeleteGroupOffsetsRequest", &DeleteGroupOffsetsRequest{Group: "billing", Partitions: sampleGroupPartitions()}},

@@ -27,6 +27,16 @@ type View struct {
 	Bounds
 	Time id.Timestamp  // entry time
 	Now  time.Duration // monotonic
+	Gaps *id.Gaps      // the partition's current gaps; may be nil
+}
+
+// count returns how many offsets from start to below end are outside gaps.
+func (v *View) count(start, end id.Offset) int64 {
+	var gaps id.Gaps
+	if v.Gaps != nil {
+		gaps = *v.Gaps
+	}
+	return gaps.Count(start, end)
 }
 
 // Reply is the Answer to the request with a number.

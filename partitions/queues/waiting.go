@@ -4,8 +4,6 @@ import (
 	"errors"
 	"math"
 	"time"
-
-	"troupe/partitions/id"
 )
 
 // readPatience is how long a request stays past its Until while its records are read from disk.
@@ -126,6 +124,6 @@ func (q *queue) deliverable() int {
 
 // ready returns Answer.Ready.
 func (q *queue) ready() int32 {
-	backlog := max(0, min(id.Between(q.Next, q.end()), MaxUnfinished-q.unfinished()))
+	backlog := max(0, min(q.leader.view.count(q.Next, q.end()), MaxUnfinished-q.unfinished()))
 	return int32(max(0, min(int64(q.lockRoom()), int64(q.deliverable())+backlog)))
 }

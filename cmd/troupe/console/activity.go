@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"troupe/gateway/protocol"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -36,7 +35,7 @@ func (v *visit) busiest() (topics []busyTopic, records int64, exact bool, err er
 	if err != nil {
 		return nil, 0, false, err
 	}
-	leaderless := map[string]bool{}
+	leaderless, hasGap := map[string]bool{}, map[string]bool{}
 	for _, o := range offsets {
 		if o.Partition == 0 {
 			topics = append(topics, busyTopic{
@@ -44,7 +43,10 @@ func (v *visit) busiest() (topics []busyTopic, records int64, exact bool, err er
 				Reads: v.rightsOn(catalog.ResourceTopic, o.Topic).Read,
 			})
 		}
-		topics[len(topics)-1].Records += partitions.Between(o.LogStart, o.LogEnd)
+		topics[len(topics)-1].Records += int64(o.LogEnd - o.LogStart)
+		if o.LogEnd-o.LogStart >= id.MaxRecords {
+			hasGap[o.Topic] = true
+		}
 		if o.HighWatermark == protocol.NoOffset {
 			leaderless[o.Topic] = true
 		}
@@ -53,7 +55,7 @@ func (v *visit) busiest() (topics []busyTopic, records int64, exact bool, err er
 	budget := mostAsked
 	for i := range topics {
 		t := &topics[i]
-		if v.compacted(t.Name) { // its offsets do not count its records
+		if v.compacted(t.Name) || hasGap[t.Name] { // its offsets do not count its records
 			if t.Records = -1; budget > 0 && !leaderless[t.Name] {
 				row := topicRow{Name: t.Name}
 				if err := v.measure(&row); err != nil {

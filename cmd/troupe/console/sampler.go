@@ -9,7 +9,6 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
-	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
@@ -99,7 +98,10 @@ func (s *sampler) sampleThroughput(ctx context.Context, b exchange.Broker, now t
 			ends[p] = last
 		}
 		if known {
-			written := max(0, partitions.Between(last.offset, ends[p].offset))
+			written := max(0, ends[p].offset-last.offset)
+			if written >= id.MaxRecords { // a repair or recovery has left a gap
+				written = 0
+			}
 			rates[seriesKey{topic: o.Topic}] += float64(written) / now.Sub(last.time).Seconds()
 		}
 	}

@@ -41,7 +41,7 @@ func collectCompaction(all []partitions.Status, state *catalog.State, send func(
 			waiting++
 		}
 		if topic := state.Topics.At(s.Partition.Topic); topic != nil && topic.Compacted() {
-			uncompacted += max(0, partitions.Between(max(s.LogStart, c.End), s.HighWatermark))
+			uncompacted += s.Gaps.Count(max(s.LogStart, c.End), s.HighWatermark)
 		}
 	}
 	send(compactedBytesDesc, float64(bytes))

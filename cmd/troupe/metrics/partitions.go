@@ -151,7 +151,7 @@ func followersIn(all []partitions.Status) (f followers) {
 	for _, s := range all {
 		for _, p := range s.Peers {
 			if p.Next >= 0 {
-				f.lacked += max(0, partitions.Between(p.Next, s.HighWatermark))
+				f.lacked += s.Gaps.Count(p.Next, s.HighWatermark)
 			}
 			switch {
 			case p.Learner:

@@ -1,0 +1,31 @@
+package actors
+
+import (
+	"bytes"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"testing"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+func TestStatusFrameWithGaps(t *testing.T) {
+	status := partitions.Status{Gaps: id.Gaps{{First: 1, Next: 2}}}
+	q := peerRequest{number: 1, what: askDescribe, level: catalog.GapCounts - 1}
+	if !bytes.Equal(q.described(status), q.described(partitions.Status{})) {
+		t.Error("gaps are sent to a broker that cannot read them")
+	}
+	q.level = catalog.GapCounts
+	frame := q.described(status)
+	const want = "01000000" + "0100000000000000" + "0200000000000000"
+	if got := hex.EncodeToString(frame); !strings.HasSuffix(got, want) {
+		t.Errorf("got %s, want the suffix %s", got, want)
+	}
+	r := frameReader{rest: frame[len(q.answerFrame(nil, 0)):]}
+	if got, err := r.status(); err != nil || !slices.Equal(got.Gaps, status.Gaps) {
+		t.Errorf("got gaps %v: %v", got.Gaps, err)
+	}
+}
