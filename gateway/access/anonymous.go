@@ -28,5 +28,5 @@ func (i *Identity) Unrestricted(s *catalog.Security) bool { return i.standing(s)
 // MayOrCluster is like May, but also accepts the same right on the cluster. For a client without a
 // login it does not: its right on the cluster is implicit and must not override a deny rule.
 func (i *Identity) MayOrCluster(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) bool {
-	return i.May(s, op, of, name) || !i.standing(s).anonymous && i.MayCluster(s, op)
+	return i.May(s, op, of, name) || !operatorOnly(op, of, name) && !i.standing(s).anonymous && i.MayCluster(s, op)
 }

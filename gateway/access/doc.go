@@ -5,6 +5,7 @@
 //   - What no rule allows is denied, and a denial beats every permission. Rules are Kafka's ACLs, with its numbers.
 //   - Where no login is required, a client without one may do everything that no rule denies. No rule
 //     applies to the operator, who can therefore always remove one.
+//   - Only the operator may read the catalog's records, also where no login is required.
 //   - A login is valid as long as the catalog has the very user that logged in. Each request checks this by comparing one pointer.
 //   - A connection that has presented a revoked certificate may do nothing, however it has logged in.
 //   - Neither the bytes nor the duration of a failed login tell whether the user exists.

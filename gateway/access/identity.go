@@ -72,7 +72,16 @@ func (i *Identity) Unnamed() error { return i.peer.Unnamed }
 // May tells whether the client may do something to a resource. It does not look whether the resource exists. It allocates only for a new s.
 func (i *Identity) May(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) bool {
 	now := i.standing(s)
+	if operatorOnly(op, of, name) {
+		return now.admitted && now.user.name == catalog.Operator
+	}
 	return now.all || now.may(op, of, name)
+}
+
+// operatorOnly reports whether an operation is reserved for the operator, whatever the ACLs say.
+// The catalog's records contain the SCRAM keys of all users.
+func operatorOnly(op catalog.Operation, of catalog.ResourceType, name string) bool {
+	return op == catalog.OperationRead && of == catalog.ResourceTopic && name == string(catalog.Name)
 }
 
 // MayCluster is May for the cluster.

@@ -47,6 +47,9 @@ func (d *Denied) Error() string {
 	switch {
 	case d.Revoked != nil:
 		return d.Revoked.Error()
+	case operatorOnly(d.Operation, d.Resource, d.Name):
+		return fmt.Sprintf("%s stores the users' credentials, so no ACL allows reading it; log in with the cluster "+
+			"secret (--secret-file)", of)
 	case d.Gone:
 		return fmt.Sprintf("user %q was deleted after this client logged in; recreate the user with "+
 			"`troupe user create`", d.User)
