@@ -21,6 +21,10 @@ const askCoordinate = 9
 // An answer's error is one of package groups, one of a produce, or catalog.ErrLevel if the
 // cluster's feature level is too low.
 func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
+	return r.coordinate(q, nil, done)
+}
+
+func (r *Router) coordinate(q groups.Request, g guard, done func(groups.Answer)) (giveUp func()) {
 	if level := r.shared.level(); level < catalog.Transactions {
 		switch req := q.(type) {
 		case *groups.CommitInTransaction, *groups.EndTransaction:
@@ -36,7 +40,7 @@ func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp 
 			catalog.Queues, r.shared.level(), catalog.ErrLevel)))
 		return func() {}
 	}
-	return groupKind.send(r, q, done)
+	return groupKind.sendGuarded(r, q, g, done)
 }
 
 var groupKind = coordinatorKind[groups.Request, groups.Answer]{

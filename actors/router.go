@@ -138,6 +138,10 @@ func (r *Router) askCatalog(o catalogRequest) {
 
 // Produce appends a batch to a partition.
 func (r *Router) Produce(p id.Partition, q partitions.Produce, done func(partitions.ProduceAnswer)) {
+	r.produce(p, q, nil, done)
+}
+
+func (r *Router) produce(p id.Partition, q partitions.Produce, g guard, done func(partitions.ProduceAnswer)) {
 	if err := r.shared.fence.err(); err != nil {
 		(&produceRequest{Produce: q, done: done}).refuse(err)
 		return
@@ -148,7 +152,8 @@ func (r *Router) Produce(p id.Partition, q partitions.Produce, done func(partiti
 		a.ask(&produceRequest{Produce: q, done: done})
 		return
 	}
-	r.send(p, &produceRequest{Produce: q, done: done})
+	w := &routedRequest{router: r, partition: p, guard: g}
+	w.send(&produceRequest{Produce: q, done: done})
 }
 
 // Fetch reads from a partition. Calling stop ends the wait of a parked fetch. stop may be called at any time, more than once.

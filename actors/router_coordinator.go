@@ -12,9 +12,13 @@ import (
 // send routes a request to its coordinator, and creates the coordinators' topic if the request
 // needs it. Calling giveUp ends the wait of a parked request.
 func (k *coordinatorKind[Q, A]) send(r *Router, req Q, done func(A)) (giveUp func()) {
+	return k.sendGuarded(r, req, nil, done)
+}
+
+func (k *coordinatorKind[Q, A]) sendGuarded(r *Router, req Q, g guard, done func(A)) (giveUp func()) {
 	deadline := r.Now().Elapsed + k.maxWait(req, &r.shared.limits)
 	q := &coordinatorCall[Q, A]{kind: k, req: req, deadline: deadline, done: done}
-	w := &routedRequest{router: r, partition: req.At()}
+	w := &routedRequest{router: r, partition: req.At(), guard: g}
 	creation := &r.creations[k.topic]
 	switch state := r.Catalog(); {
 	case k.fenced(req) && r.shared.fence.err() != nil:

@@ -18,6 +18,7 @@ const mostRedirects = 2
 type routedRequest struct {
 	router    *Router
 	partition id.Partition
+	guard     guard
 	redirects int
 	target    id.Node    // the broker that has it
 	place     orderPlace // of a request that must stay in order
@@ -41,6 +42,13 @@ func (w *routedRequest) send(q forwarded) {
 	target, a := r.target(w.partition)
 	ordered := inOrder(q)
 	_, whole := q.(*foldRequest)
+	if w.guard != nil && target != 0 {
+		if err := w.guard(target); err != nil {
+			w.place.end()
+			q.refuse(err)
+			return
+		}
+	}
 	switch {
 	case target == 0 || whole && target == r.shared.node:
 		w.noTarget(q, ordered)

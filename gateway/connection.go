@@ -66,6 +66,7 @@ func (c *connection) begin() {
 	session := c.port.language.Begin(exchange.Terms{
 		Broker: exchange.Audited(s.broker, client), Limits: s.limits, Shared: s.shared, Client: c.address, Identity: client,
 		Send: c.queue, HangUp: c.hangUp, Run: func(f func()) { go f() }, Began: func() time.Time { return c.began },
+		Disconnected: func() bool { return peerClosed(c.conn) },
 	})
 	c.mu.Lock()
 	c.session, c.client = session, client

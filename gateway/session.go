@@ -3,6 +3,7 @@ package gateway
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"troupe/gateway/access"
@@ -33,6 +34,9 @@ type Session struct {
 	began        func() time.Time // when the first byte of the present frame came; may be nil
 
 	identity *access.Identity
+
+	closed       atomic.Bool
+	disconnected func() bool // as in exchange.Terms
 
 	// The rest is used by Take, and by the goroutine that reads the connection.
 	greeted bool   // Hello has succeeded
@@ -65,7 +69,8 @@ func newSession(t exchange.Terms) *Session {
 	return &Session{
 		apis: apis, broker: t.Broker, limits: t.Limits, shared: t.Shared, send: t.Send, run: t.Run, began: t.Began, address: t.Client, identity: t.Identity,
 		parking: exchange.NewParking(t.Shared, t.Limits), backlog: exchange.NewBacklog(t.Broker, t.Run),
-		pipeline: exchange.NewPipeline(t.Broker), queues: exchange.NewQueues(t.Broker, queues.StartEarliest),
+		disconnected: t.Disconnected,
+		pipeline:     exchange.NewPipeline(t.Broker), queues: exchange.NewQueues(t.Broker, queues.StartEarliest),
 	}
 }
 
@@ -261,6 +266,7 @@ func (s *Session) ping(c call, _ *protocol.PingRequest, _ exchange.CatalogView) 
 // Close ends every wait. Parked requests are answered with what there is, those that wait for the catalog from its known state. Later requests do not
 // wait. It may be called at any time, more than once.
 func (s *Session) Close() {
+	s.closed.Store(true)
 	s.pipeline.Close()
 	s.backlog.Close()
 	s.coordination.Close()

@@ -50,7 +50,11 @@ func transact[A transactions.Answer](s *Session, c call, seen exchange.CatalogVi
 		c.refuse(e)
 		return
 	}
-	s.broker.Transact(q, func(a transactions.Answer) {
+	broker := s.broker
+	if _, fences := q.(*transactions.Init); fences {
+		broker = exchange.WithGuard(broker, exchange.WhileConnected(&s.closed, s.disconnected))
+	}
+	broker.Transact(q, func(a transactions.Answer) {
 		switch err := a.Refused(); {
 		case err == nil:
 			c.reply(respond(a.(A)))

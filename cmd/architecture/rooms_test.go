@@ -79,7 +79,7 @@ var house = []room{
 	// Real sockets, clocks and goroutines, hence no part of what a simulation replaces: only cmd joins it to actors.
 	{folder: "actors/remote", rooms: []string{"partitions/id"},
 		doors: []string{protoactor, "google.golang.org/grpc", "google.golang.org/protobuf"}},
-	{folder: "gateway", doors: []string{"github.com/twmb/franz-go/pkg/kmsg"},
+	{folder: "gateway", doors: []string{"github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys/unix"},
 		rooms: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange"}},
 	// It parses addresses, in one file, and connects to none.
 	{folder: "gateway/access", rooms: []string{"partitions/id", "partitions/catalog", "partitions/sorted"}, doors: []string{"github.com/xdg-go/scram"},

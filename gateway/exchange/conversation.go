@@ -33,6 +33,9 @@ type Terms struct {
 	// replies. It may be called on any goroutine and does not block. If it is nil, the connection
 	// ends with the next request.
 	HangUp func(reason error)
+	// Disconnected reports whether the client has closed its side of the connection, even if the
+	// reader has not noticed yet. It may be nil, and may be called on any goroutine.
+	Disconnected func() bool
 	// Began returns, while Take runs, when the first byte of its frame came. It may be nil.
 	Began func() time.Time
 }

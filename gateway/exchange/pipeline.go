@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -32,6 +33,9 @@ type Append struct {
 	// error. The caller then closes the connection, because a retry by the client cannot be told
 	// from a later batch.
 	Fence bool
+	// Guard, if set, restricts where the batch is forwarded. A batch that it refuses with ErrRedirect
+	// fails without a retry.
+	Guard Guard
 	// Prepare, if set, is called when all earlier batches for the partition are finished. It must not
 	// block, and passes the bytes that replace Produce.Batch to its argument, on any goroutine. An
 	// error counts as the partition's: after ErrThrottled, Prepare is called again.
@@ -49,6 +53,7 @@ type Append struct {
 // the first. A batch whose outcome is unknown is never retried.
 type Pipeline struct {
 	broker Broker
+	router GuardedRouter // nil if the broker has none
 
 	mu       sync.Mutex
 	stream   uint64 // assigned with the first batch
@@ -89,7 +94,9 @@ type queuedBatch struct {
 }
 
 // NewPipeline returns an empty pipeline.
-func NewPipeline(broker Broker) *Pipeline { return &Pipeline{broker: broker} }
+func NewPipeline(broker Broker) *Pipeline {
+	return &Pipeline{broker: broker, router: GuardedRouterOf(broker)}
+}
 
 // Append queues a batch behind the earlier ones for its partition. It does not block.
 func (p *Pipeline) Append(a Append) {
@@ -134,8 +141,8 @@ func (p *Pipeline) advanceAndUnlock(l *lane) {
 	l.running = true
 	for send, step := p.next(l); send != nil || step != nil; send, step = p.next(l) {
 		p.mu.Unlock()
-		if b := send; b != nil {
-			p.broker.Produce(b.Partition, b.Produce, func(a partitions.ProduceAnswer) { p.answered(l, b, a) })
+		if send != nil {
+			p.send(l, send)
 		} else {
 			step()
 		}
@@ -147,6 +154,16 @@ func (p *Pipeline) advanceAndUnlock(l *lane) {
 		p.spare, l.short[0] = l, nil // no attempt, timer or Prepare refers to an empty lane
 	}
 	p.mu.Unlock()
+}
+
+// send makes one attempt to append a batch. The caller does not hold mu.
+func (p *Pipeline) send(l *lane, b *queuedBatch) {
+	done := func(a partitions.ProduceAnswer) { p.answered(l, b, a) }
+	if b.Guard != nil && p.router != nil {
+		p.router.ProduceGuarded(b.Partition, b.Produce, b.Guard, done)
+		return
+	}
+	p.broker.Produce(b.Partition, b.Produce, done)
 }
 
 // next returns a batch to send or another step to run, both without mu. It returns neither if the
@@ -224,7 +241,7 @@ func (p *Pipeline) restart(l *lane) func() {
 	l.queue, l.sent, l.window, l.refused = unfinished, 0, 1, false
 	first := l.queue[0]
 	switch kind := classify(first.answer.Err); {
-	case unknown:
+	case unknown, errors.Is(first.answer.Err, ErrRedirect):
 	case kind == failurePermanent:
 		l.queue[0] = nil
 		l.queue = l.queue[1:]

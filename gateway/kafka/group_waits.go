@@ -8,7 +8,7 @@ func ask[A groups.Answer](c *call, group string, q groups.Request, done func(A))
 		done(q.Refuse(err).(A))
 		return
 	}
-	c.session.terms.Broker.Coordinate(q, func(a groups.Answer) { done(a.(A)) })
+	c.session.groupBroker(q).Coordinate(q, func(a groups.Answer) { done(a.(A)) })
 }
 
 // await is ask for what is only answered when other members have come, or have done their part: the end of the conversation gives it up. Rules
@@ -18,7 +18,7 @@ func await[A groups.Answer](c *call, group string, q groups.Request, done func(A
 		done(q.Refuse(err).(A))
 		return
 	}
-	c.session.waits.Coordinate(c.session.terms.Broker, q, func(a groups.Answer) {
+	c.session.waits.Coordinate(c.session.groupBroker(q), q, func(a groups.Answer) {
 		if err := c.checkGroup(group); err != nil {
 			a = q.Refuse(err)
 		}

@@ -18,8 +18,8 @@ type Numbers interface {
 
 // View is a cluster as one answer tells of it.
 //
-// Either every broker has a number of its own, or all have the same. Any broker forwards a request
-// to where it belongs, so both work, and a broker that is not listed can still lead partitions.
+// Either every broker has a number of its own, or all have the same. Requests for a broker that
+// is not listed are forwarded to it, so both work, and such a broker can still lead partitions.
 type View struct {
 	partitions.ClusterView
 	Brokers []Broker          // that clients are told of, ascending by number: one at least
@@ -140,9 +140,7 @@ type Advertised struct {
 // numbers. If the clients could reach no other broker, dead or alive, this one is the whole cluster.
 func (a Advertised) Look(b exchange.Broker) View {
 	state, cluster := b.Catalog(), b.Cluster()
-	own := state.KafkaEndpoint(a.Listener, catalog.AdvertiseKafka{
-		Advertise: catalog.Advertise{Node: cluster.Self, Kafka: a.Here}, Setup: a.Setup,
-	})
+	own := a.endpoint(state, cluster.Self)
 	single := OneAddress{Host: own.Host, Port: int32(own.Port)}.view(cluster)
 	self := state.Nodes[cluster.Self]
 	if state.Level < catalog.NodeLevels || self == nil || self.State == catalog.Gone || !own.PerBroker {
@@ -170,6 +168,13 @@ func (a Advertised) Look(b exchange.Broker) View {
 		return single
 	}
 	return view
+}
+
+// endpoint returns this broker's own endpoint on the listener.
+func (a Advertised) endpoint(state *catalog.State, self id.Node) catalog.KafkaEndpoint {
+	return state.KafkaEndpoint(a.Listener, catalog.AdvertiseKafka{
+		Advertise: catalog.Advertise{Node: self, Kafka: a.Here}, Setup: a.Setup,
+	})
 }
 
 // inMinority reports whether this broker reaches neither a majority of the brokers nor a leader of

@@ -37,6 +37,7 @@ type produced struct {
 	deadline time.Duration    // monotonic time until which its batches wait for busy partitions
 	all      *exchange.Gather // of the partitions
 	now      id.Timestamp     // when the request began
+	elapsed  time.Duration    // the same in monotonic time
 
 	// Memory for the response to the most common request, which has one partition.
 	oneTopic     [1]kmsg.ProduceResponseTopic
@@ -63,7 +64,7 @@ func (w *writtenTopic) settingsOf(t *catalog.Topic) partitions.Settings {
 func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 	seen := c.view(nil)
 	now := s.terms.Broker.Now()
-	p := &produced{call: c, request: r, seen: seen, now: now.Time}
+	p := &produced{call: c, request: r, seen: seen, now: now.Time, elapsed: now.Elapsed}
 	answer, single := &p.answer, len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1
 	if answer.Version, answer.Topics = r.Version, p.oneTopic[:]; !single {
 		answer.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
@@ -138,7 +139,18 @@ func (p *produced) append(topic *catalog.Topic, err error, asked *kmsg.ProduceRe
 		p.refuseBatch(topic, told, code, err)
 		return
 	}
-	next := p.batch(id.Partition{Topic: topic.ID, Number: asked.Partition}, asked.Records, header)
+	partition := id.Partition{Topic: topic.ID, Number: asked.Partition}
+	if p.request.Acks != 0 { // a client with acks=0 would not learn of the refusal
+		if err := p.session.redirector.admit(partition, header, p.elapsed); err != nil {
+			if errors.Is(err, errWouldOvertake) {
+				p.session.end(err)
+			}
+			told.LogStartOffset = -1
+			p.refuse(told, p.code(err), err)
+			return
+		}
+	}
+	next := p.batch(partition, asked.Records, header)
 	fence, transactional := next.Fence, header.Transactional()
 	next.Done = func(a partitions.ProduceAnswer) {
 		told.LogStartOffset = int64(a.LogStart)
@@ -173,13 +185,16 @@ func (p *produced) authorizeTransaction() (int16, error) {
 	return p.code(err), err
 }
 
+// needsFence reports whether only its connection keeps later batches behind a batch. Sequence numbers
+// do that too, but only once the partition has a first one.
+func needsFence(h batch.Header) bool { return !h.Idempotent() || h.FirstSequence == 0 }
+
 // batch returns how a batch of the request is appended.
 func (p *produced) batch(partition id.Partition, records []byte, header batch.Header) exchange.Append {
 	a := exchange.Append{
 		Partition: partition, Deadline: p.deadline, LeaderWait: leaderWait,
 		Produce: partitions.Produce{Batch: records, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation},
-		// Sequence numbers keep later batches out, but only once the partition has a first one.
-		Fence: !header.Idempotent() || header.FirstSequence == 0,
+		Fence:   needsFence(header),
 	}
 	// An older broker would report a batch below the producer's first as a duplicate.
 	a.Produce.AnySequence = p.seen.Level >= catalog.KafkaParity
@@ -187,6 +202,10 @@ func (p *produced) batch(partition id.Partition, records []byte, header batch.He
 		a.Produce.Transaction = partitions.Transactional{
 			ID: *p.request.TransactionID, Add: p.request.Version >= produceAddsVersion,
 		}
+	}
+	if a.Fence && p.request.Acks != 0 {
+		// If the leader moves while the batch is queued, nothing else keeps later batches behind it.
+		a.Guard = p.session.redirector.guard
 	}
 	switch {
 	case p.request.Acks == 0:

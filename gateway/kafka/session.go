@@ -47,6 +47,8 @@ type Session struct {
 	closed   atomic.Bool
 	ended    atomic.Pointer[error] // what the connection ends with when another request comes; nil: it goes on
 
+	redirector *redirector
+
 	fetchSessions *FetchSessions
 	attached      attachedSessions
 
@@ -72,6 +74,7 @@ func NewSession(t exchange.Terms, l Language) *Session {
 		terms: t, apis: apis, numbers: l.Numbers, creates: l.CreatesTopics, parking: exchange.NewParking(t.Shared, t.Limits), order: order{send: t.Send},
 		backlog: exchange.NewBacklog(t.Broker, t.Run), pipeline: exchange.NewPipeline(t.Broker), fetchSessions: l.FetchSessions,
 		queues: exchange.NewQueues(t.Broker, queues.StartLatest), shareSessions: l.ShareSessions,
+		redirector: newRedirector(t.Broker, l.Numbers),
 	}
 }
 

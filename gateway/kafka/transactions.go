@@ -67,8 +67,11 @@ func (s *Session) initTransactional(c *call, r *kmsg.InitProducerIDRequest, resp
 		ID: *r.TransactionalID, TimeoutMillis: r.TransactionTimeoutMillis,
 		Writer: writerOf(r.ProducerID, r.ProducerEpoch),
 	}
-	s.terms.Broker.Transact(q, func(a transactions.Answer) {
-		if resp.ErrorCode = c.transactionCode(a.Refused()); resp.ErrorCode == codeNone {
+	s.fencingBroker().Transact(q, func(a transactions.Answer) {
+		switch resp.ErrorCode = c.transactionCode(a.Refused()); {
+		case errors.Is(a.Refused(), exchange.ErrRedirect):
+			resp.ErrorCode = codeNotCoordinator
+		case resp.ErrorCode == codeNone:
 			writer := a.(*transactions.Initialized).Writer
 			resp.ProducerID, resp.ProducerEpoch = int64(writer.Producer), writer.Epoch
 			s.stamps.set(q.ID, 0)

@@ -1,0 +1,78 @@
+package exchange
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"troupe/partitions"
+	"troupe/partitions/groups"
+	"troupe/partitions/id"
+	"troupe/partitions/transactions"
+)
+
+// A Guard decides whether a request may be sent to a broker. It is called on any goroutine, each
+// time the request is routed, and must not block. Its error becomes the request's error.
+type Guard = func(target id.Node) error
+
+// Errors of guards.
+var (
+	// ErrRedirect means that the client must send the request to the leader itself.
+	ErrRedirect = fmt.Errorf("another broker leads the partition: %w", partitions.ErrNotLeader)
+	// ErrDisconnected means that the request was dropped because its client has left.
+	ErrDisconnected = fmt.Errorf("the connection is closing: %w", partitions.ErrNotReady)
+)
+
+// GuardedRouter is an optional interface of a Broker that forwards requests to other brokers.
+// actors.Router implements it.
+type GuardedRouter interface {
+	// Self returns this broker's ID.
+	Self() id.Node
+	// The other methods are those of Broker, with a guard that may be nil.
+	ProduceGuarded(p id.Partition, r partitions.Produce, g Guard, done func(partitions.ProduceAnswer))
+	CoordinateGuarded(q groups.Request, g Guard, done func(groups.Answer)) (giveUp func())
+	TransactGuarded(q transactions.Request, g Guard, done func(transactions.Answer))
+}
+
+// GuardedRouterOf returns the broker's GuardedRouter, or nil.
+func GuardedRouterOf(b Broker) GuardedRouter {
+	if a, ok := b.(*audited); ok {
+		b = a.Broker
+	}
+	r, _ := b.(GuardedRouter)
+	return r
+}
+
+// WithGuard returns a broker that applies g to requests to coordinators. Those requests bypass
+// the audit log.
+func WithGuard(b Broker, g Guard) Broker {
+	if r := GuardedRouterOf(b); r != nil {
+		return &guarded{Broker: b, router: r, guard: g}
+	}
+	return b
+}
+
+type guarded struct {
+	Broker
+	router GuardedRouter
+	guard  Guard
+}
+
+func (b *guarded) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
+	return b.router.CoordinateGuarded(q, b.guard, done)
+}
+
+func (b *guarded) Transact(q transactions.Request, done func(transactions.Answer)) {
+	b.router.TransactGuarded(q, b.guard, done)
+}
+
+// WhileConnected returns a guard that refuses a request with ErrDisconnected once closed is set, or
+// disconnected, which may be nil, returns true. A request that fences must not be sent on after its
+// client has left, because the client may have started again through another broker.
+func WhileConnected(closed *atomic.Bool, disconnected func() bool) Guard {
+	return func(id.Node) error {
+		if closed.Load() || disconnected != nil && disconnected() {
+			return ErrDisconnected
+		}
+		return nil
+	}
+}

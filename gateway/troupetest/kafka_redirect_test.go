@@ -1,0 +1,78 @@
+package troupetest_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/troupetest"
+	"troupe/partitions/id"
+)
+
+// Exactly one broker of three accepts a request that must not be forwarded, unless clients know only
+// one address. A refusal leaves the connection open.
+func TestKafkaNonLeaderRefuses(t *testing.T) {
+	t.Parallel()
+	requests := []struct {
+		name    string
+		refusal *kerr.Error
+		send    func(l *kafkaLine) int16
+	}{
+		{"Produce", kerr.NotLeaderForPartition, func(l *kafkaLine) int16 {
+			req := produceRequest(9, -1, "orders", sealed(l.t, "a", id.Timestamp(1)))
+			req.TimeoutMillis = 30_000
+			return l.ask(req).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
+		}},
+		{"InitProducerId", kerr.NotCoordinator, func(l *kafkaLine) int16 {
+			req := &kmsg.InitProducerIDRequest{Version: 1, TransactionalID: new("t"), TransactionTimeoutMillis: 60_000}
+			return l.ask(req).(*kmsg.InitProducerIDResponse).ErrorCode
+		}},
+		{"ConsumerGroupHeartbeat", kerr.NotCoordinator, func(l *kafkaLine) int16 {
+			return l.ask(&kmsg.ConsumerGroupHeartbeatRequest{
+				Version: 1, Group: "g", MemberID: "m", RebalanceTimeoutMillis: 60_000,
+				SubscribedTopicNames: []string{"orders"}, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+			}).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
+		}},
+	}
+	for _, advertised := range []bool{true, false} {
+		t.Run(fmt.Sprintf("advertised=%t", advertised), func(t *testing.T) {
+			t.Parallel()
+			options, want := []troupetest.Option{troupetest.WithTopic("orders", 1)}, 3
+			if advertised {
+				options, want = append(options, troupetest.WithAdvertisedBrokers()), 1
+			}
+			c := troupetest.StartCluster(t, 3, options...)
+			for _, r := range requests {
+				// Leaders may still move in a new cluster, so one consistent round is enough.
+				untilFinal(t, func() int16 {
+					accepted, refused := 0, 0
+					for i := range 3 {
+						l := dialKafka(t, c.Broker(i))
+						switch r.send(l) {
+						case 0:
+							accepted++
+						case r.refusal.Code:
+							if l.isOpen() {
+								refused++
+							}
+						}
+						l.conn.Close()
+					}
+					if accepted != want || refused != 3-want {
+						return kerr.NotLeaderForPartition.Code
+					}
+					return 0
+				})
+			}
+		})
+	}
+}
+
+// isOpen reports whether the broker still responds on the connection.
+func (l *kafkaLine) isOpen() bool {
+	_, _ = l.conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.ApiVersionsRequest{}, 0))
+	_, err := l.conn.Read(make([]byte, 1))
+	return err == nil
+}
