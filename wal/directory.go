@@ -64,6 +64,7 @@ const defaultSegmentBytes = 2 << 20
 //	lock                        held while the directory is open
 //	identity                    node, cluster, incarnation, epoch
 //	journal-0, journal-1        the commit journal, while a broker runs and after a crash: journal_format.go
+//	journal-marked-<id>         while a damaged journal is kept: journal_damaged.go
 //	register                    every replica id ever started here
 //	lives                       in which start every other broker was met last
 //	reservations                the incarnations that other brokers have reserved: reservations.go
@@ -90,8 +91,9 @@ type Directory struct {
 	level   featureLevel
 	journal *journal
 	settled bool // whatever name an earlier process gave is durable
-	// journalDamage is set while the directory is opened: see JournalDamage.
+	// journalDamage and replayErrors are set while the directory is opened: see JournalDamage and ReplayErrors.
 	journalDamage error
+	replayErrors  []error
 
 	indexCache indexCache
 
@@ -434,12 +436,16 @@ func (d *Directory) measure() (partitions.Space, error) {
 	if d.options.Measure != nil {
 		return d.options.Measure(), nil
 	}
+	return measureDisk(d.path)
+}
+
+func measureDisk(path string) (partitions.Space, error) {
 	var s unix.Statfs_t
-	if err := unix.Statfs(d.path, &s); err != nil {
-		return partitions.Space{}, fmt.Errorf("cannot determine the free space of %s: %w", d.path, err)
+	if err := unix.Statfs(path, &s); err != nil {
+		return partitions.Space{}, fmt.Errorf("cannot determine the free space of %s: %w", path, err)
 	}
 	block := blockBytes(&s)
-	return partitions.Space{Directory: d.path, Free: int64(s.Bavail) * block, Total: int64(s.Blocks) * block}, nil
+	return partitions.Space{Directory: path, Free: int64(s.Bavail) * block, Total: int64(s.Blocks) * block}, nil
 }
 
 // Close releases the directory. Every log must have been closed: otherwise it returns an error that unwraps to ErrOpen.

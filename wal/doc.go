@@ -121,7 +121,9 @@
 //     one. If a single group is lost, replay still raises the durable index, and the opening of each affected log
 //     finds out whether its segment has the entries.
 //   - Any wider damage, or a missing or truncated file, may have hit any replica except the catalog's. Each gets the
-//     file journal-lost before the journal is given up, and opens with amnesia.
+//     file journal-lost before the journal is given up, and opens with amnesia. A damaged journal, too, is kept
+//     while any replay fails (journal_damaged.go).
+//   - A replay that needs disk space is postponed if it would leave less than the next start needs.
 //   - The stated limit applies here, too: damage to nothing but the last groups, together with a power failure before
 //     their logs were written back, reads as a torn write.
 //   - A failed fsync of a log may drop pages that only the journal has. A log that is closed without a final sync

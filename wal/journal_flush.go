@@ -240,10 +240,11 @@ func (j *journal) remove() error {
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	j.closeFiles()
+	damaged := lossMarked(j.dir.path, j.state)
 	j.mu.Lock()
 	j.state = JournalState{}
 	j.mu.Unlock()
-	return removeJournalFiles(j.sys, j.dir.path)
+	return disposeJournal(j.sys, j.dir.path, damaged)
 }
 
 func (j *journal) closeFiles() {

@@ -3,10 +3,9 @@ package wal
 import (
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 
+	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
@@ -21,8 +20,10 @@ type journalRecovery struct {
 	together func([]*redo) bool
 	// clear durably stores in the identity file that there is no journal.
 	clear func() error
+	// measure returns the space of the disk.
+	measure func() (partitions.Space, error)
 
-	// damage is why all replicas were marked as lost, or nil.
+	// damage is why the replicas were marked as lost, in this run or an earlier one, or nil.
 	damage error
 }
 
@@ -30,7 +31,7 @@ type journalRecovery struct {
 // keeps the journal.
 func (v *journalRecovery) run() (failed []*redo, err error) {
 	if v.state.ID == 0 {
-		return nil, removeJournalFiles(v.sys, v.data)
+		return nil, disposeJournal(v.sys, v.data, false)
 	}
 	c, err := readJournal(v.data, v.state)
 	if err != nil {
@@ -40,28 +41,28 @@ func (v *journalRecovery) run() (failed []*redo, err error) {
 	var all []*redo
 	for _, r := range replicas {
 		if len(c.Records[r]) > 0 {
-			all = append(all, newRedo(r, v.directories[r], c))
+			all = append(all, newRedo(r, v.directories[r], c, v.measure))
 		}
 	}
 	v.replay(all)
-	if v.damage = c.Damage; v.damage == nil {
-		if failed = slices.DeleteFunc(all, func(r *redo) bool { return r.err == nil }); len(failed) > 0 {
-			return failed, nil
+	failed = slices.DeleteFunc(all, func(r *redo) bool { return r.err == nil })
+	if v.damage = c.Damage; v.damage != nil && !lossMarked(v.data, v.state) {
+		for _, r := range replicas {
+			if err := markLost(v.sys, v.directories[r]); err != nil {
+				return nil, fmt.Errorf("%w; cannot mark %s as possibly missing writes: %w", c.Damage, v.directories[r], err)
+			}
 		}
-		if err := v.clear(); err != nil {
-			return nil, err
+		if len(failed) > 0 {
+			noteLossMarked(v.sys, v.data, v.state)
 		}
-		return nil, removeJournalFiles(v.sys, v.data)
 	}
-	for _, r := range replicas {
-		if err := markLost(v.sys, v.directories[r]); err != nil {
-			return nil, fmt.Errorf("%w; cannot mark %s as possibly missing writes: %w", c.Damage, v.directories[r], err)
-		}
+	if len(failed) > 0 {
+		return failed, nil
 	}
 	if err := v.clear(); err != nil {
 		return nil, err
 	}
-	return nil, v.moveAside()
+	return nil, disposeJournal(v.sys, v.data, v.damage != nil)
 }
 
 // replay replays replicas in batches.
@@ -83,29 +84,12 @@ func (v *journalRecovery) replay(all []*redo) {
 	}
 }
 
-// moveAside keeps what is left of a damaged journal for the operator.
-func (v *journalRecovery) moveAside() error {
-	for _, name := range journalNames {
-		if !holds(v.data, name) {
-			continue
-		}
-		to, err := asidePath(v.sys, v.data, name)
-		if err != nil {
-			return err
-		}
-		if err := os.Rename(filepath.Join(v.data, name), to); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // recoverJournal runs before any log is opened. Replicas that cannot be replayed stay members of a
 // draining journal: they do not open until a replay succeeds, and all others sync their own files.
 func (d *Directory) recoverJournal() error {
 	j := d.journal
 	v := &journalRecovery{
-		sys: j.sys, data: d.path, state: d.stored.Journal, together: d.replayTogether,
+		sys: j.sys, data: d.path, state: d.stored.Journal, together: d.replayTogether, measure: d.measure,
 		clear: func() error { return d.storeJournal(JournalState{}) },
 	}
 	var err error
@@ -125,14 +109,20 @@ func (d *Directory) recoverJournal() error {
 	}
 	for _, r := range failed {
 		j.members[r.replica] = &journalMember{directory: r.directory, sequence: r.sequence, oldest: v.state.Generation}
+		d.replayErrors = append(d.replayErrors, replayError(r.directory, r.err))
 	}
 	d.journalDamage = v.damage
 	return err
 }
 
 // JournalDamage returns why the commit journal could not be replayed whole when the directory was
-// opened, or nil. All replicas that were here at that time have amnesia, except the catalog's.
+// opened, or nil. All replicas that were here when the damage was first found have amnesia, except
+// the catalog's.
 func (d *Directory) JournalDamage() error { return d.journalDamage }
+
+// ReplayErrors returns an error for each replica into which the commit journal could not be replayed
+// when the directory was opened. The journal is kept, and the replay is retried.
+func (d *Directory) ReplayErrors() []error { return d.replayErrors }
 
 // replicaDirectories lists the registered replicas, and those that a damaged register has lost.
 func (d *Directory) replicaDirectories() (map[id.Replica]string, error) {

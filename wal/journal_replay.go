@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"golang.org/x/sys/unix"
+
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -45,14 +47,15 @@ type redo struct {
 	directory string
 	records   []JournalRecord // of one sequence
 	sequence  uint64          // no record of the replica has a higher one
+	measure   func() (partitions.Space, error)
 	err       error
 
 	slots *slots // set by writeEntries; nil if the hard state is damaged
 	next  Slot
 }
 
-func newRedo(r id.Replica, directory string, c *JournalContents) *redo {
-	todo := &redo{replica: r, directory: directory, records: c.Records[r]}
+func newRedo(r id.Replica, directory string, c *JournalContents, measure func() (partitions.Space, error)) *redo {
+	todo := &redo{replica: r, directory: directory, records: c.Records[r], measure: measure}
 	if len(todo.records) > 0 {
 		todo.sequence = todo.records[0].Sequence
 	}
@@ -139,13 +142,16 @@ func (r *redo) writeSegment(sys system, onlyExtend bool) error {
 		return err
 	}
 	defer f.Close()
+	var stat unix.Stat_t
+	if err := unix.Fstat(int(f.Fd()), &stat); err != nil {
+		return &os.PathError{Op: "stat", Path: f.Name(), Err: err}
+	}
+	if err := r.checkSpace(min(stat.Size, stat.Blocks*512)); err != nil {
+		return err
+	}
 	var from int64
 	if onlyExtend {
-		info, err := f.Stat()
-		if err != nil {
-			return err
-		}
-		from = info.Size()
+		from = stat.Size
 	}
 	var run []byte
 	for rest := r.records; len(rest) > 0; {
@@ -160,6 +166,28 @@ func (r *redo) writeSegment(sys system, onlyExtend bool) error {
 		}
 	}
 	return sys.syncFile(f)
+}
+
+// checkSpace returns an error if the replay would take disk space that the next start needs. The
+// segment has space for allocated bytes: a replay that only overwrites those is always allowed.
+func (r *redo) checkSpace(allocated int64) error {
+	var end, bytes int64
+	for _, record := range r.records {
+		end, bytes = max(end, record.At+int64(len(record.Bytes))), bytes+int64(len(record.Bytes))
+	}
+	growth := wholeBlocks(min(end-allocated, bytes))
+	if end <= allocated || growth == 0 {
+		return nil
+	}
+	if space, err := r.measure(); err == nil && space.Free < growth+startBytes {
+		return fmt.Errorf("%w: the replay needs %d free bytes, but the disk has %d",
+			partitions.ErrDiskFull, growth+startBytes, space.Free)
+	}
+	return nil
+}
+
+func replayError(directory string, err error) error {
+	return fmt.Errorf("cannot replay the commit journal into %s: %w", directory, full(err))
 }
 
 // unsynced is a system whose caller makes the files durable by a syncfs.
@@ -231,15 +259,15 @@ func (j *journal) replayAbandoned() map[id.Replica]error {
 	for _, r := range slices.Sorted(maps.Keys(abandoned)) {
 		m, err := abandoned[r], unreadable
 		if err == nil {
-			todo := newRedo(r, m.directory, c)
+			todo := newRedo(r, m.directory, c, j.dir.measure)
 			todo.sequence = m.sequence
 			todo.run(j.sys)
 			if err = todo.err; c.Damage != nil {
-				err = markLost(j.sys, m.directory)
+				err = errors.Join(err, markLost(j.sys, m.directory))
 			}
 		}
 		if err != nil {
-			failed[r] = fmt.Errorf("cannot replay the commit journal into %s: %w", m.directory, full(err))
+			failed[r] = replayError(m.directory, err)
 		} else {
 			j.leave(r)
 		}

@@ -60,7 +60,10 @@ func (o *Offline) overlay(s Stored) (journalOverlay, error) {
 	if o.journal == nil || s.Partition.Topic == catalogTopic {
 		return journalOverlay{}, nil
 	}
-	v := journalOverlay{records: o.journal.Records[s.Replica], damage: o.journal.Damage}
+	v := journalOverlay{records: o.journal.Records[s.Replica]}
+	if !lossMarked(o.Data, o.Identity.Journal) {
+		v.damage = o.journal.Damage
+	}
 	if len(v.records) == 0 {
 		return v, nil
 	}
@@ -130,7 +133,7 @@ func (o *Offline) replayFor(s Stored) (replayed bool, err error) {
 		}
 	}
 	if n := slices.IndexFunc(o.unreplayed, func(r *redo) bool { return r.replica == s.Replica }); n >= 0 {
-		return false, fmt.Errorf("cannot replay the commit journal into %s: %w", s.Path, full(o.unreplayed[n].err))
+		return false, replayError(s.Path, o.unreplayed[n].err)
 	}
 	return replayed, nil
 }
@@ -138,6 +141,7 @@ func (o *Offline) replayFor(s Stored) (replayed bool, err error) {
 // replayJournal does what a broker does when it starts. It returns the replicas that it failed for.
 func (o *Offline) replayJournal() (failed []*redo, err error) {
 	v := &journalRecovery{sys: o.sys, data: o.Data, state: o.Identity.Journal, directories: map[id.Replica]string{}}
+	v.measure = func() (partitions.Space, error) { return measureDisk(o.Data) }
 	v.clear = func() error {
 		next := o.Identity
 		next.Journal = JournalState{}

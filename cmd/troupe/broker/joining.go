@@ -42,8 +42,12 @@ func (b *service) openAndJoin(ctx context.Context) error {
 		}
 		if err := b.directory.JournalDamage(); err != nil {
 			b.log.Error("the commit journal is damaged, so this broker's replicas may have lost their last writes; "+
-				"each replica stays offline until it is copied from another broker or repaired with `troupe log repair`",
+				"run `troupe cluster status` to see which are repaired automatically, and the command for the others",
 				"error", err)
+		}
+		for _, err := range b.directory.ReplayErrors() {
+			b.log.Error("a replica stays offline until the commit journal is replayed into it; the journal is kept, "+
+				"and the replay is retried", "error", err)
 		}
 		if err := b.checkNotRefused(); err != nil {
 			return err
