@@ -220,10 +220,13 @@ func backupPruneCommand(s *session) *cobra.Command {
 		Use:   "prune DIR --keep N",
 		Short: "Delete old backups",
 		Long: `Keep the newest N backups and delete the others, along with any files that are no longer used. If
-backups cover different sets of topics (--topic or --exclude-topic), N backups of each set are kept.`,
+backups cover different sets of topics (--topic or --exclude-topic), N backups of each set are kept.
+
+Before it deletes a backup, the command verifies the newest backup of the same set. If that backup is damaged, the
+command deletes nothing and exits with status 10.`,
 		Example: "  troupe backup prune /mnt/backups/prod --keep 7",
 		Args:    oneBackupDirectory,
-		RunE: func(_ *cobra.Command, arguments []string) error {
+		RunE: func(c *cobra.Command, arguments []string) error {
 			if keep < 1 {
 				return terminal.Usagef("--keep is required and must be at least 1")
 			}
@@ -231,7 +234,9 @@ backups cover different sets of topics (--topic or --exclude-topic), N backups o
 			if err != nil {
 				return err
 			}
-			pruned, err := d.Prune(keep)
+			observer := &backupProgress{out: s.Problems}
+			pruned, err := d.PruneContext(c.Context(), keep, observer)
+			observer.finish()
 			if err != nil {
 				return err
 			}

@@ -51,7 +51,19 @@ func (c *Client) ExportMetadata(ctx context.Context, credentials bool) (*ExportM
 // have that ID.
 func (c *Client) FetchBatches(ctx context.Context, name string, topicID TopicID, partition int32, offset Offset,
 	maxBytes int32) (*FetchedPartition, error) {
-	req := &protocol.FetchRequest{MaxBytes: maxBytes, Partitions: []protocol.FetchPartition{
+	return c.fetchBatches(ctx, protocol.ReadCommitted, name, topicID, partition, offset, maxBytes)
+}
+
+// FetchUncommittedBatches is like [Client.FetchBatches], but includes the batches of open and aborted
+// transactions.
+func (c *Client) FetchUncommittedBatches(ctx context.Context, name string, topicID TopicID, partition int32,
+	offset Offset, maxBytes int32) (*FetchedPartition, error) {
+	return c.fetchBatches(ctx, protocol.ReadUncommitted, name, topicID, partition, offset, maxBytes)
+}
+
+func (c *Client) fetchBatches(ctx context.Context, isolation protocol.Isolation, name string, topicID TopicID,
+	partition int32, offset Offset, maxBytes int32) (*FetchedPartition, error) {
+	req := &protocol.FetchRequest{MaxBytes: maxBytes, Isolation: isolation, Partitions: []protocol.FetchPartition{
 		{Topic: name, TopicID: topicID, Partition: partition, Offset: offset},
 	}}
 	var fetched *FetchedPartition

@@ -42,6 +42,7 @@ type creation struct {
 	// transactionDeadline is when the backup stops waiting for open transactions.
 	transactionDeadline time.Time
 	announceWait        sync.Once
+	warnOfWait          sync.Once
 
 	mu      sync.Mutex
 	deleted map[string]bool            // topics that were deleted during the backup
@@ -49,7 +50,8 @@ type creation struct {
 }
 
 // Create adds a backup of a running cluster to the directory at path, which it creates if necessary.
-// It reads only records that the directory lacks, so it also resumes an interrupted backup.
+// It reads only records that the directory lacks, so it also resumes an interrupted backup. If it had
+// to leave out acknowledged records, it succeeds, and the manifest's Omissions lists them.
 func Create(ctx context.Context, c *client.Client, path string, o CreateOptions) (*Manifest, error) {
 	started := time.Now().UTC()
 	exported, err := c.ExportMetadata(ctx, !o.NoCredentials)
@@ -91,15 +93,14 @@ func Create(ctx context.Context, c *client.Client, path string, o CreateOptions)
 		g.Offsets = slices.DeleteFunc(g.Offsets, func(o GroupOffset) bool { return b.deleted[o.Topic] })
 	}
 	m.Groups = slices.DeleteFunc(m.Groups, func(g Group) bool { return len(g.Settings)+len(g.Offsets) == 0 })
-	if m.Queues = keepTopics(m.Queues, func(topic string) bool { return !b.deleted[topic] }); len(m.Queues) > 0 {
-		m.Format = queueFormat
-	}
+	m.Queues = keepTopics(m.Queues, func(topic string) bool { return !b.deleted[topic] })
+	m.Format = m.lowestFormat()
 	return m, b.dir.commit(m)
 }
 
 // describe returns a manifest that lacks offsets and segments.
 func (b *creation) describe(e *protocol.ExportMetadataResponse) (*Manifest, error) {
-	m := &Manifest{Format: firstFormat, ID: rand.Uint64() | 1, Cluster: e.Cluster.String(), Settings: e.Settings}
+	m := &Manifest{ID: rand.Uint64() | 1, Cluster: e.Cluster.String(), Settings: e.Settings}
 	topics, err := choose(b.Selection, e.Topics, func(t protocol.ExportedTopic) string { return t.Topic }, "the cluster")
 	if err != nil {
 		return nil, err
@@ -211,7 +212,7 @@ func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
 		if b.deleted[ref.topic.Name] {
 			continue
 		}
-		p := &partitionCopy{creation: b, partitionRef: ref}
+		p := &partitionCopy{creation: b, partitionRef: ref, stableEnd: b.stable[ref]}
 		if err := p.chooseGeneration(described[ref]); err != nil {
 			return err
 		}
@@ -223,9 +224,9 @@ func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
 	})
 }
 
-// readBounds sets each partition's Start and End.
+// readBounds sets each partition's Start, End and LogEnd.
 func (b *creation) readBounds(ctx context.Context, t *Topic) error {
-	listed, err := b.awaitTransactions(ctx, t)
+	first, listed, err := b.awaitTransactions(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -236,7 +237,8 @@ func (b *creation) readBounds(ctx context.Context, t *Topic) error {
 		case l.Err != nil:
 			return fmt.Errorf("cannot back up %s/%d; repair it, or use --exclude-topic: %w", t.Name, i, l.Err)
 		default:
-			t.Partitions[i] = Partition{Start: l.LogStart, End: l.Offset}
+			logEnd := max(l.StableOffset, first[i].LogEnd)
+			t.Partitions[i] = Partition{Start: l.LogStart, End: l.Offset, LogEnd: &logEnd}
 			b.mu.Lock()
 			b.stable[partitionRef{t, i}] = l.StableOffset
 			b.mu.Unlock()

@@ -98,6 +98,10 @@ func TestRecordsAreDeletedDuringTheBackup(t *testing.T) {
 	if got := TotalsOf(m.Topics).Records; got != 10+40 || !trim.warned("offsets 10 to 84 were deleted") {
 		t.Errorf("the backup has %d records, with warnings %q", got, trim.warnings)
 	}
+	want := []Omission{{"t", 0, OmittedRange{10, 85, OmittedDeleted}}}
+	if diff := cmp.Diff(want, m.Omissions()); diff != "" {
+		t.Errorf("omissions (-want +got):\n%s", diff)
+	}
 	target := troupetest.Start(t).Client(t)
 	must(restore(t.Context(), target, dir, RestoreOptions{}))
 	if got := contents(t, target, "t"); len(got) != 1+50 || got[0] != "t/0: 0 to 120" {
@@ -167,6 +171,32 @@ func TestPruneKeepsWhatRemainingBackupsNeed(t *testing.T) {
 		t.Errorf("removed %+v, leaving %d files for %d segments", pruned, len(files(dir)), len(m.segments()))
 	}
 	restoresTo(t, dir, c)
+}
+
+func TestPruneKeepsTheLastBackupThatVerifies(t *testing.T) {
+	c, dir := source(t, 1)
+	create(t, c, dir)
+	produce(t, c, "t", 0, 1)
+	create(t, c, dir)
+	// The directory's newest backup is intact, but it is no substitute for the other two.
+	must(c.CreateTopic(t.Context(), "other", 1, nil))
+	must(Create(t.Context(), c, dir, CreateOptions{Observer: silent{}, Selection: Selection{Topics: []string{"other"}}}))
+	last := must(filepath.Glob(dir + "/topics/*/0/*.log"))[1]
+	content := must(os.ReadFile(last))
+	content[100] ^= 1
+	check(os.WriteFile(last, content, 0o600))
+
+	d, before := must(Open(dir)), files(dir)
+	_, err := d.Prune(1)
+	wantError(t, err, last)
+	if !errors.As(err, new(*DamageError)) || !cmp.Equal(before, files(dir)) {
+		t.Errorf("prune changed the directory, or did not report damage: %v", err)
+	}
+	check(os.Remove(last))
+	create(t, c, dir)
+	if pruned := must(d.Prune(1)); pruned.Backups != 2 {
+		t.Errorf("after the repair, prune removed %+v", pruned)
+	}
 }
 
 func TestPruneKeepsFullAndInterruptedBackups(t *testing.T) {

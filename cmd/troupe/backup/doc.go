@@ -17,6 +17,9 @@
 //     that they point behind, and the dead letter of every record that a queue has given up,
 //     unless an open transaction precedes that letter.
 //   - Segments hold only committed records. Empty batches cover markers and aborted records.
+//   - A restored partition gives no offset to a new record that the original had used when the
+//     backup started (tail.go).
+//   - A manifest lists every range of acknowledged records that its backup lacks (omission.go).
 //   - The segments of a compacted partition yield the same latest value of each key as the
 //     partition had at the backup's end offset.
 //   - A restore changes nothing in the cluster until it has verified every file that it needs.

@@ -85,20 +85,22 @@ func TestGapsSurviveRestoreRestartAndBackup(t *testing.T) {
 
 func TestNewerFormatIsRefused(t *testing.T) {
 	dir := t.TempDir()
-	check(os.WriteFile(filepath.Join(dir, markerFile), []byte(`{"format":3,"cluster":"c1"}`), 0o600))
+	check(os.WriteFile(filepath.Join(dir, markerFile), []byte(`{"format":4,"cluster":"c1"}`), 0o600))
 	_, err := Open(dir)
 	wantError(t, err, "use a newer troupe")
-	_, err = decodeManifest("m", []byte(`{"format":3,"topics":7}`))
+	_, err = decodeManifest("m", []byte(`{"format":4,"topics":7}`))
 	wantError(t, err, "use a newer troupe")
 }
 
 func FuzzManifest(f *testing.F) {
 	f.Add(must(os.ReadFile(must(filepath.Glob(goldenDir + "/manifests/*"))[0])))
+	f.Add([]byte(tailManifest))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		m, err := decodeManifest("m", text)
 		if err != nil {
 			return
 		}
+		newTailEstimator(m, m.Topics)
 		(&restoration{manifest: m, topics: m.Topics}).groups()
 		for path := range m.segments() {
 			if !filepath.IsLocal(path) {

@@ -16,7 +16,8 @@ import (
 const (
 	firstFormat   = 1
 	queueFormat   = 2 // a manifest with queues
-	formatVersion = queueFormat
+	tailFormat    = 3 // a manifest with a partition that has a tail or omitted records
+	formatVersion = tailFormat
 )
 
 // Manifest describes one complete backup. It is stored as JSON.
@@ -27,7 +28,7 @@ type Manifest struct {
 	// ID is random and not 0. Restored topics carry it, so that a restore recognizes its own.
 	ID      uint64 `json:"id,string"`
 	Cluster string `json:"cluster"`
-	// Started is the time before which every acknowledged record is included.
+	// Started is the time before which every acknowledged record is included, except for Omissions.
 	Started time.Time `json:"started"`
 	// Selection is how the topics were chosen.
 	Selection Selection         `json:"selection,omitzero"`
@@ -99,6 +100,12 @@ type Partition struct {
 	Segments []Segment `json:"segments,omitempty"`
 	// Generation selects the folder of the segments: see compaction.go.
 	Generation id.Offset `json:"generation,omitempty"`
+	// LogEnd is the offset that the first record after a restore gets. It is at least End: see
+	// tail.go. It is nil in the manifests of releases that did not record it.
+	LogEnd *id.Offset `json:"log_end,omitempty"`
+	// Omitted lists the ranges whose acknowledged records the backup lacks. They are in ascending
+	// order, and lie between Start and LogEnd.
+	Omitted []OmittedRange `json:"omitted,omitempty"`
 }
 
 // Group holds a consumer group's settings and committed offsets.
@@ -153,6 +160,19 @@ func (r partitionRef) generationDir() string {
 	return dir
 }
 
+// lowestFormat returns the lowest format version whose readers interpret the manifest correctly.
+func (m *Manifest) lowestFormat() int {
+	for _, ref := range partitionsOf(pointers(m.Topics)...) {
+		if p := ref.partition(); p.logEnd() > p.End || len(p.Omitted) > 0 {
+			return tailFormat
+		}
+	}
+	if len(m.Queues) > 0 {
+		return queueFormat
+	}
+	return firstFormat
+}
+
 // validate checks the invariants that a restore relies on.
 func (m *Manifest) validate() error {
 	if m.ID == 0 {
@@ -168,6 +188,9 @@ func (m *Manifest) validate() error {
 			if !p.contiguous() {
 				return fmt.Errorf("the segment files listed for %s/%d do not cover all offsets from %d to %d",
 					t.Name, i, p.Start, p.End)
+			}
+			if p.logEnd() < p.End || !p.validOmissions() {
+				return fmt.Errorf("%s/%d has an invalid log end offset or invalid omitted offsets", t.Name, i)
 			}
 		}
 	}

@@ -27,13 +27,15 @@ type partitionCopy struct {
 	verified id.Offset
 	// gapEnd is the end of the last range that the cluster deleted before it was copied, or 0.
 	gapEnd id.Offset
+	// stableEnd is the last stable offset that was read together with the partition's End.
+	stableEnd id.Offset
 }
 
 // plan finds the segments that a generation has already. It trusts those of the previous backup if
 // their size is right, verifies those of an interrupted one, and removes unfinished files.
 func (p *partitionCopy) plan(generation id.Offset) error {
 	bounds := p.partition()
-	bounds.Generation, bounds.Segments = generation, nil
+	bounds.Generation, bounds.Segments, bounds.Omitted = generation, nil, nil
 	p.path, p.existing = filepath.Join(p.dir.path, p.generationDir()), nil
 	var previous []Segment
 	if t := p.previous[p.topic.partitionDir(0)]; t != nil && p.number < len(t.Partitions) &&
@@ -116,7 +118,15 @@ func (p *partitionCopy) run(ctx context.Context) error {
 	if err := p.extend(ctx); err != nil {
 		return err
 	}
-	return p.outrunCompaction(ctx)
+	if err := p.outrunCompaction(ctx); err != nil {
+		return err
+	}
+	bounds := p.partition()
+	logEnd := max(bounds.logEnd(), bounds.End, p.stableEnd)
+	bounds.LogEnd = &logEnd
+	// The partition can start after a gap: see startAfterGap.
+	bounds.Omitted = slices.DeleteFunc(bounds.Omitted, func(o OmittedRange) bool { return o.First < bounds.Start })
+	return p.checkOpenTransactions(ctx)
 }
 
 // extend chains existing and new segments up to the partition's End. It raises End to the end of the
@@ -171,7 +181,7 @@ func (p *partitionCopy) checkHistory(ctx context.Context) error {
 			"if the cluster was reverted to older data, use a new backup directory", p.partitionRef, p.dir.path, offset)
 	}
 	// End can decrease while many transactions interleave. The last stable offset cannot.
-	if slices.ContainsFunc(p.existing, func(s Segment) bool { return s.Next > p.stable[p.partitionRef] }) {
+	if slices.ContainsFunc(p.existing, func(s Segment) bool { return s.Next > p.stableEnd }) {
 		return diverged(p.partition().End)
 	}
 	for _, s := range slices.Backward(p.existing) {
@@ -225,6 +235,7 @@ func (p *partitionCopy) copyChunk(ctx context.Context, w *segmentWriter, until i
 	for at := w.Next; deletedUpTo(err) > at && (w.Bytes > 0 || len(p.partition().Segments) > 0); {
 		at = deletedUpTo(err)
 		p.gapEnd = max(p.gapEnd, min(at, until))
+		p.partition().omitDeleted(w.Next, min(at, until))
 		p.Observer.Warn(fmt.Sprintf("%v: offsets %d to %d were deleted from the cluster before they were copied",
 			p.partitionRef, w.Next, min(at, until)-1))
 		if at >= until {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,10 +22,17 @@ type Pruned struct {
 	Bytes   int64 `json:"bytes"`
 }
 
-// Prune removes all but the newest keep backups of each selection of topics, and the segments that
-// no remaining backup uses. It keeps the segments of an interrupted backup. It removes nothing if a
-// remaining backup lacks a file, or if any manifest is damaged.
+// Prune is PruneContext without cancellation and progress reports.
 func (d *Directory) Prune(keep int) (Pruned, error) {
+	return d.PruneContext(context.Background(), keep, silent{})
+}
+
+// PruneContext removes all but the newest keep backups of each selection of topics, and the segments
+// that no remaining backup uses. It keeps the segments of an interrupted backup.
+//
+// Before it removes a backup, it verifies the newest one of the same selection. It removes nothing
+// if that fails, if a remaining backup lacks a file, or if any manifest is damaged.
+func (d *Directory) PruneContext(ctx context.Context, keep int, o Observer) (Pruned, error) {
 	unlock, err := lock(d.path)
 	if err != nil {
 		return Pruned{}, err
@@ -40,16 +48,27 @@ func (d *Directory) Prune(keep int) (Pruned, error) {
 	var old []manifestFile
 	var newest *Manifest
 	kept, used := map[string]int{}, map[string]bool{}
+	latest := map[string]*Manifest{} // by selection
+	var successors []*Manifest       // the newest backup of each selection that loses backups
 	for _, f := range slices.Backward(files) {
 		m, err := d.Manifest(f.number)
 		if err != nil {
 			return Pruned{}, err
 		}
-		newest = cmp.Or(newest, m)
-		if kept[m.Selection.String()]++; kept[m.Selection.String()] > keep {
+		selection := m.Selection.String()
+		newest, latest[selection] = cmp.Or(newest, m), cmp.Or(latest[selection], m)
+		if kept[selection] == keep {
+			successors = append(successors, latest[selection])
+		}
+		if kept[selection]++; kept[selection] > keep {
 			old = append(old, f)
 		} else if err := d.markUsed(m, used); err != nil {
 			return Pruned{}, err
+		}
+	}
+	for _, m := range successors {
+		if err := d.Verify(ctx, m.Topics, o); err != nil {
+			return Pruned{}, fmt.Errorf("nothing was deleted, because backup %d failed verification: %w", m.Number, err)
 		}
 	}
 	for _, f := range old {

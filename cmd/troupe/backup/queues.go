@@ -203,9 +203,9 @@ func (r *restoration) restoreQueues(ctx context.Context, queues []Queue) error {
 // within returns the reset that restores a position in a partition. The partition can end below the
 // position, and the offsets after its end will be given to new records.
 func (p QueuePosition) within(bounds Partition) protocol.ResetQueueRequest {
-	reset := protocol.ResetQueueRequest{To: protocol.ResetOffset, Offset: min(max(p.Next, bounds.Start), bounds.End)}
+	reset := protocol.ResetQueueRequest{To: protocol.ResetOffset, Offset: bounds.position(p.Next)}
 	for _, s := range p.Unfinished {
-		if first, next := max(s[0], bounds.Start), min(s[1], reset.Offset); first < next {
+		if first, next := max(s[0], bounds.Start), min(s[1], reset.Offset, bounds.End); first < next {
 			reset.Unfinished = append(reset.Unfinished, protocol.OffsetSpan{First: first, Next: next})
 		}
 	}

@@ -44,7 +44,9 @@ type restoration struct {
 	dir      *Directory
 	manifest *Manifest
 	throttle throttle
+	tails    tailEstimator
 	target   *protocol.ExportMetadataResponse // the cluster before the restore
+	level    int64                            // the cluster's feature level
 	topics   []Topic                          // those to create or resume
 	ids      map[string]client.TopicID        // of these topics in the cluster
 }
@@ -67,6 +69,7 @@ func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, 
 	if err := r.checkRestorable(ctx); err != nil || o.DryRun {
 		return done, err
 	}
+	groups = r.groups() // the verification can have raised the partitions' LogEnd
 	if err := r.restoreAccess(ctx, users, acls); err != nil {
 		return nil, err
 	}
@@ -102,6 +105,9 @@ func (r *restoration) plan(ctx context.Context) (*Restored, error) {
 	if s := r.manifest.Selection.String(); s != "" {
 		r.Observer.Warn(fmt.Sprintf("backup %d is partial: it was taken with %s", r.manifest.Number, s))
 	}
+	for _, o := range omissionsOf(chosen) {
+		r.Observer.Warn(fmt.Sprintf("backup %d is incomplete: %v", r.manifest.Number, o))
+	}
 	existing := map[string]protocol.ExportedTopic{}
 	for _, t := range r.target.Topics {
 		existing[t.Topic] = t
@@ -125,6 +131,7 @@ func (r *restoration) plan(ctx context.Context) (*Restored, error) {
 		return nil, fmt.Errorf("nothing was restored, because these topics exist in the cluster: %s; "+
 			"delete them, or skip them with --exclude-topic", strings.Join(conflicts, ", "))
 	}
+	r.tails = newTailEstimator(r.manifest, r.topics)
 	return done, nil
 }
 

@@ -37,7 +37,7 @@ func (r *restoration) groups() (all []Group) {
 				}
 			}
 			p := t.Partitions[o.Partition]
-			o.Offset = min(max(o.Offset, p.Start), p.End)
+			o.Offset = p.position(o.Offset)
 			byTopic[o.Topic][o.Partition] = o
 		}
 		g.Offsets = nil

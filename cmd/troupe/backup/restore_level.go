@@ -28,9 +28,11 @@ func (r *restoration) checkRestorable(ctx context.Context) error {
 	if cluster.Level < restoreLevel {
 		return levelError(cluster.Level, restoreLevel, "every restore", "")
 	}
+	r.level = cluster.Level
 	var mu sync.Mutex
 	compacted := map[string]bool{}
 	err = r.dir.verify(ctx, r.topics, r.Observer, func(ref partitionRef, h batch.Header) {
+		r.tails.observe(ref, h)
 		if cluster.Level < compactionLevel && h.Compacted() && h.NextOffset() > ref.partition().Start {
 			mu.Lock()
 			defer mu.Unlock()

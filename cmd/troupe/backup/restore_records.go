@@ -13,7 +13,7 @@ import (
 func (r *restoration) loadRecords(ctx context.Context) error {
 	var loads []*partitionLoad
 	for _, ref := range partitionsOf(pointers(r.topics)...) {
-		if ref.partition().End > 0 {
+		if ref.partition().logEnd() > 0 {
 			loads = append(loads, &partitionLoad{restoration: r, partitionRef: ref})
 		}
 	}
@@ -51,8 +51,9 @@ type partitionLoad struct {
 	*restoration
 	partitionRef
 	from id.Offset // the cluster has the offsets below
-	// pending are the batches of the next request, with their records and bytes.
+	// pending are the batches of the next request, with their end offset, records and bytes.
 	pending        [][]byte
+	pendingEnd     id.Offset
 	records, bytes int
 }
 
@@ -71,7 +72,7 @@ func (l *partitionLoad) resume(ctx context.Context) (err error) {
 
 func (l *partitionLoad) run(ctx context.Context) error {
 	p := l.partition()
-	skip, next := max(l.from, p.Start), l.from
+	skip := max(l.from, p.Start)
 	for _, s := range p.Segments {
 		if s.Next <= skip {
 			continue
@@ -80,25 +81,41 @@ func (l *partitionLoad) run(ctx context.Context) error {
 			if h.NextOffset() <= skip {
 				return nil
 			}
-			if n := len(l.pending); n == protocol.MaxRestoreBatches || n > 0 && l.bytes+len(b) > l.throttle.chunkBytes() {
-				if err := l.send(ctx, next); err != nil {
-					return err
-				}
-			}
-			l.pending, next = append(l.pending, bytes.Clone(b)), h.NextOffset()
-			l.records, l.bytes = l.records+int(h.Records), l.bytes+len(b)
-			return nil
+			return l.add(ctx, h, b)
 		})
 		if err != nil {
 			return err
 		}
 	}
-	return l.send(ctx, p.End)
+	// Below compactionLevel a cluster rejects empty batches, so the whole tail becomes a gap.
+	for at := max(skip, p.End); at < p.emptyEnd() && l.level >= compactionLevel; at = l.pendingEnd {
+		hole := batch.Hole(at, p.emptyEnd())
+		h, err := batch.ParseHeader(hole)
+		if err != nil {
+			return err
+		}
+		if err := l.add(ctx, h, hole); err != nil {
+			return err
+		}
+	}
+	return l.send(ctx, p.logEnd())
+}
+
+// add appends a copy of a batch to the next request. If that request is full, add sends it first.
+func (l *partitionLoad) add(ctx context.Context, h batch.Header, b []byte) error {
+	if n := len(l.pending); n == protocol.MaxRestoreBatches || n > 0 && l.bytes+len(b) > l.throttle.chunkBytes() {
+		if err := l.send(ctx, l.pendingEnd); err != nil {
+			return err
+		}
+	}
+	l.pending, l.pendingEnd = append(l.pending, bytes.Clone(b)), h.NextOffset()
+	l.records, l.bytes = l.records+int(h.Records), l.bytes+len(b)
+	return nil
 }
 
 // send restores the offsets up to next with the pending batches.
 func (l *partitionLoad) send(ctx context.Context, next id.Offset) error {
-	if next == l.from {
+	if next <= l.from {
 		return nil
 	}
 	if _, err := l.client.RestoreRecords(ctx, l.request(next)); err != nil {

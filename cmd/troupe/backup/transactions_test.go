@@ -53,12 +53,16 @@ type valueAt struct {
 }
 
 // restoredValues restores a backup into a new cluster, and reads topic "t". Its batches must be
-// plain and contiguous.
+// plain and contiguous, except for the offsets that the backup omits.
 func restoredValues(t *testing.T, dir string, m *Manifest) (all []valueAt) {
 	t.Helper()
 	c := troupetest.Start(t).Client(t)
 	must(must(Open(dir)).Restore(t.Context(), c, m, RestoreOptions{Observer: &recorder{}}))
-	for at, end := id.Offset(0), must(c.ListOffsets(t.Context(), "t", client.FromEnd()))[0].LogEnd; at < end; {
+	end := must(c.ListOffsets(t.Context(), "t", client.FromEnd()))[0].LogEnd
+	if omitted := m.Omissions(); len(omitted) > 0 {
+		end = omitted[0].First
+	}
+	for at := id.Offset(0); at < end; {
 		for _, b := range must(c.FetchBatches(t.Context(), "t", 0, 0, at, 1<<20)).Batches {
 			h := must(batch.Verify(b))
 			if h.BaseOffset != at || h.Transactional() {

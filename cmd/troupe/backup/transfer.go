@@ -22,6 +22,13 @@ type Observer interface {
 	Warn(message string)
 }
 
+// silent is an Observer that ignores everything.
+type silent struct{}
+
+func (silent) Begin(string, int64) {}
+func (silent) Add(int64, int64)    {}
+func (silent) Warn(string)         {}
+
 // Selection chooses topics by name.
 type Selection struct {
 	Topics  []string `json:"topics,omitempty"` // all if empty
