@@ -72,7 +72,12 @@ func (h queueHost) Cached(from, until id.Offset, maxBytes int, readCommitted boo
 }
 
 func (r *Replica) queueBounds() queues.Bounds {
-	return queues.Bounds{LogStart: r.applied.logStart, Stable: r.applied.stable(), HighWatermark: r.applied.next}
+	t := &r.applied.transactions
+	return queues.Bounds{
+		LogStart: r.applied.logStart, Stable: r.applied.stable(), HighWatermark: r.applied.next,
+		Compacted:     r.compactor.manifest.Through,
+		Transactional: t.used, OpenTransactions: len(t.open) > 0, CommittedEnd: t.readable,
+	}
 }
 
 // queueLeader returns the queues of a ready leader, and their view of it.

@@ -166,10 +166,19 @@ func (d *delivery) add(r Range) bool {
 	return true
 }
 
+// capacity returns how many more records of a chunk may be added. A batch that compaction has built
+// is not completed, because it can hold the records of thousands of the producer's batches.
+func (d *delivery) capacity(c *chunk) int {
+	if c.First < d.leader.view.Compacted {
+		return max(d.room, 0)
+	}
+	return d.room + d.extra
+}
+
 // addRecords adds records of one batch, and reports whether all of them fit.
 func (d *delivery) addRecords(c *chunk, s Span, count int16) bool {
 	if limit, suspect := d.suspectLimit(c, count); suspect && len(d.acquired) == 0 {
-		d.room, d.extra, d.suspect = min(limit, d.room+d.extra), 0, true
+		d.room, d.extra, d.suspect = min(limit, d.capacity(c)), 0, true
 	} else if suspect != d.suspect || suspect && count != d.acquired[0].Count-1 {
 		return false
 	}
@@ -179,14 +188,14 @@ func (d *delivery) addRecords(c *chunk, s Span, count int16) bool {
 		}
 		d.batches, d.bytes, d.last = append(d.batches, c.batch), d.bytes+len(c.batch), c.Next
 	}
-	n := min(s.Len(), d.room+d.extra)
+	n := min(s.Len(), d.capacity(c))
 	if n == 0 {
 		return false
 	}
 	r := d.lock
 	r.Span, r.Count = Span{s.First, s.First + id.Offset(n)}, count+1
 	d.room -= n
-	d.update.set(r)
+	d.setLocked(c, r)
 	d.update.Totals.Delivered += int64(n)
 	if i := len(d.acquired) - 1; i >= 0 && d.acquired[i].Next == r.First && d.acquired[i].Count == r.Count {
 		d.acquired[i].Next = r.Next
@@ -194,6 +203,18 @@ func (d *delivery) addRecords(c *chunk, s Span, count int16) bool {
 		d.acquired = append(d.acquired, Acquired{r.Span, r.Count})
 	}
 	return n == s.Len()
+}
+
+// setLocked adds locked records of a chunk to the update, with their keys if the queue orders by key.
+func (d *delivery) setLocked(c *chunk, r Range) {
+	if !d.config.KeyOrder || !d.config.StoreKeys {
+		d.update.set(r)
+		return
+	}
+	for _, record := range c.within(r.Span) {
+		r.Span, r.Key = Span{record.offset, record.offset + 1}, record.storedKey()
+		d.update.set(r)
+	}
 }
 
 // suspectLimit reports whether a member's records have used half of their deliveries, and returns how

@@ -47,6 +47,8 @@ type Config struct {
 	Renew         bool
 	ReadCommitted bool
 	KeyOrder      bool
+	// StoreKeys allows Range.Key, which needs feature level 10. It is not a setting.
+	StoreKeys bool
 	// Backoff is the delay after the first failed delivery. It doubles with each further one, up to
 	// MaxBackoff. With 0, a record is available again at once.
 	Backoff, MaxBackoff time.Duration

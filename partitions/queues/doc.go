@@ -24,6 +24,7 @@
 //   - A finished record returns only by OpReset or OpRedrive.
 //   - A deleted queue does not restart under a leader with a stale catalog; see Table.Dropped.
 //   - With Config.KeyOrder, a record is locked only if no earlier record with its key is unfinished.
+//   - Markers and aborted records are not counted as waiting or lost, within the bounds of a lookahead.
 //   - Memory depends on the number of unfinished records, not on the backlog.
 //
 // Like package partitions, this package has no clock, I/O or goroutine. Start reading at request.go,

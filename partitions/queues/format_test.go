@@ -27,6 +27,12 @@ var sampleUpdates = []Update{
 	{Queue: 2, Drop: true},
 }
 
+// keyedUpdate has the format of feature level 10.
+var keyedUpdate = Update{Queue: 3, Next: 300, Lock: 3 << 32, Ranges: []Range{
+	{Span: Span{102, 103}, Phase: Locked, Count: 3, Millis: 1000, Until: 5000, Lock: 3 << 32, Key: hashKey([]byte("a"))},
+	{Span: Span{103, 104}, Phase: Locked, Count: 3, Millis: 1000, Until: 5000, Lock: 3 << 32, Key: nullKey},
+}}
+
 func sampleTable(t testing.TB) (table Table) {
 	for _, u := range sampleUpdates {
 		if err := table.Apply(u.AppendTo(nil)); err != nil {
@@ -38,7 +44,7 @@ func sampleTable(t testing.TB) (table Table) {
 
 func TestFormats(t *testing.T) {
 	var got bytes.Buffer
-	for _, u := range sampleUpdates {
+	dump := func(u Update) {
 		b := u.AppendTo(nil)
 		if parsed, err := ParseUpdate(b); err != nil || !reflect.DeepEqual(parsed, u) {
 			t.Errorf("%v was decoded as %v, %v", u, parsed, err)
@@ -50,7 +56,11 @@ func TestFormats(t *testing.T) {
 		}
 		fmt.Fprintf(&got, "%v\n%s\n", u, hex.Dump(b))
 	}
+	for _, u := range sampleUpdates {
+		dump(u)
+	}
 	fmt.Fprintf(&got, "table\n%s", hex.Dump(sampleTable(t).Encode()))
+	dump(keyedUpdate)
 
 	const path = "testdata/formats.txt"
 	if *updateGolden {
@@ -64,6 +74,7 @@ func TestFormats(t *testing.T) {
 }
 
 func FuzzQueueUpdate(f *testing.F) {
+	f.Add(keyedUpdate.AppendTo(nil))
 	for _, u := range sampleUpdates {
 		f.Add(u.AppendTo(nil))
 	}

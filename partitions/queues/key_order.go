@@ -31,7 +31,14 @@ func newKeyIndex() *keyIndex {
 	return &keyIndex{links: map[id.Offset]keyLink{}, newest: map[uint64]id.Offset{}}
 }
 
-// hashKey returns the FNV-1a hash of a key, which is 0 only for a null key.
+// nullKey is Range.Key for records with a null key.
+const nullKey = 1
+
+// storedKey returns Range.Key for the record.
+func (r record) storedKey() uint64 { return max(r.key, nullKey) }
+
+// hashKey returns the FNV-1a hash of a key, which is 0 for a null key and above nullKey otherwise. It
+// is stored, and cannot change.
 func hashKey(key []byte) uint64 {
 	if key == nil {
 		return 0
@@ -40,7 +47,7 @@ func hashKey(key []byte) uint64 {
 	for _, b := range key {
 		h = (h ^ uint64(b)) * 1099511628211
 	}
-	return max(h, 1)
+	return max(h, nullKey+1)
 }
 
 // add indexes a record above all others.
@@ -58,6 +65,16 @@ func (x *keyIndex) add(r record, available bool) {
 	}
 	if available && !blocked {
 		x.free = append(x.free, r.offset)
+	}
+}
+
+// addLocked indexes the records of a range that has a Key, without reading them.
+func (x *keyIndex) addLocked(r Range) {
+	if r.Key == nullKey {
+		return // they hold back no other record
+	}
+	for offset := r.First; offset < r.Next; offset++ {
+		x.add(record{offset, r.Key}, false)
 	}
 }
 
@@ -117,15 +134,20 @@ func (x *keyIndex) apply(s *State, u *Update) {
 
 // indexKeys indexes the next batch with unfinished records, and reports whether there was one.
 //
-// It stops at a locked record that retention or compaction has removed, until that lock ends. The
-// record's key is unknown, so any later record may be its successor.
+// If retention or compaction has removed a locked record, its lock supplies the key. A lock without
+// a key stops the indexing until it ends, because any later record may be its successor.
 func (q *queue) indexKeys(readBytes int) (progress bool, err error) {
 	x, end := q.keys, min(q.Next, q.end())
 	from := max(x.through, q.leader.view.LogStart)
 	for r := range q.cover(Span{x.through, from}) {
-		if r.Phase == Locked {
+		if r.Phase != Locked {
+			continue
+		}
+		if r.Key == 0 {
 			return false, nil
 		}
+		x.addLocked(r)
+		x.through = r.Next
 	}
 	i := q.search(from)
 	if i == len(q.Ranges) || len(x.links) > MaxUnfinished {
@@ -143,7 +165,7 @@ func (q *queue) indexKeys(readBytes int) (progress bool, err error) {
 	for r := range q.cover(span) {
 		for s, present := range c.split(r.Span) {
 			switch {
-			case present:
+			case present, r.Key != 0:
 			case r.Phase == Locked:
 				span.Next = min(span.Next, s.First)
 			case r.Phase == Available, r.Phase == Delayed: // the next leader may not have compacted it yet
@@ -155,7 +177,9 @@ func (q *queue) indexKeys(readBytes int) (progress bool, err error) {
 		return false, err
 	}
 	for r := range q.cover(span) {
-		if r.Phase != Finished {
+		if r.Key != 0 {
+			x.addLocked(r)
+		} else if r.Phase != Finished {
 			for _, record := range c.within(r.Span) {
 				x.add(record, r.Phase == Available)
 			}

@@ -20,7 +20,17 @@ type Host interface {
 }
 
 // Bounds are the committed bounds of the log.
-type Bounds struct{ LogStart, Stable, HighWatermark id.Offset }
+type Bounds struct {
+	LogStart, Stable, HighWatermark id.Offset
+	// Compacted is the offset below which compaction has rewritten the batches.
+	Compacted id.Offset
+
+	// Transactional is set if the partition has ever had a transaction. The rest applies only then.
+	Transactional    bool
+	OpenTransactions bool
+	// CommittedEnd is the end of the last committed record, which may lie above Stable.
+	CommittedEnd id.Offset
+}
 
 // View is the partition and its clocks at the time of a call.
 type View struct {

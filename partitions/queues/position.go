@@ -29,7 +29,7 @@ func (q *queue) trim() error {
 		}
 	}
 	if q.Next < logStart {
-		u.Totals.Trimmed += q.leader.view.count(q.Next, logStart)
+		u.Totals.Trimmed += q.lostBacklog()
 		u.set(Range{Span: Span{q.Next, logStart}})
 		u.Next = logStart
 	}
@@ -128,7 +128,7 @@ var (
 
 func (q *queue) status(detail bool) *Status {
 	v := &q.leader.view
-	backlog := v.count(q.Next, v.HighWatermark)
+	backlog := q.backlog(q.recordsEnd())
 	s := &Status{
 		Queue: q.Queue, Started: true, Start: q.start(), Next: q.Next, LogStart: v.LogStart, HighWatermark: v.HighWatermark,
 		Waiting: q.records[Available] + backlog, Locked: q.records[Locked], Delayed: q.records[Delayed],

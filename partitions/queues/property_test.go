@@ -196,8 +196,10 @@ func TestRandomWorkers(t *testing.T) {
 			}
 			w.rig = newRig(t, func(c *Config) {
 				c.KeyOrder, c.Backoff = seed%2 == 0, time.Duration(seed%3)*time.Second
+				c.StoreKeys = seed%4 == 0
 				c.LockDuration, c.DeliveryLimit, c.MaxLocks, c.DeadLetterTopic = 3*time.Second, 3, 8, "dead"
 			})
+			w.view.Transactional = seed%5 < 3
 			for range 1000 {
 				w.step()
 			}

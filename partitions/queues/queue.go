@@ -32,6 +32,7 @@ type queue struct {
 	window  window
 	reading *Read     // at most one runs at a time
 	keys    *keyIndex // only with Config.KeyOrder
+	ahead   lookahead
 	letters deadLetterWriter
 	// generation is DeadLetters.Generation.
 	generation uint64
@@ -45,7 +46,7 @@ const idleTime = 10 * time.Second
 // configure applies settings, and drops what was derived from other ones.
 func (q *queue) configure(c *Config) {
 	if old := q.config; old != nil && (old.KeyOrder != c.KeyOrder || old.ReadCommitted != c.ReadCommitted) {
-		q.window, q.keys = window{}, nil
+		q.window, q.keys, q.ahead = window{}, nil, lookahead{}
 	}
 	q.config = c
 }
@@ -86,6 +87,7 @@ func (q *queue) handle(c *call) (err error) {
 		err = q.releaseAll(c, func(h Holder) bool { return c.Holder.Session == 0 || h.Session == c.Holder.Session })
 	case OpDescribe, OpStart:
 		_ = q.trim() // if that fails, the status is merely older
+		q.lookAhead()
 		c.answer.Status = q.status(c.Detail)
 	case OpReset:
 		err = q.reset(c)
@@ -157,6 +159,7 @@ func (q *queue) serve() time.Duration {
 		}
 	}
 	q.window.evict(q.start(), q.Next)
+	q.lookAhead()
 	return min(wakeAt, q.expiry, q.letters.wakeAt(now))
 }
 

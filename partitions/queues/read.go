@@ -206,6 +206,10 @@ func (r *Read) From() id.Offset { return r.spans[0].First }
 // has passed the read or it was a read-ahead. Serve then starts the read that they need.
 func (l *Leader) ReadDone(r *Read, err error, logStart id.Offset) {
 	i, ok := l.find(r.queue)
+	if ok && l.queues[i].ahead.reading == r {
+		l.queues[i].ahead.readDone(err, l.view.Now)
+		l.due = true
+	}
 	if !ok || l.queues[i].reading != r {
 		return
 	}

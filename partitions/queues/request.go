@@ -58,7 +58,7 @@ type Request struct {
 	// are available. At Until, the request gets what there is.
 	MinBytes int32
 	// WholeBatches locks the rest of the last batch too, even above MaxRecords and Config.MaxLocks.
-	// It is Kafka's acquire mode 0.
+	// It is Kafka's acquire mode 0. It does not apply below Bounds.Compacted.
 	WholeBatches bool
 	// Until is the monotonic time at which a wait for records ends. If it has passed, the request
 	// still gets the records that must first be read from disk.
@@ -173,8 +173,8 @@ type Status struct {
 	Start, Next             id.Offset
 	LogStart, HighWatermark id.Offset
 
-	// Waiting counts the records that await delivery, and the offsets from Next on. Dead counts those
-	// whose dead letter is not written yet.
+	// Waiting counts the records that await delivery, including those from Next on; see queue.backlog.
+	// Dead counts those whose dead letter is not written yet.
 	Waiting, Locked, Delayed, Dead int64
 	Totals                         Totals
 

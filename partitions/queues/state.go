@@ -41,6 +41,9 @@ type Range struct {
 	Lock   Lock   // if Locked
 	Holder Holder // if Locked
 	Reason string // if Dead
+	// Key is the hash of the records' key (see storedKey), if they were locked with Config.KeyOrder
+	// and Config.StoreKeys. It outlasts the records, which retention or compaction may remove.
+	Key uint64
 
 	// deadline is Until on the monotonic clock. It is set only in a Leader's copy.
 	deadline time.Duration

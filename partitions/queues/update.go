@@ -25,8 +25,10 @@ var ErrMalformed = errors.New("queues: malformed state")
 //	        locked     count s | millis s | until s | lock | member | session
 //	        delayed    count s | millis s | until s
 //	        dead       count s | cause | length | reason
+//	        keyed      as locked | key
 //
-// If drop is 1, the update ends there.
+// If drop is 1, the update ends there. Phase 5, keyed, is a locked range with a Range.Key. It needs
+// feature level 10.
 type Update struct {
 	Queue ID
 	// Drop deletes the queue's state, and adds its ID to Table.Dropped.
@@ -90,10 +92,22 @@ func codeOffset(c *codec.Coder, base, offset id.Offset) id.Offset {
 	return base + id.Offset(distance)
 }
 
+// keyedPhase is the stored phase of a Locked range that has a Key.
+const keyedPhase Phase = 5
+
 func (r *Range) code(c *codec.Coder, previous id.Offset) {
 	r.First = codeOffset(c, previous, r.First)
 	r.Next = codeOffset(c, r.First, r.Next)
-	if codec.Uint(c, &r.Phase); r.Phase != Finished {
+	stored := r.Phase
+	if r.Key != 0 {
+		stored = keyedPhase
+	}
+	if codec.Uint(c, &stored); stored == keyedPhase {
+		r.Phase = Locked
+	} else {
+		r.Phase = stored
+	}
+	if r.Phase != Finished {
 		codec.Int(c, &r.Count)
 	}
 	if r.Phase == Locked || r.Phase == Delayed {
@@ -108,6 +122,11 @@ func (r *Range) code(c *codec.Coder, previous id.Offset) {
 	case Dead:
 		codec.Uint(c, &r.Cause)
 		codec.Text(c, &r.Reason)
+	}
+	if stored == keyedPhase {
+		if codec.Uint(c, &r.Key); r.Key == 0 {
+			c.Refuse()
+		}
 	}
 	if c.Reading() && (r.First == r.Next || r.Phase > Dead || r.Count < 0 || r.Millis < 0 || r.Cause > Exhausted) {
 		c.Refuse()
