@@ -129,6 +129,9 @@ func (s *Session) ackResults(acks []protocol.Ack, placed []placedAck, parts []ex
 		a, result := &acks[at.request], &results[at.request]
 		if at.err == nil {
 			at.err = parts[at.part].AckResult(at.index)
+			if a.Type == protocol.AckRelease {
+				result.DeliveryLimit = s.deliveryLimit(queues.ID(a.QueueID))
+			}
 		}
 		if at.err != nil {
 			result.Err = s.refusal(subjectPartition(a.Topic, a.Partition), at.err)
@@ -137,4 +140,12 @@ func (s *Session) ackResults(acks []protocol.Ack, placed []placedAck, parts []ex
 		}
 	}
 	return results
+}
+
+// deliveryLimit returns a queue's delivery limit, or 0 if the queue has just been deleted.
+func (s *Session) deliveryLimit(queue queues.ID) int32 {
+	if config, _ := s.broker.Catalog().QueueConfig(queue); config != nil {
+		return int32(config.DeliveryLimit)
+	}
+	return 0
 }

@@ -66,8 +66,10 @@ func TestQueueCommands(t *testing.T) {
 		{"queue work q -- ./absent", exitUsage, "no such file"},
 		{"queue describe q", exitFine, "3 waiting, 0 in flight, 0 delayed, 0 dead"},
 		{"queue work q -n 1 -- cat", exitFine, "a1 accepted, 0 released"},
-		{"queue work q -n 2 -- false", exitFine, "released jobs/0 offset 1 after delivery"},
-		{"queue work q --until drained -- false", exitFine, "0 accepted, 2 released"},
+		{"queue work q -n 2 --parallel 2 -- false", exitFine, "released jobs/0 offset 1 after delivery 1"},
+		{"queue work q -n 1 --output json -- false", exitFine, `"delivery_count":2,"outcome":"exhausted"`},
+		{"queue work q --until drained -- false", exitFine, "exhausted jobs/0 offset 2 after delivery 2: exit status 1\n" +
+			"0 accepted, 0 released, 0 rejected, 1 exhausted"},
 		{"queue describe q", exitFine, "2 dead records skipped without a dead letter"},
 		{"queue redrive q", exitFailed, "nothing to redrive"},
 		{"queue reset q", exitUsage, "--to"},

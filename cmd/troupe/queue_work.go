@@ -33,7 +33,10 @@ The command's exit code decides what happens to the record:
 
   0      accept: the record is finished
   65     reject: the record becomes a dead letter
-  other  release: the record is retried after the queue's back-off, up to its delivery limit
+  other  release: the record is retried after the queue's back-off
+
+A record that fails its last allowed delivery is reported as exhausted, and is not retried. Like a rejected record, it
+becomes a dead letter, or is skipped if the queue has no dead-letter topic.
 
 A dead letter stores the last part of the command's standard error as the failure reason. The record's lock is
 renewed while the command runs. If the lock is lost or --timeout expires, the command gets SIGTERM, and SIGKILL

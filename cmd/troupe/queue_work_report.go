@@ -23,6 +23,7 @@ type workReport struct {
 
 	// Only result changes these.
 	confirmed   map[client.AckType]int64
+	exhausted   int64 // not included in confirmed
 	unconfirmed int64
 	err         error // from writing to lines
 
@@ -55,11 +56,15 @@ func (w *workReport) result(r client.WorkResult) {
 		Topic: d.Topic, Partition: d.Partition, Offset: d.Offset, DeliveryCount: d.Count,
 		Outcome: outcomeWords[r.Type], Reason: r.Reason, Confirmed: r.Err == nil,
 	}
-	if r.Err == nil {
-		w.confirmed[r.Type]++
-	} else {
+	switch {
+	case r.Err != nil:
 		w.unconfirmed++
 		o.Error = oneLine(r.Err)
+	case r.Exhausted:
+		w.exhausted++
+		o.Outcome = "exhausted"
+	default:
+		w.confirmed[r.Type]++
 	}
 	switch {
 	case w.lines != nil:
@@ -107,6 +112,9 @@ func (w *workReport) retry(err error) {
 func (w *workReport) summary() {
 	line := fmt.Sprintf("%s accepted, %s released, %s rejected", humanize.Comma(w.confirmed[client.AckAccept]),
 		humanize.Comma(w.confirmed[client.AckRelease]), humanize.Comma(w.confirmed[client.AckReject]))
+	if w.exhausted > 0 {
+		line += ", " + humanize.Comma(w.exhausted) + " exhausted"
+	}
 	if w.unconfirmed > 0 {
 		line += ", " + humanize.Comma(w.unconfirmed) + " unconfirmed"
 	}

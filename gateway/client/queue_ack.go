@@ -101,6 +101,8 @@ type pendingAck struct {
 	// maybeApplied is set once an attempt has had an unknown outcome.
 	maybeApplied bool
 	last         error // of the latest attempt
+	// exhausts is set if the acknowledgement releases the record's last delivery.
+	exhausts bool
 }
 
 // submit queues acknowledgements. Each partition has at most one request in flight: what is submitted
@@ -243,14 +245,16 @@ func (q *Queue) sendAcks(acks []*pendingAck) (retry []*pendingAck, transient err
 		failure = lost(fmt.Errorf("sent %d acknowledgements but got %d results", len(request.Acks), len(response.Acks)))
 	}
 	for i, r := range request.Acks {
-		err, lockMillis := failure, int64(0)
+		err, result := failure, protocol.AckResult{}
 		if err == nil {
-			err, lockMillis = asError(response.Acks[i].Err), response.Acks[i].LockMillis
+			result = response.Acks[i]
+			err = asError(result.Err)
 		}
 		for _, a := range acks[:r.Count] {
+			a.exhausts = result.DeliveryLimit > 0 && a.Delivery.Count >= int(result.DeliveryLimit)
 			switch {
 			case err == nil:
-				q.confirm(a, sent, lockMillis)
+				q.confirm(a, sent, result.LockMillis)
 			case mayRecover(err) || q.client.closing.Err() != nil:
 				transient, a.last = err, err
 				if mayHaveHappened(err) {

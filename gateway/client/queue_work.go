@@ -29,6 +29,10 @@ type WorkResult struct {
 	HandlerErr error
 	// Err is nil if the cluster confirmed the acknowledgement. See Queue.Acknowledge for the errors.
 	Err error
+	// Exhausted reports whether a confirmed AckRelease ended the record's last allowed delivery. The
+	// record is then not retried: it becomes a dead letter, or is skipped if the queue has no
+	// dead-letter topic.
+	Exhausted bool
 }
 
 // WorkResults sets a function that is called once for every delivery, when its acknowledgement has
@@ -48,7 +52,8 @@ func WorkLimit(n int64) WorkOption { return func(s *workSettings) { s.limit = n 
 
 // WorkUntilDrained makes Work return once the queue has no unfinished records. That includes waiting
 // for delayed records and for those that other workers hold, but not for dead letters that cannot be
-// written.
+// written. A queue that reads committed records waits for an open transaction only if committed
+// records follow it.
 func WorkUntilDrained() WorkOption { return func(s *workSettings) { s.untilDrained = true } }
 
 // Work calls the handler for the queue's records, in up to parallel goroutines, until ctx is done.
@@ -259,7 +264,8 @@ func (w *worker) arrivedTooLate(d *Delivery) bool {
 // finish acknowledges a delivery and reports the result. The next record is taken meanwhile.
 func (w *worker) finish(d *Delivery, result error) {
 	ack, done := ackFor(d, result), make(chan error, 1)
-	w.queue.submit(&pendingAck{Ack: ack, ctx: w.ctx, done: func(err error) { done <- err }})
+	pending := &pendingAck{Ack: ack, ctx: w.ctx, done: func(err error) { done <- err }}
+	w.queue.submit(pending)
 	w.handlers.Done()
 	w.add(-1, 0)
 	if panicked, ok := errors.AsType[*PanicError](result); ok && w.results == nil {
@@ -275,5 +281,5 @@ func (w *worker) finish(d *Delivery, result error) {
 	defer w.add(-1, -1)
 	w.reporting.Lock()
 	defer w.reporting.Unlock()
-	w.results(WorkResult{Ack: ack, HandlerErr: result, Err: err})
+	w.results(WorkResult{Ack: ack, HandlerErr: result, Err: err, Exhausted: err == nil && pending.exhausts})
 }

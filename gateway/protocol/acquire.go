@@ -50,6 +50,9 @@ type AckResult struct {
 	Err *Error
 	// LockMillis is how long the lock lasts after a successful AckRenew.
 	LockMillis int64
+	// DeliveryLimit is the queue's delivery limit, for an AckRelease. A record that is released after
+	// that many deliveries is exhausted, and is not retried. Older brokers leave it 0.
+	DeliveryLimit int32
 }
 
 // AcquireRequest applies acknowledgements, and then locks records of a queue. The response comes as
@@ -268,9 +271,10 @@ func (a *Ack) decode(r *reader) {
 }
 
 func (a *AckResult) encode(w *writer) {
-	w.fields(2)
+	w.fields(3)
 	w.putError(a.Err)
 	w.putInt("lock_ms", a.LockMillis)
+	w.putInt("delivery_limit", int64(a.DeliveryLimit))
 }
 
 func (a *AckResult) decode(r *reader) {
@@ -280,6 +284,8 @@ func (a *AckResult) decode(r *reader) {
 			a.Err = r.error()
 		case "lock_ms":
 			a.LockMillis = r.int(0, maxInt64)
+		case "delivery_limit":
+			a.DeliveryLimit = int32(r.int(0, maxInt32))
 		default:
 			return false
 		}

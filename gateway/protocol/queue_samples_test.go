@@ -5,7 +5,9 @@ func queueSamples() []sample {
 		Topic: "jobs", Partition: 3, QueueID: 5, Lock: 1 << 40, Offset: 41, Count: 2, Type: AckRelease,
 		DelayMillis: 1500, Reason: "timeout",
 	}}
-	results := []AckResult{{Err: NewError(CodeLockLost, "jobs/3: the lock has expired"), LockMillis: 30_000}}
+	results := []AckResult{{
+		Err: NewError(CodeLockLost, "jobs/3: the lock has expired"), LockMillis: 30_000, DeliveryLimit: 5,
+	}}
 	settings := map[string]string{"share.order": "key"}
 	info := QueueInfo{Queue: "mail", Topics: []string{"jobs"}, Settings: settings}
 	spans := []OffsetSpan{{First: 12, Next: 14}}
