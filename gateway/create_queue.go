@@ -119,12 +119,17 @@ func (q *queueChange) check() error {
 			return err
 		}
 	}
-	if err := (catalog.OpenQueue{Name: name, Topics: topicIDs(q.added)}).Check(q.seen.State); err != nil {
-		return err
-	}
 	topic, named := q.settings.Set[catalog.QueueDeadLetterTopic]
 	topic = strings.TrimSpace(topic) // as the catalog stores it
-	if !named && !slices.Contains(q.settings.Unset, catalog.QueueDeadLetterTopic) && len(q.added) > 0 && !q.bare {
+	replaced := named || slices.Contains(q.settings.Unset, catalog.QueueDeadLetterTopic)
+	err := catalog.OpenQueue{Name: name, Topics: topicIDs(q.added)}.Check(q.seen.State)
+	if err != nil && !(replaced && errors.As(err, new(*catalog.DeadLetterAccessError))) {
+		return err
+	}
+	if topic != "" {
+		q.settings.ChosenBy = q.seen.ChosenBy()
+	}
+	if !replaced && len(q.added) > 0 && !q.bare {
 		topic = q.seen.Stored(catalog.ScopeGroup, name)[catalog.QueueDeadLetterTopic]
 	}
 	if topic != "" {

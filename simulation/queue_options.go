@@ -110,6 +110,7 @@ func (s queueSettings) named() map[string]string {
 		"share.heartbeat.interval.ms":      millis(shareSessionTimeout / 6),
 		"share.session.timeout.ms":         millis(shareSessionTimeout),
 		"share.order":                      "none",
+		"share.isolation.level":            "read_uncommitted",
 	}
 	if s.KeyOrder {
 		named["share.order"] = "key"

@@ -27,6 +27,9 @@ skip this command: the first worker creates the queue.
 
 Without --dead-letters, a record that is rejected or reaches --max-deliveries is counted and skipped.
 
+The queue delivers only committed records. To include those of open and aborted transactions, pass
+--set share.isolation.level=read_uncommitted.
+
 ` + queueSettingsHelp,
 		Example: `  troupe queue create mail --topic jobs --backoff 1s --dead-letters jobs.dead
   troupe queue create ledger --topic payments --order key --from end`,

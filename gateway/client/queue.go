@@ -69,9 +69,10 @@ func (q *Queue) leaseOf(d *Delivery) lease {
 }
 
 // Queue returns a handle for taking records of the given topics from a queue. It creates the queue
-// and adds the topics to it if necessary. A new queue starts at the oldest record, unless its setting
-// share.auto.offset.reset says otherwise. Without topics, the queue must exist, and the handle takes
-// records of all its topics. If the queue is deleted later, the handle does not create it again.
+// and adds the topics to it if necessary. A new queue starts at the oldest record and delivers only
+// committed records, unless its settings share.auto.offset.reset and share.isolation.level say
+// otherwise. Without topics, the queue must exist, and the handle takes records of all its topics.
+// If the queue is deleted later, the handle does not create it again.
 //
 // Error codes: UNKNOWN_QUEUE, UNKNOWN_TOPIC_OR_PARTITION, QUEUE_LIMIT, and OTHER_GROUP_KIND if a
 // consumer group has the name.

@@ -38,7 +38,8 @@ const (
 
 // CreateQueue creates a queue that reads the given topics, with group settings such as
 // {"share.retry.backoff.ms": "1s"}. If they name a dead-letter topic, the broker creates or enables
-// that topic. A queue with default settings needs no CreateQueue: see [Client.Queue].
+// that topic. A queue with default settings needs no CreateQueue: see [Client.Queue]. Unless
+// share.isolation.level is set, the queue gets the value read_committed.
 //
 // Error codes: QUEUE_EXISTS, UNKNOWN_TOPIC_OR_PARTITION, INVALID_SETTING, QUEUE_LIMIT, and
 // OUTCOME_UNKNOWN if the response was lost.

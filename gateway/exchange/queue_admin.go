@@ -46,6 +46,14 @@ func (s CatalogView) CheckQueueTopics(name string) error {
 	return nil
 }
 
+// ChosenBy returns catalog.AlterSettings.ChosenBy for a client that names a dead-letter topic.
+func (s CatalogView) ChosenBy() *catalog.Principal {
+	if s.Level < catalog.QueueKeys {
+		return nil
+	}
+	return new(s.Identity.Principal())
+}
+
 // CheckLeaders completes with the error of a partition whose leader cannot confirm the log's end.
 func (q *Queues) CheckLeaders(all []id.Partition, done func(error)) {
 	errs := make([]error, len(all))

@@ -55,6 +55,7 @@ type Queues struct {
 
 // NewQueues returns the operations for a client. defaultStart applies to the queues that it opens, unless
 // they have share.auto.offset.reset: StartLatest for Kafka's clients, and StartEarliest for native ones.
+// A queue that a native client creates also reads only committed records by default.
 func NewQueues(b Broker, defaultStart queues.StartPolicy) *Queues {
 	return &Queues{broker: b, leaders: QueueBrokerOf(b), watcher: watcherOf(b), start: defaultStart}
 }
@@ -88,7 +89,7 @@ func staleCatalog(err error) error {
 	return fmt.Errorf("this broker's metadata may be stale (%v): %w", err, partitions.ErrNotReady)
 }
 
-// OpenCommand returns the command with which this client opens a queue.
+// OpenCommand returns the command with which this client opens a queue, without changing any setting.
 func (q *Queues) OpenCommand(name string, topics []id.TopicID) catalog.OpenQueue {
 	return catalog.OpenQueue{Name: name, Topics: topics, Time: q.broker.Now().Time, Earliest: q.start == queues.StartEarliest}
 }
@@ -99,6 +100,7 @@ func (q *Queues) Open(name string, topics []id.TopicID, done func(error)) {
 	state := q.broker.Catalog()
 	command := q.OpenCommand(name, topics)
 	exists := state.Queue(name) != nil
+	command.ReadCommitted = command.Earliest && state.Level >= catalog.QueueKeys
 	if exists && len(command.Missing(state)) == 0 {
 		done(nil)
 		return

@@ -285,3 +285,16 @@ func checkDeadLetterTopic(seen exchange.CatalogView, command catalog.AlterSettin
 	seen.Needs = access.Needs{Topic: catalog.OperationWrite}
 	return seen.CheckTopic(topic)
 }
+
+// attributeDeadLetterTopic records the client as the user that chose a new dead-letter topic. An
+// unchanged one is removed from the command: AlterConfigs repeats all settings, and an administrator
+// who changes another one has not approved it.
+func attributeDeadLetterTopic(seen exchange.CatalogView, command *catalog.AlterSettings) {
+	switch topic := strings.TrimSpace(command.Set[catalog.QueueDeadLetterTopic]); topic {
+	case "":
+	case seen.Stored(command.Scope, command.Name)[catalog.QueueDeadLetterTopic]:
+		delete(command.Set, catalog.QueueDeadLetterTopic)
+	default:
+		command.ChosenBy = seen.ChosenBy()
+	}
+}

@@ -124,3 +124,42 @@ func shareAdminAs(t *testing.T, b *troupetest.Broker, user string) shareAdmin {
 		return resp
 	}}
 }
+
+func TestDeadLetterTopicExposesNoLaterTopic(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithTopic("wages", 1),
+		troupetest.WithUser("root", "root-password", "all"),
+		troupetest.WithUser("ann", "ann-password", "all group:q group:native topic:jobs topic:dead"))
+	ctx, root := t.Context(), b.Client(t, client.WithLogin("root", "root-password"))
+	kafkaRoot, wages := shareAdminAs(t, b, "root"), []string{"wages"}
+	succeeds := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	refused := func(_ any, err error) {
+		t.Helper()
+		if !errors.Is(err, client.CodeInvalidRequest) || !strings.Contains(err.Error(), `chosen by user "ann"`) {
+			t.Errorf("got %v, want a refusal that names ann", err)
+		}
+	}
+
+	// The setting precedes the queue. Repeating it on the Kafka port does not approve it.
+	shareAdminAs(t, b, "ann").set(catalog.QueueDeadLetterTopic, "dead", nil)
+	kafkaRoot.set(catalog.QueueDeadLetterTopic, "dead", nil)
+	kafkaRoot.heartbeat(0, kerr.InvalidRequest, "wages")
+	kafkaRoot.reset("wages", kerr.InvalidRequest)
+	refused(root.Queue(ctx, "q", wages))
+	refused(root.CreateQueue(ctx, "q", wages, nil))
+	succeeds(root.Queue(ctx, "q", []string{"jobs"}))
+	kafkaRoot.set(catalog.QueueDeadLetterTopic, "other", nil)
+	kafkaRoot.reset("wages", nil)
+
+	ann := b.Client(t, client.WithLogin("ann", "ann-password"))
+	succeeds(ann.CreateQueue(ctx, "native", []string{"jobs"}, deadLettersTo("dead")))
+	alter := client.AlterQueueRequest{Queue: "native", AddTopics: wages}
+	refused(root.AlterQueue(ctx, alter))
+	alter.Settings = deadLettersTo("dead")
+	succeeds(root.AlterQueue(ctx, alter))
+}

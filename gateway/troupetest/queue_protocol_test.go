@@ -319,7 +319,7 @@ func testResetAndDelete(t *testing.T, q *queueConn, c *client.Client) {
 	ask[*protocol.DeleteQueueResponse](q, &protocol.DeleteQueueRequest{Queue: q.queue, Force: true})
 	q.refuses(&protocol.AcquireRequest{Queue: q.queue, Topics: []string{q.queue}, Existing: true, MaxRecords: 1},
 		protocol.CodeUnknownQueue, "does not exist")
-	if info := q.create(q.queue, nil); len(info.Settings) != 0 {
+	if info := q.create(q.queue, nil); len(info.Settings) != 1 || info.Settings[catalog.QueueIsolationLevel] == "" {
 		t.Errorf("the new queue inherits %v", info.Settings)
 	}
 	wantJobs(t, q.take(4), "a", "b", "c", "d")
@@ -391,6 +391,11 @@ func TestQueuePermissionsAndAudit(t *testing.T) {
 		}
 	}
 	if _, err := ann.CreateQueue(t.Context(), "mail", []string{"jobs"}, deadLettersTo("dead")); err != nil {
+		t.Fatal(err)
+	}
+	// Otherwise a topic that ann may not read could not join the queue.
+	unset := client.AlterQueueRequest{Queue: "mail", Unset: []string{catalog.QueueDeadLetterTopic}}
+	if _, err := ann.AlterQueue(t.Context(), unset); err != nil {
 		t.Fatal(err)
 	}
 

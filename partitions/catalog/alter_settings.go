@@ -35,6 +35,9 @@ type AlterSettings struct {
 	Name  string // the broker's number in decimal, or the group's name; empty for the cluster
 	Set   map[string]string
 	Unset []string // in any order
+	// ChosenBy is the client that chooses the group's dead-letter topic with this command, or nil. See
+	// State.DeadLetterUsers. It needs feature level QueueKeys.
+	ChosenBy *Principal
 }
 
 // String names what the command applies to.
@@ -144,6 +147,9 @@ func (c AlterSettings) apply(next *State) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	if c.Scope == ScopeGroup {
+		c.recordChosenBy(next, settings)
+	}
 	switch all := next.configured(c.Scope); {
 	case c.Scope == ScopeCluster:
 		next.setClusterSettings(settings)
@@ -158,14 +164,27 @@ func (c AlterSettings) apply(next *State) (Result, error) {
 	return Result{}, nil
 }
 
-func (AlterSettings) kind() commandKind { return kindAlterSettings }
-
-func (c AlterSettings) encode(b []byte) []byte {
-	return appendNames(appendSettings(appendString(append(b, byte(c.Scope)), c.Name), c.Set), c.Unset)
+func (c AlterSettings) kind() commandKind {
+	if c.ChosenBy != nil {
+		return kindAlterSettingsBy
+	}
+	return kindAlterSettings
 }
 
-func decodeAlterSettings(r *reader) Command {
-	return AlterSettings{Scope: Scope(r.byte()), Name: r.string(), Set: r.settings(), Unset: r.names()}
+func (c AlterSettings) encode(b []byte) []byte {
+	b = appendNames(appendSettings(appendString(append(b, byte(c.Scope)), c.Name), c.Set), c.Unset)
+	if c.ChosenBy != nil {
+		b = c.ChosenBy.encode(b)
+	}
+	return b
+}
+
+func decodeAlterSettings(kind commandKind, r *reader) Command {
+	c := AlterSettings{Scope: Scope(r.byte()), Name: r.string(), Set: r.settings(), Unset: r.names()}
+	if kind == kindAlterSettingsBy {
+		c.ChosenBy = r.principal()
+	}
+	return c
 }
 
 // encodeSettings appends the settings of the cluster, the brokers and the groups to a snapshot.

@@ -48,9 +48,12 @@ import (
 //	33 UnrevokeCertificates revocations
 //	34 OpenQueue        name string | uvarint n, n × topic uvarint | time varint | earliest bool
 //	35 DeleteQueue      name string | uvarint n, n × topic uvarint | drop settings u8: 0 or 1
+//	36 OpenQueue        as kind 34, with ReadCommitted set
+//	37 AlterSettings    as kind 25 | chosen by: principal
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
+//	principal  user string | host string | certified bool
 //	nodes      uvarint n, n × u64
 //	placements uvarint n, n × nodes
 //	partition  topic uvarint | number uvarint
@@ -108,13 +111,18 @@ const (
 	kindOpenQueue   commandKind = 34
 	kindDeleteQueue commandKind = 35
 
-	newestKind = kindDeleteQueue
+	kindOpenQueueCommitted commandKind = 36
+	kindAlterSettingsBy    commandKind = 37
+
+	newestKind = kindAlterSettingsBy
 )
 
 // since tells with which feature level a kind of command came: a program that does not know the level does not know the kind. Until the
 // cluster is there it is refused; Raise alone goes before.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindOpenQueueCommitted:
+		return QueueKeys
 	case k >= kindOpenQueue:
 		return Queues
 	case k >= kindRestoreTopic:
@@ -217,8 +225,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return AdvanceRestore{Topic: id.TopicID(r.uvarint()), To: RestorePhase(r.byte())}
 	case kindPinned:
 		return decodePinned(r)
-	case kindAlterSettings:
-		return decodeAlterSettings(r)
+	case kindAlterSettings, kindAlterSettingsBy:
+		return decodeAlterSettings(kind, r)
 	case kindCreateTopicOld:
 		return decodeCreateTopicOld(r)
 	case kindDeleteTopic:
@@ -249,7 +257,7 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return decodeCreateInternal(r)
 	case kindAdvertiseKafka:
 		return decodeAdvertiseKafka(r)
-	case kindOpenQueue, kindDeleteQueue:
+	case kindOpenQueue, kindOpenQueueCommitted, kindDeleteQueue:
 		return decodeQueueCommand(kind, r)
 	case kindDrain:
 		return Drain{Node: id.Node(r.fixed()), On: r.bool()}

@@ -120,6 +120,11 @@ func (c Raise) apply(next *State) (Result, error) {
 		// The majority that an earlier epoch lost may have reached this level and assigned IDs.
 		next.LastQueue = queues.ID(next.Epoch.Number()) * InheritedIDs
 	}
+	if from < QueueKeys && c.Level >= QueueKeys {
+		for name := range next.Queues.Keys() {
+			next.reconfigureQueue(name) // for queues.Config.StoreKeys
+		}
+	}
 	return Result{}, nil
 }
 

@@ -106,6 +106,7 @@ func (s *State) QueueSettings(name string) queues.Config {
 		Renew:           stored[QueueRenew] != "false",
 		ReadCommitted:   stored[QueueIsolationLevel] == "read_committed",
 		KeyOrder:        stored[QueueOrder] == "key",
+		StoreKeys:       s.Level >= QueueKeys,
 		Backoff:         stored.duration(QueueBackoff),
 		MaxBackoff:      max(stored.duration(QueueBackoff), stored.duration(QueueMaxBackoff)),
 		DeadLetterTopic: id.Topic(stored[QueueDeadLetterTopic]),
@@ -157,7 +158,7 @@ func (c AlterSettings) checkQueueSettings(s *State, settings groupValues) error 
 		return fmt.Errorf("queue %q reads topic %q, so it cannot use that topic for dead letters: %w",
 			c.Name, t.Name, ErrInvalidSetting)
 	}
-	return nil
+	return c.checkChosenBy(s, settings)
 }
 
 // UpgradeGroupSettings returns a copy of the settings of a group in a backup, with the values that

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -107,6 +108,9 @@ type OpenQueue struct {
 	Time id.Timestamp
 	// Earliest makes the default start policy for these topics earliest instead of latest.
 	Earliest bool
+	// ReadCommitted sets share.isolation.level to read_committed, if the command creates the queue and
+	// the setting has no value. It needs feature level QueueKeys.
+	ReadCommitted bool
 }
 
 // DeleteQueue is a command that removes a queue's IDs for some topics, or without Topics the whole
@@ -157,6 +161,9 @@ func (c OpenQueue) Check(s *State) error {
 	case s.queueIndex.configs.Len()+len(missing) > MaxQueueTopics:
 		return fmt.Errorf("the cluster has reached its limit of %d queue-topic pairs; "+
 			"delete some queues: %w", MaxQueueTopics, queues.ErrLimit)
+	case c.setsIsolation(s) && s.GroupSettings.At(c.Name) == nil && s.GroupSettings.Len() >= MaxConfigured:
+		return fmt.Errorf("the cluster has reached its limit of %d queues and groups with individual settings; "+
+			"delete some queues, or remove the settings of some groups: %w", MaxConfigured, queues.ErrLimit)
 	}
 	for _, topic := range missing {
 		switch t := s.Topics.At(topic); {
@@ -171,7 +178,14 @@ func (c OpenQueue) Check(s *State) error {
 				t.Name, queues.MaxPerTopic, queues.ErrLimit)
 		}
 	}
+	if p := s.DeadLetterUsers.At(c.Name); p != nil {
+		return s.checkDeadLetterAccess(c.Name, *p, missing)
+	}
 	return nil
+}
+
+func (c OpenQueue) setsIsolation(s *State) bool {
+	return c.ReadCommitted && s.Queue(c.Name) == nil && s.GroupSettings.At(c.Name)[QueueIsolationLevel] == ""
 }
 
 // Check implements QueueCommand.
@@ -192,6 +206,11 @@ func (c DeleteQueue) dropsSettings() bool { return c.DropSettings && len(c.Topic
 func (c OpenQueue) apply(next *State) (Result, error) {
 	if err := c.Check(next); err != nil {
 		return Result{}, err
+	}
+	if c.setsIsolation(next) {
+		settings := map[string]string{QueueIsolationLevel: "read_committed"}
+		maps.Copy(settings, next.GroupSettings.At(c.Name))
+		next.GroupSettings = next.GroupSettings.With(c.Name, settings)
 	}
 	if next.Queue(c.Name) == nil {
 		next.Queues = next.Queues.With(c.Name, &Queue{Name: c.Name})
@@ -220,6 +239,7 @@ func (c DeleteQueue) apply(next *State) (Result, error) {
 	}
 	if c.dropsSettings() {
 		next.GroupSettings = next.GroupSettings.Without(c.Name)
+		next.DeadLetterUsers = next.DeadLetterUsers.Without(c.Name)
 	}
 	return Result{}, nil
 }

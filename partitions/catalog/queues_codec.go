@@ -9,7 +9,13 @@ import (
 
 // The formats are drawn in codec.go (commands) and snapshot.go.
 
-func (OpenQueue) kind() commandKind   { return kindOpenQueue }
+func (c OpenQueue) kind() commandKind {
+	if c.ReadCommitted {
+		return kindOpenQueueCommitted
+	}
+	return kindOpenQueue
+}
+
 func (DeleteQueue) kind() commandKind { return kindDeleteQueue }
 
 func (c OpenQueue) encode(b []byte) []byte {
@@ -24,10 +30,13 @@ func (c DeleteQueue) encode(b []byte) []byte {
 func decodeQueueCommand(kind commandKind, r *reader) Command {
 	name := r.string()
 	topics := list(r, 1, func() id.TopicID { return id.TopicID(r.uvarint()) })
-	if kind == kindOpenQueue {
-		return OpenQueue{Name: name, Topics: topics, Time: id.Timestamp(r.varint()), Earliest: r.bool()}
+	if kind == kindDeleteQueue {
+		return DeleteQueue{Name: name, Topics: topics, DropSettings: r.bool()}
 	}
-	return DeleteQueue{Name: name, Topics: topics, DropSettings: r.bool()}
+	return OpenQueue{
+		Name: name, Topics: topics, Time: id.Timestamp(r.varint()), Earliest: r.bool(),
+		ReadCommitted: kind == kindOpenQueueCommitted,
+	}
 }
 
 func appendTopics(b []byte, topics []id.TopicID) []byte {

@@ -13,7 +13,7 @@ import (
 //
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	| format  | version | cluster | epoch | level   | next topic | next replica | next producer | topics | doomed | nodes |
-//	| u8 = 10 | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
+//	| u8 = 11 | varint  | u64     | u64   | uvarint | uvarint    | uvarint      | varint        |        |        |       |
 //	+---------+---------+---------+-------+---------+------------+--------------+---------------+--------+--------+-------+
 //	topics      uvarint n, n × topic, ids ascending
 //	topic       id uvarint | name string | created varint | level uvarint | inherits retention u8 | legacy policy u8
@@ -33,10 +33,11 @@ import (
 //	queues      last id uvarint | uvarint n, n × (name string | uvarint m, m × queue topic), names ascending;
 //	            behind revoked, from format 10 on
 //	queue topic topic uvarint | id uvarint | opened varint | partitions varint | earliest bool, topics ascending
+//	dead letter users  uvarint n, n × (group string | principal), groups ascending; behind queues, from format 11 on
 //	placed      replica uvarint | node u64
 //
-// Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 10 is written from feature level Queues on,
-// format 9 from Operations on, and format 8 from KafkaParity on.
+// Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 11 is written from feature level QueueKeys on,
+// format 10 from Queues on, format 9 from Operations on, and format 8 from KafkaParity on.
 // Format 7, which ends with the security and lacks a topic's two flags, is written from Access on, and
 // format 6, which has no security, from NodeLevels on. Formats 3 to 5, which have no levels (a topic's neither), numbers or listeners, are
 // written below that: brokers of the first release read them. Format 4 has no fresh, and is written where that is 0 everywhere: while no new
@@ -45,6 +46,7 @@ import (
 // format 2 has no recoveries, and format 1 ends an assignment with replicas, and the snapshot with doomed: its one node is the
 // catalog's founder.
 const (
+	snapshotFormatQueueKeys  = 11
 	snapshotFormatQueues     = 10
 	snapshotFormatOperations = 9
 	snapshotFormatParity     = 8
@@ -63,6 +65,8 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format is the oldest one that can tell the state.
 func (s *State) format() byte {
 	switch {
+	case s.Level >= QueueKeys:
+		return snapshotFormatQueueKeys
 	case s.Level >= Queues:
 		return snapshotFormatQueues
 	case s.Level >= Operations:
@@ -130,6 +134,9 @@ func (s *State) encode() []byte {
 	}
 	if format >= snapshotFormatQueues {
 		b = s.encodeQueues(b)
+	}
+	if format >= snapshotFormatQueueKeys {
+		b = s.encodeDeadLetterUsers(b)
 	}
 	return b
 }
@@ -263,6 +270,9 @@ func decodeSections(r *reader, s *State, format byte) {
 	}
 	if format >= snapshotFormatQueues {
 		s.decodeQueues(r)
+	}
+	if format >= snapshotFormatQueueKeys {
+		s.decodeDeadLetterUsers(r)
 	}
 }
 
