@@ -30,7 +30,9 @@ func (s *session) repeating(ctx context.Context, interval time.Duration, news bo
 			return err
 		}
 		problem := ""
-		if err != nil && ctx.Err() == nil {
+		// A request can fail for the deadline just before the context reports it.
+		deadline, limited := ctx.Deadline()
+		if err != nil && ctx.Err() == nil && (!limited || time.Now().Before(deadline)) {
 			problem = fmt.Sprintf("troupe: %v\n", explain(err, s.broker))
 		}
 		if news && err != nil && (problem == told || problem == "") {

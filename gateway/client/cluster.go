@@ -78,20 +78,29 @@ func (c *cluster) connect(ctx context.Context, p purpose, address string) (*conn
 			c.answered(candidate, address)
 			return conn, nil
 		}
-		if ctx.Err() != nil || errors.Is(err, ErrClosed) {
+		if contextErr(ctx) != nil || errors.Is(err, ErrClosed) {
 			failed = append(failed, err)
 			break
 		}
 		c.shun(candidate, time.Since(started))
 		failed = append(failed, err)
 	}
-	if err := ctx.Err(); err != nil {
+	if err := contextErr(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", err, errNotSent)
 	}
 	if err := denied(failed); err != nil {
 		return nil, err
 	}
 	return nil, fmt.Errorf("%w: %w", ErrUnreachable, errors.Join(append(failed, errNotSent)...))
+}
+
+// contextErr is ctx.Err, but also reports a deadline that has passed before the context's timer has
+// fired. The net package reads the deadline itself, and its timeout says nothing about the broker.
+func contextErr(ctx context.Context) error {
+	if deadline, ok := ctx.Deadline(); ok && ctx.Err() == nil && !time.Now().Before(deadline) {
+		return context.DeadlineExceeded
+	}
+	return ctx.Err()
 }
 
 func (c *cluster) at(ctx context.Context, p purpose, address string) (*connection, error) {
