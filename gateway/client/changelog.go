@@ -50,22 +50,16 @@ type changelog struct {
 }
 
 // newChangelog returns a changelog for the given partitions, or for all if there are none.
-func newChangelog(c *Client, t *topic, partitions []int32, state changelogState) (*changelog, error) {
+func newChangelog(c *Client, t *topic, partitions []int32, state changelogState) *changelog {
 	l := &changelog{
 		client: c, name: t.name, topicID: t.id, action: "read topic " + t.name, state: state, reader: newReader(c),
 		grown: make(chan *topic), cursors: map[int32]*cursor{}, changed: make(chan struct{}),
 		loaded: make(chan struct{}),
 	}
-	for _, n := range partitions {
-		if n < 0 || int(n) >= len(t.producers) {
-			return nil, explain(l.action, protocol.NewError(protocol.CodeUnknownTopic,
-				"partition %d of topic %s does not exist (the partition count is %d)", n, t.name, len(t.producers)))
-		}
-	}
 	l.ctx, l.stop = context.WithCancelCause(c.closing)
 	l.reader.over, l.reader.isolation, l.reader.holes = l.ctx.Done(), protocol.ReadCommitted, true
 	l.addCursors(t, t.numbers(partitions))
-	return l, nil
+	return l
 }
 
 func (l *changelog) addCursors(t *topic, numbers []int32) {
@@ -275,7 +269,7 @@ func (l *changelog) awaitLoad(ctx context.Context) error {
 	}
 }
 
-// sync waits until every partition of the topic has been read to its current end.
+// sync waits until every record that is committed now has been read, in all partitions of the topic.
 func (l *changelog) sync(ctx context.Context) error {
 	if err := l.err(); err != nil {
 		return err
@@ -307,6 +301,9 @@ func (l *changelog) sync(ctx context.Context) error {
 		case l.grown <- t:
 		case <-ctx.Done(): // await reports it
 		}
+	}
+	if err := l.client.awaitStable(ctx, t, ends, l.client.settings.requestTimeout); err != nil {
+		return cmp.Or(l.err(), err)
 	}
 	return l.await(ctx, ends)
 }

@@ -121,7 +121,7 @@ func Retriable(err error) bool {
 	case errors.Is(err, ErrBufferFull), errors.Is(err, ErrDeliveryTimeout), errors.Is(err, ErrUnreachable):
 		return true
 	}
-	return false
+	return errors.As(err, new(*BlockedError))
 }
 
 func unknownOutcome(action string, reason error) error {

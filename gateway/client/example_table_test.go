@@ -75,6 +75,9 @@ func project(ctx context.Context, c *client.Client, end client.Offset) error {
 		return err
 	}
 	defer balances.Close()
+	if err := balances.Sync(ctx); err != nil { // an open transaction may hide the last run's writes
+		return err
+	}
 	if err := c.Consume(ctx, "payments", client.FromStart()); err != nil {
 		return err
 	}

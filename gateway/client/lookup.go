@@ -1,6 +1,12 @@
 package client
 
-import "context"
+import (
+	"context"
+	"errors"
+	"time"
+
+	"troupe/gateway/protocol"
+)
 
 // Lookup returns the last record of a key in each partition that has one, newest first. The first
 // record is the key's current state: if its Value is nil, the key was deleted. The result is empty
@@ -14,19 +20,53 @@ import "context"
 // number. Compaction works within a partition: a tombstone never removes a value from another one,
 // and that value becomes current again when the tombstone expires.
 //
+// Like [Table.Sync], Lookup waits for open transactions that may hide committed records, and returns
+// a [*BlockedError] if they do not end in time. [Client.LookupStale] returns the older records instead.
+//
 // Lookup fails if a partition makes no progress for the request timeout, or if six consecutive reads
 // of it take longer than delete.retention.ms and may have missed a tombstone. Error codes:
 // UNKNOWN_TOPIC_OR_PARTITION and NOT_AUTHORIZED.
 func (c *Client) Lookup(ctx context.Context, topic string, key []byte, partitions ...int32) ([]Record, error) {
+	records, _, err := c.lookup(ctx, topic, key, partitions, c.settings.requestTimeout, false)
+	return records, err
+}
+
+// LookupStale is like [Client.Lookup], but waits at most maxWait for open transactions. It then reads
+// up to them, and also returns the partitions that they block, which may have a newer record of the key.
+func (c *Client) LookupStale(ctx context.Context, topic string, key []byte, maxWait time.Duration,
+	partitions ...int32) ([]Record, []BlockedPartition, error) {
+	return c.lookup(ctx, topic, key, partitions, maxWait, true)
+}
+
+func (c *Client) lookup(ctx context.Context, topic string, key []byte, partitions []int32, maxWait time.Duration,
+	allowStale bool) (records []Record, blocked []BlockedPartition, err error) {
+	known, err := c.topics.learn(ctx, topic)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, n := range partitions {
+		if n < 0 || int(n) >= len(known.producers) {
+			return nil, nil, explain("read topic "+topic, protocol.NewError(protocol.CodeUnknownTopic,
+				"partition %d of topic %s does not exist (the partition count is %d)", n, topic, len(known.producers)))
+		}
+	}
+	ends, err := c.listOffsetsAs(ctx, protocol.ReadCommitted, known, FromEnd(), known.numbers(partitions))
+	if err == nil {
+		err = c.awaitStable(ctx, known, ends, maxWait)
+	}
+	if e := (*BlockedError)(nil); allowStale && errors.As(err, &e) && e.cause == nil {
+		blocked = e.Partitions
+	} else if err != nil {
+		return nil, nil, err
+	}
 	t := &Table{rows: newTableRows()}
 	t.rows.only = append([]byte{}, key...) // not nil: an empty key is a key
-	if err := t.open(ctx, c, topic, partitions); err != nil {
-		return nil, err
+	if err := t.open(ctx, c, known, partitions); err != nil {
+		return nil, nil, err
 	}
 	t.Close()
-	var records []Record
 	for _, row := range t.rows.list(string(key)) {
 		records = append(records, row.record(topic, t.rows.only))
 	}
-	return records, nil
+	return records, blocked, nil
 }

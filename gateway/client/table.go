@@ -55,6 +55,9 @@ const tableRefresh = 10 * time.Second
 // request timeout, or if six consecutive reads of a partition take longer than delete.retention.ms
 // and may have missed a tombstone. The caller must call [Table.Close] when done.
 //
+// The table reads committed records, so it stops before the oldest open transaction of a partition.
+// Call [Table.Sync] if it must include the records that were written behind that transaction.
+//
 // The topic is normally compacted, but need not be. The table does not use a consumer group, and is
 // independent of [Client.Consume].
 //
@@ -64,7 +67,11 @@ func (c *Client) Table(ctx context.Context, topic string, options ...TableOption
 	for _, option := range options {
 		option(t)
 	}
-	if err := t.open(ctx, c, topic, nil); err != nil {
+	known, err := c.topics.learn(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.open(ctx, c, known, nil); err != nil {
 		return nil, err
 	}
 	t.spawn(t.refresh)
@@ -72,14 +79,8 @@ func (c *Client) Table(ctx context.Context, topic string, options ...TableOption
 }
 
 // open loads the given partitions, or all if there are none.
-func (t *Table) open(ctx context.Context, c *Client, topic string, partitions []int32) error {
-	known, err := c.topics.learn(ctx, topic)
-	if err != nil {
-		return err
-	}
-	if t.changelog, err = newChangelog(c, known, partitions, t); err != nil {
-		return err
-	}
+func (t *Table) open(ctx context.Context, c *Client, known *topic, partitions []int32) error {
+	t.changelog = newChangelog(c, known, partitions, t)
 	t.spawn(t.changelog.run)
 	if err := t.changelog.awaitLoad(ctx); err != nil {
 		t.Close()
@@ -130,7 +131,12 @@ func (t *Table) All() iter.Seq2[string, []byte] {
 // producer, and the [TableOnChange] function has returned for it. With the default [AcksQuorum], a
 // program that calls Sync after [Client.ProduceSync] reads its own writes.
 //
-// Sync fails if ctx is done or the table makes no progress for the request timeout. The table
+// An open transaction hides all later records of its partitions. Sync waits for such a transaction
+// to end, and returns a [*BlockedError] if it is still open after the request timeout or when ctx is
+// done. It does not wait if it can confirm that the transaction hides only its own records, which
+// requires the permission to describe the transactional id, and at most 1 MiB of them per partition.
+//
+// Sync also fails if ctx is done or the table makes no progress for the request timeout. The table
 // remains usable unless [Table.Err] is set.
 func (t *Table) Sync(ctx context.Context) error { return t.changelog.sync(ctx) }
 
