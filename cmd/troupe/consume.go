@@ -46,8 +46,8 @@ In a compacted topic, offsets whose records were removed are skipped. A tombston
 offsets that it saw at startup, so it can miss a key that is updated and then compacted while it runs. To look up a
 key reliably, use "troupe topic get".
 
-Records of open and aborted transactions are not printed, and --until end stops before the oldest open transaction.
-Use --uncommitted to print the records of those transactions too.
+Records of open and aborted transactions are not printed, and --until end stops before the oldest open transaction,
+with a warning. Use --uncommitted to print the records of those transactions too.
 
 With --group, the command joins a consumer group and accepts more than one topic. Members share the partitions
 and resume from the group's committed offsets. In a group, --from applies only to partitions that have no committed
@@ -81,7 +81,7 @@ offset.`,
 	f.StringVar(&flags.until, "until", "",
 		"stop position: end (the current end of each partition) or an offset (exclusive)")
 	f.StringVar(&flags.group, "group", "", "consumer group to join")
-	f.Int32Var(&flags.partition, "partition", -1, "partition to consume; -1 consumes all partitions")
+	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to consume; -1 consumes all partitions")
 	f.Int64VarP(&flags.most, "count", "n", 0, "stop after this many records")
 	f.StringVar(&flags.format, "format", `%v\n`, formatHelp+"; --output json also selects the json format")
 	f.StringVar(&flags.null, "null-value", "",
@@ -129,7 +129,12 @@ func (s *session) consume(ctx context.Context, topic string, flags consumeFlags)
 		if err := scan.begin(ctx, broker, topic, from, until, chosen); err != nil {
 			return err
 		}
-		err := scan.run(ctx, broker)
-		return errors.Join(err, out.Flush())
+		if err := errors.Join(scan.run(ctx, broker), out.Flush()); err != nil {
+			return err
+		}
+		if flags.most == 0 || scan.records < flags.most {
+			s.warnBlocked("newer records were not read", topic, nameTransactions(ctx, broker, topic, scan.blocked))
+		}
+		return nil
 	}, flags.clientOptions()...)
 }

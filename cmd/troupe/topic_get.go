@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -32,6 +33,9 @@ the topic to its current end. It works on any topic, and is fastest on a compact
 Clients map keys to partitions in different ways, so the command reads all partitions unless you give --partition.
 If the key is in several partitions, the command takes the key's last record from each, and prints the one with the
 latest timestamp. A tie goes to the higher partition number. A warning on standard error lists the other partitions.
+
+An open transaction hides all later records of its partitions. The command waits up to 2 seconds for it to end. It
+then prints the last value before the transaction, with a warning that names the transaction.
 
 The exit code is 3 if the topic has no record with the key, and 4 if the newest record is a tombstone. Compaction
 removes a tombstone after delete.retention.ms, and the exit code then changes from 4 to 3.`,
@@ -98,6 +102,9 @@ func chosenPartition(flag int32) ([]int32, error) {
 	return []int32{flag}, nil
 }
 
+// getTransactionWait is how long topic get waits for open transactions to end.
+const getTransactionWait = 2 * time.Second
+
 func (s *session) getKey(ctx context.Context, topic, keyText string, flags getFlags) error {
 	key, err := decodeKey(keyText, flags.keyEncoding)
 	if err != nil {
@@ -112,20 +119,22 @@ func (s *session) getKey(ctx context.Context, topic, keyText string, flags getFl
 		return err
 	}
 	var found []client.Record
+	var blocked []client.BlockedPartition
 	err = s.with(ctx, func(broker *client.Client) error {
-		found, err = broker.Lookup(ctx, topic, key, chosen...)
+		found, blocked, err = broker.LookupStale(ctx, topic, key, getTransactionWait, chosen...)
 		return err
 	})
 	if err != nil {
 		return err
 	}
+	s.warnBlocked("the result may be outdated", topic, blocked)
 	status, absent := keyStatus(topic, keyText, chosen, found)
 	if len(found) > 1 {
 		fmt.Fprintln(s.Problems, severalPartitionsWarning(keyText, found))
 	}
 	switch {
 	case s.Output == "json":
-		err = s.JSON(jsonLookupOf(topic, status, found))
+		err = s.JSON(jsonLookupOf(topic, status, found, blocked))
 	case absent == nil:
 		_, err = s.Out.Write(print(nil, &found[0]))
 	}
@@ -168,10 +177,21 @@ type jsonLookup struct {
 	Status string            `json:"status"`
 	Record json.RawMessage   `json:"record"` // null if the key is missing
 	Others []json.RawMessage `json:"others"` // the last record in each other partition, newest first
+	// Blocked lists the partitions in which an open transaction may hide a newer record.
+	Blocked []jsonBlocked `json:"blocked"`
 }
 
-func jsonLookupOf(topic, status string, found []client.Record) jsonLookup {
-	j := jsonLookup{Topic: topic, Status: status, Others: []json.RawMessage{}}
+type jsonBlocked struct {
+	Partition    int32  `json:"partition"`
+	StableOffset int64  `json:"last_stable_offset"`
+	ID           string `json:"transactional_id"` // empty without permission to describe it
+}
+
+func jsonLookupOf(topic, status string, found []client.Record, blocked []client.BlockedPartition) jsonLookup {
+	j := jsonLookup{Topic: topic, Status: status, Others: []json.RawMessage{}, Blocked: []jsonBlocked{}}
+	for _, b := range blocked {
+		j.Blocked = append(j.Blocked, jsonBlocked{b.Partition, int64(b.StableOffset), b.Transaction.ID})
+	}
 	for i := range found {
 		if text := appendJSON(nil, &found[i]); i == 0 {
 			j.Record = text

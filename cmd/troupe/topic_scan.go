@@ -24,6 +24,8 @@ type topicScan struct {
 	// that has been reached. Markers and aborted records can pass the bound without waking Poll.
 	awaited map[int32]id.Offset
 	topic   string
+	// blocked has the partitions in which an open transaction keeps the scan from the log end.
+	blocked []client.BlockedPartition
 	// endless passes have no partition that stops of itself.
 	endless bool
 	records int64 // read so far
@@ -75,6 +77,10 @@ func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic s
 			last := until.offset
 			if until.end {
 				last = l.HighWatermark
+				if max(l.StableOffset, last) < l.LogEnd {
+					scan.blocked = append(scan.blocked,
+						client.BlockedPartition{Partition: l.Partition, StableOffset: l.StableOffset})
+				}
 			}
 			if !scan.bound(l, first, last) {
 				continue

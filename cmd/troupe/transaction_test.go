@@ -123,6 +123,10 @@ func testOpenTransaction(t *testing.T, c transactionTest) {
 func checkHeldPartition(t *testing.T, c transactionTest, broker *client.Client) {
 	c.run("behind\n", "produce open", exitFine)
 	c.prints("consume open --until end", "before\n")
+	const blocked = `the open transaction of "payments" holds back partition 0 at offset 1`
+	c.run("", "consume open --until end", exitFine, "warning: newer records were not read: "+blocked)
+	c.run("", "topic get open ann --output json", exitKeyMissing, "warning: the result may be outdated: "+blocked,
+		`"transactional_id": "payments"`)
 	c.prints("consume open --until end --uncommitted", "before\naborted\nbehind\n")
 	c.run("", "topic describe open", exitFine, "HELD BY NUMBER OPEN FOR 0 1 1 payments")
 	c.run("", "transaction list --open", exitFine, "payments Ongoing")

@@ -25,6 +25,7 @@ type recordsPage struct {
 	Follows                      bool
 	Searches                     bool // there are conditions
 	MayWrite                     bool
+	Blocked                      *heldRow // the oldest transaction that hides records of the chosen partitions, or nil
 }
 
 // ending is what stands below the records.
@@ -66,6 +67,7 @@ func (v *visit) records() error {
 	for i := range t.Partitions {
 		p.Partitions = append(p.Partitions, int32(i))
 	}
+	p.Blocked = oldestHeld(t, p.Partition)
 	s := &search{topic: t.Topic, newest: p.Sort == "newest" || p.Follows, pace: v.pace, compacted: t.Compacted}
 	s.sparse = compactionOf(t) != nil || v.usesTransactions()
 	s.conditions, err = readConditions(query)

@@ -73,6 +73,19 @@ func heldOf(t *protocol.DescribeTopicResponse) *heldSection {
 	return &heldSection{Rows: rows[:min(len(rows), mostRows)], More: max(0, len(rows)-mostRows)}
 }
 
+// oldestHeld returns the oldest open transaction of a partition, or of all if partition is "". It
+// returns nil if there is none.
+func oldestHeld(t *protocol.DescribeTopicResponse, partition string) *heldRow {
+	chosen := t.Partitions
+	if n, err := parsePartition(partition, len(chosen)); partition != "" && err == nil {
+		chosen = chosen[n : n+1]
+	}
+	if held := heldOf(&protocol.DescribeTopicResponse{Partitions: chosen}); held != nil {
+		return &held.Rows[0]
+	}
+	return nil
+}
+
 // usesTransactions reports whether any topic may have markers or aborted records.
 func (v *visit) usesTransactions() bool {
 	return v.broker.Catalog().Topics.At(transactions.TopicID) != nil

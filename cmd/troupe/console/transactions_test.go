@@ -58,10 +58,13 @@ func TestTransactions(t *testing.T) {
 		expectPage(t, topic, nil, 200, `id="held"`, "pay&lt;b&gt;", `<td class="n">133</td><td class="n">5</td>`)
 		expectPage(t, s.URL+"/transactions", nil, 200, "pay&lt;b&gt;", "Ongoing", ">orders/0<", "1 h")
 		expectPage(t, topic+"/records/0-133", nil, 404, "not committed")
+		expectPage(t, topic+"/records?field=key&is=is&what=ann&partition=0", nil, 200,
+			"transaction of <code>pay&lt;b&gt;</code> holds back partition 0 at offset 133")
 		checkRecords()
 	})
 	checkRecords()
 	expectPage(t, topic, nil, 200, `!id="held"`)
+	expectPage(t, topic+"/records", nil, 200, `!id="blocked"`)
 	expectPage(t, topic+"/records/0-39", nil, 200)
 	for _, offset := range []int{40, 41, 111} { // a marker, an aborted record and its marker
 		expectPage(t, fmt.Sprint(topic, "/records/0-", offset), nil, 404, "transaction marker")
