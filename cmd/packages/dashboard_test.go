@@ -72,7 +72,8 @@ func TestDashboard(t *testing.T) {
 	for query, panel := range left {
 		t.Errorf("%s has nothing to show: %s", panel, query)
 	}
-	if n := answers(t, prometheus, `ALERTS{alertstate="firing"}`); n > 0 {
+	// The disk alerts describe the machine that runs the test.
+	if n := answers(t, prometheus, `ALERTS{alertstate="firing", alertname!~".*Disk.*"}`); n > 0 {
 		t.Errorf("%d alerts fire while all is well", n)
 	}
 }

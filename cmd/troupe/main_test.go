@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"flag"
 	"os"
 	"path/filepath"
@@ -22,17 +23,31 @@ func TestMain(m *testing.M) {
 		asTroupeItself()
 	}
 	os.Setenv(asTroupe, "1")
-	os.Unsetenv("TROUPE_BROKER")
+	isolateFromUser()
 	os.Setenv("TROUPE_HTTP_ADDRESS", "") // several brokers run at once
 	os.Setenv("TROUPE_KAFKA_ADDRESS", "")
 	os.Setenv("TROUPE_PEER_ADDRESS", "127.0.0.1:0")
 	os.Setenv("TROUPE_GOSSIP_ADDRESS", "127.0.0.1:0")
-	os.Unsetenv("TROUPE_GATEWAY_ADDRESS")
 	flag.Parse()
 	if !slices.ContainsFunc(os.Args, func(a string) bool { return strings.HasPrefix(a, "-test.parallel") }) {
 		_ = flag.Set("test.parallel", "4") // these tests wait, see besideOthers; of more the brokers would take too much memory
 	}
 	os.Exit(keepAll(m.Run))
+}
+
+// isolateFromUser hides the settings and the login file of the user that runs the tests.
+func isolateFromUser() {
+	for _, pair := range os.Environ() {
+		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "TROUPE_") && name != "TROUPE_PACKAGES" {
+			os.Unsetenv(name)
+		}
+	}
+	os.Unsetenv("NOTIFY_SOCKET")
+	// Tests that run the go command still need its settings, which are in the same directory.
+	if directory, err := os.UserConfigDir(); err == nil && os.Getenv("GOENV") == "" {
+		os.Setenv("GOENV", filepath.Join(directory, "go", "env"))
+	}
+	os.Setenv("XDG_CONFIG_HOME", filepath.Join(os.TempDir(), "troupe-absent-"+rand.Text()))
 }
 
 // startBroker starts a broker process on a free port, over a directory that outlives it, and ends it with the test.

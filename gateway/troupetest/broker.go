@@ -17,6 +17,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/kafka"
 	"troupe/membership"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/wal"
@@ -29,7 +30,8 @@ const patience = 30 * time.Second
 const syncs = 8
 
 // A Broker is an in-process broker that listens on free loopback ports. It runs until the test that
-// started it ends or, if it was started by [Open], until [Broker.Close] is called.
+// started it ends or, if it was started by [Open], until [Broker.Close] is called. It always reports
+// a disk of 100 GiB with 60 GiB free.
 type Broker struct {
 	options options
 	data    string
@@ -193,7 +195,7 @@ func (b *Broker) start() (err error) {
 			err = errors.Join(err, listener.Close(), kafkaListener.Close())
 		}
 	}()
-	directory, err := wal.OpenDirectory(b.data, wal.Options{Syncs: syncs, Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))})
+	directory, err := wal.OpenDirectory(b.data, b.logOptions())
 	if err != nil {
 		return err
 	}
@@ -239,6 +241,15 @@ func (b *Broker) start() (err error) {
 	b.directory, b.node, b.release = directory, node, release
 	b.serve(listener, kafkaListener, advertised)
 	return nil
+}
+
+// logOptions reports a fixed disk space, so that no test depends on how full the machine's disk is.
+func (b *Broker) logOptions() wal.Options {
+	space := partitions.Space{Directory: b.data, Free: 60 << 30, Total: 100 << 30}
+	return wal.Options{
+		Syncs: syncs, Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		Measure: func() partitions.Space { return space },
+	}
 }
 
 // serve accepts the clients of both protocols in the background.

@@ -132,6 +132,7 @@ func TestBrokerPages(t *testing.T) {
 
 	awaitPage(t, own, nil, "12345678")
 	awaitPage(t, theirs, nil, "<dt>Disk used</dt>")
+	expectPage(t, theirs, nil, 200, "40 GiB") // of troupetest, whatever the machine has
 	expectPage(t, s+"/", nil, 200, `href="`+brokerPath(other), "<dt>Under-replicated</dt>", "Disk used")
 	expectPage(t, own, nil, 200, "zone-a", "1 to 50 of 52 replicas", "!salaries", `rel="next"`)
 	expectPage(t, own+"?from=50", nil, 200, "51 to 52 of 52 replicas", "salaries", `!rel="next"`)

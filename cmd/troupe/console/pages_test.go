@@ -104,12 +104,17 @@ func TestWithoutScript(t *testing.T) {
 	p := own.open(t)
 	for _, page := range []string{"/", "/moves", "/topics", "/topics/numbers", "/topics/numbers/records", "/topics/numbers/records/0-0", "/groups", "/users", "/login"} {
 		const text = `[...document.querySelectorAll(".copy")].forEach(e => e.remove()), document.body.innerText.replace(/\s+/g, " ")`
-		p.scripts(true)
-		p.visit(s.URL + page)
-		with := p.eval(text)
-		p.scripts(false)
-		p.visit(s.URL + page)
-		if without := p.eval(text); with != without {
+		load := func(scripts bool) string {
+			p.scripts(scripts)
+			p.visit(s.URL + page)
+			return p.eval(text)
+		}
+		// A page can change between two loads, as it shows times. A difference due to scripts persists.
+		with, without := load(true), load(false)
+		for retries := 5; with != without && retries > 0; retries-- {
+			with, without = load(true), load(false)
+		}
+		if with != without {
 			t.Errorf("%s says without a script\n%s\nand with it\n%s", page, without, with)
 		}
 	}
