@@ -93,12 +93,7 @@ func (t settingTable) lookup(name string) *Setting {
 func (t settingTable) find(name string, level id.Level) (*Setting, error) {
 	s := t.lookup(name)
 	if s == nil {
-		names := make([]string, len(t))
-		for i := range t {
-			names[i] = t[i].Name
-		}
-		return nil, fmt.Errorf("unknown setting %q (closest match: %s): %w",
-			name, Nearest(name, names), ErrInvalidSetting)
+		return nil, t.unknown(name)
 	}
 	if s.since > level {
 		return nil, needsLevel("setting "+name, s.since, level)
