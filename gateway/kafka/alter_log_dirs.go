@@ -33,7 +33,7 @@ func (s *Session) alterReplicaLogDirs(c *call, r *kmsg.AlterReplicaLogDirsReques
 					switch topic, err := seen.ResolvePartition(t.Topic, 0, number); {
 					case denied != nil:
 						result.ErrorCode = c.code(denied)
-					case path.Clean(dir.Dir) != dataDirectory:
+					case path.Clean(dir.Dir) != s.logDir(view) && path.Clean(dir.Dir) != dataDirectory:
 						result.ErrorCode = codeLogDirNotFound
 					case err != nil && seen.Doubt == nil:
 						result.ErrorCode = c.code(err)

@@ -51,6 +51,9 @@ func (s *Session) describeConfigs(c *call, r *kmsg.DescribeConfigsRequest) {
 func describedBytes(r *kmsg.DescribeConfigsRequest, state *catalog.State) int {
 	bytes := configsBytes * len(r.Resources)
 	for i := range r.Resources {
+		if r.Resources[i].ResourceType == kmsg.ConfigResourceTypeBroker {
+			bytes += configsBytes // it has twice as many settings as a topic
+		}
 		if t := state.Topic(id.Topic(r.Resources[i].ResourceName)); t != nil {
 			for _, value := range t.Settings {
 				bytes += 2 * len(value) // also as a synonym
@@ -235,7 +238,7 @@ func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config
 	}
 	static("broker.id", name, "the id of this broker in the Kafka protocol", catalog.TypeInt)
 	static("node.id", name, "same as broker.id", catalog.TypeInt)
-	all = append(all, transactionConfigs()...)
+	all = slices.Concat(all, transactionConfigs(), s.staticConfigs(state))
 	slices.SortFunc(all, func(a, b config) int { return cmp.Compare(a.Name, b.Name) })
 	return all, nil
 }

@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// dataDirectory is what the one directory of a broker is called to Kafka's clients: where it really is, is its operator's matter.
+// dataDirectory is the placeholder for a log directory; see Session.logDir.
 const dataDirectory = "/troupe-data"
 
 // describeLogDirs tells how large this broker's own replicas are. Where one broker stands for all, it has one replica of each partition, as
@@ -31,7 +31,7 @@ func (s *Session) describeLogDirs(c *call, r *kmsg.DescribeLogDirsRequest) {
 	}
 	answer := r.ResponseKind().(*kmsg.DescribeLogDirsResponse)
 	directory := kmsg.NewDescribeLogDirsResponseDir()
-	directory.Dir = dataDirectory
+	directory.Dir = s.logDir(view)
 	if space := s.terms.Broker.DiskSpace(); space.Total > 0 {
 		directory.TotalBytes, directory.UsableBytes = space.Total, space.Free
 	}

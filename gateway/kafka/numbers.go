@@ -134,6 +134,8 @@ type Advertised struct {
 	Setup catalog.KafkaSetup
 	// Listener is the name of the listener that the clients connect to; "" for the default one.
 	Listener string
+	// Static is what DescribeConfigs and DescribeLogDirs report about this broker. It may be nil.
+	Static *StaticConfig
 }
 
 // Look lists this broker and the live brokers that its clients can reach. Other brokers keep their

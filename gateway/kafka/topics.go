@@ -130,6 +130,9 @@ func (s *Session) placeByFactor(command *catalog.CreateTopic, r *kmsg.CreateTopi
 	if r.ReplicationFactor < -1 || r.ReplicationFactor == 0 {
 		return fmt.Errorf("%w %d: must be positive, or -1 for the default", errReplicas, r.ReplicationFactor)
 	}
+	if r.ReplicationFactor > catalog.MaxReplicas {
+		return fmt.Errorf("%w %d: must be at most %d", errReplicas, r.ReplicationFactor, catalog.MaxReplicas)
+	}
 	factor := int64(r.ReplicationFactor)
 	if factor == -1 {
 		factor, _ = state.ClusterNumber(catalog.DefaultReplicationFactor)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"path/filepath"
 	"strconv"
 	"syscall"
 
@@ -128,6 +129,23 @@ func (b *service) kafkaAdvertised() (standard catalog.Listener, setup catalog.Ka
 	return standard, setup
 }
 
+// kafkaStaticConfig describes this broker to Kafka's tools. brokerHost replaces a wildcard host.
+func (b *service) kafkaStaticConfig(brokerHost string) *kafka.StaticConfig {
+	static := &kafka.StaticConfig{DataDirectory: b.config.Data.Directory, Rack: b.config.Cluster.Rack}
+	if absolute, err := filepath.Abs(static.DataDirectory); err == nil {
+		static.DataDirectory = absolute
+	}
+	for _, l := range b.kafka {
+		port := strconv.Itoa(l.Addr().(*net.TCPAddr).Port) // the configured one may be 0
+		static.Listeners = append(static.Listeners, kafka.ListenerConfig{
+			Name: l.config.Name, Address: net.JoinHostPort(hostOf(l.config.Address), port),
+			Advertised:  l.clientAddress(brokerHost).String(),
+			RequiresTLS: !b.encryption(l.config.Address).Plain, Policy: b.policy(l.config.Address),
+		})
+	}
+	return static
+}
+
 // serveKafka serves every Kafka listener in the background. Each sends one result to served.
 func (b *service) serveKafka(served chan<- error) {
 	standard, setup := b.kafkaAdvertised()
@@ -135,9 +153,10 @@ func (b *service) serveKafka(served chan<- error) {
 	b.http.metrics.WatchFetchSessions(sessions)
 	shares := kafka.NewShareSessions(b.config.Gateway.Limits, rand.Uint64)
 	b.http.metrics.WatchShareSessions(shares)
+	static := b.kafkaStaticConfig(cmp.Or(b.config.Cluster.Advertise, setup.Machine))
 	for _, l := range b.kafka {
 		at := b.admits(l.Listener, l.config.Address)
-		numbers := kafka.Advertised{Here: standard, Setup: setup, Listener: l.config.Name}
+		numbers := kafka.Advertised{Here: standard, Setup: setup, Listener: l.config.Name, Static: static}
 		at.Language = kafka.Language{
 			Numbers: numbers, CreatesTopics: b.config.Kafka.CreateTopics, FetchSessions: sessions, ShareSessions: shares,
 		}
