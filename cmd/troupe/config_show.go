@@ -43,6 +43,9 @@ From highest to lowest precedence, settings come from flags, environment variabl
 			for _, name := range effective.Ignored {
 				fmt.Fprintf(s.Problems, "troupe: warning: ignoring environment variable %s: not a setting\n", name)
 			}
+			for _, warning := range effective.Warnings {
+				fmt.Fprintln(s.Problems, "troupe: warning: "+warning)
+			}
 			return s.showConfig(effective)
 		},
 	}

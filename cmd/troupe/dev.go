@@ -44,6 +44,9 @@ broker writes its log messages to broker.log, next to its data directory.`,
 				return terminal.Usagef("invalid value %d for --port: must be between 0 and %d", flags.port,
 					65535-local.MostBrokers*local.PortStep)
 			}
+			if err := s.checkDirectory(flags.data); err != nil {
+				return err
+			}
 			return s.dev(c.Context(), flags)
 		},
 	}

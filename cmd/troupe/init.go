@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/broker"
+	"troupe/cmd/troupe/config"
+	"troupe/cmd/troupe/terminal"
 	"troupe/wal"
 )
 
@@ -30,7 +32,23 @@ command fails and changes nothing.`,
 	}
 }
 
+// checkDirectory rejects a new data directory whose path has ~ or a variable, and warns about an
+// existing one.
+func (s *session) checkDirectory(path string) error {
+	warning, err := config.CheckDirectory(path)
+	if err != nil {
+		return terminal.Usagef("invalid data directory %q: %v", path, err)
+	}
+	if warning != "" {
+		fmt.Fprintln(s.Problems, "troupe: warning: "+warning)
+	}
+	return nil
+}
+
 func (s *session) initDirectory(path string) error {
+	if err := s.checkDirectory(path); err != nil {
+		return err
+	}
 	switch initialized, err := wal.Initialized(path); {
 	case err != nil:
 		return broker.CannotOpen(path, err)

@@ -30,6 +30,9 @@ func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
 	if len(c.Ignored) > 0 {
 		b.log.Warn("ignoring environment variables that are not settings", "variables", strings.Join(c.Ignored, ","))
 	}
+	for _, warning := range c.Warnings {
+		b.log.Warn("possible mistake in the configuration", "reason", warning)
+	}
 	err := b.open(ctx)
 	if err == nil {
 		err = b.run(ctx)

@@ -134,6 +134,12 @@ func ParseBytes(text string) (uint64, error) {
 }
 
 func readSwitch(text string, into *bool) error {
+	switch strings.ToLower(text) {
+	case "yes", "on":
+		text = "true"
+	case "no", "off":
+		text = "false"
+	}
 	value, err := strconv.ParseBool(text)
 	if err != nil {
 		return errors.New("must be true or false")

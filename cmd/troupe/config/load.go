@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"troupe/cmd/troupe/internal/yamltext"
 	"troupe/partitions/catalog"
 )
 
@@ -49,6 +50,8 @@ type Effective struct {
 	Values []Value // in the order of Settings
 	// Ignored lists the TROUPE_ variables that neither name nor resemble a setting, sorted.
 	Ignored []string
+	// Warnings describes values that are in effect but are probably mistakes.
+	Warnings []string
 }
 
 // Value is a setting in effect.
@@ -78,14 +81,15 @@ func Load(sources Sources) (*Effective, error) {
 	e := Effective{Ignored: ignored}
 	from := make(map[string]string, len(given))
 	for _, a := range given {
-		s, ok := find(a.Name)
-		if !ok {
-			return nil, unknown(a)
-		}
-		if err := s.set(&e.Config, a.Value); err != nil {
-			return nil, wrong(a.From, "invalid value %q for %s: %v", a.Value, a.Name, err)
+		if err := a.apply(&e.Config); err != nil {
+			return nil, err
 		}
 		from[a.Name] = a.From
+	}
+	if warning, err := CheckDirectory(e.Data.Directory); err != nil {
+		return nil, wrong(from["data.directory"], "invalid value %q for data.directory: %v", e.Data.Directory, err)
+	} else if warning != "" {
+		e.Warnings = append(e.Warnings, from["data.directory"]+": "+warning)
 	}
 	if err := e.Gateway.Limits.Validate(); err != nil {
 		return nil, wrong("section gateway", "%v", err)
@@ -102,8 +106,24 @@ func Load(sources Sources) (*Effective, error) {
 	e.complete()
 	for _, s := range table {
 		e.Values = append(e.Values, Value{Setting: s, Text: s.text(&e.Config), From: cmp.Or(from[s.Name], fromDefault)})
+		if space := yamltext.EdgeSpace(s.text(&e.Config)); space != "" {
+			e.Warnings = append(e.Warnings,
+				fmt.Sprintf("%s: %s %s, which is part of the value", from[s.Name], s.Name, space))
+		}
 	}
 	return &e, nil
+}
+
+// apply sets the value in c.
+func (a Assignment) apply(c *Config) error {
+	s, ok := find(a.Name)
+	if !ok {
+		return unknown(a)
+	}
+	if err := s.set(c, a.Value); err != nil {
+		return wrong(a.From, "invalid value %q for %s: %v", a.Value, a.Name, err)
+	}
+	return nil
 }
 
 // Named says what to change for another value of the setting that has a flag: the flag, the variable, or the name in the file and its line.
@@ -149,6 +169,9 @@ func find(name string) (Setting, bool) {
 
 // unknown tells that no setting has this name, and which one may be meant.
 func unknown(a Assignment) error {
+	if hint := catalog.KafkaSettingHint(a.Name); hint != "" {
+		return wrong(a.From, "unknown setting %q; %s", a.Name, hint)
+	}
 	return wrong(a.From, "unknown setting %q; the closest match is %s (`troupe config show` lists all settings)",
 		a.Name, nearest(a.Name))
 }

@@ -2,6 +2,7 @@ package login
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,16 +17,29 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"troupe/cmd/troupe/internal/yamltext"
 	"troupe/cmd/troupe/terminal"
 )
 
 // saved is a login file.
 type saved struct {
-	Broker      string `yaml:"broker,omitempty"`
-	User        string `yaml:"user,omitempty"`
-	Password    string `yaml:"password,omitempty"`
-	Authority   string `yaml:"authority,omitempty"`
-	Certificate string `yaml:"certificate,omitempty"`
+	Broker      brokerList `yaml:"broker,omitempty"`
+	User        string     `yaml:"user,omitempty"`
+	Password    string     `yaml:"password,omitempty"`
+	Authority   string     `yaml:"authority,omitempty"`
+	Certificate string     `yaml:"certificate,omitempty"`
+}
+
+// brokerList is a comma-separated list of addresses. A file may have a YAML list instead.
+type brokerList string
+
+// UnmarshalYAML implements yaml.Unmarshaler.
+func (b *brokerList) UnmarshalYAML(node *yaml.Node) error {
+	if joined, ok := yamltext.JoinList(node); ok {
+		*b = brokerList(joined)
+		return nil
+	}
+	return node.Decode((*string)(b))
 }
 
 // Default is where a login file is looked for that nobody names; empty where the user has no place for configuration.
@@ -99,34 +113,63 @@ func ReadFile(what, name string) (*Login, error) {
 	if err != nil {
 		return nil, err
 	}
-	var s saved
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	decoder.KnownFields(true)
-	if err := decoder.Decode(&s); err != nil && !errors.Is(err, io.EOF) {
-		if parts := unknownKey.FindStringSubmatch(err.Error()); parts != nil {
-			return nil, terminal.Usagef("%s %s:%s: unknown key %q; valid keys are broker, user, password, authority "+
-				"and certificate", what, name, parts[1], parts[2])
-		}
-		// The parser's own words may repeat a password.
-		return nil, terminal.Usagef("%s %s is not valid YAML; write one key per line, such as `user: ann`", what, name)
+	s, err := parseLogin(text)
+	if err != nil {
+		return nil, explainLogin(what+" "+name, text, err)
 	}
 	if (s.Password != "" || s.Certificate != "") && runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
 		return nil, terminal.Usagef("%s %s contains credentials and is accessible to other users; run `chmod 600 "+
 			"%s`, and replace the credentials if they may have been read", what, name, name)
 	}
-	l := &Login{Broker: s.Broker, User: s.User, Password: s.Password, System: s.Authority == systemAuthority}
+	l := &Login{Broker: string(s.Broker), User: s.User, Password: s.Password, System: s.Authority == systemAuthority}
 	if s.Authority != "" && !l.System {
 		l.Authority = []byte(s.Authority)
 	}
 	if s.Certificate != "" {
 		l.Certificate = []byte(s.Certificate)
 	}
+	for _, field := range [][2]string{{"broker", l.Broker}, {"user", l.User}, {"password", l.Password}} {
+		if space := yamltext.EdgeSpace(field[1]); space != "" {
+			l.Warnings = append(l.Warnings,
+				fmt.Sprintf("%s %s: %s %s, which is part of the value", what, name, field[0], space))
+		}
+	}
 	return l, nil
+}
+
+func parseLogin(text []byte) (s saved, err error) {
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	decoder.KnownFields(true)
+	if err = decoder.Decode(&s); errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return s, err
+}
+
+// explainLogin returns the error for a file that parseLogin rejected. It never includes the parser's
+// message, which may quote a password.
+func explainLogin(file string, text []byte, err error) error {
+	line, cause := yamltext.BlameSpace(text, func(text []byte) error {
+		_, err := parseLogin(text)
+		return err
+	})
+	if parts := unknownKey.FindStringSubmatch(err.Error()); line == 0 && parts != nil {
+		return terminal.Usagef("%s:%s: unknown key %q; valid keys are broker, user, password, authority "+
+			"and certificate", file, parts[1], parts[2])
+	}
+	if line == 0 {
+		line, cause = yamltext.Explain(text, err)
+	}
+	if line > 0 {
+		file = fmt.Sprintf("%s:%d", file, line)
+	}
+	return terminal.Usagef("%s: %s", file,
+		cmp.Or(cause, "not valid YAML; write each key once, on its own line, such as `user: ann`"))
 }
 
 // WriteFile writes a login file that only its owner can read. One that is there already stays.
 func (l *Login) WriteFile(name string) error {
-	s := saved{Broker: l.Broker, User: l.User, Password: l.Password, Authority: string(l.Authority), Certificate: string(l.Certificate)}
+	s := saved{Broker: brokerList(l.Broker), User: l.User, Password: l.Password, Authority: string(l.Authority), Certificate: string(l.Certificate)}
 	if l.System {
 		s.Authority = systemAuthority
 	}
