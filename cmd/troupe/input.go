@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"troupe/cmd/troupe/charset"
@@ -28,6 +29,15 @@ type input struct {
 	null  []byte // the value that stands for none; nil where no value does
 
 	remarks []string // about files that may have been meant otherwise than they were read
+	check   inputCheck
+}
+
+// warnings returns what the user should know about the input. Reading must have ended.
+func (i *input) warnings() []string {
+	if i.raw {
+		return nil
+	}
+	return slices.Concat(i.remarks, i.check.warnings())
 }
 
 // each calls f with key and value of every line; they are f's only until it returns. The key is nil where a line has none, the
@@ -57,7 +67,9 @@ func (i *input) eachOf(name string, f func(key, value []byte) error) error {
 		name = "standard input"
 	}
 	if !i.raw {
-		text, err := charset.NewReader(from)
+		head := &headReader{Reader: from}
+		defer i.noteArchive(name, head)
+		text, err := charset.NewReader(head)
 		if err != nil {
 			return unreadable(name, err)
 		}
@@ -83,6 +95,7 @@ func (i *input) eachOf(name string, f func(key, value []byte) error) error {
 			return unreadable(fmt.Sprintf("%s, line %d", name, number), err)
 		}
 		key, value := i.keys.split(line)
+		i.check.observe(linePosition{name, number}, key, value, i.null)
 		if i.null != nil && bytes.Equal(value, i.null) {
 			value = nil
 		}

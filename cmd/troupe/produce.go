@@ -43,6 +43,8 @@ The exit code is 0 only if every record was acknowledged.
 
 Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Text in any other
 encoding is sent unchanged. For binary data, use --raw: it converts nothing and splits records only at LF.
+White space is never trimmed, and compressed files are not decompressed. Without --raw, the command warns about such
+files, about keys with white space around them, and about values that differ from --null-value only by white space.
 
 With --transaction, all lines are written in one transaction: consumers get all of them or none. The transaction is
 committed at the end of the input, and aborted by an error or an interrupt.`,
@@ -81,7 +83,7 @@ committed at the end of the input, and aborted by an error or an interrupt.`,
 	f.StringVar(&nullValue, "null-value", "", "send a null value (tombstone) when the value equals this text")
 	f.StringVar(&flags.compression, "compression", "none", "compression codec: none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&flags.acks, "acks", "quorum", acksUsage)
-	f.Int32Var(&flags.partition, "partition", -1, "partition to produce to, regardless of the key")
+	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to produce to, regardless of the key")
 	f.Int64Var(&flags.expectEnd, "expect-end", -1,
 		"produce only if the partition's end offset equals this number; all lines are sent as one batch (requires "+
 			"--partition)")
@@ -123,6 +125,7 @@ func (s *session) produce(ctx context.Context, topic string, files []string, fla
 		if flags.partition >= 0 {
 			p.chosen = []int32{flags.partition}
 		}
+		defer p.printWarnings(s)
 		lines := &input{files: files, in: s.In, keys: keys, raw: flags.raw, null: flags.null}
 		if flags.expectEnd >= 0 {
 			return p.sendExpected(ctx, s, broker, topic, lines, headers, flags)
@@ -143,7 +146,7 @@ func (s *session) produce(ctx context.Context, topic string, files []string, fla
 		// Reading a terminal cannot be interrupted: an interrupt leaves the reader behind, and what it has read is finished.
 		select {
 		case err = <-ended:
-			p.remarks = lines.remarks
+			p.input = lines
 		case <-ctx.Done():
 			err = ctx.Err()
 			p.stop()
@@ -181,7 +184,7 @@ type production struct {
 	progress *progress
 	retries  *retryNotice
 	chosen   []int32 // partitions; none: all
-	remarks  []string
+	input    *input  // set once its reader has ended
 
 	mu      sync.Mutex
 	keyless int64 // although a rule for keys was given
@@ -252,13 +255,12 @@ func (p *production) sendExpected(ctx context.Context, s *session, broker *clien
 		records = append(records, &client.Record{Topic: topic, Key: bytes.Clone(key), Value: bytes.Clone(value), Headers: headers})
 		return ctx.Err()
 	})
-	if err != nil {
+	if p.input = lines; err != nil {
 		return err
 	}
-	p.remarks = lines.remarks
 	if len(records) > 0 {
 		if err := broker.ProduceExpect(ctx, topic, flags.partition, id.Offset(flags.expectEnd), records...); err != nil {
-			return err
+			return p.explain(err, topic)
 		}
 		p.progress.add(int64(len(records)), int64(size))
 	}
@@ -312,11 +314,27 @@ func (p *production) end(ctx context.Context, s *session, broker *client.Client,
 		if p.keyless > 0 {
 			fmt.Fprintf(s.Problems, "%s had no key\n", terminal.Plural(p.keyless, "line"))
 		}
-		for _, remark := range p.remarks {
-			fmt.Fprintln(s.Problems, remark)
-		}
 	}
-	return p.outcome(stopped)
+	p.first = p.explain(p.first, topic)
+	return p.outcome(p.explain(stopped, topic))
+}
+
+// explain adds the line of the input to the error of a rejected record.
+func (p *production) explain(err error, topic string) error {
+	if p.input == nil {
+		return err
+	}
+	return p.input.check.explain(err, topic)
+}
+
+// printWarnings prints the warnings about the input, whether or not it was written.
+func (p *production) printWarnings(s *session) {
+	if p.input == nil {
+		return
+	}
+	for _, warning := range p.input.warnings() {
+		fmt.Fprintln(s.Problems, warning)
+	}
 }
 
 // outcome is what to tell about records that were not acknowledged. The lock is held.

@@ -63,6 +63,7 @@ func (p *production) sendTransaction(ctx context.Context, s *session, broker *cl
 		}()
 		select {
 		case err := <-ended:
+			p.input = lines
 			return err
 		case <-ctx.Done():
 			return ctx.Err()
@@ -75,9 +76,9 @@ func (p *production) sendTransaction(ctx context.Context, s *session, broker *cl
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted; no records were committed")
 	case err != nil:
-		return fmt.Errorf("no records were committed: %w", err)
+		return fmt.Errorf("no records were committed: %w", p.explain(err, topic))
 	}
-	p.keyless, p.remarks = keyless, lines.remarks
+	p.keyless = keyless
 	p.progress.add(records, size)
 	return p.end(ctx, s, broker, topic, nil)
 }
