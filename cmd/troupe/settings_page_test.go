@@ -20,6 +20,9 @@ func TestSettingsPage(t *testing.T) {
 			if s.Synonym != "" {
 				s.Description += ". Cluster default: `" + s.Synonym + "`"
 			}
+			if s.Name == catalog.RetentionMillis || s.Name == catalog.RetentionBytes || s.Name == catalog.CleanupPolicy {
+				s.Description += ", only for [topics created by Kafka clients](#retention)"
+			}
 			fmt.Fprintf(&want, "| `%s` | %s | %s | %s |\n", s.Name, s.Default, s.Range, s.Description)
 		}
 	}
