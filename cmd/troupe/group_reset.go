@@ -65,7 +65,7 @@ If the new offset is outside a partition's range, the partition's start or end o
 	f.Int64Var(&r.shift, "shift", 0, "number to add to each committed offset (negative to rewind)")
 	f.StringVar(&r.topic, "topic", "",
 		"topic to reset; the group does not need to have consumed it (default: all topics with committed offsets)")
-	f.Int32Var(&r.partition, "partition", -1, "partition to reset (requires --topic); -1 resets all partitions")
+	f.Int32VarP(&r.partition, "partition", "p", -1, "partition to reset (requires --topic); -1 resets all partitions")
 	f.BoolVar(&r.rehearse, "dry-run", false, "show the new offsets without committing them")
 	return command
 }

@@ -41,7 +41,7 @@ func oneDirectory(c *cobra.Command, arguments []string) error {
 
 // partitionFlag registers --partition.
 func partitionFlag(c *cobra.Command, into *string) {
-	c.Flags().StringVar(into, "partition", "",
+	c.Flags().StringVarP(into, "partition", "p", "",
 		"select one partition, as TOPIC/N; TOPIC is a topic name, or a topic ID such as t17")
 }
 

@@ -56,7 +56,7 @@ An offset outside a partition's range is replaced by the partition's start or en
 	f := command.Flags()
 	f.StringVar(&to, "to", "", "new position: start, end, an offset, a time, or a relative time such as -1h or -7d")
 	f.StringVar(&req.Topic, "topic", "", "topic to reset (default: all topics of the queue)")
-	f.Int32Var(&partition, "partition", -1, "partition to reset (requires --topic); -1 resets all partitions")
+	f.Int32VarP(&partition, "partition", "p", -1, "partition to reset (requires --topic); -1 resets all partitions")
 	f.BoolVar(&req.DryRun, "dry-run", false, "show the new positions without applying them")
 	s.completeTopicFlag(command, "topic")
 	completeWords(command, "to", "start", "end")

@@ -62,7 +62,7 @@ Settings:
 	}
 	command.Flags().StringArrayVar(&settings, "set", nil, "topic setting as name=value (repeatable)")
 	command.Flags().StringArrayVar(&unset, "unset", nil, "name of a setting to reset to its default (repeatable)")
-	command.Flags().Int32Var(&partitions, "partitions", 0, "new total number of partitions (can only increase)")
+	command.Flags().Int32VarP(&partitions, "partitions", "p", 0, "new total number of partitions (can only increase)")
 	command.Flags().BoolVar(&rehearse, "dry-run", false, "show the changes without applying them")
 	return command
 }
@@ -152,7 +152,8 @@ func (s *session) addPartitions(ctx context.Context, broker *client.Client, name
 		return s.JSON(map[string]any{"topic": name, "altered": !rehearse, "settings": []changedSetting{},
 			"partitions": map[string]int{"before": before, "after": int(after)}})
 	case int(after) == before:
-		_, err = fmt.Fprintf(s.Out, "topic %s already has %d partitions; nothing changed\n", name, before)
+		_, err = fmt.Fprintf(s.Out, "topic %s already has %s; nothing changed\n", name,
+			terminal.Plural(int64(before), "partition"))
 	case rehearse:
 		_, err = fmt.Fprintf(s.Out, "would increase topic %s from %d to %d partitions\n", name, before, after)
 	default:

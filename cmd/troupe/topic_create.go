@@ -51,7 +51,7 @@ func topicCreateCommand(s *session) *cobra.Command {
 			})
 		},
 	}
-	command.Flags().Int32Var(&partitions, "partitions", 1, "number of partitions")
+	command.Flags().Int32VarP(&partitions, "partitions", "p", 1, "number of partitions")
 	command.Flags().IntVar(&replicas, "replicas", 0,
 		"replication factor: 1, 3 or 5 (default 3, or 1 with fewer than 3 brokers)")
 	command.Flags().StringArrayVar(&settings, "set", nil, "topic setting as name=value (repeatable)")

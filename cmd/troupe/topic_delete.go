@@ -51,6 +51,6 @@ func (s *session) deleteTopic(ctx context.Context, broker *client.Client, name s
 	if rehearse {
 		done = "would delete"
 	}
-	_, err = fmt.Fprintf(s.Out, "%s topic %s with %s records\n", done, name, recordsText(topic))
+	_, err = fmt.Fprintf(s.Out, "%s topic %s with %s\n", done, name, recordsText(topic))
 	return err
 }

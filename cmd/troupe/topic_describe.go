@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/health"
@@ -66,7 +65,7 @@ The number of records includes transaction markers and aborted records.`,
 
 // recordsText counts a topic's records, as far as somebody could be asked about its partitions.
 func recordsText(topic *protocol.DescribeTopicResponse) string {
-	count := humanize.Comma(jsonTopicOf(topic).Records)
+	count := terminal.Plural(jsonTopicOf(topic).Records, "record")
 	if slices.ContainsFunc(topic.Partitions, func(p protocol.DescribedPartition) bool { return p.LogStart < 0 }) {
 		return "at least " + count
 	}
@@ -81,7 +80,7 @@ func settingsHiddenText(topic string) string {
 // describeTopic prints a topic for people.
 func (s *session) describeTopic(topic *protocol.DescribeTopicResponse, d down) error {
 	j := jsonTopicOf(topic)
-	fmt.Fprintf(s.Out, "%s (%s), created %s, %s, %s records, %s on disk\n\n", topic.Topic, topic.TopicID, j.Created,
+	fmt.Fprintf(s.Out, "%s (%s), created %s, %s, %s, %s on disk\n\n", topic.Topic, topic.TopicID, j.Created,
 		terminal.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), terminal.BytesText(j.Bytes))
 	if topic.SettingsHidden {
 		fmt.Fprintln(s.Out, settingsHiddenText(topic.Topic))

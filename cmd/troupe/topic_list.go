@@ -1,8 +1,14 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
+	"slices"
 	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -12,32 +18,84 @@ import (
 )
 
 func topicListCommand(s *session) *cobra.Command {
+	var order string
 	command := &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List topics",
-		Example: "  troupe topic list --output json",
-		Args:    cobra.NoArgs,
+		Long: `List the topics. SIZE is the disk space of one replica of every partition. It is "-" (null in JSON) if a
+partition is offline, or if the size could not be read within 5 seconds.`,
+		Example: `  troupe topic list --output json
+  troupe topic list --sort size`,
+		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if order != "name" && order != "size" {
+				return terminal.Usagef("invalid value %q for --sort: must be name or size", order)
+			}
 			return s.with(c.Context(), func(broker *client.Client) error {
 				topics, err := broker.ListTopics(c.Context())
 				if err != nil {
 					return err
 				}
-				return s.listTopics(topics)
+				measured := topics
+				if s.Output != "json" && order != "size" {
+					measured = topics[:min(len(topics), s.Rows())]
+				}
+				sizes := topicSizes(c.Context(), broker, measured)
+				if order == "size" {
+					slices.SortStableFunc(topics, func(a, b protocol.MetadataTopic) int {
+						return cmp.Compare(sizes[b.Topic], sizes[a.Topic])
+					})
+				}
+				return cmp.Or(c.Context().Err(), s.listTopics(topics, sizes))
 			})
 		},
 	}
 	s.AllFlag(command)
+	command.Flags().StringVar(&order, "sort", "name", "sort order: name, or size (largest first)")
 	return command
 }
 
-func (s *session) listTopics(topics []protocol.MetadataTopic) error {
+// topicSizesWait keeps an unresponsive broker from blocking the list of topics.
+const topicSizesWait = 5 * time.Second
+
+// topicSizes returns the bytes on disk by topic name. It omits the topics whose size is unknown.
+func topicSizes(ctx context.Context, broker *client.Client, topics []protocol.MetadataTopic) map[string]int64 {
+	ctx, cancel := context.WithTimeout(ctx, topicSizesWait)
+	defer cancel()
+	described := make([]*protocol.DescribeTopicResponse, len(topics))
+	var next atomic.Int64
+	var workers sync.WaitGroup
+	for range min(len(topics), describedAtOnce) {
+		workers.Go(func() {
+			for i := int(next.Add(1)) - 1; i < len(topics) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
+				if t, err := broker.DescribeTopic(ctx, topics[i].Topic); err == nil {
+					described[i] = t
+				}
+			}
+		})
+	}
+	workers.Wait()
+	sizes := map[string]int64{}
+	unknown := func(p protocol.DescribedPartition) bool { return p.LogStart < 0 }
+	for i, t := range described {
+		if t == nil || slices.ContainsFunc(t.Partitions, unknown) {
+			continue
+		}
+		for p := range t.Partitions {
+			sizes[topics[i].Topic] += t.Partitions[p].Bytes
+		}
+	}
+	return sizes
+}
+
+func (s *session) listTopics(topics []protocol.MetadataTopic, sizes map[string]int64) error {
 	type listedTopic struct {
 		Topic      string `json:"topic"`
 		ID         string `json:"id"`
 		Partitions int    `json:"partitions"`
 		Replicas   int    `json:"replicas"`
+		Bytes      *int64 `json:"bytes"` // null if unknown
 	}
 	listed := []listedTopic{}
 	var rows [][]string
@@ -46,8 +104,12 @@ func (s *session) listTopics(topics []protocol.MetadataTopic) error {
 		for _, p := range t.Partitions { // the most that one has: while it grows, others may be behind
 			replicas = max(replicas, len(p.Replicas))
 		}
-		listed = append(listed, listedTopic{t.Topic, t.TopicID.String(), len(t.Partitions), replicas})
-		rows = append(rows, []string{t.Topic, t.TopicID.String(), strconv.Itoa(len(t.Partitions)), strconv.Itoa(replicas)})
+		one, size := listedTopic{t.Topic, t.TopicID.String(), len(t.Partitions), replicas, nil}, "-"
+		if bytes, known := sizes[t.Topic]; known {
+			one.Bytes, size = &bytes, terminal.BytesText(bytes)
+		}
+		listed = append(listed, one)
+		rows = append(rows, []string{t.Topic, one.ID, strconv.Itoa(one.Partitions), strconv.Itoa(replicas), size})
 	}
 	switch {
 	case s.Output == "json":
@@ -61,5 +123,5 @@ func (s *session) listTopics(topics []protocol.MetadataTopic) error {
 		_, err := fmt.Fprintln(s.Problems, said)
 		return err
 	}
-	return terminal.WriteList(s.Out, []string{"TOPIC", "ID", "PARTITIONS", "REPLICAS"}, rows, s.Rows(), "topic")
+	return terminal.WriteList(s.Out, []string{"TOPIC", "ID", "PARTITIONS", "REPLICAS", "SIZE"}, rows, s.Rows(), "topic")
 }

@@ -203,7 +203,7 @@ func TestTimesHitTheRecord(t *testing.T) {
 	for _, step := range []struct{ line, want string }{
 		{"consume pets --until end --from 2015-05-17T10:01:30Z", "bee\ncat\ndog\n"},
 		{"consume pets --until end --from 2015-05-17T10:03:30Z", "dog\n"},
-		{"topic trim pets --before 2015-05-17T10:02:00Z", "deleted 1 records"},
+		{"topic trim pets --before 2015-05-17T10:02:00Z", "deleted 1 record from"},
 		{"consume pets --until end --from start", "bee\ncat\ndog\n"},
 		{"topic trim pets --before 2015-05-17T10:04:00Z", "deleted 2 records"},
 		{"consume pets --until end --from 2015-05-17T10:02:00Z", "dog\n"},
@@ -218,11 +218,11 @@ func TestTimesHitTheRecord(t *testing.T) {
 func TestRecordsOfWhoIsAway(t *testing.T) {
 	seen := protocol.DescribedPartition{HighWatermark: 1200}
 	topic := &protocol.DescribeTopicResponse{Partitions: []protocol.DescribedPartition{seen}}
-	if got := recordsText(topic); got != "1,200" {
+	if got := recordsText(topic); got != "1,200 records" {
 		t.Error(got)
 	}
 	topic.Partitions = append(topic.Partitions, protocol.DescribedPartition{LogStart: -1, HighWatermark: -1})
-	if got := recordsText(topic); got != "at least 1,200" {
+	if got := recordsText(topic); got != "at least 1,200 records" {
 		t.Error(got)
 	}
 }

@@ -53,7 +53,7 @@ to free space.`,
 	}
 	command.Flags().StringVar(&t.before, "before", "",
 		"delete records before this offset, time or relative time (such as -7d); use 'end' to delete all records")
-	command.Flags().Int32Var(&t.partition, "partition", -1, "partition to trim; -1 trims all partitions")
+	command.Flags().Int32VarP(&t.partition, "partition", "p", -1, "partition to trim; -1 trims all partitions")
 	command.Flags().BoolVar(&t.rehearse, "dry-run", false, "show what would be deleted without deleting it")
 	return command
 }
@@ -140,6 +140,6 @@ func (s *session) trimmedTopic(topic string, report []trimmedPartition, rehearse
 	if sparse {
 		done, counted = done+" up to", "OFFSETS"
 	}
-	fmt.Fprintf(s.Out, "%s %s records from topic %s\n\n", done, humanize.Comma(int64(records)), topic)
+	fmt.Fprintf(s.Out, "%s %s from topic %s\n\n", done, terminal.Plural(int64(records), "record"), topic)
 	return s.Table([]string{"PARTITION", "OLD LOG START", "NEW LOG START", counted}, rows)
 }

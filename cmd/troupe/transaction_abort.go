@@ -48,7 +48,7 @@ Do not abort the transaction of a Flink job that will resume from a checkpoint: 
 			return s.abortTransaction(c.Context(), arguments, flags)
 		},
 	}
-	command.Flags().StringVar(&flags.partition, "partition", "",
+	command.Flags().StringVarP(&flags.partition, "partition", "p", "",
 		"abort the oldest open transaction of this partition, given as TOPIC/N")
 	command.Flags().Int64Var(&flags.number, "number", 0, "abort the transaction only if it has this number; 0 means any")
 	return command

@@ -43,6 +43,14 @@ func (v *visit) groups() error {
 	})
 }
 
+// groupKind returns Kafka's name for a group's protocol, as in group.protocol=consumer.
+func groupKind(kind string) string {
+	if kind == "heartbeat" {
+		return "consumer"
+	}
+	return kind
+}
+
 func groupPath(name string) string { return named("/group", name) }
 
 // named leads to a page about a group or a user. The name is part of the query: it may be anything, also what a path cannot hold.

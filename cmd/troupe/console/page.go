@@ -66,7 +66,7 @@ var sources embed.FS
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"visible": visible, "line": func(most int, text string) string { return oneLine(text, most) }, "sentence": sentence, "size": func(n any) string { return sizeAny(n) }, "moment": moment, "shell": shell,
 	"count": func(n any) string { return countAny(n) }, "plural": func(thing string, n any) string { return pluralAny(n, thing) },
-	"share": share, "add": func(a, b int) int { return a + b },
+	"share": share, "groupKind": groupKind, "add": func(a, b int) int { return a + b },
 }).ParseFS(sources, "pages/*.html"))
 
 // serve answers with a page or, to who asks for events, with the page each time it has changed.

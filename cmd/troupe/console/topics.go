@@ -52,7 +52,7 @@ const (
 	mostAsked   = 1000
 )
 
-func (v *visit) topics() error { return v.listTopics(topicForm{Partitions: "3"}) }
+func (v *visit) topics() error { return v.listTopics(topicForm{Partitions: "1"}) }
 
 func (v *visit) listTopics(form topicForm) error {
 	if _, err := v.seen(); err != nil {
