@@ -79,8 +79,9 @@ func (r *Replica) join(p *Produce, h batch.Header, now Moment) (*Begin, error) {
 		return nil, nil
 	}
 	if n := len(r.applied.transactions.open) + r.leading.begins; open == nil && n >= r.limits.OpenTransactions {
-		return nil, fmt.Errorf("%v has reached its limit of %d open transactions: %w",
-			r.options.Partition, r.limits.OpenTransactions, ErrTooManyTransactions)
+		// ErrThrottled makes native clients retry, because the limit passes when other transactions end.
+		return nil, fmt.Errorf("%v has reached its limit of %d open transactions: %w: %w",
+			r.options.Partition, r.limits.OpenTransactions, ErrTooManyTransactions, ErrThrottled)
 	}
 	e := r.leading.enlisting.answered
 	if e == nil || !e.covers(p, &h) {

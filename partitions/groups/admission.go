@@ -42,7 +42,7 @@ func (c *Coordinator) mayBeat(g *attended, r *revision, q *report) error {
 	case m != nil && m.Instance != q.Instance:
 		return fmt.Errorf("the member's instance id is %q, not %q: %w", m.Instance, q.Instance, ErrInvalidRequest)
 	}
-	if err := c.limits.beat(&q.Beat); err != nil {
+	if err := c.limits.beat(&q.Beat, q.incremental); err != nil {
 		return err
 	}
 	return c.roomForReader(r, m, q)
@@ -53,15 +53,16 @@ func (c *Coordinator) present(g *attended, a *attendee) bool {
 	return a == nil || !a.reader.away && c.now.Elapsed-(a.silent.due-a.session) < 2*c.every(g, a)
 }
 
-// beat tells whether what a member says of itself is valid.
-func (l *Limits) beat(q *Beat) error {
+// beat tells whether what a member says of itself is valid. The session timeout of an incremental member is the
+// coordinator's own choice.
+func (l *Limits) beat(q *Beat, incremental bool) error {
 	if err := l.name(q.Group); err != nil {
 		return err
 	}
 	if err := l.words(q.Member, q.Instance, q.Client, q.Host, q.Pattern); err != nil {
 		return err
 	}
-	if err := l.session(q.Session); err != nil {
+	if err := l.session(q.Session); err != nil && !incremental {
 		return err
 	}
 	for i, t := range q.Topics {
@@ -98,9 +99,11 @@ func (c *Coordinator) roomForReader(r *revision, m *Member, q *report) error {
 				return err
 			}
 		}
-		if n := len(r.now.Members) + r.joined; n >= c.limits.Members || c.attendees+r.joined >= c.limits.AllMembers {
-			return fmt.Errorf("member limit reached: the group has %d members, and its coordinator has %d members "+
-				"across all groups: %w", n, c.attendees, ErrGroupFull)
+		if n := len(r.now.Members) + r.joined; n >= c.limits.Members {
+			return fmt.Errorf("the group has reached its limit of %d members: %w", n, ErrGroupFull)
+		}
+		if err := c.roomForAttendee(r.joined); err != nil {
+			return err
 		}
 	} else {
 		before := *m

@@ -218,9 +218,11 @@ func (c *Coordinator) roomForMember(g *attended, a *attendee, q *ClassicJoin) er
 				return err
 			}
 		}
-		if len(g.members) >= c.limits.Members || c.attendees >= c.limits.AllMembers {
-			return fmt.Errorf("member limit reached: group %q has %d members, and its coordinator has %d members "+
-				"across all groups: %w", q.Group, len(g.members), c.attendees, ErrGroupFull)
+		if len(g.members) >= c.limits.Members {
+			return fmt.Errorf("group %q has reached its limit of %d members: %w", q.Group, len(g.members), ErrGroupFull)
+		}
+		if err := c.roomForAttendee(0); err != nil {
+			return err
 		}
 	} else {
 		before = a.classic.bytes

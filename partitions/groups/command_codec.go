@@ -35,6 +35,7 @@ const (
 	kindPend          commandKind = 10
 	kindEnd           commandKind = 11
 	kindChangeShare   commandKind = 12
+	kindDiscard       commandKind = 13
 )
 
 func encodeCommand(k command) []byte {
@@ -51,7 +52,7 @@ func decodeCommand(b []byte) (command, error) {
 	if b[0] == commandVersion {
 		for _, k := range []command{
 			new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny),
-			new(pend), new(end), &change{Kind: Share},
+			new(pend), new(end), &change{Kind: Share}, new(discard),
 		} {
 			if byte(k.kind()) != b[1] {
 				continue
@@ -84,6 +85,7 @@ func (*convert) kind() commandKind       { return kindConvert }
 func (*commitAny) kind() commandKind     { return kindCommitAny }
 func (*pend) kind() commandKind          { return kindPend }
 func (*end) kind() commandKind           { return kindEnd }
+func (*discard) kind() commandKind       { return kindDiscard }
 
 func (k *change) code(c *codec.Coder) {
 	codec.Text(c, &k.Group)
@@ -123,6 +125,8 @@ func (k *commit) code(c *codec.Coder) {
 func (k *commitAny) code(c *codec.Coder) { (*commit)(k).code(c) }
 
 func (k *remove) code(c *codec.Coder) { codec.Text(c, &k.Group) }
+
+func (k *discard) code(c *codec.Coder) { codec.Text(c, &k.Group) }
 
 func (k *removeOffsets) code(c *codec.Coder) {
 	codec.Text(c, &k.Group)

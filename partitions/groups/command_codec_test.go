@@ -27,7 +27,7 @@ func commands() []command {
 	}
 	share := *all[0].(*change)
 	share.Kind, share.Put = Share, []Member{{ID: "a", Rack: "r", Topics: []id.Topic{"t"}, Target: []id.Partition{first}}}
-	return append(all, &share)
+	return append(all, &share, &discard{Group: "g"})
 }
 
 // pinned compares text with a file in testdata.
@@ -61,7 +61,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		}
 	}
 	pinned(t, "commands.txt", text.String())
-	for _, newer := range []string{"\x02\x01", "\x01\x0d"} {
+	for _, newer := range []string{"\x02\x01", "\x01\x0e"} {
 		if _, err := decodeCommand([]byte(newer)); !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("%q: %v", newer, err)
 		}

@@ -94,7 +94,7 @@ func TestBadCommits(t *testing.T) {
 		{committing(strings.Repeat("g", 10_000)), ErrInvalidGroup},
 		{committing("a\nb"), ErrInvalidGroup},
 		{committing("a\xff"), ErrInvalidGroup},
-		{committing("third"), ErrTooManyGroups},
+		{committing("third"), partitions.ErrThrottled},
 		{&CommitOffsets{Group: "g", Member: "m", Epoch: 3}, ErrUnknownMember},
 	} {
 		if a := ask[*Committed](h, c.q); !errors.Is(a.Err, c.want) {
@@ -117,12 +117,13 @@ func TestAllGroupsTogetherHaveALimit(t *testing.T) {
 		want := error(nil)
 		if n > 3 {
 			want = ErrTooManyGroups
+			h.pass(remeasureAfter)
 		}
 		expect(t, large.Group, ask[*Committed](h, large).Err, want)
 	}
 	expect(t, "the same again", ask[*Committed](h, committing("group 0", large.Offsets...)).Err, nil)
 	ask[*Done](h, &Delete{Group: "group 1"})
-	h.pass(sweepEvery)
+	h.pass(remeasureAfter)
 	expect(t, "after a deletion", ask[*Committed](h, large).Err, nil)
 }
 

@@ -31,18 +31,23 @@ import (
 //
 // Invariant: a coordinator that does not lead has no members, timers, proposals or open requests.
 type Coordinator struct {
-	fold    *Fold
-	limits  Limits
-	now     partitions.Moment // of the present call
-	term    id.Term           // in which the replica leads; 0: it does not
-	topics  *catalog.State    // the newest known state; nil at first
-	counted topicCount        // of topics
+	fold       *Fold
+	limits     Limits // configured, with the cluster settings applied
+	configured Limits
+	now        partitions.Moment // of the present call
+	term       id.Term           // in which the replica leads; 0: it does not
+	topics     *catalog.State    // the newest known state; nil at first
+	counted    topicCount        // of topics
 	// named counts the member ids that were made in this term.
 	named uint64
 
 	groups    map[string]*attended
 	attendees int // of all groups
 	bytes     int // of all groups: see measure
+	measured  measurement
+	// removing has the groups whose expire or discard command is in flight, each with the joins that
+	// wait for it. None of them is in groups.
+	removing  map[string][]*asked
 	timers    timers
 	sweep     sweep
 	enlisting enlisting
@@ -103,7 +108,7 @@ type Answered struct {
 
 // NewCoordinator returns the coordinator of a fold's groups. It refuses all requests until Lead.
 func NewCoordinator(f *Fold, l Limits) *Coordinator {
-	c := &Coordinator{fold: f, limits: l.orDefaults()}
+	c := &Coordinator{fold: f, limits: l.orDefaults(), configured: l.orDefaults()}
 	c.clear()
 	return c
 }
@@ -112,7 +117,7 @@ func (c *Coordinator) clear() {
 	c.term, c.named = 0, 0
 	c.groups, c.attendees, c.timers, c.sweep = map[string]*attended{}, 0, timers{}, sweep{}
 	c.open, c.gathered, c.proposed = map[partitions.Request]*asked{}, nil, map[uint64][]proposed{}
-	c.readers = map[id.Producer][]*offsetReader{}
+	c.readers, c.removing = map[id.Producer][]*offsetReader{}, map[string][]*asked{}
 	c.enlisting.clear()
 }
 
@@ -164,7 +169,7 @@ func (c *Coordinator) Resign(why error) {
 
 // Know hands in the topics that exist. Before the first call, commits for any topic are accepted.
 func (c *Coordinator) Know(s *catalog.State) {
-	c.topics = s
+	c.topics, c.limits = s, c.configured.withSettings(s)
 	c.forgetTopics()
 	c.divideAnew()
 }
@@ -190,6 +195,9 @@ func (c *Coordinator) Ask(n partitions.Request, q Request, now partitions.Moment
 func (c *Coordinator) handle(x *asked) {
 	if c.term == 0 {
 		return // Resign answers it
+	}
+	if c.awaitRemoval(x) {
+		return
 	}
 	if err := c.checkNotQueue(x.request); err != nil {
 		c.refuse(x, err)

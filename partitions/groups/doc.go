@@ -17,6 +17,8 @@
 // group from being deleted. pending.go has their state, enlist.go the leader's part, and fetch_offsets.go their effect
 // on readers.
 //
+// Offsets of empty groups expire (expiry.go). Groups that hold nothing are removed sooner (discard.go).
+//
 // Everything is pure, as in package partitions: the time is handed in, and commands and answers are handed back.
 //
 // Start reading at group.go (the state), then request.go (what can be asked), commands.go (what can change the state) and coordinator.go. Classic

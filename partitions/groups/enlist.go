@@ -153,10 +153,10 @@ func (c *Coordinator) roomForPend(k *pend) error {
 			k.Commit.Group, bytes, c.limits.GroupBytes, ErrGroupFull)
 	case p.transactions[k.Producer] == nil && len(p.transactions) >= c.limits.Transactions:
 		return fmt.Errorf("the group coordinator has reached its limit of %d open transactions: %w",
-			c.limits.Transactions, partitions.ErrTooManyTransactions)
+			c.limits.Transactions, partitions.ErrThrottled)
 	case p.bytes+bytes > c.limits.PendingBytes:
 		return fmt.Errorf("the group coordinator has reached its limit of %d bytes of offsets in open transactions: %w",
-			c.limits.PendingBytes, partitions.ErrTooManyTransactions)
+			c.limits.PendingBytes, partitions.ErrThrottled)
 	case g == nil:
 		if err := c.roomForGroup(); err != nil {
 			return err

@@ -22,9 +22,15 @@ type sweep struct {
 func (c *Coordinator) DoubtClock(doubted bool) { c.sweep.doubted = doubted }
 
 func (c *Coordinator) startSweep() {
+	// A broker that has just started may not know the newest offsets.retention.minutes yet, so the
+	// first sweep expires nothing.
+	first := true
 	c.sweep.next.call = func() {
 		c.measure()
-		c.expireGroups()
+		if !first {
+			c.expireGroups()
+		}
+		first = false
 		c.forgetTopics()
 		c.timers.start(&c.sweep.next, c.now.Elapsed+sweepEvery)
 	}
@@ -36,11 +42,15 @@ func (c *Coordinator) expireGroups() {
 	if c.sweep.doubted {
 		return
 	}
-	before := c.now.Time - id.Timestamp(c.limits.Kept.Milliseconds())
+	emptyFor := func(g *Group, d time.Duration) bool {
+		return len(g.Members) == 0 && g.Emptied <= c.now.Time-id.Timestamp(d.Milliseconds())
+	}
 	for _, name := range c.fold.names() {
-		g := c.fold.groups[name]
-		if len(g.Members) == 0 && g.Emptied <= before && c.groups[name] == nil && c.fold.pending.offsets[name] == nil {
-			c.propose(&expire{Group: name, Emptied: g.Emptied}, func(error) {})
+		switch g := c.fold.groups[name]; {
+		case emptyFor(g, vacantFor) && c.discardable(g):
+			c.proposeRemoval(name, &discard{Group: name})
+		case emptyFor(g, c.limits.Kept) && c.unattended(g) && c.fold.pending.offsets[name] == nil:
+			c.proposeRemoval(name, &expire{Group: name, Emptied: g.Emptied})
 		}
 	}
 }

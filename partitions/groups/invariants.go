@@ -117,6 +117,9 @@ func (c *Coordinator) Check() {
 	holds(len(c.enlisting.queues) == len(c.enlisting.sent), "each queue of transactional commits must have exactly "+
 		"one request in flight to the transaction coordinator",
 		len(c.enlisting.sent), len(c.enlisting.queues))
+	for name := range c.removing { // any order: independent
+		holds(c.groups[name] == nil, "no member may join a group while its removal is in flight", name, nil)
+	}
 	attendees := 0
 	for name, g := range c.groups { // any order: each for itself
 		attendees += len(g.members)

@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// Limits bound what members and tools may ask for. Zero fields take their defaults.
+// Limits bound what members and tools may ask for. Zero fields take their defaults. Cluster settings override
+// SessionLeast, SessionMost and Kept.
 type Limits struct {
 	NameBytes     int           // of a group's name; above it ErrInvalidGroup; default 255
 	WordBytes     int           // of what else has a name: a member, an instance, a protocol; above it ErrInvalidRequest; default 1,024
@@ -16,11 +17,11 @@ type Limits struct {
 	GroupBytes    int           // of all that is known of a group; above it ErrGroupFull; default 3 MiB, for it has to fit one batch
 	Members       int           // of one group; above it ErrGroupFull; default 5,000
 	ShareMembers  int           // of one share group, in place of Members; default 1,000
-	Groups        int           // in one partition of __groups; above it ErrTooManyGroups; default 5,000, for a list of them has to fit one frame
+	Groups        int           // in one partition of __groups; above it see roomForGroup; default 5,000, for a list of them has to fit one frame
 	Bytes         int           // of all that is known of these groups; above it ErrTooManyGroups; default 128 MiB
-	AllMembers    int           // of all these groups, those included that were only given a name; above it ErrGroupFull; default 100,000
+	AllMembers    int           // of all these groups, those included that were only given a name; above it partitions.ErrThrottled; default 100,000
 	Waiting       int           // requests that are not answered yet; above it partitions.ErrThrottled; default 50,000
-	Transactions  int           // open in one partition of __groups; above it partitions.ErrTooManyTransactions; default 5,000
+	Transactions  int           // open in one partition of __groups; above it partitions.ErrThrottled; default 5,000
 	PendingBytes  int           // of the offsets in these transactions; above it the same error; default 32 MiB
 	SessionLeast  time.Duration // of a member's session timeout; outside ErrInvalidSession; default 6 s
 	SessionMost   time.Duration // default 30 min

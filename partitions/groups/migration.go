@@ -48,7 +48,7 @@ func (c *Coordinator) upgrade(g *attended) bool {
 	var joins []*report
 	for _, q := range g.heartbeat.beats {
 		if q.incremental && q.join == nil && q.Epoch == 0 && c.open[q.x.number] == q.x {
-			if err := c.limits.beat(&q.Beat); err != nil {
+			if err := c.limits.beat(&q.Beat, true); err != nil {
 				c.refuse(q.x, err)
 				continue
 			}

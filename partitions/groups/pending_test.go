@@ -288,13 +288,13 @@ func TestLimitsOfPendingOffsets(t *testing.T) {
 	}
 	expect(t, "first", h.pend(inTransaction(1, first, 1), 1), nil)
 	expect(t, "second", h.pend(inTransaction(2, first, 1), 2), nil)
-	expect(t, "third", h.pend(inTransaction(3, first, 1), 3), partitions.ErrTooManyTransactions)
-	expect(t, "bytes", h.pend(large(2, 150), 2), partitions.ErrTooManyTransactions)
+	expect(t, "third", h.pend(inTransaction(3, first, 1), 3), partitions.ErrThrottled)
+	expect(t, "bytes", h.pend(large(2, 150), 2), partitions.ErrThrottled)
 	expect(t, "group bytes", h.pend(large(2, 300), 2), ErrGroupFull)
 	expect(t, "within the limits", h.pend(large(2, 50), 2), nil)
 	q := inTransaction(1, first, 1)
 	q.Group = "another"
-	expect(t, "groups", h.pend(q, 1), ErrTooManyGroups)
+	expect(t, "groups", h.pend(q, 1), partitions.ErrThrottled)
 }
 
 // TestLaterWriteWins compares random commits and markers with a model: the committed offset is that

@@ -21,7 +21,32 @@ func (c *Coordinator) setting(group, name string, fallback time.Duration) time.D
 
 // sessionTimeout returns the session timeout of incremental members, in milliseconds.
 func (c *Coordinator) sessionTimeout(group string) int32 {
-	return int32(c.setting(group, catalog.GroupSessionTimeout, c.limits.Session).Milliseconds())
+	return int32(c.boundedSession(group, catalog.GroupSessionTimeout,
+		catalog.ConsumerMinSessionTimeout, catalog.ConsumerMaxSessionTimeout).Milliseconds())
+}
+
+// boundedSession returns a group's session timeout, clamped to two cluster settings. They may have
+// changed since the timeout was set, or may exclude its default.
+func (c *Coordinator) boundedSession(group, name, minName, maxName string) time.Duration {
+	low, set := c.topics.ClusterDuration(minName)
+	if !set {
+		low = min(low, c.limits.Session)
+	}
+	high, _ := c.topics.ClusterDuration(maxName)
+	return min(max(c.setting(group, name, c.limits.Session), low), high)
+}
+
+// withSettings returns the limits with the values that the cluster settings override.
+func (l Limits) withSettings(s *catalog.State) Limits {
+	override := func(limit *time.Duration, name string) {
+		if d, set := s.ClusterDuration(name); set {
+			*limit = d
+		}
+	}
+	override(&l.SessionLeast, catalog.GroupMinSessionTimeout)
+	override(&l.SessionMost, catalog.GroupMaxSessionTimeout)
+	override(&l.Kept, catalog.OffsetsRetention)
+	return l
 }
 
 // every returns the interval of a member's heartbeats. By default, two may be lost before its
@@ -29,7 +54,11 @@ func (c *Coordinator) sessionTimeout(group string) int32 {
 func (c *Coordinator) every(g *attended, a *attendee) time.Duration {
 	interval := min(c.limits.Heartbeat, a.session/3)
 	if a.reader.incremental || a.reader.inherited {
-		return c.setting(g.name, catalog.GroupHeartbeatInterval, interval)
+		// The cluster's bounds may have shortened the session since the interval was set.
+		set := c.setting(g.name, catalog.GroupHeartbeatInterval, interval)
+		if set.Milliseconds() < int64(c.sessionTimeout(g.name)) {
+			return set
+		}
 	}
 	return interval
 }

@@ -46,3 +46,43 @@ func TestAssignmentIntervalSetting(t *testing.T) {
 	h.pass(2 * time.Second)
 	h.told(h.send(emptyBeat("a", 1)), 3, 0)
 }
+
+func (h *host) configureCluster(settings map[string]string) {
+	s := atNewestLevel("t:2")
+	s.ClusterSettings = settings
+	h.c.Know(s)
+}
+
+func TestOffsetsRetentionSetting(t *testing.T) {
+	h := newHost(t, Limits{})
+	ask[*Committed](h, committing("monthly", Commit{Partition: first, Offset: 5}))
+	h.now.Time += 30 * 24 * 3600 * 1000
+	h.failOver()
+	h.configureCluster(nil) // a catalog that is still behind
+	h.pass(time.Second)
+	h.configureCluster(map[string]string{catalog.OffsetsRetention: "50000"})
+	h.pass(2 * sweepEvery)
+	h.expectGroups("monthly")
+	h.configureCluster(nil)
+	h.pass(sweepEvery)
+	h.expectGroups()
+}
+
+func TestSessionTimeoutBoundsSettings(t *testing.T) {
+	h := newHost(t, Limits{})
+	h.configureCluster(map[string]string{
+		catalog.GroupMinSessionTimeout: "1000", catalog.GroupMaxSessionTimeout: "4000",
+		catalog.ConsumerMinSessionTimeout: "60000", catalog.ShareMaxSessionTimeout: "9000",
+	})
+	for session, want := range map[int32]error{999: ErrInvalidSession, 1000: ErrMemberNamed, 4001: ErrInvalidSession} {
+		q := joinRequest("", "range")
+		q.Session = session
+		expect(t, "classic join", ask[*ClassicJoined](h, q).Err, want)
+	}
+	for kind, want := range map[Kind]int32{Heartbeat: 60_000, Share: 9000} {
+		expect(t, kind.String(), h.answers[h.sendJoin(kind.String(), kind)].Refused(), nil)
+		if got := h.fold.Group(kind.String()).Members[0].Session; got != want {
+			t.Errorf("%v: got a session timeout of %d ms, want %d", kind, got, want)
+		}
+	}
+}

@@ -169,7 +169,8 @@ func (q *ShareBeat) changes(m *Member) bool {
 
 // shareSession returns the session timeout of a share group's members.
 func (c *Coordinator) shareSession(group string) time.Duration {
-	return c.setting(group, catalog.QueueSessionTimeout, c.limits.Session)
+	return c.boundedSession(group, catalog.QueueSessionTimeout,
+		catalog.ShareMinSessionTimeout, catalog.ShareMaxSessionTimeout)
 }
 
 func (c *Coordinator) shareBeaten(q *ShareBeat, m *Member) *Beaten {
@@ -258,11 +259,12 @@ func (c *Coordinator) admitShareMember(r *shareRevision, q *ShareBeat) error {
 		m, before = *known, known.shareSize()
 	case members >= c.limits.ShareMembers:
 		return fmt.Errorf("share group %q has reached its limit of %d members: %w", q.Group, members, ErrGroupFull)
-	case c.attendees+members-len(r.stored.Members) >= c.limits.AllMembers:
-		return fmt.Errorf("the coordinator has reached its limit of %d members across all groups: %w",
-			c.limits.AllMembers, ErrGroupFull)
-	case c.fold.Group(q.Group) == nil:
-		if err := c.roomForGroup(); err != nil {
+	default:
+		err := c.roomForAttendee(members - len(r.stored.Members))
+		if err == nil && c.fold.Group(q.Group) == nil {
+			err = c.roomForGroup()
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,12 @@
 package groups
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+)
 
 // What groups take, in bytes: about as much as in a snapshot, and never less than what a member can make of it.
 
@@ -34,12 +40,32 @@ func (m *Member) size() int {
 
 func (o *Commit) size() int { return 32 + len(o.Metadata) }
 
+// measurement is the result of Coordinator.measure.
+type measurement struct {
+	at    time.Duration // monotonic
+	bytes int           // of all groups
+	// largest has the group that is nearest to each limit on one group.
+	largest []partitions.LimitUsage
+}
+
+// remeasureAfter is the min time between two measurements for requests that find no room.
+const remeasureAfter = time.Second
+
 // measure counts what all groups take. It is done now and then: in between only what is added counts.
 func (c *Coordinator) measure() {
-	c.bytes = 0
-	for _, g := range c.fold.groups { // any order: only a sum
-		c.bytes += g.size()
+	m := measurement{at: c.now.Elapsed}
+	for _, name := range c.fold.names() {
+		g := c.fold.groups[name]
+		size := g.size()
+		members := usage(partitions.LimitGroupMembers, name, len(g.Members), c.limits.Members)
+		if g.Kind == Share {
+			members = usage(partitions.LimitShareGroupMembers, name, len(g.Members), c.limits.ShareMembers)
+		}
+		m.bytes += size
+		m.largest = partitions.KeepFullest(m.largest,
+			members, usage(partitions.LimitGroupBytes, name, size, c.limits.GroupBytes))
 	}
+	c.bytes, c.measured = m.bytes, m
 }
 
 // roomFor tells whether a group, which takes so much, may take more.
@@ -50,20 +76,51 @@ func (c *Coordinator) roomFor(group string, bytes, more int) error {
 	case bytes+more > c.limits.GroupBytes:
 		return fmt.Errorf("the state of group %q would grow to %d bytes, above the limit of %d: %w",
 			group, bytes+more, c.limits.GroupBytes, ErrGroupFull)
-	case c.bytes+more > c.limits.Bytes:
-		return fmt.Errorf("no space for group %q: the groups on its coordinator already use %d bytes, and the "+
-			"limit is %d; "+
-			"delete unused groups: %w", group, c.bytes, c.limits.Bytes, ErrTooManyGroups)
+	case c.bytes+more > c.limits.Bytes && c.now.Elapsed-c.measured.at >= remeasureAfter:
+		c.measure()
 	}
-	c.bytes += more
-	return nil
+	if c.bytes+more <= c.limits.Bytes {
+		c.bytes += more
+		return nil
+	}
+	if c.measured.bytes+more <= c.limits.Bytes { // the rest is an estimate that ignores departures
+		return fmt.Errorf("no space for group %q now: the groups on its coordinator may have reached their limit "+
+			"of %d bytes: %w", group, c.limits.Bytes, partitions.ErrThrottled)
+	}
+	return fmt.Errorf("no space for group %q: the groups on its coordinator already use %d bytes, and the "+
+		"limit is %d; delete unused groups: %w", group, c.measured.bytes, c.limits.Bytes, ErrTooManyGroups)
 }
 
-// roomForGroup tells whether there may be one group more.
+// roomForGroup returns nil if there may be one more group, possibly after discards that precede its
+// creation in the log. The error is final only if stored offsets alone fill the coordinator.
 func (c *Coordinator) roomForGroup() error {
-	if n := len(c.fold.groups); n >= c.limits.Groups || len(c.groups) > c.limits.Groups {
-		return fmt.Errorf("the coordinator already has %d groups and cannot add another; delete unused groups: %w",
-			n, ErrTooManyGroups)
+	excess := func() int { return len(c.fold.groups) - len(c.removing) + 1 - c.limits.Groups }
+	if n := excess(); n > 0 {
+		c.discardOldest(n + c.limits.Groups/100) // so that one search serves many new groups
 	}
-	return nil
+	if excess() <= 0 && len(c.groups) <= c.limits.Groups {
+		return nil
+	}
+	withOffsets := 0
+	for _, g := range c.fold.groups { // any order: only a sum
+		if len(g.Commits) > 0 {
+			withOffsets++
+		}
+	}
+	if withOffsets < c.limits.Groups {
+		return fmt.Errorf("the coordinator has reached its limit of %d groups, and none can be removed yet: %w",
+			c.limits.Groups, partitions.ErrThrottled)
+	}
+	return fmt.Errorf("the coordinator already has %d groups with committed offsets and cannot add another; "+
+		"delete unused groups, or lower %s: %w", withOffsets, catalog.OffsetsRetention, ErrTooManyGroups)
+}
+
+// roomForAttendee returns a retriable error if the coordinator cannot take another member, besides
+// those that are about to join.
+func (c *Coordinator) roomForAttendee(joining int) error {
+	if c.attendees+joining < c.limits.AllMembers {
+		return nil
+	}
+	return fmt.Errorf("the coordinator has reached its limit of %d members across all groups: %w",
+		c.limits.AllMembers, partitions.ErrThrottled)
 }

@@ -26,7 +26,7 @@ func sampleMessages() []message {
 		&Describe{"t"}, &List{3, []State{Ongoing, CompleteAbort}, "t"},
 		&Initialized{Writer: w}, &Enlisted{Number: 8}, &Ended{Writer: w, Number: 8}, &Described{Transaction: t},
 		&Listed{Transactions: []Transaction{t}, More: true},
-		&timeout{target{"t", 8}}, &done{target{"t", 8}}, &expire{"t", 9},
+		&timeout{target{"t", 8}}, &done{target{"t", 8}}, &expire{"t", 9}, &evict{"t", 9},
 	}
 }
 
@@ -40,12 +40,19 @@ func sampleFold() *Fold {
 	return f
 }
 
+func sampleFoldAfterEviction() *Fold {
+	f := sampleFold()
+	f.evicted = FirstProducer + 5
+	return f
+}
+
 func TestFormats(t *testing.T) {
 	var got strings.Builder
 	for _, m := range sampleMessages() {
 		fmt.Fprintf(&got, "%T %x\n", m, encode(m))
 	}
 	fmt.Fprintf(&got, "snapshot %x\n", sampleFold().Snapshot())
+	fmt.Fprintf(&got, "snapshot after an eviction %x\n", sampleFoldAfterEviction().Snapshot())
 	const name = "testdata/formats.txt"
 	if *update {
 		if err := os.WriteFile(name, []byte(got.String()), 0o644); err != nil {
@@ -82,6 +89,7 @@ func FuzzDecode(f *testing.F) {
 		f.Add(encode(m))
 	}
 	f.Add(sampleFold().Snapshot())
+	f.Add(sampleFoldAfterEviction().Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if q, err := DecodeRequest(b); err == nil {
 			if again, err := DecodeRequest(EncodeRequest(q)); err != nil || !cmp.Equal(q, again) {

@@ -44,6 +44,8 @@ func decodeCommand(b []byte) (command, error) {
 		c = new(done)
 	case kindExpire:
 		c = new(expire)
+	case kindEvict:
+		c = new(evict)
 	default:
 		return nil, fmt.Errorf("unknown kind %d: %w", b[0], partitions.ErrNewer)
 	}
@@ -54,6 +56,9 @@ func (q *Init) apply(f *Fold, at id.Offset) Answer {
 	r := f.records[q.ID]
 	switch {
 	case r == nil:
+		if err := f.checkNotEvicted(q); err != nil {
+			return q.Refuse(err)
+		}
 		r = &record{id: q.ID, current: f.newWriter(q.ID, at), previous: q.Writer}
 		f.insert(r)
 	case q.Writer != NoWriter && q.Writer == r.previous:
@@ -241,10 +246,7 @@ func (k *expire) code(c *codec.Coder) {
 }
 
 func (k *expire) apply(f *Fold, _ id.Offset) Answer {
-	if r := f.records[k.id]; r != nil && r.idle() && r.updated <= k.updated {
-		delete(f.records, k.id)
-		f.idBytes -= len(k.id)
-	}
+	f.removeIdle(k.id, k.updated)
 	return &Ended{}
 }
 

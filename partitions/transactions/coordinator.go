@@ -33,9 +33,10 @@ type Coordinator struct {
 	calls   map[partitions.Request]*call
 	answers []Answered
 
-	log      commandLog
-	markers  markers
-	timeouts timeouts
+	log       commandLog
+	markers   markers
+	timeouts  timeouts
+	evictions evictions
 }
 
 // call is a request that has no answer yet.
@@ -115,7 +116,7 @@ func (c *Coordinator) clear() {
 		last: c.markers.last, byID: map[string]*marking{}, awaited: map[string]*marking{},
 		sent: map[partitions.Request]*delivery{},
 	}
-	c.timeouts = timeouts{byID: map[string]*deadline{}}
+	c.timeouts, c.evictions = timeouts{byID: map[string]*deadline{}}, evictions{}
 }
 
 // Counts returns the running totals.
@@ -134,6 +135,8 @@ func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 	}
 	c.counts = counts // earlier leaders have counted these decisions
 	c.timeouts.inherit()
+	// A broker that has just started may not know the newest transactional.id.expiration.ms yet.
+	c.timeouts.nextExpiry = now.Elapsed + min(expiryInterval, c.limits.Expiry)
 }
 
 // Resign is called when the replica no longer leads. It answers all requests: with
@@ -156,7 +159,7 @@ func (c *Coordinator) Resign(why error) {
 	c.clear()
 }
 
-// Know passes the newest catalog state, which says which topics are deleted.
+// Know passes the newest catalog state, which has the cluster settings and the deleted topics.
 func (c *Coordinator) Know(s *catalog.State) { c.catalog = s }
 
 // Ask passes a request. A later Outbox has its answer.
@@ -213,6 +216,8 @@ func idOf(m message) string {
 	case *timeout:
 		return m.id
 	case *done:
+		return m.id
+	case *evict:
 		return m.id
 	}
 	return ""

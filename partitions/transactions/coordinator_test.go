@@ -206,7 +206,7 @@ func TestUnusedIDsExpire(t *testing.T) {
 	w := h.init()
 	h.begin(w, p0)
 	other := &Init{ID: "other", TimeoutMillis: 1, Writer: NoWriter}
-	ask[*Initialized](h, other, partitions.ErrTooManyTransactions)
+	ask[*Initialized](h, other, partitions.ErrThrottled)
 	h.pass(3 * time.Hour)
 	h.pass(3 * time.Hour)
 	h.expectState(PrepareAbort) // not with a marker due

@@ -21,5 +21,7 @@
 // answered, and nothing else is decided, until they are all applied. Otherwise a batch of the next
 // transaction could join the previous one, because Kafka's v1 protocol gives both the same epoch.
 //
+// Unused ids expire (timeouts.go), or are evicted earlier if new ones need the room (eviction.go).
+//
 // The package is pure: time is passed in, and proposals, markers and answers are returned.
 package transactions

@@ -19,6 +19,9 @@ type Fold struct {
 	records map[string]*record
 	idBytes int          // total length of the keys of records
 	clock   id.Timestamp // the newest time of a command; it never falls
+	// evicted is the highest producer id that an evicted transactional id had. It is 0 below feature
+	// level catalog.Expiry.
+	evicted id.Producer
 	// firstEpoch is the epoch of a new producer id. It must be the same on all replicas.
 	firstEpoch int16
 }
@@ -59,6 +62,18 @@ func (f *Fold) ids() []string { return slices.Sorted(maps.Keys(f.records)) }
 func (f *Fold) insert(r *record) {
 	f.records[r.id] = r
 	f.idBytes += len(r.id)
+}
+
+// removeIdle removes and returns the record of an id that is idle and was not used after the given
+// time. Otherwise it returns nil.
+func (f *Fold) removeIdle(transactionalID string, updated id.Timestamp) *record {
+	r := f.records[transactionalID]
+	if r == nil || !r.idle() || r.updated > updated {
+		return nil
+	}
+	delete(f.records, transactionalID)
+	f.idBytes -= len(transactionalID)
+	return r
 }
 
 // newWriter returns a producer id that no other command in the cluster can get.

@@ -17,7 +17,7 @@ var (
 
 // harness hosts a coordinator on a log that commits when the test says so.
 type harness struct {
-	t         *testing.T
+	t         testing.TB
 	limits    Limits
 	fold      *Fold
 	c         *Coordinator
@@ -30,7 +30,7 @@ type harness struct {
 	answers   map[partitions.Request]Answer
 }
 
-func newHarness(t *testing.T, l Limits) *harness {
+func newHarness(t testing.TB, l Limits) *harness {
 	h := &harness{t: t, limits: l, fold: NewFold(l.FirstEpoch), answers: map[partitions.Request]Answer{}}
 	h.now = partitions.Moment{Time: 1_700_000_000_000, Elapsed: time.Second}
 	h.failOver()

@@ -3,10 +3,10 @@ package transactions
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 )
 
 // Fixed limits.
@@ -31,7 +31,7 @@ const (
 type Limits struct {
 	IDs     int           // transactional ids; 100,000
 	Waiting int           // unanswered requests; 10,000
-	Expiry  time.Duration // after which an unused id is forgotten; DefaultExpiry
+	Expiry  time.Duration // after which an unused id is forgotten, unless the cluster sets that; DefaultExpiry
 	// FirstEpoch is passed to NewFold. Only tests set it, and then on every broker.
 	FirstEpoch int16
 }
@@ -43,11 +43,12 @@ func (l Limits) orDefaults() Limits {
 	return l
 }
 
-func (l Limits) expiryOf(transactionalID string) time.Duration {
-	if strings.HasPrefix(transactionalID, TemporaryPrefix) {
-		return min(l.Expiry, TemporaryExpiry)
+// expiry returns how long an unused id is kept.
+func (c *Coordinator) expiry() time.Duration {
+	if d, set := c.catalog.ClusterDuration(catalog.TransactionalIDExpiration); set {
+		return d
 	}
-	return l.Expiry
+	return c.limits.Expiry
 }
 
 // CheckID returns ErrInvalidID unless a transactional id has 1 to MaxIDBytes bytes.
@@ -65,13 +66,24 @@ func (c *Coordinator) admit(q *Init) error {
 		return fmt.Errorf("transaction.timeout.ms is %d, but must be from 1 to %d: %w",
 			q.TimeoutMillis, MaxTimeout.Milliseconds(), ErrInvalidTimeout)
 	}
-	f := c.fold
-	if f.records[q.ID] == nil && (len(f.records) >= c.limits.IDs || f.idBytes+len(q.ID) > maxTotalIDBytes) {
-		return fmt.Errorf("the coordinator has reached its limit of %d transactional ids or %d MiB of ids; "+
-			"reuse ids, or wait until unused ones expire after %v: %w",
-			c.limits.IDs, maxTotalIDBytes>>20, c.limits.Expiry, partitions.ErrTooManyTransactions)
+	if c.fold.records[q.ID] != nil {
+		return nil
 	}
-	return nil
+	return c.makeRoom(q.ID)
+}
+
+// AppendLimitUsage appends the usage of the coordinator's limits, without their Partition.
+func (c *Coordinator) AppendLimitUsage(all []partitions.LimitUsage) []partitions.LimitUsage {
+	if c.term == 0 {
+		return all
+	}
+	return append(all,
+		partitions.LimitUsage{
+			Limit: partitions.LimitTransactionalIDs, Used: int64(len(c.fold.records)), Max: int64(c.limits.IDs),
+		},
+		partitions.LimitUsage{
+			Limit: partitions.LimitTransactionalIDBytes, Used: int64(c.fold.idBytes), Max: maxTotalIDBytes,
+		})
 }
 
 func millis[T ~int32 | ~int64](n T) time.Duration { return time.Duration(n) * time.Millisecond }

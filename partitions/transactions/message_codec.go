@@ -36,6 +36,7 @@ const (
 	kindTimeout kind = 64
 	kindDone    kind = 65
 	kindExpire  kind = 66
+	kindEvict   kind = 67
 )
 
 // message is anything with a kind and fields.

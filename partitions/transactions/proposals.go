@@ -93,6 +93,9 @@ func (c *Coordinator) Concluded(proposal uint64, outcome partitions.ProduceAnswe
 	}
 	for i, p := range commands {
 		c.sync(idOf(p.command))
+		if k, evicts := p.command.(*evict); evicts {
+			c.evictions.concluded(k, outcome.Err != nil, now.Elapsed)
+		}
 		k, isDone := p.command.(*done)
 		switch {
 		case outcome.Err != nil && isDone:

@@ -9,12 +9,14 @@ import (
 
 // A snapshot has all records, ordered by id. testdata/formats.txt pins the bytes.
 //
-//	+---------+--------+-------------------+----------------------------+
-//	| version | clock  | number of records | records, see record.code   |
-//	| u8 = 1  | varint | uvarint           |                            |
-//	+---------+--------+-------------------+----------------------------+
+//	+---------+--------+-------------------+--------------------------+--------------------------+
+//	| version | clock  | number of records | records, see record.code | Fold.evicted             |
+//	| u8      | varint | uvarint           |                          | varint, from version 2   |
+//	+---------+--------+-------------------+--------------------------+--------------------------+
+//
+// Version 2 is written only after an id was evicted, which needs feature level catalog.Expiry.
 
-const snapshotVersion = 1
+const snapshotVersion = 2
 
 // Snapshot encodes the fold. Equal states have equal encodings.
 func (f *Fold) Snapshot() []byte {
@@ -22,9 +24,16 @@ func (f *Fold) Snapshot() []byte {
 	for _, name := range f.ids() {
 		all = append(all, f.records[name])
 	}
-	c := codec.Writer([]byte{snapshotVersion})
+	version := byte(snapshotVersion)
+	if f.evicted == 0 {
+		version = 1
+	}
+	c := codec.Writer([]byte{version})
 	codec.Int(c, &f.clock)
 	codec.List(c, &all, func(r **record) { (*r).code(c) })
+	if version > 1 {
+		codec.Int(c, &f.evicted)
+	}
 	return c.Written()
 }
 
@@ -36,7 +45,7 @@ func (f *Fold) Restore(snapshot []byte) error {
 			snapshot[0], snapshotVersion, partitions.ErrNewer)
 	}
 	malformed := fmt.Errorf("cannot decode a transaction snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
-	if len(snapshot) == 0 || snapshot[0] != snapshotVersion {
+	if len(snapshot) == 0 || snapshot[0] == 0 {
 		return malformed
 	}
 	c := codec.Reader(snapshot[1:])
@@ -49,6 +58,11 @@ func (f *Fold) Restore(snapshot []byte) error {
 		}
 		last = r.id
 	})
+	if snapshot[0] > 1 {
+		if codec.Int(c, &restored.evicted); restored.evicted <= 0 {
+			c.Refuse()
+		}
+	}
 	if !c.Whole() {
 		return malformed
 	}

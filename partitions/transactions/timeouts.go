@@ -82,16 +82,18 @@ func (c *Coordinator) tickTimeouts() {
 	}
 }
 
-// expireIDs proposes the removal of ids that have been unused for Limits.Expiry.
+// expireIDs proposes the removal of ids that have been unused for too long.
 func (c *Coordinator) expireIDs() {
 	t := &c.timeouts
 	if t.doubted || c.now.Elapsed < t.nextExpiry {
 		return
 	}
-	t.nextExpiry = c.now.Elapsed + min(expiryInterval, c.limits.Expiry)
+	expiry := c.expiry()
+	t.nextExpiry = c.now.Elapsed + min(expiryInterval, max(expiry, searchPause))
 	var unused []string
 	for name, r := range c.fold.records { // any order: sorted below
-		if r.idle() && millis(c.now.Time-r.updated) >= c.limits.expiryOf(name) {
+		idleFor := millis(c.now.Time - r.updated)
+		if r.idle() && (idleFor >= expiry || idleFor >= TemporaryExpiry && temporary(name)) {
 			unused = append(unused, name)
 		}
 	}

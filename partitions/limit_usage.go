@@ -1,0 +1,109 @@
+package partitions
+
+import (
+	"cmp"
+	"slices"
+
+	"troupe/partitions/id"
+)
+
+// Limit identifies a fixed limit on stored state. The values are sent between brokers, and are
+// never reused.
+type Limit uint8
+
+// The limits of one partition, of one coordinator, and of the catalog.
+const (
+	LimitProducers Limit = iota + 1
+	LimitOpenTransactions
+	LimitQueueStateBytes
+	LimitQueueUnfinishedRecords
+
+	LimitGroups
+	LimitAllGroupBytes
+	LimitAllGroupMembers
+	LimitGroupBytes
+	LimitGroupMembers
+	LimitShareGroupMembers
+	LimitPendingTransactions
+	LimitPendingOffsetBytes
+	LimitTransactionalIDs
+	LimitTransactionalIDBytes
+
+	LimitTopics
+	LimitPartitions
+	LimitBrokers
+	LimitUsers
+	LimitACLs
+	LimitRevocations
+	LimitGroupSettings
+	LimitQueues
+	LimitQueueTopics
+	LimitTopicQueues
+)
+
+var limitNames = [...]string{
+	LimitProducers:              "producers",
+	LimitOpenTransactions:       "open_transactions",
+	LimitQueueStateBytes:        "queue_state_bytes",
+	LimitQueueUnfinishedRecords: "queue_unfinished_records",
+	LimitGroups:                 "groups",
+	LimitAllGroupBytes:          "all_group_bytes",
+	LimitAllGroupMembers:        "all_group_members",
+	LimitGroupBytes:             "group_bytes",
+	LimitGroupMembers:           "group_members",
+	LimitShareGroupMembers:      "share_group_members",
+	LimitPendingTransactions:    "pending_transactions",
+	LimitPendingOffsetBytes:     "pending_offset_bytes",
+	LimitTransactionalIDs:       "transactional_ids",
+	LimitTransactionalIDBytes:   "transactional_id_bytes",
+	LimitTopics:                 "topics",
+	LimitPartitions:             "partitions",
+	LimitBrokers:                "brokers",
+	LimitUsers:                  "users",
+	LimitACLs:                   "acls",
+	LimitRevocations:            "revocations",
+	LimitGroupSettings:          "group_settings",
+	LimitQueues:                 "queues",
+	LimitQueueTopics:            "queue_topics",
+	LimitTopicQueues:            "topic_queues",
+}
+
+// String returns the limit's name in metrics, or "" for a limit that this version does not know.
+func (l Limit) String() string {
+	if int(l) >= len(limitNames) {
+		return ""
+	}
+	return limitNames[l]
+}
+
+// LimitUsage says how much of a limit is used.
+type LimitUsage struct {
+	Limit Limit
+	// Partition is where the limit applies. It is zero for the whole cluster, and its Number is -1
+	// for a whole topic.
+	Partition id.Partition
+	Group     string // set if the limit applies to one group
+	Used, Max int64
+}
+
+// Near reports whether at least 80 % of the limit is used.
+func (u LimitUsage) Near() bool { return u.fraction() >= 0.8 }
+
+func (u LimitUsage) fraction() float64 { return float64(u.Used) / float64(max(u.Max, 1)) }
+
+// KeepFullest merges usages into fullest, which has one entry for each limit, ordered by limit: the
+// one that uses the largest fraction. It modifies and returns fullest.
+func KeepFullest(fullest []LimitUsage, usages ...LimitUsage) []LimitUsage {
+	for _, u := range usages {
+		i, found := slices.BinarySearchFunc(fullest, u.Limit, func(e LimitUsage, l Limit) int {
+			return cmp.Compare(e.Limit, l)
+		})
+		switch {
+		case !found:
+			fullest = slices.Insert(fullest, i, u)
+		case u.fraction() > fullest[i].fraction():
+			fullest[i] = u
+		}
+	}
+	return fullest
+}
