@@ -56,6 +56,8 @@ type coordinatorControl interface {
 	Tick(now partitions.Moment)
 	// Idle reports whether the coordinator needs no ticks.
 	Idle() bool
+	// AppendLimitUsage appends the usage of the coordinator's limits. It is called after every turn.
+	AppendLimitUsage(all []partitions.LimitUsage) []partitions.LimitUsage
 
 	// report adds to the metrics what has happened since the last call.
 	report(m Meter)

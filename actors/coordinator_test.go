@@ -146,6 +146,10 @@ func (*counterCoordinator) Idle() bool                      { return true }
 func (*counterCoordinator) report(Meter)                    {}
 func (*counterCoordinator) describe(*partitions.Status)     {}
 
+func (*counterCoordinator) AppendLimitUsage(all []partitions.LimitUsage) []partitions.LimitUsage {
+	return all
+}
+
 // counterFrames returns a sample request and response.
 func counterFrames() []namedFrame {
 	head := peerRequest{incarnation: 3, number: 0x31, what: counterKind.number}

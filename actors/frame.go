@@ -36,6 +36,7 @@ const frameVersion = 1
 //	10 clock     peer_clocks.go; from feature level 2 on
 //	11 large     peer_large_request.go; from feature level 4 on
 //	12 usage     peer_usage.go; from feature level 5 on
+//	13 limits    limit_usage.go; from feature level 10 on
 //
 //	partition    topic u64 | number u32
 const (
@@ -52,6 +53,7 @@ const (
 
 	frameLargeRequest = 11
 	frameUsage        = 12
+	frameLimits       = 13
 
 	frameHeader    = 2
 	partitionBytes = 8 + 4

@@ -72,6 +72,9 @@ func sampleFrames(t testing.TB) []namedFrame {
 		{"full", startFrame(frameFull, 0)},
 		{"clock", clockFrame(0x0102030405060708)},
 		{"usage", usageFrame(partitions.Usage{DiskFree: 1, DiskTotal: 2, DiskReserve: 3, UnderReplicated: 4})},
+		{"limits", limitsFrame([]partitions.LimitUsage{
+			{Limit: partitions.LimitGroupMembers, Partition: id.Partition{Topic: 2, Number: 3}, Group: "g", Used: 4, Max: 5},
+		})},
 		{"piece", chunk{number: 7, size: 100, at: 90, bytes: []byte("ten bytes.")}.frame()},
 	}
 	requests := []forwarded{
@@ -216,6 +219,9 @@ func again(b []byte) ([]byte, error) {
 	case frameUsage:
 		u, err := r.usage()
 		return usageFrame(u), err
+	case frameLimits:
+		all, err := r.limits()
+		return limitsFrame(all), err
 	case frameFull:
 		return startFrame(frameFull, 0), r.end("full")
 	case frameClock:

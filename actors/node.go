@@ -247,15 +247,17 @@ func (n *Node) Cluster() partitions.ClusterView {
 		node := partitions.NodeView{Node: m.Node, Gateway: m.Gateway, Peer: m.Peer, Version: m.Version, Alive: m.Alive}
 		if m.Node == n.options.Node {
 			node.Problems, node.Usage = n.Problems(), new(n.shared.usage(n.routing))
+			node.NearLimits = n.shared.nearLimits()
 			v.Nodes = append(v.Nodes, node)
 			continue
 		}
 		p := n.shared.peers.to(m.Node)
 		node.Problems, node.AgeMillis = p.health(now)
-		node.Usage = p.lastUsage.Load()
+		node.Usage, node.NearLimits = p.lastUsage.Load(), p.nearLimits()
 		node.Disconnected = node.AgeMillis >= 0 && !p.up.Load() // a health report proves that there was a link
 		if why := p.absence(m); why != "" {
 			node.Alive, node.Problems, node.Usage = false, []string{why}, nil // its last report may be stale
+			node.NearLimits = nil
 		} else if old := n.shared.limits.outdated(node.AgeMillis); old != "" {
 			node.Problems = append(slices.Clone(node.Problems), old)
 		}

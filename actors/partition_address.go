@@ -39,6 +39,8 @@ type address struct {
 
 	compactionStall atomic.Pointer[string]      // why compaction cannot proceed, or nil
 	letterStall     atomic.Pointer[letterStall] // nil unless dead letters cannot be written
+
+	limitGauge limitGauge
 }
 
 // newAddress makes the address of a partition whose actor is a child of node.

@@ -33,6 +33,8 @@ type peer struct {
 	clock      atomic.Pointer[toldTime] // nil: not told yet
 
 	lastUsage atomic.Pointer[partitions.Usage] // nil until it reports one
+	// nextLimits belongs to the health that follows it.
+	nextLimits atomic.Pointer[[]partitions.LimitUsage]
 
 	dropped    atomic.Int64 // frames of it that could not be read, since that was last told
 	complained atomic.Int64 // when that was, by the monotonic clock; 0: never
@@ -217,6 +219,7 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		problems, err := body.health()
 		if err == nil {
 			told := &health{problems: problems, full: from.full.Swap(false), at: n.shared.seams.Clock.Now().Elapsed}
+			told.limits = from.takeLimits()
 			from.lastHealth.Store(told)
 			if told.full {
 				from.fullAt.Store(max(1, int64(told.at)))
@@ -225,6 +228,8 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		return err
 	case frameUsage:
 		return from.receiveUsage(&body)
+	case frameLimits:
+		return from.receiveLimits(&body)
 	case frameFull:
 		from.full.Store(true)
 		return body.end("full")

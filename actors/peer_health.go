@@ -27,8 +27,9 @@ const (
 // health is what another broker has told of itself.
 type health struct {
 	problems []string
-	full     bool          // its disk is
-	at       time.Duration // when it came, by the monotonic clock of who was told
+	limits   []partitions.LimitUsage // that it has nearly reached
+	full     bool                    // its disk is
+	at       time.Duration           // when it came, by the monotonic clock of who was told
 }
 
 // healthFrame tells problems, or as many as fit and how many more there are.

@@ -128,6 +128,9 @@ func (h *statusBroadcast) sendHealth(p *peer) {
 	if h.space.err() != nil {
 		p.post(encodedFrame(startFrame(frameFull, 0)))
 	}
+	if near := h.nearLimits(); len(near) > 0 && h.level() >= catalog.Expiry {
+		p.post(encodedFrame(limitsFrame(near)))
+	}
 	p.post(encodedFrame(healthFrame(h.problems)))
 	if h.level() >= catalog.Operations {
 		p.post(encodedFrame(usageFrame(h.usage(h.routing))))

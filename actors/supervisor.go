@@ -42,6 +42,8 @@ type shared struct {
 	check                      bool // call Replica.Check after every turn
 	watch                      func(*partitions.Replica)
 	newest                     *atomic.Pointer[catalog.State] // the routing table's: the newest catalog known here
+
+	limitsNear atomic.Pointer[[]partitions.LimitUsage] // see nearLimits
 }
 
 // supervisor is the strategy for every actor here. Actors turn their own panics into failures (see rescue) and decide

@@ -26,6 +26,7 @@ type ticker struct {
 	cancel        func()
 	sinceRetained int // ticks since partitions were last told to look at what they keep
 	sinceTended   int // ticks since the last tendQueues
+	sinceLimits   int // ticks since the last summarizeLimits
 }
 
 // nextTick is the ticker's own timer.
@@ -81,6 +82,9 @@ func (t *ticker) tick() {
 	}
 	t.caches.shrink(all, cached)
 	t.indexNext(all)
+	if t.sinceLimits = (t.sinceLimits + 1) % limitUsageTicks; t.sinceLimits == 0 {
+		t.summarizeLimits(t.routing)
+	}
 	t.status.tick()
 	for _, p := range t.peers.order() {
 		p.load.tick()

@@ -18,14 +18,20 @@ var describeClusterAPI = api{
 
 // describeCluster tells how the cluster looks from here.
 func (s *Session) describeCluster(c call, _ *protocol.DescribeClusterRequest, _ exchange.CatalogView) {
-	c.reply(DescribeCluster(s.broker))
+	c.reply(describeClusterWith(s.broker, s.limits.Topics, s.limits.Partitions))
 }
 
 // DescribeCluster describes the cluster as a broker sees it.
 func DescribeCluster(b Broker) *protocol.DescribeClusterResponse {
+	return describeClusterWith(b, catalog.MaxTopics, catalog.MaxPartitionsInAll)
+}
+
+// describeClusterWith is DescribeCluster for a broker with the given limits on topics and partitions.
+func describeClusterWith(b Broker, maxTopics, maxPartitions int) *protocol.DescribeClusterResponse {
 	state, view := b.Catalog(), b.Cluster()
 	answer := &protocol.DescribeClusterResponse{Cluster: view.Cluster, Self: view.Self, Catalog: state.Version,
 		Level: int64(state.Level), NextLevel: int64(view.NextLevel), Behind: view.Behind, Notices: notices(state)}
+	answer.Notices = append(answer.Notices, limitNotices(state, view, maxTopics, maxPartitions)...)
 	if view.Epoch != 0 {
 		answer.Epoch = view.Epoch.String()
 	}

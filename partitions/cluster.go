@@ -53,6 +53,9 @@ type NodeView struct {
 	AgeMillis int64
 	// Usage is what the broker last reported. It is nil if the broker is down or has reported none.
 	Usage *Usage
+	// NearLimits has the limits that a partition which the broker leads has nearly reached, each with
+	// the fullest such partition. It is nil if the broker is down.
+	NearLimits []LimitUsage
 }
 
 // Usage holds the numbers that a broker reports about itself for monitoring.

@@ -14,6 +14,8 @@ const housekeepingInterval = time.Second
 // its next start, and whether its secret has changed.
 func (b *service) startHousekeeping() {
 	b.http.metrics.ExportLag(b.config.HTTP.GroupSeries)
+	limits := b.config.Gateway.Limits.WithDefaults()
+	b.http.metrics.ExportLimits(limits.Topics, limits.Partitions)
 	ctx, cancel := context.WithCancel(context.Background())
 	b.endHousekeeping, b.housekeepingDone = cancel, ctx.Done()
 	b.members = newKnownMembers(b.remembered())

@@ -190,6 +190,15 @@ groups:
           summary: "Queue {{ $labels.queue }} has too many unfinished records in topic {{ $labels.topic }}, and admits no new ones"
           next: "Run `troupe queue describe` for the limit. Look for records that keep failing, a key that blocks its successors, or stuck dead letters."
 
+      # Queues have their own alert. Idle producers and transactional ids are evicted at their limits.
+      - alert: TroupeLimitNear
+        expr: max by (job, limit) (troupe_partitions_limit_used{limit!~"queue_state_bytes|queue_unfinished_records|producers|transactional_id.*"} / troupe_partitions_limit_max) >= 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the limit on {{ $labels.limit }} is used"
+          next: "Run `troupe cluster status`. Its notice names the place and the remedy."
+
       - alert: TroupeLinksMissing
         expr: troupe_actors_peer_links < on (job, instance) troupe_membership_members{state="alive"} - 1
         for: 2m

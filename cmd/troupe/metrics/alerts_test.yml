@@ -280,6 +280,21 @@ tests:
         eval_time: 16m
         exp_samples: []
 
+  - name: a limit that is nearly reached, but not one with room or with eviction
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_limit_used{job="troupe", instance="a", limit="groups"}', values: '4000x20'}
+      - {series: 'troupe_partitions_limit_max{job="troupe", instance="a", limit="groups"}', values: '5000x20'}
+      - {series: 'troupe_partitions_limit_used{job="troupe", instance="a", limit="users"}', values: '7999x20'}
+      - {series: 'troupe_partitions_limit_max{job="troupe", instance="a", limit="users"}', values: '10000x20'}
+      - {series: 'troupe_partitions_limit_used{job="troupe", instance="a", limit="producers"}', values: '10000x20'}
+      - {series: 'troupe_partitions_limit_max{job="troupe", instance="a", limit="producers"}', values: '10000x20'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeLimitNear", alertstate="firing", job="troupe", limit="groups", severity="warning"}', value: 1}
+
   - name: a transaction that stays open, but not one that ends after ten minutes
     interval: 1m
     input_series:

@@ -246,6 +246,7 @@ func rows(t *testing.T) []row {
 	node := running(t, m)
 	m.Watch(node, membership.Single(membership.Member{Node: 1}))
 	m.ExportLag(1)
+	m.ExportLimits(1, 1)
 	m.ExportJournal(func() JournalCounts { return JournalCounts{} })
 	orders := id.Partition{Topic: create(t, node, "orders", 1).ID}
 	commit(t, node, "billing", orders, 0)

@@ -1,0 +1,21 @@
+package partitions
+
+import "troupe/partitions/queues"
+
+// AppendLimitUsage appends the usage of the replica's limits, without their Partition. It is cheap
+// enough to call after every message.
+func (r *Replica) AppendLimitUsage(all []LimitUsage) []LimitUsage {
+	all = append(all,
+		LimitUsage{Limit: LimitProducers, Used: int64(r.applied.producers.order.Len()), Max: int64(r.limits.Producers)},
+		LimitUsage{
+			Limit: LimitOpenTransactions, Used: int64(len(r.applied.transactions.open)),
+			Max: int64(r.limits.OpenTransactions),
+		})
+	if len(r.applied.queues.States) == 0 {
+		return all
+	}
+	stateBytes, unfinished := r.applied.queues.Usage()
+	return append(all,
+		LimitUsage{Limit: LimitQueueStateBytes, Used: stateBytes, Max: queues.MaxStateBytes},
+		LimitUsage{Limit: LimitQueueUnfinishedRecords, Used: unfinished, Max: queues.MaxUnfinished})
+}
