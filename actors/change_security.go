@@ -50,6 +50,7 @@ func (o *securityOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err == nil {
 		c.log.Info("users or ACLs changed", "change", o.command.String())
 	}
+	c.reconcile() // publishes the change, which callers read from Router.Catalog on completion
 	o.refuse(err)
 }
 
