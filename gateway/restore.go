@@ -59,6 +59,7 @@ func (s *Session) restoreGroup(c call, r *protocol.RestoreGroupRequest, _ exchan
 	s.broker.Refresh(func(err error) {
 		state := s.broker.Catalog()
 		settings := catalog.UpgradeGroupSettings(r.Settings, state.Level)
+		state.ClampSessionTimeouts(settings)
 		command := catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: r.Group, Set: settings}
 		obsolete := len(settings) == 0 && len(r.Settings) > 0
 		if err == nil && !obsolete {
