@@ -91,3 +91,17 @@ func TestRevocationAndDeletingTheLastUserWaitForTheUpgrade(t *testing.T) {
 		})
 	}
 }
+
+func TestSecurityChangeIsVisibleOnCompletion(t *testing.T) {
+	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.NewestLevel)
+	for i, name := range []string{"ann", "ben", "cat"} {
+		router, done := c.brokers[i].node.Router(), false
+		c.until("the feature level", func() bool { return c.brokers[i].level() >= catalog.Access })
+		router.ChangeSecurity(testUser(name), func(err error) {
+			if done = true; err != nil || router.Catalog().Security.Users.At(name) == nil {
+				t.Errorf("broker %d completed with %v, and its catalog lacks the user", i, err)
+			}
+		})
+		c.until("a response", func() bool { return done })
+	}
+}

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
+	"path/filepath"
 	"strconv"
 	"time"
 
@@ -22,7 +24,10 @@ settings, consumer group offsets, users and ACLs.
 
 Run the command again with the same directory to add a backup, or to resume an interrupted one. The command
 reads only records that are not in the directory yet. Files never change once written, so any tool can sync the
-directory to object storage.
+directory to object storage. DIR must be a local or mounted directory, not a URL.
+
+Exits with status 11 if the backup was created but had to leave out acknowledged records, for example because a
+transaction stayed open.
 
 If the cluster has users, exporting their credentials requires --secret-file.`
 
@@ -31,7 +36,7 @@ const backupPatience = time.Minute
 
 func backupCommand(s *session) *cobra.Command {
 	var o backup.CreateOptions
-	var rate string
+	var rate, metricsFile string
 	command := &cobra.Command{
 		Use:   "backup DIR",
 		Short: "Back up a running cluster to a directory",
@@ -44,6 +49,10 @@ func backupCommand(s *session) *cobra.Command {
 			if o.Rate, err = parseRate(rate); err != nil {
 				return err
 			}
+			directory, err := filepath.Abs(arguments[0])
+			if err != nil {
+				return err
+			}
 			return s.with(c.Context(), func(broker *client.Client) error {
 				observer := &backupProgress{out: s.Problems}
 				o.Observer = observer
@@ -52,21 +61,24 @@ func backupCommand(s *session) *cobra.Command {
 				if err != nil {
 					return explainBackup(c, err)
 				}
-				return s.showBackup(m, "created", "copied", copied)
+				if metricsFile != "" {
+					err = writeBackupMetrics(metricsFile, directory, m)
+				}
+				shown := s.showBackup(m, directory, "created", "copied", copied)
+				if err != nil {
+					return errors.Join(shown, fmt.Errorf("backup %d was created, but cannot write %s: %w",
+						m.Number, metricsFile, err))
+				}
+				return shown
 			}, client.WithRequestTimeout(backupPatience))
 		},
 	}
 	transferFlags(command, &o.Selection, &rate)
 	command.Flags().BoolVar(&o.NoCredentials, "no-credentials", false, "leave out the users' credentials")
+	command.Flags().StringVar(&metricsFile, "metrics-file", "",
+		"write the time of the last complete backup to `FILE`, for Prometheus's textfile collector")
 	command.AddCommand(backupVerifyCommand(s), backupListCommand(s), backupPruneCommand(s))
 	return command
-}
-
-func oneBackupDirectory(_ *cobra.Command, arguments []string) error {
-	if len(arguments) != 1 || arguments[0] == "" {
-		return fmt.Errorf("expected one backup directory, got %q", arguments)
-	}
-	return nil
 }
 
 // transferFlags adds the flags that backup and restore share.
@@ -110,13 +122,35 @@ type backupSummary struct {
 	Users   int       `json:"users"`
 	ACLs    int       `json:"acls"`
 	backup.Totals
+	Incomplete bool              `json:"incomplete"`
+	Omissions  []backup.Omission `json:"omissions,omitempty"`
+}
+
+func (b backupSummary) status() string {
+	if b.Incomplete {
+		return "incomplete"
+	}
+	return "complete"
+}
+
+// incompleteError reports a backup that lacks acknowledged records.
+type incompleteError struct{ backupSummary }
+
+func (e *incompleteError) Error() string {
+	text := fmt.Sprintf("backup %d is incomplete: it can be restored, but it lacks acknowledged records", e.Number)
+	for _, o := range e.Omissions {
+		text += "\n  " + o.String()
+	}
+	return text
 }
 
 func summarizeBackup(m *backup.Manifest) backupSummary {
+	omissions := m.Omissions()
 	return backupSummary{
 		Number: m.Number, Cluster: m.Cluster, Started: m.Started, Totals: backup.TotalsOf(m.Topics),
 		Topics: len(m.Topics), Users: len(m.Users), ACLs: len(m.ACLs),
 		Groups: backup.CountGroups(m.Groups, m.Queues), Queues: backup.CountQueues(m.Queues),
+		Incomplete: len(omissions) > 0, Omissions: omissions,
 	}
 }
 
@@ -129,17 +163,21 @@ func groupsAndQueues(groups, queues int) string {
 	return text
 }
 
-// showBackup prints a backup's contents, and the work that the command did.
-func (s *session) showBackup(m *backup.Manifest, verb, work string, done transferred) error {
+// showBackup prints a backup's contents, and the work that the command did. It returns an
+// *incompleteError if the backup lacks acknowledged records.
+func (s *session) showBackup(m *backup.Manifest, directory, verb, work string, done transferred) (err error) {
 	b := summarizeBackup(m)
-	if s.Output == "json" {
-		return s.JSON(map[string]any{"backup": b, work: done})
+	if b.Incomplete {
+		err = &incompleteError{b}
 	}
-	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s, %s\n%s %v\n",
+	if s.Output == "json" {
+		return cmp.Or(s.JSON(map[string]any{"backup": b, "directory": directory, work: done}), err)
+	}
+	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s, %s\n%s %v\ndirectory: %s\n",
 		verb, b.Number, b.Cluster, b.Started.Format(time.RFC3339), terminal.Plural(int64(b.Topics), "topic"),
 		terminal.BytesText(b.Bytes), groupsAndQueues(b.Groups, b.Queues), terminal.Plural(int64(b.Users), "user"),
-		terminal.Plural(int64(b.ACLs), "ACL"), work, done)
-	return nil
+		terminal.Plural(int64(b.ACLs), "ACL"), work, done, directory)
+	return err
 }
 
 // openBackup reads the manifest of a backup, or of the newest one if number is 0.
@@ -150,7 +188,7 @@ func openBackup(path string, number int, o backup.Observer) (*backup.Directory, 
 	}
 	m, err := d.Manifest(number)
 	if err == nil && number == 0 && d.HasNewerRecords(m) {
-		o.Warn(fmt.Sprintf("using backup %d, because a newer backup is incomplete (it is still running, was "+
+		o.Warn(fmt.Sprintf("using backup %d, because a newer backup is unfinished (it is still running, was "+
 			"interrupted, or was only partly copied)", m.Number))
 	}
 	return d, m, err
@@ -161,10 +199,12 @@ func backupVerifyCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "verify DIR",
 		Short: "Check that a backup is complete and undamaged",
-		Long: `Read every file of a backup and check its checksums. No broker is needed, and the directory can be read-only.
+		Long: `Read every file of one backup and check its checksums. This is the newest backup, unless you pass --number.
+No broker is needed, and the directory can be read-only.
 
 Exits with status 10 and names the files if any are missing or corrupt. To repair the newest backup, delete those
-files and run "troupe backup" again.`,
+files and run "troupe backup" again. Exits with status 11 if the files are intact, but the backup had to leave out
+acknowledged records.`,
 		Example: "  troupe backup verify /mnt/backups/prod",
 		Args:    oneBackupDirectory,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -177,7 +217,11 @@ files and run "troupe backup" again.`,
 			if err != nil {
 				return err
 			}
-			return s.showBackup(m, "verified", "read", read)
+			directory, err := filepath.Abs(arguments[0])
+			if err != nil {
+				return err
+			}
+			return s.showBackup(m, directory, "verified", "read", read)
 		},
 	}
 	command.Flags().IntVar(&number, "number", 0, "backup to verify (default: the newest)")
@@ -204,12 +248,14 @@ func backupListCommand(s *session) *cobra.Command {
 				}
 				b := summarizeBackup(m)
 				all, rows = append(all, b), append(rows, []string{strconv.Itoa(b.Number), b.Started.Format(time.RFC3339),
-					strconv.Itoa(b.Topics), humanize.Comma(b.Records), terminal.BytesText(b.Bytes), strconv.Itoa(b.Groups)})
+					strconv.Itoa(b.Topics), humanize.Comma(b.Records), terminal.BytesText(b.Bytes), strconv.Itoa(b.Groups),
+					b.status()})
 			}
 			if s.Output == "json" {
 				return errors.Join(s.JSON(all), failed)
 			}
-			return errors.Join(s.Table([]string{"NUMBER", "STARTED", "TOPICS", "RECORDS", "SIZE", "GROUPS"}, rows), failed)
+			columns := []string{"NUMBER", "STARTED", "TOPICS", "RECORDS", "SIZE", "GROUPS", "STATUS"}
+			return errors.Join(s.Table(columns, rows), failed)
 		},
 	}
 }

@@ -28,6 +28,7 @@ const (
 	exitKeyMissing = 3
 	exitKeyDeleted = 4
 	exitUnhealthy  = 10
+	exitIncomplete = 11
 )
 
 // exitUnread is a shell's exit code for a program that ended by a broken pipe: 128 and the number of SIGPIPE. Without it, a command on a quiet topic
@@ -81,6 +82,9 @@ func run(ctx context.Context, arguments []string, in io.Reader, out, problems io
 		errors.As(err, new(*backup.DamageError)):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
 		return exitUnhealthy
+	case errors.As(err, new(*incompleteError)):
+		fmt.Fprintf(problems, "troupe: %v\n", err)
+		return exitIncomplete
 	case errors.As(err, &absent):
 		fmt.Fprintf(problems, "troupe: %v\n", err)
 		return absent.code
@@ -206,6 +210,8 @@ func exitCodesTopic() *cobra.Command {
   4   The key was deleted: its newest record is a tombstone (topic get).
   10  The cluster is reachable but unhealthy, or did not become healthy in time (cluster status).
       Replicas differ or could not be compared (cluster verify). A log on disk is damaged (log verify).
+      A file of a backup is missing or corrupt (backup verify, backup list, backup prune, restore).
+  11  The backup is incomplete: it can be restored, but it lacks acknowledged records (backup, backup verify).
 
 After SIGTERM or SIGINT, a broker exits 0 if it shuts down cleanly. It exits 1 if the shutdown timed out and it had
 to close client connections or logs by force. Commands that are normally stopped with Ctrl-C, such as consume and

@@ -14,10 +14,14 @@ import (
 
 const restoreHelp = `Restore a backup into a running cluster. Records keep their offsets and timestamps.
 
-The backup is verified first. Then users and ACLs are restored, followed by topics, group offsets and queues.
+First the backup is verified and the cluster is checked; if either fails, nothing is changed.
+Then users and ACLs are restored, followed by topics, group offsets and queues.
 Existing topics, users and group offsets are never replaced. If you pass --topic, or if the cluster is already in
 use, the restore skips users and restores only the ACLs for the restored topics. Add --all-access to restore all
 users and ACLs.
+
+If a topic's name is taken, restore it under another name with --topic and --as. Its ACLs and the offsets of groups
+without members are copied to the new name. Its queues are not restored.
 
 Clients cannot use a topic until its restore has finished. Run the same command again to resume an interrupted
 restore. Retention and compaction stay suspended until you run "troupe restore confirm".`
@@ -32,6 +36,7 @@ func restoreCommand(s *session) *cobra.Command {
 		Long:  restoreHelp,
 		Example: `  troupe restore /mnt/backups/prod --secret-file secret
   troupe restore /mnt/backups/prod --topic orders --replicas 1
+  troupe restore /mnt/backups/prod --topic orders --as orders-old
   troupe restore confirm`,
 		Args: oneBackupDirectory,
 		RunE: func(c *cobra.Command, arguments []string) (err error) {
@@ -40,6 +45,12 @@ func restoreCommand(s *session) *cobra.Command {
 			}
 			if r := o.Replicas; r != 0 && r != 1 && r != 3 && r != 5 {
 				return terminal.Usagef("invalid value %d for --replicas: must be 1, 3 or 5", r)
+			}
+			if c.Flags().Changed("as") && o.As == "" {
+				return terminal.Usagef("--as is empty; it must be a topic name")
+			}
+			if o.As != "" && len(o.Topics) != 1 {
+				return terminal.Usagef("--as requires exactly one --topic")
 			}
 			observer := &backupProgress{out: s.Problems}
 			d, m, err := openBackup(arguments[0], number, observer)
@@ -53,23 +64,25 @@ func restoreCommand(s *session) *cobra.Command {
 				if err != nil {
 					return explainBackup(c, err)
 				}
-				return s.showRestore(m, done, written, o.DryRun)
+				return s.showRestore(m, done, written, o)
 			}, client.WithRequestTimeout(backupPatience))
 		},
 	}
 	transferFlags(command, &o.Selection, &rate)
 	flags := command.Flags()
 	flags.IntVar(&number, "number", 0, "backup to restore (default: the newest)")
+	flags.StringVar(&o.As, "as", "", "restore the one topic given by --topic under this `NAME`")
 	flags.IntVar(&o.Replicas, "replicas", 0, "replication factor of the restored topics (default: as in the backup)")
 	flags.BoolVar(&o.AllAccess, "all-access", false,
 		"restore all users, ACLs and certificate revocations, even if --topic is set or the cluster is already in use")
-	flags.BoolVar(&o.DryRun, "dry-run", false, "verify the backup and check for existing topics, but change nothing")
+	flags.BoolVar(&o.DryRun, "dry-run", false, "verify the backup and check the cluster, but change nothing")
 	command.AddCommand(restoreConfirmCommand(s))
 	return command
 }
 
-func (s *session) showRestore(m *backup.Manifest, r *backup.Restored, written transferred, dryRun bool) error {
-	verb := "restored"
+func (s *session) showRestore(m *backup.Manifest, r *backup.Restored, written transferred,
+	o backup.RestoreOptions) error {
+	verb, dryRun := "restored", o.DryRun
 	if dryRun {
 		verb, written = "would restore", transferred{}
 	}
@@ -85,6 +98,9 @@ func (s *session) showRestore(m *backup.Manifest, r *backup.Restored, written tr
 	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s\n", verb, m.Number, m.Cluster,
 		m.Started.Format(time.RFC3339), terminal.Plural(int64(len(r.Topics)), "topic"),
 		groupsAndQueues(r.Groups, r.Queues), terminal.Plural(int64(r.Users), "user"), terminal.Plural(int64(r.ACLs), "ACL"))
+	if o.As != "" {
+		fmt.Fprintf(s.Out, "%s topic %s as %s\n", verb, o.Topics[0], o.As)
+	}
 	if !dryRun && len(r.Topics) > 0 {
 		fmt.Fprintf(s.Out, "wrote %v\nRetention and compaction are suspended. Check the records, then run `troupe restore confirm`.\n", written)
 	}

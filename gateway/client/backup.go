@@ -17,6 +17,8 @@ import (
 type (
 	// TopicID identifies a topic. A topic that is deleted and created again gets a new one.
 	TopicID = id.TopicID
+	// BrokerLimits are the limits that a broker applies to requests.
+	BrokerLimits = protocol.Limits
 	// ExportMetadataResponse is the cluster metadata that a backup holds.
 	ExportMetadataResponse = protocol.ExportMetadataResponse
 	// ExportedTopic is a topic without its records and its placement.
@@ -88,6 +90,15 @@ func (c *Client) fetchBatches(ctx context.Context, isolation protocol.Isolation,
 		return nil, err
 	}
 	return fetched, nil
+}
+
+// BrokerLimits returns the limits of the broker that the client sends administrative requests to.
+func (c *Client) BrokerLimits(ctx context.Context) (BrokerLimits, error) {
+	conn, err := c.cluster.connect(ctx, forCalls, "")
+	if err != nil {
+		return BrokerLimits{}, explain("look up the broker's limits", err)
+	}
+	return conn.hello.Limits, nil
 }
 
 // RestoreUser creates a user from exported credentials. It reports whether a different user of that

@@ -43,8 +43,8 @@ const (
 	leaderRetry, leaderTimeout = 200 * time.Millisecond, time.Minute
 )
 
-// describeCompacted returns a topic's partitions that are or were compacted. The result only guides
-// the plan, so it may be stale or incomplete.
+// describeCompacted returns a topic's partitions that are or were compacted, or have gaps. The result
+// only guides the plan, so it may be stale or incomplete.
 func (b *creation) describeCompacted(ctx context.Context, t *Topic) (all []protocol.DescribedPartition, err error) {
 	resp, err := b.client.DescribeTopic(ctx, t.Name)
 	if err != nil {
@@ -54,7 +54,7 @@ func (b *creation) describeCompacted(ctx context.Context, t *Topic) (all []proto
 		return nil, protocol.CodeTopicRecreated
 	}
 	for _, p := range resp.Partitions {
-		if p.Compaction != nil {
+		if p.Compaction != nil || len(p.Gaps) > 0 {
 			all = append(all, p)
 		}
 	}

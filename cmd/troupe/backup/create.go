@@ -53,6 +53,9 @@ type creation struct {
 // It reads only records that the directory lacks, so it also resumes an interrupted backup. If it had
 // to leave out acknowledged records, it succeeds, and the manifest's Omissions lists them.
 func Create(ctx context.Context, c *client.Client, path string, o CreateOptions) (*Manifest, error) {
+	if err := checkDirectory(path); err != nil {
+		return nil, err
+	}
 	started := time.Now().UTC()
 	exported, err := c.ExportMetadata(ctx, !o.NoCredentials)
 	if err != nil {
@@ -101,12 +104,16 @@ func Create(ctx context.Context, c *client.Client, path string, o CreateOptions)
 // describe returns a manifest that lacks offsets and segments.
 func (b *creation) describe(e *protocol.ExportMetadataResponse) (*Manifest, error) {
 	m := &Manifest{ID: rand.Uint64() | 1, Cluster: e.Cluster.String(), Settings: e.Settings}
-	topics, err := choose(b.Selection, e.Topics, func(t protocol.ExportedTopic) string { return t.Topic }, "the cluster")
+	name := func(t protocol.ExportedTopic) string { return t.Topic }
+	topics, err := choose(b.Selection, e.Topics, name, "the cluster", b.Observer)
 	if err != nil {
 		return nil, err
 	}
 	for _, t := range topics {
 		if t.Phase == protocol.RestoreLoading {
+			if len(b.Topics) > 0 {
+				return nil, fmt.Errorf("cannot back up topic %s, because it is being restored", t.Topic)
+			}
 			b.Observer.Warn(fmt.Sprintf("topic %s is not included, because it is being restored", t.Topic))
 			continue
 		}
@@ -188,7 +195,7 @@ func (b *creation) readGroups(ctx context.Context, configured []protocol.Exporte
 
 // copyTopics fixes the offsets that the backup covers, and then copies the missing records.
 func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
-	described := map[partitionRef]protocol.DescribedPartition{} // compacted partitions only
+	described := map[partitionRef]protocol.DescribedPartition{} // see describeCompacted
 	b.stable = map[partitionRef]id.Offset{}
 	b.transactionDeadline = time.Now().Add(cmp.Or(b.transactionWait, defaultTransactionWait))
 	err := forEach(ctx, pointers(topics), func(ctx context.Context, t *Topic) error {
@@ -216,7 +223,7 @@ func (b *creation) copyTopics(ctx context.Context, topics []Topic) error {
 		if err := p.chooseGeneration(described[ref]); err != nil {
 			return err
 		}
-		copies, missing = append(copies, p), missing+p.missing(described[ref].Compaction)
+		copies, missing = append(copies, p), missing+p.missing(described[ref])
 	}
 	b.Observer.Begin("copying", missing)
 	return forEach(ctx, copies, func(ctx context.Context, p *partitionCopy) error {

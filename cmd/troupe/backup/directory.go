@@ -54,6 +54,12 @@ type Directory struct {
 
 // Open opens an existing backup directory. It writes nothing.
 func Open(path string) (*Directory, error) {
+	if err := checkDirectory(path); err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("the backup directory %s does not exist", path)
+	}
 	name := filepath.Join(path, markerFile)
 	text, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -22,7 +22,8 @@
 //   - A manifest lists every range of acknowledged records that its backup lacks (omission.go).
 //   - The segments of a compacted partition yield the same latest value of each key as the
 //     partition had at the backup's end offset.
-//   - A restore changes nothing in the cluster until it has verified every file that it needs.
+//   - A restore changes nothing in the cluster until it has verified every file that it needs, and
+//     has checked that the cluster can take the topics, groups and queues (restore_check.go).
 //   - A restore keeps its state in the cluster's catalog and never writes to the directory.
 //
 // Start reading at create.go and restore.go.

@@ -97,14 +97,14 @@ func (p *partitionCopy) keepVerified(previous []Segment) {
 	p.existing = slices.DeleteFunc(p.existing, func(s Segment) bool { return s.First < p.verified && !leading[s] })
 }
 
-// missing estimates the number of records to copy. c is nil unless the partition is compacted.
-func (p *partitionCopy) missing(c *protocol.CompactionState) int64 {
+// missing estimates the number of records to copy.
+func (p *partitionCopy) missing(described protocol.DescribedPartition) int64 {
 	bounds := p.partition()
-	n := int64(bounds.End - bounds.Start)
+	n := described.Gaps.Count(bounds.Start, bounds.End)
 	for _, s := range p.existing {
-		n -= int64(s.Next - max(s.First, bounds.Start))
+		n -= described.Gaps.Count(max(s.First, bounds.Start), s.Next)
 	}
-	if c != nil {
+	if c := described.Compaction; c != nil {
 		n = min(n, c.Records+int64(max(bounds.End-c.End, 0)))
 	}
 	return max(n, 0)

@@ -219,11 +219,15 @@ func (r *restoration) resetQueue(ctx context.Context, reset protocol.ResetQueueR
 	}
 	switch {
 	case errors.Is(err, protocol.CodeQueueInUse):
-		return fmt.Errorf("cannot restore the positions of queue %q, because it is in use; "+
-			"stop its workers and run the restore again", reset.Queue)
+		return queueInUse(reset.Queue)
 	case err != nil:
 		return fmt.Errorf("cannot restore the position of queue %q in %s/%d: %w",
 			reset.Queue, reset.Topic, reset.Partitions[0], err)
 	}
 	return nil
+}
+
+func queueInUse(name string) error {
+	return fmt.Errorf("cannot restore the positions of queue %q, because it is in use; "+
+		"stop its workers and run the restore again", name)
 }

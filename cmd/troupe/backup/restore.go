@@ -11,11 +11,15 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions/batch"
 )
 
 // RestoreOptions configure Restore.
 type RestoreOptions struct {
 	Selection
+	// As is a new name for the topic, if Selection chooses exactly one. Queues are not restored for it,
+	// nor are the offsets of groups that have members.
+	As string
 	// AllAccess restores all users and ACLs, even where a restore would leave them out.
 	AllAccess bool
 	// Authenticated reports whether the client has logged in. The first user locks out other clients.
@@ -45,10 +49,18 @@ type restoration struct {
 	manifest *Manifest
 	throttle throttle
 	tails    tailEstimator
-	target   *protocol.ExportMetadataResponse // the cluster before the restore
-	level    int64                            // the cluster's feature level
-	topics   []Topic                          // those to create or resume
-	ids      map[string]client.TopicID        // of these topics in the cluster
+	// originalName is the topic's name in the backup, if the restore renames it.
+	originalName string
+
+	target *protocol.ExportMetadataResponse // the cluster before the restore
+	level  int64                            // its feature level
+	limits batch.Limits                     // its limits for a batch
+
+	topics   []Topic                   // those to create or resume
+	finished []Topic                   // those that an earlier run has restored
+	ids      map[string]client.TopicID // of the topics in the cluster, once they exist
+	settings map[string]string         // the cluster settings to restore
+	revoked  []protocol.Revocation     // the revocations to restore
 }
 
 // Restore copies a backup into a cluster: first users and ACLs, then settings, records, group
@@ -57,19 +69,27 @@ type restoration struct {
 func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, o RestoreOptions) (*Restored, error) {
 	r := &restoration{RestoreOptions: o, client: c, dir: d, manifest: m, throttle: throttle{rate: o.Rate}}
 	done, err := r.plan(ctx)
+	if err == nil && o.DryRun && len(r.finished) > 0 {
+		err = d.Verify(ctx, r.finished, o.Observer)
+	}
 	if err != nil || len(done.Topics) == 0 && len(done.Finished) > 0 && !o.AllAccess {
 		return done, err // repeating a finished restore must not bring back deleted users
 	}
-	users, acls, groups, queues := r.users(), r.acls(), r.groups(), r.queues()
-	done.Users, done.ACLs, done.Groups, done.Queues = len(users), len(acls), CountGroups(groups, queues), CountQueues(queues)
+	users, acls := r.users(), r.acls()
+	r.revoked, r.settings = r.revocations(), r.clusterSettings()
 	if len(users) > 0 && len(r.target.Users) == 0 && !o.Authenticated {
 		return nil, errors.New("--secret-file is required, because restoring the backup's users turns on " +
 			"authentication (if the broker generated its own secret, the file is DATA_DIR/secret)")
 	}
-	if err := r.checkRestorable(ctx); err != nil || o.DryRun {
+	if err := r.check(ctx); err != nil {
 		return done, err
 	}
-	groups = r.groups() // the verification can have raised the partitions' LogEnd
+	groups, queues := r.groups(), r.queues() // the check can raise a partition's LogEnd, or skip a group
+	done.Users, done.ACLs = len(users), len(acls)
+	done.Groups, done.Queues = CountGroups(groups, queues), CountQueues(queues)
+	if o.DryRun {
+		return done, nil
+	}
 	if err := r.restoreAccess(ctx, users, acls); err != nil {
 		return nil, err
 	}
@@ -95,10 +115,12 @@ func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, 
 
 // plan chooses the topics, and fails if the cluster has another topic with one of their names.
 func (r *restoration) plan(ctx context.Context) (*Restored, error) {
-	chosen, err := choose(r.Selection, r.manifest.Topics, func(t Topic) string { return t.Name }, "the backup")
+	name := func(t Topic) string { return t.Name }
+	chosen, err := choose(r.Selection, r.manifest.Topics, name, "the backup", r.Observer)
 	if err != nil {
 		return nil, err
 	}
+	r.tails, r.ids = newTailEstimator(r.manifest, chosen), map[string]client.TopicID{}
 	if r.target, err = r.client.ExportMetadata(ctx, false); err != nil {
 		return nil, err
 	}
@@ -107,6 +129,11 @@ func (r *restoration) plan(ctx context.Context) (*Restored, error) {
 	}
 	for _, o := range omissionsOf(chosen) {
 		r.Observer.Warn(fmt.Sprintf("backup %d is incomplete: %v", r.manifest.Number, o))
+	}
+	if r.As != "" {
+		if err := r.rename(chosen); err != nil {
+			return nil, err
+		}
 	}
 	existing := map[string]protocol.ExportedTopic{}
 	for _, t := range r.target.Topics {
@@ -122,22 +149,23 @@ func (r *restoration) plan(ctx context.Context) (*Restored, error) {
 		case exists && there.Backup != r.manifest.ID:
 			conflicts = append(conflicts, t.Name)
 		case exists && there.Phase != protocol.RestoreLoading:
-			done.Finished = append(done.Finished, t.Name)
+			done.Finished, r.finished = append(done.Finished, t.Name), append(r.finished, t)
 		default:
 			done.Topics, r.topics = append(done.Topics, t.Name), append(r.topics, t)
+			r.ids[t.Name] = there.TopicID
 		}
 	}
 	if len(conflicts) > 0 {
 		return nil, fmt.Errorf("nothing was restored, because these topics exist in the cluster: %s; "+
-			"delete them, or skip them with --exclude-topic", strings.Join(conflicts, ", "))
+			"delete them, skip them with --exclude-topic, or restore one under another name with --topic and --as",
+			strings.Join(conflicts, ", "))
 	}
-	r.tails = newTailEstimator(r.manifest, r.topics)
 	return done, nil
 }
 
-// restoreSettings applies the cluster-wide settings that the cluster does not have. It leaves a
+// clusterSettings returns the cluster-wide settings that the cluster does not have. It leaves a
 // cluster with other topics alone, because a default retention could delete their records.
-func (r *restoration) restoreSettings(ctx context.Context) error {
+func (r *restoration) clusterSettings() map[string]string {
 	settings := r.portable(r.manifest.Settings)
 	maps.DeleteFunc(settings, func(name, _ string) bool { _, set := r.target.Settings[name]; return set })
 	if len(settings) == 0 || len(r.Topics) > 0 {
@@ -148,7 +176,14 @@ func (r *restoration) restoreSettings(ctx context.Context) error {
 			strings.Join(slices.Sorted(maps.Keys(settings)), ", "))
 		return nil
 	}
-	_, err := r.client.ClusterSettings(ctx, settings, nil)
+	return settings
+}
+
+func (r *restoration) restoreSettings(ctx context.Context) error {
+	if len(r.settings) == 0 {
+		return nil
+	}
+	_, err := r.client.ClusterSettings(ctx, r.settings, nil)
 	return err
 }
 
@@ -167,24 +202,36 @@ func (r *restoration) portable(settings map[string]string) map[string]string {
 // createTopics creates all topics before any records are loaded, so that a client cannot take one
 // of their names in the meantime.
 func (r *restoration) createTopics(ctx context.Context) error {
-	r.ids = map[string]client.TopicID{}
-	for _, t := range r.topics {
-		settings := r.portable(t.Settings)
-		if r.Replicas != 0 {
-			settings["replicas"] = strconv.Itoa(r.Replicas)
+	for _, t := range pointers(r.topics) {
+		if r.ids[t.Name] != 0 {
+			continue
 		}
-		created, err := r.client.RestoreTopic(ctx, protocol.ExportedTopic{
-			Topic: t.Name, Partitions: int32(len(t.Partitions)), Settings: settings, Inherited: r.portable(t.Inherited),
-			Level: t.Level, InheritsRetention: t.InheritsRetention, LegacyPolicy: t.LegacyPolicy, Backup: r.manifest.ID,
-		})
-		if errors.Is(err, protocol.CodeTooFewBrokers) {
-			return fmt.Errorf("%w; to restore with a lower replication factor, use --replicas", err)
-		} else if err != nil {
-			return err
+		created, err := r.client.RestoreTopic(ctx, r.exported(t))
+		if err != nil {
+			return explainReplicas(err)
 		}
 		r.ids[t.Name] = created.TopicID
 	}
 	return nil
+}
+
+// exported returns a topic as it is created in the cluster.
+func (r *restoration) exported(t *Topic) protocol.ExportedTopic {
+	settings := r.portable(t.Settings)
+	if r.Replicas != 0 {
+		settings["replicas"] = strconv.Itoa(r.Replicas)
+	}
+	return protocol.ExportedTopic{
+		Topic: t.Name, Partitions: int32(len(t.Partitions)), Settings: settings, Inherited: r.portable(t.Inherited),
+		Level: t.Level, InheritsRetention: t.InheritsRetention, LegacyPolicy: t.LegacyPolicy, Backup: r.manifest.ID,
+	}
+}
+
+func explainReplicas(err error) error {
+	if errors.Is(err, protocol.CodeTooFewBrokers) {
+		return fmt.Errorf("%w; to restore with a lower replication factor, use --replicas", err)
+	}
+	return err
 }
 
 // Confirm resumes retention for the named restored topics, or for all if none are named. It returns
@@ -195,7 +242,7 @@ func Confirm(ctx context.Context, c *client.Client, topics []string) ([]string, 
 		return nil, err
 	}
 	name := func(t protocol.ExportedTopic) string { return t.Topic }
-	chosen, err := choose(Selection{Topics: topics}, exported.Topics, name, "the cluster")
+	chosen, err := choose(Selection{Topics: topics}, exported.Topics, name, "the cluster", silent{})
 	if err != nil {
 		return nil, err
 	}

@@ -61,6 +61,9 @@ func (r *restoration) acls() []protocol.Rule {
 	if !r.allAccess() {
 		acls = r.topicACLs()
 	}
+	if r.originalName != "" {
+		acls = slices.Concat(acls, r.renamedACLs())
+	}
 	var deny, allow []protocol.Rule
 	for _, acl := range acls {
 		if acl.Deny {
@@ -76,18 +79,25 @@ func (r *restoration) acls() []protocol.Rule {
 // and permissions that name one of them, except for users that are not restored. The original cluster
 // needs none, because deleting a topic leaves its ACLs in place.
 func (r *restoration) topicACLs() (acls []ACL) {
-	if r.sameCluster() {
+	if r.sameCluster() || r.originalName != "" {
 		return nil
 	}
 	missing := r.missingUsers()
 	for _, t := range r.topics {
-		for _, a := range r.manifest.ACLs {
-			named := !a.Prefixed && a.Name == t.Name
-			covers := named || a.Prefixed && strings.HasPrefix(t.Name, a.Name) || !a.Prefixed && a.Name == "*"
-			if a.Resource == "topic" && (a.Deny && covers || named && !missing[a.User]) {
-				a.Name, a.Prefixed = t.Name, false
-				acls = append(acls, a)
-			}
+		acls = append(acls, aclsOfTopic(r.manifest.ACLs, t.Name, t.Name, missing)...)
+	}
+	return acls
+}
+
+// aclsOfTopic returns the deny ACLs that cover a topic and the allow ACLs that name it, each with the
+// literal name newName. It leaves out the allow ACLs of missing users.
+func aclsOfTopic(all []ACL, topic, newName string, missing map[string]bool) (acls []ACL) {
+	for _, a := range all {
+		named := !a.Prefixed && a.Name == topic
+		covers := named || a.Prefixed && strings.HasPrefix(topic, a.Name) || !a.Prefixed && a.Name == "*"
+		if a.Resource == "topic" && (a.Deny && covers || named && !missing[a.User]) {
+			a.Name, a.Prefixed = newName, false
+			acls = append(acls, a)
 		}
 	}
 	return acls
@@ -115,23 +125,27 @@ func (r *restoration) revocations() []protocol.Revocation {
 
 // restoreAccess applies revocations first, so that a revoked certificate never has a restored ACL.
 func (r *restoration) restoreAccess(ctx context.Context, users []User, acls []protocol.Rule) error {
-	if _, err := r.client.RevokeCertificates(ctx, r.revocations()); err != nil {
+	if _, err := r.client.RevokeCertificates(ctx, r.revoked); err != nil {
 		return err
 	}
 	if err := r.client.PutRules(ctx, acls); err != nil {
 		return err
 	}
 	return forEach(ctx, users, func(ctx context.Context, u User) error {
-		user := protocol.ExportedUser{User: u.Name}
-		for _, c := range u.Credentials {
-			user.Credentials = append(user.Credentials, protocol.StoredCredential{
-				Mechanism: c.Mechanism, Iterations: c.Iterations, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey,
-			})
-		}
-		kept, err := r.client.RestoreUser(ctx, user)
+		kept, err := r.client.RestoreUser(ctx, u.exported())
 		if kept {
 			r.Observer.Warn(fmt.Sprintf("user %q exists and keeps its current password", u.Name))
 		}
 		return err
 	})
+}
+
+func (u User) exported() protocol.ExportedUser {
+	user := protocol.ExportedUser{User: u.Name}
+	for _, c := range u.Credentials {
+		user.Credentials = append(user.Credentials, protocol.StoredCredential{
+			Mechanism: c.Mechanism, Iterations: c.Iterations, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey,
+		})
+	}
+	return user
 }

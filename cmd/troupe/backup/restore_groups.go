@@ -61,7 +61,7 @@ func (r *restoration) restoreGroup(ctx context.Context, g Group) error {
 	if len(g.Offsets) == 0 {
 		return nil
 	}
-	commits, err := r.missingOffsets(ctx, g)
+	commits, err := r.missingOffsets(ctx, g, r.Observer)
 	if err != nil {
 		return err
 	}
@@ -70,8 +70,7 @@ func (r *restoration) restoreGroup(ctx context.Context, g Group) error {
 	for some := range slices.Chunk(commits, perCommit) {
 		results, err := r.client.CommitGroupOffsets(ctx, g.Name, some)
 		if errors.Is(err, protocol.CodeGroupInUse) || errors.Is(err, protocol.CodeUnknownMember) {
-			return fmt.Errorf("cannot restore the offsets of group %q, because it has members; "+
-				"stop its consumers and run the restore again", g.Name)
+			return groupInUse(g.Name)
 		} else if err != nil {
 			return err
 		}
@@ -85,8 +84,14 @@ func (r *restoration) restoreGroup(ctx context.Context, g Group) error {
 	return nil
 }
 
+func groupInUse(name string) error {
+	return fmt.Errorf("cannot restore the offsets of group %q, because it has members; "+
+		"stop its consumers and run the restore again", name)
+}
+
 // missingOffsets returns the commits for the partitions in which a group has no offset yet.
-func (r *restoration) missingOffsets(ctx context.Context, g Group) (commits []protocol.OffsetCommit, err error) {
+func (r *restoration) missingOffsets(ctx context.Context, g Group,
+	observer Observer) (commits []protocol.OffsetCommit, err error) {
 	current, err := r.client.GroupOffsets(ctx, g.Name, nil)
 	if err != nil {
 		return nil, err
@@ -106,7 +111,7 @@ func (r *restoration) missingOffsets(ctx context.Context, g Group) (commits []pr
 				Topic: o.Topic, TopicID: r.ids[o.Topic], Partition: o.Partition, Offset: o.Offset, Metadata: string(o.Metadata),
 			})
 		case there.Offset != o.Offset:
-			r.Observer.Warn(fmt.Sprintf("group %q has already committed offset %d for %s/%d, so the backup's offset "+
+			observer.Warn(fmt.Sprintf("group %q has already committed offset %d for %s/%d, so the backup's offset "+
 				"%d is not restored",
 				g.Name, there.Offset, o.Topic, o.Partition, o.Offset))
 		}

@@ -18,9 +18,8 @@ const (
 	queueLevel      = 9
 )
 
-// checkRestorable verifies the topics' files, and fails if the cluster's feature level is too low
-// for the topics. Only the batches show whether a topic was compacted: its policy may have changed.
-func (r *restoration) checkRestorable(ctx context.Context) error {
+// checkLevel sets r.level, and fails if it is too low for the topics.
+func (r *restoration) checkLevel(ctx context.Context) error {
 	cluster, err := r.client.DescribeCluster(ctx)
 	if err != nil {
 		return err
@@ -29,16 +28,7 @@ func (r *restoration) checkRestorable(ctx context.Context) error {
 		return levelError(cluster.Level, restoreLevel, "every restore", "")
 	}
 	r.level = cluster.Level
-	var mu sync.Mutex
-	compacted := map[string]bool{}
-	err = r.dir.verify(ctx, r.topics, r.Observer, func(ref partitionRef, h batch.Header) {
-		r.tails.observe(ref, h)
-		if cluster.Level < compactionLevel && h.Compacted() && h.NextOffset() > ref.partition().Start {
-			mu.Lock()
-			defer mu.Unlock()
-			compacted[ref.topic.Name] = true
-		}
-	})
+	compacted, err := r.tooNewBatches(ctx)
 	if err != nil {
 		return err
 	}
@@ -64,6 +54,25 @@ func (r *restoration) checkRestorable(ctx context.Context) error {
 	}
 	return levelError(cluster.Level, need, "these topics: "+strings.Join(slices.Sorted(maps.Values(causes)), ", "),
 		", or skip these topics with --exclude-topic")
+}
+
+// tooNewBatches returns the topics with compacted batches, if the cluster would reject those. Only the
+// batches show whether a topic was compacted: its policy may have changed.
+func (r *restoration) tooNewBatches(ctx context.Context) (map[string]bool, error) {
+	if r.level >= compactionLevel {
+		return nil, nil
+	}
+	var mu sync.Mutex
+	compacted := map[string]bool{}
+	err := r.dir.verify(ctx, r.topics, r.Observer, func(ref partitionRef, h batch.Header, _ []byte) error {
+		if h.Compacted() && h.NextOffset() > ref.partition().Start {
+			mu.Lock()
+			defer mu.Unlock()
+			compacted[ref.topic.Name] = true
+		}
+		return nil
+	})
+	return compacted, err
 }
 
 func levelError(level, need int64, subject, alternative string) error {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 
 	"troupe/gateway/protocol"
@@ -103,7 +104,8 @@ func (l *partitionLoad) run(ctx context.Context) error {
 
 // add appends a copy of a batch to the next request. If that request is full, add sends it first.
 func (l *partitionLoad) add(ctx context.Context, h batch.Header, b []byte) error {
-	if n := len(l.pending); n == protocol.MaxRestoreBatches || n > 0 && l.bytes+len(b) > l.throttle.chunkBytes() {
+	maxBytes := min(l.throttle.chunkBytes(), cmp.Or(l.limits.Bytes, batch.MaxBytes))
+	if n := len(l.pending); n == protocol.MaxRestoreBatches || n > 0 && l.bytes+len(b) > maxBytes {
 		if err := l.send(ctx, l.pendingEnd); err != nil {
 			return err
 		}

@@ -20,7 +20,7 @@ func TestRevocationsAreRestoredFirst(t *testing.T) {
 		{Serial: "0A", Issuer: "CN=ca", Subject: "CN=ann", Expires: 1800000000000},
 		{User: "ben", IssuedBefore: 1700000000000},
 	}))
-	m, _ := create(t, from, dir)
+	create(t, from, dir)
 
 	to := troupetest.Start(t).Client(t)
 	check := func(when string, want []client.Revocation) {
@@ -40,8 +40,8 @@ func TestRevocationsAreRestoredFirst(t *testing.T) {
 
 	// A restore that fails at the ACLs has already applied the revocations.
 	to = troupetest.Start(t).Client(t)
-	m.ACLs = []ACL{{User: "ann", Operation: "invalid", Resource: "topic", Name: "a"}}
-	_, err := must(Open(dir)).Restore(ctx, to, m, RestoreOptions{Observer: new(recorder)})
+	r := &restoration{client: to, revoked: want}
+	err := r.restoreAccess(ctx, nil, []client.Rule{{User: "ann", Operation: "invalid", Resource: "topic", Name: "a"}})
 	wantError(t, err, "INVALID_RULE")
 	check("after a failure at the ACLs", want)
 }

@@ -161,11 +161,14 @@ func TestRestoreWaitsForConsumersToStop(t *testing.T) {
 	must(from.SetGroupOffsets(t.Context(), "g", map[string]map[int32]id.Offset{"t": {0: 5}}))
 	create(t, from, dir)
 	broker := troupetest.Start(t, troupetest.WithTopic("other", 1))
-	to, consumer := broker.Client(t), broker.Client(t)
-	produce(t, to, "other", 0, 1)
-	member := must(consumer.Group(t.Context(), "g", []string{"other"}, client.GroupFrom(client.FromStart()), client.GroupManualCommit()))
-	check(member.Poll(t.Context()).Err())
-	_, err := restore(t.Context(), to, dir, RestoreOptions{})
+	to := broker.Client(t)
+	var member *client.Group
+	joinsLate := &recorder{onAdd: func(step string, _ int64) {
+		if step == "restoring" {
+			member = join(t, broker, "g", "other")
+		}
+	}}
+	_, err := restore(t.Context(), to, dir, RestoreOptions{Observer: joinsLate})
 	wantError(t, err, "stop its consumers")
 	if topic := must(to.ExportMetadata(t.Context(), false)).Topics[1]; topic.Phase != protocol.RestoreLoading {
 		t.Errorf("the topic serves the group without its offsets: %+v", topic)

@@ -100,6 +100,9 @@ func TestRestoreOfACompactedTail(t *testing.T) {
 	table := must(to.Table(t.Context(), "t"))
 	defer table.Close()
 	check(table.Sync(t.Context()))
+	must(Confirm(t.Context(), to, nil))
+	check(to.CompactAndWait(t.Context(), "t", nil))
+	x.matches(to)
 	continuesAt(t, to, 4, 0)
 }
 

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,16 +48,27 @@ func (s Selection) String() string {
 	return strings.Join(flags, " ")
 }
 
-// choose returns the selected items. It fails if Topics names one that does not exist.
-func choose[T any](s Selection, all []T, name func(T) string, where string) (chosen []T, err error) {
+// choose returns the selected items. It fails if Topics names one that does not exist, or only excluded
+// ones. It warns if Exclude names one that does not exist.
+func choose[T any](s Selection, all []T, name func(T) string, where string, o Observer) (chosen []T, err error) {
+	exists := map[string]bool{}
+	for _, t := range all {
+		exists[name(t)] = true
+		if (len(s.Topics) == 0 || slices.Contains(s.Topics, name(t))) && !slices.Contains(s.Exclude, name(t)) {
+			chosen = append(chosen, t)
+		}
+	}
 	for _, want := range s.Topics {
-		if !slices.ContainsFunc(all, func(t T) bool { return name(t) == want }) {
+		if !exists[want] {
 			return nil, fmt.Errorf("topic %q does not exist in %s", want, where)
 		}
 	}
-	for _, t := range all {
-		if (len(s.Topics) == 0 || slices.Contains(s.Topics, name(t))) && !slices.Contains(s.Exclude, name(t)) {
-			chosen = append(chosen, t)
+	if len(s.Topics) > 0 && len(chosen) == 0 {
+		return nil, errors.New("--exclude-topic leaves out every topic that --topic selects")
+	}
+	for _, excluded := range s.Exclude {
+		if !exists[excluded] {
+			o.Warn(fmt.Sprintf("--exclude-topic %q matches no topic in %s", excluded, where))
 		}
 	}
 	return chosen, nil

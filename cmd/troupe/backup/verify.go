@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -34,21 +35,21 @@ func (d *Directory) segmentPath(ref partitionRef, s Segment) string {
 // Verify reads every segment of the topics, and checks its batches and checksums. Its error joins a
 // *DamageError for each of the first damaged files.
 func (d *Directory) Verify(ctx context.Context, topics []Topic, o Observer) error {
-	return d.verify(ctx, topics, o, func(partitionRef, batch.Header) {})
+	return d.verify(ctx, topics, o, func(partitionRef, batch.Header, []byte) error { return nil })
 }
 
-// verify is Verify, and calls visit for each batch, concurrently for different partitions.
+// verify is Verify, and calls visit for each batch, concurrently for different partitions. visit
+// may modify the batch.
 func (d *Directory) verify(ctx context.Context, topics []Topic, o Observer,
-	visit func(partitionRef, batch.Header)) error {
+	visit func(partitionRef, batch.Header, []byte) error) error {
 	o.Begin("verifying", TotalsOf(topics).Records)
 	var mu sync.Mutex
 	var damage []error
 	err := forEach(ctx, partitionsOf(pointers(topics)...), func(ctx context.Context, ref partitionRef) error {
 		for _, s := range ref.partition().Segments {
 			path := d.segmentPath(ref, s)
-			got, err := readSegment(path, s, func(h batch.Header, _ []byte) error {
-				visit(ref, h)
-				return ctx.Err()
+			got, err := readSegment(path, s, func(h batch.Header, b []byte) error {
+				return cmp.Or(ctx.Err(), visit(ref, h, b))
 			})
 			if err == nil && got != s {
 				err = damaged(path, "the file has %d records in %d bytes, but the manifest lists %d records in %d "+
@@ -74,12 +75,28 @@ func (d *Directory) verify(ctx context.Context, topics []Topic, o Observer,
 // newest backup this means that a later one is running, was interrupted or has lost its manifest.
 func (d *Directory) HasNewerRecords(m *Manifest) bool {
 	found, follows := false, m.followedBy()
+	earlier := sync.OnceValue(func() map[string]bool { return d.segmentsBefore(m.Number) })
 	_ = fs.WalkDir(os.DirFS(d.path), topicsDir, func(name string, e fs.DirEntry, err error) error {
 		if err == nil {
 			s, ok := parseSegmentName(e.Name())
-			found = found || ok && follows(name, s)
+			found = found || ok && follows(name, s) && !earlier()[name]
 		}
 		return err
 	})
 	return found
+}
+
+// segmentsBefore returns the paths of the segments that the readable backups before a number use. They
+// include topics that later backups leave out.
+func (d *Directory) segmentsBefore(number int) map[string]bool {
+	used := map[string]bool{}
+	numbers, _ := d.Numbers()
+	for _, n := range numbers {
+		if m, err := d.Manifest(n); err == nil && n < number {
+			for name := range m.segments() {
+				used[name] = true
+			}
+		}
+	}
+	return used
 }

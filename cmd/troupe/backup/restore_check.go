@@ -1,0 +1,166 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+
+	"troupe/gateway/protocol"
+	"troupe/partitions/batch"
+)
+
+// check fails if the cluster cannot take the topics, groups or queues. It changes nothing, and it
+// is the whole of a dry run. The files come last, because reading them can take hours.
+func (r *restoration) check(ctx context.Context) error {
+	if err := r.checkLevel(ctx); err != nil {
+		return err
+	}
+	err := r.checkReaders(ctx)
+	if err == nil {
+		err = r.checkCapacity(ctx)
+	}
+	if err == nil {
+		err = r.checkFiles(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("nothing was restored: %w", err)
+	}
+	return nil
+}
+
+// checkCapacity fails if the cluster lacks the brokers or the room for the new topics. It sets r.limits.
+func (r *restoration) checkCapacity(ctx context.Context) error {
+	cluster, err := r.client.DescribeCluster(ctx)
+	if err != nil {
+		return err
+	}
+	limits, err := r.client.BrokerLimits(ctx)
+	if err != nil {
+		return err
+	}
+	r.limits = batch.Limits{
+		Bytes: int(limits.BatchBytes), Records: int(limits.BatchRecords), Headers: int(limits.BatchHeaders),
+		RecordHeaders: int(limits.RecordHeaders), Decompressed: int(limits.DecompressedBytes), AllowCompacted: true,
+	}
+	brokers := 0
+	for _, n := range cluster.Nodes {
+		if n.Alive && n.State != "draining" && n.State != "gone" {
+			brokers++
+		}
+	}
+	topics, partitions := cluster.Topics, cluster.Partitions
+	for _, t := range pointers(r.topics) {
+		if r.ids[t.Name] != 0 {
+			continue
+		}
+		n := int64(len(t.Partitions))
+		topics, partitions = topics+1, partitions+n
+		replicas, _ := strconv.Atoi(r.exported(t).Settings["replicas"]) // 0 if the cluster chooses
+		switch {
+		case replicas > brokers:
+			return explainReplicas(protocol.NewError(protocol.CodeTooFewBrokers, "topic %q: replication factor %d is "+
+				"larger than the number of available brokers (%d)", t.Name, replicas, brokers))
+		case n > limits.TopicPartitions:
+			return fmt.Errorf("topic %q has %d partitions, but the broker's limit is %d", t.Name, n,
+				limits.TopicPartitions)
+		case topics > limits.Topics || partitions > limits.ClusterPartitions:
+			return fmt.Errorf("topic %q would exceed the cluster's limit of %d topics or %d partitions", t.Name,
+				limits.Topics, limits.ClusterPartitions)
+		}
+	}
+	return nil
+}
+
+// checkReaders fails if the cluster would reject the offsets of a group or the positions of a queue.
+func (r *restoration) checkReaders(ctx context.Context) error {
+	groups := slices.DeleteFunc(r.groups(), func(g Group) bool { return len(g.Offsets) == 0 })
+	queues := r.queues()
+	if len(groups)+len(queues) == 0 {
+		return nil
+	}
+	members, isQueue, err := r.listReaders(ctx)
+	if err != nil {
+		return err
+	}
+	for _, g := range groups {
+		var err error
+		if n, isGroup := members[g.Name]; n > 0 {
+			err = r.checkCommitted(ctx, g)
+		} else if !isGroup && isQueue[g.Name] {
+			err = fmt.Errorf("cannot restore the offsets of group %q, because a queue has that name; delete the "+
+				"queue, or skip the group's topics with --exclude-topic", g.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, q := range queues {
+		if _, isGroup := members[q.Name]; isGroup && !isQueue[q.Name] {
+			return fmt.Errorf("cannot restore queue %q, because a consumer group has that name; delete the group, "+
+				"or skip the queue's topics with --exclude-topic", q.Name)
+		}
+		if !isQueue[q.Name] {
+			continue
+		}
+		if described, err := r.client.DescribeQueue(ctx, q.Name); err != nil {
+			return err
+		} else if described.Members > 0 {
+			return queueInUse(q.Name)
+		}
+	}
+	return nil
+}
+
+// listReaders returns the number of members of each of the cluster's groups, and the names of its queues.
+func (r *restoration) listReaders(ctx context.Context) (members map[string]int32, queues map[string]bool, err error) {
+	members, queues = map[string]int32{}, map[string]bool{}
+	groups, err := r.client.ListGroups(ctx)
+	for _, g := range groups {
+		members[g.Group] = g.Members
+	}
+	if err != nil || r.level < queueLevel {
+		return members, queues, err
+	}
+	listed, err := r.client.ListQueues(ctx)
+	for _, q := range listed {
+		queues[q.Queue] = true
+	}
+	return members, queues, err
+}
+
+// checkCommitted fails unless an earlier run has committed all offsets of a group that has members.
+// A renamed topic is restored without such a group, whose members read the topic's successor.
+func (r *restoration) checkCommitted(ctx context.Context, g Group) error {
+	commits, err := r.missingOffsets(ctx, g, silent{})
+	switch {
+	case err != nil || len(commits) == 0:
+		return err
+	case r.originalName != "":
+		r.skipGroup(g)
+		return nil
+	}
+	return groupInUse(g.Name)
+}
+
+// checkFiles verifies the topics' files, and checks their batches against the broker's limits.
+func (r *restoration) checkFiles(ctx context.Context) error {
+	decompressors := sync.Pool{New: func() any { return new(batch.Decompressor) }}
+	return r.dir.verify(ctx, r.topics, r.Observer, func(ref partitionRef, h batch.Header, b []byte) error {
+		r.tails.observe(ref, h)
+		if h.NextOffset() <= ref.partition().Start {
+			return nil
+		}
+		if len(b) > r.limits.Bytes {
+			return fmt.Errorf("%v: the batch at offset %d has %d bytes, but the broker's limit is %d; raise the "+
+				"broker setting gateway.batch_bytes", ref, h.BaseOffset, len(b), r.limits.Bytes)
+		}
+		d := decompressors.Get().(*batch.Decompressor)
+		defer decompressors.Put(d)
+		if _, err := d.AdmitStored(b, r.limits); err != nil {
+			return fmt.Errorf("%v: the broker would reject the batch at offset %d: %w", ref, h.BaseOffset, err)
+		}
+		return nil
+	})
+}
