@@ -17,10 +17,11 @@ type sending struct {
 	direct *directWriter // nil: every write may wait for the client
 
 	// Guarded by connection.mu:
-	replies []Reply   // not yet taken for sending; never more than requests
-	busy    bool      // a goroutine sends, or will
-	writing bool      // a write that may wait for the client is under way
-	writeBy time.Time // the socket's write deadline; zero: none
+	replies []Reply // not yet taken for sending; never more than requests
+	busy    bool    // a goroutine sends, or will
+
+	// writeBy is the socket's write deadline; zero: none. Only the goroutine that writes touches it.
+	writeBy time.Time
 
 	batch []Reply // being sent; only the sending goroutine touches it
 }
@@ -68,10 +69,9 @@ func (c *connection) sendBrief() (more bool) {
 		return false
 	}
 	c.batch, c.replies = c.replies, c.batch
-	hurried := !c.writeBy.IsZero()
-	c.writeBy = time.Time{}
 	c.mu.Unlock()
-	if hurried { // an old deadline that has passed would fail this write
+	if !c.writeBy.IsZero() { // an old deadline that has passed would fail this write
+		c.writeBy = time.Time{}
 		_ = c.conn.SetWriteDeadline(time.Time{}) // the write itself reports a broken socket
 	}
 	rest, err := c.direct.write(c.encode(c.batch))
@@ -139,8 +139,7 @@ func (c *connection) writeOn(rest []byte) {
 	}
 }
 
-// writeBytes bounds how many bytes of replies are encoded and written at once. The client has WriteTime to take them. One reply is always written,
-// however large.
+// writeBytes bounds how many bytes of replies are encoded and written at once. One reply is always written, however large.
 const writeBytes = 1 << 20
 
 // send writes the first of the replies in one system call, if possible, and returns how many it has dealt with. If the client does not take them, the
@@ -171,15 +170,11 @@ func (c *connection) send(replies []Reply) (n int) {
 
 // put writes buffers, and waits for the client to take them.
 func (c *connection) put(buffers net.Buffers) {
-	err := c.beginWrite()
-	switch {
-	case err != nil:
-	case c.secure != nil:
+	var err error
+	if c.secure != nil {
 		err = c.secure.writeAll(buffers)
-	case len(buffers) == 1:
-		_, err = c.conn.Write(buffers[0])
-	default:
-		_, err = buffers.WriteTo(c.conn)
+	} else {
+		err = (*socketWriter)(c).writeAll(buffers)
 	}
 	if err != nil {
 		c.breaks(err)
@@ -191,29 +186,6 @@ func (c *connection) breaks(err error) {
 	c.server.log.Debug("cannot write response to client", "client", c.conn.RemoteAddr().String(), "error", err)
 	c.change(func() { c.broken = true })
 	_ = c.conn.SetReadDeadline(time.Now()) // wakes the reader, which must end, too
-}
-
-// beginWrite gives the client at least WriteTime. The deadline is up to an eighth later, so that it can serve many writes.
-func (c *connection) beginWrite() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.writing = true
-	least := time.Now().Add(c.server.limits.WriteTime)
-	if !c.writeBy.Before(least) {
-		return nil
-	}
-	c.writeBy = least.Add(c.server.limits.WriteTime / 8)
-	return c.conn.SetWriteDeadline(c.writeBy)
-}
-
-// hurryWriter shortens the deadline of a write that is under way.
-func (c *connection) hurryWriter(until time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.writing {
-		c.writeBy = until
-		_ = c.conn.SetWriteDeadline(until) // the write itself reports a broken socket
-	}
 }
 
 // answered tells the meter of an answered request.
@@ -237,7 +209,6 @@ func (c *connection) settle(replies []Reply) {
 		replies[i].Done()
 	}
 	c.mu.Lock()
-	c.writing = false
 	c.requests -= len(replies)
 	c.bytes -= bytes
 	c.mu.Unlock()

@@ -27,6 +27,7 @@ type Server struct {
 	logins     *LoginRates
 	senders    replySenders
 	slow       slowRequests
+	shortage   memoryShortage
 	tracer     Tracer // nil: none
 
 	mu          sync.Mutex
@@ -37,7 +38,6 @@ type Server struct {
 	turned      int                 // clients that are being turned away with an explanation
 	crowded     warning             // about clients that were turned away
 	troubles    map[string]*warning // about other trouble with clients, see warnOf
-	hurried     time.Time           // when hurryWriters last shortened deadlines
 	ended       sync.WaitGroup      // counts connections, and clients that are being turned away
 }
 
@@ -49,23 +49,8 @@ func NewServer(broker Broker, limits Limits, log *slog.Logger) *Server {
 		listeners: make(map[net.Listener]struct{}), connections: make(map[*connection]struct{}), addresses: make(map[string]int),
 		troubles: make(map[string]*warning), handshakes: newTurns(), logins: &LoginRates{},
 	}
-	s.shared.Bytes.Short = s.hurryWriters
+	s.shared.Bytes.Short = s.shortage.note
 	return s
-}
-
-// hurryWriters shortens the time that clients have to take their answers from WriteTime to LingerTime. It is called when another request waits for
-// the bytes that these answers hold, so that a few clients that never read cannot hold up all others.
-func (s *Server) hurryWriters() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now := time.Now()
-	if now.Before(s.hurried.Add(s.limits.LingerTime)) {
-		return
-	}
-	s.hurried = now
-	for c := range s.connections {
-		c.hurryWriter(now.Add(s.limits.LingerTime))
-	}
 }
 
 // Tell sets the meter for the clients of all listeners. It may be called once, before Serve.

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"crypto/tls"
 	"errors"
+	"io"
 	"net"
 	"sync"
 )
@@ -20,7 +21,7 @@ const smallWrite = 4 << 10
 
 // encrypt shakes hands with a client over a socket, of which ahead has read already, within the socket's deadlines.
 func encrypt(socket net.Conn, ahead *bufio.Reader, config *tls.Config, turns turns) (*encrypted, error) {
-	r := &records{Conn: socket, ahead: ahead, turns: turns}
+	r := &records{Conn: socket, out: socket, ahead: ahead, turns: turns}
 	conn := tls.Server(r, config)
 	turns.take()
 	err := conn.Handshake()
@@ -39,7 +40,10 @@ func (e *encrypted) writeAll(parts net.Buffers) error {
 }
 
 // close tells the client that nothing more comes. The socket stays open.
-func (e *encrypted) close() { _ = e.CloseWrite() } // a client that does not take it is gone
+func (e *encrypted) close() {
+	e.records.writeTo(e.records.Conn) // CloseWrite sets its own deadline
+	_ = e.CloseWrite()                // a client that does not take it is gone
+}
 
 // records carries TLS records between a socket and what encrypts them. It writes several at once: each call of the system costs about as much as
 // encrypting a record.
@@ -49,6 +53,7 @@ type records struct {
 	turns turns         // of the handshake; nil after it
 
 	mu       sync.Mutex    // what reads may answer a record while answers are written
+	out      io.Writer     // writes to the socket
 	gathered *bufio.Writer // records that wait for send; nil: none does
 }
 
@@ -79,14 +84,21 @@ func (r *records) Write(b []byte) (int, error) {
 		r.turns.giveBack()
 		defer r.turns.take()
 	}
-	return r.Conn.Write(b)
+	return r.out.Write(b)
+}
+
+// writeTo replaces the writer for the socket.
+func (r *records) writeTo(out io.Writer) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.out = out
 }
 
 // gather has records wait for send, or until there are many.
 func (r *records) gather() {
 	w := gatherers.Get().(*bufio.Writer)
-	w.Reset(r.Conn)
 	r.mu.Lock()
+	w.Reset(r.out)
 	r.gathered = w
 	r.mu.Unlock()
 }

@@ -74,6 +74,7 @@ func (c *connection) enter() (*bufio.Reader, error) {
 		c.server.warnOfHandshake(c.conn, err)
 		return nil, fmt.Errorf("TLS handshake: %w", err)
 	}
+	c.secure.records.writeTo((*socketWriter)(c))
 	c.begin()
 	return bufio.NewReaderSize(c.secure, readBuffer), nil
 }

@@ -154,6 +154,9 @@ func (q *Queues) Acquire(r AcquireRequest, done func(*Acquisition)) *Acquisition
 	if a.Rotation == nil {
 		a.Rotation = new(Rotation)
 	}
+	if a.Hold != nil && a.MaxRecords > 0 {
+		a.MaxBytes, a.Reserved = a.Hold.admitRecords(a.MaxBytes, a.Reserved)
+	}
 	invalid := ValidateQueueName(a.Queue)
 	for i := range a.Parts {
 		p := &a.Parts[i]
@@ -352,6 +355,10 @@ func (a *Acquisition) end(now time.Duration) {
 	}
 	if a.Parking != nil && a.Parking.unparkAcquisition(a) {
 		a.ReturnAll() // the client has gone
+	}
+	if a.Hold != nil && a.Reserved > a.bytes {
+		a.Hold.GiveBack(a.Reserved - a.bytes) // a slow client keeps the rest for long
+		a.Reserved = a.bytes
 	}
 	a.done(a)
 }

@@ -15,6 +15,8 @@ import (
 // A frame takes room step by step, as its bytes come, so announcing a large frame takes nothing from others. But frames that hold a part and wait for
 // more could wait for one another for ever. Therefore one frame at a time may exceed the budget and finish. Requests whose batches grow by recompression
 // could wait in the same way, and have a reserve for that: see tryReserve. The most that is ever held is limit, spare, the reserve and one frame.
+//
+// Fetched records may use only a part of the limit: see budget_records.go.
 type Budget struct {
 	limit int
 	spare int    // room beyond limit for clients that hold little
@@ -25,6 +27,7 @@ type Budget struct {
 	mu        sync.Mutex
 	used      int
 	reserved  int                 // the part of used that tryReserve has given beyond limit
+	records   int                 // the part of used that is for fetched records
 	accounts  map[string]*Account // that connections have open
 	overdrawn *Hold               // of the frame that may exceed limit; nil: none
 	waiting   []*waiter           // frames in the order in which they came
@@ -46,7 +49,9 @@ type Hold struct {
 	leases  []partitions.Lease // of the batches that a fetch has read, until RecycleBatches
 	// budget.mu guards the rest.
 	bytes    int
-	reserved int // its part of budget.reserved
+	reserved int  // its part of budget.reserved
+	records  int  // its part of budget.records
+	fetches  bool // set by admitRecords: bytes that are taken or returned since then are for records
 }
 
 // waiter is a frame that waits for room.
@@ -119,7 +124,7 @@ func (b *Budget) Waiting() int {
 func (h *Hold) Try(n int) bool {
 	b := h.account.budget
 	b.mu.Lock()
-	there := b.fits(n) && !b.awaited(h.account) || b.spares(h, n)
+	there := (b.fits(n) && !b.awaited(h.account) || b.spares(h, n)) && (!h.fetches || b.fitsRecords(h, n))
 	if there {
 		h.add(n)
 	}
@@ -202,6 +207,11 @@ func (h *Hold) add(n int) {
 	h.bytes += n
 	h.account.held += n
 	h.account.budget.used += n
+	if h.fetches {
+		n = max(n, -h.records) // Release also returns the frame
+		h.records += n
+		h.account.budget.records += n
+	}
 }
 
 func (b *Budget) fits(n int) bool { return b.used+n <= b.limit }

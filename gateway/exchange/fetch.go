@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"troupe/partitions"
@@ -53,6 +54,7 @@ type Fetch struct {
 
 	rotation int            // index of the part that is served first, modulo their number
 	serial   bool           // partitions are read one at a time
+	reduced  bool           // MaxBytes was lowered, because memory is short
 	catalog  *catalog.State // as it was when the fetch began
 
 	// set.mu guards the rest, and Parts.
@@ -82,13 +84,16 @@ type FetchRequest struct {
 	// Sparse is for Kafka clients, which accept a jump between batches but need a record or a marker
 	// to advance. No part then has a batch without records: see FetchPart.replaceHoles.
 	Sparse bool
+	// StrictParts makes Cut apply each part's MostBytes too, as Kafka does. Without it, a part may
+	// exceed MostBytes by one batch.
+	StrictParts bool
 	// Until is the monotonic time at which the wait ends; 0: the fetch does not wait.
 	Until time.Duration
 	// First is the part to serve first. A conversation counts its fetches with it, so that each partition comes first in turn and none starves behind
 	// those that fill the answers. A Set keeps its own order.
 	First int
 	// Hold accounts for the batches. At the beginning it holds Reserved bytes for them, and while the fetch waits, and afterwards, only what was
-	// read.
+	// read. If the responses of other fetches hold much memory, the fetch lowers MaxBytes.
 	Hold     *Hold
 	Reserved int
 }
@@ -104,14 +109,26 @@ func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, er
 		p := &f.Parts[i]
 		p.Next, p.LogStart, p.HighWatermark = p.Offset, NotTold, NotTold
 	}
+	f.admit()
 	f.set.mu.Lock()
 	f.attach()
 	f.resumeLarge()
-	for n := range f.Parts {
+	for n := 0; n < len(f.Parts) && f.refusal == nil; n++ {
 		f.consider(f.Turn(n))
 	}
 	f.set.unlock()
 	f.advance()
+}
+
+// admit fits the fetch into the memory that is left for records. If there is none, the fetch ends
+// without a read.
+func (f *Fetch) admit() {
+	maxBytes, reserved := f.Hold.admitRecords(f.MaxBytes, f.Reserved)
+	if reserved == 0 && f.Reserved > 0 {
+		f.stage, f.final, f.refusal = fetchEnding, true, ErrBytesInAll
+	}
+	f.reduced = maxBytes < f.MaxBytes
+	f.MinBytes, f.MaxBytes, f.Reserved = min(f.MinBytes, maxBytes), maxBytes, reserved
 }
 
 // Turn returns the index of the part that is served n-th.
@@ -167,6 +184,7 @@ func (f *Fetch) end() {
 	if f.Set == nil {
 		f.parking.keepSet(f.set)
 	}
+	f.releaseUnused()
 	if f.Sparse {
 		for i := range f.Parts {
 			f.total += f.Parts[i].replaceHoles(f.Isolation)
@@ -177,6 +195,22 @@ func (f *Fetch) end() {
 		f.refusal = nil // the client's next fetch will meet the limit
 	}
 	f.done(f, f.refusal)
+}
+
+// releaseUnused returns the part of the reservation that was not needed, because a slow client keeps
+// the rest for long. If aborted batches were replaced by holes, their memory may still be leased, so
+// the whole reservation stays.
+func (f *Fetch) releaseUnused() {
+	if f.Reserved <= f.total {
+		return
+	}
+	for i := 0; i < len(f.Parts) && len(f.Hold.leases) > 0; i++ {
+		if slices.ContainsFunc(f.Parts[i].Batches, isHole) {
+			return
+		}
+	}
+	f.Hold.GiveBack(f.Reserved - f.total)
+	f.Reserved = f.total
 }
 
 func (f *Fetch) launch(a ask) {
@@ -228,11 +262,20 @@ func (f *Fetch) nextPass() {
 	}
 	for n := range f.Parts {
 		i := f.Turn(n)
-		if p := &f.Parts[i]; p.asks > 0 && f.hasMore(p) && p.bytes < p.MostBytes {
+		if p := &f.Parts[i]; p.asks > 0 && f.hasMore(p) && f.hasRoom(p) {
 			p.pending = true
 			f.queue = append(f.queue, i)
 		}
 	}
+}
+
+// hasRoom reports whether a part's limit makes another read worthwhile. With StrictParts, Cut would
+// drop a batch that does not fit, and the next batch is probably as large as the last.
+func (f *Fetch) hasRoom(p *FetchPart) bool {
+	if n := len(p.Batches); f.StrictParts && n > 0 {
+		return p.bytes+len(p.Batches[n-1]) <= p.MostBytes
+	}
+	return p.bytes < p.MostBytes
 }
 
 // window takes parts from the queue and gives each a share of the bytes that are left.
@@ -363,8 +406,11 @@ func (f *Fetch) answered(part int, a partitions.FetchAnswer) {
 }
 
 // afford reserves the bytes that an answer brings beyond the reservation. That happens after a wait, or if several partitions each returned more than
-// their share.
+// their share. A reduced fetch does not keep an answer of which Cut would drop everything.
 func (f *Fetch) afford(a partitions.FetchAnswer) bool {
+	if f.reduced && f.total > 0 && len(a.Batches) > 0 && f.total+len(a.Batches[0]) > f.MaxBytes {
+		return false
+	}
 	more := f.total - f.Reserved + bytesOf(a.Batches)
 	if more <= 0 || f.Hold.Try(more) {
 		f.Reserved += max(more, 0)
@@ -426,16 +472,23 @@ func (h *Hold) RecycleBatches() {
 // Total returns how many bytes of batches were read.
 func (f *Fetch) Total() int { return f.total }
 
-// Cut drops batches beyond MaxBytes, since each of several partitions may have returned one too many. It always keeps the first batch, however large.
+// fits reports whether the response has room for a batch of a part. before is the size of the batches
+// that precede it in the response, and own the size of those in the same part. The first batch of a
+// response always fits, however large.
+func (f *Fetch) fits(p *FetchPart, b []byte, before, own int) bool {
+	return before == 0 || before+len(b) <= f.MaxBytes && (!f.StrictParts || own+len(b) <= p.MostBytes)
+}
+
+// Cut drops the batches that do not fit, since each partition may have returned one too many.
 func (f *Fetch) Cut() {
-	if f.total <= f.MaxBytes {
+	if f.total <= f.MaxBytes && !f.StrictParts {
 		return
 	}
 	kept := 0
 	for n := range f.Parts {
-		p := &f.Parts[f.Turn(n)]
+		p, own := &f.Parts[f.Turn(n)], 0
 		for i, b := range p.Batches {
-			if kept > 0 && kept+len(b) > f.MaxBytes {
+			if !f.fits(p, b, kept, own) {
 				p.Batches = p.Batches[:i]
 				p.Next = p.Offset
 				if i > 0 {
@@ -443,7 +496,7 @@ func (f *Fetch) Cut() {
 				}
 				break
 			}
-			kept += len(b)
+			kept, own = kept+len(b), own+len(b)
 		}
 	}
 }

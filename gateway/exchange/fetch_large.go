@@ -48,7 +48,7 @@ func (f *Fetch) rememberLarge() {
 		if len(p.Batches) > 0 && len(p.Batches[0]) > ordinaryBatchBytes {
 			large.seen = true
 		}
-		cut := len(p.Batches) > 0 && before > 0 && before+len(p.Batches[0]) > f.MaxBytes
+		cut := len(p.Batches) > 0 && !f.fits(p, p.Batches[0], before, 0)
 		if (cut || p.pending && p.asks == 0) && large.skipped == (id.Partition{}) {
 			large.skipped = p.Partition
 		}

@@ -184,7 +184,7 @@ func (f *Fetch) requeue() {
 		p := &f.Parts[f.Turn(n)]
 		switch e := p.Entry; {
 		case e == nil:
-		case p.bytes > 0 && (bytes == 0 || bytes+len(p.Batches[0]) <= f.MaxBytes): // Cut keeps a batch
+		case p.bytes > 0 && f.fits(p, p.Batches[0], bytes, 0): // Cut keeps a batch
 			served, e.due = append(served, e), true // which keeps it out of the list for now
 		case !p.resting || p.Next != e.offset || f.refusal != nil:
 			e.markDue()

@@ -43,7 +43,7 @@ type Limits struct {
 	HandshakeTime         time.Duration // from accepting a connection to its Hello; default 10 s
 	IdleTime              time.Duration // without a request, while none is unanswered; default 10 min
 	FrameTime             time.Duration // from the first byte of a frame to its last; default 30 s
-	WriteTime             time.Duration // for a client to take what was written, and up to an eighth more; default 30 s
+	WriteTime             time.Duration // for which a client may read nothing of a response, and up to an eighth more; default 30 s
 	LingerTime            time.Duration // for a client to read the last replies before its connection is closed; default 1 s
 }
 

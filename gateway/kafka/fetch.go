@@ -26,7 +26,7 @@ func isolationOf(level int8) partitions.Isolation {
 func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 	limits, most := &s.terms.Limits, min(int(max(r.MaxBytes, 0)), s.terms.Limits.FetchBytes)
 	f := exchange.FetchRequest{MaxBytes: most, First: s.fetches, Hold: c.hold, Reserved: limits.FetchReserve(most)}
-	f.Isolation, f.Sparse = isolationOf(r.IsolationLevel), true
+	f.Isolation, f.Sparse, f.StrictParts = isolationOf(r.IsolationLevel), true, true
 	s.fetches++
 	f.MinBytes = min(int(r.MinBytes), most)
 	seen := c.view(nil)

@@ -117,7 +117,7 @@ var table = []Setting{
 		func(c *Config) any { return &c.Gateway.Limits.IdleTime }},
 	{"gateway.frame_time", "", Duration, "timeout for receiving a request frame, from its first byte to its last", "",
 		func(c *Config) any { return &c.Gateway.Limits.FrameTime }},
-	{"gateway.write_time", "", Duration, "timeout for writing a response to a client", "",
+	{"gateway.write_time", "", Duration, "timeout for a client that reads nothing of a pending response", "",
 		func(c *Config) any { return &c.Gateway.Limits.WriteTime }},
 	{"gateway.linger_time", "", Duration,
 		"before closing a connection, how long the broker waits for the client to read the last responses",
