@@ -8,10 +8,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"troupe/gateway"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
+	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -53,6 +53,7 @@ func TestRestoreChecksBeforeItChangesAnything(t *testing.T) {
 	offsets, positions := []GroupOffset{{Topic: "t"}}, []QueueTopic{{"t", make([]QueuePosition, 1)}}
 	for want, edit := range map[string]func(*Manifest){
 		"use --replicas":       func(m *Manifest) { m.Topics[1].Settings = settings{"replicas": "3"} },
+		"the broker's limit":   func(m *Manifest) { m.Topics[1].Partitions = make([]Partition, 1<<17) },
 		"stop its consumers":   func(m *Manifest) { m.Groups = []Group{{Name: "busy", Offsets: offsets}} },
 		"a queue has that":     func(m *Manifest) { m.Groups = []Group{{Name: "mail", Offsets: offsets}} },
 		"a consumer group has": func(m *Manifest) { m.Queues = []Queue{{"busy", positions}} },
@@ -60,13 +61,6 @@ func TestRestoreChecksBeforeItChangesAnything(t *testing.T) {
 		m := must(must(Open(dir)).Manifest(0))
 		edit(m)
 		rejects(t, to, dir, m, RestoreOptions{}, want)
-	}
-
-	m := must(must(Open(dir)).Manifest(0))
-	for want, limits := range map[string]gateway.Limits{
-		"limit of 1 topics": {Topics: 1}, "gateway.batch_bytes": {BatchBytes: 1024}, "would reject": {BatchRecords: 5},
-	} {
-		rejects(t, troupetest.Start(t, troupetest.WithLimits(limits)).Client(t), dir, m, RestoreOptions{}, want)
 	}
 }
 
@@ -179,5 +173,21 @@ func TestACLsOfARenamedTopic(t *testing.T) {
 		if got != want {
 			t.Errorf("cluster %v: got %q, want %q", cluster, got, want)
 		}
+	}
+}
+
+func TestBatchesAreCheckedAgainstTheBrokersLimits(t *testing.T) {
+	c, dir := source(t, 1)
+	m, _ := create(t, c, dir)
+	for want, lower := range map[string]func(*batch.Limits){
+		"gateway.batch_bytes": func(l *batch.Limits) { l.Bytes = 100 },
+		"would reject":        func(l *batch.Limits) { l.Records = 5 },
+	} {
+		r := &restoration{client: c, dir: must(Open(dir)), manifest: m, topics: m.Topics}
+		r.Observer = silent{}
+		check(r.checkCapacity(t.Context()))
+		check(r.checkFiles(t.Context()))
+		lower(&r.limits)
+		wantError(t, r.checkFiles(t.Context()), want)
 	}
 }
