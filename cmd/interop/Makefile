@@ -1,6 +1,6 @@
 # Installs the clients, Kafka, its applications and the linters at pinned versions into bin/interop,
 # for the interop targets of the top-level Makefile. Needs Go, Java 17, Maven, Node.js 18 and Python
-# 3.10 with venv.
+# 3.11 with venv.
 
 KAFKA        := 4.4.0
 JAVA_CLIENTS := 3.9.2 4.4.0
@@ -11,16 +11,18 @@ BIN := ../../bin/interop
 # Copies the jars of a rule's first prerequisite, a POM, to the directory of its target.
 MVN = mvn -q -B -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(abspath $(@D))
 
-.PHONY: clients applications franz-tests kafka programs check
+.PHONY: clients applications franz-tests quix kafka programs check
 .DELETE_ON_ERROR:
 
 clients: programs $(BIN)/python/installed $(BIN)/node/client.mjs $(JAVA_CLIENTS:%=$(BIN)/java-%/Client.class)
 clients: $(BIN)/java-$(KAFKA)/ShareWorker.class
 
 applications: $(BIN)/tools-$(KAFKA)/LineSource.class $(BIN)/streams-$(KAFKA)/Visits.class
-applications: $(BIN)/smoke-$(KAFKA)/installed $(BIN)/flink-$(FLINK)/FlinkCopy.class franz-tests
+applications: $(BIN)/smoke-$(KAFKA)/installed $(BIN)/flink-$(FLINK)/FlinkCopy.class franz-tests quix
 
 franz-tests: $(BIN)/kgo.test
+
+quix: $(BIN)/quix/installed
 
 kafka: $(BIN)/kafka-$(KAFKA)/installed
 
@@ -28,17 +30,19 @@ programs:
 	go build -o $(BIN)/ . ./clients/golang
 
 # Unit tests, linters and type checkers. The Java client is compiled with -Xlint:all -Werror.
-check: clients
+check: clients quix
 	go vet ./...
 	../../bin/staticcheck ./...
 	go mod tidy -diff
 	go test -count=1 ./...
-	cd clients/python && ../../$(BIN)/python/bin/ruff check --no-cache
-	cd clients/python && ../../$(BIN)/python/bin/ruff format --no-cache --check
+	cd clients/python && ../../$(BIN)/python/bin/ruff check --no-cache --config pyproject.toml . ../quix
+	cd clients/python && ../../$(BIN)/python/bin/ruff format --no-cache --config pyproject.toml --check . ../quix
 	cd clients/python && ../../$(BIN)/python/bin/mypy --cache-dir ../../$(BIN)/python/mypy-cache .
+	cd clients/python && ../../$(BIN)/python/bin/mypy --cache-dir ../../$(BIN)/quix/mypy-cache \
+		--python-executable ../../$(BIN)/quix/bin/python ../quix
 	cd $(BIN)/node && npm run --silent lint
 
-$(BIN)/python/installed: clients/python/requirements.txt
+$(BIN)/python/installed $(BIN)/quix/installed: $(BIN)/%/installed: clients/%/requirements.txt
 	python3 -m venv --clear $(@D)
 	$(@D)/bin/pip install --quiet --disable-pip-version-check -r $<
 	@touch $@

@@ -29,6 +29,7 @@ var applications = []application{
 	{name: "epochs", run: readOldEpochs},
 	{name: "compaction-tester", run: runCompactionTester},
 	{name: "streams", run: restoreStreams},
+	{name: "quix", run: restoreQuix},
 	{name: "connect", run: restoreConnect},
 	{name: "franz-etl", run: runFranzETL, proxied: true},
 	{name: "message-copier", run: runMessageCopier},
@@ -49,7 +50,7 @@ var applications = []application{
 // check runs the scenario on a new cluster and prints its verdict.
 func (a application) check(ctx context.Context, o options, sys system) error {
 	if a.troupeOnly && o.system != "troupe" {
-		fmt.Fprintf(o.out, "%-31s %-14s %s\n", a.name, "not run", "it needs features that only Troupe has")
+		fmt.Fprintf(o.out, "%-35s %-14s %s\n", a.name, "not run", "it needs features that only Troupe has")
 		return nil
 	}
 	var summary string
@@ -59,10 +60,10 @@ func (a application) check(ctx context.Context, o options, sys system) error {
 		return err
 	})
 	if err != nil {
-		fmt.Fprintf(o.out, "%-31s %-14s %v\n", a.name, "fails", err)
+		fmt.Fprintf(o.out, "%-35s %-14s %v\n", a.name, "fails", err)
 		return fmt.Errorf("scenario %s: %w", a.name, err)
 	}
-	fmt.Fprintf(o.out, "%-31s %-14s %s\n", a.name, pass, summary)
+	fmt.Fprintf(o.out, "%-35s %-14s %s\n", a.name, pass, summary)
 	return nil
 }
 

@@ -26,6 +26,14 @@ type client struct {
 	// hangs is set if a transactional call may never return after its coordinator has died. The
 	// program gives up on such a call and reports an error.
 	hangs bool
+	// alwaysRetries is set if no setting keeps the producer from retrying at a new leader.
+	alwaysRetries bool
+	// commitsRecords is set if the consumer commits the offset after the last record that it delivered.
+	// Other consumers commit their position, which also passes markers and aborted records.
+	commitsRecords bool
+	// noTransactions is set if the library has no transactional producer, and delivers aborted records
+	// even with read_committed.
+	noTransactions bool
 	// gzipOnly is set if the library needs third-party plugins for the other codecs.
 	gzipOnly bool
 	// These describe how the library handles INVALID_RECORD, also on Kafka: it has no name for the
@@ -40,17 +48,31 @@ var clients = []client{
 	{name: "java4-consumer", library: "Java", version: "4.4.0", protocol: "consumer",
 		defaults: allGuarantees, command: java},
 	{name: "librdkafka", library: "librdkafka", version: "2.16.2", pipelines: true, hangs: true,
-		defaults: guarantees{durable: true, retries: true}, command: python("librdkafka_client.py")},
+		defaults: guarantees{durable: true, retries: true}, alwaysRetries: true,
+		command: python("librdkafka_client.py")},
 	{name: "librdkafka-consumer", library: "librdkafka", version: "2.16.2", protocol: "consumer", pipelines: true, hangs: true,
-		defaults: guarantees{durable: true, retries: true}, command: python("librdkafka_client.py")},
+		defaults: guarantees{durable: true, retries: true}, alwaysRetries: true,
+		command: python("librdkafka_client.py")},
 	{name: "kafka-python", library: "kafka-python", version: "3.0.13", invalidIsFatal: true, hangs: true,
 		defaults: allGuarantees, command: python("kafka_python_client.py")},
-	{name: "aiokafka", library: "aiokafka", version: "0.15.0", invalidIsUnknown: true,
+	{name: "aiokafka", library: "aiokafka", version: "0.15.0", invalidIsUnknown: true, alwaysRetries: true,
 		defaults: guarantees{ordered: true}, command: python("aiokafka_client.py")},
-	{name: "kafkajs", library: "kafkajs", version: "2.2.4", gzipOnly: true,
+	{name: "kafkajs", library: "kafkajs", version: "2.2.4", gzipOnly: true, commitsRecords: true,
 		defaults: guarantees{durable: true, ordered: true}, command: node},
-	{name: "sarama", library: "Sarama", version: "1.62.0", command: golang("sarama")},
-	{name: "franz-go", library: "franz-go", version: "1.22.4", defaults: allGuarantees, command: golang("franz-go")},
+	{name: "sarama", library: "Sarama", version: "1.62.0", commitsRecords: true, command: golang("sarama")},
+	{name: "franz-go", library: "franz-go", version: "1.22.4", commitsRecords: true,
+		defaults: allGuarantees, command: golang("franz-go")},
+	{name: "kafka-go", library: "kafka-go", version: "0.4.51", noTransactions: true,
+		defaults: guarantees{durable: true, ordered: true}, command: golang("kafka-go")},
+}
+
+// withoutRetries returns what the producer guarantees once idempotence and retries are off. Sends
+// may fail, but a record that is sent only once can neither be duplicated nor overtake another.
+func (c client) withoutRetries() guarantees {
+	if c.alwaysRetries {
+		return guarantees{durable: c.defaults.durable, ordered: c.defaults.ordered}
+	}
+	return guarantees{durable: c.defaults.durable, ordered: true, idempotent: true}
 }
 
 // title names the client in the table and in recorded results. It includes the version, so results

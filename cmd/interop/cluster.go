@@ -32,6 +32,7 @@ type cluster struct {
 	brokers []*process
 	admin   *kgo.Client
 	proxies []net.Listener
+	fetches fetchMonitor // It sees requests only if the layout is proxied.
 }
 
 // startCluster starts a new cluster and waits until it is healthy.

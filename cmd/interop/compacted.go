@@ -106,10 +106,7 @@ func (t *trial) prepareCompacted(ctx context.Context, gzipOnly bool) (*compacted
 			return nil, err
 		}
 	}
-	written := make(keyedLog, len(records))
-	for _, r := range slices.Concat(records...) {
-		written[r.Partition] = append(written[r.Partition], entryOf(r))
-	}
+	written := keyedLogOf(slices.Concat(records...), len(records))
 	topic.log = written.latest()
 	if _, topic.ends, err = t.cluster.awaitCompacted(ctx, topic.name); err != nil {
 		return nil, err

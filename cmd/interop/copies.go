@@ -68,8 +68,8 @@ func (s *source) writePart(ctx context.Context) (err error) {
 	}
 	if s.producer == nil {
 		err = s.cluster.produce(ctx, records, sourceOptions...)
-	} else if err = s.transact(ctx, aborted, kgo.TryAbort); err == nil {
-		err = s.transact(ctx, records, kgo.TryCommit)
+	} else if err = transact(ctx, s.producer, aborted, kgo.TryAbort); err == nil {
+		err = transact(ctx, s.producer, records, kgo.TryCommit)
 	}
 	if err != nil {
 		return fmt.Errorf("writing the access log: %w", err)
@@ -80,17 +80,18 @@ func (s *source) writePart(ctx context.Context) (err error) {
 	return nil
 }
 
-func (s *source) transact(ctx context.Context, records []*kgo.Record, end kgo.TransactionEndTry) error {
+// transact writes records in one transaction, and sets their offsets.
+func transact(ctx context.Context, producer *kgo.Client, records []*kgo.Record, end kgo.TransactionEndTry) error {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
-	defer context.AfterFunc(ctx, s.producer.Close)() // An idempotent send in flight ignores its context.
-	if err := s.producer.BeginTransaction(); err != nil {
+	defer context.AfterFunc(ctx, producer.Close)() // An idempotent send in flight ignores its context.
+	if err := producer.BeginTransaction(); err != nil {
 		return err
 	}
-	if err := s.producer.ProduceSync(ctx, records...).FirstErr(); err != nil {
+	if err := producer.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		return err
 	}
-	return s.producer.EndTransaction(ctx, end)
+	return producer.EndTransaction(ctx, end)
 }
 
 // checkConsumed returns an error unless a group's offsets cover all lines that were written.
@@ -184,6 +185,12 @@ func (c *cluster) readRecords(ctx context.Context, topic string, level kgo.Isola
 	if err != nil {
 		return nil, err
 	}
+	return c.readRecordsTo(ctx, topic, ends, level)
+}
+
+// readRecordsTo is readRecords for partitions that have a record or a marker just below ends.
+func (c *cluster) readRecordsTo(ctx context.Context, topic string, ends []int64,
+	level kgo.IsolationLevel) ([]*kgo.Record, error) {
 	consumer, err := c.newClient(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(level), kgo.KeepControlRecords())
 	if err != nil {
 		return nil, err

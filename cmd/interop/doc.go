@@ -13,12 +13,16 @@
 // A metadata age of 0 keeps the library's default. The program reads commands from standard input,
 // one per line, and exits when the input ends:
 //
+//	set NAME VALUE           change a setting; this must precede the other commands
 //	send PRODUCER KEY SIZE   send SIZE random bytes; a producer is created on its first use
 //	join MEMBER              start a consumer in the group
 //	read MEMBER OFFSET...    start a consumer outside the group, with an offset for each partition
 //	leave                    close all consumers
 //	copy OUTPUT              start to copy TOPIC to OUTPUT in transactions
 //	commit, abort            end the prepared transaction
+//
+// The settings are "client.id ID", "isolation.level read_committed", and "retries 0", which also
+// turns idempotence off.
 //
 // It writes events to standard output and its log to standard error:
 //

@@ -136,6 +136,16 @@ func (h *history) checkResolved() error {
 	return nil
 }
 
+// pendingSends returns the number of sends that are neither acknowledged nor failed.
+func (h *history) pendingSends() (n int) {
+	for _, s := range h.sends {
+		if s.state == pending {
+			n++
+		}
+	}
+	return n
+}
+
 // checkDrained returns an error unless the group has received the end marker of all n partitions.
 func (h *history) checkDrained(n int) error {
 	ended := map[int]bool{}

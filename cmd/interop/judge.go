@@ -16,6 +16,7 @@ const (
 	skipped    verdict = "skips records"
 	rewound    verdict = "rereads"
 	misread    verdict = "misreads"
+	spins      verdict = "spins"
 
 	acceptsKeyless verdict = "accepts keyless"
 	unclearError   verdict = "unclear error"
@@ -69,7 +70,7 @@ func judge(h *history, log topicLog, g guarantees) outcome {
 		case n > 0 && c.applies:
 			return outcome{c.verdict, fmt.Sprintf("%d violations; the first: %s", n, c.violations[0])}
 		case n > 0:
-			detail += fmt.Sprintf("; %s, as its defaults allow (%d)", c.verdict, n)
+			detail += fmt.Sprintf("; %s, as its settings allow (%d)", c.verdict, n)
 		}
 	}
 	return outcome{pass, detail}

@@ -93,7 +93,7 @@ func TestJudge(t *testing.T) {
 
 func TestJudgeReportsAllowedViolations(t *testing.T) {
 	got := judge(newHistory(t, 2, "record 0 0 0 1"), topicLog{{{0, 1}}}, guarantees{})
-	if got.verdict != pass || !strings.Contains(got.detail, "loses records, as its defaults allow (1)") {
+	if got.verdict != pass || !strings.Contains(got.detail, "loses records, as its settings allow (1)") {
 		t.Errorf("judge() = %v, want a pass that mentions one lost record", got)
 	}
 }

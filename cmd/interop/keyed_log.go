@@ -47,6 +47,15 @@ func entryOf(r *kgo.Record) entry {
 // keyedLog holds each partition's entries in offset order.
 type keyedLog [][]entry
 
+// keyedLogOf sorts records, which are in offset order, into their partitions.
+func keyedLogOf(records []*kgo.Record, partitions int) keyedLog {
+	log := make(keyedLog, partitions)
+	for _, r := range records {
+		log[r.Partition] = append(log[r.Partition], entryOf(r))
+	}
+	return log
+}
+
 // latest returns what compaction must keep of the log: the last entry of each key.
 func (l keyedLog) latest() keyedLog {
 	kept := make(keyedLog, len(l))

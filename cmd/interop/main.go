@@ -31,7 +31,7 @@ type options struct {
 	out          io.Writer
 	direct       bool
 
-	proxied, single bool // These are not flags: an application sets them.
+	proxied, single bool // These are not flags: a scenario sets them.
 }
 
 func main() {
@@ -126,6 +126,11 @@ func run(ctx context.Context, o options) error {
 	}
 	var failures []error
 	for _, sc := range o.scenarios {
+		o := o
+		o.clients = slices.DeleteFunc(slices.Clone(o.clients), func(c client) bool { return !sc.applies(o.system, c) })
+		if len(o.clients) == 0 {
+			continue
+		}
 		outcomes, err := runTrial(ctx, o, sys, sc)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -149,7 +154,7 @@ func run(ctx context.Context, o options) error {
 }
 
 func (o options) printOutcome(scenario string, c client, got outcome) {
-	fmt.Fprintf(o.out, "%-10s %-20s %-14s %s\n", scenario, c.name, got.verdict, got.detail)
+	fmt.Fprintf(o.out, "%-14s %-20s %-14s %s\n", scenario, c.name, got.verdict, got.detail)
 }
 
 // report prints a scenario's outcomes, records them if requested, and returns the regressions.

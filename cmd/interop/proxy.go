@@ -7,7 +7,7 @@ import (
 
 // startProxies forwards each broker's client address to its address behind the proxy, as a load
 // balancer or Docker's port mapping does. While a broker is down, its proxy accepts connections and
-// closes them.
+// closes them. The proxies report Fetch requests to c.fetches.
 func (c *cluster) startProxies() error {
 	for _, addresses := range c.layout.addresses {
 		listener, err := net.Listen("tcp", addresses[clientPort])
@@ -21,7 +21,7 @@ func (c *cluster) startProxies() error {
 				if err != nil {
 					return // The cluster was closed.
 				}
-				go forward(client, addresses[proxiedPort])
+				go c.forward(client, addresses[proxiedPort])
 			}
 		}()
 	}
@@ -29,7 +29,7 @@ func (c *cluster) startProxies() error {
 }
 
 // forward copies in both directions until either side closes its connection.
-func forward(client net.Conn, address string) {
+func (c *cluster) forward(client net.Conn, address string) {
 	defer client.Close()
 	broker, err := net.Dial("tcp", address)
 	if err != nil {
@@ -37,7 +37,7 @@ func forward(client net.Conn, address string) {
 	}
 	go func() {
 		defer broker.Close()
-		_, _ = io.Copy(broker, client) // Both sides see a failure as a closed connection.
+		_ = c.fetches.copyRequests(broker, client) // Both sides see a failure as a closed connection.
 	}()
 	_, _ = io.Copy(client, broker)
 }

@@ -54,6 +54,13 @@ func (r *reading) result(key string) send {
 	return r.sends[key]
 }
 
+// entries returns a copy of what a stream has received.
+func (r *reading) entries(s stream) []entry {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.received[s])
+}
+
 // checkReached returns an error unless a member has read each partition up to the given offset.
 func (r *reading) checkReached(member string, ends []int64) error {
 	r.mu.Lock()

@@ -59,13 +59,24 @@ func renderTable(troupe, kafka results) string {
 	var b strings.Builder
 	b.WriteString("| client |")
 	for _, sc := range scenarios {
+		if sc.troupeOnly {
+			sc.title += " (Troupe only)"
+		}
 		fmt.Fprintf(&b, " %s |", sc.title)
 	}
 	b.WriteString("\n|" + strings.Repeat("---|", 1+len(scenarios)) + "\n")
 	for _, c := range clients {
 		fmt.Fprintf(&b, "| %s |", c.title())
 		for _, sc := range scenarios {
-			fmt.Fprintf(&b, " %s |", renderCell(troupe[c.title()][sc.name], kafka[c.title()][sc.name]))
+			got := troupe[c.title()][sc.name]
+			cell := renderCell(got, kafka[c.title()][sc.name])
+			switch {
+			case !sc.applies("troupe", c):
+				cell = "n/a"
+			case !sc.applies("kafka", c) && got != "":
+				cell = string(got)
+			}
+			fmt.Fprintf(&b, " %s |", cell)
 		}
 		b.WriteString("\n")
 	}

@@ -27,7 +27,7 @@ func TestEveryCellIsRecorded(t *testing.T) {
 		}
 		for _, c := range clients {
 			for _, sc := range scenarios {
-				if r[c.title()][sc.name] == "" {
+				if sc.applies(system, c) && r[c.title()][sc.name] == "" {
 					t.Errorf("%s has no result for %s in scenario %s", resultsFile(repository, system), c.name, sc.name)
 				}
 			}
@@ -47,8 +47,15 @@ func TestVersionsArePinned(t *testing.T) {
 		"kafkajs":      {"clients/node/package.json", `"kafkajs":`},
 		"Sarama":       {"go.mod", "github.com/IBM/sarama "},
 		"franz-go":     {"go.mod", "github.com/twmb/franz-go "},
+		"kafka-go":     {"go.mod", "github.com/segmentio/kafka-go "},
+		"Quix Streams": {"clients/quix/requirements.txt", "quixstreams=="},
 	}
-	for _, c := range append([]client{{library: "Kafka", version: kafkaVersion}, {library: "Flink", version: flinkVersion}}, clients...) {
+	others := []client{
+		{library: "Kafka", version: kafkaVersion},
+		{library: "Flink", version: flinkVersion},
+		{library: "Quix Streams", version: quixVersion},
+	}
+	for _, c := range append(others, clients...) {
 		pin := pins[c.library]
 		text, err := os.ReadFile(pin.file)
 		if err != nil {

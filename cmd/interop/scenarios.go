@@ -24,6 +24,17 @@ type scenario struct {
 	// run is set in place of the fields above, except name and title, by a scenario with its own load.
 	// It returns the outcomes in the order of the clients.
 	run func(context.Context, *trial) ([]outcome, error)
+	// idle is set if the scenario runs on one broker, behind a proxy that observes the fetches.
+	idle bool
+	// transactional is set if the clients need a transactional producer.
+	transactional bool
+	// troupeOnly is set if the scenario needs features that Kafka lacks.
+	troupeOnly bool
+}
+
+// applies reports whether a client can run the scenario on a system, "troupe" or "kafka".
+func (sc scenario) applies(system string, c client) bool {
+	return !(sc.transactional && c.noTransactions) && !(sc.troupeOnly && system != "troupe")
 }
 
 var scenarios = []scenario{
@@ -34,7 +45,12 @@ var scenarios = []scenario{
 	{name: "grow", title: "added partitions", partitions: 3, changesLeaders: true, changesTopic: true, disrupt: grow},
 	{name: "retention", title: "overtaken by retention", partitions: 3, disrupt: overtake},
 	{name: "compacted", title: "compacted topic", run: readCompacted},
-	{name: "transactions", title: "transactions", run: copyInTransactions},
+	{name: "transactions", title: "transactions", run: copyInTransactions, transactional: true},
+	{name: "moves", title: "leader moves without retries", run: moveLeaders},
+	{name: "idle-compacted", title: "idle: compacted transactions", run: readIdle(prepareIdleCompacted), idle: true},
+	{name: "idle-aborted", title: "idle: large abort", run: readIdle(prepareIdleAborted), idle: true},
+	{name: "idle-restored", title: "idle: restored", run: readIdle(prepareIdleRestored), idle: true, troupeOnly: true},
+	{name: "idle-repaired", title: "idle: repaired", run: readIdle(prepareIdleRepaired), idle: true, troupeOnly: true},
 }
 
 // restartEach stops each broker in turn with a signal. Clients must make progress while it is down.

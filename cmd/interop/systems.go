@@ -116,6 +116,8 @@ log.initial.task.delay.ms=1000
 // singleKafkaProperties overrides what a single broker cannot provide.
 const singleKafkaProperties = `min.insync.replicas=1
 offsets.topic.replication.factor=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
 share.coordinator.state.topic.replication.factor=1
 share.coordinator.state.topic.min.isr=1
 `

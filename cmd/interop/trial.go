@@ -56,6 +56,7 @@ func withTrial(ctx context.Context, o options, sys system, name string, run func
 // runTrial runs a scenario and returns the outcomes in the order of the clients. An error means
 // that the cluster or the runner failed, not a client.
 func runTrial(ctx context.Context, o options, sys system, sc scenario) (outcomes []outcome, err error) {
+	o.single, o.proxied = sc.idle, sc.idle
 	err = withTrial(ctx, o, sys, sc.name, func(t *trial) (err error) {
 		if sc.run != nil {
 			outcomes, err = sc.run(ctx, t)
@@ -221,6 +222,16 @@ func (t *trial) finish(ctx context.Context, sc scenario) ([]outcome, error) {
 		}
 	}
 	t.awaitHistory(ctx, "reading to the end", func(h *history) error { return h.checkDrained(t.partitions) })
+	return t.judgeEach(ctx, func(c client) guarantees {
+		if sc.changesLeaders {
+			return c.defaults
+		}
+		return allGuarantees
+	})
+}
+
+// judgeEach compares each client's history with its topic, which has its end markers.
+func (t *trial) judgeEach(ctx context.Context, expected func(client) guarantees) ([]outcome, error) {
 	var outcomes []outcome
 	for _, s := range t.sessions {
 		if o := s.failed(); o != nil {
@@ -231,11 +242,7 @@ func (t *trial) finish(ctx context.Context, sc scenario) ([]outcome, error) {
 		if err != nil {
 			return nil, fmt.Errorf("reading topic %s: %w", s.name, err)
 		}
-		g := allGuarantees
-		if sc.changesLeaders {
-			g = s.defaults
-		}
-		outcomes = append(outcomes, inspect(s, func(h *history) outcome { return judge(h, log, g) }))
+		outcomes = append(outcomes, inspect(s, func(h *history) outcome { return judge(h, log, expected(s.client)) }))
 	}
 	return outcomes, nil
 }

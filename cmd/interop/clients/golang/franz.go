@@ -11,8 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// franzMetadataMinAge is the library's default. It must not exceed the max age.
+const franzMetadataMinAge = 5 * time.Second
+
 // franz is the franz-go library.
-type franz struct{ config }
+type franz struct{ *config }
 
 func (f franz) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(f.options(opts...)...)
@@ -22,7 +25,17 @@ func (f franz) options(opts ...kgo.Opt) []kgo.Opt {
 	logger := kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, func() string { return time.Now().Format(time.StampMilli) })
 	opts = append(opts, kgo.SeedBrokers(f.brokers...), kgo.WithLogger(logger))
 	if f.metadataAge > 0 {
-		opts = append(opts, kgo.MetadataMaxAge(f.metadataAge))
+		minAge := min(f.metadataAge, franzMetadataMinAge)
+		opts = append(opts, kgo.MetadataMaxAge(f.metadataAge), kgo.MetadataMinAge(minAge))
+	}
+	if f.clientID != "" {
+		opts = append(opts, kgo.ClientID(f.clientID))
+	}
+	if f.readCommitted {
+		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	if f.noRetries {
+		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.RecordRetries(0))
 	}
 	return opts
 }

@@ -15,12 +15,30 @@ import (
 	"time"
 )
 
-// config holds the command-line arguments.
+// config holds the command-line arguments and the settings.
 type config struct {
 	brokers     []string
 	topic       string
 	group       string
 	metadataAge time.Duration // 0 keeps the library's default.
+
+	clientID      string // "" keeps the library's default.
+	readCommitted bool
+	noRetries     bool
+}
+
+// set applies a set command.
+func (c *config) set(name, value string) {
+	switch {
+	case name == "client.id":
+		c.clientID = value
+	case name == "isolation.level" && value == "read_committed":
+		c.readCommitted = true
+	case name == "retries" && value == "0":
+		c.noRetries = true
+	default:
+		log.Fatalf("unknown setting %s=%s", name, value)
+	}
 }
 
 // library is a Kafka client library.
@@ -39,26 +57,28 @@ type library interface {
 func main() {
 	if len(os.Args) == 6 && os.Args[1] == "share-worker" {
 		pause := time.Duration(must(strconv.Atoi(os.Args[5]))) * time.Millisecond
-		work(config{brokers: strings.Split(os.Args[2], ","), topic: os.Args[3], group: os.Args[4]}, pause)
+		work(&config{brokers: strings.Split(os.Args[2], ","), topic: os.Args[3], group: os.Args[4]}, pause)
 	}
 	if len(os.Args) != 6 {
-		log.Fatal("usage: golang sarama|franz-go BOOTSTRAP TOPIC GROUP METADATA_AGE_MS\n" +
+		log.Fatal("usage: golang sarama|franz-go|kafka-go BOOTSTRAP TOPIC GROUP METADATA_AGE_MS\n" +
 			"       golang share-worker BOOTSTRAP TOPIC GROUP PAUSE_MS")
 	}
 	age := time.Duration(must(strconv.Atoi(os.Args[5]))) * time.Millisecond
-	cfg := config{brokers: strings.Split(os.Args[2], ","), topic: os.Args[3], group: os.Args[4], metadataAge: age}
+	cfg := &config{brokers: strings.Split(os.Args[2], ","), topic: os.Args[3], group: os.Args[4], metadataAge: age}
 	switch os.Args[1] {
 	case "sarama":
-		serve(newSarama(cfg))
+		serve(cfg, newSarama(cfg))
 	case "franz-go":
-		serve(franz{cfg})
+		serve(cfg, franz{cfg})
+	case "kafka-go":
+		serve(cfg, kafkaGo{cfg})
 	default:
 		log.Fatalf("unknown library %q", os.Args[1])
 	}
 }
 
 // serve executes commands until standard input ends.
-func serve(lib library) {
+func serve(cfg *config, lib library) {
 	producers := map[string]func(key, value []byte){}
 	var members sync.WaitGroup
 	var cancels []context.CancelFunc
@@ -73,6 +93,8 @@ func serve(lib library) {
 	}
 	for commands := bufio.NewScanner(os.Stdin); commands.Scan(); {
 		switch f := strings.Split(commands.Text(), " "); f[0] {
+		case "set":
+			cfg.set(f[1], f[2])
 		case "send":
 			if producers[f[1]] == nil {
 				producers[f[1]] = must(lib.newProducer())

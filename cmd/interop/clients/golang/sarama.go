@@ -10,9 +10,9 @@ import (
 )
 
 // saramaLibrary is the Sarama library.
-type saramaLibrary struct{ config }
+type saramaLibrary struct{ *config }
 
-func newSarama(cfg config) saramaLibrary {
+func newSarama(cfg *config) saramaLibrary {
 	sarama.Logger = log.Default()
 	return saramaLibrary{cfg}
 }
@@ -22,6 +22,15 @@ func (s saramaLibrary) newConfig() *sarama.Config {
 	cfg.Producer.Return.Successes = true // Only makes acknowledgements visible.
 	if s.metadataAge > 0 {
 		cfg.Metadata.RefreshFrequency = s.metadataAge
+	}
+	if s.clientID != "" {
+		cfg.ClientID = s.clientID
+	}
+	if s.readCommitted {
+		cfg.Consumer.IsolationLevel = sarama.ReadCommitted
+	}
+	if s.noRetries {
+		cfg.Producer.Retry.Max = 0
 	}
 	return cfg
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // work is a worker of a share group. It never returns.
-func work(cfg config, pause time.Duration) {
+func work(cfg *config, pause time.Duration) {
 	var confirmed, refused atomic.Int64 // responses to acknowledgements
 	client := must(kgo.NewClient(kgo.SeedBrokers(cfg.brokers...), kgo.ConsumeTopics(cfg.topic), kgo.ShareGroup(cfg.group),
 		kgo.ShareMaxRecords(10), kgo.ShareMaxRecordsStrict(),

@@ -64,6 +64,7 @@ public final class Client {
         for (String line; (line = commands.readLine()) != null; ) {
             String[] f = line.split(" ");
             switch (f[0]) {
+                case "set" -> client.set(f[1], f[2]);
                 case "send" -> client.send(f[1], f[2], Integer.parseInt(f[3]));
                 case "join" -> client.join(f[1]);
                 case "read" -> client.read(f[1], List.of(f).subList(2, f.length));
@@ -74,6 +75,15 @@ public final class Client {
             }
         }
         Runtime.getRuntime().halt(0);
+    }
+
+    private void set(String name, String value) {
+        switch (name) {
+            case "client.id" -> List.of(producerConfig, consumerConfig).forEach(config -> config.put(name, value));
+            case "isolation.level" -> consumerConfig.put(name, value);
+            case "retries" -> producerConfig.putAll(Map.of(name, value, "enable.idempotence", "false"));
+            default -> throw new IllegalArgumentException("unknown setting: " + name);
+        }
     }
 
     private void send(String id, String key, int size) {

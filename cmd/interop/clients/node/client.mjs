@@ -14,10 +14,35 @@ const TRANSACTION_RECORDS = 250;
 
 const [bootstrap, topic, group, metadataAge] = process.argv.slice(2);
 const config = metadataAge === "0" ? {} : { metadataMaxAge: Number(metadataAge) };
-const kafka = new kafkajs.Kafka({
-  brokers: bootstrap.split(","),
-  logCreator: () => (entry) => console.error(entry.label, JSON.stringify(entry.log)),
-});
+/** @type {import("kafkajs").ProducerConfig} */
+const producerConfig = { ...config };
+
+/** @param {string} [clientId] */
+function newKafka(clientId) {
+  return new kafkajs.Kafka({
+    clientId,
+    brokers: bootstrap.split(","),
+    logCreator: () => (entry) => console.error(entry.label, JSON.stringify(entry.log)),
+  });
+}
+
+let kafka = newKafka();
+
+/**
+ * Applies a set command. The default isolation level is already read_committed.
+ *
+ * @param {string} name
+ * @param {string} value
+ */
+function set(name, value) {
+  if (name === "client.id") {
+    kafka = newKafka(value);
+  } else if (name === "retries") {
+    producerConfig.retry = { retries: Number(value) };
+  } else if (name !== "isolation.level") {
+    throw new Error(`unknown setting: ${name}`);
+  }
+}
 
 /**
  * A producer that awaits each send before the next, which is how applications keep records in order.
@@ -26,7 +51,7 @@ const kafka = new kafkajs.Kafka({
  * that have already responded, so it silently drops the records whose leader moved to one of them.
  */
 class Sender {
-  producer = kafka.producer(config);
+  producer = kafka.producer(producerConfig);
   done = this.producer.connect();
 
   /**
@@ -156,7 +181,9 @@ const members = [];
 
 for await (const line of createInterface({ input: process.stdin })) {
   const [command, id, ...rest] = line.split(" ");
-  if (command === "send") {
+  if (command === "set") {
+    set(id, rest[0]);
+  } else if (command === "send") {
     const sender = senders.get(id) ?? new Sender();
     senders.set(id, sender);
     sender.send(rest[0], Number(rest[1]));

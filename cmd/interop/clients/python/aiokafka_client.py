@@ -17,7 +17,8 @@ producers: dict[str, AIOKafkaProducer] = {}
 
 async def send(name: str, key: bytes | None, value: bytes) -> None:
     if name not in producers:
-        producers[name] = AIOKafkaProducer(**config)
+        # The library has no setting for retries.
+        producers[name] = AIOKafkaProducer(**config, **protocol.keywords("client.id"))
         await producers[name].start()
     try:
         future = await producers[name].send(protocol.TOPIC, value, key)
@@ -29,7 +30,8 @@ async def send(name: str, key: bytes | None, value: bytes) -> None:
 
 async def consume(member: str, offsets: list[int], leaving: threading.Event) -> None:
     topics, group = ([], None) if offsets else ([protocol.TOPIC], protocol.GROUP)
-    async with AIOKafkaConsumer(*topics, group_id=group, **config) as consumer:
+    settings = protocol.keywords("client.id", "isolation.level")
+    async with AIOKafkaConsumer(*topics, group_id=group, **config, **settings) as consumer:
         if offsets:
             partitions = [TopicPartition(protocol.TOPIC, p) for p in range(len(offsets))]
             consumer.assign(partitions)

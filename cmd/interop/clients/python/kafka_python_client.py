@@ -17,7 +17,10 @@ producers: dict[str, KafkaProducer] = {}
 
 def send(name: str, key: bytes | None, value: bytes) -> None:
     if name not in producers:
-        producers[name] = KafkaProducer(**config)
+        settings = protocol.keywords("client.id")
+        if "retries" in protocol.settings:
+            settings.update(retries=int(protocol.settings["retries"]), enable_idempotence=False, acks="all")
+        producers[name] = KafkaProducer(**config, **settings)
     try:
         future = producers[name].send(protocol.TOPIC, value, key)
     except KafkaError as error:
@@ -28,14 +31,15 @@ def send(name: str, key: bytes | None, value: bytes) -> None:
 
 
 def consume(member: str, offsets: list[int], leaving: threading.Event) -> None:
+    settings = protocol.keywords("client.id", "isolation.level")
     if offsets:
-        consumer = KafkaConsumer(**config)
+        consumer = KafkaConsumer(**config, **settings)
         partitions = [TopicPartition(protocol.TOPIC, p) for p in range(len(offsets))]
         consumer.assign(partitions)
         for partition, offset in zip(partitions, offsets, strict=True):
             consumer.seek(partition, offset)
     else:
-        consumer = KafkaConsumer(protocol.TOPIC, group_id=protocol.GROUP, **config)
+        consumer = KafkaConsumer(protocol.TOPIC, group_id=protocol.GROUP, **config, **settings)
     while not leaving.is_set():
         for records in consumer.poll(timeout_ms=1000).values():
             for record in records:

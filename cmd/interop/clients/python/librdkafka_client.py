@@ -21,7 +21,7 @@ def serve_callbacks(producer: Producer) -> None:
 
 def send(name: str, key: bytes | None, value: bytes) -> None:
     if name not in producers:
-        producers[name] = Producer(dict(config))
+        producers[name] = Producer({**config, **protocol.settings})
         threading.Thread(target=serve_callbacks, args=(producers[name],)).start()
     try:
         producers[name].produce(
@@ -36,7 +36,7 @@ def consume(member: str, offsets: list[int], leaving: threading.Event) -> None:
     group = {"group.id": f"{protocol.GROUP}-{member}" if offsets else protocol.GROUP}
     if protocol.GROUP_PROTOCOL:
         group["group.protocol"] = protocol.GROUP_PROTOCOL
-    consumer = Consumer({**config, **group})
+    consumer = Consumer({**config, **group, **protocol.settings})
     if offsets:
         consumer.assign([TopicPartition(protocol.TOPIC, p, offset) for p, offset in enumerate(offsets)])
     else:

@@ -23,7 +23,15 @@ NULL = "-"
 TRANSACTION_RECORDS = 250
 CALL_TIMEOUT_SECONDS = 10
 
+# The values of the set commands, by Kafka's name for the setting.
+settings: dict[str, str] = {}
+
 decisions: queue.SimpleQueue[bool] = queue.SimpleQueue()
+
+
+def keywords(*names: str) -> dict[str, object]:
+    """Returns those of the named settings that were set, as keyword arguments for aiokafka and kafka-python."""
+    return {name.replace(".", "_"): settings[name] for name in names if name in settings}
 
 
 def emit(line: str) -> None:
@@ -89,6 +97,8 @@ def serve(
     leaving = threading.Event()
     for line in sys.stdin:
         match line.split():
+            case ["set", "client.id" | "isolation.level" | "retries" as name, value]:
+                settings[name] = value
             case ["send", producer, key, size]:
                 send(producer, None if key == NULL else key.encode(), os.urandom(int(size)))
             case ["join" | "read", member, *offsets]:
