@@ -167,6 +167,10 @@ func (p *partition) Receive(c actor.Context) {
 		}
 	case retain:
 		p.retain()
+	case expireProducers:
+		if p.phase == phaseServing {
+			p.life.replica.ExpireProducers(p.seams.Clock.Now(), m.idle)
+		}
 	case hurry:
 		p.hurry()
 	case reopen:

@@ -37,6 +37,7 @@ type address struct {
 	problem    atomic.Pointer[string]
 	lags       atomic.Pointer[[]lag] // followers that were behind at the last look; nil: none
 
+	oldestProducer  atomic.Int64                // see Replica.OldestProducerTime
 	compactionStall atomic.Pointer[string]      // why compaction cannot proceed, or nil
 	letterStall     atomic.Pointer[letterStall] // nil unless dead letters cannot be written
 

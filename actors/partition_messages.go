@@ -200,6 +200,7 @@ func (p *partition) finishTurn() {
 	p.allowDeferral()
 	p.publishQueues()
 	p.publishLimitUsage()
+	p.publishProducers()
 	p.cached.Store(int64(p.life.replica.CachedBytes()))
 	if p.check {
 		p.life.replica.Check()

@@ -80,6 +80,9 @@ func (t *ticker) tick() {
 			t.send(a.pid, tendQueues{})
 		}
 	}
+	if t.sinceRetained == 0 {
+		t.expireProducers(all)
+	}
 	t.caches.shrink(all, cached)
 	t.indexNext(all)
 	if t.sinceLimits = (t.sinceLimits + 1) % limitUsageTicks; t.sinceLimits == 0 {

@@ -34,6 +34,7 @@ type leading struct {
 
 	queues     *queues.Leader // nil until it is needed
 	lastQueued id.Index       // of the newest EntryQueue that was proposed
+	lastExpiry id.Index       // of the newest EntryExpiry that was proposed
 }
 
 // maxSpareInFlight bounds leading.spare, which saves two allocations for most batches.

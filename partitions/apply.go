@@ -42,6 +42,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.next, a.logStart, a.clock = c.NextOffset, c.LogStart, c.Clock
 	a.configuration, a.nodes, a.assignment = c.Configuration, c.Nodes, c.Assignment
 	a.producers.restore(c.Producers)
+	a.producers.restoreTimes(c)
 	a.compaction = c.Compaction
 	a.transactions.restore(c)
 	a.queues = restoreQueues(c)
@@ -82,6 +83,8 @@ func (a *applied) step(e Entry) (err error) {
 		return a.compact(e)
 	case EntryQueue:
 		return a.stepQueue(e)
+	case EntryExpiry:
+		return a.stepExpiry(e)
 	}
 	return nil
 }
@@ -100,6 +103,7 @@ func (a *applied) stepBatch(e Entry) (err error) {
 		if !h.Control() {
 			a.producers.apply(h, e.Index)
 		}
+		a.producers.stamp(a.clock)
 		a.producers.evict(&a.transactions)
 	}
 	return err
@@ -140,6 +144,7 @@ func (r *Replica) apply(entries []*pb.Entry) {
 func (r *Replica) applyEntry(e Entry) {
 	a := &r.applied
 	base, start, nodes, configuration := a.next, a.logStart, a.nodes, a.configuration
+	producers := a.producers.order.Len()
 	if err := a.step(e); err != nil {
 		panic(&InvariantError{"a committed entry must apply without error", err, nil})
 	}
@@ -161,6 +166,8 @@ func (r *Replica) applyEntry(e Entry) {
 		r.applyCompaction(e)
 	case EntryQueue:
 		r.applyQueue(e)
+	case EntryExpiry:
+		r.checkpoint.wanted = r.checkpoint.wanted || producers-a.producers.order.Len() >= checkpointExpired
 	}
 }
 
@@ -241,6 +248,7 @@ func (r *Replica) considerCheckpoint() {
 	made.Aborted = r.aborted
 	if r.extendsCheckpoints() {
 		made.setGaps(r.applied.gaps)
+		r.applied.producers.saveTimes(made)
 	}
 	if r.fold != nil {
 		made.Fold = r.fold.Snapshot()

@@ -39,6 +39,9 @@ type Checkpoint struct {
 	// TracksGaps is set from feature level 10 on. Only then is Gaps stored.
 	TracksGaps bool
 	Gaps       id.Gaps
+	// ProducerTimes has the entry time at which each of Producers was last used, or a later time. It
+	// is nil below feature level 10.
+	ProducerTimes []id.Timestamp
 }
 
 // Configuration is raft's whole ConfState: who votes and who only listens. Every list is sorted.

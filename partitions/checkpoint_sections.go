@@ -20,6 +20,7 @@ import (
 //	4 aborted        see aborted_codec.go
 //	5 queues         see queues.Table
 //	6 gaps           see gap_tracking.go
+//	7 producer times see producer_expiry.go
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
 	encode func(c *Checkpoint, dst []byte) []byte
@@ -34,6 +35,7 @@ var sections = [...]section{
 	4: {encodeAborted, decodeAborted},
 	5: {encodeQueues, decodeQueues},
 	6: {encodeGaps, decodeGaps},
+	7: {encodeProducerTimes, decodeProducerTimes},
 }
 
 // encodeSections returns the checkpoint's sections, or nil if it has none.

@@ -26,6 +26,9 @@ const (
 	// EntryQueue changes a queue's delivery state: see queues.Update. It uses no offset, and needs
 	// feature level 9.
 	EntryQueue EntryType = 8
+	// EntryExpiry removes idle producers: see ProducerExpiry. It uses no offset, and needs feature
+	// level 10.
+	EntryExpiry EntryType = 9
 )
 
 // Entry is one position of the log. It is immutable once it is proposed or read: its Payload may share memory with other entries.

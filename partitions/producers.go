@@ -15,7 +15,7 @@ import (
 const WindowBatches = 5
 
 // producers is the bounded table of idempotent producers. When it is full, it forgets the producer that was touched the longest ago. So replicas that
-// have applied the same entries have the same table.
+// have applied the same entries have the same table. Idle producers also expire (producer_expiry.go).
 //
 // A producer with an open transaction is never forgotten, even if the table then exceeds its limit.
 // Forgetting ProducerState.Ended is safe. A late batch must enlist again, and the coordinator refuses
@@ -24,9 +24,17 @@ const WindowBatches = 5
 // Invariants: len(byID) = order.Len(); order is by Touched, oldest first; each Last holds up to WindowBatches
 // batches whose sequences follow one another, and is empty only after a marker.
 type producers struct {
-	byID  map[id.Producer]*list.Element // of *ProducerState
+	byID  map[id.Producer]*list.Element // of *trackedProducer
 	order *list.List
 	limit int
+	peak  int // the largest size of byID that an expiry has seen
+}
+
+// trackedProducer is a producer with the entry time of its last use. Only a leader reads the time, to
+// choose a ProducerExpiry, so replicas need not agree on it.
+type trackedProducer struct {
+	ProducerState
+	usedAt id.Timestamp
 }
 
 func newProducers(limit int) producers {
@@ -35,7 +43,7 @@ func newProducers(limit int) producers {
 
 func (p *producers) find(producer id.Producer) *ProducerState {
 	if e, ok := p.byID[producer]; ok {
-		return e.Value.(*ProducerState)
+		return &e.Value.(*trackedProducer).ProducerState
 	}
 	return nil
 }
@@ -47,11 +55,11 @@ func (p *producers) apply(h batch.Header, index id.Index) { p.touch(h.Producer, 
 func (p *producers) touch(producer id.Producer, index id.Index) *ProducerState {
 	e, ok := p.byID[producer]
 	if !ok {
-		e = p.order.PushBack(&ProducerState{Producer: producer})
+		e = p.order.PushBack(&trackedProducer{ProducerState: ProducerState{Producer: producer}})
 		p.byID[producer] = e
 	}
 	p.order.MoveToBack(e)
-	s := e.Value.(*ProducerState)
+	s := &e.Value.(*trackedProducer).ProducerState
 	s.Touched = index
 	return s
 }
@@ -60,7 +68,7 @@ func (p *producers) touch(producer id.Producer, index id.Index) *ProducerState {
 func (p *producers) evict(transactions *transactionTable) {
 	for e := p.order.Front(); p.order.Len() > p.limit && e != p.order.Back(); {
 		next := e.Next()
-		if producer := e.Value.(*ProducerState).Producer; transactions.find(producer) == nil {
+		if producer := e.Value.(*trackedProducer).Producer; transactions.find(producer) == nil {
 			delete(p.byID, producer)
 			p.order.Remove(e)
 		}
@@ -72,7 +80,7 @@ func (p *producers) evict(transactions *transactionTable) {
 func (p *producers) snapshot() []ProducerState {
 	out := make([]ProducerState, 0, p.order.Len())
 	for e := p.order.Front(); e != nil; e = e.Next() {
-		out = append(out, e.Value.(*ProducerState).clone())
+		out = append(out, e.Value.(*trackedProducer).clone())
 	}
 	slices.SortFunc(out, func(a, b ProducerState) int { return compare(a.Producer, b.Producer) })
 	return out
@@ -83,7 +91,7 @@ func (p *producers) restore(states []ProducerState) {
 	states = slices.Clone(states)
 	slices.SortFunc(states, func(a, b ProducerState) int { return compare(a.Touched, b.Touched) })
 	for _, s := range states {
-		p.byID[s.Producer] = p.order.PushBack(new(s.clone()))
+		p.byID[s.Producer] = p.order.PushBack(&trackedProducer{ProducerState: s.clone()})
 	}
 }
 
@@ -174,7 +182,7 @@ func (p *producers) check(transactions *transactionTable) {
 	}
 	touched := id.Index(0)
 	for e := p.order.Front(); e != nil; e = e.Next() {
-		s := e.Value.(*ProducerState)
+		s := e.Value.(*trackedProducer)
 		if s.Touched < touched {
 			panic(&InvariantError{"producers must be ordered by last use", s.Touched, touched})
 		}

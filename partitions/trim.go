@@ -144,6 +144,7 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 	c.RequiredEnd = t.requiredEnd(c)
 	if t.extended {
 		c.setGaps(t.gaps)
+		a.producers.saveTimes(c)
 	}
 	if fold != nil {
 		c.Fold = fold.Snapshot()

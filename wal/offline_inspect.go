@@ -373,13 +373,15 @@ func (i *Inspection) look(w *surveyor, st step, file string) {
 	}
 }
 
-// checkPayload decodes a compaction point, the begin of a transaction, a marker or a queue entry, as a replica would.
+// checkPayload decodes the payload of an entry that changes replicated state, as a replica would.
 func checkPayload(e *partitions.Entry) (err error) {
 	switch e.Type {
 	case partitions.EntryCompaction:
 		_, err = partitions.ParseCompactionPoint(e.Payload)
 	case partitions.EntryBegin:
 		_, err = partitions.ParseBegin(e.Payload)
+	case partitions.EntryExpiry:
+		_, err = partitions.ParseProducerExpiry(e.Payload)
 	case partitions.EntryQueue:
 		_, err = queues.ParseUpdate(e.Payload)
 	case partitions.EntryBatch:

@@ -148,6 +148,8 @@ func dumped(f wal.Stretch) dumpedFrame {
 		if u, err := queues.ParseUpdate(e.Payload); err == nil {
 			d.Queue = &dumpedQueue{ID: u.Queue, Change: u.String()}
 		}
+	case partitions.EntryExpiry:
+		d.Type = "producer expiry"
 	case partitions.EntryLogStart:
 		d.Type = "log start"
 		if len(e.Payload) == 8 {

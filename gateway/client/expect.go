@@ -23,6 +23,7 @@ type expect struct {
 	token    chan struct{} // capacity 1
 	identity identity      // zero: to be asked for
 	sequence int32         // of the next record
+	used     lastUse
 }
 
 func (x *expects) of(p id.Partition) *expect {
@@ -85,6 +86,7 @@ func (c *Client) ProduceExpect(ctx context.Context, topic string, partition int3
 	case <-c.closing.Done():
 		return explain(action, ErrClosed)
 	}
+	x.used.renew(&x.identity, &x.sequence)
 	send := expected{client: c, expect: x, topic: t, number: partition, end: end, builder: builder}
 	if err := send.persist(ctx, action); err != nil {
 		return err

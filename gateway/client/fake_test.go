@@ -68,6 +68,7 @@ type fakePartition struct {
 type appended struct {
 	first, last int32
 	base        id.Offset
+	epoch       int16
 }
 
 // fault is what becomes of one produce.
@@ -427,6 +428,9 @@ func (b *fakeBroker) produce(m *protocol.ProduceRequest) protocol.ProducedPartit
 	}
 	if h.Idempotent() {
 		known := p.producers[h.Producer]
+		if len(known) > 0 && known[0].epoch < h.Epoch {
+			known = nil
+		}
 		for _, a := range known {
 			if a.first == h.FirstSequence && a.last == h.LastSequence() {
 				out.BaseOffset, out.Duplicate = a.base, true
@@ -439,7 +443,7 @@ func (b *fakeBroker) produce(m *protocol.ProduceRequest) protocol.ProducedPartit
 		case len(known) > 0 && batch.NextSequence(known[len(known)-1].last, 1) != h.FirstSequence:
 			return refuse(protocol.CodeOutOfOrderSequence)
 		}
-		known = append(known, appended{h.FirstSequence, h.LastSequence(), p.next})
+		known = append(known, appended{h.FirstSequence, h.LastSequence(), p.next, h.Epoch})
 		p.producers[h.Producer] = known[max(0, len(known)-5):]
 	}
 	stored := append([]byte(nil), in.Batch...)

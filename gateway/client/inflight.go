@@ -33,9 +33,10 @@ const mostInflight = 5
 // those fail.
 type inflight struct {
 	producer   *partitionProducer
-	identity   identity         // zero: the producer has none yet
-	left       bool             // the producer no longer uses the client's common identity
-	sequence   int32            // of the next record
+	identity   identity // zero: the producer has none yet
+	left       bool     // the producer no longer uses the client's common identity
+	sequence   int32    // of the next record
+	used       lastUse
 	sent       []*producerBatch // in flight, in order
 	again      []*producerBatch // to be sent before any new batch, in order
 	halted     bool             // a batch in sent was answered, and not with a success
@@ -129,6 +130,9 @@ func (f *inflight) next(now time.Time) (*producerBatch, time.Time) {
 	b, later := f.producer.take(now)
 	if b == nil {
 		return nil, later
+	}
+	if len(f.sent) == 0 && f.idempotent() && f.producer.tx == nil && f.used.renew(&f.identity, &f.sequence) {
+		f.left = true
 	}
 	if f.isTooLarge(b) {
 		f.again = f.split(b)

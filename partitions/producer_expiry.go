@@ -1,0 +1,158 @@
+package partitions
+
+import (
+	"container/list"
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"troupe/partitions/id"
+)
+
+// ProducerExpiry removes the producers that were last touched at or before an entry, except those
+// with an open transaction. The leader chooses that entry by its clock and settings. Followers need
+// neither, so all replicas remove the same producers, also when they replay the log.
+//
+// It is the payload of an EntryExpiry, little endian:
+//
+//	+-------------+
+//	| through u64 |
+//	+-------------+
+type ProducerExpiry struct {
+	Through id.Index
+}
+
+// AppendTo appends the encoded expiry to dst.
+func (x ProducerExpiry) AppendTo(dst []byte) []byte {
+	return binary.LittleEndian.AppendUint64(dst, uint64(x.Through))
+}
+
+// ParseProducerExpiry decodes the payload of an EntryExpiry. Errors unwrap to ErrMalformed.
+func ParseProducerExpiry(b []byte) (ProducerExpiry, error) {
+	if len(b) != 8 {
+		return ProducerExpiry{}, fmt.Errorf("a producer expiry has an invalid size (%d bytes): %w", len(b), ErrMalformed)
+	}
+	return ProducerExpiry{Through: id.Index(binary.LittleEndian.Uint64(b))}, nil
+}
+
+// OldestProducerTime returns when the least recently used producer was last used, or 0 if there is
+// no producer. No producer expires earlier than that one.
+func (r *Replica) OldestProducerTime() id.Timestamp {
+	if e := r.applied.producers.order.Front(); e != nil {
+		return max(1, e.Value.(*trackedProducer).usedAt)
+	}
+	return 0
+}
+
+// ExpireProducers makes a leader remove the producers that have been idle for the given time. It
+// needs feature level 10. It does nothing if it cannot write now, so the owner must call it again.
+func (r *Replica) ExpireProducers(now Moment, idle time.Duration) {
+	if r.writable(false) != nil || r.leading.lastExpiry > r.applied.index {
+		return
+	}
+	cutoff := r.Believe(now).Time - id.Timestamp(idle.Milliseconds())
+	through := r.applied.producers.lastIdle(cutoff, &r.applied.transactions)
+	if through == 0 {
+		return
+	}
+	clock := max(r.leading.clock, r.clock.read(now))
+	if r.node.Propose(carry(nil, EntryExpiry, clock, ProducerExpiry{through}.AppendTo(nil))) != nil {
+		return
+	}
+	r.leading.clock, r.leading.lastExpiry = clock, r.nextIndex()
+	r.drain()
+}
+
+// stepExpiry applies an EntryExpiry.
+func (a *applied) stepExpiry(e Entry) error {
+	x, err := ParseProducerExpiry(e.Payload)
+	if err != nil {
+		return fmt.Errorf("entry %d: %v: %w", e.Index, err, ErrDamaged)
+	}
+	a.producers.expire(x.Through, &a.transactions)
+	return nil
+}
+
+// checkpointExpired is how many producers an entry must remove to cause a checkpoint. A restart then
+// does not load them, and the base checkpoint of an empty log can drop them.
+const checkpointExpired = 100
+
+// stamp sets the time of the producer that was touched last.
+func (p *producers) stamp(at id.Timestamp) {
+	if e := p.order.Back(); e != nil {
+		e.Value.(*trackedProducer).usedAt = at
+	}
+}
+
+// lastIdle returns the highest Touched among the producers that have no open transaction and were
+// last used at or before cutoff. It returns 0 if there is none.
+func (p *producers) lastIdle(cutoff id.Timestamp, transactions *transactionTable) (through id.Index) {
+	for e := p.order.Front(); e != nil; e = e.Next() {
+		s := e.Value.(*trackedProducer)
+		if s.usedAt > cutoff {
+			break
+		}
+		if transactions.find(s.Producer) == nil {
+			through = s.Touched
+		}
+	}
+	return through
+}
+
+// expire removes the producers of a ProducerExpiry.
+func (p *producers) expire(through id.Index, transactions *transactionTable) {
+	p.peak = max(p.peak, p.order.Len())
+	for e := p.order.Front(); e != nil && e.Value.(*trackedProducer).Touched <= through; {
+		next := e.Next()
+		if producer := e.Value.(*trackedProducer).Producer; transactions.find(producer) == nil {
+			delete(p.byID, producer)
+			p.order.Remove(e)
+		}
+		e = next
+	}
+	if n := p.order.Len(); n <= p.peak/2 { // a map never releases its memory
+		p.byID, p.peak = make(map[id.Producer]*list.Element, n), n
+		for e := p.order.Front(); e != nil; e = e.Next() {
+			p.byID[e.Value.(*trackedProducer).Producer] = e
+		}
+	}
+}
+
+// saveTimes sets ProducerTimes in a checkpoint of this table.
+func (p *producers) saveTimes(c *Checkpoint) {
+	times := make([]id.Timestamp, len(c.Producers))
+	for i := range times {
+		times[i] = p.byID[c.Producers[i].Producer].Value.(*trackedProducer).usedAt
+	}
+	c.ProducerTimes = nilIfEmpty(times)
+}
+
+// restoreTimes follows restore. If the checkpoint has no times, its clock is an upper bound of them,
+// so the producers expire late but never early.
+func (p *producers) restoreTimes(c *Checkpoint) {
+	for i := range c.Producers {
+		s := p.byID[c.Producers[i].Producer].Value.(*trackedProducer)
+		if s.usedAt = c.Clock; i < len(c.ProducerTimes) {
+			s.usedAt = c.ProducerTimes[i]
+		}
+	}
+}
+
+// The checkpoint section of producer times has one for each producer, in order. Little endian:
+//
+//	+----------------------+
+//	| producers × time i64 |
+//	+----------------------+
+func encodeProducerTimes(c *Checkpoint, dst []byte) []byte {
+	for _, at := range c.ProducerTimes {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(at))
+	}
+	return dst
+}
+
+func decodeProducerTimes(c *Checkpoint, d *decoder) {
+	for range c.Producers {
+		c.ProducerTimes = append(c.ProducerTimes, id.Timestamp(d.u64()))
+	}
+	d.short = d.short || len(c.Producers) == 0
+}
