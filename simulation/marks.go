@@ -26,6 +26,7 @@ const (
 	MarkTopicDeleted                    // a topic was deleted
 	MarkWidened                         // a topic got one more partition
 	MarkRetained                        // records were too old, or too many
+	MarkProducersExpired                // a leader removed idle producers
 	MarkExpectationMet                  // a batch was appended where its producer expected the partition to end
 	MarkExpectationRefused              // a batch was refused because the partition ends elsewhere
 	MarkFoundByTime                     // a time was asked for, and a batch found
@@ -129,7 +130,7 @@ const (
 
 var markNames = [markKinds]string{
 	"tear-cut", "replay", "checkpoint", "roll", "reopen-after-error", "stop", "duplicate-answered", "duplicate-forgotten",
-	"outcome-unknown", "not-ready", "sequence-refused", "parked", "topic-deleted", "widened", "retained",
+	"outcome-unknown", "not-ready", "sequence-refused", "parked", "topic-deleted", "widened", "retained", "producers-expired",
 	"expectation-met", "expectation-refused", "found-by-time", "nothing-since",
 	"quarantined", "damage-read", "damage-mended", "front-dropped", "drop-finished", "rest", "scrub", "refused-full", "checkpoint-postponed", "slots-in-place", "trimmed-away",
 	"taken-over", "member-out",

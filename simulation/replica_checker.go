@@ -67,10 +67,11 @@ type entrySum struct {
 	kind     partitions.EntryType
 	batch    bool
 	header   batch.Header
-	only     id.Replica    // the one replica that has appended it; 0 if several have
-	size     int           // of the payload
-	appended time.Duration // when the first log got it
-	synced   bool          // some log has made it durable
+	expiry   partitions.ProducerExpiry // of an EntryExpiry
+	only     id.Replica                // the one replica that has appended it; 0 if several have
+	size     int                       // of the payload
+	appended time.Duration             // when the first log got it
+	synced   bool                      // some log has made it durable
 }
 
 // sequence is what must stand in a partition once.
@@ -223,6 +224,9 @@ func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.En
 				l.commanded(e.Payload)
 			}
 		}
+		if e.Type == partitions.EntryExpiry {
+			sum.expiry, _ = partitions.ParseProducerExpiry(e.Payload)
+		}
 		g.entries[key] = sum
 		if e.Type == partitions.EntryLogStart {
 			l.startProposed(g, e)
@@ -336,6 +340,10 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 	g.time = max(g.time, e.time)
 	if e.kind == partitions.EntryGap {
 		g.next = -1
+	}
+	if e.kind == partitions.EntryExpiry {
+		l.world.marks.count(MarkProducersExpired)
+		g.written = append(g.written, written{index: i, expired: e.expiry.Through})
 	}
 	if !e.batch {
 		return

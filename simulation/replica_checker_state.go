@@ -10,14 +10,17 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// written is an idempotent batch that was committed.
+// written is an idempotent batch or a producer expiry that was committed.
 type written struct {
-	index  id.Index
-	header batch.Header
+	index   id.Index
+	header  batch.Header
+	expired id.Index // ProducerExpiry.Through; 0 for a batch
 }
 
 // write notes a committed batch. Entries come here in their order, but for those that nobody saw being applied.
-func (g *group) write(i id.Index, h batch.Header) { g.written = append(g.written, written{i, h}) }
+func (g *group) write(i id.Index, h batch.Header) {
+	g.written = append(g.written, written{index: i, header: h})
+}
 
 // saved holds a checkpoint to what was committed up to there: of every producer it knows the newest batches. Whoever begins with
 // less would take as new what was appended before.
@@ -46,11 +49,21 @@ func (l *ReplicaChecker) saved(log *recordedLog, c *partitions.Checkpoint) {
 func (g *group) windows(through id.Index) (map[id.Producer][]partitions.Appended, []id.Producer) {
 	windows, epochs := map[id.Producer][]partitions.Appended{}, map[id.Producer]int16{}
 	var order []id.Producer
+	newest := map[id.Producer]written{}
 	for _, w := range g.written {
 		if w.index > through {
 			break
 		}
+		if w.expired != 0 {
+			for p, n := range newest {
+				if open := n.header.Transactional() && !n.header.Control(); n.index <= w.expired && !open {
+					windows[p], epochs[p] = nil, 0
+				}
+			}
+			continue
+		}
 		h := w.header
+		newest[h.Producer] = w
 		last, known := windows[h.Producer]
 		if !known {
 			order = append(order, h.Producer)

@@ -234,6 +234,7 @@ func (w *World) rest(admin *Admin) {
 		return
 	}
 	w.violate(w.judge(true))
+	w.expireProducers(admin)
 }
 
 func (w *World) judge(complete bool) *oracle.Violation {
