@@ -8,6 +8,7 @@ import (
 
 	"troupe/actors/planner"
 	"troupe/membership"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -151,8 +152,29 @@ func (c *catalogActor) watchBrokers() {
 func (c *catalogActor) plannerInput() *planner.Input {
 	return &planner.Input{
 		State: c.state, View: c.moves.members.View(), Away: c.moves.away, Disks: c.moves.disks, Lost: c.moves.lost,
-		LevelRise: c.moves.levelRise, Linked: c.answering,
+		LevelRise: c.moves.levelRise, Linked: c.answering, Leaderless: c.leaderlessWithLostReplicas(),
 	}
+}
+
+// leaderlessWithLostReplicas returns planner.Input.Leaderless. A broker whose replica is lost does
+// not count as the leader, even if it is the last one heard of.
+func (c *catalogActor) leaderlessWithLostReplicas() map[id.Partition]bool {
+	if len(c.moves.lost) == 0 {
+		return nil
+	}
+	all := map[id.Partition]bool{}
+	for _, at := range c.state.Partitions() {
+		a, _ := c.state.Assignment(at)
+		if !slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return c.moves.lost[r.Replica] }) {
+			continue
+		}
+		leader, _ := c.leaders.leader(at)
+		leads := func(r partitions.Placed) bool { return r.Node == leader && !c.moves.lost[r.Replica] }
+		if !slices.ContainsFunc(a.Whole(), leads) || !c.present(leader) {
+			all[at] = true
+		}
+	}
+	return all
 }
 
 // proposeMoves has the planner decide, on the broker that leads the catalog and sees all of it, and proposes what it decides, one
@@ -273,7 +295,7 @@ func (c *catalogActor) noteLostReplicas(m reported) {
 	for _, r := range m.replicas {
 		if assigned[r] == m.from && !p.lost[r] {
 			p.lost[r] = true
-			c.log.Warn("replica lost its log; creating a replacement", "replica", uint64(r), "broker", m.from.String())
+			c.log.Warn("replica lost its log; it is replaced once its partition has a leader", "replica", uint64(r), "broker", m.from.String())
 		}
 	}
 }

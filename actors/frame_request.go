@@ -197,10 +197,22 @@ var describeKind = requestKind{
 	},
 }
 
-func (q *describeRequest) what() byte                                { return askDescribe }
-func (q *describeRequest) size() int                                 { return 0 }
-func (q *describeRequest) until() time.Duration                      { return 0 }
-func (q *describeRequest) appendTo(b []byte, _ time.Duration) []byte { return b }
+func (q *describeRequest) size() int            { return 8 }
+func (q *describeRequest) until() time.Duration { return 0 }
+
+func (q *describeRequest) what() byte {
+	if q.inspect {
+		return askInspect
+	}
+	return askDescribe
+}
+
+func (q *describeRequest) appendTo(b []byte, _ time.Duration) []byte {
+	if q.inspect {
+		return appendNumbers(b, int64(q.replica))
+	}
+	return b
+}
 
 var foldKind = requestKind{
 	number: askFold, level: catalog.FirstLevel,

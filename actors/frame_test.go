@@ -124,6 +124,8 @@ func sampleFrames(t testing.TB) []namedFrame {
 	elsewhere := fmt.Errorf("t16/0: %w", &partitions.NotLeaderError{Leader: 8, Term: 9})
 	compact := requestFrame(3, p, &compactRequest{}, 0)
 	setNumber(compact, 0x31)
+	inspect := requestFrame(3, p, &describeRequest{replica: 7, inspect: true}, 0)
+	setNumber(inspect, 0x31)
 	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p), transactionalProduceFrames(p), queueFrames(p)),
 		namedFrame{"answer 1", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
 		namedFrame{"answer 1 of the catalog", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
@@ -159,6 +161,8 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 12 refused", ask(askLinkedProduce).refused(partitions.ErrNotReady)},
 		namedFrame{"answer 13", ask(askRestore).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
 		namedFrame{"answer 13 refused", ask(askRestore).refused(partitions.ErrNotReady)},
+		namedFrame{"request 40", inspect},
+		namedFrame{"answer 40", ask(askInspect).described(status)},
 		namedFrame{"request 22", compact},
 		namedFrame{"answer 22", ask(askCompact).compacted(partitions.CompactAnswer{Through: 5, Term: 4})},
 		namedFrame{"answer 22 refused", ask(askCompact).refused(partitions.ErrNotReady)},
@@ -273,7 +277,7 @@ func answerAgain(r frameReader) ([]byte, error) {
 	case askDelete:
 		a, err := decodeDeleted(&r)
 		return encodeDeleted(q, a), err
-	case askDescribe:
+	case askDescribe, askInspect:
 		if refused := r.error(); refused != nil {
 			return q.refused(refused), r.end("status")
 		}

@@ -202,6 +202,7 @@ func (n *Node) Problems() []string {
 	if n.options.Problems != nil {
 		all = append(all, n.options.Problems()...)
 	}
+	all = append(all, n.damageProblems()...)
 	view := n.options.Members.View()
 	return append(append(all, n.routing.problems()...), n.routing.lags(func(node id.Node) bool {
 		m, found := view.Member(node)

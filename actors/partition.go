@@ -309,8 +309,8 @@ func (p *partition) advice() string {
 	case errors.Is(p.failure, partitions.ErrNewer):
 		return "run the newer version of Troupe that wrote this data; nothing was changed"
 	case p.aside != nil, p.phase == phaseQuarantined && p.seams.Peers != nil && len(p.others()) > 0:
-		return "no action needed: the replica will be repaired or rebuilt from other replicas; check the disk if " +
-			"this recurs"
+		return "check the disk; `troupe cluster status` shows whether the other replicas can repair this one, and " +
+			"the command to run if they cannot"
 	case p.phase == phaseQuarantined || p.phase == phaseServing:
 		return "nothing was deleted; keep the files and check the disk; then stop the broker and run `troupe log " +
 			"verify` and `troupe log repair`"

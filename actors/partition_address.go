@@ -38,6 +38,7 @@ type address struct {
 	lags       atomic.Pointer[[]lag] // followers that were behind at the last look; nil: none
 
 	oldestProducer  atomic.Int64                // see Replica.OldestProducerTime
+	damageState     atomic.Pointer[damageState] // nil until the replica is quarantined
 	compactionStall atomic.Pointer[string]      // why compaction cannot proceed, or nil
 	letterStall     atomic.Pointer[letterStall] // nil unless dead letters cannot be written
 

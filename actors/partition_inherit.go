@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -15,6 +16,14 @@ const inheritBytes = 4 << 20
 func (p *replicaSpec) inherit(s *shared) (partitions.Log, error) {
 	at, heir := p.address.partition, partitions.Placed{Replica: p.address.replica, Node: s.node}
 	i := inheriting{disk: s.seams.Disk, partition: at, survivor: p.survivor, heir: heir, letGo: s.letGo}
+	if s.level() >= catalog.DamagedRecovery {
+		i.salvage = &salvaging{folded: p.fold != nil, report: func(lost []partitions.Hole) {
+			s.log.Warn("the recovered replica has unreadable entries; their offsets become gaps",
+				"partition", s.title(at), "replica", uint64(p.survivor), "entries", fmt.Sprint(lost))
+		}}
+		a, _ := s.newest.Load().Assignment(at)
+		i.salvage.recoveries, i.salvage.newer = a.RecoveriesUpTo(heir.Replica)
+	}
 	if err := i.run(); err != nil {
 		return nil, err
 	}
@@ -41,6 +50,51 @@ type inheriting struct {
 	heir      partitions.Placed
 	batches   [][]byte             // to follow the gap
 	letGo     func(partitions.Log) // closes a log that was copied from or to
+	salvage   *salvaging           // nil if the survivor must be intact
+}
+
+// salvaging lets an heir inherit from a survivor that is damaged, or that lacks earlier recoveries.
+type salvaging struct {
+	folded            bool
+	recoveries, newer int // see partitions.Inheritance.Follows
+	report            func(lost []partitions.Hole)
+}
+
+// salvageDisk is implemented by a Disk that can read what is left of a damaged log.
+type salvageDisk interface {
+	// Salvage opens a log for reading. If it is damaged, the result is an intact copy in which gaps
+	// replace the lost entries. The replica's own files do not change.
+	Salvage(p id.Partition, r id.Replica) (log partitions.Log, lost []partitions.Hole, err error)
+}
+
+// openSurvivor opens the survivor's log, and starts its inheritance.
+func (i *inheriting) openSurvivor() (from partitions.Log, own *partitions.Inheritance, err error) {
+	var lost []partitions.Hole
+	disk, salvages := i.disk.(salvageDisk)
+	if salvages = salvages && i.salvage != nil; salvages {
+		from, lost, err = disk.Salvage(i.partition, i.survivor)
+	} else {
+		from, err = i.disk.Open(i.partition, i.survivor)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if salvages {
+		own, err = partitions.Salvage(from, lost, i.salvage.folded, i.heir)
+	} else {
+		own, err = partitions.Inherit(from.Recovered(), i.heir)
+	}
+	if err != nil {
+		i.letGo(from)
+		return nil, nil, err
+	}
+	if i.salvage != nil {
+		own.Follows(i.salvage.recoveries, i.salvage.newer)
+	}
+	if len(lost) > 0 {
+		i.salvage.report(lost)
+	}
+	return from, own, nil
 }
 
 func (i *inheriting) run() error {
@@ -62,15 +116,11 @@ func (i *inheriting) run() error {
 
 // copyLog makes the heir's log, or goes on with it, and finishes it.
 func (i *inheriting) copyLog() error {
-	from, err := i.disk.Open(i.partition, i.survivor)
+	from, own, err := i.openSurvivor()
 	if err != nil {
 		return survivorLost(err)
 	}
 	defer i.letGo(from)
-	own, err := partitions.Inherit(from.Recovered(), i.heir)
-	if err != nil {
-		return survivorLost(err)
-	}
 	own.Compacted(partitions.ManifestOf(from).Through)
 	birth, state := own.Birth()
 	if err := i.disk.Create(i.partition, i.heir.Replica, birth, state); err != nil {
@@ -99,7 +149,8 @@ func survivorLost(err error) error {
 }
 
 func copyEntries(i *partitions.Inheritance, from, to partitions.Log, batches [][]byte) error {
-	have, all := to.Recovered(), from.Recovered()
+	have := to.Recovered()
+	first, last := i.Range()
 	put := func(entries []partitions.Entry, state *partitions.HardState) error {
 		w := partitions.Write{Entries: entries, HardState: have.HardState}
 		if state != nil {
@@ -110,8 +161,8 @@ func copyEntries(i *partitions.Inheritance, from, to partitions.Log, batches [][
 		}
 		return to.Sync()
 	}
-	for next := all.First; next <= all.Last; {
-		read, err := from.Entries(next, all.Last+1, inheritBytes)
+	for next := first; next <= last; {
+		read, err := from.Entries(next, last+1, inheritBytes)
 		if err != nil {
 			return survivorLost(err)
 		}

@@ -23,6 +23,8 @@ type logRepair struct {
 	next   int // of the others, which to ask
 	tries  int // since something was filled
 	beyond int // of those, how many were told that the peer does not reach back so far
+	// hopeless is set once the log is found to have lost more than entries.
+	hopeless bool
 
 	compacted compactedRepair
 }
@@ -85,6 +87,9 @@ func (p *partition) workOnRepair(message any) {
 // repairNext takes the next step, if the log can be repaired and no step is under way.
 func (p *partition) repairNext() {
 	m := &p.logRepair
+	if p.phase == phaseQuarantined {
+		p.publishDamage()
+	}
 	if p.phase != phaseQuarantined || m.busy || p.seams.Peers == nil || len(p.others()) == 0 {
 		return
 	}
@@ -104,6 +109,14 @@ func (p *partition) repairNext() {
 	p.fetchEntries(m.holes[0])
 }
 
+// repairStalled reports whether a quarantined log cannot be repaired in place, as far as is known:
+// its damage is not of that kind, or every other replica was asked in vain.
+func (p *partition) repairStalled() bool {
+	m, others := &p.logRepair, len(p.others())
+	return others == 0 || p.seams.Peers == nil || p.life.quarantine.Amnesic() || m.hopeless ||
+		m.tries > others || m.compacted.failures >= pullWarnAfter
+}
+
 // findHoles reads the whole log for what is missing.
 func (p *partition) findHoles() {
 	var holes []partitions.Hole
@@ -117,7 +130,9 @@ func (p *partition) holesFound(holes []partitions.Hole, err error) {
 	p.logRepair.busy = false
 	switch {
 	case errors.Is(err, partitions.ErrDamaged):
-		p.complain("quarantined, and cannot be repaired: " + err.Error())
+		p.logRepair.hopeless = true
+		p.complain("quarantined, and cannot be repaired: " + p.life.quarantine.String())
+		p.publishDamage()
 		p.requestReplacement()
 	case err != nil:
 		p.repairLater()

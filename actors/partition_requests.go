@@ -40,7 +40,9 @@ func (p *partition) takeRequests() {
 func (p *partition) handle(q request, now partitions.Moment) {
 	switch q := q.(type) {
 	case *describeRequest:
-		q.answer(p.status())
+		s := p.status()
+		s.Forgotten = s.Forgotten || q.inspect && p.phase == phaseQuarantined && p.repairStalled()
+		q.answer(s)
 		return
 	case giveUp:
 		p.giveUp(q.of)

@@ -87,6 +87,9 @@ func (n *Node) serve(from *peer, r frameReader) error {
 	if kind == &foldKind {
 		return n.serveFold(in, r)
 	}
+	if kind == &inspectKind {
+		return n.serveInspect(in, r)
+	}
 	a := n.router.find(head.partition)
 	if a == nil {
 		from.reply(head, head.refused(n.elsewhere(head.partition)))

@@ -3,6 +3,7 @@ package actors
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"troupe/partitions"
@@ -19,10 +20,21 @@ import (
 // they are lost for ever, and not merely cut off, is the operator's word. See catalog.Recovery for what ends them if it was
 // wrong.
 //
+// From catalog.DamagedRecovery on, a partition without an intact replica continues with the most complete
+// damaged one: see partitions.PlanRecovery.
+//
 // Errors: partitions.ErrNotRecoverable, ErrUnknownTopic, catalog.ErrAssignmentChanged, and those of a produce to the catalog's
 // partition.
 func (r *Router) Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error)) {
 	r.askCatalog(&recoverOrder{partition: p, from: from, done: done})
+}
+
+// PlanRecovery reports what Recover would do, and changes nothing. The errors are those of Recover.
+// The plan's Available and Unreachable are also set with an error.
+func (r *Router) PlanRecovery(p id.Partition, from id.Node, done func(partitions.RecoveryPlan, error)) {
+	o := &recoverOrder{partition: p, from: from, dryRun: true}
+	o.done = func(_ *catalog.Topic, err error) { done(o.plan, err) }
+	r.askCatalog(o)
 }
 
 // recoverOrder asks the brokers that are here, then proposes.
@@ -31,7 +43,9 @@ func (r *Router) Recover(p id.Partition, from id.Node, done func(*catalog.Topic,
 type recoverOrder struct {
 	partition id.Partition
 	from      id.Node
-	assigned  id.Offset // the version of the assignment that was looked at
+	dryRun    bool
+	state     *catalog.State // that was looked at
+	plan      partitions.RecoveryPlan
 	there     []partitions.Status
 	missing   int
 	completed atomic.Bool // several statuses may be refused at one time
@@ -43,24 +57,31 @@ func (o *recoverOrder) begin(c *catalogActor) {
 		o.refuse(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
 		return
 	}
-	if err := c.state.Recoverable(o.partition); err != nil {
+	if err := c.state.RecoverableIfDamaged(o.partition); err != nil {
 		o.refuse(err)
 		return
 	}
 	a, _ := c.state.Assignment(o.partition)
-	o.assigned = a.Version
+	o.state = c.state
 	var here []partitions.Placed
-	for _, p := range a.Whole() {
-		if c.present(p.Node) {
+	for _, p := range c.state.Survivors(a) {
+		switch node := c.state.Nodes[p.Node]; {
+		case c.present(p.Node):
 			here = append(here, p)
+		case (node == nil || node.State != catalog.Gone) && !slices.Contains(o.plan.Unreachable, p.Node):
+			o.plan.Unreachable = append(o.plan.Unreachable, p.Node)
 		}
 	}
 	o.missing = len(here)
 	if o.missing == 0 {
 		o.decide(c)
 	}
+	describe := c.describe
+	if c.state.Level >= catalog.DamagedRecovery {
+		describe = c.inspectReplica
+	}
 	for _, p := range here {
-		c.describe(o.partition, p, func(s partitions.Status) {
+		describe(o.partition, p, func(s partitions.Status) {
 			h := statusHeard{recovery: o, status: s}
 			if err := c.orders.pushAlways(h); err != nil {
 				h.refuse(err)
@@ -107,6 +128,20 @@ func (c *catalogActor) describe(at id.Partition, p partitions.Placed, done func(
 	c.peers.to(p.Node).request(at, q)
 }
 
+// inspectReplica is describe with askInspect.
+func (c *catalogActor) inspectReplica(at id.Partition, p partitions.Placed, done func(partitions.Status)) {
+	q := statusRequest(at, p, done)
+	q.inspect = true
+	switch t := c.hosted[p.Replica]; {
+	case p.Node != c.shared.node:
+		c.peers.to(p.Node).request(at, q)
+	case t == nil || t.leaving:
+		c.inspect(nil, q)
+	default:
+		c.inspect(t.address, q)
+	}
+}
+
 // statusHeard brings what a broker has said back to the catalog's actor.
 type statusHeard struct {
 	recovery *recoverOrder
@@ -125,12 +160,49 @@ func (h statusHeard) refuse(err error) { h.recovery.refuse(err) }
 
 // decide chooses the survivor, once all statuses have come.
 func (o *recoverOrder) decide(c *catalogActor) {
-	survivor, err := partitions.Survivor(o.there, o.from)
-	if err != nil {
-		o.refuse(fmt.Errorf("partition %v: %w", o.partition, err))
+	a, _ := o.state.Assignment(o.partition)
+	plan, err := o.choose(a)
+	o.plan.Survivor, o.plan.Fuller = plan.Survivor, plan.Fuller
+	o.plan.Available = slices.ContainsFunc(o.there, func(s partitions.Status) bool {
+		return s.Role == partitions.RoleLeader && s.Ready
+	})
+	if err != nil || o.dryRun {
+		o.complete(nil, err)
 		return
 	}
-	c.propose(catalog.Recover{Partition: o.partition, Survivor: survivor.Replica, If: o.assigned, At: c.seams.Clock.Now().Time}, o)
+	c.propose(catalog.Recover{
+		Partition: o.partition, Survivor: plan.Survivor.Replica, If: a.Version, At: c.seams.Clock.Now().Time,
+	}, o)
+}
+
+func (o *recoverOrder) choose(a catalog.Assignment) (plan partitions.RecoveryPlan, err error) {
+	damaged := slices.ContainsFunc(o.there, func(s partitions.Status) bool { return s.Role == partitions.RoleQuarantined })
+	if err := o.state.Recoverable(o.partition); err != nil && !damaged {
+		return plan, err
+	}
+	if o.state.Level < catalog.DamagedRecovery {
+		if plan.Survivor, err = partitions.Survivor(o.there, o.from); err != nil && damaged {
+			err = fmt.Errorf("recovery from a damaged replica needs feature level %d, but the cluster is at level %d; %w",
+				catalog.DamagedRecovery, o.state.Level, err)
+		}
+	} else {
+		var members, replaced []partitions.Status
+		for _, s := range o.there {
+			// The heir of an earlier recovery may be unable to copy its survivor. The operator can name another.
+			stuck := a.Moving() && len(a.Replicas) == 1 && a.Inherits(s.Replica) != 0 &&
+				s.Role == partitions.RoleOpening && s.Problem != ""
+			if slices.Contains(a.Ruined, s.Replica) {
+				replaced = append(replaced, s)
+			} else if !stuck || o.from == 0 {
+				members = append(members, s)
+			}
+		}
+		plan, err = partitions.PlanRecovery(members, replaced, o.from)
+	}
+	if err != nil {
+		err = fmt.Errorf("partition %v: %w", o.partition, err)
+	}
+	return plan, err
 }
 
 func (o *recoverOrder) conclude(c *catalogActor, r catalog.Result, err error) {

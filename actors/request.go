@@ -101,6 +101,7 @@ type describeRequest struct {
 	request   partitions.Request
 	partition id.Partition
 	replica   id.Replica // that was asked for; 0: any
+	inspect   bool       // see askInspect
 	done      completion[partitions.Status]
 }
 

@@ -34,6 +34,7 @@ func init() {
 		&recordDigestKind,
 		markKind.row(),
 		&queueKind,
+		&inspectKind,
 	} {
 		addRequestKind(kind)
 	}

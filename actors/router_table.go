@@ -145,7 +145,7 @@ func (b *routingTable) problems() []string {
 	}
 	v := b.published.Load()
 	for _, a := range v.order() {
-		if p := a.readProblem(); p != "" {
+		if p := a.readProblem(); p != "" && !isQuarantined(p) { // see damageProblems
 			all = append(all, v.title(a)+": "+p)
 		}
 	}

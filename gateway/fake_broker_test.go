@@ -261,6 +261,9 @@ func (b *fakeBroker) Compare(p id.Partition, q partitions.Compare, done func(par
 func (b *fakeBroker) Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error)) {
 	b.mu.Lock()
 	r := catalog.Result{Err: b.failAll}
+	if r.Err == nil {
+		r.Err = b.fold.State().Recoverable(p)
+	}
 	if a, _ := b.fold.State().Assignment(p); r.Err == nil {
 		c := catalog.Recover{Partition: p, If: a.Version, At: 5}
 		for _, own := range a.Replicas {

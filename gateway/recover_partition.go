@@ -1,9 +1,13 @@
 package gateway
 
 import (
+	"errors"
+	"strings"
+
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -17,7 +21,7 @@ var recoverPartitionAPI = api{
 
 // recoverPartition has a partition that lost its majority go on with what one replica has.
 func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, known exchange.CatalogView) {
-	if !r.AcceptLoss {
+	if !r.AcceptLoss && !r.DryRun {
 		c.refuse(protocol.NewError(protocol.CodeInvalidRequest,
 			"%s: recovery permanently discards records stored only on the lost replicas; set accept_loss to confirm",
 			subjectPartition(r.Topic, r.Partition)))
@@ -28,6 +32,10 @@ func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, 
 		c.refuse(s.refusal(subjectPartition(r.Topic, r.Partition), err))
 		return
 	}
+	if r.DryRun {
+		s.planRecovery(c, r, topic)
+		return
+	}
 	s.broker.Recover(id.Partition{Topic: topic.ID, Number: r.Partition}, r.From, func(t *catalog.Topic, err error) {
 		if err != nil {
 			c.refuse(s.refusal(subjectPartition(r.Topic, r.Partition), err))
@@ -35,6 +43,47 @@ func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, 
 		}
 		all := recoveries(t.Partitions[r.Partition])
 		c.reply(&protocol.RecoverPartitionResponse{TopicID: t.ID, Recovery: all[len(all)-1]})
+	})
+}
+
+// recoveryPlanner is implemented by a Broker that can do a dry run of Recover.
+type recoveryPlanner interface {
+	PlanRecovery(p id.Partition, from id.Node, done func(partitions.RecoveryPlan, error))
+}
+
+// planRecovery responds with what a recovery would do.
+func (s *Session) planRecovery(c call, r *protocol.RecoverPartitionRequest, topic *catalog.Topic) {
+	subject := subjectPartition(r.Topic, r.Partition)
+	planner, ok := s.broker.(recoveryPlanner)
+	if !ok {
+		c.refuse(protocol.NewError(protocol.CodeInvalidRequest, "%s: this broker does not support dry_run", subject))
+		return
+	}
+	planner.PlanRecovery(id.Partition{Topic: topic.ID, Number: r.Partition}, r.From, func(found partitions.RecoveryPlan, err error) {
+		plan := &protocol.RecoveryPlan{Unreachable: found.Unreachable}
+		switch survivor := found.Survivor; {
+		case err == nil:
+			plan.State, plan.Node, plan.Fuller = protocol.RecoveryPossible, survivor.Node, found.Fuller
+			plan.LastIndex, plan.LastTerm = int64(survivor.Last), int64(survivor.LastTerm)
+			plan.HighWatermark, plan.Compacted = survivor.HighWatermark, topic.Compacted()
+			if survivor.Role == partitions.RoleQuarantined {
+				plan.Damage = strings.TrimPrefix(survivor.Problem, "quarantined, read-only: ")
+			}
+		case found.Available:
+			plan.State = protocol.RecoveryNeedless
+		case errors.Is(err, partitions.ErrNotReady):
+			plan.State = protocol.RecoveryWaiting
+		case errors.Is(err, partitions.ErrNotRecoverable):
+			plan.State = protocol.RecoveryRefused
+		default:
+			c.refuse(s.refusal(subject, err))
+			return
+		}
+		if err != nil {
+			plan.Reason = s.refusal(subject, err).Message
+		}
+		none := protocol.Recovery{At: protocol.NoTimestamp, Assigned: protocol.NoOffset}
+		c.reply(&protocol.RecoverPartitionResponse{TopicID: topic.ID, Recovery: none, Plan: plan})
 	})
 }
 

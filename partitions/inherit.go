@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
@@ -32,6 +33,12 @@ type Inheritance struct {
 	compactedEnd id.Offset
 	// diverged is set from the first entry on that contradicts the compacted data.
 	diverged bool
+	// term is that of the last entry taken.
+	term id.Term
+	// logStart is a log start that the entries may no longer set, or 0. End sets it again.
+	logStart id.Offset
+	// recoveries and newer are set by Follows.
+	recoveries, newer int
 }
 
 // What can have happened among the others that the survivor does not know of. These are stated limits.
@@ -58,7 +65,7 @@ func Inherit(from Recovered, heir Placed) (*Inheritance, error) {
 	}
 	base := from.Base
 	return &Inheritance{
-		heir: heir, from: from, next: base.NextOffset, clock: base.Clock, last: base.Index,
+		heir: heir, from: from, next: base.NextOffset, clock: base.Clock, last: base.Index, term: base.Term,
 	}, nil
 }
 
@@ -66,6 +73,14 @@ func Inherit(from Recovered, heir Placed) (*Inheritance, error) {
 // before any other method. The segments may reach beyond the survivor's log, if it had copied them
 // for a snapshot. They are then the only copy of those records, so every later replica needs them.
 func (i *Inheritance) Compacted(end id.Offset) { i.compactedEnd = end }
+
+// Follows declares how many recoveries the partition has had, including this one, and how many of
+// them came after the survivor was created. A survivor that is damaged or was given up may lack the
+// gaps of earlier recoveries. The heir skips those too, so that it reuses no offset and no term.
+func (i *Inheritance) Follows(recoveries, newer int) { i.recoveries, i.newer = recoveries, newer }
+
+// Range returns the first and the last of the survivor's entries to Take.
+func (i *Inheritance) Range() (first, last id.Index) { return i.from.First, i.from.Last }
 
 // Birth is the state that the heir's log begins with.
 func (i *Inheritance) Birth() (*Checkpoint, HardState) {
@@ -102,7 +117,7 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 			return nil, fmt.Errorf("the log of replica %d has a gap: entry %d directly follows entry %d: %w",
 				i.from.Replica, e.Index, i.last, ErrDamaged)
 		}
-		i.last, i.clock = e.Index, max(i.clock, e.AppendTime)
+		i.last, i.term, i.clock = e.Index, e.Term, max(i.clock, e.AppendTime)
 		first := i.next
 		var err error
 		if i.next, err = e.advance(i.next); err != nil {
@@ -132,9 +147,11 @@ func (i *Inheritance) End(batches ...[]byte) (end []Entry, state HardState, err 
 			i.from.Replica, i.from.Last, i.last, ErrDamaged)
 	}
 	before := i.from.HardState.Term
-	term := before + InheritedTerms
+	// Each recovery that the log contains has raised its last term by InheritedTerms.
+	gaps := max(1, i.newer, i.recoveries-int(i.term/InheritedTerms))
+	term, skipped := before+id.Term(gaps)*InheritedTerms, id.Offset(gaps)*InheritedOffsets
 	known := max(i.next, i.compactedEnd)
-	if known > math.MaxInt64-InheritedOffsets || term > math.MaxInt32-InheritedTerms {
+	if known > math.MaxInt64-skipped || term > math.MaxInt32-InheritedTerms {
 		return nil, state, fmt.Errorf("cannot recover from replica %d: its end offset %d or its term %d is too close "+
 			"to the maximum value: %w",
 			i.from.Replica, known, before, ErrUnavailable)
@@ -142,7 +159,10 @@ func (i *Inheritance) End(batches ...[]byte) (end []Entry, state HardState, err 
 	add := func(t EntryType, at id.Timestamp, payload []byte) {
 		end = append(end, Entry{Index: i.last + 1 + id.Index(len(end)), Term: before, Type: t, AppendTime: at, Payload: payload})
 	}
-	gap := Gap{First: i.next, Next: known + InheritedOffsets}
+	if i.logStart > 0 {
+		add(EntryLogStart, i.clock, binary.LittleEndian.AppendUint64(nil, uint64(i.logStart)))
+	}
+	gap := Gap{First: i.next, Next: known + skipped}
 	add(EntryGap, i.clock, gap.AppendTo(nil))
 	next := gap.Next
 	for _, b := range batches {

@@ -3,6 +3,7 @@ package partitions
 import (
 	"errors"
 	"fmt"
+	"regexp"
 )
 
 // Quarantine replaces the Replica of a damaged log. It takes no part in replication, and serves what
@@ -78,13 +79,16 @@ func (q *Quarantine) Compacted() bool {
 	return ManifestOf(q.log).Through > 0 || newest != nil && newest.Compaction.Through > 0
 }
 
-// String returns the reason, and the kind of damage if opening the log found it.
+// String returns the reason for an operator, who sees the partition's name beside it.
 func (q *Quarantine) String() string {
-	if q.log == nil || q.log.Recovered().Damage == nil {
-		return q.Reason.Error()
+	if q.log != nil && q.log.Recovered().Damage != nil {
+		return q.log.Recovered().Damage.Reason
 	}
-	return fmt.Sprintf("%v (%v)", q.Reason, q.log.Recovered().Damage.Kind)
+	return internalText.ReplaceAllString(q.Reason.Error(), "")
 }
+
+// internalText matches the ids and the sentinel that errors of a damaged log have.
+var internalText = regexp.MustCompile(`replica \d+( of t\d+/\d+:|,) |: partitions: damaged|partitions: damaged: `)
 
 // Err returns the error that every answer carries.
 func (q *Quarantine) Err() error { return fmt.Errorf("%w: read-only: %w", ErrDamaged, q.Reason) }

@@ -19,26 +19,9 @@ import (
 //   - another has more than the survivor would: by raft's order of logs, the one with the highest (last term, last index) holds
 //     whatever any of them holds that was acknowledged.
 func Survivor(there []Status, from id.Node) (Status, error) {
-	var able []Status
-	for _, s := range there {
-		switch {
-		case s.Forgotten:
-			continue
-		case s.Role == RoleOpening:
-			return Status{}, fmt.Errorf("replica %d on broker %v is still opening: %w", s.Replica, s.Node, ErrNotReady)
-		case s.Role == RoleStopped:
-			return Status{}, fmt.Errorf("broker %v is up but does not report the state of replica %d (%s); fix that "+
-				"problem, or stop the broker so that the recovery can proceed without its replica: %w",
-				s.Node, s.Replica, s.Problem, ErrNotRecoverable)
-		case s.Role == RoleLeader && s.Ready:
-			return Status{}, fmt.Errorf("the partition has a leader, on broker %v, and needs no recovery: %w",
-				s.Node, ErrNotRecoverable)
-		}
-		able = append(able, s)
-	}
-	if quorum := elects(able); quorum {
-		return Status{}, fmt.Errorf("%d of the partition's replicas are available (%s); they are a majority and can "+
-			"elect a leader: %w", len(able), homes(able), ErrNotRecoverable)
+	able, err := withoutQuorum(there)
+	if err != nil {
+		return Status{}, err
 	}
 	var chosen *Status
 	for i := range able {
@@ -61,6 +44,45 @@ func Survivor(there []Status, from id.Node) (Status, error) {
 		}
 	}
 	return *chosen, nil
+}
+
+// withoutQuorum returns the replicas that have not lost their logs. It returns an error unless they
+// all report their state and cannot elect a leader.
+func withoutQuorum(there []Status) ([]Status, error) {
+	var able []Status
+	for _, s := range there {
+		if s.Forgotten {
+			continue
+		}
+		if err := s.unreported(); err != nil {
+			return nil, err
+		}
+		if s.Role == RoleLeader && s.Ready {
+			return nil, fmt.Errorf("the partition has a leader, on broker %v, and needs no recovery: %w",
+				s.Node, ErrNotRecoverable)
+		}
+		able = append(able, s)
+	}
+	if elects(able) {
+		return nil, fmt.Errorf("%d of the partition's replicas are available (%s); they are a majority and can "+
+			"elect a leader: %w", len(able), homes(able), ErrNotRecoverable)
+	}
+	return able, nil
+}
+
+// unreported returns an error if a status does not describe the replica's log.
+func (s *Status) unreported() error {
+	switch {
+	case s.Role == RoleOpening && s.Problem != "":
+		return fmt.Errorf("replica %d on broker %v is still opening (%s): %w", s.Replica, s.Node, s.Problem, ErrNotReady)
+	case s.Role == RoleOpening:
+		return fmt.Errorf("replica %d on broker %v is still opening: %w", s.Replica, s.Node, ErrNotReady)
+	case s.Role == RoleStopped:
+		return fmt.Errorf("broker %v is up but does not report the state of replica %d (%s); fix that "+
+			"problem, or stop the broker so that the recovery can proceed without its replica: %w",
+			s.Node, s.Replica, s.Problem, ErrNotRecoverable)
+	}
+	return nil
 }
 
 // survives tells whether a replica's log can stand for the partition.

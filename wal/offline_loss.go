@@ -11,11 +11,11 @@ import (
 )
 
 // ErrBeyondRepair: not even giving up what is lost makes the log usable. The error says why, and what to do.
-var ErrBeyondRepair = errors.New("wal: beyond repair")
+var ErrBeyondRepair = errors.New("the log cannot be repaired")
 
 // ErrHasPeers: nothing is given up, because a broker that is started has what is lost sent by other replicas. It comes with
 // ErrBeyondRepair.
-var ErrHasPeers = errors.New("wal: other replicas may still have the lost data")
+var ErrHasPeers = errors.New("other replicas may still have the lost data")
 
 // Hole is a range of entries that are lost, with the offsets that go with them.
 type Hole struct {
@@ -60,6 +60,14 @@ func (i *Inspection) Loss() (*Loss, error) {
 	if err := i.beyondRepair(); err != nil {
 		return nil, err
 	}
+	if err := i.hasPeers(); err != nil {
+		return nil, err
+	}
+	return i.planLoss()
+}
+
+// planLoss is Loss for a log that is not beyond repair, whether or not it has peers.
+func (i *Inspection) planLoss() (*Loss, error) {
 	l := &Loss{}
 	if l.begin(i); l.base == nil && i.headless || !l.founded(i) {
 		return nil, fmt.Errorf("%s: %w: both the first segments and the base checkpoint are missing; "+
@@ -116,6 +124,11 @@ func (i *Inspection) beyondRepair() error {
 		return fmt.Errorf("%s: a snapshot from another replica was being installed: %w: %w",
 			i.Stored, ErrBeyondRepair, ErrHasPeers)
 	}
+	return nil
+}
+
+// hasPeers returns an error unless the replica is known to be the only one of its partition.
+func (i *Inspection) hasPeers() error {
 	c := i.newest.Configuration
 	if i.changed > i.newest.Index || len(c.Voters) != 1 || c.Voters[0] != i.Stored.Replica || len(c.Outgoing)+len(c.Learners)+len(c.LearnersNext) > 0 {
 		return fmt.Errorf("%s: the partition has other replicas, or had them earlier: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)

@@ -13,9 +13,10 @@ import (
 //
 // Invariant: Planner.assign returns the same for inputs of the same basis.
 type basis struct {
-	state   *catalog.State // immutable, so the same pointer is the same state
-	brokers []condition    // in the order of their ids
-	lost    map[id.Replica]bool
+	state      *catalog.State // immutable, so the same pointer is the same state
+	brokers    []condition    // in the order of their ids
+	lost       map[id.Replica]bool
+	leaderless map[id.Partition]bool
 }
 
 // condition is how a broker is, with its times reduced to whether they have passed a limit.
@@ -26,7 +27,7 @@ type condition struct {
 }
 
 func (p *Planner) basisOf(in *Input) basis {
-	b := basis{state: in.State, lost: maps.Clone(in.Lost)}
+	b := basis{state: in.State, lost: maps.Clone(in.Lost), leaderless: maps.Clone(in.Leaderless)}
 	for _, n := range in.State.NodeIDs() {
 		b.brokers = append(b.brokers, condition{
 			here: in.here(n),
@@ -38,5 +39,6 @@ func (p *Planner) basisOf(in *Input) basis {
 }
 
 func (b basis) equal(other basis) bool {
-	return b.state == other.state && slices.Equal(b.brokers, other.brokers) && maps.Equal(b.lost, other.lost)
+	return b.state == other.state && slices.Equal(b.brokers, other.brokers) && maps.Equal(b.lost, other.lost) &&
+		maps.Equal(b.leaderless, other.leaderless)
 }

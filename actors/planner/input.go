@@ -20,6 +20,8 @@ type Input struct {
 	Disks map[id.Node]DiskFull
 	// Lost has the replicas whose broker has reported that their log is lost.
 	Lost map[id.Replica]bool
+	// Leaderless has the partitions with a replica in Lost that are not known to have a leader.
+	Leaderless map[id.Partition]bool
 	// LevelRise is the feature level that the cluster could rise to.
 	LevelRise LevelRise
 	// Linked tells whether a broker was heard lately over a link, or is this one.

@@ -98,6 +98,7 @@ func (p *Planner) enlist(in *Input) []Step {
 }
 
 // repair replaces replicas whose log is lost, where they are a minority: the others can decide that.
+// It waits for a leader. Without one the others may be damaged too, and the replica still serves what it has.
 func (p *Planner) repair(in *Input) []Step {
 	if len(in.Lost) == 0 {
 		return nil
@@ -113,7 +114,7 @@ func (p *Planner) repair(in *Input) []Step {
 				present = present && in.here(r.Node)
 			}
 		}
-		if len(lost) == 0 || 2*len(lost) >= len(a.Replicas) || !present {
+		if len(lost) == 0 || 2*len(lost) >= len(a.Replicas) || !present || in.Leaderless[at] {
 			continue
 		}
 		all = append(all, Step{

@@ -24,7 +24,7 @@ func TestDamageIsToldAndTheRestServed(t *testing.T) {
 	p = brokerAt(t, directory, "127.0.0.1:0")
 
 	if r := troupe(t, "", "cluster", "status", "--broker", p.Gateway); r.code != exitUnhealthy || !strings.Contains(r.problems+r.out, "quarantined") ||
-		!strings.Contains(r.out, "`troupe log repair`") {
+		!strings.Contains(r.out, " --partition hurt/0 --accept-loss`") || strings.Contains(r.out, "partitions: damaged") {
 		t.Errorf("cluster status: exit %d\n%s%s", r.code, r.out, r.problems)
 	}
 	for from, want := range map[string]string{"0": "first\n", "2": "third\nfourth\n"} {
@@ -35,6 +35,12 @@ func TestDamageIsToldAndTheRestServed(t *testing.T) {
 	}
 	if r := troupe(t, "", "consume", "hurt", "--until", "end", "--broker", p.Gateway); r.code != exitFailed || !strings.Contains(r.problems, "DAMAGED") {
 		t.Errorf("a read that met damage: exit %d\n%s", r.code, r.problems)
+	}
+
+	must(t, "", "partition", "recover", "hurt/0", "--accept-loss", "--wait", "--broker", p.Gateway)
+	must(t, "fifth\n", "produce", "hurt", "--broker", p.Gateway)
+	if r := troupe(t, "", "consume", "hurt", "--until", "end", "--broker", p.Gateway); r.out != "first\nthird\nfourth\nfifth\n" {
+		t.Errorf("after the recovery: read %q\n%s", r.out, r.problems)
 	}
 }
 

@@ -34,6 +34,7 @@ commit journal and truncates torn writes: incomplete writes that were never ackn
 does the same at startup. Corrupt logs are left unchanged unless you pass --accept-loss.
 
 If a damaged partition has other replicas, start the broker: it repairs the log from those replicas.
+If they are damaged or lost too, start all brokers and use troupe partition recover.
 If there is no other replica, the partition is read-only: the broker serves the intact records, and
 reports the damage in its responses.
 
@@ -173,11 +174,11 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 			return refuse(l.leftToPeers(i.Stored, " ("+l.peers(i.Stored)+")"))
 		case i.JournalLost && !r.acceptLoss && !r.acceptJournalLoss:
 			return refuse(fmt.Errorf("%s: %w: its last writes may be lost with the commit journal; nothing was changed; "+
-				"use `--accept-journal-loss` to continue without them", report.Partition, partitions.ErrDamaged))
+				"use `--accept-journal-loss` to continue without them", report.Partition, errLogDamaged{}))
 		case !i.JournalLost && !r.acceptLoss:
 			return refuse(fmt.Errorf(
-				"%s: %w (%s); nothing was changed; use `--partition %s --accept-loss` to discard %s", report.Partition,
-				partitions.ErrDamaged, health, report.Partition, report.loss()))
+				"%s: %w; nothing was changed; use `--partition %s --accept-loss` to discard %s", report.Partition,
+				errLogDamaged{}, report.Partition, report.loss()))
 		}
 		accepted = loss
 		if report.losesRecords() {
@@ -198,6 +199,12 @@ func (l *logs) repair(i *wal.Inspection, r repairing) (repairedLog, error) {
 	return report, nil
 }
 
+// errLogDamaged is partitions.ErrDamaged in an operator's words.
+type errLogDamaged struct{}
+
+func (errLogDamaged) Error() string { return "the log is damaged" }
+func (errLogDamaged) Unwrap() error { return partitions.ErrDamaged }
+
 // lossWarning returns the consequences of a loss of records that go beyond those records, or "".
 func (l *logs) lossWarning(i *wal.Inspection, loss *wal.Loss) string {
 	var warnings []string
@@ -212,12 +219,16 @@ func (l *logs) lossWarning(i *wal.Inspection, loss *wal.Loss) string {
 
 // leftToPeers refuses to give up what other replicas may hold.
 func (l *logs) leftToPeers(s wal.Stored, why string) error {
-	name, compare := l.title(s), "`troupe cluster verify`"
+	name, compare, otherwise := l.title(s), "`troupe cluster verify`", "`troupe partition recover --all --accept-loss`"
 	if name != s.Partition.String() { // brokers know topics by name
-		compare = "`troupe cluster verify " + name + "`"
+		compare, otherwise = "`troupe cluster verify "+name+"`", "`troupe partition recover "+name+" --accept-loss`"
+	}
+	if s.Partition == catalog.Partition() {
+		otherwise = "`troupe cluster recover`"
 	}
 	return fmt.Errorf("%s: %w%s; nothing was changed; start the broker to repair the log from the other replicas, "+
-		"then check it with %s", name, wal.ErrHasPeers, why, compare)
+		"then check it with %s; if the other replicas are damaged or lost too, use %s",
+		name, wal.ErrHasPeers, why, compare, otherwise)
 }
 
 func (p *repairedLog) took(loss *wal.Loss) {

@@ -264,8 +264,9 @@ func TestRepairIsLeftToPeers(t *testing.T) {
 	}
 	data := filepath.Join(hurt.directory, "data")
 	flip(t, data, "cat")
-	want := "troupe: pets/0: wal: other replicas may still have the lost data; nothing was changed; " +
-		"start the broker to repair the log from the other replicas, then check it with `troupe cluster verify pets/0`\n"
+	want := "troupe: pets/0: other replicas may still have the lost data; nothing was changed; " +
+		"start the broker to repair the log from the other replicas, then check it with `troupe cluster verify pets/0`; " +
+		"if the other replicas are damaged or lost too, use `troupe partition recover pets/0 --accept-loss`\n"
 	got := troupe(t, "", "log", "repair", data, "--partition", "pets/0", "--accept-loss")
 	if diff := cmp.Diff(result{code: exitFailed, problems: want}, got, cmp.AllowUnexported(result{})); diff != "" {
 		t.Error(diff)

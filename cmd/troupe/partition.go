@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,22 +17,31 @@ import (
 )
 
 func partitionCommand(s *session) *cobra.Command {
-	return noun("partition", "Recover a partition that has lost its quorum", partitionRecoverCommand(s))
+	return noun("partition", "Recover partitions that have lost their quorum", partitionRecoverCommand(s))
 }
 
 // recoverFlags are what the command line of partition recover says.
 type recoverFlags struct {
 	from             string
 	acceptLoss, wait bool
+	all, dryRun      bool
 }
 
 func partitionRecoverCommand(s *session) *cobra.Command {
 	var flags recoverFlags
 	command := &cobra.Command{
-		Use:   "recover TOPIC/N --accept-loss",
+		Use:   "recover {TOPIC/N | --all} --accept-loss",
 		Short: "Recover a partition from one surviving replica",
-		Long: `Recover a partition that has no leader because a majority of its replicas is permanently lost. The
-partition restarts from one surviving replica and is then re-replicated to its replication factor.
+		Long: `Recover a partition that has no leader because a majority of its replicas is permanently lost or
+damaged. The partition restarts from one surviving replica and is then re-replicated to its
+replication factor. If no replica has an intact log, the most complete one is used: the one whose
+last entry has the highest term, and then the highest index. It keeps the records that can be read.
+
+The command prints what may be lost before it changes anything. --dry-run stops after that.
+
+--all recovers every partition that needs it, including those of __groups and __transactions. It
+skips and names each partition that has a replica on an unreachable broker, because that replica may
+be the intact one, and then exits with status 1.
 
 Records stored only on the lost replicas are gone. The lost records leave a gap in the offsets,
 which is reported to consumers. These offsets are never reused. ` + "`troupe topic describe`" + ` lists past recoveries.
@@ -46,27 +56,44 @@ meantime.
 
 Remove lost brokers with ` + "`troupe cluster decommission`" + `. Otherwise they can block re-replication.`,
 		Example: `  troupe partition recover orders/3 --accept-loss
-  troupe partition recover orders/3 --accept-loss --from 9a0b --wait`,
-		Args: onePartition,
+  troupe partition recover orders/3 --accept-loss --from 9a0b --wait
+  troupe partition recover --all --dry-run
+  troupe partition recover --all --accept-loss --wait`,
+		Args: func(c *cobra.Command, arguments []string) error {
+			switch {
+			case !flags.all:
+				return onePartition(c, arguments)
+			case len(arguments) > 0 || flags.from != "":
+				return terminal.Usagef("--all cannot be combined with TOPIC/N or --from")
+			}
+			return nil
+		},
 		RunE: func(c *cobra.Command, arguments []string) error {
-			topic, number, err := parsePartition(arguments[0])
-			if err != nil {
-				return err
+			what, r := "all offline partitions", &protocol.RecoverPartitionRequest{AcceptLoss: true}
+			if !flags.all {
+				var err error
+				if r.Topic, r.Partition, err = parsePartition(arguments[0]); err != nil {
+					return err
+				}
+				what = arguments[0]
 			}
-			if !flags.acceptLoss {
+			if !flags.acceptLoss && !flags.dryRun {
 				return terminal.Usagef("recovering %s permanently discards records stored only on the lost replicas, "+
-					"and can break the atomicity of transactions that wrote those records; add --accept-loss to "+
-					"proceed", arguments[0])
+					"and can break the atomicity of transactions that wrote those records; add --dry-run to see what "+
+					"may be lost, or --accept-loss to proceed", what)
 			}
-			request := &protocol.RecoverPartitionRequest{Topic: topic, Partition: number, AcceptLoss: true}
+			run := func(broker *client.Client) error {
+				if flags.all {
+					return s.recoverAll(c.Context(), broker, flags)
+				}
+				return s.recoverOne(c.Context(), broker, r, flags)
+			}
 			if flags.from == "" {
-				return s.with(c.Context(), func(broker *client.Client) error {
-					return s.recover(c.Context(), broker, request, flags.wait)
-				})
+				return s.with(c.Context(), run)
 			}
 			return s.withNode(c.Context(), flags.from, func(broker *client.Client, node id.Node) error {
-				request.From = node
-				return s.recover(c.Context(), broker, request, flags.wait)
+				r.From = node
+				return run(broker)
 			})
 		},
 	}
@@ -74,8 +101,38 @@ Remove lost brokers with ` + "`troupe cluster decommission`" + `. Otherwise they
 	f.BoolVar(&flags.acceptLoss, "accept-loss", false, "accept losing records stored only on the lost replicas")
 	f.StringVar(&flags.from, "from", "", "recover from the replica on this broker (default: the most up-to-date "+
 		"replica)")
+	f.BoolVar(&flags.all, "all", false, "recover all offline partitions whose replicas are all reachable")
+	f.BoolVar(&flags.dryRun, "dry-run", false, "show what would be recovered and lost, without changing anything")
 	f.BoolVar(&flags.wait, "wait", false, "wait until the partition is available again")
 	return command
+}
+
+// planPatience is how long a recovery waits for replicas that are opening or being repaired.
+const planPatience = 30 * time.Second
+
+// recoverOne prints the plan for one partition, and carries it out unless this is a dry run.
+func (s *session) recoverOne(ctx context.Context, broker *client.Client, request *protocol.RecoverPartitionRequest, flags recoverFlags) error {
+	p := plannedRecovery{topic: request.Topic, number: request.Partition}
+	err := p.ask(ctx, broker, request.From, time.Now().Add(planPatience))
+	switch {
+	case errors.Is(err, protocol.CodeInvalidRequest) && !flags.dryRun: // an earlier release has no dry run
+		return s.recover(ctx, broker, request, flags.wait)
+	case err != nil:
+		return err
+	case p.State == protocol.RecoveryWaiting:
+		return protocol.NewError(protocol.CodeNotReady, "%s", p.Reason)
+	case p.State != protocol.RecoveryPossible:
+		return cmp.Or(whyNotRecovered(ctx, broker, request), error(protocol.NewError(protocol.CodeNotRecoverable, "%s", p.Reason)))
+	case flags.dryRun && s.Output == "json":
+		return s.JSON(map[string]any{"topic": p.topic, "partition": p.number, "dry_run": true, "plan": p.json()})
+	case flags.dryRun:
+		return printLosses(s.Out, []*plannedRecovery{&p})
+	}
+	if err := printLosses(s.Problems, []*plannedRecovery{&p}); err != nil {
+		return err
+	}
+	request.From = p.Node
+	return s.recover(ctx, broker, request, flags.wait)
 }
 
 // recover has a partition go on with what one replica has.
@@ -134,6 +191,9 @@ func recoveryText(r *protocol.Recovery) string {
 			word += " on broker " + r.Nodes[i].String()
 		}
 		given = append(given, word)
+	}
+	if len(given) == 0 {
+		given = []string{"none"}
 	}
 	return fmt.Sprintf("recovered from the replica on broker %v (old replica ID %d, new replica ID %d); abandoned "+
 		"replicas: %s",

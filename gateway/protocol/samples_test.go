@@ -157,8 +157,11 @@ func samples() []sample {
 		{"AssignReplicasRequest", &AssignReplicasRequest{Topic: "orders", TopicID: 17, Partition: 3, Nodes: []id.Node{node, other},
 			Replace: []id.Replica{6}, If: 11}},
 		{"AssignReplicasResponse", &AssignReplicasResponse{TopicID: 17, Assigned: 12, Replicas: []id.Node{node, other}}},
-		{"RecoverPartitionRequest", &RecoverPartitionRequest{Topic: "orders", TopicID: 17, Partition: 3, From: node, AcceptLoss: true}},
-		{"RecoverPartitionResponse", &RecoverPartitionResponse{TopicID: 17, Recovery: recovery}},
+		{"RecoverPartitionRequest", &RecoverPartitionRequest{Topic: "orders", TopicID: 17, Partition: 3, From: node, AcceptLoss: true, DryRun: true}},
+		{"RecoverPartitionResponse", &RecoverPartitionResponse{TopicID: 17, Recovery: recovery, Plan: &RecoveryPlan{
+			State: RecoveryPossible, Reason: "none", Unreachable: []id.Node{node}, Node: node, Damage: "entry 7 is corrupt",
+			LastIndex: 9, LastTerm: 2, HighWatermark: 5, Compacted: true, Fuller: node,
+		}}},
 		{"GroupHeartbeatRequest", &GroupHeartbeatRequest{Group: "billing", Member: "m1", Instance: "host-7", Epoch: 4, SessionMillis: 45_000, RebalanceMillis: 60_000,
 			Topics: []string{"orders"}, Pattern: "eu-.*", Assignor: "range", Reads: sampleGroupPartitions(), WaitMillis: 3000}},
 		{"GroupHeartbeatResponse", &GroupHeartbeatResponse{Member: "m1", Epoch: 5, HeartbeatMillis: 5000, Partitions: sampleGroupPartitions()}},

@@ -46,6 +46,30 @@ func (a Assignment) Inherits(heir id.Replica) id.Replica {
 	return 0
 }
 
+// RecoveriesUpTo returns how many recoveries are remembered up to the one that created an heir, and
+// how many of those came after its survivor was created.
+func (a Assignment) RecoveriesUpTo(heir id.Replica) (all, newer int) {
+	survivor := a.Inherits(heir)
+	for _, r := range a.Recoveries {
+		if r.Heir <= heir {
+			all++
+			if r.Heir > survivor {
+				newer++
+			}
+		}
+	}
+	return all, newer
+}
+
+// Survivors returns the replicas that a partition can be recovered from. From DamagedRecovery on,
+// they include the ruined ones, whose files are kept until the partition has done without them.
+func (s *State) Survivors(a Assignment) []partitions.Placed {
+	if s.Level >= DamagedRecovery {
+		return a.All()
+	}
+	return a.Whole()
+}
+
 // Whole returns every replica that may be a member of the partition and is not known to have lost its log.
 func (a Assignment) Whole() []partitions.Placed {
 	return slices.DeleteFunc(a.All(), func(p partitions.Placed) bool { return slices.Contains(a.Ruined, p.Replica) })
@@ -61,7 +85,7 @@ func (s *State) Recoverable(p id.Partition) error {
 	case p == Partition():
 		return fmt.Errorf("partition %v holds the catalog; recover it with `troupe cluster recover`: %w",
 			p, partitions.ErrNotRecoverable)
-	case len(a.Whole()) < 2:
+	case len(s.Survivors(a)) < 2:
 		return fmt.Errorf("partition %v has a single replica, on broker %v: restart that broker; "+
 			"if its data directory is lost, the records cannot be recovered and you can only delete the topic: %w",
 			p, a.Replicas[0].Node, partitions.ErrNotRecoverable)
@@ -69,12 +93,21 @@ func (s *State) Recoverable(p id.Partition) error {
 	return nil
 }
 
+// RecoverableIfDamaged is Recoverable, but from DamagedRecovery on it allows a single replica, which
+// may be damaged.
+func (s *State) RecoverableIfDamaged(p id.Partition) error {
+	if _, ok := s.Assignment(p); ok && p != Partition() && s.Level >= DamagedRecovery {
+		return nil
+	}
+	return s.Recoverable(p)
+}
+
 func (c Recover) apply(next *State) (Result, error) {
-	if err := next.Recoverable(c.Partition); err != nil {
+	if err := next.RecoverableIfDamaged(c.Partition); err != nil {
 		return Result{}, err
 	}
 	a, _ := next.Assignment(c.Partition)
-	t, whole := next.Topics.At(c.Partition.Topic), a.Whole()
+	t, whole := next.Topics.At(c.Partition.Topic), next.Survivors(a)
 	if c.If != a.Version {
 		return Result{Topic: t}, fmt.Errorf("partition %v: the assignment has changed: its version is %d, but the "+
 			"request expects %d; check the current assignment and try again: %w",

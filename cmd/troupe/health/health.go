@@ -118,6 +118,7 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 	}
 	short := ShortNodes(all)
 	var down, told []string
+	var damaged damageLines
 	known := func(problem string) bool { // that a broker does not answer, which is down for everybody
 		return slices.ContainsFunc(cluster.Nodes, func(n protocol.ClusterNode) bool {
 			return !n.Alive && strings.HasPrefix(problem, "broker "+n.Node.String()+" does not answer")
@@ -137,11 +138,8 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 			down = append(down, downText(n, cluster, short))
 		default:
 			for _, p := range node.Problems {
-				if strings.Contains(p, ": quarantined, ") {
-					p += "; if the partition has other replicas, the repair is automatic; otherwise stop the broker " +
-						"and run `troupe log repair`"
-				}
-				if !known(p) {
+				awaitsElection := cluster.Leaderless > 0 && strings.HasSuffix(p, " until a leader is elected")
+				if !damaged.add(node.Node, p) && !known(p) && !awaitsElection {
 					told = append(told, "broker "+node.Node+": "+p)
 				}
 			}
@@ -160,7 +158,7 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 			"either the others are down or this broker is isolated; check its log for peer connection errors, or "+
 			"query another broker with --broker")
 	}
-	for _, p := range append(down, told...) {
+	for _, p := range slices.Concat(down, damaged.lines(), told) {
 		if same, _ := partitions.CutBrokersDown(p); cause == "" || same != cause { // or else it is said already
 			h.Problems = append(h.Problems, p)
 		}
@@ -183,7 +181,8 @@ func leaderless(cluster *protocol.DescribeClusterResponse) (all []string) {
 	}
 	if n > 0 {
 		all = append(all, terminal.Plural(n, "partition")+" without a leader and unavailable for writes; "+
-			"run `troupe cluster partitions --unsettled` for details")
+			"run `troupe cluster partitions --unsettled` for details, and `troupe partition recover --all --dry-run` "+
+			"to see which need a recovery")
 	}
 	return all
 }

@@ -1,0 +1,80 @@
+package actors
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// A request for the state of one replica's log, for a recovery, from feature level 10 on:
+//
+//	40 inspect   replica u64
+//	             as the answer to 5
+//
+// Unlike a description, it also reaches a replica that is ruined and no longer runs. Forgotten is
+// also set for a damaged log that the other replicas have failed to repair.
+const askInspect = 40
+
+var inspectKind = requestKind{
+	number: askInspect, level: catalog.DamagedRecovery, encodeRefusal: peerRequest.undescribed,
+	decode: func(in inbound, r frameReader) (forwarded, error) {
+		done := func(s partitions.Status) { in.respond(in.described(s)) }
+		q := &describeRequest{partition: in.partition, replica: id.Replica(r.u64()), inspect: true, done: done}
+		return q, r.end("inspect")
+	},
+}
+
+// serveInspect responds to another broker's request to inspect a replica.
+func (n *Node) serveInspect(in inbound, r frameReader) error {
+	q, err := inspectKind.decode(in, r)
+	if err == nil {
+		n.shared.inspect(n.router.find(in.partition), q.(*describeRequest))
+	}
+	return err
+}
+
+// inspect answers a request to inspect a replica on this broker. running is the partition's replica
+// that runs here, or nil.
+func (s *shared) inspect(running *address, q *describeRequest) {
+	if running != nil && running.replica == q.replica {
+		q.renumber(running.next())
+		running.ask(q)
+		return
+	}
+	var assignment catalog.Assignment
+	if state := s.newest.Load(); state != nil {
+		assignment, _ = state.Assignment(q.partition)
+	}
+	if !slices.Contains(assignment.Ruined, q.replica) {
+		q.answer(partitions.Status{Partition: q.partition, Replica: q.replica, Role: partitions.RoleOpening})
+		return
+	}
+	s.seams.Pool.Run(WorkOpen, func() {
+		defer s.rescue("inspect", q.refuse)
+		q.answer(s.inspectRuined(q.partition, q.replica))
+	})
+}
+
+// inspectRuined reads the state of a replica that no longer runs.
+func (s *shared) inspectRuined(p id.Partition, r id.Replica) partitions.Status {
+	status := partitions.Status{Partition: p, Replica: r, Node: s.node, Role: partitions.RoleQuarantined, Forgotten: true}
+	if !s.seams.Disk.Registered(r) {
+		return status
+	}
+	log, err := s.seams.Disk.Open(p, r)
+	if err != nil {
+		if status.Problem = err.Error(); !errors.Is(err, partitions.ErrDamaged) {
+			status.Role = partitions.RoleOpening // it may still be closing
+		}
+		return status
+	}
+	defer s.letGo(log)
+	q := partitions.NewQuarantine(log, fmt.Errorf("replica %d was already removed from the partition", r))
+	status = q.Status(status)
+	status.Forgotten, status.Problem = true, q.String()
+	return status
+}

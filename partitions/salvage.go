@@ -1,0 +1,78 @@
+package partitions
+
+import (
+	"slices"
+
+	"troupe/partitions/id"
+)
+
+// Salvage is Inherit for a log whose base checkpoint may be lost, and in which gaps have replaced
+// the lost entries. folded is set for a partition with a Fold.
+//
+// Replicas that join later replay the heir's log from its base, and must reach the heir's state. A
+// checkpoint after a lost entry has state that no replay can reach, so:
+//
+//   - an ordinary partition drops that checkpoint, except for its log start. It keeps every record
+//     that can be read. Queues deliver again what only the lost entries had acknowledged;
+//   - a folded partition, whose records matter only for its state, starts at that checkpoint. It
+//     ends before the next lost entry, because later commands may depend on that one.
+func Salvage(log Log, lost []Hole, folded bool, heir Placed) (*Inheritance, error) {
+	from := log.Recovered()
+	newest := from.Newest
+	if newest == nil || from.Damage != nil || len(lost) == 0 && from.Base != nil {
+		return Inherit(from, heir)
+	}
+	switch {
+	case folded:
+		base := *newest
+		base.LogStart, base.Aborted = base.NextOffset, AbortedRanges{}
+		from.Base, from.Newest, from.First = &base, &base, base.Index+1
+		if n := slices.IndexFunc(lost, func(h Hole) bool { return h.Last > base.Index }); n >= 0 {
+			from.Last = max(lost[n].First-1, base.Index)
+		}
+	case from.Base == nil:
+		base, err := emptyBase(log)
+		if err != nil {
+			return nil, err
+		}
+		from.Base, from.Newest = base, base
+	case lost[0].First <= newest.Index:
+		from.Newest = from.Base
+	}
+	i, err := Inherit(from, heir)
+	if err == nil && newest.LogStart > from.Newest.LogStart {
+		i.logStart = newest.LogStart
+	}
+	return i, err
+}
+
+// emptyBase returns a base checkpoint for a log that has lost its own. It has no producers,
+// transactions or queues: the replay restores those that the entries mention.
+func emptyBase(log Log) (*Checkpoint, error) {
+	found := log.Recovered()
+	if found.Newest.Index < found.First {
+		return found.Newest, nil
+	}
+	base := &Checkpoint{Index: found.First - 1, Term: found.Terms[0].Term, TracksGaps: found.Newest.TracksGaps}
+	front, err := frontOffset(log)
+	base.NextOffset, base.LogStart = front, min(front, found.Newest.LogStart)
+	return base, err
+}
+
+// frontOffset returns the next offset before the first entry of a log.
+func frontOffset(log Log) (id.Offset, error) {
+	found := log.Recovered()
+	for next := found.First; next <= found.Last; {
+		entries, err := log.Entries(next, found.Last+1, quarantineScanBytes)
+		if err != nil {
+			return 0, err
+		}
+		for i := range entries {
+			if s, ok, err := entries[i].Span(); ok || err != nil {
+				return s.First, err
+			}
+		}
+		next += id.Index(len(entries))
+	}
+	return found.Newest.NextOffset, nil
+}

@@ -1,0 +1,115 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// Salvage opens a replica's log as the source of a recovery, and verifies all of it. For a damaged
+// log it returns a temporary copy that is repaired as by an offline repair, with the entries that
+// the copy has replaced by gaps. The copy ends with the last entry that is known to have existed:
+// the recovery skips the offsets that may have followed. The log must only be read.
+//
+// The replica's own files change no more than by Open, so
+// it cannot pass for intact afterwards, and the result is
+// the same after a crash. If the copy lacks any data, they are also linked into aside/.
+func (d *Directory) Salvage(p id.Partition, r id.Replica) (partitions.Log, []partitions.Hole, error) {
+	original, err := d.Open(p, r)
+	if err != nil {
+		return nil, nil, err
+	}
+	offline := Offline{sys: d.options.system}
+	i, err := offline.Inspect(Stored{Path: d.replica(p, r), Partition: p, Replica: r, Registered: true})
+	if err != nil {
+		return nil, nil, errors.Join(err, original.Close())
+	}
+	if i.Health() < HealthHole && original.Recovered().Damage == nil {
+		return original, nil, nil
+	}
+	// The original stays open, which keeps others from building a copy in the same place. The next
+	// start removes a copy that a crash leaves behind.
+	path := i.Stored.Path + ".salvaged" + newSuffix
+	release := func() {
+		_ = os.RemoveAll(path)
+		_ = original.Close() // nothing was written to it
+	}
+	log, loss, err := d.openRepairedCopy(i, path)
+	if err != nil {
+		release()
+		return nil, nil, full(err)
+	}
+	log.released = func(error, id.Index) { release() }
+	var holes []partitions.Hole
+	for _, h := range loss.Holes {
+		holes = append(holes, partitions.Hole{First: h.From, Last: h.To})
+	}
+	if c := loss.Compacted; len(holes) > 0 || c != nil && len(c.Lost) > 0 {
+		d.linkAside(i.Stored.Path)
+	}
+	return log, holes, nil
+}
+
+func (d *Directory) openRepairedCopy(i *Inspection, path string) (*Log, *Loss, error) {
+	if err := i.beyondRepair(); err != nil {
+		return nil, nil, err
+	}
+	loss, err := i.planLoss()
+	if err != nil {
+		return nil, nil, err
+	}
+	loss.dropUnknownEnd(i)
+	if err := errors.Join(os.RemoveAll(path), makeDirectory(path)); err != nil {
+		return nil, nil, err
+	}
+	sys, owner := d.options.system, i.Stored.Replica
+	b := &rebuilding{sys: sys, from: i.Stored.Path, to: path, owner: owner, next: loss.first, holes: loss.Holes}
+	if err := b.build(i, loss); err != nil {
+		return nil, nil, err
+	}
+	o := &opening{
+		sys: sys, directory: path, owner: owner, segmentBytes: d.options.SegmentBytes,
+		awake: d.awake, level: &d.level, indexCache: &d.indexCache,
+	}
+	log, err := o.open()
+	if err != nil {
+		return nil, nil, err
+	}
+	if damage := log.Recovered().Damage; damage != nil {
+		log.released = func(error, id.Index) {}
+		return nil, nil, errors.Join(fmt.Errorf("%s: %w: %s", i.Stored, ErrBeyondRepair, damage.Reason), log.Close())
+	}
+	return log, loss, nil
+}
+
+// dropUnknownEnd removes the hole that stands for an unknown number of entries after the log's end.
+func (l *Loss) dropUnknownEnd(i *Inspection) {
+	if n := len(l.Holes); n > 0 && !l.Holes[n-1].Exact && l.Holes[n-1].From > i.verdict.Last {
+		l.Holes = l.Holes[:n-1]
+	}
+	last := i.verdict.Last
+	for _, h := range l.Holes {
+		last = max(last, h.To)
+	}
+	l.state = l.hardState(i, last, false)
+}
+
+// linkAside keeps a replica's files for the operator, as hard links. It is a best effort: the
+// recovery must not fail because the file system has no links.
+func (d *Directory) linkAside(directory string) {
+	aside := filepath.Join(d.path, asideName, filepath.Base(directory)+"-recovered")
+	names, err := namesIn(directory)
+	if errors.Join(err, makeDirectory(filepath.Dir(aside)), makeDirectory(aside)) != nil {
+		return
+	}
+	for _, name := range names {
+		_ = os.Link(filepath.Join(directory, name), filepath.Join(aside, name)) // an earlier attempt may have
+	}
+	for _, path := range []string{aside, filepath.Dir(aside), d.path} {
+		_ = d.options.system.syncDirectory(path)
+	}
+}
