@@ -1,5 +1,5 @@
-// Package surface keeps what users of the released commit can hold on to, a line for each thing: exported names of the client
-// packages with their types, commands and flags, settings, metrics, keys of JSON, routes and the protocol. Tests make the same lists
+// Package surface keeps what users of the released commit can hold on to, a line for each thing: exported names of every importable
+// package with their types, commands and flags, settings, metrics, keys of JSON, routes and the protocol. Tests make the same lists
 // from today's tree, those of package main in cmd/troupe, and demand that no line is missing. What is new may be added freely; at a
 // release `go test ./cmd/released/surface ./cmd/troupe -run Surface -record` writes it down, and from then on it is held, too.
 //

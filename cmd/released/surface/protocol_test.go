@@ -15,6 +15,13 @@ import (
 // TestProtocolSurface lists APIs with their versions, errors, and all that a frame of each kind, as released clients and brokers send
 // it, says to today's program.
 func TestProtocolSurface(t *testing.T) {
+	holdProtocol(t, "")
+	if !*record { // the frames of the release at feature level 3 have older versions
+		holdProtocol(t, "-3")
+	}
+}
+
+func holdProtocol(t *testing.T, suffix string) {
 	var lines []string
 	for _, a := range protocol.Versions() {
 		for v := a.Min; v <= a.Max; v++ {
@@ -24,7 +31,7 @@ func TestProtocolSurface(t *testing.T) {
 	for _, k := range protocol.Kinds() {
 		lines = append(lines, fmt.Sprintf("error.%d %s, retriable: %v, took effect: %v", k.Code, k.Name, k.Retriable, k.Outcome))
 	}
-	for name, frame := range frames(t) {
+	for name, frame := range frames(t, "frames"+suffix+".txt") {
 		message, err := decode(name, frame[4:])
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -32,14 +39,14 @@ func TestProtocolSurface(t *testing.T) {
 		}
 		lines = append(lines, flat(strings.ReplaceAll(name, " ", "."), reflect.ValueOf(message))...)
 	}
-	Hold(t, "protocol", lines)
+	Hold(t, "protocol"+suffix, lines)
 }
 
 // frames reads the released frames, by the names of their messages. They were pinned by the tests of package protocol, whose page of
 // them -record copies.
-func frames(t *testing.T) map[string][]byte {
+func frames(t *testing.T, file string) map[string][]byte {
 	t.Helper()
-	const pinned, file = "../../../gateway/protocol/testdata/golden.txt", "frames.txt"
+	const pinned = "../../../gateway/protocol/testdata/golden.txt"
 	if *record {
 		text, err := os.ReadFile(pinned)
 		if err != nil {
