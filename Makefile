@@ -123,8 +123,9 @@ torture-briefly:
 growth: build ## grow a real cluster from 3 to 5 brokers and back under load; check for loss, duplicates and balance
 	bin/troupe-sim --growth
 
-upgrade: build ## test rolling upgrades under load from the oldest and the latest release, including the feature level
+upgrade: build ## test rolling upgrades under load from every release, including the feature level
 	bin/troupe-sim --upgrade
+	bin/troupe-sim --upgrade --from-level 3
 	bin/troupe-sim --upgrade --from-last
 
 bench: ## run the Go benchmarks with allocation counts; BENCH=regexp selects them

@@ -21,8 +21,10 @@ const (
 	Oldest Release = "e8a7c6d698b3745249ea2f06e39ea6248c78fd52"
 	// FirstWithUsers is the first with users, rules and packages.
 	FirstWithUsers Release = "128eeb90ae718cfed6047dc0330a1e2b5281a0dc"
+	// Level3 is the release at feature level 3, which has a Kafka port but no compaction or transactions.
+	Level3 Release = "f0e248d37076bb416b2f74e402afa98113c9d97e"
 	// Last is the one before today's.
-	Last Release = "f0e248d37076bb416b2f74e402afa98113c9d97e"
+	Last Release = "dbe63c1183217b3e7570fafb957b8aa451e8f75a"
 )
 
 // ErrAbsent says that the repository's history does not reach back to a release: it is a shallow clone, or none. Tests skip with it.

@@ -80,7 +80,7 @@ func commit() error { return nil }
 func abort() error  { return errors.New("on purpose") }
 
 func TestReleasedConsumersReadCommittedRecords(t *testing.T) {
-	for _, release := range []Release{Oldest, Last} {
+	for _, release := range []Release{Oldest, Level3, Last} {
 		t.Run(fmt.Sprintf("%.7s", release), func(t *testing.T) {
 			c := newReleasedCLI(t, release)
 			c.transact("aborted", abort)
@@ -103,7 +103,7 @@ func TestReleasedConsumersReadCommittedRecords(t *testing.T) {
 }
 
 func TestReleasedGroupReachesLagZero(t *testing.T) {
-	c := newReleasedCLI(t, Last)
+	c := newReleasedCLI(t, Level3)
 	c.transact("a", commit)
 	c.transact("aborted", abort)
 	c.transact("b", commit)
@@ -125,7 +125,7 @@ func await[A any](ask func(done func(A))) A {
 
 // A member that started at the old offset would repeat the work of the transaction.
 func TestReleasedMemberWaitsForPendingOffsets(t *testing.T) {
-	c := newReleasedCLI(t, Last)
+	c := newReleasedCLI(t, Level3)
 	c.transact("processed", commit)
 	c.transact("next", commit)
 	inside := c.broker.Inside()

@@ -40,6 +40,7 @@ type flags struct {
 	upgrade          bool
 	released         bool
 	fromLast         bool
+	fromLevel        int
 	faults           string
 	only             string
 	operations       string
@@ -162,6 +163,9 @@ func (f *flags) declare(c *cobra.Command) {
 			"each broker switches version when it restarts")
 	c.Flags().BoolVar(&f.fromLast, "from-last", false,
 		"with --upgrade or --released, use the latest release instead of the oldest")
+	c.Flags().IntVar(&f.fromLevel, "from-level", 1,
+		"with --upgrade or --released, use the release at this feature level: 1, 3 or 9")
+	c.MarkFlagsMutuallyExclusive("from-last", "from-level")
 	c.Flags().StringVar(&f.program, "troupe", "",
 		"broker binary for --real, --growth and --upgrade (default: troupe in the same directory as troupe-sim)")
 	c.Flags().BoolVar(&f.loopback, "loopback", false,

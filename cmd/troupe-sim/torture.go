@@ -13,8 +13,14 @@ import (
 	"time"
 
 	"troupe/cmd/released"
+	"troupe/partitions/id"
 	"troupe/simulation/real"
 )
+
+const lastReleaseLevel = 9
+
+// releases has the releases by their feature levels.
+var releases = map[int]released.Release{1: released.Oldest, 3: released.Level3, lastReleaseLevel: released.Last}
 
 // torture runs real brokers under faults, and prints what became of it.
 func (f *flags) torture(p printer, seeded bool) error {
@@ -46,10 +52,15 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	context.AfterFunc(ctx, stop) // the second signal ends the process, and its brokers with it
 	if f.upgrade || f.released {
-		release := released.Oldest
-		if c.FromLast = f.fromLast; f.fromLast {
-			release = released.Last
+		level := f.fromLevel
+		if f.fromLast {
+			level = lastReleaseLevel
 		}
+		release, ok := releases[level]
+		if !ok {
+			return fmt.Errorf("--from-level %d: no release has that feature level; use 1, 3 or 9", level)
+		}
+		c.FromLast, c.ReleasedLevel = release != released.Oldest, id.Level(level)
 		var err error
 		if c.Released, err = release.Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade {
 			fmt.Fprintf(p.out, "skipped    upgrade not tested: %v\n", err) // a shallow clone is no reason to fail

@@ -98,7 +98,7 @@ func TestReleasedUsers(t *testing.T) {
 	}
 }
 
-// TestReleasedPolicies starts today's brokers on what the last release has left with users, groups and every kind of cleanup.policy.
+// TestReleasedPolicies starts today's brokers on what the release at feature level 3 has left with users, groups and every kind of cleanup.policy.
 // Before the feature level rises, after it, and after a restart, both ports describe all of it as that release did, and retention has
 // deleted nothing.
 func TestReleasedPolicies(t *testing.T) {

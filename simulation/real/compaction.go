@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"troupe/gateway/client"
-	"troupe/partitions/catalog"
 )
 
 // needsCompaction is the need of faults that damage the compacted topic.
@@ -54,7 +53,7 @@ func (c *Compaction) checkCoverage(length time.Duration) error {
 
 // createCompacted creates the compacted topic, once the feature level allows it.
 func (r *run) createCompacted(ctx context.Context, c *client.Client) error {
-	if err := r.awaitLevel(ctx, catalog.NewestLevel); err != nil {
+	if err := r.awaitLevel(ctx, r.firstLevel()); err != nil {
 		return err
 	}
 	if _, err := c.CreateTopic(ctx, compactedTopic, compactedPartitions, compactedSettings); err != nil {

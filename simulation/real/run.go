@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"troupe/gateway/client"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
 )
@@ -28,8 +29,10 @@ type Config struct {
 	// Released is that of the release before. Upgrade needs it; with it, Run and Grow begin with brokers of both, which change from one
 	// to the other at each start. "" for none.
 	Released string
-	// FromLast says that Released is the last release, which has a Kafka port, groups and retention.
+	// FromLast says that Released is not the oldest release, so it has a Kafka port, groups and retention.
 	FromLast bool
+	// ReleasedLevel is the highest feature level that Released knows, if FromLast is set. 0 means 3.
+	ReleasedLevel id.Level
 	// Loopback keeps all brokers on loopback, where links cannot be cut, even if namespaces are permitted.
 	Loopback bool
 	// Trace takes a line for each thing that is done; nil: nobody looks.
@@ -129,10 +132,12 @@ func (c Config) released() program {
 	return program{path: c.Released}
 }
 
+func (c Config) releasedLevel() id.Level { return max(c.ReleasedLevel, catalog.Access) }
+
 // fromFlag is what a command line needs to run the same released program.
 func (c Config) fromFlag() string {
 	if c.FromLast {
-		return " --from-last"
+		return fmt.Sprintf(" --from-level %d", c.releasedLevel())
 	}
 	return ""
 }

@@ -9,7 +9,6 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/transactions"
 )
@@ -42,8 +41,7 @@ var txnReplicated = append([]string{string(transactions.TopicName), string(group
 
 // createTransactional creates the workload's topics, once the feature level allows transactions.
 func (r *run) createTransactional(ctx context.Context, c *client.Client) error {
-	// The newest level includes catalog.Transactions.
-	if err := r.awaitLevel(ctx, catalog.NewestLevel); err != nil {
+	if err := r.awaitLevel(ctx, r.firstLevel()); err != nil {
 		return err
 	}
 	for _, topic := range txnTopics {

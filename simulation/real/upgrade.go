@@ -22,7 +22,29 @@ const upgrades = 3
 // on. Nothing may be lost or doubled by it. Config's length is that of the calm before the first.
 func Upgrade(ctx context.Context, c Config) (*Report, error) {
 	s := shape{again: "--upgrade" + c.fromFlag(), places: brokers, partitions: 12, rate: 1000, filling: 500, programs: []program{c.released()}}
+	if c.FromLast && c.releasedLevel() >= catalog.Queues {
+		s.compacted = true
+		s = c.withKafkaClients(s)
+		s.programs = []program{{path: c.Released}}
+		return c.run(ctx, s, (*run).upgradeAllFeatures)
+	}
 	return c.run(ctx, s, (*run).upgrade)
+}
+
+// upgradeAllFeatures upgrades, downgrades and upgrades again a release that has compaction,
+// transactions and queues, while the workloads of all three run.
+func (r *run) upgradeAllFeatures(ctx context.Context) {
+	released, today := r.shape.programs[0], program{path: r.config.Binary}
+	holding := program{path: today.path, arguments: keepsWayBack}
+	r.pass(ctx, []part{
+		{"released", (*run).writeKept},
+		{"upgrade", relayed(released, replacing(holding, (*run).converse))},
+		{"back", relayed(holding, replacing(released))},
+		{"let go", replacing(today)},
+		{"raised", (*run).raised},
+		{"compacted", (*run).readCompacted},
+		{"kept", (*run).readKept},
+	})
 }
 
 // upgrade replaces the brokers' program again and again.
@@ -52,8 +74,13 @@ var keepsWayBack = []string{"--set", "cluster.hold_feature_level=true"}
 // raised returns when every broker knows that the feature level has risen: nobody holds it any more.
 func (r *run) raised(ctx context.Context) error { return r.awaitLevel(ctx, catalog.NewestLevel) }
 
-// lastReleaseLevel is the highest feature level that the last release knows.
-const lastReleaseLevel = catalog.Access
+// firstLevel returns the feature level that the cluster reaches before its load starts.
+func (r *run) firstLevel() id.Level {
+	if r.config.Released != "" {
+		return r.config.releasedLevel()
+	}
+	return catalog.NewestLevel
+}
 
 // awaitLevel returns when every broker knows that the cluster is at a feature level.
 func (r *run) awaitLevel(ctx context.Context, level id.Level) error {

@@ -27,8 +27,8 @@ func (r *run) script(ctx context.Context, path string, b *broker, steps ...step)
 	return nil
 }
 
-// keptTopics are created by the last release, with these settings. The largest retention.bytes is
-// how it marks a topic with cleanup.policy=compact.
+// keptTopics are created by the release, with these settings. The largest retention.bytes is
+// how feature level 3 marks a topic with cleanup.policy=compact.
 var keptTopics = []struct{ name, settings string }{
 	{"kept-compact", "--set retention.bytes=9223372036854775807"},
 	{"kept-both", "--set retention.bytes=9223372036854775807 --set retention.ms=7d"},
@@ -38,7 +38,7 @@ var keptTopics = []struct{ name, settings string }{
 // writeKept has the last release write what readKept looks for: records under each kind of retention, and
 // the offsets of a group.
 func (r *run) writeKept(ctx context.Context) error {
-	if err := r.awaitLevel(ctx, lastReleaseLevel); err != nil {
+	if err := r.awaitLevel(ctx, r.config.releasedLevel()); err != nil {
 		return err
 	}
 	for _, t := range keptTopics {

@@ -25,6 +25,7 @@ type cluster struct {
 	processes []*exec.Cmd
 	more      []string // of the brokers' command lines
 	kafka     bool     // the brokers serve Kafka clients
+	level     int      // the feature level that start waits for, if kafka is set
 	login     []string // with each command, once there are users
 }
 
@@ -78,7 +79,7 @@ func (c *cluster) start() error {
 		switch {
 		case err == nil && strings.Count(said, `"state": "active"`) == len(seeds): // enlisted, which healthy does not say
 			said, err = c.run("", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", "60s")
-			if err != nil || !c.kafka || strings.Contains(said, "\nfeature level 3\n") { // groups and users need it
+			if err != nil || !c.kafka || strings.Contains(said, fmt.Sprintf("\nfeature level %d\n", c.level)) { // groups and users need it
 				return err
 			}
 		case time.Now().After(deadline) || c.ctx.Err() != nil:

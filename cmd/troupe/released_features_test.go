@@ -1,0 +1,85 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"troupe/cmd/released/kafkaview"
+	"troupe/partitions/catalog"
+)
+
+// TestReleasedFeatures starts brokers on what the last release left after kill -9: a journal, a
+// compacted topic, transactions and a queue.
+func TestReleasedFeatures(t *testing.T) {
+	t.Parallel()
+	for name, count := range map[string]int{"features-one": 1, "features-three": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			directory, archives := t.TempDir(), filepath.Join("..", "released", "directories")
+			unpack(t, filepath.Join(archives, name+".tar.gz"), directory)
+			if journals, _ := filepath.Glob(filepath.Join(directory, "1", "data", "journal-*")); len(journals) == 0 {
+				t.Fatal("the archive has no journal")
+			}
+			written, err := os.ReadFile(filepath.Join(archives, name+".txt"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			login := []string{"--user", "ann", "--password-file", filepath.Join(directory, "ann")}
+			var kafka []string
+			brokers := inheritWith(t, directory, count, login, func() []string {
+				kafka = append(kafka, freeAddress(t))
+				return []string{"--kafka", kafka[len(kafka)-1]}
+			})
+			at := append([]string{"--broker", brokers[0].Gateway}, login...)
+			awaitOutput(t, fmt.Sprintf("\nfeature level %d\n", catalog.NewestLevel), at, "cluster", "status")
+			view, err := kafkaview.Report(t.Context(), kafka[0], "ann", "correct horse")
+			if err != nil {
+				t.Fatal(err)
+			}
+			now := account(t, brokers[0].Gateway, login...) + users(t, brokers[0].Gateway, login...) + view
+			if diff := cmp.Diff(strings.Split(string(written), "\n"), strings.Split(now, "\n")); diff != "" {
+				t.Fatalf("(-then +now):\n%s", diff)
+			}
+			continueReleasedFeatures(t, at)
+		})
+	}
+}
+
+func TestReleasedBackupRestores(t *testing.T) {
+	t.Parallel()
+	directory := t.TempDir()
+	unpack(t, filepath.Join("..", "released", "directories", "features-one.tar.gz"), directory)
+	b := processAt(t, t.TempDir(), "127.0.0.1:0")
+	if b == nil {
+		t.FailNow()
+	}
+	backup, at := filepath.Join(directory, "backup"), []string{"--broker", b.Gateway}
+	must(t, "", "backup", "verify", backup)
+	must(t, "", append([]string{"restore", backup}, at...)...)
+	continueReleasedFeatures(t, at)
+}
+
+// continueReleasedFeatures checks the topics and the queue of the features archives, and uses them.
+func continueReleasedFeatures(t *testing.T, at []string) {
+	t.Helper()
+	for _, c := range []struct{ in, line, want string }{
+		{"", `consume table --until end --format %o:%k=%v,`, "2:c=1,3:a=2,4:b=,6:c=2,"},
+		{"fourth\n", "produce ledger --transaction clerk", ""},
+		{"", "consume ledger --until end --format %o:%v,", "0:first,1:second,5:third,7:fourth,"},
+		{"", "consume jobs.dead --until end --format %k=%v,", "b=bad,"},
+	} {
+		if got := must(t, c.in, slices.Concat(strings.Fields(c.line), at)...); c.want != "" && got != c.want {
+			t.Errorf("troupe %s prints %q, want %q", c.line, got, c.want)
+		}
+	}
+	work := slices.Concat([]string{"queue", "work", "mail", "--until", "drained"}, at, []string{"--", "cat"})
+	if got := must(t, "", work...); strings.TrimSpace(got) != "waiting" {
+		t.Errorf("the queue delivers %q, want only its unfinished record", got)
+	}
+}
