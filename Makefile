@@ -208,6 +208,7 @@ interop-briefly: build
 	@$(MAKE) --no-print-directory -C cmd/interop clients franz-tests
 	bin/interop/interop -scenarios kill,grow,retention,compacted -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
 	bin/interop/interop -scenarios transactions -clients java4-consumer,sarama,franz-go
+	bin/interop/interop -scenarios moves,idle-compacted,idle-aborted,idle-restored,idle-repaired -clients java4,librdkafka,kafka-python,kafkajs,kafka-go
 	bin/interop/interop -scenarios share-franz-single,share-kills
 
 interop-check: tools
