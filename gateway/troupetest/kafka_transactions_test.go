@@ -192,7 +192,8 @@ func testOperatorAbort(t *testing.T, c *troupetest.Cluster) {
 // untilFinal repeats a request while a leader or coordinator is missing, and returns its last code.
 func untilFinal(t *testing.T, send func() int16) int16 {
 	t.Helper()
-	retriable := []int16{kerr.CoordinatorNotAvailable.Code, kerr.CoordinatorLoadInProgress.Code, kerr.NotLeaderForPartition.Code}
+	retriable := []int16{kerr.CoordinatorNotAvailable.Code, kerr.CoordinatorLoadInProgress.Code, kerr.NotLeaderForPartition.Code,
+		kerr.NotCoordinator.Code}
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
 		if code := send(); !slices.Contains(retriable, code) {
 			return code
@@ -207,8 +208,10 @@ func testLateEndTxn(t *testing.T, c *troupetest.Cluster) {
 	const name = "late"
 	abandoned, living := dialKafka(t, c.Broker(0)), dialKafka(t, c.Broker(1))
 	var session *kmsg.InitProducerIDResponse
-	untilFinal(t, func() int16 {
-		session = living.ask(&kmsg.InitProducerIDRequest{Version: 1, TransactionalID: new(name),
+	lines, attempts := []*kafkaLine{dialKafka(t, c.Broker(0)), dialKafka(t, c.Broker(1)), dialKafka(t, c.Broker(2))}, 0
+	untilFinal(t, func() int16 { // only the coordinator accepts this request
+		attempts++
+		session = lines[attempts%len(lines)].ask(&kmsg.InitProducerIDRequest{Version: 1, TransactionalID: new(name),
 			TransactionTimeoutMillis: 600_000}).(*kmsg.InitProducerIDResponse)
 		return session.ErrorCode
 	})
