@@ -150,7 +150,7 @@ func (p *partition) adoptFromAny(sources []id.Node, failure error) {
 func (p *partition) compactedRoundEnded(err error) {
 	r := &p.logRepair.compacted
 	if r.whole = err == nil; r.whole {
-		p.logRepair.busy = false
+		r.failures, p.logRepair.busy = 0, false
 		p.repairNext()
 		return
 	}

@@ -166,6 +166,10 @@ func (o *recoverOrder) decide(c *catalogActor) {
 	o.plan.Available = slices.ContainsFunc(o.there, func(s partitions.Status) bool {
 		return s.Role == partitions.RoleLeader && s.Ready
 	})
+	if err == nil && !o.dryRun && o.from == 0 && plan.Fuller != 0 && o.state.Level >= catalog.DamagedRecovery {
+		err = fmt.Errorf("the damaged replica on broker %v has more entries than the intact one on broker %v; name "+
+			"the broker to recover from: %w", plan.Fuller, plan.Survivor.Node, partitions.ErrNotRecoverable)
+	}
 	if err != nil || o.dryRun {
 		o.complete(nil, err)
 		return

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // Salvage is Inherit for a log whose base checkpoint may be lost, and in which gaps have replaced
@@ -46,8 +47,9 @@ func Salvage(log Log, lost []Hole, folded bool, heir Placed) (*Inheritance, erro
 	return i, err
 }
 
-// emptyBase returns a base checkpoint for a log that has lost its own. It has no producers,
-// transactions or queues: the replay restores those that the entries mention.
+// emptyBase returns a base checkpoint for a log that has lost its own. It has no producers or
+// transactions: the replay restores those that the entries mention. Its queues start at the log start,
+// so that a record counts as finished only if a replayed entry says so.
 func emptyBase(log Log) (*Checkpoint, error) {
 	found := log.Recovered()
 	if found.Newest.Index < found.First {
@@ -55,8 +57,23 @@ func emptyBase(log Log) (*Checkpoint, error) {
 	}
 	base := &Checkpoint{Index: found.First - 1, Term: found.Terms[0].Term, TracksGaps: found.Newest.TracksGaps}
 	front, err := frontOffset(log)
+	if err != nil {
+		return nil, err
+	}
 	base.NextOffset, base.LogStart = front, min(front, found.Newest.LogStart)
+	base.Queues, err = restartQueues(found.Newest.Queues, base.LogStart)
 	return base, err
+}
+
+// restartQueues returns an encoded queues.Table with the same queues, which have delivered nothing
+// from start on.
+func restartQueues(encoded []byte, start id.Offset) ([]byte, error) {
+	known, err := queues.ParseTable(encoded)
+	var restarted queues.Table
+	for _, s := range known.States {
+		restarted.States = append(restarted.States, &queues.State{Queue: s.Queue, Next: start})
+	}
+	return restarted.Encode(), err
 }
 
 // frontOffset returns the next offset before the first entry of a log.

@@ -27,12 +27,7 @@ type recoverFlags struct {
 	all, dryRun      bool
 }
 
-func partitionRecoverCommand(s *session) *cobra.Command {
-	var flags recoverFlags
-	command := &cobra.Command{
-		Use:   "recover {TOPIC/N | --all} --accept-loss",
-		Short: "Recover a partition from one surviving replica",
-		Long: `Recover a partition that has no leader because a majority of its replicas is permanently lost or
+const partitionRecoverHelp = `Recover a partition that has no leader because a majority of its replicas is permanently lost or
 damaged. The partition restarts from one surviving replica and is then re-replicated to its
 replication factor. If no replica has an intact log, the most complete one is used: the one whose
 last entry has the highest term, and then the highest index. It keeps the records that can be read.
@@ -54,7 +49,14 @@ that you recover from. Troupe cannot check unreachable brokers, so make sure tha
 by the network. If those brokers return, their replicas are deleted, including any records that they accepted in the
 meantime.
 
-Remove lost brokers with ` + "`troupe cluster decommission`" + `. Otherwise they can block re-replication.`,
+Remove lost brokers with ` + "`troupe cluster decommission`" + `. Otherwise they can block re-replication.`
+
+func partitionRecoverCommand(s *session) *cobra.Command {
+	var flags recoverFlags
+	command := &cobra.Command{
+		Use:   "recover [TOPIC/N] --accept-loss",
+		Short: "Recover a partition from one surviving replica",
+		Long:  partitionRecoverHelp,
 		Example: `  troupe partition recover orders/3 --accept-loss
   troupe partition recover orders/3 --accept-loss --from 9a0b --wait
   troupe partition recover --all --dry-run
@@ -127,6 +129,8 @@ func (s *session) recoverOne(ctx context.Context, broker *client.Client, request
 		return s.JSON(map[string]any{"topic": p.topic, "partition": p.number, "dry_run": true, "plan": p.json()})
 	case flags.dryRun:
 		return printLosses(s.Out, []*plannedRecovery{&p})
+	case p.Fuller != 0 && request.From == 0:
+		return protocol.NewError(protocol.CodeNotRecoverable, "%s", p.choice())
 	}
 	if err := printLosses(s.Problems, []*plannedRecovery{&p}); err != nil {
 		return err

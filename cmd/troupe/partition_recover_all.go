@@ -123,6 +123,8 @@ func (p *plannedRecovery) skipped() string {
 		return fmt.Sprintf("it has a replica on an unreachable broker (%s); %s", nodeList(p.Unreachable), p.Reason)
 	case p.State != protocol.RecoveryPossible:
 		return p.Reason
+	case p.Fuller != 0:
+		return p.choice()
 	}
 	return ""
 }

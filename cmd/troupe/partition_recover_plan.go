@@ -27,6 +27,13 @@ type plannedRecovery struct {
 
 func (p *plannedRecovery) name() string { return fmt.Sprintf("%s/%d", p.topic, p.number) }
 
+// choice explains that the operator must choose between an intact replica and a more complete one.
+func (p *plannedRecovery) choice() string {
+	return fmt.Sprintf("the damaged replica on broker %v has more entries than the intact one on broker %v; choose "+
+		"one with `troupe partition recover %s --accept-loss --from BROKER` (preview it with --dry-run)",
+		p.Fuller, p.Node, p.name())
+}
+
 // ask gets the plan. It asks again until a deadline while replicas are opening or being repaired.
 func (p *plannedRecovery) ask(ctx context.Context, broker *client.Client, from id.Node, deadline time.Time) error {
 	return poll(ctx, func() (bool, error) {
@@ -71,7 +78,11 @@ func printLosses(out io.Writer, plans []*plannedRecovery) error {
 	warn(true, "transactions that are open at a gap are aborted in that partition, even if they committed elsewhere, "+
 		"and queues may deliver accepted records again")
 	for _, p := range plans {
-		warn(p.Damage != "", "earlier records that fail their checksums are lost too; the damage is: "+p.Damage)
+		internal := p.topic == string(groups.TopicName) || p.topic == string(transactions.TopicName)
+		warn(true, "earlier records that fail their checksums are lost too")
+		warn(p.Damage != "", "the damage is: "+p.Damage)
+		warn(internal, "in __groups and __transactions, all changes after an unreadable entry are lost, unless a "+
+			"checkpoint covers it")
 		warn(p.Compacted, "in compacted topics, keys may be missing or show older values, and deleted keys may reappear")
 		warn(p.topic == string(groups.TopicName), "consumer groups may lose their last commits, and read records again")
 		warn(p.topic == string(transactions.TopicName), "transactions may be left hanging; see `troupe transaction list`")
