@@ -46,16 +46,11 @@ func (s *Session) recoverPartition(c call, r *protocol.RecoverPartitionRequest, 
 	})
 }
 
-// recoveryPlanner is implemented by a Broker that can do a dry run of Recover.
-type recoveryPlanner interface {
-	PlanRecovery(p id.Partition, from id.Node, done func(partitions.RecoveryPlan, error))
-}
-
 // planRecovery responds with what a recovery would do.
 func (s *Session) planRecovery(c call, r *protocol.RecoverPartitionRequest, topic *catalog.Topic) {
 	subject := subjectPartition(r.Topic, r.Partition)
-	planner, ok := s.broker.(recoveryPlanner)
-	if !ok {
+	planner := exchange.RecoveryPlannerOf(s.broker)
+	if planner == nil {
 		c.refuse(protocol.NewError(protocol.CodeInvalidRequest, "%s: this broker does not support dry_run", subject))
 		return
 	}

@@ -24,13 +24,14 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 	})
 	must(t, "", "topic", "create", "pets", "--partitions", "2", "--replicas", "3", "--broker", at)
 	must(t, "cat\ndog\n", "produce", "pets", "--partition", "0", "--broker", at)
-	must(t, "", "consume", "pets", "--group", "vets", "--until", "end", "--broker", at)
+	must(t, "", "consume", "pets", "--group", "vets", "--from", "start", "-n", "2", "--broker", at)
+	must(t, "", "topic", "create", "filler", "--replicas", "3", "--broker", at)
 	for _, m := range members {
 		for n := 0; !hasJournal(t, filepath.Join(m.directory, "data")); n++ {
 			if n == 100 {
 				t.Fatal("the broker does not use a journal")
 			}
-			must(t, "fill\n", "produce", "pets", "--partition", "1", "--broker", at)
+			must(t, "fill\n", "produce", "filler", "--broker", at)
 		}
 	}
 	must(t, "", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", testPatience.String(), "--broker", at)
@@ -80,8 +81,7 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 	if got := troupe(t, "", "consume", "pets", "--partition", "0", "--until", "end", "--broker", at); got.out != "cat\ndog\ncow\n" {
 		t.Errorf("read %q\n%s", got.out, got.problems)
 	}
-	if got := troupe(t, "", "consume", "pets", "--group", "vets", "--until", "end", "--broker", at); strings.Contains(got.out, "cat") ||
-		!strings.Contains(got.out, "cow") {
+	if got := troupe(t, "", "consume", "pets", "--group", "vets", "--from", "start", "-n", "1", "--broker", at); got.out != "cow\n" {
 		t.Errorf("the group read %q\n%s", got.out, got.problems)
 	}
 }

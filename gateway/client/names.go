@@ -59,6 +59,7 @@ type (
 	PlanMovesResponse       = protocol.PlanMovesResponse
 	RecoverPartitionRequest = protocol.RecoverPartitionRequest
 	Recovery                = protocol.Recovery
+	RecoveryPlan            = protocol.RecoveryPlan
 	Rule                    = protocol.Rule
 	Secret                  = protocol.Secret
 
