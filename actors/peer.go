@@ -216,16 +216,7 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		}
 		return err
 	case frameHealth:
-		problems, err := body.health()
-		if err == nil {
-			told := &health{problems: problems, full: from.full.Swap(false), at: n.shared.seams.Clock.Now().Elapsed}
-			told.limits = from.takeLimits()
-			from.lastHealth.Store(told)
-			if told.full {
-				from.fullAt.Store(max(1, int64(told.at)))
-			}
-		}
-		return err
+		return n.receiveHealth(from, &body)
 	case frameUsage:
 		return from.receiveUsage(&body)
 	case frameLimits:
@@ -243,6 +234,20 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		return n.receive(from, whole)
 	}
 	return fmt.Errorf("unknown frame kind %d: %w", kind, partitions.ErrMalformed)
+}
+
+func (n *Node) receiveHealth(from *peer, body *frameReader) error {
+	problems, err := body.health()
+	if err != nil {
+		return err
+	}
+	report := &health{problems: problems, full: from.full.Swap(false), at: n.shared.seams.Clock.Now().Elapsed}
+	report.limits = from.takeLimits()
+	from.lastHealth.Store(report)
+	if report.full {
+		from.fullAt.Store(max(1, int64(report.at)))
+	}
+	return nil
 }
 
 func (p *peer) receiveClock(body *frameReader) error {

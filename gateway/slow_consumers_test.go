@@ -35,7 +35,7 @@ func (l *line) readSlowly() (int64, error) {
 		return 0, err
 	}
 	for left := int64(size); left > 0; left -= 64 << 10 {
-		time.Sleep(time.Second)
+		<-time.After(time.Second) // on the fake clock
 		if _, err := io.CopyN(io.Discard, l.conn, min(left, 64<<10)); err != nil {
 			return 0, err
 		}
@@ -85,7 +85,7 @@ func TestSlowConsumersAreSlowedNotDisconnected(t *testing.T) {
 		}
 		for range 20 {
 			s.shared.Bytes.Short()
-			time.Sleep(time.Second)
+			<-time.After(time.Second) // on the fake clock
 		}
 		consumers.Wait()
 		synctest.Wait()
@@ -105,7 +105,7 @@ func TestStalledConsumerIsDisconnectedSoonerIfMemoryIsShort(t *testing.T) {
 				if short {
 					s.shared.Bytes.Short()
 				}
-				time.Sleep(time.Second)
+				<-time.After(time.Second) // on the fake clock
 				synctest.Wait()
 			}
 			if held := time.Since(start); held < want || held > want+2*time.Second {

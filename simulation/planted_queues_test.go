@@ -64,8 +64,8 @@ var plantedInQueues = []bug{
 	},
 	{
 		name: "the key index leaves out locked records",
-		changes: []change{{"partitions/queues/key_order.go", "		if r.Phase != Finished {\n			for _, record",
-			"		if r.Phase == Available {\n			for _, record"}},
+		changes: []change{{"partitions/queues/key_order.go", "} else if r.Phase != Finished {\n			for _, record",
+			"} else if r.Phase == Available {\n			for _, record"}},
 		found: []string{"queue-key-order"}, queues: true, nodes: "1", faults: "crash",
 	},
 	{

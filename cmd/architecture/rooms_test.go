@@ -150,7 +150,7 @@ var house = []room{
 		doors: []string{"github.com/nats-io/nats.go", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go",
 			"golang.org/x/sys/unix"}},
 	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
-	{folder: "cmd/interop", doors: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama"}},
+	{folder: "cmd/interop", doors: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go"}},
 	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config"}, everyRoom...), banned: []string{"net"}},
 	{folder: "cmd/released/directories", rooms: []string{"cmd/released", "cmd/released/kafkaview"},
 		doors: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},

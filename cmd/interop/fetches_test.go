@@ -47,7 +47,7 @@ func TestSpins(t *testing.T) {
 			var m fetchMonitor
 			for range idleTime / interval {
 				m.observe(fetchFrame("a", 11, 5)[4:])
-				time.Sleep(interval)
+				<-time.After(interval) // on the fake clock
 			}
 			if p, _ := m.position("a"); p.spins() != want {
 				t.Errorf("%v: spins() = %t, want %t", p, !want, want)

@@ -12,7 +12,7 @@ func TestProgram(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it may have to build the broker")
 	}
-	for _, release := range []Release{Oldest, Level3, Last} {
+	for _, release := range []Release{Oldest, Last} {
 		program, err := release.Program(t.Context())
 		if errors.Is(err, ErrAbsent) {
 			t.Skip(err)

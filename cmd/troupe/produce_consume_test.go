@@ -153,7 +153,7 @@ func TestStreamRefusals(t *testing.T) {
 		{"no verb", "topic destroy pets", "", exitUsage, "destroy"},
 		{"no output", "topic list --output xml", "", exitUsage, "table or json"},
 		{"no number", "topic create many --partitions three", "", exitUsage,
-			`"three" for "--partitions" flag: must be a number`},
+			`"three" for "-p, --partitions" flag: must be a number`},
 		{"nearly a command", "serv", "", exitUsage, `unknown command "serv" for "troupe"; did you mean serve?`},
 		{"no flag", "topic list --every", "", exitUsage, "--every"},
 		{"no address", "topic list --broker here", "", exitUsage, "HOST:PORT"},

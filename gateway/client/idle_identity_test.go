@@ -3,7 +3,6 @@ package client
 import (
 	"math"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -35,7 +34,7 @@ func TestExpiredProducerSurvivesALostConnection(t *testing.T) {
 					if err := produce(t, c, r); err != nil {
 						t.Fatalf("%s: %v", r.Value, err)
 					}
-					time.Sleep(newEpochAfter) // on the test's fake clock
+					pass(newEpochAfter)
 				}
 				if d := cmp.Diff([]string{"first", "expired", "remembered"}, b.values(t, "t", 0)); d != "" {
 					t.Error(d)

@@ -9,7 +9,7 @@ import (
 var (
 	limitUsedDesc = gauge("troupe_partitions_limit_used",
 		"Usage of a fixed limit on stored state. For a limit of one partition, coordinator or group, it is the "+
-			"highest usage among those that this broker leads. OPERATING.md lists the limits.", "limit")
+			"highest usage among those that this broker leads.", "limit")
 	limitMaxDesc = gauge("troupe_partitions_limit_max",
 		"Value of a fixed limit on stored state, in the unit of troupe_partitions_limit_used.", "limit")
 )

@@ -37,7 +37,7 @@ var unrecorded = []string{
 	"troupe_partitions_group_lag_records", "troupe_partitions_offline", "troupe_partitions_under_replicated",
 	"troupe_wal_disk_total_bytes", "troupe_partitions_compactions_waiting", "troupe_partitions_held_by_transaction_seconds",
 	"troupe_partitions_queue_stuck_dead_letter_partitions", "troupe_partitions_queue_lost_records_total",
-	"troupe_partitions_queue_limited_partitions",
+	"troupe_partitions_queue_limited_partitions", "troupe_partitions_limit_used", "troupe_partitions_limit_max",
 }
 
 const (
