@@ -35,6 +35,7 @@ var apis = arrange(
 	listUsersAPI, putUserAPI, deleteUserAPI, listRulesAPI, putRulesAPI, deleteRulesAPI,
 	listRevocationsAPI, revokeCertificatesAPI, unrevokeCertificatesAPI,
 	exportMetadataAPI, restoreUserAPI, restoreGroupAPI, restoreTopicAPI, restoreRecordsAPI, advanceRestoreAPI,
+	checkRestoreAPI,
 )
 
 func arrange(rows ...api) []*api {

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -28,13 +29,7 @@ func (s *Session) restoreError(subject string, err error) *protocol.Error {
 var restoreUserAPI = api{number: protocol.APIRestoreUser, needs: administrator, run: by((*Session).restoreUser)}
 
 func (s *Session) restoreUser(c call, r *protocol.RestoreUserRequest, _ exchange.CatalogView) {
-	command := catalog.RestoreUser{User: r.User}
-	for _, one := range r.Credentials {
-		command.Credentials = append(command.Credentials, catalog.Credential{
-			Mechanism: catalog.MechanismNamed(one.Mechanism), Iterations: one.Iterations, Salt: bytes.Clone(one.Salt),
-			StoredKey: catalog.Key(bytes.Clone(one.StoredKey)), ServerKey: catalog.Key(bytes.Clone(one.ServerKey)),
-		})
-	}
+	command := restoreUserCommand(r.ExportedUser)
 	s.broker.ChangeSecurity(command, func(err error) {
 		if err != nil {
 			c.refuse(s.restoreError("restore user", err))
@@ -44,6 +39,17 @@ func (s *Session) restoreUser(c call, r *protocol.RestoreUserRequest, _ exchange
 		stored, _ := s.broker.Catalog().Security.Users.At(r.User).Credential(command.Credentials[0].Mechanism)
 		c.reply(&protocol.RestoreUserResponse{Kept: !bytes.Equal(stored.Salt, command.Credentials[0].Salt)})
 	})
+}
+
+func restoreUserCommand(u protocol.ExportedUser) catalog.RestoreUser {
+	command := catalog.RestoreUser{User: u.User}
+	for _, one := range u.Credentials {
+		command.Credentials = append(command.Credentials, catalog.Credential{
+			Mechanism: catalog.MechanismNamed(one.Mechanism), Iterations: one.Iterations, Salt: bytes.Clone(one.Salt),
+			StoredKey: catalog.Key(bytes.Clone(one.StoredKey)), ServerKey: catalog.Key(bytes.Clone(one.ServerKey)),
+		})
+	}
+	return command
 }
 
 var restoreGroupAPI = api{number: protocol.APIRestoreGroup, needs: administrator, run: by((*Session).restoreGroup)}
@@ -57,31 +63,32 @@ func (s *Session) restoreGroup(c call, r *protocol.RestoreGroupRequest, _ exchan
 		c.reply(&protocol.RestoreGroupResponse{})
 	}
 	s.broker.Refresh(func(err error) {
-		state := s.broker.Catalog()
-		settings := catalog.UpgradeGroupSettings(r.Settings, state.Level)
-		state.ClampSessionTimeouts(settings)
-		command := catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: r.Group, Set: settings}
-		obsolete := len(settings) == 0 && len(r.Settings) > 0
-		if err == nil && !obsolete {
-			err = command.Check(state)
-		}
-		if err != nil || obsolete || state.GroupSettings.At(r.Group) != nil {
-			done(err)
+		command, needed, invalid := restoreGroupCommand(s.broker.Catalog(), r.ExportedGroup)
+		if err != nil || !needed {
+			done(cmp.Or(err, invalid))
 			return
 		}
 		s.broker.AlterSettings(command, done)
 	})
 }
 
+// restoreGroupCommand returns the command that stores a group's settings, and reports whether it is
+// valid and needed. It is not needed if the group has settings, or if all of the backup's are obsolete.
+func restoreGroupCommand(state *catalog.State, g protocol.ExportedGroup) (catalog.AlterSettings, bool, error) {
+	settings := catalog.UpgradeGroupSettings(g.Settings, state.Level)
+	state.ClampSessionTimeouts(settings)
+	command := catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: g.Group, Set: settings}
+	if len(settings) == 0 && len(g.Settings) > 0 {
+		return command, false, nil
+	}
+	err := command.Check(state)
+	return command, err == nil && state.GroupSettings.At(g.Group) == nil, err
+}
+
 var restoreTopicAPI = api{number: protocol.APIRestoreTopic, needs: administrator, run: by((*Session).restoreTopic)}
 
 func (s *Session) restoreTopic(c call, r *protocol.RestoreTopicRequest, seen exchange.CatalogView) {
-	command := catalog.CreateTopic{
-		Name: id.Topic(r.Topic), Partitions: r.Partitions, Settings: r.Settings, InheritsRetention: r.InheritsRetention,
-		Origin: &catalog.Origin{
-			Backup: r.Backup, Level: id.Level(min(r.Level, math.MaxUint16)), LegacyPolicy: r.LegacyPolicy, Inherited: r.Inherited,
-		},
-	}
+	command := restoreTopicCommand(&r.ExportedTopic)
 	done := func(t *catalog.Topic, err error) {
 		if errors.Is(err, catalog.ErrTopicExists) {
 			if t = s.broker.Catalog().Topic(command.Name); t != nil && r.Backup != 0 && t.Restore.Backup == r.Backup {
@@ -99,6 +106,15 @@ func (s *Session) restoreTopic(c call, r *protocol.RestoreTopicRequest, seen exc
 		return
 	}
 	s.broker.CreateTopic(command, done)
+}
+
+func restoreTopicCommand(r *protocol.ExportedTopic) catalog.CreateTopic {
+	return catalog.CreateTopic{
+		Name: id.Topic(r.Topic), Partitions: r.Partitions, Settings: r.Settings, InheritsRetention: r.InheritsRetention,
+		Origin: &catalog.Origin{
+			Backup: r.Backup, Level: id.Level(min(r.Level, math.MaxUint16)), LegacyPolicy: r.LegacyPolicy, Inherited: r.Inherited,
+		},
+	}
 }
 
 var advanceRestoreAPI = api{

@@ -110,6 +110,7 @@ func everyRequest(t testing.TB) map[protocol.API]asked {
 		protocol.APIUnrevokeCertificates: {&protocol.UnrevokeCertificatesRequest{}, one(cluster(alter))},
 		protocol.APIDeleteRules:          {&protocol.DeleteRulesRequest{}, one(cluster(alter))},
 		protocol.APIExportMetadata:       {&protocol.ExportMetadataRequest{}, one(cluster(alter))},
+		protocol.APICheckRestore:         {&protocol.CheckRestoreRequest{}, one(cluster(alter))},
 		protocol.APIRestoreUser:          {&protocol.RestoreUserRequest{}, one(cluster(alter))},
 		protocol.APIRestoreGroup:         {&protocol.RestoreGroupRequest{}, one(cluster(alter))},
 		protocol.APIRestoreTopic:         {&protocol.RestoreTopicRequest{}, one(cluster(alter))},

@@ -19,6 +19,12 @@ type (
 	TopicID = id.TopicID
 	// BrokerLimits are the limits that a broker applies to requests.
 	BrokerLimits = protocol.Limits
+	// CheckRestoreRequest lists the steps of a restore.
+	CheckRestoreRequest = protocol.CheckRestoreRequest
+	// CheckRestoreResponse has the broker's limits for restored batches.
+	CheckRestoreResponse = protocol.CheckRestoreResponse
+	// RestoredReader is a group or queue in a CheckRestoreRequest.
+	RestoredReader = protocol.RestoredReader
 	// ExportMetadataResponse is the cluster metadata that a backup holds.
 	ExportMetadataResponse = protocol.ExportMetadataResponse
 	// ExportedTopic is a topic without its records and its placement.
@@ -99,6 +105,16 @@ func (c *Client) BrokerLimits(ctx context.Context) (BrokerLimits, error) {
 		return BrokerLimits{}, explain("look up the broker's limits", err)
 	}
 	return conn.hello.Limits, nil
+}
+
+// CheckRestore returns the error that the cluster would return for one of the steps of a restore. It
+// changes nothing. Brokers of older releases return UNKNOWN_API.
+func (c *Client) CheckRestore(ctx context.Context, req *CheckRestoreRequest) (*CheckRestoreResponse, error) {
+	resp := new(CheckRestoreResponse)
+	if err := c.cluster.persist(ctx, "check restore", req, resp, unlessFull(askAgain)); err != nil {
+		return nil, err
+	}
+	return resp, nil
 }
 
 // RestoreUser creates a user from exported credentials. It reports whether a different user of that

@@ -73,6 +73,8 @@ const (
 	APIResetQueue    API = 70
 	APIRedriveQueue  API = 71
 	APIDeleteQueue   API = 72
+
+	APICheckRestore API = 73
 )
 
 // apis is the one table of APIs, in the order of their numbers. Each exists in versions 1 to max.
@@ -160,6 +162,8 @@ var apis = []struct {
 		func() Message { return new(RedriveQueueResponse) }},
 	{APIDeleteQueue, "DeleteQueue", 1, func() Message { return new(DeleteQueueRequest) },
 		func() Message { return new(DeleteQueueResponse) }},
+	{APICheckRestore, "CheckRestore", 1, func() Message { return new(CheckRestoreRequest) },
+		func() Message { return new(CheckRestoreResponse) }},
 }
 
 // String returns the API's name, or its number if it has none.

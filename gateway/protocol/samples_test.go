@@ -229,6 +229,16 @@ func samples() []sample {
 		{"RestoreRecordsResponse", &RestoreRecordsResponse{HighWatermark: 9}},
 		{"AdvanceRestoreRequest", &AdvanceRestoreRequest{Topic: "orders", TopicID: 17, Phase: RestoreLoaded}},
 		{"AdvanceRestoreResponse", &AdvanceRestoreResponse{}},
+		{"CheckRestoreRequest", &CheckRestoreRequest{
+			Revocations: sampleRevocations(), Rules: []Rule{sampleRule()}, Users: []ExportedUser{sampleExportedUser()},
+			Settings: map[string]string{"num.partitions": "6"}, Topics: []ExportedTopic{sampleExportedTopic()},
+			Trimmed: []string{"orders"}, Groups: []ExportedGroup{sampleExportedGroup()},
+			Commits: []RestoredReader{{"billing", []string{"orders"}}},
+			Queues:  []RestoredReader{{"mail", []string{"orders"}}},
+		}},
+		{"CheckRestoreResponse", &CheckRestoreResponse{
+			BatchBytes: 1, BatchRecords: 2, BatchHeaders: 3, RecordHeaders: 4, DecompressedBytes: 5,
+		}},
 		{"ListRevocationsRequest", &ListRevocationsRequest{}},
 		{"ListRevocationsResponse", &ListRevocationsResponse{Revocations: sampleRevocations()}},
 		{"RevokeCertificatesRequest", &RevokeCertificatesRequest{Revocations: sampleRevocations()}},

@@ -132,11 +132,13 @@ func TestWrongTypesOfEveryKey(t *testing.T) {
 	for _, a := range protocol.Versions() {
 		for _, key := range keys[a.Name] {
 			// A key inside an array: {"partitions": [{"batch": 1.5}]}; a float is no key's type.
-			outer, inner, nested := strings.Cut(key, "[].")
-			body, path := "\x81"+str(outer)+"\xca\x3f\xc0\x00\x00", key
-			if nested {
-				body, path = "\x81"+str(outer)+"\x91\x81"+str(inner)+"\xca\x3f\xc0\x00\x00", outer+"[0]."+inner
+			body := "\x81"
+			names := strings.Split(key, "[].")
+			for _, outer := range names[:len(names)-1] {
+				body += str(outer) + "\x91\x81"
 			}
+			body += str(names[len(names)-1]) + "\xca\x3f\xc0\x00\x00"
+			path := strings.Join(names, "[0].")
 			h.frame(fmt.Sprintf("\x94%c\x01\x07%s", a.API, body))
 			if e := h.refused(protocol.CodeInvalidRequest); !strings.Contains(e.Message, "key "+path+":") {
 				t.Errorf("%s %s: %v", a.Name, key, e)

@@ -23,7 +23,7 @@
 //   - The segments of a compacted partition yield the same latest value of each key as the
 //     partition had at the backup's end offset.
 //   - A restore changes nothing in the cluster until it has verified every file that it needs, and
-//     has checked that the cluster can take the topics, groups and queues (restore_check.go).
+//     has checked that the cluster would accept every step (restore_check.go).
 //   - A restore keeps its state in the cluster's catalog and never writes to the directory.
 //
 // Start reading at create.go and restore.go.

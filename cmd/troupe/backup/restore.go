@@ -81,7 +81,7 @@ func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, 
 		return nil, errors.New("--secret-file is required, because restoring the backup's users turns on " +
 			"authentication (if the broker generated its own secret, the file is DATA_DIR/secret)")
 	}
-	if err := r.check(ctx); err != nil {
+	if err := r.check(ctx, users, acls); err != nil {
 		return done, err
 	}
 	groups, queues := r.groups(), r.queues() // the check can raise a partition's LogEnd, or skip a group

@@ -2,7 +2,9 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -11,15 +13,15 @@ import (
 	"troupe/partitions/batch"
 )
 
-// check fails if the cluster cannot take the topics, groups or queues. It changes nothing, and it
-// is the whole of a dry run. The files come last, because reading them can take hours.
-func (r *restoration) check(ctx context.Context) error {
+// check returns the error that a later step of the restore would fail with. It changes nothing, and
+// it is the whole of a dry run. The files come last, because reading them can take hours.
+func (r *restoration) check(ctx context.Context, users []User, acls []protocol.Rule) error {
 	if err := r.checkLevel(ctx); err != nil {
 		return err
 	}
 	err := r.checkReaders(ctx)
 	if err == nil {
-		err = r.checkCapacity(ctx)
+		err = r.checkCatalog(ctx, r.checkRequest(users, acls))
 	}
 	if err == nil {
 		err = r.checkFiles(ctx)
@@ -28,6 +30,73 @@ func (r *restoration) check(ctx context.Context) error {
 		return fmt.Errorf("nothing was restored: %w", err)
 	}
 	return nil
+}
+
+// checkCatalog has a broker try the changes to the catalog, and sets r.limits. If the broker cannot
+// do that, it falls back to checkCapacity.
+func (r *restoration) checkCatalog(ctx context.Context, req *protocol.CheckRestoreRequest) error {
+	fallBack := func(reason string) error {
+		r.Observer.Warn("permissions, settings, users, ACLs and the limits on queues are not checked in advance, " +
+			"because " + reason)
+		return r.checkCapacity(ctx)
+	}
+	limits, err := r.client.BrokerLimits(ctx)
+	if err != nil {
+		return err
+	}
+	payload := protocol.EncodeRequest(math.MaxUint64, req).Payload() // with the longest correlation ID
+	if _, _, err := protocol.ParseRequest(payload); err != nil || int64(len(payload)) > limits.FrameBytes {
+		return fallBack("the backup's metadata is too large for one request")
+	}
+	resp, err := r.client.CheckRestore(ctx, req)
+	if errors.Is(err, protocol.CodeUnknownAPI) {
+		return fallBack("the broker runs an older version")
+	} else if err != nil {
+		return explainReplicas(err)
+	}
+	r.limits = batch.Limits{
+		Bytes: int(resp.BatchBytes), Records: int(resp.BatchRecords), Headers: int(resp.BatchHeaders),
+		RecordHeaders: int(resp.RecordHeaders), Decompressed: int(resp.DecompressedBytes), AllowCompacted: true,
+	}
+	return nil
+}
+
+// checkRequest lists the steps of the restore.
+func (r *restoration) checkRequest(users []User, acls []protocol.Rule) *protocol.CheckRestoreRequest {
+	req := &protocol.CheckRestoreRequest{Revocations: r.revoked, Rules: acls, Settings: r.settings}
+	for _, u := range users {
+		req.Users = append(req.Users, u.exported())
+	}
+	for _, t := range pointers(r.topics) {
+		if r.ids[t.Name] == 0 {
+			req.Topics = append(req.Topics, r.exported(t))
+		}
+		if slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Start > 0 }) {
+			req.Trimmed = append(req.Trimmed, t.Name)
+		}
+	}
+	for _, g := range r.groups() {
+		if len(g.Settings) > 0 {
+			req.Groups = append(req.Groups, protocol.ExportedGroup{Group: g.Name, Settings: g.Settings})
+		}
+		reader := protocol.RestoredReader{Name: g.Name}
+		for _, o := range g.Offsets {
+			if o.Partition == 0 { // groups returns an offset for every partition of a topic
+				reader.Topics = append(reader.Topics, o.Topic)
+			}
+		}
+		if len(reader.Topics) > 0 {
+			req.Commits = append(req.Commits, reader)
+		}
+	}
+	for _, q := range r.queues() {
+		reader := protocol.RestoredReader{Name: q.Name}
+		for _, t := range q.Topics {
+			reader.Topics = append(reader.Topics, t.Topic)
+		}
+		req.Queues = append(req.Queues, reader)
+	}
+	return req
 }
 
 // checkCapacity fails if the cluster lacks the brokers or the room for the new topics. It sets r.limits.

@@ -1,9 +1,12 @@
 package backup
 
 import (
+	"context"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -52,8 +55,25 @@ func TestRestoreChecksBeforeItChangesAnything(t *testing.T) {
 
 	offsets, positions := []GroupOffset{{Topic: "t"}}, []QueueTopic{{"t", make([]QueuePosition, 1)}}
 	for want, edit := range map[string]func(*Manifest){
-		"use --replicas":       func(m *Manifest) { m.Topics[1].Settings = settings{"replicas": "3"} },
-		"the broker's limit":   func(m *Manifest) { m.Topics[1].Partitions = make([]Partition, 1<<17) },
+		"use --replicas":      func(m *Manifest) { m.Topics[1].Settings = settings{"replicas": "3"} },
+		"no.such.setting":     func(m *Manifest) { m.Topics[1].Settings = settings{"no.such.setting": "1"} },
+		"no.such.group.value": func(m *Manifest) { m.Groups = []Group{{"g", settings{"no.such.group.value": "1"}, nil}} },
+		"INVALID_RULE":        func(m *Manifest) { m.ACLs = []ACL{{User: "ann", Operation: "fly", Resource: "topic"}} },
+		"INVALID_PARTITIONS":  func(m *Manifest) { m.Topics[1].Partitions = make([]Partition, 1<<17) },
+		"its own dead-letter topic": func(m *Manifest) {
+			m.Groups = []Group{{"q", settings{"errors.deadletterqueue.topic.name": "t"}, nil}}
+			m.Queues = []Queue{{"q", positions}}
+		},
+		"10000": func(m *Manifest) {
+			for i := range 10_001 {
+				m.ACLs = append(m.ACLs, ACL{User: "ann", Host: "*", Operation: "read", Resource: "topic", Name: strconv.Itoa(i)})
+			}
+		},
+		"queues; delete some": func(m *Manifest) {
+			for i := range 10_001 {
+				m.Queues = append(m.Queues, Queue{strconv.Itoa(i), positions})
+			}
+		},
 		"stop its consumers":   func(m *Manifest) { m.Groups = []Group{{Name: "busy", Offsets: offsets}} },
 		"a queue has that":     func(m *Manifest) { m.Groups = []Group{{Name: "mail", Offsets: offsets}} },
 		"a consumer group has": func(m *Manifest) { m.Queues = []Queue{{"busy", positions}} },
@@ -186,8 +206,67 @@ func TestBatchesAreCheckedAgainstTheBrokersLimits(t *testing.T) {
 		r := &restoration{client: c, dir: must(Open(dir)), manifest: m, topics: m.Topics}
 		r.Observer = silent{}
 		check(r.checkCapacity(t.Context()))
+		fromHello := r.limits
+		r.limits = batch.Limits{}
+		check(r.checkCatalog(t.Context(), new(protocol.CheckRestoreRequest)))
+		if r.limits != fromHello {
+			t.Errorf("CheckRestore reports the limits %+v, and Hello %+v", r.limits, fromHello)
+		}
 		check(r.checkFiles(t.Context()))
 		lower(&r.limits)
 		wantError(t, r.checkFiles(t.Context()), want)
+	}
+}
+
+func TestRestoreChecksPermissionsUnderTheRestoredACLs(t *testing.T) {
+	from, dir := source(t, 1)
+	must(from.SetGroupOffsets(t.Context(), "g", map[string]map[int32]id.Offset{"t": {0: 5}}))
+	m, _ := create(t, from, dir)
+	m.ACLs = []ACL{{User: "ann", Host: "*", Deny: true, Operation: "read", Resource: "group", Name: "g"}}
+	broker := troupetest.Start(t, troupetest.WithUser("ann", "a long test password", "all"))
+	ann := broker.Client(t, client.WithLogin("ann", "a long test password"))
+	rejects(t, ann, dir, m, RestoreOptions{}, "NOT_AUTHORIZED")
+	m.ACLs = nil
+	must(must(Open(dir)).Restore(t.Context(), ann, m, RestoreOptions{Observer: silent{}}))
+}
+
+// olderBroker is a connection that gives CheckRestore an API number that the broker does not know.
+type olderBroker struct{ net.Conn }
+
+func (c olderBroker) Write(b []byte) (int, error) {
+	// A frame begins with four bytes of length, the header of an array of four, and the API number.
+	if len(b) > 5 && b[4] == 0x94 && protocol.API(b[5]) == protocol.APICheckRestore {
+		b = slices.Clone(b)
+		b[5] = 0x7f
+	}
+	return c.Conn.Write(b)
+}
+
+func TestRestoreWithoutCheckRestore(t *testing.T) {
+	from, dir := source(t, 1)
+	create(t, from, dir)
+	to := troupetest.Start(t).Client(t, client.WithDialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return olderBroker{conn}, err
+	}))
+	m := must(must(Open(dir)).Manifest(0))
+	rejects(t, to, dir, m, RestoreOptions{Replicas: 3}, "use --replicas")
+	m.Topics[0].Partitions = make([]Partition, 1<<17)
+	rejects(t, to, dir, m, RestoreOptions{}, "the broker's limit")
+
+	r := new(recorder)
+	must(restore(t.Context(), to, dir, RestoreOptions{Observer: r}))
+	if !r.warned("older version") || !cmp.Equal(contents(t, from, "t"), contents(t, to, "t")) {
+		t.Errorf("restored %q, with warnings %q", contents(t, to, "t"), r.warnings)
+	}
+}
+
+func TestMetadataTooLargeForCheckRestore(t *testing.T) {
+	observer := new(recorder)
+	r := &restoration{client: troupetest.Start(t).Client(t)}
+	r.Observer = observer
+	check(r.checkCatalog(t.Context(), &protocol.CheckRestoreRequest{Trimmed: make([]string, protocol.MaxElements)}))
+	if !observer.warned("too large") || r.limits.Bytes == 0 {
+		t.Errorf("limits %+v, with warnings %q", r.limits, observer.warnings)
 	}
 }
