@@ -39,6 +39,15 @@ func Inherit(disk Disk, at id.Partition, survivor id.Replica, heir partitions.Pl
 	return i.run()
 }
 
+// InheritDamaged is Inherit for a damaged replica of the catalog. The heir gets the entries that
+// partitions.Salvage keeps. The disk must have a Salvage method, as wal.Directory does.
+func InheritDamaged(disk Disk, at id.Partition, survivor id.Replica, heir partitions.Placed, batches ...[]byte) error {
+	i := inheriting{disk: disk, partition: at, survivor: survivor, heir: heir, batches: batches}
+	i.letGo = func(log partitions.Log) { _ = log.Close() }
+	i.salvage = &salvaging{folded: true, report: func([]partitions.Hole) {}}
+	return i.run()
+}
+
 // inheriting is the making of an heir's log out of that of a survivor.
 //
 // Whatever interrupts it, the heir's log is unfinished until the last step is durable, and the next attempt goes on. The

@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -19,6 +20,16 @@ import (
 // it cannot pass for intact afterwards, and the result is
 // the same after a crash. If the copy lacks any data, they are also linked into aside/.
 func (d *Directory) Salvage(p id.Partition, r id.Replica) (partitions.Log, []partitions.Hole, error) {
+	return d.salvage(p, r, d.linkAside)
+}
+
+// PreviewSalvage is Salvage, but leaves nothing in aside/.
+func (d *Directory) PreviewSalvage(p id.Partition, r id.Replica) (partitions.Log, []partitions.Hole, error) {
+	return d.salvage(p, r, func(string) {})
+}
+
+// salvage calls keep with the replica's directory if the copy lacks any data.
+func (d *Directory) salvage(p id.Partition, r id.Replica, keep func(string)) (partitions.Log, []partitions.Hole, error) {
 	original, err := d.Open(p, r)
 	if err != nil {
 		return nil, nil, err
@@ -49,7 +60,7 @@ func (d *Directory) Salvage(p id.Partition, r id.Replica) (partitions.Log, []par
 		holes = append(holes, partitions.Hole{First: h.From, Last: h.To})
 	}
 	if c := loss.Compacted; len(holes) > 0 || c != nil && len(c.Lost) > 0 {
-		d.linkAside(i.Stored.Path)
+		keep(i.Stored.Path)
 	}
 	return log, holes, nil
 }
@@ -101,7 +112,7 @@ func (l *Loss) dropUnknownEnd(i *Inspection) {
 // linkAside keeps a replica's files for the operator, as hard links. It is a best effort: the
 // recovery must not fail because the file system has no links.
 func (d *Directory) linkAside(directory string) {
-	aside := filepath.Join(d.path, asideName, filepath.Base(directory)+"-recovered")
+	aside := d.recoveredPath(directory)
 	names, err := namesIn(directory)
 	if errors.Join(err, makeDirectory(filepath.Dir(aside)), makeDirectory(aside)) != nil {
 		return
@@ -112,4 +123,47 @@ func (d *Directory) linkAside(directory string) {
 	for _, path := range []string{aside, filepath.Dir(aside), d.path} {
 		_ = d.options.system.syncDirectory(path)
 	}
+}
+
+func (d *Directory) recoveredPath(directory string) string {
+	return filepath.Join(d.path, asideName, filepath.Base(directory)+"-recovered")
+}
+
+// KeepAside saves the files of a closed replica in aside/, and returns their directory. It copies
+// the files that it cannot link. It can be repeated after a crash.
+func (d *Directory) KeepAside(p id.Partition, r id.Replica) (string, error) {
+	directory := d.replica(p, r)
+	d.linkAside(directory)
+	aside := d.recoveredPath(directory)
+	names, err := namesIn(directory)
+	if err != nil {
+		return "", err
+	}
+	for _, name := range names {
+		if err := copyUnlessLinked(filepath.Join(directory, name), filepath.Join(aside, name)); err != nil {
+			return "", err
+		}
+	}
+	return aside, d.options.system.syncDirectory(aside)
+}
+
+func copyUnlessLinked(from, to string) error {
+	source, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	info, err := source.Stat()
+	if err != nil {
+		return err
+	}
+	if kept, err := os.Stat(to); err == nil && os.SameFile(info, kept) {
+		return nil
+	}
+	target, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, info.Mode().Perm())
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(target, source)
+	return errors.Join(err, target.Sync(), target.Close())
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -28,6 +29,9 @@ that still have a quorum stay available.
 Recovery discards metadata changes (topics, settings, reassignments) that were stored only on the
 lost replicas. Troupe cannot detect whether such changes exist, so make sure that the brokers are
 lost and not just unreachable.
+
+A damaged replica can be used too. All changes from its first unreadable entry that no checkpoint
+covers are lost, and its original files are saved in DIR/aside.
 
   1. Stop the surviving brokers.
   2. On each one, run this command without --accept-loss to inspect its catalog replica.
@@ -88,7 +92,7 @@ func (s *session) recoverCatalog(path string, accepted bool) (err error) {
 				return err
 			}
 			return terminal.Usagef("nothing was changed: recovery permanently discards metadata changes that were " +
-				"stored only on the lost replicas; add --accept-loss to proceed")
+				"stored only on the lost replicas or in a damaged part of the log; add --accept-loss to proceed")
 		}
 	}
 	record, err := c.recover(id.Timestamp(time.Now().UnixMilli()), rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
@@ -102,12 +106,15 @@ func (s *session) recoverCatalog(path string, accepted bool) (err error) {
 func (s *session) printOfflineCatalog(c *offlineCatalog) error {
 	topics, count := c.state.Count()
 	if s.Output == "json" {
-		return s.JSON(map[string]any{
+		return s.JSON(c.withDamage(map[string]any{
 			"node": c.identity.Node.String(), "cluster": c.identity.Cluster.String(), "epoch": c.identity.Epoch.String(),
 			"replica": uint64(c.replica), "last_index": uint64(c.status.Last), "last_term": uint64(c.status.LastTerm),
 			"committed_index": uint64(c.status.Applied), "newest": terminal.TimeText(c.clock), "topics": topics, "partitions": count,
 			"voters": nodesText(c.status.Voters), "brokers": len(c.state.Nodes), "recovered": false,
-		})
+		}))
+	}
+	if err := s.printDamage(c); err != nil {
+		return err
 	}
 	_, err := fmt.Fprintf(s.Out, `broker %v of cluster %v has a catalog replica (catalog epoch %v, replica ID %d):
   last entry: index %d, term %d; last write at %s; entries up to %d are known to be committed
@@ -123,9 +130,9 @@ func (s *session) printOfflineCatalog(c *offlineCatalog) error {
 func (s *session) printRecovery(path string, c *offlineCatalog, record *catalog.Recovery) error {
 	epoch := c.identity.Epoch
 	if s.Output == "json" {
-		return s.JSON(map[string]any{
+		return s.JSON(c.withDamage(map[string]any{
 			"node": c.identity.Node.String(), "cluster": c.identity.Cluster.String(), "epoch": epoch.String(), "recovered": record != nil,
-		})
+		}))
 	}
 	if record == nil {
 		_, err := fmt.Fprintf(s.Out,
@@ -133,11 +140,29 @@ func (s *session) printRecovery(path string, c *offlineCatalog, record *catalog.
 			c.identity.Node, epoch)
 		return err
 	}
+	if err := s.printDamage(c); err != nil {
+		return err
+	}
 	_, err := fmt.Fprintf(s.Out, `broker %v is now the catalog's only voter (epoch %v); abandoned replicas: %s
 start it with --data %s; on every other surviving broker, run:
   troupe cluster adopt DIR --epoch %v
-`, c.identity.Node, epoch, strings.Join(nodesText(record.GivenUp), ", "), path, epoch)
+`, c.identity.Node, epoch, cmp.Or(strings.Join(nodesText(record.GivenUp), ", "), "none"), path, epoch)
 	return err
+}
+
+func (s *session) printDamage(c *offlineCatalog) (err error) {
+	if c.damage != nil {
+		_, err = fmt.Fprint(s.Out, c.damage)
+	}
+	return err
+}
+
+// withDamage adds the damage, if there is any, to JSON output.
+func (c *offlineCatalog) withDamage(fields map[string]any) map[string]any {
+	if c.damage != nil {
+		fields["damage"] = c.damage
+	}
+	return fields
 }
 
 // nodesText lists replicas with their brokers.

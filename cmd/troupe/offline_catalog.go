@@ -25,6 +25,7 @@ type offlineCatalog struct {
 	status    partitions.Status // as its own log tells it
 	state     *catalog.State    // with all that the log holds, known to be committed or not
 	clock     id.Timestamp      // of the newest entry
+	damage    *catalogDamage    // nil if the log is intact; otherwise the fields above describe what is salvaged
 }
 
 // openAtRest opens the data directory of a broker that does not run. It makes none.
@@ -69,19 +70,29 @@ func readOfflineCatalog(d *wal.Directory) (*offlineCatalog, error) {
 func (c *offlineCatalog) read(earlier []id.Replica) (unfinished bool, err error) {
 	log, err := c.directory.Open(catalog.Partition(), c.replica)
 	if err != nil {
-		return false, fmt.Errorf("%w: %w; recover from another broker", partitions.ErrNotRecoverable, err)
+		return false, cannotSalvage(err)
 	}
-	defer func() { err = errors.Join(err, log.Close()) }()
 	found := log.Recovered()
+	if err := log.Close(); err != nil {
+		return false, err
+	}
 	if slices.ContainsFunc(earlier, func(r id.Replica) bool { return partitions.Unfinished(found, r) }) {
 		return true, nil
+	}
+	log, lost, err := c.directory.PreviewSalvage(catalog.Partition(), c.replica)
+	if err != nil {
+		return false, cannotSalvage(err)
+	}
+	defer func() { err = errors.Join(err, log.Close()) }()
+	if found.Damage != nil || len(lost) > 0 || found.Newest != nil && found.Base == nil {
+		return false, c.readDamaged(found, log, lost)
 	}
 	replica, err := partitions.New(partitions.Options{
 		Partition: catalog.Partition(), Replica: c.replica, Node: c.identity.Node, Log: log,
 		Fold: func() partitions.Fold { return catalog.NewFold() },
 	}, partitions.Moment{})
 	if err != nil {
-		return false, fmt.Errorf("%w: %w; recover from another broker", partitions.ErrNotRecoverable, err)
+		return false, cannotSalvage(err)
 	}
 	c.status = replica.Status()
 	fold := replica.Fold().(*catalog.Fold)
@@ -89,33 +100,40 @@ func (c *offlineCatalog) read(earlier []id.Replica) (unfinished bool, err error)
 		c.state = fold.State()
 		return false, nil
 	}
+	return false, c.replay(log, fold, c.status.Applied, found.Last)
+}
+
+// replay sets the state and the clock, from a fold that has applied the log up to an index and from
+// the entries that follow, up to last.
+func (c *offlineCatalog) replay(log partitions.Log, fold *catalog.Fold, applied, last id.Index) error {
+	found := log.Recovered()
 	c.clock = found.Newest.Clock
-	for next := found.Newest.Index + 1; next <= found.Last; {
-		entries, err := log.Entries(next, found.Last+1, entriesBytes)
+	for next := found.Newest.Index + 1; next <= last; {
+		entries, err := log.Entries(next, last+1, entriesBytes)
 		if err != nil {
-			return false, err
+			return err
 		}
 		for _, e := range entries {
 			c.clock = max(c.clock, e.AppendTime)
-			if b, err := batch.ParseHeader(e.Payload); err == nil && e.Type == partitions.EntryBatch && e.Index > c.status.Applied {
+			if b, err := batch.ParseHeader(e.Payload); err == nil && e.Type == partitions.EntryBatch && e.Index > applied {
 				if err, failed := fold.Apply(b.BaseOffset, e.Payload).(error); failed {
-					return false, fmt.Errorf("%w: %w; use a newer version of Troupe", partitions.ErrNotRecoverable, err)
+					return fmt.Errorf("%w: %w; use a newer version of Troupe", partitions.ErrNotRecoverable, err)
 				}
 			}
 		}
 		next = entries[len(entries)-1].Index + 1
 	}
 	c.state = fold.State()
-	return false, nil
+	return nil
 }
 
 // entriesBytes is how much of a log is read at once.
 const entriesBytes = 4 << 20
 
-// whole tells that there is nothing to recover: the replica votes alone.
+// whole tells that there is nothing to recover: the replica is intact and votes alone.
 func (c *offlineCatalog) whole() bool {
 	own := partitions.Placed{Replica: c.replica, Node: c.identity.Node}
-	return !c.status.Joint && slices.Equal(c.status.Voters, []partitions.Placed{own})
+	return c.damage == nil && !c.status.Joint && slices.Equal(c.status.Voters, []partitions.Placed{own})
 }
 
 // begun tells that the recovery into the directory's epoch has its log already.
@@ -123,7 +141,10 @@ func (c *offlineCatalog) begun() bool { return c.state.Epoch == c.identity.Epoch
 
 // check tells why the catalog cannot go on with this. Whether a majority is lost, and who has most, nobody can tell from here.
 func (c *offlineCatalog) check() error {
-	_, err := partitions.Survivor([]partitions.Status{c.status}, c.identity.Node)
+	var err error
+	if c.damage == nil { // readDamaged has checked a damaged replica
+		_, err = partitions.Survivor([]partitions.Status{c.status}, c.identity.Node)
+	}
 	if err == nil && c.state.Cluster != c.identity.Cluster {
 		err = fmt.Errorf("the catalog in this directory belongs to another cluster (%v): %w", c.state.Cluster, partitions.ErrNotRecoverable)
 	}
@@ -146,13 +167,21 @@ func (c *offlineCatalog) recover(at id.Timestamp, random *rand.Rand) (*catalog.R
 	if result.Err != nil {
 		return nil, result.Err
 	}
+	inherit := actors.Inherit
+	if c.damage != nil {
+		kept, err := c.directory.KeepAside(catalog.Partition(), c.replica)
+		if err != nil {
+			return nil, fmt.Errorf("cannot save the damaged replica's files: %w", err)
+		}
+		inherit, c.damage.Kept = actors.InheritDamaged, kept
+	}
 	if !c.identity.Recovering {
 		if err := c.directory.BeginRecovery(epoch); err != nil {
 			return nil, err
 		}
 	}
 	a := result.Topic.Partitions[0]
-	if err := actors.Inherit(c.directory, catalog.Partition(), c.replica, a.Replicas[0], bytes); err != nil {
+	if err := inherit(c.directory, catalog.Partition(), c.replica, a.Replicas[0], bytes); err != nil {
 		return nil, fmt.Errorf("%w; the existing data is unchanged; run the command again", err)
 	}
 	if err := c.directory.EndRecovery(); err != nil {

@@ -172,7 +172,9 @@ func TestRecoverIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b[len(b)/3] ^= 1
+	// Without its first command, nothing of the catalog can be salvaged.
+	bootstrap := catalog.Bootstrap{Cluster: 7, Node: recovered(t, damaged).identity.Node, At: 1000}
+	b[bytes.Index(b, catalog.Encode(bootstrap))] ^= 1
 	if err := os.WriteFile(segment, b, 0o640); err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +190,7 @@ func TestRecoverIsRefused(t *testing.T) {
 		"no such directory":  {[]string{"recover", "--from", filepath.Join(empty, "none")}, exitFailed, "does not exist"},
 		"an empty one":       {[]string{"recover", "--from", empty}, exitFailed, "no Troupe data found"},
 		"a replica's":        {[]string{"recover", "--from", filepath.Dir(segment)}, exitFailed, "--data"},
-		"a damaged log":      {[]string{"recover", "--from", damaged}, exitFailed, "another broker"},
+		"a damaged log":      {[]string{"recover", "--from", damaged}, exitFailed, "restore a backup"},
 		"no catalog there":   {[]string{"recover", "--from", follows}, exitFailed, "no catalog replica"},
 		"nothing accepted":   {[]string{"recover", "--from", catalogOf(t, 3)}, exitUsage, "--accept-loss"},
 		"no epoch":           {[]string{"adopt", follows}, exitUsage, "--epoch"},
