@@ -219,6 +219,8 @@ func (r *run) begin(ctx context.Context) error {
 	}
 	if r.config.Released != "" {
 		r.report.Skipped[currentOnly] = "some brokers run an earlier release"
+	}
+	if r.config.Released != "" && !r.shape.queues {
 		r.report.Skipped[needsCompaction] = "no compacted topic under load, because some brokers run an earlier release"
 		r.report.Skipped["transactions"] = "some brokers run an earlier release"
 		r.report.Skipped["queues"] = "some brokers run an earlier release"
