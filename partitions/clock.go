@@ -37,15 +37,19 @@ type entryClock struct {
 	ahead  id.Timestamp  // of the monotonic clock: the wall clock when it was last believed
 	jumped bool          // the wall clock has jumped ahead, and is not believed
 	since  time.Duration // when that was first seen, by the monotonic clock
+	// steady is the monotonic time since which the believed time has made no large jump.
+	steady time.Duration
 }
 
-func newEntryClock(now Moment) entryClock { return entryClock{ahead: now.ahead()} }
+func newEntryClock(now Moment) entryClock { return entryClock{ahead: now.ahead(), steady: now.Elapsed} }
 
 // read returns the time that is believed. It may lie below what it returned before.
 func (c *entryClock) read(now Moment) id.Timestamp {
 	switch ahead := now.ahead(); {
-	case ahead-c.ahead <= id.Timestamp(JumpMost.Milliseconds()), c.jumped && now.Elapsed-c.since >= JumpTrust:
+	case ahead-c.ahead <= id.Timestamp(JumpMost.Milliseconds()):
 		c.ahead, c.jumped = ahead, false
+	case c.jumped && now.Elapsed-c.since >= JumpTrust:
+		c.ahead, c.jumped, c.steady = ahead, false, now.Elapsed
 	case !c.jumped:
 		c.jumped, c.since = true, now.Elapsed
 	}

@@ -46,11 +46,17 @@ func (r *Replica) OldestProducerTime() id.Timestamp {
 
 // ExpireProducers makes a leader remove the producers that have been idle for the given time. It
 // needs feature level 10. It does nothing if it cannot write now, so the owner must call it again.
+//
+// After an outage or a jump of the clock, even a producer that is still retrying a batch looks idle.
+// So nothing expires until the replica has been open, with a steady clock, for a while.
 func (r *Replica) ExpireProducers(now Moment, idle time.Duration) {
 	if r.writable(false) != nil || r.leading.lastExpiry > r.applied.index {
 		return
 	}
 	cutoff := r.Believe(now).Time - id.Timestamp(idle.Milliseconds())
+	if now.Elapsed-r.clock.steady < min(idle, JumpTrust) {
+		return
+	}
 	through := r.applied.producers.lastIdle(cutoff, &r.applied.transactions)
 	if through == 0 {
 		return

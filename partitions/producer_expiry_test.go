@@ -185,3 +185,16 @@ func FuzzParseProducerExpiry(f *testing.F) {
 		}
 	})
 }
+
+// A replica that opens believes the wall clock, which may be wrong or show a long outage.
+func TestProducersGetTimeToRetryAfterARestart(t *testing.T) {
+	g := newExpiryGroup(t)
+	g.expect(nil, g.send(1, 0, 0, idempotent))
+	g.now += 300 * hour
+	g.restart()
+	g.expire()
+	g.expectProducers(1)
+	g.now += id.Timestamp(partitions.JumpTrust.Milliseconds())
+	g.expire()
+	g.expectProducers()
+}
