@@ -162,6 +162,13 @@ func (p *partition) note(err error) {
 
 // answerDamage handles damage that a client's read has met, and returns the client's error. Damage that other replicas can repair is soon over.
 func (p *partition) answerDamage(err error) error {
+	if errors.Is(err, partitions.ErrPoisoned) { // a background fsync has failed, and no write has noticed yet
+		if p.aside == nil && p.running() {
+			p.aside = err
+			p.ticking.Store(true)
+		}
+		return fmt.Errorf("%w: the partition is restarting after a disk error: %v", partitions.ErrNotReady, err)
+	}
 	p.note(err)
 	if p.aside == nil || !errors.Is(err, partitions.ErrDamaged) {
 		return err

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -40,6 +41,8 @@ type Log struct {
 	checkpoints *checkpoints
 	// poison is the first failure of a write or fsync. After it memory, page cache and disk may all differ.
 	poison error
+	// isPoisoned is set with poison, for readers, which do not hold writing.
+	isPoisoned atomic.Bool
 	// state is the newest hard state handed over; slots tells what of it the disk has.
 	state partitions.HardState
 	// durable is the highest index known to be durable in the log's own files; never above last.
@@ -181,6 +184,7 @@ func (l *Log) writable() error {
 // poisoned notes a failure after which nothing above the durable index can be believed.
 func (l *Log) poisoned(what string, err error) error {
 	l.poison = err
+	l.isPoisoned.Store(true)
 	return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, full(err))
 }
 
