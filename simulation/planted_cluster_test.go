@@ -33,7 +33,7 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name:    "producers are not part of a checkpoint",
-		changes: []change{{"partitions/apply.go", "\ta.producers.restore(c.Producers)\n", ""}},
+		changes: []change{{"partitions/apply.go", "\ta.producers.restore(c.Producers)\n\ta.producers.restoreTimes(c)\n", ""}},
 		found:   []string{"sequence-twice", "sequence-forgotten", "duplicate", "replica: a producer's sequences must be consecutive"},
 		nodes:   "3",
 	},
