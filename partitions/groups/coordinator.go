@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/internal/proposals"
 )
 
 // Coordinator answers the requests for groups of one partition of __groups, while this replica leads it. It proposes its decisions as commands for
@@ -58,8 +59,7 @@ type Coordinator struct {
 	answers  []Answered
 	releases []Release
 	gathered []proposed // commands for the next Outbox
-	proposed map[uint64][]proposed
-	number   uint64 // of the last proposal
+	proposed proposals.Tracker[proposed]
 }
 
 // standstill is the longest pause between two calls after which silence still counts. After a longer one, what members have sent meanwhile is yet to
@@ -81,6 +81,9 @@ type proposed struct {
 	counts  Counts // to add when it is applied
 	reserve bool   // see Proposal.Reserve
 }
+
+// Encode implements proposals.Command.
+func (p proposed) Encode() []byte { return p.command }
 
 // Outbox is what the owner has to do, in this order.
 type Outbox struct {
@@ -116,7 +119,8 @@ func NewCoordinator(f *Fold, l Limits) *Coordinator {
 func (c *Coordinator) clear() {
 	c.term, c.named = 0, 0
 	c.groups, c.attendees, c.timers, c.sweep = map[string]*attended{}, 0, timers{}, sweep{}
-	c.open, c.gathered, c.proposed = map[partitions.Request]*asked{}, nil, map[uint64][]proposed{}
+	c.open, c.gathered = map[partitions.Request]*asked{}, nil
+	c.proposed.Clear()
 	c.readers, c.removing = map[id.Producer][]*offsetReader{}, map[string][]*asked{}
 	c.enlisting.clear()
 }
@@ -152,10 +156,8 @@ func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 // commit what was proposed for them.
 func (c *Coordinator) Resign(why error) {
 	c.term = 0
-	for _, number := range sorted(c.proposed) {
-		for _, p := range c.proposed[number] {
-			p.then(fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why))
-		}
+	for p := range c.proposed.Commands() {
+		p.then(fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why))
 	}
 	for _, p := range c.gathered {
 		p.then(why)
@@ -276,7 +278,7 @@ func (c *Coordinator) pass(now partitions.Moment) {
 
 // Idle tells whether the coordinator needs no ticks: there are no members, and nothing waits or expires.
 func (c *Coordinator) Idle() bool {
-	return c.term == 0 || len(c.fold.groups) == 0 && len(c.groups) == 0 && len(c.open) == 0 && len(c.proposed) == 0
+	return c.term == 0 || len(c.fold.groups) == 0 && len(c.groups) == 0 && len(c.open) == 0 && c.proposed.Len() == 0
 }
 
 func sorted[K cmp.Ordered, V any](m map[K]V) []K {

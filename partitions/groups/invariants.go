@@ -110,7 +110,7 @@ func (c *Coordinator) Check() {
 		}
 	}
 	if c.term == 0 {
-		holds(len(c.groups)+len(c.open)+len(c.proposed)+len(c.gathered)+len(c.timers.set)+len(c.enlisting.queues)+len(c.readers) == 0, "a group coordinator "+
+		holds(len(c.groups)+len(c.open)+c.proposed.Len()+len(c.gathered)+len(c.timers.set)+len(c.enlisting.queues)+len(c.readers) == 0, "a group coordinator "+
 			"must have no pending work unless it leads its partition", c.groups, nil)
 		return
 	}

@@ -2,9 +2,9 @@ package groups
 
 import (
 	"fmt"
+	"slices"
 
 	"troupe/partitions"
-	"troupe/partitions/batch"
 )
 
 // propose hands a command to the log. Then is called once: with nil when the command is applied, with the reason when it was refused there or did
@@ -44,12 +44,11 @@ func (c *Coordinator) hold(g *attended, x *asked) {
 
 // Concluded tells what became of a proposal, once it is applied or cannot be.
 func (c *Coordinator) Concluded(proposal uint64, a partitions.ProduceAnswer, now partitions.Moment) {
-	all, known := c.proposed[proposal]
+	all, known := c.proposed.Take(proposal)
 	if !known {
 		return // of an earlier term: Resign has answered
 	}
 	c.pass(now)
-	delete(c.proposed, proposal)
 	results, applied := a.Result.([]error)
 	if a.Err == nil && (!applied || len(results) != len(all)) {
 		panic(&partitions.InvariantError{Invariant: "each group command must have a result", Got: a.Result, Want: len(all)})
@@ -71,21 +70,13 @@ func (c *Coordinator) Concluded(proposal uint64, a partitions.ProduceAnswer, now
 func (c *Coordinator) Outbox() Outbox {
 	var out Outbox
 	for len(c.gathered) > 0 {
-		b, n, reserve := batch.NewBuilder(batch.None), 0, c.gathered[0].reserve
-		for _, p := range c.gathered {
-			if p.reserve != reserve || n > 0 && b.Size()+batch.RecordBound(nil, p.command, nil) > MaxBatchBytes {
-				break
-			}
-			b.Append(c.now.Time, nil, p.command, nil)
-			n++
+		// A proposal holds only commands that agree on whether they may use the reserve.
+		run, reserve := c.gathered, c.gathered[0].reserve
+		if i := slices.IndexFunc(run, func(p proposed) bool { return p.reserve != reserve }); i >= 0 {
+			run = run[:i]
 		}
-		bytes, err := b.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
-		if err != nil {
-			panic(&partitions.InvariantError{Invariant: "building a batch of uncompressed records must succeed", Got: err, Want: nil})
-		}
-		c.number++
-		c.proposed[c.number] = c.gathered[:n:n]
-		out.Proposals = append(out.Proposals, Proposal{Number: c.number, Batch: bytes, Reserve: reserve})
+		p, n := c.proposed.Propose(run, reserve, MaxBatchBytes, c.now)
+		out.Proposals = append(out.Proposals, Proposal(p))
 		c.gathered = c.gathered[n:]
 	}
 	c.gathered = nil

@@ -111,7 +111,7 @@ func NewCoordinator(f *Fold, l Limits) *Coordinator {
 
 func (c *Coordinator) clear() {
 	c.term, c.calls = 0, map[partitions.Request]*call{}
-	c.log = commandLog{last: c.log.last, proposed: map[uint64][]proposed{}}
+	c.log.clear()
 	c.markers = markers{
 		last: c.markers.last, byID: map[string]*marking{}, awaited: map[string]*marking{},
 		sent: map[partitions.Request]*delivery{},
@@ -142,11 +142,9 @@ func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 // Resign is called when the replica no longer leads. It answers all requests: with
 // partitions.ErrOutcomeUnknown if their commands may still commit.
 func (c *Coordinator) Resign(why error) {
-	for _, n := range sorted(c.log.proposed) {
-		for _, p := range c.log.proposed[n] {
-			if p.call != nil {
-				c.refuse(p.call, fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why))
-			}
+	for p := range c.log.proposed.Commands() {
+		if p.call != nil {
+			c.refuse(p.call, fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why))
 		}
 	}
 	for _, n := range sorted(c.calls) {

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/batch"
+	"troupe/partitions/internal/proposals"
 )
 
 // doneDelay is how long a done command waits for another write to travel with.
@@ -18,14 +18,22 @@ type commandLog struct {
 	// doneBy is the monotonic time at which dones are written even without other commands.
 	doneBy time.Duration
 
-	proposed map[uint64][]proposed
-	last     uint64 // number of the last proposal
+	proposed proposals.Tracker[proposed]
 }
 
 // proposed is a command, with the call that it answers or nil.
 type proposed struct {
 	command command
 	call    *call
+}
+
+// Encode implements proposals.Command.
+func (p proposed) Encode() []byte { return encode(p.command) }
+
+// clear drops all commands, whether gathered or in flight.
+func (l *commandLog) clear() {
+	l.dones, l.decisions, l.others, l.doneBy = nil, nil, nil, 0
+	l.proposed.Clear()
 }
 
 func (l *commandLog) gather(k command, x *call) {
@@ -58,34 +66,19 @@ func (l *commandLog) flush(now partitions.Moment) []Proposal {
 func (l *commandLog) build(all []Proposal, commands []proposed, reserve bool,
 	now partitions.Moment) []Proposal {
 	for len(commands) > 0 {
-		b, n := batch.NewBuilder(batch.None), 0
-		for _, p := range commands {
-			value := encode(p.command)
-			if n > 0 && b.Size()+batch.RecordBound(nil, value, nil) > MaxBatchBytes {
-				break
-			}
-			b.Append(now.Time, nil, value, nil)
-			n++
-		}
-		bytes, err := b.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
-		if err != nil {
-			panic(&partitions.InvariantError{Invariant: "building a batch of uncompressed records must succeed", Got: err})
-		}
-		l.last++
-		l.proposed[l.last], commands = commands[:n:n], commands[n:]
-		all = append(all, Proposal{Number: l.last, Batch: bytes, Reserve: reserve})
+		p, n := l.proposed.Propose(commands, reserve, MaxBatchBytes, now)
+		all, commands = append(all, Proposal(p)), commands[n:]
 	}
 	return all
 }
 
 // Concluded passes the outcome of a proposal.
 func (c *Coordinator) Concluded(proposal uint64, outcome partitions.ProduceAnswer, now partitions.Moment) {
-	commands, known := c.log.proposed[proposal]
+	commands, known := c.log.proposed.Take(proposal)
 	if !known {
 		return // from an earlier term; Resign has answered its calls
 	}
 	c.now = now
-	delete(c.log.proposed, proposal)
 	answers, _ := outcome.Result.([]Answer)
 	if outcome.Err == nil && len(answers) != len(commands) {
 		panic(&partitions.InvariantError{Invariant: "the number of results must equal the number of commands",
