@@ -273,7 +273,7 @@ func needed(n access.Needs) string {
 
 // TestPageTellsRights holds the page of the protocol to the rows.
 func TestPageTellsRights(t *testing.T) {
-	page, err := os.ReadFile("protocol/PROTOCOL.md")
+	page, err := os.ReadFile("../docs/PROTOCOL.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,6 +21,10 @@ var address = regexp.MustCompile(`https?://\S+`)
 // link finds a link in Markdown that leads to a file or folder, and its target.
 var link = regexp.MustCompile(`\[[^]]*\]\(([^)#:]+)(?:#[^)]*)?\)`)
 
+// sourcePath matches a code span that holds a path in the repository. The manual names source
+// files this way, because links to them would break in an installed package.
+var sourcePath = regexp.MustCompile("`((?:actors|cmd|docs|gateway|membership|partitions|simulation|wal)/[\\w./-]+)`")
+
 // anyFile are names that stand for a kind of file.
 var anyFile = []string{"doc.go", "_test.go"}
 
@@ -55,8 +59,7 @@ func TestReferences(t *testing.T) {
 	}
 }
 
-// deadReferences returns the files that a Go file's comments name and that are neither beside it, nor below its folder, nor where a path
-// from the root leads.
+// deadReferences returns the files that a Go file's comments name and that do not exist relative to its folder, the root or docs.
 func deadReferences(f *file) []string {
 	var complaints []string
 	for _, group := range f.tree.Comments {
@@ -79,6 +82,11 @@ func deadLinks(name, text string) []string {
 		for _, match := range link.FindAllStringSubmatch(line, -1) {
 			targets = append(targets, match[1])
 		}
+		for _, match := range sourcePath.FindAllStringSubmatch(line, -1) {
+			if !slices.Contains(targets, match[1]) {
+				targets = append(targets, match[1])
+			}
+		}
 		for _, target := range targets {
 			if !found(path.Dir(name), target) {
 				complaints = append(complaints, fmt.Sprintf("%s:%d: names %s, and there is no such file", name, number+1, target))
@@ -89,7 +97,7 @@ func deadLinks(name, text string) []string {
 }
 
 func found(folder, name string) bool {
-	return slices.Contains(anyFile, name) || slices.ContainsFunc([]string{path.Join(folder, name), name}, func(at string) bool {
+	return slices.Contains(anyFile, name) || slices.ContainsFunc([]string{path.Join(folder, name), name, path.Join("docs", name)}, func(at string) bool {
 		_, err := os.Stat(filepath.Join(root, filepath.FromSlash(at)))
 		return err == nil
 	})

@@ -167,7 +167,7 @@ var testDoors = []string{"github.com/google/go-cmp", "github.com/cockroachdb/dat
 // topLevel lists what the repository's root may hold.
 var topLevel = []string{
 	".ci", ".gitignore", "Makefile", "README.md", "go.mod", "go.sum",
-	"actors", "cmd", "gateway", "membership", "partitions", "simulation", "wal",
+	"actors", "cmd", "docs", "gateway", "membership", "partitions", "simulation", "wal",
 }
 
 // notOurs lists what tools leave at the root; .gitignore keeps it out of the repository.

@@ -1,6 +1,6 @@
 // Command interop runs real Kafka clients with their default settings against a three-broker
 // cluster of Troupe or Apache Kafka, disrupts the cluster, and judges what each client experienced.
-// It is a separate module, so the broker does not depend on the clients. README.md describes the
+// It is a separate module, so the broker does not depend on the clients. INTEROP.md describes the
 // scenarios and the verdicts; scenarios.go and judge.go implement them. applications.go lists the
 // scenarios that are not in the table, such as those for Streams, Connect and Flink.
 //

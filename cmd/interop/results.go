@@ -102,7 +102,7 @@ const (
 	tableEnd   = "<!-- End of generated table. -->\n"
 )
 
-func manualFile(dirs directories) string { return filepath.Join(dirs.root, "gateway/kafka/KAFKA.md") }
+func manualFile(dirs directories) string { return filepath.Join(dirs.root, "docs/KAFKA.md") }
 
 // renderManual returns the manual with the table of the recorded results.
 func renderManual(dirs directories) (string, error) {

@@ -43,23 +43,6 @@ var sources = []struct{ path, from string }{
 	{shared + "compose.yaml", "cmd/packages/system/compose.yaml"},
 	{shared + "alerts.yml", "cmd/troupe/metrics/alerts.yml"},
 	{shared + "dashboard.json", "cmd/troupe/metrics/dashboard.json"},
-	{documentation + "INSTALL.md", "cmd/packages/INSTALL.md"},
-	{documentation + "OPERATING.md", "cmd/troupe/OPERATING.md"},
-	{documentation + "SECURITY.md", "cmd/troupe/SECURITY.md"},
-	{documentation + "CONFIGURATION.md", "cmd/troupe/CONFIGURATION.md"},
-	{documentation + "CONSOLE.md", "cmd/troupe/CONSOLE.md"},
-	{documentation + "KUBERNETES.md", "cmd/troupe/KUBERNETES.md"},
-	{documentation + "MIGRATING.md", "cmd/troupe/MIGRATING.md"},
-	{documentation + "GLOSSARY.md", "cmd/troupe/GLOSSARY.md"},
-	{documentation + "SETTINGS.md", "cmd/troupe/SETTINGS.md"},
-	{documentation + "COMPACTION.md", "cmd/troupe/COMPACTION.md"},
-	{documentation + "TRANSACTIONS.md", "cmd/troupe/TRANSACTIONS.md"},
-	{documentation + "QUEUES.md", "cmd/troupe/QUEUES.md"},
-	{documentation + "BACKUP.md", "cmd/troupe/BACKUP.md"},
-	{documentation + "RECOVERY.md", "cmd/troupe/RECOVERY.md"},
-	{documentation + "METRICS.md", "cmd/troupe/metrics/METRICS.md"},
-	{documentation + "KAFKA.md", "gateway/kafka/KAFKA.md"},
-	{documentation + "PROTOCOL.md", "gateway/protocol/PROTOCOL.md"},
 }
 
 // contents lists the files of all packages, sorted by path. installed is where `make install` has put its own.
@@ -76,6 +59,11 @@ func contents(source, program, installed string, licences []byte) ([]file, error
 		}
 		files = append(files, file{path: s.path, mode: 0o644, body: body, settings: s.path == settingsPath})
 	}
+	pages, err := manual(source)
+	if err != nil {
+		return nil, err
+	}
+	files = append(files, pages...)
 	tree := os.DirFS(installed)
 	err = fs.WalkDir(tree, ".", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || path == programPath {
@@ -90,6 +78,27 @@ func contents(source, program, installed string, licences []byte) ([]file, error
 	})
 	slices.SortFunc(files, func(a, b file) int { return cmp.Compare(a.path, b.path) })
 	return files, err
+}
+
+// manual returns the pages and images in the checkout's docs folder.
+func manual(source string) ([]file, error) {
+	tree := os.DirFS(filepath.Join(source, "docs"))
+	entries, err := fs.ReadDir(tree, ".")
+	if err != nil {
+		return nil, err
+	}
+	var files []file
+	for _, entry := range entries {
+		if !slices.Contains([]string{".md", ".png", ".svg"}, filepath.Ext(entry.Name())) {
+			continue
+		}
+		body, err := fs.ReadFile(tree, entry.Name())
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file{path: documentation + entry.Name(), mode: 0o644, body: body})
+	}
+	return files, nil
 }
 
 // compressed is what gzip makes of a text, without a name or a time.

@@ -86,7 +86,7 @@ func lastRelease(t *testing.T) string {
 // upgradeScript is what INSTALL.md has run on each machine after the package is installed.
 func upgradeScript(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("INSTALL.md")
+	text, err := os.ReadFile("../../docs/INSTALL.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@
 // # The comparison with Kafka
 //
 // Package workload generates the load, and package results turns measurements into the table and
-// the chart. suite.go holds the method, which cmd/troupe/bench/FIGURES.md describes. For each
+// the chart. suite.go holds the method, which docs/FIGURES.md describes. For each
 // cluster size it starts all systems. For each workload it then creates topics, warms up, runs the
 // rounds, verifies the topics and deletes them.
 //

@@ -23,7 +23,7 @@ import (
 
 // TestQueuePage runs the commands of QUEUES.md, as TestReadme does for the README.
 func TestQueuePage(t *testing.T) {
-	steps := pageSteps(t, "QUEUES.md", func(string) bool { return true })
+	steps := pageSteps(t, "../../docs/QUEUES.md", func(string) bool { return true })
 	if len(steps) < 6 {
 		t.Fatalf("the page shows only %d commands", len(steps))
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // Limits bound what clients can make the gateway hold or wait for. A field that is zero takes its default. Hello tells all
-// of them, and what happens at each stands in gateway/protocol/PROTOCOL.md.
+// of them, and what happens at each stands in docs/PROTOCOL.md.
 //
 // The default of BatchBytes is the largest batch that the limits that are set leave room for, and
 // the defaults of FrameBytes, DecompressedBytes and BatchRecords follow from BatchBytes.

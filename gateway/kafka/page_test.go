@@ -9,7 +9,7 @@ import (
 
 // TestPage holds KAFKA.md to the table of APIs.
 func TestPage(t *testing.T) {
-	page, err := os.ReadFile("KAFKA.md")
+	page, err := os.ReadFile("../../docs/KAFKA.md")
 	if err != nil {
 		t.Fatal(err)
 	}

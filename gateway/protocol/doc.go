@@ -1,8 +1,8 @@
 // Package protocol is the language that clients and brokers speak over TCP: frames of msgpack, one pair of messages for
 // each API, one table of errors. Both ends use it: gateway and gateway/client.
 //
-// It never touches a socket, a clock or a broker, and never decodes into a value without a schema. PROTOCOL.md beside this
-// file is the reference for people who write a client in another language; a test holds it to the codec.
+// It never touches a socket, a clock or a broker, and never decodes into a value without a schema. docs/PROTOCOL.md
+// is the reference for people who write a client in another language; a test holds it to the codec.
 //
 // What holds:
 //   - No byte reaches msgpack before guard has walked the whole frame: depth, counts and the number of elements are bounded,

@@ -20,7 +20,7 @@ import (
 
 // PROTOCOL.md is for people; these tests hold it to the codec.
 
-const pageFile = "PROTOCOL.md"
+const pageFile = "../../docs/PROTOCOL.md"
 
 // row is one key of a message on the page.
 type row struct{ key, kind, def string }

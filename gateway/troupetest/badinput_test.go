@@ -104,7 +104,7 @@ func TestFramesThatMayNotBe(t *testing.T) {
 
 // requestKeys reads from the protocol's page which keys each API's request has: "Produce" to "partitions[].batch" and so on.
 func requestKeys(t *testing.T) map[string][]string {
-	page, err := os.ReadFile("../protocol/PROTOCOL.md")
+	page, err := os.ReadFile("../../docs/PROTOCOL.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func TestSettingsSurface(t *testing.T) {
 
 // TestMetricsSurface lists metrics with their types and labels, from the page that package metrics holds to its registry.
 func TestMetricsSurface(t *testing.T) {
-	page, err := os.ReadFile("../../troupe/metrics/METRICS.md")
+	page, err := os.ReadFile("../../../docs/METRICS.md")
 	if err != nil {
 		t.Fatal(err)
 	}
