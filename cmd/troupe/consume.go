@@ -96,7 +96,7 @@ func (s *session) consume(ctx context.Context, topic string, flags consumeFlags)
 	if err != nil {
 		return err
 	}
-	from, err := parsePosition(flags.from, time.Now())
+	from, err := parsePosition("--from", flags.from, time.Now())
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ func (s *session) consumeGroup(ctx context.Context, topics []string, flags consu
 	if err != nil {
 		return err
 	}
-	from, err := parsePosition(flags.from, time.Now())
+	from, err := parsePosition("--from", flags.from, time.Now())
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (s *session) consumeGroup(ctx context.Context, topics []string, flags consu
 	out := bufio.NewWriterSize(s.Out, 64<<10)
 	var line []byte
 	return s.with(ctx, func(broker *client.Client) (err error) {
-		member, err := broker.Group(ctx, flags.group, topics, client.GroupFrom(from.Position))
+		member, err := broker.Group(ctx, flags.group, topics, client.GroupFrom(from.Client()))
 		if err != nil {
 			return err
 		}

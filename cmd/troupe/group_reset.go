@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/partitions/id"
@@ -48,10 +49,10 @@ If the new offset is outside a partition's range, the partition's start or end o
 			if r.partition >= 0 && r.topic == "" {
 				return terminal.Usagef("--partition %d requires --topic", r.partition)
 			}
-			var at position
+			var at position.Position
 			if !shifts {
 				var err error
-				if at, err = parsePlace("--to", r.to, time.Now()); err != nil {
+				if at, err = parsePosition("--to", r.to, time.Now()); err != nil {
 					return err
 				}
 			}
@@ -78,7 +79,7 @@ type resetRow struct {
 	Is        id.Offset `json:"is"`
 }
 
-func (s *session) resetGroup(ctx context.Context, broker *client.Client, group string, at position, r resetting) error {
+func (s *session) resetGroup(ctx context.Context, broker *client.Client, group string, at position.Position, r resetting) error {
 	if err := refuseQueue(ctx, broker, group, "reset"); err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func (s *session) resetGroup(ctx context.Context, broker *client.Client, group s
 	}
 	rows, offsets := []resetRow{}, map[string]map[int32]id.Offset{}
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
-		found, err := broker.ListOffsets(ctx, topic, at.Position, topics[topic]...)
+		found, err := broker.ListOffsets(ctx, topic, at.Client(), topics[topic]...)
 		if err != nil {
 			return err
 		}
@@ -114,16 +115,16 @@ func (s *session) resetGroup(ctx context.Context, broker *client.Client, group s
 			if !committed {
 				before = noOffset
 			}
-			to := p.Offset
+			valid := position.Range{LogStart: p.LogStart, HighWatermark: p.HighWatermark}
+			var to id.Offset
 			switch {
-			case r.to == "" && !committed:
+			case r.to != "":
+				to = valid.Resolve(at, p.Offset)
+			case committed:
+				to = valid.Shift(before, r.shift)
+			default:
 				continue // there is nothing to shift
-			case r.to == "":
-				to = before + id.Offset(r.shift)
-			case at.offset != noOffset:
-				to = at.offset
 			}
-			to = min(max(to, p.LogStart), p.HighWatermark)
 			offsets[topic][p.Partition] = to
 			rows = append(rows, resetRow{Topic: topic, Partition: p.Partition, Was: before, Is: to})
 		}

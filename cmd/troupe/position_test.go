@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"troupe/cmd/troupe/internal/position"
 )
 
 // TestParsePosition reads times as people and programs write them.
@@ -25,19 +27,20 @@ func TestParsePosition(t *testing.T) {
 		"2026-12-18T10:00:00+01:00":     at(9, 0, 0, 0, time.UTC),
 		"2026-12-18 10:00:00 +0100":     at(9, 0, 0, 0, time.UTC),
 		"2026-12-18T10:00:00.123-05:30": at(15, 30, 0, 123, time.UTC),
+		"10:00":                         at(10, 0, 0, 0, here),
 		"2026-12-18 9:30":               at(9, 30, 0, 0, here),
 	} {
-		if moment, ok := parseTime(text, here); !ok || !moment.Equal(want) {
-			t.Errorf("%s is %v, want %v", text, moment, want)
+		if got, err := parsePosition("--from", text, now); err != nil || !got.Time.Equal(want) {
+			t.Errorf("%s is %v, want %v", text, got.Time, want)
 		}
 	}
 	for _, text := range []string{"start", "end", "2026-12-18 10:00", "-1h", "-7d", "-0.5d"} {
-		if got, err := parsePosition(text, now); err != nil || got.offset != noOffset {
+		if got, err := parsePosition("--from", text, now); err != nil || got.Kind == position.Offset {
 			t.Errorf("%s: %+v, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"18.12.2026", "12/18/2026", "2026-13-18", "2026-02-30", "2026-12-18T25:00", "2026-12-18T10:00:00+1", "10:00", "1,000", "yesterday", ""} {
-		if _, err := parsePosition(text, now); err == nil || !strings.Contains(err.Error(), "a time such as 2015-05-17 or") {
+	for _, text := range []string{"18.12.2026", "12/18/2026", "2026-13-18", "2026-02-30", "2026-12-18T25:00", "2026-12-18T10:00:00+1", "1,000", "yesterday", ""} {
+		if _, err := parsePosition("--from", text, now); err == nil || !strings.Contains(err.Error(), "a time such as 2015-05-17 or") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
-	"troupe/partitions/id"
 )
 
 func queueResetCommand(s *session) *cobra.Command {
@@ -65,20 +64,11 @@ An offset outside a partition's range is replaced by the partition's start or en
 
 // parseResetPosition sets the position of a request from the value of --to.
 func parseResetPosition(req *client.ResetQueueRequest, text string, now time.Time) error {
-	at, err := parsePlace("--to", text, now)
-	switch {
-	case err != nil:
+	at, err := parsePosition("--to", text, now)
+	if err != nil {
 		return err
-	case text == "start":
-		req.To = client.ResetEarliest
-	case text == "end":
-		req.To = client.ResetLatest
-	case at.offset != noOffset:
-		req.To, req.Offset = client.ResetOffset, at.offset
-	default:
-		t, _ := parseMoment(text, now)
-		req.To, req.Time = client.ResetTime, id.Timestamp(max(0, t.UnixMilli()))
 	}
+	at.SetQueueTarget(req)
 	return nil
 }
 

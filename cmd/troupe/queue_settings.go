@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/partitions/catalog"
 )
@@ -81,7 +82,7 @@ func flagSetting(flag, name, text string) (string, error) {
 	}
 	value := text
 	if setting.Unit == "ms" {
-		d, err := parseDuration(text)
+		d, err := position.ParseDuration(text)
 		if err != nil {
 			return "", terminal.Usagef("invalid value %q for --%s: must be a duration such as 500ms, 30s or 2h", text, flag)
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
@@ -42,16 +43,16 @@ func newTopicScan(each func(*client.Record)) *topicScan {
 
 // begin finds out where each partition begins and stops, and starts to read those that have something in between. No
 // partitions chosen: all of them.
-func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic string, from position, until bound, chosen []int32) error {
-	if scan.endless = until.never; scan.endless && chosen == nil && from.offset == noOffset {
-		return broker.Consume(ctx, topic, from.Position) // and whatever partitions the topic gets meanwhile
+func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic string, from position.Position, until bound, chosen []int32) error {
+	if scan.endless = until.never; scan.endless && chosen == nil && from.Kind != position.Offset {
+		return broker.Consume(ctx, topic, from.Client()) // and whatever partitions the topic gets meanwhile
 	}
-	partitions, err := broker.ListOffsets(ctx, topic, from.Position, chosen...)
+	partitions, err := broker.ListOffsets(ctx, topic, from.Client(), chosen...)
 	if err != nil {
 		return err
 	}
-	if chosen == nil && from.offset != noOffset {
-		if err := reached(topic, from.offset, partitions); err != nil {
+	if chosen == nil && from.Kind == position.Offset {
+		if err := reached(topic, from.Offset, partitions); err != nil {
 			return err
 		}
 	}
@@ -60,9 +61,9 @@ func (scan *topicScan) begin(ctx context.Context, broker *client.Client, topic s
 	together := map[id.Offset][]int32{}
 	for _, l := range partitions {
 		first := l.Offset
-		if from.offset != noOffset {
+		if from.Kind == position.Offset {
 			// Partitions have different lengths: read together, each gives what it has of the range.
-			first = from.offset
+			first = from.Offset
 			if chosen == nil {
 				if first = max(first, l.LogStart); first > l.LogEnd {
 					first = l.HighWatermark

@@ -10,6 +10,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -42,7 +43,7 @@ to free space.`,
 				return terminal.Usagef("--before is required: give an offset (42), a time (2015-05-17), " +
 					"a relative time (-7d) or end")
 			}
-			at, err := parsePlace("--before", t.before, time.Now())
+			at, err := parsePosition("--before", t.before, time.Now())
 			if err != nil {
 				return err
 			}
@@ -68,12 +69,12 @@ type trimmedPartition struct {
 }
 
 // trimTopic finds where each partition is to begin, and has it begin there.
-func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic string, at position, t trimming) error {
+func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic string, at position.Position, t trimming) error {
 	var chosen []int32
 	if t.partition >= 0 {
 		chosen = []int32{t.partition}
 	}
-	found, err := broker.ListOffsets(ctx, topic, at.Position, chosen...)
+	found, err := broker.ListOffsets(ctx, topic, at.Client(), chosen...)
 	if err != nil {
 		return err
 	}
@@ -84,8 +85,8 @@ func (s *session) trimTopic(ctx context.Context, broker *client.Client, topic st
 	report, starts := []trimmedPartition{}, map[int32]id.Offset{}
 	for _, p := range found {
 		start := p.Offset
-		if at.offset != noOffset {
-			start = at.offset
+		if at.Kind == position.Offset {
+			start = at.Offset
 		}
 		if start > p.LogEnd { // before anything is deleted
 			refusal := protocol.NewError(protocol.CodeOffsetOutOfRange, "topic %q partition %d ends at offset %d, "+

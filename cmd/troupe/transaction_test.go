@@ -9,6 +9,7 @@ import (
 	"testing/iotest"
 	"time"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
 	"troupe/partitions/catalog"
 )
@@ -92,7 +93,7 @@ func testOpenTransaction(t *testing.T, c transactionTest) {
 				checkHeldPartition(t, c, producer)
 			} else { // only the abort will bring the partition to this bound
 				scan := newTopicScan(func(r *client.Record) { t.Errorf("read %+v", r) })
-				from := position{client.FromOffset(4), 4}
+				from := position.Position{Kind: position.Offset, Offset: 4}
 				if err := scan.begin(t.Context(), producer, "open", from, bound{offset: 6}, nil); err != nil {
 					t.Fatal(err)
 				}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
 )
 
@@ -172,7 +173,7 @@ func readBack(t *testing.T, gateway string, checks []*deliveryCheck) {
 // readAll hands every record that a topic holds now to each.
 func readAll(ctx context.Context, broker *client.Client, topic string, each func(*client.Record)) error {
 	scan := newTopicScan(each)
-	if err := scan.begin(ctx, broker, topic, position{Position: client.FromStart(), offset: noOffset}, bound{end: true}, nil); err != nil {
+	if err := scan.begin(ctx, broker, topic, position.Position{Kind: position.Start}, bound{end: true}, nil); err != nil {
 		return err
 	}
 	return scan.run(ctx, broker)

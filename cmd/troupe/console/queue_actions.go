@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/protocol"
 )
 
@@ -69,19 +70,12 @@ func (f resetForm) queueRequest(queue string) (*protocol.ResetQueueRequest, erro
 	if f.To == "" {
 		return nil, &formError{"missing reset position: enter start, end, an offset, or a time such as 14:05 or -1h"}
 	}
-	to, err := parsePlace(f.To, protocol.OffsetLatest, time.Now())
+	to, err := parsePosition(f.To, position.End, time.Now())
 	if err != nil {
 		return nil, err
 	}
-	req := &protocol.ResetQueueRequest{Queue: queue, Topic: f.Topic, To: protocol.ResetLatest}
-	switch {
-	case to.offset != protocol.NoOffset:
-		req.To, req.Offset = protocol.ResetOffset, to.offset
-	case to.at == protocol.OffsetAtTime:
-		req.To, req.Time = protocol.ResetTime, to.time
-	case to.at == protocol.OffsetEarliest:
-		req.To = protocol.ResetEarliest
-	}
+	req := &protocol.ResetQueueRequest{Queue: queue, Topic: f.Topic}
+	to.SetQueueTarget(req)
 	if f.Partitions == "" {
 		return req, nil
 	}

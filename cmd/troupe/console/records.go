@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 )
@@ -151,11 +152,11 @@ func (v *visit) begin(s *search, p *recordsPage, left string) (refused []string,
 		s.left, err = readLeft(left)
 		return nil, err
 	}
-	from, err := parsePlace(p.From, protocol.OffsetEarliest, time.Now())
+	from, err := parsePosition(p.From, position.Start, time.Now())
 	if err != nil {
 		return nil, err
 	}
-	until, err := parsePlace(p.Until, protocol.OffsetLatest, time.Now())
+	until, err := parsePosition(p.Until, position.End, time.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -186,21 +187,21 @@ func (v *visit) begin(s *search, p *recordsPage, left string) (refused []string,
 }
 
 // offsets finds a place in partitions of a topic.
-func (v *visit) offsets(topic string, numbers []int32, at place) ([]protocol.ListedOffset, error) {
+func (v *visit) offsets(topic string, numbers []int32, at position.Position) ([]protocol.ListedOffset, error) {
 	var all []protocol.ListedOffset
 	for part := range slices.Chunk(numbers, mostAskedAtOnce) {
 		request, answer := &protocol.ListOffsetsRequest{}, new(protocol.ListOffsetsResponse)
 		for _, n := range part {
-			request.Partitions = append(request.Partitions, protocol.OffsetPartition{Topic: topic, Partition: n, At: at.at, Time: at.time})
+			request.Partitions = append(request.Partitions, at.Lookup(topic, n))
 		}
 		if err := v.ask(v.r.Context(), request, answer); err != nil {
 			return nil, err
 		}
 		all = append(all, answer.Partitions...)
 	}
-	for i := range all {
-		if p := &all[i]; at.offset != protocol.NoOffset {
-			p.Offset = min(max(at.offset, p.LogStart), p.HighWatermark)
+	if at.Kind == position.Offset {
+		for i, p := range all {
+			all[i].Offset = position.Range{LogStart: p.LogStart, HighWatermark: p.HighWatermark}.Resolve(at, p.Offset)
 		}
 	}
 	return all, nil

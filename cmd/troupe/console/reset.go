@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/protocol"
-	"troupe/partitions/id"
 )
 
 // resetForm holds the fields of the form that resets offsets.
@@ -57,12 +57,12 @@ func (v *visit) targets(group string, form resetForm) ([]*lagRow, error) {
 	if shifts {
 		return shift(rows, by)
 	}
-	place, err := parsePlace(form.To, protocol.OffsetLatest, time.Now())
+	to, err := parsePosition(form.To, position.End, time.Now())
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range rows {
-		found, err := v.offsets(r.Topic, []int32{r.Partition}, place)
+		found, err := v.offsets(r.Topic, []int32{r.Partition}, to)
 		if err != nil {
 			return nil, err
 		}
@@ -110,7 +110,7 @@ func shift(rows []*lagRow, by string) ([]*lagRow, error) {
 		if r.HighWatermark == protocol.NoOffset {
 			return nil, &formError{fmt.Sprintf("offsets not reset: topic %s partition %d is offline", r.Topic, r.Partition)}
 		}
-		r.To = r.Committed + min(max(id.Offset(n), r.LogStart-r.Committed), r.HighWatermark-r.Committed)
+		r.To = position.Range{LogStart: r.LogStart, HighWatermark: r.HighWatermark}.Shift(r.Committed, n)
 	}
 	return rows, nil
 }
