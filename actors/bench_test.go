@@ -208,7 +208,7 @@ func BenchmarkIdle(b *testing.B) {
 		r.set(p, &address{partition: p})
 	}
 	board := newRoutingTable()
-	board.published.Store(newRoutingView(catalog.NewFold().State(), r.publish()))
+	board.published.Store(newRoutingView(catalog.NewStateMachine().State(), r.publish()))
 	t := &ticker{shared: s, routing: board, status: newStatusBroadcast(&root{shared: s, routing: board})}
 	b.ReportAllocs()
 	for b.Loop() {

@@ -180,14 +180,14 @@ func (c *catalogActor) open() {
 func (c *catalogActor) holdCatalog(replica id.Replica, founders []partitions.Placed) {
 	p := &replicaSpec{
 		address: newAddress(c.shared, c.node, catalog.Partition(), replica), founders: founders, limits: c.limit,
-		settings: (&catalog.Topic{}).Effective(), fold: func() partitions.Fold { return c.newFold() },
+		settings: (&catalog.Topic{}).Effective(), fold: func() partitions.StateMachine { return c.newFold() },
 		create: c.begins || replica != catalog.FirstReplica,
 	}
 	c.own = p.address
 	shell := newPartition(c.shared, p, c.self)
 	board, self := c.routing, c.self
-	shell.observe = func(fold partitions.Fold) {
-		if board.noteState(fold.(*catalog.Fold).State()) {
+	shell.observe = func(fold partitions.StateMachine) {
+		if board.noteState(fold.(*catalog.StateMachine).State()) {
 			c.send(self, applied{})
 		}
 	}
@@ -196,7 +196,9 @@ func (c *catalogActor) holdCatalog(replica id.Replica, founders []partitions.Pla
 	c.send(c.node, spawnOrder{partition: shell})
 }
 
-func (c *catalogActor) newFold() *catalog.Fold { return catalog.NewFoldKnowing(c.knows) }
+func (c *catalogActor) newFold() *catalog.StateMachine {
+	return catalog.NewStateMachineAtLevel(c.knows)
+}
 
 // serve begins what waits in the queue.
 func (c *catalogActor) serve() {

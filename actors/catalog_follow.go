@@ -16,7 +16,7 @@ import (
 //
 // Invariant: at most one question is open.
 type catalogFollower struct {
-	fold   *catalog.Fold
+	fold   *catalog.StateMachine
 	wanted bool
 	asked  bool
 	turn   int // index of the broker to ask next while there is no leader

@@ -156,9 +156,9 @@ func (c *catalogActor) startReplica(t *catalog.Topic, number int32, replica id.R
 }
 
 // foldOf returns the maker of a topic's state machine; nil for clients' topics. The catalog's own is made by its actor.
-func foldOf(topic id.TopicID, limits *Limits) func() partitions.Fold {
+func foldOf(topic id.TopicID, limits *Limits) func() partitions.StateMachine {
 	if row := coordinatorTopicOf(topic); row != nil {
-		return func() partitions.Fold { return row.newFold(limits) }
+		return func() partitions.StateMachine { return row.newFold(limits) }
 	}
 	return nil
 }

@@ -89,13 +89,13 @@ type coordinatorTopic struct {
 	// level is the feature level that introduced the coordinator.
 	level id.Level
 	// newFold returns the empty state machine of one partition.
-	newFold func(limits *Limits) partitions.Fold
+	newFold func(limits *Limits) partitions.StateMachine
 
 	// These name the feature (in the plural), the coordinator and its topic in errors and logs.
 	featureTitle, coordinatorTitle, topicTitle string
 
 	// start returns the coordinator of a fold. It is set by addCoordinatorKind.
-	start func(fold partitions.Fold, limits Limits) hostedCoordinator
+	start func(fold partitions.StateMachine, limits Limits) hostedCoordinator
 }
 
 // levelError returns the error for a cluster whose feature level is below the coordinator's.
@@ -108,7 +108,7 @@ func (t *coordinatorTopic) levelError(level id.Level) error {
 type coordinatorKind[Q coordinatorMessage[A], A coordinatorAnswer] struct {
 	coordinatorTopic
 	// newCoordinator returns the coordinator of a fold that newFold returned.
-	newCoordinator func(fold partitions.Fold, limits Limits) coordinator[Q, A]
+	newCoordinator func(fold partitions.StateMachine, limits Limits) coordinator[Q, A]
 
 	// number is the request number between brokers. See coordinator_request.go for the frames.
 	number        byte
@@ -138,7 +138,7 @@ func addCoordinatorKind[Q coordinatorMessage[A], A coordinatorAnswer](k *coordin
 	if coordinatorTopics[k.topic] != nil {
 		panic(fmt.Sprintf("actors: topic %v has two kinds of coordinator", k.topic))
 	}
-	k.start = func(fold partitions.Fold, limits Limits) hostedCoordinator {
+	k.start = func(fold partitions.StateMachine, limits Limits) hostedCoordinator {
 		return typedCoordinator[Q, A]{k.newCoordinator(fold, limits)}
 	}
 	coordinatorTopics[k.topic] = &k.coordinatorTopic

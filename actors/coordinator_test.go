@@ -25,10 +25,10 @@ var counterPartition = id.Partition{Topic: catalog.FirstUserTopic - 1}
 var counterKind = coordinatorKind[counterRequest, counterAnswer]{
 	coordinatorTopic: coordinatorTopic{
 		topic: counterPartition.Topic, name: "__counter", partitions: 1, level: catalog.Groups,
-		newFold:      func(*Limits) partitions.Fold { return &counterFold{} },
+		newFold:      func(*Limits) partitions.StateMachine { return &counterFold{} },
 		featureTitle: "counters", coordinatorTitle: "counter coordinator", topicTitle: "counter topic",
 	},
-	newCoordinator: func(fold partitions.Fold, _ Limits) coordinator[counterRequest, counterAnswer] {
+	newCoordinator: func(fold partitions.StateMachine, _ Limits) coordinator[counterRequest, counterAnswer] {
 		return &counterCoordinator{fold: fold.(*counterFold), open: map[partitions.Request]bool{}}
 	},
 

@@ -49,12 +49,12 @@ var groupKind = coordinatorKind[groups.Request, groups.Answer]{
 		// Groups are stored in checkpoints, so the log holds only what a restart or a lagging replica
 		// needs. The largest batch is that of a group of the max size.
 		settings: map[string]string{"max.message.bytes": "4194304", "retention.bytes": "16777216"},
-		newFold:  func(*Limits) partitions.Fold { return groups.NewFold() },
+		newFold:  func(*Limits) partitions.StateMachine { return groups.NewStateMachine() },
 
 		featureTitle: "consumer groups", coordinatorTitle: "group coordinator", topicTitle: "consumer offsets topic",
 	},
-	newCoordinator: func(fold partitions.Fold, limits Limits) coordinator[groups.Request, groups.Answer] {
-		f := fold.(*groups.Fold)
+	newCoordinator: func(fold partitions.StateMachine, limits Limits) coordinator[groups.Request, groups.Answer] {
+		f := fold.(*groups.StateMachine)
 		return &groupCoordinator{Coordinator: groups.NewCoordinator(f, limits.Groups), fold: f}
 	},
 
@@ -76,7 +76,7 @@ var groupKind = coordinatorKind[groups.Request, groups.Answer]{
 // groupCoordinator connects the coordinator of package groups to its host, metrics and status.
 type groupCoordinator struct {
 	*groups.Coordinator
-	fold *groups.Fold
+	fold *groups.StateMachine
 	// reported are the totals at the last report.
 	reported groups.Counts
 }

@@ -12,7 +12,7 @@ import (
 // Nodes 1, 2 and 3 are brokers 0, 1 and 2. Partitions 0 and 2 move from node 1 to node 3, partition
 // 1 moves from node 2 to node 3, and partition 3 stays.
 func throttledCatalog(t *testing.T, sending, receiving string) *catalog.State {
-	fold := catalog.NewFold()
+	fold := catalog.NewStateMachine()
 	commands := []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1}, catalog.Enlist{Node: 2}, catalog.Enlist{Node: 3}, catalog.Raise{Level: catalog.KafkaParity},
 		catalog.CreateTopic{Name: "t", Partitions: 4, Placements: [][]id.Node{{1}, {2}, {1}, {1}}, Settings: map[string]string{

@@ -50,7 +50,7 @@ func TestCatalogOfANewerProgram(t *testing.T) {
 
 // A broker that tails the catalog does not pass over what a later program wrote either.
 func TestTailOfANewerProgram(t *testing.T) {
-	tailing := catalogFollower{fold: catalog.NewFold()}
+	tailing := catalogFollower{fold: catalog.NewStateMachine()}
 	if err := tailing.apply([][]byte{newerCommand()}); !errors.Is(err, partitions.ErrNewer) || tailing.fold.State().Version != 0 {
 		t.Errorf("%v, at version %d", err, tailing.fold.State().Version)
 	}

@@ -65,9 +65,9 @@ type partition struct {
 	spec *replicaSpec
 	// settings are the topic's. They are newer than the spec's if the topic was altered after the actor started.
 	settings   partitions.Settings
-	assignment partitions.Assignment      // likewise
-	catalog    *actor.PID                 // the catalog's actor; it is told when the partition has settled, and when it is gone
-	observe    func(fold partitions.Fold) // called before answers, whenever the fold may have changed; may be nil
+	assignment partitions.Assignment              // likewise
+	catalog    *actor.PID                         // the catalog's actor; it is told when the partition has settled, and when it is gone
+	observe    func(fold partitions.StateMachine) // called before answers, whenever the fold may have changed; may be nil
 
 	self     *actor.PID
 	context  actor.Context // of this actor
@@ -259,7 +259,7 @@ func (p *partition) opened(m opened) {
 	p.tellDiskFull()
 	p.checkIndex()
 	p.ticking.Store(true)
-	if s := p.life.replica.Standing(); p.slots == p.births || s.Role != partitions.RoleLeader && s.Role != partitions.RoleCandidate {
+	if s := p.life.replica.RaftStatus(); p.slots == p.births || s.Role != partitions.RoleLeader && s.Role != partitions.RoleCandidate {
 		p.slots.release(p.replica) // the replica now waits for others, which may need slots on their brokers
 	}
 }

@@ -288,7 +288,7 @@ func (p *partition) prepareTrim(t *partitions.Trim) {
 			p.after(p.compactionPause(bytes, p.seams.Clock.Now().Elapsed-began), func() {
 				p.send(p.storage, trimOrder{instance: p.instance, trim: t})
 			})
-		case err == nil || p.life.replica.Standing().First != t.Base.Index+1: // or a snapshot replaced the log
+		case err == nil || p.life.replica.RaftStatus().First != t.Base.Index+1: // or a snapshot replaced the log
 			p.life.replica.Trimmed(t.Base)
 		default:
 			p.trimFailed(t, err)

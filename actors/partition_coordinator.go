@@ -80,7 +80,7 @@ func (h coordinatorHost[Q, A]) answer(n partitions.Request, resp A) {
 // startCoordinator creates the partition's coordinator, if its topic has one.
 func (p *partition) startCoordinator() {
 	if topic := coordinatorTopicOf(p.partition.Topic); topic != nil {
-		p.coordination = coordination{topic: topic, coordinator: topic.start(p.life.replica.Fold(), p.limits)}
+		p.coordination = coordination{topic: topic, coordinator: topic.start(p.life.replica.StateMachine(), p.limits)}
 	}
 }
 
@@ -92,7 +92,7 @@ func (p *partition) moment() partitions.Moment { return p.life.replica.Believe(p
 // confirmed that this replica still leads, because a deposed leader may not know of recent commits.
 func (p *partition) consult(q coordinatorRequest) {
 	p.follow()
-	c, s := &p.coordination, p.life.replica.Standing()
+	c, s := &p.coordination, p.life.replica.RaftStatus()
 	switch {
 	case c.topic != q.topic():
 		p.finish(q.number())
@@ -121,14 +121,14 @@ func (p *partition) resumeRead(q coordinatorRequest, err error) {
 }
 
 // paused reports whether requests are held because the leader is unknown or is not ready yet.
-func (p *partition) paused(s partitions.Standing) bool {
+func (p *partition) paused(s partitions.RaftStatus) bool {
 	unknown := !s.Ready && (s.Role == partitions.RoleLeader || s.LeaderNode == 0)
 	return unknown && !p.leaving() && p.coordination.pause < pauseTicks
 }
 
 // follow makes the coordinator lead while the replica leads and the partition is not leaving.
 func (p *partition) follow() {
-	c, s := &p.coordination, p.life.replica.Standing()
+	c, s := &p.coordination, p.life.replica.RaftStatus()
 	if c.coordinator == nil || p.paused(s) {
 		return
 	}
@@ -166,7 +166,7 @@ func (p *partition) abandonWait(q coordinatorRequest) {
 }
 
 // resigned returns the error for requests to a coordinator that does not lead.
-func (p *partition) resigned(s partitions.Standing) error {
+func (p *partition) resigned(s partitions.RaftStatus) error {
 	switch {
 	case p.leaving():
 		return p.leaveReason()
@@ -199,7 +199,7 @@ func (p *partition) tickCoordinator() {
 	if c.coordinator == nil {
 		return
 	}
-	if s := p.life.replica.Standing(); p.paused(s) {
+	if s := p.life.replica.RaftStatus(); p.paused(s) {
 		c.pause++
 	} else if s.Ready || s.LeaderNode != 0 {
 		c.pause = 0

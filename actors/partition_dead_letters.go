@@ -62,7 +62,7 @@ type letterJob struct {
 
 // writeDeadLetters starts a job of the replica's.
 func (p *partition) writeDeadLetters(job *queues.DeadLetters) {
-	w, term := p.letters.byQueue[job.Queue], p.life.replica.Standing().Term
+	w, term := p.letters.byQueue[job.Queue], p.life.replica.RaftStatus().Term
 	if w == nil || w.term != term || w.generation != job.Generation {
 		if p.letters.byQueue == nil {
 			p.letters.byQueue = map[queues.ID]*letterWriter{}

@@ -66,7 +66,7 @@ func TestWhoIsNotLevelIsToldOnce(t *testing.T) {
 	var r tableEdits
 	r.set(a.partition, a)
 	r.set(id.Partition{Topic: 16, Number: 1}, &address{partition: id.Partition{Topic: 16, Number: 1}})
-	b.published.Store(newRoutingView(catalog.NewFold().State(), r.publish()))
+	b.published.Store(newRoutingView(catalog.NewStateMachine().State(), r.publish()))
 	mute := func(id.Node) bool { return false }
 	up, gone := func(id.Node) bool { return false }, func(id.Node) bool { return true }
 	if got := b.lags(up, mute); len(got) != 2 || !strings.HasPrefix(got[0], "broker 0000000000000002 is catching up") || !strings.HasPrefix(got[1], "broker 0000000000000003 does not") {

@@ -236,7 +236,7 @@ func (p *partition) carryOutReplica() {
 		p.send(p.storage, trimOrder{instance: p.instance, trim: out.Trim})
 	}
 	if p.observe != nil {
-		p.observe(p.life.replica.Fold())
+		p.observe(p.life.replica.StateMachine())
 	}
 	for _, a := range out.Produced {
 		switch q := p.finish(a.Request).(type) {

@@ -18,7 +18,7 @@ type replicaSpec struct {
 	// assignment is what the catalog wants of the partition; zero while that is not known.
 	assignment partitions.Assignment
 	limits     partitions.Limits
-	fold       func() partitions.Fold // nil for ordinary partitions
+	fold       func() partitions.StateMachine // nil for ordinary partitions
 	// survivor is the replica on this node whose log this one's begins with; 0: none.
 	survivor id.Replica
 	// create permits to make the log if the replica was never created here.

@@ -29,7 +29,7 @@ func (s *shared) knowsQueue(queue queues.ID) bool {
 // askQueue passes a waiting request to the replica. A queue is usually first used right after it was
 // opened through another broker, so a leader that does not know it waits for its catalog to catch up.
 func (p *partition) askQueue(q *queueRequest, now partitions.Moment) {
-	if p.knowsQueue(q.req.Queue) || !p.life.replica.Standing().Ready {
+	if p.knowsQueue(q.req.Queue) || !p.life.replica.RaftStatus().Ready {
 		q.hand(p.life.replica, now)
 		return
 	}

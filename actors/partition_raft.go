@@ -100,7 +100,7 @@ func (p *partition) noteStanding() {
 	if !p.running() {
 		return
 	}
-	s := p.life.replica.Standing()
+	s := p.life.replica.RaftStatus()
 	if alone := s.Silent > silentTicks; alone != p.alone.Load() {
 		p.alone.Store(alone)
 	}
@@ -154,7 +154,7 @@ func (p *partition) flaw() string {
 
 // handOver tells that a stopping partition still leads replicas that could go on without it, having asked one of them to.
 func (p *partition) handOver() bool {
-	s := p.life.replica.Standing()
+	s := p.life.replica.RaftStatus()
 	if s.Role != partitions.RoleLeader || s.Voters < 2 {
 		return false
 	}

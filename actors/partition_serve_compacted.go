@@ -42,7 +42,7 @@ func (p *partition) serveManifest(q *manifestRequest) {
 		q.refuse(fmt.Errorf("%s has lost its manifest: %w", p.name, partitions.ErrDamaged))
 		return
 	}
-	leader := p.running() && p.aside == nil && p.life.replica.Standing().Ready
+	leader := p.running() && p.aside == nil && p.life.replica.RaftStatus().Ready
 	q.done.call(manifestResponse{manifest: partitions.ManifestOf(p.life.log), leader: leader}, nil)
 }
 

@@ -14,7 +14,7 @@ func TestIdleReplicasTakeOneTurnPerHeartbeat(t *testing.T) {
 	turns := map[id.Node]int{}
 	c.configure = func(b *testBroker, o *Options) {
 		o.Watch = func(r *partitions.Replica) {
-			if r.Fold() == nil {
+			if r.StateMachine() == nil {
 				turns[b.id]++
 			}
 		}

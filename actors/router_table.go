@@ -41,7 +41,7 @@ type routingView struct {
 
 func newRoutingTable() *routingTable {
 	b := &routingTable{}
-	b.published.Store(newRoutingView(catalog.NewFold().State(), table{}))
+	b.published.Store(newRoutingView(catalog.NewStateMachine().State(), table{}))
 	return b
 }
 

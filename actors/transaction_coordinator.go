@@ -28,12 +28,14 @@ var transactionKind = coordinatorKind[transactions.Request, transactions.Answer]
 		// The state is stored in checkpoints, so the log holds only what a restart or a lagging replica
 		// needs.
 		settings: map[string]string{"max.message.bytes": "4194304", "retention.bytes": "16777216"},
-		newFold:  func(l *Limits) partitions.Fold { return transactions.NewFold(l.Transactions.FirstEpoch) },
+		newFold: func(l *Limits) partitions.StateMachine {
+			return transactions.NewStateMachine(l.Transactions.FirstEpoch)
+		},
 
 		featureTitle: "transactions", coordinatorTitle: "transaction coordinator", topicTitle: "transaction state topic",
 	},
-	newCoordinator: func(fold partitions.Fold, l Limits) coordinator[transactions.Request, transactions.Answer] {
-		return &transactionCoordinator{Coordinator: transactions.NewCoordinator(fold.(*transactions.Fold), l.Transactions)}
+	newCoordinator: func(fold partitions.StateMachine, l Limits) coordinator[transactions.Request, transactions.Answer] {
+		return &transactionCoordinator{Coordinator: transactions.NewCoordinator(fold.(*transactions.StateMachine), l.Transactions)}
 	},
 
 	number:        askTransact,

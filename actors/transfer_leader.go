@@ -66,7 +66,7 @@ func (q *transferRequest) until() time.Duration          { return 0 }
 
 func (q *transferRequest) hand(r *partitions.Replica, _ partitions.Moment) {
 	leads, err := r.TransferTo(q.to)
-	q.answer(transferAnswer{leads: leads, term: r.Standing().Term, err: err})
+	q.answer(transferAnswer{leads: leads, term: r.RaftStatus().Term, err: err})
 }
 
 func (q *transferRequest) answer(a transferAnswer) {

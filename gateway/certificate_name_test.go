@@ -19,7 +19,7 @@ import (
 func TestCertificatesLogIn(t *testing.T) {
 	for _, c := range []struct {
 		by       access.CertificateName
-		language exchange.Language
+		language exchange.Protocol
 		logs     string
 		code     protocol.Code
 		says     string

@@ -63,7 +63,7 @@ func (c *connection) begin() {
 	if client.Revoked(s.broker.Catalog().Security) == nil {
 		client.TellCertificate(s.broker.Now().Elapsed)
 	}
-	session := c.port.language.Begin(exchange.Terms{
+	session := c.port.language.Begin(exchange.ConnConfig{
 		Broker: exchange.Audited(s.broker, client), Limits: s.limits, Shared: s.shared, Client: c.address, Identity: client,
 		Send: c.queue, HangUp: c.hangUp, Run: func(f func()) { go f() }, Began: func() time.Time { return c.began },
 		Disconnected: func() bool { return peerClosed(c.conn) },
@@ -368,7 +368,7 @@ func (c *connection) drain() {
 	session.Close()
 }
 
-// hangUp implements exchange.Terms.HangUp. The reader closes the session.
+// hangUp implements exchange.ConnConfig.HangUp. The reader closes the session.
 func (c *connection) hangUp(reason error) {
 	c.server.log.Debug("closing client connection", "client", c.conn.RemoteAddr().String(), "error", reason)
 	c.change(func() { c.draining = true })

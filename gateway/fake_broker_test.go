@@ -28,7 +28,7 @@ const (
 type fakeBroker struct {
 	mu        sync.Mutex
 	now       partitions.Moment
-	fold      *catalog.Fold
+	fold      *catalog.StateMachine
 	offset    id.Offset // of the next catalog command
 	logs      map[id.Partition]*fakeLog
 	producer  id.Producer
@@ -76,7 +76,7 @@ type fakeFetch struct {
 }
 
 func newFakeBroker(t testing.TB, topics ...catalog.CreateTopic) *fakeBroker {
-	b := &fakeBroker{now: partitions.Moment{Time: testStart, Elapsed: time.Hour}, fold: catalog.NewFold(), logs: map[id.Partition]*fakeLog{}, producer: 4000}
+	b := &fakeBroker{now: partitions.Moment{Time: testStart, Elapsed: time.Hour}, fold: catalog.NewStateMachine(), logs: map[id.Partition]*fakeLog{}, producer: 4000}
 	b.apply(catalog.Bootstrap{Cluster: testCluster, Node: testNode, At: testStart})
 	for _, c := range topics {
 		c.Placements, c.At = catalog.PlaceOn(c.Partitions, testNode), testStart

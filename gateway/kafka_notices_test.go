@@ -29,7 +29,7 @@ func TestKafkaNotices(t *testing.T) {
 		"one address twice": {hosts: [3]string{"a", "b", "b"}, want: "broker 00000000000000b2 has the same address, b:9092"},
 		"named one missing": {hosts: [3]string{"a", "b", "c"}, named: 2, want: "listener out cannot connect directly to broker 00000000000000b3"},
 	} {
-		fold, nodes := catalog.NewFold(), []id.Node{0xb1, 0xb2, 0xb3}
+		fold, nodes := catalog.NewStateMachine(), []id.Node{0xb1, 0xb2, 0xb3}
 		commands := []catalog.Command{catalog.Bootstrap{Cluster: 1, Node: nodes[0]}}
 		if test.upgraded {
 			commands = append(commands, catalog.Raise{Level: catalog.Access})

@@ -9,7 +9,7 @@ import (
 type own struct{ limits Limits }
 
 // Begin returns a Session.
-func (own) Begin(t exchange.Terms) exchange.Conversation { return newSession(t) }
+func (own) Begin(t exchange.ConnConfig) exchange.Conversation { return newSession(t) }
 
 // TurnedAway is THROTTLED: the client may come back.
 func (o own) TurnedAway(limit *exchange.LimitError) protocol.Frame {

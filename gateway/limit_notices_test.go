@@ -10,7 +10,7 @@ import (
 )
 
 func TestLimitNotices(t *testing.T) {
-	fold := catalog.NewFold()
+	fold := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1},
 		catalog.CreateTopic{Name: "orders", Partitions: 4, Placements: catalog.PlaceOn(4, 1)},

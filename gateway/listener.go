@@ -12,7 +12,7 @@ import (
 type Listener struct {
 	net.Listener
 	// Language is what they speak; nil: the gateway's own.
-	Language exchange.Language
+	Language exchange.Protocol
 	// Meters are told what they do, beside the server's.
 	Meters []Meter
 	// Policy is what they are asked for, and may do; nil: nobody need log in.
@@ -31,7 +31,7 @@ type Encryption struct {
 // port is what a connection knows of the listener that it came from.
 type port struct {
 	Encryption
-	language exchange.Language
+	language exchange.Protocol
 	policy   *access.Policy
 	meter    Meter
 	turns    turns // of handshakes

@@ -68,7 +68,7 @@ func (s *Server) Serve(l net.Listener) error { return s.ServeAt(Listener{Listene
 
 // ServeIn is Serve for clients that speak another language. Limits and budgets are shared by the clients of all listeners. more are meters for the
 // clients of this listener alone.
-func (s *Server) ServeIn(language exchange.Language, l net.Listener, more ...Meter) error {
+func (s *Server) ServeIn(language exchange.Protocol, l net.Listener, more ...Meter) error {
 	return s.ServeAt(Listener{Listener: l, Language: language, Meters: more})
 }
 

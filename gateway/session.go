@@ -36,7 +36,7 @@ type Session struct {
 	identity *access.Identity
 
 	closed       atomic.Bool
-	disconnected func() bool // as in exchange.Terms
+	disconnected func() bool // as in exchange.ConnConfig
 
 	// The rest is used by Take, and by the goroutine that reads the connection.
 	greeted bool   // Hello has succeeded
@@ -59,13 +59,13 @@ type Session struct {
 // Requests that wait for the catalog are carried out within the broker's completion. A Server gives them a goroutine instead.
 func NewSession(broker Broker, limits Limits, send func(Reply)) *Session {
 	limits = limits.WithDefaults()
-	return newSession(exchange.Terms{
+	return newSession(exchange.ConnConfig{
 		Broker: broker, Limits: limits, Shared: exchange.NewShared(limits, 1), Send: send, Run: func(f func()) { f() },
 		Identity: access.Anybody(),
 	})
 }
 
-func newSession(t exchange.Terms) *Session {
+func newSession(t exchange.ConnConfig) *Session {
 	return &Session{
 		apis: apis, broker: t.Broker, limits: t.Limits, shared: t.Shared, send: t.Send, run: t.Run, began: t.Began, address: t.Client, identity: t.Identity,
 		parking: exchange.NewParking(t.Shared, t.Limits), backlog: exchange.NewBacklog(t.Broker, t.Run),

@@ -67,7 +67,7 @@ type secured struct {
 	log    bytes.Buffer // read it only where nothing goes on
 }
 
-func secure(t testing.TB, b Broker, limits Limits, plain bool, language exchange.Language) *secured {
+func secure(t testing.TB, b Broker, limits Limits, plain bool, language exchange.Protocol) *secured {
 	s := &secured{t: t}
 	s.Server, _ = serve(t, b, limits)
 	s.Server.log = slog.New(slog.NewTextHandler(&s.log, nil))
@@ -146,7 +146,7 @@ func TestTheFirstByteTells(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		plain    bool
-		language exchange.Language
+		language exchange.Protocol
 		code     protocol.Code // that ends a client without TLS; 0: none does
 		bytes    bool          // there are any
 	}{

@@ -21,7 +21,7 @@ type Checkpoint struct {
 	// Clock is the append time of the last entry that has one.
 	Clock     id.Timestamp
 	Producers []ProducerState // ordered by producer id
-	Fold      []byte          // the state of the partition's fold (Fold.Snapshot); nil for ordinary partitions
+	Fold      []byte          // the state of the partition's fold (StateMachine.Snapshot); nil for ordinary partitions
 
 	Compaction CompactionState
 	// RequiredEnd is the compacted end that a base checkpoint relies on: records below it are in

@@ -18,7 +18,7 @@ const maxAppendBytes = 1 << 20
 // serve no fetches, so the commit index can wait for the next append or heartbeat.
 //
 // It does not wait if a follower acts on what is committed: a change of the configuration, or the
-// commands of a Fold.
+// commands of a StateMachine.
 func (r *Replica) onlyAdvancesCommit(m *pb.Message) bool {
 	return len(m.Entries) == 0 && !r.peers.probing && r.fold == nil && m.GetCommit() > uint64(r.log.changed)
 }

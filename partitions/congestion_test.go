@@ -15,7 +15,7 @@ func TestCongestionDelaysElections(t *testing.T) {
 		g.tick(partitions.ElectionTicks)
 		following := func() (n int) {
 			for _, r := range g.order {
-				if g.members[r].replica.Standing().Leader == leader {
+				if g.members[r].replica.RaftStatus().Leader == leader {
 					n++
 				}
 			}

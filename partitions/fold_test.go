@@ -90,7 +90,7 @@ func TestUnreadableFold(t *testing.T) {
 		checkpoint := *log.checkpoint
 		checkpoint.Fold = []byte("state")
 		log.checkpoint = &checkpoint
-		_, err := partitions.New(partitions.Options{Partition: id.Partition{Topic: 1}, Replica: 1, Node: 1, Log: log, Fold: func() partitions.Fold { return unreadable{c.reason} }}, partitions.Moment{})
+		_, err := partitions.New(partitions.Options{Partition: id.Partition{Topic: 1}, Replica: 1, Node: 1, Log: log, Fold: func() partitions.StateMachine { return unreadable{c.reason} }}, partitions.Moment{})
 		if !errors.Is(err, c.reason) || errors.Is(err, partitions.ErrDamaged) != c.damaged {
 			t.Errorf("%v: %v", c.reason, err)
 		}

@@ -103,7 +103,7 @@ func (g *group) add(r id.Replica, log *memoryLog) {
 
 func (g *group) start(r id.Replica) {
 	m := g.members[r]
-	fold := func() partitions.Fold { return new(summing) }
+	fold := func() partitions.StateMachine { return new(summing) }
 	if g.plain {
 		fold = nil
 	}
@@ -166,7 +166,7 @@ func (g *group) collect(r id.Replica) {
 		g.answer(r, a)
 	}
 	s := m.replica.Status()
-	if fold, is := m.replica.Fold().(*summing); is {
+	if fold, is := m.replica.StateMachine().(*summing); is {
 		if sum, known := g.sums[fold.next]; known && sum != fold.sum {
 			g.t.Fatalf("at offset %d the fold of replica %d is %x, that of another %x", fold.next, r, fold.sum, sum)
 		}

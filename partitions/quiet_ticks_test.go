@@ -24,7 +24,7 @@ func TestQuietTicksSendNothing(t *testing.T) {
 			}
 			sent, now := len(g.wires), moment(g.now).Elapsed
 			for range replica.QuietTicks(now) {
-				quiet[replica.Standing().Role]++
+				quiet[replica.RaftStatus().Role]++
 				replica.Tick(now)
 				g.collect(r)
 			}

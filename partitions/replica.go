@@ -18,7 +18,7 @@ type Options struct {
 	Replica   id.Replica // the log must have been made for it
 	Node      id.Node    // where it lives
 	Log       Log
-	Fold      func() Fold // makes the partition's state machine, which has applied nothing; nil for ordinary partitions
+	Fold      func() StateMachine // makes the partition's state machine, which has applied nothing; nil for ordinary partitions
 	Settings  Settings
 	Limits    Limits       // zero fields take their defaults
 	CatchUp   CatchUpQuota // nil: followers that are behind are sent what they lack as fast as they take it
@@ -75,7 +75,7 @@ var DefaultLimits = Limits{
 type Replica struct {
 	options Options
 	limits  Limits
-	fold    Fold // nil for ordinary partitions
+	fold    StateMachine // nil for ordinary partitions
 	clock   entryClock
 	failure error // set once, when the replica cannot go on; Outbox.Failed tells the owner
 
@@ -281,9 +281,9 @@ func (r *Replica) Idle() bool {
 		len(r.leading.enlisting.byRequest) == 0 && r.queueWakeAt() == queues.Never
 }
 
-// Fold is the partition's state machine as of the last applied entry; nil for ordinary partitions. It is the replica's own: whoever looks at
+// StateMachine is the partition's state machine as of the last applied entry; nil for ordinary partitions. It is the replica's own: whoever looks at
 // it changes nothing.
-func (r *Replica) Fold() Fold { return r.fold }
+func (r *Replica) StateMachine() StateMachine { return r.fold }
 
 // Configure replaces the topic's settings; batches proposed from now on follow them.
 func (r *Replica) Configure(s Settings) {

@@ -167,10 +167,10 @@ type Trim struct {
 	End   id.Offset   // the replica's compacted end
 	Below id.Index    // at most that checkpoint's index
 
-	producers int         // Limits.Producers: the base forgets producers exactly as the replica did
-	fold      func() Fold // Options.Fold: the base has a fold of its own, which has applied what the log dropped
-	extended  bool        // the base may have the sections of feature level 10
-	gaps      id.Gaps     // the replica's gaps: those in compacted segments outlive their entries
+	producers int                 // Limits.Producers: the base forgets producers exactly as the replica did
+	fold      func() StateMachine // Options.Fold: the base has a fold of its own, which has applied what the log dropped
+	extended  bool                // the base may have the sections of feature level 10
+	gaps      id.Gaps             // the replica's gaps: those in compacted segments outlive their entries
 
 	compacted bool        // records below End are dropped, too
 	prepared  *Checkpoint // the new base, if Prepare has computed it
@@ -255,8 +255,8 @@ type Settings struct {
 	RequireKey bool
 }
 
-// Fold is the state machine of an internal partition: a pure function of the partition's records.
-type Fold interface {
+// StateMachine is the state machine of an internal partition: a pure function of the partition's records.
+type StateMachine interface {
 	// Apply takes one committed batch (a whole RecordBatch v2) and returns what the proposer is to be told. It must not
 	// keep the bytes, nor fail: a record that cannot be read, or whose precondition does not hold, changes nothing. Only what a newer
 	// Troupe wrote it returns as an error that unwraps to ErrNewer, having changed nothing; the replica goes no further then.

@@ -8,7 +8,7 @@ import (
 )
 
 // Salvage is Inherit for a log whose base checkpoint may be lost, and in which gaps have replaced
-// the lost entries. folded is set for a partition with a Fold.
+// the lost entries. folded is set for a partition with a StateMachine.
 //
 // Replicas that join later replay the heir's log from its base, and must reach the heir's state. A
 // checkpoint after a lost entry has state that no replay can reach, so:

@@ -161,8 +161,8 @@ func (r *Replica) Status() Status {
 	return s
 }
 
-// Standing is the part of a replica's Status that its owner needs after every turn.
-type Standing struct {
+// RaftStatus is the part of a replica's Status that its owner needs after every turn.
+type RaftStatus struct {
 	Replica    id.Replica
 	Role       Role
 	Term       id.Term
@@ -179,9 +179,9 @@ type Standing struct {
 	Applied id.Index
 }
 
-// Standing returns where the replica stands among the others. It allocates nothing.
-func (r *Replica) Standing() Standing {
-	return Standing{
+// RaftStatus returns where the replica stands among the others. It allocates nothing.
+func (r *Replica) RaftStatus() RaftStatus {
+	return RaftStatus{
 		Replica: r.options.Replica, Role: r.role, Term: r.term, Ready: r.ready, Leader: r.leader, LeaderNode: r.home(r.leader),
 		Voters: len(r.applied.configuration.Voters), Joint: len(r.applied.configuration.Outgoing) > 0, Sealed: r.reconfiguration.sealed,
 		First: r.log.first, Applied: r.applied.index, Silent: r.peers.silent,

@@ -112,7 +112,7 @@ const advanceBytes = 1 << 20
 
 // advance returns the state after entry end, from the base.
 func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
-	a, fold := newApplied(t.producers), Fold(nil)
+	a, fold := newApplied(t.producers), StateMachine(nil)
 	a.restore(t.Base)
 	if t.fold != nil {
 		fold = t.fold()

@@ -45,7 +45,7 @@ func (e *brokerEnd) send(r gateway.Reply) {
 	e.cutIfDrained()
 }
 
-// hangUp implements exchange.Terms.HangUp.
+// hangUp implements exchange.ConnConfig.HangUp.
 func (e *brokerEnd) hangUp(reason error) {
 	if e.closing {
 		return

@@ -236,7 +236,7 @@ func (c *compactionChecker) committed(g *group, last entryKey) {
 
 // leaderApplied extends a history to what a leader has applied. A leader may apply entries, and
 // start a pass, before its own log has all of them.
-func (c *compactionChecker) leaderApplied(l *recordedLog, s partitions.Standing) {
+func (c *compactionChecker) leaderApplied(l *recordedLog, s partitions.RaftStatus) {
 	if h := c.histories[l.partition]; h == nil || s.Role != partitions.RoleLeader || s.Applied <= h.index {
 		return
 	}

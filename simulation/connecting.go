@@ -42,11 +42,11 @@ func (c *Cluster) connectKafka(at catalog.Listener, caller caller, name string, 
 	b := c.brokers[i]
 	return b, b.accept(caller, name, life, at.Port != 0 && b.listener() == at, func(send func(gateway.Reply), hangUp func(error)) session {
 		limits := gateway.Limits{}.WithDefaults()
-		terms := exchange.Terms{
+		terms := exchange.ConnConfig{
 			Broker: readRecorder{b.node.Router(), b}, Limits: limits, Shared: exchange.NewShared(limits, 1), Identity: access.Anybody(), Send: send, Run: func(f func()) { f() },
 			HangUp: hangUp,
 		}
-		language := kafka.Language{
+		language := kafka.Protocol{
 			Numbers: kafka.Advertised{Here: b.listener()}, FetchSessions: b.fetchSessions, ShareSessions: b.shareSessions,
 		}
 		return kafkaSession{kafka.NewSession(terms, language), terms.Shared}

@@ -22,7 +22,7 @@ type logRecorder struct {
 
 // watch looks at a replica after each of its turns.
 func (d *logRecorder) watch(r *partitions.Replica) {
-	s := r.Standing()
+	s := r.RaftStatus()
 	l := d.logs[s.Replica]
 	if l == nil {
 		return
@@ -154,7 +154,7 @@ type recordedLog struct {
 	// checkedQueues is the last entry after which its queues were checked.
 	checkedQueues id.Index
 	// stands is how its replica stood after its last turn.
-	stands partitions.Standing
+	stands partitions.RaftStatus
 	shown  *partitions.Replica // of this life, or the last one
 	asked  time.Duration       // when its replica was asked last who the others are
 }

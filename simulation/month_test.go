@@ -200,9 +200,9 @@ func (m *month) footprint() (largest footprint) {
 			f.Producers += l.shown.Status().Producers
 			switch l.partition.Topic {
 			case groups.TopicID:
-				f.GroupBytes += len(l.shown.Fold().Snapshot())
+				f.GroupBytes += len(l.shown.StateMachine().Snapshot())
 			case transactions.TopicID:
-				f.TransactionBytes += len(l.shown.Fold().Snapshot())
+				f.TransactionBytes += len(l.shown.StateMachine().Snapshot())
 			}
 		}
 		largest.Producers = max(largest.Producers, f.Producers)

@@ -429,7 +429,7 @@ func (l *ReplicaChecker) pardon(r id.Replica) {
 }
 
 // counts notes how many voters a leader counts that is ready, and whether others decide with them.
-func (l *ReplicaChecker) counts(p id.Partition, s partitions.Standing) {
+func (l *ReplicaChecker) counts(p id.Partition, s partitions.RaftStatus) {
 	g := l.group(p)
 	if s.Voters != g.voters || s.Joint != g.joint {
 		g.voted, g.voters, g.joint, g.changed, g.sealed = g.voters, s.Voters, s.Joint, l.world.scheduler.Now(), false

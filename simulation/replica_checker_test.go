@@ -160,14 +160,14 @@ func TestAChangeOfVotersLastsUntilItsSeal(t *testing.T) {
 	s := newStory()
 	s.world.scheduler = NewScheduler(Streams{}.Named("scheduler"), s.world.trace)
 	for _, step := range []struct {
-		stands partitions.Standing
+		stands partitions.RaftStatus
 		firm   int
 	}{
-		{partitions.Standing{Voters: 1, Sealed: true}, 1},
-		{partitions.Standing{Voters: 1}, 1}, // learners come
-		{partitions.Standing{Voters: 3, Joint: true}, 0},
-		{partitions.Standing{Voters: 3}, 0},
-		{partitions.Standing{Voters: 3, Sealed: true}, 3},
+		{partitions.RaftStatus{Voters: 1, Sealed: true}, 1},
+		{partitions.RaftStatus{Voters: 1}, 1}, // learners come
+		{partitions.RaftStatus{Voters: 3, Joint: true}, 0},
+		{partitions.RaftStatus{Voters: 3}, 0},
+		{partitions.RaftStatus{Voters: 3, Sealed: true}, 3},
 	} {
 		s.counts(somewhere, step.stands)
 		s.world.scheduler.Run(s.world.scheduler.Now()+settleTime, func() bool { return false })

@@ -29,7 +29,7 @@ func (w *paperCluster) must(c catalog.Command) {
 // after a restart from a snapshot.
 func (w *paperCluster) pinnedPlacements() (all [][]id.Node) {
 	w.t.Helper()
-	restored := catalog.NewFold()
+	restored := catalog.NewStateMachine()
 	if err := restored.Restore(w.fold.Snapshot()); err != nil {
 		w.t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 // paperCluster is a cluster on paper: a catalog that the planner's commands are applied to, and who is there.
 type paperCluster struct {
 	t       *testing.T
-	fold    *catalog.Fold
+	fold    *catalog.StateMachine
 	next    id.Offset
 	now     id.Timestamp
 	members map[id.Node]membership.Member
@@ -30,7 +30,7 @@ type paperCluster struct {
 
 func newPaperCluster(t *testing.T, brokers ...id.Node) *paperCluster {
 	w := &paperCluster{
-		t: t, fold: catalog.NewFold(), members: map[id.Node]membership.Member{}, away: map[id.Node]id.Timestamp{},
+		t: t, fold: catalog.NewStateMachine(), members: map[id.Node]membership.Member{}, away: map[id.Node]id.Timestamp{},
 		lost: map[id.Replica]bool{}, disks: map[id.Node]DiskFull{}, unheard: map[id.Node]bool{},
 		planner: Planner{Moves: 4, CancelAfter: 15 * time.Second, ReplaceAfter: time.Minute},
 	}

@@ -84,13 +84,13 @@ func buildFold(t *testing.T) string {
 // randomLog draws commands that a catalog may meet: most of them fit its state, some do not, and some are none.
 type randomLog struct {
 	random *rand.Rand
-	fold   *catalog.Fold
+	fold   *catalog.StateMachine
 	told   []string
 	taken  map[bool]int
 }
 
 func newLog(seed uint64) *randomLog {
-	l := &randomLog{random: rand.New(rand.NewPCG(seed, 1)), fold: catalog.NewFold(), taken: map[bool]int{}}
+	l := &randomLog{random: rand.New(rand.NewPCG(seed, 1)), fold: catalog.NewStateMachine(), taken: map[bool]int{}}
 	return l
 }
 

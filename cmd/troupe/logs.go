@@ -150,7 +150,7 @@ func (l *logs) readCatalog() {
 		if err != nil {
 			return
 		}
-		fold, from := catalog.NewFold(), id.Index(0)
+		fold, from := catalog.NewStateMachine(), id.Index(0)
 		for _, c := range i.Checkpoints {
 			if c.Checkpoint != nil && c.Checkpoint.Index > from && c.Checkpoint.Fold != nil && fold.Restore(c.Checkpoint.Fold) == nil {
 				from = c.Checkpoint.Index
@@ -188,7 +188,7 @@ func (l *logs) peers(s wal.Stored) string {
 }
 
 // applyToFold has the catalog's fold take what a frame of its log holds.
-func applyToFold(fold *catalog.Fold, f wal.Stretch) {
+func applyToFold(fold *catalog.StateMachine, f wal.Stretch) {
 	if f.Bad || f.Frame.Entry.Type != partitions.EntryBatch {
 		return
 	}

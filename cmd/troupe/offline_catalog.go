@@ -89,13 +89,13 @@ func (c *offlineCatalog) read(earlier []id.Replica) (unfinished bool, err error)
 	}
 	replica, err := partitions.New(partitions.Options{
 		Partition: catalog.Partition(), Replica: c.replica, Node: c.identity.Node, Log: log,
-		Fold: func() partitions.Fold { return catalog.NewFold() },
+		Fold: func() partitions.StateMachine { return catalog.NewStateMachine() },
 	}, partitions.Moment{})
 	if err != nil {
 		return false, cannotSalvage(err)
 	}
 	c.status = replica.Status()
-	fold := replica.Fold().(*catalog.Fold)
+	fold := replica.StateMachine().(*catalog.StateMachine)
 	if found.Newest == nil {
 		c.state = fold.State()
 		return false, nil
@@ -105,7 +105,7 @@ func (c *offlineCatalog) read(earlier []id.Replica) (unfinished bool, err error)
 
 // replay sets the state and the clock, from a fold that has applied the log up to an index and from
 // the entries that follow, up to last.
-func (c *offlineCatalog) replay(log partitions.Log, fold *catalog.Fold, applied, last id.Index) error {
+func (c *offlineCatalog) replay(log partitions.Log, fold *catalog.StateMachine, applied, last id.Index) error {
 	found := log.Recovered()
 	c.clock = found.Newest.Clock
 	for next := found.Newest.Index + 1; next <= last; {
@@ -159,7 +159,7 @@ func (c *offlineCatalog) recover(at id.Timestamp, random *rand.Rand) (*catalog.R
 		epoch = epoch.Next(random)
 	}
 	bytes := catalog.Batch(catalog.Succeed{Epoch: epoch, Survivor: c.replica, At: at}, at)
-	rehearsal := catalog.NewFold()
+	rehearsal := catalog.NewStateMachine()
 	if err := rehearsal.Restore(c.state.Snapshot()); err != nil {
 		return nil, err
 	}

@@ -53,7 +53,7 @@ func (c *offlineCatalog) readDamaged(original partitions.Recovered, salvaged par
 		return cannotSalvage(err)
 	}
 	_, last := plan.Range()
-	found, fold := salvaged.Recovered(), catalog.NewFold()
+	found, fold := salvaged.Recovered(), catalog.NewStateMachine()
 	if found.Newest.Fold != nil {
 		if err := fold.Restore(found.Newest.Fold); err != nil {
 			return cannotSalvage(err)

@@ -7,18 +7,18 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// Language is the protocol of a listener's clients.
-type Language interface {
+// Protocol is the protocol of a listener's clients.
+type Protocol interface {
 	// Begin returns a conversation with a new client.
-	Begin(Terms) Conversation
+	Begin(ConnConfig) Conversation
 	// TurnedAway returns what a client gets when a limit turns it away; nil: its connection is closed without an answer.
 	TurnedAway(*LimitError) protocol.Frame
 	// NeedsTLS returns what a client gets that does not speak TLS where it must; nil: likewise.
 	NeedsTLS() protocol.Frame
 }
 
-// Terms are what a conversation needs.
-type Terms struct {
+// ConnConfig are what a conversation needs.
+type ConnConfig struct {
 	Broker Broker
 	Limits Limits
 	Shared *Shared

@@ -24,3 +24,13 @@ func (d Decompressors) CheckTimes(b []byte, newest, now id.Timestamp, topic part
 	a := Admission{Limits: limits, Now: now, topic: topic, shared: &Shared{Inflate: d}}
 	return a.CheckTimes(b, newest)
 }
+
+// Language is the former name of Protocol.
+//
+// Deprecated: Use Protocol.
+type Language = Protocol
+
+// Terms is the former name of ConnConfig.
+//
+// Deprecated: Use ConnConfig.
+type Terms = ConnConfig

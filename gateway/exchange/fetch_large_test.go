@@ -95,7 +95,7 @@ func TestLargeBatchesAreReadOneAtATime(t *testing.T) {
 
 // The first fetch of a topic that allows large batches reads no more than a window of ordinary ones.
 func TestWindowFollowsMaxMessageBytes(t *testing.T) {
-	fold := catalog.NewFold()
+	fold := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
 		catalog.Raise{Level: catalog.KafkaParity},

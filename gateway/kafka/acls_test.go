@@ -16,7 +16,7 @@ import (
 type administered struct{ numbered }
 
 func newAdministered(t *testing.T, level id.Level) *administered {
-	b := &administered{numbered{fold: catalog.NewFold()}}
+	b := &administered{numbered{fold: catalog.NewStateMachine()}}
 	b.apply(t, catalog.Bootstrap{Cluster: 1, Node: 7})
 	b.apply(t, catalog.Raise{Level: level})
 	return b

@@ -60,7 +60,7 @@ func TestBrokersThatClientsAreGiven(t *testing.T) {
 		"upgraded, named listener":  {brokers: compose, upgraded: true, listener: "out", want: "0=localhost:11 1=localhost:12"},
 		"upgraded, two switched":    {brokers: brokers{withMode(perBroker, a), withMode(perBroker, b), c}, upgraded: true, want: "0=a:1 1=b:1"},
 	} {
-		cluster := &numbered{fold: catalog.NewFold(), down: test.down}
+		cluster := &numbered{fold: catalog.NewStateMachine(), down: test.down}
 		cluster.apply(t, catalog.Bootstrap{Cluster: 1, Node: 6})
 		if test.upgraded {
 			cluster.apply(t, catalog.Raise{Level: catalog.Access})

@@ -81,7 +81,7 @@ func TestAlterTopicSettings(t *testing.T) {
 		{about: "a new setting during an upgrade", created: old, altered: old,
 			edits: []edit{setTo("compression.type", "lz4")}, err: catalog.ErrInvalidSetting},
 	} {
-		fold := catalog.NewFold()
+		fold := catalog.NewStateMachine()
 		apply := func(command catalog.Command) {
 			if r := fold.Apply(fold.State().Version, catalog.Batch(command, 1)).(catalog.Result); r.Err != nil {
 				t.Fatalf("%s: %v", c.about, r.Err)

@@ -11,7 +11,7 @@ import (
 )
 
 func TestDeadLetterSettingsNeedReadOnTheQueuesTopics(t *testing.T) {
-	fold, offset := catalog.NewFold(), id.Offset(0)
+	fold, offset := catalog.NewStateMachine(), id.Offset(0)
 	apply := func(c catalog.Command) {
 		if r := fold.Apply(offset, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
 			t.Fatal(r.Err)

@@ -19,7 +19,7 @@ import (
 // coordinated is a broker that coordinates one partition's groups, in a log that takes everything.
 type coordinated struct {
 	scripted
-	fold    *groups.Fold
+	fold    *groups.StateMachine
 	c       *groups.Coordinator
 	now     partitions.Moment
 	next    id.Offset
@@ -28,7 +28,7 @@ type coordinated struct {
 }
 
 func newCoordinated(t testing.TB) *coordinated {
-	b := &coordinated{scripted: scripted{mute: newMute(t, nil)}, fold: groups.NewFold(), now: partitions.Moment{Time: 1}, done: map[partitions.Request]func(groups.Answer){}}
+	b := &coordinated{scripted: scripted{mute: newMute(t, nil)}, fold: groups.NewStateMachine(), now: partitions.Moment{Time: 1}, done: map[partitions.Request]func(groups.Answer){}}
 	b.change(t, catalog.Raise{Level: catalog.Groups})
 	b.change(t, catalog.CreateInternal{Topic: groups.TopicID, Name: groups.TopicName, Partitions: 1, Placements: catalog.PlaceOn(1, 1)})
 	b.c = groups.NewCoordinator(b.fold, groups.Limits{})

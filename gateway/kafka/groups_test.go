@@ -42,7 +42,7 @@ func (b *scripted) Coordinate(q groups.Request, done func(groups.Answer)) func()
 // change applies a command to the catalog.
 func (b *scripted) change(t testing.TB, c catalog.Command) {
 	t.Helper()
-	fold := catalog.NewFold()
+	fold := catalog.NewStateMachine()
 	if err := fold.Restore(b.state.Snapshot()); err != nil {
 		t.Fatal(err)
 	}

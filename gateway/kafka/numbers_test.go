@@ -14,7 +14,7 @@ import (
 // numbered is a Broker that knows a catalog and who is alive, and nothing else.
 type numbered struct {
 	exchange.Broker
-	fold *catalog.Fold
+	fold *catalog.StateMachine
 	next id.Offset
 	down id.Node
 }
@@ -42,7 +42,7 @@ func (b *numbered) apply(t *testing.T, c catalog.Command) {
 
 // Below KafkaParity, clients see every broker only while all are advertised, as in earlier releases.
 func TestBrokersAreToldOneByOneOrAsOne(t *testing.T) {
-	b := &numbered{fold: catalog.NewFold()}
+	b := &numbered{fold: catalog.NewStateMachine()}
 	here := catalog.Listener{Host: "a", Port: 1, Advertised: true}
 	at := func(host string) catalog.Listener { return catalog.Listener{Host: host, Port: 1, Advertised: true} }
 	one := []Broker{{Host: "a", Port: 1}}

@@ -17,7 +17,7 @@ type applying struct {
 }
 
 func (b applying) commit(c catalog.Command, done func(*catalog.Topic, error)) {
-	fold := catalog.NewFold()
+	fold := catalog.NewStateMachine()
 	if err := fold.Restore(b.state.Snapshot()); err != nil {
 		b.t.Fatal(err)
 	}

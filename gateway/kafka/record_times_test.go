@@ -16,7 +16,7 @@ import (
 // TestRecordsDatedTooFarAheadAreNamed has a batch refused for two of its records, whatever time its header names.
 func TestRecordsDatedTooFarAheadAreNamed(t *testing.T) {
 	b := newMute(t, nil)
-	fold := catalog.NewFold()
+	fold := catalog.NewStateMachine()
 	if err := fold.Restore(b.state.Snapshot()); err != nil {
 		t.Fatal(err)
 	}

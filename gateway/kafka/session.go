@@ -12,8 +12,8 @@ import (
 	"troupe/partitions/queues"
 )
 
-// Language is Kafka's.
-type Language struct {
+// Protocol is Kafka's.
+type Protocol struct {
 	Numbers Numbers // how clients know the brokers
 	// CreatesTopics has a topic made when a client asks for one that is not there, and does not say that it only looks.
 	CreatesTopics bool
@@ -24,20 +24,20 @@ type Language struct {
 }
 
 // Begin returns a Session.
-func (l Language) Begin(t exchange.Terms) exchange.Conversation { return NewSession(t, l) }
+func (l Protocol) Begin(t exchange.ConnConfig) exchange.Conversation { return NewSession(t, l) }
 
 // TurnedAway is nothing: Kafka has no word for it. A client whose connection is closed comes back by itself, after a while.
-func (Language) TurnedAway(*exchange.LimitError) protocol.Frame { return nil }
+func (Protocol) TurnedAway(*exchange.LimitError) protocol.Frame { return nil }
 
 // NeedsTLS is nothing, either. A Java client that is told something takes its first bytes for a length, and runs out of memory.
-func (Language) NeedsTLS() protocol.Frame { return nil }
+func (Protocol) NeedsTLS() protocol.Frame { return nil }
 
 // Session is one client's conversation in Kafka's language.
 type Session struct {
-	terms    exchange.Terms
+	terms    exchange.ConnConfig
 	apis     []api // the table: handlers cannot name it, since it names them
 	numbers  Numbers
-	creates  bool // see Language.CreatesTopics
+	creates  bool // see Protocol.CreatesTopics
 	parking  *exchange.Parking
 	waits    exchange.Waits
 	order    order
@@ -69,7 +69,7 @@ type Session struct {
 }
 
 // NewSession begins a conversation.
-func NewSession(t exchange.Terms, l Language) *Session {
+func NewSession(t exchange.ConnConfig, l Protocol) *Session {
 	return &Session{
 		terms: t, apis: apis, numbers: l.Numbers, creates: l.CreatesTopics, parking: exchange.NewParking(t.Shared, t.Limits), order: order{send: t.Send},
 		backlog: exchange.NewBacklog(t.Broker, t.Run), pipeline: exchange.NewPipeline(t.Broker), fetchSessions: l.FetchSessions,

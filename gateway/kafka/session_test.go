@@ -28,7 +28,7 @@ type mute struct {
 }
 
 func newMute(t testing.TB, err error) mute {
-	fold := catalog.NewFold()
+	fold := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
 		catalog.CreateTopic{Name: "ab", Partitions: 2, Placements: catalog.PlaceOn(2, 1), At: 1},
@@ -104,10 +104,10 @@ func (m mute) Transact(q transactions.Request, done func(transactions.Answer)) {
 func converse(b exchange.Broker) (*Session, *exchange.Shared, *[]protocol.Frame) {
 	limits, frames := exchange.Limits{}.WithDefaults(), new([]protocol.Frame)
 	shared := exchange.NewShared(limits, 1)
-	return NewSession(exchange.Terms{
+	return NewSession(exchange.ConnConfig{
 		Broker: b, Limits: limits, Shared: shared, Identity: access.Anybody(), Run: func(f func()) { f() },
 		Send: func(r exchange.Reply) { *frames = append(*frames, r.Frame()); r.Done() },
-	}, Language{Numbers: OneAddress{Host: "here", Port: 1}, CreatesTopics: true}), shared, frames
+	}, Protocol{Numbers: OneAddress{Host: "here", Port: 1}, CreatesTopics: true}), shared, frames
 }
 
 // ask encodes a request of every field, of names that the broker does not and of such that it does know.

@@ -42,7 +42,7 @@ func newQueueBroker(t *testing.T) *queueBroker {
 	var drawn uint64
 	b := &queueBroker{mute: newMute(t, nil), t: t, batch: batchOf(t, 10)}
 	b.sessions = NewShareSessions(exchange.Limits{}, func() uint64 { drawn++; return drawn })
-	fold := catalog.NewFold()
+	fold := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
 		catalog.CreateTopic{Name: "ab", Partitions: 2, Placements: catalog.PlaceOn(2, 1), At: 1},

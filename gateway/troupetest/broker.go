@@ -258,7 +258,7 @@ func (b *Broker) serve(listener, kafkaListener net.Listener, advertised kafka.Ad
 	b.served = make(chan error, 2)
 	go func() { b.served <- b.server.ServeAt(b.security.guard(listener, nil)) }()
 	sessions := kafka.NewFetchSessions(b.options.limits, rand.Uint64)
-	language := kafka.Language{Numbers: advertised, CreatesTopics: true, FetchSessions: sessions}
+	language := kafka.Protocol{Numbers: advertised, CreatesTopics: true, FetchSessions: sessions}
 	language.ShareSessions = kafka.NewShareSessions(b.options.limits, rand.Uint64)
 	go func() { b.served <- b.server.ServeAt(b.security.guard(kafkaListener, language)) }()
 }

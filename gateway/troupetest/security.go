@@ -76,7 +76,7 @@ func newSecurity(o options) (*security, error) {
 }
 
 // guard has a listener ask clients for what the cluster asks of them.
-func (s *security) guard(l net.Listener, language exchange.Language) gateway.Listener {
+func (s *security) guard(l net.Listener, language exchange.Protocol) gateway.Listener {
 	return gateway.Listener{Listener: l, Language: language, Policy: s.policy, Encryption: s.shown}
 }
 

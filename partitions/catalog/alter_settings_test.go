@@ -14,9 +14,9 @@ import (
 type settings = map[string]string
 
 // restored returns the state that a snapshot of the fold restores.
-func restored(t *testing.T, f *Fold) *State {
+func restored(t *testing.T, f *StateMachine) *State {
 	t.Helper()
-	again := NewFold()
+	again := NewStateMachine()
 	if err := again.Restore(f.Snapshot()); err != nil {
 		t.Fatal(err)
 	}

@@ -234,7 +234,7 @@ func TestTheCatalogItselfMoves(t *testing.T) {
 	m.expect("2@8 3@9 4@10 leaving 1@7")
 	m.moved(1)
 	m.expect("2@8 3@9 4@10 doomed 1@7")
-	restored := NewFold()
+	restored := NewStateMachine()
 	if err := restored.Restore(m.fold.Snapshot()); err != nil {
 		t.Fatal(err)
 	}

@@ -218,7 +218,7 @@ func (s *story) golden(want string) {
 	if got := hex.EncodeToString(b); got != want {
 		t.Fatalf("\n got %s\nwant %s", got, want)
 	}
-	restored := NewFold()
+	restored := NewStateMachine()
 	if err := restored.Restore(b); err != nil {
 		t.Fatal(err)
 	}
@@ -226,7 +226,7 @@ func (s *story) golden(want string) {
 		t.Fatalf("restored (-want +got):\n%s", d)
 	}
 	for cut := range b {
-		if err := NewFold().Restore(b[:cut]); !errors.Is(err, ErrInvalidSnapshot) {
+		if err := NewStateMachine().Restore(b[:cut]); !errors.Is(err, ErrInvalidSnapshot) {
 			t.Errorf("cut at %d: %v", cut, err)
 		}
 	}
@@ -267,28 +267,28 @@ func TestSnapshotBytes(t *testing.T) {
 		t.Fatalf("\n got %s\nwant %s", got, goldenSnapshot)
 	}
 	for cut := range b {
-		if err := NewFold().Restore(b[:cut]); !errors.Is(err, ErrInvalidSnapshot) {
+		if err := NewStateMachine().Restore(b[:cut]); !errors.Is(err, ErrInvalidSnapshot) {
 			t.Errorf("cut at %d: %v", cut, err)
 		}
 	}
-	broken := NewFold()
+	broken := NewStateMachine()
 	if err := broken.Restore(append([]byte{snapshotFormatAccess + 1}, b[1:]...)); !errors.Is(err, partitions.ErrNewer) {
 		t.Errorf("another format: %v", err)
 	}
-	if d := cmp.Diff(NewFold().State(), broken.State(), plainMaps); d != "" {
+	if d := cmp.Diff(NewStateMachine().State(), broken.State(), plainMaps); d != "" {
 		t.Errorf("a refused snapshot changed the state (-want +got):\n%s", d)
 	}
 }
 
 // A snapshot of the second format is the same state without recoveries.
 func TestSettledSnapshotIsRead(t *testing.T) {
-	var states [2]*Fold
+	var states [2]*StateMachine
 	for i, golden := range []string{goldenSnapshotSettled, goldenSnapshot} {
 		b, err := hex.DecodeString(golden)
 		if err != nil {
 			t.Fatal(err)
 		}
-		states[i] = NewFold()
+		states[i] = NewStateMachine()
 		if err := states[i].Restore(b); err != nil {
 			t.Fatal(err)
 		}
@@ -308,7 +308,7 @@ func TestOldSnapshotIsRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, want := NewFold(), NewFold()
+	got, want := NewStateMachine(), NewStateMachine()
 	if err := got.Restore(old); err != nil {
 		t.Fatal(err)
 	}
@@ -322,7 +322,7 @@ func TestOldSnapshotIsRead(t *testing.T) {
 		t.Fatalf("restored (-want +got):\n%s", d)
 	}
 	for cut := range old {
-		if err := NewFold().Restore(old[:cut]); !errors.Is(err, ErrInvalidSnapshot) {
+		if err := NewStateMachine().Restore(old[:cut]); !errors.Is(err, ErrInvalidSnapshot) {
 			t.Errorf("cut at %d: %v", cut, err)
 		}
 	}
@@ -352,10 +352,10 @@ func FuzzDecode(f *testing.F) {
 		if again := Encode(c); !bytes.Equal(again, b) {
 			t.Fatalf("%x was read as %#v, which is %x", b, c, again)
 		}
-		fold := NewFold()
+		fold := NewStateMachine()
 		fold.Apply(0, Batch(Bootstrap{Cluster: 0xc1, Node: 7}, 1, Raise{Level: NewestLevel}))
 		fold.Apply(2, raw(b))
-		if err := NewFold().Restore(fold.Snapshot()); err != nil {
+		if err := NewStateMachine().Restore(fold.Snapshot()); err != nil {
 			t.Fatalf("%#v leads to a state that cannot be restored: %v", c, err)
 		}
 	})
@@ -392,15 +392,15 @@ func FuzzRestore(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(queued)
-	f.Add(NewFold().Snapshot())
+	f.Add(NewStateMachine().Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		fold := NewFold()
+		fold := NewStateMachine()
 		if err := fold.Restore(b); err != nil {
 			return
 		}
 		again := fold.Snapshot()
 		if b[0] < snapshotFormat {
-			if err := NewFold().Restore(again); err != nil {
+			if err := NewStateMachine().Restore(again); err != nil {
 				t.Fatalf("%x was restored as %x: %v", b, again, err)
 			}
 			return

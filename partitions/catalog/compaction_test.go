@@ -9,7 +9,7 @@ import (
 )
 
 // wantCompaction checks a topic's compaction settings, in the current state and after a snapshot.
-func wantCompaction(t *testing.T, f *Fold, name id.Topic, want partitions.CompactionSettings) {
+func wantCompaction(t *testing.T, f *StateMachine, name id.Topic, want partitions.CompactionSettings) {
 	t.Helper()
 	for _, state := range []*State{f.State(), restored(t, f)} {
 		if got := state.Topic(name).Effective().Compaction; got != want {

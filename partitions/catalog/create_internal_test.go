@@ -48,7 +48,7 @@ func TestCreateInternal(t *testing.T) {
 	if users := s.want(topic("orders", 1), nil).Topic; users.ID != FirstUserTopic {
 		t.Errorf("the first topic of a user's is %v", users.ID)
 	}
-	restored := NewFold()
+	restored := NewStateMachine()
 	if err := restored.Restore(s.fold.Snapshot()); err != nil {
 		t.Fatal(err)
 	}

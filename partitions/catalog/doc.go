@@ -15,7 +15,7 @@
 //     that it is no longer a member. A replica that has lost its log never comes back.
 //
 // Start reading at catalog.go (the State), then commands.go (what can change it), assignment.go (how a partition moves), recovery.go (how a partition
-// continues without its majority), succession.go (how the catalog itself does), nodes.go (brokers), fold.go (how commands are applied), codec.go
+// continues without its majority), succession.go (how the catalog itself does), nodes.go (brokers), state_machine.go (how commands are applied), codec.go
 // (their bytes), topic_settings.go (the table of topic settings), effective.go (where a value comes from) and queues.go.
 // To add a command, a setting or a rule, begin with level.go.
 package catalog

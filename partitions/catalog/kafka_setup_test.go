@@ -81,7 +81,7 @@ func TestAdvertiseKafkaBytes(t *testing.T) {
 	if got, want := hex.EncodeToString(snapshot), "01"+"01"+node+setup; !strings.Contains(got, want) {
 		t.Errorf("snapshot %s does not contain %s", got, want)
 	}
-	restored := NewFold()
+	restored := NewStateMachine()
 	if err := restored.Restore(snapshot); err != nil {
 		t.Fatal(err)
 	}

@@ -45,11 +45,11 @@ func TestRaise(t *testing.T) {
 // A cluster can begin at a level: both commands are applied, or none.
 func TestBeginAtALevel(t *testing.T) {
 	begin := Batch(Bootstrap{Cluster: 0xc1, Node: 7, At: 999}, 1000, Raise{Level: 2})
-	fold := NewFold()
+	fold := NewStateMachine()
 	if r, ok := fold.Apply(0, begin).(Result); !ok || r.Err != nil || fold.State().Level != 2 || fold.State().Version != 2 {
 		t.Fatalf("%+v, at level %d", r, fold.State().Level)
 	}
-	earlier := NewFoldKnowing(FirstLevel)
+	earlier := NewStateMachineAtLevel(FirstLevel)
 	if err, _ := earlier.Apply(0, begin).(error); !errors.Is(err, partitions.ErrNewer) || earlier.State().Cluster != 0 {
 		t.Fatalf("an earlier program: %v", err)
 	}
@@ -58,7 +58,7 @@ func TestBeginAtALevel(t *testing.T) {
 // Whoever does not know a level stops where it is raised, and where it is told of a state at that level.
 func TestEarlierProgramStops(t *testing.T) {
 	for knows, raised := range map[id.Level]id.Level{FirstLevel: 2, NewestLevel: NewestLevel + 1} {
-		earlier := NewFoldKnowing(knows)
+		earlier := NewStateMachineAtLevel(knows)
 		earlier.Apply(0, Batch(Bootstrap{Cluster: 0xc1, Node: 7, At: 999}, 1000))
 		before := earlier.State()
 		err, _ := earlier.Apply(1, Batch(Raise{Level: raised}, 1000)).(error)
@@ -101,7 +101,7 @@ func TestLevelSnapshotBytes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := NewFold().Restore(b); !errors.Is(err, ErrInvalidSnapshot) {
+		if err := NewStateMachine().Restore(b); !errors.Is(err, ErrInvalidSnapshot) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

@@ -38,7 +38,7 @@ func TestNodesComeAndGo(t *testing.T) {
 	s.want(Dismiss{Node: 10}, ErrUnknownNode)
 	s.want(Enlist{}, ErrInvalidCommand)
 	s.want(Enlist{Node: 1, Rack: strings.Repeat("r", MaxRackBytes+1)}, ErrInvalidCommand)
-	restored := NewFold()
+	restored := NewStateMachine()
 	if err := restored.Restore(s.fold.Snapshot()); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestPinsNeedTheirLevel(t *testing.T) {
-	fold, next := NewFold(), id.Offset(0)
+	fold, next := NewStateMachine(), id.Offset(0)
 	two := [][]id.Node{{1, 2}}
 	for _, step := range []struct {
 		command Command

@@ -210,11 +210,11 @@ func TestQueuesSnapshotBytes(t *testing.T) {
 		t.Errorf("opened at %d with %d partitions", at, partitions)
 	}
 	b := s.fold.Snapshot()
-	if err := NewFoldKnowing(Queues - 1).Restore(b); !errors.Is(err, partitions.ErrNewer) {
+	if err := NewStateMachineAtLevel(Queues - 1).Restore(b); !errors.Is(err, partitions.ErrNewer) {
 		t.Errorf("an older broker: %v", err)
 	}
 	for what, pair := range map[string][]byte{"ID 0": {16, 0}, "an unassigned ID": {16, 2}, "an unknown topic": {17, 1}} {
-		if err := NewFold().Restore(append(bytes.Clone(b[:len(b)-5]), pair[0], pair[1], 10, 2, 1)); !errors.Is(err, ErrInvalidSnapshot) {
+		if err := NewStateMachine().Restore(append(bytes.Clone(b[:len(b)-5]), pair[0], pair[1], 10, 2, 1)); !errors.Is(err, ErrInvalidSnapshot) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

@@ -45,7 +45,7 @@ func TestRecover(t *testing.T) {
 	if d := cmp.Diff(want, m.assignment().Recoveries); d != "" {
 		t.Fatalf("recoveries, after a move (-want +got):\n%s", d)
 	}
-	restored := NewFold()
+	restored := NewStateMachine()
 	if err := restored.Restore(m.fold.Snapshot()); err != nil {
 		t.Fatal(err)
 	}

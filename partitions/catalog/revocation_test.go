@@ -17,7 +17,7 @@ func unrevoke(all ...Revocation) Command { return UnrevokeCertificates{Revocatio
 // restoredSecurity returns the security state after a round trip through a snapshot.
 func restoredSecurity(s *story) *Security {
 	s.t.Helper()
-	fold := NewFold()
+	fold := NewStateMachine()
 	if err := fold.Restore(s.fold.Snapshot()); err != nil {
 		s.t.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func TestRevocationsInSnapshots(t *testing.T) {
 		t.Fatalf("the snapshot %x lacks %x", snapshot, tail)
 	}
 	for _, wrong := range []string{"0B", "0C", "0a"} { // repeated, out of order, invalid
-		if err := NewFold().Restore(bytes.Replace(snapshot, []byte("0A"), []byte(wrong), 1)); !errors.Is(err, ErrInvalidSnapshot) {
+		if err := NewStateMachine().Restore(bytes.Replace(snapshot, []byte("0A"), []byte(wrong), 1)); !errors.Is(err, ErrInvalidSnapshot) {
 			t.Errorf("first serial %s: %v", wrong, err)
 		}
 	}

@@ -162,7 +162,7 @@ func TestSecurityWaitsForItsLevel(t *testing.T) {
 	for _, c := range []Command{put, DeleteCredentials{User: "ann"}, PutRules{Rules: []Rule{allow("ann", OperationRead, "a")}}, DeleteRules{}} {
 		s.want(c, ErrLevel)
 	}
-	if b := s.fold.Snapshot(); b[0] != snapshotFormatLevel || NewFoldKnowing(Access-1).Restore(b) != nil {
+	if b := s.fold.Snapshot(); b[0] != snapshotFormatLevel || NewStateMachineAtLevel(Access-1).Restore(b) != nil {
 		t.Fatal("a program that knows the level before cannot read the snapshot")
 	}
 	s.want(Raise{Level: Access}, nil)
@@ -211,7 +211,7 @@ func TestAccessSnapshotBytes(t *testing.T) {
 		if err != nil || wrong == goldenSnapshotAccess {
 			t.Fatal(what, err)
 		}
-		if err := NewFold().Restore(b); !errors.Is(err, ErrInvalidSnapshot) {
+		if err := NewStateMachine().Restore(b); !errors.Is(err, ErrInvalidSnapshot) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

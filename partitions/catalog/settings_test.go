@@ -141,7 +141,7 @@ func TestMostAheadFollowsWhenTheTopicWasMade(t *testing.T) {
 		if c.unset || c.value != "" {
 			s.want(change, nil)
 		}
-		restored := NewFold()
+		restored := NewStateMachine()
 		if err := restored.Restore(s.fold.Snapshot()); err != nil {
 			t.Fatal(err)
 		}

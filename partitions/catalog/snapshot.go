@@ -59,7 +59,7 @@ const (
 	snapshotFormatOld        = 1
 )
 
-// Snapshot encodes the state as a fold of it would: Fold.Restore reads it.
+// Snapshot encodes the state as a fold of it would: StateMachine.Restore reads it.
 func (s *State) Snapshot() []byte { return s.encode() }
 
 // format is the oldest one that can tell the state.

@@ -69,8 +69,8 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 }
 
 // everything is a fold that has something of each kind.
-func everything() *Fold {
-	f := NewFold()
+func everything() *StateMachine {
+	f := NewStateMachine()
 	for _, k := range []command{
 		&change{Group: "classic", Epoch: 1, Kind: Classic, Type: "consumer", Protocol: "range", Leader: "a", Put: []Member{
 			{ID: "b", Instance: "i", Client: "c", Host: "h", Session: 6000, Rebalance: 7000, Protocols: []Protocol{{"range", []byte("for b")}}}, {ID: "a"},
@@ -94,7 +94,7 @@ func TestSnapshotsKeepTheirBytes(t *testing.T) {
 	f.Check()
 	b := f.Snapshot()
 	pinned(t, "snapshot.txt", fmt.Sprintf("%x\n", b))
-	restored := NewFold()
+	restored := NewStateMachine()
 	if err := restored.Restore(b); err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func FuzzSnapshot(f *testing.F) {
 	f.Add(everythingPending().Snapshot())
 	f.Add(withShareGroup(everythingPending()).Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		fold := NewFold()
+		fold := NewStateMachine()
 		if fold.Restore(b) == nil {
 			if fold.Check(); !bytes.Equal(fold.Snapshot(), b) {
 				t.Errorf("%x was read as something else", b)

@@ -16,7 +16,7 @@ type command interface {
 	kind() commandKind
 	code(c *codec.Coder)
 	// apply changes the fold, or returns why it does not. at is the fold's time.
-	apply(f *Fold, at id.Timestamp) error
+	apply(f *StateMachine, at id.Timestamp) error
 }
 
 type (
@@ -76,7 +76,7 @@ type (
 	removeTopics struct{ Topics []id.TopicID }
 )
 
-func (c *change) apply(f *Fold, at id.Timestamp) error {
+func (c *change) apply(f *StateMachine, at id.Timestamp) error {
 	g := f.groups[c.Group]
 	if g == nil {
 		g = &Group{Name: c.Group}
@@ -119,7 +119,7 @@ func (c *change) apply(f *Fold, at id.Timestamp) error {
 	return nil
 }
 
-func (c *convert) apply(f *Fold, _ id.Timestamp) error {
+func (c *convert) apply(f *StateMachine, _ id.Timestamp) error {
 	g := f.groups[c.Group]
 	switch {
 	case g == nil || len(g.Members) == 0 || g.Epoch != c.Epoch || g.Kind == c.Kind || g.Kind == Share:
@@ -139,7 +139,7 @@ func (c *convert) apply(f *Fold, _ id.Timestamp) error {
 	return nil
 }
 
-func (c *assign) apply(f *Fold, _ id.Timestamp) error {
+func (c *assign) apply(f *StateMachine, _ id.Timestamp) error {
 	g := f.groups[c.Group]
 	switch {
 	case g == nil || g.Kind != Classic:
@@ -157,7 +157,7 @@ func (c *assign) apply(f *Fold, _ id.Timestamp) error {
 	return nil
 }
 
-func (c *commit) apply(f *Fold, at id.Timestamp) error {
+func (c *commit) apply(f *StateMachine, at id.Timestamp) error {
 	g := f.groups[c.Group]
 	if err := g.mayCommit(c.Group, c.Member, c.Epoch, c.Offsets); err != nil {
 		return err
@@ -166,7 +166,7 @@ func (c *commit) apply(f *Fold, at id.Timestamp) error {
 	return nil
 }
 
-func (c *commitAny) apply(f *Fold, at id.Timestamp) error {
+func (c *commitAny) apply(f *StateMachine, at id.Timestamp) error {
 	if m := f.groups[c.Group].Member(c.Member); m == nil || m.Epoch == 0 || m.Epoch != c.Epoch ||
 		f.groups[c.Group].Kind == Share {
 		return (*commit)(c).apply(f, at)
@@ -175,7 +175,7 @@ func (c *commitAny) apply(f *Fold, at id.Timestamp) error {
 	return nil
 }
 
-func (c *commit) store(f *Fold, at id.Timestamp) {
+func (c *commit) store(f *StateMachine, at id.Timestamp) {
 	g := f.create(c.Group)
 	for _, o := range c.Offsets {
 		o.At = at
@@ -187,7 +187,7 @@ func (c *commit) store(f *Fold, at id.Timestamp) {
 	}
 }
 
-func (c *remove) apply(f *Fold, _ id.Timestamp) error {
+func (c *remove) apply(f *StateMachine, _ id.Timestamp) error {
 	g := f.groups[c.Group]
 	if err := cmp.Or(g.removable(c.Group), f.pending.checkNone(c.Group)); err != nil {
 		return err
@@ -196,7 +196,7 @@ func (c *remove) apply(f *Fold, _ id.Timestamp) error {
 	return nil
 }
 
-func (c *removeOffsets) apply(f *Fold, _ id.Timestamp) error {
+func (c *removeOffsets) apply(f *StateMachine, _ id.Timestamp) error {
 	g := f.groups[c.Group]
 	switch {
 	case g == nil:
@@ -215,7 +215,7 @@ func (c *removeOffsets) apply(f *Fold, _ id.Timestamp) error {
 	return nil
 }
 
-func (c *expire) apply(f *Fold, _ id.Timestamp) error {
+func (c *expire) apply(f *StateMachine, _ id.Timestamp) error {
 	g := f.groups[c.Group]
 	if err := cmp.Or(g.removable(c.Group), f.pending.checkNone(c.Group)); err != nil {
 		return err
@@ -226,7 +226,7 @@ func (c *expire) apply(f *Fold, _ id.Timestamp) error {
 	return nil
 }
 
-func (c *removeTopics) apply(f *Fold, _ id.Timestamp) error {
+func (c *removeTopics) apply(f *StateMachine, _ id.Timestamp) error {
 	for _, g := range f.groups { // any order: groups do not concern each other
 		for _, t := range c.Topics {
 			from, _ := g.committed(id.Partition{Topic: t})

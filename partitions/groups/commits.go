@@ -29,7 +29,7 @@ func (g *Group) committed(p id.Partition) (int, bool) {
 }
 
 // remember and forget change a group's commits, and count those of each topic.
-func (f *Fold) remember(g *Group, o Commit) {
+func (f *StateMachine) remember(g *Group, o Commit) {
 	i, found := g.committed(o.Partition)
 	if found {
 		g.Commits[i] = o
@@ -39,21 +39,21 @@ func (f *Fold) remember(g *Group, o Commit) {
 	f.topics[o.Partition.Topic]++
 }
 
-func (f *Fold) forget(g *Group, from, until int) {
+func (f *StateMachine) forget(g *Group, from, until int) {
 	for _, o := range g.Commits[from:until] {
 		f.uncount(o.Partition.Topic)
 	}
 	g.Commits = slices.Delete(g.Commits, from, until)
 }
 
-func (f *Fold) uncount(topic id.TopicID) {
+func (f *StateMachine) uncount(topic id.TopicID) {
 	if f.topics[topic]--; f.topics[topic] == 0 {
 		delete(f.topics, topic)
 	}
 }
 
 // create returns a group, and creates it if it does not exist.
-func (f *Fold) create(name string) *Group {
+func (f *StateMachine) create(name string) *Group {
 	if f.groups[name] == nil {
 		f.groups[name] = &Group{Name: name}
 	}
@@ -61,7 +61,7 @@ func (f *Fold) create(name string) *Group {
 }
 
 // end deletes a group with its commits.
-func (f *Fold) end(g *Group) {
+func (f *StateMachine) end(g *Group) {
 	f.forget(g, 0, len(g.Commits))
 	delete(f.groups, g.Name)
 }

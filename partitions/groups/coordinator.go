@@ -32,7 +32,7 @@ import (
 //
 // Invariant: a coordinator that does not lead has no members, timers, proposals or open requests.
 type Coordinator struct {
-	fold       *Fold
+	fold       *StateMachine
 	limits     Limits // configured, with the cluster settings applied
 	configured Limits
 	now        partitions.Moment // of the present call
@@ -110,7 +110,7 @@ type Answered struct {
 }
 
 // NewCoordinator returns the coordinator of a fold's groups. It refuses all requests until Lead.
-func NewCoordinator(f *Fold, l Limits) *Coordinator {
+func NewCoordinator(f *StateMachine, l Limits) *Coordinator {
 	c := &Coordinator{fold: f, limits: l.orDefaults(), configured: l.orDefaults()}
 	c.clear()
 	return c

@@ -23,14 +23,14 @@ const vacantFor = 5 * time.Minute
 // committed after the command was proposed.
 type discard struct{ Group string }
 
-func (k *discard) apply(f *Fold, _ id.Timestamp) error {
+func (k *discard) apply(f *StateMachine, _ id.Timestamp) error {
 	if g := f.groups[k.Group]; g != nil && f.vacant(g) {
 		f.end(g)
 	}
 	return nil
 }
 
-func (f *Fold) vacant(g *Group) bool {
+func (f *StateMachine) vacant(g *Group) bool {
 	return len(g.Members) == 0 && len(g.Commits) == 0 && f.pending.offsets[g.Name] == nil
 }
 

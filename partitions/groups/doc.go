@@ -1,8 +1,8 @@
 // Package groups decides about consumer groups: which members a group has, which partitions each of them reads, and how far the group has read.
 //
 // Groups live in the partitions of the broker's own topic __groups, spread by their names. What is known of a partition's groups has two parts:
-//   - The Fold is what every replica has, from the log alone: members, assignments and committed offsets. Whatever a member may rely on is in the
-//     Fold before the member hears of it, so the death of a leader loses nothing.
+//   - The StateMachine is what every replica has, from the log alone: members, assignments and committed offsets. Whatever a member may rely on is in the
+//     StateMachine before the member hears of it, so the death of a leader loses nothing.
 //   - The Coordinator exists beside the leader only. It knows which requests wait for an answer, and for how long each member has been silent. It
 //     turns a request into commands for the log, and into an answer once they are applied. The next leader begins without this knowledge: members get
 //     a full session timeout, and those that waited ask again.

@@ -36,7 +36,7 @@ func (c *Coordinator) fetchOffsets(x *asked, q *FetchOffsets) {
 	c.answer(x, c.fold.fetch(q))
 }
 
-func (f *Fold) fetch(q *FetchOffsets) *Fetched {
+func (f *StateMachine) fetch(q *FetchOffsets) *Fetched {
 	g, a := f.Group(q.Group), &Fetched{}
 	var unstable map[id.Partition][]pendingOffset
 	if q.Pending == ReportPending {

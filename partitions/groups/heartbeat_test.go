@@ -15,7 +15,7 @@ import (
 
 // topicsNamed returns a catalog with these topics, "name:partitions" each, with ids from 16 on.
 func topicsNamed(topics ...string) *catalog.State {
-	fold, end := catalog.NewFold(), id.Offset(0)
+	fold, end := catalog.NewStateMachine(), id.Offset(0)
 	apply := func(c catalog.Command) {
 		fold.Apply(end, catalog.Batch(c, 1))
 		end++

@@ -12,7 +12,7 @@ import (
 type host struct {
 	t       testing.TB
 	limits  Limits
-	fold    *Fold
+	fold    *StateMachine
 	c       *Coordinator
 	now     partitions.Moment
 	term    id.Term
@@ -30,7 +30,7 @@ type host struct {
 func newHost(t testing.TB, l Limits) *host {
 	h := &host{t: t, limits: l, answers: map[partitions.Request]Answer{}}
 	h.now.Time = 1_700_000_000_000
-	h.fold = NewFold()
+	h.fold = NewStateMachine()
 	h.c = NewCoordinator(h.fold, l)
 	h.lead()
 	return h
@@ -47,7 +47,7 @@ func (h *host) failOver() {
 	h.c.Resign(partitions.ErrNotLeader)
 	h.run()
 	h.taken, h.enlists = nil, nil
-	h.fold = NewFold()
+	h.fold = NewStateMachine()
 	var base id.Offset
 	for _, b := range h.log {
 		base += id.Offset(len(h.fold.Apply(base, b).([]error)))

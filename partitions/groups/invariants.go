@@ -8,7 +8,7 @@ import (
 )
 
 // Check panics with an InvariantError if the groups contradict themselves. Tests and the simulator call it after every event.
-func (f *Fold) Check() {
+func (f *StateMachine) Check() {
 	topics := map[id.TopicID]int{}
 	for _, name := range f.names() {
 		g := f.groups[name]
@@ -33,7 +33,7 @@ func (f *Fold) Check() {
 }
 
 // checkPending checks the invariants of pending, and adds its offsets to the counts by topic.
-func (f *Fold) checkPending(topics map[id.TopicID]int) {
+func (f *StateMachine) checkPending(topics map[id.TopicID]int) {
 	holds := func(ok bool, rule string, got any) {
 		if !ok {
 			panic(&partitions.InvariantError{Invariant: rule, Got: got, Want: nil})

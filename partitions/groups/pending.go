@@ -8,11 +8,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// pending is the part of a Fold that holds the offsets of open transactions. Nothing is kept of a
+// pending is the part of a StateMachine that holds the offsets of open transactions. Nothing is kept of a
 // transaction once it has ended.
 //
 // Invariants: every offset belongs to an open transaction, which lists its key, and to a group that
-// exists. Fold.topics counts the offsets. No list or inner map is empty.
+// exists. StateMachine.topics counts the offsets. No list or inner map is empty.
 type pending struct {
 	transactions map[id.Producer]*transaction
 	// offsets has, by group and partition, at most one offset per producer, in the order of writing.
@@ -46,7 +46,7 @@ func newPending() pending {
 }
 
 // OpenTransactions returns the number of open transactions, and the one that started first.
-func (f *Fold) OpenTransactions() (count int, oldest partitions.OpenTransaction) {
+func (f *StateMachine) OpenTransactions() (count int, oldest partitions.OpenTransaction) {
 	for _, t := range f.pending.transactions { // any order: ties go to the lower producer id
 		if count == 0 || t.Started < oldest.Started || t.Started == oldest.Started && t.Producer < oldest.Producer {
 			oldest = t.OpenTransaction
@@ -90,7 +90,7 @@ func (p *pending) supersede(k offsetKey, n int) {
 }
 
 // addPending stores an offset of an open transaction, in place of its earlier one for that partition.
-func (f *Fold) addPending(group string, o pendingOffset) {
+func (f *StateMachine) addPending(group string, o pendingOffset) {
 	p, k := &f.pending, offsetKey{group, o.Partition}
 	if _, found := p.transactions[o.producer].keys[k]; found {
 		f.takePending(k, o.producer)
@@ -106,7 +106,7 @@ func (f *Fold) addPending(group string, o pendingOffset) {
 
 // takePending removes a producer's pending offset, which must exist. It returns the offset, and how
 // many of the remaining ones were written before it.
-func (f *Fold) takePending(k offsetKey, producer id.Producer) (o pendingOffset, earlier int) {
+func (f *StateMachine) takePending(k offsetKey, producer id.Producer) (o pendingOffset, earlier int) {
 	p := &f.pending
 	lists := p.offsets[k.group]
 	earlier = slices.IndexFunc(lists[k.partition], func(o pendingOffset) bool { return o.producer == producer })
@@ -124,14 +124,14 @@ func (f *Fold) takePending(k offsetKey, producer id.Producer) (o pendingOffset, 
 }
 
 // dropPending removes all pending offsets of a key. Their transactions stay open.
-func (f *Fold) dropPending(k offsetKey) {
+func (f *StateMachine) dropPending(k offsetKey) {
 	for len(f.pending.offsets[k.group][k.partition]) > 0 {
 		f.takePending(k, f.pending.offsets[k.group][k.partition][0].producer)
 	}
 }
 
 // dropPendingTopics removes the pending offsets of deleted topics.
-func (f *Fold) dropPendingTopics(topics []id.TopicID) {
+func (f *StateMachine) dropPendingTopics(topics []id.TopicID) {
 	for group, lists := range f.pending.offsets { // any order: keys are independent
 		for p := range lists { // any order: keys are independent
 			if slices.Contains(topics, p.Topic) {
@@ -142,7 +142,7 @@ func (f *Fold) dropPendingTopics(topics []id.TopicID) {
 }
 
 // endTransaction commits or discards a transaction's offsets.
-func (f *Fold) endTransaction(t *transaction, commit bool, at id.Timestamp) {
+func (f *StateMachine) endTransaction(t *transaction, commit bool, at id.Timestamp) {
 	for k := range t.keys { // any order: keys are independent
 		o, earlier := f.takePending(k, t.Producer)
 		if !commit || o.superseded {

@@ -39,7 +39,7 @@ func codePending(c *codec.Coder, open *[]partitions.OpenTransaction, offsets *[]
 	})
 }
 
-func (f *Fold) writePending(c *codec.Coder) {
+func (f *StateMachine) writePending(c *codec.Coder) {
 	var open []partitions.OpenTransaction
 	for _, producer := range sorted(f.pending.transactions) {
 		open = append(open, f.pending.transactions[producer].OpenTransaction)
@@ -57,7 +57,7 @@ func (f *Fold) writePending(c *codec.Coder) {
 }
 
 // readPending reads what writePending wrote, into a fold that has its groups and no transactions.
-func (f *Fold) readPending(c *codec.Coder) {
+func (f *StateMachine) readPending(c *codec.Coder) {
 	var open []partitions.OpenTransaction
 	var offsets []storedOffset
 	if codePending(c, &open, &offsets); len(open) == 0 {

@@ -29,7 +29,7 @@ type (
 	}
 )
 
-func (c *pend) apply(f *Fold, at id.Timestamp) error {
+func (c *pend) apply(f *StateMachine, at id.Timestamp) error {
 	t, g := f.pending.transactions[c.Producer], f.groups[c.Commit.Group]
 	if err := c.checkTransaction(t); err != nil {
 		return err
@@ -124,7 +124,7 @@ func (c *pend) checkMember(g *Group) error {
 
 // apply also aborts an open transaction with a lower number. A coordinator decides nothing until
 // the previous transaction's markers are applied, so that one is an orphan: no marker will come.
-func (c *end) apply(f *Fold, at id.Timestamp) error {
+func (c *end) apply(f *StateMachine, at id.Timestamp) error {
 	if t := f.pending.transactions[c.Producer]; t != nil && t.Number <= c.Number {
 		f.endTransaction(t, c.Commit && t.Number == c.Number, at)
 	}

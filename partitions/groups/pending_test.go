@@ -339,7 +339,7 @@ func TestLaterWriteWins(t *testing.T) {
 }
 
 // everythingPending is everything with open transactions.
-func everythingPending() *Fold {
+func everythingPending() *StateMachine {
 	f := everything()
 	offsets := []Commit{{Partition: second, Offset: 11, LeaderEpoch: 2, Metadata: "m"}, {Partition: first, Offset: 12}}
 	for i, k := range []command{
@@ -358,7 +358,7 @@ func everythingPending() *Fold {
 func TestSnapshotsWithTransactionsKeepTheirBytes(t *testing.T) {
 	b := everythingPending().Snapshot()
 	pinned(t, "snapshot_pending.txt", fmt.Sprintf("%x\n", b))
-	restored := NewFold()
+	restored := NewStateMachine()
 	expect(t, "restore", restored.Restore(b), nil)
 	if restored.Check(); !bytes.Equal(restored.Snapshot(), b) {
 		t.Error("the restored fold differs")

@@ -149,7 +149,7 @@ func (r *run) moves() {
 		r.ends += id.Offset(len(results))
 		r.look()
 	}
-	before, twice := r.fold.Snapshot(), NewFold()
+	before, twice := r.fold.Snapshot(), NewStateMachine()
 	for _, b := range r.log {
 		twice.Apply(0, b)
 		twice.Apply(0, b)

@@ -18,7 +18,7 @@ import (
 
 // withQueue returns a catalog at the newest level, in which the queue g reads the first topic.
 func withQueue(t testing.TB, topics ...string) *catalog.State {
-	f, s := catalog.NewFold(), topicsNamed(topics...)
+	f, s := catalog.NewStateMachine(), topicsNamed(topics...)
 	if err := f.Restore(s.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
@@ -252,7 +252,7 @@ func BenchmarkShareJoin(b *testing.B) {
 }
 
 // withShareGroup adds a share group to a fold.
-func withShareGroup(f *Fold) *Fold {
+func withShareGroup(f *StateMachine) *StateMachine {
 	k := &change{Group: "share", Epoch: 2, Kind: Share, Put: []Member{
 		{ID: "a", Rack: "r", Session: 45_000, Topics: []id.Topic{"t"}, Epoch: 1, Target: []id.Partition{first, second}},
 		{ID: "b", Client: "c", Host: "h", Topics: []id.Topic{"t"}, Epoch: 2, Target: []id.Partition{first, second}},
@@ -265,8 +265,8 @@ func withShareGroup(f *Fold) *Fold {
 
 func TestShareSnapshotsKeepTheirBytes(t *testing.T) {
 	text := fmt.Sprintf("%x\n", EncodeRequest(&ShareBeat{"g", "m", "c", "h", "r", 1, []id.Topic{"t"}, true}))
-	for _, f := range []*Fold{withShareGroup(NewFold()), withShareGroup(everythingPending())} {
-		b, restored := f.Snapshot(), NewFold()
+	for _, f := range []*StateMachine{withShareGroup(NewStateMachine()), withShareGroup(everythingPending())} {
+		b, restored := f.Snapshot(), NewStateMachine()
 		text += fmt.Sprintf("%x\n", b)
 		if err := restored.Restore(b); err != nil {
 			t.Fatal(err)

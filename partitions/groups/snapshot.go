@@ -25,7 +25,7 @@ const (
 )
 
 // snapshotVersion returns the oldest version that can hold the groups.
-func (f *Fold) snapshotVersion() byte {
+func (f *StateMachine) snapshotVersion() byte {
 	for _, g := range f.groups { // any order: one is enough
 		if g.Kind == Share {
 			return snapshotVersion
@@ -38,7 +38,7 @@ func (f *Fold) snapshotVersion() byte {
 }
 
 // Snapshot encodes all groups. Equal ones have equal bytes.
-func (f *Fold) Snapshot() []byte {
+func (f *StateMachine) Snapshot() []byte {
 	all := make([]*Group, 0, len(f.groups))
 	for _, name := range f.names() {
 		all = append(all, f.groups[name])
@@ -58,7 +58,7 @@ func (f *Fold) Snapshot() []byte {
 
 // Restore replaces all groups by a snapshot's. Otherwise it changes nothing, and returns partitions.ErrNewer for a later format,
 // partitions.ErrMalformed for what is no snapshot.
-func (f *Fold) Restore(snapshot []byte) error {
+func (f *StateMachine) Restore(snapshot []byte) error {
 	if len(snapshot) > 0 && snapshot[0] > snapshotVersion {
 		return fmt.Errorf("unsupported group snapshot format %d: this broker reads format %d: %w",
 			snapshot[0], snapshotVersion, partitions.ErrNewer)
@@ -67,7 +67,7 @@ func (f *Fold) Restore(snapshot []byte) error {
 		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)
 	}
 	c := codec.Reader(snapshot[1:])
-	restored, last := NewFold(), ""
+	restored, last := NewStateMachine(), ""
 	var all []*Group
 	codec.Int(c, &restored.clock)
 	codec.List(c, &all, func(g **Group) {

@@ -30,8 +30,8 @@ func sampleMessages() []message {
 	}
 }
 
-func sampleFold() *Fold {
-	f := NewFold(0)
+func sampleFold() *StateMachine {
+	f := NewStateMachine(0)
 	f.clock = 100
 	f.insert(&record{
 		id: "t", current: Writer{1, 2}, previous: Writer{3, 4}, timeoutMillis: 5, updated: 6, open: open{7, 8, []id.Partition{p0}},
@@ -40,7 +40,7 @@ func sampleFold() *Fold {
 	return f
 }
 
-func sampleFoldAfterEviction() *Fold {
+func sampleFoldAfterEviction() *StateMachine {
 	f := sampleFold()
 	f.evicted = FirstProducer + 5
 	return f
@@ -109,7 +109,7 @@ func FuzzDecode(f *testing.F) {
 		} else {
 			_ = fold.Restore(b) // an error changes nothing
 		}
-		if err := NewFold(0).Restore(fold.Snapshot()); err != nil {
+		if err := NewStateMachine(0).Restore(fold.Snapshot()); err != nil {
 			t.Fatal(err)
 		}
 	})

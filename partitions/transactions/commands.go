@@ -18,7 +18,7 @@ import (
 // an error.
 type command interface {
 	message
-	apply(f *Fold, at id.Offset) Answer
+	apply(f *StateMachine, at id.Offset) Answer
 }
 
 // MaxPartitions limits the partitions of one transaction. Replicas must agree on it.
@@ -52,7 +52,7 @@ func decodeCommand(b []byte) (command, error) {
 	return c, decode(c, b)
 }
 
-func (q *Init) apply(f *Fold, at id.Offset) Answer {
+func (q *Init) apply(f *StateMachine, at id.Offset) Answer {
 	r := f.records[q.ID]
 	switch {
 	case r == nil:
@@ -77,7 +77,7 @@ func (q *Init) apply(f *Fold, at id.Offset) Answer {
 	return &Initialized{Writer: r.current}
 }
 
-func (q *Enlist) apply(f *Fold, at id.Offset) Answer {
+func (q *Enlist) apply(f *StateMachine, at id.Offset) Answer {
 	r, err := f.owned(q.ID, q.Writer)
 	if err != nil {
 		return q.Refuse(err)
@@ -100,7 +100,7 @@ func (q *Enlist) apply(f *Fold, at id.Offset) Answer {
 }
 
 // check answers an Enlist without Add.
-func (q *Enlist) check(f *Fold) Answer {
+func (q *Enlist) check(f *StateMachine) Answer {
 	r, err := f.owned(q.ID, q.Writer)
 	if err != nil {
 		return q.Refuse(err)
@@ -133,7 +133,7 @@ func (r *record) notOpen() error {
 	return fmt.Errorf("transactional id %q has no open transaction: %w", r.id, partitions.ErrTransactionState)
 }
 
-func (q *End) apply(f *Fold, at id.Offset) Answer {
+func (q *End) apply(f *StateMachine, at id.Offset) Answer {
 	r, err := f.owned(q.ID, q.Writer)
 	if err != nil || r.open.number == 0 && (q.Commit || !q.Bump) {
 		return q.repeat(f.records[q.ID], err)
@@ -177,7 +177,7 @@ func (q *End) repeat(r *record, notOwner error) Answer {
 
 func (d *decision) ended() Answer { return &Ended{Writer: d.next, Number: d.number} }
 
-func (q *Abort) apply(f *Fold, at id.Offset) Answer {
+func (q *Abort) apply(f *StateMachine, at id.Offset) Answer {
 	r := f.records[q.ID]
 	switch {
 	case r == nil:
@@ -212,7 +212,7 @@ type timeout struct{ target }
 
 func (*timeout) kind() kind { return kindTimeout }
 
-func (k *timeout) apply(f *Fold, at id.Offset) Answer {
+func (k *timeout) apply(f *StateMachine, at id.Offset) Answer {
 	r := f.records[k.id]
 	if r == nil || r.open.number == 0 || r.open.number != k.number {
 		return &Ended{Outcome: Outcome{partitions.ErrTransactionState}}
@@ -225,7 +225,7 @@ type done struct{ target }
 
 func (*done) kind() kind { return kindDone }
 
-func (k *done) apply(f *Fold, _ id.Offset) Answer {
+func (k *done) apply(f *StateMachine, _ id.Offset) Answer {
 	if r := f.records[k.id]; r != nil && r.last.number == k.number {
 		r.last.unmarked = nil
 	}
@@ -245,7 +245,7 @@ func (k *expire) code(c *codec.Coder) {
 	codec.Int(c, &k.updated)
 }
 
-func (k *expire) apply(f *Fold, _ id.Offset) Answer {
+func (k *expire) apply(f *StateMachine, _ id.Offset) Answer {
 	f.removeIdle(k.id, k.updated)
 	return &Ended{}
 }

@@ -23,7 +23,7 @@ import (
 //   - After sync, an id has a deadline if it has an open transaction, and a marking if the fold has
 //     markers due for it.
 type Coordinator struct {
-	fold    *Fold
+	fold    *StateMachine
 	limits  Limits
 	now     partitions.Moment
 	term    id.Term // 0 if the replica does not lead
@@ -103,7 +103,7 @@ func (c *Counts) add(d *decision) {
 }
 
 // NewCoordinator returns the coordinator of a fold. It refuses all requests until Lead.
-func NewCoordinator(f *Fold, l Limits) *Coordinator {
+func NewCoordinator(f *StateMachine, l Limits) *Coordinator {
 	c := &Coordinator{fold: f, limits: l.orDefaults()}
 	c.clear()
 	return c

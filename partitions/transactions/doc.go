@@ -3,12 +3,12 @@
 //
 // Transactional ids are spread over the partitions of the internal topic __transactions. As in
 // package groups, each partition has two parts:
-//   - The Fold is the replicated state: each id's producer and epoch, its open transaction, and its
+//   - The StateMachine is the replicated state: each id's producer and epoch, its open transaction, and its
 //     last decision. Every condition is checked when a command is applied, so a deposed leader
 //     cannot give a wrong answer.
 //   - The Coordinator runs only on the leader. It turns requests into commands, sends markers until
 //     they are applied, and aborts transactions that time out. A new leader rebuilds it from the
-//     Fold.
+//     StateMachine.
 //
 // A transaction goes through these steps:
 //

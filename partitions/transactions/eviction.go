@@ -139,7 +139,7 @@ func (*evict) kind() kind { return kindEvict }
 
 func (k *evict) code(c *codec.Coder) { (*expire)(k).code(c) }
 
-func (k *evict) apply(f *Fold, _ id.Offset) Answer {
+func (k *evict) apply(f *StateMachine, _ id.Offset) Answer {
 	if r := f.removeIdle(k.id, k.updated); r != nil && !temporary(k.id) {
 		f.evicted = max(f.evicted, r.current.Producer)
 	}
@@ -149,7 +149,7 @@ func (k *evict) apply(f *Fold, _ id.Offset) Answer {
 // checkNotEvicted returns an error for an Init that would revive an unknown id for a producer that
 // may have been fenced before the id was evicted. A fenced producer never has a higher producer id
 // than its successor. Temporary ids have no successors.
-func (f *Fold) checkNotEvicted(q *Init) error {
+func (f *StateMachine) checkNotEvicted(q *Init) error {
 	if q.Writer.Producer < FirstProducer || q.Writer.Producer > f.evicted || temporary(q.ID) {
 		return nil
 	}

@@ -19,7 +19,7 @@ var (
 type harness struct {
 	t         testing.TB
 	limits    Limits
-	fold      *Fold
+	fold      *StateMachine
 	c         *Coordinator
 	now       partitions.Moment
 	term      id.Term
@@ -31,7 +31,7 @@ type harness struct {
 }
 
 func newHarness(t testing.TB, l Limits) *harness {
-	h := &harness{t: t, limits: l, fold: NewFold(l.FirstEpoch), answers: map[partitions.Request]Answer{}}
+	h := &harness{t: t, limits: l, fold: NewStateMachine(l.FirstEpoch), answers: map[partitions.Request]Answer{}}
 	h.now = partitions.Moment{Time: 1_700_000_000_000, Elapsed: time.Second}
 	h.failOver()
 	return h
@@ -43,7 +43,7 @@ func (h *harness) failOver() {
 		h.c.Resign(partitions.ErrNotLeader)
 		h.collect()
 	}
-	restored := NewFold(h.limits.FirstEpoch)
+	restored := NewStateMachine(h.limits.FirstEpoch)
 	if err := restored.Restore(h.fold.Snapshot()); err != nil {
 		h.t.Fatal(err)
 	}

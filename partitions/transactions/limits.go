@@ -32,7 +32,7 @@ type Limits struct {
 	IDs     int           // transactional ids; 100,000
 	Waiting int           // unanswered requests; 10,000
 	Expiry  time.Duration // after which an unused id is forgotten, unless the cluster sets that; DefaultExpiry
-	// FirstEpoch is passed to NewFold. Only tests set it, and then on every broker.
+	// FirstEpoch is passed to NewStateMachine. Only tests set it, and then on every broker.
 	FirstEpoch int16
 }
 

@@ -10,7 +10,7 @@ import (
 // A snapshot has all records, ordered by id. testdata/formats.txt pins the bytes.
 //
 //	+---------+--------+-------------------+--------------------------+--------------------------+
-//	| version | clock  | number of records | records, see record.code | Fold.evicted             |
+//	| version | clock  | number of records | records, see record.code | StateMachine.evicted             |
 //	| u8      | varint | uvarint           |                          | varint, from version 2   |
 //	+---------+--------+-------------------+--------------------------+--------------------------+
 //
@@ -19,7 +19,7 @@ import (
 const snapshotVersion = 2
 
 // Snapshot encodes the fold. Equal states have equal encodings.
-func (f *Fold) Snapshot() []byte {
+func (f *StateMachine) Snapshot() []byte {
 	all := make([]*record, 0, len(f.records))
 	for _, name := range f.ids() {
 		all = append(all, f.records[name])
@@ -39,7 +39,7 @@ func (f *Fold) Snapshot() []byte {
 
 // Restore replaces the state with a snapshot's. It changes nothing if it returns
 // partitions.ErrNewer or partitions.ErrMalformed.
-func (f *Fold) Restore(snapshot []byte) error {
+func (f *StateMachine) Restore(snapshot []byte) error {
 	if len(snapshot) > 0 && snapshot[0] > snapshotVersion {
 		return fmt.Errorf("unsupported transaction snapshot format %d: this broker reads format %d: %w",
 			snapshot[0], snapshotVersion, partitions.ErrNewer)
@@ -49,7 +49,7 @@ func (f *Fold) Restore(snapshot []byte) error {
 		return malformed
 	}
 	c := codec.Reader(snapshot[1:])
-	restored, last := NewFold(f.firstEpoch), ""
+	restored, last := NewStateMachine(f.firstEpoch), ""
 	var all []record
 	codec.Int(c, &restored.clock)
 	codec.List(c, &all, func(r *record) {

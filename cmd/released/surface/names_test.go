@@ -163,6 +163,9 @@ func (n *names) text(t types.Type) string {
 			return local(n.from.Pkg()) + "." + n.from.Name()
 		}
 		n.reach(t.Obj())
+		if former := formerName(t); former != "" {
+			return local(t.Obj().Pkg()) + "." + former
+		}
 		var arguments []string
 		for a := range t.TypeArgs().Types() {
 			arguments = append(arguments, n.text(a))
@@ -199,6 +202,21 @@ func (n *names) text(t types.Type) string {
 		return "interface{" + strings.Join(methods, "; ") + "}"
 	}
 	return t.String()
+}
+
+// formerName returns the name of an alias of t in t's own package, or "". A renamed type keeps such
+// an alias, and signatures that use either name are identical.
+func formerName(t *types.Named) string {
+	p := t.Obj().Pkg()
+	if p == nil || !strings.HasPrefix(p.Path(), module) {
+		return ""
+	}
+	for _, name := range p.Scope().Names() {
+		if o, ok := p.Scope().Lookup(name).(*types.TypeName); ok && o.Exported() && o.IsAlias() && types.Unalias(o.Type()) == t {
+			return name
+		}
+	}
+	return ""
 }
 
 // local writes a package's path as a user knows it.

@@ -157,7 +157,7 @@ func (b *service) serveKafka(served chan<- error) {
 	for _, l := range b.kafka {
 		at := b.admits(l.Listener, l.config.Address)
 		numbers := kafka.Advertised{Here: standard, Setup: setup, Listener: l.config.Name, Static: static}
-		at.Language = kafka.Language{
+		at.Language = kafka.Protocol{
 			Numbers: numbers, CreatesTopics: b.config.Kafka.CreateTopics, FetchSessions: sessions, ShareSessions: shares,
 		}
 		at.Meters = []gateway.Meter{b.http.metrics.Kafka}

@@ -21,7 +21,7 @@ type conversation struct {
 }
 
 // converse greets the broker.
-func converse(ctx context.Context, t exchange.Terms) (*conversation, error) {
+func converse(ctx context.Context, t exchange.ConnConfig) (*conversation, error) {
 	c := &conversation{replies: make(chan exchange.Reply, 1)}
 	t.Send, t.Run = c.take, func(f func()) { go f() }
 	c.session = gateway.Begin(t)

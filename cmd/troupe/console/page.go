@@ -121,7 +121,7 @@ func (c *Console) answer(ctx context.Context, w http.ResponseWriter, r *http.Req
 	}
 	v.slot = c.pages
 	defer v.release()
-	conversation, err := converse(ctx, exchange.Terms{Broker: exchange.Audited(v.broker, v.identity), Limits: c.limits, Shared: c.shared, Client: c.peer(r).Host, Identity: v.identity})
+	conversation, err := converse(ctx, exchange.ConnConfig{Broker: exchange.Audited(v.broker, v.identity), Limits: c.limits, Shared: c.shared, Client: c.peer(r).Host, Identity: v.identity})
 	if err == nil {
 		v.conversation = conversation
 		defer conversation.close()

@@ -38,7 +38,7 @@ func serveWith(t testing.TB, b *troupetest.Broker, o Options) (*Console, string)
 // addUser creates a user with the password "secret word" and allow ACLs in the syntax of the CLI.
 func addUser(t testing.TB, b *troupetest.Broker, user string, acls ...string) {
 	t.Helper()
-	session, err := converse(t.Context(), exchange.Terms{
+	session, err := converse(t.Context(), exchange.ConnConfig{
 		Broker: b.Inside(), Limits: exchange.Limits{}.WithDefaults(), Identity: access.Anybody(),
 		Shared: exchange.NewShared(exchange.Limits{}.WithDefaults(), 2),
 	})

@@ -64,7 +64,7 @@ func (s *sampler) sample(ctx context.Context, clock func() time.Time) {
 func (s *sampler) measure(ctx context.Context, b exchange.Broker, f func(context.Context, *conversation) error) error {
 	ctx, cancel := context.WithTimeout(ctx, sampleInterval)
 	defer cancel()
-	session, err := converse(ctx, exchange.Terms{Broker: b, Limits: s.limits, Shared: s.shared, Identity: access.Anybody()})
+	session, err := converse(ctx, exchange.ConnConfig{Broker: b, Limits: s.limits, Shared: s.shared, Identity: access.Anybody()})
 	if err != nil {
 		return err
 	}

@@ -14,8 +14,8 @@ import (
 // MaxBatchBytes limits a batch of commands.
 const MaxBatchBytes = 4 << 20
 
-// Fold is the state machine of one partition of __transactions. It is not safe for concurrent use.
-type Fold struct {
+// StateMachine is the state machine of one partition of __transactions. It is not safe for concurrent use.
+type StateMachine struct {
 	records map[string]*record
 	idBytes int          // total length of the keys of records
 	clock   id.Timestamp // the newest time of a command; it never falls
@@ -26,16 +26,16 @@ type Fold struct {
 	firstEpoch int16
 }
 
-var _ partitions.Fold = (*Fold)(nil)
+var _ partitions.StateMachine = (*StateMachine)(nil)
 
-// NewFold returns an empty fold. firstEpoch is 0, except in tests of epoch exhaustion.
-func NewFold(firstEpoch int16) *Fold {
-	return &Fold{records: map[string]*record{}, firstEpoch: firstEpoch}
+// NewStateMachine returns an empty fold. firstEpoch is 0, except in tests of epoch exhaustion.
+func NewStateMachine(firstEpoch int16) *StateMachine {
+	return &StateMachine{records: map[string]*record{}, firstEpoch: firstEpoch}
 }
 
 // Apply applies the commands of a committed batch in order, and returns an []Answer with one answer
 // for each. If a newer version wrote one of them, it applies none and returns partitions.ErrNewer.
-func (f *Fold) Apply(_ id.Offset, bytes []byte) any {
+func (f *StateMachine) Apply(_ id.Offset, bytes []byte) any {
 	records, err := batch.Decode(nil, bytes, MaxBatchBytes)
 	if err != nil {
 		return []Answer(nil)
@@ -57,16 +57,16 @@ func (f *Fold) Apply(_ id.Offset, bytes []byte) any {
 	return answers
 }
 
-func (f *Fold) ids() []string { return slices.Sorted(maps.Keys(f.records)) }
+func (f *StateMachine) ids() []string { return slices.Sorted(maps.Keys(f.records)) }
 
-func (f *Fold) insert(r *record) {
+func (f *StateMachine) insert(r *record) {
 	f.records[r.id] = r
 	f.idBytes += len(r.id)
 }
 
 // removeIdle removes and returns the record of an id that is idle and was not used after the given
 // time. Otherwise it returns nil.
-func (f *Fold) removeIdle(transactionalID string, updated id.Timestamp) *record {
+func (f *StateMachine) removeIdle(transactionalID string, updated id.Timestamp) *record {
 	r := f.records[transactionalID]
 	if r == nil || !r.idle() || r.updated > updated {
 		return nil
@@ -77,14 +77,14 @@ func (f *Fold) removeIdle(transactionalID string, updated id.Timestamp) *record 
 }
 
 // newWriter returns a producer id that no other command in the cluster can get.
-func (f *Fold) newWriter(transactionalID string, at id.Offset) Writer {
+func (f *StateMachine) newWriter(transactionalID string, at id.Offset) Writer {
 	n := id.Producer(at)*id.Producer(Partitions) + id.Producer(PartitionOf(transactionalID).Number)
 	return Writer{Producer: FirstProducer + n, Epoch: f.firstEpoch}
 }
 
 // raise is the only place that changes a record's writer. It takes a new producer id if the epochs
 // are exhausted.
-func (f *Fold) raise(r *record, at id.Offset) {
+func (f *StateMachine) raise(r *record, at id.Offset) {
 	r.previous, r.updated = r.current, f.clock
 	if r.current.Epoch < MaxEpoch {
 		r.current.Epoch++
@@ -94,7 +94,7 @@ func (f *Fold) raise(r *record, at id.Offset) {
 }
 
 // decide ends the open transaction, if any. It fails while the last decision has markers due.
-func (f *Fold) decide(r *record, at id.Offset, cause Cause, commit, bump bool) error {
+func (f *StateMachine) decide(r *record, at id.Offset, cause Cause, commit, bump bool) error {
 	if len(r.last.unmarked) > 0 {
 		return errMarking
 	}
@@ -114,7 +114,7 @@ func (f *Fold) decide(r *record, at id.Offset, cause Cause, commit, bump bool) e
 var errMarking = fmt.Errorf("some transaction markers are not written yet: %w", partitions.ErrTransactionBusy)
 
 // owned returns the record of an id if w is its current writer.
-func (f *Fold) owned(transactionalID string, w Writer) (*record, error) {
+func (f *StateMachine) owned(transactionalID string, w Writer) (*record, error) {
 	r := f.records[transactionalID]
 	switch {
 	case r == nil:

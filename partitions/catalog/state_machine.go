@@ -11,24 +11,24 @@ import (
 	"troupe/partitions/id"
 )
 
-// Fold is the catalog's state machine. It belongs to one replica and is not safe for concurrent use; the States it hands
+// StateMachine is the catalog's state machine. It belongs to one replica and is not safe for concurrent use; the States it hands
 // out are.
-type Fold struct {
+type StateMachine struct {
 	state *State   // never nil; replaced, never changed, once State has returned it
 	knows id.Level // a higher feature level is a newer program's
 }
 
-var _ partitions.Fold = (*Fold)(nil)
+var _ partitions.StateMachine = (*StateMachine)(nil)
 
-// NewFold returns a fold that has applied nothing.
-func NewFold() *Fold { return NewFoldKnowing(NewestLevel) }
+// NewStateMachine returns a fold that has applied nothing.
+func NewStateMachine() *StateMachine { return NewStateMachineAtLevel(NewestLevel) }
 
-// NewFoldKnowing returns a fold that refuses what an earlier program refuses, one that knows the feature levels up to this: for
+// NewStateMachineAtLevel returns a fold that refuses what an earlier program refuses, one that knows the feature levels up to this: for
 // simulations.
-func NewFoldKnowing(l id.Level) *Fold { return &Fold{state: empty(), knows: l} }
+func NewStateMachineAtLevel(l id.Level) *StateMachine { return &StateMachine{state: empty(), knows: l} }
 
 // State returns what has been applied so far.
-func (f *Fold) State() *State { return f.state }
+func (f *StateMachine) State() *State { return f.state }
 
 // maxCommandBytes bounds a batch of commands, decompressed: that of the largest batch a topic can take.
 const maxCommandBytes = 4 << 20
@@ -50,7 +50,7 @@ func Batch(c Command, at id.Timestamp, more ...Command) []byte {
 // command into a batch. A record that cannot be read changes nothing but Version and answers ErrInvalidCommand. Where a later program
 // may have written one, nothing is applied and an error is returned that unwraps to partitions.ErrNewer: whoever passed that over would
 // know another catalog than the others from then on.
-func (f *Fold) Apply(base id.Offset, bytes []byte) any {
+func (f *StateMachine) Apply(base id.Offset, bytes []byte) any {
 	h, err := batch.ParseHeader(bytes)
 	if err != nil {
 		return Result{Err: fmt.Errorf("%w: %w", ErrInvalidCommand, err), Version: f.state.Version}
@@ -85,7 +85,7 @@ type readCommand struct {
 }
 
 // apply applies the command at an offset to a branch of the state, which replaces it only if the command was not refused.
-func (f *Fold) apply(at id.Offset, r readCommand) Result {
+func (f *StateMachine) apply(at id.Offset, r readCommand) Result {
 	if r.err != nil {
 		return Result{Err: r.err}
 	}
@@ -107,11 +107,11 @@ func (f *Fold) apply(at id.Offset, r readCommand) Result {
 }
 
 // Snapshot encodes the state: see snapshot.go.
-func (f *Fold) Snapshot() []byte { return f.state.encode() }
+func (f *StateMachine) Snapshot() []byte { return f.state.encode() }
 
 // Restore replaces the state by a snapshot's. It changes nothing, and returns partitions.ErrNewer for a later format, ErrInvalidSnapshot
 // for what is no snapshot.
-func (f *Fold) Restore(snapshot []byte) error {
+func (f *StateMachine) Restore(snapshot []byte) error {
 	s, err := decodeState(snapshot, f.knows)
 	if err != nil {
 		return err

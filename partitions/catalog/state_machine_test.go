@@ -33,11 +33,11 @@ func plain[K ~string | ~uint64, V any]() cmp.Option {
 // story feeds commands to a fold as its replica would: one batch each, at dense offsets.
 type story struct {
 	t    *testing.T
-	fold *Fold
+	fold *StateMachine
 	next id.Offset
 }
 
-func newStory(t *testing.T) *story { return &story{t: t, fold: NewFold()} }
+func newStory(t *testing.T) *story { return &story{t: t, fold: NewStateMachine()} }
 
 func (s *story) apply(c Command) Result {
 	s.t.Helper()
@@ -240,7 +240,7 @@ func TestRestoreContinuesWhereTheSnapshotStood(t *testing.T) {
 	s.want(topic("gone", 2), nil)
 	s.want(DeleteTopic{Topic: 17}, nil)
 	s.want(ReserveProducers{Count: 3}, nil)
-	restored := NewFold()
+	restored := NewStateMachine()
 	if err := restored.Restore(s.fold.Snapshot()); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,6 @@
+package kafka
+
+// Language is the former name of Protocol.
+//
+// Deprecated: Use Protocol.
+type Language = Protocol

@@ -1,0 +1,11 @@
+package groups
+
+// Fold is the former name of StateMachine.
+//
+// Deprecated: Use StateMachine.
+type Fold = StateMachine
+
+// NewFold calls NewStateMachine.
+//
+// Deprecated: Use NewStateMachine.
+func NewFold() *StateMachine { return NewStateMachine() }
