@@ -5,20 +5,21 @@ import (
 	"net"
 )
 
-// isLoopback tells whether only this machine reaches a host. A name counts only if it is localhost: others may resolve to
-// anything tomorrow.
+// isLoopback reports whether a host is reachable only from this machine. The only name that counts
+// is localhost, because others may resolve differently later.
 func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// everywhere tells whether a host stands for all addresses of a machine, and so for none that others could connect to.
-func everywhere(host string) bool {
+// isWildcard reports whether a host means all addresses of a machine, so that others cannot connect
+// to it.
+func isWildcard(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "" || ip != nil && ip.IsUnspecified()
 }
 
-// hostOf is an address without its port.
+// hostOf returns an address without its port.
 func hostOf(address string) string {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -27,22 +28,23 @@ func hostOf(address string) string {
 	return host
 }
 
-// reached is the address under which others reach a port of this broker that is bound like this; "" if that is not known.
-func (b *service) reached(bound string) string {
+// advertisedAddress returns the address at which others can reach a port with the given bind
+// address, or "" if that is unknown.
+func (b *service) advertisedAddress(bound string) string {
 	host, port, err := net.SplitHostPort(bound)
 	if err != nil {
 		return ""
 	}
-	told := cmp.Or(b.config.Cluster.Advertise, hostOf(b.cluster.Gossip()))
+	advertised := cmp.Or(b.config.Cluster.Advertise, hostOf(b.cluster.Gossip()))
 	ip := net.ParseIP(host)
 	switch {
 	case host != "" && (ip == nil || !ip.IsUnspecified()) && (isLoopback(host) || b.config.Cluster.Advertise == ""):
-		if isLoopback(host) && !isLoopback(told) {
-			return "" // to others it would mean themselves
+		if isLoopback(host) && !isLoopback(advertised) {
+			return "" // other machines would connect to themselves
 		}
-		told = host
-	case isLoopback(told):
-		return "" // whoever comes from elsewhere stays with the address that they came by
+		advertised = host
+	case isLoopback(advertised):
+		return "" // remote clients keep using the address that they connected to
 	}
-	return net.JoinHostPort(told, port)
+	return net.JoinHostPort(advertised, port)
 }

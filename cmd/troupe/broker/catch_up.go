@@ -36,9 +36,9 @@ const (
 	doNotStop = ": do not stop another broker yet"
 )
 
-// waits returns why the next broker must not be stopped yet, or "" if it may. found reports whether
-// findTime has passed.
-func (c *catchUp) waits(ctx context.Context, found bool) string {
+// waitReason returns why the next broker must not be stopped yet, or "" if it may. found reports
+// whether findTime has passed.
+func (c *catchUp) waitReason(ctx context.Context, found bool) string {
 	if left, of := c.node.Opening(); left > 0 {
 		return fmt.Sprintf("still opening %d of %s on this broker", left, terminal.Plural(int64(of), "partition")) + doNotStop
 	}
@@ -50,7 +50,7 @@ func (c *catchUp) waits(ctx context.Context, found bool) string {
 	if a, _ := router.Catalog().Assignment(catalog.Partition()); lacksMajority(a, absent) {
 		return "" // nothing can be registered or reassigned until more brokers start
 	}
-	if err := result(ctx, router.Refresh); err != nil {
+	if err := await(ctx, router.Refresh); err != nil {
 		return "this broker's copy of the catalog is not up to date" + doNotStop
 	}
 	state := router.Catalog()
@@ -62,7 +62,7 @@ func (c *catchUp) waits(ctx context.Context, found bool) string {
 	}
 	// Until a reassignment starts, only the plan shows that a partition is to get more replicas.
 	var plan partitions.MovePlan
-	if err := result(ctx, func(done func(error)) {
+	if err := await(ctx, func(done func(error)) {
 		router.Plan(func(p partitions.MovePlan, err error) { plan = p; done(err) })
 	}); err != nil {
 		return "cannot get the reassignment plan" + doNotStop
@@ -75,8 +75,8 @@ func (c *catchUp) waits(ctx context.Context, found bool) string {
 	return c.unsynced(ctx, absent) // the catalog may have changed meanwhile
 }
 
-// result calls an asynchronous function and waits for its error.
-func result(ctx context.Context, call func(done func(error))) error {
+// await calls an asynchronous function and waits for its error.
+func await(ctx context.Context, call func(done func(error))) error {
 	done := make(chan error, 1)
 	call(func(err error) { done <- err })
 	select {
@@ -254,8 +254,8 @@ func countAbsent(replicas []partitions.Placed, absent func(id.Node) bool) (n int
 	return n
 }
 
-// standsAlone reports whether this broker is the only one in its cluster.
-func (b *service) standsAlone() bool {
+// isOnlyBroker reports whether this broker is the only one in its cluster.
+func (b *service) isOnlyBroker() bool {
 	for n, node := range b.node.Router().Catalog().Nodes {
 		if n != b.directory.Identity().Node && node.State != catalog.Gone {
 			return false
@@ -268,7 +268,7 @@ func (b *service) standsAlone() bool {
 // stops the reporting.
 func (b *service) reportCatchUp(ctx context.Context) (end func()) {
 	b.http.serving.Store(true)
-	if left, _ := b.node.Opening(); left == 0 && b.standsAlone() {
+	if left, _ := b.node.Opening(); left == 0 && b.isOnlyBroker() {
 		b.http.wait("")
 		return func() {}
 	}
@@ -277,13 +277,13 @@ func (b *service) reportCatchUp(ctx context.Context) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var reporting sync.WaitGroup
 	reporting.Go(func() {
-		defer tellOpening(b.node, b.log, openingInterval)()
+		defer logOpening(b.node, b.log, openingInterval)()
 		ticker := time.NewTicker(catchUpInterval)
 		defer ticker.Stop()
 		for began, ready := time.Now(), false; ctx.Err() == nil; {
-			why, decided := member.check(b.node.Router(), func() error { return result(ctx, b.node.Router().Refresh) })
+			why, decided := member.check(b.node.Router(), func() error { return await(ctx, b.node.Router().Refresh) })
 			if why == "" && !ready {
-				why = c.waits(ctx, time.Since(began) > findTime)
+				why = c.waitReason(ctx, time.Since(began) > findTime)
 			}
 			if ctx.Err() != nil {
 				return

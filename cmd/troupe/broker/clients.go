@@ -17,7 +17,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// clients is what this broker shows its clients, and demands of them.
+// clients holds the certificates and login state that the broker's client listeners share.
 type clients struct {
 	certificates *certificates.Store
 	audit        *access.Audit
@@ -27,7 +27,8 @@ type clients struct {
 	operators    atomic.Pointer[[]catalog.Credential] // one for each secret
 }
 
-// openClients reads the configured certificates. What depends on a secret has to wait for the data directory if the cluster has none.
+// openClients loads the configured certificates. If the cluster has no secret, whatever depends on
+// one is set up later, by loadOwnSecret.
 func (b *service) openClients() error {
 	c := b.config.Gateway
 	store, err := certificates.Open(certificates.Options{
@@ -44,14 +45,14 @@ func (b *service) openClients() error {
 	return b.clients.setSecrets(b.credentials.secrets)
 }
 
-// ownSecret makes a secret of the broker's own for its clients if the cluster has none. If the secret cannot be stored, such as on a full disk, the
-// broker starts all the same.
-func (b *service) ownSecret() error {
+// loadOwnSecret loads or generates a secret for this broker's clients if the cluster has none. The
+// broker starts even if the secret cannot be stored, for example on a full disk.
+func (b *service) loadOwnSecret() error {
 	if len(b.credentials.secrets) > 0 {
 		return nil
 	}
-	draw := func() (string, error) { return remote.NewSecret(rand.Reader) }
-	text, err := b.directory.Secret(draw)
+	generate := func() (string, error) { return remote.NewSecret(rand.Reader) }
+	text, err := b.directory.Secret(generate)
 	var secrets []remote.Secret
 	if err == nil {
 		secrets, err = remote.ParseSecrets(text)
@@ -62,18 +63,19 @@ func (b *service) ownSecret() error {
 			"reason", err, "next",
 			"free up disk space or fix the file `secret` in the data directory, then restart; alternatively, use "+
 				"--secret-file")
-		drawn, err := draw()
+		generated, err := generate()
 		if err != nil {
 			return err
 		}
-		if secrets, err = remote.ParseSecrets([]byte(drawn)); err != nil {
+		if secrets, err = remote.ParseSecrets([]byte(generated)); err != nil {
 			return err
 		}
 	}
 	return b.clients.setSecrets(secrets)
 }
 
-// setSecrets derives from the secrets what clients meet.
+// setSecrets derives the operator credentials, the certificates and, the first time, the salt key
+// from the secrets.
 func (c *clients) setSecrets(secrets []remote.Secret) error {
 	if c.saltKey == nil {
 		c.saltKey = secrets[0].SaltKey()
@@ -87,17 +89,18 @@ func (c *clients) setSecrets(secrets []remote.Secret) error {
 	return c.certificates.SetSecrets(secrets)
 }
 
-// encryption returns the rule for a listener's clients: those that can come from other machines must encrypt, unless --insecure says otherwise.
+// encryption returns a listener's TLS policy. TLS is required unless the address is loopback or
+// --insecure is set.
 func (b *service) encryption(address string) gateway.Encryption {
 	return gateway.Encryption{TLS: b.clients.certificates.TLS(), Plain: b.config.Gateway.Insecure || isLoopback(hostOf(address))}
 }
 
-// admits returns the listener with the rules for its clients. address is the configured one.
-func (b *service) admits(l net.Listener, address string) gateway.Listener {
+// gatewayListener adds the TLS and login policies to a listener. address is the configured one.
+func (b *service) gatewayListener(l net.Listener, address string) gateway.Listener {
 	return gateway.Listener{Listener: reservingListener{l, b.directory}, Encryption: b.encryption(address), Policy: b.policy(address)}
 }
 
-// policy returns which logins a listener demands. The secrets must be known.
+// policy returns a listener's login policy. The secrets must have been set.
 func (b *service) policy(address string) *access.Policy {
 	return &access.Policy{
 		Open: b.config.Gateway.Insecure, Loopback: isLoopback(hostOf(address)), Key: b.clients.saltKey, Audit: b.clients.audit,
@@ -107,8 +110,8 @@ func (b *service) policy(address string) *access.Policy {
 	}
 }
 
-// pages returns the console's options. Browsers must log in as other clients do.
-func (b *service) pages() console.Options {
+// consoleOptions returns the console's options. Browsers must log in like other clients.
+func (b *service) consoleOptions() console.Options {
 	address := b.config.HTTP.Address
 	return console.Options{
 		Hosts: append(strings.Split(b.config.Gateway.Names, ","), b.config.Cluster.Advertise), Local: isLoopback(hostOf(address)), Open: b.config.Gateway.Insecure,
@@ -126,18 +129,18 @@ func (b *service) clientHosts() []string {
 		hosts, addresses = append(hosts, hostOf(l.Advertise)), append(addresses, l.Address)
 	}
 	for _, address := range addresses {
-		if host := hostOf(address); address != "" && !everywhere(host) {
+		if host := hostOf(address); address != "" && !isWildcard(host) {
 			hosts = append(hosts, host)
 		} else if address != "" {
-			hosts = append(hosts, hostsHere()...)
+			hosts = append(hosts, localHosts()...)
 		}
 	}
 	slices.Sort(hosts)
 	return slices.DeleteFunc(slices.Compact(hosts), func(host string) bool { return host == "" })
 }
 
-// hostsHere returns this machine's name, and its addresses that other machines could reach.
-func hostsHere() (hosts []string) {
+// localHosts returns this machine's host name and the addresses that other machines could reach.
+func localHosts() (hosts []string) {
 	if name, err := os.Hostname(); err == nil {
 		hosts = append(hosts, name)
 	}

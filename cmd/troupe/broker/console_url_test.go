@@ -15,7 +15,7 @@ func TestConsoleURL(t *testing.T) {
 		{"[::]:9645", "127.0.0.1", false, "https://127.0.0.1:9645/"},
 		{"0.0.0.0:9645", "troupe-1", true, "http://troupe-1:9645/"},
 	} {
-		if got := (&httpServer{address: c.address}).page(c.advertised, c.insecure); got != c.want {
+		if got := (&httpServer{address: c.address}).consoleURL(c.advertised, c.insecure); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

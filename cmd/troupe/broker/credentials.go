@@ -16,15 +16,16 @@ import (
 	"troupe/gateway/certfile"
 )
 
-// credentials is what this broker shows to others and whom it believes. Empty, it stays on loopback.
+// credentials authenticate brokers to each other. A broker without any listens for its peers only
+// on loopback.
 type credentials struct {
-	text         []byte // of all files, to see a change
+	text         []byte // the contents of all files, to detect changes
 	secrets      []remote.Secret
-	certificates *remote.Certificates // nil unless an operator has given some
+	certificates *remote.Certificates // nil unless the operator configured some
 	warnings     []error              // problems that do not prevent using the peer certificates
 }
 
-// readCredentials reads the files that are configured.
+// readCredentials reads the configured secret and certificate files.
 func readCredentials(c config.Cluster) (creds credentials, err error) {
 	files := map[string]certfile.File{}
 	for _, name := range []string{c.SecretFile, c.Certificate, c.Key, c.Authority} {
@@ -38,7 +39,7 @@ func readCredentials(c config.Cluster) (creds credentials, err error) {
 		}
 		if errors.Is(err, fs.ErrPermission) {
 			return credentials{}, fmt.Errorf(
-				"%w; the broker runs as %s: run `chown %[2]s %s` as root to let it read the file", err, runsAs(), name)
+				"%w; the broker runs as %s: run `chown %[2]s %s` as root to let it read the file", err, processUser(), name)
 		}
 		if err != nil {
 			return credentials{}, fmt.Errorf("%w; check that the broker can read --secret-file and the certificate "+
@@ -61,8 +62,9 @@ func readCredentials(c config.Cluster) (creds credentials, err error) {
 	return creds, err
 }
 
-// warnOfOpenSecret logs that all users of this machine can read the secret: with it everybody is an administrator.
-func (b *service) warnOfOpenSecret() {
+// warnIfSecretIsReadable logs a warning if every local user can read the secret, which grants
+// administrator access.
+func (b *service) warnIfSecretIsReadable() {
 	name := b.config.Cluster.SecretFile
 	if readableByAll(name) {
 		b.log.Warn("cluster secret is world-readable: any local user can get full access to the cluster",
@@ -70,21 +72,22 @@ func (b *service) warnOfOpenSecret() {
 	}
 }
 
-// readableByAll tells whether a file is there and every user may read it.
+// readableByAll reports whether a file exists and is world-readable.
 func readableByAll(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && info.Mode().Perm()&0o004 != 0
 }
 
-// runsAs is the user of this process.
-func runsAs() string {
+// processUser returns the name or ID of the user that runs this process.
+func processUser() string {
 	if own, err := user.Current(); err == nil {
 		return own.Username
 	}
 	return strconv.Itoa(os.Getuid())
 }
 
-// gossipKeys encrypt gossip, whatever secures the links.
+// gossipKeys returns the keys that encrypt gossip. They come from the secrets even if the links use
+// certificates.
 func (creds credentials) gossipKeys() [][]byte {
 	var keys [][]byte
 	for _, s := range creds.secrets {
@@ -93,7 +96,7 @@ func (creds credentials) gossipKeys() [][]byte {
 	return keys
 }
 
-// linkSecrets secure the links, unless certificates do.
+// linkSecrets returns the secrets that secure the links, or nil if certificates do.
 func (creds credentials) linkSecrets() []remote.Secret {
 	if creds.certificates != nil {
 		return nil
@@ -101,24 +104,24 @@ func (creds credentials) linkSecrets() []remote.Secret {
 	return creds.secrets
 }
 
-// reviewFiles looks for changes of all files that are read again while the broker runs.
-func (b *service) reviewFiles() {
-	b.renewCredentials()
+// reloadFiles reloads the secret and certificate files that have changed.
+func (b *service) reloadFiles() {
+	b.reloadCredentials()
 	b.clients.certificates.Review()
 	if ends := b.clients.certificates.Ends(); !ends.IsZero() {
 		b.http.metrics.CertificateEnds.Set(float64(ends.Unix()))
 	}
 }
 
-// renewCredentials takes over secrets and certificates whose files have changed. What cannot be read changes nothing: the file may be
-// half written, and is looked at again.
-func (b *service) renewCredentials() {
+// reloadCredentials applies changes to the secret and the peer certificates. A file that cannot be
+// read changes nothing: it may be half written, and the next call retries.
+func (b *service) reloadCredentials() {
 	if b.config.Cluster.SecretFile == "" && b.config.Cluster.Certificate == "" {
 		return
 	}
-	now, err := readCredentials(b.config.Cluster)
+	loaded, err := readCredentials(b.config.Cluster)
 	if err == nil {
-		err = checkReplacement(b.config.Cluster.Certificate, b.credentials.certificates, now.certificates)
+		err = checkReplacement(b.config.Cluster.Certificate, b.credentials.certificates, loaded.certificates)
 	}
 	if err != nil {
 		if b.credentials.text != nil {
@@ -129,37 +132,38 @@ func (b *service) renewCredentials() {
 		}
 		return
 	}
-	if bytes.Equal(now.text, b.credentials.text) {
+	if bytes.Equal(loaded.text, b.credentials.text) {
 		return
 	}
-	if len(now.secrets) > 0 {
-		err = errors.Join(b.cluster.SetKeys(now.gossipKeys()), b.clients.setSecrets(now.secrets))
+	if len(loaded.secrets) > 0 {
+		err = errors.Join(b.cluster.SetKeys(loaded.gossipKeys()), b.clients.setSecrets(loaded.secrets))
 	}
-	err = errors.Join(err, b.renewLinks(now))
-	b.credentials = now
+	err = errors.Join(err, b.updateLinkCredentials(loaded))
+	b.credentials = loaded
 	b.warnOfPeerCertificates()
 	if err != nil {
 		b.log.Error("the cluster secret or peer certificates were only partly reloaded",
 			"error", err, "next", "restart this broker")
 		return
 	}
-	if len(now.secrets) > 1 && b.config.Gateway.Certificate == "" {
-		b.log.Info("cluster credentials reloaded", "accepted", len(now.secrets),
+	if len(loaded.secrets) > 1 && b.config.Gateway.Certificate == "" {
+		b.log.Info("cluster credentials reloaded", "accepted", len(loaded.secrets),
 			"next", "the brokers' CA changes when you move another secret to the first line of the secret file; "+
 				"before you do so, give clients all CA certificates that `troupe cert authority` prints")
 		return
 	}
-	b.log.Info("cluster credentials reloaded", "accepted", len(now.secrets))
+	b.log.Info("cluster credentials reloaded", "accepted", len(loaded.secrets))
 }
 
-// renewLinks has the links take over what has changed. Before a broker belongs to a cluster it has none, and they will open with it.
-func (b *service) renewLinks(now credentials) error {
+// updateLinkCredentials passes new credentials to the links. Before the broker has joined a cluster
+// there are no links; they will open with the new credentials.
+func (b *service) updateLinkCredentials(creds credentials) error {
 	if b.links == nil {
 		return nil
 	}
 	link := b.links.link.Load()
-	if now.certificates != nil {
-		return link.SetCertificates(*now.certificates)
+	if creds.certificates != nil {
+		return link.SetCertificates(*creds.certificates)
 	}
-	return link.SetSecrets(now.linkSecrets())
+	return link.SetSecrets(creds.linkSecrets())
 }

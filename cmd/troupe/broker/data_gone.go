@@ -7,9 +7,10 @@ import (
 	"os"
 )
 
-// dataGone tells that the data directory that was opened is no longer at its path: it was deleted, moved or unmounted. Open files go on to take what
-// is written, and lose it when the process ends, so a broker that went on would acknowledge what it cannot keep. Other errors are a disk's, which
-// its logs meet, too.
+// dataGone returns an error if the opened data directory is no longer at its path because it was
+// deleted, moved or unmounted. Open files still accept writes but lose them when the process exits,
+// so a broker that kept running would acknowledge writes that are not durable. Other errors are
+// ignored here: they are disk errors, which the logs also hit.
 func dataGone(path string, opened os.FileInfo) error {
 	now, err := os.Stat(path)
 	if err == nil && os.SameFile(now, opened) || err != nil && !errors.Is(err, fs.ErrNotExist) {

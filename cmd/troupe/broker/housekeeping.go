@@ -10,15 +10,16 @@ import (
 // housekeepingInterval is the time between two rounds of housekeeping.
 const housekeepingInterval = time.Second
 
-// startHousekeeping begins to look after what no room does by itself: what the others are told of this broker, whom it will look for after
-// its next start, and whether its secret has changed.
+// startHousekeeping starts the periodic work that belongs to no other package: updating what gossip
+// announces about this broker, saving the peers' addresses for the next start, and reloading
+// credentials.
 func (b *service) startHousekeeping() {
 	b.http.metrics.ExportLag(b.config.HTTP.GroupSeries)
 	limits := b.config.Gateway.Limits.WithDefaults()
 	b.http.metrics.ExportLimits(limits.Topics, limits.Partitions)
 	ctx, cancel := context.WithCancel(context.Background())
 	b.endHousekeeping, b.housekeepingDone = cancel, ctx.Done()
-	b.members = newKnownMembers(b.remembered())
+	b.members = newKnownMembers(b.loadMembers())
 	b.housekeeping.Go(func() { b.announceMissing(ctx) })
 	b.housekeeping.Go(func() { b.watchOrphans(ctx) })
 	b.housekeeping.Add(1)
@@ -27,18 +28,18 @@ func (b *service) startHousekeeping() {
 		ticker := time.NewTicker(housekeepingInterval)
 		defer ticker.Stop()
 		data, err := os.Stat(b.config.Data.Directory)
-		known := b.remembered()
-		var nobody unfound
+		known := b.loadMembers()
+		var isolated isolatedRounds
 		for {
 			if err == nil {
 				if gone := dataGone(b.config.Data.Directory, data); gone != nil {
 					b.stop(gone)
 				}
 			}
-			b.tellUnfound(&nobody)
+			b.logIfIsolated(&isolated)
 			b.cluster.SetCatalog(b.node.HoldsCatalog())
-			known = b.remember(known)
-			b.reviewFiles()
+			known = b.saveMembers(known)
+			b.reloadFiles()
 			if p := b.foreign.Load(); p != nil && b.aloneAndUnused() {
 				b.stop(fmt.Errorf("%w; this broker has started a separate cluster, which has no topics yet. To join "+
 					"the existing cluster, restart with an empty data directory and --join %s. To keep the separate "+
@@ -54,8 +55,8 @@ func (b *service) startHousekeeping() {
 	}()
 }
 
-// aloneAndUnused tells whether this broker is a cluster of one that others could reach and nobody has used yet: it was started in the
-// belief that it would find them.
+// aloneAndUnused reports whether this broker is a single-broker cluster without topics that other
+// machines can reach. Such a broker was probably meant to join an existing cluster.
 func (b *service) aloneAndUnused() bool {
 	state := b.node.Router().Catalog()
 	topics, _ := state.Count()

@@ -26,8 +26,8 @@ import (
 	"troupe/membership"
 )
 
-// httpServer is the broker's HTTP server, for operators and their tools. It runs from before the broker opens its data until after it has closed it,
-// so that slow starts and ends can be watched.
+// httpServer serves metrics, health checks and the console. It runs from before the broker opens
+// its data until after it has closed it, so that slow startups and shutdowns can be observed.
 type httpServer struct {
 	address string // host:port; "" when the server is turned off
 	metrics *metrics.Metrics
@@ -37,17 +37,18 @@ type httpServer struct {
 	node    atomic.Pointer[actors.Node]   // nil until the data is open
 	waiting atomic.Pointer[string]        // why clients must wait; nil if they need not
 	serving atomic.Bool                   // the broker has begun to serve clients
-	expects atomic.Pointer[func() string] // names the brokers that must start before this one can go on; nil: none
+	expects atomic.Pointer[func() string] // describes the brokers that must start before this one can proceed; nil if there are none
 }
 
-// openingData is the first reason for clients to wait.
+// openingData is the initial reason why the broker is not ready.
 const openingData = "the broker is opening its data directory"
 
-// headerTime bounds the time for a request's header, so that slow clients cannot hold connections.
-const headerTime = 10 * time.Second
+// headerTimeout limits the time to read a request's header, so that slow clients cannot hold
+// connections.
+const headerTimeout = 10 * time.Second
 
-// openHTTP opens the port and serves it in the background. With an empty address the server is turned off. encrypt returns a listener that accepts
-// encrypted connections, too.
+// openHTTP opens the port and serves it in the background. An empty address disables the server.
+// encrypt wraps a listener so that it also accepts TLS connections.
 func openHTTP(ctx context.Context, c config.HTTP, named func(flag string) string, o console.Options, encrypt func(net.Listener) net.Listener, log *slog.Logger) (*httpServer, error) {
 	s := &httpServer{metrics: metrics.New(terminal.Version(), c.PartitionSeries), private: c.MetricsLogin}
 	s.wait(openingData)
@@ -68,7 +69,7 @@ func openHTTP(ctx context.Context, c config.HTTP, named func(flag string) string
 		return nil, cannotListen("http", named("http"), c.Address, err)
 	}
 	s.address = listener.Addr().String()
-	s.server = &http.Server{Handler: s.routes(c.Pprof, o), ReadHeaderTimeout: headerTime,
+	s.server = &http.Server{Handler: s.routes(c.Pprof, o), ReadHeaderTimeout: headerTimeout,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
 	sampling, stop := context.WithCancel(ctx)
 	go s.console.Sample(sampling)
@@ -82,10 +83,11 @@ func openHTTP(ctx context.Context, c config.HTTP, named func(flag string) string
 	return s, nil
 }
 
-// routes returns the console for browsers, and the routes for programs. Only the console checks the host name that was asked for: see console.Guard.
+// routes returns the handler for the console and the machine-readable endpoints. Only the console
+// checks the requested host name; see console.Guard.
 func (s *httpServer) routes(profiles bool, o console.Options) http.Handler {
 	routes := http.NewServeMux()
-	o.Broker, o.Written = s.asked, s.metrics.Actors.Written
+	o.Broker, o.Written = s.broker, s.metrics.Actors.Written
 	own := console.New(o)
 	s.console = own
 	pages := own.Handler()
@@ -115,9 +117,9 @@ func (s *httpServer) routes(profiles bool, o console.Options) http.Handler {
 	return own.RejectRevoked(routes)
 }
 
-// page returns the console's URL, or "" if HTTP is disabled. For a wildcard listener it uses the
-// host that the broker advertises, which is loopback if the broker is not on a network.
-func (s *httpServer) page(advertised string, insecure bool) string {
+// consoleURL returns the console's URL, or "" if HTTP is disabled. For a wildcard listener it uses
+// the host that the broker advertises, which is loopback if the broker is not on a network.
+func (s *httpServer) consoleURL(advertised string, insecure bool) string {
 	host, port, err := net.SplitHostPort(s.address)
 	if err != nil {
 		return ""
@@ -126,14 +128,14 @@ func (s *httpServer) page(advertised string, insecure bool) string {
 	if insecure || isLoopback(host) {
 		scheme = "http://"
 	}
-	if everywhere(host) {
+	if isWildcard(host) {
 		host = advertised
 	}
 	return scheme + net.JoinHostPort(host, port) + "/"
 }
 
-// asked returns the broker that the console asks; nil until the data is open.
-func (s *httpServer) asked() exchange.Broker {
+// broker returns the broker that the console queries, or nil until the data is open.
+func (s *httpServer) broker() exchange.Broker {
 	if node := s.node.Load(); node != nil {
 		return node.Router()
 	}
@@ -146,22 +148,24 @@ func (s *httpServer) watch(node *actors.Node, members membership.Feed) {
 	s.metrics.Watch(node, members)
 }
 
-// expect says that the broker can only go on when others have started, which tell names. This lasts until wait is called. Meanwhile the broker counts
-// as ready, because a StatefulSet starts the next broker only then.
-func (s *httpServer) expect(tell func() string) {
-	s.expects.Store(&tell)
+// expect records that the broker cannot proceed until the brokers that describe names have started.
+// This lasts until wait is called. Meanwhile the broker counts as ready, because a StatefulSet
+// starts the next broker only then.
+func (s *httpServer) expect(describe func() string) {
+	s.expects.Store(&describe)
 	s.waiting.Store(nil)
 }
 
-// expected returns the brokers that must start before this one can go on; "": none.
+// expected describes the brokers that must start before this one can proceed, or returns "" if
+// there are none.
 func (s *httpServer) expected() string {
-	if tell := s.expects.Load(); tell != nil {
-		return (*tell)()
+	if describe := s.expects.Load(); describe != nil {
+		return (*describe)()
 	}
 	return ""
 }
 
-// wait sets the reason why clients must wait; "": they need not.
+// wait sets the reason why the broker is not ready, or clears it if reason is "".
 func (s *httpServer) wait(reason string) {
 	s.expects.Store(nil)
 	if reason == "" {
@@ -176,19 +180,19 @@ func (s *httpServer) index(w http.ResponseWriter, _ *http.Request) {
 		"cluster health as seen by this broker")
 }
 
-// alive answers 200 while the process runs.
+// alive serves /healthz. It responds with 200 while the process runs.
 func (s *httpServer) alive(w http.ResponseWriter, _ *http.Request) {
-	answer(w, http.StatusOK, map[string]any{"alive": true})
+	writeJSON(w, http.StatusOK, map[string]any{"alive": true})
 }
 
-// readiness is what /readyz answers.
+// readiness is the response of /readyz.
 type readiness struct {
 	Ready    bool     `json:"ready"`
 	Reasons  []string `json:"reasons"`  // why the broker is not ready
-	Problems []string `json:"problems"` // partitions that do not serve; the others may
+	Problems []string `json:"problems"` // unavailable partitions; the others may work
 }
 
-// reasons returns why no clients should be sent here; nil if they may be.
+// reasons returns why clients should not be routed to this broker. It is empty if they may be.
 func (s *httpServer) reasons() []string {
 	reasons := []string{}
 	if waiting := s.waiting.Load(); waiting != nil {
@@ -205,9 +209,10 @@ func (s *httpServer) reasons() []string {
 	return reasons
 }
 
-// ready tells whether clients may be sent here, and whether the next broker may be restarted. For that every replica must have caught up once since
-// the start (see catchUp), and the disk must have room. Later problems do not make the broker unready, because its clients would be no better off
-// elsewhere.
+// ready serves /readyz, which reports whether clients may be routed here and the next broker may be
+// restarted. Every replica must have caught up once since startup (see catchUp), and the disk must
+// not be full. Later problems do not make the broker unready, because its clients would be no
+// better off elsewhere.
 func (s *httpServer) ready(w http.ResponseWriter, _ *http.Request) {
 	r := readiness{Reasons: s.reasons(), Problems: []string{}}
 	if others := s.expected(); others != "" {
@@ -224,24 +229,25 @@ func (s *httpServer) ready(w http.ResponseWriter, _ *http.Request) {
 	if r.Ready = len(r.Reasons) == 0; !r.Ready {
 		status = http.StatusServiceUnavailable
 	}
-	answer(w, status, r)
+	writeJSON(w, status, r)
 }
 
-// cluster answers with the cluster's state as this broker sees it, its problems, and the age of that knowledge.
+// cluster serves the cluster's state as this broker sees it, its problems, and the age of that
+// information.
 func (s *httpServer) cluster(w http.ResponseWriter, _ *http.Request) {
 	node := s.node.Load()
 	if node == nil {
-		answer(w, http.StatusServiceUnavailable, health.Cluster{FeatureLevel: health.FeatureLevel{Behind: []string{}}, Nodes: []health.Node{}, Notices: []string{}, Problems: []string{cmp.Or(s.expected(), openingData)}})
+		writeJSON(w, http.StatusServiceUnavailable, health.Cluster{FeatureLevel: health.FeatureLevel{Behind: []string{}}, Nodes: []health.Node{}, Notices: []string{}, Problems: []string{cmp.Or(s.expected(), openingData)}})
 		return
 	}
 	h, status := health.Assess(gateway.DescribeCluster(node.Router())), http.StatusOK
 	if !h.Healthy {
 		status = http.StatusServiceUnavailable
 	}
-	answer(w, status, h)
+	writeJSON(w, status, h)
 }
 
-func answer(w http.ResponseWriter, status int, body any) {
+func writeJSON(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	encoder := json.NewEncoder(w)
@@ -249,7 +255,7 @@ func answer(w http.ResponseWriter, status int, body any) {
 	_ = encoder.Encode(body) // fails only if the client has gone
 }
 
-// close ends the server, and whatever it is answering.
+// close stops the server and aborts the requests in progress.
 func (s *httpServer) close() {
 	if s.server != nil {
 		s.server.Close()

@@ -120,7 +120,7 @@ func TestRefusedStartStopsReserving(t *testing.T) {
 	if b.linked.Store(true); !b.mayReserve() {
 		t.Error("an accepted start may not reserve")
 	}
-	if b.metNewerStart(errors.New("outdated")); b.mayReserve() {
+	if b.onNewerIncarnation(errors.New("outdated")); b.mayReserve() {
 		t.Error("a refused start may reserve")
 	}
 }

@@ -17,10 +17,12 @@ import (
 	"troupe/wal"
 )
 
-// waitingLooks is after how many housekeepingIntervals a broker that waits for a cluster logs that again.
-const waitingLooks = 3
+// waitingLogRounds is the number of housekeepingIntervals between log messages while a broker waits
+// for a cluster.
+const waitingLogRounds = 3
 
-// openAndJoin opens the data directory, finds the cluster, and returns once no other start of this broker is alive. Opening counts one start more.
+// openAndJoin opens the data directory, joins the cluster, and returns once no other instance of
+// this broker is running. Each opening increments the incarnation number.
 func (b *service) openAndJoin(ctx context.Context) error {
 	data, err := filepath.Abs(b.config.Data.Directory) // messages name the whole path
 	if err != nil {
@@ -53,13 +55,13 @@ func (b *service) openAndJoin(ctx context.Context) error {
 			return err
 		}
 		b.loadReservations()
-		if err := b.ownSecret(); err != nil {
+		if err := b.loadOwnSecret(); err != nil {
 			return err
 		}
 		if err := b.join(ctx); err != nil {
 			return err
 		}
-		if b.directory.Identity().Incarnation == 1 { // a copy's count is above its original's, so this is none
+		if b.directory.Identity().Incarnation == 1 { // a copy has a higher incarnation than its original, so this is not a copy
 			return nil
 		}
 		b.http.wait("checking whether another instance of this broker is running")
@@ -75,7 +77,7 @@ func (b *service) openAndJoin(ctx context.Context) error {
 	}
 }
 
-// join starts to gossip, and returns when this broker belongs to a cluster.
+// join starts gossip and returns when this broker belongs to a cluster.
 func (b *service) join(ctx context.Context) error {
 	identity, c := b.directory.Identity(), b.config.Cluster
 	cluster, seeds, expect := identity.Cluster, c.Seeds(), c.Expect
@@ -83,7 +85,7 @@ func (b *service) join(ctx context.Context) error {
 		cluster = id.Cluster(identity.Node)
 	}
 	if cluster != 0 {
-		seeds, expect = append(seeds, b.remembered()...), 0
+		seeds, expect = append(seeds, b.loadMembers()...), 0
 	}
 	var err error
 	b.cluster, err = membership.Open(ctx, membership.Options{
@@ -114,40 +116,41 @@ func (b *service) join(ctx context.Context) error {
 	return b.awaitCluster(ctx, expect > 0)
 }
 
-// awaitCluster waits until a cluster's id is durable here. It tells the log and clients which brokers it waits for. Since a wrong secret could be the
-// cause, it also rereads the secret. begins says that others are expected to begin a cluster with this broker.
-func (b *service) awaitCluster(ctx context.Context, begins bool) error {
+// awaitCluster waits until a cluster ID is durable on this broker. Meanwhile it reports to the log
+// and to clients which brokers it is waiting for, and reloads the secret, since a wrong one could
+// be the cause. bootstrapping means that this broker expects to start a cluster with others.
+func (b *service) awaitCluster(ctx context.Context, bootstrapping bool) error {
 	ticker := time.NewTicker(housekeepingInterval)
 	defer ticker.Stop()
-	whom := "to join a cluster"
-	if begins {
-		whom = "for other brokers to bootstrap the cluster"
+	purpose := "to join a cluster"
+	if bootstrapping {
+		purpose = "for other brokers to bootstrap the cluster"
 	}
 	needs := func() string {
-		return "the broker is waiting " + whom + " and is not serving clients yet: " + b.cluster.Waiting()
+		return "the broker is waiting " + purpose + " and is not serving clients yet: " + b.cluster.Waiting()
 	}
-	if begins {
+	if bootstrapping {
 		// Not ready yet: a member that lost its disk has the same flags as a founder.
 		b.http.wait("the broker is checking whether the brokers in --join already form a cluster")
 	}
-	defer b.refuseClients(ctx, needs)()
-	for looks := 0; ; looks++ {
+	defer b.rejectClients(ctx, needs)()
+	for round := 0; ; round++ {
 		select {
 		case <-b.cluster.Joined():
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-ticker.C:
-			b.reviewFiles()
-			if begins && b.cluster.FoundNoCluster() {
+			b.reloadFiles()
+			if bootstrapping && b.cluster.FoundNoCluster() {
 				b.http.expect(needs)
 			}
-			if looks%waitingLooks != 0 {
+			if round%waitingLogRounds != 0 {
 				continue
 			}
 			waiting := b.cluster.Waiting()
 			next := "start the other brokers with the same --bootstrap-expect and --join"
-			if !begins {
+			if !bootstrapping {
 				b.http.wait("the broker is waiting to join a cluster: " + waiting)
 				next = fmt.Sprintf("check that --join names a running broker; include that broker's gossip port "+
 					"unless it is the default, %d", membership.DefaultGossipPort)
@@ -157,7 +160,7 @@ func (b *service) awaitCluster(ctx context.Context, begins bool) error {
 	}
 }
 
-// gossipProblem handles what gossip has met and refused. Gossip has logged it.
+// gossipProblem handles a member that gossip has rejected. Gossip has already logged the problem.
 func (b *service) gossipProblem(p membership.Problem) {
 	switch {
 	case p.Stop && errors.Is(p.Err, membership.ErrTwin):

@@ -61,7 +61,7 @@ func (b *service) listenKafka(ctx context.Context) error {
 			return terminal.Usagef("%s %s%s: %v", b.named(advertiseFlag), prefix, c.Advertise, err)
 		}
 		knowsOwnHost := b.config.Cluster.Advertise != "" || !isLoopback(hostOf(b.config.Gossip.Address))
-		if everywhere(hostOf(c.Address)) && !advertised.Advertised && !knowsOwnHost {
+		if isWildcard(hostOf(c.Address)) && !advertised.Advertised && !knowsOwnHost {
 			return terminal.Usagef("%s %s%s: cannot advertise a wildcard address to clients; "+
 				"add --%s %sHOST:PORT or --advertise HOST with an address that clients can reach",
 				b.named(flag), prefix, c.Address, advertiseFlag, prefix)
@@ -88,7 +88,7 @@ func parseAdvertised(address string) (catalog.Listener, error) {
 	}
 	host, text, err := net.SplitHostPort(address)
 	port, portErr := strconv.ParseUint(text, 10, 16)
-	if err != nil || portErr != nil || port == 0 || everywhere(host) || len(host) > maxHostBytes {
+	if err != nil || portErr != nil || port == 0 || isWildcard(host) || len(host) > maxHostBytes {
 		return catalog.Listener{}, errors.New(
 			"an advertised address must be a specific host and port, such as kafka-1.example:9092")
 	}
@@ -102,7 +102,7 @@ func (l kafkaListener) clientAddress(brokerHost string) catalog.Listener {
 		return l.advertised
 	}
 	host := hostOf(l.config.Address)
-	if everywhere(host) {
+	if isWildcard(host) {
 		host = brokerHost
 	}
 	if ip := net.ParseIP(host); ip != nil {
@@ -155,7 +155,7 @@ func (b *service) serveKafka(served chan<- error) {
 	b.http.metrics.WatchShareSessions(shares)
 	static := b.kafkaStaticConfig(cmp.Or(b.config.Cluster.Advertise, setup.Machine))
 	for _, l := range b.kafka {
-		at := b.admits(l.Listener, l.config.Address)
+		at := b.gatewayListener(l.Listener, l.config.Address)
 		numbers := kafka.Advertised{Here: standard, Setup: setup, Listener: l.config.Name, Static: static}
 		at.Language = kafka.Protocol{
 			Numbers: numbers, CreatesTopics: b.config.Kafka.CreateTopics, FetchSessions: sessions, ShareSessions: shares,

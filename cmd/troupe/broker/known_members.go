@@ -13,12 +13,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// membersName is the file in the data directory that lists the gossip addresses of the cluster's other brokers, as they were
-// seen last. It is a help for the next start, and can be removed.
+// membersName is the file in the data directory that lists the last known gossip addresses of the
+// other brokers. It is only a hint for the next start, and is safe to delete.
 const membersName = "members"
 
-// remembered reads whom this broker knew before.
-func (b *service) remembered() []string {
+// loadMembers returns the addresses that saveMembers stored.
+func (b *service) loadMembers() []string {
 	text, err := os.ReadFile(filepath.Join(b.config.Data.Directory, membersName))
 	if err != nil {
 		return nil
@@ -29,8 +29,9 @@ func (b *service) remembered() []string {
 	})
 }
 
-// remember keeps whom this broker knows, if that has changed, and returns it. Those who died are kept: they may come back.
-func (b *service) remember(before []string) []string {
+// saveMembers returns the peers' addresses, and stores them if they differ from before. It includes
+// failed peers, which may come back.
+func (b *service) saveMembers(before []string) []string {
 	known := b.members.update(b.directory.Identity().Node, b.cluster.View(), b.node.Router().Catalog())
 	if len(known) == 0 || slices.Equal(known, before) {
 		return before
@@ -46,7 +47,7 @@ func (b *service) remember(before []string) []string {
 	return known
 }
 
-// maxUnmatched limits the remembered addresses that belong to no member in gossip.
+// maxUnmatched limits the saved addresses that belong to no member in gossip.
 const maxUnmatched = 64
 
 // knownMembers keeps the addresses of members that gossip has forgotten, because they have been down
@@ -57,7 +58,7 @@ type knownMembers struct {
 	unmatched []string            // unmatched is never modified in place.
 }
 
-func newKnownMembers(remembered []string) *knownMembers { return &knownMembers{unmatched: remembered} }
+func newKnownMembers(saved []string) *knownMembers { return &knownMembers{unmatched: saved} }
 
 // update returns the sorted addresses of the other members. It drops the unmatched addresses once
 // gossip knows every broker in the catalog.

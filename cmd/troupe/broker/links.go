@@ -14,8 +14,8 @@ import (
 	"troupe/wal"
 )
 
-// links carries the node's frames to other brokers, and counts them. It implements actors.Peers: the node is there before its
-// links are, and sends nothing meanwhile.
+// links sends the node's frames to other brokers and counts them. It implements actors.Peers. The
+// node is created before the links open; until then, sends fail.
 type links struct {
 	link    atomic.Pointer[remote.Link]
 	meter   *metrics.PeersMeter
@@ -47,9 +47,9 @@ func (l *links) connected(node id.Node) bool {
 	return up
 }
 
-// Send hands a frame to the link to a node.
+// Send queues a frame on the link to a node.
 func (l *links) Send(to id.Node, frame []byte) bool {
-	bytes := len(frame) // the frame is the link's from here on
+	bytes := len(frame) // the link owns the frame once it is sent
 	link := l.link.Load()
 	sent := link != nil && link.Send(to, frame)
 	l.meter.Sent(bytes, sent)
@@ -80,7 +80,7 @@ func (l *links) Queued(to id.Node) int {
 	return 0
 }
 
-// address is where it listens; "" before it is open.
+// address returns the listen address, or "" before the links are open.
 func (l *links) address() string {
 	if link := l.link.Load(); link != nil {
 		return link.Addr()
@@ -94,41 +94,44 @@ func (l *links) close() {
 	}
 }
 
-// startsMet tells the link in which start every other broker was met, before this start.
-func (b *service) startsMet(self wal.Identity) []remote.Identity {
-	lives, err := b.directory.Met()
+// knownIncarnations returns the incarnation in which this broker last saw each peer before this
+// start.
+func (b *service) knownIncarnations(self wal.Identity) []remote.Identity {
+	starts, err := b.directory.Met()
 	if err != nil {
 		b.log.Warn("cannot read the stored incarnation numbers of other brokers; until they have all reconnected, "+
 			"this broker may not notice if one of them starts on an outdated data directory", "reason", err)
 	}
 	var all []remote.Identity
-	for _, l := range lives {
+	for _, l := range starts {
 		all = append(all, remote.Identity{Cluster: self.Cluster, Node: l.Node, Incarnation: l.Incarnation, Nonce: l.Nonce})
 	}
 	return all
 }
 
-// recordStart writes down that a start of another broker was met. Where that fails the other is met all the same: what is lost is only
-// the knowledge by which an older copy of its directory would be refused, should this broker be started again before it.
-func (b *service) recordStart(i remote.Identity) {
+// recordIncarnation stores a peer's incarnation. A failure does not affect the connection. It only
+// means that, if this broker restarts before the peer does, it cannot reject an older copy of the
+// peer's directory.
+func (b *service) recordIncarnation(i remote.Identity) {
 	if err := b.directory.Meet(wal.PeerStart{Node: i.Node, Incarnation: i.Incarnation, Nonce: i.Nonce}); err != nil {
 		b.log.Warn("cannot record a peer's incarnation number",
 			"broker", i.Node.String(), "start", i.Incarnation, "reason", err)
 	}
 }
 
-// metNewerStart is told that another broker has met a later start of this one. As long as nobody has taken this start in, it ends:
-// its data directory is older than what it has acknowledged, or a copy. One that was taken in goes on without that other broker: it
-// is the copy that came later, or knows a reservation of this broker's other directory. The refusal does not show which
-// directory is the copy, so this start only stops reserving.
-func (b *service) metNewerStart(err error) {
+// onNewerIncarnation is called when a peer has seen a later incarnation of this broker. If no peer
+// has accepted this instance yet, it stops: its data directory is a copy, or older than what it has
+// acknowledged. Otherwise it keeps running without that peer, which has either seen a copy that
+// started later or knows a reservation of this broker's other directory. The rejection does not
+// show which directory is the copy, so this instance only stops reserving.
+func (b *service) onNewerIncarnation(err error) {
 	b.disowned.Store(true)
 	if !b.linked.Load() {
 		b.stopAsCopy(err, true)
 	}
 }
 
-// link opens the port for other brokers, and tells them where it is.
+// link opens the port for other brokers and announces its address through gossip.
 func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 	link, err := remote.Open(remote.Options{
 		Listen: b.config.Peer.Address,
@@ -146,9 +149,9 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 			m, _ := b.cluster.View().Member(n)
 			return m.Left
 		},
-		Met:      b.startsMet(identity),
-		Remember: b.recordStart,
-		Disowned: b.metNewerStart,
+		Met:      b.knownIncarnations(identity),
+		Remember: b.recordIncarnation,
+		Disowned: b.onNewerIncarnation,
 		Receive: func(from id.Node, frame []byte) {
 			b.links.meter.Received(len(frame))
 			b.node.Receive(from, frame)
@@ -169,5 +172,5 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 		return err
 	}
 	b.links.link.Store(link)
-	return b.cluster.SetAddresses(b.reached(b.listener.Addr().String()), b.reached(link.Addr()))
+	return b.cluster.SetAddresses(b.advertisedAddress(b.listener.Addr().String()), b.advertisedAddress(link.Addr()))
 }

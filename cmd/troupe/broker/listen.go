@@ -25,7 +25,8 @@ func (b *service) listen(ctx context.Context) (net.Listener, error) {
 	return listener, nil
 }
 
-// cannotListen tells what to do about a port that cannot be had. named is what an operator changes for another one.
+// cannotListen explains a failure to listen and what to do about it. named is the setting to
+// change, as the operator wrote it.
 func cannotListen(flag, named, address string, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE) && flag == "http":
@@ -46,8 +47,9 @@ func cannotListen(flag, named, address string, err error) error {
 	return fmt.Errorf("%s %s: %w", named, address, err)
 }
 
-// checkReach refuses what would let strangers in, or could not reach anybody.
-func (b *service) checkReach() error {
+// checkExposure rejects peer, gossip and seed addresses outside loopback unless credentials secure
+// them.
+func (b *service) checkExposure() error {
 	secret := b.config.Cluster.SecretFile != ""
 	for _, one := range []struct{ flag, address string }{{"peer", b.config.Peer.Address}, {"gossip", b.config.Gossip.Address}} {
 		host, _, err := net.SplitHostPort(one.address)
@@ -74,7 +76,8 @@ func (b *service) checkReach() error {
 	return nil
 }
 
-// checkPorts tells early, and in our words, that a port is taken: the rooms that will listen there come later.
+// checkPorts reports a peer or gossip port that is in use early and with a clear message. The
+// packages that listen there start later.
 func (b *service) checkPorts(ctx context.Context) error {
 	for _, one := range []struct{ flag, address string }{{"peer", b.config.Peer.Address}, {"gossip", b.config.Gossip.Address}} {
 		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", one.address)

@@ -8,7 +8,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// newLog returns the broker's log: text for people at a terminal, JSON elsewhere, unless the format says otherwise.
+// newLog returns the broker's logger. By default it writes text to a terminal and JSON elsewhere.
 func newLog(out io.Writer, c config.Log) *slog.Logger {
 	var options slog.HandlerOptions
 	level := new(slog.LevelVar)

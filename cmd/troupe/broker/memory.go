@@ -17,56 +17,59 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// A busy broker needs memory that an idle one does not, and Go keeps it: an idle process collects its garbage once in two
-// minutes, and then returns pages slowly. Logs rest within a minute: memory is given back when most of them do, and when all do.
+// Go holds on to the memory that a busy broker needed: an idle process collects garbage only every
+// two minutes, and then returns pages slowly. Logs become idle within a minute, so memory is
+// released twice: when most logs are idle, and when all are.
 const (
-	memoryLook   = 10 * time.Second
-	idleLooks    = 4        // in a row, before memory is given back
-	idleBytes    = 64 << 20 // allocated between two looks, at most, by a broker that idles: what 1,000 partitions do by themselves is half
-	worthBytes   = 256 << 20
-	allocsMetric = "/gc/heap/allocs:bytes"
-	// headroomBytes are taken by a busy broker and never touched, so that they cost addresses alone. Garbage may grow to the size of
-	// what is in use, which is little however much is written: without them it is collected some 27 times a second. More of GOGC
-	// would do the same, and cost a broker with much in use as many times more.
+	memoryCheckInterval = 10 * time.Second
+	idleChecks          = 4        // consecutive idle checks before memory is released
+	idleBytes           = 64 << 20 // max allocation per check of an idle broker; 1,000 idle partitions allocate half of it
+	minReleaseBytes     = 256 << 20
+	allocsMetric        = "/gc/heap/allocs:bytes"
+	// headroomBytes is the size of a heap ballast that a busy broker allocates and never touches,
+	// so it costs only address space. Garbage may grow to the size of the live heap, which is small
+	// at any throughput; without the ballast, the collector runs about 27 times per second. A
+	// higher GOGC would help too, but would multiply the memory of a broker with a large live heap.
 	headroomBytes = 128 << 20
 )
 
-// limitMemory has Go collect garbage before the process uses more than it may: nine tenths of the lowest limit of its control
-// groups, which memlimit.FromCgroup tells, and the rest for what Go does not count, such as pages of the log's files. GOMEMLIMIT in
-// the environment goes before. It returns what holds now, for the log.
-func limitMemory(allowed func() (uint64, error)) (told string) {
+// limitMemory sets Go's memory limit to 90% of the lowest cgroup limit, which allowed returns. The
+// rest is for memory that Go does not count, such as the page cache of the logs. GOMEMLIMIT takes
+// precedence. It returns a description of the effective limit, for the log.
+func limitMemory(allowed func() (uint64, error)) (description string) {
 	if given := os.Getenv("GOMEMLIMIT"); given != "" {
 		return "GOMEMLIMIT=" + given // the runtime has read it
 	}
-	most, err := allowed()
+	cgroupLimit, err := allowed()
 	switch {
 	case errors.Is(err, memlimit.ErrNoLimit), errors.Is(err, memlimit.ErrNoCgroup), errors.Is(err, memlimit.ErrCgroupsNotSupported):
 		return "none"
 	case err != nil:
 		return fmt.Sprintf("unknown (%v); set GOMEMLIMIT to choose a limit", err)
-	case most > math.MaxInt64:
+	case cgroupLimit > math.MaxInt64:
 		return "none"
 	}
-	limit := int64(most) / 10 * 9
+	limit := int64(cgroupLimit) / 10 * 9
 	debug.SetMemoryLimit(limit)
-	return fmt.Sprintf("%s (the cgroup limit is %s)", terminal.BytesText(limit), terminal.BytesText(int64(most)))
+	return fmt.Sprintf("%s (the cgroup limit is %s)", terminal.BytesText(limit), terminal.BytesText(int64(cgroupLimit)))
 }
 
-// memoryLimited tells how many bytes Go may use; ok is false where it has no limit.
+// memoryLimited returns Go's memory limit in bytes. ok is false if there is none.
 func memoryLimited() (limit int64, ok bool) {
 	limit = debug.SetMemoryLimit(-1)
 	return limit, limit < math.MaxInt64
 }
 
-// fitMemory has what is held for all clients together take a quarter of a limited memory, where that is less and nobody has given
-// a size. The default size of the largest batch shrinks with it.
+// fitMemory reduces the total buffer space for clients to a quarter of the memory limit, if that is
+// smaller and no size is configured. The default maximum batch size shrinks with it.
 func fitMemory(c *config.Effective) {
 	if limit, limited := memoryLimited(); limited {
 		c.Gateway.Limits = c.GivenLimits().FitInto(int(limit / 4))
 	}
 }
 
-// newHeadroom returns headroomBytes, or nil where memory is limited: there they would count as used.
+// newHeadroom allocates the ballast. It returns nil under a memory limit, which the ballast would
+// count against.
 func newHeadroom() []byte {
 	if _, limited := memoryLimited(); limited {
 		return nil
@@ -74,38 +77,40 @@ func newHeadroom() []byte {
 	return make([]byte, headroomBytes)
 }
 
-// memory decides when it is worth to collect garbage and return pages: twice after each time in which much was allocated.
-type memory struct {
-	seen     uint64 // allocated in all, at the last look
-	returned uint64 // the same, when memory was last given back
-	idle     int    // looks in a row
-	again    int    // the look in that row at which it is given back once more; 0: at none
+// memoryReleaser decides when to collect garbage and return pages: twice after each period of heavy
+// allocation.
+type memoryReleaser struct {
+	seen     uint64 // total bytes allocated at the last check
+	released uint64 // total bytes allocated at the last release
+	idle     int    // consecutive idle checks
+	repeatAt int    // the value of idle at which to release again; 0 for never
 }
 
-// look takes how much was allocated since the process began.
-func (m *memory) look(allocated uint64) (giveBack bool) {
+// check takes the total bytes allocated by the process, and reports whether to release memory now.
+func (m *memoryReleaser) check(allocated uint64) (release bool) {
 	if allocated-m.seen > idleBytes {
-		m.idle, m.again = 0, 0
+		m.idle, m.repeatAt = 0, 0
 	} else {
 		m.idle++
 	}
 	m.seen = allocated
-	if m.idle > 0 && m.idle == m.again {
-		m.returned, m.again = allocated, 0
+	if m.idle > 0 && m.idle == m.repeatAt {
+		m.released, m.repeatAt = allocated, 0
 		return true
 	}
-	if m.idle < idleLooks || allocated-m.returned < worthBytes {
+	if m.idle < idleChecks || allocated-m.released < minReleaseBytes {
 		return false
 	}
-	m.returned, m.again = allocated, m.idle+idleLooks
+	m.released, m.repeatAt = allocated, m.idle+idleChecks
 	return true
 }
 
-// keepMemory gives memory back, and keeps headroom while the broker is busy, until the context ends.
-func keepMemory(ctx context.Context) {
-	tick := time.NewTicker(memoryLook)
+// manageMemory releases memory when the broker is idle and keeps a ballast while it is busy, until
+// ctx is done.
+func manageMemory(ctx context.Context) {
+	tick := time.NewTicker(memoryCheckInterval)
 	defer tick.Stop()
-	var m memory
+	var m memoryReleaser
 	sample := []metrics.Sample{{Name: allocsMetric}}
 	headroom := newHeadroom()
 	for {
@@ -116,8 +121,8 @@ func keepMemory(ctx context.Context) {
 		}
 		runtime.KeepAlive(headroom)
 		metrics.Read(sample)
-		switch giveBack := m.look(sample[0].Value.Uint64()); {
-		case giveBack:
+		switch release := m.check(sample[0].Value.Uint64()); {
+		case release:
 			headroom = nil
 			debug.FreeOSMemory()
 		case m.idle == 0 && headroom == nil:

@@ -22,7 +22,7 @@ func TestMemoryIsLimited(t *testing.T) {
 		allowed   uint64
 		err       error
 		inflight  string // gateway.inflight_bytes_in_all; "": not given
-		told      string
+		logged    string
 		limit     int64
 		holds     int
 		headrooms int
@@ -47,10 +47,10 @@ func TestMemoryIsLimited(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			told := limitMemory(func() (uint64, error) { return c.allowed, c.err })
+			logged := limitMemory(func() (uint64, error) { return c.allowed, c.err })
 			fitMemory(effective)
-			if limit := debug.SetMemoryLimit(-1); told != c.told || limit != c.limit {
-				t.Errorf("limit %d, told as %q; want %d, %q", limit, told, c.limit, c.told)
+			if limit := debug.SetMemoryLimit(-1); logged != c.logged || limit != c.limit {
+				t.Errorf("limit %d, told as %q; want %d, %q", limit, logged, c.limit, c.logged)
 			}
 			if got := effective.Gateway.Limits.InflightBytesInAll; got != c.holds {
 				t.Errorf("%d bytes are held for clients, want %d", got, c.holds)
@@ -67,7 +67,7 @@ func TestMemoryIsLimited(t *testing.T) {
 
 // Memory is given back twice after each busy time, when it is over for good.
 func TestMemoryIsGivenBack(t *testing.T) {
-	var m memory
+	var m memoryReleaser
 	var allocated uint64
 	for i, step := range []struct {
 		more uint64
@@ -81,7 +81,7 @@ func TestMemoryIsGivenBack(t *testing.T) {
 		{65 << 20, false}, {1, false}, {1, false}, {1, false}, {1, false}, {1, false}, {1, false}, {1, false}, {1, false}, // not again
 	} {
 		allocated += step.more
-		if got := m.look(allocated); got != step.want {
+		if got := m.check(allocated); got != step.want {
 			t.Fatalf("look %d: %v, want %v", i, got, step.want)
 		}
 	}

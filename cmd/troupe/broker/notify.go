@@ -14,25 +14,27 @@ import (
 	"troupe/actors"
 )
 
-// notifier tells systemd how the broker is, on the socket that it names in the environment; sd_notify(3) has the words. Where a unit has
-// a watchdog, it hears from it as long as the partitions' actors answer: a process in which they no longer do is ended and started anew.
+// notifier reports the broker's state to systemd on the socket named in the environment; see
+// sd_notify(3). If the unit has a watchdog, the notifier feeds it as long as the partition actors
+// respond, so systemd restarts a process in which they hang.
 type notifier struct {
-	socket   net.Conn      // nil: nobody listens
-	watchdog time.Duration // the longest time between two signs of life; 0: any
-	end      context.CancelFunc
-	telling  sync.WaitGroup
+	socket    net.Conn      // nil if systemd is not listening
+	watchdog  time.Duration // max time between keep-alive messages; 0 if there is no watchdog
+	end       context.CancelFunc
+	reporting sync.WaitGroup
 }
 
 const (
-	// calmInterval is the time between two looks at a broker that is ready.
-	calmInterval = 5 * time.Second
-	// extendEvery is the time between two requests for more time to start, and extendBy how much each asks for.
+	// readyInterval is the time between status checks once the broker is ready.
+	readyInterval = 5 * time.Second
+	// During startup, the notifier asks every extendEvery to extend the timeout by extendBy.
 	extendEvery, extendBy = 5 * time.Second, 60 * time.Second
-	// watchdogLooks is how often the partitions are asked until the watchdog would bite: one answer is enough.
-	watchdogLooks = 4
+	// watchdogChecks is how often the partitions are checked per watchdog period. One success is
+	// enough.
+	watchdogChecks = 4
 )
 
-// newNotifier finds out who wants to be told.
+// newNotifier connects to systemd's socket, if the environment names one.
 func newNotifier(environment func(string) string, log *slog.Logger) *notifier {
 	n := &notifier{end: func() {}}
 	name := environment("NOTIFY_SOCKET")
@@ -52,8 +54,8 @@ func newNotifier(environment func(string) string, log *slog.Logger) *notifier {
 	return n
 }
 
-// say sends one message. One that nobody takes is lost: the next says more.
-func (n *notifier) say(lines ...string) {
+// send sends one message. Errors are ignored, since a later message supersedes it.
+func (n *notifier) send(lines ...string) {
 	if n.socket != nil && len(lines) > 0 {
 		_ = n.socket.SetWriteDeadline(time.Now().Add(time.Second))
 		_, _ = n.socket.Write([]byte(strings.Join(lines, "\n")))
@@ -62,20 +64,20 @@ func (n *notifier) say(lines ...string) {
 
 func extend(by time.Duration) string { return fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", by.Microseconds()) }
 
-// begin tells what /readyz tells, and that the partitions answer, until stopping is called.
+// begin reports readiness, as /readyz does, and feeds the watchdog until stopping is called.
 func (n *notifier) begin(s *httpServer) {
 	if n.socket == nil {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	n.end = cancel
-	n.telling.Go(func() { n.tellReady(ctx, s) })
+	n.reporting.Go(func() { n.reportReady(ctx, s) })
 	if n.watchdog > 0 {
-		n.telling.Go(func() { n.tellAlive(ctx, s) })
+		n.reporting.Go(func() { n.feedWatchdog(ctx, s) })
 	}
 }
 
-func (n *notifier) tellReady(ctx context.Context, s *httpServer) {
+func (n *notifier) reportReady(ctx context.Context, s *httpServer) {
 	ticker := time.NewTicker(catchUpInterval)
 	defer ticker.Stop()
 	ready, last := false, ""
@@ -92,12 +94,12 @@ func (n *notifier) tellReady(ctx context.Context, s *httpServer) {
 		case len(reasons) == 0 || needsOperator(s):
 			ready = true
 			lines = append(lines, "READY=1")
-			ticker.Reset(calmInterval)
-		case time.Since(extended) >= extendEvery: // however long it takes, it is at work
+			ticker.Reset(readyInterval)
+		case time.Since(extended) >= extendEvery: // startup has no time limit
 			extended = time.Now()
 			lines = append(lines, extend(extendBy))
 		}
-		n.say(lines...)
+		n.send(lines...)
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -113,12 +115,12 @@ func needsOperator(s *httpServer) bool {
 	return s.serving.Load() && node != nil && (node.Full() != "" || node.Fenced() != "")
 }
 
-func (n *notifier) tellAlive(ctx context.Context, s *httpServer) {
-	ticker := time.NewTicker(n.watchdog / watchdogLooks)
+func (n *notifier) feedWatchdog(ctx context.Context, s *httpServer) {
+	ticker := time.NewTicker(n.watchdog / watchdogChecks)
 	defer ticker.Stop()
 	for {
-		if node := s.node.Load(); node == nil || actorsAnswer(node, n.watchdog/watchdogLooks) {
-			n.say("WATCHDOG=1")
+		if node := s.node.Load(); node == nil || actorsRespond(node, n.watchdog/watchdogChecks) {
+			n.send("WATCHDOG=1")
 		}
 		select {
 		case <-ticker.C:
@@ -128,19 +130,20 @@ func (n *notifier) tellAlive(ctx context.Context, s *httpServer) {
 	}
 }
 
-// actorsAnswer tells whether most partitions say in time how they are. They do so whatever their disks do, which work beside them; and one
-// that does not is no reason to stop all others.
-func actorsAnswer(node *actors.Node, within time.Duration) bool {
-	answered := make(chan actors.Observation, 1)
-	giveUp := node.Observe(func(o actors.Observation) { answered <- o })
-	defer time.AfterFunc(within, giveUp).Stop()
-	seen := <-answered
+// actorsRespond reports whether at least half of the partitions report their status within the
+// timeout. A slow disk does not delay them, because disk I/O runs outside the actors. One stuck
+// partition is no reason to stop all the others.
+func actorsRespond(node *actors.Node, timeout time.Duration) bool {
+	observed := make(chan actors.Observation, 1)
+	cancel := node.Observe(func(o actors.Observation) { observed <- o })
+	defer time.AfterFunc(timeout, cancel).Stop()
+	seen := <-observed
 	return seen.Silent <= len(seen.Partitions)
 }
 
-// stopping says that the broker stops in order, and may take so long.
+// stopping reports that the broker is shutting down gracefully, which may take up to atMost.
 func (n *notifier) stopping(atMost time.Duration) {
 	n.end()
-	n.telling.Wait()
-	n.say("STOPPING=1", "STATUS=the broker is stopping", extend(atMost))
+	n.reporting.Wait()
+	n.send("STOPPING=1", "STATUS=the broker is stopping", extend(atMost))
 }

@@ -79,7 +79,7 @@ type gate struct {
 	held []func()
 }
 
-// holds keeps work back, and tells whether it did.
+// holds defers work if the gate is closed, and reports whether it did.
 func (g *gate) holds(work func()) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -141,7 +141,7 @@ func TestWatchdog(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() {
-		if err := within(time.Minute, node.Shutdown); err != nil {
+		if err := withTimeout(time.Minute, node.Shutdown); err != nil {
 			t.Error(err)
 		}
 		directory.Close()

@@ -12,25 +12,27 @@ import (
 	"troupe/wal"
 )
 
-// openFiles shares the files that the process may have open among clients and logs. A client takes one, a log that is written to
-// two. Clients come first: whatever they do not take is for logs, and a log that finds none has another one rest.
+// openFiles divides the process's open file limit between clients and logs. A client needs one file
+// and an active log two. Clients have priority and logs get the rest. A log that finds no free
+// files makes another log close its own.
 type openFiles struct {
-	limit   int // of the process
-	kept    int // for listeners, other brokers, reads, and whatever else
-	fewest  int // logs that may hold files, however many clients there are
-	clients atomic.Int64
+	limit    int // of the process
+	reserved int // for listeners, other brokers, reads and everything else
+	minLogs  int // logs that may be open regardless of the number of clients
+	clients  atomic.Int64
 }
 
 const (
-	// keptFiles are for listeners, links to other brokers, metrics and the like; syncFiles for each fsync that the disk
-	// does at once: four partitions that open meanwhile, each with a directory and the files that it is made of, and reads.
-	keptFiles = 64
-	syncFiles = 20
-	// mostTurned is how many clients the gateway turns away at one time.
-	mostTurned = 256
+	// reservedFiles are for listeners, links to other brokers, metrics and the like. syncFiles are
+	// reserved per concurrent fsync, for reads and for four partitions that open meanwhile, each
+	// with its directory and files.
+	reservedFiles = 64
+	syncFiles     = 20
+	// maxRejecting is the number of connections that the gateway may be rejecting at once.
+	maxRejecting = 256
 )
 
-// FileLimit is how many files this process may have open. Go has raised it to as many as this user may ask for.
+// FileLimit returns the process's open file limit, which Go has raised to the hard limit.
 func FileLimit() int {
 	var l syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l); err != nil {
@@ -39,42 +41,43 @@ func FileLimit() int {
 	return int(min(uint64(l.Cur), math.MaxInt32))
 }
 
-// shareFiles decides who gets how many. Where there are too few for as many clients as the configuration allows, it allows fewer.
+// shareFiles divides the limit. It lowers the connection limit in c if there are too few files for
+// it.
 func shareFiles(limit int, c *config.Config, log *slog.Logger) *openFiles {
 	f := &openFiles{
-		limit: limit, kept: keptFiles + syncFiles*c.Data.Syncs + limit/32,
-		fewest: max(2*c.Data.Syncs, limit/16),
+		limit: limit, reserved: reservedFiles + syncFiles*c.Data.Syncs + limit/32,
+		minLogs: max(2*c.Data.Syncs, limit/16),
 	}
 	l := &c.Gateway.Limits
-	left := limit - f.kept - 2*f.fewest
-	if most := max(left-mostTurned, left/2, 1); l.Connections > most {
+	left := limit - f.reserved - 2*f.minLogs
+	if maxConns := max(left-maxRejecting, left/2, 1); l.Connections > maxConns {
 		log.Warn("open file limit too low; reducing the maximum number of client connections",
-			"limit_of_open_files", limit, "gateway.connections", l.Connections, "served", most, "next", "raise the limit: "+raiseFiles)
-		l.Connections = most
+			"limit_of_open_files", limit, "gateway.connections", l.Connections, "served", maxConns, "next", "raise the limit: "+raiseFiles)
+		l.Connections = maxConns
 	}
-	f.kept += min(mostTurned, l.Connections)
+	f.reserved += min(maxRejecting, l.Connections)
 	return f
 }
 
-// raiseFiles says how the limit of open files is raised.
+// raiseFiles explains how to raise the open file limit.
 const raiseFiles = "run `ulimit -n 131072` before starting the broker, or set LimitNOFILE=131072 in its systemd unit"
 
-// tell logs that there are more partitions than may hold files, if so.
-func (f *openFiles) tell(held int, log *slog.Logger) {
-	if most := f.logs(); held > most {
+// logShortage logs a message if the broker has more partitions than it can keep open.
+func (f *openFiles) logShortage(held int, log *slog.Logger) {
+	if maxLogs := f.logs(); held > maxLogs {
 		log.Info("open file limit too low to keep all partitions open; closing the files of the partitions that have "+
 			"been idle longest",
-			"partitions", held, "at_once", most, "limit_of_open_files", f.limit, "next",
+			"partitions", held, "at_once", maxLogs, "limit_of_open_files", f.limit, "next",
 			"if most partitions are written continuously, raise the limit: "+raiseFiles)
 	}
 }
 
-// logs is how many logs may hold files now.
+// logs returns how many logs may be open now.
 func (f *openFiles) logs() int {
-	return max(f.fewest, (f.limit-f.kept-int(f.clients.Load()))/2)
+	return max(f.minLogs, (f.limit-f.reserved-int(f.clients.Load()))/2)
 }
 
-// clientsOf is a meter of the gateway that also counts clients here.
+// clientsOf wraps a gateway meter so that it also updates the client count.
 func (f *openFiles) clientsOf(m gateway.Meter) gateway.Meter { return countingMeter{m, &f.clients} }
 
 type countingMeter struct {
@@ -92,7 +95,7 @@ func (m countingMeter) Disconnected() {
 	m.Meter.Disconnected()
 }
 
-// reservingListener has a file to spare for each client that it accepts.
+// reservingListener makes sure that a file descriptor is free before it accepts a client.
 type reservingListener struct {
 	net.Listener
 	directory *wal.Directory

@@ -9,8 +9,8 @@ import (
 	"troupe/cmd/troupe/config"
 )
 
-// TestFilesAreShared: whatever the limit, clients and logs together never need more than there are, and who cannot have all the
-// clients that were configured is told both numbers.
+// TestFilesAreShared checks that clients and logs together never need more files than the limit,
+// and that a reduced connection limit is logged with both numbers.
 func TestFilesAreShared(t *testing.T) {
 	for _, c := range []struct {
 		limit       int
@@ -35,19 +35,19 @@ func TestFilesAreShared(t *testing.T) {
 			t.Fatal(err)
 		}
 		wanted := effective.Gateway.Limits.Connections
-		var told bytes.Buffer
-		f := shareFiles(c.limit, &effective.Config, slog.New(slog.NewTextHandler(&told, nil)))
+		var logged bytes.Buffer
+		f := shareFiles(c.limit, &effective.Config, slog.New(slog.NewTextHandler(&logged, nil)))
 		served := effective.Gateway.Limits.Connections
 		idle := f.logs()
 		f.clients.Store(int64(served))
 		if busy := f.logs(); served != c.served || idle != c.idle || busy != c.busy {
 			t.Errorf("limit %d: %d clients, %d logs without them, %d with; want %d, %d, %d", c.limit, served, idle, busy, c.served, c.idle, c.busy)
 		}
-		if all := f.kept + served + 2*f.logs(); all > c.limit && c.limit > 100 {
+		if all := f.reserved + served + 2*f.logs(); all > c.limit && c.limit > 100 {
 			t.Errorf("limit %d: %d files may be open", c.limit, all)
 		}
-		if fewer := served < wanted; fewer != strings.Contains(told.String(), "ulimit -n") {
-			t.Errorf("limit %d: %d of %d clients, told %q", c.limit, served, wanted, told.String())
+		if fewer := served < wanted; fewer != strings.Contains(logged.String(), "ulimit -n") {
+			t.Errorf("limit %d: %d of %d clients, told %q", c.limit, served, wanted, logged.String())
 		}
 		if err := effective.Gateway.Limits.Validate(); err != nil {
 			t.Error(err)

@@ -21,11 +21,12 @@ import (
 	"troupe/wal"
 )
 
-// openingInterval is the time between two lines of the log while a broker opens its data: much of it may need repair.
+// openingInterval is the time between progress messages while a broker opens its data, which is
+// slow if much of it needs repair.
 const openingInterval = 5 * time.Second
 
-// tellOpening logs how many partitions have opened, at every interval until end is called.
-func tellOpening(node *actors.Node, log *slog.Logger, every time.Duration) (end func()) {
+// logOpening logs how many partitions have opened, at every interval until end is called.
+func logOpening(node *actors.Node, log *slog.Logger, every time.Duration) (end func()) {
 	done := make(chan struct{})
 	go func() {
 		ticker := time.NewTicker(every)
@@ -46,11 +47,11 @@ func tellOpening(node *actors.Node, log *slog.Logger, every time.Duration) (end 
 	return func() { close(done) }
 }
 
-// CannotOpen adds the next step to why a data directory does not open.
+// CannotOpen explains an error from opening a data directory, and adds the next step.
 func CannotOpen(path string, err error) error {
 	switch {
 	case errors.Is(err, wal.ErrLocked), errors.Is(err, wal.ErrOwner):
-		return err // it says who has the directory, and what to do
+		return err // it already names the holder or owner, and the next step
 	case errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.EEXIST):
 		return fmt.Errorf("--data %s is not a directory, or one of its parents is a file; choose another path", path)
 	case errors.Is(err, syscall.EROFS):
@@ -68,15 +69,16 @@ func CannotOpen(path string, err error) error {
 		path, err)
 }
 
-// patientTime is how long clients wait for an answer while the broker opens its data. Then they get the reason.
-const patientTime = 2 * time.Second
+// openingGrace is how long clients are kept waiting while the broker opens its data. After that
+// they get an error with the reason.
+const openingGrace = 2 * time.Second
 
-// opened waits until the node is ready. A broker without a replica of the catalog learns it from others. If there are none, it tells operators and
-// clients so.
-func (b *service) opened(ctx context.Context, ready <-chan error) error {
+// awaitOpen waits until the node is ready. A broker without a catalog replica fetches the catalog
+// from others. If none has it, the broker reports that to operators and clients.
+func (b *service) awaitOpen(ctx context.Context, ready <-chan error) error {
 	ticker := time.NewTicker(catchUpInterval)
 	defer ticker.Stop()
-	began, told, waits := time.Now(), false, false
+	began, rejecting, expecting := time.Now(), false, false
 	for {
 		select {
 		case err := <-ready:
@@ -85,12 +87,12 @@ func (b *service) opened(ctx context.Context, ready <-chan error) error {
 			return ctx.Err()
 		case <-ticker.C:
 		}
-		if !told && time.Since(began) > patientTime {
-			told = true
-			defer b.refuseClients(ctx, b.whyNotOpen)()
+		if !rejecting && time.Since(began) > openingGrace {
+			rejecting = true
+			defer b.rejectClients(ctx, b.whyNotOpen)()
 		}
-		if !waits && time.Since(began) > findTime && b.lacksCatalog() {
-			waits = true
+		if !expecting && time.Since(began) > findTime && b.lacksCatalog() {
+			expecting = true
 			b.http.expect(b.whyNotOpen)
 		}
 	}
@@ -118,26 +120,27 @@ func (b *service) whyNotOpen() string {
 	return strings.Join(append([]string{reason}, b.node.Problems()...), "; ")
 }
 
-// refuseClients refuses all clients with a reason until end is called. They try again, or ask another broker.
-func (b *service) refuseClients(ctx context.Context, why func() string) (end func()) {
+// rejectClients responds to all clients with a not-ready error until end is called. They retry or
+// use another broker.
+func (b *service) rejectClients(ctx context.Context, why func() string) (end func()) {
 	listener, ok := b.listener.(*net.TCPListener)
 	if !ok {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	var telling sync.WaitGroup
-	telling.Go(func() {
+	var rejecting sync.WaitGroup
+	rejecting.Go(func() {
 		gateway.Absent(ctx, listener, b.encryption(b.config.Gateway.Address), b.config.Gateway.Limits, func() *protocol.Error {
 			return protocol.NewError(protocol.CodeNotReady, "%s", why())
 		})
 	})
 	return func() {
 		cancel()
-		telling.Wait()
+		rejecting.Wait()
 	}
 }
 
-// alone tells whether gossip knows no other living broker.
+// alone reports whether gossip knows no other live broker.
 func (b *service) alone() bool {
 	return !slices.ContainsFunc(b.cluster.View().Members(), func(m membership.Member) bool {
 		return m.Alive && m.Node != b.directory.Identity().Node

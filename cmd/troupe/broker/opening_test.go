@@ -27,9 +27,9 @@ func TestTellOpening(t *testing.T) {
 		t.Fatal(err)
 	}
 	from, to := io.Pipe()
-	end := tellOpening(node, slog.New(slog.NewJSONHandler(to, nil)), time.Millisecond)
+	end := logOpening(node, slog.New(slog.NewJSONHandler(to, nil)), time.Millisecond)
 	line, err := bufio.NewReader(from).ReadString('\n')
-	from.Close() // further lines are nobody's
+	from.Close() // further lines are discarded
 	end()
 	if err != nil || !strings.Contains(line, `"still opening partitions","partitions":0,"not_open_yet":0`) {
 		t.Errorf("%q, %v", line, err)

@@ -60,7 +60,7 @@ func (o *orphans) check(all []partitions.Status, state *catalog.State, now time.
 			continue
 		}
 		key := openTransaction{s.Partition, t.Producer, t.Number}
-		if _, asked := answers[t.ID]; !asked {
+		if _, queried := answers[t.ID]; !queried {
 			answers[t.ID] = describe(t.ID)
 		}
 		if suspects[key] = isUnknown(t, answers[t.ID]); suspects[key] && o.suspects[key] {

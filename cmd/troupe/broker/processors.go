@@ -5,17 +5,18 @@ import (
 	"runtime"
 )
 
-// mostSpareProcessors bounds spareProcessors: with many cores there is nearly always one whose goroutine does not wait.
-const mostSpareProcessors = 4
+// maxSpareProcessors limits the extra processors. With many cores, one is almost always unblocked.
+const maxSpareProcessors = 4
 
-// spareProcessors has Go run goroutines on more threads than there are cores. A thread that waits in a call to a file, an fsync above
-// all, keeps its share of the runtime for up to 10 ms before another thread is given it: on two cores two fsyncs held up everything
-// else. GOMAXPROCS in the environment goes before. From here on Go does not follow a processor limit that is changed while the process runs.
+// spareProcessors raises GOMAXPROCS above the number of CPUs. A thread that blocks in a file system
+// call, especially fsync, keeps its processor for up to 10 ms before the runtime hands it off, so
+// on two cores two fsyncs stall everything else. GOMAXPROCS in the environment takes precedence.
+// After this call, Go no longer follows changes of the CPU limit.
 func spareProcessors() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(withSpare(runtime.GOMAXPROCS(0)))
 	}
 }
 
-// withSpare tells for a number of cores on how many threads goroutines run.
-func withSpare(cores int) int { return cores + min(cores, mostSpareProcessors) }
+// withSpare returns the GOMAXPROCS for a number of cores.
+func withSpare(cores int) int { return cores + min(cores, maxSpareProcessors) }

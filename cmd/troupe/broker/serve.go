@@ -15,8 +15,8 @@ import (
 	"troupe/membership"
 )
 
-// Serve runs a broker until the context ends. It joins the rooms, and configures Go's runtime for a process that does nothing else. The log goes to
-// problems.
+// Serve runs a broker until ctx is done, and logs to problems. It configures the Go runtime on the
+// assumption that the process does nothing else.
 func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
 	terminal.OutliveReader()
 	spareProcessors()
@@ -24,7 +24,7 @@ func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
 	fitMemory(c)
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	go keepMemory(ctx) // before partitions open: they need the headroom, too
+	go manageMemory(ctx) // before partitions open: they need the headroom, too
 	b := &service{config: c.Config, named: c.Named, log: newLog(problems, c.Log), memory: memory, began: time.Now(), nonce: rand.Uint64(), stop: stop}
 	b.shown = consoleSettings(c)
 	if len(c.Ignored) > 0 {
@@ -40,7 +40,7 @@ func Serve(ctx context.Context, c *config.Effective, problems io.Writer) error {
 	cause := context.Cause(ctx)
 	switch {
 	case cause != nil && !errors.Is(cause, context.Canceled):
-		err = cause // it has stopped itself
+		err = cause // the broker stopped itself
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
 		b.log.Info("stopped during startup")
 		err = nil

@@ -24,16 +24,17 @@ import (
 	"troupe/wal"
 )
 
-// service is one broker. Its fields are in the order in which they open. They close in the opposite order.
+// service is one broker. Its fields are listed in the order in which they open. They close in
+// reverse.
 type service struct {
 	config config.Config
-	named  func(flag string) string // the setting behind a flag, in the operator's words: see config.Effective
+	named  func(flag string) string // names a flag's setting as the operator wrote it; see config.Effective
 	shown  []console.Setting        // see consoleSettings
 	log    *slog.Logger
-	memory string // the limit of Go's memory, in words
+	memory string // describes Go's memory limit
 	began  time.Time
-	nonce  uint64                  // tells this start from that of a copied directory
-	stop   context.CancelCauseFunc // ends the broker for a reason of its own
+	nonce  uint64                  // distinguishes this instance from one on a copied directory
+	stop   context.CancelCauseFunc // stops the broker from within, with a cause
 
 	listener      net.Listener
 	kafka         kafkaListeners
@@ -45,35 +46,35 @@ type service struct {
 	directory     *wal.Directory
 	reservations  *peerReservations
 	cluster       *membership.Cluster
-	founders      []membership.Member // the brokers that begin the cluster, if this one has just founded it
+	founders      []membership.Member // the founding brokers, if this one has just bootstrapped the cluster
 	releaseSeams  func()              // see actors.RealSeams; nil before start
 	node          *actors.Node
 	links         *links
 	members       *knownMembers
 	stopReserving func() // nil before start
 	server        *gateway.Server
-	spans         *spans // nil: none are collected
+	spans         *spans // nil if tracing is off
 
-	linked           atomic.Bool                        // another broker has accepted this start
-	disowned         atomic.Bool                        // another broker has refused this start as a copy
+	linked           atomic.Bool                        // another broker has accepted this instance
+	disowned         atomic.Bool                        // another broker has rejected this instance as a copy
 	foreign          atomic.Pointer[membership.Problem] // a broker of another cluster that has this one's secret
 	stale            atomic.Pointer[staleCopyError]     // why the directory is to be marked as a copy
 	missingNotices   chan membership.MissingBroker      // buffers one notice
 	orphans          orphans
 	housekeeping     sync.WaitGroup
 	housekeepingDone <-chan struct{}    // closed by endHousekeeping
-	endHousekeeping  context.CancelFunc // ends the work beside the rooms; nil before it begins
+	endHousekeeping  context.CancelFunc // nil before housekeeping starts
 }
 
 // open opens everything, and returns when the node is ready.
 func (b *service) open(ctx context.Context) (err error) {
-	if err := b.checkReach(); err != nil {
+	if err := b.checkExposure(); err != nil {
 		return err
 	}
 	if b.credentials, err = readCredentials(b.config.Cluster); err != nil {
 		return err
 	}
-	b.warnOfOpenSecret()
+	b.warnIfSecretIsReadable()
 	b.warnOfPeerCertificates()
 	if err := b.openClients(); err != nil {
 		return err
@@ -84,7 +85,7 @@ func (b *service) open(ctx context.Context) (err error) {
 	if err := b.listenKafka(ctx); err != nil {
 		return err
 	}
-	if b.http, err = openHTTP(ctx, b.config.HTTP, b.named, b.pages(), b.clients.certificates.Listen, b.log); err != nil {
+	if b.http, err = openHTTP(ctx, b.config.HTTP, b.named, b.consoleOptions(), b.clients.certificates.Listen, b.log); err != nil {
 		return err
 	}
 	b.notifier = newNotifier(os.Getenv, b.log)
@@ -100,10 +101,11 @@ func (b *service) open(ctx context.Context) (err error) {
 	return b.start(ctx)
 }
 
-// start builds the node over its data, links it with the other brokers, and waits until it is ready.
+// start creates the node on the data directory, connects it to the other brokers, and waits until
+// it is ready.
 func (b *service) start(ctx context.Context) error {
 	identity, cluster := b.directory.Identity(), b.cluster.ID()
-	b.files.tell(len(b.directory.Held()), b.log)
+	b.files.logShortage(len(b.directory.Held()), b.log)
 	b.exportJournal()
 	b.links = newLinks(b.http.metrics.Peers)
 	founding := b.bootstraps(cluster)
@@ -149,8 +151,8 @@ func (b *service) start(ctx context.Context) error {
 	}
 	b.startHousekeeping()
 	b.stopReserving = b.startReserving()
-	defer tellOpening(node, b.log, openingInterval)()
-	switch err := b.opened(ctx, ready); {
+	defer logOpening(node, b.log, openingInterval)()
+	switch err := b.awaitOpen(ctx, ready); {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
@@ -163,16 +165,17 @@ func (b *service) start(ctx context.Context) error {
 	return nil
 }
 
-// bootstraps tells whether this directory begins a cluster's catalog. It does so once, which its register remembers.
+// bootstraps reports whether this directory must create the cluster's catalog. That happens only
+// once, and the directory's register records it.
 //
-// The cluster takes its founder's id, which is random and already durable. So a crash between the choice of the id and the catalog's first record
-// leaves nothing contradictory.
+// The cluster's ID is its founder's, which is random and already durable. A crash between choosing
+// the ID and writing the catalog's first record therefore leaves nothing inconsistent.
 func (b *service) bootstraps(cluster id.Cluster) bool {
 	return cluster == id.Cluster(b.directory.Identity().Node) && !b.directory.Registered(catalog.FirstReplica)
 }
 
-// firstLevel returns the feature level for a cluster that this broker begins: the highest that all founders know. After a crash it is unknown who
-// they were.
+// firstLevel returns the feature level of a cluster that this broker bootstraps: the highest that
+// all founders support. After a crash the founders are unknown, and it returns the lowest level.
 func (b *service) firstLevel() id.Level {
 	if b.config.Cluster.HoldFeatureLevel || b.config.Cluster.Expect > 1 && b.founders == nil {
 		return catalog.FirstLevel
@@ -197,12 +200,12 @@ func (b *service) run(ctx context.Context) error {
 		return err
 	}
 	served := make(chan error, 1+len(b.kafka))
-	go func() { served <- b.server.ServeAt(b.admits(b.listener, b.config.Gateway.Address)) }()
+	go func() { served <- b.server.ServeAt(b.gatewayListener(b.listener, b.config.Gateway.Address)) }()
 	b.serveKafka(served)
 	defer b.reportCatchUp(ctx)()
 	kafka, _ := b.kafkaAdvertised()
-	console := b.http.page(cmp.Or(b.config.Cluster.Advertise, hostOf(b.cluster.Gossip())), b.config.Gateway.Insecure)
-	b.log.Info(terminal.ReadyMessage, "gateway", b.listener.Addr().String(), "kafka", b.kafka.defaultAddress(), "kafka_told", kafka.String(), "peer", b.reached(b.links.address()), "gossip", b.cluster.Gossip(),
+	console := b.http.consoleURL(cmp.Or(b.config.Cluster.Advertise, hostOf(b.cluster.Gossip())), b.config.Gateway.Insecure)
+	b.log.Info(terminal.ReadyMessage, "gateway", b.listener.Addr().String(), "kafka", b.kafka.defaultAddress(), "kafka_told", kafka.String(), "peer", b.advertisedAddress(b.links.address()), "gossip", b.cluster.Gossip(),
 		"http", b.http.address, "console", console, "data", b.config.Data.Directory, "cluster", b.cluster.ID().String(),
 		"node", b.directory.Identity().Node.String(), "version", terminal.Version(), "commit", terminal.ThisBuild().Source(), "pid", os.Getpid(), "memory_limit", b.memory, "after", time.Since(b.began).String())
 	for _, problem := range b.node.Problems() {
@@ -222,9 +225,11 @@ func (b *service) run(ctx context.Context) error {
 	}
 }
 
-// close closes the broker in order. Other brokers take over what it leads, clients get their answers, partitions save checkpoints and close their
-// logs, and the other brokers hear a farewell. Clients and partitions may take DrainTime each, so that slow clients do not cost the logs their
-// orderly end. A twin says no farewell, since the others would take it for that of the broker that it is a copy of.
+// close shuts the broker down gracefully. It transfers leadership, finishes client requests, lets
+// partitions save checkpoints and close their logs, and announces its departure. Clients and
+// partitions get DrainTime each, so that slow clients cannot prevent the logs from closing cleanly.
+// A twin (a duplicate of another broker) does not announce its departure, because the others would
+// attribute it to the original.
 func (b *service) close(twin bool) error {
 	var problems []error
 	b.markIfCopy()
@@ -233,21 +238,21 @@ func (b *service) close(twin bool) error {
 		defer b.http.close()
 	}
 	if b.notifier != nil {
-		b.notifier.stopping(actors.HandOverTime + 2*b.config.Serve.DrainTime + leaveTime)
+		b.notifier.stopping(actors.HandOverTime + 2*b.config.Serve.DrainTime + leaveTimeout)
 	}
 	if b.listener != nil {
 		defer b.listener.Close()
 	}
 	defer b.kafka.close()
-	if b.node != nil && b.server != nil && within(actors.HandOverTime, b.node.HandOver) != nil {
+	if b.node != nil && b.server != nil && withTimeout(actors.HandOverTime, b.node.HandOver) != nil {
 		b.log.Info("leadership transfer incomplete at shutdown; the remaining partitions will elect new leaders")
 	}
-	if b.server != nil && within(b.config.Serve.DrainTime, b.server.Close) != nil {
+	if b.server != nil && withTimeout(b.config.Serve.DrainTime, b.server.Close) != nil {
 		problems = append(problems, fmt.Errorf("some client requests did not finish within %v, so their connections "+
 			"were closed; increase --drain-time to wait longer", b.config.Serve.DrainTime))
 	}
 	b.spans.close()
-	if b.node != nil && within(b.config.Serve.DrainTime, b.node.Shutdown) != nil {
+	if b.node != nil && withTimeout(b.config.Serve.DrainTime, b.node.Shutdown) != nil {
 		problems = append(problems, fmt.Errorf("the logs did not close within %v; no acknowledged write is lost, and "+
 			"the next start will recover the logs; increase --drain-time to wait longer", b.config.Serve.DrainTime))
 	}
@@ -283,11 +288,11 @@ func (b *service) close(twin bool) error {
 	return errors.Join(problems...)
 }
 
-// leaveTime is more than enough to say farewell and to close the rest.
-const leaveTime = 30 * time.Second
+// leaveTimeout is ample time to leave the cluster and close the remaining parts.
+const leaveTimeout = 30 * time.Second
 
-// within runs a step of closing with a time limit.
-func within(limit time.Duration, step func(context.Context) error) error {
+// withTimeout runs a shutdown step with a time limit.
+func withTimeout(limit time.Duration, step func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	return step(ctx)

@@ -20,25 +20,25 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// spans sends the spans of clients' requests to a collector, in batches. The queue is bounded, and what finds no room is dropped: no request
-// waits for a collector.
+// spans exports the spans of client requests to a collector, in batches. The queue is bounded and
+// drops spans when it is full, so no request waits for the collector.
 type spans struct {
 	provider *sdktrace.TracerProvider
 	tracer   trace.Tracer
-	trouble  *spanTrouble
+	errorLog *spanErrorLog
 }
 
-// lastSpansTime is how long a stopping broker waits for the collector to take the last spans.
-const lastSpansTime = 2 * time.Second
+// spanFlushTimeout is how long a stopping broker waits for the collector to accept the last spans.
+const spanFlushTimeout = 2 * time.Second
 
-// exportSpans has the gateway's spans sent to where the settings say.
+// exportSpans starts exporting the gateway's spans, if an endpoint is configured.
 func (b *service) exportSpans() error {
 	endpoint := b.config.Trace.Endpoint
 	if endpoint == "" {
 		return nil
 	}
-	trouble := &spanTrouble{log: b.log, endpoint: endpoint}
-	otel.SetErrorHandler(trouble)
+	errorLog := &spanErrorLog{log: b.log, endpoint: endpoint}
+	otel.SetErrorHandler(errorLog)
 	exporter, err := otlptracehttp.New(context.Background(), otlptracehttp.WithEndpointURL(strings.TrimSuffix(endpoint, "/")+"/v1/traces"))
 	if err != nil {
 		return fmt.Errorf("trace.endpoint %s: %w", endpoint, err)
@@ -46,22 +46,22 @@ func (b *service) exportSpans() error {
 	service := resource.NewSchemaless(attribute.String("service.name", "troupe"), attribute.String("service.version", terminal.Version()),
 		attribute.String("service.instance.id", b.directory.Identity().Node.String()))
 	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(exporter), sdktrace.WithResource(service))
-	b.spans = &spans{provider: provider, tracer: provider.Tracer("troupe"), trouble: trouble}
+	b.spans = &spans{provider: provider, tracer: provider.Tracer("troupe"), errorLog: errorLog}
 	b.server.TellSpans(b.spans)
 	return nil
 }
 
-// close sends what is left. nil has nothing.
+// close flushes the remaining spans. s may be nil.
 func (s *spans) close() {
 	if s == nil {
 		return
 	}
-	if err := within(lastSpansTime, s.provider.Shutdown); err != nil {
-		s.trouble.Handle(fmt.Errorf("cannot export the remaining trace spans within %v: %w", lastSpansTime, err))
+	if err := withTimeout(spanFlushTimeout, s.provider.Shutdown); err != nil {
+		s.errorLog.Handle(fmt.Errorf("cannot export the remaining trace spans within %v: %w", spanFlushTimeout, err))
 	}
 }
 
-// Trace implements gateway.Tracer. A trace that nobody records has no spans.
+// Trace implements gateway.Tracer. It ignores traces that are not sampled.
 func (s *spans) Trace(r gateway.Span) {
 	parent := trace.NewSpanContext(trace.SpanContextConfig{
 		TraceID: r.Context.Trace, SpanID: r.Context.Parent, TraceFlags: trace.TraceFlags(r.Context.Flags), Remote: true,
@@ -69,7 +69,7 @@ func (s *spans) Trace(r gateway.Span) {
 	if !parent.IsSampled() {
 		return
 	}
-	within, whole := s.tracer.Start(trace.ContextWithRemoteSpanContext(context.Background(), parent), r.API,
+	ctx, whole := s.tracer.Start(trace.ContextWithRemoteSpanContext(context.Background(), parent), r.API,
 		trace.WithTimestamp(r.Began), trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(
 			attribute.String("troupe.about", r.About), attribute.String("client.address", r.Client), attribute.String("user.name", r.User)))
 	if len(r.Errors) > 0 {
@@ -78,7 +78,7 @@ func (s *spans) Trace(r gateway.Span) {
 	from := r.Began
 	stage := func(name string, until time.Time) {
 		if until.After(from) {
-			_, part := s.tracer.Start(within, name, trace.WithTimestamp(from))
+			_, part := s.tracer.Start(ctx, name, trace.WithTimestamp(from))
 			part.End(trace.WithTimestamp(until))
 			from = until
 		}
@@ -94,25 +94,26 @@ func (s *spans) Trace(r gateway.Span) {
 	whole.End(trace.WithTimestamp(r.Ended))
 }
 
-// spanTrouble tells the log that spans do not arrive, once in a while: a collector that is down fails every batch.
-type spanTrouble struct {
+// spanErrorLog logs export errors at a limited rate, because every batch fails while the collector
+// is down.
+type spanErrorLog struct {
 	log      *slog.Logger
 	endpoint string
 
-	mu   sync.Mutex
-	told time.Time
+	mu         sync.Mutex
+	lastLogged time.Time
 }
 
-const spanTroubleEvery = time.Minute
+const spanErrorInterval = time.Minute
 
 // Handle implements otel.ErrorHandler.
-func (t *spanTrouble) Handle(err error) {
+func (t *spanErrorLog) Handle(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if time.Since(t.told) < spanTroubleEvery {
+	if time.Since(t.lastLogged) < spanErrorInterval {
 		return
 	}
-	t.told = time.Now()
+	t.lastLogged = time.Now()
 	t.log.Warn("cannot export trace spans; requests are not affected", "trace.endpoint", t.endpoint, "error", err,
 		"next", "start an OTLP/HTTP collector at the address in trace.endpoint, or change the setting")
 }

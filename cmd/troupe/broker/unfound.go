@@ -7,24 +7,26 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// unfound counts the rounds of housekeeping in which gossip has none of the cluster's other brokers alive.
-type unfound int
+// isolatedRounds counts consecutive housekeeping rounds in which gossip sees no other broker of the
+// cluster alive.
+type isolatedRounds int
 
-// unfoundEvery is the number of rounds between two lines of the log about that: a minute.
-const unfoundEvery = 60
+// isolationLogRounds is the number of rounds between warnings: one minute.
+const isolationLogRounds = 60
 
-// next counts a round, and tells whether it is time to log that nobody is found: first when the others have had findTime.
-func (u *unfound) next(brokers int, alone bool) bool {
+// next counts a round and reports whether to log a warning. The first is due after findTime.
+func (u *isolatedRounds) next(brokers int, alone bool) bool {
 	if brokers < 2 || !alone {
 		*u = 0
 		return false
 	}
 	*u++
-	return int(*u)%unfoundEvery == int(findTime/housekeepingInterval)
+	return int(*u)%isolationLogRounds == int(findTime/housekeepingInterval)
 }
 
-// tellUnfound logs where this broker looks for the others, if none is found. After a move of all brokers nobody is at the addresses that they knew.
-func (b *service) tellUnfound(u *unfound) {
+// logIfIsolated logs the addresses that this broker has tried, if it finds no other broker. That
+// happens when all brokers move to new addresses.
+func (b *service) logIfIsolated(u *isolatedRounds) {
 	brokers := 0
 	for _, n := range b.node.Router().Catalog().Nodes {
 		if n.State != catalog.Gone {
@@ -34,10 +36,10 @@ func (b *service) tellUnfound(u *unfound) {
 	if !u.next(brokers, b.alone()) {
 		return
 	}
-	looked := append(b.config.Cluster.Seeds(), b.remembered()...)
-	slices.Sort(looked)
+	tried := append(b.config.Cluster.Seeds(), b.loadMembers()...)
+	slices.Sort(tried)
 	b.log.Warn("cannot find any other broker of the cluster",
-		"brokers", brokers, "looked_at", strings.Join(slices.Compact(looked), ","), "gossip", b.cluster.Gossip(),
+		"brokers", brokers, "looked_at", strings.Join(slices.Compact(tried), ","), "gossip", b.cluster.Gossip(),
 		"next", "start the other brokers with the same secret; if their addresses changed, "+
 			"restart this broker with "+b.named("join")+" and the gossip address of one of them")
 }

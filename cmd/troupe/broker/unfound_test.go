@@ -2,10 +2,11 @@ package broker
 
 import "testing"
 
-// TestUnfound: a broker that finds nobody of its cluster says so after 10 s, and once a minute; one that is alone by right never does.
+// TestUnfound checks that a broker that finds no peer logs that after 10 s and then once a minute,
+// and that the only broker of a cluster never does.
 func TestUnfound(t *testing.T) {
-	var u unfound
-	told := func(rounds, brokers int, alone bool) (n int) {
+	var u isolatedRounds
+	logged := func(rounds, brokers int, alone bool) (n int) {
 		for range rounds {
 			if u.next(brokers, alone) {
 				n++
@@ -18,7 +19,7 @@ func TestUnfound(t *testing.T) {
 		alone           bool
 		want            int
 	}{{100, 1, true, 0}, {100, 3, false, 0}, {9, 3, true, 0}, {1, 3, true, 1}, {59, 3, true, 0}, {1, 3, true, 1}, {1, 3, false, 0}, {9, 3, true, 0}, {1, 3, true, 1}} {
-		if got := told(c.rounds, c.brokers, c.alone); got != c.want {
+		if got := logged(c.rounds, c.brokers, c.alone); got != c.want {
 			t.Errorf("%+v: told %d times", c, got)
 		}
 	}
