@@ -9,7 +9,7 @@ import (
 	"troupe/gateway"
 )
 
-// Config is what a broker is started with.
+// Config is a broker's configuration.
 type Config struct {
 	Data    Data
 	Gateway Gateway
@@ -23,32 +23,34 @@ type Config struct {
 	Serve   Serve
 }
 
-// Data is where and how a broker keeps its logs.
+// Data configures where and how a broker stores its logs.
 type Data struct {
 	Directory string
-	Reserve   int // bytes of the disk that are kept free; 0: partitions.DefaultReserve
-	Syncs     int // fsyncs and cold reads that run at once
-	// ScrubBytes is how much of old segments is verified in a second, 0 none; ScrubEvery the time between two rounds.
+	Reserve   int // disk space to keep free, in bytes; 0 means partitions.DefaultReserve
+	Syncs     int // max concurrent fsyncs and uncached reads
+	// ScrubBytes is the rate at which old segments are verified, in bytes per second; 0 disables
+	// the scrub. ScrubEvery is the time between passes.
 	ScrubBytes int
 	ScrubEvery time.Duration
 	// CompactionBytes is the I/O of a compaction pass per second while producers are writing.
 	CompactionBytes int
-	// RequireInitialized refuses an empty directory instead of making it a new broker's.
+	// RequireInitialized rejects an empty directory instead of initializing it for a new broker.
 	RequireInitialized bool
 }
 
-// Gateway is how clients reach a broker, and what they can make it hold.
+// Gateway configures the native listener, and the security and resource limits for all clients.
 type Gateway struct {
 	Address  string // host:port
-	Insecure bool   // off loopback, too, clients need neither encrypt nor log in
-	// Certificate and Key are files of an operator's own, both or none; Names are for the one that is made otherwise: HOST,...
+	Insecure bool   // makes TLS and logins optional on non-loopback addresses too
+	// Certificate and Key are the operator's own files; set both or neither. Names lists extra
+	// hosts for the certificate that is generated otherwise: HOST,...
 	Certificate, Key, Names string
-	ClientAuthority         string // file; "" for the one that the secret makes alone
-	CertificateName         string // cn, dn or san: by what clients' certificates name users
+	ClientAuthority         string // CA file; "" to trust only the CA derived from the secret
+	CertificateName         string // cn, dn or san: the client certificate field that holds the user name
 	Limits                  gateway.Limits
 }
 
-// validate refuses half a pair.
+// validate rejects a certificate without a key, and the reverse.
 func (g Gateway) validate() error {
 	if (g.Certificate == "") != (g.Key == "") {
 		return errors.New("gateway.certificate_file (--certificate) and gateway.key_file (--key) must be set together")
@@ -56,47 +58,48 @@ func (g Gateway) validate() error {
 	return nil
 }
 
-// Kafka is how clients reach a broker that speak Kafka's protocol. What they can make it hold, Gateway bounds.
+// Kafka configures the listeners for Kafka clients. The limits in Gateway apply to them too.
 type Kafka struct {
 	Address   string // host:port; "" for none
 	Advertise string // host:port advertised to clients; "" to derive it from Address
 	// Listeners and AdvertiseListeners are the same for further listeners: NAME=HOST:PORT,...
 	Listeners, AdvertiseListeners string
 	Addressing                    string // auto, per-broker or single
-	CreateTopics                  bool   // that clients ask for and that are not there
+	CreateTopics                  bool   // create missing topics that clients request
 }
 
-// DefaultKafka is where Kafka's clients look for a broker that nobody has told them of.
+// DefaultKafka is the address that Kafka clients use by default.
 const DefaultKafka = "127.0.0.1:9092"
 
-// Peer is where other brokers reach a broker.
+// Peer configures the listener for other brokers.
 type Peer struct {
 	Address string // host:port; no host: all interfaces
 }
 
-// Gossip is where brokers find a broker.
+// Gossip configures the listener through which brokers discover each other.
 type Gossip struct {
 	Address string // host:port; no host: all interfaces
 }
 
-// Cluster is how a broker finds the others, and whom it believes.
+// Cluster configures how a broker finds and authenticates the other brokers.
 type Cluster struct {
 	Advertise  string // host; "" for the address that reaches the seed
 	Join       string // HOST[:PORT],...
-	Expect     int    // 0: this broker waits for nobody to make a cluster with
+	Expect     int    // brokers needed to bootstrap a cluster; 0 to wait for none
 	SecretFile string
-	// Certificate, Key and Authority are files of an operator's own certificates, all or none.
+	// Certificate, Key and Authority are the operator's own peer certificate files; set all or
+	// none.
 	Certificate, Key, Authority string
 	Rack                        string
-	// CatchUpBytes are read in a second for followers that have fallen behind: actors.Limits has more of it.
+	// CatchUpBytes throttles reads for lagging followers, in bytes per second; see actors.Limits.
 	CatchUpBytes int
-	// HoldFeatureLevel keeps the way back to the earlier program open.
+	// HoldFeatureLevel keeps the feature level from rising, so that a rollback remains possible.
 	HoldFeatureLevel bool
 	// New confirms that a cluster that this broker has started is intended.
 	New bool
 }
 
-// Seeds are the addresses to join.
+// Seeds returns the addresses to join.
 func (c Cluster) Seeds() []string {
 	if c.Join == "" {
 		return nil
@@ -104,7 +107,7 @@ func (c Cluster) Seeds() []string {
 	return strings.Split(c.Join, ",")
 }
 
-// validate refuses settings that contradict each other.
+// validate rejects settings that contradict each other.
 func (c Cluster) validate() error {
 	if n := len(c.Seeds()); c.Expect != 0 && c.Expect != n {
 		return fmt.Errorf("cluster.bootstrap_expect (--bootstrap-expect) is %d, so cluster.join (--join) must list "+
@@ -122,7 +125,7 @@ func (c Cluster) validate() error {
 	return nil
 }
 
-// HTTP is where operators and their machines look at a broker.
+// HTTP configures the server for the console, metrics and health checks.
 type HTTP struct {
 	Address         string // host:port; "" for none
 	PartitionSeries int    // partitions that have metrics of their own
@@ -132,20 +135,20 @@ type HTTP struct {
 	TrustedProxies  string // IP[/BITS],...
 }
 
-// Log is what a broker says of itself.
+// Log configures the broker's log output.
 type Log struct {
 	Level  string // debug, info, warn or error
 	Format string // auto, text or json
-	// SlowRequest is the time from which a client's request is told of; 0: none is.
+	// SlowRequest is the latency above which a request is logged; 0 disables this.
 	SlowRequest time.Duration
 }
 
-// Trace is who is told where the time of requests went that belong to a trace.
+// Trace configures the export of spans for traced requests.
 type Trace struct {
-	Endpoint string // URL of a collector, without OTLP's own path; "": nobody
+	Endpoint string // the collector's URL without the OTLP path; "" disables tracing
 }
 
-// Serve is how a broker runs and ends.
+// Serve configures the broker's shutdown.
 type Serve struct {
 	DrainTime time.Duration
 }

@@ -1,14 +1,16 @@
-// Package config knows the settings of a broker: their names, units and defaults, where each may be given (a YAML file, the
-// environment, flags), and which source decided. It opens no port and starts nothing.
+// Package config defines a broker's settings and loads them from a YAML file, the environment and
+// flags.
 //
-// What holds:
-//   - Every setting is one line of the table in setting.go. The file, the environment, the flags, `troupe config show` and
-//     the help follow from that line.
-//   - Defaults < file < environment < flags: the last source that names a setting decides.
-//   - A name that no setting has is an error that tells the nearest one and where it stands; a value that cannot be meant is
-//     one that tells what can.
+// It records which source set each value. It opens no port and starts nothing.
 //
-// Topic settings are not here: they live in the catalog and change without a restart.
+// Invariants:
+//   - Every setting is one row of the table in setting.go. The file format, the environment
+//     variables, the flags, `troupe config show` and the help are derived from that row.
+//   - Precedence is defaults < file < environment < flags.
+//   - The error for an unknown setting says where it was found and suggests the closest name. The
+//     error for an invalid value says what is valid.
+//
+// Topic settings are not here: they are stored in the catalog and change without a restart.
 //
 // Start reading at setting.go, then load.go.
 package config

@@ -10,7 +10,8 @@ import (
 
 const environmentPrefix = "TROUPE_"
 
-// otherVariables have our prefix and another meaning: they belong to commands that talk to a broker, or name the file.
+// otherVariables have the prefix but are not settings. They configure client commands or name the
+// configuration file.
 var otherVariables = []string{"TROUPE_AUTHORITY", "TROUPE_BROKER", "TROUPE_CONFIG", "TROUPE_LOGIN", "TROUPE_PASSWORD", "TROUPE_USER"}
 
 // injected matches the variables that Kubernetes sets in every container for a Service named troupe
@@ -30,7 +31,7 @@ func readEnvironment(environment []string) (found []Assignment, ignored []string
 			continue
 		}
 		if match := resembledVariable(name); match != "" && !injected.MatchString(name) {
-			return nil, nil, wrong("environment "+name, "unknown setting; the closest match is %s", match)
+			return nil, nil, errorAt("environment "+name, "unknown setting; the closest match is %s", match)
 		}
 		ignored = append(ignored, name)
 	}

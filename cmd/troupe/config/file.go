@@ -22,7 +22,7 @@ func readFile(name string) ([]Assignment, error) {
 	}
 	text, err := charset.Decode(saved)
 	if err != nil {
-		return nil, wrong(name, "%v", err)
+		return nil, errorAt(name, "%v", err)
 	}
 	found, err := parseFile(name, text)
 	if err != nil {
@@ -31,7 +31,7 @@ func readFile(name string) ([]Assignment, error) {
 			return err
 		}
 		if line, cause := yamltext.BlameSpace(text, parse); line > 0 {
-			return nil, wrong(fmt.Sprintf("%s:%d", name, line), "%s", cause)
+			return nil, errorAt(fmt.Sprintf("%s:%d", name, line), "%s", cause)
 		}
 	}
 	return found, err
@@ -49,7 +49,7 @@ func parseFile(name string, text []byte) ([]Assignment, error) {
 		return nil, syntaxError(name, text, err)
 	}
 	if err := decoder.Decode(&second); !errors.Is(err, io.EOF) {
-		return nil, wrong(name, "the file must contain only one YAML document")
+		return nil, errorAt(name, "the file must contain only one YAML document")
 	}
 	f := &file{name: name, lines: map[string]int{}}
 	if err := f.walk("", document.Content[0]); err != nil {
@@ -69,19 +69,19 @@ func syntaxError(name string, text []byte, err error) error {
 	if line > 0 {
 		name = fmt.Sprintf("%s:%d", name, line)
 	}
-	return wrong(name, "%s", cmp.Or(cause, "invalid YAML: "+yamltext.ParserMessage(err)))
+	return errorAt(name, "%s", cmp.Or(cause, "invalid YAML: "+yamltext.ParserMessage(err)))
 }
 
 // file is a document being walked.
 type file struct {
 	name  string
-	lines map[string]int // where each setting stands
+	lines map[string]int // the line of each setting
 	found []Assignment
 }
 
 func (f *file) at(line int) string { return fmt.Sprintf("%s:%d", f.name, line) }
 
-// walk takes what stands under a name: "" is the document itself.
+// walk collects the settings under a name. The name of the document itself is "".
 func (f *file) walk(name string, node *yaml.Node) error {
 	switch {
 	case node.Kind == yaml.MappingNode:
@@ -99,26 +99,26 @@ func (f *file) walk(name string, node *yaml.Node) error {
 	case node.Kind == yaml.ScalarNode && node.Tag == "!!null" && (name == "" || isSection(name)):
 		return nil // everything below is commented out
 	case node.Kind == yaml.ScalarNode && isSection(name):
-		return wrong(f.at(node.Line), "%q is a section, not a setting; put its settings on indented lines below it, "+
+		return errorAt(f.at(node.Line), "%q is a section, not a setting; put its settings on indented lines below it, "+
 			"as NAME: VALUE (with a space after the colon)", name)
 	case node.Kind == yaml.ScalarNode && name != "":
 		return f.add(name, node.Value, node.Line)
 	case node.Kind == yaml.SequenceNode && isList(name):
 		joined, ok := yamltext.JoinList(node)
 		if !ok {
-			return wrong(f.at(node.Line), "%s must be a list of single values, such as [a, b]", name)
+			return errorAt(f.at(node.Line), "%s must be a list of single values, such as [a, b]", name)
 		}
 		return f.add(name, joined, node.Line)
 	case name == "":
-		return wrong(f.at(node.Line),
+		return errorAt(f.at(node.Line),
 			"the file must contain sections with settings in them, such as `gateway: {address: 127.0.0.1:9642}`")
 	}
-	return wrong(f.at(node.Line), "%s must be a single value, not a list or a YAML alias", name)
+	return errorAt(f.at(node.Line), "%s must be a single value, not a list or a YAML alias", name)
 }
 
 func (f *file) add(name, value string, line int) error {
 	if first, twice := f.lines[name]; twice {
-		return wrong(f.at(line), "%s is already set on line %d", name, first)
+		return errorAt(f.at(line), "%s is already set on line %d", name, first)
 	}
 	f.lines[name] = line
 	f.found = append(f.found, Assignment{Name: name, Value: value, From: f.at(line)})

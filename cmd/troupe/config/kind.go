@@ -15,10 +15,10 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// Kind is what the values of a setting are, and how they are written.
+// Kind is the type and syntax of a setting's values.
 type Kind string
 
-// The kinds; each is the word that the help shows.
+// The kinds. Each value is the placeholder that the help shows.
 const (
 	Path            Kind = "PATH"
 	OptionalPath    Kind = "[PATH]"
@@ -57,7 +57,7 @@ func (k Kind) readText(text string, into *string) error {
 			break
 		}
 		host, port, err := net.SplitHostPort(text)
-		if err != nil || !isPort(port) || strings.ContainsAny(host, noHost) {
+		if err != nil || !isPort(port) || strings.ContainsAny(host, invalidHostChars) {
 			return errors.New("must be HOST:PORT, such as 127.0.0.1:9642")
 		}
 	case OptionalURL:
@@ -84,7 +84,7 @@ func (k Kind) readText(text string, into *string) error {
 		for i, seed := range seeds {
 			seed = strings.TrimSpace(seed)
 			_, port, err := net.SplitHostPort(seed)
-			if seed == "" && text != "" || strings.ContainsAny(seed, noHost) || err == nil && !isPort(port) {
+			if seed == "" && text != "" || strings.ContainsAny(seed, invalidHostChars) || err == nil && !isPort(port) {
 				return errors.New("must be a comma-separated list of HOST or HOST:PORT, such as 10.0.0.5,10.0.0.6:9644")
 			}
 			seeds[i] = seed
@@ -113,19 +113,20 @@ func isHost(text string) bool {
 	return !strings.ContainsAny(text, ",/ ") && (!strings.Contains(text, ":") || net.ParseIP(text) != nil)
 }
 
-// noHost are characters that no host has, and lists and URLs have.
-const noHost = "/; \t\"'"
+// invalidHostChars occur in lists and URLs, but never in a host.
+const invalidHostChars = "/; \t\"'"
 
 func isPort(text string) bool {
 	_, err := strconv.ParseUint(text, 10, 16)
 	return err == nil
 }
 
-// grouped is a number that has commas where they divide thousands, and no other.
+// grouped matches a number in which commas are only thousands separators.
 var grouped = regexp.MustCompile(`^\s*\d{1,3}(,\d{3})+(\.\d+)?\s*[a-zA-Z]*\s*$`)
 
-// ParseBytes reads a number of bytes: 1048576, 1MiB, 2.5 GB. A comma can only divide thousands: elsewhere it may have been meant as
-// a decimal point, and humanize, which passes over it, would read 1,5MiB as 15.
+// ParseBytes parses a size such as 1048576, 1MiB or 2.5 GB. A comma is allowed only as a thousands
+// separator. Elsewhere it may be meant as a decimal point, and humanize, which ignores commas,
+// would read 1,5MiB as 15 MiB.
 func ParseBytes(text string) (uint64, error) {
 	if strings.Contains(text, ",") && !grouped.MatchString(text) {
 		return 0, fmt.Errorf("invalid size %q: a comma is allowed only as a thousands separator", text)
@@ -150,7 +151,8 @@ func readSwitch(text string, into *bool) error {
 
 func switchText(on bool) string { return strconv.FormatBool(on) }
 
-// readNumber reads a positive number. None but an OptionalCount may be written as 0: to the rooms that means their default.
+// readNumber parses a positive number. Only an OptionalCount may be written as 0, because other
+// packages take 0 to mean their default.
 func (k Kind) readNumber(text string, into *int) error {
 	switch k {
 	case Reserve:
@@ -194,10 +196,10 @@ func (k Kind) readNumber(text string, into *int) error {
 	return nil
 }
 
-// zeroWords stand for 0, where it is a choice of its own.
+// zeroWords are the spellings of 0 for the kinds in which it has a special meaning.
 var zeroWords = map[Kind]string{Reserve: "auto", Rate: "off"}
 
-// numberText writes bytes in the largest unit that takes a whole number of them.
+// numberText formats a number. A size uses the largest unit that divides it evenly.
 func (k Kind) numberText(n int) string {
 	switch k {
 	case Bytes, Reserve, Rate:
@@ -220,7 +222,7 @@ func (k Kind) numberText(n int) string {
 
 const day = 24 * time.Hour
 
-// ParseDuration reads a time above zero: 50ms, 10s, 7d.
+// ParseDuration parses a positive duration, such as 50ms, 10s or 7d.
 func ParseDuration(text string) (d time.Duration, err error) {
 	err = readDuration(text, &d)
 	return d, err
@@ -246,7 +248,7 @@ func (k Kind) timeText(d time.Duration) string {
 	return durationText(d)
 }
 
-// readDuration reads Go's durations, and whole days: 7d.
+// readDuration parses a Go duration or a whole number of days, such as 7d.
 func readDuration(text string, into *time.Duration) error {
 	var value time.Duration
 	var err error
@@ -264,7 +266,7 @@ func readDuration(text string, into *time.Duration) error {
 	return nil
 }
 
-// durationText writes a duration in the largest unit that takes a whole number of it: 10m, not 10m0s.
+// durationText formats a duration in the largest unit that divides it evenly: 10m, not 10m0s.
 func durationText(d time.Duration) string {
 	if d == 0 {
 		return "0s"

@@ -14,37 +14,37 @@ import (
 // ErrInvalid is what every Error unwraps to.
 var ErrInvalid = errors.New("config: invalid")
 
-// Error is a setting that cannot be meant.
+// Error describes an invalid setting.
 type Error struct {
 	Where   string // as in Assignment.From
-	Message string // what is wrong, and what would be right
+	Message string // what is wrong, and what is valid
 }
 
-// Error returns place and message.
+// Error returns the location and the message.
 func (e *Error) Error() string { return e.Where + ": " + e.Message }
 
 // Unwrap returns ErrInvalid.
 func (e *Error) Unwrap() error { return ErrInvalid }
 
-// wrong makes an Error.
-func wrong(where, pattern string, values ...any) error {
+// errorAt returns an *Error for a location.
+func errorAt(where, pattern string, values ...any) error {
 	return &Error{Where: where, Message: fmt.Sprintf(pattern, values...)}
 }
 
-// Sources are where settings may be given, weakest first.
+// Sources are the sources of settings, in order of increasing precedence.
 type Sources struct {
 	File        string   // YAML; "" for none
 	Environment []string // NAME=value, as os.Environ returns it
 	Flags       []Assignment
 }
 
-// Assignment is a setting given a value somewhere.
+// Assignment is a value that a source gives to a setting.
 type Assignment struct {
 	Name, Value string
-	From        string // where it stands: "flag --data", "environment TROUPE_DATA_DIRECTORY", "troupe.yaml:3"
+	From        string // the source: "flag --data", "environment TROUPE_DATA_DIRECTORY", "troupe.yaml:3"
 }
 
-// Effective is a configuration that knows where it comes from.
+// Effective is a configuration together with the source of each value.
 type Effective struct {
 	Config
 	Values []Value // in the order of Settings
@@ -57,14 +57,14 @@ type Effective struct {
 // Value is a setting in effect.
 type Value struct {
 	Setting
-	Text string // as it would be written
-	From string // "default", or where it was given
+	Text string // formatted as input
+	From string // "default", or the source
 }
 
-// Load reads all sources. It returns an *Error that names the setting, where it stands and what can stand there; or the
-// system's error about the file.
+// Load reads all sources. For an invalid setting it returns an *Error with the name, the location
+// and the valid values. If the file cannot be read, it returns the system's error.
 func Load(sources Sources) (*Effective, error) {
-	given := standards()
+	given := defaults()
 	if sources.File != "" {
 		inFile, err := readFile(sources.File)
 		if err != nil {
@@ -87,23 +87,23 @@ func Load(sources Sources) (*Effective, error) {
 		from[a.Name] = a.From
 	}
 	if warning, err := CheckDirectory(e.Data.Directory); err != nil {
-		return nil, wrong(from["data.directory"], "invalid value %q for data.directory: %v", e.Data.Directory, err)
+		return nil, errorAt(from["data.directory"], "invalid value %q for data.directory: %v", e.Data.Directory, err)
 	} else if warning != "" {
 		e.Warnings = append(e.Warnings, from["data.directory"]+": "+warning)
 	}
 	if err := e.Gateway.Limits.Validate(); err != nil {
-		return nil, wrong("section gateway", "%v", err)
+		return nil, errorAt("section gateway", "%v", err)
 	}
 	if err := e.Gateway.validate(); err != nil {
-		return nil, wrong("section gateway", "%v", err)
+		return nil, errorAt("section gateway", "%v", err)
 	}
 	if err := e.Kafka.validate(); err != nil {
-		return nil, wrong("section kafka", "%v", err)
+		return nil, errorAt("section kafka", "%v", err)
 	}
 	if err := e.Cluster.validate(); err != nil {
-		return nil, wrong("section cluster", "%v", err)
+		return nil, errorAt("section cluster", "%v", err)
 	}
-	e.complete()
+	e.applyDefaults()
 	for _, s := range table {
 		e.Values = append(e.Values, Value{Setting: s, Text: s.text(&e.Config), From: cmp.Or(from[s.Name], fromDefault)})
 		if space := yamltext.EdgeSpace(s.text(&e.Config)); space != "" {
@@ -118,15 +118,16 @@ func Load(sources Sources) (*Effective, error) {
 func (a Assignment) apply(c *Config) error {
 	s, ok := find(a.Name)
 	if !ok {
-		return unknown(a)
+		return unknownSetting(a)
 	}
 	if err := s.set(c, a.Value); err != nil {
-		return wrong(a.From, "invalid value %q for %s: %v", a.Value, a.Name, err)
+		return errorAt(a.From, "invalid value %q for %s: %v", a.Value, a.Name, err)
 	}
 	return nil
 }
 
-// Named says what to change for another value of the setting that has a flag: the flag, the variable, or the name in the file and its line.
+// Named returns what the operator must edit to change the setting that has the given flag: the
+// flag, the environment variable, or the name and line in the file.
 func (e *Effective) Named(flag string) string {
 	i := slices.IndexFunc(e.Values, func(v Value) bool { return v.Flag == flag })
 	if i < 0 {
@@ -145,15 +146,15 @@ func (e *Effective) Named(flag string) string {
 	return v.Name + " (" + v.From + ")"
 }
 
-// fromDefault is where a value comes from that nobody gave.
+// fromDefault is the source of a value that was not set.
 const fromDefault = "default"
 
-// standards are the defaults that the table holds.
-func standards() []Assignment {
+// defaults returns the table's default values.
+func defaults() []Assignment {
 	var given []Assignment
 	for _, s := range table {
-		if s.standard != "" {
-			given = append(given, Assignment{s.Name, s.standard, fromDefault})
+		if s.defaultValue != "" {
+			given = append(given, Assignment{s.Name, s.defaultValue, fromDefault})
 		}
 	}
 	return given
@@ -167,12 +168,12 @@ func find(name string) (Setting, bool) {
 	return table[i], true
 }
 
-// unknown tells that no setting has this name, and which one may be meant.
-func unknown(a Assignment) error {
+// unknownSetting returns the error for an unknown name, with a suggestion.
+func unknownSetting(a Assignment) error {
 	if hint := catalog.KafkaSettingHint(a.Name); hint != "" {
-		return wrong(a.From, "unknown setting %q; %s", a.Name, hint)
+		return errorAt(a.From, "unknown setting %q; %s", a.Name, hint)
 	}
-	return wrong(a.From, "unknown setting %q; the closest match is %s (`troupe config show` lists all settings)",
+	return errorAt(a.From, "unknown setting %q; the closest match is %s (`troupe config show` lists all settings)",
 		a.Name, nearest(a.Name))
 }
 
@@ -184,7 +185,7 @@ func nearest(name string) string {
 	return catalog.Nearest(name, names)
 }
 
-// isSection tells whether settings lie below a name.
+// isSection reports whether any setting is nested under a name.
 func isSection(name string) bool {
 	return slices.ContainsFunc(table, func(s Setting) bool { return strings.HasPrefix(s.Name, name+".") })
 }

@@ -212,7 +212,8 @@ func TestEnvironment(t *testing.T) {
 		})
 	}
 	load(t, Sources{Environment: []string{"TROUPE_BROKER=x", "TROUPE_CONFIG=y", "TROUPETTE=z",
-		"TROUPE_USER=ann", "TROUPE_PASSWORD=p", "TROUPE_LOGIN=l", "TROUPE_AUTHORITY=a", // a shell in which somebody has logged in also starts brokers
+		// a shell with login variables may also start brokers
+		"TROUPE_USER=ann", "TROUPE_PASSWORD=p", "TROUPE_LOGIN=l", "TROUPE_AUTHORITY=a",
 
 		"TROUPE_SERVICE_HOST=10.0.0.1", "TROUPE_SERVICE_PORT_CLIENTS=9642", "TROUPE_PORT=tcp://10.0.0.1:9642",
 		"TROUPE_PORT_9642_TCP=tcp://10.0.0.1:9642", "TROUPE_GATEWAY_PORT_9642_TCP_ADDR=10.0.0.1", "TROUPE_GATEWAY_SERVICE_PORT=1"}})

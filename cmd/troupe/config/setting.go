@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// Setting is something of a broker that can be chosen.
+// Setting describes one configurable value of a broker.
 type Setting struct {
-	Name        string // section.key, as the file nests it
-	Flag        string // of `troupe serve`; "" for those that only --set reaches
-	Kind        Kind
-	Description string
-	standard    string // the default; "" where the room that lives by it has one: see Config.complete
-	field       func(*Config) any
+	Name         string // section.key, as the file nests it
+	Flag         string // the flag of `troupe serve`; "" if only --set can set it
+	Kind         Kind
+	Description  string
+	defaultValue string // "" if another package defines the default; see Config.applyDefaults
+	field        func(*Config) any
 }
 
-// table lists every setting in the order in which they are shown. A new one is one line here and its field.
+// table lists every setting in display order. A new setting needs a row here and a field in Config.
 var table = []Setting{
 	{"data.directory", "data", Path, "data directory; created if it does not exist", "./troupe-data",
 		func(c *Config) any { return &c.Data.Directory }},
@@ -66,7 +66,7 @@ var table = []Setting{
 			"alternative name)",
 		"cn", func(c *Config) any { return &c.Gateway.CertificateName }},
 
-	// Hello tells them by the same names, the times in milliseconds.
+	// The Hello response reports these limits under the same names, with times in milliseconds.
 	{"gateway.frame_bytes", "", Bytes, "max size of a request or response frame after the handshake", "",
 		func(c *Config) any { return &c.Gateway.Limits.FrameBytes }},
 	{"gateway.batch_bytes", "", Bytes,
@@ -227,12 +227,12 @@ var table = []Setting{
 // Settings lists every setting.
 func Settings() []Setting { return append([]Setting(nil), table...) }
 
-// Environment returns the variable that gives the setting: TROUPE_SECTION_KEY.
+// Environment returns the setting's environment variable, TROUPE_SECTION_KEY.
 func (s Setting) Environment() string {
 	return environmentPrefix + strings.ToUpper(strings.ReplaceAll(s.Name, ".", "_"))
 }
 
-// Default returns what a broker does that is told nothing, as it would be written.
+// Default returns the setting's default value, formatted as input.
 func (s Setting) Default() string {
 	e, err := Load(Sources{})
 	if err != nil {
@@ -241,7 +241,7 @@ func (s Setting) Default() string {
 	return s.text(&e.Config)
 }
 
-// set reads text into the setting's field.
+// set parses text into the setting's field.
 func (s Setting) set(c *Config, text string) error {
 	switch field := s.field(c).(type) {
 	case *string:
@@ -256,7 +256,7 @@ func (s Setting) set(c *Config, text string) error {
 	panic("config: cannot parse setting " + s.Name + ": its field has an unsupported type")
 }
 
-// text writes the setting's field the way set reads it.
+// text formats the setting's field so that set can parse it.
 func (s Setting) text(c *Config) string {
 	switch field := s.field(c).(type) {
 	case *string:
@@ -271,12 +271,12 @@ func (s Setting) text(c *Config) string {
 	panic("config: cannot format setting " + s.Name + ": its field has an unsupported type")
 }
 
-// complete fills in the defaults that belong to the rooms, of which some follow from other settings.
-func (c *Config) complete() {
+// applyDefaults fills in the defaults that other packages define or that depend on other settings.
+func (c *Config) applyDefaults() {
 	c.Gateway.Limits = c.Gateway.Limits.WithDefaults()
 	host := "127.0.0.1"
 	if c.Cluster.SecretFile != "" {
-		host = "" // the secret keeps strangers out
+		host = "" // the secret authenticates peers
 	}
 	c.Peer.Address = cmp.Or(c.Peer.Address, host+":9643")
 	c.Gossip.Address = cmp.Or(c.Gossip.Address, host+":9644")
