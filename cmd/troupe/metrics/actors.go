@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/groups"
 )
 
-// ActorsMeter counts what partitions and their logs do. It is an actors.Meter.
+// ActorsMeter counts the activity of partitions and their logs. It implements actors.Meter.
 type ActorsMeter struct {
 	batches, records, bytes, duplicates prometheus.Counter
 	fetches, tailFetches                prometheus.Counter
@@ -26,7 +26,7 @@ type ActorsMeter struct {
 	written atomic.Uint64 // group commits with entries
 }
 
-// diskBuckets reach from a fast disk's cache to one that hangs.
+// diskBuckets range from a fast disk's cache to a stalled disk.
 var diskBuckets = []float64{0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10}
 
 func newActorsMeter() *ActorsMeter {
@@ -80,7 +80,7 @@ func (m *ActorsMeter) collectors() []prometheus.Collector {
 		m.passes, m.passRead, m.passWritten, m.transactions.committed, m.transactions.aborted}
 }
 
-// Counted adds what a replica has done.
+// Counted adds a replica's counts.
 func (m *ActorsMeter) Counted(c partitions.Counts) {
 	for _, add := range []struct {
 		to prometheus.Counter
@@ -105,13 +105,13 @@ func (m *ActorsMeter) Synced(took time.Duration, entries int) {
 	}
 }
 
-// Written returns how many group commits there were with something in them.
+// Written returns the number of group commits that had entries.
 func (m *ActorsMeter) Written() uint64 { return m.written.Load() }
 
-// Read counts one cold read.
+// Read records the latency of one read from a segment file.
 func (m *ActorsMeter) Read(took time.Duration) { m.readTime.Observe(took.Seconds()) }
 
-// Scrubbed counts a segment that was verified, or was to be.
+// Scrubbed counts a segment that the scrub verified or found damaged.
 func (m *ActorsMeter) Scrubbed(bytes int64, damaged bool) {
 	m.scrubbed.Add(float64(bytes))
 	if damaged {
@@ -119,13 +119,13 @@ func (m *ActorsMeter) Scrubbed(bytes int64, damaged bool) {
 	}
 }
 
-// CaughtUp counts what was read for followers that had fallen behind, and what was not.
+// CaughtUp counts the bytes read for lagging followers, and the reads that were throttled.
 func (m *ActorsMeter) CaughtUp(bytes, withheld int64) {
 	m.caughtUp.Add(float64(bytes))
 	m.withheld.Add(float64(withheld))
 }
 
-// Coordinated adds what a coordinator of consumer groups has done.
+// Coordinated adds a group coordinator's counts.
 func (m *ActorsMeter) Coordinated(c groups.Counts) {
 	m.rebalances.Add(float64(c.Rebalances))
 	m.commits.Add(float64(c.Commits))

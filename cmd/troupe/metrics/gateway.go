@@ -8,22 +8,23 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// GatewayMeter counts what all clients ask for and get. It is a gateway.Meter.
+// GatewayMeter counts the requests and responses of all clients. It implements gateway.Meter.
 type GatewayMeter struct {
 	*ClientsMeter
 	requests  *prometheus.CounterVec
 	durations *prometheus.HistogramVec
-	api       map[string]apiMeter // by name; read-only; of what is not in it, other counts
+	api       map[string]apiMeter // by name; read-only; unknown APIs are counted in other
 	other     apiMeter
 }
 
-// apiMeter is one API's share, looked up once so that no request pays for it.
+// apiMeter holds one API's series, so that requests need no label lookup.
 type apiMeter struct {
 	requests prometheus.Counter
 	duration prometheus.Observer
 }
 
-// requestBuckets reach from an answer out of memory to a fetch that waited as long as it may.
+// requestBuckets range from a response served from memory to a fetch that waited for the maximum
+// time.
 var requestBuckets = []float64{0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 5, 30, 60}
 
 // otherAPI is the label of requests whose API the broker does not know, or could not read.
@@ -59,7 +60,7 @@ func (m *GatewayMeter) collectors() []prometheus.Collector {
 	return append(m.ClientsMeter.collectors(), m.requests, m.durations)
 }
 
-// Answered counts the answer to a request.
+// Answered counts a completed request and records its latency.
 func (m *GatewayMeter) Answered(a gateway.Answered) {
 	m.ClientsMeter.Answered(a)
 	of, known := m.api[a.API]

@@ -13,18 +13,18 @@ import (
 	"troupe/membership"
 )
 
-// Metrics is everything that is counted of one broker.
+// Metrics holds all metrics of one broker.
 type Metrics struct {
-	// Actors and Gateway are given to the rooms that they are named after.
+	// Actors and Gateway are the meters for the packages of those names.
 	Actors  *ActorsMeter
 	Gateway *GatewayMeter
-	// Kafka is given to the gateway for the clients that speak Kafka's protocol, which Gateway counts, too.
+	// Kafka is the gateway's meter for Kafka clients, which Gateway counts too.
 	Kafka *ClientsMeter
-	// Displaced counts the logs that had to rest because others needed their files.
+	// Displaced counts the logs that closed their files to free descriptors for other logs.
 	Displaced prometheus.Counter
-	// CertificateEnds is set to the end of an operator's certificate for clients.
+	// CertificateEnds is the expiry time of the operator's certificate for the client listeners.
 	CertificateEnds prometheus.Gauge
-	// Peers is given to whoever links this broker to others.
+	// Peers is the meter for the links to other brokers.
 	Peers *PeersMeter
 
 	registry   *prometheus.Registry
@@ -35,8 +35,8 @@ type Metrics struct {
 	shareSessions atomic.Pointer[kafka.ShareSessions] // likewise
 }
 
-// New makes metrics that count from 0. Partitions are not looked at before Watch. series is how many partitions at most have
-// series of their own.
+// New returns metrics that start at 0. Partitions are not queried until Watch is called. series is
+// the maximum number of partitions that get their own series.
 func New(version string, series int) *Metrics {
 	m := &Metrics{
 		registry: prometheus.NewRegistry(), Actors: newActorsMeter(), Gateway: newGatewayMeter(),
@@ -74,7 +74,7 @@ func (m *Metrics) ExportLag(series int) {
 	m.partitions.queues.Store(&queueCollector{series: series})
 }
 
-// Watch has every scrape look at a broker's partitions, and at whom it sees.
+// Watch makes every scrape include the node's partitions and its view of the membership.
 func (m *Metrics) Watch(node *actors.Node, members membership.Feed) {
 	m.node.Store(node)
 	m.Peers.feed.Store(&members)
@@ -82,11 +82,11 @@ func (m *Metrics) Watch(node *actors.Node, members membership.Feed) {
 
 // Handler serves the metrics in the text format of Prometheus.
 func (m *Metrics) Handler() http.Handler {
-	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: scrapes})
+	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
 }
 
-// scrapes bounds how many may be under way: each asks every partition.
-const scrapes = 4
+// maxScrapes limits concurrent scrapes, because each queries every partition.
+const maxScrapes = 4
 
 func counter(name, help string) prometheus.Counter {
 	return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})

@@ -115,7 +115,7 @@ func TestFollowers(t *testing.T) {
 		{HighWatermark: 7, Peers: []partitions.PeerStatus{{State: partitions.StateBehind, Next: 5}}},
 		{HighWatermark: 9},
 	})
-	if want := (followers{level: 1, behind: 1, away: 2, lacked: 72}); got != want {
+	if want := (followers{inSync: 1, behind: 1, unreachable: 2, lag: 72}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

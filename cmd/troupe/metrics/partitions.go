@@ -16,10 +16,11 @@ import (
 	"troupe/partitions/queues"
 )
 
-// patience is how long Observe waits for partitions to answer. One that does not is counted as silent.
-const patience = 2 * time.Second
+// observeTimeout is how long Observe waits for partitions. One that does not respond is counted as
+// silent.
+const observeTimeout = 2 * time.Second
 
-// partitionsCollector asks a broker's partitions how they are, at every scrape.
+// partitionsCollector queries the status of a broker's partitions at every scrape.
 type partitionsCollector struct {
 	node   func() *actors.Node            // nil before there is one
 	series int                            // partitions that have series of their own
@@ -70,13 +71,14 @@ var (
 	sizeDesc = gauge("troupe_wal_partition_log_bytes", "Size of the partition's log on disk.", "topic", "partition")
 )
 
-// roles are all values of the label role: each has a series, also at 0, so that an alert on it is never absent.
+// roles lists all values of the role label. Each has a series even at 0, so that alerts always have
+// data.
 var roles = []partitions.Role{
 	partitions.RoleOpening, partitions.RoleFollower, partitions.RoleCandidate, partitions.RoleLeader, partitions.RoleLearner,
 	partitions.RoleQuarantined, partitions.RoleStopped,
 }
 
-// Describe lists what Collect makes.
+// Describe implements prometheus.Collector.
 func (c *partitionsCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{replicasDesc, followersDesc, lackedDesc, parkedDesc, uncommittedDesc, producersDesc, groupsDesc, groupMembersDesc, logBytesDesc, segmentsDesc,
 		silentDesc, problemsDesc, freeDesc, totalDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc} {
@@ -87,7 +89,7 @@ func (c *partitionsCollector) Describe(to chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect looks at the broker.
+// Collect implements prometheus.Collector.
 func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	node := c.node()
 	if node == nil {
@@ -114,10 +116,10 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 		send(replicasDesc, float64(byRole[role]), role.String())
 	}
 	f := followersIn(seen.Partitions)
-	send(followersDesc, float64(f.level), "level")
+	send(followersDesc, float64(f.inSync), "level")
 	send(followersDesc, float64(f.behind), "behind")
-	send(followersDesc, float64(f.away), "away")
-	send(lackedDesc, float64(f.lacked))
+	send(followersDesc, float64(f.unreachable), "away")
+	send(lackedDesc, float64(f.lag))
 	send(parkedDesc, float64(parked))
 	send(uncommittedDesc, float64(uncommitted))
 	send(producersDesc, float64(producers))
@@ -127,9 +129,9 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	send(segmentsDesc, float64(segments))
 	send(silentDesc, float64(seen.Silent))
 	send(problemsDesc, float64(len(seen.Problems)))
-	room, reserve := node.Space()
-	send(freeDesc, float64(room.Free))
-	send(totalDesc, float64(room.Total))
+	space, reserve := node.Space()
+	send(freeDesc, float64(space.Free))
+	send(totalDesc, float64(space.Total))
 	send(reserveDesc, float64(reserve))
 	send(levelDesc, float64(node.Router().Catalog().Level))
 	collectCompaction(seen.Partitions, node.Router().Catalog(), send)
@@ -138,44 +140,45 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 		oldest := exchange.NewQueues(node.Router(), queues.StartDefault).Oldest
 		collector.collect(to, seen.Partitions, node.Router().Catalog(), time.Now(), oldest)
 	}
-	send(omittedDesc, float64(c.each(seen.Partitions, node.Router().Catalog(), send)))
+	send(omittedDesc, float64(c.collectPerPartition(seen.Partitions, node.Router().Catalog(), send)))
 }
 
-// followers are those of all partitions that a broker leads.
+// followers summarizes the followers of all partitions that a broker leads.
 type followers struct {
-	level, behind, away int
-	lacked              int64 // of which it is known, by all of them
+	inSync, behind, unreachable int
+	lag                         int64 // in records, summed over the followers whose position is known
 }
 
 func followersIn(all []partitions.Status) (f followers) {
 	for _, s := range all {
 		for _, p := range s.Peers {
 			if p.Next >= 0 {
-				f.lacked += s.Gaps.Count(p.Next, s.HighWatermark)
+				f.lag += s.Gaps.Count(p.Next, s.HighWatermark)
 			}
 			switch {
 			case p.Learner:
 			case !p.Active:
-				f.away++
+				f.unreachable++
 			case p.State == partitions.StateBehind:
 				f.behind++
 			default:
-				f.level++
+				f.inSync++
 			}
 		}
 	}
 	return f
 }
 
-// each sends the series of single partitions: the first ones, in the order in which their topics were created, so that who
-// has a series keeps it. It returns how many have none.
-func (c *partitionsCollector) each(all []partitions.Status, state *catalog.State,
+// collectPerPartition sends the per-partition series. It takes the first partitions in order of
+// topic creation, so that a partition that has series keeps them. It returns the number of
+// partitions left out.
+func (c *partitionsCollector) collectPerPartition(all []partitions.Status, state *catalog.State,
 	send func(*prometheus.Desc, float64, ...string)) (omitted int) {
 	shown := 0
 	for _, s := range all {
 		topic := state.Topics.At(s.Partition.Topic)
 		if topic == nil || topic.ID < catalog.FirstUserTopic {
-			continue // the broker's own, or deleted this moment
+			continue // an internal topic, or one that was just deleted
 		}
 		if shown++; shown > c.series {
 			omitted++
@@ -191,11 +194,11 @@ func (c *partitionsCollector) each(all []partitions.Status, state *catalog.State
 
 func offset(o id.Offset) float64 { return float64(o) }
 
-// Observe waits for every partition's answer, for 2 s at most.
+// Observe collects the status of every partition, and waits at most 2 s for it.
 func Observe(node *actors.Node) actors.Observation {
 	seen := make(chan actors.Observation, 1)
-	giveUp := node.Observe(func(o actors.Observation) { seen <- o })
-	timer := time.AfterFunc(patience, giveUp)
+	cancel := node.Observe(func(o actors.Observation) { seen <- o })
+	timer := time.AfterFunc(observeTimeout, cancel)
 	defer timer.Stop()
 	return <-seen
 }

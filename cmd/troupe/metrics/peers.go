@@ -12,12 +12,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// PeersMeter counts what passes between this broker and the others, and shows whom it sees.
+// PeersMeter counts the traffic between this broker and the others, and exports its view of the
+// membership.
 type PeersMeter struct {
-	sentFrames, sentBytes, refused prometheus.Counter
-	receivedFrames, receivedBytes  prometheus.Counter
-	feed                           atomic.Pointer[membership.Feed] // nil before there is one
-	node                           func() *actors.Node             // likewise
+	sentFrames, sentBytes, rejected prometheus.Counter
+	receivedFrames, receivedBytes   prometheus.Counter
+	feed                            atomic.Pointer[membership.Feed] // nil before there is one
+	node                            func() *actors.Node             // likewise
 
 	mu sync.Mutex
 	up map[id.Node]bool
@@ -28,7 +29,7 @@ func newPeersMeter(node func() *actors.Node) *PeersMeter {
 		node:       node,
 		sentFrames: counter("troupe_actors_peer_sent_frames_total", "Frames sent to other brokers."),
 		sentBytes:  counter("troupe_actors_peer_sent_bytes_total", "Bytes sent to other brokers."),
-		refused: counter("troupe_actors_peer_refused_frames_total",
+		rejected: counter("troupe_actors_peer_refused_frames_total",
 			"Frames dropped because the peer connection was down or its send queue was full."),
 		receivedFrames: counter("troupe_actors_peer_received_frames_total", "Frames received from other brokers."),
 		receivedBytes:  counter("troupe_actors_peer_received_bytes_total", "Bytes received from other brokers."),
@@ -37,26 +38,26 @@ func newPeersMeter(node func() *actors.Node) *PeersMeter {
 }
 
 func (m *PeersMeter) collectors() []prometheus.Collector {
-	return []prometheus.Collector{m, m.sentFrames, m.sentBytes, m.refused, m.receivedFrames, m.receivedBytes}
+	return []prometheus.Collector{m, m.sentFrames, m.sentBytes, m.rejected, m.receivedFrames, m.receivedBytes}
 }
 
-// Sent counts a frame that was handed to a link, or that none has taken.
+// Sent counts a frame that a link accepted or, if taken is false, that was dropped.
 func (m *PeersMeter) Sent(bytes int, taken bool) {
 	if !taken {
-		m.refused.Inc()
+		m.rejected.Inc()
 		return
 	}
 	m.sentFrames.Inc()
 	m.sentBytes.Add(float64(bytes))
 }
 
-// Received counts a frame of another broker.
+// Received counts a frame from another broker.
 func (m *PeersMeter) Received(bytes int) {
 	m.receivedFrames.Inc()
 	m.receivedBytes.Add(float64(bytes))
 }
 
-// Reachable notes that a link has come up, or has ended.
+// Reachable records that a link has come up or gone down.
 func (m *PeersMeter) Reachable(node id.Node, up bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -75,14 +76,14 @@ var (
 	linksDesc = gauge("troupe_actors_peer_links", "Open peer connections from this broker to other brokers.")
 )
 
-// Describe lists what Collect makes.
+// Describe implements prometheus.Collector.
 func (m *PeersMeter) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{membersDesc, viewDesc, linksDesc} {
 		to <- d
 	}
 }
 
-// Collect looks at the newest view.
+// Collect exports the latest membership view.
 func (m *PeersMeter) Collect(to chan<- prometheus.Metric) {
 	feed := m.feed.Load()
 	if feed == nil {
@@ -97,7 +98,7 @@ func (m *PeersMeter) Collect(to chan<- prometheus.Metric) {
 		switch {
 		case member.Alive:
 			alive++
-		case member.Left, m.dismissed(member.Node):
+		case member.Left, m.decommissioned(member.Node):
 			left++
 		default:
 			down++
@@ -112,8 +113,9 @@ func (m *PeersMeter) Collect(to chan<- prometheus.Metric) {
 	send(linksDesc, float64(len(m.up)))
 }
 
-// dismissed tells whether a broker was let go for ever. Gossip remembers one that never came back as down, for long.
-func (m *PeersMeter) dismissed(n id.Node) bool {
+// decommissioned reports whether a broker was permanently removed. Gossip lists such a broker as
+// down for a long time if it never came back.
+func (m *PeersMeter) decommissioned(n id.Node) bool {
 	node := m.node()
 	if node == nil {
 		return false

@@ -30,7 +30,7 @@ type stampCache struct {
 }
 
 // lookup returns the timestamp of the batch at each position. It leaves out those that have none,
-// or cannot be read within patience.
+// or cannot be read within observeTimeout.
 func (c *stampCache) lookup(positions []position, oldest oldestFunc) map[position]id.Timestamp {
 	c.mu.Lock()
 	known := c.known
@@ -55,7 +55,7 @@ func readStamps(positions []position, oldest oldestFunc, stamps map[position]id.
 		position
 		stamp id.Timestamp
 	}
-	results, timeout := make(chan result, maxStampReads), time.After(patience)
+	results, timeout := make(chan result, maxStampReads), time.After(observeTimeout)
 	for started, ended := 0, 0; ended < len(positions); ended++ {
 		for ; started < min(len(positions), ended+maxStampReads); started++ {
 			p := positions[started]

@@ -209,7 +209,7 @@ func (w *weeks) expect(query string, names []string) {
 func (w *weeks) series() (all []map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(w.recording.Series)) {
 		if !slices.ContainsFunc(w.recording.Series[name], func(value float64) bool { return value > 0 }) {
-			continue // such as the count of an error that nobody was told of
+			continue // such as the count of an error that never occurred
 		}
 		all = append(all, map[string]string{"series": name, "values": w.values(name)})
 	}
@@ -249,7 +249,7 @@ func (w *weeks) values(name string) string {
 		case !counts, last == absent:
 			value = now
 		case second != before+1:
-		case now < last: // it begins anew
+		case now < last: // the counter was reset
 			value = now
 		default:
 			value += now - last
