@@ -21,8 +21,8 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// saved is a login file.
-type saved struct {
+// loginFile is the format of a login file.
+type loginFile struct {
 	Broker      brokerList `yaml:"broker,omitempty"`
 	User        string     `yaml:"user,omitempty"`
 	Password    string     `yaml:"password,omitempty"`
@@ -42,7 +42,8 @@ func (b *brokerList) UnmarshalYAML(node *yaml.Node) error {
 	return node.Decode((*string)(b))
 }
 
-// Default is where a login file is looked for that nobody names; empty where the user has no place for configuration.
+// Default returns the path of the default login file, or "" if the user has no configuration
+// directory.
 func Default() string {
 	directory, err := os.UserConfigDir()
 	if err != nil {
@@ -59,8 +60,8 @@ func shownDefault() string {
 	return Default()
 }
 
-// saved reads the login file, if there is one.
-func (f *Flags) saved(ctx context.Context, broker string) (*Login, error) {
+// loadFile reads the login file, if there is one.
+func (f *Flags) loadFile(ctx context.Context, broker string) (*Login, error) {
 	if f.file != "" {
 		l, err := ReadFile("--login", f.file)
 		if err == nil && l.empty() {
@@ -75,7 +76,7 @@ func (f *Flags) saved(ctx context.Context, broker string) (*Login, error) {
 		return &Login{}, nil
 	case err != nil:
 		return nil, err
-	case broker != "" && l.Broker != "" && !anyOf(broker, l.Broker):
+	case broker != "" && l.Broker != "" && !shareAddress(broker, l.Broker):
 		return f.forUnlisted(ctx, l, broker), nil
 	}
 	return l, nil
@@ -94,13 +95,13 @@ func (l *Login) empty() bool {
 	return l.Broker == "" && l.User == "" && l.Password == "" && l.Authority == nil && !l.System && l.Certificate == nil
 }
 
-// anyOf tells whether two lists of addresses have one in common.
-func anyOf(a, b string) bool {
+// shareAddress reports whether two lists of addresses have one in common.
+func shareAddress(a, b string) bool {
 	theirs := splitAddresses(b)
 	return slices.ContainsFunc(splitAddresses(a), func(one string) bool { return slices.Contains(theirs, one) })
 }
 
-// unknownKey is what the YAML decoder says of a key that there is not.
+// unknownKey matches the YAML decoder's error for an unknown key.
 var unknownKey = regexp.MustCompile(`line (\d+): field (\S+) not found`)
 
 // ReadFile reads a login file. what names it in errors.
@@ -137,7 +138,7 @@ func ReadFile(what, name string) (*Login, error) {
 	return l, nil
 }
 
-func parseLogin(text []byte) (s saved, err error) {
+func parseLogin(text []byte) (s loginFile, err error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
 	if err = decoder.Decode(&s); errors.Is(err, io.EOF) {
@@ -167,9 +168,9 @@ func explainLogin(file string, text []byte, err error) error {
 		cmp.Or(cause, "not valid YAML; write each key once, on its own line, such as `user: ann`"))
 }
 
-// WriteFile writes a login file that only its owner can read. One that is there already stays.
+// WriteFile writes a login file that only its owner can read. It fails if the file exists.
 func (l *Login) WriteFile(name string) error {
-	s := saved{Broker: brokerList(l.Broker), User: l.User, Password: l.Password, Authority: string(l.Authority), Certificate: string(l.Certificate)}
+	s := loginFile{Broker: brokerList(l.Broker), User: l.User, Password: l.Password, Authority: string(l.Authority), Certificate: string(l.Certificate)}
 	if l.System {
 		s.Authority = systemAuthority
 	}

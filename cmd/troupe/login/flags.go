@@ -13,7 +13,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// Flags are those of every command that asks a broker.
+// Flags are the login flags of every command that connects to a broker.
 type Flags struct {
 	user         string
 	passwordFile string
@@ -23,7 +23,7 @@ type Flags struct {
 	file         string
 }
 
-// The variables that stand for flags, and the one that there is no flag for.
+// Environment variables. The password has no equivalent flag.
 const (
 	userVariable     = "TROUPE_USER"
 	passwordVariable = "TROUPE_PASSWORD"
@@ -44,16 +44,18 @@ func (f *Flags) Register(flags *pflag.FlagSet) {
 		"login `FILE` written by `troupe user create --save` (environment: TROUPE_LOGIN; default: "+shownDefault()+")")
 }
 
-// Prompt asks a person for the password of a user.
+// Prompt asks interactively for a user's password.
 type Prompt func(ctx context.Context, user string) (string, error)
 
-// Load finds out who logs in. Flags come before the environment, and that before the login file. broker is the address that was named, or
-// empty; the default login file counts only for brokers of its own cluster, which Load may connect to. A nil prompt asks nobody.
-func (f *Flags) Load(ctx context.Context, broker string, ask Prompt) (*Login, error) {
+// Load determines the login. Flags take precedence over the environment, and the environment over
+// the login file. broker is the address that the user gave, or empty. The default login file
+// applies only to brokers of its own cluster; Load may connect to them to check. If prompt is nil,
+// Load does not ask for a password.
+func (f *Flags) Load(ctx context.Context, broker string, prompt Prompt) (*Login, error) {
 	if f.secretFile != "" {
 		return f.operator(broker)
 	}
-	l, err := f.saved(ctx, broker)
+	l, err := f.loadFile(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
@@ -67,11 +69,12 @@ func (f *Flags) Load(ctx context.Context, broker string, ask Prompt) (*Login, er
 	if err := f.loadCertificate(l); err != nil {
 		return nil, err
 	}
-	return l, f.findPassword(ctx, l, ask)
+	return l, f.findPassword(ctx, l, prompt)
 }
 
-// findPassword completes a login whose user has none yet, or a newer one.
-func (f *Flags) findPassword(ctx context.Context, l *Login, ask Prompt) (err error) {
+// findPassword sets the password from --password-file or the environment, which override the login
+// file. If there is neither a password nor a certificate, it prompts.
+func (f *Flags) findPassword(ctx context.Context, l *Login, prompt Prompt) (err error) {
 	given := os.Getenv(passwordVariable)
 	switch {
 	case l.User == "" && l.Password != "":
@@ -88,8 +91,8 @@ func (f *Flags) findPassword(ctx context.Context, l *Login, ask Prompt) (err err
 		}
 	case given != "":
 		l.Password = given
-	case l.Password == "" && l.Certificate == nil && ask != nil:
-		l.Password, err = ask(ctx, l.User)
+	case l.Password == "" && l.Certificate == nil && prompt != nil:
+		l.Password, err = prompt(ctx, l.User)
 	}
 	return err
 }
@@ -117,12 +120,12 @@ func ReadPassword(flag, name string) (_ string, trimmed bool, err error) {
 	password := bytes.TrimSpace(text)
 	if lines := bytes.Count(password, []byte("\n")) + 1; len(password) == 0 || lines > 1 {
 		return "", false, terminal.Usagef("%s %s has %s; it must contain the password on a single line",
-			flag, name, counted(password, lines))
+			flag, name, describeLines(password, lines))
 	}
 	return string(password), len(bytes.Trim(text, "\r\n")) > len(password), nil
 }
 
-func counted(password []byte, lines int) string {
+func describeLines(password []byte, lines int) string {
 	if len(password) == 0 {
 		return "no password"
 	}

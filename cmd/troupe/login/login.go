@@ -12,14 +12,14 @@ import (
 	"troupe/gateway/client"
 )
 
-// Login is who runs a command, and whom it trusts.
+// Login holds a command's credentials and the CAs that it trusts.
 type Login struct {
-	Broker      string // addresses, with commas; empty: the default one
-	User        string // empty: nobody logs in by a password
+	Broker      string // comma-separated addresses; empty for the default
+	User        string // empty if there is no password login
 	Password    string
-	Authority   []byte // in PEM; nil: that of the machine, where it matters
-	System      bool   // TLS is wanted, with the authorities of the machine
-	Certificate []byte // with its key, in PEM; nil: none
+	Authority   []byte // CA certificates in PEM; nil for the system's CAs, if TLS is used
+	System      bool   // use TLS with the system's CAs
+	Certificate []byte // client certificate and key in PEM; nil for none
 
 	// Warnings are problems with the files that did not prevent loading them.
 	Warnings []string
@@ -30,7 +30,8 @@ type Login struct {
 	Provisional bool
 }
 
-// Options are what a client needs to connect as this login. Who logs in at another machine speaks TLS.
+// Options returns the client options for this login. A password login to another machine always
+// uses TLS.
 func (l *Login) Options() []client.Option {
 	var options []client.Option
 	switch {
@@ -48,7 +49,8 @@ func (l *Login) Options() []client.Option {
 	return options
 }
 
-// onLoopback tells whether all addresses are of this machine; none are.
+// onLoopback reports whether all addresses are loopback addresses. It returns true for an empty
+// list.
 func onLoopback(addresses string) bool {
 	return addresses == "" || !slices.ContainsFunc(strings.Split(addresses, ","), func(address string) bool {
 		host, _, _ := net.SplitHostPort(strings.TrimSpace(address))
@@ -57,13 +59,13 @@ func onLoopback(addresses string) bool {
 	})
 }
 
-// operatorName is the user that whoever has the cluster's secret logs in as.
+// operatorName is the user name for logins with the cluster secret.
 const operatorName = "_operator"
 
-// Operator tells whether it is whoever has the cluster's secret, who may do everything.
+// Operator reports whether this is the login with the cluster secret, which has all permissions.
 func (l *Login) Operator() bool { return l.User == operatorName }
 
-// operator is who has the cluster's secret: all that it takes follows from that.
+// operator derives the operator's password and CA certificates from the cluster secret.
 func (f *Flags) operator(broker string) (*Login, error) {
 	for _, other := range []struct{ flag, value string }{
 		{"--user", f.user}, {"--password-file", f.passwordFile}, {"--certificate", f.certificate},
@@ -83,7 +85,7 @@ func (f *Flags) operator(broker string) (*Login, error) {
 		return nil, terminal.Usagef("--secret-file %s: %s", f.secretFile, strings.TrimSuffix(err.Error(), ": "+remote.ErrSecret.Error()))
 	}
 	l := &Login{Broker: broker, User: operatorName, Password: secrets[0].OperatorPassword()}
-	if f.authority != "" { // the brokers have a certificate of somebody else's
+	if f.authority != "" { // the brokers' certificate is from another CA
 		return l, f.loadAuthority(l)
 	}
 	var problems []error

@@ -46,7 +46,7 @@ func home(t *testing.T) {
 	}
 }
 
-// load finds out who logs in with some flags.
+// load loads the login for the given flags.
 func load(t *testing.T, broker string, ask Prompt, arguments ...string) (*Login, error) {
 	t.Helper()
 	var f Flags
@@ -109,7 +109,7 @@ func TestWhereALoginComesFrom(t *testing.T) {
 	home(t)
 	file := write(t, "login.yaml", "broker: 10.0.0.5:9642\nuser: ann\npassword: anns\n")
 	bens := write(t, "password", "bens\n")
-	asked := func(_ context.Context, user string) (string, error) { return "typed by " + user, nil }
+	prompt := func(_ context.Context, user string) (string, error) { return "typed by " + user, nil }
 	for _, test := range []struct {
 		name        string
 		environment map[string]string
@@ -127,7 +127,7 @@ func TestWhereALoginComesFrom(t *testing.T) {
 			for name, value := range test.environment {
 				t.Setenv(name, value)
 			}
-			got, err := load(t, "", asked, test.arguments...)
+			got, err := load(t, "", prompt, test.arguments...)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -11,8 +11,8 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// Ask asks the person at the terminal for the password of a user, and shows nothing of it. Standard input may be data: the terminal itself is
-// asked.
+// Ask prompts for a user's password without echoing it. It reads from the terminal, because
+// standard input may carry data.
 func Ask(ctx context.Context, user string) (string, error) {
 	in, out := "/dev/tty", "/dev/tty"
 	if runtime.GOOS == "windows" {
@@ -43,19 +43,19 @@ func Ask(ctx context.Context, user string) (string, error) {
 		password, err := term.ReadPassword(int(keyboard.Fd()))
 		read <- typed{password, err}
 	}()
-	var answer typed
+	var input typed
 	select {
-	case answer = <-read:
+	case input = <-read:
 	case <-ctx.Done():
-		answer.err = ctx.Err()
+		input.err = ctx.Err()
 		_ = term.Restore(int(keyboard.Fd()), before)
 	}
 	fmt.Fprintln(screen)
-	if answer.err != nil {
-		return "", fmt.Errorf("cannot read the password: %w", answer.err)
+	if input.err != nil {
+		return "", fmt.Errorf("cannot read the password: %w", input.err)
 	}
-	if len(answer.password) == 0 {
+	if len(input.password) == 0 {
 		return "", terminal.Usagef("no password entered")
 	}
-	return string(answer.password), nil
+	return string(input.password), nil
 }
