@@ -1,10 +1,13 @@
-// Package certificates is what a broker shows to its clients over TLS, and whose certificates it takes for a login.
+// Package certificates manages a broker's TLS certificate for clients, and the CAs that it trusts
+// for client certificates.
 //
-// What holds:
-//   - A broker always has a certificate: an operator's own, or one that it makes from the cluster's secret and renews by itself.
-//   - Files are read again while the broker runs. Whatever is wrong with new ones, clients go on with the old, and the broker says so in
-//     its log and in `troupe cluster status`.
-//   - Nobody whose certificate makes a client can be a broker by it.
+// Invariants:
+//   - A broker always has a certificate: the operator's own, or one that it derives from the
+//     cluster secret and renews itself.
+//   - Files are reloaded while the broker runs. If new files are invalid, the old certificates stay
+//     in use, and the broker reports the problem in its log and in `troupe cluster status`.
+//   - A client certificate can never authenticate a broker.
 //
-// Start reading at store.go, then files.go. listener.go is for the broker's HTTP port; the gateway has its own way in.
+// Start reading at store.go, then files.go. listener.go is for the broker's HTTP port; the gateway
+// detects TLS itself.
 package certificates

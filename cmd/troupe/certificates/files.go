@@ -11,22 +11,22 @@ import (
 	"troupe/gateway/certfile"
 )
 
-// Files are an operator's own; each may be "".
+// Files are the paths of the operator's certificate files. Each may be "".
 type Files struct {
-	Certificate, Key string // shown to clients
-	Clients          string // authorities that sign clients' certificates
-	Brokers          string // authorities that sign brokers' certificates: none of them may sign for clients
+	Certificate, Key string // presented to clients
+	Clients          string // CAs that sign client certificates
+	Brokers          string // CAs that sign broker certificates; none of them may sign for clients
 }
 
-// contents are what files hold.
+// contents holds the parsed Files.
 type contents struct {
-	own     *tls.Certificate    // nil: there is none
-	clients []*x509.Certificate // authorities
+	own     *tls.Certificate    // the operator's certificate, or nil
+	clients []*x509.Certificate // client CAs
 	// damage has an error for each file with a PEM block that was skipped.
 	damage []error
 }
 
-// read reads the files. Its errors are sentences that name the file.
+// read reads and parses the files. Its errors are meant for operators and name the file.
 func (f Files) read() (c contents, err error) {
 	if f.Certificate != "" {
 		if c.own, err = c.readKeyPair(f.Certificate, f.Key); err != nil {
@@ -43,7 +43,7 @@ func (f Files) read() (c contents, err error) {
 	if err != nil {
 		return contents{}, err
 	}
-	return c, f.apart(c.clients, brokers)
+	return c, f.checkSeparateCAs(c.clients, brokers)
 }
 
 func (c *contents) readFile(path string) (certfile.File, error) {
@@ -80,9 +80,9 @@ func (c *contents) readAuthorities(path string) (all []*x509.Certificate, err er
 	return all, nil
 }
 
-// apart refuses authorities of clients that sign for brokers as well: one of the brokers' own, or one that these have signed. Whoever has
-// a certificate of such a one could take part in the cluster as a broker, and read and change everything.
-func (f Files) apart(clients, brokers []*x509.Certificate) error {
+// checkSeparateCAs rejects a client CA that is a broker CA or is signed by one. Any client with a
+// certificate from it could join the cluster as a broker, and read and change everything.
+func (f Files) checkSeparateCAs(clients, brokers []*x509.Certificate) error {
 	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
 	for _, b := range brokers {
 		options.Roots.AddCert(b)
@@ -91,7 +91,7 @@ func (f Files) apart(clients, brokers []*x509.Certificate) error {
 		options.Intermediates.AddCert(c)
 	}
 	for _, c := range clients {
-		options.CurrentTime = c.NotBefore // it is the signature that counts, whenever it did
+		options.CurrentTime = c.NotBefore // only the signature matters, not whether it is valid now
 		_, err := c.Verify(options)
 		for _, b := range brokers {
 			if b.PublicKeyAlgorithm == c.PublicKeyAlgorithm && string(b.RawSubjectPublicKeyInfo) == string(c.RawSubjectPublicKeyInfo) {
@@ -107,7 +107,7 @@ func (f Files) apart(clients, brokers []*x509.Certificate) error {
 	return nil
 }
 
-// equal tells whether two times the same was read.
+// equal reports whether two reads found the same certificates.
 func (c contents) equal(other contents) bool {
 	if (c.own == nil) != (other.own == nil) || c.own != nil && !slices.EqualFunc(c.own.Certificate, other.own.Certificate, bytes.Equal) {
 		return false
@@ -115,8 +115,8 @@ func (c contents) equal(other contents) bool {
 	return slices.EqualFunc(c.clients, other.clients, (*x509.Certificate).Equal)
 }
 
-// inTime refuses an operator's certificate that clients would refuse for its time.
-func (c contents) inTime(path string, now time.Time) error {
+// checkValidity returns an error if the operator's certificate has expired or is not yet valid.
+func (c contents) checkValidity(path string, now time.Time) error {
 	if c.own == nil {
 		return nil
 	}

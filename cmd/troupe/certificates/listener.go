@@ -9,31 +9,32 @@ import (
 	"time"
 )
 
-// firstOfTLS is the first byte of every TLS handshake, and of no request of HTTP.
-const firstOfTLS = 22
+// tlsHandshakeByte is the first byte of every TLS handshake. No HTTP request starts with it.
+const tlsHandshakeByte = 22
 
-// firstByteTime is how long a client may take to say it.
-const firstByteTime = 10 * time.Second
+// firstByteTimeout is how long a client may take to send its first byte.
+const firstByteTimeout = 10 * time.Second
 
-// Listen returns a listener for an http.Server that takes connections with TLS and without: the first byte tells. A request that came over TLS
-// has its field TLS. Closing it closes l.
+// Listen returns a listener for an http.Server that accepts both TLS and plaintext connections, and
+// distinguishes them by their first byte. Requests that came over TLS have their TLS field set.
+// Closing the listener closes l.
 func (s *Store) Listen(l net.Listener) net.Listener {
-	both := &listener{Listener: l, config: s.TLS(), taken: make(chan taken), closed: make(chan struct{})}
+	both := &listener{Listener: l, config: s.TLS(), results: make(chan acceptResult), closed: make(chan struct{})}
 	go both.accept()
 	return both
 }
 
-// listener hands out connections when they have said their first byte.
+// listener returns connections from Accept once they have sent their first byte.
 type listener struct {
 	net.Listener
-	config *tls.Config
-	taken  chan taken
-	closed chan struct{}
-	once   sync.Once
+	config  *tls.Config
+	results chan acceptResult
+	closed  chan struct{}
+	once    sync.Once
 }
 
-// taken is what Accept returns.
-type taken struct {
+// acceptResult is the result of one Accept.
+type acceptResult struct {
 	conn net.Conn
 	err  error
 }
@@ -42,37 +43,38 @@ func (l *listener) accept() {
 	for {
 		conn, err := l.Listener.Accept()
 		if err != nil {
-			l.hand(taken{err: err})
+			l.deliver(acceptResult{err: err})
 			if errors.Is(err, net.ErrClosed) {
 				return
 			}
 			continue
 		}
-		go l.look(conn)
+		go l.detectTLS(conn)
 	}
 }
 
-// look waits for a client's first byte.
-func (l *listener) look(conn net.Conn) {
-	from := bufio.NewReaderSize(conn, 16) // the least there is
-	_ = conn.SetReadDeadline(time.Now().Add(firstByteTime))
+// detectTLS waits for a client's first byte, wraps the connection in TLS if needed, and delivers
+// it.
+func (l *listener) detectTLS(conn net.Conn) {
+	from := bufio.NewReaderSize(conn, 16) // bufio's minimum size
+	_ = conn.SetReadDeadline(time.Now().Add(firstByteTimeout))
 	first, err := from.Peek(1)
 	_ = conn.SetReadDeadline(time.Time{})
 	if err != nil {
 		conn.Close()
 		return
 	}
-	begun := net.Conn(&begunConn{Conn: conn, from: from})
-	if first[0] == firstOfTLS {
-		begun = tls.Server(begun, l.config)
+	peeked := net.Conn(&peekedConn{Conn: conn, from: from})
+	if first[0] == tlsHandshakeByte {
+		peeked = tls.Server(peeked, l.config)
 	}
-	l.hand(taken{conn: begun})
+	l.deliver(acceptResult{conn: peeked})
 }
 
-// hand gives a connection to whoever accepts it.
-func (l *listener) hand(t taken) {
+// deliver passes a result to Accept, or closes its connection if the listener is closed.
+func (l *listener) deliver(t acceptResult) {
 	select {
-	case l.taken <- t:
+	case l.results <- t:
 	case <-l.closed:
 		if t.conn != nil {
 			t.conn.Close()
@@ -83,27 +85,28 @@ func (l *listener) hand(t taken) {
 // Accept returns the next connection.
 func (l *listener) Accept() (net.Conn, error) {
 	select {
-	case t := <-l.taken:
+	case t := <-l.results:
 		return t.conn, t.err
 	case <-l.closed:
 		return nil, net.ErrClosed
 	}
 }
 
-// Close ends Accept, and connections that have said nothing yet in time.
+// Close unblocks Accept. Connections that have sent nothing yet are closed when they do, or time
+// out.
 func (l *listener) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return l.Listener.Close()
 }
 
-// begunConn is a connection of which a few bytes were read.
-type begunConn struct {
+// peekedConn is a connection whose first bytes were read into a buffer.
+type peekedConn struct {
 	net.Conn
 	from *bufio.Reader
 }
 
-// Read returns those bytes first.
-func (c *begunConn) Read(b []byte) (int, error) {
+// Read returns the buffered bytes first.
+func (c *peekedConn) Read(b []byte) (int, error) {
 	if c.from.Buffered() > 0 {
 		return c.from.Read(b)
 	}

@@ -19,7 +19,7 @@ func TestListenTakesBoth(t *testing.T) {
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.TLS != nil) })}
 	served := make(chan error)
 	go func() { served <- server.Serve(f.store.Listen(socket)) }()
-	silent, err := net.Dial("tcp", socket.Addr().String()) // holds up nobody
+	silent, err := net.Dial("tcp", socket.Addr().String()) // must not block other clients
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,45 +14,49 @@ import (
 	"troupe/gateway/certfile"
 )
 
-// How long a certificate made from the secret is valid: before now, for clients whose clock is behind, and after; and when it is made anew.
+// A generated certificate is backdated by validBefore, for clients whose clock is behind. It
+// expires after validAfter and is renewed after renewAfter.
 const (
 	validBefore = 24 * time.Hour
 	validAfter  = 14 * 24 * time.Hour
 	renewAfter  = 24 * time.Hour
 )
 
-// An operator's certificate is warned of so long before its end, again and again.
+// The broker warns every warnEvery once the operator's certificate expires within warnBefore.
 const (
 	warnBefore = 14 * 24 * time.Hour
 	warnEvery  = 24 * time.Hour
 )
 
-// Options make a Store.
+// Options configure a Store.
 type Options struct {
 	Files Files
-	// Hosts are the names and IP addresses under which clients reach the broker now: of the certificate that is made from the secret.
+	// Hosts returns the names and IP addresses at which clients currently reach the broker, for the
+	// generated certificate.
 	Hosts func() []string
 	Log   *slog.Logger
 	Now   func() time.Time // nil: time.Now
 }
 
-// Store has what the broker shows to its clients at this moment. Its methods may be called by any number of goroutines.
+// Store holds the broker's current TLS configuration for clients. It is safe for concurrent use.
 type Store struct {
 	Options
 
 	mu          sync.Mutex
-	authorities []*remote.ClientAuthority // of the secrets; the first signs
+	authorities []*remote.ClientAuthority // derived from the secrets; the first one signs
 	contents
-	hosts  []string    // that the broker's own making names, where contents.own is nil
-	renew  time.Time   // when it is made anew
-	shown  *tls.Config // to those who come now
-	warned time.Time   // of the end of contents.own
-	// wrong is what is wrong with the files, and suspected what the last look at them has found; "": nothing.
-	wrong, suspected string
+	hosts   []string    // the hosts in the generated certificate, if contents.own is nil
+	renew   time.Time   // when to renew the generated certificate
+	current *tls.Config // for new connections
+	warned  time.Time   // the last warning that contents.own expires
+	// problem is the confirmed error in the files, and lastErr the error of the latest reload. Each
+	// is "" if there is none.
+	problem, lastErr string
 }
 
-// Open reads the files and makes what they do not hold; without a secret that waits for SetSecrets. An operator's certificate that is not valid
-// now is shown all the same, and Review complains of it: a broker that does not start would be missed by more than its clients.
+// Open reads the files, and generates a certificate if they have none. Without a secret, that waits
+// for SetSecrets. An operator's certificate that is not currently valid is used anyway, and Review
+// reports it, because a broker that fails to start affects more than its own clients.
 func Open(o Options, secrets []remote.Secret) (*Store, error) {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -76,7 +80,8 @@ func (s *Store) warn() {
 	}
 }
 
-// SetSecrets takes secrets in place of those before: the first one's authority signs, and clients of all are taken.
+// SetSecrets replaces the secrets. The first secret's CA signs the generated certificate, and
+// client certificates from the CAs of all secrets are accepted.
 func (s *Store) SetSecrets(secrets []remote.Secret) error {
 	var all []*remote.ClientAuthority
 	for _, secret := range secrets {
@@ -89,26 +94,28 @@ func (s *Store) SetSecrets(secrets []remote.Secret) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.authorities = all
-	return s.show(s.Hosts())
+	return s.rebuildConfig(s.Hosts())
 }
 
-// TLS is how clients are answered, those of each listener: every handshake gets what holds at its time.
+// TLS returns the configuration for a client listener. Each handshake uses the certificates that
+// are current at the time.
 func (s *Store) TLS() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.shown == nil {
-			return nil, errNone
+		if s.current == nil {
+			return nil, errNoCertificate
 		}
-		return s.shown, nil
+		return s.current, nil
 	}}
 }
 
-// errNone ends handshakes that come early.
-var errNone = errors.New("the broker is starting and has no TLS certificate yet")
+// errNoCertificate fails handshakes that arrive before there is a certificate.
+var errNoCertificate = errors.New("the broker is starting and has no TLS certificate yet")
 
-// show makes the configuration for those who come from now on, with a new certificate unless an operator has given one. The lock is held.
-func (s *Store) show(hosts []string) error {
+// rebuildConfig builds the configuration for new connections. It generates a certificate unless the
+// operator supplied one. s.mu must be held.
+func (s *Store) rebuildConfig(hosts []string) error {
 	own := s.own
 	switch {
 	case own != nil:
@@ -129,15 +136,16 @@ func (s *Store) show(hosts []string) error {
 	for _, c := range s.clients {
 		clients.AddCert(c)
 	}
-	s.shown = &tls.Config{
+	s.current = &tls.Config{
 		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*own}, ClientCAs: clients, ClientAuth: tls.VerifyClientCertIfGiven, Time: s.Now,
-		SessionTicketsDisabled:      true, // a resumed session would outlive what it was begun under
-		DynamicRecordSizingDisabled: true, // batches come whole
+		SessionTicketsDisabled:      true, // a resumed session would outlive the certificates that it began with
+		DynamicRecordSizingDisabled: true, // clients need whole batches, so small records gain nothing
 	}
 	return nil
 }
 
-// Review takes over files that have changed, and renews what the broker has made itself. It is called again and again.
+// Review reloads files that have changed and renews the generated certificate when it is due. Call
+// it periodically.
 func (s *Store) Review() {
 	hosts := s.Hosts()
 	found, err := s.Files.read()
@@ -145,17 +153,17 @@ func (s *Store) Review() {
 	defer s.mu.Unlock()
 	now := s.Now()
 	if err == nil {
-		err = found.inTime(s.Files.Certificate, now)
+		err = found.checkValidity(s.Files.Certificate, now)
 	}
 	changed := err == nil && !found.equal(s.contents)
 	if changed {
 		s.contents, s.warned = found, time.Time{}
 		s.warn()
 	}
-	if changed || s.own == nil && s.shown != nil && (!now.Before(s.renew) || !slices.Equal(hosts, s.hosts)) {
-		err = s.show(hosts)
+	if changed || s.own == nil && s.current != nil && (!now.Before(s.renew) || !slices.Equal(hosts, s.hosts)) {
+		err = s.rebuildConfig(hosts)
 	}
-	s.judge(err)
+	s.recordProblem(err)
 	if changed && err == nil {
 		s.Log.Info("TLS certificates reloaded")
 	}
@@ -167,18 +175,19 @@ func (s *Store) Review() {
 	}
 }
 
-// judge tells once what is wrong, if that was so the last time as well: two files are not replaced at the same moment. The lock is held.
-func (s *Store) judge(err error) {
-	said, before := "", s.suspected
+// recordProblem logs an error once, and only after two consecutive reloads return it, because a
+// certificate and its key are not replaced atomically. s.mu must be held.
+func (s *Store) recordProblem(err error) {
+	message, previous := "", s.lastErr
 	if err != nil {
-		said = err.Error()
+		message = err.Error()
 	}
-	s.suspected = said
-	if said == s.wrong || said != before && said != "" {
+	s.lastErr = message
+	if message == s.problem || message != previous && message != "" {
 		return
 	}
-	s.wrong = said
-	if said != "" {
+	s.problem = message
+	if message != "" {
 		s.Log.Error("cannot use TLS certificate files; keeping the current certificates",
 			"error", err, "next", nextStep)
 	}
@@ -186,17 +195,18 @@ func (s *Store) judge(err error) {
 
 const nextStep = "replace the files, which are reloaded automatically"
 
-// Problems lists, as sentences for an operator, what is wrong with the files; empty when all is well.
+// Problems describes for an operator what is wrong with the files, or returns nil.
 func (s *Store) Problems() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.wrong == "" {
+	if s.problem == "" {
 		return nil
 	}
-	return []string{s.wrong + "; the broker keeps its current certificates; " + nextStep}
+	return []string{s.problem + "; the broker keeps its current certificates; " + nextStep}
 }
 
-// Ends tells when an operator's certificate does; zero where the broker makes its own, which it renews.
+// Ends returns when the operator's certificate expires. It returns the zero time for a generated
+// certificate, which is renewed automatically.
 func (s *Store) Ends() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -78,7 +78,7 @@ type authority struct {
 	certificate *x509.Certificate
 }
 
-// sign makes an authority or a certificate of the name; by nobody else where by is nil.
+// sign creates a CA or a certificate with the given name. It is self-signed if by is nil.
 func sign(t *testing.T, by *authority, name string, until time.Time, isAuthority bool) *authority {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -160,7 +160,7 @@ func TestMadeCertificates(t *testing.T) {
 	}
 }
 
-// Before there is a secret nobody is answered, and then everybody.
+// Handshakes fail until there is a secret, and succeed afterwards.
 func TestASecretThatComesLate(t *testing.T) {
 	f := open(t, Files{})
 	late, err := Open(f.store.Options, nil)
