@@ -8,22 +8,23 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// FeatureLevel is the part of a cluster's status that tells what its brokers can write for each other.
+// FeatureLevel is the part of a cluster's status that says which formats its brokers may use with
+// each other.
 type FeatureLevel struct {
 	Level  int64    `json:"feature_level"`
-	Next   int64    `json:"next_feature_level,omitempty"` // absent: no broker knows a higher one
-	Behind []string `json:"feature_level_held_back_by"`   // empty: the next one follows by itself
+	Next   int64    `json:"next_feature_level,omitempty"` // omitted if no broker supports a higher level
+	Behind []string `json:"feature_level_held_back_by"`   // empty if nothing blocks the automatic upgrade
 }
 
 func featureLevelOf(c *protocol.DescribeClusterResponse) FeatureLevel {
 	return FeatureLevel{Level: max(c.Level, int64(catalog.FirstLevel)), Next: c.NextLevel, Behind: append([]string{}, c.Behind...)}
 }
 
-// text says it in a sentence, with the first few of those that hold it back.
+// text describes the level, and the first few brokers that block an upgrade.
 func (l FeatureLevel) text() string {
-	const few = 3
-	behind := strings.Join(l.Behind[:min(few, len(l.Behind))], "; by ")
-	if more := len(l.Behind) - few; more > 0 {
+	const maxListed = 3
+	behind := strings.Join(l.Behind[:min(maxListed, len(l.Behind))], "; by ")
+	if more := len(l.Behind) - maxListed; more > 0 {
 		behind += fmt.Sprintf("; and by %d more", more)
 	}
 	switch {

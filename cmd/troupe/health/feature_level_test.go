@@ -10,7 +10,7 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// The status tells the feature level, and who is too old for the next.
+// The status shows the feature level, and the brokers that are too old for the next.
 func TestFeatureLevelIsShown(t *testing.T) {
 	older := []string{"broker 2 (10.0.0.7:9642), which runs an older Troupe"}
 	many := append(older[:1:1], "a", "b", "c", "d")
@@ -33,15 +33,15 @@ func TestFeatureLevelIsShown(t *testing.T) {
 	if err := terminal.WriteJSON(&out, Assess(&protocol.DescribeClusterResponse{Level: 1, NextLevel: 2, Behind: older})); err != nil {
 		t.Fatal(err)
 	}
-	var told struct {
+	var status struct {
 		Level  int      `json:"feature_level"`
 		Next   int      `json:"next_feature_level"`
 		Behind []string `json:"feature_level_held_back_by"`
 	}
-	if err := json.Unmarshal(out.Bytes(), &told); err != nil {
+	if err := json.Unmarshal(out.Bytes(), &status); err != nil {
 		t.Fatal(err)
 	}
-	if told.Level != 1 || told.Next != 2 || len(told.Behind) != 1 {
-		t.Errorf("%+v", told)
+	if status.Level != 1 || status.Next != 2 || len(status.Behind) != 1 {
+		t.Errorf("%+v", status)
 	}
 }

@@ -14,13 +14,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// Cluster is a cluster as cluster status and, over HTTP, a broker show it to programs.
+// Cluster is a cluster's status, as `troupe cluster status` and the /cluster endpoint show it in
+// JSON.
 type Cluster struct {
 	Cluster    string `json:"cluster"`
-	Epoch      string `json:"epoch"` // empty: its catalog was never recovered
-	Asked      string `json:"asked"` // the broker whose view it is
+	Epoch      string `json:"epoch"` // empty if the catalog was never recovered
+	Asked      string `json:"asked"` // the broker that was queried
 	Healthy    bool   `json:"healthy"`
-	Brokers    int    `json:"brokers"` // that the cluster has not let go of
+	Brokers    int    `json:"brokers"` // excludes decommissioned brokers
 	Topics     int64  `json:"topics"`
 	Partitions int64  `json:"partitions"`
 	Leaderless int64  `json:"leaderless"`
@@ -31,22 +32,22 @@ type Cluster struct {
 	Problems []string `json:"problems"`
 	Notices  []string `json:"notices"` // advice that does not affect Healthy
 
-	down int // of Brokers
+	down int // how many of Brokers are down
 }
 
 // Node is one broker as --output json shows it.
 type Node struct {
 	Node       string   `json:"node"`
 	Gateway    string   `json:"gateway"`
-	Peer       string   `json:"peer"`   // where other brokers reach it, which tells on which machine it is; empty: that is not known
-	Kafka      string   `json:"kafka"`  // where clients connect that speak Kafka's protocol; empty: nowhere, or that is not known
-	Number     *int64   `json:"number"` // by which Kafka's clients know it, where every broker is advertised to them; null: it has none yet
+	Peer       string   `json:"peer"`   // the address for other brokers, which identifies the machine; empty if unknown
+	Kafka      string   `json:"kafka"`  // the address for Kafka clients; empty if disabled or unknown
+	Number     *int64   `json:"number"` // the Kafka broker ID in per-broker addressing; null if not assigned yet
 	Version    string   `json:"version"`
 	Alive      bool     `json:"alive"`
-	AgeSeconds *float64 `json:"age_seconds"`     // since it told what is said of it; null: it never has
+	AgeSeconds *float64 `json:"age_seconds"`     // the age of the broker's last report; null if it never reported
 	State      string   `json:"state,omitempty"` // whether it may hold replicas
 	Rack       string   `json:"rack,omitempty"`
-	RackBase64 string   `json:"rack_base64,omitempty"` // where it is no UTF-8
+	RackBase64 string   `json:"rack_base64,omitempty"` // set if Rack is not valid UTF-8
 	Replicas   int64    `json:"replicas"`
 	Leaders    int64    `json:"leaders"`
 	Asked      bool     `json:"asked"`
@@ -56,10 +57,10 @@ type Node struct {
 	UnderReplicated *int64 `json:"under_replicated"` // of the partitions that it leads; null if unknown
 }
 
-func nodeOf(n protocol.ClusterNode, asked bool) Node {
+func nodeOf(n protocol.ClusterNode, queried bool) Node {
 	one := Node{
 		Node: n.Node.String(), Gateway: n.Gateway, Peer: n.Peer, Kafka: n.Kafka, Version: n.Version, Alive: n.Alive, State: n.State, Rack: n.Rack, RackBase64: terminal.CodedText(n.Rack),
-		Replicas: n.Replicas, Leaders: n.Leaders, Asked: asked, Problems: append([]string{}, n.Problems...),
+		Replicas: n.Replicas, Leaders: n.Leaders, Asked: queried, Problems: append([]string{}, n.Problems...),
 	}
 	one.Disk = diskOf(n)
 	if n.UnderReplicated >= 0 {
@@ -74,11 +75,11 @@ func nodeOf(n protocol.ClusterNode, asked bool) Node {
 	return one
 }
 
-// gone tells that the broker was let go for ever: it is nobody's problem that it is not there.
+// gone reports whether the broker was decommissioned, so that its absence is not a problem.
 func (n Node) gone() bool { return n.State == catalog.Gone.String() }
 
-// seen says in which state the broker asked sees it.
-func (n Node) seen() string {
+// stateText returns the broker's state as the queried broker sees it.
+func (n Node) stateText() string {
 	switch {
 	case n.gone():
 		return "gone"
@@ -90,7 +91,7 @@ func (n Node) seen() string {
 	return "alive"
 }
 
-// Heard says how old is what is said of it.
+// Heard returns the age of the broker's last report as text.
 func (n Node) Heard() string {
 	switch {
 	case n.Asked:
@@ -101,7 +102,8 @@ func (n Node) Heard() string {
 	return fmt.Sprintf("%.1f s ago", *n.AgeSeconds)
 }
 
-// Assess tells how a cluster is, and everything that is wrong with it: first what cannot be done, with its cause.
+// Assess returns a cluster's health and all its problems. Unavailability comes first, with its
+// cause.
 func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 	h := Cluster{
 		Cluster: cluster.Cluster.String(), Epoch: cluster.Epoch, Asked: cluster.Self.String(), Topics: cluster.Topics, Partitions: cluster.Partitions,
@@ -109,17 +111,17 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 		Notices: append([]string{}, cluster.Notices...), UnderReplicated: cluster.UnderReplicated,
 	}
 	var all []id.Node
-	others, heard := false, false
+	others, anyReachable := false, false
 	for _, n := range cluster.Nodes {
 		all = append(all, n.Node)
 		if n.Node != cluster.Self && n.State != catalog.Gone.String() {
-			others, heard = true, heard || n.Alive && n.AgeMillis >= 0
+			others, anyReachable = true, anyReachable || n.Alive && n.AgeMillis >= 0
 		}
 	}
 	short := ShortNodes(all)
-	var down, told []string
+	var down, reported []string
 	var damaged damageLines
-	known := func(problem string) bool { // that a broker does not answer, which is down for everybody
+	repeatsDown := func(problem string) bool { // the problem only says that a broker known to be down does not respond
 		return slices.ContainsFunc(cluster.Nodes, func(n protocol.ClusterNode) bool {
 			return !n.Alive && strings.HasPrefix(problem, "broker "+n.Node.String()+" does not answer")
 		})
@@ -127,7 +129,7 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 	for _, n := range cluster.Nodes {
 		node := nodeOf(n, n.Node == cluster.Self)
 		if node.gone() {
-			node.Problems = []string{} // whatever it says is wrong there is over for the cluster
+			node.Problems = []string{} // its problems no longer affect the cluster
 		}
 		h.Nodes = append(h.Nodes, node)
 		switch {
@@ -139,27 +141,27 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 		default:
 			for _, p := range node.Problems {
 				awaitsElection := cluster.Leaderless > 0 && strings.HasSuffix(p, " until a leader is elected")
-				if !damaged.add(node.Node, p) && !known(p) && !awaitsElection {
-					told = append(told, "broker "+node.Node+": "+p)
+				if !damaged.add(node.Node, p) && !repeatsDown(p) && !awaitsElection {
+					reported = append(reported, "broker "+node.Node+": "+p)
 				}
 			}
 		}
 		h.Brokers++
 	}
 	cause := h.Cause()
-	for _, unled := range leaderless(cluster) {
+	for _, problem := range leaderless(cluster) {
 		if cause != "" {
-			unled = cause + ": " + unled
+			problem = cause + ": " + problem
 		}
-		h.Problems = append(h.Problems, unled)
+		h.Problems = append(h.Problems, problem)
 	}
-	if others && !heard {
+	if others && !anyReachable {
 		h.Problems = append(h.Problems, "broker "+h.Asked+" cannot reach any other broker: "+
 			"either the others are down or this broker is isolated; check its log for peer connection errors, or "+
 			"query another broker with --broker")
 	}
-	for _, p := range slices.Concat(down, damaged.lines(), told) {
-		if same, _ := partitions.CutBrokersDown(p); cause == "" || same != cause { // or else it is said already
+	for _, p := range slices.Concat(down, damaged.lines(), reported) {
+		if same, _ := partitions.CutBrokersDown(p); cause == "" || same != cause { // otherwise it is already listed
 			h.Problems = append(h.Problems, p)
 		}
 	}
@@ -167,14 +169,15 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 	return h
 }
 
-// Cause says how many brokers are down, as the first words of what that is the cause of; "" where none is.
+// Cause returns how many brokers are down, as a prefix for the resulting problems, or "" if none
+// is.
 func (h Cluster) Cause() string { return partitions.BrokersDown(h.down, h.Brokers) }
 
-// leaderless tells what has no leader, and what cannot be done for that.
+// leaderless describes what has no leader, and what is unavailable as a result.
 func leaderless(cluster *protocol.DescribeClusterResponse) (all []string) {
 	n := cluster.Leaderless
 	if cluster.CatalogLeader == 0 {
-		n-- // the catalog's own partition, which has a line of its own
+		n-- // the catalog's partition gets its own line
 		all = append(all, "the catalog has no leader, so topics cannot be created, altered or reassigned. Start the "+
 			"brokers listed by `troupe cluster partitions __catalog`. If a majority of those brokers is permanently "+
 			"lost, see `troupe cluster recover --help`")
@@ -187,7 +190,7 @@ func leaderless(cluster *protocol.DescribeClusterResponse) (all []string) {
 	return all
 }
 
-// Want adds a problem where fewer brokers than an operator wants are there.
+// Want adds a problem if fewer than the given number of brokers are up.
 func (h *Cluster) Want(brokers int) {
 	if there := h.Brokers - h.down; there < brokers {
 		h.Problems = append([]string{fmt.Sprintf(
@@ -197,32 +200,32 @@ func (h *Cluster) Want(brokers int) {
 	}
 }
 
-// downText tells of a broker that is down, why as far as is known, and what to do about it.
+// downText describes a broker that is down, the cause if it is known, and the next step.
 func downText(down protocol.ClusterNode, cluster *protocol.DescribeClusterResponse, short map[id.Node]string) string {
 	what := fmt.Sprintf("broker %v is down", down.Node)
 	if len(down.Problems) > 0 {
 		what += " (" + strings.Join(down.Problems, "; ") + ")"
 	}
-	if cluster.CatalogLeader == 0 { // which would have to decide to let it go
+	if cluster.CatalogLeader == 0 { // decommissioning needs a catalog leader
 		return what + "; check its log and restart it with the same data directory"
 	}
-	dismiss := "`troupe cluster decommission " + short[down.Node] + "`"
+	decommission := "`troupe cluster decommission " + short[down.Node] + "`"
 	if down.State == catalog.Draining.String() && down.Replicas == 0 {
-		return fmt.Sprintf("%s and has been drained; remove it with %s, or restart it", what, dismiss)
+		return fmt.Sprintf("%s and has been drained; remove it with %s, or restart it", what, decommission)
 	}
 	for _, n := range cluster.Nodes {
 		if n.Alive && n.Node != down.Node && n.Gateway != "" && n.Gateway == down.Gateway {
 			return fmt.Sprintf("%s, and broker %v now uses its address with a different data directory; "+
 				"if broker %v has lost its data, remove it with %s",
-				what, short[n.Node], short[down.Node], dismiss)
+				what, short[n.Node], short[down.Node], decommission)
 		}
 	}
 	return fmt.Sprintf("%s; check its log and restart it with the same data directory. If its data is lost, "+
-		"start a new broker with an empty directory and --join, then run %s", what, dismiss)
+		"start a new broker with an empty directory and --join, then run %s", what, decommission)
 }
 
-// Print shows it to people, with so many problems at most.
-func (h Cluster) Print(out io.Writer, most int) error {
+// Print writes the status as text, with at most maxProblems problems.
+func (h Cluster) Print(out io.Writer, maxProblems int) error {
 	health := "healthy"
 	if !h.Healthy {
 		health = "NOT HEALTHY"
@@ -245,13 +248,13 @@ func (h Cluster) Print(out io.Writer, most int) error {
 		if n.gone() && !n.Alive {
 			continue // a decommissioned broker is listed only until its process has stopped
 		}
-		rows = append(rows, []string{n.Node, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Version, "-"), n.seen(), n.Heard(), n.Disk.String(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), fmt.Sprint(len(n.Problems))})
+		rows = append(rows, []string{n.Node, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Version, "-"), n.stateText(), n.Heard(), n.Disk.String(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), fmt.Sprint(len(n.Problems))})
 	}
 	err := terminal.WriteTable(out, []string{"BROKER", "PEER", "NATIVE", "KAFKA", "VERSION", "STATE", "UPDATED",
 		"DISK", "REPLICAS", "LEADERS", "PROBLEMS"}, rows)
 	if err == nil && !h.Healthy {
-		fmt.Fprintf(out, "\n%s\n", strings.Join(h.Problems[:min(len(h.Problems), most)], "\n"))
-		err = terminal.WriteRest(out, len(h.Problems), most, "problem")
+		fmt.Fprintf(out, "\n%s\n", strings.Join(h.Problems[:min(len(h.Problems), maxProblems)], "\n"))
+		err = terminal.WriteRest(out, len(h.Problems), maxProblems, "problem")
 	}
 	if err == nil && len(h.Notices) > 0 {
 		_, err = fmt.Fprintf(out, "\nnotice: %s\n", strings.Join(h.Notices, "\nnotice: "))

@@ -7,8 +7,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// TestOneDownIsToldOnce tells of a broker that is down first, and not again by everybody who misses it; of one that was drained, how
-// to let it go.
+// TestOneDownIsToldOnce checks that a broker that is down is reported first and only once, and that
+// the report for a drained broker says how to remove it.
 func TestOneDownIsToldOnce(t *testing.T) {
 	cluster := &protocol.DescribeClusterResponse{Cluster: 1, Self: 1, CatalogLeader: 1, Nodes: []protocol.ClusterNode{
 		{Node: 1, Alive: true, Problems: []string{"broker 0000000000000002 does not answer in 3 partitions led here: it hangs", "slow"}},

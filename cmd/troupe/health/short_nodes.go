@@ -6,14 +6,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// leastDigits is how many digits of a broker's id people are shown at least.
-const leastDigits = 4
+// minDigits is the minimum length of an abbreviated broker ID.
+const minDigits = 4
 
-// ShortNodes names brokers for people: with as many of their first digits as tell these apart.
+// ShortNodes abbreviates broker IDs to the shortest common length that keeps them distinct.
 func ShortNodes(nodes []id.Node) map[id.Node]string {
 	nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
-	digits := leastDigits
-	for i := 1; i < len(nodes); i++ { // in order, the nearest names are neighbours
+	digits := minDigits
+	for i := 1; i < len(nodes); i++ { // after sorting, the most similar IDs are adjacent
 		a, b := nodes[i-1].String(), nodes[i].String()
 		for digits < len(a) && a[:digits] == b[:digits] {
 			digits++
