@@ -2,8 +2,9 @@ package local
 
 import "syscall"
 
-// ChildAttributes keep a terminal's Ctrl-C for this process, which stops its brokers in order, and end them with it whatever ends
-// it: nobody would know of them afterwards.
+// ChildAttributes returns the attributes for a child broker. It gets its own process group, so that
+// Ctrl-C reaches only this process, which then stops its brokers gracefully. It is killed when this
+// process exits for any reason, so that no orphans remain.
 func ChildAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -23,23 +23,24 @@ type Cluster struct {
 	Brokers []*Broker
 }
 
-// Broker is one of its brokers, on addresses that it keeps when it is started again.
+// Broker is one broker of a Cluster. It keeps its addresses across restarts.
 type Broker struct {
 	*Process
-	Directory string   // of its data and its log
-	arguments []string // of serve, beside data and gateway
-	Gateway   string   // known before it has started
-	Kafka     string   // where clients connect that speak Kafka's protocol
+	Directory string   // holds its data and its log
+	arguments []string // for serve, in addition to --data and --gateway
+	Gateway   string   // known before it starts
+	Kafka     string   // the address for Kafka clients
 }
 
-// MostBrokers bounds the brokers of one machine.
+// MostBrokers is the maximum number of brokers in a local cluster.
 const MostBrokers = 9
 
 // PortStep is the difference between the ports of two brokers of a local cluster.
 const PortStep = 10
 
-// NewCluster plans a cluster of n brokers below a directory, where an earlier one may have been. The first broker's gateway
-// has a port, and the others' are further up; 0 takes free ones.
+// NewCluster prepares a cluster of n brokers in a directory, which may hold an earlier one. port is
+// the first broker's gateway port, and all other ports are above it. If port is 0, free ports are
+// used.
 func NewCluster(directory string, n, port int) (*Cluster, error) {
 	c := &Cluster{}
 	var free, seeds []string
@@ -54,7 +55,7 @@ func NewCluster(directory string, n, port int) (*Cluster, error) {
 		for j := range addresses {
 			addresses[j] = net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i*PortStep+j))
 		}
-		if port == 0 { // the gateway, gossip and Kafka's clients must find the same again
+		if port == 0 { // the gateway, gossip and Kafka ports must survive a restart
 			addresses = []string{free[3*i], "127.0.0.1:0", free[3*i+1], "127.0.0.1:0", free[3*i+2]}
 		}
 		seeds = append(seeds, addresses[2])
@@ -75,8 +76,8 @@ func NewCluster(directory string, n, port int) (*Cluster, error) {
 	return c, nil
 }
 
-// FreeAddresses returns n different addresses of this machine on which nothing listens now. Their ports are below those that systems give to
-// connections, which could take them before a broker does.
+// FreeAddresses returns n distinct loopback addresses that are currently unused. The ports are
+// below the ephemeral range, where an outgoing connection could take one before a broker does.
 func FreeAddresses(n int) ([]string, error) {
 	const first, last, attempts = 20_000, 32_000, 100
 	free := make([]string, 0, n)
@@ -87,7 +88,7 @@ func FreeAddresses(n int) ([]string, error) {
 		}
 		l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(first+rand.IntN(last-first))))
 		if err == nil {
-			defer l.Close() // together at the end, so that no two are the same
+			defer l.Close() // held until the end, so that all are distinct
 			free = append(free, l.Addr().String())
 		}
 	}
@@ -100,26 +101,27 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 	return err
 }
 
-// Command is what starts the broker again, by hand.
+// Command returns the command line that restarts the broker manually.
 func (b *Broker) Command() string {
 	return strings.Join(append([]string{"troupe serve --data", filepath.Join(b.Directory, "data"), "--gateway", b.Gateway}, b.arguments...), " ")
 }
 
-// Start starts all brokers at once, since they wait for each other, and returns when the catalog lives on as many of them as it
-// wants to, or when one does not start: the others would wait for it.
+// Start starts all brokers concurrently, since they wait for each other. It returns when all are
+// active and the catalog is fully replicated, or as soon as one fails to start, because the others
+// would wait for it.
 func (c *Cluster) Start(ctx context.Context) error {
-	begun, giveUp := context.WithCancelCause(ctx)
-	defer giveUp(nil)
+	startCtx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	var starting sync.WaitGroup
 	for _, b := range c.Brokers {
 		starting.Go(func() {
-			if err := b.Start(begun); err != nil {
-				giveUp(err) // only the first counts
+			if err := b.Start(startCtx); err != nil {
+				cancel(err) // only the first counts
 			}
 		})
 	}
 	starting.Wait()
-	if err := context.Cause(begun); err != nil {
+	if err := context.Cause(startCtx); err != nil {
 		c.Kill()
 		return err
 	}
@@ -139,7 +141,8 @@ func (c *Cluster) Start(ctx context.Context) error {
 	})
 }
 
-// FullyReplicated tells whether every partition of a topic is where it should be, with all replicas caught up.
+// FullyReplicated reports whether every partition of a topic is ready and settled, with at least
+// three replicas that are all in sync.
 func FullyReplicated(t *protocol.DescribeTopicResponse) bool {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
@@ -155,24 +158,24 @@ func FullyReplicated(t *protocol.DescribeTopicResponse) bool {
 	return true
 }
 
-// patience is how long a local cluster may take to become what is waited for, where the context has no deadline.
-const patience = time.Minute
+// awaitTimeout limits Await if the context has no deadline.
+const awaitTimeout = time.Minute
 
-// Await asks the cluster until something is so.
-func (c *Cluster) Await(ctx context.Context, so func(*client.Client) (bool, error)) error {
+// Await polls the cluster until condition returns true.
+func (c *Cluster) Await(ctx context.Context, condition func(*client.Client) (bool, error)) error {
 	broker, err := client.New(client.WithBroker(c.Gateways()...), client.WithClientName("troupe "+terminal.Version()))
 	if err != nil {
 		return err
 	}
 	defer broker.Close()
-	deadline, cancel := withDeadline(ctx, patience)
+	deadline, cancel := withDeadline(ctx, awaitTimeout)
 	defer cancel()
 	began := time.Now()
 	pause := time.NewTicker(20 * time.Millisecond)
 	defer pause.Stop()
 	for {
-		fine, err := so(broker)
-		if fine {
+		ok, err := condition(broker)
+		if ok {
 			return nil
 		}
 		select {
@@ -184,7 +187,7 @@ func (c *Cluster) Await(ctx context.Context, so func(*client.Client) (bool, erro
 	}
 }
 
-// Gateways are the addresses for clients.
+// Gateways returns the addresses for native clients.
 func (c *Cluster) Gateways() []string {
 	var all []string
 	for _, b := range c.Brokers {
@@ -193,7 +196,7 @@ func (c *Cluster) Gateways() []string {
 	return all
 }
 
-// KafkaGateways are the addresses for clients that speak Kafka's protocol.
+// KafkaGateways returns the addresses for Kafka clients.
 func (c *Cluster) KafkaGateways() []string {
 	var all []string
 	for _, b := range c.Brokers {
@@ -202,7 +205,7 @@ func (c *Cluster) KafkaGateways() []string {
 	return all
 }
 
-// ByNode returns the broker with a node's id; nil if there is none.
+// ByNode returns the broker with a node ID, or nil.
 func (c *Cluster) ByNode(node string) *Broker {
 	for _, b := range c.Brokers {
 		if b.Process != nil && b.Node == node {
@@ -212,12 +215,12 @@ func (c *Cluster) ByNode(node string) *Broker {
 	return nil
 }
 
-// Drain stops all brokers in order, at once. How those ended that are gone already is no matter of stopping.
+// Drain stops all brokers gracefully and concurrently. It ignores those that have already exited.
 func (c *Cluster) Drain() error {
 	errs := make([]error, len(c.Brokers))
 	var stopping sync.WaitGroup
 	for i, b := range c.Brokers {
-		if b.Process != nil && !b.ended() {
+		if b.Process != nil && !b.hasExited() {
 			stopping.Go(func() { errs[i] = b.Drain() })
 		}
 	}
@@ -225,7 +228,7 @@ func (c *Cluster) Drain() error {
 	return errors.Join(errs...)
 }
 
-// Kill ends all brokers without a word.
+// Kill kills all brokers with SIGKILL.
 func (c *Cluster) Kill() {
 	for _, b := range c.Brokers {
 		if b.Process != nil {

@@ -1,9 +1,12 @@
-// Package local runs brokers as processes of this program on loopback: for `troupe dev` and `troupe demo`, for benchmarks that need a
-// broker of their own, and for tests of the commands.
+// Package local runs brokers as child processes of this program, on loopback.
 //
-// What holds:
-//   - A broker keeps its addresses when it is started again, so that clients and the other brokers find it.
-//   - Whoever starts a process ends it, by Drain or by Kill, which is kill -9. On Linux it ends with this process in any case.
+// It is used by `troupe dev`, `troupe demo`, benchmarks that need their own broker, and the tests
+// of the commands.
+//
+// Invariants:
+//   - A broker keeps its addresses across restarts, so that clients and the other brokers find it.
+//   - The caller must stop each process that it starts, with Drain or with Kill (SIGKILL). On Linux
+//     a child is also killed when this process exits.
 //
 // Start reading at Cluster in cluster.go; process.go is a single broker.
 package local

@@ -16,27 +16,27 @@ import (
 	"troupe/cmd/troupe/terminal"
 )
 
-// Process is a broker in a process of its own, so that it can be killed the way power fails: without a word.
+// Process is a broker in its own process, so that it can be killed abruptly.
 type Process struct {
 	command *exec.Cmd
 	ReadyEvent
-	Exited  chan struct{} // closed when it is gone
-	Outcome error         // of the exit; to be read after Exited
+	Exited  chan struct{} // closed when the process has exited
+	Outcome error         // the exit error; read it only after Exited is closed
 }
 
-// ReadyEvent is what a broker logs once it serves: where it is found, above all.
+// ReadyEvent is the log entry in which a broker reports that it is ready, with its addresses.
 type ReadyEvent struct {
 	Msg                               string
 	Gateway, Peer, Gossip, HTTP, Data string
 	Kafka, Node                       string
 }
 
-// StartTimeout bounds how long a broker may take from its start, recovery included, until it is ready, where the context has no deadline.
+// StartTimeout limits a broker's startup, including recovery, if the context has no deadline.
 const StartTimeout = 30 * time.Second
 
-// StartProcess runs `troupe serve` with this binary and returns when it is ready for clients. Its log is appended to the
-// file named. The gateway may end in port 0 for a free one; the ports for other brokers are free ones unless more says where
-// they are.
+// StartProcess runs `troupe serve` with this binary and returns when it is ready for clients. Its
+// log is appended to the named file. The gateway address may use port 0. The peer and gossip ports
+// are free ones unless the arguments in more set them.
 func StartProcess(ctx context.Context, data, gateway, log string, more ...string) (*Process, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -45,7 +45,7 @@ func StartProcess(ctx context.Context, data, gateway, log string, more ...string
 	line := []string{"serve", "--data", data, "--gateway", gateway, "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--http", "", "--kafka", ""}
 	p := &Process{command: exec.Command(self, append(line, more...)...), Exited: make(chan struct{})}
 	p.command.SysProcAttr = ChildAttributes()
-	problems, err := p.command.StderrPipe()
+	stderr, err := p.command.StderrPipe()
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func StartProcess(ctx context.Context, data, gateway, log string, more ...string
 	ready := make(chan ReadyEvent, 1)
 	tail := make(chan []byte, 1)
 	go func() {
-		tail <- Follow(problems, file, ready)
+		tail <- Follow(stderr, file, ready)
 		p.Outcome = errors.Join(p.command.Wait(), file.Close())
 		close(p.Exited)
 	}()
@@ -85,21 +85,22 @@ func StartProcess(ctx context.Context, data, gateway, log string, more ...string
 }
 
 // withDeadline gives a context a deadline, unless it has one.
-func withDeadline(ctx context.Context, within time.Duration) (context.Context, context.CancelFunc) {
+func withDeadline(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	if _, has := ctx.Deadline(); has {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeout(ctx, within)
+	return context.WithTimeout(ctx, timeout)
 }
 
-// Follow copies a broker's log to a file, tells once it is ready, and returns the last line.
-func Follow(problems io.Reader, file io.Writer, ready chan<- ReadyEvent) (last []byte) {
-	lines := bufio.NewReader(problems)
+// Follow copies a broker's log to file, sends the ready event when it appears, and returns the last
+// line.
+func Follow(stderr io.Reader, file io.Writer, ready chan<- ReadyEvent) (last []byte) {
+	lines := bufio.NewReader(stderr)
 	for {
 		line, err := lines.ReadBytes('\n')
 		if len(line) > 0 {
 			last = line
-			_, _ = file.Write(line) // a log that cannot be kept is no reason to stop the broker
+			_, _ = file.Write(line) // failing to save the log is no reason to stop the broker
 			var event ReadyEvent
 			if json.Unmarshal(line, &event) == nil && event.Msg == terminal.ReadyMessage {
 				select {
@@ -114,11 +115,11 @@ func Follow(problems io.Reader, file io.Writer, ready chan<- ReadyEvent) (last [
 	}
 }
 
-// PID names the process to the operating system.
+// PID returns the process ID.
 func (p *Process) PID() int { return p.command.Process.Pid }
 
-// ended tells that the process is gone.
-func (p *Process) ended() bool {
+// hasExited reports whether the process has exited.
+func (p *Process) hasExited() bool {
 	select {
 	case <-p.Exited:
 		return true
@@ -127,13 +128,13 @@ func (p *Process) ended() bool {
 	}
 }
 
-// Kill is kill -9: the process gets no chance to finish anything. It returns when the process is gone.
+// Kill sends SIGKILL and waits for the process to exit.
 func (p *Process) Kill() {
-	_ = p.command.Process.Kill() // an error means that it is gone already
+	_ = p.command.Process.Kill() // an error means that it has already exited
 	<-p.Exited
 }
 
-// Drain asks the broker to stop in order, and returns when it has.
+// Drain shuts the broker down gracefully and waits for it to exit.
 func (p *Process) Drain() error {
 	if err := p.command.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
