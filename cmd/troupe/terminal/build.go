@@ -6,18 +6,18 @@ import (
 	"runtime/debug"
 )
 
-// unknown stands where a build does not tell.
+// unknown replaces missing build information.
 const unknown = "unknown"
 
-// Build is what a program knows of its own making.
+// Build is the version information embedded in a program.
 type Build struct {
-	version string // the module's, where it was installed by one; otherwise from the commit
-	commit  string // unknown where it was built outside a repository
+	version string // the module version if there is one, otherwise derived from the commit
+	commit  string // unknown if built outside a repository
 	time    string // of the commit
-	changed bool   // there were changes that no commit has
+	changed bool   // the working tree had uncommitted changes
 }
 
-// ThisBuild reads what the compiler left in this program.
+// ThisBuild returns this program's build information.
 func ThisBuild() Build {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -51,7 +51,7 @@ func buildOf(info *debug.BuildInfo) Build {
 	return b
 }
 
-// Source names the commit for people.
+// Source describes the commit that was built.
 func (b Build) Source() string {
 	switch {
 	case b.commit == unknown:
@@ -62,19 +62,19 @@ func (b Build) Source() string {
 	return b.commit + " from " + b.time
 }
 
-// Version names this build: the module's version where it was installed by one, otherwise the commit it was built from.
+// Version returns the module version if there is one, and otherwise the abbreviated commit.
 func Version() string { return ThisBuild().version }
 
-// PrintVersion prints what a build is.
+// PrintVersion prints a build's version, commit and platform.
 func (s *Session) PrintVersion(b Build) error {
 	platform := runtime.GOOS + "/" + runtime.GOARCH
 	if s.Output != "json" {
 		_, err := fmt.Fprintf(s.Out, "troupe %s, commit %s, %s, %s\n", b.version, b.Source(), runtime.Version(), platform)
 		return err
 	}
-	answer := map[string]any{"version": b.version, "go": runtime.Version(), "platform": platform, "commit": b.commit}
+	fields := map[string]any{"version": b.version, "go": runtime.Version(), "platform": platform, "commit": b.commit}
 	if b.commit != unknown {
-		answer["commit_time"], answer["modified"] = b.time, b.changed
+		fields["commit_time"], fields["modified"] = b.time, b.changed
 	}
-	return s.JSON(answer)
+	return s.JSON(fields)
 }

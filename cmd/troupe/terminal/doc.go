@@ -1,10 +1,13 @@
-// Package terminal is what all commands share: where they read and write, how they print tables, JSON, numbers and times, what a wrong
-// command line is, and which build this is. It knows nothing of brokers and topics.
+// Package terminal provides the input, output and formatting that all commands share.
 //
-// What holds:
-//   - Standard output holds only what was asked for. Progress, summaries and errors go to Session.Problems.
-//   - A list is cut short only on a terminal. Files, pipes and JSON get all of it.
-//   - JSON loses nothing: text that is no UTF-8 stands beside it in base64.
+// It prints tables, JSON, numbers and times, defines usage errors, and identifies the build. It
+// knows nothing about brokers and topics.
+//
+// Invariants:
+//   - Standard output holds only the requested output. Progress, summaries and errors go to
+//     Session.Problems.
+//   - Lists are truncated only on a terminal. Files, pipes and JSON get every row.
+//   - JSON output is lossless: text that is not valid UTF-8 is also given in base64.
 //
 // Start reading at session.go.
 package terminal

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// WriteJSON prints one value for a program.
+// WriteJSON writes a value as indented JSON.
 func WriteJSON(out io.Writer, v any) error {
 	encoder := json.NewEncoder(out)
 	encoder.SetIndent("", "  ")
@@ -15,7 +15,8 @@ func WriteJSON(out io.Writer, v any) error {
 	return encoder.Encode(v)
 }
 
-// JSONText returns bytes as a JSON string, or in base64 where they are no text.
+// JSONText returns b as text if it is valid UTF-8, and otherwise in base64. For nil it returns
+// neither.
 func JSONText(b []byte) (text *string, coded string) {
 	switch {
 	case b == nil:
@@ -28,8 +29,8 @@ func JSONText(b []byte) (text *string, coded string) {
 	}
 }
 
-// CodedText returns in base64 what is no UTF-8, nothing for all other text. In a JSON string such bytes become U+FFFD, each of them
-// the same.
+// CodedText returns text in base64 if it is not valid UTF-8, and otherwise "". A JSON string would
+// replace every invalid byte with U+FFFD.
 func CodedText(text string) string {
 	if utf8.ValidString(text) {
 		return ""

@@ -1,4 +1,5 @@
 package terminal
 
-// ReadyMessage is what the broker's log says once clients are served; the attribute gateway tells where.
+// ReadyMessage is the message that a broker logs once it serves clients. Its gateway attribute has
+// the address.
 const ReadyMessage = "ready"

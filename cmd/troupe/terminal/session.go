@@ -8,36 +8,36 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Session is where a command reads and writes, and how much it shows.
+// Session holds a command's standard streams and output options.
 type Session struct {
 	In       io.Reader
 	Out      io.Writer
-	Problems io.Writer // stderr: progress, summaries and errors, so that stdout holds only what was asked for
+	Problems io.Writer // stderr: progress, summaries and errors, so that stdout holds only the result
 	Output   string    // "table" or "json"
-	all      bool      // a terminal is shown long lists whole, too
+	all      bool      // do not truncate long lists on a terminal
 }
 
-// JSON prints one value for a program.
+// JSON prints a value as JSON.
 func (s *Session) JSON(v any) error { return WriteJSON(s.Out, v) }
 
-// Table prints rows for people, aligned, under a line of titles.
+// Table prints aligned rows under a header.
 func (s *Session) Table(titles []string, rows [][]string) error {
 	return WriteTable(s.Out, titles, rows)
 }
 
-// mostRows is how much of a long list a terminal is shown. Files and programs get all of it.
-const mostRows = 100
+// maxRows is where lists are truncated on a terminal. Files and pipes get every row.
+const maxRows = 100
 
-// AllFlag adds the flag that shows a terminal long lists whole.
+// AllFlag adds --all, which disables the truncation of lists.
 func (s *Session) AllFlag(command *cobra.Command) {
 	command.Flags().BoolVar(&s.all, "all", false,
-		fmt.Sprintf("show all rows instead of the first %d (files and pipes always get all rows)", mostRows))
+		fmt.Sprintf("show all rows instead of the first %d (files and pipes always get all rows)", maxRows))
 }
 
-// Rows tells how many rows of a list are shown.
+// Rows returns the maximum number of rows to print.
 func (s *Session) Rows() int {
 	if !s.all && IsTerminal(s.Out) {
-		return mostRows
+		return maxRows
 	}
 	return math.MaxInt
 }

@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 )
 
-// WriteTable prints rows for people, aligned, under a line of titles.
+// WriteTable writes aligned rows under a header.
 func WriteTable(out io.Writer, titles []string, rows [][]string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, strings.Join(titles, "\t"))
@@ -17,19 +17,19 @@ func WriteTable(out io.Writer, titles []string, rows [][]string) error {
 	return w.Flush()
 }
 
-// WriteList prints a table that may be long: so many rows at most, and how many things are left out.
-func WriteList(out io.Writer, titles []string, rows [][]string, most int, thing string) error {
-	if err := WriteTable(out, titles, rows[:min(len(rows), most)]); err != nil {
+// WriteList writes a table of at most limit rows, followed by the number of rows left out.
+func WriteList(out io.Writer, titles []string, rows [][]string, limit int, thing string) error {
+	if err := WriteTable(out, titles, rows[:min(len(rows), limit)]); err != nil {
 		return err
 	}
-	return WriteRest(out, len(rows), most, thing)
+	return WriteRest(out, len(rows), limit, thing)
 }
 
-// WriteRest says how many things a list leaves out, if it does.
-func WriteRest(out io.Writer, have, most int, thing string) error {
-	if have <= most {
+// WriteRest writes how many rows were left out, if total exceeds limit.
+func WriteRest(out io.Writer, total, limit int, thing string) error {
+	if total <= limit {
 		return nil
 	}
-	_, err := fmt.Fprintf(out, "... %s not shown; use --all to list all\n", Plural(int64(have-most), thing))
+	_, err := fmt.Fprintf(out, "... %s not shown; use --all to list all\n", Plural(int64(total-limit), thing))
 	return err
 }

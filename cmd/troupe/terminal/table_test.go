@@ -9,11 +9,11 @@ import (
 // TestLongListsAreSummedUp: a terminal is shown the beginning and how much is left out, everything else gets all.
 func TestLongListsAreSummedUp(t *testing.T) {
 	rows := [][]string{{"a"}, {"b"}, {"c"}}
-	for most, want := range map[int]string{1: "NAME\na\n... 2 topics not shown; use --all to list all\n",
+	for limit, want := range map[int]string{1: "NAME\na\n... 2 topics not shown; use --all to list all\n",
 		2: "NAME\na\nb\n... 1 topic not shown; use --all to list all\n", 3: "NAME\na\nb\nc\n"} {
 		var out strings.Builder
-		if err := WriteList(&out, []string{"NAME"}, rows, most, "topic"); err != nil || out.String() != want {
-			t.Errorf("%d rows at most: %q, %v", most, out.String(), err)
+		if err := WriteList(&out, []string{"NAME"}, rows, limit, "topic"); err != nil || out.String() != want {
+			t.Errorf("%d rows at most: %q, %v", limit, out.String(), err)
 		}
 	}
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0) // a device, as a terminal is
@@ -23,9 +23,9 @@ func TestLongListsAreSummedUp(t *testing.T) {
 	defer null.Close()
 	for _, c := range []struct {
 		session Session
-		most    bool
+		limit   bool
 	}{{Session{Out: null}, true}, {Session{Out: null, all: true}, false}, {Session{Out: &strings.Builder{}}, false}} {
-		if got := c.session.Rows(); (got == mostRows) != c.most {
+		if got := c.session.Rows(); (got == maxRows) != c.limit {
 			t.Errorf("%+v: %d rows", c.session, got)
 		}
 	}

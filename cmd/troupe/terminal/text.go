@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// IsTerminal tells whether somebody watches w.
+// IsTerminal reports whether w is a character device, such as a terminal.
 func IsTerminal(w io.Writer) bool {
 	f, ok := w.(interface{ Stat() (os.FileInfo, error) })
 	if !ok {
@@ -20,7 +20,7 @@ func IsTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// Plural counts things: 1 partition, 6 partitions.
+// Plural formats a count with its noun: 1 partition, 6 partitions.
 func Plural(n int64, thing string) string {
 	if n == 1 {
 		return "1 " + thing
@@ -28,13 +28,13 @@ func Plural(n int64, thing string) string {
 	return humanize.Comma(n) + " " + thing + "s"
 }
 
-// TimeText prints a moment: 2006-01-02T15:04:05Z.
+// TimeText formats a timestamp in UTC: 2006-01-02T15:04:05Z.
 func TimeText(t id.Timestamp) string { return time.UnixMilli(int64(t)).UTC().Format(time.RFC3339) }
 
-// BytesText prints a size for people: 1.5 MiB.
+// BytesText formats a size: 1.5 MiB.
 func BytesText(n int64) string { return humanize.IBytes(uint64(max(0, n))) }
 
-// NodeText names a broker, or says that none is known.
+// NodeText formats a broker ID, or returns "none" for 0.
 func NodeText(n id.Node) string {
 	if n == 0 {
 		return "none"

@@ -7,11 +7,11 @@ import (
 	"syscall"
 )
 
-// ErrUnread ends a command that goes on, such as consume, when the program that read its output has ended.
+// ErrUnread ends a long-running command, such as consume, when the reader of its output has exited.
 var ErrUnread = errors.New("output pipe closed")
 
-// WhileRead runs what goes on until it is interrupted. It ends the context, and returns ErrUnread, when nobody reads the output any
-// more.
+// WhileRead calls run, which normally continues until it is interrupted. If the reader of the
+// output goes away, WhileRead cancels run's context and returns ErrUnread.
 func (s *Session) WhileRead(ctx context.Context, run func(context.Context) error) error {
 	out, ok := s.Out.(syscall.Conn)
 	if !ok {
@@ -27,7 +27,7 @@ func (s *Session) WhileRead(ctx context.Context, run func(context.Context) error
 	return err
 }
 
-// OutliveReader has writes to a pipe that nobody reads any more fail, where the first one to the output or the log would end the
-// process by SIGPIPE. It is for commands that run brokers: Ctrl-C ends `troupe serve 2>&1 | tee log` with the reader first, and the
-// logs are still to be closed. Other commands end with their reader.
+// OutliveReader ignores SIGPIPE, so that a write to a closed pipe fails instead of killing the
+// process. It is for commands that run brokers: in `troupe serve 2>&1 | tee log`, Ctrl-C ends the
+// reader first, and the broker must still close its logs. Other commands exit with their reader.
 func OutliveReader() { signal.Ignore(syscall.SIGPIPE) }

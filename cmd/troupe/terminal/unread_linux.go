@@ -7,12 +7,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// onceUnread calls ended if the other end of a pipe or socket is closed before stop is called. stop waits until neither can happen
-// any more.
+// onceUnread calls ended if the other end of a pipe or socket is closed before stop is called.
+// After stop returns, ended is no longer called.
 func onceUnread(out syscall.Conn, ended func()) (stop func()) {
 	var stopping [2]int
 	if err := unix.Pipe2(stopping[:], unix.O_CLOEXEC); err != nil {
-		return func() {} // the next write will tell
+		return func() {} // the next write will detect it
 	}
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
@@ -27,14 +27,15 @@ func onceUnread(out syscall.Conn, ended func()) (stop func()) {
 	}
 }
 
-// awaitUnread waits until one of two other ends is closed, and tells whether it was the output's.
+// awaitUnread waits until the other end of out or of stopping is closed, and reports whether it was
+// out's.
 func awaitUnread(out syscall.Conn, stopping int) (unread bool) {
 	raw, err := out.SyscallConn()
 	if err != nil {
 		return false
 	}
 	_ = raw.Control(func(descriptor uintptr) {
-		// No event is asked for: that the other end is gone is always told.
+		// No events are requested, because poll always reports POLLERR and POLLHUP.
 		polled := []unix.PollFd{{Fd: int32(descriptor)}, {Fd: int32(stopping)}}
 		_, err := unix.Poll(polled, -1)
 		for err == unix.EINTR {

@@ -4,5 +4,5 @@ package terminal
 
 import "syscall"
 
-// onceUnread leaves it to the next write to find out that nobody reads any more.
+// onceUnread does nothing on this platform. The next write detects a closed pipe.
 func onceUnread(syscall.Conn, func()) (stop func()) { return func() {} }

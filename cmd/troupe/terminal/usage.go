@@ -2,13 +2,13 @@ package terminal
 
 import "fmt"
 
-// UsageError is a command line that cannot be meant.
+// UsageError describes an invalid command line.
 type UsageError struct{ message string }
 
-// Error returns the sentence.
+// Error returns the message.
 func (e *UsageError) Error() string { return e.message }
 
-// Usagef makes a UsageError.
+// Usagef returns a *UsageError with a formatted message.
 func Usagef(format string, values ...any) error {
 	return &UsageError{message: fmt.Sprintf(format, values...)}
 }
