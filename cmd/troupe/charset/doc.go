@@ -1,11 +1,14 @@
-// Package charset reads text files in the encodings in which editors and shells save them: UTF-8 with a byte-order mark or
-// without, and UTF-16, which Windows PowerShell writes for > and Notepad for "Unicode". Lines that a user writes to a topic,
-// configuration files and secret files all come through here.
+// Package charset decodes text files from the encodings that editors and shells write.
 //
-// What holds:
-//   - Text comes out as UTF-8 without a byte-order mark. What is marked as UTF-16 or is without doubt, and cannot be read to
-//     its last byte, is an *Error and never half a text.
-//   - Bytes that are neither come out as they are: nothing in them tells one legacy code page from another, or from data.
+// These are UTF-8, with or without a byte-order mark, and UTF-16, which Windows PowerShell writes
+// for > and Notepad for "Unicode". Produced lines, configuration files and secret files are all
+// read through this package.
+//
+// Invariants:
+//   - The output is UTF-8 without a byte-order mark. Text that is marked as UTF-16, or clearly is
+//     UTF-16, causes an *Error if any of it is invalid. It is never silently truncated.
+//   - Other bytes pass through unchanged, because legacy code pages cannot be distinguished from
+//     each other or from binary data.
 //
 // Start reading at reader.go.
 package charset

@@ -8,36 +8,36 @@ import (
 	"slices"
 )
 
-// Error is text in an encoding that cannot be read, or not for certain.
+// Error describes text whose encoding is unsupported, ambiguous or invalid.
 type Error struct{ Message string }
 
 // Error returns what is wrong, and what to do about it.
 func (e *Error) Error() string { return e.Message }
 
-// The byte-order marks: what U+FEFF at the beginning of a text looks like in each encoding. UTF-32 stands before UTF-16, whose
-// mark it begins with.
+// marks lists the byte-order marks: U+FEFF in each encoding. UTF-32 comes before UTF-16, whose mark
+// is a prefix of UTF-32's.
 var marks = []struct {
-	mark  string
-	order binary.ByteOrder // of UTF-16; nil for the others
-	wrong string           // an encoding that nobody reads
+	mark        string
+	order       binary.ByteOrder // of UTF-16; nil for the others
+	unsupported string           // the name of the encoding, if it is not supported
 }{
 	{mark: "\xef\xbb\xbf"},
-	{mark: "\xff\xfe\x00\x00", wrong: "UTF-32"},
-	{mark: "\x00\x00\xfe\xff", wrong: "UTF-32"},
+	{mark: "\xff\xfe\x00\x00", unsupported: "UTF-32"},
+	{mark: "\x00\x00\xfe\xff", unsupported: "UTF-32"},
 	{mark: "\xff\xfe", order: binary.LittleEndian},
 	{mark: "\xfe\xff", order: binary.BigEndian},
 }
 
-// headBytes are looked at to tell an encoding.
+// headBytes is the maximum number of bytes examined to detect the encoding.
 const headBytes = 4096
 
-// NewReader returns a reader of the same text as UTF-8, without its byte-order mark. It reads the first line to tell the
-// encoding, and waits for no more than that. It returns an *Error for an encoding that it cannot read, and for text that may
-// be UTF-16 as well as something else; what it returns reads an *Error where UTF-16 is broken.
+// NewReader returns a reader that converts the text to UTF-8 without a byte-order mark. It blocks
+// only until it has the first line, from which it detects the encoding. It returns an *Error if the
+// encoding is unsupported or ambiguous. The reader returns an *Error for invalid UTF-16.
 func NewReader(from io.Reader) (io.Reader, error) {
 	head, err := readHead(from)
 	if err == io.EOF {
-		from = bytes.NewReader(nil) // a terminal would have to be told the end twice
+		from = bytes.NewReader(nil) // a terminal would need a second EOF
 	} else if err != nil {
 		return nil, err
 	}
@@ -46,19 +46,20 @@ func NewReader(from io.Reader) (io.Reader, error) {
 		switch {
 		case !found:
 			continue
-		case m.wrong != "":
-			return nil, &Error{"the text is " + m.wrong + ", which is not supported; save it as UTF-8"}
+		case m.unsupported != "":
+			return nil, &Error{"the text is " + m.unsupported + ", which is not supported; save it as UTF-8"}
 		}
 		return decoded(io.MultiReader(bytes.NewReader(rest), from), m.order), nil
 	}
-	order, guessed := unmarked(head)
+	order, guessed := detectUTF16(head)
 	if guessed == maybeWide {
 		return nil, &Error{"ambiguous encoding: the text may be UTF-16 without a byte-order mark; save it as UTF-8"}
 	}
 	return decoded(io.MultiReader(bytes.NewReader(head), from), order), nil
 }
 
-// decoded reads UTF-16 of an order; nil: the text as it is.
+// decoded returns a reader that decodes UTF-16 in the given byte order, or from itself if order is
+// nil.
 func decoded(from io.Reader, order binary.ByteOrder) io.Reader {
 	if order == nil {
 		return from
@@ -86,8 +87,8 @@ func Decode(file []byte) ([]byte, error) {
 	return text, nil
 }
 
-// readHead reads until the first line is complete in any encoding, headBytes are there, or the text ends. The error is then
-// io.EOF.
+// readHead reads until it has a complete first line in any encoding, or headBytes. If the text ends
+// first, the error is io.EOF.
 func readHead(from io.Reader) (head []byte, err error) {
 	head = make([]byte, 0, headBytes)
 	for err == nil && len(head) < headBytes && !lineComplete(head) {
@@ -98,7 +99,8 @@ func readHead(from io.Reader) (head []byte, err error) {
 	return head, err
 }
 
-// lineComplete tells whether a line's end is there, with its second byte where the text may be UTF-16.
+// lineComplete reports whether head contains a line feed, including its second byte if the text may
+// be UTF-16.
 func lineComplete(head []byte) bool {
 	if bytes.IndexByte(head, '\n') < 0 {
 		return false
@@ -106,6 +108,6 @@ func lineComplete(head []byte) bool {
 	if len(head)%2 == 0 || bytes.IndexByte(head, 0) < 0 {
 		return true
 	}
-	_, guessed := unmarked(append(slices.Clip(head), 0))
+	_, guessed := detectUTF16(append(slices.Clip(head), 0))
 	return guessed == notWide
 }

@@ -13,23 +13,23 @@ import (
 	"unicode/utf8"
 )
 
-// wideReader reads UTF-16 as UTF-8.
+// wideReader converts UTF-16 to UTF-8.
 //
-// golang.org/x/text has such a reader, and puts U+FFFD in the place of whatever is broken: the end of a file that was cut off,
-// or a line that another program appended in UTF-8, would be written to a topic as if somebody had meant it.
+// The decoder in golang.org/x/text replaces invalid input with U+FFFD. The end of a truncated file,
+// or a line that another program appended in UTF-8, would then be written to a topic as valid data.
 type wideReader struct {
 	from   *bufio.Reader
 	order  binary.ByteOrder
 	offset int64        // of the next unit, without the mark
 	ready  bytes.Buffer // decoded and not yet read
-	err    error        // what follows it
+	err    error        // returned once ready is empty
 }
 
 func newWideReader(from io.Reader, order binary.ByteOrder) *wideReader {
 	return &wideReader{from: bufio.NewReaderSize(from, 64<<10), order: order}
 }
 
-// Read returns what is there before it waits for more.
+// Read returns the available text without blocking for more.
 func (w *wideReader) Read(p []byte) (n int, err error) {
 	for w.err == nil && w.ready.Len() < len(p) && (w.ready.Len() == 0 || w.from.Buffered() >= 4) {
 		var r rune
@@ -76,21 +76,23 @@ func (w *wideReader) broken(what string) error {
 		"save it as UTF-8", what, w.offset)}
 }
 
-// guess is what a text without a byte-order mark seems to be.
+// guess is the likely encoding of a text without a byte-order mark.
 type guess int
 
 const (
 	notWide   guess = iota
-	maybeWide       // UTF-16, or data
+	maybeWide       // UTF-16 or binary data
 	surelyWide
 )
 
-// unmarked tells by the beginning of a text whether it is UTF-16 without a byte-order mark, and in which order. Spaces and line
-// ends have a byte that is 0 there, in all scripts.
+// detectUTF16 guesses from the beginning of a text whether it is UTF-16 without a byte-order mark,
+// and in which byte order. In UTF-16, spaces and line breaks contain a zero byte, whatever the
+// script.
 //
-// ASCII with zeros between its words decodes to Chinese, and is to stay what it is: a text is surely UTF-16 if its first line holds
-// nothing that could be two letters of ASCII.
-func unmarked(head []byte) (binary.ByteOrder, guess) {
+// ASCII words separated by zero bytes would decode as Chinese, and must pass through unchanged. A
+// text is therefore certainly UTF-16 only if no code unit in its first line could be two ASCII
+// characters.
+func detectUTF16(head []byte) (binary.ByteOrder, guess) {
 	if bytes.IndexByte(head, 0) < 0 || len(head)%2 != 0 {
 		return nil, notWide
 	}
@@ -112,15 +114,16 @@ func unmarked(head []byte) (binary.ByteOrder, guess) {
 			continue
 		case pairs == 0 && ascii > 1:
 			return order, surelyWide
-		case !isNarrow(head):
+		case !isUTF8Text(head):
 			return order, maybeWide
 		}
 	}
 	return nil, notWide
 }
 
-// isNarrow tells whether the beginning of a text is UTF-8, zeros aside. Its last character may be cut off.
-func isNarrow(head []byte) bool {
+// isUTF8Text reports whether head is UTF-8 text, ignoring zero bytes. Its last character may be cut
+// off.
+func isUTF8Text(head []byte) bool {
 	for len(head) > 0 {
 		r, size := utf8.DecodeRune(head)
 		if r == utf8.RuneError && size == 1 {
@@ -134,7 +137,7 @@ func isNarrow(head []byte) bool {
 	return true
 }
 
-// isText tells whether people's texts hold a character.
+// isText reports whether a character occurs in ordinary text.
 func isText(r rune) bool {
 	return r == '\t' || r == '\r' || r == '\n' || unicode.IsGraphic(r) || unicode.Is(unicode.Cf, r)
 }
@@ -147,10 +150,10 @@ func CheckLine(line []byte) error {
 	}
 	line = bytes.TrimPrefix(line, []byte{0}) // the second half of the line feed before it
 	if len(line) < 4 {
-		return nil // too little to be sure
+		return nil // too short to be sure
 	}
 	line = line[:min(len(line), headBytes)]
-	if _, guessed := unmarked(append(slices.Clip(line), '\n', 0)); guessed != surelyWide {
+	if _, guessed := detectUTF16(append(slices.Clip(line), '\n', 0)); guessed != surelyWide {
 		return nil
 	}
 	return &Error{"this line is UTF-16 but earlier lines are not, probably because Windows PowerShell appended it " +
