@@ -1,2 +1,2 @@
-// Package rules words who may do what, for the tables of commands and for the console's page alike.
+// Package rules groups and formats ACLs for the command line's tables and the console.
 package rules

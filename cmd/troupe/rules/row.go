@@ -8,25 +8,25 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// Subject is what rules have in common that differ in the right alone.
+// Subject is all fields of an ACL except its operation.
 type Subject struct {
-	User, Host     string // "*": everybody, everywhere
+	User, Host     string // "*" matches any
 	Resource, Name string
 	Prefixed, Deny bool
 }
 
-// Row is what rules about one subject say together.
+// Row holds the operations of all ACLs with the same subject.
 type Row struct {
 	Subject
 	Rights []string
 }
 
-// SubjectOf returns what a rule is about.
+// SubjectOf returns an ACL's subject.
 func SubjectOf(r protocol.Rule) Subject {
 	return Subject{User: r.User, Host: cmp.Or(r.Host, "*"), Resource: r.Resource, Name: r.Name, Prefixed: r.Prefixed, Deny: r.Deny}
 }
 
-// Permission is "allow" or "deny".
+// Permission returns "allow" or "deny".
 func (s Subject) Permission() string {
 	if s.Deny {
 		return "deny"
@@ -34,7 +34,7 @@ func (s Subject) Permission() string {
 	return "allow"
 }
 
-// About is the resource as `troupe acl` takes it.
+// About returns the resource in the syntax of `troupe acl`.
 func (s Subject) About() string {
 	switch {
 	case s.Resource == "cluster":
@@ -45,7 +45,7 @@ func (s Subject) About() string {
 	return s.Resource + ":" + s.Name
 }
 
-// Rows puts rules about one subject together, ordered by user.
+// Rows groups ACLs by subject, sorted by user.
 func Rows(all []protocol.Rule) []*Row {
 	var rows []*Row
 	known := map[Subject]*Row{}
@@ -61,7 +61,7 @@ func Rows(all []protocol.Rule) []*Row {
 	return rows
 }
 
-// Rules returns the rules that the row was made of.
+// Rules returns the row's ACLs.
 func (r *Row) Rules() []protocol.Rule {
 	all := make([]protocol.Rule, len(r.Rights))
 	for i, right := range r.Rights {
