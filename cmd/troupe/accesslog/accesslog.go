@@ -27,9 +27,9 @@ func Read() ([]byte, error) {
 	return text, nil
 }
 
-// Line is one request that the web server answered.
+// Line is one request in the log.
 type Line struct {
-	Client []byte // the address that asked, the first field of Text
+	Client []byte // the client's address, the first field of Text
 	Text   []byte // the whole line, without its line end
 }
 
