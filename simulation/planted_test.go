@@ -53,7 +53,7 @@ var planted = []bug{
 	},
 	{
 		name: "believe the torn tail",
-		changes: []change{{"wal/repair.go", "v.Torn = walked.behind(v)",
+		changes: []change{{"wal/repair.go", "v.Torn = walked.bytesAfter(v)",
 			"v.Segment = len(segments) - 1; v.At = len(segments[v.Segment].Bytes)"}},
 		found: []string{"false-damage", "leader-completeness"},
 	},

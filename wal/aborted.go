@@ -31,7 +31,7 @@ type abortedStore struct{ log *Log }
 // ReadAborted implements partitions.AbortedStore.
 func (s abortedStore) ReadAborted(f partitions.AbortedFile) (ranges []partitions.AbortedRange, err error) {
 	l := s.log
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return nil, err
 	}
 	defer l.fileLock.RUnlock()
@@ -108,7 +108,7 @@ func (i *Inspection) inspectAborted() error {
 	}) {
 		f.Health, f.Text = HealthSpare, fmt.Sprintf("%v; it will be rebuilt when the log is next opened", err)
 	}
-	i.found(f)
+	i.addFinding(f)
 	return nil
 }
 
@@ -121,14 +121,14 @@ func (c *checkpoints) saveAborted(p *partitions.Checkpoint) error {
 		}
 		name, b := abortedName(f.Index), f.AppendTo(nil)
 		err := c.writeBytes(name, b)
-		if errors.Is(err, errUnnamed) && errors.Is(err, partitions.ErrDiskFull) {
-			c.spare.cut(int64(len(b))+tailBytes, spareBytes/2)
+		if errors.Is(err, errNotReplaced) && errors.Is(err, partitions.ErrDiskFull) {
+			c.spare.release(int64(len(b))+tailBytes, spareBytes/2)
 			err = c.writeBytes(name, b)
 		}
 		if err != nil {
 			return err
 		}
-		c.aborted = included(c.aborted, f.Index)
+		c.aborted = insertSorted(c.aborted, f.Index)
 	}
 	return nil
 }

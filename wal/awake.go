@@ -6,71 +6,75 @@ import (
 	"sync/atomic"
 )
 
-// awakeLogs are the logs of a directory that hold files open: the last segment and the hard state. There may be far more logs
-// than a process may open files. Above a bound, who needs files has another log rest: the one that was written to longest ago and
-// is not written to at this moment. Where all are, it waits for the first that is not.
+// awakeLogs is the LRU list of a directory's logs that have files open: the last segment and the
+// hard state. There may be far more logs than a process can open files. At the limit, a log that
+// needs files evicts the least recently written log that is not in use. If all are in use, it waits
+// for the first to become idle.
 //
-// That is no deadlock: a log enters before it writes, and never waits while it has a place. Nil has room for all.
+// This cannot deadlock: a log enters before it writes, and never waits while it is in the list. A
+// nil *awakeLogs has no limit.
 type awakeLogs struct {
-	most      func() int // nil: any number
-	displaced func()     // nil: nobody is told
+	maxLogs   func() int // nil: no limit
+	displaced func()     // may be nil
 
-	mu      sync.Mutex
-	order   list.List // of *Log; the one written to longest ago is in front
-	closing int       // logs that have lost their place and not closed their files yet
-	waiting atomic.Int32
-	free    *sync.Cond // some log is not in use any more, or has closed its files
+	mu        sync.Mutex
+	lru       list.List // of *Log, least recently written first
+	closing   int       // evicted logs that have not closed their files yet
+	waiting   atomic.Int32
+	available *sync.Cond // signaled when a log is no longer in use, or has closed its files
 }
 
 func newAwakeLogs(o *Options) *awakeLogs {
-	a := &awakeLogs{most: o.AwakeLogs, displaced: o.Displaced}
-	a.free = sync.NewCond(&a.mu)
+	a := &awakeLogs{maxLogs: o.AwakeLogs, displaced: o.Displaced}
+	a.available = sync.NewCond(&a.mu)
 	return a
 }
 
-// enter gives a log a place, or notes that it is used again. The caller holds its lock for writing.
+// enter adds l to the list, or marks it as most recently used. The caller holds l.writing.
 func (a *awakeLogs) enter(l *Log) {
 	if a == nil {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if l.place != nil {
-		a.order.MoveToBack(l.place)
+	if l.lruElement != nil {
+		a.lru.MoveToBack(l.lruElement)
 		return
 	}
 	a.shrink(1)
-	l.place = a.order.PushBack(l)
+	l.lruElement = a.lru.PushBack(l)
 }
 
-// MakeRoom has logs rest until no more hold files than Options.AwakeLogs tells: for whoever is about to open other files.
+// MakeRoom closes the files of logs until at most Options.AwakeLogs have any open. Call it before
+// opening other files.
 func (d *Directory) MakeRoom() {
 	d.awake.mu.Lock()
 	defer d.awake.mu.Unlock()
 	d.awake.shrink(0)
 }
 
-// shrink has logs rest until so many more may wake. The lock is held, but not while they do.
-func (a *awakeLogs) shrink(more int) {
-	for a.most != nil && a.order.Len()+a.closing+more > max(a.most(), 1) {
-		other := a.idlest()
+// shrink evicts logs until extra more fit within the limit. The caller holds a.mu, which is
+// released during each eviction.
+func (a *awakeLogs) shrink(extra int) {
+	for a.maxLogs != nil && a.lru.Len()+a.closing+extra > max(a.maxLogs(), 1) {
+		other := a.lockIdlest()
 		if other == nil {
-			a.waiting.Add(1) // from here on, whoever stops writing tells
-			if other = a.idlest(); other == nil {
-				a.free.Wait()
+			a.waiting.Add(1) // from here on, Log.unlock signals
+			if other = a.lockIdlest(); other == nil {
+				a.available.Wait()
 			}
 			a.waiting.Add(-1)
 		}
 		if other != nil {
-			a.displace(other)
+			a.evict(other)
 		}
 	}
 }
 
-// idlest returns the least recently written log that is not in use, locked for writing, or nil.
-// The lock is held.
-func (a *awakeLogs) idlest() *Log {
-	for e := a.order.Front(); e != nil; e = e.Next() {
+// lockIdlest locks and returns the least recently written log that is not in use, or returns nil.
+// The caller holds a.mu.
+func (a *awakeLogs) lockIdlest() *Log {
+	for e := a.lru.Front(); e != nil; e = e.Next() {
 		if l := e.Value.(*Log); l.writing.TryLock() {
 			return l
 		}
@@ -78,46 +82,46 @@ func (a *awakeLogs) idlest() *Log {
 	return nil
 }
 
-// displace has a log rest that is locked for writing.
-func (a *awakeLogs) displace(l *Log) {
+// evict closes l's files and unlocks it. The caller holds a.mu and l.writing.
+func (a *awakeLogs) evict(l *Log) {
 	a.remove(l)
 	a.closing++
 	a.mu.Unlock()
-	_ = l.rest() // a failure poisons it, and is told to its owner by the next write
+	_ = l.rest() // a failure poisons the log, and its next write reports that
 	l.writing.Unlock()
 	if a.displaced != nil {
 		a.displaced()
 	}
 	a.mu.Lock()
 	a.closing--
-	a.free.Broadcast()
+	a.available.Broadcast()
 }
 
-// leave takes a log's place, whose files are closed. The caller holds its lock for writing.
+// leave removes a log whose files are closed. The caller holds l.writing.
 func (a *awakeLogs) leave(l *Log) {
 	if a == nil {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if l.place != nil {
+	if l.lruElement != nil {
 		a.remove(l)
-		a.free.Broadcast()
+		a.available.Broadcast()
 	}
 }
 
-// remove takes a log out of order. The lock is held.
+// remove takes l out of the list. The caller holds a.mu.
 func (a *awakeLogs) remove(l *Log) {
-	a.order.Remove(l.place)
-	l.place = nil
+	a.lru.Remove(l.lruElement)
+	l.lruElement = nil
 }
 
-// unlock ends the use of the writer's fields, and tells who waits for a log that is not in use.
+// unlock releases l.writing, and wakes the goroutines that wait for a log to evict.
 func (l *Log) unlock() {
 	l.writing.Unlock()
 	if a := l.awake; a != nil && a.waiting.Load() > 0 {
 		a.mu.Lock()
-		a.free.Broadcast()
+		a.available.Broadcast()
 		a.mu.Unlock()
 	}
 }

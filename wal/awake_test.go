@@ -48,7 +48,7 @@ func (m *many) write(i int) {
 
 func (m *many) awake() (awake []int) {
 	for i, l := range m.logs {
-		if l.place != nil {
+		if l.lruElement != nil {
 			awake = append(awake, i)
 		}
 	}

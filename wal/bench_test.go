@@ -58,7 +58,7 @@ func BenchmarkManyLogs(b *testing.B) {
 		group.Go(func() {
 			r := id.Replica(1000 + i)
 			p := id.Partition{Topic: id.TopicID(r)}
-			must(b, d.Create(p, r, new(birth()), partitions.HardState{Term: 1, Commit: 1}))
+			must(b, d.Create(p, r, new(initial()), partitions.HardState{Term: 1, Commit: 1}))
 			l, err := d.Open(p, r)
 			must(b, err)
 			all[i] = l.(*Log)

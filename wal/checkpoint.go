@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// A checkpoint file, little endian. It is named checkpoint-<index in 20 digits>, or base-<index>.
+// A checkpoint file is named checkpoint-<index in 20 digits> or base-<index>. Little endian:
 //
 //	 0       4        8         9       10         16        24
 //	+-------+--------+---------+-------+----------+---------+---------------------------------+
@@ -23,14 +23,16 @@ import (
 //	+-------+--------+---------+-------+----------+---------+---------------------------------+
 //	        |        |<----------------- covered by the checksum -----------------------------|
 //
-// Two exist: base, from which the log can be replayed whole, and the newest. At birth one file is both; it stays the base
-// until the front of the log is dropped for the first time, which makes a file base-<index>. That name alone says that the
-// segments at or below its index are no longer wanted (FrontSegments): an older checkpoint file never does, because a crash
-// may leave any of those, and the records behind it are wanted. A file snapshot-<index> is no checkpoint yet: see
-// install.go.
+// A log keeps two checkpoints: the base, from which the whole log can be replayed, and the newest.
+// In a new log one file is both. It remains the base until the first DropFront, which writes a file
+// base-<index>.
 //
-// A checkpoint that does not verify is passed over for the one before it as long as every entry behind that one is in the
-// log: replaying them gives the same state.
+// Only a base-<index> name marks the segments at or below its index as obsolete (FrontSegments). An
+// older checkpoint file never does: a crash can leave any of those behind, and the records that it
+// covers are still needed. A file snapshot-<index> is not a checkpoint yet: see install.go.
+//
+// If a checkpoint does not verify, the previous one is used, provided that the log has every entry
+// after it. Replaying those entries gives the same state.
 const (
 	checkpointVersion  = 1
 	checkpointOverhead = 24
@@ -70,17 +72,18 @@ func ParseCheckpoint(b []byte, owner id.Replica) (*partitions.Checkpoint, error)
 	return c, err
 }
 
-// stands tells where a checkpoint stands; nowhere when there is none.
-func stands(c *partitions.Checkpoint) (id.Index, id.Term) {
+// checkpointPosition returns c's index and term, or zeros if c is nil.
+func checkpointPosition(c *partitions.Checkpoint) (id.Index, id.Term) {
 	if c == nil {
 		return 0, 0
 	}
 	return c.Index, c.Term
 }
 
-// FrontSegments tells how many segments at the front of a log lie wholly at or below its base, and so are leftovers of a
-// DropFront. firsts are the first indices of all its segments, ascending. The last segment is never among them. It is the
-// whole decision: who keeps segments elsewhere than in files calls it too.
+// FrontSegments returns how many leading segments of a log lie entirely at or below its base, and
+// so are leftovers of a DropFront. firsts are the first indices of all segments, ascending. The
+// last segment is never counted. Logs that do not keep their segments in files call it too, so that
+// they decide alike.
 func FrontSegments(firsts []id.Index, base id.Index) int {
 	n := 0
 	for n+1 < len(firsts) && firsts[n+1] <= base+1 {
@@ -94,14 +97,14 @@ type checkpoints struct {
 	sys       system
 	directory string
 	owner     id.Replica
-	spare     *spare     // for a base and a snapshot: they free what they replace
+	spare     *spare     // provides space for a base or a snapshot, which free more than they take
 	indices   []id.Index // of the files named checkpoint, ascending
 	bases     []id.Index // of the files named base, ascending
 	aborted   []id.Index // of the files of aborted ranges, ascending
 	bytes     atomic.Int64
 }
 
-// openCheckpoints lists the files.
+// openCheckpoints finds the checkpoint files among names.
 func openCheckpoints(sys system, directory string, owner id.Replica, names []string) *checkpoints {
 	return &checkpoints{
 		sys: sys, directory: directory, owner: owner,
@@ -110,7 +113,7 @@ func openCheckpoints(sys system, directory string, owner id.Replica, names []str
 	}
 }
 
-// indicesOf picks the files with a prefix out of a directory's names, in order.
+// indicesOf returns the indices in the file names that have the given prefix, ascending.
 func indicesOf(names []string, prefix string) []id.Index {
 	var all []id.Index
 	for _, name := range names {
@@ -123,16 +126,16 @@ func indicesOf(names []string, prefix string) []id.Index {
 	return all
 }
 
-// begins is the index behind which the log begins, by the names of the files: that through which its front was dropped, or of
-// the birth checkpoint, which is there until then. 0: they do not tell.
-func (c *checkpoints) begins() id.Index {
+// baseIndex returns the index after which the log starts, judging by file names: that of the last
+// DropFront or, before any, of the initial checkpoint. It returns 0 if there is neither.
+func (c *checkpoints) baseIndex() id.Index {
 	if dropped := c.dropped(); dropped != 0 || len(c.indices) == 0 {
 		return dropped
 	}
 	return c.indices[0]
 }
 
-// dropped is the index through which the front of the log was dropped; 0: never.
+// dropped returns the index through which the log's prefix was dropped, or 0 if it never was.
 func (c *checkpoints) dropped() id.Index {
 	if len(c.bases) == 0 {
 		return 0
@@ -140,13 +143,13 @@ func (c *checkpoints) dropped() id.Index {
 	return c.bases[len(c.bases)-1]
 }
 
-// listed tells whether there is a checkpoint of an entry, by its name.
+// listed reports whether a checkpoint file is named for index.
 func (c *checkpoints) listed(index id.Index) bool {
 	return slices.Contains(c.indices, index) || slices.Contains(c.bases, index)
 }
 
-// load returns the newest checkpoint that verifies, and the one just before the log's first entry; nil for what there is
-// not.
+// load returns the newest checkpoint that verifies, and the one just before the log's first entry.
+// Either may be nil.
 func (c *checkpoints) load(first id.Index) (newest, base *partitions.Checkpoint, err error) {
 	c.countAborted()
 	take := func(name string, index id.Index) error {
@@ -175,7 +178,7 @@ func (c *checkpoints) load(first id.Index) (newest, base *partitions.Checkpoint,
 	return newest, base, nil
 }
 
-// read returns a checkpoint, nil if it does not verify.
+// read returns a checkpoint, or nil if it does not verify.
 func (c *checkpoints) read(name string, index id.Index) (*partitions.Checkpoint, error) {
 	b, err := os.ReadFile(filepath.Join(c.directory, name))
 	if err != nil {
@@ -200,27 +203,29 @@ func (c *checkpoints) save(p *partitions.Checkpoint) error {
 	if err := c.write(checkpointName(p.Index), p); err != nil {
 		return err
 	}
-	c.indices = included(c.indices, p.Index)
-	if err := c.thin(); err != nil {
+	c.indices = insertSorted(c.indices, p.Index)
+	if err := c.prune(); err != nil {
 		return err
 	}
 	return c.sweepAborted(p.Index, p.Aborted.Files)
 }
 
-// saveBase makes a checkpoint durable as the base. What it replaces is removed by thin, once nobody needs it.
+// saveBase makes a checkpoint durable as the base. prune removes what it replaces, once that is no
+// longer needed.
 func (c *checkpoints) saveBase(p *partitions.Checkpoint) error {
 	if err := c.writeFreeing(baseName(p.Index), p); err != nil {
 		return err
 	}
-	c.bases = included(c.bases, p.Index)
+	c.bases = insertSorted(c.bases, p.Index)
 	return nil
 }
 
-// writeFreeing is write for a checkpoint that has more removed than it takes: a full disk has room for it.
+// writeFreeing is write for a checkpoint that lets the log free more space than it takes. On a full
+// disk it uses the spare.
 func (c *checkpoints) writeFreeing(name string, p *partitions.Checkpoint) error {
 	err := c.write(name, p)
-	if errors.Is(err, errUnnamed) && errors.Is(err, partitions.ErrDiskFull) {
-		c.spare.cut(int64(len(AppendCheckpoint(nil, c.owner, p)))+tailBytes, 0)
+	if errors.Is(err, errNotReplaced) && errors.Is(err, partitions.ErrDiskFull) {
+		c.spare.release(int64(len(AppendCheckpoint(nil, c.owner, p)))+tailBytes, 0)
 		err = c.write(name, p)
 	}
 	return err
@@ -243,17 +248,17 @@ func (c *checkpoints) writeBytes(name string, b []byte) error {
 	return nil
 }
 
-// included returns a sorted list with an index in it.
-func included(all []id.Index, index id.Index) []id.Index {
+// insertSorted adds index to a sorted list, unless it is already there.
+func insertSorted(all []id.Index, index id.Index) []id.Index {
 	if at, found := slices.BinarySearch(all, index); !found {
 		all = slices.Insert(all, at, index)
 	}
 	return all
 }
 
-// thin removes every checkpoint but base and the newest. A crash before that leaves more of them, which does no harm: the
-// next call removes them.
-func (c *checkpoints) thin() error {
+// prune removes all checkpoints but the base and the newest. Any that a crash leaves behind are
+// harmless, and the next call removes them.
+func (c *checkpoints) prune() error {
 	for len(c.bases) > 1 {
 		if err := c.remove(baseName(c.bases[0])); err != nil {
 			return err

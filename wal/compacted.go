@@ -131,10 +131,10 @@ func (s *compactedStore) Install(from, to *compaction.Manifest) error {
 		return fmt.Errorf("cannot install a manifest in %s: %w", s.log.directory, err)
 	}
 	path, b := s.path(manifestName), to.AppendTo(nil)
-	write := func() error { return full(writeNewFile(s.log.sys, path+newSuffix, b)) }
+	write := func() error { return markDiskFull(writeNewFile(s.log.sys, path+newSuffix, b)) }
 	err := s.whileOpen(write)
 	if errors.Is(err, partitions.ErrDiskFull) && to.Bytes() < from.Bytes() { // it frees more than it takes
-		s.log.checkpoints.spare.cut(int64(len(b))+tailBytes, 0)
+		s.log.checkpoints.spare.release(int64(len(b))+tailBytes, 0)
 		err = s.whileOpen(write)
 	}
 	if err == nil {

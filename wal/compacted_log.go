@@ -49,7 +49,7 @@ func (s *compactedStore) LogBytes() int64 {
 // BytesFrom implements partitions.CompactedStore.
 func (s *compactedStore) BytesFrom(index id.Index) (bytes int64, err error) {
 	l := s.log
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return 0, err
 	}
 	defer l.fileLock.RUnlock()
@@ -100,7 +100,7 @@ func (l *Log) batchBytesAbove(offset id.Offset) (bytes int64, err error) {
 	if err != nil || !ok {
 		return 0, err
 	}
-	first := v.place
+	first := v.pos
 	if len(v.index.points) > 0 && v.index.points[0].base < offset {
 		first++
 	}

@@ -33,7 +33,7 @@ func inferRequiredEnd(directory string, owner id.Replica, names []string, newest
 	if c.dropped() != 0 {
 		unknown = unknownEnd
 	}
-	if len(firsts) == 0 || firsts[0] > c.begins()+1 {
+	if len(firsts) == 0 || firsts[0] > c.baseIndex()+1 {
 		return unknown, nil
 	}
 	front := newest.NextOffset // if no entry has an offset

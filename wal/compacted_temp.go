@@ -34,7 +34,7 @@ func (s *compactedStore) Create() (compaction.TempFile, error) {
 		return err
 	})
 	if err != nil {
-		return nil, full(err)
+		return nil, markDiskFull(err)
 	}
 	t := &tempFile{File: f, store: s}
 	if err := keepOwner(path); err != nil {
@@ -47,7 +47,7 @@ func (s *compactedStore) Create() (compaction.TempFile, error) {
 // Append implements compaction.TempFile.
 func (t *tempFile) Append(b []byte) error {
 	if t.failed == nil {
-		t.failed = full(t.store.log.sys.writeAt(t.File, b, t.size))
+		t.failed = markDiskFull(t.store.log.sys.writeAt(t.File, b, t.size))
 		t.size += int64(len(b))
 	}
 	if t.size-t.synced >= tempSyncBytes {
@@ -58,7 +58,7 @@ func (t *tempFile) Append(b []byte) error {
 
 func (t *tempFile) sync() {
 	if t.failed == nil && t.synced < t.size {
-		t.failed, t.synced = full(t.store.log.sys.syncFile(t.File)), t.size
+		t.failed, t.synced = markDiskFull(t.store.log.sys.syncFile(t.File)), t.size
 	}
 }
 
@@ -71,8 +71,8 @@ func (t *tempFile) Commit(segment compaction.Segment) error {
 		return t.failed
 	}
 	s := t.store
-	if t.failed = full(t.Close()); t.failed == nil {
-		t.failed = s.whileOpen(func() error { return full(s.log.sys.rename(t.Name(), s.path(segment.Name()))) })
+	if t.failed = markDiskFull(t.Close()); t.failed == nil {
+		t.failed = s.whileOpen(func() error { return markDiskFull(s.log.sys.rename(t.Name(), s.path(segment.Name()))) })
 	}
 	if t.failed != nil {
 		return t.failed

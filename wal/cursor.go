@@ -40,7 +40,7 @@ func (l *Log) open(v view, at int64, from id.Index, want int) (*cursor, error) {
 	if err != nil {
 		return nil, err
 	}
-	want = min(want, int(v.size)) + leastEntry + pointBytes
+	want = min(want, int(v.size)) + minEntryBytes + pointBytes
 	return &cursor{walker: walk(l.owner, nil, from), file: f, base: at, size: v.size, want: want}, nil
 }
 

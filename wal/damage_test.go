@@ -150,7 +150,7 @@ func (w *wreck) damaged(l partitions.Log, err error, kind partitions.DamageKind,
 	w.served(l, want)
 	wantErr(w.t, l.Append([]partitions.Write{{Entries: []partitions.Entry{{Index: got.Last + 1}}}}), partitions.ErrDamaged)
 	wantErr(w.t, l.Sync(), partitions.ErrDamaged)
-	c := birth()
+	c := initial()
 	wantErr(w.t, l.SaveCheckpoint(&c), partitions.ErrDamaged)
 	must(w.t, l.Close())
 	for name, b := range w.read() {
@@ -407,7 +407,7 @@ func TestCheckpointDamaged(t *testing.T) {
 	w := newWreck(t)
 	l, err := w.with(nil)
 	must(t, err)
-	c := birth()
+	c := initial()
 	c.Index, c.NextOffset = 9, 14
 	must(t, l.SaveCheckpoint(&c))
 	must(t, l.Close())

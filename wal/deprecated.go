@@ -7,7 +7,7 @@ import "troupe/partitions/id"
 //
 // Deprecated: Use StartKeeping, which never deletes more than Kafka's retention.bytes does.
 func (l *Log) StartWithin(bytes int64) (id.Offset, error) {
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return 0, err
 	}
 	defer l.fileLock.RUnlock()

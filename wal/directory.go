@@ -16,12 +16,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// Options open a Directory. Zero fields take their defaults.
+// Options configure a Directory. Zero fields take their defaults.
 type Options struct {
 	// SegmentBytes is the size at which a log begins a new segment file: 1 to 4 MiB, by default 2 MiB.
 	SegmentBytes int
-	// AwakeLogs tells how many logs may hold files open now, each two; above it those that were written to longest ago rest.
-	// nil: any number may.
+	// AwakeLogs returns how many logs may currently have files open, two files each. Above that,
+	// the least recently written logs close theirs. If it is nil, there is no limit.
 	AwakeLogs func() int
 	// AwakeBytes has no effect.
 	//
@@ -32,14 +32,17 @@ type Options struct {
 	// Random draws the node id when the directory is new, and is required only then. It also draws the ids
 	// of commit journals, so nothing else may use it while the directory is open.
 	Random *rand.Rand
-	// Holder says, for people, who opens the directory: whoever finds it locked is told. Optional.
+	// Holder describes the opener to operators: it appears in the error of any process that finds
+	// the directory locked. Optional.
 	Holder string
-	// Recovers opens the directory also where the recovery of the cluster's catalog is not finished: to finish it.
+	// Recovers allows opening a directory with an unfinished catalog recovery, in order to finish
+	// it.
 	Recovers bool
-	// Syncs is how many fsyncs run at the same time: 8 by default, which is nearly all that a disk does.
+	// Syncs is the max number of concurrent fsyncs. The default, 8, nearly saturates a disk.
 	Syncs int
-	// SyncAllFrom is how many files that wait are made durable by a syncfs instead. By default 32, where its result can be
-	// trusted; elsewhere, and below Steps, there is none.
+	// SyncAllFrom is the number of waiting files from which one syncfs replaces their fsyncs. The
+	// default is 32 where syncfs can be trusted. Elsewhere, and if Steps is set, the default is
+	// never to use syncfs.
 	SyncAllFrom int
 	// JournalBytes bounds both files of the commit journal together. It is at least 64 KiB. The default
 	// is 1/128 of the disk, from 2 to 128 MiB.
@@ -49,7 +52,7 @@ type Options struct {
 	// JournalAge is how long a commit may be durable only in the journal before its log is synced in the
 	// background: 30 s by default.
 	JournalAge time.Duration
-	// Steps sees every storage step. Nil: nobody does.
+	// Steps, if it is set, intercepts every storage step.
 	Steps Steps
 	// Measure, if it is set, replaces the file system's own figures of its space. It is for simulations.
 	Measure func() partitions.Space
@@ -65,32 +68,32 @@ const defaultSegmentBytes = 2 << 20
 //	identity                    node, cluster, incarnation, epoch
 //	journal-0, journal-1        the commit journal, while a broker runs and after a crash: journal_format.go
 //	journal-marked-<id>         while a damaged journal is kept: journal_damaged.go
-//	register                    every replica id ever started here
-//	lives                       in which start every other broker was met last
+//	register                    every replica id ever created here
+//	lives                       the last seen start of every other broker: peer_starts.go
 //	reservations                the incarnations that other brokers have reserved: reservations.go
 //	founded, fenced, refused    decisions about the whole directory: markers.go
-//	spare                       room for what frees a full disk: spare.go
-//	secret                      for who logs in, where the cluster has none: secret.go
+//	spare                       space reserved for freeing a full disk: spare.go
+//	secret                      used for logins if the cluster has no secret: secret.go
 //	replicas/t7-p0-r12/         one replica's log: topic id, partition, replica id
 //	    hardstate               term, vote, commit and durable index
-//	    checkpoint-<index>      the newest, and the one from birth until there is a base
-//	    base-<index>            what the log continues from, once its front was dropped or a snapshot replaced it
-//	    snapshot-<index>        one that is being installed
+//	    checkpoint-<index>      the newest, and the initial one until there is a base
+//	    base-<index>            what the log continues from, after a DropFront or a snapshot
+//	    snapshot-<index>        a snapshot that is being installed
 //	    <first index>           segments
 //	    index                   offset and time bounds of the closed segments: index_record.go
-//	aside/t7-p0-r12-1/          what a repair found or another epoch left, kept for its owner to delete: offline_repair.go, epoch.go
+//	aside/t7-p0-r12-1/          old files, kept for the operator to delete: offline_repair.go, epoch.go
 //
-// Its methods may be called by any number of goroutines.
+// It is safe for concurrent use.
 type Directory struct {
-	path    string
-	options Options
-	lock    *os.File
-	spare   spare
-	awake   *awakeLogs
-	births  *births
-	level   featureLevel
-	journal *journal
-	settled bool // whatever name an earlier process gave is durable
+	path         string
+	options      Options
+	lock         *os.File
+	spare        spare
+	awake        *awakeLogs
+	creations    *creations
+	level        featureLevel
+	journal      *journal
+	namesDurable bool // all names that an earlier process created are durable
 	// journalDamage and replayErrors are set while the directory is opened: see JournalDamage and ReplayErrors.
 	journalDamage error
 	replayErrors  []error
@@ -98,25 +101,27 @@ type Directory struct {
 	indexCache indexCache
 
 	mu         sync.Mutex
-	making     map[id.Replica]bool // ids that begin now
-	fresh      map[id.Replica]bool // ids that began in this process and were not opened since
+	creating   map[id.Replica]bool // replicas that are being created
+	fresh      map[id.Replica]bool // replicas that this process created and has not opened yet
 	identity   Identity
 	register   *register
-	peerStarts map[id.Node]PeerStart // nil before Met was asked
+	peerStarts map[id.Node]PeerStart // nil until Met is called
 	open       map[id.Replica]bool   // logs open now, or being opened or removed
-	// doubts remembers logs that saw a write or fsync fail, in use or while they opened.
-	doubts map[id.Replica]doubt
+	// failures has the logs for which a write or fsync failed, while open or while being opened.
+	failures map[id.Replica]failure
 
 	// storedMu orders writes of the identity file. It is taken after mu, or alone.
 	storedMu sync.Mutex
 	stored   Identity // stored is identity with the highest reserved incarnation, and the journal's state.
 }
 
-// OpenDirectory opens a data directory, or makes it where there is none, locks it against other processes, and counts its
-// incarnation up. It returns an error that unwraps to ErrLocked when somebody has it open, to ErrOwner, to ErrRecovering while a recovery
-// there is unfinished, to partitions.ErrDamaged when identity or register are missing or cannot be read, and to
-// partitions.ErrNewer when a newer program wrote it. A path that is not absolute means the same only as long as the process does
-// not change its working directory.
+// OpenDirectory opens or creates a data directory, locks it against other processes, and increments
+// its incarnation. A relative path stays valid only while the process keeps its working directory.
+//
+// The error unwraps to ErrLocked if the directory is already open, to ErrOwner if a file is
+// inaccessible, to ErrRecovering if a catalog recovery is unfinished, to partitions.ErrDamaged if
+// the identity or the register is missing or unreadable, and to partitions.ErrNewer if a newer
+// version wrote it.
 func OpenDirectory(path string, options Options) (*Directory, error) {
 	if options.SegmentBytes == 0 {
 		options.SegmentBytes = defaultSegmentBytes
@@ -135,7 +140,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 	}
 	d := &Directory{
 		path: path, options: options, spare: spare{path: filepath.Join(path, spareName)}, awake: newAwakeLogs(&options),
-		open: make(map[id.Replica]bool), making: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), doubts: make(map[id.Replica]doubt),
+		open: make(map[id.Replica]bool), creating: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), failures: make(map[id.Replica]failure),
 	}
 	d.indexCache.maxBytes = indexCacheBytes
 	var err error
@@ -147,30 +152,30 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 		return nil, errors.Join(err, d.lock.Close())
 	}
 	sys := &grouped{options.system, group}
-	if d.births, err = newBirths(sys, d.replicas(), d.lock.Name()); err != nil {
+	if d.creations, err = newCreations(sys, d.replicas(), d.lock.Name()); err != nil {
 		return nil, errors.Join(err, d.lock.Close())
 	}
 	d.options.system = sys
 	space, err := d.measure()
 	d.journal = newJournal(d, options.system, space.Total)
 	if err == nil && space.Free < startBytes {
-		d.spare.cut(startBytes, spareBytes/2)
+		d.spare.release(startBytes, spareBytes/2)
 	}
-	d.settled = d.births.file != nil && d.births.syncAll() == nil
+	d.namesDurable = d.creations.file != nil && d.creations.syncAll() == nil
 	if err := d.load(); err != nil {
 		d.lock.Close()
-		d.births.close()
+		d.creations.close()
 		if d.register != nil && d.register.file != nil {
 			d.register.file.Close()
 		}
 		return nil, fmt.Errorf("data directory %s: %w", path, err)
 	}
-	_, _ = d.Space() // who asks again is told the error
+	_, _ = d.Space() // later calls report the error
 	return d, nil
 }
 
-// lockDirectory takes the lock that the operating system releases when the process ends, however it ends, and notes who
-// holds it.
+// lockDirectory takes an exclusive lock and writes holder into the lock file. The operating system
+// releases the lock however the process ends.
 func lockDirectory(path, holder string) (*os.File, error) {
 	f, held, err := takeLock(path, holder)
 	if errors.Is(err, ErrLocked) && held == heldByReader {
@@ -186,7 +191,7 @@ func lockDirectory(path, holder string) (*os.File, error) {
 // heldByReader describes the holder of a shared lock.
 const heldByReader = " (`troupe log verify` or `troupe log dump`)"
 
-// takeLock is lockDirectory that leaves it to the caller to say what to do about ErrLocked; held is the note of who holds it.
+// takeLock is lockDirectory without the advice in ErrLocked. held describes the current holder.
 func takeLock(path, holder string) (lock *os.File, held string, err error) {
 	name := filepath.Join(path, lockName)
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o640)
@@ -206,7 +211,7 @@ func takeLock(path, holder string) (lock *os.File, held string, err error) {
 		}
 		return nil, "", fmt.Errorf("cannot lock %s: %w", path, err)
 	}
-	// The note is a courtesy to people: that it cannot be written is no reason not to start.
+	// The note only informs operators, so failing to write it must not prevent a start.
 	if f.Truncate(0) == nil {
 		_, _ = f.WriteAt([]byte(holder), 0)
 	}
@@ -233,18 +238,18 @@ func takeSharedLock(path string) (lock *os.File, held string, err error) {
 	return f, "", nil
 }
 
-// heldBy reads what the holder of a lock said of itself.
+// heldBy returns the holder's note from a lock file, formatted for an error message.
 func heldBy(lock *os.File) string {
 	note := make([]byte, 256)
-	n, _ := lock.ReadAt(note, 0) // an error is the end of a shorter note, or as good as none
+	n, _ := lock.ReadAt(note, 0) // an error means a shorter note, or none
 	if n == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" (%s)", note[:n])
 }
 
-// load reads identity and register. The identity is written last when the directory is made, so where there is none, there
-// never was a replica.
+// load reads the identity and the register. A new directory gets its identity last, so one without
+// it never had a replica.
 func (d *Directory) load() error {
 	sys := d.options.system
 	if _, err := removeUnfinished(d.path); err != nil {
@@ -253,7 +258,7 @@ func (d *Directory) load() error {
 	b, err := os.ReadFile(filepath.Join(d.path, identityName))
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		if err := d.make(); err != nil {
+		if err := d.create(); err != nil {
 			return err
 		}
 	case err != nil:
@@ -275,7 +280,7 @@ func (d *Directory) load() error {
 	if err != nil {
 		return err
 	}
-	d.births.register = d.register.add
+	d.creations.register = d.register.add
 	next := d.identity
 	next.Incarnation++
 	if err := d.setIdentity(next); err != nil {
@@ -287,8 +292,8 @@ func (d *Directory) load() error {
 	return d.recoverJournal()
 }
 
-// make makes everything but the identity.
-func (d *Directory) make() error {
+// create initializes a new directory, except for the identity file.
+func (d *Directory) create() error {
 	sys := d.options.system
 	if b, err := os.ReadFile(filepath.Join(d.path, registerName)); err == nil && len(b) > 0 {
 		return fmt.Errorf("replicas are registered, but the identity file is missing: %w", partitions.ErrDamaged)
@@ -347,12 +352,12 @@ const (
 	replicasName = "replicas"
 )
 
-// replicaName is the name of a replica's directory.
+// replicaName returns the name of a replica's directory.
 func replicaName(p id.Partition, r id.Replica) string {
 	return fmt.Sprintf("t%d-p%d-r%d", uint64(p.Topic), p.Number, uint64(r))
 }
 
-// parseReplicaName reads it.
+// parseReplicaName is the inverse of replicaName.
 func parseReplicaName(name string) (p id.Partition, r id.Replica, ok bool) {
 	var topic, replica uint64
 	if _, err := fmt.Sscanf(name, "t%d-p%d-r%d", &topic, &p.Number, &replica); err != nil {
@@ -362,15 +367,16 @@ func parseReplicaName(name string) (p id.Partition, r id.Replica, ok bool) {
 	return p, r, name == replicaName(p, r)
 }
 
-// Identity tells whose directory this is.
+// Identity returns the directory's identity.
 func (d *Directory) Identity() Identity {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.identity
 }
 
-// SetCluster makes the directory belong to a cluster as of an epoch, durably. A directory belongs to one cluster for ever, and its
-// epoch is another matter (epoch.go): it is an error to name others.
+// SetCluster durably assigns the directory to a cluster and an epoch. Once they are set, it returns
+// an error for any others: the cluster never changes, and the epoch changes only as described in
+// epoch.go.
 func (d *Directory) SetCluster(c id.Cluster, e id.Epoch) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -387,7 +393,7 @@ func (d *Directory) SetCluster(c id.Cluster, e id.Epoch) error {
 		d.path, next.Cluster, next.Epoch, c, e)
 }
 
-// Registered tells whether a replica was ever created here, removed ones included.
+// Registered reports whether a replica was ever created here, even if it was removed since.
 func (d *Directory) Registered(r id.Replica) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -422,7 +428,8 @@ func (d *Directory) Held() map[id.Replica]id.Partition {
 	return held
 }
 
-// Space tells how much room the disk has for this user, and has the spare made whole where there is much.
+// Space returns the disk space available to this user. If plenty is free, it also restores the
+// spare file to its full size.
 func (d *Directory) Space() (partitions.Space, error) {
 	s, err := d.measure()
 	if err == nil {
@@ -456,5 +463,5 @@ func (d *Directory) Close() error {
 		return fmt.Errorf("cannot close data directory %s with %d open logs: %w", d.path, len(d.open), ErrOpen)
 	}
 	d.journal.close()
-	return errors.Join(d.register.file.Close(), d.births.close(), d.lock.Close())
+	return errors.Join(d.register.file.Close(), d.creations.close(), d.lock.Close())
 }

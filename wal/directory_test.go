@@ -87,7 +87,7 @@ func TestLivesAreRemembered(t *testing.T) {
 	}
 	b.restart()
 	must(t, met(PeerStart{2, 5, 20}, PeerStart{3, 2, 31}))
-	path := filepath.Join(b.path, livesName)
+	path := filepath.Join(b.path, peerStartsName)
 	content, err := os.ReadFile(path)
 	must(t, err)
 	content[20] ^= 1
@@ -140,9 +140,9 @@ func TestAmnesia(t *testing.T) {
 // TestHalfDoneCreate stops Create behind each of its operations; doing it again succeeds.
 func TestHalfDoneCreate(t *testing.T) {
 	for _, after := range []bool{false, true} {
-		for _, birth := range []*partitions.Checkpoint{born(), nil} {
+		for _, initial := range []*partitions.Checkpoint{born(), nil} {
 			for failAt := 1; ; failAt++ {
-				if !halfDoneCreate(t, birth, failAt, after) {
+				if !halfDoneCreate(t, initial, failAt, after) {
 					break
 				}
 			}
@@ -151,15 +151,15 @@ func TestHalfDoneCreate(t *testing.T) {
 }
 
 // halfDoneCreate fails one operation of Create; false when it has fewer.
-func halfDoneCreate(t *testing.T, birth *partitions.Checkpoint, failAt int, after bool) bool {
+func halfDoneCreate(t *testing.T, initial *partitions.Checkpoint, failAt int, after bool) bool {
 	t.Helper()
 	sys := &faulty{after: after}
 	b := newBench(t, Options{system: sys})
 	p, r := id.Partition{Topic: 5}, id.Replica(55)
-	last, state := stands(birth)
+	last, state := checkpointPosition(initial)
 	hard := partitions.HardState{Term: state, Commit: last}
 	sys.failAt = sys.count + failAt
-	err := b.directory.Create(p, r, birth, hard)
+	err := b.directory.Create(p, r, initial, hard)
 	if err == nil {
 		if failAt < 7 {
 			t.Fatalf("only %d operations", failAt)
@@ -167,12 +167,12 @@ func halfDoneCreate(t *testing.T, birth *partitions.Checkpoint, failAt int, afte
 		return false
 	}
 	wantErr(t, err, errDisk)
-	_ = b.directory.Create(p, r, birth, hard) // refused after the register failed
+	_ = b.directory.Create(p, r, initial, hard) // refused after the register failed
 	b.restart()
-	must(t, b.directory.Create(p, r, birth, hard))
+	must(t, b.directory.Create(p, r, initial, hard))
 	l, err := b.directory.Open(p, r)
 	must(t, err)
-	want := partitions.Recovered{HardState: hard, Replica: r, Base: birth, Newest: birth, First: last + 1, Last: last, Durable: last}
+	want := partitions.Recovered{HardState: hard, Replica: r, Base: initial, Newest: initial, First: last + 1, Last: last, Durable: last}
 	if diff := cmp.Diff(want, l.Recovered()); diff != "" {
 		t.Fatalf("recovered (-want +got):\n%s", diff)
 	}
@@ -308,7 +308,7 @@ func TestManyBeginAtOnce(t *testing.T) {
 		for range 2 { // the second finds it registered, or being made
 			go func() {
 				defer group.Done()
-				err := b.directory.Create(id.Partition{Topic: id.TopicID(r)}, r, new(birth()), partitions.HardState{Term: 1, Commit: 1})
+				err := b.directory.Create(id.Partition{Topic: id.TopicID(r)}, r, new(initial()), partitions.HardState{Term: 1, Commit: 1})
 				if err != nil && !errors.Is(err, ErrOpen) {
 					t.Errorf("replica %d: %v", r, err)
 				}

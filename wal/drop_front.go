@@ -8,23 +8,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// The front of a log leaves in whole segments. The order is such that a crash at any point leaves the old beginning, or the
-// new one with leftovers that the next opening removes:
+// A log's prefix is dropped in whole segments. A crash at any step leaves either the old start, or
+// the new one with leftovers that the next open removes:
+//  1. The new base is made durable under its own name. From now on the segments that it covers are
+//     leftovers.
+//  2. Those segments are hidden from readers, after the reads in progress have finished.
+//  3. They are unlinked, oldest first, and the directory is fsynced. A power loss may undo any of
+//     the unlinks: a segment that comes back is a leftover again.
+//  4. The old base is removed.
 //
-//  1. the new base is made durable, under a name of its own: from now on the segments behind it are leftovers;
-//  2. readers are turned away from those: whoever reads in one ends first;
-//  3. they are unlinked, oldest first, and the directory is fsynced. Which of the unlinkings a power loss undoes does not
-//     matter: what comes back is a leftover again;
-//  4. the old base is removed.
-//
-// tidwall's TruncateFront is never called: it rewrites a segment, unlinks before it renames and fsyncs no directory. Its
-// handle stays open meanwhile. It still lists the segments that are gone, but looks at that list only to read and to
-// truncate, which is never asked of it; appending, rolling, fsyncs and its last index concern the last segment, which never
-// leaves.
+// tidwall's TruncateFront is never called: it rewrites a segment, unlinks before it renames, and
+// does not fsync the directory. tidwall's handle stays open and still lists the dropped segments.
+// That is safe because it uses the list only to read and to truncate, which this package never has
+// it do. Appends, rolls, fsyncs and LastIndex use only the last segment, which is never dropped.
 
 // FrontEnd implements partitions.Log. It may read segments whose bounds are unknown.
 func (l *Log) FrontEnd(start id.Offset, below id.Index) (id.Index, error) {
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return 0, err
 	}
 	defer l.fileLock.RUnlock()
@@ -41,7 +41,8 @@ func (l *Log) FrontEnd(start id.Offset, below id.Index) (id.Index, error) {
 	}
 }
 
-// frontView returns segment i with its bounds, if it is one that may leave as far as names tell.
+// frontView returns segment i with its bounds, provided that it is closed and has no entry after
+// below.
 func (l *Log) frontView(i int, below id.Index) (v view, ok bool, err error) {
 	l.mu.Lock()
 	ok = i+1 < len(l.segments) && l.segments[i+1].first <= below+1
@@ -52,8 +53,8 @@ func (l *Log) frontView(i int, below id.Index) (v view, ok bool, err error) {
 	return l.bounded(i, unlimited())
 }
 
-// DropFront implements partitions.Log. An error from before the base has its name leaves the log as it was, and not
-// poisoned.
+// DropFront implements partitions.Log. An error before the base is renamed into place leaves the
+// log unchanged and not poisoned.
 func (l *Log) DropFront(base *partitions.Checkpoint) error {
 	l.writing.Lock()
 	defer l.unlock()
@@ -66,23 +67,23 @@ func (l *Log) DropFront(base *partitions.Checkpoint) error {
 	if base.Index > l.durable {
 		panic(&partitions.InvariantError{Invariant: "a base checkpoint must cover only durable entries", Got: base.Index, Want: l.durable})
 	}
-	gone := l.behind(base)
+	gone := l.obsoleteSegments(base)
 	if err := l.checkpoints.saveBase(base); err != nil {
-		return l.replacing("base", err)
+		return l.replaceFailed("base", err)
 	}
 	l.forgetFront(len(gone), base)
 	if err := dropSegments(l.sys, l.directory, gone); err != nil {
 		return l.poisoned("prefix truncation", err)
 	}
-	if err := l.checkpoints.thin(); err != nil {
+	if err := l.checkpoints.prune(); err != nil {
 		return l.poisoned("prefix truncation", err)
 	}
 	l.index.shrink()
 	return nil
 }
 
-// behind lists the segments that a base replaces.
-func (l *Log) behind(base *partitions.Checkpoint) []id.Index {
+// obsoleteSegments lists the segments that base replaces.
+func (l *Log) obsoleteSegments(base *partitions.Checkpoint) []id.Index {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	firsts := make([]id.Index, max(l.segmentOf(base.Index+1), 0)+1)
@@ -97,7 +98,8 @@ func (l *Log) behind(base *partitions.Checkpoint) []id.Index {
 	return firsts[:n]
 }
 
-// forgetFront takes the first n segments out of the tables, once nobody reads in them.
+// forgetFront removes the first n segments from the in-memory tables, after the reads in progress
+// have finished.
 func (l *Log) forgetFront(n int, base *partitions.Checkpoint) {
 	l.fileLock.Lock()
 	defer l.fileLock.Unlock()
@@ -108,7 +110,7 @@ func (l *Log) forgetFront(n int, base *partitions.Checkpoint) {
 	l.requiredEnd = base.RequiredEnd
 }
 
-// dropSegments removes segments whose place a durable base has taken.
+// dropSegments removes segments that a durable base has replaced.
 func dropSegments(sys system, directory string, firsts []id.Index) error {
 	for _, first := range firsts {
 		if err := sys.remove(filepath.Join(directory, segmentName(first))); err != nil {
@@ -118,8 +120,8 @@ func dropSegments(sys system, directory string, firsts []id.Index) error {
 	return sys.syncDirectory(directory)
 }
 
-// trimmed is the error for an offset in front of the log.
-func (l *Log) trimmed(asked, front id.Offset) error {
+// trimmed returns the error for an offset before the start of the log.
+func (l *Log) trimmed(offset, front id.Offset) error {
 	return fmt.Errorf("replica %d: offset %d was deleted; the log starts at %d: %w",
-		l.owner, asked, front, partitions.ErrOffsetOutOfRange)
+		l.owner, offset, front, partitions.ErrOffsetOutOfRange)
 }

@@ -18,7 +18,7 @@ import (
 
 // baseAt is the state behind an entry, as a trim makes it.
 func (s *story) baseAt(end id.Index) *partitions.Checkpoint {
-	c := birth()
+	c := initial()
 	for _, e := range s.entries {
 		if e.Index > end {
 			break
@@ -205,7 +205,7 @@ func TestDropFrontInterrupted(t *testing.T) {
 	}
 	unnamed := maps.Clone(before)
 	unnamed[baseName(base.Index)+newSuffix] = after[baseName(base.Index)][:20]
-	born := birth()
+	born := initial()
 	open("base without a name", unnamed, &born)
 	for left := range 1 << len(front) {
 		for _, old := range []bool{true, false} {
@@ -297,7 +297,7 @@ func TestDropFrontFails(t *testing.T) {
 			_ = l.Close()
 			l = b.open()
 			if !named {
-				c := birth()
+				c := initial()
 				base = &c
 			}
 			s.checkBehind(t, l, base)

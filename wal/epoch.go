@@ -9,19 +9,21 @@ import (
 	"troupe/partitions/id"
 )
 
-// When a cluster's catalog has lost its majority for ever, one survivor's directory begins an epoch, and the directories of the
-// other brokers adopt it. Who has an epoch's number refuses all others, so that the two catalogs never meet: an epoch is on disk
-// before a broker can speak of it, and only ever followed by a later one.
+// If the catalog permanently loses its majority, one survivor's directory begins a new epoch, and
+// the other brokers' directories adopt it. A broker rejects all epochs but its own, so the old and
+// the new catalog never meet. An epoch is on disk before a broker can announce it, and a directory
+// never returns to an earlier one.
 //
-// The survivor's directory says first, durably, that the epoch begins here and that its log is not finished; then that log is
-// made, whatever interrupts that; then the mark is taken away. In between no broker opens the directory, for it would be of
-// the new epoch with the old log.
+// The survivor's directory first records durably that the epoch begins here and that its log is
+// unfinished. Then that log is built, resuming after any interruption, and the flag is cleared. No
+// broker can open the directory in between, because it would have the new epoch with the old log.
 //
-// A directory that adopts an epoch gives up its replicas of the catalog first, one after the other, and the epoch changes last. A
-// crash in between leaves a broker of the old epoch whose replica is lost, or removed: it votes nowhere.
+// A directory that adopts an epoch first removes its catalog replicas, one by one, and changes its
+// epoch last. A crash in between leaves a broker of the old epoch whose replica is lost or removed,
+// and so cannot vote.
 
-// BeginRecovery makes the directory the first of an epoch, in which no broker runs until EndRecovery. It returns ErrEpoch for an
-// epoch that does not follow the directory's own.
+// BeginRecovery starts epoch e in this directory. No broker can run on it until EndRecovery. It
+// returns ErrEpoch unless e is later than the directory's epoch.
 func (d *Directory) BeginRecovery(e id.Epoch) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -34,7 +36,7 @@ func (d *Directory) BeginRecovery(e id.Epoch) error {
 	return d.setIdentity(next)
 }
 
-// EndRecovery tells that the epoch's log is whole.
+// EndRecovery records that the new epoch's log is complete.
 func (d *Directory) EndRecovery() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -43,9 +45,11 @@ func (d *Directory) EndRecovery() error {
 	return d.setIdentity(next)
 }
 
-// Adopt makes the directory follow an epoch that began elsewhere, having moved its replicas of the catalog's partition aside: they
-// are removed for good, and what they held is kept in the paths returned. An epoch of the same number as the directory's is
-// accepted: of two recoveries that knew nothing of each other one has to yield. It returns ErrEpoch for a lower one.
+// Adopt switches the directory to an epoch that began elsewhere. It first removes its replicas of
+// the catalog's partition permanently, and returns the paths to which their files were moved.
+//
+// It accepts an epoch with the same number as its own, because one of two independent recoveries
+// has to yield. It returns ErrEpoch for a lower number.
 func (d *Directory) Adopt(e id.Epoch, catalog id.Partition) (aside []string, err error) {
 	own := d.Identity()
 	if own.Epoch == e && !own.Recovering {
@@ -74,7 +78,8 @@ func (d *Directory) Adopt(e id.Epoch, catalog id.Partition) (aside []string, err
 	return aside, d.setIdentity(next)
 }
 
-// moveAside keeps a replica's directory under another name, durably. It returns "" where there is none.
+// moveAside durably moves a replica's directory into aside/ and returns the new path, or "" if the
+// directory does not exist.
 func (d *Directory) moveAside(p id.Partition, r id.Replica) (string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

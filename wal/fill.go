@@ -12,17 +12,20 @@ import (
 	"troupe/partitions/id"
 )
 
-// A hole is filled by files that are written whole under another name, fsynced, and renamed; then the directory is fsynced.
-// A crash leaves the hole or what fills it. Nothing that verified is ever changed: it is copied byte by byte into the file
-// that takes its segment's place. Where a file is made anew and another one put behind it, the first one comes first, so that
-// no two segments ever hold the same entry.
+// A hole is filled by writing a whole file under a temporary name, fsyncing it, renaming it, and
+// fsyncing the directory. A crash leaves either the hole or its replacement. Frames that verify are
+// never changed: they are copied byte for byte into the new file. If a segment is rewritten and
+// another is added after it, the rewrite comes first, so that no two segments ever hold the same
+// entry.
 //
-// The hard state is not touched: what is filled was durable and committed once, which is all that it says. Nor is the segment
-// that is being written to: a log with a hole there is opened anew first, and is read-only then.
+// The hard state is not touched. It says only that the entries were durable and committed, which is
+// still true. The active segment is not touched either: a log with a hole there must first be
+// reopened, which makes it read-only.
 
-// Holes implements partitions.Log. Readers and the writer go on between two segments.
+// Holes implements partitions.Log. It holds its locks for one segment at a time, so readers and the
+// writer can proceed.
 func (l *Log) Holes() ([]partitions.Hole, error) {
-	if err := l.healable(); err != nil {
+	if err := l.checkFillable(); err != nil {
 		return nil, err
 	}
 	l.mu.Lock()
@@ -35,7 +38,7 @@ func (l *Log) Holes() ([]partitions.Hole, error) {
 			return nil, err
 		}
 		for _, h := range m.Holes() {
-			holes = joined(holes, h)
+			holes = appendHole(holes, h)
 		}
 		if n := len(holes); n > 0 && holes[n-1].Last > commit {
 			return nil, fmt.Errorf("replica %d: cannot repair the damaged entries %d to %d, because only entries up "+
@@ -51,8 +54,8 @@ func (l *Log) Holes() ([]partitions.Hole, error) {
 	}
 }
 
-// healable tells why holes cannot be filled.
-func (l *Log) healable() error {
+// checkFillable returns an error if the log has damage that filling holes cannot repair.
+func (l *Log) checkFillable() error {
 	if d := l.recovered.Damage; d != nil && d.Kind != partitions.DamageHole {
 		return fmt.Errorf("replica %d has lost state that cannot be copied from other replicas: %s: %w",
 			l.owner, d.Reason, partitions.ErrDamaged)
@@ -60,10 +63,10 @@ func (l *Log) healable() error {
 	return nil
 }
 
-// examine looks for what is missing in the segment that an entry belongs to. In front of the first one is a place for one,
-// if it is missing.
+// examine finds the holes in the segment that holds index. For an index before the first segment,
+// it describes the missing segment.
 func (l *Log) examine(index id.Index) (*SegmentRepair, error) {
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return nil, err
 	}
 	defer l.fileLock.RUnlock()
@@ -85,11 +88,12 @@ func (l *Log) examine(index id.Index) (*SegmentRepair, error) {
 	return NewSegmentRepair(l.owner, s, v.want)
 }
 
-// Fill implements partitions.Log. An error from before a file has its name leaves the log as it was, and not poisoned.
+// Fill implements partitions.Log. An error before a file is renamed into place leaves the log
+// unchanged and not poisoned.
 func (l *Log) Fill(entries []partitions.Entry) error {
 	l.writing.Lock()
 	defer l.unlock()
-	if err := l.healable(); err != nil {
+	if err := l.checkFillable(); err != nil {
 		return err
 	}
 	if l.closed || l.poison != nil {
@@ -122,7 +126,7 @@ func (l *Log) Fill(entries []partitions.Entry) error {
 			l.repairing = nil
 			for _, f := range files {
 				if err := l.replaceSegment(f); err != nil {
-					return l.replacing("segment", err)
+					return l.replaceFailed("segment", err)
 				}
 			}
 		}
@@ -134,8 +138,8 @@ func (l *Log) Fill(entries []partitions.Entry) error {
 func (l *Log) replaceSegment(s SegmentBytes) error {
 	path := filepath.Join(l.directory, segmentName(s.First))
 	end := l.segments[len(l.segments)-1]
-	believed := int64(len(s.Bytes))
-	if s.First == end.first { // what follows the end that is believed is not for this to judge
+	validSize := int64(len(s.Bytes))
+	if s.First == end.first { // keep whatever follows the accepted end of the log
 		old, err := readSegment(l.directory, s.First)
 		if err != nil {
 			return err
@@ -143,17 +147,17 @@ func (l *Log) replaceSegment(s SegmentBytes) error {
 		s.Bytes = append(s.Bytes, old.Bytes[min(int64(len(old.Bytes)), end.size):]...)
 	}
 	if err := writeNewFile(l.sys, path+newSuffix, s.Bytes); err != nil {
-		_ = os.Remove(path + newSuffix) // what stays is removed by the next opening
-		return fmt.Errorf("%w: %w", errUnnamed, full(err))
+		_ = os.Remove(path + newSuffix) // the next open removes any leftover
+		return fmt.Errorf("%w: %w", errNotReplaced, markDiskFull(err))
 	}
-	if err := l.takePlace(s.First, path, believed); err != nil {
+	if err := l.swapSegment(s.First, path, validSize); err != nil {
 		return err
 	}
 	return l.sys.syncDirectory(l.directory)
 }
 
-// takePlace gives a new file its name, once nobody reads in the old one.
-func (l *Log) takePlace(first id.Index, path string, size int64) error {
+// swapSegment renames a new segment file into place, after the reads in progress have finished.
+func (l *Log) swapSegment(first id.Index, path string, size int64) error {
 	l.fileLock.Lock()
 	defer l.fileLock.Unlock()
 	if err := l.sys.rename(path+newSuffix, path); err != nil {

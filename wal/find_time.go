@@ -22,7 +22,7 @@ func (x *segmentIndex) FindTime(
 func (l *Log) findTime(
 	t id.Timestamp, from, until id.Offset, budget *scanBudget,
 ) (at id.Offset, stamp id.Timestamp, found bool, err error) {
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return 0, 0, false, err
 	}
 	defer l.fileLock.RUnlock()

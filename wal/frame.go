@@ -10,8 +10,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// A frame is what one entry of the log looks like on disk. tidwall/wal puts its length before it as an unsigned varint and
-// knows nothing of its content. Little endian, fixed width:
+// A frame is the on-disk form of one log entry. tidwall/wal prefixes it with its length as an
+// unsigned varint, and treats the content as opaque. Little endian, fixed width:
 //
 //	 0       4        8         9      10      12     20      28            36       44
 //	+-------+--------+---------+------+-------+------+-------+-------------+--------+-----------+
@@ -19,16 +19,17 @@ import (
 //	+-------+--------+---------+------+-------+------+-------+-------------+--------+-----------+
 //	        |        |<------------------- covered by the checksum ------------------------------|
 //
-// magic is F5 'T' 'R' 'F' (F5 occurs in no UTF-8 text): after damage, reading goes on at the next magic whose frame
-// verifies. Magic and checksum keep their places in every future version, so that a newer frame is known for one instead
-// of being taken for damage.
+// magic is F5 'T' 'R' 'F' (F5 never occurs in UTF-8). After damage, reading resumes at the next
+// magic whose frame verifies. The magic and the checksum keep their positions in all future
+// versions, so that a newer frame is not mistaken for damage.
 //
-// The checksum (CRC-32C) starts from the replica's id, which is not stored: a frame of another log, be it a misplaced file
-// or a copy of a log inside somebody's record, does not verify. It covers version, type and flags because a flipped type
-// would otherwise be served as another entry.
+// The checksum (CRC-32C) is seeded with the replica's id, which is not stored. A frame of another
+// log therefore does not verify, whether it is in a misplaced file or inside a client's record. The
+// checksum covers version, type and flags, because an entry with a flipped type would otherwise be
+// served as a different entry.
 //
-// synced is the highest index known durable when the frame was written, hence below the frame's own index. It is what
-// tells a tear from damage without a second fsync: see Survey.
+// synced is the highest index known to be durable when the frame was written, so it is below the
+// frame's own index. It distinguishes a torn write from damage without a second fsync: see Survey.
 const (
 	frameVersion = 1
 	// FrameOverhead is what a frame adds to its payload, in bytes.
@@ -39,7 +40,8 @@ var frameMagic = [4]byte{0xF5, 'T', 'R', 'F'}
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// errFrame says that bytes are no frame of this log. It carries no detail: which byte is wrong cannot be known.
+// errFrame means that some bytes are not a frame of this log. It has no detail, because a checksum
+// cannot show which byte is wrong.
 var errFrame = errors.New("wal: checksum mismatch")
 
 // Frame is a decoded frame. Its entry's payload shares memory with the bytes it was read from.
@@ -64,9 +66,9 @@ func AppendFrame(dst []byte, owner id.Replica, e partitions.Entry, synced id.Ind
 	return dst
 }
 
-// ParseFrame reads the one frame that fills b exactly. It returns an error that unwraps to partitions.ErrDamaged when b is
-// no frame of owner's log, and one that unwraps to partitions.ErrNewer when the checksum verifies over something that this
-// program does not know.
+// ParseFrame decodes a frame that fills b exactly. The error unwraps to partitions.ErrDamaged if b
+// is not a frame of owner's log, and to partitions.ErrNewer if the checksum verifies but the
+// version, type or flags are unknown.
 func ParseFrame(b []byte, owner id.Replica) (Frame, error) {
 	f, err := parseFrame(b, owner)
 	if err == errFrame {
@@ -75,7 +77,8 @@ func ParseFrame(b []byte, owner id.Replica) (Frame, error) {
 	return f, err
 }
 
-// parseFrame is ParseFrame returning errFrame itself, which costs nothing: resynchronising tries many places.
+// parseFrame is ParseFrame, but returns errFrame unwrapped. That avoids an allocation for each of
+// the many positions that resync tries.
 func parseFrame(b []byte, owner id.Replica) (Frame, error) {
 	le := binary.LittleEndian
 	if len(b) < FrameOverhead || [4]byte(b) != frameMagic || le.Uint32(b[4:]) != checksum(owner, b[8:]) {
@@ -97,7 +100,7 @@ func parseFrame(b []byte, owner id.Replica) (Frame, error) {
 		Synced: id.Index(le.Uint64(b[36:])),
 	}
 	if f.Synced >= f.Entry.Index {
-		return Frame{}, errFrame // nothing that this program writes
+		return Frame{}, errFrame // this program never writes such a frame
 	}
 	return f, nil
 }
@@ -106,8 +109,8 @@ func knownType(t partitions.EntryType) bool {
 	return t >= partitions.EntryEmpty && t <= partitions.EntryExpiry
 }
 
-// checksum is the CRC-32C of b, started from the owner's id. The id's eight bytes are taken here, because a slice of them
-// would be allocated for every frame.
+// checksum returns the CRC-32C of owner's id followed by b. It feeds the id's eight bytes by hand,
+// because a slice of them would be allocated for every frame.
 func checksum(owner id.Replica, b []byte) uint32 {
 	crc := ^uint32(0)
 	for shift := 0; shift < 64; shift += 8 {

@@ -150,7 +150,7 @@ func FuzzParseSlots(f *testing.F) {
 }
 
 func FuzzParseCheckpoint(f *testing.F) {
-	c := birth()
+	c := initial()
 	f.Add(AppendCheckpoint(nil, 7, &c))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := ParseCheckpoint(b, 7)
@@ -184,12 +184,12 @@ func FuzzParseLives(f *testing.F) {
 	f.Add(AppendPeerStarts(nil, goldenLives))
 	f.Add(AppendPeerStarts(nil, []PeerStart{goldenLives[1], goldenLives[0]}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		lives, err := ParsePeerStarts(b)
+		starts, err := ParsePeerStarts(b)
 		if err != nil {
 			expected(t, err)
 			return
 		}
-		if again := AppendPeerStarts(nil, lives); !bytes.Equal(again, b) {
+		if again := AppendPeerStarts(nil, starts); !bytes.Equal(again, b) {
 			t.Fatalf("%x parses and encodes to %x", b, again)
 		}
 	})

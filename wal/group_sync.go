@@ -11,61 +11,66 @@ import (
 	"troupe/partitions/id"
 )
 
-// groupSync makes files durable for all logs of a data directory. While few wait, each does its own fsync, a bounded number
-// at a time. When many wait, one of them does a single syncfs: it makes durable whatever was written to the file system
-// before it began, names included. A file that comes later waits for the next one, or has an fsync of its own where few do.
+// groupSync makes files durable for all logs of a data directory. While few files are waiting, each
+// gets its own fsync, with bounded concurrency. When many are waiting, one waiter calls syncfs,
+// which makes durable everything written to the file system before it began, including names. A
+// file that arrives later waits for the next syncfs, or gets its own fsync if few are waiting.
 //
-// A syncfs that fails makes nothing durable for anybody: each member does its own fsync, whose descriptor tells whether the
-// error concerns its file. It may also concern a file that nobody waits for yet, and the kernel tells of it once; so no
-// other syncfs follows in this life.
+// A failed syncfs makes nothing durable. Each member then does its own fsync, which reports whether
+// the error affects its file. The error may also affect a file that is not waiting yet, and the
+// kernel reports it only once per descriptor, so syncfs is not used again until the directory is
+// reopened.
 type groupSync struct {
-	most int // fsyncs at once
-	from int // files that wait, from which on one syncfs is quicker than their fsyncs
+	maxSyncs    int // max concurrent fsyncs
+	syncAllFrom int // number of waiting files from which one syncfs is faster than their fsyncs
 
 	mu      sync.Mutex
-	all     func() error  // a syncfs; nil: not trusted here, or not any more
-	device  uint64        // the file system that it makes durable
-	syncing int           // fsyncs under way; never above most
-	members []*syncWaiter // of the syncfs that is under way, all there before it began; nil: none is
-	alone   []*syncWaiter // do their own fsync, because a syncfs does not serve them
-	waiting []*syncWaiter // for an fsync of their own or the next syncfs, in the order in which they came
-	files   int           // those of waiting
+	all     func() error  // calls syncfs; nil if that is not trusted, or has failed
+	device  uint64        // the file system that syncfs covers
+	syncing int           // fsyncs in progress; at most maxSyncs
+	members []*syncWaiter // served by the syncfs in progress, and queued before it began; nil if there is none
+	alone   []*syncWaiter // need their own fsync, because syncfs cannot serve them
+	waiting []*syncWaiter // queued for their own fsync or the next syncfs, in arrival order
+	files   int           // total files of waiting
 }
 
-// syncWaiter has written to files that are not durable yet.
+// syncWaiter is a caller whose files are not durable yet.
 type syncWaiter struct {
 	files int
-	turn  chan syncTurn // holds one: nobody who sends waits
+	turn  chan syncTurn // buffered, so that a send never blocks
 }
 
 type syncTurn int
 
 const (
-	turnOwn  syncTurn = iota // to fsync its files
-	turnAll                  // to do the syncfs for all members
-	turnDone                 // its files are durable
+	turnOwn  syncTurn = iota // fsync your own files
+	turnAll                  // call syncfs for all members
+	turnDone                 // your files are durable
 )
 
 const (
-	// defaultSyncs is nearly all that a disk does at once.
+	// defaultSyncs nearly saturates a disk.
 	defaultSyncs = 8
-	// defaultSyncAllFrom: 64 files take a syncfs 1 ms, and 4 ms of fsyncs, eight at a time (ext4, an SSD); 4,096 files take a
-	// tenth of the time. With few, a syncfs gains little, and may have to wait for what other programs write.
+	// defaultSyncAllFrom comes from measurements on ext4 and an SSD. For 64 files, a syncfs takes 1
+	// ms, and fsyncs, eight at a time, take 4 ms. For 4,096 files a syncfs takes a tenth of the
+	// time. With few files it gains little, and may have to wait for other programs' writes.
 	defaultSyncAllFrom = 32
-	// besideSyncAll is how many fsyncs run beside a syncfs. Each would have the file system write its journal once more, for one file: those
-	// that come meanwhile are many, and the next syncfs serves them all.
+	// besideSyncAll is the max number of fsyncs that run during a syncfs. Each forces another
+	// commit of the file system's journal for a single file, whereas the next syncfs serves all the
+	// files that arrive meanwhile.
 	besideSyncAll = 1
 )
 
-// ErrAlone says that a syncfs is not for these files, though nothing is known to be wrong with them. Steps may answer with it
-// to a StepSyncAll.
+// ErrAlone means that a syncfs was declined, and each file needs its own fsync. It does not imply
+// that anything is wrong with the files. Steps may return it for a StepSyncAll.
 var ErrAlone = errors.New("each file needs its own fsync")
 
-// sync makes files durable: own fsyncs them, unless covered tells that a syncfs may do it.
+// sync makes a number of files durable: with a shared syncfs if many are waiting and covered
+// returns true, and otherwise by calling own.
 func (g *groupSync) sync(files int, covered func() bool, own func() error) error {
 	w := &syncWaiter{files: files, turn: make(chan syncTurn, 1)}
 	g.mu.Lock()
-	if len(g.alone)+len(g.waiting) == 0 && g.mayFsync() && (g.all == nil || files < g.from) {
+	if len(g.alone)+len(g.waiting) == 0 && g.mayFsync() && (g.all == nil || files < g.syncAllFrom) {
 		g.syncing++
 		g.mu.Unlock()
 		return g.syncOwn(own)
@@ -96,7 +101,7 @@ func (g *groupSync) sync(files int, covered func() bool, own func() error) error
 	}
 }
 
-// syncOwn does fsyncs that are counted as under way.
+// syncOwn runs own, which is already counted in g.syncing.
 func (g *groupSync) syncOwn(own func() error) error {
 	defer func() {
 		g.mu.Lock()
@@ -107,23 +112,23 @@ func (g *groupSync) syncOwn(own func() error) error {
 	return own()
 }
 
-// mayFsync tells whether one more fsync may begin. g.mu is held.
+// mayFsync reports whether another fsync may start. The caller holds g.mu.
 func (g *groupSync) mayFsync() bool {
 	if g.members != nil {
 		return g.syncing < besideSyncAll
 	}
-	return g.syncing < g.most
+	return g.syncing < g.maxSyncs
 }
 
-// next gives turns to those who wait. g.mu is held.
+// next wakes the waiters that can proceed. The caller holds g.mu.
 func (g *groupSync) next() {
 	for len(g.alone) > 0 && g.mayFsync() {
 		g.syncing++
 		g.alone[0].turn <- turnOwn
 		g.alone = g.alone[1:]
 	}
-	if g.all != nil && g.files >= g.from {
-		if g.members == nil { // a syncfs that has begun may have passed their files
+	if g.all != nil && g.files >= g.syncAllFrom {
+		if g.members == nil { // a syncfs in progress may have missed their files
 			g.members, g.waiting, g.files = g.waiting, nil, 0
 			g.members[0].turn <- turnAll
 		}
@@ -158,7 +163,7 @@ func (g *groupSync) syncAll() {
 	g.next()
 }
 
-// grouped is a system whose fsyncs go through a group.
+// grouped is a system whose fsyncs go through a groupSync.
 type grouped struct {
 	system
 	group *groupSync
@@ -184,7 +189,8 @@ func (s *grouped) openTail(directory string, segmentBytes int, last id.Index) (t
 	return &groupedTail{tail: t, group: s.group, covered: s.group.coversPath(directory)}, nil
 }
 
-// groupedTail is a log's last segment, whose fsyncs go through a group. What begins behind it lies in the same directory, and so on the same disk.
+// groupedTail is a tail whose fsyncs go through a groupSync. covered stays valid for later
+// segments, which are in the same directory and so on the same disk.
 type groupedTail struct {
 	tail
 	group   *groupSync
@@ -195,7 +201,8 @@ func (t *groupedTail) Sync() error {
 	return t.group.sync(1, func() bool { return t.covered }, t.tail.Sync)
 }
 
-// covers tells whether the syncfs makes a file durable: one on another disk, behind a link, is none of its business.
+// covers reports whether syncfs makes f durable. It does not if f is on another disk, reached
+// through a link.
 func (g *groupSync) covers(f *os.File) bool {
 	device, err := deviceOf(f)
 	return err == nil && device == g.device
@@ -210,17 +217,17 @@ func (g *groupSync) coversPath(path string) bool {
 	return unix.Stat(path, &s) == nil && uint64(s.Dev) == g.device
 }
 
-// newGroup makes the group of a data directory. lock is a file in it that stays open: the kernel tells each descriptor of the
-// errors since it was opened.
+// newGroup returns the groupSync of a data directory. lock is a file in it that stays open, because
+// the kernel reports to a descriptor only the errors since it was opened.
 func newGroup(o *Options, lock *os.File) (*groupSync, error) {
-	g := &groupSync{most: o.Syncs, from: o.SyncAllFrom}
-	if g.most == 0 {
-		g.most = defaultSyncs
+	g := &groupSync{maxSyncs: o.Syncs, syncAllFrom: o.SyncAllFrom}
+	if g.maxSyncs == 0 {
+		g.maxSyncs = defaultSyncs
 	}
-	if g.from == 0 && o.system == (disk{}) && trustsSyncfs(lock) {
-		g.from = defaultSyncAllFrom
+	if g.syncAllFrom == 0 && o.system == (disk{}) && trustsSyncfs(lock) {
+		g.syncAllFrom = defaultSyncAllFrom
 	}
-	if g.from == 0 {
+	if g.syncAllFrom == 0 {
 		return g, nil
 	}
 	sys := o.system

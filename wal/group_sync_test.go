@@ -25,7 +25,7 @@ type groupBench struct {
 
 func newGroupBench(t *testing.T, most, from int) *groupBench {
 	b := &groupBench{t: t, all: make(chan error), own: make(chan error), results: map[string]error{}}
-	b.groupSync = &groupSync{most: most, from: from, all: func() error {
+	b.groupSync = &groupSync{maxSyncs: most, syncAllFrom: from, all: func() error {
 		b.mu.Lock()
 		b.rounds++
 		b.mu.Unlock()
@@ -159,7 +159,7 @@ func TestCrowdedDiskIsAskedAgain(t *testing.T) {
 
 // A syncfs says nothing of files on other disks.
 func TestFileElsewhereIsNotGrouped(t *testing.T) {
-	g := &groupSync{most: 1, from: 1, all: func() error { return nil }}
+	g := &groupSync{maxSyncs: 1, syncAllFrom: 1, all: func() error { return nil }}
 	fsyncs := 0
 	must(t, g.sync(1, func() bool { return false }, func() error { fsyncs++; return nil }))
 	if fsyncs != 1 {
@@ -175,7 +175,7 @@ func TestManyLogsSyncTogether(t *testing.T) {
 	for r := id.Replica(1000); r < 1000+logs; r++ {
 		group.Go(func() {
 			p := id.Partition{Topic: id.TopicID(r)}
-			must(t, b.directory.Create(p, r, new(birth()), partitions.HardState{Term: 1, Commit: 1}))
+			must(t, b.directory.Create(p, r, new(initial()), partitions.HardState{Term: 1, Commit: 1}))
 			l, err := b.directory.Open(p, r)
 			must(t, err)
 			s := newStory()

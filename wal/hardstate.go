@@ -8,8 +8,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// The hard state lies in one file of three slots, each at the start of a 4 KiB block of its own, so that writing one can
-// spoil no other. A slot, little endian:
+// The hard state file has three slots. Each starts its own 4 KiB block, so that writing one cannot
+// corrupt another. A slot, little endian:
 //
 //	 0       4        8         9       10         16         24        32     40     48       56        64
 //	+-------+--------+---------+-------+----------+----------+---------+------+------+--------+---------+
@@ -17,10 +17,13 @@ import (
 //	+-------+--------+---------+-------+----------+----------+---------+------+------+--------+---------+
 //	        |        |<------------------------ covered by the checksum --------------------------------|
 //
-// Of the slots that verify, the one with the highest sequence counts, whole. Magic and checksum keep their places in every
-// future version. Slots 0 and 1 take turns and are fsynced: a torn write leaves the other. Slot 2, the scratch slot, is
-// written without an fsync after every group commit and again after every fsynced write, so that what is known stands in
-// two places.
+// The current slot is the one with the highest sequence number among those that verify. Fields of
+// different slots are never combined. The magic and the checksum keep their positions in all future
+// versions.
+//
+// Slots 0 and 1 are written alternately and fsynced, so a torn write leaves the other intact. Slot
+// 2, the scratch slot, is written without an fsync after every group commit and after every fsynced
+// slot write, so that the state is stored twice.
 const (
 	slotVersion   = 1
 	slotBytes     = 64
@@ -36,7 +39,7 @@ var slotMagic = [4]byte{0xF5, 'T', 'R', 'H'}
 
 // Slot is a replica's hard state together with what is known of its log.
 type Slot struct {
-	// Sequence counts the writes of this file: the highest one that verifies stands.
+	// Sequence numbers the writes to the file. The valid slot with the highest number is current.
 	Sequence  uint64
 	Replica   id.Replica
 	HardState partitions.HardState
@@ -45,15 +48,16 @@ type Slot struct {
 	Phase   Phase
 }
 
-// Phase tells how far a log has come. The values are stored on disk: never change one.
+// Phase is the stage of a log's lifecycle. The values are stored on disk: never change one.
 type Phase uint8
 
 // The phases.
 const (
 	// PhaseBegun: the log continues from a checkpoint.
 	PhaseBegun Phase = 0
-	// PhaseEmpty: the replica was born without a checkpoint and waits for its first snapshot. Nothing is missing from such
-	// a log; without this mark, one that has no checkpoint has forgotten.
+	// PhaseEmpty: the replica was created without a checkpoint and is waiting for its first
+	// snapshot. Nothing is missing from such a log. In any other phase, a log without a checkpoint
+	// has amnesia.
 	PhaseEmpty Phase = 1
 	// PhaseInstalling: the snapshot at Durable replaces everything else in the directory: see install.go.
 	PhaseInstalling Phase = 2
@@ -75,24 +79,27 @@ func (s Slot) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// same tells whether two slots say the same, whenever they were written.
+// same reports whether two slots are equal apart from their sequence numbers.
 func (s Slot) same(t Slot) bool {
 	s.Sequence = t.Sequence
 	return s == t
 }
 
-// ParseSlots reads a hard state file and returns the slot that stands. It returns an error that unwraps to
-// partitions.ErrDamaged when none verifies or the file has lost its end, and to partitions.ErrNewer when one does that this program does not know.
+// ParseSlots decodes a hard state file and returns the current slot. The error unwraps to
+// partitions.ErrDamaged if no slot verifies or the file is truncated, and to partitions.ErrNewer if
+// a valid slot has an unknown format.
 func ParseSlots(b []byte) (Slot, error) {
-	stands, _, err := ReadSlots(b)
-	return stands, err
+	current, _, err := ReadSlots(b)
+	return current, err
 }
 
-// ReadSlots is ParseSlots that also tells in which place an fsynced slot says the same as the one that stands, -1 if that
-// is not certain. It is where the scratch slot stands and repeats it: that one is written only after the fsync returned.
-func ReadSlots(b []byte) (stands Slot, kept int, err error) {
+// ReadSlots is like ParseSlots, but also returns the position of a slot that is certainly durable
+// and equal to the current one, or -1. That is certain only if the scratch slot is current and
+// repeats another slot, because it is written after that slot's fsync has returned.
+func ReadSlots(b []byte) (current Slot, durablePlace int, err error) {
 	if len(b) < HardStateBytes {
-		// The file is whole from its first moment on. What is missing may have held the newest slot, and its copy.
+		// The file is created at its full size. The missing part may have held the newest slot and
+		// its copy.
 		return Slot{}, -1, fmt.Errorf("the file has %d bytes, expected %d: %w",
 			len(b), HardStateBytes, partitions.ErrDamaged)
 	}
@@ -116,17 +123,17 @@ func ReadSlots(b []byte) (stands Slot, kept int, err error) {
 		return Slot{}, -1, fmt.Errorf("the hard state file (%d bytes) has no valid copy of the Raft state: %w",
 			len(b), partitions.ErrDamaged)
 	}
-	stands, kept = slots[newest], -1
+	current, durablePlace = slots[newest], -1
 	for place := range scratchPlace {
-		if newest == scratchPlace && slots[place].same(stands) {
-			kept = place
+		if newest == scratchPlace && slots[place].same(current) {
+			durablePlace = place
 		}
 	}
-	return stands, kept, nil
+	return current, durablePlace, nil
 }
 
-// NewestPlace returns in which of the two fsynced places of a hard state file the newer slot stands: whoever must write into
-// the file writes into the other one, or a torn write takes the only slot that knows the vote.
+// NewestPlace returns which of the two fsynced positions of a hard state file holds the newer slot.
+// The next write must go to the other one, or a torn write could destroy the only copy of the vote.
 func NewestPlace(b []byte) int {
 	newest, place := uint64(0), 0
 	for p := range scratchPlace {
@@ -161,7 +168,7 @@ func parseSlot(b []byte) (s Slot, ok bool, err error) {
 	}, true, nil
 }
 
-// NewSlots returns the bytes of a hard state file that says s in every slot.
+// NewSlots returns the bytes of a hard state file with s in every slot.
 func NewSlots(s Slot) []byte { return fillSlots(make([]byte, HardStateBytes), s) }
 
 // fillSlots is NewSlots into a buffer of HardStateBytes.

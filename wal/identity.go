@@ -16,12 +16,13 @@ import (
 //	+-------+--------+---------+-------+----------+------+---------+-------------+-------+
 //	        |        |<------------------- covered by the checksum --------------------|
 //
-// Version 1 has no flags and no epoch, which is 0 then, and is written wherever it is: only a cluster whose catalog was
-// recovered is closed to the programs that know nothing else. Version 2 has an epoch above 0. Flag 1: the recovery into that epoch
-// is not finished.
+// Version 1 has no flags and no epoch. It is used while the epoch is 0, so that programs that know
+// only version 1 are locked out only after a catalog recovery. Version 2 has an epoch above 0. Flag
+// 1 means that the recovery into that epoch is unfinished.
 //
-// Version 3 is written only while the commit journal may hold records, so that programs that would ignore it
-// refuse the directory. Its epoch may be 0, and is followed by the journal's id and generation, 8 bytes each.
+// Version 3 is written only while the commit journal may hold records, so that programs that would
+// ignore the journal reject the directory. Its epoch may be 0, and is followed by the journal's id
+// and generation, 8 bytes each.
 const (
 	identityVersionJournal = 3
 	identityJournalBytes   = 64
@@ -35,16 +36,18 @@ const (
 
 var identityMagic = [4]byte{0xF5, 'T', 'R', 'I'}
 
-// Identity is whose data directory this is.
+// Identity identifies the node and the cluster that a data directory belongs to.
 type Identity struct {
 	Node    id.Node
 	Cluster id.Cluster // 0: none yet
 	// Incarnation is 1 at the first opening, and higher at each later one (see Reserve).
 	// It distinguishes a broker from a stale copy of its directory.
 	Incarnation uint64
-	// Epoch is that of the cluster: whose catalog is followed. It never falls.
+	// Epoch is the cluster's epoch, which determines the catalog that the broker follows. It never
+	// decreases.
 	Epoch id.Epoch
-	// Recovering: the catalog's log for Epoch, which is above 0, is being made. No broker may run here before it is.
+	// Recovering is set while the catalog's log for Epoch, which is above 0, is being built. No
+	// broker may run on the directory until it is complete.
 	Recovering bool
 	// Journal names the commit journal that must be replayed. Directory.Identity leaves it zero.
 	Journal JournalState
@@ -97,7 +100,7 @@ func ParseIdentity(b []byte) (Identity, error) {
 	if journal || b[8] == identityVersionEpoch && len(b) == identityEpochBytes {
 		i.Epoch, i.Recovering = id.Epoch(le.Uint64(b[identityBytes:])), b[9] == identityRecovering
 	}
-	if string(i.AppendTo(nil)) != string(b) { // one identity has one form
+	if string(i.AppendTo(nil)) != string(b) { // each identity has exactly one encoding
 		return Identity{}, fmt.Errorf("unsupported version %d or flags %#x: %w", b[8], b[9], partitions.ErrNewer)
 	}
 	return i, nil

@@ -72,7 +72,7 @@ func TestNoRoomKeepsVote(t *testing.T) {
 
 			stands, kept, err := ReadSlots(b)
 			must(t, err)
-			o := &opening{sys: c, directory: directory, owner: 7, slot: stands, kept: kept}
+			o := &opening{sys: c, directory: directory, owner: 7, slot: stands, durablePlace: kept}
 			must(t, o.renewSlots(next))
 			if !c.torn {
 				t.Fatal("no slot was torn")

@@ -9,8 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// pointBytes is the least distance between two points of a sparse index: about as much as is read and thrown away to find
-// an offset.
+// pointBytes is the min distance between two points of a sparse index. A lookup reads and discards
+// up to about this much.
 const pointBytes = 16 << 10
 
 // sparse locates an entry, an offset or a time within a segment, approximately. It is built while appending or
@@ -37,7 +37,7 @@ type bounds struct {
 	queueBytes int64
 }
 
-// point is the place of one batch.
+// point is the position of one batch.
 type point struct {
 	at     int64
 	index  id.Index
@@ -45,14 +45,15 @@ type point struct {
 	newest id.Timestamp // of this batch and the following ones before the next point
 }
 
-// span is what the index keeps of one batch, or of a gap: that is found by its offsets, so that what lies in front of it is
-// never taken for the end, and is younger than no time.
+// span is the offset range and the largest timestamp of a batch or a gap. Gaps are indexed by
+// offset so that the batch before one is not mistaken for the end. They have the lowest possible
+// timestamp, so no lookup by time finds them.
 type span struct {
 	base, next id.Offset
 	newest     id.Timestamp
 }
 
-// spanOf tells what offsets an entry holds; ok is false when it holds none.
+// spanOf returns the span of a batch or a gap. ok is false if the entry has no offsets.
 func spanOf(e *partitions.Entry) (s span, ok bool) {
 	if e.Type != partitions.EntryGap {
 		return batchSpan(e)
@@ -61,19 +62,19 @@ func spanOf(e *partitions.Entry) (s span, ok bool) {
 	return span{base: gap.First, next: gap.Next, newest: math.MinInt64}, ok && gap.First < gap.Next
 }
 
-// batchSpan tells what offsets and times an entry holds; ok is false when it is no batch.
+// batchSpan returns the span of a batch. ok is false for other entries.
 func batchSpan(e *partitions.Entry) (s span, ok bool) {
 	if e.Type != partitions.EntryBatch {
 		return span{}, false
 	}
 	h, err := batch.ParseHeader(e.Payload)
 	if err != nil {
-		return span{}, false // only possible if it was written so: the frame's checksum verified
+		return span{}, false // it was written that way, since the frame's checksum verified
 	}
 	return span{base: h.BaseOffset, next: h.NextOffset(), newest: partitions.RetentionTime(&h, e.AppendTime)}, true
 }
 
-// add notes a batch. Batches are added in the order of the segment.
+// add indexes a batch. Batches must be added in segment order.
 func (x *sparse) add(at int64, index id.Index, s span) {
 	n := len(x.points)
 	if n == 0 || at-x.points[n-1].at >= pointBytes {
@@ -116,7 +117,8 @@ func scan(owner id.Replica, s SegmentBytes, want id.Index) (*sparse, error) {
 	return x, nil
 }
 
-// atIndex returns the last known place at or before an entry; first is the segment's first index.
+// atIndex returns the last indexed position at or before an entry. first is the segment's first
+// index.
 func (x *sparse) atIndex(first, index id.Index) (at int64, from id.Index) {
 	i := sort.Search(len(x.points), func(i int) bool { return x.points[i].index > index })
 	if at, from = 0, first; i > 0 {
@@ -128,7 +130,7 @@ func (x *sparse) atIndex(first, index id.Index) (at int64, from id.Index) {
 	return at, from
 }
 
-// atOffset likewise, for the batch that holds an offset.
+// atOffset is like atIndex, for the batch that holds an offset.
 func (x *sparse) atOffset(first id.Index, offset id.Offset) (at int64, from id.Index) {
 	i := sort.Search(len(x.points), func(i int) bool { return x.points[i].base > offset })
 	if i == 0 {

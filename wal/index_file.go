@@ -212,7 +212,7 @@ func (x *segmentIndex) Build(maxBytes int64) error {
 
 func (x *segmentIndex) scanUnknown(maxBytes int64) error {
 	l := x.log
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return err
 	}
 	defer l.fileLock.RUnlock()

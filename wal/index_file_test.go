@@ -234,7 +234,7 @@ func (k *timedLog) randomStep(r *rand.Rand, saved *[]byte) {
 		k.write(k.entries[from:])
 	case 4:
 		if i := r.IntN(len(l.segments)); i > 0 && l.segments[i].first <= k.commit {
-			base := birth()
+			base := initial()
 			base.Index, base.NextOffset = l.segments[i].first-1, l.front
 			for ; len(k.entries) > 0 && k.entries[0].Index <= base.Index; k.entries = k.entries[1:] {
 				if base.Term = k.entries[0].Term; k.entries[0].Type == partitions.EntryBatch {
@@ -246,7 +246,7 @@ func (k *timedLog) randomStep(r *rand.Rand, saved *[]byte) {
 		}
 	case 5:
 		if r.IntN(3) == 0 {
-			snapshot := birth()
+			snapshot := initial()
 			k.rewind(k.commit + 1)
 			snapshot.Index, snapshot.Term, snapshot.NextOffset, snapshot.LogStart = k.next, k.term, k.offset, k.offset
 			k.entries, k.commit, k.next = nil, k.next, k.next+1
@@ -457,7 +457,7 @@ func TestLongLogWakesWithoutListing(t *testing.T) {
 	must(t, os.WriteFile(trap, nil, 0o640))
 	k.rising(3)
 	must(t, os.Remove(trap))
-	if holds(k.replicaPath(), "tail"+newSuffix) {
+	if hasAnyFile(k.replicaPath(), "tail"+newSuffix) {
 		t.Error("the temporary directory was left")
 	}
 	k.reopen(nil)

@@ -8,26 +8,29 @@ import (
 	"troupe/partitions/id"
 )
 
-// A snapshot replaces everything the log holds. The order is such that a crash at any point leaves the old log, or the new
-// one, or a directory that says which one the next opening has to finish:
+// A snapshot replaces the whole log. A crash at any step leaves the old log, the new log, or a
+// directory from which the next open can finish the installation:
+//  1. The snapshot is made durable under its own name, snapshot-<index>. Until step 2 it is a
+//     leftover.
+//  2. One durable slot write records term and vote, sets the commit and durable indices to the
+//     snapshot's, and sets PhaseInstalling. From now on all segments and all other checkpoints are
+//     leftovers.
+//  3. Those are hidden from readers.
+//  4. They are unlinked, the snapshot is renamed to a base, an empty segment is created after it,
+//     and the directory is fsynced. A power loss may undo any of these changes, because all of them
+//     are then repeated.
+//  5. A new hard state file has PhaseBegun in all slots, so that no stale slot can cause step 4 to
+//     be applied to later writes.
 //
-//  1. the snapshot is made durable, under a name of its own (snapshot-<index>): without step 2 it is a leftover;
-//  2. one slot says everything at once, durably: term and vote, commit and durable index at the snapshot, and that it is
-//     being installed. From now on every other checkpoint and every segment is a leftover;
-//  3. readers are turned away from those;
-//  4. they are unlinked, the snapshot gets the name of a base, an empty segment begins behind it, and then the directory is
-//     fsynced. Which of these changes a power loss undoes does not matter: all of them are done again;
-//  5. a new hard state file says in all its slots that the log has begun, so that none is left that would have step 4 done
-//     to what is written from now on.
-//
-// That a snapshot lies above the last entry would not do as a sign of step 2: a log whose end is damaged looks like that too,
-// and what it acknowledged would be wiped.
+// Step 2 cannot be inferred from a snapshot that is beyond the last entry. A log with a damaged end
+// looks the same, and its acknowledged entries would be erased.
 
 const snapshotPrefix = "snapshot-"
 
 func snapshotName(index id.Index) string { return snapshotPrefix + segmentName(index) }
 
-// install replaces the log by a write's snapshot. What was staged or written before it and not synced is replaced, too.
+// install replaces the log with w's snapshot, including anything staged or written earlier and not
+// yet synced.
 func (l *Log) install(w *partitions.Write) error {
 	c := w.Snapshot
 	if c.Index <= l.state.Commit {
@@ -48,7 +51,7 @@ func (l *Log) install(w *partitions.Write) error {
 	l.accept(w)
 	s := l.slot()
 	s.Durable, s.HardState.Commit, s.Phase = c.Index, c.Index, PhaseInstalling
-	if err := l.slots.keep(s); err != nil {
+	if err := l.slots.writeSynced(s); err != nil {
 		return err
 	}
 	old := l.forgetAll(c)
@@ -60,7 +63,7 @@ func (l *Log) install(w *partitions.Write) error {
 	return l.slots.renew(s)
 }
 
-// accept takes over the hard state of a write. A snapshot's index is committed.
+// accept applies the hard state of a write. A snapshot's index counts as committed.
 func (l *Log) accept(w *partitions.Write) {
 	if w.Changed {
 		l.state = w.HardState
@@ -73,8 +76,8 @@ func (l *Log) accept(w *partitions.Write) {
 	l.commit = l.state.Commit
 }
 
-// forgetAll makes the tables those of an empty log behind a snapshot, once nobody reads in the old one, and returns the old
-// segments.
+// forgetAll resets the in-memory tables to an empty log after snapshot c, once the reads in
+// progress have finished. It returns the old segments.
 func (l *Log) forgetAll(c *partitions.Checkpoint) (old []id.Index) {
 	l.fileLock.Lock()
 	defer l.fileLock.Unlock()
@@ -88,11 +91,12 @@ func (l *Log) forgetAll(c *partitions.Checkpoint) (old []id.Index) {
 	l.last, l.front, l.begin = c.Index, c.NextOffset, c.Index+1
 	l.requiredEnd = c.RequiredEnd
 	l.terms, l.repairing = KnownTerms{Base: c.Term}, nil
-	l.durable, l.phase, l.renamed = c.Index, PhaseBegun, false
+	l.durable, l.phase, l.needsDirSync = c.Index, PhaseBegun, false
 	return old
 }
 
-// replaceLog makes a snapshot that is in place, and of which a durable slot says so, the base of an empty log.
+// replaceLog makes a snapshot the base of an empty log. The snapshot's file and the slot that
+// announces it must be durable.
 func replaceLog(sys system, directory string, c *checkpoints, segments []id.Index, index id.Index) error {
 	for i := len(segments) - 1; i >= 0; i-- {
 		if err := sys.remove(filepath.Join(directory, segmentName(segments[i]))); err != nil {
@@ -108,7 +112,7 @@ func replaceLog(sys system, directory string, c *checkpoints, segments []id.Inde
 	return sys.syncDirectory(directory)
 }
 
-// adopt makes the snapshot of an index the only checkpoint.
+// adopt makes the snapshot at index the only checkpoint.
 func (c *checkpoints) adopt(index id.Index) error {
 	for len(c.indices) > 0 {
 		if err := c.remove(checkpointName(c.indices[0])); err != nil {
@@ -121,7 +125,7 @@ func (c *checkpoints) adopt(index id.Index) error {
 	}
 	named := false
 	for _, base := range c.bases {
-		if base == index { // only by an installation that was interrupted behind the renaming
+		if base == index { // an installation was interrupted after the rename
 			named = true
 		} else if err := c.remove(baseName(base)); err != nil {
 			return err
@@ -134,8 +138,8 @@ func (c *checkpoints) adopt(index id.Index) error {
 	return c.sys.rename(filepath.Join(c.directory, snapshotName(index)), filepath.Join(c.directory, baseName(index)))
 }
 
-// finishInstall does what an interrupted installation left to do. Where its snapshot does not verify, nothing is changed:
-// the old log was given up, and there is no new one.
+// finishInstall completes an interrupted installation. If the snapshot does not verify, it changes
+// nothing and returns an error: the old log was given up, and there is no new one.
 func (o *opening) finishInstall() error {
 	index := o.slot.Durable
 	c := openCheckpoints(o.sys, o.directory, o.owner, o.names)
@@ -151,12 +155,12 @@ func (o *opening) finishInstall() error {
 		return fmt.Errorf("cannot finish installing snapshot %s in %s: the snapshot is corrupt: %w",
 			name, o.directory, partitions.ErrDamaged)
 	}
-	if o.kept < 0 || o.doubted { // the slot was read, which does not make it durable
+	if o.durablePlace < 0 || o.hasFailure { // a slot that can be read is not necessarily durable
 		if err := o.renewSlots(o.slot); err != nil {
 			return err
 		}
 	}
-	o.doubt = doubt{} // about the log that goes; no file of the new one was doubted
+	o.failure = failure{} // it concerned only the log that is being replaced
 	if err := replaceLog(o.sys, o.directory, c, segmentNames(o.names), index); err != nil {
 		return err
 	}
@@ -169,7 +173,8 @@ func (o *opening) finishInstall() error {
 	return err
 }
 
-// dropSnapshots removes what an installation left that never took effect. It may come back, and is removed again.
+// dropSnapshots removes the snapshots of installations that never took effect. If a power loss
+// brings one back, it is removed again.
 func (o *opening) dropSnapshots() error {
 	for _, index := range indicesOf(o.names, snapshotPrefix) {
 		if err := o.sys.remove(filepath.Join(o.directory, snapshotName(index))); err != nil {

@@ -56,7 +56,7 @@ var successions = map[string]func(t *testing.T, options Options) *succession{
 }
 
 func succeed(b *bench, l *Log, s *story, index id.Index) *succession {
-	c := birth()
+	c := initial()
 	c.Index, c.Term, c.NextOffset, c.LogStart = index, 8, 3000, 2000
 	old := l.Recovered()
 	old.HardState, old.Last = l.state, l.last

@@ -18,7 +18,7 @@ func lossMarkedName(state JournalState) string {
 }
 
 // lossMarked reports whether the replicas were already marked for the damage of a journal.
-func lossMarked(data string, state JournalState) bool { return holds(data, lossMarkedName(state)) }
+func lossMarked(data string, state JournalState) bool { return hasAnyFile(data, lossMarkedName(state)) }
 
 // noteLossMarked records that all replicas were durably marked. If that fails, the next start marks
 // them again, which is safe.
@@ -31,7 +31,7 @@ func noteLossMarked(sys system, data string, state JournalState) {
 // disposeJournal removes a journal that is no longer needed. A damaged one is moved aside instead.
 func disposeJournal(sys system, data string, damaged bool) error {
 	for _, name := range journalNames {
-		if !damaged || !holds(data, name) {
+		if !damaged || !hasAnyFile(data, name) {
 			continue
 		}
 		to, err := asidePath(sys, data, name)

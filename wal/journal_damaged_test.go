@@ -43,7 +43,7 @@ func TestDamagedJournalIsKeptWhileAReplayFails(t *testing.T) {
 				name, found.Last, found.Damage, r.stories[1].next-1)
 		}
 		left, _ := filepath.Glob(filepath.Join(r.path, "journal-*"))
-		if len(left) > 0 || !holds(filepath.Join(r.path, asideName), journalNames[1]+"-1") {
+		if len(left) > 0 || !hasAnyFile(filepath.Join(r.path, asideName), journalNames[1]+"-1") {
 			t.Errorf("%s: the journal was not moved aside; left are %v", name, left)
 		}
 	}

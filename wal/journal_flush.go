@@ -257,7 +257,7 @@ func (j *journal) closeFiles() {
 // removeJournalFiles removes files that the identity does not name. A power loss may undo that.
 func removeJournalFiles(sys system, data string) error {
 	for _, name := range journalNames {
-		if !holds(data, name) {
+		if !hasAnyFile(data, name) {
 			continue
 		}
 		if err := sys.remove(filepath.Join(data, name)); err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -32,7 +32,7 @@ func (l *Log) commitOrSubmit(writes []partitions.Write, done func(error)) (submi
 		return false, err
 	}
 	switch {
-	case !small || l.renamed:
+	case !small || l.needsDirSync:
 	case length > 0 || l.hasNewVote():
 		if l.submit(writes, length, done) {
 			return true, nil
@@ -40,7 +40,7 @@ func (l *Log) commitOrSubmit(writes []partitions.Write, done func(error)) (submi
 	case l.needsJournal():
 		return false, nil // only the commit index changed: the next record or the flush stores it
 	}
-	if l.elects() {
+	if l.voteChanged() {
 		l.awake.enter(l)
 	}
 	return false, l.sync()
@@ -71,7 +71,7 @@ func (l *Log) recordLength(writes []partitions.Write) (length int, ok bool) {
 func (l *Log) submit(writes []partitions.Write, length int, done func(error)) bool {
 	s := l.segments[len(l.segments)-1]
 	r := JournalRecord{
-		Replica: l.owner, Sequence: l.slots.noted.Sequence, HardState: l.state,
+		Replica: l.owner, Sequence: l.slots.latest.Sequence, HardState: l.state,
 		Last: l.last, Segment: s.first, At: s.size - int64(length),
 	}
 	submitted := r.Sequence != 0 && l.journal.submit(journalCommit{log: l, done: done}, &r, length, func(b []byte) []byte {
@@ -91,18 +91,18 @@ func (l *Log) submit(writes []partitions.Write, length int, done func(error)) bo
 // needsJournal reports whether some commit of this log is durable only in the journal. Every sync
 // of the log's own files ends that by writing a slot.
 func (l *Log) needsJournal() bool {
-	return l.journaled.sequence != 0 && l.journaled.sequence == l.slots.noted.Sequence
+	return l.journaled.sequence != 0 && l.journaled.sequence == l.slots.latest.Sequence
 }
 
 // mayBeReplayed reports whether a replay after a power loss could apply records of this log.
 func (l *Log) mayBeReplayed() bool {
-	return l.journaled.sequence != 0 && l.journaled.sequence >= l.slots.kept.Sequence
+	return l.journaled.sequence != 0 && l.journaled.sequence >= l.slots.synced.Sequence
 }
 
 // hasNewVote reports whether term or vote are durable neither in a slot nor in the journal.
 func (l *Log) hasNewVote() bool {
 	if !l.needsJournal() {
-		return l.elects()
+		return l.voteChanged()
 	}
 	return l.journaled.state.Term != l.state.Term || l.journaled.state.Vote != l.state.Vote
 }
@@ -133,7 +133,7 @@ func (l *Log) fenceJournal() error {
 		if err := l.sync(); err != nil || !l.mayBeReplayed() {
 			return err
 		}
-		if err := l.slots.keep(l.slot()); err != nil {
+		if err := l.slots.writeSynced(l.slot()); err != nil {
 			return l.poisoned("hard state write", err)
 		}
 		return nil

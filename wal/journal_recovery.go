@@ -138,7 +138,7 @@ func (d *Directory) replicaDirectories() (map[id.Replica]string, error) {
 	}
 	for _, name := range names {
 		p, r, ok := parseReplicaName(name)
-		if ok && p.Topic != catalogTopic && !d.Registered(r) && d.register.refusal() != nil {
+		if ok && p.Topic != catalogTopic && !d.Registered(r) && d.register.err() != nil {
 			all[r] = d.replica(p, r)
 		}
 	}
@@ -147,8 +147,8 @@ func (d *Directory) replicaDirectories() (map[id.Replica]string, error) {
 
 // replayTogether implements journalRecovery.together with syncfs.
 func (d *Directory) replayTogether(batch []*redo) bool {
-	b := d.births
-	return b.file != nil && !b.failed && len(batch) >= b.sys.group.from &&
+	b := d.creations
+	return b.file != nil && !b.failed && len(batch) >= b.sys.group.syncAllFrom &&
 		!slices.ContainsFunc(batch, func(r *redo) bool { return !b.sys.group.coversPath(r.directory) }) &&
 		runTogether(b.sys.system, batch, b.syncAll) == nil
 }

@@ -19,7 +19,7 @@ import (
 // after a crash at any point. The log is opened and repaired afterwards, as if every commit had
 // synced the log's own files.
 
-// replayBatchBytes bounds what a replay writes before a syncfs, well below crowdedBytes.
+// replayBatchBytes bounds what a replay writes before a syncfs, well below maxDirtyBytes.
 const replayBatchBytes = 16 << 20
 
 // readJournal reads the journal of a data directory.
@@ -187,7 +187,7 @@ func (r *redo) checkSpace(allocated int64) error {
 }
 
 func replayError(directory string, err error) error {
-	return fmt.Errorf("cannot replay the commit journal into %s: %w", directory, full(err))
+	return fmt.Errorf("cannot replay the commit journal into %s: %w", directory, markDiskFull(err))
 }
 
 // unsynced is a system whose caller makes the files durable by a syncfs.

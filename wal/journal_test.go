@@ -46,7 +46,7 @@ func TestJournalSyncsOnceForAllLogs(t *testing.T) {
 			t.Errorf("log %d recovered %+v", i, got)
 		}
 	}
-	if after.storedJournal() != (JournalState{}) || holds(after.path, journalNames[:]...) {
+	if after.storedJournal() != (JournalState{}) || hasAnyFile(after.path, journalNames[:]...) {
 		t.Error("the journal is still there after its replay")
 	}
 }
@@ -65,7 +65,7 @@ func TestJournalIsBypassed(t *testing.T) {
 		"on a full disk": func(r *journalRig) int {
 			r.directory.journal.free.Store(minJournalBytes)
 			r.age()
-			if holds(r.path, journalNames[:]...) {
+			if hasAnyFile(r.path, journalNames[:]...) {
 				t.Error("the journal keeps its space on a full disk")
 			}
 			return 100
@@ -135,7 +135,7 @@ func TestOrderlyStopLeavesNoJournal(t *testing.T) {
 	must(t, r.logs[1].Discard())
 	must(t, r.directory.Close())
 	if identity = r.cache.read(filepath.Join(r.path, identityName)); identity[8] != identityVersion ||
-		holds(r.path, journalNames[:]...) {
+		hasAnyFile(r.path, journalNames[:]...) {
 		t.Errorf("identity has version %d, or the files remain", identity[8])
 	}
 	r.powerLoss().verify()
@@ -339,7 +339,7 @@ func TestObsoleteJournalFilesAreRemoved(t *testing.T) {
 	after := layOutRig(t, r.options, left)
 	after.stories = r.stories
 	after.verify()
-	if holds(after.path, journalNames[:]...) {
+	if hasAnyFile(after.path, journalNames[:]...) {
 		t.Error("the files remain")
 	}
 }

@@ -13,7 +13,7 @@ import (
 // A crash while the journal is created or removed leaves such files with obsolete records only.
 // They are needed if an operator has restored the identity file from a backup after a crash.
 func unnamedJournal(data string) (JournalState, error) {
-	if !holds(data, journalNames[:]...) {
+	if !hasAnyFile(data, journalNames[:]...) {
 		return JournalState{}, nil
 	}
 	files, err := readJournalFiles(data)

@@ -25,17 +25,18 @@ type Log struct {
 	level        *featureLevel
 	journal      *journal // nil for the catalog, and for a log that is opened offline
 	recovered    partitions.Recovered
-	// released is told once, when the log lets go of its files: why it is poisoned, and if so up to where it was
-	// durable.
-	released func(poison error, durable id.Index)
+	// onRelease is called once, when the log is closed, with the error that poisoned it, if any,
+	// and its durable index.
+	onRelease func(poison error, durable id.Index)
 
-	// writing is held while the fields of the writer are used: by the log's owner, or by another log that needs its files
-	// (awake.go).
-	writing sync.Mutex
-	awake   *awakeLogs
-	place   *list.Element // in awake, and guarded by it; nil while the log rests
+	// writing guards the writer's fields. It is held by the log's owner, or by another log that is
+	// evicting this one (awake.go).
+	writing    sync.Mutex
+	awake      *awakeLogs
+	lruElement *list.Element // in awake, and guarded by it; nil while the log rests
 
-	// The writer's. tail and slots are nil where the log is damaged: it can only be read. tail is nil while it rests.
+	// The writer's fields. tail and slots are nil in a damaged log, which is read-only. tail is
+	// also nil while the log rests.
 	tail        tail
 	slots       *slots
 	checkpoints *checkpoints
@@ -43,27 +44,28 @@ type Log struct {
 	poison error
 	// isPoisoned is set with poison, for readers, which do not hold writing.
 	isPoisoned atomic.Bool
-	// state is the newest hard state handed over; slots tells what of it the disk has.
+	// state is the newest hard state passed to the log. slots tracks how much of it is on disk.
 	state partitions.HardState
 	// durable is the highest index known to be durable in the log's own files; never above last.
 	durable   id.Index
 	journaled journaled
-	// renamed: a segment file was created since the directory was last made durable.
-	renamed   bool
-	phase     Phase
-	terms     KnownTerms     // but for Highest
-	repairing *SegmentRepair // of the segment that is being filled; nil when there is none
+	// needsDirSync is set if a segment file was created since the last fsync of the directory.
+	needsDirSync bool
+	phase        Phase
+	terms        KnownTerms     // Highest is not maintained
+	repairing    *SegmentRepair // of the segment that is being filled; nil when there is none
 
 	// fileLock is held for reading while files are read, and for writing while segments are cut away or the log is closed.
 	fileLock sync.RWMutex
 	closed   bool // guarded by fileLock
 
-	// mu guards what readers and the writer share, always briefly and never while a file is touched.
+	// mu guards the state that readers share with the writer. It is held briefly, and never during
+	// I/O.
 	mu       sync.Mutex
 	segments []*segment // never empty; ascending
 	last     id.Index
-	front    id.Offset // where the log begins: the next offset of its base; 0 where that does not verify
-	begin    id.Index  // the first entry there should be; segments[0].first but for a hole
+	front    id.Offset // the log's first offset: NextOffset of its base, or 0 if that does not verify
+	begin    id.Index  // the expected first entry; equals segments[0].first unless there is a hole
 	commit   id.Index  // highest index known committed
 	// requiredEnd is the compacted end that the base checkpoint relies on.
 	requiredEnd id.Offset
@@ -77,7 +79,8 @@ type Log struct {
 
 var _ partitions.Log = (*Log)(nil)
 
-// buffers are what an Append needs while it runs. Logs share them, since most are idle at any moment.
+// buffers are the scratch space of an Append. Logs share them through a pool, since few are writing
+// at any moment.
 type buffers struct {
 	batch  tidwall.Batch
 	bytes  int // in batch
@@ -94,7 +97,7 @@ type place struct {
 	index id.Index
 	size  int64
 	span  span
-	batch bool // or a gap
+	batch bool // also set for a gap
 	queue bool
 }
 
@@ -104,11 +107,11 @@ var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 // for the CPU's cache.
 const flushBytes = 256 << 10
 
-// Recovered tells what Open found.
+// Recovered returns what Open found.
 func (l *Log) Recovered() partitions.Recovered { return l.recovered }
 
-// Append implements partitions.Log. It panics with an InvariantError if the entries leave a gap, replace a committed one,
-// or come to an empty log before a snapshot.
+// Append implements partitions.Log. It panics with an InvariantError if the entries leave a gap,
+// replace a committed entry, or reach an empty log before its first snapshot.
 func (l *Log) Append(writes []partitions.Write) error {
 	l.writing.Lock()
 	defer l.unlock()
@@ -129,7 +132,7 @@ func (l *Log) append(writes []partitions.Write) error {
 	next := l.last + 1
 	for _, w := range writes {
 		if w.Snapshot != nil {
-			b.reset() // it replaces them, too
+			b.reset() // the snapshot also replaces the staged entries
 			if err := l.install(&w); err != nil {
 				return l.poisoned("snapshot installation", err)
 			}
@@ -165,10 +168,10 @@ func (l *Log) append(writes []partitions.Write) error {
 	return l.flush(b)
 }
 
-// needsFiles tells that a write is more than a hard state.
+// needsFiles reports whether a write has more than a hard state.
 func needsFiles(w partitions.Write) bool { return w.Snapshot != nil || len(w.Entries) > 0 }
 
-// writable tells why nothing can be written.
+// writable returns an error if the log is closed, damaged or poisoned.
 func (l *Log) writable() error {
 	switch {
 	case l.closed:
@@ -181,14 +184,15 @@ func (l *Log) writable() error {
 	return nil
 }
 
-// poisoned notes a failure after which nothing above the durable index can be believed.
+// poisoned records a failure after which nothing above the durable index can be trusted, and
+// returns it with context.
 func (l *Log) poisoned(what string, err error) error {
 	l.poison = err
 	l.isPoisoned.Store(true)
-	return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, full(err))
+	return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, markDiskFull(err))
 }
 
-// stage makes the frame of an entry.
+// stage encodes the frame of an entry into b.
 func (l *Log) stage(b *buffers, e *partitions.Entry) {
 	frame := AppendFrame(nextEntryBuffer(&b.batch, FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
 	b.batch.Write(uint64(e.Index), frame)
@@ -198,7 +202,7 @@ func (l *Log) stage(b *buffers, e *partitions.Entry) {
 	b.places = append(b.places, p)
 }
 
-// flush writes what was staged, and lets readers see it.
+// flush writes the staged entries and makes them visible to readers.
 func (l *Log) flush(b *buffers) error {
 	if len(b.places) == 0 {
 		return nil
@@ -232,35 +236,37 @@ func (l *Log) flush(b *buffers) error {
 	return nil
 }
 
-// roll follows tidwall's rule: it begins a new segment before a write to one above the size, and after the entry that
-// reaches it. Sync compares.
+// roll records that tidwall has started a new segment. tidwall does so before a write to a segment
+// that is over the size limit, and after the entry that reaches the limit. syncSegments checks that
+// the two agree.
 func (l *Log) roll() {
 	l.addSegment(&segment{first: l.last + 1, index: &sparse{}})
-	l.renamed = true
+	l.needsDirSync = true
 }
 
 // Sync implements partitions.Log.
 func (l *Log) Sync() error {
 	l.writing.Lock()
 	defer l.unlock()
-	if l.writable() == nil && l.elects() {
+	if l.writable() == nil && l.voteChanged() {
 		l.awake.enter(l)
 	}
 	return l.sync()
 }
 
-// elects tells that the disk does not have the newest term and vote.
-func (l *Log) elects() bool {
-	kept := l.slots.kept.HardState
+// voteChanged reports whether the term or the vote differs from the newest fsynced slot.
+func (l *Log) voteChanged() bool {
+	kept := l.slots.synced.HardState
 	return kept.Term != l.state.Term || kept.Vote != l.state.Vote
 }
 
-// sync makes entries durable first, then the hard state: its commit and durable index are never ahead.
+// sync makes the entries durable before it writes the hard state, so that the stored commit and
+// durable indices are never ahead of them.
 func (l *Log) sync() error {
 	if err := l.writable(); err != nil {
 		return err
 	}
-	if l.durable != l.last || l.renamed {
+	if l.durable != l.last || l.needsDirSync {
 		if err := l.syncSegments(); err != nil {
 			return l.poisoned("fsync", err)
 		}
@@ -268,12 +274,12 @@ func (l *Log) sync() error {
 	s := l.slot()
 	var err error
 	switch {
-	case l.elects():
-		err = l.slots.keep(s)
-	case !l.slots.noted.same(s):
+	case l.voteChanged():
+		err = l.slots.writeSynced(s)
+	case !l.slots.latest.same(s):
 		rests := l.resting()
-		err = l.slots.note(s)
-		if rests { // what may be forgotten is no reason to wake
+		err = l.slots.writeScratch(s)
+		if rests { // a write that may be lost does not justify keeping the file open
 			err = errors.Join(err, l.slots.close())
 		}
 	}
@@ -283,20 +289,20 @@ func (l *Log) sync() error {
 	return nil
 }
 
-// slot is what is known now.
+// slot returns the log's current state as a Slot.
 func (l *Log) slot() Slot {
 	return Slot{Replica: l.owner, HardState: l.state, Durable: l.durable, Phase: l.phase}
 }
 
-// syncSegments makes the entries durable, and the names of their files. Segments before the last were fsynced by tidwall
-// when it rolled.
+// syncSegments makes the entries and the names of their files durable. tidwall has fsynced each
+// earlier segment when it rolled.
 func (l *Log) syncSegments() error {
-	if l.tail != nil { // a log that rests has nothing to fsync but a name
+	if l.tail != nil { // a resting log has at most a name to fsync
 		if err := l.tail.Sync(); err != nil {
 			return err
 		}
 	}
-	if l.renamed {
+	if l.needsDirSync {
 		s := l.segments[len(l.segments)-1]
 		info, err := os.Stat(l.path(s))
 		if err != nil {
@@ -308,14 +314,14 @@ func (l *Log) syncSegments() error {
 				segmentName(s.first), info.Size(), s.size)
 		}
 		for i := len(l.segments) - 1; i >= 0 && l.segments[i].first > l.durable; i-- {
-			if err := keepOwner(l.path(l.segments[i])); err != nil { // tidwall made it
+			if err := keepOwner(l.path(l.segments[i])); err != nil { // tidwall created it
 				return err
 			}
 		}
 		if err := l.sys.syncDirectory(l.directory); err != nil {
 			return err
 		}
-		l.renamed = false
+		l.needsDirSync = false
 	}
 	l.durable = l.last
 	return nil
@@ -338,15 +344,16 @@ func (l *Log) SaveCheckpoint(c *partitions.Checkpoint) error {
 			Invariant: "a checkpoint must cover only durable entries", Got: c.Index, Want: l.durable})
 	}
 	if err := l.checkpoints.save(c); err != nil {
-		return l.replacing("checkpoint", err)
+		return l.replaceFailed("checkpoint", err)
 	}
 	return nil
 }
 
-// replacing judges the failure of putting a file of its own beside the segments. While that had no name nothing of the log
-// has changed, so that a disk without room for a checkpoint costs nothing but the checkpoint; after that, poison.
-func (l *Log) replacing(what string, err error) error {
-	if errors.Is(err, errUnnamed) {
+// replaceFailed handles a failure to write a file and rename it into the log's directory. Before
+// the rename the log is unchanged, so a full disk costs only that file. A later failure poisons the
+// log.
+func (l *Log) replaceFailed(what string, err error) error {
+	if errors.Is(err, errNotReplaced) {
 		return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, err)
 	}
 	return l.poisoned(what, err)
@@ -373,14 +380,14 @@ func (l *Log) Close() error {
 	var err error
 	if l.writable() == nil {
 		err = l.sync()
-		if s := l.slot(); err == nil && !l.slots.kept.same(s) {
-			if err = l.slots.keep(s); err != nil {
+		if s := l.slot(); err == nil && !l.slots.synced.same(s) {
+			if err = l.slots.writeSynced(s); err != nil {
 				err = l.poisoned("close", err)
 			}
 		}
 	}
 	l.index.flush()
-	return errors.Join(err, l.letGo())
+	return errors.Join(err, l.closeFiles())
 }
 
 // Discard implements partitions.Log.
@@ -390,17 +397,18 @@ func (l *Log) Discard() error {
 	if l.closed {
 		return nil
 	}
-	return l.letGo()
+	return l.closeFiles()
 }
 
-// letGo closes the files.
-func (l *Log) letGo() (err error) {
-	l.fileLock.Lock() // reads under way end first
+// closeFiles closes the log's files and releases it.
+func (l *Log) closeFiles() (err error) {
+	l.fileLock.Lock() // waits for the reads in progress
 	l.closed = true
 	l.fileLock.Unlock()
 	l.compacted.close()
 	if l.tail != nil {
-		// tidwall fsyncs once more, and keeps its descriptor if that fails: there is no other way to close it.
+		// tidwall fsyncs again, and leaks its descriptor if that fails. It has no other way to
+		// close.
 		if closed := l.tail.Close(); closed != nil && l.poison == nil {
 			err = l.poisoned("close", closed)
 		}
@@ -410,6 +418,6 @@ func (l *Log) letGo() (err error) {
 	}
 	l.awake.leave(l)
 	l.leaveJournal()
-	l.released(l.poison, l.durable)
+	l.onRelease(l.poison, l.durable)
 	return err
 }

@@ -56,7 +56,7 @@ func fastDirectory(t testing.TB) string {
 	return path
 }
 
-func birth() partitions.Checkpoint {
+func initial() partitions.Checkpoint {
 	return partitions.Checkpoint{
 		Index: bornAt, Term: 1,
 		Configuration: partitions.Configuration{Voters: []id.Replica{testReplica}},
@@ -65,7 +65,7 @@ func birth() partitions.Checkpoint {
 }
 
 func born() *partitions.Checkpoint {
-	c := birth()
+	c := initial()
 	return &c
 }
 
@@ -342,7 +342,7 @@ func TestCheckpoint(t *testing.T) {
 	s.commit(t, l, s.empty())
 	for range 3 {
 		s.commit(t, l, s.batches(5, 200)...)
-		c := birth()
+		c := initial()
 		c.Index, c.NextOffset, c.Fold = s.next-1, s.offset, []byte("state")
 		must(t, l.SaveCheckpoint(&c))
 		if diff := cmp.Diff([]id.Index{bornAt, c.Index}, l.checkpoints.indices); diff != "" {
@@ -358,7 +358,7 @@ func TestCheckpoint(t *testing.T) {
 
 func TestBeginAtIndex(t *testing.T) {
 	b := newBench(t, Options{})
-	c := birth()
+	c := initial()
 	c.Index, c.Term, c.NextOffset = 41, 5, 80
 	must(t, b.directory.Create(testPartition, 8, &c, partitions.HardState{Term: 5, Commit: 41}))
 	log, err := b.directory.Open(testPartition, 8)

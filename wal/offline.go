@@ -12,13 +12,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// ErrNoData: a path is neither a data directory nor a replica's.
+// ErrNoData means that a path is neither a data directory nor a replica's directory.
 var ErrNoData = errors.New("wal: no Troupe data found")
 
-// Offline is a data directory, or one replica's, that nobody runs on: its logs can be inspected, and
-// repaired unless it was opened with OpenReadOnly.
+// Offline is a data directory, or one replica's directory, on which no broker is running. Its logs
+// can be inspected, and repaired unless it was opened with OpenReadOnly.
 type Offline struct {
-	// Data is the data directory, locked; "" where a replica's directory stands alone, as a copy does.
+	// Data is the locked data directory. It is "" for a replica's directory outside one, such as a
+	// copy.
 	Data string
 	// Identity and Register are the data directory's; their errors unwrap to partitions.ErrDamaged, partitions.ErrNewer or
 	// os.ErrNotExist.
@@ -26,7 +27,8 @@ type Offline struct {
 	IdentityErr error
 	Register    []Registration
 	RegisterErr error
-	// Replicas are those that the path holds, ordered by partition and replica; All are those of its data directory.
+	// Replicas are those under the opened path, ordered by partition and replica. All are those of
+	// the whole data directory.
 	Replicas, All []Stored
 
 	lock     *os.File // nil if a read-only directory has no lock file
@@ -41,17 +43,19 @@ type Offline struct {
 // Stored is one replica's directory.
 type Stored struct {
 	Path      string
-	Partition id.Partition // of topic 0 where neither name nor register tells it
+	Partition id.Partition // topic 0 if neither the name nor the register identifies it
 	Replica   id.Replica
-	// Registered: the register lists it. Missing: it does, and the directory is gone.
+	// Registered is set if the register lists the replica, and Missing if it does but the directory
+	// is gone.
 	Registered, Missing bool
 }
 
-// String names the replica as its directory is named.
+// String returns the standard name of the replica's directory.
 func (s Stored) String() string { return replicaName(s.Partition, s.Replica) }
 
-// OpenOffline locks and lists what path holds: a data directory, or one replica's directory in one or on its own. It returns
-// ErrLocked while a broker runs on it, and ErrNoData where there is neither.
+// OpenOffline locks path and lists its replicas. path is a data directory, or a replica's directory
+// inside or outside one. It returns ErrLocked while a broker is running on it, and ErrNoData if it
+// is neither.
 func OpenOffline(path, holder string) (*Offline, error) { return openOffline(path, holder, false) }
 
 // OpenReadOnly is OpenOffline for inspection only. It writes nothing, not even the lock file, so it
@@ -67,17 +71,17 @@ func openOffline(path, holder string, readOnly bool) (*Offline, error) {
 		return nil, err
 	}
 	o := &Offline{sys: disk{}, readOnly: readOnly}
-	alone := !holds(path, identityName, registerName, replicasName)
+	alone := !hasAnyFile(path, identityName, registerName, replicasName)
 	data := path
 	if alone {
 		data = filepath.Dir(filepath.Dir(path))
-		if !holds(path, hardStateName) && len(segmentsIn(path)) == 0 {
+		if !hasAnyFile(path, hardStateName) && len(segmentsIn(path)) == 0 {
 			return nil, fmt.Errorf("%s: %w: expected a data directory (with the files %s and %s) or a replica "+
 				"directory (with the file %s)",
 				path, ErrNoData, identityName, registerName, hardStateName)
 		}
 	}
-	if holds(data, identityName, registerName) || !alone {
+	if hasAnyFile(data, identityName, registerName) || !alone {
 		if err := o.claim(data, holder); err != nil {
 			return nil, err
 		}
@@ -95,8 +99,8 @@ func openOffline(path, holder string, readOnly bool) (*Offline, error) {
 	return o, nil
 }
 
-// holds tells whether a directory has one of some files.
-func holds(directory string, names ...string) bool {
+// hasAnyFile reports whether directory contains any of the named files.
+func hasAnyFile(directory string, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		_, err := os.Stat(filepath.Join(directory, name))
 		return err == nil
@@ -111,7 +115,7 @@ func segmentsIn(directory string) []id.Index {
 	return segmentNames(names)
 }
 
-// namesIn lists a directory, but for what is not finished.
+// namesIn lists a directory, omitting unfinished files.
 func namesIn(directory string) ([]string, error) {
 	entries, err := os.ReadDir(directory)
 	if err != nil {
@@ -126,7 +130,7 @@ func namesIn(directory string) ([]string, error) {
 	return names, nil
 }
 
-// claim locks a data directory and reads what it says of itself.
+// claim locks a data directory and reads its identity and register.
 func (o *Offline) claim(data, holder string) error {
 	take := func() (*os.File, string, error) { return takeLock(data, holder) }
 	if o.readOnly {
@@ -154,7 +158,7 @@ func (o *Offline) claim(data, holder string) error {
 	return nil
 }
 
-// registered is what the register says of a replica last; ok is false when nothing.
+// registered returns the register's last record for r. ok is false if there is none.
 func (o *Offline) registered(r id.Replica) (last Registration, ok bool) {
 	for _, record := range o.Register {
 		if record.Replica == r {
@@ -164,7 +168,7 @@ func (o *Offline) registered(r id.Replica) (last Registration, ok bool) {
 	return last, ok
 }
 
-// list finds every replica: those registered, and directories that the register does not know.
+// list finds all replicas: the registered ones, and directories that are not in the register.
 func (o *Offline) list() error {
 	names, err := namesIn(filepath.Join(o.Data, replicasName))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -190,7 +194,8 @@ func (o *Offline) list() error {
 	return nil
 }
 
-// store takes a replica into the list, unless it was removed for good: the next start of the broker deletes what is left.
+// store adds a replica to o.All, unless it was removed. The broker deletes the leftovers of those
+// at its next start.
 func (o *Offline) store(s Stored) {
 	last, known := o.registered(s.Replica)
 	if known && last.Removed {
@@ -200,7 +205,8 @@ func (o *Offline) store(s Stored) {
 	o.All = append(o.All, s)
 }
 
-// listOne takes the one replica whose directory was named. A copy may have another name: its hard state tells whose it is.
+// listOne selects the replica whose directory was opened. A copy may have another name, and is then
+// identified by its hard state.
 func (o *Offline) listOne(path string) error {
 	s := Stored{Path: path}
 	var ok bool
@@ -225,7 +231,7 @@ func (o *Offline) listOne(path string) error {
 	return nil
 }
 
-// Close gives the data directory back.
+// Close unlocks the data directory.
 func (o *Offline) Close() error {
 	if o.lock == nil {
 		return nil
@@ -233,7 +239,8 @@ func (o *Offline) Close() error {
 	return o.lock.Close()
 }
 
-// Problem tells what of the data directory itself keeps a broker from starting on it.
+// Problem returns the error in the identity or the register that keeps a broker from starting, or
+// nil.
 func (o *Offline) Problem() error {
 	switch {
 	case o.Data == "":
@@ -246,7 +253,7 @@ func (o *Offline) Problem() error {
 	return nil
 }
 
-// missing says that a file that is not there is damage.
+// missing converts os.ErrNotExist to partitions.ErrDamaged.
 func missing(err error) error {
 	if errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("the file is missing: %w", partitions.ErrDamaged)

@@ -150,7 +150,7 @@ func (i *Inspection) inspectManifest() error {
 	case missing:
 		problem = "is missing"
 	case errors.Is(err, compaction.ErrVersion):
-		i.found(Finding{Health: HealthNewer, File: manifestName, Text: err.Error()})
+		i.addFinding(Finding{Health: HealthNewer, File: manifestName, Text: err.Error()})
 		return nil
 	case err != nil:
 		problem = "is corrupt"
@@ -163,7 +163,7 @@ func (i *Inspection) inspectManifest() error {
 		return nil
 	}
 	c.manifestLost = true
-	i.found(Finding{Health: HealthHole, File: manifestName, Text: "the manifest of the compacted segments " + problem})
+	i.addFinding(Finding{Health: HealthHole, File: manifestName, Text: "the manifest of the compacted segments " + problem})
 	return nil
 }
 
@@ -187,7 +187,7 @@ func (i *Inspection) inspectCompactedSegment(s *SegmentFound) error {
 		return nil
 	})
 	if errors.Is(err, compaction.ErrVersion) {
-		i.found(Finding{Health: HealthNewer, File: s.Name, Text: err.Error()})
+		i.addFinding(Finding{Health: HealthNewer, File: s.Name, Text: err.Error()})
 		return nil
 	}
 	if err != nil {
@@ -201,7 +201,7 @@ func (i *Inspection) inspectCompactedSegment(s *SegmentFound) error {
 	if n := len(s.Lost); n > 0 {
 		text += fmt.Sprintf("; records are lost between offsets %d and %d", s.Lost[0].First, s.Lost[n-1].Next-1)
 	}
-	i.found(Finding{Health: HealthHole, File: s.Name, At: at, Text: text})
+	i.addFinding(Finding{Health: HealthHole, File: s.Name, At: at, Text: text})
 	return nil
 }
 

@@ -112,7 +112,7 @@ func (i *Inspection) completeFrom(end id.Offset) (id.Offset, error) {
 // hasAllRecords reports whether a log without holes needs no compacted segments.
 func (i *Inspection) hasAllRecords() bool {
 	c := i.Compacted
-	front := slices.IndexFunc(i.contents, func(c content) bool { return c.anchored })
+	front := slices.IndexFunc(i.contents, func(c runSummary) bool { return c.hasOffsets })
 	return c.RequiredEnd == 0 && !i.gaps && front >= 0 && i.contents[front].base <= i.LogStart && i.Next >= c.End()
 }
 
@@ -132,7 +132,7 @@ func (l *CompactedLoss) lose(i *Inspection, s partitions.Span) {
 // it, the repaired log will imply it: it is the log's first offset, unless a hole comes first.
 func (i *Inspection) requiredAfterRepair(holes []Hole) id.Offset {
 	required := i.Compacted.RequiredEnd
-	front := slices.IndexFunc(i.contents, func(c content) bool { return c.anchored })
+	front := slices.IndexFunc(i.contents, func(c runSummary) bool { return c.hasOffsets })
 	if required == unknownEnd && front >= 0 && (len(holes) == 0 || i.contents[front].at < holes[0].From) {
 		return max(required, i.contents[front].base)
 	}
@@ -182,7 +182,7 @@ func (l *CompactedLoss) chooseSegments(i *Inspection, required id.Offset) error 
 var repairBlockBytes = compaction.Limits{}.OrDefaults().BlockBytes
 
 // compacted links or rewrites the compacted segments, and writes their manifest.
-func (b *rebuilding) compacted(i *Inspection, l *CompactedLoss) error {
+func (b *rebuilder) compacted(i *Inspection, l *CompactedLoss) error {
 	if l == nil || l.Dropped {
 		return nil
 	}
@@ -207,7 +207,7 @@ func (b *rebuilding) compacted(i *Inspection, l *CompactedLoss) error {
 
 // rewriteCompacted copies the intact batches of a segment that lie within a manifest's offsets. The
 // result is zero if there are none.
-func (b *rebuilding) rewriteCompacted(i *Inspection, s SegmentFound, m *compaction.Manifest) (compaction.Segment, error) {
+func (b *rebuilder) rewriteCompacted(i *Inspection, s SegmentFound, m *compaction.Manifest) (compaction.Segment, error) {
 	store := &compactedStore{log: &Log{sys: b.sys, directory: b.to}}
 	file, err := store.Create()
 	if err != nil {

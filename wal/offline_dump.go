@@ -4,23 +4,24 @@ import (
 	"troupe/partitions/id"
 )
 
-// Position is where in a log a frame is, or bytes that do not verify.
+// Position is a byte range in a segment.
 type Position struct {
 	Segment string
 	At, End int64
 }
 
-// Stretch is what a dump shows next: a frame that verifies, or with Bad, bytes that do not, in whose place the entries from
-// Index on are missing.
+// Stretch is one item of a dump: a frame that verifies or, if Bad is set, corrupt bytes in place of
+// the entries from Index on.
 type Stretch struct {
 	Position
 	Index id.Index
 	Bad   bool
-	Frame Frame // where not Bad
+	Frame Frame // unless Bad
 }
 
-// Frames shows every frame of a log from an entry on, and what does not verify between them, until visit returns false or
-// an error. Its errors are visit's, partitions.ErrNewer and the operating system's. One segment is in memory at a time.
+// Frames calls visit for each frame from an entry on, and for the corrupt bytes between frames,
+// until visit returns false or an error. Its errors are visit's, partitions.ErrNewer and the
+// operating system's. It keeps one segment in memory at a time.
 func (o *Offline) Frames(s Stored, from id.Index, visit func(Stretch) (more bool, err error)) error {
 	v, err := o.overlay(s)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 // recordGaps adds the new gaps to the checkpoints that follow them, because a replica that starts
 // from such a checkpoint does not apply their entries. A checkpoint below feature level 10 keeps its
 // format.
-func (b *rebuilding) recordGaps(i *Inspection, l *Loss) error {
+func (b *rebuilder) recordGaps(i *Inspection, l *Loss) error {
 	for _, f := range i.Checkpoints {
 		if f.Checkpoint == nil || !f.Checkpoint.TracksGaps || len(l.Holes) == 0 || l.Holes[0].To > f.Checkpoint.Index {
 			continue

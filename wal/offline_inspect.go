@@ -13,26 +13,26 @@ import (
 	"troupe/partitions/queues"
 )
 
-// Health is how whole a log is; a higher one is worse.
+// Health classifies the condition of a log. Higher values are worse.
 type Health uint8
 
-// The healths.
+// The Health values.
 const (
 	HealthWhole   Health = iota
-	HealthTorn           // something was interrupted, and nobody was told of it: opening cuts it off, or finishes it
-	HealthSpare          // a checkpoint does not verify, and an older one with the entries behind it says the same
+	HealthTorn           // an unacknowledged operation was interrupted; opening truncates or finishes it
+	HealthSpare          // a checkpoint does not verify, but an older one and the entries after it give the same state
 	HealthHole           // entries or compacted records are missing: partitions.DamageHole
-	HealthAmnesia        // it may have forgotten more than can be told: partitions.DamageAmnesia
-	HealthWrong          // everything verifies and contradicts itself: a bug, not the disk
+	HealthAmnesia        // the extent of the loss is unknown: partitions.DamageAmnesia
+	HealthWrong          // all checksums verify, but the contents are inconsistent: a bug, not a disk fault
 	HealthNewer          // written by a newer Troupe
 )
 
 var healthNames = [...]string{"whole", "torn", "spare damaged", "damaged: hole", "damaged: amnesia", "contradicts itself", "newer"}
 
-// String returns the words that people are shown.
+// String returns the description shown to operators.
 func (h Health) String() string { return healthNames[h] }
 
-// Finding is one thing that a log is not whole in.
+// Finding is one problem in a log.
 type Finding struct {
 	Health Health
 	File   string   // within the replica's directory
@@ -41,11 +41,12 @@ type Finding struct {
 	Text   string   // a sentence for the operator
 }
 
-// SlotFound is one slot of the hard state file. Err tells why it is not read; a torn one is nothing unusual.
+// SlotFound is one slot of the hard state file. Err is set if it cannot be decoded. A torn slot is
+// normal.
 type SlotFound struct {
 	Slot   Slot
 	Err    error
-	Stands bool // it is the newest: what counts
+	Stands bool // this is the current slot
 }
 
 // CheckpointFound is one checkpoint file.
@@ -56,7 +57,7 @@ type CheckpointFound struct {
 	Err        error
 }
 
-// Inspection is everything there is to say of one replica's log at rest.
+// Inspection is the result of inspecting one replica's log offline.
 type Inspection struct {
 	Stored      Stored
 	Findings    []Finding
@@ -64,15 +65,16 @@ type Inspection struct {
 	Checkpoints []CheckpointFound
 	Segments    int
 	Bytes       int64 // of segments
-	// First and Last bound the entries believed, some of which may be missing: First = Last + 1 when there are none.
+	// First and Last bound the accepted entries, some of which may be missing. First = Last + 1 if
+	// there are none.
 	First, Last id.Index
 	Durable     id.Index
-	// Frames, Batches and Records count what verifies among them.
+	// Frames, Batches and Records count only what verifies in that range.
 	Frames, Batches, Records int64
 	// LogStart and Next bound the offsets as far as is known.
 	LogStart, Next id.Offset
-	Torn           int64 // bytes that opening cuts
-	// Finishable: a repair was interrupted when nothing but the name of the repaired log was missing.
+	Torn           int64 // bytes that the next open truncates
+	// Finishable is set if a repair was interrupted just before its final rename.
 	Finishable bool
 	// Compacted is nil if the replica has no compacted segments and needs none. The counts above do
 	// not include them.
@@ -83,37 +85,38 @@ type Inspection struct {
 	// JournalLost is set if the commit journal was missing or corrupt after a crash.
 	JournalLost bool
 
-	overlay  journalOverlay
-	slot     Slot // zero where none verifies
-	newest   *partitions.Checkpoint
-	pieces   []piece
-	believed []run
-	contents []content // of all runs
-	verdict  Verdict
-	changed  id.Index               // the last entry that changes who votes; 0: none
-	headless bool                   // records are missing in front, and no checkpoint tells of their end
-	gaps     bool                   // an entry is a gap that is not empty
-	next     map[id.Index]id.Offset // behind those entries that a checkpoint is of, where it is known
+	overlay        journalOverlay
+	slot           Slot // zero where none verifies
+	newest         *partitions.Checkpoint
+	segmentFiles   []segmentFile
+	accepted       []run
+	contents       []runSummary // of all runs
+	verdict        Verdict
+	lastConfChange id.Index               // the last entry that changes the configuration; 0: none
+	headless       bool                   // records are missing at the start, and no checkpoint records where they end
+	gaps           bool                   // some entry is a non-empty gap
+	next           map[id.Index]id.Offset // the next offset after each checkpointed entry, if known
 }
 
-// piece is a segment file as it was found.
-type piece struct {
+// segmentFile describes a segment file as it was found.
+type segmentFile struct {
 	first id.Index
 	size  int64
-	// whole: all of it verifies, and it holds every entry up to the next segment.
-	whole bool
+	// intact is set if all of the file verifies and it holds every entry up to the next segment.
+	intact bool
 }
 
-// content is what a run holds.
-type content struct {
+// runSummary summarizes the entries of a run.
+type runSummary struct {
 	frames, batches, records int64
-	// anchored: some entry tells offsets; the first that does is at, from base on, and next follows the last one.
-	anchored   bool
+	// hasOffsets is set if some entry has offsets. The first such entry has index at and starts at
+	// base. next follows the last one.
+	hasOffsets bool
 	at         id.Index
 	base, next id.Offset
 }
 
-// Health is the worst of the findings.
+// Health returns the worst Health among the findings.
 func (i *Inspection) Health() Health {
 	worst := HealthWhole
 	for _, f := range i.Findings {
@@ -122,18 +125,18 @@ func (i *Inspection) Health() Health {
 	return worst
 }
 
-func (i *Inspection) found(f Finding) { i.Findings = append(i.Findings, f) }
+func (i *Inspection) addFinding(f Finding) { i.Findings = append(i.Findings, f) }
 
-// Inspect reads everything of a replica's log, verifies every checksum, and judges as an opening would, but of the whole
-// log. Its errors are the operating system's.
+// Inspect reads a replica's whole log and verifies every checksum. It applies the same rules as
+// Open, but to all segments. Its errors are the operating system's.
 func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	i := &Inspection{Stored: s, next: map[id.Index]id.Offset{}}
 	if s.Missing {
 		f := Finding{Health: HealthAmnesia, Text: "the replica is registered, but its directory is missing"}
-		if i.Finishable = holds(s.Path+repairedSuffix, hardStateName); i.Finishable {
+		if i.Finishable = hasAnyFile(s.Path+repairedSuffix, hardStateName); i.Finishable {
 			f.Text = "a repair was interrupted before its last step; run the repair again"
 		}
-		i.found(f)
+		i.addFinding(f)
 		return i, nil
 	}
 	names, err := namesIn(s.Path)
@@ -163,7 +166,7 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 		return i, nil
 	}
 	if i.newest == nil {
-		i.found(Finding{Health: HealthAmnesia, Text: "no valid checkpoint exists, so the partition's replicas and the " +
+		i.addFinding(Finding{Health: HealthAmnesia, Text: "no valid checkpoint exists, so the partition's replicas and the " +
 			"log start are unknown"})
 	}
 	if err := i.inspectSegments(names); err != nil {
@@ -172,7 +175,7 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	return i, i.inspectAborted()
 }
 
-// inspectEmpty looks at a replica that waits for its first snapshot: nothing else may be there.
+// inspectEmpty checks that a replica that is waiting for its first snapshot has no other content.
 func (i *Inspection) inspectEmpty(names []string) error {
 	firsts := segmentNames(names)
 	if len(firsts) == 1 && firsts[0] == 1 && len(i.Checkpoints) == 0 {
@@ -182,16 +185,16 @@ func (i *Inspection) inspectEmpty(names []string) error {
 			return err
 		}
 	}
-	i.found(Finding{Health: HealthAmnesia, File: hardStateName,
+	i.addFinding(Finding{Health: HealthAmnesia, File: hardStateName,
 		Text: fmt.Sprintf("the replica is marked as waiting for its first snapshot, but it already has segments "+
 			"%v and %d checkpoints", firsts, len(i.Checkpoints))})
 	return nil
 }
 
-// inspectInstalling looks at a log that a snapshot was replacing: nothing but that counts.
+// inspectInstalling inspects a log that a snapshot was replacing. Only the snapshot matters.
 func (i *Inspection) inspectInstalling() {
 	name := snapshotName(i.slot.Durable)
-	if holds(i.Stored.Path, baseName(i.slot.Durable)) {
+	if hasAnyFile(i.Stored.Path, baseName(i.slot.Durable)) {
 		name = baseName(i.slot.Durable)
 	}
 	b, err := os.ReadFile(filepath.Join(i.Stored.Path, name))
@@ -200,13 +203,13 @@ func (i *Inspection) inspectInstalling() {
 	}
 	if err != nil {
 		i.newest = nil
-		i.found(Finding{Health: HealthAmnesia, File: name, Text: fmt.Sprintf("cannot read the snapshot that was "+
+		i.addFinding(Finding{Health: HealthAmnesia, File: name, Text: fmt.Sprintf("cannot read the snapshot that was "+
 			"being installed: %v", err)})
 		return
 	}
 	i.LogStart, i.Next = i.newest.LogStart, i.newest.NextOffset
 	i.First, i.Last, i.Durable = i.newest.Index+1, i.newest.Index, i.newest.Index
-	i.found(Finding{Health: HealthTorn, File: name, Index: i.newest.Index,
+	i.addFinding(Finding{Health: HealthTorn, File: name, Index: i.newest.Index,
 		Text: "a snapshot installation was interrupted; it will finish when the log is next opened"})
 }
 
@@ -226,27 +229,27 @@ func (i *Inspection) inspectSlots() error {
 		}
 		i.Slots = append(i.Slots, found)
 	}
-	stands, _, err := ReadSlots(b)
+	current, _, err := ReadSlots(b)
 	switch {
 	case errors.Is(err, partitions.ErrNewer):
-		i.found(Finding{Health: HealthNewer, File: hardStateName, Text: err.Error()})
+		i.addFinding(Finding{Health: HealthNewer, File: hardStateName, Text: err.Error()})
 		return nil
-	case err == nil && stands.Replica != i.Stored.Replica:
-		err = fmt.Errorf("it belongs to replica %d: %w", stands.Replica, partitions.ErrDamaged)
+	case err == nil && current.Replica != i.Stored.Replica:
+		err = fmt.Errorf("it belongs to replica %d: %w", current.Replica, partitions.ErrDamaged)
 	}
 	if err != nil {
-		i.found(Finding{Health: HealthAmnesia, File: hardStateName,
+		i.addFinding(Finding{Health: HealthAmnesia, File: hardStateName,
 			Text: fmt.Sprintf("cannot read the hardstate file, so the replica's last vote is unknown: %v", err)})
 		return nil
 	}
 	for place := range i.Slots {
-		i.Slots[place].Stands = i.Slots[place].Err == nil && i.Slots[place].Slot == stands
+		i.Slots[place].Stands = i.Slots[place].Err == nil && i.Slots[place].Slot == current
 	}
-	i.slot = stands
+	i.slot = current
 	return nil
 }
 
-// inspectCheckpoints reads all of them.
+// inspectCheckpoints reads all checkpoint files.
 func (i *Inspection) inspectCheckpoints(names []string) error {
 	for _, name := range names {
 		base := indicesOf([]string{name}, basePrefix)
@@ -266,9 +269,9 @@ func (i *Inspection) inspectCheckpoints(names []string) error {
 		i.Checkpoints = append(i.Checkpoints, CheckpointFound{Name: name, Bytes: int64(len(b)), Checkpoint: c, Err: err})
 		switch {
 		case errors.Is(err, partitions.ErrNewer):
-			i.found(Finding{Health: HealthNewer, File: name, Index: index[0], Text: err.Error()})
+			i.addFinding(Finding{Health: HealthNewer, File: name, Index: index[0], Text: err.Error()})
 		case err != nil:
-			i.found(Finding{Health: HealthSpare, File: name, Index: index[0], Text: fmt.Sprintf("cannot read the "+
+			i.addFinding(Finding{Health: HealthSpare, File: name, Index: index[0], Text: fmt.Sprintf("cannot read the "+
 				"checkpoint: %v", err)})
 		case i.newest == nil || c.Index > i.newest.Index:
 			i.newest = c
@@ -280,7 +283,8 @@ func (i *Inspection) inspectCheckpoints(names []string) error {
 	return nil
 }
 
-// dropped is the index through which the front of the log was dropped, as names tell it; 0: never.
+// dropped returns the index through which the log's prefix was dropped, judging by file names, or 0
+// if it never was.
 func (i *Inspection) dropped() id.Index {
 	names := make([]string, len(i.Checkpoints))
 	for n, c := range i.Checkpoints {
@@ -293,7 +297,7 @@ func (i *Inspection) dropped() id.Index {
 	return bases[len(bases)-1]
 }
 
-// inspectSegments walks every segment but the leftovers of a dropped front.
+// inspectSegments walks all segments except the leftovers of a DropFront.
 func (i *Inspection) inspectSegments(names []string) error {
 	firsts := segmentNames(names)
 	firsts = firsts[FrontSegments(firsts, i.dropped()):]
@@ -303,28 +307,28 @@ func (i *Inspection) inspectSegments(names []string) error {
 		if err != nil {
 			return err
 		}
-		p := piece{first: first, size: int64(len(s.Bytes)), whole: true}
+		p := segmentFile{first: first, size: int64(len(s.Bytes)), intact: true}
 		end := first
 		err = walked.add(i.Stored.Replica, s, func(st step) {
-			p.whole = p.whole && !st.bad
+			p.intact = p.intact && !st.bad
 			if !st.bad {
 				end = st.index + 1
-				i.look(&walked, st, segmentName(first))
+				i.inspectFrame(&walked, st, segmentName(first))
 			}
 		})
 		if errors.Is(err, partitions.ErrNewer) {
-			i.found(Finding{Health: HealthNewer, File: segmentName(first), Text: err.Error()})
+			i.addFinding(Finding{Health: HealthNewer, File: segmentName(first), Text: err.Error()})
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		p.whole = p.whole && (n+1 == len(firsts) || end == firsts[n+1])
-		i.pieces = append(i.pieces, p)
+		p.intact = p.intact && (n+1 == len(firsts) || end == firsts[n+1])
+		i.segmentFiles = append(i.segmentFiles, p)
 		i.Segments, i.Bytes = i.Segments+1, i.Bytes+p.size
 	}
 	if len(firsts) == 0 {
-		i.found(Finding{Health: HealthAmnesia, Text: "all segments are missing"})
+		i.addFinding(Finding{Health: HealthAmnesia, Text: "all segments are missing"})
 		return nil
 	}
 	if i.newest != nil {
@@ -333,40 +337,40 @@ func (i *Inspection) inspectSegments(names []string) error {
 	return nil
 }
 
-// look takes what a frame that verifies holds into the content of its run.
-func (i *Inspection) look(w *surveyor, st step, file string) {
+// inspectFrame checks the entry in a valid frame, and adds it to the summary of its run.
+func (i *Inspection) inspectFrame(w *surveyor, st step, file string) {
 	for len(i.contents) < len(w.runs) {
-		i.contents = append(i.contents, content{})
+		i.contents = append(i.contents, runSummary{})
 	}
 	c, e := &i.contents[len(w.runs)-1], &st.frame.Entry
 	c.frames++
 	if s, ok := spanOf(e); ok {
-		if c.anchored && s.base != c.next {
-			i.found(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
+		if c.hasOffsets && s.base != c.next {
+			i.addFinding(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
 				Text: fmt.Sprintf("entry %d starts at offset %d, expected %d", st.index, s.base, c.next)})
 		}
-		if !c.anchored {
-			c.anchored, c.at, c.base = true, st.index, s.base
+		if !c.hasOffsets {
+			c.hasOffsets, c.at, c.base = true, st.index, s.base
 		}
 		c.next = s.next
 		i.gaps = i.gaps || e.Type == partitions.EntryGap
 	}
 	if e.Type == partitions.EntryConfiguration {
-		i.changed = st.index
+		i.lastConfChange = st.index
 	}
 	if err := checkPayload(e); err != nil {
-		i.found(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
+		i.addFinding(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
 			Text: fmt.Sprintf("entry %d: %v", st.index, err)})
 	}
 	if e.Type == partitions.EntryBatch {
 		h, err := batch.Verify(e.Payload)
 		if err != nil {
-			i.found(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
+			i.addFinding(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
 				Text: fmt.Sprintf("entry %d is not a valid record batch: %v", st.index, err)})
 		}
 		c.batches, c.records = c.batches+1, c.records+int64(h.Records)
 	}
-	if c.anchored && slices.ContainsFunc(i.Checkpoints, func(f CheckpointFound) bool {
+	if c.hasOffsets && slices.ContainsFunc(i.Checkpoints, func(f CheckpointFound) bool {
 		return f.Checkpoint != nil && f.Checkpoint.Index == st.index
 	}) {
 		i.next[st.index] = c.next

@@ -111,10 +111,10 @@ func (i *Inspection) inspectJournal(names []string) {
 	}
 	if marked := journalLoss(names); marked != nil {
 		i.JournalLost = true
-		i.found(Finding{Health: HealthAmnesia, File: marked.File, Text: marked.Reason})
+		i.addFinding(Finding{Health: HealthAmnesia, File: marked.File, Text: marked.Reason})
 	} else if v.damage != nil {
 		i.JournalLost = true
-		i.found(Finding{Health: HealthAmnesia, Text: fmt.Sprintf("the replica's last writes may be lost: %v", v.damage)})
+		i.addFinding(Finding{Health: HealthAmnesia, Text: fmt.Sprintf("the replica's last writes may be lost: %v", v.damage)})
 	}
 }
 
@@ -126,7 +126,7 @@ func (o *Offline) replayFor(s Stored) (replayed bool, err error) {
 	}
 	if replayed = o.unreplayed == nil; replayed {
 		if o.unreplayed, err = o.replayJournal(); err != nil {
-			return false, fmt.Errorf("cannot replay the commit journal of %s: %w", o.Data, full(err))
+			return false, fmt.Errorf("cannot replay the commit journal of %s: %w", o.Data, markDiskFull(err))
 		}
 		if len(o.unreplayed) == 0 {
 			o.journal = nil

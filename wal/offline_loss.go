@@ -10,40 +10,45 @@ import (
 	"troupe/partitions/id"
 )
 
-// ErrBeyondRepair: not even giving up what is lost makes the log usable. The error says why, and what to do.
+// ErrBeyondRepair means that even accepting the loss would not make the log usable. The wrapping
+// error says why, and what to do.
 var ErrBeyondRepair = errors.New("the log cannot be repaired")
 
-// ErrHasPeers: nothing is given up, because a broker that is started has what is lost sent by other replicas. It comes with
-// ErrBeyondRepair.
+// ErrHasPeers means that the loss is not accepted, because a running broker can fetch the lost data
+// from other replicas. It is always combined with ErrBeyondRepair.
 var ErrHasPeers = errors.New("other replicas may still have the lost data")
 
-// Hole is a range of entries that are lost, with the offsets that go with them.
+// Hole is a range of lost entries and their offsets.
 type Hole struct {
 	From, To id.Index
 	Offsets  partitions.Gap
-	// Exact: just those offsets were used. Otherwise nobody can tell, and Offsets.Next lies above all that can have been.
+	// Exact is set if the entries used exactly these offsets. Otherwise their end is unknown, and
+	// Offsets.Next is an upper bound.
 	Exact bool
 }
 
-// Loss is what has to be given up of a damaged log: see the package comment for why no offset comes twice.
+// Loss describes what a repair must give up. The package comment explains why no offset is reused.
 type Loss struct {
-	Holes []Hole // ascending; the last one may lie behind everything that is known of the log
-	// Folded: the newest checkpoint holds the state behind every hole, so that only records are lost, and no state.
+	Holes []Hole // ascending; the last one may extend past the known end of the log
+	// Folded is set if the newest checkpoint is at or after the end of every hole, so that records
+	// are lost but no state.
 	Folded bool
 	// Compacted is nil if the replica has no compacted segments.
 	Compacted *CompactedLoss
 
-	base  *partitions.Checkpoint // that the log continues from; nil where it does not verify, though the log begins behind it
+	base  *partitions.Checkpoint // what the log continues from; nil if that does not verify, though the log starts right after it
 	first id.Index
 	state partitions.HardState
 }
 
-// What may have been used up behind the last trace of it.
+// Bounds on what lost entries can have used.
 const (
-	// mostOffsets is what one entry can use: a batch counts its records in 31 bits.
-	mostOffsets = 1 << 31
-	// forgottenEntries is what one group commit can hold (of partitions.Limits.UncommittedBytes): that many entries may have been
-	// acknowledged without any other frame or slot that tells of them.
+	// maxEntryOffsets is the max number of offsets in one entry: a batch's record count has 31
+	// bits.
+	maxEntryOffsets = 1 << 31
+	// forgottenEntries is the max number of entries in one group commit (see
+	// partitions.Limits.UncommittedBytes). That many may have been acknowledged without a trace in
+	// any other frame or slot.
 	forgottenEntries = 64 << 20 / batch.HeaderSize
 )
 
@@ -55,7 +60,8 @@ func (i *Inspection) maxForgotten() int64 {
 	return forgottenEntries
 }
 
-// Loss tells what has to be given up. It returns an error that unwraps to ErrBeyondRepair where that would not do.
+// Loss returns what a repair must give up. The error unwraps to ErrBeyondRepair if that would not
+// suffice.
 func (i *Inspection) Loss() (*Loss, error) {
 	if err := i.beyondRepair(); err != nil {
 		return nil, err
@@ -69,7 +75,7 @@ func (i *Inspection) Loss() (*Loss, error) {
 // planLoss is Loss for a log that is not beyond repair, whether or not it has peers.
 func (i *Inspection) planLoss() (*Loss, error) {
 	l := &Loss{}
-	if l.begin(i); l.base == nil && i.headless || !l.founded(i) {
+	if l.findBase(i); l.base == nil && i.headless || !l.hasValidBase(i) {
 		return nil, fmt.Errorf("%s: %w: both the first segments and the base checkpoint are missing; "+
 			"restore one of the two from a backup of the directory, or delete and recreate the topic",
 			i.Stored, ErrBeyondRepair)
@@ -79,7 +85,7 @@ func (i *Inspection) planLoss() (*Loss, error) {
 	if l.Compacted, err = i.compactedLoss(l.Holes); err != nil {
 		return nil, err
 	}
-	if err := l.place(i, forgotten); err != nil {
+	if err := l.assignOffsets(i, forgotten); err != nil {
 		return nil, err
 	}
 	last := i.verdict.Last
@@ -100,24 +106,24 @@ func (l *Loss) CompactedEnd() id.Offset {
 	return l.Compacted.End
 }
 
-// beyondRepair tells why a log must be left as it is.
+// beyondRepair returns an error if the log must be left as it is.
 func (i *Inspection) beyondRepair() error {
-	refuse := func(format string, values ...any) error {
+	reject := func(format string, values ...any) error {
 		return fmt.Errorf("%s: %w: %s", i.Stored, ErrBeyondRepair, fmt.Sprintf(format, values...))
 	}
 	switch health := i.Health(); {
 	case health == HealthNewer:
-		return refuse("it was written by a newer version of Troupe; use that version")
+		return reject("it was written by a newer version of Troupe; use that version")
 	case i.Stored.Missing:
-		return refuse("the replica's directory is missing, so its end offset is unknown; " +
+		return reject("the replica's directory is missing, so its end offset is unknown; " +
 			"restore the directory from a backup, or delete the topic and create a new one")
 	case i.slot.Phase == PhaseEmpty && (health == HealthHole || i.JournalLost):
 		return fmt.Errorf("%s: this replica has not received its first snapshot from the leader yet: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
 	case i.newest == nil:
-		return refuse("no valid checkpoint exists, so the partition's replicas are unknown; " +
+		return reject("no valid checkpoint exists, so the partition's replicas are unknown; " +
 			"restore a checkpoint from a backup of the directory, or delete and recreate the topic")
 	case health == HealthWrong:
-		return refuse("the log is inconsistent although its checksums are valid, so the disk is not the cause; " +
+		return reject("the log is inconsistent although its checksums are valid, so the disk is not the cause; " +
 			"keep the files and report this as a bug")
 	}
 	if i.slot.Phase == PhaseInstalling {
@@ -130,16 +136,17 @@ func (i *Inspection) beyondRepair() error {
 // hasPeers returns an error unless the replica is known to be the only one of its partition.
 func (i *Inspection) hasPeers() error {
 	c := i.newest.Configuration
-	if i.changed > i.newest.Index || len(c.Voters) != 1 || c.Voters[0] != i.Stored.Replica || len(c.Outgoing)+len(c.Learners)+len(c.LearnersNext) > 0 {
+	if i.lastConfChange > i.newest.Index || len(c.Voters) != 1 || c.Voters[0] != i.Stored.Replica || len(c.Outgoing)+len(c.Learners)+len(c.LearnersNext) > 0 {
 		return fmt.Errorf("%s: the partition has other replicas, or had them earlier: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
 	}
 	return nil
 }
 
-// begin finds where the log continues from: the lowest checkpoint that verifies, of those that a dropped front left.
-func (l *Loss) begin(i *Inspection) {
-	if len(i.pieces) > 0 {
-		l.first = i.pieces[0].first
+// findBase finds the checkpoint that the log continues from: the lowest valid one before the first
+// segment that no DropFront has made obsolete.
+func (l *Loss) findBase(i *Inspection) {
+	if len(i.segmentFiles) > 0 {
+		l.first = i.segmentFiles[0].first
 	}
 	for _, found := range i.Checkpoints {
 		c := found.Checkpoint
@@ -155,27 +162,28 @@ func (l *Loss) begin(i *Inspection) {
 	}
 }
 
-// founded tells that no record above the log start is in front of the base: it is the one that the log was cut off at, or
-// began with, or lies low enough.
-func (l *Loss) founded(i *Inspection) bool {
+// hasValidBase reports whether starting at l.base skips no record above the log start. That holds
+// if it is the base of the last DropFront, the log's initial checkpoint, or at a low enough offset.
+func (l *Loss) hasValidBase(i *Inspection) bool {
 	switch b := l.base; {
 	case b != nil && i.dropped() != 0 && b.Index > i.dropped():
 		return false // the log would not start where the name of its corrupt base file says
 	case b == nil, b.Index == i.dropped(), b.NextOffset <= max(i.newest.LogStart, i.Compacted.End()):
 		return true
 	default:
-		return len(i.pieces) > 0 && i.pieces[0].first == b.Index+1
+		return len(i.segmentFiles) > 0 && i.segmentFiles[0].first == b.Index+1
 	}
 }
 
-// findHoles lists what is missing: in front of what is believed, within, and behind it up to what is known to have been
-// there. forgotten tells that more may have been there: then a hole of one entry ends the log, if no other does.
+// findHoles lists the missing entries: before the accepted runs, between them, and after them up to
+// the highest index known to have existed. It reports whether even more entries may have existed.
+// In that case the log ends with a hole, of at least one entry.
 func (l *Loss) findHoles(i *Inspection) (forgotten bool) {
 	next := l.first
 	hole := func(to id.Index) {
 		for next <= to {
 			end := to
-			for _, c := range i.Checkpoints { // a restart from it needs the gap to be where the checkpoint is
+			for _, c := range i.Checkpoints { // split the hole, since a restart from the checkpoint needs a gap to end there
 				if c.Checkpoint != nil && c.Checkpoint.Index >= next {
 					end = min(end, c.Checkpoint.Index)
 				}
@@ -184,7 +192,7 @@ func (l *Loss) findHoles(i *Inspection) (forgotten bool) {
 			next = end + 1
 		}
 	}
-	for _, r := range i.believed {
+	for _, r := range i.accepted {
 		if r.last < r.first {
 			continue
 		}
@@ -199,17 +207,18 @@ func (l *Loss) findHoles(i *Inspection) (forgotten bool) {
 	return forgotten
 }
 
-// place gives each hole its offsets: from where the log is in front of it, to where the next batch or checkpoint says that it
-// is. Where nothing behind a hole tells, it takes what its entries can have used at most.
-func (l *Loss) place(i *Inspection, forgotten bool) error {
+// assignOffsets gives each hole the offsets from the end of what precedes it to the start of the
+// next batch or checkpoint. If there is none, the hole gets the most offsets that its entries can
+// have used.
+func (l *Loss) assignOffsets(i *Inspection, forgotten bool) error {
 	at := id.Offset(-1) // not known
 	if l.base != nil {
 		at = l.base.NextOffset
 	}
 	for n := range l.Holes {
 		h := &l.Holes[n]
-		for k, r := range i.believed {
-			if r.last < h.From && i.contents[k].anchored {
+		for k, r := range i.accepted {
+			if r.last < h.From && i.contents[k].hasOffsets {
 				at = max(at, i.contents[k].next)
 			}
 		}
@@ -218,21 +227,21 @@ func (l *Loss) place(i *Inspection, forgotten bool) error {
 				at = max(at, c.Checkpoint.NextOffset)
 			}
 		}
-		next, known := i.offsetBehind(h.To)
+		next, known := i.offsetAfter(h.To)
 		if !known {
 			entries := int64(h.To - h.From + 1)
 			if forgotten && n == len(l.Holes)-1 {
 				entries += i.maxForgotten()
 			}
 			used := max(at, l.CompactedEnd())
-			if at < 0 || entries > (math.MaxInt64-int64(used))/mostOffsets {
+			if at < 0 || entries > (math.MaxInt64-int64(used))/maxEntryOffsets {
 				return fmt.Errorf("%s: %w: cannot assign offsets after the lost entries %d to %d",
 					i.Stored, ErrBeyondRepair, h.From, h.To)
 			}
-			next = used + id.Offset(entries)*mostOffsets
+			next = used + id.Offset(entries)*maxEntryOffsets
 		}
 		if at < 0 {
-			at = next               // in front of everything that is known: nobody reads there
+			at = next               // before all known offsets, where no client reads
 			if l.Compacted != nil { // except for the next pass, which needs an entry for every offset
 				at = min(next, max(l.Compacted.End, i.LogStart))
 			}
@@ -248,11 +257,12 @@ func (l *Loss) place(i *Inspection, forgotten bool) error {
 	return nil
 }
 
-// offsetBehind finds what tells first, behind an entry, at which offset the log is there.
-func (i *Inspection) offsetBehind(index id.Index) (next id.Offset, known bool) {
-	var by id.Index // the entry that tells
-	for k, r := range i.believed {
-		if c := &i.contents[k]; r.first > index && c.anchored && !known {
+// offsetAfter returns the log's next offset after entry index, according to the nearest later
+// batch, gap or checkpoint.
+func (i *Inspection) offsetAfter(index id.Index) (next id.Offset, known bool) {
+	var by id.Index // the entry that next comes from
+	for k, r := range i.accepted {
+		if c := &i.contents[k]; r.first > index && c.hasOffsets && !known {
 			next, by, known = c.base, c.at, true
 		}
 	}
@@ -264,9 +274,10 @@ func (i *Inspection) offsetBehind(index id.Index) (next id.Offset, known bool) {
 	return next, known
 }
 
-// hardState is what the replica knows after the repair. It votes alone: what is in its log is committed, and a vote can only
-// have been for itself. Where the term was forgotten it is put above every term in which somebody can have been answered:
-// each of those left an entry.
+// hardState returns the hard state after the repair. The replica is the only voter, so its whole
+// log is committed and it can only have voted for itself. If the term may have been lost, it is
+// raised above every term in which a client can have had a response. Each of those terms left an
+// entry, which bounds their number.
 func (l *Loss) hardState(i *Inspection, last id.Index, forgotten bool) partitions.HardState {
 	state := i.slot.HardState
 	for _, t := range i.verdict.Terms {

@@ -10,23 +10,24 @@ import (
 	"troupe/partitions/id"
 )
 
-// rebuilding writes a log in a new directory: what verifies of an old one, and gaps in between.
+// rebuilder writes a log into a new directory: the valid entries of an old log, with gaps in place
+// of the others.
 //
-// Invariant: every entry from the first to below next is in the segments finished so far, or in bytes.
-type rebuilding struct {
+// Invariant: every entry before next is in a finished segment or in bytes.
+type rebuilder struct {
 	sys      system
 	from, to string
 	owner    id.Replica
 	holes    []Hole // not written yet
 	next     id.Index
-	first    id.Index // of the segment being made; 0: none
-	bytes    []byte   // of it
-	term     id.Term  // of the entry before next, and its time: a gap has the same
+	first    id.Index // of the current segment; 0: none
+	bytes    []byte   // of the current segment
+	term     id.Term  // term and time are those of the entry before next; a gap inherits them
 	time     id.Timestamp
 }
 
-// build writes everything, durably.
-func (b *rebuilding) build(i *Inspection, l *Loss) error {
+// build writes the whole log and makes it durable.
+func (b *rebuilder) build(i *Inspection, l *Loss) error {
 	for _, c := range i.Checkpoints {
 		if err := b.link(c.Name); err != nil {
 			return err
@@ -41,7 +42,7 @@ func (b *rebuilding) build(i *Inspection, l *Loss) error {
 	if l.base != nil {
 		b.term, b.time = l.base.Term, l.base.Clock
 	}
-	for _, p := range i.pieces {
+	for _, p := range i.segmentFiles {
 		if err := b.fill(p.first); err != nil {
 			return err
 		}
@@ -70,7 +71,7 @@ func (b *rebuilding) build(i *Inspection, l *Loss) error {
 }
 
 // linkAborted keeps the files of aborted ranges. They also cover markers that are now lost.
-func (b *rebuilding) linkAborted() error {
+func (b *rebuilder) linkAborted() error {
 	names, err := namesIn(b.from)
 	if err != nil {
 		return err
@@ -83,9 +84,9 @@ func (b *rebuilding) linkAborted() error {
 	return nil
 }
 
-// link gives a file of the old directory a name in the new one. Nobody writes to it any more. Where the file system has no
-// links it is copied.
-func (b *rebuilding) link(name string) error {
+// link hard-links a file of the old directory into the new one, or copies it if that fails. The
+// file must never be written again.
+func (b *rebuilder) link(name string) error {
 	if os.Link(filepath.Join(b.from, name), filepath.Join(b.to, name)) == nil {
 		return nil
 	}
@@ -96,14 +97,14 @@ func (b *rebuilding) link(name string) error {
 	return writeNewFile(b.sys, filepath.Join(b.to, name), content)
 }
 
-// fill writes the gaps in front of an entry.
-func (b *rebuilding) fill(before id.Index) error {
+// fill writes the gaps that precede entry before.
+func (b *rebuilder) fill(before id.Index) error {
 	for b.next < before {
 		for len(b.holes) > 0 && b.holes[0].To < b.next {
 			b.holes = b.holes[1:]
 		}
 		if len(b.holes) == 0 || b.holes[0].From > b.next {
-			return nil // what is in the old segments
+			return nil // the next entry is in an old segment
 		}
 		g := b.holes[0].Offsets
 		if b.next > b.holes[0].From {
@@ -118,7 +119,7 @@ func (b *rebuilding) fill(before id.Index) error {
 }
 
 // put appends an entry.
-func (b *rebuilding) put(e partitions.Entry, bytes []byte) error {
+func (b *rebuilder) put(e partitions.Entry, bytes []byte) error {
 	if e.Index != b.next || e.Term < b.term {
 		panic(&partitions.InvariantError{
 			Invariant: "a log must be rebuilt in entry order", Got: fmt.Sprint(e.Index, " of term ", e.Term), Want: fmt.Sprint(b.next, " of term ", b.term)})
@@ -136,13 +137,14 @@ func (b *rebuilding) put(e partitions.Entry, bytes []byte) error {
 	return nil
 }
 
-// segment takes over what verifies of an old segment, up to an entry: the file itself where all of it does, or what it holds.
-func (b *rebuilding) segment(p piece, last id.Index) error {
+// segment carries over the valid entries of an old segment, up to entry last. It links an intact
+// file, and copies the entries of any other.
+func (b *rebuilder) segment(p segmentFile, last id.Index) error {
 	s, err := readSegment(b.from, p.first)
 	if err != nil {
 		return err
 	}
-	whole := p.whole && p.first == b.next && p.first <= last
+	whole := p.intact && p.first == b.next && p.first <= last
 	if whole {
 		if err := b.finish(); err != nil {
 			return err
@@ -176,16 +178,16 @@ func (b *rebuilding) segment(p piece, last id.Index) error {
 	}
 }
 
-// end makes the last segment, which is appended to from now on: a file of its own, which no old one shares.
-func (b *rebuilding) end() error {
+// end writes the last segment. It will be appended to, so it is never a link to an old file.
+func (b *rebuilder) end() error {
 	if b.first == 0 {
 		b.first = b.next
 	}
 	return b.finish()
 }
 
-// finish makes the segment under way durable.
-func (b *rebuilding) finish() error {
+// finish writes and fsyncs the current segment.
+func (b *rebuilder) finish() error {
 	if b.first == 0 {
 		return nil
 	}

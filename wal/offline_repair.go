@@ -11,37 +11,38 @@ import (
 	"troupe/partitions/id"
 )
 
-// A repair never changes a damaged directory. It builds the repaired log in one beside it, complete and durable, moves the
-// old one away, and gives the new one its name:
+// A repair never modifies a damaged directory. It builds the repaired log beside it, makes that
+// complete and durable, moves the old directory away, and renames the new one:
 //
-//	replicas/t7-p0-r12             1. as it was found
-//	replicas/t7-p0-r12.repaired    2. built; whole segments, compacted ones too, are links to the old files, the last one is a copy
-//	aside/t7-p0-r12-1              3. the old one, moved; nobody deletes it
-//	replicas/t7-p0-r12             4. the new one, renamed
+//	replicas/t7-p0-r12             1. the damaged log
+//	replicas/t7-p0-r12.repaired    2. the new log; intact segments, compacted ones too, are links, but the last is a copy
+//	aside/t7-p0-r12-1              3. the damaged log, moved; never deleted automatically
+//	replicas/t7-p0-r12             4. the new log, renamed
 //
-// A crash before 3 leaves the damaged log, and after it a name that is missing: then the repair is run again, and does what
-// is left of it.
+// A crash before step 3 leaves the damaged log, and one between steps 3 and 4 leaves the directory
+// missing. Running the repair again completes it.
 const (
 	repairedSuffix = ".repaired"
 	asideName      = "aside"
 )
 
-// Repaired is what a repair did.
+// Repaired describes what a repair did.
 type Repaired struct {
-	// Aside is where what was there before is kept; "" when nothing had to be.
+	// Aside is the directory that keeps the original files, or "" if none had to be kept.
 	Aside string
-	// Torn counts the bytes that were cut off an unacknowledged end.
+	// Torn is the number of unacknowledged bytes that were truncated.
 	Torn int64
-	// Holes were given up.
+	// Holes are the entries that were given up.
 	Holes []Hole
-	// Finished: an earlier repair had been interrupted, and its last step was made up for.
+	// Finished is set if this repair completed the last step of an interrupted one.
 	Finished bool
 	// Replayed is set if the commit journal was replayed first, into all logs of the data directory.
 	Replayed bool
 }
 
-// Repair makes a log usable. A tear is cut as an opening would cut it. Damage is only repaired with a loss that was accepted; with nil it returns partitions.ErrDamaged.
-// Unless it refuses, it first replays the commit journal.
+// Repair makes a log usable. It truncates a torn write as Open would. It repairs damage only if the
+// loss is accepted, and returns partitions.ErrDamaged if accepted is nil. Unless it rejects the
+// repair, it first replays the commit journal.
 func (o *Offline) Repair(i *Inspection, accepted *Loss) (*Repaired, error) {
 	if o.readOnly {
 		return nil, fmt.Errorf("cannot repair %s: it was opened read-only", i.Stored.Path)
@@ -81,8 +82,9 @@ func (o *Offline) Repair(i *Inspection, accepted *Loss) (*Repaired, error) {
 	return done, err
 }
 
-// keepAndRepair does what an opening does, having kept what that cuts off; to a log in which nothing was interrupted it does nothing. A
-// checkpoint that does not verify stays: the broker replaces it with the next one.
+// keepAndRepair saves a copy of the segments with a torn write, and then repairs the log by opening
+// it. It does nothing if no operation was interrupted. A checkpoint that does not verify is left
+// for the broker to replace with the next one.
 func (o *Offline) keepAndRepair(i *Inspection) (*Repaired, error) {
 	done := &Repaired{Torn: i.Torn}
 	if !slices.ContainsFunc(i.Findings, func(f Finding) bool { return f.Health == HealthTorn }) {
@@ -90,7 +92,7 @@ func (o *Offline) keepAndRepair(i *Inspection) (*Repaired, error) {
 	}
 	if i.Torn > 0 {
 		var names []string
-		for _, p := range i.pieces[i.verdict.Segment:] {
+		for _, p := range i.segmentFiles[i.verdict.Segment:] {
 			names = append(names, segmentName(p.first))
 		}
 		var err error
@@ -109,11 +111,11 @@ func (o *Offline) reopen(path string, owner id.Replica) (partitions.Recovered, e
 	if err != nil {
 		return partitions.Recovered{}, err
 	}
-	l.released = func(error, id.Index) {}
+	l.onRelease = func(error, id.Index) {}
 	return l.Recovered(), l.Close()
 }
 
-// keep copies files of a replica into a new directory aside.
+// keep copies some of a replica's files into a new directory in aside/.
 func (o *Offline) keep(s Stored, names []string) (string, error) {
 	aside, err := o.aside(s)
 	if err != nil {
@@ -128,18 +130,19 @@ func (o *Offline) keep(s Stored, names []string) (string, error) {
 			return "", err
 		}
 		if err := writeNewFile(o.sys, filepath.Join(aside, name), b); err != nil {
-			return "", full(err)
+			return "", markDiskFull(err)
 		}
 	}
 	return aside, errors.Join(o.sys.syncDirectory(aside), o.sys.syncDirectory(filepath.Dir(aside)))
 }
 
-// aside returns a path, not used yet, for what is kept of a replica.
+// aside returns an unused path for keeping a replica's old files.
 func (o *Offline) aside(s Stored) (string, error) {
 	return asidePath(o.sys, o.Data, filepath.Base(s.Path))
 }
 
-// asidePath returns a path in a data directory, not used yet, for what is kept of a replica's directory.
+// asidePath returns an unused path for name in a data directory's aside/, which it creates if
+// necessary.
 func asidePath(sys system, data, name string) (string, error) {
 	directory := filepath.Join(data, asideName)
 	if err := makeDirectory(directory); err != nil {
@@ -158,20 +161,20 @@ func asidePath(sys system, data, name string) (string, error) {
 	}
 }
 
-// salvage builds the log anew with gaps in place of its holes, and exchanges the directories.
+// salvage rebuilds the log with gaps in place of its holes, and swaps the directories.
 func (o *Offline) salvage(i *Inspection, l *Loss) (*Repaired, error) {
-	making := i.Stored.Path + repairedSuffix
-	if err := os.RemoveAll(making); err != nil {
+	tmp := i.Stored.Path + repairedSuffix
+	if err := os.RemoveAll(tmp); err != nil {
 		return nil, err
 	}
-	if err := makeDirectory(making); err != nil {
+	if err := makeDirectory(tmp); err != nil {
 		return nil, err
 	}
-	b := &rebuilding{sys: o.sys, from: i.Stored.Path, to: making, owner: i.Stored.Replica, next: l.first, holes: l.Holes}
+	b := &rebuilder{sys: o.sys, from: i.Stored.Path, to: tmp, owner: i.Stored.Replica, next: l.first, holes: l.Holes}
 	if err := b.build(i, l); err != nil {
-		return nil, fmt.Errorf("cannot repair %s: %w; the original files are unchanged", i.Stored, full(err))
+		return nil, fmt.Errorf("cannot repair %s: %w; the original files are unchanged", i.Stored, markDiskFull(err))
 	}
-	found, err := o.reopen(making, i.Stored.Replica)
+	found, err := o.reopen(tmp, i.Stored.Replica)
 	if err == nil && found.Damage != nil {
 		err = fmt.Errorf("the rebuilt log is invalid (%+v): %w", *found.Damage, partitions.ErrDamaged)
 	} else if err == nil && (found.Last != l.state.Commit || found.HardState != l.state) {
@@ -193,7 +196,7 @@ func (o *Offline) salvage(i *Inspection, l *Loss) (*Repaired, error) {
 	return done, o.rename(i.Stored)
 }
 
-// rename gives a repaired log its name.
+// rename moves a repaired log into place.
 func (o *Offline) rename(s Stored) error {
 	if err := os.Rename(s.Path+repairedSuffix, s.Path); err != nil {
 		return err

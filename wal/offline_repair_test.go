@@ -89,7 +89,7 @@ func (s *scene) repair(o *Offline, i *Inspection) (*Loss, partitions.Status) {
 		s.t.Fatalf("after the repair: %v, %+v", h, again.Findings)
 	}
 	must(s.t, o.Close())
-	status := s.lives()
+	status := s.starts()
 	for name, b := range before { // what runs now must not write to what was kept
 		if kept, _ := os.ReadFile(filepath.Join(done.Aside, name)); !bytes.Equal(kept, b) {
 			s.t.Fatalf("%s was changed by who came after", name)
@@ -98,9 +98,9 @@ func (s *scene) repair(o *Offline, i *Inspection) (*Loss, partitions.Status) {
 	return l, status
 }
 
-// lives opens the log, has a replica lead it, checks everything that is left, and that new records get offsets that nobody
+// starts opens the log, has a replica lead it, checks everything that is left, and that new records get offsets that nobody
 // ever had.
-func (s *scene) lives() partitions.Status {
+func (s *scene) starts() partitions.Status {
 	s.t.Helper()
 	s.start()
 	opened, err := s.directory.Open(testPartition, testReplica)
@@ -307,7 +307,7 @@ func TestForgottenEnd(t *testing.T) {
 			t.Fatalf("%s: %v", c.name, i.Health())
 		}
 		l, status := s.repair(o, i)
-		if h := l.Holes[len(l.Holes)-1]; h.Exact || status.HighWatermark != h.Offsets.Next || h.Offsets.Next < s.story.offset+mostOffsets {
+		if h := l.Holes[len(l.Holes)-1]; h.Exact || status.HighWatermark != h.Offsets.Next || h.Offsets.Next < s.story.offset+maxEntryOffsets {
 			t.Fatalf("%s: %+v, %+v", c.name, h, status)
 		}
 		if status.Term <= s.story.term || c.files[hardStateName] == nil && status.Term < forgottenEntries {
@@ -324,7 +324,7 @@ func TestBadFrameWithoutHardState(t *testing.T) {
 	s := newScene(t)
 	end := s.segments()[len(s.segments())-1]
 	first := s.story.next - 3 // of the last group commit: no frame tells that it was durable
-	at, err := before(testReplica, SegmentBytes{First: segmentNames([]string{end})[0], Bytes: s.files[end]}, first)
+	at, err := bytesBeforeEntry(testReplica, SegmentBytes{First: segmentNames([]string{end})[0], Bytes: s.files[end]}, first)
 	must(t, err)
 	o, i := s.look(map[string][]byte{hardStateName: nil, end: spoil("flip", s.files[end], len(at)+60)})
 	l, _ := s.repair(o, i)
@@ -341,7 +341,7 @@ func TestBeyondRepair(t *testing.T) {
 	s := newScene(t, 17)
 	bad := s.segments()[0]
 	spoiled := spoil("flip", s.files[bad], 60)
-	peers := birth()
+	peers := initial()
 	peers.Configuration.Voters = append(peers.Configuration.Voters, 8, 9)
 	newer := bytes.Clone(s.files[hardStateName])
 	newer[8] = 99
@@ -407,7 +407,7 @@ func TestTearIsCutAndKept(t *testing.T) {
 		t.Fatalf("%d bytes are left of %d", len(got), len(s.files[end]))
 	}
 	must(t, o.Close())
-	s.lives()
+	s.starts()
 }
 
 // TestRepairInterrupted: killed at any step, it leaves the damage or what can be finished.
@@ -441,7 +441,7 @@ func TestRepairInterrupted(t *testing.T) {
 		}
 	}
 	must(t, o.Close())
-	s.lives()
+	s.starts()
 }
 
 // TestOfflineIsRefusedWhileABrokerRuns, and whatever is no log.

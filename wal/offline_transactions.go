@@ -12,7 +12,7 @@ import (
 
 // correctCheckpoints rewrites the checkpoints that follow a gap in the rebuilt log, so that they abort
 // the same transactions as a replay of the log does. See partitions.TransactionReplay.
-func (b *rebuilding) correctCheckpoints(i *Inspection, l *Loss) error {
+func (b *rebuilder) correctCheckpoints(i *Inspection, l *Loss) error {
 	gap := slices.IndexFunc(l.Holes, func(h Hole) bool { return h.Offsets.First < h.Offsets.Next })
 	if gap < 0 || l.base == nil { // without a base, no replica can replay the log
 		return nil
@@ -49,7 +49,7 @@ func (b *rebuilding) correctCheckpoints(i *Inspection, l *Loss) error {
 
 // overwrite writes a file of the new directory. An existing one is a link to an original, which must
 // not change.
-func (b *rebuilding) overwrite(name string, content []byte) error {
+func (b *rebuilder) overwrite(name string, content []byte) error {
 	path := filepath.Join(b.to, name)
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err

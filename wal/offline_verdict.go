@@ -7,49 +7,51 @@ import (
 	"troupe/partitions/id"
 )
 
-// decide decides about a whole log as an opening decides about its end: what is torn, and what is damage of which kind.
+// decide classifies torn writes and damage in the whole log, by the rules that Open applies to its
+// end.
 func (i *Inspection) decide(w *surveyor) {
 	for len(i.contents) < len(w.runs) {
-		i.contents = append(i.contents, content{})
+		i.contents = append(i.contents, runSummary{})
 	}
 	known := Known{
 		Durable: max(i.slot.Durable, i.newest.Index), Commit: max(i.slot.HardState.Commit, i.newest.Index),
 	}
 	if i.slot.Replica == 0 || i.JournalLost {
-		// Nothing tells any more what was durable: everything that verifies is kept, and what is missing before it counts.
+		// There is no record of what was durable. Keep every entry that verifies, and treat those
+		// missing before one as damage.
 		for _, r := range w.runs {
 			known.Durable = max(known.Durable, r.last)
 		}
 	}
-	i.verdict, i.believed = w.decide(known)
+	i.verdict, i.accepted = w.decide(known)
 	v := i.verdict
 	i.First, i.Last, i.Durable = w.firsts[0], v.Last, v.Durable
 	i.decideFront()
-	for n, r := range i.believed {
+	for n, r := range i.accepted {
 		c := &i.contents[n]
 		i.Frames, i.Batches, i.Records = i.Frames+c.frames, i.Batches+c.batches, i.Records+c.records
 		if n > 0 {
-			before := i.believed[n-1]
-			i.found(Finding{Health: HealthHole, File: segmentName(w.firsts[before.segment]), At: int64(before.end), Index: before.last + 1,
+			before := i.accepted[n-1]
+			i.addFinding(Finding{Health: HealthHole, File: segmentName(w.firsts[before.segment]), At: int64(before.end), Index: before.last + 1,
 				Text: missingEntries(before.last+1, r.first-1)})
 		}
-		if c.anchored {
+		if c.hasOffsets {
 			i.Next = max(i.Next, c.next)
 		}
 	}
 	switch d := v.Damage; {
 	case d != nil && d.Kind == partitions.DamageAmnesia:
-		i.found(Finding{Health: HealthAmnesia, File: d.File, At: d.At, Index: d.Index, Text: d.Reason})
+		i.addFinding(Finding{Health: HealthAmnesia, File: d.File, At: d.At, Index: d.Index, Text: d.Reason})
 	case d == nil:
-		if i.Torn = w.behind(v); i.Torn > 0 {
-			i.found(Finding{Health: HealthTorn, File: segmentName(w.firsts[v.Segment]), At: int64(v.At), Index: v.Last + 1,
+		if i.Torn = w.bytesAfter(v); i.Torn > 0 {
+			i.addFinding(Finding{Health: HealthTorn, File: segmentName(w.firsts[v.Segment]), At: int64(v.At), Index: v.Last + 1,
 				Text: fmt.Sprintf("the last %d bytes were never acknowledged and will be truncated when the log is "+
 					"next opened", i.Torn)})
 		}
 	}
 	for n, t := range v.Terms {
 		if n > 0 && t.Term < v.Terms[n-1].Term {
-			i.found(Finding{Health: HealthWrong, Index: t.Index,
+			i.addFinding(Finding{Health: HealthWrong, Index: t.Index,
 				Text: fmt.Sprintf("entry %d has term %d, but the entries before it have the higher term %d",
 					t.Index, t.Term, v.Terms[n-1].Term)})
 		}
@@ -59,7 +61,7 @@ func (i *Inspection) decide(w *surveyor) {
 			continue
 		}
 		if next, known := i.next[c.Checkpoint.Index]; known && next != c.Checkpoint.NextOffset {
-			i.found(Finding{Health: HealthWrong, File: c.Name, Index: c.Checkpoint.Index,
+			i.addFinding(Finding{Health: HealthWrong, File: c.Name, Index: c.Checkpoint.Index,
 				Text: fmt.Sprintf("the checkpoint has next offset %d after entry %d, but in the log the next "+
 					"offset is %d",
 					c.Checkpoint.NextOffset, c.Checkpoint.Index, next)})
@@ -67,11 +69,11 @@ func (i *Inspection) decide(w *surveyor) {
 	}
 }
 
-// decideFront looks for what is missing in front of the first segment.
+// decideFront checks for entries that are missing before the first segment.
 func (i *Inspection) decideFront() {
 	first := i.First
 	if first > i.newest.Index+1 {
-		i.found(Finding{Health: HealthAmnesia, File: segmentName(first), Index: i.newest.Index + 1,
+		i.addFinding(Finding{Health: HealthAmnesia, File: segmentName(first), Index: i.newest.Index + 1,
 			Text: fmt.Sprintf("entries are missing: the log starts at entry %d, but the newest valid checkpoint is "+
 				"at entry %d",
 				first, i.newest.Index)})
@@ -84,23 +86,23 @@ func (i *Inspection) decideFront() {
 	}
 	end := i.Compacted.End()
 	present := end > 0 && i.newest.NextOffset <= end
-	for n := range i.believed {
+	for n := range i.accepted {
 		c := &i.contents[n]
-		present = present || c.anchored && c.base <= max(i.newest.LogStart, end)
+		present = present || c.hasOffsets && c.base <= max(i.newest.LogStart, end)
 	}
 	if present {
-		i.found(Finding{Health: HealthSpare, Index: first - 1, Text: fmt.Sprintf(
+		i.addFinding(Finding{Health: HealthSpare, Index: first - 1, Text: fmt.Sprintf(
 			"the log starts at entry %d without a base checkpoint, but no records within retention are missing",
 			first)})
 		return
 	}
 	i.headless = true
-	i.found(Finding{Health: HealthHole, File: segmentName(first), Index: first - 1,
+	i.addFinding(Finding{Health: HealthHole, File: segmentName(first), Index: first - 1,
 		Text: fmt.Sprintf("the log starts at entry %d without a base checkpoint, and earlier records are missing",
 			first)})
 }
 
-// missingEntries is a sentence.
+// missingEntries describes a range of lost entries.
 func missingEntries(from, to id.Index) string {
 	if from == to {
 		return fmt.Sprintf("entry %d is corrupt or missing", from)

@@ -12,14 +12,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// opening is the way of a replica's directory to an open log:
-//
-//  1. remove what was left half-made;
-//  2. read the hard state, finish the installation of a snapshot if it tells of one, and read the newest checkpoint: what is
-//     known durable and committed;
-//  3. survey the last segments: a tear, damage, or neither;
-//  4. with damage: open for reading only, and change nothing;
-//  5. otherwise cut the tear, and make durable what is believed. The log rests until the first write opens its files.
+// opening is the state of opening a replica's log, which takes these steps:
+//  1. Remove unfinished files.
+//  2. Read the hard state, finish any snapshot installation that it records, and read the newest
+//     checkpoint. They give the known durable and commit indices.
+//  3. Survey the last segments for a torn write or damage.
+//  4. If there is damage, open the log read-only and change nothing.
+//  5. Otherwise truncate the torn write and make the accepted entries durable. The log rests until
+//     the first write opens its files.
 type opening struct {
 	sys          system
 	directory    string
@@ -30,26 +30,26 @@ type opening struct {
 	level        *featureLevel
 	indexCache   *indexCache
 	journal      *journal // nil: none
-	// doubted: this process remembers a doubt about the log. Its durable index is raised to what the survey finds, so that
-	// it can be remembered if this opening fails too.
-	doubted bool
-	// named: no earlier process has left names in the directory that are not durable.
-	named bool
-	doubt doubt
+	// hasFailure is set if this process has recorded a failure for the log. failure.durable is
+	// raised to what the survey finds, so that it is remembered if this open fails too.
+	hasFailure bool
+	// namesDurable is set if no earlier process can have left unsynced names in the directory.
+	namesDurable bool
+	failure      failure
 
-	names       []string
-	firsts      []id.Index // of all segments but the leftovers
-	sizes       []int64    // of the first segments, as far as discontinuity has looked
-	leftovers   []id.Index // of segments that the base has replaced; still on disk
-	slot        Slot
-	kept        int // the place where slot is certainly durable; -1: none
-	checkpoints *checkpoints
-	newest      *partitions.Checkpoint
-	base        *partitions.Checkpoint
-	lo          int            // the first segment surveyed, in firsts
-	segments    []SegmentBytes // those surveyed
-	verdict     Verdict
-	recovered   partitions.Recovered
+	names        []string
+	firsts       []id.Index // of all segments but the leftovers
+	sizes        []int64    // of the leading segments that discontinuity has checked
+	leftovers    []id.Index // of segments that the base has replaced; still on disk
+	slot         Slot
+	durablePlace int // the position at which slot is certainly durable; -1: none
+	checkpoints  *checkpoints
+	newest       *partitions.Checkpoint
+	base         *partitions.Checkpoint
+	lo           int            // the first segment surveyed, in firsts
+	segments     []SegmentBytes // those surveyed
+	verdict      Verdict
+	recovered    partitions.Recovered
 
 	manifest    *compaction.Manifest
 	requiredEnd id.Offset // the compacted end that the log relies on
@@ -57,16 +57,19 @@ type opening struct {
 	compacted *partitions.Damage
 }
 
-// doubt is why a log is not simply what its files read: a write or fsync of it has failed in this process.
-type doubt struct {
-	// poisoned: while it was open. Nothing above durable is believed, however well it reads, and nobody relied on it.
-	// Otherwise it failed during an opening: everything is as believable as before, and nothing is certainly durable.
+// failure records that a write or fsync of a log has failed in this process, so that its files may
+// read differently from what is on disk.
+type failure struct {
+	// poisoned is set if the failure happened while the log was open. Nothing above durable is then
+	// trusted, even if it verifies; none of it was acknowledged. Otherwise an open failed, or a
+	// write found the disk full: the files are as trustworthy as before, but nothing is certainly
+	// durable.
 	poisoned bool
 	durable  id.Index
 }
 
-// open opens the log. Its errors unwrap to partitions.ErrDamaged where there is nothing to read from, and to
-// partitions.ErrNewer; others are the operating system's.
+// open opens the log. The error unwraps to partitions.ErrDamaged if not even a read-only log can be
+// opened, or to partitions.ErrNewer. Other errors are the operating system's.
 func (o *opening) open() (*Log, error) {
 	var err error
 	if o.names, err = removeUnfinished(o.directory); err != nil {
@@ -79,7 +82,7 @@ func (o *opening) open() (*Log, error) {
 	if err := o.survey(); err != nil {
 		return nil, err
 	}
-	o.doubt.durable = max(o.doubt.durable, o.verdict.Durable)
+	o.failure.durable = max(o.failure.durable, o.verdict.Durable)
 	if o.compacted, err = o.readManifest(); err != nil {
 		return nil, err
 	}
@@ -116,7 +119,8 @@ func worst(found ...*partitions.Damage) (w *partitions.Damage) {
 	return w
 }
 
-// readState reads what is known beside the segments. The damage it returns leaves something to read from.
+// readState reads the hard state and the checkpoints. If it returns a Damage, the log can still be
+// opened read-only.
 func (o *opening) readState() (*partitions.Damage, error) {
 	var damage *partitions.Damage
 	buffer := slotsBuffers.Get().(*slotsBuffer)
@@ -125,7 +129,7 @@ func (o *opening) readState() (*partitions.Damage, error) {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
-	o.slot, o.kept, err = ReadSlots(b)
+	o.slot, o.durablePlace, err = ReadSlots(b)
 	if errors.Is(err, partitions.ErrNewer) {
 		return nil, fmt.Errorf("%s: %w", hardStateName, err)
 	}
@@ -133,7 +137,7 @@ func (o *opening) readState() (*partitions.Damage, error) {
 		err = fmt.Errorf("it belongs to replica %d: %w", o.slot.Replica, partitions.ErrDamaged)
 	}
 	if err != nil {
-		o.slot, o.kept = Slot{Replica: o.owner}, -1
+		o.slot, o.durablePlace = Slot{Replica: o.owner}, -1
 		damage = &partitions.Damage{
 			Kind: partitions.DamageAmnesia, File: hardStateName,
 			Reason: fmt.Sprintf("cannot read the hardstate file, so the replica's last vote is unknown: %v", err),
@@ -158,7 +162,7 @@ func (o *opening) readState() (*partitions.Damage, error) {
 		return nil, err
 	}
 	if o.slot.Phase == PhaseEmpty {
-		return damage, o.untouched()
+		return damage, o.checkEmpty()
 	}
 	if o.newest == nil || len(o.firsts) == 0 {
 		return nil, fmt.Errorf("%s has %d segments and no valid checkpoint: %w",
@@ -167,9 +171,9 @@ func (o *opening) readState() (*partitions.Damage, error) {
 	return damage, nil
 }
 
-// untouched demands that a log which its hard state calls empty is. Anything else in it means that the hard state is not
-// the one that was written last.
-func (o *opening) untouched() error {
+// checkEmpty returns an error unless a log in PhaseEmpty really is empty. Any content means that
+// its hard state is stale.
+func (o *opening) checkEmpty() error {
 	if len(o.firsts) != 1 || o.firsts[0] != 1 || len(o.checkpoints.indices)+len(o.checkpoints.bases) > 0 {
 		return fmt.Errorf("%s must be empty until its first snapshot arrives, but has segments %v and checkpoints %v: %w",
 			o.directory, o.firsts, slices.Concat(o.checkpoints.indices, o.checkpoints.bases), partitions.ErrDamaged)
@@ -182,18 +186,19 @@ func (o *opening) untouched() error {
 	return err
 }
 
-// survey reads the last segments, at least two, and further back while the durable index lies before them, or nothing in them is
-// believed: their first term tells which begin in front of them. What lies there was fsynced when it was rolled: its damage is
-// found by reads.
+// survey reads the last two segments, and then earlier ones until they reach back to the durable
+// index and contain an accepted entry. termFinder needs that entry's term to find the terms before
+// it. Still earlier segments were fsynced when they were rolled, and reads detect any damage in
+// them.
 func (o *opening) survey() error {
-	index, _ := stands(o.newest)
+	index, _ := checkpointPosition(o.newest)
 	known := Known{
 		Durable:  max(o.slot.Durable, index),
 		Commit:   max(o.slot.HardState.Commit, index),
-		Poisoned: o.doubt.poisoned,
+		Poisoned: o.failure.poisoned,
 	}
-	if o.doubt.poisoned {
-		known.Durable = max(known.Durable, o.doubt.durable)
+	if o.failure.poisoned {
+		known.Durable = max(known.Durable, o.failure.durable)
 	}
 	for o.lo = len(o.firsts); ; {
 		o.lo--
@@ -214,9 +219,10 @@ func (o *opening) survey() error {
 	}
 }
 
-// discontinuity looks for what is missing in front of the segments surveyed, as far as names and sizes tell.
+// discontinuity checks file names and sizes for entries that are missing before the surveyed
+// segments.
 func (o *opening) discontinuity() (*partitions.Damage, error) {
-	index, _ := stands(o.newest)
+	index, _ := checkpointPosition(o.newest)
 	if want := index + 1; o.firsts[0] > want {
 		return &partitions.Damage{
 			Kind: partitions.DamageAmnesia, File: segmentName(o.firsts[0]), Index: want,
@@ -225,7 +231,7 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 				o.firsts[0], want-1),
 		}, nil
 	}
-	begins, dropped := o.checkpoints.begins(), o.checkpoints.dropped()
+	begins, dropped := o.checkpoints.baseIndex(), o.checkpoints.dropped()
 	if begins != 0 && o.firsts[0] > begins+1 || dropped != 0 && o.firsts[0] != dropped+1 {
 		return &partitions.Damage{
 			Kind: partitions.DamageHole, File: segmentName(o.firsts[0]), Index: begins + 1,
@@ -251,8 +257,8 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 	return nil, nil
 }
 
-// headless tells whether records are missing in front of the first segment: no checkpoint is of the entry before it, and its
-// first batch lies above the log start and the compacted end.
+// headless returns a Damage if records are missing before the first segment: the preceding entry
+// has no checkpoint, and the first batch is above both the log start and the compacted end.
 func (o *opening) headless() (*partitions.Damage, error) {
 	first := o.firsts[0]
 	if o.newest == nil || o.checkpoints.listed(first-1) {
@@ -279,11 +285,11 @@ func (o *opening) headless() (*partitions.Damage, error) {
 	}, nil
 }
 
-// recover fills in Recovered. The commit index is clamped to what is there; a term seen in the log or in a checkpoint was
-// reached, though nobody was voted for in it.
+// recover fills in o.recovered. It clamps the commit index to the last entry. If the log or a
+// checkpoint has a higher term than the hard state, it adopts that term, without a vote.
 func (o *opening) recover(damage *partitions.Damage, terms []partitions.TermStart) {
 	v, state := o.verdict, o.slot.HardState
-	index, term := stands(o.newest)
+	index, term := checkpointPosition(o.newest)
 	if n := len(terms); n > 0 {
 		term = max(term, terms[n-1].Term)
 	}
@@ -297,11 +303,11 @@ func (o *opening) recover(damage *partitions.Damage, terms []partitions.TermStar
 		Durable: v.Durable, Torn: v.Torn, Damage: damage,
 	}
 	if damage != nil {
-		o.recovered.Torn = 0 // nothing is cut
+		o.recovered.Torn = 0 // a damaged log is not truncated
 	}
 }
 
-// log makes a log of what was found, without anything to write with.
+// log builds a Log from what was found, without the means to write.
 func (o *opening) log() *Log {
 	l := &Log{
 		sys: o.sys, directory: o.directory, owner: o.owner, segmentBytes: o.segmentBytes, awake: o.awake,
@@ -311,7 +317,7 @@ func (o *opening) log() *Log {
 	}
 	l.begin, l.commit, l.requiredEnd = o.firsts[0], l.state.Commit, o.requiredEnd
 	l.compacted.open(l, o.manifest, o.compacted)
-	if begins := o.checkpoints.begins(); begins != 0 && begins < l.begin {
+	if begins := o.checkpoints.baseIndex(); begins != 0 && begins < l.begin {
 		l.begin = begins + 1
 	}
 	l.terms = KnownTerms{Found: o.recovered.Terms, Last: o.recovered.Last}
@@ -324,7 +330,7 @@ func (o *opening) log() *Log {
 		if i < len(o.sizes) {
 			s.size = o.sizes[i]
 		} else if info, err := os.Stat(l.path(s)); err == nil {
-			s.size = info.Size() // a file that is gone has none: reading it reports damage
+			s.size = info.Size() // a missing file keeps size 0, and reading it reports damage
 		}
 		l.addSegment(s)
 	}
@@ -332,19 +338,20 @@ func (o *opening) log() *Log {
 	return l
 }
 
-// writable repairs, and makes a log that can be appended to.
+// writable repairs the log and returns it ready for appends.
 func (o *opening) writable() (*Log, error) {
-	whole := !o.doubted && o.verdict.Torn == 0 && o.verdict.Segment == len(o.segments)-1 &&
+	clean := !o.hasFailure && o.verdict.Torn == 0 && o.verdict.Segment == len(o.segments)-1 &&
 		o.slot.Durable == o.verdict.Last && o.slot.HardState == o.recovered.HardState
 	var err error
 	switch {
-	case !whole:
+	case !clean:
 		err = o.repairTail()
-	case o.kept < 0: // as a process leaves it that was killed
+	case o.durablePlace < 0: // as a killed process leaves it
 		err = o.rewriteSlots(o.slot)
-	case !o.named:
-		// What reads as clean may have been renamed by a process that was killed before its fsync of the directory: a power
-		// loss would take the file back, with everything written to it since.
+	case !o.namesDurable:
+		// The log looks clean, but a process may have renamed a file and been killed before it
+		// fsynced the directory. A power loss would then undo the rename, and lose everything
+		// written to the file since.
 		err = o.sys.syncDirectory(o.directory)
 	}
 	if err != nil {
@@ -367,12 +374,12 @@ func (o *opening) writable() (*Log, error) {
 		return nil, err
 	}
 	l.index.load()
-	l.slots = slotsOf(o.sys, o.directory, o.slot, max(o.kept, 0))
+	l.slots = slotsOf(o.sys, o.directory, o.slot, max(o.durablePlace, 0))
 	return l, nil
 }
 
-// finishDrop removes what an interrupted DropFront left. The base's name is durable: by repairTail, the syncfs at the start, or the fsync of a clean
-// directory.
+// finishDrop removes the leftovers of an interrupted DropFront. The base's name is durable by now,
+// through the directory fsync in writable or the syncfs at startup.
 func (o *opening) finishDrop() error {
 	if len(o.leftovers) == 0 {
 		return nil
@@ -380,10 +387,11 @@ func (o *opening) finishDrop() error {
 	if err := dropSegments(o.sys, o.directory, o.leftovers); err != nil {
 		return err
 	}
-	return o.checkpoints.thin()
+	return o.checkpoints.prune()
 }
 
-// repairTail cuts the tear and makes durable what is believed. Each step leaves a directory that opens to the same log.
+// repairTail truncates a torn write and makes the accepted entries durable. After a crash at any
+// step, the directory opens to the same log.
 func (o *opening) repairTail() error {
 	v := o.verdict
 	if err := removeSegments(o.sys, o.directory, o.firsts[o.lo+v.Segment+1:]); err != nil {
@@ -391,8 +399,9 @@ func (o *opening) repairTail() error {
 	}
 	end := o.segments[v.Segment]
 	path := filepath.Join(o.directory, segmentName(end.First))
-	if o.doubt.poisoned {
-		// Pages of the old file may be marked clean without being on the disk: a new file has none of them.
+	if o.failure.poisoned {
+		// The old file may have pages that are marked clean but are not on disk. A new file has
+		// none.
 		if err := replaceFile(o.sys, path, end.Bytes[:v.At]); err != nil {
 			return err
 		}
@@ -409,21 +418,23 @@ func (o *opening) repairTail() error {
 	return o.renewSlots(state)
 }
 
-// renewSlots writes the hard state to a new file, and fsyncs the directory, which may have new segments. Where the disk has
-// no room for one the old file must do, unless an fsync of it failed: a log on a full disk has to be readable.
+// renewSlots writes the hard state to a new file and fsyncs the directory, which may have new
+// segments. A log must be readable on a full disk, so it then falls back to the existing file,
+// unless the log was poisoned.
 func (o *opening) renewSlots(next Slot) error {
 	next.Sequence = o.slot.Sequence + 1
 	err := createSlots(o.sys, o.directory, next)
-	if err == nil || o.doubt.poisoned || !errors.Is(err, partitions.ErrDiskFull) {
-		o.slot, o.kept = next, 0
+	if err == nil || o.failure.poisoned || !errors.Is(err, partitions.ErrDiskFull) {
+		o.slot, o.durablePlace = next, 0
 		return err
 	}
 	return o.rewriteSlots(next)
 }
 
-// rewriteSlots writes the hard state into the file that is there, and fsyncs the directory. What was read may be in the page cache only,
-// and after an fsync that failed in an earlier process its page may be marked clean there. So it is first made durable in the scratch
-// place: then the write into another place can be torn, and so can the next one into this.
+// rewriteSlots writes the hard state into the existing file and fsyncs the directory. The slot that
+// was read may exist only in the page cache, even marked clean if an fsync failed in an earlier
+// process. So it is first made durable in the scratch slot. After that, it is safe to tear the
+// write to another slot, and then the next write to the scratch slot.
 func (o *opening) rewriteSlots(next Slot) error {
 	buffer := slotsBuffers.Get().(*slotsBuffer)
 	defer slotsBuffers.Put(buffer)
@@ -432,19 +443,19 @@ func (o *opening) rewriteSlots(next Slot) error {
 		return err
 	}
 	f := slotsOf(o.sys, o.directory, o.slot, NewestPlace(b))
-	if err = f.note(o.slot); err == nil {
+	if err = f.writeScratch(o.slot); err == nil {
 		err = f.sys.syncBytes(f.file)
 	}
 	if err == nil {
-		err = f.keep(next)
+		err = f.writeSynced(next)
 	}
-	o.slot, o.kept = f.noted, f.place
+	o.slot, o.durablePlace = f.latest, f.place
 	return errors.Join(err, f.close(), o.sys.syncDirectory(o.directory))
 }
 
-// rewrite makes the entries above the durable index durable. They are written again, the same bytes in the same places,
-// and then fsynced: an fsync that failed in an earlier process may have left their pages marked clean, and another fsync
-// alone would do nothing.
+// rewrite makes the entries above the durable index durable, by writing the same bytes again and
+// fsyncing them. An fsync alone might do nothing, because a failed fsync in an earlier process may
+// have left their pages marked clean.
 func (o *opening) rewrite() error {
 	v := o.verdict
 	if v.Last == v.Durable {
@@ -454,7 +465,7 @@ func (o *opening) rewrite() error {
 		if i == v.Segment {
 			s.Bytes = s.Bytes[:v.At]
 		}
-		from, err := before(o.owner, s, min(v.Durable, v.Last)+1)
+		from, err := bytesBeforeEntry(o.owner, s, min(v.Durable, v.Last)+1)
 		if err != nil {
 			continue // the segment ends at or below the durable index
 		}

@@ -143,7 +143,7 @@ func TestBrokenInvariants(t *testing.T) {
 	b := newBench(t, Options{system: &faulty{}})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.batches(4, 100)...)
-	above := birth()
+	above := initial()
 	above.Index = s.next
 	for name, f := range []func(){
 		func() { _ = l.SaveCheckpoint(&above) },                                                         // of what is not durable

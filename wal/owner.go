@@ -14,18 +14,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// keepOwner gives a file or directory that was just made the mode of the file that it is to replace. One that root has made gets its
-// owner, too, or else that of the directory around it: the broker's own user could not open what a repair by root leaves.
+// keepOwner gives a newly created file or directory the mode of the one that it will replace. If
+// the process is root, it also gives it that file's owner, or else the parent directory's.
+// Otherwise a repair run as root would leave files that the broker's user cannot open.
 //
-// Not every file system has owners, and not every root may give files away. That is no error: checkAccess tells whom it concerns.
+// Some file systems have no owners, and root is not always allowed to chown. That is not an error:
+// checkAccess reports it to the affected user.
 func keepOwner(path string) error {
-	made, err := os.Lstat(path)
+	created, err := os.Lstat(path)
 	if err != nil {
 		return err
 	}
-	owner := made
+	owner := created
 	if old, err := os.Lstat(strings.TrimSuffix(path, newSuffix)); err == nil {
-		if owner = old; old.Mode() != made.Mode() {
+		if owner = old; old.Mode() != created.Mode() {
 			if err := os.Chmod(path, old.Mode().Perm()); err != nil {
 				return err
 			}
@@ -40,7 +42,7 @@ func keepOwner(path string) error {
 		}
 	}
 	uid, gid := ownerOf(owner)
-	if has, of := ownerOf(made); has == uid && of == gid {
+	if createdUID, createdGID := ownerOf(created); createdUID == uid && createdGID == gid {
 		return nil
 	}
 	if err := os.Lchown(path, uid, gid); !errors.Is(err, os.ErrPermission) {
@@ -55,8 +57,9 @@ func ownerOf(info os.FileInfo) (uid, gid int) {
 	return int(s.Uid), int(s.Gid)
 }
 
-// checkAccess returns ErrOwner for the first file of a data directory that this process may not use: its log could never be opened.
-// What is not Troupe's is not looked at, nor what only a repair has kept.
+// checkAccess returns ErrOwner for the first file of a data directory that this process cannot
+// access, since its log could never be opened. It ignores foreign files, and those that a repair
+// has set aside.
 func checkAccess(data string) error {
 	for _, name := range []string{"", lockName, identityName, registerName, replicasName} {
 		if err := mayUse(data, name, true); err != nil {
@@ -65,7 +68,7 @@ func checkAccess(data string) error {
 	}
 	entries, err := os.ReadDir(filepath.Join(data, replicasName))
 	if err != nil {
-		return nil // there is none yet, or whoever opens it tells
+		return nil // it does not exist yet, or opening it will report the error
 	}
 	for _, e := range entries {
 		if _, _, ok := parseReplicaName(e.Name()); !ok {
@@ -79,7 +82,7 @@ func checkAccess(data string) error {
 		if err != nil {
 			continue
 		}
-		written := []string{hardStateName} // the others are read, and replaced
+		written := []string{hardStateName} // other files are only read or replaced
 		if firsts := segmentNames(names); len(firsts) > 0 {
 			written = append(written, segmentName(firsts[len(firsts)-1]))
 		}
@@ -92,7 +95,8 @@ func checkAccess(data string) error {
 	return nil
 }
 
-// mayUse returns ErrOwner, with the file's owner and the next step, if this process may not read a file, or not write to it.
+// mayUse returns ErrOwner, with the file's owner and a remedy, if this process cannot read a file
+// or, if write is set, write to it.
 func mayUse(data, name string, write bool) error {
 	path, mode := filepath.Join(data, name), uint32(unix.R_OK)
 	if write {
@@ -103,7 +107,7 @@ func mayUse(data, name string, write bool) error {
 	}
 	info, err := os.Lstat(path)
 	if err != nil {
-		return nil // it lies behind a directory that is closed to us
+		return nil // a parent directory is inaccessible
 	}
 	uid, _ := ownerOf(info)
 	owner, own := userName(uid), userName(os.Geteuid())
@@ -115,7 +119,7 @@ func mayUse(data, name string, write bool) error {
 		ErrOwner, path, owner, info.Mode(), own, step)
 }
 
-// userName names a user for people.
+// userName returns a user's name, or the id if it has none.
 func userName(uid int) string {
 	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil {
 		return u.Username

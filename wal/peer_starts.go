@@ -13,9 +13,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// The lives file of a data directory: in which start every other broker was met last. A broker whose directory was put back to
-// an older copy knows nothing of what it has acknowledged since, and cannot know that; those who met it can, also when all of
-// them were started again meanwhile. Little endian, a record for each node, in the order of nodes:
+// The file "lives" in a data directory records the last seen start of every other broker. A broker
+// whose directory was restored from an older copy has lost what it acknowledged since, and cannot
+// detect that itself. With this file its peers can, even if all of them have restarted meanwhile.
+// There is one record per node, in node order. Little endian:
 //
 //	 0       4        8         9          16     24            32      40
 //	+-------+--------+---------+----------+------+-------------+-------+----------
@@ -23,13 +24,13 @@ import (
 //	+-------+--------+---------+----------+------+-------------+-------+----------
 //	        |        |<--------------- covered by the checksum ------------------
 const (
-	livesVersion   = 1
-	livesHeader    = 16
-	peerStartBytes = 24
-	livesName      = "lives"
+	peerStartsVersion = 1
+	peerStartsHeader  = 16
+	peerStartBytes    = 24
+	peerStartsName    = "lives"
 )
 
-var livesMagic = [4]byte{0xF5, 'T', 'R', 'V'}
+var peerStartsMagic = [4]byte{0xF5, 'T', 'R', 'V'}
 
 // PeerStart is one start of another broker.
 type PeerStart struct {
@@ -37,13 +38,14 @@ type PeerStart struct {
 	Incarnation, Nonce uint64
 }
 
-// AppendPeerStarts appends the bytes of a lives file, of lives in ascending order of their nodes, to dst and returns the result.
-func AppendPeerStarts(dst []byte, lives []PeerStart) []byte {
+// AppendPeerStarts appends the bytes of a "lives" file to dst and returns the result. starts must
+// be sorted by node.
+func AppendPeerStarts(dst []byte, starts []PeerStart) []byte {
 	le := binary.LittleEndian
 	at := len(dst)
-	dst = append(dst, livesMagic[:]...)
-	dst = append(dst, 0, 0, 0, 0, livesVersion, 0, 0, 0, 0, 0, 0, 0)
-	for _, l := range lives {
+	dst = append(dst, peerStartsMagic[:]...)
+	dst = append(dst, 0, 0, 0, 0, peerStartsVersion, 0, 0, 0, 0, 0, 0, 0)
+	for _, l := range starts {
 		dst = le.AppendUint64(dst, uint64(l.Node))
 		dst = le.AppendUint64(dst, l.Incarnation)
 		dst = le.AppendUint64(dst, l.Nonce)
@@ -52,60 +54,61 @@ func AppendPeerStarts(dst []byte, lives []PeerStart) []byte {
 	return dst
 }
 
-// ParsePeerStarts reads a lives file. Its errors unwrap to partitions.ErrDamaged or partitions.ErrNewer.
+// ParsePeerStarts decodes a "lives" file. Its errors unwrap to partitions.ErrDamaged or
+// partitions.ErrNewer.
 func ParsePeerStarts(b []byte) ([]PeerStart, error) {
 	le := binary.LittleEndian
-	if len(b) < livesHeader || [4]byte(b) != livesMagic || le.Uint32(b[4:]) != checksum(0, b[8:]) {
+	if len(b) < peerStartsHeader || [4]byte(b) != peerStartsMagic || le.Uint32(b[4:]) != checksum(0, b[8:]) {
 		return nil, fmt.Errorf("checksum mismatch: %w", partitions.ErrDamaged)
 	}
-	var lives []PeerStart
-	for at := livesHeader; at+peerStartBytes <= len(b); at += peerStartBytes {
-		lives = append(lives, PeerStart{id.Node(le.Uint64(b[at:])), le.Uint64(b[at+8:]), le.Uint64(b[at+16:])})
+	var starts []PeerStart
+	for at := peerStartsHeader; at+peerStartBytes <= len(b); at += peerStartBytes {
+		starts = append(starts, PeerStart{id.Node(le.Uint64(b[at:])), le.Uint64(b[at+8:]), le.Uint64(b[at+16:])})
 	}
-	ordered := slices.IsSortedFunc(lives, func(a, b PeerStart) int {
+	ordered := slices.IsSortedFunc(starts, func(a, b PeerStart) int {
 		if a.Node < b.Node {
 			return -1
 		}
-		return 1 // there is one record of each node
+		return 1 // also rejects duplicate nodes
 	})
-	if !ordered || string(AppendPeerStarts(nil, lives)) != string(b) {
+	if !ordered || string(AppendPeerStarts(nil, starts)) != string(b) {
 		return nil, fmt.Errorf("unsupported version %d (%d bytes): %w", b[8], len(b), partitions.ErrNewer)
 	}
-	return lives, nil
+	return starts, nil
 }
 
-// loadPeerStarts reads whom this broker has met. Who cannot read it goes on without: it matters only where another broker's
-// directory was tampered with, too.
+// loadPeerStarts reads the "lives" file. A broker can run without it: it matters only if another
+// broker's directory was tampered with too.
 func (d *Directory) loadPeerStarts() (map[id.Node]PeerStart, error) {
-	lives := map[id.Node]PeerStart{}
-	b, err := os.ReadFile(filepath.Join(d.path, livesName))
+	starts := map[id.Node]PeerStart{}
+	b, err := os.ReadFile(filepath.Join(d.path, peerStartsName))
 	if errors.Is(err, os.ErrNotExist) {
-		return lives, nil
+		return starts, nil
 	}
 	var all []PeerStart
 	if err == nil {
 		all, err = ParsePeerStarts(b)
 	}
 	if err != nil {
-		return lives, fmt.Errorf("%s: %w", filepath.Join(d.path, livesName), err)
+		return starts, fmt.Errorf("%s: %w", filepath.Join(d.path, peerStartsName), err)
 	}
 	for _, l := range all {
-		lives[l.Node] = l
+		starts[l.Node] = l
 	}
-	return lives, nil
+	return starts, nil
 }
 
-// Met returns in which start each other broker was met last, ordered by node. The error tells that it cannot be known; Meet begins
-// anew then.
+// Met returns the last seen start of every other broker, ordered by node. After an error, Meet
+// starts from an empty list.
 func (d *Directory) Met() ([]PeerStart, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	lives, err := d.loadPeerStarts()
-	d.peerStarts = lives
+	starts, err := d.loadPeerStarts()
+	d.peerStarts = starts
 	return d.sortedPeerStarts(), err
 }
 
-// Meet makes durable in which start another broker was met. Met must have been called.
+// Meet durably records the latest start of another broker. Met must have been called first.
 func (d *Directory) Meet(l PeerStart) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -113,7 +116,7 @@ func (d *Directory) Meet(l PeerStart) error {
 		return nil
 	}
 	d.peerStarts[l.Node] = l
-	return replaceFile(d.options.system, filepath.Join(d.path, livesName), AppendPeerStarts(nil, d.sortedPeerStarts()))
+	return replaceFile(d.options.system, filepath.Join(d.path, peerStartsName), AppendPeerStarts(nil, d.sortedPeerStarts()))
 }
 
 func (d *Directory) sortedPeerStarts() []PeerStart {

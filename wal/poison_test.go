@@ -38,7 +38,7 @@ func TestPoisoned(t *testing.T) {
 				}
 				wantErr(t, l.Append(write), partitions.ErrPoisoned)
 				wantErr(t, l.Sync(), partitions.ErrPoisoned)
-				c := birth()
+				c := initial()
 				wantErr(t, l.SaveCheckpoint(&c), partitions.ErrPoisoned)
 				must(t, l.Close())
 
@@ -146,7 +146,7 @@ func live(l partitions.Log, offered map[id.Index][]string) (durable id.Index, vo
 		!step(s.batches(20, 150), partitions.HardState{Term: 2, Vote: 5, Commit: 20}) {
 		return
 	}
-	c := birth()
+	c := initial()
 	c.Index = 15
 	if err = l.SaveCheckpoint(&c); err != nil {
 		return

@@ -9,8 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// catalogTopic is the topic of the catalog, in every cluster. Its log holds what brokers keep of passwords: nobody but the owner of its files may
-// read them.
+// catalogTopic is the catalog's topic id in every cluster. Its log holds the credentials derived
+// from passwords, so only the owner may read its files.
 const catalogTopic id.TopicID = 1
 
 // The modes of a log's files.
@@ -19,7 +19,8 @@ const (
 	privateMode fs.FileMode = 0o600
 )
 
-// modeIn is the mode of files that are made in the directory of a replica, finished or not.
+// modeIn returns the mode for new files in a replica's directory, which may still have its
+// temporary name.
 func modeIn(directory string) fs.FileMode {
 	if p, _, ok := parseReplicaName(strings.TrimSuffix(filepath.Base(directory), newSuffix)); ok && p.Topic == catalogTopic {
 		return privateMode
@@ -27,12 +28,12 @@ func modeIn(directory string) fs.FileMode {
 	return logMode
 }
 
-// restrict takes the files of a directory from all but their owner: programs of old made them readable by a group. What does not let itself be
-// restricted is opened all the same: not every file system has modes.
+// restrict makes the files in a directory accessible only to their owner. Older versions made them
+// group-readable. It ignores errors, because some file systems have no modes.
 func restrict(directory string) {
 	entries, err := os.ReadDir(directory)
 	if err != nil {
-		return // opening the log tells
+		return // opening the log will report it
 	}
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&^privateMode != 0 {

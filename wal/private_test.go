@@ -40,7 +40,7 @@ func TestCatalogIsPrivate(t *testing.T) {
 	l, err := b.directory.Open(catalog, replica)
 	must(t, err)
 	modes(path, privateMode)
-	must(t, l.SaveCheckpoint(new(birth())))
+	must(t, l.SaveCheckpoint(new(initial())))
 	modes(path, privateMode)
 	must(t, l.Close())
 	modes(b.replicaPath(), logMode)

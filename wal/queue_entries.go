@@ -103,7 +103,7 @@ var _ partitions.SkippingLog = (*Log)(nil)
 
 // SkipToOffsets implements partitions.SkippingLog.
 func (l *Log) SkipToOffsets(from id.Index) (id.Index, error) {
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return 0, err
 	}
 	defer l.fileLock.RUnlock()

@@ -13,12 +13,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// Cold reads: by pread from the segment files, on any number of goroutines, while the writer appends. A read sees the
-// entries there were when it reached a segment. tidwall's Read is never used: two of them at once race.
+// Cold reads use pread on the segment files, from any number of goroutines, while the writer
+// appends. A read sees the entries that a segment had when the read reached it. tidwall's Read is
+// never used, because concurrent calls race.
 
-// view is one segment as a read found it.
+// view is a reader's snapshot of one segment.
 type view struct {
-	place int // in Log.segments
+	pos   int // in Log.segments
 	first id.Index
 	size  int64
 	index *sparse // complete up to size; nil if it is not in memory
@@ -29,8 +30,8 @@ type view struct {
 	want id.Index
 }
 
-// reading begins a read; the caller ends it with l.fileLock.RUnlock.
-func (l *Log) reading() error {
+// beginRead starts a read. If it succeeds, the caller ends the read with l.fileLock.RUnlock.
+func (l *Log) beginRead() error {
 	l.fileLock.RLock()
 	if l.closed {
 		l.fileLock.RUnlock()
@@ -39,11 +40,12 @@ func (l *Log) reading() error {
 	return nil
 }
 
-// viewLocked describes segment i. Of a segment that still grows the index is copied, but for its points: of those only
-// newest of the last one ever changes, and atTime is called under mu.
+// viewLocked returns a view of segment i. The index of the active segment is copied shallowly.
+// Sharing its points is safe: only the last point's newest ever changes, and atTime, which reads
+// it, is called under mu.
 func (l *Log) viewLocked(i int) view {
 	s := l.segments[i]
-	v := view{place: i, first: s.first, size: s.size, want: l.last + 1}
+	v := view{pos: i, first: s.first, size: s.size, want: l.last + 1}
 	if i+1 < len(l.segments) {
 		v.want, v.index, v.bounds, v.known = l.segments[i+1].first, s.cached.Load(), s.bounds, s.known
 	} else if s.index != nil {
@@ -107,7 +109,7 @@ var scanBuffers = sync.Pool{New: func() any { return new([]byte) }}
 func (l *Log) scanSegment(v view, cache bool) (_ view, err error) {
 	buffer := scanBuffers.Get().(*[]byte)
 	defer scanBuffers.Put(buffer)
-	// A log that is only read may end in bytes that are not believed, so the file's size does not count.
+	// A read-only log may end in bytes that were not accepted, so read only v.size bytes.
 	if *buffer, err = readStart(l.directory, v.first, v.size, *buffer); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return view{}, err
 	}
@@ -117,12 +119,12 @@ func (l *Log) scanSegment(v view, cache bool) (_ view, err error) {
 	v.bounds, v.known = v.index.bounds, true
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := l.segments[v.place] // whatever moves a segment in the list waits for this read
-	if v.place+1 == len(l.segments) {
+	s := l.segments[v.pos] // positions in the list cannot change during a read
+	if v.pos+1 == len(l.segments) {
 		s.index = v.index
 		return v, nil
 	}
-	l.setBounds(v.place, v.bounds)
+	l.setBounds(v.pos, v.bounds)
 	if cache {
 		l.index.cache.add(s, v.index)
 	}
@@ -131,7 +133,7 @@ func (l *Log) scanSegment(v view, cache bool) (_ view, err error) {
 
 // Entries implements partitions.Log. It returns ErrRange for entries that are not in the log.
 func (l *Log) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error) {
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return nil, err
 	}
 	defer l.fileLock.RUnlock()
@@ -154,7 +156,7 @@ func (l *Log) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error)
 		}
 		entries = append(entries, more...)
 		if full || err != nil {
-			break // what verifies is returned; the next call meets the error
+			break // return the valid entries; the next call hits the error
 		}
 		lo += id.Index(len(more))
 		for i := range more {
@@ -164,8 +166,8 @@ func (l *Log) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error)
 	return entries, nil
 }
 
-// entriesOfSegment reads from lo up to the end of its segment; full tells that the next entry did not fit. The first one
-// is returned however large if always is set.
+// entriesOfSegment reads from lo up to hi or the end of lo's segment. full reports whether it
+// stopped at maxBytes. If always is set, the first entry is returned whatever its size.
 func (l *Log) entriesOfSegment(lo, hi id.Index, maxBytes int, always bool) (entries []partitions.Entry, full bool, err error) {
 	l.mu.Lock()
 	i := l.segmentOf(lo)
@@ -206,7 +208,7 @@ func (l *Log) entriesOfSegment(lo, hi id.Index, maxBytes int, always bool) (entr
 	return entries, false, nil
 }
 
-// damaged is the error for bytes that do not verify.
+// damaged returns the error for bytes that do not verify.
 func (l *Log) damaged(v view, at int64, index id.Index) error {
 	return fmt.Errorf("replica %d, segment %s, byte %d, entry %d: %w",
 		l.owner, segmentName(v.first), at, index, partitions.ErrDamaged)
@@ -219,7 +221,7 @@ func (l *Log) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error)
 
 // readBatches reads into the buffers of a lease, or into new memory if that is nil.
 func (l *Log) readBatches(from, until id.Offset, maxBytes int, buffers *lease) ([][]byte, error) {
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return nil, err
 	}
 	defer l.fileLock.RUnlock()
@@ -239,10 +241,10 @@ func (l *Log) readBatches(from, until id.Offset, maxBytes int, buffers *lease) (
 		if err = l.batchesOfSegment(v, &q); err != nil || q.done {
 			break
 		}
-		v, ok, err = l.indexed(l.nextWithOffsets(v.place + 1))
+		v, ok, err = l.indexed(l.nextWithOffsets(v.pos + 1))
 	}
 	if len(q.batches) > 0 {
-		return q.batches, nil // what verifies is returned; the next call meets the error
+		return q.batches, nil // return the valid batches; the next call hits the error
 	}
 	if err == nil && q.lost != nil {
 		err = q.lost
@@ -257,7 +259,7 @@ func (l *Log) readBatches(from, until id.Offset, maxBytes int, buffers *lease) (
 // minReadSlack is how many bytes of queue entries a ReadBatches may read whatever its maxBytes.
 const minReadSlack = 1 << 20
 
-// query is a ReadBatches under way.
+// query is the state of a ReadBatches call.
 type query struct {
 	from, until id.Offset
 	left        int // bytes
@@ -271,8 +273,8 @@ type query struct {
 	done bool
 }
 
-// find returns the first segment with a batch that ends behind offset from. lost tells of damage in front of it that may
-// have held the offset. ok is false when there is none.
+// find returns the first segment with a batch that ends after offset from. ok is false if there is
+// none. lost reports damage before that segment that may have held the offset.
 func (l *Log) find(from id.Offset) (v view, ok bool, lost, err error) {
 	l.mu.Lock()
 	n := len(l.segments)
@@ -307,7 +309,7 @@ func (l *Log) find(from id.Offset) (v view, ok bool, lost, err error) {
 	return v, ok, lost, err
 }
 
-// lostFront is the error for entries in front of the first segment that should be there; nil when there are none.
+// lostFront returns an error if entries are missing before the first segment.
 func (l *Log) lostFront() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -332,7 +334,7 @@ func (l *Log) nextOffset(i int, budget *scanBudget) (next id.Offset, place int, 
 	return -1, -1, nil
 }
 
-// batchesOfSegment goes on with a query in one segment.
+// batchesOfSegment continues a query in one segment.
 func (l *Log) batchesOfSegment(v view, q *query) error {
 	at, from := int64(0), v.first
 	if len(q.batches) == 0 {
@@ -386,11 +388,11 @@ func (q *query) readAhead(c *cursor, index *sparse) error {
 	}
 }
 
-// take decides about the next batch of the log.
+// take adds the log's next batch to the result, skips it, or ends the query.
 func (q *query) take(s span, payload []byte) {
 	switch {
 	case s.next <= q.from:
-		q.lost = nil // the damage was in front of what is wanted
+		q.lost = nil // the damage was before the requested offset
 	case s.next > q.until:
 		q.done = true
 	case q.lost != nil && s.base > q.from:

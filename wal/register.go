@@ -11,8 +11,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// The register of a data directory: every replica id that was ever started in it, so that an id whose log is gone is known
-// to have forgotten, and is never begun anew. It is a file of records, appended and fsynced one by one; little endian:
+// The register lists every replica id that was ever created in a data directory. An id whose log is
+// gone is thus known to have amnesia, and is never created again. Records are appended and fsynced
+// one at a time. Little endian:
 //
 //	 0       4        8         9      10     12          16        24      32
 //	+-------+--------+---------+------+------+-----------+---------+-------+
@@ -20,8 +21,8 @@ import (
 //	+-------+--------+---------+------+------+-----------+---------+-------+
 //	        |        |<----------- covered by the checksum ----------------|
 //
-// kind: 1 created, 2 removed. A last record that does not verify is a tear: nobody was told of it. Any other one is
-// damage: some id may have been forgotten.
+// kind is 1 for created and 2 for removed. An invalid last record is a torn write, which was never
+// acknowledged. Any other invalid record is damage: an id may have been lost.
 const (
 	recordVersion = 1
 	recordBytes   = 32
@@ -33,7 +34,7 @@ const (
 
 var recordMagic = [4]byte{0xF5, 'T', 'R', 'G'}
 
-// Registration is what the register says of one replica id.
+// Registration is the register's record of one replica id.
 type Registration struct {
 	Replica   id.Replica
 	Partition id.Partition
@@ -57,8 +58,8 @@ func (r Registration) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// ParseRegister reads a register. Its records are returned also when the error unwraps to partitions.ErrDamaged: then some
-// are missing. The other error is partitions.ErrNewer.
+// ParseRegister decodes a register. If the error unwraps to partitions.ErrDamaged, it still returns
+// the valid records, but some are missing. The only other error is partitions.ErrNewer.
 func ParseRegister(b []byte) ([]Registration, error) {
 	var records []Registration
 	bad := -1 // where the first record that does not verify begins
@@ -105,22 +106,23 @@ func parseRecord(b []byte) (r Registration, ok bool, err error) {
 type register struct {
 	sys  system
 	path string
-	ids  map[id.Replica]Registration // guarded by Directory.mu; what is durable
+	ids  map[id.Replica]Registration // the durable records; guarded by Directory.mu
 
-	mu    sync.Mutex
-	queue []Registration // to be added, in order
-	asked uint64         // records ever queued
-	added uint64         // of these, durable
-	// refused is why nothing can be added: damage, or a failed write, after which its end is uncertain.
-	refused error
+	mu       sync.Mutex
+	queue    []Registration // to be added, in order
+	enqueued uint64         // records ever queued
+	added    uint64         // of these, durable
+	// failure is why no record can be added: damage, or a failed write that left the end of the
+	// file uncertain.
+	failure error
 
-	writing sync.Mutex // held by the one that writes; guards the rest
-	file    *os.File
-	whole   []byte // what the file holds
+	writing  sync.Mutex // held while writing; guards the fields below
+	file     *os.File
+	contents []byte // of the file
 }
 
-// openRegister reads the register of a data directory and writes it anew, so that a torn record is gone and every other
-// one certainly durable. A damaged one is left as it is, and nothing is added to it.
+// openRegister reads a data directory's register and rewrites it, which drops a torn record and
+// makes all others certainly durable. A damaged register is left unchanged, and accepts no records.
 func openRegister(sys system, directory string) (*register, error) {
 	path := filepath.Join(directory, registerName)
 	b, err := os.ReadFile(path)
@@ -130,17 +132,17 @@ func openRegister(sys system, directory string) (*register, error) {
 	r := &register{sys: sys, path: path, ids: make(map[id.Replica]Registration)}
 	records, err := ParseRegister(b)
 	if err != nil {
-		r.refused = fmt.Errorf("%s: %w", path, err)
+		r.failure = fmt.Errorf("%s: %w", path, err)
 		if records == nil {
-			return nil, r.refused
+			return nil, r.failure
 		}
 	}
 	for _, record := range records {
 		r.ids[record.Replica] = record
-		r.whole = record.AppendTo(r.whole)
+		r.contents = record.AppendTo(r.contents)
 	}
-	if r.refused == nil {
-		if err := replaceFile(sys, path, r.whole); err != nil {
+	if r.failure == nil {
+		if err := replaceFile(sys, path, r.contents); err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	}
@@ -148,31 +150,32 @@ func openRegister(sys system, directory string) (*register, error) {
 	return r, err
 }
 
-// refusal tells why nothing can be added.
-func (r *register) refusal() error {
+// err returns why no record can be added, or nil.
+func (r *register) err() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.refused
+	return r.failure
 }
 
-// add makes records durable. Whoever writes takes along what others have queued.
+// add makes records durable. The caller that gets to write also writes the records that others have
+// queued.
 func (r *register) add(records ...Registration) error {
 	r.mu.Lock()
 	r.queue = append(r.queue, records...)
-	r.asked += uint64(len(records))
-	number := r.asked
+	r.enqueued += uint64(len(records))
+	number := r.enqueued
 	r.mu.Unlock()
 
 	r.writing.Lock()
 	defer r.writing.Unlock()
 	r.mu.Lock()
-	queued, through := r.queue, r.asked
-	if number <= r.added || r.refused != nil {
+	queued, through := r.queue, r.enqueued
+	if number <= r.added || r.failure != nil {
 		defer r.mu.Unlock()
 		if number <= r.added {
 			return nil
 		}
-		return r.refused
+		return r.failure
 	}
 	r.queue = nil
 	r.mu.Unlock()
@@ -180,36 +183,37 @@ func (r *register) add(records ...Registration) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {
-		r.refused = fmt.Errorf("%s: %w: %w; restart the broker", r.path, partitions.ErrPoisoned, err)
-		return r.refused
+		r.failure = fmt.Errorf("%s: %w: %w; restart the broker", r.path, partitions.ErrPoisoned, err)
+		return r.failure
 	}
 	r.added = through
 	return nil
 }
 
-// manyRecords are so many that a new file, of two fsyncs, costs less than an fsync for each.
+// manyRecords is the number of records from which replacing the file, with two fsyncs, is cheaper
+// than one fsync per record.
 const manyRecords = 3
 
-// write adds records one by one, each durable before the next: after a crash at most the last one is torn. Many take the place of
-// the file with it.
+// write appends records one at a time, each durable before the next, so that a crash tears at most
+// the last one. For many records it replaces the whole file instead.
 func (r *register) write(records []Registration) error {
-	whole := r.whole
+	contents := r.contents
 	for _, record := range records {
-		whole = record.AppendTo(whole)
+		contents = record.AppendTo(contents)
 	}
 	if len(records) < manyRecords {
-		for at := len(r.whole); at < len(whole); at += recordBytes {
-			if err := r.sys.writeAt(r.file, whole[at:at+recordBytes], int64(at)); err != nil {
+		for at := len(r.contents); at < len(contents); at += recordBytes {
+			if err := r.sys.writeAt(r.file, contents[at:at+recordBytes], int64(at)); err != nil {
 				return err
 			}
 			if err := r.sys.syncFile(r.file); err != nil {
 				return err
 			}
 		}
-		r.whole = whole
+		r.contents = contents
 		return nil
 	}
-	if err := replaceFile(r.sys, r.path, whole); err != nil {
+	if err := replaceFile(r.sys, r.path, contents); err != nil {
 		return err
 	}
 	file, err := os.OpenFile(r.path, os.O_WRONLY, 0)
@@ -217,6 +221,6 @@ func (r *register) write(records []Registration) error {
 		return err
 	}
 	old := r.file
-	r.file, r.whole = file, whole
+	r.file, r.contents = file, contents
 	return old.Close()
 }

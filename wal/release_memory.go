@@ -24,8 +24,9 @@ func (l *Log) Rest() error {
 	return l.rest()
 }
 
-// rest makes everything durable and closes all files. tidwall has no call to roll: an empty file of the next index's name does
-// it, when the log is opened the next time.
+// rest makes everything durable and closes all files. tidwall has no call to roll a segment, so
+// rest creates an empty file named for the next index, which tidwall continues in when it is
+// reopened.
 func (l *Log) rest() error {
 	if err := l.writable(); err != nil {
 		return err
@@ -56,8 +57,8 @@ func (l *Log) rest() error {
 func (l *Log) beginEmptySegment() error {
 	next := &segment{first: l.last + 1, index: &sparse{}}
 	err := beginSegment(l.path(next))
-	if unwritten(err) {
-		return nil // on a full disk the log rests as it is
+	if isDiskFullWrite(err) {
+		return nil // on a full disk, keep the current segment
 	}
 	if err != nil {
 		return l.poisoned("idle close", err)
@@ -71,10 +72,10 @@ func (l *Log) beginEmptySegment() error {
 	return nil
 }
 
-// resting tells that the log holds no file open.
+// resting reports whether the log has no open file.
 func (l *Log) resting() bool { return l.tail == nil && l.slots.file == nil }
 
-// wake opens the log for appending, if it is not.
+// wake opens the log for appending, unless it is already open.
 func (l *Log) wake() error {
 	if l.tail != nil {
 		return nil

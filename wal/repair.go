@@ -7,51 +7,58 @@ import (
 	"troupe/partitions/id"
 )
 
-// SegmentBytes is one segment file in memory: its first index, as its name tells, and its content.
+// SegmentBytes is a segment file in memory: its first index, from the file name, and its content.
 type SegmentBytes struct {
 	First id.Index
 	Bytes []byte
 }
 
-// Known is what a replica's other files tell about its log.
+// Known is what a replica's other files record about its log.
 type Known struct {
 	// Durable is the highest index known durable: the newest slot's, or the newest checkpoint's index if that is higher.
 	Durable id.Index
-	// Commit is the highest index known committed: likewise.
+	// Commit is the highest index known committed, from the same sources.
 	Commit id.Index
-	// Poisoned tells that a write or fsync of this log failed. Nothing above the durable index is believed then, however
-	// well it reads: the kernel may have dropped the page and marked it clean.
+	// Poisoned is set if a write or fsync of this log failed. Nothing above the durable index is
+	// then accepted, even if it verifies: the kernel may have marked a page clean without writing
+	// it.
 	Poisoned bool
 }
 
-// Verdict is what Survey decides about a log.
+// Verdict is the result of Survey.
 type Verdict struct {
 	// Durable is the highest index known to have been durable.
 	Durable id.Index
-	// Last is the last index to believe. Without damage it is at or above Durable.
+	// Last is the last accepted index. Without damage it is at or above Durable.
 	Last id.Index
-	// Segment and At tell where the log ends: everything behind that byte of that segment, and every later segment, is
-	// to be cut, unless there is damage: then nothing may be changed.
+	// Segment and At locate the end of the log. The rest of that segment, and all later segments,
+	// must be truncated. If there is damage, nothing may be changed.
 	Segment, At int
-	// Torn counts the bytes to be cut.
+	// Torn is the number of bytes to truncate.
 	Torn int64
 	// Terms lists the first index of each term within the segments surveyed.
 	Terms []partitions.TermStart
-	// Damage is set when bytes that had been durable are not there or do not verify.
+	// Damage is set if bytes that were durable are missing or do not verify.
 	Damage *partitions.Damage
 }
 
-// Survey decides what to believe of a log after a crash. It is given the last segments, in order, back to one that begins
-// at or below the durable index + 1, and it is the whole decision: who keeps segments elsewhere than in files calls it too.
+// Survey decides which entries of a log to accept after a crash. segments are the log's last
+// segments, in order, starting with one that begins at or below the durable index + 1. Logs that do
+// not keep their segments in files call it too, so that they decide alike.
 //
-// The highest synced over all frames that verify, also behind bytes that do not, and what is known otherwise tell the
-// durable index. The first bad frame above it is a tear: nobody was told that it is durable, so the log is cut there, even
-// where good frames follow, because unsynced pages reach the disk in any order. A bad frame at or below it, or a log that
-// ends below it, is damage. Damage is a hole while everything missing is known committed, of a known term, and followed by
-// a tail that verifies up to the durable index; otherwise the replica may have forgotten something: amnesia.
+// The durable index is the highest of known.Durable and the synced fields of all valid frames,
+// including those after corrupt bytes.
 //
-// Undecidable and accepted: damage to the very last group commit, when neither its own slot write nor a later frame reached
-// the disk, reads as a tear.
+// If the first bad frame is above the durable index, it is a torn write, which was never
+// acknowledged. The log is truncated there even if valid frames follow, because unsynced pages
+// reach the disk in any order.
+//
+// A bad frame at or below the durable index, or a log that ends below it, is damage. The damage is
+// a hole if all missing entries are known to be committed, have a known term, and are followed by
+// valid frames up to the durable index. Otherwise it is amnesia.
+//
+// One case is undecidable: damage to the last group commit reads as a torn write if neither its
+// slot write nor a later frame reached the disk.
 //
 // The only error is partitions.ErrNewer.
 func Survey(owner id.Replica, segments []SegmentBytes, known Known) (Verdict, error) {
@@ -68,16 +75,16 @@ func Survey(owner id.Replica, segments []SegmentBytes, known Known) (Verdict, er
 	if known.Poisoned && v.Last > v.Durable {
 		v.cutAfter(owner, segments, v.Durable)
 	}
-	v.Torn = walked.behind(v)
+	v.Torn = walked.bytesAfter(v)
 	return v, nil
 }
 
-// decide is the decision of Survey about segments that were walked. It also returns the runs that are believed; Torn is not
-// set.
-func (w *surveyor) decide(known Known) (v Verdict, believed []run) {
+// decide computes Survey's verdict, except for Torn, from the walked segments. It also returns the
+// accepted runs.
+func (w *surveyor) decide(known Known) (v Verdict, accepted []run) {
 	v = Verdict{Durable: max(known.Durable, w.synced)}
-	v.believe(w.runs[0])
-	believed = w.runs[:1]
+	v.accept(w.runs[0])
+	accepted = w.runs[:1]
 	for _, r := range w.runs[1:] {
 		if v.Last >= v.Durable {
 			break
@@ -90,20 +97,20 @@ func (w *surveyor) decide(known Known) (v Verdict, believed []run) {
 			"because the log was fsynced up to entry %d",
 			v.Last+1, r.first, v.Durable))
 		if r.first <= v.Last {
-			break // a segment that repeats indices: nothing behind it can be placed
+			break // a segment repeats indices, so nothing after it can be placed
 		}
-		v.believe(r)
-		believed = w.runs[:len(believed)+1]
+		v.accept(r)
+		accepted = w.runs[:len(accepted)+1]
 	}
 	if v.Last < v.Durable {
 		v.damage(partitions.DamageAmnesia, w.firsts[v.Segment],
 			fmt.Sprintf("the log ends at entry %d, although it was fsynced up to entry %d", v.Last, v.Durable))
 	}
-	return v, believed
+	return v, accepted
 }
 
-// behind counts the bytes behind where a verdict has the log end.
-func (w *surveyor) behind(v Verdict) int64 {
+// bytesAfter counts the bytes after the end of the log according to v.
+func (w *surveyor) bytesAfter(v Verdict) int64 {
 	torn := w.sizes[v.Segment] - int64(v.At)
 	for _, size := range w.sizes[v.Segment+1:] {
 		torn += size
@@ -111,8 +118,8 @@ func (w *surveyor) behind(v Verdict) int64 {
 	return torn
 }
 
-// believe takes a run into the verdict.
-func (v *Verdict) believe(r run) {
+// accept extends the verdict by a run.
+func (v *Verdict) accept(r run) {
 	v.Last, v.Segment, v.At = r.last, r.segment, r.end
 	for _, t := range r.terms {
 		if t.Term != v.lastTerm() {
@@ -121,7 +128,7 @@ func (v *Verdict) believe(r run) {
 	}
 }
 
-// lastTerm is the term of the last entry believed; 0 before the first.
+// lastTerm returns the term of the last accepted entry, or 0 if there is none.
 func (v *Verdict) lastTerm() id.Term {
 	if len(v.Terms) == 0 {
 		return 0
@@ -129,8 +136,8 @@ func (v *Verdict) lastTerm() id.Term {
 	return v.Terms[len(v.Terms)-1].Term
 }
 
-// damage notes damage behind what is believed so far, in the segment that begins with first. The first place is kept, and
-// the worst kind.
+// damage records damage right after the entries accepted so far, in the segment that starts at
+// first. The verdict keeps the first position and the worst kind.
 func (v *Verdict) damage(kind partitions.DamageKind, first id.Index, reason string) {
 	if v.Damage == nil {
 		v.Damage = &partitions.Damage{
@@ -142,7 +149,7 @@ func (v *Verdict) damage(kind partitions.DamageKind, first id.Index, reason stri
 	}
 }
 
-// cutAfter moves the end of the log back to behind index, which is believed.
+// cutAfter moves the end of the log back to just after index, which must be an accepted entry.
 func (v *Verdict) cutAfter(owner id.Replica, segments []SegmentBytes, index id.Index) {
 	v.Last, v.Segment, v.At = index, 0, 0
 	for i, s := range segments {
@@ -171,19 +178,20 @@ type run struct {
 	segment, end int // where it ends
 }
 
-// surveyor walks segments, one after the other, so that a whole log need not be in memory.
+// surveyor walks one segment at a time, so that the whole log need not be in memory.
 //
-// Invariant: after the first segment there is a run, and only the first may be empty.
+// Invariant: after the first segment there is a run, and only the first run may be empty.
 type surveyor struct {
 	firsts []id.Index // of the segments walked, and their sizes
 	sizes  []int64
 	runs   []run
-	synced id.Index // the highest of all frames that verify
-	broken bool     // bytes that do not verify, or missing entries, lie before the next frame
+	synced id.Index // the highest synced of all valid frames
+	broken bool     // corrupt bytes or missing entries precede the next frame
 }
 
-// add walks the next segment. seen, if it is set, is told of each step after it was taken into the runs.
-func (w *surveyor) add(owner id.Replica, s SegmentBytes, seen func(step)) error {
+// add walks the next segment. If visit is not nil, it is called for each step after that was added
+// to the runs.
+func (w *surveyor) add(owner id.Replica, s SegmentBytes, visit func(step)) error {
 	i := len(w.firsts)
 	w.firsts, w.sizes = append(w.firsts, s.First), append(w.sizes, int64(len(s.Bytes)))
 	if i == 0 {
@@ -208,8 +216,8 @@ func (w *surveyor) add(owner id.Replica, s SegmentBytes, seen func(step)) error 
 		} else {
 			w.take(st, i)
 		}
-		if seen != nil {
-			seen(st)
+		if visit != nil {
+			visit(st)
 		}
 	}
 }
@@ -231,5 +239,5 @@ func (r *run) add(st step, segment int) {
 	}
 }
 
-// segmentName is how tidwall names the segment that begins with an index.
+// segmentName returns tidwall's name for the segment that starts at first.
 func segmentName(first id.Index) string { return fmt.Sprintf("%020d", uint64(first)) }

@@ -10,24 +10,26 @@ import (
 	"troupe/partitions/id"
 )
 
-// Create makes the durable beginning of a replica's log: a checkpoint, the hard state, and an empty log behind the
-// checkpoint; then it registers the replica. Without a birth checkpoint the replica is registered and empty: it waits for
-// a snapshot, and keeps its term and vote until then. Creating what is registered already changes nothing and is no error, even
-// where its directory is gone: that is amnesia, and Open says so. It returns ErrRemoved for a replica that was removed,
-// and an error that unwraps to partitions.ErrDamaged while the register is damaged: it cannot tell whether the id is new.
-func (d *Directory) Create(p id.Partition, r id.Replica, birth *partitions.Checkpoint, state partitions.HardState) error {
-	if begun, err := d.conceive(p, r); begun || err != nil {
+// Create durably creates a replica's log, with an initial checkpoint, the hard state and an empty
+// segment, and then registers the replica. If initial is nil, the log is empty: it waits for a
+// snapshot, and stores only its term and vote until then.
+//
+// Creating a registered replica does nothing and returns nil, even if its directory is gone. That
+// is amnesia, which Open reports. Create returns ErrRemoved for a removed replica. If the register
+// is damaged, it cannot tell whether the id is new, and the error unwraps to partitions.ErrDamaged.
+func (d *Directory) Create(p id.Partition, r id.Replica, initial *partitions.Checkpoint, state partitions.HardState) error {
+	if exists, err := d.reserveID(p, r); exists || err != nil {
 		return err
 	}
 	record := Registration{Replica: r, Partition: p}
-	d.births.begin()
-	n, err := d.appear(d.replica(p, r), r, birth, state)
+	d.creations.begin()
+	n, err := d.prepare(d.replica(p, r), r, initial, state)
 	n.record = record
-	err = d.births.finish(n, err)
+	err = d.creations.finish(n, err)
 	n.close()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	delete(d.making, r)
+	delete(d.creating, r)
 	if err != nil {
 		return fmt.Errorf("replica %d of %v: %w", r, p, err)
 	}
@@ -35,53 +37,55 @@ func (d *Directory) Create(p id.Partition, r id.Replica, birth *partitions.Check
 	return nil
 }
 
-// conceive claims an id that is to begin; begun: it has already.
-func (d *Directory) conceive(p id.Partition, r id.Replica) (begun bool, err error) {
+// reserveID claims an id for creation, or reports that it is already registered.
+func (d *Directory) reserveID(p id.Partition, r id.Replica) (exists bool, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if found, ok := d.register.ids[r]; ok {
 		return true, found.check(p)
 	}
-	refused := d.register.refusal()
+	registerErr := d.register.err()
 	switch {
-	case refused != nil:
-		return false, fmt.Errorf("cannot create replica %d of %v: %w", r, p, refused)
-	case d.making[r]:
+	case registerErr != nil:
+		return false, fmt.Errorf("cannot create replica %d of %v: %w", r, p, registerErr)
+	case d.creating[r]:
 		return false, fmt.Errorf("replica %d of %v is being created: %w", r, p, ErrOpen)
 	}
-	d.making[r] = true
+	d.creating[r] = true
 	return false, nil
 }
 
-// appear writes a replica's directory. One that has its name is complete: a crash came between its renaming and the register.
-func (d *Directory) appear(path string, r id.Replica, birth *partitions.Checkpoint, state partitions.HardState) (*newborn, error) {
+// prepare writes a new replica's directory. If one already has the final name, it is complete: a
+// crash came between the rename and the registration.
+func (d *Directory) prepare(path string, r id.Replica, initial *partitions.Checkpoint, state partitions.HardState) (*newReplica, error) {
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
-		return &newborn{}, err
+		return &newReplica{}, err
 	}
-	n := &newborn{path: path}
-	return n, d.build(n, r, birth, state)
+	n := &newReplica{path: path}
+	return n, d.build(n, r, initial, state)
 }
 
-// build writes a replica's directory under another name, which it bears until it is complete and durable.
-func (d *Directory) build(n *newborn, r id.Replica, birth *partitions.Checkpoint, state partitions.HardState) error {
-	making := n.path + newSuffix
-	if err := os.RemoveAll(making); err != nil {
+// build writes a replica's directory under a temporary name, which it keeps until it is complete
+// and durable.
+func (d *Directory) build(n *newReplica, r id.Replica, initial *partitions.Checkpoint, state partitions.HardState) error {
+	tmp := n.path + newSuffix
+	if err := os.RemoveAll(tmp); err != nil {
 		return err
 	}
-	if err := makeDirectory(making); err != nil {
+	if err := makeDirectory(tmp); err != nil {
 		return err
 	}
 	begin := func(name string, b []byte) error {
-		f, err := beginFile(d.options.system, filepath.Join(making, name), b)
+		f, err := beginFile(d.options.system, filepath.Join(tmp, name), b)
 		if err == nil {
 			n.files = append(n.files, f)
 		}
 		return err
 	}
 	slot := Slot{Sequence: 1, Replica: r, HardState: state, Phase: PhaseEmpty}
-	if birth != nil {
-		slot.Durable, slot.Phase = birth.Index, PhaseBegun
-		if err := begin(checkpointName(birth.Index), AppendCheckpoint(nil, r, birth)); err != nil {
+	if initial != nil {
+		slot.Durable, slot.Phase = initial.Index, PhaseBegun
+		if err := begin(checkpointName(initial.Index), AppendCheckpoint(nil, r, initial)); err != nil {
 			return err
 		}
 	}
@@ -90,10 +94,10 @@ func (d *Directory) build(n *newborn, r id.Replica, birth *partitions.Checkpoint
 	if err := begin(hardStateName, fillSlots(buffer[:], slot)); err != nil {
 		return err
 	}
-	return beginSegment(filepath.Join(making, segmentName(slot.Durable+1)))
+	return beginSegment(filepath.Join(tmp, segmentName(slot.Durable+1)))
 }
 
-// check tells why a registered replica cannot be used for a partition.
+// check returns an error if the replica was removed or belongs to another partition.
 func (r Registration) check(p id.Partition) error {
 	if r.Partition != p {
 		return fmt.Errorf("replica %d belongs to %v, not to %v: %w", r.Replica, r.Partition, p, partitions.ErrMisplaced)
@@ -104,12 +108,12 @@ func (r Registration) check(p id.Partition) error {
 	return nil
 }
 
-// Open repairs and opens a replica's log: see the package comment. One that is damaged opens too, for reading only. Where
-// there is nothing to read from, or the directory of a registered replica is gone, it returns an error that unwraps to
-// partitions.ErrDamaged, and leaves everything as it is. The others: ErrNotRegistered, ErrRemoved, ErrOpen,
-// partitions.ErrMisplaced, partitions.ErrNewer, and the operating system's.
+// Open repairs and opens a replica's log: see the package comment. A damaged log opens read-only.
+// If not even that is possible, or a registered replica's directory is gone, Open changes nothing
+// and the error unwraps to partitions.ErrDamaged. The other errors are ErrNotRegistered,
+// ErrRemoved, ErrOpen, partitions.ErrMisplaced, partitions.ErrNewer, and the operating system's.
 func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
-	o, err := d.begin(p, r)
+	o, err := d.beginOpen(p, r)
 	if err != nil {
 		return nil, err
 	}
@@ -124,8 +128,8 @@ func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil {
-		delete(d.doubts, r)
-		l.released = func(poison error, durable id.Index) { d.release(r, poison, durable) }
+		delete(d.failures, r)
+		l.onRelease = func(poison error, durable id.Index) { d.release(r, poison, durable) }
 		return l, nil
 	}
 	delete(d.open, r)
@@ -133,16 +137,17 @@ func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 		err = fmt.Errorf("a file is missing: %w: %w", err, partitions.ErrDamaged)
 	}
 	if !errors.Is(err, partitions.ErrDamaged) && !errors.Is(err, partitions.ErrNewer) {
-		// A write or fsync of the repair may have failed. That poisons nothing: a repair only writes what was read there
-		// already, and what a killed broker acknowledged may lie above the highest index known durable. The next one repairs
-		// anew, whatever it finds.
-		d.doubts[r] = o.doubt
+		// A write or fsync of the repair may have failed. That does not poison the log: a repair
+		// writes only what it has read, and a killed broker may have acknowledged entries above the
+		// highest index known durable. The next open repeats the repair, even if the files look
+		// clean.
+		d.failures[r] = o.failure
 	}
 	return nil, fmt.Errorf("replica %d of %v: %w", r, p, err)
 }
 
-// begin claims a log for opening.
-func (d *Directory) begin(p id.Partition, r id.Replica) (*opening, error) {
+// beginOpen claims a log for opening.
+func (d *Directory) beginOpen(p id.Partition, r id.Replica) (*opening, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := d.claim(p, r); err != nil {
@@ -152,13 +157,13 @@ func (d *Directory) begin(p id.Partition, r id.Replica) (*opening, error) {
 		sys: d.options.system, directory: d.replica(p, r), owner: r, segmentBytes: d.options.SegmentBytes, spare: &d.spare, awake: d.awake,
 		level: &d.level, indexCache: &d.indexCache, journal: d.journal,
 	}
-	o.doubt, o.doubted = d.doubts[r]
-	o.named = d.fresh[r] || d.settled
+	o.failure, o.hasFailure = d.failures[r]
+	o.namesDurable = d.fresh[r] || d.namesDurable
 	delete(d.fresh, r)
 	return o, nil
 }
 
-// claim makes sure that a replica's directory has one user.
+// claim takes exclusive use of a replica's directory.
 func (d *Directory) claim(p id.Partition, r id.Replica) error {
 	found, ok := d.register.ids[r]
 	if !ok {
@@ -174,18 +179,18 @@ func (d *Directory) claim(p id.Partition, r id.Replica) error {
 	return nil
 }
 
-// release is told when a log was closed.
+// release ends a claim, and records the failure of a poisoned log.
 func (d *Directory) release(r id.Replica, poison error, durable id.Index) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.open, r)
 	if poison != nil {
-		d.doubts[r] = doubt{poisoned: !unwritten(poison), durable: durable}
+		d.failures[r] = failure{poisoned: !isDiskFullWrite(poison), durable: durable}
 	}
 }
 
-// Remove notes in the register that a replica is gone for good, and then deletes its directory. Its log must be closed:
-// otherwise it returns ErrOpen. Removing what was removed is no error.
+// Remove records in the register that a replica is permanently removed, and then deletes its
+// directory. It returns ErrOpen if the log is open. Removing a replica twice is not an error.
 func (d *Directory) Remove(p id.Partition, r id.Replica) error {
 	d.mu.Lock()
 	err := d.claim(p, r)
@@ -203,8 +208,8 @@ func (d *Directory) Remove(p id.Partition, r id.Replica) error {
 	}
 	d.mu.Lock()
 	d.register.ids[r] = record
-	delete(d.doubts, r)
+	delete(d.failures, r)
 	d.mu.Unlock()
 	d.journal.forget(r)
-	return os.RemoveAll(d.replica(p, r)) // what a power loss brings back goes with the next start
+	return os.RemoveAll(d.replica(p, r)) // the next start removes whatever a power loss brings back
 }

@@ -23,7 +23,7 @@ var errMoved = errors.New("wal: the data directory was moved, deleted or unmount
 func Initialized(path string) (bool, error) {
 	_, err := os.Stat(filepath.Join(path, identityName))
 	if errors.Is(err, os.ErrNotExist) {
-		return holds(path, registerName) && holdsReplicas(path), nil // OpenDirectory reports the damage
+		return hasAnyFile(path, registerName) && holdsReplicas(path), nil // OpenDirectory reports the damage
 	}
 	return err == nil, err
 }

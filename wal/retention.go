@@ -22,7 +22,7 @@ func (l *Log) StartKeeping(bytes int64) (id.Offset, error) {
 			return 0, partitions.ErrIndexing
 		}
 	}
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return 0, err
 	}
 	defer l.fileLock.RUnlock()

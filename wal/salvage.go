@@ -52,9 +52,9 @@ func (d *Directory) salvage(p id.Partition, r id.Replica, keep func(string)) (pa
 	log, loss, err := d.openRepairedCopy(i, path)
 	if err != nil {
 		release()
-		return nil, nil, full(err)
+		return nil, nil, markDiskFull(err)
 	}
-	log.released = func(error, id.Index) { release() }
+	log.onRelease = func(error, id.Index) { release() }
 	var holes []partitions.Hole
 	for _, h := range loss.Holes {
 		holes = append(holes, partitions.Hole{First: h.From, Last: h.To})
@@ -78,7 +78,7 @@ func (d *Directory) openRepairedCopy(i *Inspection, path string) (*Log, *Loss, e
 		return nil, nil, err
 	}
 	sys, owner := d.options.system, i.Stored.Replica
-	b := &rebuilding{sys: sys, from: i.Stored.Path, to: path, owner: owner, next: loss.first, holes: loss.Holes}
+	b := &rebuilder{sys: sys, from: i.Stored.Path, to: path, owner: owner, next: loss.first, holes: loss.Holes}
 	if err := b.build(i, loss); err != nil {
 		return nil, nil, err
 	}
@@ -91,7 +91,7 @@ func (d *Directory) openRepairedCopy(i *Inspection, path string) (*Log, *Loss, e
 		return nil, nil, err
 	}
 	if damage := log.Recovered().Damage; damage != nil {
-		log.released = func(error, id.Index) {}
+		log.onRelease = func(error, id.Index) {}
 		return nil, nil, errors.Join(fmt.Errorf("%s: %w: %s", i.Stored, ErrBeyondRepair, damage.Reason), log.Close())
 	}
 	return log, loss, nil

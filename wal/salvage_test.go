@@ -52,8 +52,8 @@ func (k *transactionLog) salvage(changes map[string][]byte, folded bool) (s salv
 	heir := &bench{t: t, path: filepath.Join(fastDirectory(t), "data"), options: k.options}
 	heir.start()
 	defer heir.kill()
-	base, birth := i.Birth()
-	must(t, heir.directory.Create(testPartition, testReplica, base, birth))
+	base, initial := i.Birth()
+	must(t, heir.directory.Create(testPartition, testReplica, base, initial))
 	to := heir.open()
 	must(t, to.Append([]partitions.Write{{Entries: append(entries, end...), HardState: state, Changed: true}}))
 	must(t, to.Sync())
@@ -90,7 +90,7 @@ func TestSalvageAfterJournalLossKeepsAllRecords(t *testing.T) {
 	end := k.replica.Bounds().HighWatermark
 	s := k.salvage(map[string][]byte{journalLostName: {}}, false)
 	want := []partitions.Span{{First: end, Next: end + partitions.InheritedOffsets}}
-	if !slices.Equal(s.gaps, want) || holds(k.path, asideName) {
+	if !slices.Equal(s.gaps, want) || hasAnyFile(k.path, asideName) {
 		t.Fatalf("gaps %v, want %v and nothing kept aside", s.gaps, want)
 	}
 	k.restart(s.files)

@@ -12,10 +12,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// scrubBytes are read at once.
+// scrubBytes is the size of a scrub's reads.
 const scrubBytes = 256 << 10
 
-// scrubPool holds what scrubs read into. A broker that does nothing else must not look busy to its garbage collector.
+// scrubPool reuses read buffers, so that scrubbing causes no garbage collection on an idle broker.
 var scrubPool = sync.Pool{New: func() any { return new([]byte) }}
 
 // Scrub implements partitions.Log. It keeps nothing: no index is built. The first call of a round also
@@ -45,7 +45,7 @@ func (l *Log) scrubManifest() error {
 }
 
 func (l *Log) scrubSegment(from id.Index) (next id.Index, read int64, err error) {
-	if err := l.reading(); err != nil {
+	if err := l.beginRead(); err != nil {
 		return 0, 0, err
 	}
 	defer l.fileLock.RUnlock()

@@ -6,30 +6,30 @@ import (
 	"path/filepath"
 )
 
-// secretName is readable by its owner alone, unlike all else here.
+// The secret file is readable only by its owner.
 const (
 	secretName = "secret"
 	secretMode = 0o600
 )
 
-// Secret returns the text of the secret that is kept here, which draw makes the first time. A broker that is given none takes it in place
-// of the cluster's.
-func (d *Directory) Secret(draw func() (string, error)) ([]byte, error) {
+// Secret returns the directory's secret. On first use it calls generate and stores the result. A
+// broker uses it if no cluster secret is configured.
+func (d *Directory) Secret(generate func() (string, error)) ([]byte, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	path := filepath.Join(d.path, secretName)
-	kept, err := os.ReadFile(path)
+	stored, err := os.ReadFile(path)
 	if !errors.Is(err, os.ErrNotExist) {
-		return kept, err
+		return stored, err
 	}
-	text, err := draw()
+	text, err := generate()
 	if err != nil {
 		return nil, err
 	}
-	// The file has its mode before anything stands in it, and replaceFile leaves that as it is.
+	// Set the mode before the file has any content. replaceFile preserves it.
 	f, err := os.OpenFile(path+newSuffix, os.O_CREATE|os.O_WRONLY, secretMode)
 	if err != nil {
-		return nil, full(err)
+		return nil, markDiskFull(err)
 	}
 	if err := errors.Join(f.Chmod(secretMode), f.Close()); err != nil {
 		return nil, err

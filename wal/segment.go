@@ -13,10 +13,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// segment is one segment file as the log knows it.
+// segment is the in-memory state of one segment file.
 type segment struct {
 	first id.Index
-	// size grows while the segment is the last one, and shrinks with a cut. Guarded by Log.mu.
+	// size grows while the segment is the last one, and shrinks on truncation. Guarded by Log.mu.
 	size int64
 	// bytesBefore and batchBytesBefore are running totals over the earlier segments, including dropped ones.
 	// Guarded by Log.mu.
@@ -55,7 +55,7 @@ func (s *segment) queueBytes() int64 {
 	return 0
 }
 
-// segmentNames picks the segment files out of a directory's names, in order.
+// segmentNames returns the first indices of the segment files among names, ascending.
 func segmentNames(names []string) []id.Index {
 	var firsts []id.Index
 	for _, name := range names {
@@ -91,7 +91,7 @@ func readStart(directory string, first id.Index, n int64, buffer []byte) ([]byte
 	return buffer[:read], err
 }
 
-// entryBytes is what an entry with a frame of n bytes takes in a segment.
+// entryBytes returns the size in a segment of an entry whose frame has n bytes.
 func entryBytes(n int) int64 {
 	var length [binary.MaxVarintLen64]byte
 	return int64(binary.PutUvarint(length[:], uint64(n)) + n)

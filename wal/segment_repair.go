@@ -8,18 +8,19 @@ import (
 	"troupe/partitions/id"
 )
 
-// SegmentRepair fills the holes of one segment. It is the whole decision about what may go where: who keeps segments elsewhere
-// than in files uses it too.
+// SegmentRepair fills the holes of one segment. It makes all decisions about which entry may go
+// where, so logs that do not keep their segments in files use it too.
 //
 //	first                                       first+len(frames)          want
 //	|  verifies  |  missing  |  verifies  |junk?|  missing                 |  the next segment
 //	|<---------- body, rewritten whole -------->|<- tail, a file of its own ->|
 //
-// The body goes up to the last frame that verifies: once nothing in it is missing, it is written anew under the segment's
-// name. What is missing behind it, as after the loss of a whole file, becomes a segment of its own, or several.
+// The body extends to the last frame that verifies. Once it is complete, it is rewritten under the
+// segment's name. Entries missing after it, as when a whole file was lost, become one or more new
+// segments.
 //
-// Bytes behind a body that is complete leave nothing to fetch, and would be damage for ever. Its last entry counts as missing
-// then.
+// If junk follows a complete segment, there would be nothing to fetch, and the damage would never
+// be repaired. The last entry then counts as missing.
 type SegmentRepair struct {
 	owner       id.Replica
 	first, want id.Index
@@ -29,12 +30,12 @@ type SegmentRepair struct {
 	holed       bool // the body had holes
 	junk        bool // bytes that do not verify follow the body
 	tailBytes   int
-	next        int // the lowest place without a frame
-	known       int // the lowest one behind next that has an entry; len(entries): none
+	next        int // the first position without a frame
+	known       int // the first position after next that has a frame; at least len(frames) if none
 }
 
-// NewSegmentRepair looks for what is missing in a segment; want is the index with which the next one begins. The only error is
-// partitions.ErrNewer.
+// NewSegmentRepair finds the holes in a segment. want is the first index of the next segment. The
+// only error is partitions.ErrNewer.
 func NewSegmentRepair(owner id.Replica, s SegmentBytes, want id.Index) (*SegmentRepair, error) {
 	m := &SegmentRepair{owner: owner, first: s.First, want: want}
 	w := walk(owner, s.Bytes, s.First)
@@ -62,7 +63,7 @@ func NewSegmentRepair(owner id.Replica, s SegmentBytes, want id.Index) (*Segment
 	return m, nil
 }
 
-// advance moves to the next missing place.
+// advance moves to the next missing entry.
 func (m *SegmentRepair) advance() {
 	for m.next < len(m.frames) && m.frames[m.next] != nil {
 		m.next++
@@ -72,30 +73,30 @@ func (m *SegmentRepair) advance() {
 	}
 }
 
-// Covers tells whether an entry belongs to the segment.
+// Covers reports whether an entry belongs to the segment.
 func (m *SegmentRepair) Covers(index id.Index) bool { return m.first <= index && index < m.want }
 
-// End is the index with which the next segment begins.
+// End returns the first index of the next segment.
 func (m *SegmentRepair) End() id.Index { return m.want }
 
 func (m *SegmentRepair) end() id.Index { return m.first + id.Index(len(m.frames)) }
 
-// Holes lists what is missing, in order.
+// Holes lists the missing entries, in order.
 func (m *SegmentRepair) Holes() []partitions.Hole {
 	var holes []partitions.Hole
 	for i, f := range m.frames {
 		if f == nil {
-			holes = joined(holes, partitions.Hole{First: m.first + id.Index(i), Last: m.first + id.Index(i)})
+			holes = appendHole(holes, partitions.Hole{First: m.first + id.Index(i), Last: m.first + id.Index(i)})
 		}
 	}
 	if m.end() < m.want {
-		holes = joined(holes, partitions.Hole{First: m.end(), Last: m.want - 1})
+		holes = appendHole(holes, partitions.Hole{First: m.end(), Last: m.want - 1})
 	}
 	return holes
 }
 
-// joined appends a hole to those before it.
-func joined(holes []partitions.Hole, next partitions.Hole) []partitions.Hole {
+// appendHole appends next to holes, merging it with the last one if they are adjacent.
+func appendHole(holes []partitions.Hole, next partitions.Hole) []partitions.Hole {
 	if n := len(holes); n > 0 && holes[n-1].Last+1 == next.First {
 		holes[n-1].Last = next.Last
 		return holes
@@ -103,8 +104,8 @@ func joined(holes []partitions.Hole, next partitions.Hole) []partitions.Hole {
 	return append(holes, next)
 }
 
-// Put takes the next missing entry. It returns ErrRange for another one, and ErrContradiction where the entry cannot be the
-// one that was here.
+// Put adds the next missing entry. It returns ErrRange for any other index, and ErrContradiction if
+// the entry cannot be the one that was lost.
 func (m *SegmentRepair) Put(e partitions.Entry, terms KnownTerms) error {
 	if at := m.first + id.Index(m.next); at >= m.want || e.Index != at {
 		return fmt.Errorf("received entry %d instead of entry %d while repairing entries %d to %d (exclusive): %w",
@@ -113,7 +114,7 @@ func (m *SegmentRepair) Put(e partitions.Entry, terms KnownTerms) error {
 	if err := m.check(e, terms); err != nil {
 		return fmt.Errorf("entry %d of term %d: %w: %w", e.Index, e.Term, err, ErrContradiction)
 	}
-	// Everything below it was durable once, or it would be no hole.
+	// All earlier entries were once durable, or this would not be a hole.
 	frame := AppendEntry(nil, m.owner, e, e.Index-1)
 	e.Payload = frame[len(frame)-len(e.Payload):]
 	if m.next < m.body {
@@ -144,7 +145,7 @@ func (m *SegmentRepair) check(e partitions.Entry, terms KnownTerms) error {
 	if !ok && e.Type == partitions.EntryBatch {
 		return fmt.Errorf("it is not a record batch")
 	}
-	for j := m.next - 1; j >= 0 && ok; j-- { // everything before it is there
+	for j := m.next - 1; j >= 0 && ok; j-- { // all earlier entries are present
 		if before, holds := spanOf(&m.entries[j]); holds {
 			if before.next != sp.base {
 				return fmt.Errorf("the entry starts at offset %d, but the previous entry ends at %d", sp.base,
@@ -164,8 +165,8 @@ func (m *SegmentRepair) check(e partitions.Entry, terms KnownTerms) error {
 	return nil
 }
 
-// Due returns the files to be written now, in this order and each whole or not at all; after that the segment is looked at
-// anew. A tail is due when it is complete or has limit bytes.
+// Due returns the files that are ready. The caller writes each atomically, in order, and then
+// examines the segment again. The tail is ready when it is complete or has limit bytes.
 func (m *SegmentRepair) Due(limit int) []SegmentBytes {
 	if m.next < m.body {
 		return nil
@@ -181,23 +182,24 @@ func (m *SegmentRepair) Due(limit int) []SegmentBytes {
 	return files
 }
 
-// KnownTerms is what is known of a log's terms without its holes.
+// KnownTerms is what is known about a log's terms from the entries outside its holes.
 type KnownTerms struct {
 	// Base is the term that the log continues from; 0 where that is not known.
 	Base id.Term
-	// Found lists the terms through entry Last, as an opening found them. No term begins in a hole of such a log.
+	// Found lists the terms through entry Last, as found when the log was opened. No term begins in
+	// a hole of such a log.
 	Found []partitions.TermStart
 	Last  id.Index
 	// Highest is the newest term known.
 	Highest id.Term
 }
 
-// at bounds the term of an entry.
+// at returns the bounds on an entry's term.
 func (k KnownTerms) at(index id.Index) (low, high id.Term) {
 	low, high = k.Base, k.Highest
 	for i, s := range k.Found {
 		if s.Index > index && i == 0 {
-			return low, s.Term // in front of all that was there
+			return low, s.Term // before the first entry that was found
 		}
 		if s.Index > index {
 			break
@@ -210,7 +212,7 @@ func (k KnownTerms) at(index id.Index) (low, high id.Term) {
 	return low, high
 }
 
-// Through forgets what was found behind an entry.
+// Through returns k without the terms found after index.
 func (k KnownTerms) Through(index id.Index) KnownTerms {
 	k.Last = min(k.Last, index)
 	k.Found = slices.DeleteFunc(slices.Clone(k.Found), func(s partitions.TermStart) bool { return s.Index > index })

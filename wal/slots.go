@@ -8,20 +8,21 @@ import (
 	"sync"
 )
 
-// slots is a hard state file: see hardstate.go for its bytes.
+// slots is an open hard state file. See hardstate.go for the format.
 type slots struct {
 	sys  system
 	path string
 	file *os.File // nil until the next write, which opens it
-	// kept is what the newest fsynced slot says, and place (0 or 1) is where. noted is what the newest write of any slot
-	// says. kept.Sequence <= noted.Sequence.
-	kept, noted Slot
-	place       int
-	buffer      [slotBytes]byte
+	// synced is the newest fsynced slot, and place (0 or 1) is its position. latest is the newest
+	// slot written to any position. synced.Sequence <= latest.Sequence.
+	synced, latest Slot
+	place          int
+	buffer         [slotBytes]byte
 }
 
-// slotsBuffer holds a hard state file for a moment. Without the pool these would be half of the garbage of thousands of logs that begin or open, and
-// clients feel its collection.
+// slotsBuffer is a temporary buffer for a hard state file. Without pooling, these would be half of
+// the garbage when thousands of logs are created or opened, and collecting it adds latency for
+// clients.
 type slotsBuffer [HardStateBytes]byte
 
 var slotsBuffers = sync.Pool{New: func() any { return new(slotsBuffer) }}
@@ -40,49 +41,50 @@ func (b *slotsBuffer) read(directory string) ([]byte, error) {
 	return b[:n], err
 }
 
-// createSlots writes a hard state file that says s in all its slots, in place of whatever was there: a failed fsync in an
-// earlier life may have left any of its pages marked clean.
+// createSlots replaces the hard state file with a new one that has s in all slots. A failed fsync
+// in an earlier process may have left any page of the old file marked clean.
 func createSlots(sys system, directory string, s Slot) error {
 	return replaceFile(sys, filepath.Join(directory, hardStateName), NewSlots(s))
 }
 
-// slotsOf returns the file in which s stands, and is durable in place.
+// slotsOf returns the hard state file whose current slot is s, durable at position place.
 func slotsOf(sys system, directory string, s Slot, place int) *slots {
-	return &slots{sys: sys, path: filepath.Join(directory, hardStateName), kept: s, noted: s, place: place}
+	return &slots{sys: sys, path: filepath.Join(directory, hardStateName), synced: s, latest: s, place: place}
 }
 
-// keep makes s durable: in the slot that is neither the newest durable one nor the scratch slot, and then in the latter.
-func (f *slots) keep(s Slot) error {
+// writeSynced makes s durable in the older of the two fsynced slots, and then copies it to the
+// scratch slot.
+func (f *slots) writeSynced(s Slot) error {
 	place := 1 - f.place
-	s.Sequence = f.noted.Sequence + 1
+	s.Sequence = f.latest.Sequence + 1
 	if err := f.write(s, place); err != nil {
 		return err
 	}
 	if err := f.sys.syncBytes(f.file); err != nil {
 		return err
 	}
-	f.kept, f.place = s, place
-	return f.note(s)
+	f.synced, f.place = s, place
+	return f.writeScratch(s)
 }
 
-// note writes s into the scratch slot and does not wait for the disk. s may differ from what is kept only in what may be
-// forgotten: a higher commit or durable index.
-func (f *slots) note(s Slot) error {
-	s.Sequence = f.noted.Sequence + 1
+// writeScratch writes s to the scratch slot without an fsync. s may differ from f.synced only in
+// what is safe to lose: a higher commit or durable index.
+func (f *slots) writeScratch(s Slot) error {
+	s.Sequence = f.latest.Sequence + 1
 	if err := f.write(s, scratchPlace); err != nil {
 		return err
 	}
-	f.noted = s
+	f.latest = s
 	return nil
 }
 
 // renew makes s durable in all slots of a new file.
 func (f *slots) renew(s Slot) error {
-	s.Sequence = f.noted.Sequence + 1
+	s.Sequence = f.latest.Sequence + 1
 	if err := createSlots(f.sys, filepath.Dir(f.path), s); err != nil {
 		return err
 	}
-	f.kept, f.noted, f.place = s, s, 0
+	f.synced, f.latest, f.place = s, s, 0
 	return f.close()
 }
 
@@ -100,7 +102,8 @@ func (f *slots) open() (err error) {
 	return err
 }
 
-// close lets go of the descriptor. Nothing is lost with it but the news that the scratch slot did not reach the disk.
+// close closes the descriptor. The only error that this can hide is a failed writeback of the
+// scratch slot.
 func (f *slots) close() error {
 	if f.file == nil {
 		return nil

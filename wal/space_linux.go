@@ -6,8 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// blockBytes is the unit of the blocks that statfs counts: f_frsize. f_bsize is the size that reads and writes go best with, up to
-// 256 times as much on virtiofs and network file systems. Where a file system leaves f_frsize 0, the two are one.
+// blockBytes returns the unit of statfs's block counts, f_frsize. f_bsize is the preferred I/O
+// size, which is up to 256 times larger on virtiofs and network file systems. If a file system
+// leaves f_frsize 0, the two are the same.
 func blockBytes(s *unix.Statfs_t) int64 {
 	if s.Frsize > 0 {
 		return int64(s.Frsize)
@@ -15,7 +16,8 @@ func blockBytes(s *unix.Statfs_t) int64 {
 	return int64(s.Bsize)
 }
 
-// allocate takes room on the disk for a part of a file, without a write. Only with grow does the file reach that far then.
+// allocate reserves disk space for a range of a file without writing it. The file's size changes
+// only if grow is set.
 func allocate(f *os.File, at, bytes int64, grow bool) error {
 	mode := uint32(unix.FALLOC_FL_KEEP_SIZE)
 	if grow {

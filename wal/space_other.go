@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// blockBytes is the unit of the blocks that statfs counts: the BSDs, macOS among them, keep the size that input and output go best
-// with in another field.
+// blockBytes returns the unit of statfs's block counts. The BSDs and macOS have the preferred I/O
+// size in another field.
 func blockBytes(s *unix.Statfs_t) int64 { return int64(s.Bsize) }
 
-// allocate would take room on the disk in advance.
+// allocate is supported only on Linux.
 func allocate(*os.File, int64, int64, bool) error { return errors.ErrUnsupported }
 
 // directIO is the flag that opens a file without the page cache. It is used only on Linux.

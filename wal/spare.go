@@ -9,32 +9,36 @@ import (
 	"troupe/partitions"
 )
 
-// The file spare of a data directory holds nothing but room, for a disk that somebody fills to the last byte. The broker's own
-// writes stop before that (partitions.Reserve); but what frees the disk takes room itself: a log start is an entry, a leader is
-// elected with one, a base is written before the segments that it replaces are removed, and a start counts itself. These few get
-// a piece that is cut off the spare, at once and by the same goroutine, so that hardly anybody else takes it.
+// The spare file reserves space in case another program fills the disk completely. The broker's own
+// writes stop earlier (partitions.Reserve), but freeing space itself takes space: a new log start
+// is an entry, so is a leader's election, a base is written before the segments that it replaces
+// are removed, and every start stores a new incarnation. Each of these writes first truncates the
+// spare, immediately and on the same goroutine, so that another writer is unlikely to take the
+// space.
 //
-// The file is never read, and may be gone or have any size: nothing depends on what a crash makes of it.
+// The file is never read, and may be missing or have any size. Nothing depends on its state after a
+// crash.
 const (
 	spareName  = "spare"
 	spareBytes = 1 << 20
-	// scarceBytes is the free room below which logs that open take room for their next entries with them. Above it, the spare is
-	// made whole.
+	// scarceBytes is the free space below which a log preallocates space for its next entries when
+	// it opens its tail. Above it, the spare is restored to its full size.
 	scarceBytes = 4 << 20
-	// startBytes is room for the new identity and register of a start, and for hard states.
+	// startBytes is enough for the new identity and register at startup, and for hard states.
 	startBytes = 64 << 10
-	// tailBytes is room for some 60 entries without records.
+	// tailBytes is enough for about 60 entries without records.
 	tailBytes = 4096
 )
 
-// spare is the file of one data directory. Nil has no room.
+// spare is the spare file of one data directory. A nil *spare has no space to give.
 type spare struct {
 	path   string
-	scarce atomic.Bool // the disk had less than scarceBytes when it was measured last
+	scarce atomic.Bool // less than scarceBytes was free at the last measurement
 	mu     sync.Mutex  // held while the file changes
 }
 
-// measured takes how much room the disk has. That the spare cannot be made whole is no error: the next time will do.
+// measured records the disk's free space and, if there is enough, restores the spare. It ignores
+// errors, since the next call retries.
 func (s *spare) measured(free int64) {
 	s.scarce.Store(free < scarceBytes)
 	if free < scarceBytes {
@@ -51,12 +55,12 @@ func (s *spare) measured(free int64) {
 	}
 	defer f.Close()
 	if err := errors.Join(keepOwner(s.path), allocate(f, 0, spareBytes, true)); err != nil {
-		_ = os.Remove(s.path) // a file system that cannot give room in advance
+		_ = os.Remove(s.path) // the file system cannot preallocate
 	}
 }
 
-// cut gives so many bytes of the spare back to the disk, but for what is to be left of it.
-func (s *spare) cut(bytes, left int64) {
+// release returns up to bytes of the spare to the file system, but leaves at least minSize.
+func (s *spare) release(bytes, minSize int64) {
 	if s == nil {
 		return
 	}
@@ -68,16 +72,17 @@ func (s *spare) cut(bytes, left int64) {
 	}
 	defer f.Close()
 	info, err := f.Stat()
-	if err != nil || info.Size() <= left {
+	if err != nil || info.Size() <= minSize {
 		return
 	}
-	if f.Truncate(max(left, info.Size()-bytes)) == nil {
-		_ = f.Sync() // a journal may hold on to the room until then
+	if f.Truncate(max(minSize, info.Size()-bytes)) == nil {
+		_ = f.Sync() // the file system's journal may hold the space until then
 	}
 }
 
-// extend gives a segment room behind its end, where the disk has little. Whatever goes wrong, the next write tells. Half of the
-// spare is kept for bases: they are what frees the disk.
+// extend preallocates space after the end of a segment if the disk is nearly full. It ignores
+// errors, which the next write will report. Half of the spare is reserved for bases, because they
+// are what frees the disk.
 func (s *spare) extend(segment string) {
 	if s == nil || !s.scarce.Load() {
 		return
@@ -91,8 +96,8 @@ func (s *spare) extend(segment string) {
 	if err != nil {
 		return
 	}
-	if err := allocate(f, info.Size(), tailBytes, false); errors.Is(full(err), partitions.ErrDiskFull) {
-		s.cut(2*tailBytes, spareBytes/2) // it may begin in one block and end in the next
+	if err := allocate(f, info.Size(), tailBytes, false); errors.Is(markDiskFull(err), partitions.ErrDiskFull) {
+		s.release(2*tailBytes, spareBytes/2) // the range may span two blocks
 		_ = allocate(f, info.Size(), tailBytes, false)
 	}
 }

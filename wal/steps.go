@@ -9,20 +9,23 @@ import (
 	tidwall "github.com/tidwall/wal"
 )
 
-// Steps stands between a directory and the operating system: every storage step passes through it. A simulation counts them,
-// fails them, and ends a broker's life inside one. The files are real all the same.
+// Steps intercepts every storage operation of a Directory. The simulator uses it to count steps,
+// fail them, and crash a broker in the middle of one. The files are still real.
 type Steps interface {
-	// Do does the step by calling do, or returns an error in its place. The step may be done in part then.
+	// Do performs the step by calling do, or returns an error instead. After an error, the step may
+	// have been partly done.
 	Do(s Step, do func() error) error
 }
 
-// Step is one storage step. A creation is none: a write to the new file follows it, or the fsync of its directory. Nor is the
-// removal of what a crash left unfinished.
+// Step is one storage operation. Creating a file is not a step of its own, because a write to the
+// file or an fsync of its directory always follows. Neither is removing the unfinished files that a
+// crash left.
 type Step struct {
 	Kind StepKind
-	// Path is that of the file; of a directory where the step concerns all segments in it. Of a rename it is the old one.
+	// Path is the file, or the directory if the step concerns all segments in it. For a rename it
+	// is the old path.
 	Path string
-	// Bytes are written at At, where a cut ends the file.
+	// A write stores Bytes at At. A truncation ends the file at At.
 	Bytes []byte
 	At    int64
 }
@@ -40,7 +43,7 @@ const (
 	StepRemove                        // of a file
 	StepTruncate                      // of a file
 	StepOpenTail                      // opens the segments in a directory for appending
-	StepAppend                        // to the last segment; full ones are fsynced, and others begun
+	StepAppend                        // to the last segment; fsyncs full segments and starts new ones
 	StepSyncTail                      // of the last segment
 	StepCloseTail                     // fsyncs the last segment once more; do must be called, or its descriptor stays open
 )
@@ -50,7 +53,7 @@ var stepNames = [...]string{"write", "sync", "sync directory", "sync all", "rena
 // String returns the kind's name.
 func (k StepKind) String() string { return stepNames[k] }
 
-// stepwise is the real system, step by step.
+// stepwise is the real system, with every operation passed through Steps.
 type stepwise struct{ steps Steps }
 
 func (s stepwise) writeAt(f *os.File, b []byte, at int64) error {

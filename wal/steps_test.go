@@ -33,7 +33,7 @@ func TestStepsSeeEveryWriteAndSync(t *testing.T) {
 	r.replica, r.taken = b.replicaPath(), nil
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.empty(), s.batch(100))
-	must(t, l.SaveCheckpoint(&partitions.Checkpoint{Index: 2, Term: 1, Configuration: birth().Configuration, Nodes: birth().Nodes}))
+	must(t, l.SaveCheckpoint(&partitions.Checkpoint{Index: 2, Term: 1, Configuration: initial().Configuration, Nodes: initial().Nodes}))
 	must(t, l.Close())
 	must(t, b.directory.Close())
 	want := []string{

@@ -11,18 +11,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// crowdedBytes is how much all programs together may have left to write for a syncfs to be worth its wait: a slow SSD writes so
-// much in a quarter of a second.
-const crowdedBytes = 64 << 20
+// maxDirtyBytes is the max unwritten data, of all programs together, for which a syncfs is worth
+// the wait. A slow SSD writes this much in a quarter of a second.
+const maxDirtyBytes = 64 << 20
 
-// roomyBytes is how much must be free for a syncfs: more than all programs write before it ends. A page gets its place on the disk when it
-// is written back. On a disk that is full to the last there may be none then, though room was promised: the file system drops the page, and tells
-// the fsync that writes it back, but no syncfs.
-const roomyBytes = 1 << 30
+// minSyncfsFreeBytes is the free space that a syncfs requires: more than all programs can write
+// before it ends. Disk blocks are allocated at writeback, which can fail on a completely full disk
+// even though space was reserved. The file system then drops the page, and reports the error to the
+// fsync that writes it back, but not to syncfs.
+const minSyncfsFreeBytes = 1 << 30
 
-// trustsSyncfs tells whether a syncfs of the file system on which f lies says the truth. Linux reports write errors through it
-// since 5.8. Of ext4 and xfs it is known that both record such errors for the whole file system, and make names durable
-// with their journal; others may do so, too, and are not asked.
+// trustsSyncfs reports whether syncfs is reliable on f's file system. Linux reports write errors
+// through it since 5.8. ext4 and xfs are known to record such errors for the whole file system, and
+// to make names durable through their journal. Other file systems may do so too, but are not relied
+// on.
 func trustsSyncfs(f *os.File) bool {
 	var s unix.Statfs_t
 	if unix.Fstatfs(int(f.Fd()), &s) != nil {
@@ -40,15 +42,16 @@ func trustsSyncfs(f *os.File) bool {
 
 func reportsThroughSyncfs(release string) bool {
 	var major, minor int
-	n, _ := fmt.Sscanf(release, "%d.%d", &major, &minor) // n tells what there is
+	n, _ := fmt.Sscanf(release, "%d.%d", &major, &minor) // n shows whether it parsed
 	return n == 2 && (major > 5 || major == 5 && minor >= 8)
 }
 
-// syncFileSystem makes durable whatever was written to the file system on which f lies. The fsync behind the syncfs finds out
-// what that keeps to itself: a file system that an error has made read-only lets every syncfs succeed. It also has the disk
-// empty its cache where the syncfs had only data to write, and nothing for the journal.
+// syncFileSystem makes everything durable that was written to f's file system. The fsync after the
+// syncfs detects a file system that an error has made read-only, on which syncfs always succeeds.
+// It also flushes the disk's cache if the syncfs wrote only data and nothing to the file system's
+// journal.
 func syncFileSystem(f *os.File) error {
-	if crowded() || !roomy(f) {
+	if tooManyDirtyPages() || !hasAmpleSpace(f) {
 		return ErrAlone
 	}
 	err := unix.Syncfs(int(f.Fd()))
@@ -61,27 +64,27 @@ func syncFileSystem(f *os.File) error {
 	return f.Sync()
 }
 
-// roomy tells whether the file system on which f lies is far from full.
-func roomy(f *os.File) bool {
+// hasAmpleSpace reports whether f's file system is far from full.
+func hasAmpleSpace(f *os.File) bool {
 	var s unix.Statfs_t
-	return unix.Fstatfs(int(f.Fd()), &s) == nil && int64(s.Bavail)*blockBytes(&s) >= roomyBytes
+	return unix.Fstatfs(int(f.Fd()), &s) == nil && int64(s.Bavail)*blockBytes(&s) >= minSyncfsFreeBytes
 }
 
-// crowded tells whether a syncfs would have to write much.
-func crowded() bool {
+// tooManyDirtyPages reports whether a syncfs would have too much to write.
+func tooManyDirtyPages() bool {
 	b, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
 		return true
 	}
-	return unwrittenBytes(b) > crowdedBytes
+	return unwrittenBytes(b) > maxDirtyBytes
 }
 
-// unwrittenBytes reads from /proc/meminfo how much is dirty or being written.
+// unwrittenBytes returns how many bytes are dirty or under writeback, according to /proc/meminfo.
 func unwrittenBytes(meminfo []byte) int64 {
 	return meminfoBytes(meminfo, "\nDirty:") + meminfoBytes(meminfo, "\nWriteback:")
 }
 
-// meminfoBytes reads one line of /proc/meminfo; 0: there is none.
+// meminfoBytes returns one value of /proc/meminfo, or 0 if it is absent.
 func meminfoBytes(meminfo []byte, name string) int64 {
 	_, line, _ := bytes.Cut(meminfo, []byte(name))
 	line, _, _ = bytes.Cut(line, []byte("kB"))
@@ -89,7 +92,8 @@ func meminfoBytes(meminfo []byte, name string) int64 {
 	return kilobytes << 10
 }
 
-// syncData makes the bytes of a file durable, and of what is known of it only what reading them takes: not when it was written.
+// syncData makes a file's contents durable, with only the metadata needed to read them. That
+// excludes the modification time.
 func syncData(f *os.File) error {
 	err := unix.Fdatasync(int(f.Fd()))
 	for errors.Is(err, unix.EINTR) {

@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// trustsSyncfs: Linux alone has that call.
+// trustsSyncfs returns false: only Linux has syncfs.
 func trustsSyncfs(*os.File) bool { return false }
 
 func syncFileSystem(*os.File) error { return errors.ErrUnsupported }

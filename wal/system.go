@@ -16,15 +16,18 @@ import (
 	tidwall "github.com/tidwall/wal"
 )
 
-// system is the part of the operating system whose failures a log must survive. Tests fail it on purpose.
+// system is the set of operating system calls whose failures a log must survive. Tests inject
+// faults through it.
 type system interface {
 	writeAt(f *os.File, b []byte, at int64) error
 	syncFile(f *os.File) error
-	// syncBytes is syncFile for a file whose bytes were only written over: the journal of its file system need not hear of it.
+	// syncBytes is syncFile for a file that was only overwritten in place, which needs no commit of
+	// the file system's journal.
 	syncBytes(f *os.File) error
 	// syncDirectory makes creations, renames and removals within a directory durable.
 	syncDirectory(path string) error
-	// syncAll makes everything durable that was written to the file system on which f lies. ErrAlone: not this time.
+	// syncAll makes everything durable that was written to f's file system. It returns ErrAlone to
+	// decline.
 	syncAll(f *os.File) error
 	rename(from, to string) error
 	remove(path string) error
@@ -34,8 +37,9 @@ type system interface {
 	openTail(directory string, segmentBytes int, last id.Index) (tail, error)
 }
 
-// tail is what of tidwall/wal is used. Its Read is not, because two at a time race for its cache; nor are its truncations, which unlink
-// before they rename, and fsync no directory.
+// tail is the part of tidwall/wal that this package uses. It omits Read, because concurrent calls
+// race on its cache, and the truncations, which unlink before they rename and do not fsync the
+// directory.
 type tail interface {
 	WriteBatch(b *tidwall.Batch) error
 	Sync() error
@@ -91,18 +95,19 @@ func (disk) openTail(directory string, segmentBytes int, last id.Index) (tail, e
 	return t, nil
 }
 
-// newSuffix marks a file or directory that is not finished. Whatever bears it at an opening is removed.
+// newSuffix marks an unfinished file or directory. Opening removes everything that has it.
 const newSuffix = ".new"
 
-// errUnnamed says that a file failed to be replaced before anything of the old one changed.
-var errUnnamed = errors.New("nothing was replaced")
+// errNotReplaced means that replacing a file failed before the old file was changed.
+var errNotReplaced = errors.New("nothing was replaced")
 
-// replaceFile puts b in place of a file, or makes it, so that after a crash there is the old content or the new one, whole.
-// Its error unwraps to errUnnamed while the old content certainly stands; to partitions.ErrDiskFull where there is no room.
+// replaceFile atomically creates or replaces a file: after a crash it has either the old content or
+// all of b. The error unwraps to errNotReplaced if the old content is certainly intact, and also to
+// partitions.ErrDiskFull if the disk is full.
 func replaceFile(sys system, path string, b []byte) error {
 	if err := writeNewFile(sys, path+newSuffix, b); err != nil {
-		_ = os.Remove(path + newSuffix) // what stays is removed by the next opening
-		return fmt.Errorf("%w: %w", errUnnamed, full(err))
+		_ = os.Remove(path + newSuffix) // the next open removes any leftover
+		return fmt.Errorf("%w: %w", errNotReplaced, markDiskFull(err))
 	}
 	if err := sys.rename(path+newSuffix, path); err != nil {
 		return err
@@ -110,22 +115,23 @@ func replaceFile(sys system, path string, b []byte) error {
 	return sys.syncDirectory(filepath.Dir(path))
 }
 
-// unwritten tells that an operation failed because the disk had no room for a write. Nothing that was written before is in
-// doubt then, as it is after a failed fsync: pages of the file are as if the process had been killed at that moment.
-func unwritten(err error) bool {
+// isDiskFullWrite reports whether a write or an open failed because the disk is full. Unlike a
+// failed fsync, that casts no doubt on earlier writes: the file's pages are as if the process had
+// been killed at that moment.
+func isDiskFullWrite(err error) bool {
 	var failed *fs.PathError
-	return errors.Is(full(err), partitions.ErrDiskFull) && errors.As(err, &failed) && (failed.Op == "write" || failed.Op == "open")
+	return errors.Is(markDiskFull(err), partitions.ErrDiskFull) && errors.As(err, &failed) && (failed.Op == "write" || failed.Op == "open")
 }
 
-// full marks an error of the operating system's that says there is no room.
-func full(err error) error {
+// markDiskFull wraps ENOSPC and EDQUOT in partitions.ErrDiskFull.
+func markDiskFull(err error) error {
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
 		return fmt.Errorf("%w: %w", partitions.ErrDiskFull, err)
 	}
 	return err
 }
 
-// writeNewFile makes a file durable but for its name.
+// writeNewFile writes a file and makes its content durable, but not its name.
 func writeNewFile(sys system, path string, b []byte) error {
 	f, err := beginFile(sys, path, b)
 	if err != nil {
@@ -138,7 +144,7 @@ func writeNewFile(sys system, path string, b []byte) error {
 	return nil
 }
 
-// beginFile writes a file anew and leaves it open: it is not durable yet.
+// beginFile creates or overwrites a file and returns it open, without an fsync.
 func beginFile(sys system, path string, b []byte) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, modeIn(filepath.Dir(path)))
 	if err != nil {
@@ -153,7 +159,7 @@ func beginFile(sys system, path string, b []byte) (*os.File, error) {
 	return f, nil
 }
 
-// deviceOf tells on which file system a file lies.
+// deviceOf returns the device of f's file system.
 func deviceOf(f *os.File) (uint64, error) {
 	var s unix.Stat_t
 	if err := unix.Fstat(int(f.Fd()), &s); err != nil {
@@ -162,7 +168,7 @@ func deviceOf(f *os.File) (uint64, error) {
 	return uint64(s.Dev), nil
 }
 
-// beginSegment makes an empty segment. Its name is not durable yet.
+// beginSegment creates an empty segment. Its name is not durable yet.
 func beginSegment(path string) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, modeIn(filepath.Dir(path)))
 	if err != nil {
@@ -171,7 +177,7 @@ func beginSegment(path string) error {
 	return errors.Join(keepOwner(path), f.Close())
 }
 
-// makeDirectory makes a directory where there is none.
+// makeDirectory creates a directory unless it exists.
 func makeDirectory(path string) error {
 	if err := os.Mkdir(path, 0o750); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
@@ -179,8 +185,8 @@ func makeDirectory(path string) error {
 	return keepOwner(path)
 }
 
-// removeSegments removes segments, newest first, and makes each removal durable before the next: at no moment may a segment
-// be there without those before it.
+// removeSegments removes segments, newest first, and makes each removal durable before the next. A
+// segment must never exist without those before it.
 func removeSegments(sys system, directory string, firsts []id.Index) error {
 	for i := len(firsts) - 1; i >= 0; i-- {
 		if err := sys.remove(filepath.Join(directory, segmentName(firsts[i]))); err != nil {
@@ -193,7 +199,7 @@ func removeSegments(sys system, directory string, firsts []id.Index) error {
 	return nil
 }
 
-// truncateFile cuts a file and makes that durable.
+// truncateFile truncates a file durably.
 func truncateFile(sys system, path string, size int64) error {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
@@ -206,7 +212,8 @@ func truncateFile(sys system, path string, size int64) error {
 	return sys.syncFile(f)
 }
 
-// removeUnfinished removes what a crash interrupted in the making, and returns the other names.
+// removeUnfinished removes the unfinished files that a crash left in a directory, and returns the
+// other names.
 func removeUnfinished(directory string) ([]string, error) {
 	entries, err := os.ReadDir(directory)
 	if err != nil {

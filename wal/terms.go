@@ -8,22 +8,25 @@ import (
 	"troupe/partitions/id"
 )
 
-// termFinder lists where the terms of a log begin. Terms never fall, so segments that begin with the same term have no
-// other between them: with few terms, few segments are read. Of a segment whose beginning does not verify, the first entry
-// that does counts, even if it is in a later segment; where a term may have begun in bytes that do not, nobody knows the terms.
+// termFinder finds the first index of each term in a log, by binary search over the segments. Terms
+// never decrease, so there is no other term between two segments that start with the same one, and
+// a log with few terms needs few reads.
+//
+// If the start of a segment is corrupt, the next valid entry is used, even from a later segment. If
+// a term may have begun inside corrupt bytes, the terms are unknown, which is amnesia.
 type termFinder struct {
 	*opening
 	found  []partitions.TermStart
 	damage *partitions.Damage // of a segment that had to be read
 }
 
-// start is the first entry that verifies in a segment, or in those behind it.
+// start is the first valid entry in a segment or, failing that, in a later one.
 type start struct {
 	index id.Index
 	term  id.Term
 }
 
-// find lists the terms of the whole log: of the segments in front of those surveyed, and then the survey's.
+// find lists the terms of the whole log: those before the surveyed segments, and then the survey's.
 func (t *termFinder) find() error {
 	surveyed := t.verdict.Terms
 	if t.lo > 0 && len(surveyed) > 0 {
@@ -48,7 +51,8 @@ func (t *termFinder) add(s partitions.TermStart) {
 	}
 }
 
-// between adds the terms that begin behind the start of segment i, up to that with which segment j begins.
+// between adds the terms that begin after the start of segment i, up to and including the first
+// term of segment j.
 func (t *termFinder) between(i int, si start, j int, sj start) error {
 	switch {
 	case si.term == sj.term:
@@ -113,7 +117,7 @@ func (t *termFinder) firstEntry(i int) (s start, ok bool) {
 	return start{index: st.index, term: st.frame.Entry.Term}, ok && !st.bad
 }
 
-// within adds the terms that begin within a segment, and the one with which the next segment begins.
+// within adds the terms that begin in segment i, and the first term of the next segment.
 func (t *termFinder) within(i int, next start) error {
 	s, err := readSegment(t.directory, t.firsts[i])
 	if err != nil {
@@ -150,7 +154,7 @@ func (t *termFinder) within(i int, next start) error {
 	}
 }
 
-// damaged notes damage in front of where a walk through segment i stands.
+// damaged records damage before w's position in segment i.
 func (t *termFinder) damaged(i int, w walker, kind partitions.DamageKind) {
 	if t.damage != nil && t.damage.Kind >= kind {
 		return

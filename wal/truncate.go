@@ -7,15 +7,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// cut removes the entries from index on, which a new leader replaces. tidwall's own truncation unlinks before it renames
-// and makes no directory durable, so it is never called; the order here is such that a crash at any point leaves either
-// the old end or the new one:
+// cut removes the entries from index on, which a new leader is replacing. tidwall's truncation is
+// never called, because it unlinks before it renames and does not fsync the directory. With this
+// order, a crash at any step leaves either the old end or the new one:
+//  1. The durable index is lowered durably. From now on, a missing end is not damage.
+//  2. Later segments are unlinked, newest first, each durably before the next.
+//  3. The segment that holds index is truncated and fsynced.
 //
-//  1. the durable index is lowered, durably: from now on the end may be missing without being damage;
-//  2. later segments are unlinked, newest first, each durably before the next;
-//  3. the segment that holds index is truncated, and fsynced.
-//
-// Readers wait: nobody reads a file while it shrinks.
+// Readers are blocked meanwhile, so that no file shrinks during a read.
 func (l *Log) cut(index id.Index) error {
 	if index <= l.state.Commit || index < l.recovered.First {
 		panic(&partitions.InvariantError{
@@ -26,9 +25,9 @@ func (l *Log) cut(index id.Index) error {
 	}
 	if l.durable >= index {
 		l.durable = index - 1
-		s := l.slots.noted
+		s := l.slots.latest
 		s.Durable = l.durable
-		if err := l.slots.keep(s); err != nil {
+		if err := l.slots.writeSynced(s); err != nil {
 			return err
 		}
 	}
@@ -44,7 +43,7 @@ func (l *Log) cut(index id.Index) error {
 	return l.wake()
 }
 
-// cutFiles does so with the files and the tables.
+// cutFiles removes the entries from index on from the files and the in-memory tables.
 func (l *Log) cutFiles(index id.Index) error {
 	l.fileLock.Lock()
 	defer l.fileLock.Unlock()
@@ -63,7 +62,7 @@ func (l *Log) cutFiles(index id.Index) error {
 	if err != nil {
 		return err
 	}
-	s.Bytes, err = before(l.owner, s, index)
+	s.Bytes, err = bytesBeforeEntry(l.owner, s, index)
 	if err != nil {
 		return err
 	}
@@ -80,12 +79,12 @@ func (l *Log) cutFiles(index id.Index) error {
 	l.resetBounds(keep)
 	l.segments[keep].size, l.segments[keep].index = int64(len(s.Bytes)), x
 	l.terms, l.repairing = l.terms.Through(index-1), nil
-	l.last, l.renamed = index-1, l.renamed && len(later) == 0
+	l.last, l.needsDirSync = index-1, l.needsDirSync && len(later) == 0
 	return nil
 }
 
-// before returns the part of a segment in front of an entry. Everything in it must verify.
-func before(owner id.Replica, s SegmentBytes, index id.Index) ([]byte, error) {
+// bytesBeforeEntry returns the part of a segment that precedes an entry. All of it must verify.
+func bytesBeforeEntry(owner id.Replica, s SegmentBytes, index id.Index) ([]byte, error) {
 	w := walk(owner, s.Bytes, s.First)
 	for w.expect < index {
 		st, ok, err := w.next()

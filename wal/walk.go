@@ -8,16 +8,16 @@ import (
 	"troupe/partitions/id"
 )
 
-// AppendEntry appends to dst what a segment file holds for one entry: tidwall's length, then the frame. tidwall writes the
-// same; this is for whoever keeps segments without it.
+// AppendEntry appends to dst the bytes of one entry in a segment file: the length prefix, then the
+// frame. They match what tidwall writes, for callers that build segments without it.
 func AppendEntry(dst []byte, owner id.Replica, e partitions.Entry, synced id.Index) []byte {
 	dst = binary.AppendUvarint(dst, uint64(FrameOverhead+len(e.Payload)))
 	return AppendFrame(dst, owner, e, synced)
 }
 
 const (
-	// leastEntry is the size of the smallest entry: a length of one byte and a frame without payload.
-	leastEntry = 1 + FrameOverhead
+	// minEntryBytes is the size of the smallest entry: a length of one byte and a frame without payload.
+	minEntryBytes = 1 + FrameOverhead
 	// resyncFactor bounds the bytes checksummed while resynchronising, in multiples of the segment: a payload full of
 	// magics must not turn the opening of a torn log into hours.
 	resyncFactor = 16
@@ -32,10 +32,10 @@ type walker struct {
 	budget int      // bytes that resynchronising may still checksum
 }
 
-// step is what a walker found between two positions: a frame that verifies, or (bad) bytes that do not.
+// step is a byte range that a walker has read: a valid frame or, if bad is set, corrupt bytes.
 type step struct {
 	at, end int
-	index   id.Index // of the frame; the first one missing where bad
+	index   id.Index // of the frame; if bad, of the first missing entry
 	bad     bool
 	frame   Frame
 }
@@ -81,13 +81,13 @@ func (w *walker) resync() error {
 			return nil
 		}
 		magic := search + hit
-		// The length before the magic takes 1 to 5 bytes; which of them is only told by the checksum.
+		// The length before the magic takes 1 to 5 bytes. Only the checksum shows how many.
 		for start := magic - 1; start > from && start >= magic-5; start-- {
 			index, ok, err := w.entryAt(start, magic)
 			if err != nil {
 				return err
 			}
-			if ok && index > w.expect && uint64(index-w.expect) <= uint64((start-from)/leastEntry) {
+			if ok && index > w.expect && uint64(index-w.expect) <= uint64((start-from)/minEntryBytes) {
 				w.at, w.expect = start, index
 				return nil
 			}
@@ -96,7 +96,8 @@ func (w *walker) resync() error {
 	}
 }
 
-// entryAt tells the index of the entry whose length is at start and whose frame is at magic, if it verifies.
+// entryAt returns the index of the entry whose length is at start and whose frame is at magic, if
+// it verifies.
 func (w *walker) entryAt(start, magic int) (index id.Index, ok bool, err error) {
 	size, n := binary.Uvarint(w.bytes[start:magic])
 	if n != magic-start || size < FrameOverhead || size > uint64(len(w.bytes)-magic) || w.budget < int(size) {
