@@ -212,13 +212,13 @@ func (s abortedSet) replace(batches [][]byte) [][]byte {
 	return kept
 }
 
-// indexAborted adds the ranges that the last entry aborted. Once there are enough for a file, it
-// requests a checkpoint, which writes the file.
-func (r *Replica) indexAborted() {
-	a := &r.aborted
-	a.Recent = append(a.Recent, r.applied.aborted...)
-	if len(a.Recent) >= r.limits.AbortedRanges && AbortedStoreOf(r.options.Log) != nil {
-		a.seal(r.applied.index, r.applied.stable())
-		r.checkpoint.wanted = true
+// index adds the ranges that the last applied entry aborted. Once there are limit of them, it seals
+// them and returns true: the caller must then request a checkpoint, which writes their file.
+func (a *AbortedRanges) index(state *applied, limit int, log Log) (sealed bool) {
+	a.Recent = append(a.Recent, state.aborted...)
+	if len(a.Recent) < limit || AbortedStoreOf(log) == nil {
+		return false
 	}
+	a.seal(state.index, state.stable())
+	return true
 }

@@ -6,11 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"go.etcd.io/raft/v3"
-
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/partitions/queues"
 )
 
 // leading is what a leader knows beyond the applied state, from the moment it is ready until it resigns. It starts from
@@ -28,13 +25,10 @@ type leading struct {
 	producers map[id.Producer]*inFlight
 	spare     []*inFlight // for reuse, at most maxSpareInFlight; nothing else refers to them
 	streams   streamTable
-	enlisting enlisting
-	begins    int  // proposals with an EntryBegin
 	undrained bool // raft was given proposals, and has not been asked since what they lead to
 
-	queues     *queues.Leader // nil until it is needed
-	lastQueued id.Index       // of the newest EntryQueue that was proposed
-	lastExpiry id.Index       // of the newest EntryExpiry that was proposed
+	lastQueued id.Index // of the newest EntryQueue that was proposed
+	lastExpiry id.Index // of the newest EntryExpiry that was proposed
 }
 
 // maxSpareInFlight bounds leading.spare, which saves two allocations for most batches.
@@ -120,7 +114,7 @@ func (r *Replica) admit(p Produce) (batch.Header, error) {
 	case h.Idempotent() && (p.Acks != AcksQuorum || h.FirstSequence < 0 || h.Epoch < 0):
 		return h, fmt.Errorf("an idempotent batch needs acks=quorum, a producer epoch and a sequence number: %w", ErrInvalidBatch)
 	}
-	return h, r.checkTransactional(&p, &h)
+	return h, r.transactions.checkBatch(&p, &h)
 }
 
 // writable returns nil for a leader that accepts batches. With reserve, a full disk does too.
@@ -148,8 +142,8 @@ func (r *Replica) serving() error {
 
 // propose appends an admitted batch, unless it is a duplicate or not what the producer expects.
 func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
-	if e := r.leading.enlisting.byProducer[h.Producer]; e != nil && !r.repeats(h) {
-		return r.hold(e, &p)
+	if e := r.transactions.holding(&h); e != nil {
+		return r.transactions.hold(e, &p)
 	}
 	if !r.leading.streams.follows(p.Link) {
 		return ErrPredecessor
@@ -157,10 +151,8 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 	switch {
 	case !h.Idempotent():
 	case r.anySequence(&p, &h):
-		if h.Transactional() {
-			if err := r.leading.enlisting.checkFirst(&h, r.limits.OpenTransactions); err != nil {
-				return err
-			}
+		if err := r.transactions.checkFirst(&h); err != nil {
+			return err
 		}
 	default:
 		v, err := r.producer(h.Producer).checkSequence(h)
@@ -183,16 +175,22 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 	}
 	var begin *Begin
 	if h.Idempotent() {
-		if begin, err = r.join(&p, h, now); err != nil {
+		if begin, err = r.transactions.join(&p, h, now); err != nil {
 			return err
 		}
 	}
 	return r.append(p, h, begin, now)
 }
 
+// anySequence reports whether a batch may start its producer at any sequence. With Kafka's v2 it
+// never may: each transaction has its own epoch and starts at 0.
+func (r *Replica) anySequence(p *Produce, h *batch.Header) bool {
+	return p.AnySequence && !p.Transaction.Add && r.producer(h.Producer) == nil
+}
+
 // append proposes a batch, after an EntryBegin unless begin is nil.
 func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (err error) {
-	clock := max(r.leading.clock, r.clock.read(now))
+	clock := r.entryTime(now)
 	var data []byte
 	if scratch := r.options.Scratch; scratch != nil {
 		buffer := scratch.Get()
@@ -220,7 +218,6 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 		bytes: len(p.Batch), producer: h.Producer}
 	if q.begins = begin != nil; q.begins {
 		q.index++
-		r.leading.begins++
 	}
 	if p.Acks != AcksNone {
 		q.waiting = []waiter{{request: p.Request, acks: p.Acks}}
@@ -232,34 +229,13 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 		f := r.addInFlight(h.Producer)
 		f.state.note(h)
 		f.open = cmp.Or(begin, f.open)
-		delete(r.leading.enlisting.firsts, h.Producer)
+		r.transactions.proposed(h.Producer, begin)
 	}
 	r.counts.Batches++
 	r.counts.Records += int64(h.Records)
 	r.counts.Bytes += int64(len(p.Batch))
 	r.leading.undrained = true
 	return nil
-}
-
-// nextIndex is the index of the entry that raft is given next. Batches are in the log only once raft is drained, which Outbox does: all
-// that the owner hands over before it takes the Outbox become one write.
-func (r *Replica) nextIndex() id.Index {
-	next := max(r.log.last, r.leading.lastQueued) + 1
-	if n := len(r.leading.proposals); n > 0 {
-		next = max(next, r.leading.proposals[n-1].index+1)
-	}
-	return next
-}
-
-// dropped tells why raft took no proposal. None of it is done.
-func (r *Replica) dropped(err error) error {
-	switch {
-	case !errors.Is(err, raft.ErrProposalDropped):
-		return fmt.Errorf("%w: %w", ErrNotReady, err)
-	case r.node.BasicStatus().LeadTransferee != raft.None:
-		return fmt.Errorf("a leadership transfer is in progress: %w", ErrNotReady)
-	}
-	return fmt.Errorf("the Raft buffer is full (%d bytes): %w", r.leading.bytes, ErrThrottled)
 }
 
 // producer returns what is known of a producer, proposals included; nil for an unknown one.
@@ -269,6 +245,9 @@ func (r *Replica) producer(p id.Producer) *ProducerState {
 	}
 	return r.applied.producers.find(p)
 }
+
+// inFlight returns a producer's state as of its last pending proposal, or nil if it has none.
+func (r *Replica) inFlight(p id.Producer) *inFlight { return r.leading.producers[p] }
 
 // addInFlight counts a new proposal of a producer, and returns the state that the caller must update.
 func (r *Replica) addInFlight(p id.Producer) *inFlight {
@@ -305,6 +284,19 @@ func (r *Replica) answerDuplicate(p Produce, base id.Offset) error {
 	return errAttached
 }
 
+// awaitProducer responds to w with success once all pending proposals of a producer are applied.
+func (r *Replica) awaitProducer(p id.Producer, w waiter) {
+	if r.inFlight(p) == nil {
+		r.answer(w, nothing, nil, nil)
+		return
+	}
+	i := len(r.leading.proposals) - 1
+	for r.leading.proposals[i].producer != p {
+		i--
+	}
+	r.leading.proposals[i].waiting = append(r.leading.proposals[i].waiting, w)
+}
+
 // acknowledgeLeader answers those who only wait for this disk, up to an index that is durable on it.
 func (r *Replica) acknowledgeLeader(durable id.Index) {
 	for i := range r.leading.proposals {
@@ -331,7 +323,7 @@ func (r *Replica) settle(index id.Index, result any) {
 	r.leading.proposals = r.leading.proposals[1:]
 	r.leading.bytes -= q.bytes
 	if q.begins {
-		r.leading.begins--
+		r.transactions.beginApplied()
 	}
 	if f := r.leading.producers[q.producer]; f != nil {
 		if f.batches--; f.batches == 0 {
@@ -374,12 +366,12 @@ func (r *Replica) resign(err error) {
 				ErrOutcomeUnknown), nil)
 		}
 	}
-	r.abandonEnlistments(err)
-	r.abandonQueues(err)
+	r.transactions.resign(err)
+	r.queues.resign(err)
 	r.leading, r.ready, r.log.unserved = leading{}, false, false
 	r.reconfiguration.proposed, r.peers.snapshots = 0, nil
 	r.abandonStarts()
-	r.abandonCompaction(err)
+	r.compactor.resign(err)
 	r.unpark(err)
 	r.abandonLatest(err)
 }

@@ -148,8 +148,8 @@ func (r *Replica) applyEntry(e Entry) {
 	if err := a.step(e); err != nil {
 		panic(&InvariantError{"a committed entry must apply without error", err, nil})
 	}
-	if len(a.aborted) > 0 {
-		r.indexAborted()
+	if len(a.aborted) > 0 && r.aborted.index(a, r.limits.AbortedRanges, r.options.Log) {
+		r.checkpoint.wanted = true
 	}
 	switch e.Type {
 	case EntryEmpty:
@@ -163,9 +163,11 @@ func (r *Replica) applyEntry(e Entry) {
 	case EntryGap:
 		r.settle(e.Index, nil)
 	case EntryCompaction:
-		r.applyCompaction(e)
+		r.checkpoint.wanted = true // the log is trimmed only up to a durable checkpoint
+		r.compactor.pointApplied(e.Index)
 	case EntryQueue:
-		r.applyQueue(e)
+		r.checkpoint.bytes += len(e.Payload) + queueEntryCost
+		r.queues.entryApplied()
 	case EntryExpiry:
 		r.checkpoint.wanted = r.checkpoint.wanted || producers-a.producers.order.Len() >= checkpointExpired
 	}

@@ -192,7 +192,7 @@ func (r *Replica) leaveJoint() {
 // prefer hands leadership to the preferred leader, if that can lead.
 func (r *Replica) prefer() {
 	first := r.reconfiguration.want.Replicas[0].Replica
-	if first == r.options.Replica || r.reconfiguration.patience > 0 || !r.hasRoom(first) || r.followerBehindSettled(first) {
+	if first == r.options.Replica || r.reconfiguration.patience > 0 || !r.hasRoom(first) || r.compactor.followerBehindSettled(first) {
 		return
 	}
 	r.reconfiguration.patience = preferAfterTicks

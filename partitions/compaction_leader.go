@@ -78,83 +78,77 @@ type CompactAnswer struct {
 	Term    id.Term
 }
 
-// Compacts reports whether the replica needs calls of TickCompaction while it leads.
-func (r *Replica) Compacts() bool {
-	return r.options.Settings.Compaction.Enabled || r.applied.compaction.Through > 0 ||
-		r.compactor.manifest.Through > 0
+// active reports whether the topic is compacted, or has been.
+func (c *compactor) active() bool {
+	return c.options.Settings.Compaction.Enabled || c.applied.compaction.Through > 0 ||
+		c.manifest.Through > 0
 }
 
-// Compact asks the leader to compact all records below the stable offset that min.compaction.lag.ms
-// allows, whatever the dirty ratio. The answer comes through an Outbox when the point is applied.
-func (r *Replica) Compact(q Request) {
-	err := r.serving()
-	if err == nil && (!r.options.Settings.Compaction.Enabled || r.compactor.store == nil) {
+func (c *compactor) request(q Request) {
+	err := c.host.serving()
+	if err == nil && (!c.options.Settings.Compaction.Enabled || c.store == nil) {
 		err = ErrNotCompacted
 	}
 	if err != nil {
-		r.answerCompact([]Request{q}, err)
+		c.respond([]Request{q}, err)
 		return
 	}
-	r.compactor.leader.requests = append(r.compactor.leader.requests, q)
+	c.leader.requests = append(c.leader.requests, q)
 }
 
-func (r *Replica) answerCompact(requests []Request, err error) {
+func (c *compactor) respond(requests []Request, err error) {
 	for _, q := range requests {
-		r.outbox.Compacted = append(r.outbox.Compacted,
-			CompactAnswer{Request: q, Err: err, Through: r.applied.compaction.Through, Term: r.term})
+		c.outbox.Compacted = append(c.outbox.Compacted,
+			CompactAnswer{Request: q, Err: err, Through: c.applied.compaction.Through, Term: c.term})
 	}
 }
 
-// HoldCompaction keeps a leader from choosing a new point for the next 10 seconds, so that the
-// segments stay as they are while a peer copies them.
-func (r *Replica) HoldCompaction() {
-	if r.ready {
-		r.compactor.leader.holdRequested = true
+func (c *compactor) hold() {
+	if c.ready {
+		c.leader.holdRequested = true
 	}
 }
 
-// HoldCompactionToCompare is HoldCompaction within Limits.ComparisonHoldSeconds.
-func (r *Replica) HoldCompactionToCompare() {
-	if h := &r.compactor.leader.comparisons; r.ready && !h.ignored {
+func (c *compactor) holdToCompare() {
+	if h := &c.leader.comparisons; c.ready && !h.ignored {
 		h.requested = true
-		r.HoldCompaction()
+		c.hold()
 	}
 }
 
-// TickCompaction does a leader's part of compaction. Call it every second or so, and after Compact.
-// agreed is as for Retain: without it, no decision that protects records by their age is made.
-func (r *Replica) TickCompaction(now Moment, agreed bool) {
-	c, l := &r.compactor, &r.compactor.leader
-	if r.serving() != nil || c.store == nil || !r.Compacts() {
-		r.answerCompact(l.requests, ErrNotCompacted)
+// tick polls the followers, and then proposes a higher Settled or starts a plan.
+func (c *compactor) tick(now Moment, agreed bool) {
+	l := &c.leader
+	if c.host.serving() != nil || c.store == nil || !c.active() {
+		c.respond(l.requests, ErrNotCompacted)
 		l.requests = nil
 		return
 	}
 	if l.holdRequested {
 		l.holdRequested, l.holdUntil = false, now.Elapsed+compactionHold
 	}
-	l.comparisons.tick(now.Elapsed, time.Duration(r.limits.ComparisonHoldSeconds)*time.Second, now.Elapsed < l.holdUntil)
-	if c.manifest.Start > r.applied.logStart && len(r.starts) == 0 {
+	l.comparisons.tick(now.Elapsed, time.Duration(c.limits.ComparisonHoldSeconds)*time.Second, now.Elapsed < l.holdUntil)
+	if c.manifest.Start > c.applied.logStart {
 		// A recovery has kept a manifest from a peer, but lost the entry that deleted its front.
-		r.DeleteRecords(DeleteRecords{Before: c.manifest.Start}, now)
+		c.host.raiseLogStart(c.manifest.Start, now)
 	}
-	settled := r.pollFollowers()
-	if r.behindSettled() {
-		r.handOver(slices.DeleteFunc(slices.Clone(r.applied.configuration.Voters), r.followerBehindSettled))
+	settled := c.pollFollowers()
+	if c.behindSettled() {
+		c.host.handOver(slices.DeleteFunc(slices.Clone(c.applied.configuration.Voters), c.followerBehindSettled))
 	}
-	switch point := r.currentPoint(); {
+	switch point := c.currentPoint(); {
 	case l.plan != nil || l.proposal != nil:
 	case settled > point.Settled && agreed && len(l.requests) == 0:
 		point.Settled = settled
-		_ = r.proposePoint(point, nil, now) // the next tick tries again
+		_ = c.proposePoint(point, nil, now) // the next tick tries again
 	default:
-		r.plan(now, agreed)
+		c.plan(now, agreed)
 	}
 }
 
 // currentPoint returns the applied point. After a recovery the manifest may be ahead of it.
-func (r *Replica) currentPoint() CompactionPoint {
-	p, m := r.applied.compaction.CompactionPoint, r.compactor.manifest
+func (c *compactor) currentPoint() CompactionPoint {
+	p, m := c.applied.compaction.CompactionPoint, c.manifest
 	p.Through, p.Purged = max(p.Through, m.Through), max(p.Purged, m.Purged)
 	p.Settled = max(p.Settled, p.Purged)
 	return p
@@ -162,30 +156,39 @@ func (r *Replica) currentPoint() CompactionPoint {
 
 // behindSettled reports whether the replica still has records below Settled that the others have
 // removed. It must not serve them: their tombstones may be purged before a reader gets there.
-func (r *Replica) behindSettled() bool {
-	return r.compactor.manifest.Through < r.applied.compaction.Settled
+func (c *compactor) behindSettled() bool {
+	return c.manifest.Through < c.applied.compaction.Settled
+}
+
+// unsettled returns an error if a read from an offset must wait for this replica's compaction.
+func (c *compactor) unsettled(from id.Offset) error {
+	if from < c.applied.compaction.Settled && c.behindSettled() {
+		return fmt.Errorf("the leader has not finished compacting the log below offset %d: %w",
+			c.applied.compaction.Settled, ErrNotReady)
+	}
+	return nil
 }
 
 // followerBehindSettled is behindSettled for a follower, as far as the leader knows.
-func (r *Replica) followerBehindSettled(replica id.Replica) bool {
+func (c *compactor) followerBehindSettled(replica id.Replica) bool {
 	end := id.Offset(0)
-	for _, f := range r.compactor.leader.followers {
+	for _, f := range c.leader.followers {
 		if f.replica == replica {
 			end = f.end
 		}
 	}
-	return end < r.applied.compaction.Settled
+	return end < c.applied.compaction.Settled
 }
 
 // pollFollowers asks the voters for their compacted ends where that may change a decision. It
 // returns the offset that this replica and all reachable voters are known to have compacted through.
-func (r *Replica) pollFollowers() (settled id.Offset) {
-	l, configuration := &r.compactor.leader, &r.applied.configuration
+func (c *compactor) pollFollowers() (settled id.Offset) {
+	l, configuration := &c.leader, &c.applied.configuration
 	l.followers = slices.DeleteFunc(l.followers, func(f followerEnd) bool { return !configuration.votes(f.replica) })
-	settled = r.compactor.manifest.Through
-	wanted := max(settled, r.applied.compaction.Settled)
-	for _, p := range r.applied.nodes {
-		if p.Replica == r.options.Replica || !configuration.votes(p.Replica) || !r.peers.active(p.Replica) {
+	settled = c.manifest.Through
+	wanted := max(settled, c.applied.compaction.Settled)
+	for _, p := range c.applied.nodes {
+		if p.Replica == c.options.Replica || !configuration.votes(p.Replica) || !c.peers.active(p.Replica) {
 			continue
 		}
 		i := slices.IndexFunc(l.followers, func(f followerEnd) bool { return f.replica == p.Replica })
@@ -195,67 +198,66 @@ func (r *Replica) pollFollowers() (settled id.Offset) {
 		f := &l.followers[i]
 		if settled = min(settled, f.end); f.end < wanted && !f.asked {
 			f.asked = true
-			r.outbox.Polls = append(r.outbox.Polls, p)
+			c.outbox.Polls = append(c.outbox.Polls, p)
 		}
 	}
 	return settled
 }
 
-// Polled takes the compacted end of a replica in Outbox.Polls, or 0 if it did not answer.
-func (r *Replica) Polled(replica id.Replica, end id.Offset) {
-	for i := range r.compactor.leader.followers {
-		if f := &r.compactor.leader.followers[i]; f.replica == replica {
+func (c *compactor) polled(replica id.Replica, end id.Offset) {
+	for i := range c.leader.followers {
+		if f := &c.leader.followers[i]; f.replica == replica {
 			f.end, f.asked = max(f.end, end), false
 		}
 	}
 }
 
 // plan starts the search for a new point, if one may be due.
-func (r *Replica) plan(now Moment, agreed bool) {
-	c, l, s := &r.compactor, &r.compactor.leader, r.options.Settings.Compaction
+func (c *compactor) plan(now Moment, agreed bool) {
+	l, s := &c.leader, c.options.Settings.Compaction
 	switch {
 	case !s.Enabled:
-		r.answerCompact(l.requests, ErrNotCompacted)
+		c.respond(l.requests, ErrNotCompacted)
 		l.requests = nil
 		return
 	case s.MinLag > 0 && !agreed:
-		r.answerCompact(l.requests, fmt.Errorf("cannot apply min.compaction.lag.ms until it is confirmed that the "+
+		c.respond(l.requests, fmt.Errorf("cannot apply min.compaction.lag.ms until it is confirmed that the "+
 			"brokers' clocks agree: %w", ErrNotReady))
 		l.requests = nil
 		return
-	case len(l.requests) == 0 && (r.outdated() || now.Elapsed < l.holdUntil):
+	case len(l.requests) == 0 && (c.outdated() || now.Elapsed < l.holdUntil):
 		return
 	}
-	point := r.currentPoint()
+	point := c.currentPoint()
 	p := CompactionPlan{
-		Settings: s, term: r.term, now: r.Believe(now).Time, previous: l.previous, requests: l.requests,
-		dirty: logSource{log: r.options.Log, from: max(point.Through, r.applied.logStart), first: r.log.first, last: r.applied.index},
-		clean: c.manifest.Bytes(), logBytes: r.options.Log.Size().Bytes, purged: point.Purged, stable: r.applied.stable(),
+		Settings: s, term: c.term, now: c.host.Believe(now).Time, previous: l.previous, requests: l.requests,
+		dirty: logSource{log: c.options.Log, from: max(point.Through, c.applied.logStart), first: c.log.first, last: c.applied.index},
+		clean: c.manifest.Bytes(), logBytes: c.options.Log.Size().Bytes, purged: point.Purged, stable: c.applied.stable(),
 	}
 	if agreed {
-		p.purged = max(p.purged, r.applied.compaction.purgeable(p.now, s.DeleteRetention))
+		p.purged = max(p.purged, c.applied.compaction.purgeable(p.now, s.DeleteRetention))
 	}
 	p.purges = p.purged > point.Purged && c.manifest.Purges(p.purged)
-	due := p.dirty.from < p.stable && (p.now >= l.next.time || p.logBytes >= l.next.logBytes || r.log.first != l.first)
+	due := p.dirty.from < p.stable && (p.now >= l.next.time || p.logBytes >= l.next.logBytes || c.log.first != l.first)
 	if due || p.purges || len(p.requests) > 0 {
 		started := p
-		l.first, l.next = r.log.first, planTrigger{}
-		l.plan, l.requests, r.outbox.Plan = &started, nil, &started
+		l.first, l.next = c.log.first, planTrigger{}
+		l.plan, l.requests, c.outbox.Plan = &started, nil, &started
 	}
 }
 
-// Planned takes a plan and proposes its point. err is that of Run or of the confirmation.
-func (r *Replica) Planned(p *CompactionPlan, err error, now Moment) {
-	l := &r.compactor.leader
+// planned proposes the point that a plan has found.
+func (c *compactor) planned(p *CompactionPlan, err error, now Moment) {
+	l := &c.leader
 	if l.plan != p {
 		return // leadership was lost meanwhile
 	}
 	l.plan = nil
-	if err == nil && p.Settings != r.options.Settings.Compaction {
+	if err == nil && p.Settings != c.options.Settings.Compaction {
 		err = errors.New("the topic's settings have changed")
 	}
 	if err != nil {
-		r.answerCompact(p.requests, fmt.Errorf("%w: cannot determine the offset to compact up to: %v", ErrNotReady, err))
+		c.respond(p.requests, fmt.Errorf("%w: cannot determine the offset to compact up to: %v", ErrNotReady, err))
 		return
 	}
 	l.next = p.next
@@ -264,47 +266,48 @@ func (r *Replica) Planned(p *CompactionPlan, err error, now Moment) {
 		return
 	}
 	if p.Proposes() {
-		point := r.currentPoint()
+		point := c.currentPoint()
 		point.Through, point.Purged = max(point.Through, p.through), max(point.Purged, p.purged)
-		if err = r.proposePoint(point, p.requests, now); err == nil {
+		if err = c.proposePoint(point, p.requests, now); err == nil {
 			l.previous = p.now
 			return
 		}
 		l.next = planTrigger{}
 	}
-	r.answerCompact(p.requests, err)
+	c.respond(p.requests, err)
 }
 
 // proposePoint works on a full disk, because compaction can free it.
-func (r *Replica) proposePoint(point CompactionPoint, requests []Request, now Moment) error {
-	clock := max(r.leading.clock, r.clock.read(now))
-	if err := r.node.Propose(carry(nil, EntryCompaction, clock, point.AppendTo(nil))); err != nil {
-		return r.dropped(err)
+func (c *compactor) proposePoint(point CompactionPoint, requests []Request, now Moment) error {
+	index, err := c.host.proposeEntry(EntryCompaction, c.host.entryTime(now), point.AppendTo(nil))
+	if err != nil {
+		return err
 	}
-	r.leading.clock = clock
-	r.compactor.leader.proposal = &compactionProposal{index: r.nextIndex(), requests: requests}
-	r.drain()
+	c.leader.proposal = &compactionProposal{index: index, requests: requests}
+	c.host.drain()
 	return nil
 }
 
-// applyCompaction follows an EntryCompaction. The log is trimmed only up to a durable checkpoint.
-func (r *Replica) applyCompaction(e Entry) {
-	r.checkpoint.wanted = true
-	if l := &r.compactor.leader; l.proposal != nil && l.proposal.index == e.Index {
-		r.answerCompact(l.proposal.requests, nil)
+// pointApplied responds to the requests that waited for the EntryCompaction at index.
+func (c *compactor) pointApplied(index id.Index) {
+	if l := &c.leader; l.proposal != nil && l.proposal.index == index {
+		c.respond(l.proposal.requests, nil)
 		l.proposal = nil
 	}
 }
 
-// abandonCompaction answers all requests when the replica stops leading. Repeating one is harmless.
-func (r *Replica) abandonCompaction(err error) {
-	l := &r.compactor.leader
-	r.answerCompact(l.requests, err)
+// replan makes the next tick look for a new point.
+func (c *compactor) replan() { c.leader.next = planTrigger{} }
+
+// resign answers all requests when the replica stops leading. Repeating one is harmless.
+func (c *compactor) resign(err error) {
+	l := &c.leader
+	c.respond(l.requests, err)
 	if l.plan != nil {
-		r.answerCompact(l.plan.requests, err)
+		c.respond(l.plan.requests, err)
 	}
 	if l.proposal != nil {
-		r.answerCompact(l.proposal.requests, err)
+		c.respond(l.proposal.requests, err)
 	}
 	*l = compactionLeader{}
 }

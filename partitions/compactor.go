@@ -13,6 +13,11 @@ import (
 //     replica has every original entry or a whole set of segments for an offset, never a mixture.
 //   - A job and a trim never run at the same time, because the job reads the front of the log.
 type compactor struct {
+	*replicaState
+	host     compactionHost
+	trimming *trimming // read only
+	peers    *peers    // read only
+
 	store CompactedStore // nil if the log cannot have compacted segments
 	// manifest is the store's, as of the last ManifestChanged. It is never nil.
 	manifest *compaction.Manifest
@@ -21,6 +26,19 @@ type compactor struct {
 	snapshot *heldSnapshot
 
 	leader compactionLeader // zero unless the replica is a ready leader
+}
+
+// compactionHost is what a compactor needs its replica to do.
+type compactionHost interface {
+	serving() error
+	Believe(now Moment) Moment
+	entryTime(now Moment) id.Timestamp
+	proposeEntry(t EntryType, at id.Timestamp, payload []byte) (id.Index, error)
+	drain()
+	raiseLogStart(to id.Offset, now Moment)
+	considerTrim()
+	handOver(voters []id.Replica)
+	Step(from id.Node, m Message)
 }
 
 type heldSnapshot struct {
@@ -69,83 +87,69 @@ func compactionStatus(point CompactionPoint, m *compaction.Manifest) CompactionS
 	}
 }
 
-func (r *Replica) compactionStatus() CompactionStatus {
-	s := compactionStatus(r.applied.compaction.CompactionPoint, r.compactor.manifest)
-	if r.compactor.store != nil && r.Compacts() {
-		s.LogBytes = r.compactor.store.LogBytes()
+func (c *compactor) status() CompactionStatus {
+	s := compactionStatus(c.applied.compaction.CompactionPoint, c.manifest)
+	if c.store != nil && c.active() {
+		s.LogBytes = c.store.LogBytes()
 	}
 	return s
 }
 
 // outdated reports whether the segments are behind the applied compaction point.
-func (r *Replica) outdated() bool {
-	point, m := &r.applied.compaction, r.compactor.manifest
+func (c *compactor) outdated() bool {
+	point, m := &c.applied.compaction, c.manifest
 	return point.Through > m.Through || point.Purged > m.Purged
 }
 
-// NeedsPass reports whether StartPass has work to do.
-func (r *Replica) NeedsPass() bool {
-	if r.compactor.store == nil || r.failure != nil || !r.outdated() {
+func (c *compactor) needsPass() bool {
+	if c.store == nil || c.failure != nil || !c.outdated() {
 		return false
 	}
 	// After a snapshot, the log may begin above the log start until later entries are applied.
-	return r.trimming.base == nil || r.trimming.base.NextOffset <= r.firstDirty()
+	return c.trimming.base == nil || c.trimming.base.NextOffset <= c.firstDirty()
 }
 
 // firstDirty returns the first offset that a pass reads from the log.
-func (r *Replica) firstDirty() id.Offset {
-	return max(r.compactor.manifest.Through, r.compactor.manifest.Start, r.applied.logStart)
+func (c *compactor) firstDirty() id.Offset {
+	return max(c.manifest.Through, c.manifest.Start, c.applied.logStart)
 }
 
-// StartPass returns a job that compacts to the applied point. It returns nil if none is needed, or
-// while a trim or another job is running.
-func (r *Replica) StartPass() *CompactionJob {
-	c, point := &r.compactor, &r.applied.compaction
-	if !r.NeedsPass() || c.job != nil || r.trimming.pending {
+func (c *compactor) startPass(aborted AbortedRanges) *CompactionJob {
+	point := &c.applied.compaction
+	if !c.needsPass() || c.job != nil || c.trimming.pending {
 		return nil
 	}
 	c.job = &CompactionJob{
 		store: c.store,
 		source: &logSource{
-			log: r.options.Log, from: r.firstDirty(), first: r.log.first, last: r.applied.index, aborted: r.aborted,
+			log: c.options.Log, from: c.firstDirty(), first: c.log.first, last: c.applied.index, aborted: aborted,
 		},
 		options: compaction.Options{
-			Partition: r.options.Partition, From: c.manifest, Files: c.store, Limits: r.limits.Compaction,
-			Start: r.applied.logStart, Through: point.Through, Purged: point.Purged,
+			Partition: c.options.Partition, From: c.manifest, Files: c.store, Limits: c.limits.Compaction,
+			Start: c.applied.logStart, Through: point.Through, Purged: point.Purged,
 		},
 	}
 	return c.job
 }
 
-// StartDrop returns a job that removes the compacted segments below the log start. It returns nil if
-// there are none, or while a trim or another job is running.
-func (r *Replica) StartDrop() *CompactionJob {
-	c, m := &r.compactor, r.compactor.manifest
-	if len(m.Segments) == 0 || m.Segments[0].Next > r.checkpoint.start || c.job != nil || r.trimming.pending || r.failure != nil {
+// startDrop returns a job that removes the segments below start, the log start of the last checkpoint.
+func (c *compactor) startDrop(start id.Offset) *CompactionJob {
+	m := c.manifest
+	if len(m.Segments) == 0 || m.Segments[0].Next > start || c.job != nil || c.trimming.pending || c.failure != nil {
 		return nil
 	}
-	c.job = &CompactionJob{store: c.store, options: compaction.Options{From: m, Start: r.checkpoint.start}}
+	c.job = &CompactionJob{store: c.store, options: compaction.Options{From: m, Start: start}}
 	return c.job
 }
 
-// CompactionEnded reports that the running job is closed, whether or not it has completed.
-func (r *Replica) CompactionEnded() {
-	r.compactor.job = nil
-	r.ManifestChanged()
+func (c *compactor) jobEnded() {
+	c.job = nil
+	c.manifestChanged()
 }
 
-// CountCompaction adds the work of the owner's jobs to the replica's Counts.
-func (r *Replica) CountCompaction(io compaction.Stats, passes int64) {
-	r.counts.CompactionPasses += passes
-	r.counts.CompactionBytesRead += io.Read
-	r.counts.CompactionBytesWritten += io.Written
-}
-
-// ManifestChanged makes the replica use the store's current manifest. The owner may install one
-// while no job is running.
-func (r *Replica) ManifestChanged() {
-	c := &r.compactor
-	if c.store == nil || r.failure != nil {
+// manifestChanged adopts the store's manifest, and releases a held snapshot that it satisfies.
+func (c *compactor) manifestChanged() {
+	if c.store == nil || c.failure != nil {
 		return
 	}
 	if m := c.store.Manifest(); m != c.manifest {
@@ -153,30 +157,30 @@ func (r *Replica) ManifestChanged() {
 	}
 	if s := c.snapshot; s != nil && s.end <= c.manifest.Through {
 		c.snapshot = nil
-		r.Step(s.from, s.message)
+		c.host.Step(s.from, s.message)
 	}
-	r.considerTrim()
+	c.host.considerTrim()
 }
 
 // holdsSnapshot reports whether m is a snapshot that relies on compacted segments that this replica
 // lacks. Raft must not see it yet: it would report the replica as holding records that it does not
 // have. The leader repeats the snapshot every SnapshotTicks until it is installed.
-func (r *Replica) holdsSnapshot(from id.Node, m Message) bool {
+func (c *compactor) holdsSnapshot(from id.Node, m Message) bool {
 	if m.Kind() != KindSnapshot {
 		return false
 	}
-	c, err := ParseCheckpoint(m.raft.GetSnapshot().GetData())
+	base, err := ParseCheckpoint(m.raft.GetSnapshot().GetData())
 	switch {
-	case err != nil || c.RequiredEnd <= r.compactor.manifest.Through:
+	case err != nil || base.RequiredEnd <= c.manifest.Through:
 		return false
-	case m.Term() < r.term:
+	case m.Term() < c.term:
 		return true // raft would ignore it
 	}
-	if term, err := r.log.term(c.Index); c.Index <= r.applied.index || err == nil && term == c.Term {
+	if term, err := c.log.term(base.Index); base.Index <= c.applied.index || err == nil && term == base.Term {
 		return false // the log has that entry, so raft keeps the log
 	}
-	r.compactor.snapshot = &heldSnapshot{from: from, message: m, end: c.RequiredEnd}
-	r.outbox.Pull = &Pull{Node: from, End: c.RequiredEnd}
+	c.snapshot = &heldSnapshot{from: from, message: m, end: base.RequiredEnd}
+	c.outbox.Pull = &Pull{Node: from, End: base.RequiredEnd}
 	return true
 }
 

@@ -1,7 +1,6 @@
 package partitions
 
 import (
-	"fmt"
 	"time"
 
 	"troupe/partitions/id"
@@ -20,7 +19,7 @@ func (r *Replica) Fetch(f Fetch, now time.Duration) {
 		r.answerFetch(f, nil, r.Bounds().OutOfRange(f.Offset))
 		return
 	}
-	if err := r.unsettled(f.Offset); err != nil {
+	if err := r.compactor.unsettled(f.Offset); err != nil {
 		r.answerFetch(f, nil, err)
 		return
 	}
@@ -37,15 +36,6 @@ func (r *Replica) Fetch(f Fetch, now time.Duration) {
 		return
 	}
 	r.parked = append(r.parked, f)
-}
-
-// unsettled returns an error if a read from an offset must wait for this replica's compaction.
-func (r *Replica) unsettled(from id.Offset) error {
-	if from < r.applied.compaction.Settled && r.behindSettled() {
-		return fmt.Errorf("the leader has not finished compacting the log below offset %d: %w",
-			r.applied.compaction.Settled, ErrNotReady)
-	}
-	return nil
 }
 
 // readEnd returns the offset below which a read may return records.

@@ -21,6 +21,13 @@ func (r *Replica) DeleteRecords(d DeleteRecords, now Moment) {
 	}
 }
 
+// raiseLogStart proposes a new log start, unless such a proposal is already pending.
+func (r *Replica) raiseLogStart(to id.Offset, now Moment) {
+	if len(r.starts) == 0 {
+		r.DeleteRecords(DeleteRecords{Before: to}, now)
+	}
+}
+
 func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
 	if err := r.serving(); err != nil {
 		return err
@@ -36,12 +43,11 @@ func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
 		return nil
 	}
 	payload := binary.LittleEndian.AppendUint64(nil, uint64(before))
-	clock := max(r.leading.clock, r.clock.read(now))
-	if err := r.node.Propose(carry(nil, EntryLogStart, clock, payload)); err != nil {
-		return r.dropped(err)
+	index, err := r.proposeEntry(EntryLogStart, r.entryTime(now), payload)
+	if err != nil {
+		return err
 	}
-	r.leading.clock = clock
-	r.starts = append(r.starts, start{request: d.Request, index: r.nextIndex()})
+	r.starts = append(r.starts, start{request: d.Request, index: index})
 	r.drain()
 	return nil
 }

@@ -12,11 +12,11 @@ var ErrLostEntries = fmt.Errorf("%w: the log is missing acknowledged entries", E
 
 // checkCommit returns ErrLostEntries for a heartbeat that commits beyond the end of the log, on which
 // raft would panic. A leader never sends a commit index above what the follower has acknowledged.
-func (r *Replica) checkCommit(m Message) error {
+func checkCommit(m Message, term id.Term, last id.Index) error {
 	commit := id.Index(m.raft.GetCommit())
-	if commit <= r.log.last || m.Kind() != KindHeartbeat || m.Term() < r.term {
+	if commit <= last || m.Kind() != KindHeartbeat || m.Term() < term {
 		return nil
 	}
 	return fmt.Errorf("%w: the log ends at entry %d, but the replica had acknowledged entry %d; either the data "+
-		"directory is an outdated copy, or the disk lost synced writes", ErrLostEntries, r.log.last, commit)
+		"directory is an outdated copy, or the disk lost synced writes", ErrLostEntries, last, commit)
 }

@@ -63,7 +63,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 		r.counts.Strays++
 		return
 	}
-	if err := r.checkCommit(m); err != nil {
+	if err := checkCommit(m, r.term, r.log.last); err != nil {
 		r.fail(err)
 		return
 	}
@@ -79,7 +79,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if k := m.Kind(); (k == KindAppend || k == KindHeartbeat || k == KindSnapshot) && m.Term() >= r.term {
 		r.peers.silent = 0
 	}
-	if r.holdsSnapshot(from, m) {
+	if r.compactor.holdsSnapshot(from, m) {
 		return
 	}
 	r.peers.probing = triggersProbe(m)

@@ -61,7 +61,7 @@ func (r *Replica) ExpireProducers(now Moment, idle time.Duration) {
 	if through == 0 {
 		return
 	}
-	clock := max(r.leading.clock, r.clock.read(now))
+	clock := r.entryTime(now)
 	if r.node.Propose(carry(nil, EntryExpiry, clock, ProducerExpiry{through}.AppendTo(nil))) != nil {
 		return
 	}

@@ -10,8 +10,6 @@ import (
 	"troupe/partitions/queues"
 )
 
-// This file connects a leading replica to its queues.Leader, which it creates on first use in a term.
-
 // queueEntryCost is what a queue entry counts toward Limits.CheckpointBytes beside its payload. The
 // entries are small, and their number determines how long a replay takes.
 const queueEntryCost = 512
@@ -48,68 +46,79 @@ func (q *QueueRead) Run(log Log, lend func(func(*batch.Decompressor))) error {
 	return err
 }
 
-// queueHost implements queues.Host.
-type queueHost struct{ r *Replica }
+// queueServer connects a leading replica to its queues.Leader, which it creates on first use in a
+// term. It implements queues.Host.
+type queueServer struct {
+	*replicaState
+	host      queueHost
+	compactor *compactor     // read only
+	aborted   *AbortedRanges // read only
 
-func (h queueHost) Propose(payload []byte, at id.Timestamp) error {
-	r := h.r
-	if err := r.node.Propose(carry(nil, EntryQueue, at, payload)); err != nil {
-		return r.dropped(err)
-	}
-	r.leading.lastQueued, r.leading.clock, r.leading.undrained = r.nextIndex(), at, true
-	return nil
+	leader *queues.Leader // nil until it is needed
 }
 
-func (h queueHost) Cached(from, until id.Offset, maxBytes int, readCommitted bool) ([][]byte, bool) {
+// queueHost is what a queueServer needs its replica to do.
+type queueHost interface {
+	serving() error
+	entryTime(now Moment) id.Timestamp
+	proposeQueueEntry(at id.Timestamp, payload []byte) error
+	cachedBatches(f Fetch, until id.Offset) (batches [][]byte, ok bool)
+}
+
+// Propose implements queues.Host.
+func (s *queueServer) Propose(payload []byte, at id.Timestamp) error {
+	return s.host.proposeQueueEntry(at, payload)
+}
+
+// Cached implements queues.Host.
+func (s *queueServer) Cached(from, until id.Offset, maxBytes int, readCommitted bool) ([][]byte, bool) {
 	f := Fetch{Offset: from, MaxBytes: maxBytes, Isolation: ReadUncommitted}
 	if readCommitted {
 		f.Isolation = ReadCommitted
 	}
-	if h.r.unsettled(from) != nil {
+	if s.compactor.unsettled(from) != nil {
 		return nil, false
 	}
-	return h.r.cachedBatches(f, until)
+	return s.host.cachedBatches(f, until)
 }
 
-func (r *Replica) queueBounds() queues.Bounds {
-	t := &r.applied.transactions
+func (s *queueServer) bounds() queues.Bounds {
+	t := &s.applied.transactions
 	return queues.Bounds{
-		LogStart: r.applied.logStart, Stable: r.applied.stable(), HighWatermark: r.applied.next,
-		Compacted:     r.compactor.manifest.Through,
+		LogStart: s.applied.logStart, Stable: s.applied.stable(), HighWatermark: s.applied.next,
+		Compacted:     s.compactor.manifest.Through,
 		Transactional: t.used, OpenTransactions: len(t.open) > 0, CommittedEnd: t.readable,
 	}
 }
 
-// queueLeader returns the queues of a ready leader, and their view of it.
-func (r *Replica) queueLeader(now Moment) (*queues.Leader, queues.View) {
-	view := queues.View{Bounds: r.queueBounds(), Time: max(r.leading.clock, r.clock.read(now)), Now: now.Elapsed}
-	view.Gaps = &r.applied.gaps
-	if r.leading.queues == nil {
-		r.leading.queues = queues.NewLeader(queueHost{r}, r.lookupQueue, r.term, r.applied.queues, view)
+// ensureLeader returns the queues of a ready leader, and their view of it.
+func (s *queueServer) ensureLeader(now Moment) (*queues.Leader, queues.View) {
+	view := queues.View{Bounds: s.bounds(), Time: s.host.entryTime(now), Now: now.Elapsed}
+	view.Gaps = &s.applied.gaps
+	if s.leader == nil {
+		s.leader = queues.NewLeader(s, s.lookup, s.term, s.applied.queues, view)
 	}
-	return r.leading.queues, view
+	return s.leader, view
 }
 
-func (r *Replica) lookupQueue(q queues.ID) (config *queues.Config, deleted bool) {
-	if r.options.Queues == nil {
+func (s *queueServer) lookup(q queues.ID) (config *queues.Config, deleted bool) {
+	if s.options.Queues == nil {
 		return nil, false
 	}
-	return r.options.Queues(q)
+	return s.options.Queues(q)
 }
 
-// Queue takes a request about a queue. The response comes through an Outbox. It works on a full disk,
-// so that queues can drain. Errors in the response are those of package queues, ErrNotLeader,
-// ErrNotReady, ErrThrottled, ErrOutcomeUnknown, and those of a read.
-func (r *Replica) Queue(n Request, q queues.Request, now Moment) {
-	config, deleted := r.lookupQueue(q.Queue)
-	crowded := q.Until > now.Elapsed && r.leading.queues != nil && r.leading.queues.Waiting(q.Queue) >= queues.MaxWaiters
+// handle passes a request to the queues.Leader, or rejects it.
+func (s *queueServer) handle(n Request, q queues.Request, now Moment) {
+	config, deleted := s.lookup(q.Queue)
+	crowded := q.Until > now.Elapsed && s.leader != nil && s.leader.Waiting(q.Queue) >= queues.MaxWaiters
 	if crowded {
 		q.Until = 0 // its acknowledgements are still applied
 	}
-	err := r.serving()
+	err := s.host.serving()
 	switch {
 	case err != nil:
-	case deleted || config != nil && config.Topic != r.options.Partition.Topic:
+	case deleted || config != nil && config.Topic != s.options.Partition.Topic:
 		err = queues.ErrUnknown
 	case config == nil:
 		err = fmt.Errorf("the leader's catalog does not list queue %d yet: %w", q.Queue, ErrNotReady)
@@ -117,87 +126,99 @@ func (r *Replica) Queue(n Request, q queues.Request, now Moment) {
 		err = fmt.Errorf("%d requests are already waiting for records from this queue: %w",
 			queues.MaxWaiters, ErrThrottled)
 	default:
-		leader, view := r.queueLeader(now)
+		leader, view := s.ensureLeader(now)
 		leader.Handle(uint64(n), q, config, view)
 		return
 	}
-	r.outbox.Queued = append(r.outbox.Queued, QueueAnswer{n, queues.Answer{Err: err, Term: r.term}})
+	s.outbox.Queued = append(s.outbox.Queued, QueueAnswer{n, queues.Answer{Err: err, Term: s.term}})
 }
 
-// EndQueueWait completes a request that waits for records without any. It ignores other requests.
-func (r *Replica) EndQueueWait(n Request) {
-	if l := r.leading.queues; l != nil {
-		l.EndWait(uint64(n))
+func (s *queueServer) endWait(n Request) {
+	if s.leader != nil {
+		s.leader.EndWait(uint64(n))
 	}
 }
 
-// HasQueues reports whether the partition has the state of any queue.
-func (r *Replica) HasQueues() bool { return len(r.applied.queues.States) > 0 }
+// inUse reports whether the partition has the state of any queue.
+func (s *queueServer) inUse() bool { return len(s.applied.queues.States) > 0 }
 
-// QueuesDue reports whether ServeQueues must be called before the next Outbox.
-func (r *Replica) QueuesDue() bool {
-	if l := r.leading.queues; l != nil {
-		return l.Due(r.queueBounds())
+func (s *queueServer) due() bool {
+	if s.leader != nil {
+		return s.leader.Due(s.bounds())
 	}
-	return r.ready && r.HasQueues()
+	return s.ready && s.inUse()
 }
 
-// ServeQueues delivers records, and ends the locks, delays and waits whose time is over.
-func (r *Replica) ServeQueues(now Moment) {
-	if r.serving() == nil {
-		leader, view := r.queueLeader(now)
+func (s *queueServer) serve(now Moment) {
+	if s.host.serving() == nil {
+		leader, view := s.ensureLeader(now)
 		leader.Serve(view)
 	}
 }
 
-// TendQueues applies changes of the catalog to the queues, and frees unused memory. Call it about once
-// a second while HasQueues, even if the replica is Idle.
-func (r *Replica) TendQueues(now Moment) {
-	if r.HasQueues() {
-		r.ServeQueues(now)
+func (s *queueServer) tend(now Moment) {
+	if s.inUse() {
+		s.serve(now)
 	}
 }
 
-// QueueReadDone takes the outcome of a QueueRead. An error is passed on to the waiting requests.
-func (r *Replica) QueueReadDone(q *QueueRead, err error) {
-	if l := r.leading.queues; l != nil {
-		l.ReadDone(q.read, err, r.applied.logStart)
+func (s *queueServer) readDone(q *QueueRead, err error) {
+	if s.leader != nil {
+		s.leader.ReadDone(q.read, err, s.applied.logStart)
 	}
 }
 
-// DeadLettersDone reports that the letters of a job's records below an offset are written. If others
-// are not, problem says why, and they are retried later.
-func (r *Replica) DeadLettersDone(job *queues.DeadLetters, through id.Offset, problem string) {
-	if l := r.leading.queues; l != nil {
-		l.DeadLettersDone(job, through, problem)
+func (s *queueServer) deadLettersDone(job *queues.DeadLetters, through id.Offset, problem string) {
+	if s.leader != nil {
+		s.leader.DeadLettersDone(job, through, problem)
 	}
 }
 
-// QueueStatuses describes the queues of a leader. It returns nil for other replicas.
-func (r *Replica) QueueStatuses() []queues.Status {
-	if l := r.leading.queues; l != nil {
-		return l.Statuses()
+func (s *queueServer) statuses() []queues.Status {
+	if s.leader != nil {
+		return s.leader.Statuses()
 	}
 	return nil
 }
 
-// QueueState returns the applied state of the queues. The caller must not modify or keep it.
-func (r *Replica) QueueState() queues.Table { return r.applied.queues }
-
-// queueWakeAt returns when the queues next need a tick, or queues.Never.
-func (r *Replica) queueWakeAt() time.Duration {
-	switch {
-	case r.QueuesDue():
-		return 0
-	case r.leading.queues == nil:
-		return queues.Never
+// describe returns Status.Queues.
+func (s *queueServer) describe() []queues.Status {
+	if all := s.statuses(); all != nil {
+		return all
 	}
-	return r.leading.queues.WakeAt()
+	var all []queues.Status
+	for _, q := range s.applied.queues.States {
+		all = append(all, queues.Status{Queue: q.Queue, Totals: q.Totals})
+	}
+	return all
 }
 
-func (r *Replica) queueCachedBytes() int {
-	if l := r.leading.queues; l != nil {
-		return l.CachedBytes()
+func (s *queueServer) tick(now time.Duration) {
+	if s.leader != nil {
+		s.leader.Tick(now)
+	}
+}
+
+func (s *queueServer) dropCache() {
+	if s.leader != nil {
+		s.leader.DropCache()
+	}
+}
+
+// wakeAt returns when the queues next need a tick, or queues.Never.
+func (s *queueServer) wakeAt() time.Duration {
+	switch {
+	case s.due():
+		return 0
+	case s.leader == nil:
+		return queues.Never
+	}
+	return s.leader.WakeAt()
+}
+
+func (s *queueServer) cachedBytes() int {
+	if s.leader != nil {
+		return s.leader.CachedBytes()
 	}
 	return 0
 }
@@ -209,38 +230,39 @@ func (a *applied) stepQueue(e Entry) error {
 	return nil
 }
 
-// applyQueue follows stepQueue. A leader is ready only after all entries of earlier terms, so an
+// entryApplied follows stepQueue. A leader is ready only after all entries of earlier terms, so an
 // entry that its queues.Leader sees applied is one of its own.
-func (r *Replica) applyQueue(e Entry) {
-	r.checkpoint.bytes += len(e.Payload) + queueEntryCost
-	if l := r.leading.queues; l != nil {
-		l.Committed()
+func (s *queueServer) entryApplied() {
+	if s.leader != nil {
+		s.leader.Committed()
 	}
 }
 
-// collectQueues moves the output of the queues to the outbox.
-func (r *Replica) collectQueues() {
-	if r.leading.queues == nil {
+// collect moves the output of the queues to the outbox.
+func (s *queueServer) collect() {
+	if s.leader == nil {
 		return
 	}
-	out := r.leading.queues.Output()
+	out := s.leader.Output()
 	for _, reply := range out.Replies {
-		r.outbox.Queued = append(r.outbox.Queued, QueueAnswer{Request(reply.Request), reply.Answer})
+		s.outbox.Queued = append(s.outbox.Queued, QueueAnswer{Request(reply.Request), reply.Answer})
 	}
 	for _, read := range out.Reads {
-		job := &QueueRead{read: read, refused: r.unsettled(read.From())}
+		job := &QueueRead{read: read, refused: s.compactor.unsettled(read.From())}
 		if read.ReadCommitted {
-			job.aborted = r.aborted
+			job.aborted = *s.aborted
 		}
-		r.outbox.QueueReads = append(r.outbox.QueueReads, job)
+		s.outbox.QueueReads = append(s.outbox.QueueReads, job)
 	}
-	r.outbox.DeadLetters = append(r.outbox.DeadLetters, out.DeadLetters...)
+	s.outbox.DeadLetters = append(s.outbox.DeadLetters, out.DeadLetters...)
 }
 
-func (r *Replica) abandonQueues(err error) {
-	if l := r.leading.queues; l != nil {
-		l.Resign(err, fmt.Errorf("this replica is no longer the leader of term %d: %w", r.term, ErrOutcomeUnknown))
-		r.collectQueues()
+// resign fails the pending requests when the replica stops leading.
+func (s *queueServer) resign(err error) {
+	if s.leader != nil {
+		s.leader.Resign(err, fmt.Errorf("this replica is no longer the leader of term %d: %w", s.term, ErrOutcomeUnknown))
+		s.collect()
+		s.leader = nil
 	}
 }
 

@@ -17,7 +17,7 @@ func (r *Replica) QuietTicks(now time.Duration) int {
 	if r.role == RoleFollower && r.leader != 0 {
 		return max(0, overdueTicks-r.peers.silent)
 	}
-	if !r.ready || len(r.parked) > quietParkedMost || len(r.leading.enlisting.byRequest) > 0 || len(r.peers.snapshots) > 0 {
+	if !r.ready || len(r.parked) > quietParkedMost || r.transactions.waiting() || len(r.peers.snapshots) > 0 {
 		return 0
 	}
 	if want := r.reconfiguration.want.Replicas; len(want) > 0 && want[0].Replica != r.options.Replica ||
@@ -28,7 +28,7 @@ func (r *Replica) QuietTicks(now time.Duration) int {
 	for i := range r.parked {
 		ticks = min(ticks, int((r.parked[i].Until-now)/(TickMillis*time.Millisecond)))
 	}
-	return max(0, int(min(time.Duration(ticks), (r.queueWakeAt()-max(now, 0))/(TickMillis*time.Millisecond))))
+	return max(0, int(min(time.Duration(ticks), (r.queues.wakeAt()-max(now, 0))/(TickMillis*time.Millisecond))))
 }
 
 // Deferrable reports whether m is the response to a periodic heartbeat. A leader that has applied its

@@ -32,9 +32,9 @@ func TestVoteAfterRemoval(t *testing.T) {
 		{"a candidate that lacks nothing", left, 80, pb.MsgVote, 81, 28, false},
 		{"entries", left, 80, pb.MsgApp, 80, 27, false},
 	} {
-		r := &Replica{options: Options{Replica: 2}, log: &raftLog{
+		r := &Replica{replicaState: replicaState{options: Options{Replica: 2}, log: &raftLog{
 			first: 2, last: 81, base: TermStart{1, 1}, terms: []TermStart{{2, 27}, {81, 28}}, changed: c.changed,
-		}}
+		}}}
 		r.applied.index, r.applied.term, r.applied.configuration = 80, 27, c.configuration
 		m := Message{From: 1, To: 2, raft: &pb.Message{Type: c.kind.Enum(), Index: &c.index, LogTerm: &c.term}}
 		got := r.voteAfterRemoval(m)

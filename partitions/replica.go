@@ -73,22 +73,14 @@ var DefaultLimits = Limits{
 // requests above it. It decides and does nothing: what it wants done it leaves in its Outbox, to be taken after every call.
 // It belongs to one owner at a time and is not safe for concurrent use.
 type Replica struct {
-	options Options
-	limits  Limits
-	fold    StateMachine // nil for ordinary partitions
-	clock   entryClock
-	failure error // set once, when the replica cannot go on; Outbox.Failed tells the owner
+	replicaState
 
-	node *raft.RawNode
-	log  *raftLog // raft's view of the log; its tail also answers fetches
-
+	clock  entryClock
+	node   *raft.RawNode
 	role   Role
-	term   id.Term
 	leader id.Replica
-	ready  bool // leader, and the empty entry of its own term is applied
 
 	writes  writes  // handed out, not yet durable
-	applied applied // the state as of the last applied entry
 	leading leading // what only a ready leader has; zero otherwise
 	parked  []Fetch // in order of arrival; every Offset lies at or above its readEnd
 	starts  []start // log starts proposed and not applied
@@ -100,12 +92,28 @@ type Replica struct {
 	epochs          epochStarts
 	trimming        trimming
 	retaining       retaining
-	compactor       compactor
 	peers           peers
 	reconfiguration reconfiguration
 	catchUp         catchUpReads
 	counts          Counts
-	outbox          Outbox
+
+	compactor    compactor
+	queues       queueServer
+	transactions transactionWriter
+}
+
+// replicaState is the part of a Replica that its features share. A feature adds to the outbox and
+// only reads the other fields. For anything else it calls its host interface.
+type replicaState struct {
+	options Options
+	limits  Limits
+	fold    StateMachine // nil for ordinary partitions
+	log     *raftLog     // Raft's view of the log; its tail also serves fetches
+	term    id.Term
+	ready   bool    // the replica leads and has applied the empty entry of its own term
+	failure error   // set once, when the replica cannot continue; reported in Outbox.Failed
+	applied applied // the state as of the last applied entry
+	outbox  Outbox
 }
 
 // New builds a replica on an opened log and replays what its newest checkpoint does not cover. A replica that votes alone
@@ -127,9 +135,15 @@ func New(o Options, now Moment) (*Replica, error) {
 	}
 	found.HardState.Commit = commit
 	r := &Replica{
-		options: o, limits: o.Limits.orDefaults(), clock: newEntryClock(now), role: RoleFollower, term: found.HardState.Term, catchUp: catchUpReads{quota: o.CatchUp},
+		replicaState: replicaState{options: o, limits: o.Limits.orDefaults(), term: found.HardState.Term},
+		clock:        newEntryClock(now), role: RoleFollower, catchUp: catchUpReads{quota: o.CatchUp},
 	}
-	r.compactor = compactor{store: StoreOf(o.Log), manifest: ManifestOf(o.Log)}
+	r.compactor = compactor{
+		replicaState: &r.replicaState, host: r, trimming: &r.trimming, peers: &r.peers,
+		store: StoreOf(o.Log), manifest: ManifestOf(o.Log),
+	}
+	r.queues = queueServer{replicaState: &r.replicaState, host: r, compactor: &r.compactor, aborted: &r.aborted}
+	r.transactions = transactionWriter{replicaState: &r.replicaState, host: r}
 	if o.Fold != nil {
 		r.fold = o.Fold()
 	}
@@ -264,12 +278,12 @@ func (r *Replica) Tick(now time.Duration) {
 		r.peers.silent = 0
 	}
 	r.endWaits(now)
-	r.expireEnlistments(now)
-	if l := r.leading.queues; l != nil {
-		l.Tick(now)
-	}
+	r.transactions.tick(now)
+	r.queues.tick(now)
 	r.watchSnapshots()
-	r.tickTrim()
+	if r.trimming.compacted.tick() {
+		r.considerTrim()
+	}
 	r.stepReconfiguration()
 	r.flushCommit()
 }
@@ -278,7 +292,7 @@ func (r *Replica) Tick(now time.Duration) {
 // handed to the disk, and no other replica is wanted.
 func (r *Replica) Idle() bool {
 	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.reconfiguration.sealed &&
-		len(r.leading.enlisting.byRequest) == 0 && r.queueWakeAt() == queues.Never
+		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never
 }
 
 // StateMachine is the partition's state machine as of the last applied entry; nil for ordinary partitions. It is the replica's own: whoever looks at
@@ -291,20 +305,18 @@ func (r *Replica) Configure(s Settings) {
 		r.retaining.reset()
 	}
 	if s.Compaction != r.options.Settings.Compaction {
-		r.compactor.leader.next = planTrigger{}
+		r.compactor.replan()
 	}
 	r.options.Settings = s
 }
 
 // CachedBytes is how much memory DropCache lets go of.
-func (r *Replica) CachedBytes() int { return r.log.tail.cached + r.queueCachedBytes() }
+func (r *Replica) CachedBytes() int { return r.log.tail.cached + r.queues.cachedBytes() }
 
 // DropCache lets go of the memory that only makes the next requests quicker. Fetches of what was written until now are answered from the log.
 func (r *Replica) DropCache() {
 	r.log.tail.dropApplied()
-	if l := r.leading.queues; l != nil {
-		l.DropCache()
-	}
+	r.queues.dropCache()
 }
 
 // Rest drops the cache, because nobody has written for a while. The log has closed the segment that was written to: what was deleted in there can
@@ -333,7 +345,7 @@ func (r *Replica) Outbox() Outbox {
 		r.leading.undrained = false
 		r.drain()
 	}
-	r.collectQueues()
+	r.queues.collect()
 	o := r.outbox
 	r.outbox = Outbox{}
 	return o

@@ -65,7 +65,7 @@ func checkRestored(p Produce) error {
 
 // appendGap proposes an entry that skips offsets.
 func (r *Replica) appendGap(p Produce, now Moment) error {
-	clock := max(r.leading.clock, r.clock.read(now))
+	clock := r.entryTime(now)
 	gap := Gap{First: p.ExpectEnd, Next: p.Restore.Next}
 	if err := r.node.Propose(carry(nil, EntryGap, clock, gap.AppendTo(nil))); err != nil {
 		return r.dropped(err)

@@ -136,7 +136,7 @@ func (r *Replica) Status() Status {
 		Ready: r.ready, LogStart: r.applied.logStart, HighWatermark: r.applied.next, Applied: r.applied.index,
 		First: r.log.first, Last: r.log.last, Parked: len(r.parked), Uncommitted: r.leading.bytes, Producers: r.applied.producers.order.Len(),
 		Log: r.options.Log.Size(), Counts: r.counts,
-		Compaction: r.compactionStatus(),
+		Compaction: r.compactor.status(),
 	}
 	for _, p := range r.applied.nodes {
 		if r.applied.configuration.votes(p.Replica) {
@@ -192,7 +192,7 @@ func (r *Replica) RaftStatus() RaftStatus {
 // holds.
 func (r *Replica) Describe() Status {
 	s := r.Status()
-	s.Queues = r.describeQueues()
+	s.Queues = r.queues.describe()
 	for i := range s.Peers {
 		s.Peers[i].Next = r.lacking(s.Peers[i])
 	}

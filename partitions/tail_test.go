@@ -19,7 +19,8 @@ func TestGapInTheTail(t *testing.T) {
 		batch.Stamp(out, base, 1)
 		return out
 	}
-	r := &Replica{log: &raftLog{tail: newTail(5, 1<<20)}, compactor: compactor{manifest: ManifestOf(nil)}}
+	r := &Replica{compactor: compactor{manifest: ManifestOf(nil)}}
+	r.log = &raftLog{tail: newTail(5, 1<<20)}
 	push := func(e Entry) {
 		r.log.tail.push(e, toRaft(e))
 		r.log.tail.check()

@@ -82,70 +82,65 @@ func (t *enlisting) checkFirst(h *batch.Header, limit int) error {
 }
 
 // enlist asks the coordinator about a batch's transaction. It returns errHeld or ErrThrottled.
-func (r *Replica) enlist(p *Produce, h batch.Header, now Moment) error {
-	t := &r.leading.enlisting
-	if len(t.byProducer) >= r.limits.OpenTransactions {
-		return fmt.Errorf("%d producers are waiting for their transaction coordinators: %w", len(t.byProducer), ErrThrottled)
+func (t *transactionWriter) enlist(p *Produce, h batch.Header, now Moment) error {
+	all := &t.enlisting
+	if len(all.byProducer) >= t.limits.OpenTransactions {
+		return fmt.Errorf("%d producers are waiting for their transaction coordinators: %w", len(all.byProducer), ErrThrottled)
 	}
-	t.last = max(t.last+1, Request(max(now.Elapsed, 0)))
+	all.last = max(all.last+1, Request(max(now.Elapsed, 0)))
 	e := &enlistment{
-		Enlist:   Enlist{Request: t.last, Transactional: p.Transaction, Producer: h.Producer, Epoch: h.Epoch},
-		deadline: now.Elapsed + EnlistTimeout, ended: r.lastEnded(h.Producer),
+		Enlist:   Enlist{Request: all.last, Transactional: p.Transaction, Producer: h.Producer, Epoch: h.Epoch},
+		deadline: now.Elapsed + EnlistTimeout, ended: t.lastEnded(h.Producer),
 	}
-	if err := r.hold(e, p); err != errHeld {
+	if err := t.hold(e, p); err != errHeld {
 		return err
 	}
-	if t.byProducer == nil {
-		t.byProducer, t.byRequest = map[id.Producer]*enlistment{}, map[Request]*enlistment{}
+	if all.byProducer == nil {
+		all.byProducer, all.byRequest = map[id.Producer]*enlistment{}, map[Request]*enlistment{}
 	}
-	t.byProducer[e.Producer], t.byRequest[e.Request] = e, e
-	r.outbox.Enlists = append(r.outbox.Enlists, e.Enlist)
+	all.byProducer[e.Producer], all.byRequest[e.Request] = e, e
+	t.outbox.Enlists = append(t.outbox.Enlists, e.Enlist)
 	return errHeld
 }
 
 // hold queues a batch behind the others of its producer, and returns errHeld unless it refuses it.
 // The batch's Link is checked when it is released.
-func (r *Replica) hold(e *enlistment, p *Produce) error {
-	t := &r.leading.enlisting
+func (t *transactionWriter) hold(e *enlistment, p *Produce) error {
+	all := &t.enlisting
 	switch {
 	case p.Transaction.ID == "":
 		return errPlainBatch(e.Producer)
-	case len(e.held) >= maxHeldBatches || t.bytes > 0 && t.bytes+len(p.Batch) > r.limits.UncommittedBytes:
+	case len(e.held) >= maxHeldBatches || all.bytes > 0 && all.bytes+len(p.Batch) > t.limits.UncommittedBytes:
 		return fmt.Errorf("too much data is waiting for transaction coordinators (%d batches from producer %d, "+
-			"%d bytes from all producers): %w", len(e.held), e.Producer, t.bytes, ErrThrottled)
+			"%d bytes from all producers): %w", len(e.held), e.Producer, all.bytes, ErrThrottled)
 	}
 	held := *p
 	held.Batch = bytes.Clone(p.Batch)
-	e.held, t.bytes = append(e.held, held), t.bytes+len(held.Batch)
+	e.held, all.bytes = append(e.held, held), all.bytes+len(held.Batch)
 	return errHeld
 }
 
-// Enlisted takes the answer to an Enlist of an Outbox, and proposes or refuses the batches that
-// waited for it. It ignores an answer that comes after EnlistTimeout or in another term.
-//
-// ErrFencedProducer, ErrProducerMismatch, ErrTransactionState, ErrTransactionBusy and
-// ErrTooManyTransactions are passed on to the producer. Any other error becomes ErrThrottled: the
-// batch is not written, and the producer retries it here.
-func (r *Replica) Enlisted(a EnlistAnswer, now Moment) {
-	t := &r.leading.enlisting
-	e := t.byRequest[a.Request]
+// enlisted proposes or rejects the batches that waited for a coordinator's response.
+func (t *transactionWriter) enlisted(a EnlistAnswer, now Moment) {
+	all := &t.enlisting
+	e := all.byRequest[a.Request]
 	if e == nil {
 		return
 	}
-	t.remove(e)
+	all.remove(e)
 	err := enlistError(e, a.Err)
 	if errors.Is(err, ErrTransactionState) {
-		delete(t.firsts, e.Producer) // the producer does not retry that batch
+		delete(all.firsts, e.Producer) // the producer does not retry that batch
 	}
-	e.number, t.answered = a.Number, e
+	e.number, all.answered = a.Number, e
 	for _, p := range e.held {
 		if h, _ := batch.ParseHeader(p.Batch); err != nil && e.covers(&p, &h) {
-			r.answer(waiter{request: p.Request}, nothing, err, nil)
+			t.host.answer(waiter{request: p.Request}, nothing, err, nil)
 		} else {
-			r.Produce(p, now)
+			t.host.Produce(p, now)
 		}
 	}
-	t.answered = nil
+	all.answered = nil
 }
 
 func enlistError(e *enlistment, err error) error {
@@ -176,25 +171,29 @@ func (t *enlisting) sorted() []*enlistment {
 	return slices.SortedFunc(maps.Values(t.byRequest), func(a, b *enlistment) int { return cmp.Compare(a.Request, b.Request) })
 }
 
-func (r *Replica) refuseHeld(e *enlistment, err error) {
-	r.leading.enlisting.remove(e)
+func (t *transactionWriter) rejectHeld(e *enlistment, err error) {
+	t.enlisting.remove(e)
 	for i := range e.held {
-		r.answer(waiter{request: e.held[i].Request}, nothing, err, nil)
+		t.host.answer(waiter{request: e.held[i].Request}, nothing, err, nil)
 	}
 }
 
-// expireEnlistments refuses the batches that have waited for EnlistTimeout.
-func (r *Replica) expireEnlistments(now time.Duration) {
-	for _, e := range r.leading.enlisting.sorted() {
+// waiting reports whether any batch is held for a coordinator's response.
+func (t *transactionWriter) waiting() bool { return len(t.enlisting.byRequest) > 0 }
+
+// tick refuses the batches that have waited for EnlistTimeout.
+func (t *transactionWriter) tick(now time.Duration) {
+	for _, e := range t.enlisting.sorted() {
 		if now >= e.deadline {
-			r.refuseHeld(e, enlistError(e, fmt.Errorf("no response within %v", EnlistTimeout)))
+			t.rejectHeld(e, enlistError(e, fmt.Errorf("no response within %v", EnlistTimeout)))
 		}
 	}
 }
 
-// abandonEnlistments refuses all held batches when the replica stops leading.
-func (r *Replica) abandonEnlistments(err error) {
-	for _, e := range r.leading.enlisting.sorted() {
-		r.refuseHeld(e, err)
+// resign refuses all held batches when the replica stops leading.
+func (t *transactionWriter) resign(err error) {
+	for _, e := range t.enlisting.sorted() {
+		t.rejectHeld(e, err)
 	}
+	t.enlisting, t.begins = enlisting{}, 0
 }

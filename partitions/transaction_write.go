@@ -4,14 +4,36 @@ import (
 	"errors"
 	"fmt"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
-// checkTransactional checks that a batch and its request agree on being part of a transaction.
-func (r *Replica) checkTransactional(p *Produce, h *batch.Header) error {
+// transactionWriter is the leader's side of transactions. It decides whether a producer's batch or
+// marker may enter the log, and holds batches until the coordinator has confirmed their transaction.
+// The replicated state is in transactionTable.
+type transactionWriter struct {
+	*replicaState
+	host transactionHost
+
+	// These fields are zero unless the replica is a ready leader.
+	enlisting enlisting
+	begins    int // pending proposals with an EntryBegin
+}
+
+// transactionHost is what a transactionWriter needs its replica to do. A pointer that is passed to an
+// interface method escapes to the heap, so no method takes one.
+type transactionHost interface {
+	serving() error
+	producer(p id.Producer) *ProducerState
+	inFlight(p id.Producer) *inFlight
+	Produce(p Produce, now Moment)
+	appendMarker(m Marker, w waiter, now Moment) (*inFlight, error)
+	awaitProducer(p id.Producer, w waiter)
+	answer(w waiter, q proposal, err error, result any)
+}
+
+// checkBatch checks that a batch and its request agree on being part of a transaction.
+func (t *transactionWriter) checkBatch(p *Produce, h *batch.Header) error {
 	switch {
 	case h.Control():
 		return fmt.Errorf("clients cannot write control batches: %w", ErrInvalidBatch)
@@ -19,38 +41,32 @@ func (r *Replica) checkTransactional(p *Produce, h *batch.Header) error {
 		return fmt.Errorf("a batch must be transactional if and only if it has a transactional id: %w", ErrInvalidBatch)
 	case h.Transactional() && !h.Idempotent():
 		return fmt.Errorf("a transactional batch needs a producer id: %w", ErrInvalidBatch)
-	case h.Transactional() && r.fold != nil:
+	case h.Transactional() && t.fold != nil:
 		return fmt.Errorf("an internal partition accepts no transactional batches: %w", ErrInvalidBatch)
 	}
 	return nil
 }
 
 // openTransaction returns a producer's open transaction, proposals included, or nil.
-func (r *Replica) openTransaction(p id.Producer) *Begin {
-	if f, ok := r.leading.producers[p]; ok {
+func (t *transactionWriter) openTransaction(p id.Producer) *Begin {
+	if f := t.host.inFlight(p); f != nil {
 		return f.open
 	}
-	return r.applied.transactions.find(p)
+	return t.applied.transactions.find(p)
 }
 
 // lastEnded returns the highest number among a producer's markers, proposals included, or 0.
-func (r *Replica) lastEnded(p id.Producer) TransactionNumber {
-	if s := r.producer(p); s != nil {
+func (t *transactionWriter) lastEnded(p id.Producer) TransactionNumber {
+	if s := t.host.producer(p); s != nil {
 		return s.Ended
 	}
 	return 0
 }
 
-// anySequence reports whether a batch may start its producer at any sequence. With Kafka's v2 it
-// never may: each transaction has its own epoch and starts at 0.
-func (r *Replica) anySequence(p *Produce, h *batch.Header) bool {
-	return p.AnySequence && !p.Transaction.Add && r.producer(h.Producer) == nil
-}
-
 // repeats reports whether a batch is a duplicate or has an old epoch. Such a batch is answered
 // without the coordinator, which would refuse the retry of a batch whose transaction has ended.
-func (r *Replica) repeats(h batch.Header) bool {
-	s := r.producer(h.Producer)
+func (t *transactionWriter) repeats(h batch.Header) bool {
+	s := t.host.producer(h.Producer)
 	if s == nil {
 		return false
 	}
@@ -60,8 +76,8 @@ func (r *Replica) repeats(h batch.Header) bool {
 
 // join decides how a new batch of an idempotent producer enters the log. It returns the Begin that
 // must precede the batch, if any, or errHeld if the batch has to wait for the coordinator.
-func (r *Replica) join(p *Produce, h batch.Header, now Moment) (*Begin, error) {
-	open, ended := r.openTransaction(h.Producer), r.lastEnded(h.Producer)
+func (t *transactionWriter) join(p *Produce, h batch.Header, now Moment) (*Begin, error) {
+	open, ended := t.openTransaction(h.Producer), t.lastEnded(h.Producer)
 	switch {
 	case !h.Transactional() && open == nil:
 		return nil, nil
@@ -78,31 +94,50 @@ func (r *Replica) join(p *Produce, h batch.Header, now Moment) (*Begin, error) {
 	default:
 		return nil, nil
 	}
-	if n := len(r.applied.transactions.open) + r.leading.begins; open == nil && n >= r.limits.OpenTransactions {
+	if n := len(t.applied.transactions.open) + t.begins; open == nil && n >= t.limits.OpenTransactions {
 		// ErrThrottled makes native clients retry, because the limit passes when other transactions end.
 		return nil, fmt.Errorf("%v has reached its limit of %d open transactions: %w: %w",
-			r.options.Partition, r.limits.OpenTransactions, ErrTooManyTransactions, ErrThrottled)
+			t.options.Partition, t.limits.OpenTransactions, ErrTooManyTransactions, ErrThrottled)
 	}
-	e := r.leading.enlisting.answered
+	e := t.enlisting.answered
 	if e == nil || !e.covers(p, &h) {
-		return nil, r.enlist(p, h, now)
+		return nil, t.enlist(p, h, now)
 	}
 	// A marker that has overtaken the answer will not be sent again, so nothing would end this Begin.
 	if e.number <= max(ended, e.ended) || open != nil && !open.lost() && e.number <= open.Number {
 		return nil, fmt.Errorf("transaction %d of producer %d has already ended in partition %v: %w",
-			e.number, h.Producer, r.options.Partition, ErrTransactionState)
+			e.number, h.Producer, t.options.Partition, ErrTransactionState)
 	}
 	return &Begin{ID: p.Transaction.ID, Producer: h.Producer, Epoch: h.Epoch, Number: e.number}, nil
 }
 
-func errPlainBatch(p id.Producer) error {
-	return fmt.Errorf("producer %d is in a transaction, but its batch is not transactional: %w", p, ErrTransactionState)
+// holding returns the enlistment that a batch must wait for, or nil.
+func (t *transactionWriter) holding(h *batch.Header) *enlistment {
+	if e := t.enlisting.byProducer[h.Producer]; e != nil && !t.repeats(*h) {
+		return e
+	}
+	return nil
 }
 
-// proposeBegin proposes an EntryBegin and the batch entry in data. Raft accepts both or neither.
-func (r *Replica) proposeBegin(b *Begin, clock id.Timestamp, data []byte) error {
-	return r.node.Step(&pb.Message{
-		Type: pb.MsgProp.Enum(), From: new(uint64(r.options.Replica)),
-		Entries: []*pb.Entry{{Data: b.AppendTo(carry(nil, EntryBegin, clock, nil))}, {Data: data}},
-	})
+// checkFirst rejects a transactional batch that would overtake an unknown producer's first one.
+func (t *transactionWriter) checkFirst(h *batch.Header) error {
+	if !h.Transactional() {
+		return nil
+	}
+	return t.enlisting.checkFirst(h, t.limits.OpenTransactions)
+}
+
+// proposed records that a batch of an idempotent producer was proposed, after begin unless that is nil.
+func (t *transactionWriter) proposed(p id.Producer, begin *Begin) {
+	if begin != nil {
+		t.begins++
+	}
+	delete(t.enlisting.firsts, p)
+}
+
+// beginApplied records that a batch that was proposed with an EntryBegin is applied.
+func (t *transactionWriter) beginApplied() { t.begins-- }
+
+func errPlainBatch(p id.Producer) error {
+	return fmt.Errorf("producer %d is in a transaction, but its batch is not transactional: %w", p, ErrTransactionState)
 }

@@ -3,6 +3,9 @@ package partitions
 import (
 	"fmt"
 
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/tracker"
+
 	"troupe/partitions/id"
 )
 
@@ -35,7 +38,7 @@ func (r *Replica) considerTrim() {
 		producers: r.limits.Producers, fold: r.options.Fold, extended: r.extendsCheckpoints(), gaps: r.applied.gaps,
 	}
 	// Segments of queue entries can become obsolete while the log start stays.
-	if r.checkpoint.start > t.start || r.trimCompacted(&trim) ||
+	if r.checkpoint.start > t.start || t.compacted.extend(&trim, r, r.limits.TrimDelayTicks, r.full != nil) ||
 		trim.End <= trim.Start && r.checkpoint.saved > t.saved && r.hasQueueEntries() {
 		t.pending, t.start, t.saved = true, r.checkpoint.start, r.checkpoint.saved
 		r.limitTrim(&trim)
@@ -61,6 +64,27 @@ func (r *Replica) limitTrim(trim *Trim) {
 	}
 	r.trimming.partial = trim.Below < below
 }
+
+// slowestFollower returns the last index that all followers have, ignoring absent followers that need
+// a snapshot anyway. A follower whose entries are trimmed must copy all compacted segments. A new
+// leader also waits for followers that it has not heard from, such as a former leader that restarts.
+func (r *Replica) slowestFollower() id.Index {
+	slowest := r.log.last
+	if r.role != RoleLeader {
+		return slowest
+	}
+	newLeader := r.peers.ticks-r.trimming.compacted.elected < r.limits.TrimDelayTicks
+	r.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
+		replica, match := id.Replica(peer), id.Index(p.Match)
+		if replica != r.options.Replica && (r.peers.active(replica) || match+1 >= r.log.first || match == 0 && newLeader) {
+			slowest = min(slowest, match)
+		}
+	})
+	return slowest
+}
+
+// Trimming reports whether a Trim is on its way. No CompactionJob starts meanwhile.
+func (r *Replica) Trimming() bool { return r.trimming.pending }
 
 // Trimmed tells that a Trim has been run, and what it returned.
 func (r *Replica) Trimmed(base *Checkpoint) {

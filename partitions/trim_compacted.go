@@ -1,9 +1,6 @@
 package partitions
 
 import (
-	"go.etcd.io/raft/v3"
-	"go.etcd.io/raft/v3/tracker"
-
 	"troupe/partitions/id"
 )
 
@@ -24,18 +21,24 @@ type compactedTrim struct {
 	elected int
 }
 
-// trimCompacted extends a Trim to this replica's compacted end, and reports whether that may drop
-// anything. The applied compaction point must not be used: the pass may not have run here.
-func (r *Replica) trimCompacted(trim *Trim) bool {
-	t := &r.trimming.compacted
+// trimHost is what a compactedTrim needs to know about its replica.
+type trimHost interface {
+	hasQueueEntries() bool
+	slowestFollower() id.Index
+}
+
+// extend extends a Trim to this replica's compacted end, and reports whether that may drop
+// anything. The applied compaction point must not be used: the pass may not have run here. A lagging
+// follower delays the trim by up to maxDelay ticks, unless the disk is full.
+func (t *compactedTrim) extend(trim *Trim, host trimHost, maxDelay int, diskFull bool) bool {
 	t.delayed = false
 	// Queue entries may follow the last compacted record, and are dropped without another pass.
-	done := trim.End < trim.Base.NextOffset || trim.End == trim.Base.NextOffset && (trim.End == 0 || !r.hasQueueEntries())
+	done := trim.End < trim.Base.NextOffset || trim.End == trim.Base.NextOffset && (trim.End == 0 || !host.hasQueueEntries())
 	if done {
 		t.ticks = 0
-	} else if slowest := r.slowestFollower(); slowest >= trim.Below {
+	} else if slowest := host.slowestFollower(); slowest >= trim.Below {
 		t.ticks = 0
-	} else if t.ticks < r.limits.TrimDelayTicks && r.full == nil {
+	} else if t.ticks < maxDelay && !diskFull {
 		t.delayed, trim.Below = true, slowest
 	}
 	if done || trim.Below <= trim.Base.Index || trim.End == t.end && trim.Below <= t.below {
@@ -45,34 +48,13 @@ func (r *Replica) trimCompacted(trim *Trim) bool {
 	return true
 }
 
-// slowestFollower returns the last index that all followers have, ignoring absent followers that need
-// a snapshot anyway. A follower whose entries are trimmed must copy all compacted segments. A new
-// leader also waits for followers that it has not heard from, such as a former leader that restarts.
-func (r *Replica) slowestFollower() id.Index {
-	slowest := r.log.last
-	if r.role != RoleLeader {
-		return slowest
-	}
-	newLeader := r.peers.ticks-r.trimming.compacted.elected < r.limits.TrimDelayTicks
-	r.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
-		replica, match := id.Replica(peer), id.Index(p.Match)
-		if replica != r.options.Replica && (r.peers.active(replica) || match+1 >= r.log.first || match == 0 && newLeader) {
-			slowest = min(slowest, match)
-		}
-	})
-	return slowest
-}
-
-// tickTrim continues a trim that a lagging follower has delayed.
-func (r *Replica) tickTrim() {
-	if t := &r.trimming.compacted; t.delayed {
+// tick reports whether a lagging follower has delayed a trim, which must then be considered again.
+func (t *compactedTrim) tick() bool {
+	if t.delayed {
 		t.ticks++
-		r.considerTrim()
 	}
+	return t.delayed
 }
-
-// Trimming reports whether a Trim is on its way. No CompactionJob starts meanwhile.
-func (r *Replica) Trimming() bool { return r.trimming.pending }
 
 // Compacted reports whether the trim follows a pass. Its owner should then call Prepare beside the
 // replica before Run, because there may be much to read.

@@ -70,8 +70,8 @@ var plantedInTransactions = []bug{
 	},
 	{
 		name: "aborted ranges are dropped early",
-		changes: []change{{"partitions/aborted.go", "	a.Recent = append(a.Recent, r.applied.aborted...)\n",
-			"	a.Recent = append(endingAfter(a.Recent, r.applied.stable()-50), r.applied.aborted...)\n"}},
+		changes: []change{{"partitions/aborted.go", "	a.Recent = append(a.Recent, state.aborted...)\n",
+			"	a.Recent = append(endingAfter(a.Recent, state.stable()-50), state.aborted...)\n"}},
 		found: []string{"aborted-read"}, transactions: true, nodes: "1", faults: "none",
 	},
 	{

@@ -1,0 +1,84 @@
+package partitions
+
+import (
+	"errors"
+	"fmt"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// entryTime returns the time of the next entry that the leader proposes. It never decreases.
+func (r *Replica) entryTime(now Moment) id.Timestamp { return max(r.leading.clock, r.clock.read(now)) }
+
+// proposeEntry passes an entry to Raft and returns its index. Before the next proposal, the caller must
+// drain Raft or record the index where nextIndex finds it.
+func (r *Replica) proposeEntry(t EntryType, at id.Timestamp, payload []byte) (id.Index, error) {
+	if err := r.node.Propose(carry(nil, t, at, payload)); err != nil {
+		return 0, r.dropped(err)
+	}
+	r.leading.clock = at
+	return r.nextIndex(), nil
+}
+
+// proposeQueueEntry proposes an EntryQueue. It is written with the next Outbox.
+func (r *Replica) proposeQueueEntry(at id.Timestamp, payload []byte) error {
+	index, err := r.proposeEntry(EntryQueue, at, payload)
+	if err == nil {
+		r.leading.lastQueued, r.leading.undrained = index, true
+	}
+	return err
+}
+
+// proposeBegin proposes an EntryBegin and the batch entry in data. Raft accepts both or neither.
+func (r *Replica) proposeBegin(b *Begin, clock id.Timestamp, data []byte) error {
+	return r.node.Step(&pb.Message{
+		Type: pb.MsgProp.Enum(), From: new(uint64(r.options.Replica)),
+		Entries: []*pb.Entry{{Data: b.AppendTo(carry(nil, EntryBegin, clock, nil))}, {Data: data}},
+	})
+}
+
+// appendMarker proposes the control batch for m, and returns the producer's in-flight state, which the
+// caller must update. w gets its response when the batch is applied.
+func (r *Replica) appendMarker(m Marker, w waiter, now Moment) (*inFlight, error) {
+	b := batch.NewMarker(batch.Marker{
+		Producer: m.Producer, Epoch: m.Epoch, Number: int64(m.Number), Commit: m.Commit,
+		CoordinatorEpoch: int32(m.CoordinatorTerm),
+	}, now.Time)
+	l := &r.leading
+	batch.Stamp(b, l.next, r.term)
+	index, err := r.proposeEntry(EntryBatch, r.entryTime(now), b)
+	if err != nil {
+		return nil, err
+	}
+	l.proposals = append(l.proposals, proposal{
+		index: index, base: l.next, next: l.next + 1, time: now.Time, bytes: len(b), producer: m.Producer,
+		waiting: []waiter{w},
+	})
+	l.next, l.bytes, l.undrained = l.next+1, l.bytes+len(b), true
+	return r.addInFlight(m.Producer), nil
+}
+
+// nextIndex is the index of the entry that raft is given next. Batches are in the log only once raft is drained, which Outbox does: all
+// that the owner hands over before it takes the Outbox become one write.
+func (r *Replica) nextIndex() id.Index {
+	next := max(r.log.last, r.leading.lastQueued) + 1
+	if n := len(r.leading.proposals); n > 0 {
+		next = max(next, r.leading.proposals[n-1].index+1)
+	}
+	return next
+}
+
+// dropped tells why raft took no proposal. None of it is done.
+func (r *Replica) dropped(err error) error {
+	switch {
+	case !errors.Is(err, raft.ErrProposalDropped):
+		return fmt.Errorf("%w: %w", ErrNotReady, err)
+	case r.node.BasicStatus().LeadTransferee != raft.None:
+		return fmt.Errorf("a leadership transfer is in progress: %w", ErrNotReady)
+	}
+	return fmt.Errorf("the Raft buffer is full (%d bytes): %w", r.leading.bytes, ErrThrottled)
+}
