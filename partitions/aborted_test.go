@@ -38,7 +38,8 @@ func TestAbortedLookupFindsOverlappingRanges(t *testing.T) {
 	for offset := range id.Offset(end) {
 		p := id.Producer(min(random.IntN(40), random.IntN(40))) // high ids have long transactions
 		first, isOpen := open[p]
-		if open[p] = offset; !isOpen {
+		open[p] = offset
+		if !isOpen {
 			continue
 		}
 		delete(open, p)

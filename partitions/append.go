@@ -216,7 +216,8 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 	h.BaseOffset = r.leading.next
 	q := proposal{index: r.nextIndex(), base: h.BaseOffset, next: h.NextOffset(), time: now.Time,
 		bytes: len(p.Batch), producer: h.Producer}
-	if q.begins = begin != nil; q.begins {
+	q.begins = begin != nil
+	if q.begins {
 		q.index++
 	}
 	if p.Acks != AcksNone {
@@ -326,7 +327,8 @@ func (r *Replica) settle(index id.Index, result any) {
 		r.transactions.beginApplied()
 	}
 	if f := r.leading.producers[q.producer]; f != nil {
-		if f.batches--; f.batches == 0 {
+		f.batches--
+		if f.batches == 0 {
 			delete(r.leading.producers, q.producer)
 			if len(r.leading.spare) < maxSpareInFlight {
 				r.leading.spare = append(r.leading.spare, f)

@@ -33,7 +33,8 @@ type catchUpReads struct {
 }
 
 func (p *catchUpReads) tick(applied, last id.Index) {
-	if p.still++; applied != p.applied || applied == last {
+	p.still++
+	if applied != p.applied || applied == last {
 		p.still = 0
 	}
 	p.applied = applied

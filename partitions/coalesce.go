@@ -59,7 +59,8 @@ func (m *Message) absorb(next *pb.Message) bool {
 		if size == 0 {
 			entries, size = slices.Clip(entries), dataBytes(entries) // the array is raft's
 		}
-		if size += dataBytes(next.Entries); size > maxAppendBytes {
+		size += dataBytes(next.Entries)
+		if size > maxAppendBytes {
 			return false
 		}
 		first.Entries, first.Commit, m.mergedBytes = append(entries, next.Entries...), next.Commit, size

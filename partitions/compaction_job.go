@@ -48,7 +48,8 @@ func (j *CompactionJob) Step() (done bool, err error) {
 		j.options.Log = j.source
 		j.pass = compaction.NewPass(j.options)
 	}
-	if done, err = j.pass.Step(); !done {
+	done, err = j.pass.Step()
+	if !done {
 		return false, AsDamage(err)
 	}
 	j.pass.Close()

@@ -196,7 +196,8 @@ func (c *compactor) pollFollowers() (settled id.Offset) {
 			i, l.followers = len(l.followers), append(l.followers, followerEnd{replica: p.Replica})
 		}
 		f := &l.followers[i]
-		if settled = min(settled, f.end); f.end < wanted && !f.asked {
+		settled = min(settled, f.end)
+		if f.end < wanted && !f.asked {
 			f.asked = true
 			c.outbox.Polls = append(c.outbox.Polls, p)
 		}

@@ -186,7 +186,8 @@ func (c *compactor) holdsSnapshot(from id.Node, m Message) bool {
 
 // snapshotInstalled cancels a job that reads the log that was replaced.
 func (c *compactor) snapshotInstalled() {
-	if c.snapshot = nil; c.job != nil && c.job.Pass() {
+	c.snapshot = nil
+	if c.job != nil && c.job.Pass() {
 		c.job.obsolete = true
 	}
 }

@@ -78,7 +78,8 @@ func (r *Replica) answerEpochEnd(l ListOffsets) {
 		err = fmt.Errorf("%w: %v", ErrNotReady, err)
 	}
 	a := r.offsetAnswer(l, end, err)
-	if a.Epoch = l.Epoch; next > 0 {
+	a.Epoch = l.Epoch
+	if next > 0 {
 		a.Epoch = terms[next-1].Term
 	}
 	r.outbox.Offsets = append(r.outbox.Offsets, a)

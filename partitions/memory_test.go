@@ -110,7 +110,8 @@ func (l *memoryLog) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, 
 	}
 	var out []partitions.Entry
 	for _, e := range l.entries[lo-l.first() : hi-l.first()] {
-		if maxBytes -= len(e.Payload); maxBytes < 0 && len(out) > 0 {
+		maxBytes -= len(e.Payload)
+		if maxBytes < 0 && len(out) > 0 {
 			break
 		}
 		out = append(out, e)
@@ -153,7 +154,8 @@ func (l *memoryLog) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, 
 		if h.NextOffset() <= from || h.NextOffset() > until {
 			continue
 		}
-		if size += len(e.Payload); size > maxBytes && len(out) > 0 {
+		size += len(e.Payload)
+		if size > maxBytes && len(out) > 0 {
 			break
 		}
 		out = append(out, e.Payload)
@@ -177,7 +179,8 @@ func (l *memoryLog) FindTime(t id.Timestamp, from, until id.Offset) (id.Offset, 
 func (l *memoryLog) StartKeeping(bytes int64) (next id.Offset, err error) {
 	kept := len(l.entries)
 	for left := max(bytes, 1); kept > 0 && left > 0; {
-		if kept--; l.entries[kept].Type != partitions.EntryQueue {
+		kept--
+		if l.entries[kept].Type != partitions.EntryQueue {
 			left--
 		}
 	}

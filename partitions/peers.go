@@ -39,7 +39,8 @@ type peers struct {
 
 // tick counts a tick, and now and then drops silent replicas.
 func (p *peers) tick() {
-	if p.ticks++; p.ticks%ElectionTicks == 0 {
+	p.ticks++
+	if p.ticks%ElectionTicks == 0 {
 		maps.DeleteFunc(p.heard, func(r id.Replica, _ int) bool { return !p.active(r) })
 	}
 }
@@ -181,7 +182,8 @@ func (r *Replica) watchSnapshots() {
 	r.peers.snapshots = slices.DeleteFunc(r.peers.snapshots, func(s sentSnapshot) bool { return !installing[s.to] })
 	for i := range r.peers.snapshots {
 		s := &r.peers.snapshots[i]
-		if s.ticks++; s.ticks >= SnapshotTicks {
+		s.ticks++
+		if s.ticks >= SnapshotTicks {
 			lost = append(lost, s.to)
 		}
 	}

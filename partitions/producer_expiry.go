@@ -138,7 +138,8 @@ func (p *producers) saveTimes(c *Checkpoint) {
 func (p *producers) restoreTimes(c *Checkpoint) {
 	for i := range c.Producers {
 		s := p.byID[c.Producers[i].Producer].Value.(*trackedProducer)
-		if s.usedAt = c.Clock; i < len(c.ProducerTimes) {
+		s.usedAt = c.Clock
+		if i < len(c.ProducerTimes) {
 			s.usedAt = c.ProducerTimes[i]
 		}
 	}

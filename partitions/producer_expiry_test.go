@@ -95,7 +95,8 @@ func TestExpiryKeepsABatchInFlight(t *testing.T) {
 		g.expect(nil, q)
 		g.expectProducers(1)
 		retry := g.send(1, 0, 1, idempotent)
-		if g.expect(nil, retry); !g.answers[retry].Duplicate {
+		g.expect(nil, retry)
+		if !g.answers[retry].Duplicate {
 			t.Errorf("batchFirst=%t: the retry was appended", batchFirst)
 		}
 	}

@@ -37,7 +37,8 @@ func (s *transactionScan) step(e Entry) {
 			s.aborted.Recent = append(s.aborted.Recent, s.state.aborted...)
 			return
 		}
-		if s.broken = true; open {
+		s.broken = true
+		if open {
 			s.undecided = stable
 		}
 	}

@@ -43,7 +43,8 @@ func TestQuietTicksEndBeforeAFetchExpires(t *testing.T) {
 	g, leader := newPlainGroup(t, 1)
 	replica := g.members[leader].replica
 	for i := 0; replica.QuietTicks(moment(g.now).Elapsed) != partitions.HeartbeatTicks-1; i++ {
-		if g.tick(1); i == partitions.HeartbeatTicks {
+		g.tick(1)
+		if i == partitions.HeartbeatTicks {
 			t.Fatal("the leader needs every tick")
 		}
 	}

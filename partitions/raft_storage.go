@@ -74,7 +74,8 @@ func (s *raftStorage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	most := int(min(maxSize, 1<<30))
 	lagging := id.Index(lo) <= s.applied()
 	if lagging {
-		if most = s.catchUp.allowance(most); most == 0 {
+		most = s.catchUp.allowance(most)
+		if most == 0 {
 			return nil, nil
 		}
 	}

@@ -50,7 +50,8 @@ func (r *Read) Run(log Log) error {
 	// and may have removed some in favor of later ones anywhere below its end. The high watermark must
 	// include that end, or a consumer that stops at the high watermark would miss those keys.
 	end := ManifestOf(log).Through
-	if a.Batches, a.Lease = batches, lease; len(batches) == 0 {
+	a.Batches, a.Lease = batches, lease
+	if len(batches) == 0 {
 		a.Skip = r.Until
 	} else {
 		h, _ := batch.ParseHeader(batches[len(batches)-1])

@@ -203,7 +203,8 @@ func (r *Replica) restore(found Recovered) error {
 		return nil // registered and empty: everything comes with its first snapshot
 	}
 	r.applied.restore(c)
-	if r.aborted = c.Aborted.clipped(); found.Base != nil {
+	r.aborted = c.Aborted.clipped()
+	if found.Base != nil {
 		r.aborted.trim(found.Base)
 	}
 	r.reconfiguration.sealed = c.Assignment == 0
@@ -274,7 +275,8 @@ func (r *Replica) Tick(now time.Duration) {
 	}
 	r.peers.tick()
 	r.catchUp.tick(r.applied.index, r.log.last)
-	if r.peers.silent++; r.role == RoleLeader {
+	r.peers.silent++
+	if r.role == RoleLeader {
 		r.peers.silent = 0
 	}
 	r.endWaits(now)

@@ -81,7 +81,8 @@ func (s *Search) respond(at id.Offset, stamp id.Timestamp, found bool, err error
 		return err
 	}
 	a := &s.Answer
-	if a.Offset, a.Time = at, stamp; at >= s.Until { // in a batch of a pass that has ended meanwhile
+	a.Offset, a.Time = at, stamp
+	if at >= s.Until { // in a batch of a pass that has ended meanwhile
 		a.HighWatermark, a.Withheld = a.Withheld.including(a.HighWatermark, at+1)
 	}
 	return nil

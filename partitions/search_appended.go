@@ -43,7 +43,8 @@ func (s *Search) narrow(log Log) error {
 	if a.lo < a.hi {
 		return ErrIndexing
 	}
-	if a.stride = 0; a.passed {
+	a.stride = 0
+	if a.passed {
 		s.From = s.Until
 	}
 	return nil

@@ -118,7 +118,8 @@ func (t *tail) evict(applied id.Index) {
 	}
 	t.items = t.items[drop:]
 	t.applied -= drop
-	if t.first += id.Index(drop); drop > 0 {
+	t.first += id.Index(drop)
+	if drop > 0 {
 		t.recent = t.first
 	}
 }
@@ -173,10 +174,12 @@ func (t *tail) batches(from, until id.Offset, maxBytes int) (out [][]byte, ok bo
 		if item.payload == nil {
 			continue
 		}
-		if size += len(item.payload); size > maxBytes && len(out) > 0 {
+		size += len(item.payload)
+		if size > maxBytes && len(out) > 0 {
 			break
 		}
-		if out = append(out, item.payload); item.next == until {
+		out = append(out, item.payload)
+		if item.next == until {
 			break
 		}
 	}

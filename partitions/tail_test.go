@@ -104,7 +104,8 @@ func TestQueueEntriesInTheTail(t *testing.T) {
 
 	before := tail.bytes
 	tail.push(Entry{Index: last + 1, Type: EntryQueue}, toRaft(Entry{Index: last + 1, Type: EntryQueue}))
-	if tail.cut(last + 1); tail.bytes != before {
+	tail.cut(last + 1)
+	if tail.bytes != before {
 		t.Errorf("the tail has %d bytes after a queue entry was cut off, want %d", tail.bytes, before)
 	}
 }

@@ -60,7 +60,8 @@ func TestRandomTransactions(t *testing.T) {
 			commits += w.verify()
 		})
 	}
-	if t.Logf("%d records were committed", commits); commits < int(seeds) {
+	t.Logf("%d records were committed", commits)
+	if commits < int(seeds) {
 		t.Error("the workload makes too little progress")
 	}
 }

@@ -128,7 +128,8 @@ func TestCheckpointWithoutTransactionsHasNoSection(t *testing.T) {
 	s := newScript(t)
 	s.write(batch.NoProducer)
 	s.gap(5)
-	if s.want(6, 6); s.checkpoint().encodeSections() != nil {
+	s.want(6, 6)
+	if s.checkpoint().encodeSections() != nil {
 		t.Errorf("got the sections %x", s.checkpoint().encodeSections())
 	}
 }

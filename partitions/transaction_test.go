@@ -34,7 +34,8 @@ func newTxnGroup(t *testing.T, replicas int, limits partitions.Limits) *txnGroup
 			}
 			g.answers[a.Request] = a
 		}
-		if o.Produced = nil; o.Survey != nil {
+		o.Produced = nil
+		if o.Survey != nil {
 			g.search = o.Survey
 		}
 	}
@@ -208,7 +209,8 @@ func TestFailedEnlistWritesNothing(t *testing.T) {
 	} {
 		first, second := g.send(7, 0, 0), g.send(7, 0, 1)
 		g.grant(0, from)
-		if g.expect(want, first, second); from != want && errors.Is(g.answers[first].Err, from) {
+		g.expect(want, first, second)
+		if from != want && errors.Is(g.answers[first].Err, from) {
 			t.Errorf("the coordinator's error is passed on as the partition's: %v", g.answers[first].Err)
 		}
 	}
@@ -217,7 +219,8 @@ func TestFailedEnlistWritesNothing(t *testing.T) {
 	old, current := g.send(7, 0, 0), g.send(7, 1, 0)
 	g.grant(0, partitions.ErrFencedProducer)
 	g.expect(partitions.ErrFencedProducer, old)
-	if g.tick(5); g.replica().Idle() {
+	g.tick(5)
+	if g.replica().Idle() {
 		t.Error("a replica that holds a batch needs ticks")
 	}
 	g.tick(int(partitions.EnlistTimeout.Milliseconds() / partitions.TickMillis))
@@ -256,7 +259,8 @@ func TestBeginCannotFollowItsMarker(t *testing.T) {
 			g.expect(nil, g.send(8, 0, 0, idempotent))
 		}
 		g.grant(10, nil)
-		if g.expect(partitions.ErrTransactionState, q); g.replica().Status().OpenTransactions != 0 {
+		g.expect(partitions.ErrTransactionState, q)
+		if g.replica().Status().OpenTransactions != 0 {
 			t.Errorf("marker %s: a transaction hangs", marker)
 		}
 	}
@@ -355,7 +359,8 @@ func TestRetentionStopsAtTheStableOffset(t *testing.T) {
 			for range 3 {
 				g.now += 1000
 				g.replica().Retain(moment(g.now), true)
-				if g.collect(g.lead); g.search != nil {
+				g.collect(g.lead)
+				if g.search != nil {
 					_ = g.search.Run(g.members[g.lead].log)
 					g.replica().Surveyed(g.search, moment(g.now))
 					g.search = nil
@@ -377,7 +382,8 @@ func TestRetentionStopsAtTheStableOffset(t *testing.T) {
 		g.collect(g.lead)
 		g.settle()
 		g.expectOffsets(2, 5, 1)
-		if g.expect(nil, g.mark(7, 1, 10, true)); retain() < 5 {
+		g.expect(nil, g.mark(7, 1, 10, true))
+		if retain() < 5 {
 			t.Errorf("%+v: retention does not continue after the commit", retention)
 		}
 	}

@@ -39,7 +39,8 @@ func (r *Replica) store(m *pb.Message) {
 	elected := m.Term != nil && r.noteState(m)
 	w, p := Write{}, pendingWrite{responses: m.GetResponses(), elected: elected}
 	if !raft.IsEmptySnap(m.GetSnapshot()) {
-		if w.Snapshot = r.install(m.GetSnapshot()); w.Snapshot == nil {
+		w.Snapshot = r.install(m.GetSnapshot())
+		if w.Snapshot == nil {
 			return // it cannot be read: the replica has failed
 		}
 	}

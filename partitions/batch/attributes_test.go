@@ -24,10 +24,12 @@ func TestClearBrokerAttributes(t *testing.T) {
 		if bit == 3 || bit >= 6 {
 			want = plain
 		}
-		if ClearBrokerAttributes(marked); !bytes.Equal(marked, want) {
+		ClearBrokerAttributes(marked)
+		if !bytes.Equal(marked, want) {
 			t.Errorf("bit %d: got %x, want %x", bit, marked, want)
 		}
-		if ClearBrokerAttributes(damaged); !bytes.Equal(damaged, wantDamaged) {
+		ClearBrokerAttributes(damaged)
+		if !bytes.Equal(damaged, wantDamaged) {
 			t.Errorf("bit %d: a damaged batch was changed", bit)
 		}
 	}

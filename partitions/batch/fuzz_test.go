@@ -59,7 +59,8 @@ func FuzzValidate(f *testing.F) {
 		}
 		headers := 0
 		for _, r := range rs {
-			if headers += len(r.Headers); len(rs) > limits.Records || len(r.Headers) > limits.RecordHeaders || headers > limits.Headers {
+			headers += len(r.Headers)
+			if len(rs) > limits.Records || len(r.Headers) > limits.RecordHeaders || headers > limits.Headers {
 				t.Fatalf("accepted %d records, one with %d headers", len(rs), len(r.Headers))
 			}
 		}

@@ -82,7 +82,8 @@ func varintAt(b []byte, at int) (value int64, next int) {
 	var u uint64
 	for shift := 0; uint(at) < uint(len(b)) && (shift < 63 || b[at] < 2); shift += 7 {
 		u |= uint64(b[at]&0x7f) << (shift & 63)
-		if at++; b[at-1] < 0x80 {
+		at++
+		if b[at-1] < 0x80 {
 			return int64(u>>1) ^ -int64(u&1), at
 		}
 	}

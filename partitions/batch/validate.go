@@ -124,7 +124,8 @@ func validateRecords(h Header, body []byte, limits Limits) error {
 		if body, ok = readRecord(body, &v); !ok {
 			return fmt.Errorf("record %d of %d is malformed: %w", i, records, ErrMalformed)
 		}
-		if headers += v.headers; v.headers > limits.RecordHeaders || headers > limits.Headers {
+		headers += v.headers
+		if v.headers > limits.RecordHeaders || headers > limits.Headers {
 			return fmt.Errorf("record %d of %d has %d headers, and the batch has %d headers so far: the limits are "+
 				"%d per record and %d per batch: %w", i, records,
 				v.headers, headers, limits.RecordHeaders, limits.Headers, ErrTooLarge)

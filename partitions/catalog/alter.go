@@ -44,7 +44,8 @@ func (t *Topic) altered(set map[string]string, unset []string, level id.Level) (
 	_, setsBytes := set[RetentionBytes]
 	namesPolicy := setsPolicy || slices.Contains(unset, CleanupPolicy)
 	if t.LegacyPolicy && namesPolicy && !setsBytes {
-		if delete(settings, RetentionBytes); len(settings) == 0 {
+		delete(settings, RetentionBytes)
+		if len(settings) == 0 {
 			settings = nil
 		}
 	}

@@ -102,7 +102,8 @@ func inheritedFrom(cluster map[string]string) (in inheritance) {
 	}
 	for _, s := range topicTable {
 		if value, ok := cluster[s.Synonym]; ok {
-			if put(&in.kafka, s.Name, value); !isRetention(s.Name) {
+			put(&in.kafka, s.Name, value)
+			if !isRetention(s.Name) {
 				put(&in.other, s.Name, value)
 			}
 		}

@@ -56,7 +56,8 @@ func TestTopicJoinsOnlyIfTheDeadLetterUserMayReadIt(t *testing.T) {
 		setQueue(QueueDeadLetterTopic, ""), DeleteQueue{Name: "q", DropSettings: true},
 	} {
 		s.want(chooseDeadLetters("dead", Operator), nil)
-		if s.want(forget, nil); s.fold.State().DeadLetterUsers.Len() != 0 {
+		s.want(forget, nil)
+		if s.fold.State().DeadLetterUsers.Len() != 0 {
 			t.Errorf("%v keeps the user", forget)
 		}
 	}

@@ -100,7 +100,8 @@ func ValidListenerName(name string) bool {
 // forgetKafkaSetup removes the setup of a node that was dismissed.
 func (s *State) forgetKafkaSetup(n id.Node) {
 	s.Kafka.Setups = maps.Clone(s.Kafka.Setups)
-	if delete(s.Kafka.Setups, n); len(s.Kafka.Setups) == 0 {
+	delete(s.Kafka.Setups, n)
+	if len(s.Kafka.Setups) == 0 {
 		s.Kafka.Setups = nil
 	}
 	s.latchPerBroker()

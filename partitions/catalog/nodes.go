@@ -192,7 +192,8 @@ func (c Drain) apply(next *State) (Result, error) {
 		return Result{}, err
 	}
 	now := *node
-	if now.State = Active; c.On {
+	now.State = Active
+	if c.On {
 		now.State = Draining
 	}
 	next.Nodes[c.Node] = &now

@@ -143,15 +143,18 @@ func (RestoreUser) kind() commandKind                   { return kindRestoreUser
 func (c RestoreUser) encode(b []byte) []byte            { return PutCredentials(c).encode(b) }
 
 func (r RestoreState) encode(b []byte) []byte {
-	if b = append(b, byte(r.Phase)); r.Phase == NotRestored {
+	b = append(b, byte(r.Phase))
+	if r.Phase == NotRestored {
 		return b
 	}
 	return binary.LittleEndian.AppendUint64(b, r.Backup)
 }
 
 func (r *reader) restoreState() (s RestoreState) {
-	if s.Phase = RestorePhase(r.within(int64(r.byte()), int64(RestoreConfirmed))); s.Phase != NotRestored {
-		if s.Backup = r.fixed(); s.Backup == 0 {
+	s.Phase = RestorePhase(r.within(int64(r.byte()), int64(RestoreConfirmed)))
+	if s.Phase != NotRestored {
+		s.Backup = r.fixed()
+		if s.Backup == 0 {
 			r.fail()
 		}
 	}

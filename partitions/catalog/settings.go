@@ -159,8 +159,10 @@ func (t settingTable) values(own, inherited map[string]string) []Value {
 	all := make([]Value, len(t))
 	for i, s := range t {
 		v := Value{Setting: s}
-		if v.Value, v.Chosen = own[s.Name]; !v.Chosen {
-			if v.Value, v.Inherited = inherited[s.Name]; !v.Inherited {
+		v.Value, v.Chosen = own[s.Name]
+		if !v.Chosen {
+			v.Value, v.Inherited = inherited[s.Name]
+			if !v.Inherited {
 				v.Value = s.Default
 			}
 		}

@@ -220,7 +220,8 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 		s.Epoch = id.Epoch(r.fixed())
 	}
 	if format >= snapshotFormatLevel {
-		if s.Level = r.level(); s.Level > knows {
+		s.Level = r.level()
+		if s.Level > knows {
 			return nil, tooHigh(s.Level, knows)
 		}
 	}
@@ -339,7 +340,8 @@ func decodeNodes(r *reader, s *State, format byte) {
 		s.Nodes[n] = node
 	}
 	if format >= snapshotFormatLevel {
-		if s.NextNumber = int32(r.within(int64(r.uvarint()), MostNumber+1)); s.NextNumber <= highest {
+		s.NextNumber = int32(r.within(int64(r.uvarint()), MostNumber+1))
+		if s.NextNumber <= highest {
 			r.fail()
 		}
 	}

@@ -33,7 +33,8 @@ func (t *totals) count(topic *Topic, sign int) {
 			if i == 0 {
 				h.Leaders += sign
 			}
-			if t.held[r.Node] = h; h == (Held{}) {
+			t.held[r.Node] = h
+			if h == (Held{}) {
 				delete(t.held, r.Node)
 			}
 		}

@@ -39,7 +39,8 @@ func Uint[T ~uint8 | ~uint16 | ~uint32 | ~uint64](c *Coder, v *T) {
 		return
 	}
 	u := c.uvarint()
-	if *v = T(u); uint64(*v) != u {
+	*v = T(u)
+	if uint64(*v) != u {
 		*v = 0
 		c.Refuse()
 	}
@@ -53,7 +54,8 @@ func Int[T ~int8 | ~int16 | ~int32 | ~int64](c *Coder, v *T) {
 	}
 	u := c.uvarint()
 	i := int64(u>>1) ^ -int64(u&1)
-	if *v = T(i); int64(*v) != i {
+	*v = T(i)
+	if int64(*v) != i {
 		*v = 0
 		c.Refuse()
 	}
@@ -123,7 +125,8 @@ func (c *Coder) count(size int) int {
 func (c *Coder) Partition(p *id.Partition) {
 	Uint(c, &p.Topic)
 	number := uint32(p.Number)
-	if Uint(c, &number); number > math.MaxInt32 {
+	Uint(c, &number)
+	if number > math.MaxInt32 {
 		number = 0
 		c.Refuse()
 	}

@@ -48,7 +48,8 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 	}
 	for n := range w.Written() {
 		r := Reader(w.Written()[:n])
-		if new(sample).code(r); r.Whole() {
+		new(sample).code(r)
+		if r.Whole() {
 			t.Errorf("the first %d bytes were read as a whole value", n)
 		}
 	}
@@ -62,11 +63,13 @@ func FuzzReader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var s sample
 		r := Reader(b)
-		if s.code(r); !r.Whole() {
+		s.code(r)
+		if !r.Whole() {
 			return
 		}
 		w := Writer(nil)
-		if s.code(w); !bytes.Equal(w.Written(), b) {
+		s.code(w)
+		if !bytes.Equal(w.Written(), b) {
 			t.Errorf("%x was read as %+v, which is written as %x", b, s, w.Written())
 		}
 	})

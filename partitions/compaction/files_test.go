@@ -157,7 +157,8 @@ func (l *memLog) survivors(m *Manifest) (all []batch.Record) {
 	newest, last := map[string]id.Offset{}, id.Offset(-1)
 	for _, r := range l.records {
 		if r.Offset < m.Through {
-			if last = r.Offset; r.Key != nil {
+			last = r.Offset
+			if r.Key != nil {
 				newest[string(r.Key)] = r.Offset
 			}
 		}

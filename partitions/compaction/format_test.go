@@ -88,14 +88,16 @@ func TestEveryByteIsChecked(t *testing.T) {
 
 // resumManifest and resumFooter make changed bytes pass the checksum, so that the checks behind it run.
 func resumManifest(b []byte) []byte {
-	if b = bytes.Clone(b); len(b) >= 8 {
+	b = bytes.Clone(b)
+	if len(b) >= 8 {
 		le.PutUint32(b[4:], crc32.Checksum(b[8:], castagnoli))
 	}
 	return b
 }
 
 func resumFooter(b []byte) []byte {
-	if b = bytes.Clone(b); len(b) >= trailerSize {
+	b = bytes.Clone(b)
+	if len(b) >= trailerSize {
 		if n := int(le.Uint32(b[len(b)-trailerSize:])); n >= trailerSize && n <= len(b) {
 			le.PutUint32(b[len(b)-8:], crc32.Checksum(b[len(b)-n:len(b)-8], castagnoli))
 		}

@@ -103,10 +103,12 @@ func (x *Index) FindTime(
 		at = max(from, x.Blocks[i].First)
 		for _, b := range batches {
 			err := s.Scan(b, func(r batch.RawRecord) bool {
-				if stamp = r.Timestamp; stamp < 0 {
+				stamp = r.Timestamp
+				if stamp < 0 {
 					stamp = x.Blocks[i].Newest
 				}
-				if found = r.Offset >= from && stamp >= t; !found {
+				found = r.Offset >= from && stamp >= t
+				if !found {
 					at = max(at, r.Offset+1)
 				}
 				return !found

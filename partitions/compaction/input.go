@@ -96,7 +96,8 @@ func (in *input) readBlock() error {
 		h, _ := batch.ParseHeader(b)
 		in.pending = append(in.pending, Entry{First: h.BaseOffset, Next: h.NextOffset(), Batch: b, Appended: block.Newest})
 	}
-	if in.block++; in.block == len(in.index.Blocks) {
+	in.block++
+	if in.block == len(in.index.Blocks) {
 		in.close()
 	}
 	return nil

@@ -259,7 +259,8 @@ func (p *Pass) copyBatch(e *Entry) (work int, err error) {
 	}
 	scanErr := p.scanner.Scan(e.Batch, func(r batch.RawRecord) bool {
 		var survives bool
-		if survives, err = p.survivors.has(ordinal); survives {
+		survives, err = p.survivors.has(ordinal)
+		if survives {
 			work += len(r.Fields)
 			err = p.out.addRecord(&h, &r, e.Appended)
 		}

@@ -38,10 +38,12 @@ func checkShape(t *testing.T, log *memLog, m *Manifest, batches [][]byte) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if skipGaps(); h.BaseOffset != next {
+		skipGaps()
+		if h.BaseOffset != next {
 			t.Fatalf("a batch begins at offset %d, want %d", h.BaseOffset, next)
 		}
-		if next = h.NextOffset(); slices.ContainsFunc(log.entries, func(e Entry) bool {
+		next = h.NextOffset()
+		if slices.ContainsFunc(log.entries, func(e Entry) bool {
 			return e.Batch == nil && e.First < next && e.Next > h.BaseOffset
 		}) {
 			t.Fatalf("the batch at offset %d hides a recorded gap", h.BaseOffset)
@@ -56,7 +58,8 @@ func checkShape(t *testing.T, log *memLog, m *Manifest, batches [][]byte) {
 			t.Fatalf("the batch at offset %d is empty, and no gap follows", h.BaseOffset)
 		}
 	}
-	if skipGaps(); next < m.Through {
+	skipGaps()
+	if next < m.Through {
 		t.Fatalf("the batches end at offset %d, want %d", next, m.Through)
 	}
 }
@@ -138,7 +141,8 @@ func TestPassesMatchTheDefinition(t *testing.T) {
 					kept, written = kept+1, written-1
 				}
 			}
-			if segments += len(m.Segments); files.created-created > written {
+			segments += len(m.Segments)
+			if files.created-created > written {
 				spilled++
 			}
 		}
@@ -257,7 +261,8 @@ type changingLog struct {
 }
 
 func (l *changingLog) Rewind() {
-	if l.rewinds++; l.rewinds == 2 {
+	l.rewinds++
+	if l.rewinds == 2 {
 		l.memLog = l.second
 	}
 	l.memLog.Rewind()
@@ -285,10 +290,12 @@ func TestFailedWrites(t *testing.T) {
 		for failing := 1; ; failing += 3 {
 			files, writes, footer := newMemFiles(), 0, false
 			files.alter = func(b []byte) error {
-				if writes++; writes != failing {
+				writes++
+				if writes != failing {
 					return nil
 				}
-				if footer = strings.HasSuffix(string(b), string(segmentMagic[:])); !corrupt {
+				footer = strings.HasSuffix(string(b), string(segmentMagic[:]))
+				if !corrupt {
 					return errors.New("no space")
 				}
 				b[len(b)/2]++

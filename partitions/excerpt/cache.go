@@ -116,7 +116,8 @@ func (c *Cache) excerpt(p id.Partition, from *selection) []byte {
 	all := queues.Span{First: from.span(0).First, Next: from.span(len(from.acquired) - 1).Next}
 	u := c.lookUp(p, &h, all)
 	if u == nil {
-		if u = c.unpack(p, b, &h, all); u == nil {
+		u = c.unpack(p, b, &h, all)
+		if u == nil {
 			return b
 		}
 	}
@@ -129,7 +130,8 @@ func (c *Cache) excerpt(p id.Partition, from *selection) []byte {
 		i := sort.Search(len(u.records), func(i int) bool { return u.records[i].offset >= s.First })
 		for ; i < len(u.records) && u.records[i].offset < s.Next; i++ {
 			r := &u.records[i]
-			if size += int(r.end - r.start); size >= len(b) {
+			size += int(r.end - r.start)
+			if size >= len(b) {
 				return b // it is well compressed
 			}
 			packer.Add(&batch.RawRecord{Offset: r.offset, Timestamp: r.timestamp, Fields: u.fields[r.start:r.end]})

@@ -15,7 +15,8 @@ func TestGapsAgreeWithABitmap(t *testing.T) {
 			first := Offset(random.IntN(64))
 			gap := Gap{first, first + Offset(random.IntN(6))}
 			before, saved := gaps, slices.Clone(gaps)
-			if gaps = gaps.With(gap); !gaps.Valid() || !slices.Equal(before, saved) {
+			gaps = gaps.With(gap)
+			if !gaps.Valid() || !slices.Equal(before, saved) {
 				t.Fatalf("adding %v to %v gives %v, and leaves %v", gap, saved, gaps, before)
 			}
 			for at := gap.First; at < gap.Next; at++ {

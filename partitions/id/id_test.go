@@ -14,7 +14,8 @@ func TestEpochText(t *testing.T) {
 		t.Errorf("%v, number %d", e, e.Number())
 	}
 	for number := uint32(1); number < 40; number++ {
-		if e = e.Next(random); e.Number() != number {
+		e = e.Next(random)
+		if e.Number() != number {
 			t.Fatalf("%v is no epoch %d", e, number)
 		}
 		text := e.String()

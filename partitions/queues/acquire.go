@@ -48,7 +48,8 @@ func (q *queue) admitChunks(c *chunk, want, room int64) error {
 			} else {
 				u.set(Range{Span: s})
 			}
-			if u.Next = s.Next; room == 0 {
+			u.Next = s.Next
+			if room == 0 {
 				break
 			}
 		}
@@ -75,7 +76,8 @@ func (q *queue) candidates() iter.Seq[Range] {
 		}
 		for i, left := 0, q.records[Available]; left > 0 && q.Ranges[i].First < end; i++ {
 			if r := &q.Ranges[i]; r.Phase == Available {
-				if left -= int64(r.Len()); !yield(r.within(Span{0, end})) {
+				left -= int64(r.Len())
+				if !yield(r.within(Span{0, end})) {
 					return
 				}
 			}
@@ -151,7 +153,8 @@ func (d *delivery) add(r Range) bool {
 			return false
 		}
 		c := d.chunkAt(r.First)
-		if d.missing = c == nil; d.missing {
+		d.missing = c == nil
+		if d.missing {
 			return false
 		}
 		for s, present := range c.split(Span{r.First, min(r.Next, c.Next)}) {

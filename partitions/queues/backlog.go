@@ -68,7 +68,8 @@ func (a *lookahead) add(chunks []chunk) {
 			if a.reaches(2) {
 				return
 			}
-			if a.Next = s.Next; present {
+			a.Next = s.Next
+			if present {
 				a.records, a.count = appendSpan(a.records, s), a.count+s.Len()
 			}
 		}
@@ -86,7 +87,8 @@ func (q *queue) lookAhead() {
 		rest := Span{a.Next, q.end()}
 		if batches, ok := l.host.Cached(rest.First, rest.Next, smallReadBytes, q.config.ReadCommitted); ok {
 			chunks, err := appendChunks(nil, rest, batches)
-			if a.add(chunks); err != nil || a.Next == rest.First {
+			a.add(chunks)
+			if err != nil || a.Next == rest.First {
 				return
 			}
 			continue

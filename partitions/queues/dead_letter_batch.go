@@ -158,7 +158,8 @@ func (b *letterBuilder) add(original batch.Record, copied Copy) error {
 		if batch.HeaderSize+size <= limit && len(b.headers) <= maxLetterHeaders {
 			break
 		}
-		if letter.Copy = CopyTooLarge; !shrink(&original) {
+		letter.Copy = CopyTooLarge
+		if !shrink(&original) {
 			return fmt.Errorf("a dead letter needs %d bytes, but the topic's max.message.bytes is %d",
 				batch.HeaderSize+size, limit)
 		}
@@ -174,7 +175,8 @@ func (b *letterBuilder) add(original batch.Record, copied Copy) error {
 	b.next++
 	b.through = b.next
 	if b.next == dead.Next {
-		if b.rest = b.rest[1:]; len(b.rest) > 0 {
+		b.rest = b.rest[1:]
+		if len(b.rest) > 0 {
 			b.next = b.rest[0].First
 		}
 	}

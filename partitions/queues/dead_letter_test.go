@@ -204,7 +204,8 @@ func TestDeadLettersCoverEveryRecord(t *testing.T) {
 				d, _, _ := ParseDeadLetter(r.Headers)
 				got = append(got, fmt.Sprint(d.Offset, d.Copy, r.Value))
 			}
-			if dead = slices.DeleteFunc(dead, func(r DeadRecords) bool { return r.Next <= through }); len(dead) > 0 {
+			dead = slices.DeleteFunc(dead, func(r DeadRecords) bool { return r.Next <= through })
+			if len(dead) > 0 {
 				dead[0].First = max(dead[0].First, through)
 			}
 		}

@@ -153,7 +153,8 @@ func (q *queue) indexKeys(readBytes int) (progress bool, err error) {
 	if i == len(q.Ranges) || len(x.links) > MaxUnfinished {
 		return false, nil
 	}
-	if from = max(from, q.Ranges[i].First); from >= end {
+	from = max(from, q.Ranges[i].First)
+	if from >= end {
 		return false, nil
 	}
 	c := q.chunkAt(from)
@@ -193,7 +194,8 @@ func (q *queue) indexKeys(readBytes int) (progress bool, err error) {
 func (q *queue) unindexed(from id.Offset) (spans []Span) {
 	for r := range q.cover(Span{from, min(q.Next, q.end())}) {
 		if r.Phase != Finished {
-			if spans = appendSpan(spans, r.Span); len(spans) == maxReadSpans {
+			spans = appendSpan(spans, r.Span)
+			if len(spans) == maxReadSpans {
 				break
 			}
 		}

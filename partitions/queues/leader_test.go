@@ -242,13 +242,16 @@ func TestAwaitWakesOnlyAsManyAsThereAreRecords(t *testing.T) {
 	}
 	r.produceN(3)
 	entries := r.entries
-	if r.settle(); len(r.answers) != 2 || r.entries != entries {
+	r.settle()
+	if len(r.answers) != 2 || r.entries != entries {
 		t.Fatalf("woke %d requests with %d entries", len(r.answers), r.entries-entries)
 	}
-	if r.take(2, "0-1"); len(r.answers) != 2 {
+	r.take(2, "0-1")
+	if len(r.answers) != 2 {
 		t.Fatalf("woke %d requests", len(r.answers))
 	}
-	if r.pass(PromiseTime); len(r.answers) != 3 {
+	r.pass(PromiseTime)
+	if len(r.answers) != 3 {
 		t.Fatalf("woke %d requests after one did not return", len(r.answers))
 	}
 }
@@ -303,7 +306,8 @@ func TestReadCommittedStopsAtTheStableOffset(t *testing.T) {
 	r.take(9, "0-1")
 	n := r.send(Request{Op: OpAcquire, MaxRecords: 9, Until: Never})
 	r.view.Stable = 4
-	if r.settle(); spans(r.answers[n]) != "2-3" {
+	r.settle()
+	if spans(r.answers[n]) != "2-3" {
 		t.Errorf("got %+v", r.answers[n])
 	}
 }
@@ -376,7 +380,8 @@ func TestRedriveOvertakesTheDeadLetter(t *testing.T) {
 	r.do(Request{Op: OpRedrive, Spans: []Span{{0, 1}}})
 	r.mustAck(r.take(1, "0").Lock, 0, 0, AckReject)
 	r.leader.DeadLettersDone(r.letters[0], 1, "")
-	if r.settle(); r.status().Dead != 1 || len(r.letters) != 2 {
+	r.settle()
+	if r.status().Dead != 1 || len(r.letters) != 2 {
 		t.Errorf("the second rejection gets no letter: %+v", r.status())
 	}
 }
@@ -480,7 +485,8 @@ func TestDeletedQueue(t *testing.T) {
 	r.deleted = true
 	r.leader.Serve(r.view)
 	r.settle()
-	if wantError(t, r.answers[n].Err, ErrUnknown); len(r.table.States) != 0 {
+	wantError(t, r.answers[n].Err, ErrUnknown)
+	if len(r.table.States) != 0 {
 		t.Errorf("the state is left: %v", r.table)
 	}
 }

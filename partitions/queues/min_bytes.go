@@ -23,7 +23,8 @@ func (q *queue) withholds(c *call) bool {
 			if chunk == nil { // the size is unknown without a read
 				return false
 			}
-			if bytes, last = bytes+len(chunk.batch), chunk.Span; bytes >= int(c.MinBytes) {
+			bytes, last = bytes+len(chunk.batch), chunk.Span
+			if bytes >= int(c.MinBytes) {
 				return false
 			}
 		}

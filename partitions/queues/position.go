@@ -43,7 +43,8 @@ func (q *queue) reset(c *call) error {
 	}
 	v := &q.leader.view
 	u := q.update()
-	if u.Next = c.Offset; u.Next == End {
+	u.Next = c.Offset
+	if u.Next == End {
 		u.Next = q.end()
 	}
 	u.Next = max(min(u.Next, v.HighWatermark), v.LogStart)
@@ -112,7 +113,8 @@ func (q *queue) redrive(c *call) error {
 // clip returns the parts of spans that lie within bounds.
 func clip(spans []Span, bounds Span) (clipped []Span) {
 	for _, s := range spans {
-		if s = (Span{max(s.First, bounds.First), min(s.Next, bounds.Next)}); s.First < s.Next {
+		s = (Span{max(s.First, bounds.First), min(s.Next, bounds.Next)})
+		if s.First < s.Next {
 			clipped = append(clipped, s)
 		}
 	}

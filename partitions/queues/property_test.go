@@ -72,7 +72,8 @@ func (w *workers) step() {
 	case n < 55 && len(w.held) > 0:
 		i := w.random.IntN(len(w.held))
 		a := w.held[i]
-		if a.Type = []AckType{AckAccept, AckAccept, AckRelease, AckReject, AckRenew}[w.random.IntN(5)]; a.Type != AckRenew {
+		a.Type = []AckType{AckAccept, AckAccept, AckRelease, AckReject, AckRenew}[w.random.IntN(5)]
+		if a.Type != AckRenew {
 			w.held = slices.Delete(w.held, i, i+1)
 		}
 		w.request(Request{Op: OpAcknowledge, Acks: []Ack{a}})
@@ -106,7 +107,8 @@ func (w *workers) writeLetters() {
 	for _, job := range w.letters {
 		for _, d := range job.Records {
 			for offset := d.First; offset < d.Next; offset++ {
-				if w.touched[offset] = true; w.accepted[offset] {
+				w.touched[offset] = true
+				if w.accepted[offset] {
 					w.t.Fatalf("offset %d was accepted, and is dead", offset)
 				}
 			}

@@ -154,7 +154,8 @@ func (q *queue) serve() time.Duration {
 	}
 	wakeAt := q.serveWaiting()
 	if now-q.used >= idleTime {
-		if q.window = (window{}); q.records[Locked] == 0 {
+		q.window = (window{})
+		if q.records[Locked] == 0 {
 			q.keys = nil
 		}
 	}

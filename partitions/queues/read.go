@@ -69,13 +69,15 @@ func (r *Read) Run(fetch func(from id.Offset, maxBytes int) ([][]byte, error), l
 			for ; n < len(r.chunks) && records < maxReadRecords; n++ {
 				c := &r.chunks[n]
 				if c.needsDecoding(r.keys) {
-					if lend(func(d *batch.Decompressor) { err = c.decode(d) }); err != nil {
+					lend(func(d *batch.Decompressor) { err = c.decode(d) })
+					if err != nil {
 						return err
 					}
 				}
 				bytes, records = bytes+c.size(), records+len(c.records)
 			}
-			if r.chunks = r.chunks[:n]; s.Next == r.Until {
+			r.chunks = r.chunks[:n]
+			if s.Next == r.Until {
 				return nil // the log has returned as much as one read should take
 			}
 		}
@@ -166,7 +168,8 @@ func (q *queue) missing(want int) (spans []Span) {
 		}
 		if r.First < r.Next {
 			spans = appendSpan(spans, r.Span)
-			if want -= r.Len(); want <= 0 && len(spans) >= len(q.waiting) || len(spans) == maxReadSpans {
+			want -= r.Len()
+			if want <= 0 && len(spans) >= len(q.waiting) || len(spans) == maxReadSpans {
 				break
 			}
 		}

@@ -78,7 +78,8 @@ func (r *rig) Cached(from, until id.Offset, maxBytes int, _ bool) ([][]byte, boo
 func (r *rig) fetch(from, until id.Offset, maxBytes int) (out [][]byte) {
 	for _, b := range r.batches {
 		if h, _ := batch.ParseHeader(b); h.NextOffset() > from && h.NextOffset() <= until {
-			if maxBytes -= len(b); maxBytes < 0 && len(out) > 0 {
+			maxBytes -= len(b)
+			if maxBytes < 0 && len(out) > 0 {
 				break
 			}
 			out = append(out, b)
@@ -128,7 +129,8 @@ func (r *rig) compact(gone func(id.Offset) bool) {
 			}
 			return true
 		})
-		if r.batches[i] = batch.Hole(h.BaseOffset, h.NextOffset()); err == nil && !p.Empty() {
+		r.batches[i] = batch.Hole(h.BaseOffset, h.NextOffset())
+		if err == nil && !p.Empty() {
 			r.batches[i], err = p.Finish()
 		}
 		if err != nil {
@@ -186,7 +188,8 @@ func (r *rig) commit() {
 	if err := errors.Join(r.table.Apply(r.uncommitted[0]), r.table.Check()); err != nil {
 		r.t.Fatal(err)
 	}
-	if r.uncommitted = r.uncommitted[1:]; r.leader != nil {
+	r.uncommitted = r.uncommitted[1:]
+	if r.leader != nil {
 		r.leader.Committed()
 		r.turn()
 	}
@@ -227,7 +230,8 @@ func (r *rig) pass(d time.Duration) {
 
 func (r *rig) send(req Request) uint64 {
 	r.calls++
-	if req.Queue = testQueue; req.MaxBytes == 0 {
+	req.Queue = testQueue
+	if req.MaxBytes == 0 {
 		req.MaxBytes = 50 << 20
 	}
 	r.leader.Handle(r.calls, req, r.config, r.view)

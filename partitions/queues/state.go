@@ -141,7 +141,8 @@ func (s *State) cover(span Span) iter.Seq[Range] {
 				r = s.Ranges[i].within(span)
 				i++
 			}
-			if span.First = r.Next; !yield(r) {
+			span.First = r.Next
+			if !yield(r) {
 				return
 			}
 		}
@@ -209,7 +210,8 @@ func (s *State) merge(changes []Range) {
 	}
 	for _, c := range changes {
 		keep(Span{first, c.First})
-		if first = c.Next; c.Phase != Finished {
+		first = c.Next
+		if c.Phase != Finished {
 			merged = appendRange(merged, c)
 		}
 	}

@@ -92,7 +92,8 @@ func ParseTable(b []byte) (Table, error) {
 	codec.List(c, &t.States, func(s **State) {
 		var u Update
 		u.code(c)
-		if *s = (&State{Queue: u.Queue, Next: u.Next, LastLock: u.Lock, Totals: u.Totals, Ranges: u.Ranges}); u.Drop ||
+		*s = (&State{Queue: u.Queue, Next: u.Next, LastLock: u.Lock, Totals: u.Totals, Ranges: u.Ranges})
+		if u.Drop ||
 			u.Queue <= last || (*s).checkRanges() != nil {
 			c.Refuse()
 			return
@@ -114,7 +115,8 @@ func (t Table) Check() error {
 			return err
 		}
 		var sums State
-		if sums.count(s.Ranges, 1); sums.records != s.records || sums.reasonBytes != s.reasonBytes {
+		sums.count(s.Ranges, 1)
+		if sums.records != s.records || sums.reasonBytes != s.reasonBytes {
 			return fmt.Errorf("queue %d counts %v records, but has %v", s.Queue, s.records, sums.records)
 		}
 	}

@@ -56,7 +56,8 @@ func (u *Update) AppendTo(dst []byte) []byte {
 func ParseUpdate(payload []byte) (Update, error) {
 	var u Update
 	c := codec.Reader(payload)
-	if u.code(c); !c.Whole() || u.Queue == 0 {
+	u.code(c)
+	if !c.Whole() || u.Queue == 0 {
 		return Update{}, fmt.Errorf("invalid queue entry (%d bytes): %w", len(payload), ErrMalformed)
 	}
 	return u, nil
@@ -64,7 +65,8 @@ func ParseUpdate(payload []byte) (Update, error) {
 
 func (u *Update) code(c *codec.Coder) {
 	codec.Uint(c, &u.Queue)
-	if c.Bool(&u.Drop); u.Drop {
+	c.Bool(&u.Drop)
+	if u.Drop {
 		return
 	}
 	u.Next = codeOffset(c, 0, u.Next)
@@ -85,7 +87,8 @@ func (u *Update) code(c *codec.Coder) {
 // codeOffset codes an offset as its distance from a base, and returns it.
 func codeOffset(c *codec.Coder, base, offset id.Offset) id.Offset {
 	distance := uint64(offset - base)
-	if codec.Uint(c, &distance); distance > uint64(math.MaxInt64-base) {
+	codec.Uint(c, &distance)
+	if distance > uint64(math.MaxInt64-base) {
 		c.Refuse()
 		return base
 	}
@@ -102,7 +105,8 @@ func (r *Range) code(c *codec.Coder, previous id.Offset) {
 	if r.Key != 0 {
 		stored = keyedPhase
 	}
-	if codec.Uint(c, &stored); stored == keyedPhase {
+	codec.Uint(c, &stored)
+	if stored == keyedPhase {
 		r.Phase = Locked
 	} else {
 		r.Phase = stored
@@ -124,7 +128,8 @@ func (r *Range) code(c *codec.Coder, previous id.Offset) {
 		codec.Text(c, &r.Reason)
 	}
 	if stored == keyedPhase {
-		if codec.Uint(c, &r.Key); r.Key == 0 {
+		codec.Uint(c, &r.Key)
+		if r.Key == 0 {
 			c.Refuse()
 		}
 	}
@@ -141,7 +146,8 @@ func (u Update) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "queue %d: next offset %d", u.Queue, u.Next)
 	for _, r := range u.Ranges {
-		if fmt.Fprintf(&b, "; %d-%d %v", r.First, r.Next-1, r.Phase); r.Count > 0 {
+		fmt.Fprintf(&b, "; %d-%d %v", r.First, r.Next-1, r.Phase)
+		if r.Count > 0 {
 			fmt.Fprintf(&b, " (delivery %d)", r.Count)
 		}
 	}

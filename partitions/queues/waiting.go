@@ -35,7 +35,8 @@ func (q *queue) serveWaiting() time.Duration {
 		return Never
 	}
 	now := q.leader.view.Now
-	if q.used = now; now >= q.promiseEnd {
+	q.used = now
+	if now >= q.promiseEnd {
 		q.promised = 0
 	}
 	if q.config.KeyOrder && q.keys == nil {

@@ -47,7 +47,8 @@ func (c *chunk) split(s Span) iter.Seq2[Span, bool] {
 			} else if len(rest) > 0 {
 				part.Next = rest[0].offset
 			}
-			if s.First = part.Next; !yield(part, present) {
+			s.First = part.Next
+			if !yield(part, present) {
 				return
 			}
 		}

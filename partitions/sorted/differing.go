@@ -48,7 +48,8 @@ func (c *cursor[K, V]) key() K     { return c.m.chunks[c.chunk].keys[c.at] }
 func (c *cursor[K, V]) value() V   { return c.m.chunks[c.chunk].values[c.at] }
 
 func (c *cursor[K, V]) next() {
-	if c.at++; c.at == len(c.m.chunks[c.chunk].keys) {
+	c.at++
+	if c.at == len(c.m.chunks[c.chunk].keys) {
 		c.chunk, c.at = c.chunk+1, 0
 	}
 }
