@@ -8,19 +8,19 @@ import (
 	"troupe/partitions/id"
 )
 
-// AddPartitions is a command: from here on a topic has so many partitions. It never has fewer again, for their records would be lost.
-// What has a key goes on in the partition that the key has among the new number: often another one than before.
+// AddPartitions is the command that raises a topic's partition count. The count never decreases,
+// because records would be lost. Afterwards many keys map to a different partition than before.
 type AddPartitions struct {
 	Topic      id.TopicID
-	Partitions int32 // in all, those included that there are; as many as there are change nothing
-	// Placements names the nodes of each new partition's replicas, as CreateTopic.Placements does. Whoever asks for partitions may leave
-	// it empty; whoever proposes the command may not.
+	Partitions int32 // the new total; the current count changes nothing
+	// Placements lists the nodes of each new partition, like CreateTopic.Placements. It may be
+	// empty in a request, but must be filled in before the command is proposed.
 	Placements [][]id.Node
 	Pinned     bool // as in CreateTopic
 }
 
-// Missing returns how many partitions a topic lacks for having so many. It returns ErrInvalidPartitions where that is beyond the limit, or
-// fewer than there are.
+// Missing returns how many partitions must be added to reach wanted. It returns
+// ErrInvalidPartitions if wanted is above the limit or below the current count.
 func (t *Topic) Missing(wanted int32) (int32, error) {
 	have := int32(len(t.Partitions))
 	switch {
@@ -35,7 +35,8 @@ func (t *Topic) Missing(wanted int32) (int32, error) {
 	return wanted - have, nil
 }
 
-// CanAddPartitions returns ErrInvalidPartitions where the cluster's feature level is too low for AddPartitions.
+// CanAddPartitions returns ErrInvalidPartitions if the cluster's feature level is too low for
+// AddPartitions.
 func (s *State) CanAddPartitions() error {
 	if s.Level >= NodeLevels {
 		return nil
@@ -57,19 +58,19 @@ func (c AddPartitions) apply(next *State) (Result, error) {
 	if err != nil || more == 0 {
 		return Result{Topic: t}, err
 	}
-	if err := next.Room(more, MaxTopics+1, MaxPartitionsInAll); err != nil { // the topic is one of them already
+	if err := next.Room(more, MaxTopics+1, MaxPartitionsInAll); err != nil { // the topic is already counted
 		return Result{}, fmt.Errorf("topic %q: %w", t.Name, err)
 	}
-	if len(c.Placements) != int(more) { // somebody else added some meanwhile
+	if len(c.Placements) != int(more) { // another request added partitions meanwhile
 		return Result{}, fmt.Errorf("topic %q changed during the request: it now needs %d more partitions to have %d "+
 			"in total, but the request has replica assignments for %d new partitions; try again: %w",
 			t.Name, more, c.Partitions, len(c.Placements), partitions.ErrNotReady)
 	}
-	if err := next.placeable(t.Name, len(t.Partitions), c.Placements, t.Replicas(), c.Pinned); err != nil {
+	if err := next.checkPlacements(t.Name, len(t.Partitions), c.Placements, t.Replicas(), c.Pinned); err != nil {
 		return Result{}, err
 	}
 	larger := *t
-	larger.Partitions = append(t.Partitions[:len(t.Partitions):len(t.Partitions)], next.found(c.Placements, c.Pinned)...)
+	larger.Partitions = append(t.Partitions[:len(t.Partitions):len(t.Partitions)], next.newAssignments(c.Placements, c.Pinned)...)
 	next.add(&larger)
 	return Result{Topic: &larger}, nil
 }

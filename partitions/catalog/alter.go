@@ -9,28 +9,30 @@ import (
 	"troupe/partitions/id"
 )
 
-// AlterTopic is a command: some settings of the topic are chosen anew, and others follow their defaults again.
+// AlterTopic is the command that sets some of a topic's settings and resets others to their
+// defaults.
 type AlterTopic struct {
 	Topic id.TopicID
 	Set   map[string]string
 	Unset []string // names; their order does not matter
 }
 
-// Validate tells whether the command could be accepted by any state: ErrInvalidSetting if not, for a name or value that
-// cannot be, for a name in both lists, and for no name at all. Apply asks again, by the rules of the cluster's feature level.
+// Validate checks the command independently of any state. It returns ErrInvalidSetting for an
+// invalid name or value, a name in both lists, or no name at all. Apply validates again, by the
+// rules of the cluster's feature level.
 func (c AlterTopic) Validate() error {
 	_, err := topicTable.altered(nil, c.Set, c.Unset, NewestLevel)
 	return err
 }
 
-// Check returns ErrInvalidSetting if the given state, which has the topic, would refuse the settings.
+// Check returns ErrInvalidSetting if s would reject the settings. s must contain the topic.
 func (c AlterTopic) Check(s *State) error {
 	_, err := s.Topics.At(c.Topic).altered(c.Set, c.Unset, s.Level)
 	return err
 }
 
-// Altered returns the topic with other settings. The topic itself does not change. It returns ErrInvalidSetting as
-// AlterTopic.Validate does.
+// Altered returns a copy of the topic with changed settings. It returns ErrInvalidSetting like
+// AlterTopic.Validate.
 func (t *Topic) Altered(set map[string]string, unset []string) (*Topic, error) {
 	return t.altered(set, unset, NewestLevel)
 }
@@ -96,10 +98,10 @@ func appendNames(b []byte, names []string) []byte {
 	return b
 }
 
-// names reads a counted list of names that ascend.
+// names reads a counted list of names in ascending order.
 func (r *reader) names() []string {
 	n := r.count(1)
-	if n > maxSettingsInHand {
+	if n > maxSettingsPerCommand {
 		r.fail()
 		return nil
 	}

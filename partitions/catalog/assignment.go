@@ -8,26 +8,30 @@ import (
 	"troupe/partitions/id"
 )
 
-// Assignment says which replicas a partition has, and which it is to get rid of. It is a target: the partition's leader
-// changes the configuration of its replicas until it equals Replicas, and then says so with Moved.
+// Assignment lists the replicas that a partition should have, and those that it should remove. It
+// is a target: the leader changes the Raft configuration until it equals Replicas, and then reports
+// that with Moved.
 //
-// Founders never change: they are what each of the first replicas is born from. Every other replica begins empty.
+// Founders is the initial configuration, from which the first replicas start. It never changes. All
+// later replicas start empty.
 type Assignment struct {
 	Founders []partitions.Placed
 	Replicas []partitions.Placed // 1, 3 or 5, on different nodes; the first is the preferred leader
-	// Leaving are replicas that an assignment left out and that may still be members, ordered by replica. Nothing of theirs
-	// is removed while they are listed here.
+	// Leaving lists the replicas that are no longer assigned but may still be members, ordered by
+	// replica. Their files are kept while they are listed.
 	Leaving []partitions.Placed
-	// Ruined are those of Leaving whose log is lost, in the same order: they never come back.
+	// Ruined lists those of Leaving that have lost their log, in the same order. They never rejoin.
 	Ruined []id.Replica
-	// Version is the offset of the record that wrote Replicas. A leader never acts on a lower one than it has acted on.
+	// Version is the offset of the record that wrote Replicas. A leader ignores a version below one
+	// that it has already acted on.
 	Version id.Offset
-	// Fresh is, while a move is under way, the first of the replicas that were made for it, or for those that it took the place of:
-	// they are numbered from there on. 0: none was made.
+	// Fresh is the lowest ID of the replicas that were created for the current move, or for the
+	// moves that it superseded. It is 0 if there are none.
 	Fresh id.Replica
-	// Settled is the Version that a leader last reported as reached; while it is another than Version, a move is under way.
+	// Settled is the last Version that a leader reported as reached. A move is in progress while it
+	// differs from Version.
 	Settled id.Offset
-	// Recoveries are how the partition went on after it had lost its majority, oldest first.
+	// Recoveries lists the recoveries from a lost majority, oldest first.
 	Recoveries []Recovery
 	// Pinned is set while Replicas is what a client named. The planner then moves a replica only off
 	// a broker that drains or is lost. Only a pinned partition can have 2 or 4 replicas, in a
@@ -35,47 +39,50 @@ type Assignment struct {
 	Pinned bool
 }
 
-// Moving tells that no leader has reported yet that its configuration equals Replicas.
+// Moving reports whether the leader has yet to confirm that its configuration equals Replicas.
 func (a Assignment) Moving() bool { return a.Settled != a.Version }
 
-// Doomed is a replica that lost its topic, or its place.
+// Doomed is a replica whose files are to be deleted, because its topic was deleted or its partition
+// has moved away.
 type Doomed struct {
 	Partition id.Partition
 	partitions.Placed
 }
 
-// Assign is a command: a partition's replicas are to live on these nodes. Nodes that have a replica keep it.
+// Assign is the command that moves a partition's replicas to the given nodes. Nodes that already
+// have a replica keep it.
 //
-// While replicas are leaving, only their return (a cancelled move) or a repair (Replace) is accepted: what a partition can
-// be made of at one time stays bounded. A pinned command may also redirect the move, as Kafka
-// allows, within the same bound.
+// While replicas are leaving, it may only bring them back (which cancels the move) or repair the
+// partition (Replace). This bounds the number of replicas that a partition has at once. A pinned
+// command may also redirect the move, as Kafka allows, within the same bound.
 type Assign struct {
 	Partition id.Partition
-	Nodes     []id.Node // 1, 3 or 5 different ones, the preferred leader first
-	// Replace are replicas of the partition that lost their log (amnesia, a wiped disk). They leave for ever; their node gets
-	// a replica of a new id if it is among Nodes.
+	Nodes     []id.Node // 1, 3 or 5 distinct nodes, the preferred leader first
+	// Replace lists replicas that have lost their log, through amnesia or a wiped disk. They leave
+	// permanently. If their node is in Nodes, it gets a replica with a new ID.
 	Replace []id.Replica
-	// If is the Version of the assignment that this one was made from; AnyVersion accepts each.
+	// If is the Version of the assignment that the command is based on, or AnyVersion.
 	If id.Offset
 	// Pinned becomes Assignment.Pinned, and allows 2 or 4 nodes.
 	Pinned bool
 }
 
-// AnyVersion is an Assign.If that makes no condition.
+// AnyVersion is the Assign.If that matches every version.
 const AnyVersion id.Offset = -1
 
-// Moved is a command: the leader's configuration equals the Replicas of the assignment of that Version, and these replicas
-// are no members any more. They become Doomed.
+// Moved is the command by which a leader reports that its configuration equals the Replicas of the
+// assignment with this Version. The replicas in Gone are no longer members, and become Doomed.
 type Moved struct {
 	Partition id.Partition
 	Version   id.Offset
 	Gone      []id.Replica
 }
 
-// maxLeaving bounds the replicas of a partition that leave at one time: repairs of repairs end here.
+// maxLeaving bounds the leaving replicas of a partition, and with that the repeated repairs.
 const maxLeaving = 2 * MaxReplicas
 
-// All returns every replica that may be a member of the partition: those assigned, then those that leave.
+// All returns every replica that may be a member of the partition: first the assigned ones, then
+// the leaving ones.
 func (a Assignment) All() []partitions.Placed { return slices.Concat(a.Replicas, a.Leaving) }
 
 // Partitions lists all partitions, ordered by topic and number.
@@ -89,7 +96,7 @@ func (s *State) Partitions() []id.Partition {
 	return all
 }
 
-// Moved returns the command that reports that this assignment of a partition is reached.
+// Moved returns the command that reports this assignment as reached.
 func (a Assignment) Moved(p id.Partition) Moved {
 	c := Moved{Partition: p, Version: a.Version}
 	for _, l := range a.Leaving {
@@ -107,7 +114,7 @@ func (s *State) Assignment(p id.Partition) (a Assignment, ok bool) {
 	return t.Partitions[p.Number], true
 }
 
-// Name names a partition as people do, TOPIC/N; one of a topic that is not there by its ids.
+// Name returns a partition's name as TOPIC/N. If the topic does not exist, it uses the topic's ID.
 func (s *State) Name(p id.Partition) string {
 	if s != nil {
 		if t := s.Topics.At(p.Topic); t != nil {
@@ -117,9 +124,10 @@ func (s *State) Name(p id.Partition) string {
 	return p.String()
 }
 
-// takes tells whether nodes could hold a partition that has these replicas: ErrInvalidAssignment or ErrUnknownNode if not, and
-// why where one drains and has none of them. Nodes that were not enlisted yet pass: whoever proposes them has seen them.
-func (s *State) takes(nodes []id.Node, has []partitions.Placed, draining error, pinned bool) error {
+// checkNodes returns ErrInvalidAssignment or ErrUnknownNode if nodes cannot hold a partition whose
+// current replicas are has. It returns the error draining for a draining node that has none of
+// them. Nodes that are not enlisted yet are accepted, because the proposer has seen them.
+func (s *State) checkNodes(nodes []id.Node, has []partitions.Placed, draining error, pinned bool) error {
 	if n := len(nodes); n == 0 || n%2 == 0 && !pinned || n > MaxReplicas {
 		return fmt.Errorf("invalid replication factor %d: must be 1, 3 or 5: %w", n, ErrInvalidAssignment)
 	}
@@ -143,7 +151,7 @@ func (s *State) takes(nodes []id.Node, has []partitions.Placed, draining error, 
 	return nil
 }
 
-// place gives the next replica id to a node.
+// place allocates a replica ID for a replica on n.
 func (s *State) place(n id.Node) partitions.Placed {
 	p := partitions.Placed{Replica: s.NextReplica, Node: n}
 	s.NextReplica++
@@ -179,13 +187,13 @@ func (c Assign) apply(next *State) (Result, error) {
 	return Result{Topic: next.assign(c.Partition, to)}, nil
 }
 
-// check tells what is wrong with the command itself, given what it would change.
+// check validates the command against the current assignment.
 func (c Assign) check(s *State, a Assignment) error {
 	if c.If != AnyVersion && c.If != a.Version {
 		return fmt.Errorf("the assignment has changed: its version is %d, but the request expects %d; check the "+
 			"current assignment and try again: %w", a.Version, c.If, ErrAssignmentChanged)
 	}
-	if err := s.takes(c.Nodes, a.All(), ErrInvalidAssignment, c.Pinned); err != nil {
+	if err := s.checkNodes(c.Nodes, a.All(), ErrInvalidAssignment, c.Pinned); err != nil {
 		return err
 	}
 	for i, r := range c.Replace {
@@ -197,7 +205,7 @@ func (c Assign) check(s *State, a Assignment) error {
 	return nil
 }
 
-// target makes the assignment that the command asks for, and tells how many of its replicas are new.
+// target returns the requested assignment, and how many of its replicas are new.
 func (c Assign) target(next *State, a Assignment) (to Assignment, fresh int) {
 	to, all := Assignment{Founders: a.Founders, Version: next.Version, Recoveries: a.Recoveries, Fresh: a.Fresh}, a.All()
 	first := next.NextReplica
@@ -205,7 +213,7 @@ func (c Assign) target(next *State, a Assignment) (to Assignment, fresh int) {
 		return slices.Contains(c.Replace, p.Replica) || slices.Contains(a.Ruined, p.Replica)
 	}
 	for _, n := range c.Nodes {
-		// One that is assigned stands before one that leaves.
+		// An assigned replica is preferred to a leaving one.
 		at := slices.IndexFunc(all, func(p partitions.Placed) bool { return p.Node == n && !lost(p) })
 		if at >= 0 {
 			to.Replicas = append(to.Replicas, all[at])
@@ -225,7 +233,7 @@ func (c Assign) target(next *State, a Assignment) (to Assignment, fresh int) {
 	}
 	to.Settled = a.Settled
 	if fresh == 0 && len(to.Leaving) == 0 && !a.Moving() && len(to.Replicas) == len(a.Replicas) {
-		to.Settled = to.Version // the same replicas, and another preferred leader
+		to.Settled = to.Version // the same replicas with a different preferred leader
 	}
 	for _, p := range to.Leaving {
 		if lost(p) {
@@ -235,7 +243,7 @@ func (c Assign) target(next *State, a Assignment) (to Assignment, fresh int) {
 	return to, fresh
 }
 
-// leaves tells whether a replica is to go.
+// leaves reports whether a replica is in Leaving.
 func (a Assignment) leaves(p partitions.Placed) bool { return contains(a.Leaving, p.Replica) }
 
 func (c Moved) apply(next *State) (Result, error) {
@@ -273,7 +281,7 @@ func (c Moved) apply(next *State) (Result, error) {
 	return Result{Topic: next.assign(c.Partition, to)}, nil
 }
 
-// assign replaces a partition's assignment and returns the topic as it is then.
+// assign replaces a partition's assignment and returns the updated topic.
 func (s *State) assign(p id.Partition, a Assignment) *Topic {
 	t := *s.Topics.At(p.Topic)
 	t.Partitions = slices.Clone(t.Partitions)

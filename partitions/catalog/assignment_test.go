@@ -154,7 +154,8 @@ func TestAssignRefuses(t *testing.T) {
 	m.want(Assign{Partition: p, Nodes: []id.Node{1}, If: m.assignment().Version}, nil)
 }
 
-// A move is under way until the leader has said that nobody is left to go, also where replicas are only added.
+// A move is in progress until the leader reports that no replica is left to remove, even if
+// replicas are only added.
 func TestAMoveIsSettledByItsLeader(t *testing.T) {
 	m := newMoves(t)
 	expect := func(moving bool) {

@@ -10,8 +10,8 @@ import (
 	"troupe/partitions/sorted"
 )
 
-// The ids a cluster begins with. The catalog's own partition is the first thing in the catalog; topics up to
-// FirstUserTopic are the broker's own.
+// The names and IDs that a cluster starts with. The catalog's own topic is its first entry. Topics
+// below FirstUserTopic are internal.
 const (
 	Name           id.Topic   = "__catalog"
 	TopicID        id.TopicID = 1
@@ -19,50 +19,53 @@ const (
 	FirstUserTopic id.TopicID = 16
 )
 
-// Partition names the partition whose records this package folds.
+// Partition returns the partition that holds the catalog's commands.
 func Partition() id.Partition { return id.Partition{Topic: TopicID} }
 
-// Limits of what the catalog takes.
+// Limits of the catalog.
 const (
-	MaxTopics     = 10_000 // that are not the broker's own
+	MaxTopics     = 10_000 // not counting internal topics
 	MaxPartitions = 10_000 // of one topic
-	// MaxPartitionsInAll bounds the partitions of all topics. What lists all of them must fit one frame of the protocol,
-	// with five replicas each.
-	MaxPartitionsInAll = 50_000
-	MaxReplicas        = 5   // of one partition
-	MaxNameBytes       = 249 // of a topic's name
-	MaxReserveAtOnce   = 1 << 20
-	firstProducer      = id.Producer(1)
-	maxSettingsInHand  = 64 // settings in one command: more than there are names
+	// MaxPartitionsInAll bounds the partitions of all topics. A list of all of them, with five
+	// replicas each, must fit in one protocol frame.
+	MaxPartitionsInAll    = 50_000
+	MaxReplicas           = 5   // of one partition
+	MaxNameBytes          = 249 // of a topic's name
+	MaxReserveAtOnce      = 1 << 20
+	firstProducer         = id.Producer(1)
+	maxSettingsPerCommand = 64 // more than the number of setting names
 )
 
-// State is what the whole cluster agrees on: topics, their settings and where their replicas live. A State that has been
-// handed out is immutable.
+// State is the cluster's metadata: topics, their settings and the locations of their replicas. It
+// is immutable once it has been returned.
 type State struct {
-	// Version is the catalog partition's offset below which every record is in this state.
+	// Version is an offset in the catalog's partition. The state includes all records below it.
 	Version id.Offset
 	// Cluster is 0 until the cluster's first command, Bootstrap, has been applied.
 	Cluster id.Cluster
-	// Epoch is that of the newest recovery of the catalog itself, 0 if there was none. Its number only grows.
+	// Epoch identifies the latest recovery of the catalog itself, and is 0 if there was none. Its
+	// number only increases.
 	Epoch id.Epoch
-	// Level is the feature level, which never falls. Every node that is not gone knows it.
+	// Level is the feature level. It never decreases, and every node that is not Gone supports it.
 	Level id.Level
 	// Topics and ByName hold the same topics: ByName[t.Name] = t.ID for every one of them, the catalog's own included.
 	Topics sorted.Map[id.TopicID, *Topic]
 	ByName sorted.Map[id.Topic, id.TopicID]
-	// Nodes are the brokers that were ever enlisted, those that are gone included: a gone node never comes back.
+	// Nodes holds every broker that was ever enlisted. Those that are Gone stay, so that they
+	// cannot rejoin.
 	Nodes map[id.Node]*Node
-	// Doomed are replicas of deleted topics, and such that their partition has moved away from, whose bytes may still be on
-	// their node's disk, ordered by replica. Their node removes the bytes and then says so with Forget; a crash in between
-	// loses nothing and leaks nothing. A replica that is not listed here is never removed.
+	// Doomed lists the replicas that were deleted or moved away and may still have files on their
+	// node, ordered by replica. The node removes the files and then reports that with Forget, so a
+	// crash in between loses and leaks nothing. A replica that is not listed is never removed.
 	Doomed []Doomed
-	// NextTopic, NextReplica and NextProducer are the next ids to give; none is ever given twice.
+	// NextTopic, NextReplica and NextProducer are the next IDs to allocate. IDs are never reused.
 	NextTopic    id.TopicID
 	NextReplica  id.Replica
 	NextProducer id.Producer
-	// NextNumber is the next number for a node. From NodeLevels on every node has one below it, those that are gone included; before, it is 0.
+	// NextNumber is the next Node.Number. From NodeLevels on, every node has a lower one, even if
+	// it is Gone. Below that level it is 0.
 	NextNumber int32
-	// Security is who may log in and do what. It is never nil, and empty below Access.
+	// Security holds the users and ACLs. It is never nil, and is empty below Access.
 	Security *Security
 	// Kafka has the addressing mode and the named Kafka listeners. It is zero below KafkaParity.
 	Kafka KafkaState
@@ -89,9 +92,10 @@ type Topic struct {
 	ID      id.TopicID
 	Name    id.Topic
 	Created id.Timestamp
-	// Level is the cluster's feature level when the topic was made, for defaults that hold from one on; 0 below RecordTimes.
+	// Level is the cluster's feature level when the topic was created, which determines some
+	// defaults. It is 0 below RecordTimes.
 	Level      id.Level
-	Settings   map[string]string // only those somebody chose, in canonical form
+	Settings   map[string]string // only those that were set explicitly, in canonical form
 	Partitions []Assignment      // by partition number
 	// InheritsRetention is set for a topic that was created through the Kafka port from KafkaParity
 	// on. Only such a topic follows the cluster's default retention and cleanup policy.
@@ -108,7 +112,7 @@ type Topic struct {
 	Compactable bool
 }
 
-// empty is the state before the first command.
+// empty returns the state before the first command.
 func empty() *State {
 	return &State{
 		Level:        FirstLevel,
@@ -121,11 +125,11 @@ func empty() *State {
 	}
 }
 
-// Topic returns the topic of a name, or nil.
+// Topic returns the topic with the given name, or nil.
 func (s *State) Topic(name id.Topic) *Topic { return s.Topics.At(s.ByName.At(name)) }
 
-// Room tells whether a topic may be added, and so many partitions, where topics and partitions are the most there may be:
-// ErrTooMany if not.
+// Room returns ErrTooMany if adding a topic with more partitions would exceed the given limits on
+// topics and partitions.
 func (s *State) Room(more int32, topics, partitions int) error {
 	haveTopics, havePartitions := s.Count()
 	switch {
@@ -140,9 +144,10 @@ func (s *State) Room(more int32, topics, partitions int) error {
 	return nil
 }
 
-// branch copies s as deep as a command may change it: the brokers and the list, which are short, and no topic or broker, for these are
-// replaced whole. So a command costs the same whether there are ten topics or ten thousand, and readers never lock.
-func (s *State) branch() *State {
+// clone copies the parts of s that a command may modify in place: the nodes and the doomed
+// replicas, which are few. Topic and Node values are replaced, never modified. So the cost of a
+// command does not depend on the number of topics, and readers need no lock.
+func (s *State) clone() *State {
 	next := *s
 	next.Nodes = maps.Clone(s.Nodes)
 	next.Doomed = slices.Clone(s.Doomed)

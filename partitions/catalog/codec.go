@@ -15,7 +15,7 @@ import (
 //	| u8 = 1  | u8   |                                                            |
 //	+---------+------+------------------------------------------------------------+
 //	1 Bootstrap         cluster u64 | node u64 | at varint
-//	2 (CreateTopic of old: see older.go)
+//	2 (the old CreateTopic: see older.go)
 //	3 DeleteTopic       topic uvarint
 //	4 ReserveProducers  count varint
 //	5 Forget            uvarint n, n × uvarint replica
@@ -64,10 +64,10 @@ import (
 //	revocations uvarint n, n × (serial string | issuer string | subject string | expires varint
 //	           | user string | issued before varint | at varint)
 //
-// Fixed numbers are little-endian. Nothing may follow the body. A command has exactly one encoding.
+// Fixed-width integers are little-endian. Nothing may follow the body. A command has exactly one encoding.
 const commandVersion = 1
 
-// commandKind is stored: never change a value.
+// commandKind is stored on disk. Never change a value.
 type commandKind uint8
 
 const (
@@ -117,8 +117,8 @@ const (
 	newestKind = kindAlterSettingsBy
 )
 
-// since tells with which feature level a kind of command came: a program that does not know the level does not know the kind. Until the
-// cluster is there it is refused; Raise alone goes before.
+// since returns the feature level that introduced a kind of command. A release without that level
+// cannot decode the kind. Commands other than Raise are rejected until the cluster has reached it.
 func (k commandKind) since() id.Level {
 	switch {
 	case k >= kindOpenQueueCommitted:
@@ -169,7 +169,7 @@ func (c Enlist) kind() commandKind {
 	return kindEnlist
 }
 
-// Encode returns a command's bytes: equal commands have equal bytes.
+// Encode returns a command's encoding. Equal commands have equal encodings.
 func Encode(c Command) []byte {
 	if storedKind(c) == kindPinned {
 		return c.encode([]byte{commandVersion, byte(kindPinned), byte(c.kind())})
@@ -177,18 +177,18 @@ func Encode(c Command) []byte {
 	return c.encode([]byte{commandVersion, byte(c.kind())})
 }
 
-// Decode reads what Encode wrote. It returns partitions.ErrNewer for what a later program may have written, and ErrInvalidCommand for
-// anything else.
+// Decode decodes the output of Encode. It returns partitions.ErrNewer if a newer release may have
+// written b, and ErrInvalidCommand for any other invalid input.
 func Decode(b []byte) (Command, error) { return decode(b, NewestLevel) }
 
-// decode reads a command as a program does that knows the feature levels up to one.
-func decode(b []byte, knows id.Level) (Command, error) {
+// decode decodes a command as a release would that supports feature levels up to maxLevel.
+func decode(b []byte, maxLevel id.Level) (Command, error) {
 	r := reader{rest: b}
 	version, kind := r.byte(), commandKind(r.byte())
-	if !r.bad && (version > commandVersion || version == commandVersion && (kind > newestKind || kind.since() > knows)) {
+	if !r.bad && (version > commandVersion || version == commandVersion && (kind > newestKind || kind.since() > maxLevel)) {
 		return nil, fmt.Errorf("unsupported command (version %d, kind %d): this broker supports command version %d "+
 			"and feature levels up to %d: %w",
-			version, kind, commandVersion, knows, partitions.ErrNewer)
+			version, kind, commandVersion, maxLevel, partitions.ErrNewer)
 	}
 	if !r.bad && version != commandVersion {
 		return nil, fmt.Errorf("unsupported command version %d: %w", version, ErrInvalidCommand)
@@ -197,16 +197,16 @@ func decode(b []byte, knows id.Level) (Command, error) {
 	if c == nil || r.bad || len(r.rest) != 0 {
 		return nil, fmt.Errorf("cannot decode command of kind %d (%d bytes): %w", kind, len(b), ErrInvalidCommand)
 	}
-	if raise, ok := c.(Raise); ok && raise.Level > knows {
-		return nil, tooHigh(raise.Level, knows)
+	if raise, ok := c.(Raise); ok && raise.Level > maxLevel {
+		return nil, errLevelTooHigh(raise.Level, maxLevel)
 	}
 	return c, nil
 }
 
-// tooHigh tells a program that the cluster's feature level is above those it knows.
-func tooHigh(level, knows id.Level) error {
+// errLevelTooHigh returns the error for a cluster whose feature level is above maxLevel.
+func errLevelTooHigh(level, maxLevel id.Level) error {
 	return fmt.Errorf("the cluster is at feature level %d, but this broker only supports levels up to %d: %w",
-		level, knows, partitions.ErrNewer)
+		level, maxLevel, partitions.ErrNewer)
 }
 
 func decodeBody(kind commandKind, r *reader) Command {
@@ -245,7 +245,7 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return Enlist{Node: id.Node(r.fixed()), Rack: r.string()}
 	case kindEnlistKnowing:
 		c := Enlist{Node: id.Node(r.fixed()), Rack: r.string(), Level: r.level()}
-		r.within(int64(c.Level)-1, 1<<16) // 0 is told by kindEnlist
+		r.within(int64(c.Level)-1, 1<<16) // level 0 is encoded as kindEnlist
 		return c
 	case kindRaise:
 		return Raise{Level: r.level()}

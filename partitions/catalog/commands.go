@@ -10,43 +10,45 @@ import (
 
 // A Command is one record of the catalog's log. Its preconditions are evaluated when it is applied.
 type Command interface {
-	// apply changes next, a state of its own, or returns why it is refused; what it did to next is then thrown away.
-	// next.Version is the offset of the command's record.
+	// apply modifies next, which is a private copy of the state. If it returns an error, the
+	// command is rejected and next is discarded. next.Version is the offset of the command's
+	// record.
 	apply(next *State) (Result, error)
-	// encode appends the command's bytes behind its header.
+	// encode appends the command's body, which follows the header.
 	encode(b []byte) []byte
 	kind() commandKind
 }
 
-// Result is what the proposer of a command is told.
+// Result is the outcome of a command, for its proposer.
 type Result struct {
-	// Err is nil, or why the command was refused: a sentinel of this package or of partitions, wrapped.
+	// Err is nil, or the reason for the rejection. It wraps a sentinel of this package or of
+	// package partitions.
 	Err error
-	// Topic is the one that CreateTopic created, or found there already (with ErrTopicExists), or that DeleteTopic
-	// took, or AlterTopic, AddPartitions, Assign or Moved left.
+	// Topic is the topic that the command created, deleted or changed. With ErrTopicExists it is
+	// the existing one.
 	Topic *Topic
-	// First and Count are the producer ids that ReserveProducers got: First, First+1, up to Count of them.
+	// First and Count describe the consecutive producer IDs that ReserveProducers reserved.
 	First id.Producer
 	Count int64
-	// Version is the State.Version from which on the command is applied.
+	// Version is the first State.Version that includes the command.
 	Version id.Offset
 }
 
-// Bootstrap is a command: the first of a cluster. It names the cluster and puts the catalog's own topic into the catalog.
+// Bootstrap is a cluster's first command. It sets the cluster ID and adds the catalog's own topic.
 type Bootstrap struct {
 	Cluster id.Cluster
-	Node    id.Node // where the catalog's first replica was born
+	Node    id.Node // the node of the catalog's first replica
 	At      id.Timestamp
 }
 
-// CreateTopic is a command: a new topic with its partitions on given nodes.
+// CreateTopic is the command that creates a topic with its partitions on the given nodes.
 type CreateTopic struct {
 	Name       id.Topic
 	Partitions int32
 	Settings   map[string]string
-	// Placements names the nodes of each partition's replicas, the preferred leader first: 1, 3 or 5 different ones, as many
-	// as the setting replicas says where it is chosen. Whoever asks for a topic may leave it empty; whoever proposes the
-	// command may not.
+	// Placements lists the nodes of each partition, the preferred leader first. Each has 1, 3 or 5
+	// distinct nodes, and as many as the setting replicas if that is set. It may be empty in a
+	// request, but must be filled in before the command is proposed.
 	Placements [][]id.Node
 	At         id.Timestamp
 	// InheritsRetention becomes Topic.InheritsRetention. It needs KafkaParity.
@@ -57,25 +59,26 @@ type CreateTopic struct {
 	Origin *Origin
 }
 
-// DeleteTopic is a command: the topic of that id is no more. Its name is free at once; its replicas become Doomed.
+// DeleteTopic is the command that deletes a topic. Its name can be reused at once, and its replicas
+// become Doomed.
 type DeleteTopic struct {
 	Topic id.TopicID
 }
 
-// ReserveProducers is a command: a block of producer ids for one broker to hand out. What it does not hand out before it
-// stops is lost; ids are plenty.
+// ReserveProducers is the command that reserves a block of producer IDs for one broker. IDs that
+// are unused when the broker stops are lost, which is harmless because there are plenty.
 type ReserveProducers struct {
 	Count int64
 }
 
-// Forget is a command: the bytes of doomed replicas are gone from their disks.
+// Forget is the command that reports that the files of Doomed replicas have been deleted.
 type Forget struct {
 	Replicas []id.Replica
 }
 
-// Validate tells whether the command could be accepted by any state, once it has placements: ErrInvalidName,
-// ErrInvalidPartitions or ErrInvalidSetting if not. A proposer asks before it writes to the log; apply asks again, by the rules of the
-// cluster's feature level.
+// Validate checks the command independently of any state, and ignores its placements. It returns
+// ErrInvalidName, ErrInvalidPartitions or ErrInvalidSetting. A proposer calls it before writing to
+// the log. Apply validates again, by the rules of the cluster's feature level.
 func (c CreateTopic) Validate() error { return c.validate(NewestLevel) }
 
 func (c CreateTopic) validate(level id.Level) error {
@@ -91,8 +94,8 @@ func (c CreateTopic) validate(level id.Level) error {
 	return err
 }
 
-// Replicas returns how many replicas the settings choose for each partition; 0 if they leave it open, or choose what cannot
-// be.
+// Replicas returns the replication factor in the settings, or 0 if it is not set or the settings
+// are invalid.
 func (c CreateTopic) Replicas() int {
 	settings, err := canonical(c.Settings, NewestLevel)
 	if err != nil {
@@ -101,7 +104,7 @@ func (c CreateTopic) Replicas() int {
 	return wantedReplicas(settings)
 }
 
-// PlaceOn returns placements that give every partition a replica on each of the nodes; they take turns in being preferred
+// PlaceOn returns placements that put every partition on all of the nodes, and rotate the preferred
 // leader.
 func PlaceOn(partitions int32, nodes ...id.Node) [][]id.Node {
 	placements := make([][]id.Node, max(partitions, 0))
@@ -150,10 +153,10 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 			"partitions: %w",
 			c.Name, len(c.Placements), c.Partitions, ErrInvalidCommand)
 	}
-	if err := next.placeable(c.Name, 0, c.Placements, wantedReplicas(settings), c.Pinned); err != nil {
+	if err := next.checkPlacements(c.Name, 0, c.Placements, wantedReplicas(settings), c.Pinned); err != nil {
 		return Result{}, err
 	}
-	t, err := c.topic(next, settings, next.found(c.Placements, c.Pinned))
+	t, err := c.topic(next, settings, next.newAssignments(c.Placements, c.Pinned))
 	if err != nil {
 		return Result{}, err
 	}
@@ -176,7 +179,7 @@ func (c CreateTopic) Preview(s *State, replicas int) (*Topic, error) {
 	return t, err
 }
 
-// topic builds the next topic of a state, and returns with it whether its settings fit together.
+// topic builds the state's next topic. It returns an error with it if the settings conflict.
 func (c CreateTopic) topic(s *State, settings map[string]string, assignments []Assignment) (*Topic, error) {
 	t := &Topic{
 		ID: s.NextTopic, Name: c.Name, Created: c.At, Settings: settings, Partitions: assignments,
@@ -195,8 +198,8 @@ func (c CreateTopic) topic(s *State, settings map[string]string, assignments []A
 	return t, t.checkSettings()
 }
 
-// found makes the assignments of new partitions.
-func (s *State) found(placements [][]id.Node, pinned bool) []Assignment {
+// newAssignments returns the assignments of new partitions, and allocates their replica IDs.
+func (s *State) newAssignments(placements [][]id.Node, pinned bool) []Assignment {
 	all := make([]Assignment, len(placements))
 	for i, nodes := range placements {
 		own := make([]partitions.Placed, len(nodes))
@@ -208,12 +211,13 @@ func (s *State) found(placements [][]id.Node, pinned bool) []Assignment {
 	return all
 }
 
-// placeable checks the placements of new partitions, which are numbered from first on; wanted is the number of replicas that was chosen,
-// or 0.
-func (s *State) placeable(topic id.Topic, first int, placements [][]id.Node, wanted int, pinned bool) error {
+// checkPlacements validates the placements of new partitions, which are numbered from first. wanted
+// is the configured replication factor, or 0.
+func (s *State) checkPlacements(topic id.Topic, first int, placements [][]id.Node, wanted int, pinned bool) error {
 	for i, nodes := range placements {
-		// Whoever chose a broker that drains by now chooses again.
-		if err := s.takes(nodes, nil, partitions.ErrNotReady, pinned); err != nil {
+		// If a chosen broker has started to drain since, ErrNotReady makes the proposer choose
+		// again.
+		if err := s.checkNodes(nodes, nil, partitions.ErrNotReady, pinned); err != nil {
 			return fmt.Errorf("topic %q, partition %d: %w", topic, first+i, err)
 		}
 		if wanted != 0 && len(nodes)|1 != wanted {

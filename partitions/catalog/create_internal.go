@@ -8,9 +8,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// CreateInternal is a command: a topic of the broker's own, of a fixed id below FirstUserTopic. Clients may read it, and nothing else. It is
-// proposed by whoever needs the topic first, perhaps by several at the same time: where the topic is there already the command changes
-// nothing, and is not refused.
+// CreateInternal is the command that creates an internal topic, with a fixed ID below
+// FirstUserTopic. Clients may only read such a topic. Any broker that needs it proposes the
+// command, so if the topic already exists, the command succeeds and changes nothing.
 type CreateInternal struct {
 	Topic      id.TopicID
 	Name       id.Topic // begins with "__"
@@ -34,10 +34,10 @@ func (c CreateInternal) apply(next *State) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if err := next.placeable(c.Name, 0, c.Placements, wantedReplicas(settings), false); err != nil {
+	if err := next.checkPlacements(c.Name, 0, c.Placements, wantedReplicas(settings), false); err != nil {
 		return Result{}, err
 	}
-	t := &Topic{ID: c.Topic, Name: c.Name, Created: c.At, Settings: settings, Partitions: next.found(c.Placements, false)}
+	t := &Topic{ID: c.Topic, Name: c.Name, Created: c.At, Settings: settings, Partitions: next.newAssignments(c.Placements, false)}
 	next.add(t)
 	return Result{Topic: t}, nil
 }

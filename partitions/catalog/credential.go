@@ -6,7 +6,8 @@ import (
 	"math"
 )
 
-// Mechanism is a way to log in with a password that the broker does not keep: SCRAM, RFC 5802 and 7677. The numbers are Kafka's, and stored.
+// Mechanism is a SCRAM mechanism (RFC 5802 and 7677), which authenticates a password without
+// storing it. The values are Kafka's, and are stored on disk.
 type Mechanism uint8
 
 // The mechanisms.
@@ -15,7 +16,7 @@ const (
 	ScramSHA512 Mechanism = 2
 )
 
-// String returns the name by which clients ask for it.
+// String returns the mechanism's SASL name.
 func (m Mechanism) String() string {
 	switch m {
 	case ScramSHA256:
@@ -26,7 +27,7 @@ func (m Mechanism) String() string {
 	return fmt.Sprintf("mechanism %d", uint8(m))
 }
 
-// KeyBytes is the length of its keys; 0 for a mechanism that is none.
+// KeyBytes returns the length of the mechanism's keys, or 0 if it is unknown.
 func (m Mechanism) KeyBytes() int {
 	switch m {
 	case ScramSHA256:
@@ -37,7 +38,7 @@ func (m Mechanism) KeyBytes() int {
 	return 0
 }
 
-// Bounds of a credential. Those of the iterations are Kafka's.
+// Bounds of a credential. The iteration bounds are Kafka's.
 const (
 	MinIterations = 4_096
 	MaxIterations = 16_384
@@ -45,8 +46,8 @@ const (
 	MaxSaltBytes  = 64
 )
 
-// Credential is what a broker keeps of a password: enough to check a login, too little to log in with. Whoever has it and has overheard one
-// login can log in, so it is shown to nobody.
+// Credential is what a broker stores for a password. It can verify a login, but is not enough to
+// log in. Together with one overheard login it is enough, so it is never shown.
 type Credential struct {
 	Mechanism  Mechanism
 	Salt       []byte
@@ -55,7 +56,7 @@ type Credential struct {
 	Iterations int32
 }
 
-// MechanismNamed returns the mechanism that clients call so; 0 where there is none.
+// MechanismNamed returns the mechanism with the given SASL name, or 0.
 func MechanismNamed(name string) Mechanism {
 	for _, m := range []Mechanism{ScramSHA256, ScramSHA512} {
 		if m.String() == name {
@@ -65,7 +66,7 @@ func MechanismNamed(name string) Mechanism {
 	return 0
 }
 
-// Key is a secret. It is printed as "(hidden)", whatever prints it.
+// Key is a secret. It is always printed as "(hidden)".
 type Key []byte
 
 const hidden = "(hidden)"

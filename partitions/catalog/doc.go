@@ -1,21 +1,27 @@
-// Package catalog is what a cluster agrees on besides its records: the topics, their settings, the places of each partition's replicas, and the
-// brokers that may hold some. It is a fold over the records of the partition __catalog-0. An ordinary replica runs that partition, so the catalog is
-// durable, replicated and recovered by the same code as every other one.
+// Package catalog implements the state machine that holds a cluster's metadata: topics, settings,
+// replica assignments and brokers. Its input is the partition __catalog-0. An ordinary replica runs
+// that partition, so the catalog is stored, replicated and recovered by the same code as any other
+// partition.
 //
-// It never acts: it creates no log, picks no leader, and does not know which brokers are alive. A command brings what must come from outside, such as
-// the time and the nodes of a placement. Its conditions are checked when it is applied, in the order of the log, and the answer comes from there.
-// What was true when it was proposed does not count.
+// The catalog has no side effects. It creates no logs, elects no leaders and does not know which
+// brokers are alive. A command carries every external input, such as the time or the brokers of a
+// placement. Its preconditions are checked when it is applied, in log order, and that determines
+// its result. The state at the time of the proposal does not matter.
 //
-// What holds:
-//   - Equal logs give equal states and equal snapshots, to the byte, in every program that knows the cluster's feature level.
-//   - An id of a topic, a replica, a producer or a queue is never given twice.
-//   - A State that was handed out never changes.
-//   - A refused or unreadable command changes nothing but Version. Nothing is applied from the first command on that a newer program wrote.
-//   - Only a Doomed replica may have its bytes deleted. A replica is Doomed after its topic was deleted, or after its partition's leader has said
-//     that it is no longer a member. A replica that has lost its log never comes back.
+// Invariants:
+//   - Equal logs produce equal states and byte-identical snapshots in every release that supports
+//     the cluster's feature level.
+//   - Topic, replica, producer and queue IDs are never reused.
+//   - A State is immutable once it has been returned.
+//   - A rejected or unreadable command changes only Version. Applying stops at the first command
+//     that needs a newer release.
+//   - Only the files of a Doomed replica may be deleted. A replica becomes Doomed when its topic is
+//     deleted, or when its leader reports that it is no longer a member. A replica that has lost
+//     its log never rejoins.
 //
-// Start reading at catalog.go (the State), then commands.go (what can change it), assignment.go (how a partition moves), recovery.go (how a partition
-// continues without its majority), succession.go (how the catalog itself does), nodes.go (brokers), state_machine.go (how commands are applied), codec.go
-// (their bytes), topic_settings.go (the table of topic settings), effective.go (where a value comes from) and queues.go.
-// To add a command, a setting or a rule, begin with level.go.
+// Start with catalog.go (the State), then commands.go (changes to it), assignment.go
+// (reassignment), recovery.go (recovery of a partition that lost its majority), succession.go (the
+// same for the catalog itself), nodes.go (brokers), state_machine.go (applying commands), codec.go (their
+// encoding), topic_settings.go (the table of topic settings), effective.go (where a value comes
+// from) and queues.go. To add a command, a setting or a rule, start with level.go.
 package catalog

@@ -21,10 +21,10 @@ import (
 func (t *Topic) Effective() partitions.Settings {
 	e := partitions.Settings{MaxBatchBytes: int(t.number(maxMessageBytes)), AppendTime: t.value(timestampType) == appendTime}
 	if !e.AppendTime {
-		if n := t.number(mostAhead); n >= 0 {
+		if n := t.number(maxAheadSetting); n >= 0 {
 			e.BoundAhead, e.MostAhead = true, n
 		}
-		if v, ok := t.override(mostBehind); ok && storedNumber(v) < math.MaxInt64 {
+		if v, ok := t.override(maxBehindSetting); ok && storedNumber(v) < math.MaxInt64 {
 			e.BoundBehind, e.MostBehind = true, storedNumber(v)
 		}
 	}

@@ -7,29 +7,34 @@ import (
 	"troupe/partitions/queues"
 )
 
-// Brokers of different releases form one cluster while it is upgraded. Whatever an older one would not understand, or would judge in
-// another way, waits for the cluster's feature level: State.Level, which Raise lifts once every broker knows what it brings. From then on
-// older programs refuse to go on with the catalog. A level that was released never changes.
+// Brokers of different releases share a cluster during an upgrade. Anything that an older release
+// would not understand, or would decide differently, waits for the cluster's feature level,
+// State.Level. Raise increases it once every broker supports the new level, and from then on older
+// releases stop applying the catalog. A released level never changes.
 //
-// A feature that needs one is a constant and a row of levels, and asks State.Level >= its constant before
-//
-//   - a new kind of command, or a new form of one, is proposed: since (codec.go) tells for each kind;
-//   - a snapshot, a checkpoint or a frame is written in a new form (snapshot.go here; in package actors stage.level);
-//   - a rule holds in another way when a command is applied: a name, a limit, a value of a setting. A new setting says in its row of
-//     table since which level it is there.
+// A feature that needs a level gets a constant and a row in levels. It checks that State.Level has
+// reached its constant before it
+//   - proposes a new kind or form of command: see commandKind.since in codec.go;
+//   - writes a snapshot, checkpoint or frame in a new format: see snapshot.go, and the feature
+//     level that package actors tracks;
+//   - applies a command by a changed rule for a name, a limit or a setting's value. A new setting
+//     states its level in its table row.
 const (
-	// FirstLevel is that of the first release. A broker that does not say what it knows knows this.
+	// FirstLevel is the level of the first release. A broker that reports no level supports this
+	// one.
 	FirstLevel id.Level = 1
-	// NodeLevels has the catalog remember which level each broker knows, give brokers small numbers, and add partitions to topics.
+	// NodeLevels records each broker's supported level, assigns small broker numbers, and allows
+	// adding partitions to topics.
 	NodeLevels id.Level = 2
-	// Retention has topics say how long and how much of their records is kept, and brokers tell each other the time for that.
+	// Retention adds time and size limits for topics, and has brokers compare their clocks for
+	// them.
 	Retention id.Level = 2
-	// Groups has the cluster coordinate consumer groups, in a topic of the broker's own.
+	// Groups adds consumer groups, which are coordinated in an internal topic.
 	Groups id.Level = 2
-	// RecordTimes has the catalog remember at which level a topic was made, and refuses records that are dated far ahead in those made from
-	// then on.
+	// RecordTimes records the level at which a topic was created. Topics created from then on
+	// reject timestamps far in the future.
 	RecordTimes id.Level = 2
-	// Access has the catalog know users, and rules of who may do what.
+	// Access adds users and ACLs.
 	Access id.Level = 3
 	// KafkaParity stores all of Kafka's topic settings, cluster-wide defaults and group settings,
 	// and brings the formats and rules that Kafka's clients need to behave as they do with Kafka.
@@ -56,7 +61,7 @@ const (
 	GapCounts id.Level = 10
 )
 
-// levels says in a few words what each level brings.
+// levels summarizes the features of each level.
 var levels = [...]string{
 	FirstLevel: "the features of Troupe's first release",
 	NodeLevels: "Kafka clients, consumer groups, adding partitions, retention limits, a limit on future timestamps " +
@@ -71,10 +76,10 @@ var levels = [...]string{
 	Expiry:       "expiry of idle producers, groups and transactional IDs, and recovery of partitions without an intact replica",
 }
 
-// NewestLevel is the highest one that this program knows.
+// NewestLevel is the highest feature level that this release supports.
 const NewestLevel = id.Level(len(levels) - 1)
 
-// Brings says in a few words what a level brings; "" for one that this program does not know.
+// Brings summarizes the features of a level. It returns "" for an unsupported level.
 func Brings(l id.Level) string {
 	if l < FirstLevel || l > NewestLevel {
 		return ""
@@ -82,9 +87,10 @@ func Brings(l id.Level) string {
 	return levels[l]
 }
 
-// Raise is a command: from here on the cluster is at this feature level. A program that does not know it goes no further than here,
-// whether the command is refused or not. So it is proposed only when every broker knows the level, and with a condition on the end of the
-// log (partitions.Produce.ExpectEnd), so that nobody is enlisted in between.
+// Raise is the command that increases the cluster's feature level. A release that does not support
+// the level stops at this command, even if the command is rejected. So it is proposed only when
+// every broker supports the level, and with partitions.Produce.ExpectEnd, so that no broker is
+// enlisted in between.
 type Raise struct {
 	Level id.Level
 }
@@ -128,8 +134,8 @@ func (c Raise) apply(next *State) (Result, error) {
 	return Result{}, nil
 }
 
-// needs returns ErrLevel where the cluster is not at a level yet.
-func (s *State) needs(l id.Level, what string) error {
+// requireLevel returns ErrLevel if the cluster is below level l.
+func (s *State) requireLevel(l id.Level, what string) error {
 	if s.Level >= l {
 		return nil
 	}

@@ -55,20 +55,20 @@ func TestBeginAtALevel(t *testing.T) {
 	}
 }
 
-// Whoever does not know a level stops where it is raised, and where it is told of a state at that level.
+// A release that does not support a level stops at the Raise, and at a snapshot of that level.
 func TestEarlierProgramStops(t *testing.T) {
-	for knows, raised := range map[id.Level]id.Level{FirstLevel: 2, NewestLevel: NewestLevel + 1} {
-		earlier := NewStateMachineAtLevel(knows)
+	for maxLevel, raised := range map[id.Level]id.Level{FirstLevel: 2, NewestLevel: NewestLevel + 1} {
+		earlier := NewStateMachineAtLevel(maxLevel)
 		earlier.Apply(0, Batch(Bootstrap{Cluster: 0xc1, Node: 7, At: 999}, 1000))
 		before := earlier.State()
 		err, _ := earlier.Apply(1, Batch(Raise{Level: raised}, 1000)).(error)
 		if !errors.Is(err, partitions.ErrNewer) || earlier.State() != before {
-			t.Errorf("level %d, known are those up to %d: %v", raised, knows, err)
+			t.Errorf("level %d, known are those up to %d: %v", raised, maxLevel, err)
 		}
 		later := *before
 		later.Level = raised
 		if err := earlier.Restore(later.Snapshot()); !errors.Is(err, partitions.ErrNewer) || earlier.State() != before {
-			t.Errorf("a snapshot of level %d, known are those up to %d: %v", raised, knows, err)
+			t.Errorf("a snapshot of level %d, known are those up to %d: %v", raised, maxLevel, err)
 		}
 		if err := earlier.Restore(before.Snapshot()); err != nil {
 			t.Errorf("a snapshot of the first level: %v", err)

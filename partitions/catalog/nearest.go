@@ -1,18 +1,18 @@
 package catalog
 
-// Nearest returns the name that takes the fewest edits to reach from name; the first of several, and "" among none. It is
-// for messages: whoever mistypes a name wants to see the one that was meant.
+// Nearest returns the first candidate with the smallest edit distance from name, or "" if there are
+// none. Error messages use it to suggest a correction.
 func Nearest(name string, among []string) string {
-	best, least := "", int(^uint(0)>>1)
+	best, bestDistance := "", int(^uint(0)>>1)
 	for _, candidate := range among {
-		if d := EditDistance(name, candidate); d < least {
-			best, least = candidate, d
+		if d := EditDistance(name, candidate); d < bestDistance {
+			best, bestDistance = candidate, d
 		}
 	}
 	return best
 }
 
-// EditDistance counts the insertions, deletions and replacements of bytes between a and b (Levenshtein), of a's first 64 bytes.
+// EditDistance returns the Levenshtein distance, in bytes, between b and the first 64 bytes of a.
 func EditDistance(a, b string) int {
 	a = a[:min(len(a), 64)]
 	row := make([]int, len(b)+1)

@@ -10,51 +10,56 @@ import (
 	"troupe/partitions/id"
 )
 
-// Node is a broker as the catalog knows it: whether it may hold replicas, not whether it is alive.
+// Node is a broker's entry in the catalog. It says whether the broker may hold replicas, not
+// whether it is alive.
 type Node struct {
 	State NodeState
-	Rack  string // where it stands; replicas of one partition go to different racks if they can. Empty: nobody said
-	// Level is the highest feature level that it was last heard to know. 0 while the cluster is below NodeLevels, which remembers it.
+	Rack  string // a partition's replicas go to different racks if possible; empty if not configured
+	// Level is the highest feature level that the broker last reported. It is 0 while the cluster
+	// is below NodeLevels.
 	Level id.Level
-	// Number is a small one that no other node ever has: Kafka's clients know brokers by such. 0 while the cluster is below NodeLevels.
+	// Number is the broker ID that Kafka clients see: a small integer that is never reused. It is 0
+	// while the cluster is below NodeLevels.
 	Number int32
 	Kafka  Listener
 }
 
-// Listener is where a broker serves clients that speak Kafka's protocol. They are told addresses, and go where they are told to.
+// Listener is the address at which a broker serves Kafka clients. They connect to the addresses
+// that the cluster reports.
 type Listener struct {
 	Host string
-	Port uint16 // 0: it serves none
-	// Advertised tells that its operator has said so: clients reach this broker there, and no other. Else it is where the broker listens,
-	// perhaps an address that means another machine elsewhere.
+	Port uint16 // 0 if the broker serves none
+	// Advertised is set if the operator configured the address, so that it is known to lead to this
+	// broker. Otherwise it is the listen address, which may mean a different machine to a client.
 	Advertised bool
 }
 
-// String returns host:port; "" where there is none.
+// String returns host:port, or "" if there is no listener.
 func (l Listener) String() string {
 	switch {
 	case l.Port == 0:
 		return ""
-	case strings.Contains(l.Host, ":"): // an address of IPv6
+	case strings.Contains(l.Host, ":"): // an IPv6 address
 		return fmt.Sprintf("[%s]:%d", l.Host, l.Port)
 	}
 	return fmt.Sprintf("%s:%d", l.Host, l.Port)
 }
 
-// MostNumber is the highest number of a node: far below 2^30, above which Kafka's clients count connections of other kinds.
+// MostNumber is the highest Node.Number. It is far below 2^30, above which Kafka clients number
+// other kinds of connections.
 const MostNumber = 1<<24 - 1
 
-// NodeState is stored: never change a value.
+// NodeState says whether a broker may hold replicas. It is stored on disk. Never change a value.
 type NodeState uint8
 
 // The states of a node.
 const (
-	Active   NodeState = 1 // takes replicas
-	Draining NodeState = 2 // keeps those it has until they have moved; whoever places new ones passes it by
-	Gone     NodeState = 3 // was dismissed: its id never comes back
+	Active   NodeState = 1 // accepts replicas
+	Draining NodeState = 2 // keeps its replicas until they have moved, and gets no new ones
+	Gone     NodeState = 3 // was dismissed; its ID can never rejoin
 )
 
-// String returns the word that people read.
+// String returns the state's name.
 func (s NodeState) String() string {
 	switch s {
 	case Active:
@@ -70,35 +75,39 @@ func (s NodeState) String() string {
 // MaxRackBytes bounds the name of a rack.
 const MaxRackBytes = 249
 
-// maxNodes bounds the brokers that were ever in the cluster: far more than can be, and what a snapshot can hold.
+// maxNodes bounds the brokers that were ever in the cluster. It is far above any real number, and a
+// snapshot can still hold them.
 const maxNodes = 10_000
 
-// Enlist is a command: a broker is in the cluster, in this rack. One that drains goes on draining.
+// Enlist is the command that registers a broker, or updates its rack and level. A draining broker
+// keeps draining.
 type Enlist struct {
 	Node id.Node
 	Rack string
-	// Level is the highest feature level that it knows, and at least the cluster's; 0 while the cluster is below NodeLevels.
+	// Level is the highest feature level that the broker supports, and must be at least the
+	// cluster's. It is 0 while the cluster is below NodeLevels.
 	Level id.Level
 }
 
-// Advertise is a command: where a broker serves clients that speak Kafka's protocol. Each broker proposes its own.
+// Advertise is the command that sets a broker's address for Kafka clients. Each broker proposes its
+// own.
 type Advertise struct {
 	Node  id.Node
 	Kafka Listener
 }
 
-// maxHostBytes is the longest name of a host that there can be.
+// maxHostBytes is the maximum length of a host name.
 const maxHostBytes = 255
 
-// Drain is a command: a broker is to take no more replicas, and those it has are to move away; or, with On false, it takes
-// replicas again.
+// Drain is the command that stops new replicas on a broker and has its replicas moved away. With On
+// false, the broker accepts replicas again.
 type Drain struct {
 	Node id.Node
 	On   bool
 }
 
-// Dismiss is a command: a broker without replicas leaves the cluster for ever. What bytes it still had to remove are
-// forgotten with it.
+// Dismiss is the command that permanently removes a broker that has no replicas. Its Doomed
+// replicas are forgotten too.
 type Dismiss struct {
 	Node id.Node
 }
@@ -158,7 +167,7 @@ func (c Enlist) apply(next *State) (Result, error) {
 	return Result{}, nil
 }
 
-// number gives a node the next number, from NodeLevels on.
+// number assigns the next number to a node, from NodeLevels on.
 func (s *State) number(n *Node) error {
 	if s.Level < NodeLevels {
 		return nil
@@ -203,10 +212,10 @@ func (c Drain) apply(next *State) (Result, error) {
 	return Result{}, nil
 }
 
-// Spares returns ErrNodeInUse, with the topics, where some have more replicas than the brokers that are left to take them when one
-// goes.
+// Spares checks that a broker can be spared if left others remain. It returns ErrNodeInUse, naming
+// the topics, if some have more replicas than that.
 func (s *State) Spares(left int) error {
-	topics := s.wider(left)
+	topics := s.topicsWiderThan(left)
 	if len(topics) == 0 {
 		return nil
 	}
@@ -235,25 +244,26 @@ func (c Dismiss) apply(next *State) (Result, error) {
 	return Result{}, nil
 }
 
-// wider lists the topics that have, or want, more replicas than n. The catalog's own shrinks with the cluster.
-func (s *State) wider(n int) []string {
-	return s.pick(func(t *Topic) bool {
+// topicsWiderThan lists the user topics that have, or are configured for, more than n replicas. The
+// catalog's own topic shrinks with the cluster.
+func (s *State) topicsWiderThan(n int) []string {
+	return s.topicNames(func(t *Topic) bool {
 		return t.ID >= FirstUserTopic && (wantedReplicas(t.Settings) > n ||
 			slices.ContainsFunc(t.Partitions, func(a Assignment) bool { return len(a.Replicas) > n }))
 	})
 }
 
-// Holding lists the topics with replicas on a node, those that leave included.
+// Holding lists the topics with replicas on a node, including leaving replicas.
 func (s *State) Holding(n id.Node) []string {
-	return s.pick(func(t *Topic) bool {
+	return s.topicNames(func(t *Topic) bool {
 		return slices.ContainsFunc(t.Partitions, func(a Assignment) bool {
 			return slices.ContainsFunc(a.All(), func(p partitions.Placed) bool { return p.Node == n })
 		})
 	})
 }
 
-// pick lists the names of the topics that f holds for, oldest first.
-func (s *State) pick(f func(*Topic) bool) (names []string) {
+// topicNames lists the names of the topics that satisfy f, oldest first.
+func (s *State) topicNames(f func(*Topic) bool) (names []string) {
 	for t := range s.Topics.Values() {
 		if f(t) {
 			names = append(names, string(t.Name))
@@ -262,7 +272,7 @@ func (s *State) pick(f func(*Topic) bool) (names []string) {
 	return names
 }
 
-// sample names the first few.
+// sample formats the first few names, and counts the rest.
 func sample(names []string) string {
 	const few = 5
 	if len(names) <= few {

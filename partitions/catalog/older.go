@@ -6,15 +6,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// createTopicOld is the CreateTopic of brokers that knew one replica a partition. It is read, and never written: logs hold
-// it.
+// createTopicOld is the CreateTopic of brokers that supported only one replica per partition. It is
+// no longer written, but old logs contain it.
 //
 //	2 CreateTopic       name string | partitions varint | settings | nodes | at varint
 type createTopicOld struct {
 	name       id.Topic
 	partitions int32
 	settings   map[string]string
-	nodes      []id.Node // candidates; each partition gets one replica, in turn
+	nodes      []id.Node // each partition gets one replica, round-robin
 	at         id.Timestamp
 }
 
@@ -37,7 +37,7 @@ func (c createTopicOld) encode(b []byte) []byte {
 
 func (c createTopicOld) apply(next *State) (Result, error) {
 	now := CreateTopic{Name: c.name, Partitions: c.partitions, Settings: c.settings, At: c.at}
-	if now.Validate() == nil && len(c.nodes) > 0 { // else refused for what it is, or for having no placements
+	if now.Validate() == nil && len(c.nodes) > 0 { // otherwise apply rejects it as invalid, or for its missing placements
 		now.Placements = make([][]id.Node, c.partitions)
 		for i := range now.Placements {
 			now.Placements[i] = []id.Node{c.nodes[i%len(c.nodes)]}

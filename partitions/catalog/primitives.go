@@ -62,8 +62,8 @@ func appendPartition(b []byte, p id.Partition) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(p.Topic)), uint64(uint32(p.Number)))
 }
 
-// reader reads the primitives of commands and snapshots. After the first thing that is not there, or that has another,
-// shorter encoding, bad is set and everything it returns is zero.
+// reader decodes the primitives of commands and snapshots. After the first value that is missing or
+// not minimally encoded, bad is set and all results are zero.
 type reader struct {
 	rest []byte
 	bad  bool
@@ -115,8 +115,8 @@ func (r *reader) within(v, limit int64) int64 {
 	return v
 }
 
-// count reads a number of things of at least size bytes each, which must still be there: no count makes room for what
-// cannot follow.
+// count reads the length of a list whose items take at least size bytes each. It fails if the
+// remaining input cannot hold them, which bounds allocations.
 func (r *reader) count(size int) int {
 	n := r.uvarint()
 	if n > uint64(len(r.rest)/size) {
@@ -135,7 +135,7 @@ func (r *reader) string() string {
 
 func (r *reader) settings() map[string]string {
 	n := r.count(2)
-	if n > maxSettingsInHand {
+	if n > maxSettingsPerCommand {
 		r.fail()
 		return nil
 	}
@@ -178,7 +178,8 @@ func (r *reader) partition() id.Partition {
 	return id.Partition{Topic: id.TopicID(r.uvarint()), Number: int32(r.within(int64(r.uvarint()), MaxPartitions))}
 }
 
-// list reads a counted list of things of at least size bytes each; nil when it is empty.
+// list reads a counted list whose items take at least size bytes each. It returns nil for an empty
+// list.
 func list[T any](r *reader, size int, read func() T) []T {
 	n := r.count(size)
 	if n == 0 {

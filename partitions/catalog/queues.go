@@ -147,7 +147,7 @@ func sortedTopics(topics []id.TopicID) []id.TopicID {
 
 // Check implements QueueCommand.
 func (c OpenQueue) Check(s *State) error {
-	if err := s.needs(Queues, "a queue"); err != nil {
+	if err := s.requireLevel(Queues, "a queue"); err != nil {
 		return err
 	}
 	missing := c.Missing(s)
@@ -190,7 +190,7 @@ func (c OpenQueue) setsIsolation(s *State) bool {
 
 // Check implements QueueCommand.
 func (c DeleteQueue) Check(s *State) error {
-	if err := s.needs(Queues, "a queue"); err != nil {
+	if err := s.requireLevel(Queues, "a queue"); err != nil {
 		return err
 	}
 	// A queue that was configured but never read has only settings.

@@ -8,35 +8,40 @@ import (
 	"troupe/partitions/id"
 )
 
-// Recovery is the record of a partition that lost a majority of its replicas for ever, and went on with what one of them had.
+// Recovery records that a partition permanently lost a majority of its replicas, and continued from
+// the log of one survivor.
 //
-// The survivor's log becomes the beginning of a new replica's, its heir, on the same node: the heir votes alone under an id
-// that nobody has voted for, while every old id is Ruined at once and Doomed when the heir leads. So the old replicas can
-// never vote for, or be counted by, the new one. What they still do among themselves ends when their brokers read this
-// record; until then readers and brokers that have heard of the heir's terms, which lie above all of theirs, discard their
-// answers (partitions.Inheritance).
+// That log becomes the start of a new replica on the same node, the heir. The heir is the sole
+// voter, under an ID that no replica has voted for. Every old ID is Ruined at once, and Doomed when
+// the heir leads. So the old replicas can never vote for the heir or count toward its quorum.
+//
+// The old replicas stop when their brokers apply this record. Until then, readers and brokers that
+// have seen the heir's terms, which are higher than all of theirs, discard their responses. See
+// partitions.Inheritance.
 type Recovery struct {
 	At       id.Timestamp
 	Survivor partitions.Placed
 	Heir     id.Replica
-	GivenUp  []partitions.Placed // all others that were no ruin before, ordered by replica
-	Version  id.Offset           // of the assignment that it made
+	GivenUp  []partitions.Placed // all other replicas that were not already Ruined, ordered by replica
+	Version  id.Offset           // of the resulting assignment
 }
 
-// Recover is a command: the majority of a partition's replicas is lost for ever, and the partition is to go on with what this
-// replica has. Whoever proposes it has made sure that no majority is there, and that none that is there has more.
+// Recover is the command that continues a partition from one replica after its majority is
+// permanently lost. The proposer must have verified that no majority is available, and that no
+// available replica has more data.
 type Recover struct {
 	Partition id.Partition
 	Survivor  id.Replica
-	// If is the Version of the assignment that was looked at: who may be a member is bounded by it. There is no AnyVersion.
+	// If is the Version of the assignment that the proposer examined, which bounds the possible
+	// members. AnyVersion is not allowed.
 	If id.Offset
 	At id.Timestamp
 }
 
-// maxRecoveries is how many recoveries of one partition are remembered: the newest.
+// maxRecoveries is how many of a partition's latest recoveries are kept.
 const maxRecoveries = 16
 
-// Inherits returns the replica whose log is the beginning of another's; 0: it has none.
+// Inherits returns the replica whose log heir started from, or 0.
 func (a Assignment) Inherits(heir id.Replica) id.Replica {
 	for _, r := range a.Recoveries {
 		if r.Heir == heir {
@@ -70,13 +75,13 @@ func (s *State) Survivors(a Assignment) []partitions.Placed {
 	return a.Whole()
 }
 
-// Whole returns every replica that may be a member of the partition and is not known to have lost its log.
+// Whole returns every replica that may be a member of the partition and is not Ruined.
 func (a Assignment) Whole() []partitions.Placed {
 	return slices.DeleteFunc(a.All(), func(p partitions.Placed) bool { return slices.Contains(a.Ruined, p.Replica) })
 }
 
-// Recoverable tells whether a partition can have lost a majority that it can do without: partitions.ErrUnknownTopic or
-// partitions.ErrNotRecoverable if not.
+// Recoverable returns partitions.ErrUnknownTopic or partitions.ErrNotRecoverable unless Recover
+// could continue the partition after the loss of its majority.
 func (s *State) Recoverable(p id.Partition) error {
 	a, ok := s.Assignment(p)
 	switch {
@@ -123,11 +128,11 @@ func (c Recover) apply(next *State) (Result, error) {
 		return Result{Topic: t}, fmt.Errorf("partition %v: broker %v was permanently removed from the cluster: %w",
 			c.Partition, survivor.Node, ErrUnknownNode)
 	}
-	return Result{Topic: next.goOn(c.Partition, a, survivor, c.At)}, nil
+	return Result{Topic: next.recoverFrom(c.Partition, a, survivor, c.At)}, nil
 }
 
-// goOn has a partition go on with what one replica has.
-func (s *State) goOn(p id.Partition, a Assignment, survivor partitions.Placed, at id.Timestamp) *Topic {
+// recoverFrom assigns a partition to a new heir of survivor, and marks all old replicas as Ruined.
+func (s *State) recoverFrom(p id.Partition, a Assignment, survivor partitions.Placed, at id.Timestamp) *Topic {
 	heir := s.place(survivor.Node)
 	record := Recovery{At: at, Survivor: survivor, Heir: heir.Replica, Version: s.Version}
 	for _, p := range a.Whole() {

@@ -34,7 +34,7 @@ func TestRecover(t *testing.T) {
 	if old, _ := before.Assignment(m.partition); old.Recoveries != nil {
 		t.Error("a state that was handed out has changed")
 	}
-	m.recover(5, partitions.ErrNotRecoverable) // nobody else may be a member
+	m.recover(5, partitions.ErrNotRecoverable) // no other replica may be a member
 	m.assign(ErrMoveUnderWay, nil, 1, 2, 3)
 	m.expect("5@2 leaving 2@1 3@2 4@3 ruined 2 3 4") // nothing of the old ones comes back, or goes yet
 
@@ -54,7 +54,7 @@ func TestRecover(t *testing.T) {
 	}
 }
 
-// A replica that was being made anew, one that is to leave, and one that is not there.
+// The survivor is a replica that was being rebuilt, a leaving one, or one that does not exist.
 func TestRecoverWhileMoving(t *testing.T) {
 	m := newMoves(t)
 	m.assign(nil, []id.Replica{3, 4}, 1, 2, 8)

@@ -11,42 +11,42 @@ import (
 	"troupe/partitions/id"
 )
 
-// A Rule allows or denies users something, as Kafka's ACLs do: a denial beats every permission, and what no rule allows is denied. The
-// numbers of its parts are Kafka's, and stored.
+// A Rule is an ACL, with Kafka's semantics: a denial overrides any permission, and whatever no rule
+// allows is denied. The values of its enumerations are Kafka's, and are stored on disk.
 type Rule struct {
 	Resource   ResourceType
 	Pattern    PatternType
-	Name       string // of the resource; "*" with PatternLiteral: each of its type
-	Principal  string // "User:ann", or "User:*" for everybody
-	Host       string // the address that the client comes from, as netip.Addr writes it, never as IPv4 in IPv6; "*": any
+	Name       string // of the resource; "*" with PatternLiteral matches all of its type
+	Principal  string // "User:ann", or "User:*" for all users
+	Host       string // the client's address as netip.Addr formats it, never IPv4-mapped; "*" matches any
 	Operation  Operation
 	Permission Permission
 }
 
-// ResourceType is the kind of thing that a rule is about.
+// ResourceType is the kind of resource that a rule applies to.
 type ResourceType uint8
 
 // The resources.
 const (
 	ResourceTopic           ResourceType = 2
 	ResourceGroup           ResourceType = 3
-	ResourceCluster         ResourceType = 4 // its one name is ClusterName
+	ResourceCluster         ResourceType = 4 // its only name is ClusterName
 	ResourceTransactionalID ResourceType = 5
 )
 
-// ClusterName is the name of the one resource of ResourceCluster.
+// ClusterName is the name of the only resource of type ResourceCluster.
 const ClusterName = "kafka-cluster"
 
-// PatternType tells how a rule names resources.
+// PatternType says how a rule matches resource names.
 type PatternType uint8
 
 // The patterns.
 const (
-	PatternLiteral  PatternType = 3 // the one of that name, or each where the name is "*"
-	PatternPrefixed PatternType = 4 // each whose name begins like that
+	PatternLiteral  PatternType = 3 // matches the exact name, or every name if it is "*"
+	PatternPrefixed PatternType = 4 // matches every name with this prefix
 )
 
-// Operation is what a rule lets somebody do, or keeps him from.
+// Operation is the action that a rule allows or denies.
 type Operation uint8
 
 // The operations.
@@ -64,7 +64,7 @@ const (
 	OperationIdempotentWrite Operation = 12
 )
 
-// Permission tells which way a rule decides.
+// Permission says whether a rule allows or denies.
 type Permission uint8
 
 // The permissions.
@@ -84,7 +84,7 @@ var (
 	}
 )
 
-// word returns the word that people read for a number; "" where it has none.
+// word returns the name of an enumeration's value, or "".
 func word[T ~uint8](names []string, v T) string {
 	if int(v) < len(names) {
 		return names[v]
@@ -92,30 +92,30 @@ func word[T ~uint8](names []string, v T) string {
 	return ""
 }
 
-// named returns the number that a word means; 0 for a word that means none.
+// named returns the value with the given name, or 0.
 func named[T ~uint8](names []string, word string) T {
-	return T(max(slices.Index(names, word), 0)) // "" stands first
+	return T(max(slices.Index(names, word), 0)) // names[0] is ""
 }
 
-// ResourceNamed returns the type that String calls so; 0 where there is none.
+// ResourceNamed returns the type whose String is word, or 0.
 func ResourceNamed(word string) ResourceType { return named[ResourceType](resourceNames[:], word) }
 
-// OperationNamed returns the operation that String calls so; 0 where there is none.
+// OperationNamed returns the operation whose String is word, or 0.
 func OperationNamed(word string) Operation { return named[Operation](operationNames[:], word) }
 
-// String returns the word that people read; "" for a type that is none.
+// String returns the type's name, or "" if it is invalid.
 func (t ResourceType) String() string { return word(resourceNames[:], t) }
 
-// String returns the word that people read; "" for a type that is none.
+// String returns the pattern type's name, or "" if it is invalid.
 func (t PatternType) String() string { return word(patternNames[:], t) }
 
-// String returns the word that people read; "" for an operation that is none.
+// String returns the operation's name, or "" if it is invalid.
 func (o Operation) String() string { return word(operationNames[:], o) }
 
-// String returns the word that people read; "" for a permission that is none.
+// String returns the permission's name, or "" if it is invalid.
 func (p Permission) String() string { return word(permissionNames[:], p) }
 
-// String says what the rule decides.
+// String describes the rule.
 func (r Rule) String() string {
 	which := r.Resource.String()
 	if r.Pattern == PatternPrefixed {
@@ -124,7 +124,7 @@ func (r Rule) String() string {
 	return fmt.Sprintf("%v %s from %s: %v on %s %q", r.Permission, r.Principal, r.Host, r.Operation, which, r.Name)
 }
 
-// Compare orders rules: those about one resource stand together.
+// Compare orders rules so that those for one resource are adjacent.
 func (r Rule) Compare(s Rule) int {
 	return cmp.Or(
 		cmp.Compare(r.Resource, s.Resource), cmp.Compare(r.Pattern, s.Pattern), cmp.Compare(r.Name, s.Name), cmp.Compare(r.Principal, s.Principal),
@@ -132,51 +132,51 @@ func (r Rule) Compare(s Rule) int {
 	)
 }
 
-// UserPrincipal begins each principal: there are no groups of users.
+// UserPrincipal is the prefix of every principal. There are no user groups.
 const UserPrincipal = "User:"
 
 // Anonymous is the user name that rules use for clients without a login, as in Kafka.
 const Anonymous = "ANONYMOUS"
 
-// maxAddressBytes is the longest address in text that there is, with a zone.
+// maxAddressBytes bounds the text form of an IP address, including a zone.
 const maxAddressBytes = 64
 
-// Validate tells whether there can be such a rule: ErrInvalidRule if not.
+// Validate returns ErrInvalidRule if the rule is invalid.
 func (r Rule) Validate() error {
-	refuse := func(format string, a ...any) error { return fmt.Errorf(format+": %w", append(a, ErrInvalidRule)...) }
+	invalid := func(format string, a ...any) error { return fmt.Errorf(format+": %w", append(a, ErrInvalidRule)...) }
 	user, named := strings.CutPrefix(r.Principal, UserPrincipal)
 	switch {
 	case r.Resource.String() == "":
-		return refuse("invalid ACL resource type %d: must be topic, group, cluster or transactional id",
+		return invalid("invalid ACL resource type %d: must be topic, group, cluster or transactional id",
 			uint8(r.Resource))
 	case r.Pattern.String() == "":
-		return refuse("invalid ACL pattern type %d: must be literal or prefixed", uint8(r.Pattern))
+		return invalid("invalid ACL pattern type %d: must be literal or prefixed", uint8(r.Pattern))
 	case r.Operation.String() == "":
-		return refuse("unknown ACL operation %d", uint8(r.Operation))
+		return invalid("unknown ACL operation %d", uint8(r.Operation))
 	case r.Permission.String() == "":
-		return refuse("invalid ACL permission %d: must be allow or deny", uint8(r.Permission))
+		return invalid("invalid ACL permission %d: must be allow or deny", uint8(r.Permission))
 	case r.Resource == ResourceCluster && r.Name != ClusterName:
-		return refuse("invalid cluster name %q in ACL: must be %q", r.Name, ClusterName)
+		return invalid("invalid cluster name %q in ACL: must be %q", r.Name, ClusterName)
 	case r.Name == "" || len(r.Name) > MaxNameBytes || !utf8.ValidString(r.Name):
-		return refuse("invalid %v name %q in ACL: must be 1 to %d bytes of UTF-8", r.Resource, r.Name, MaxNameBytes)
+		return invalid("invalid %v name %q in ACL: must be 1 to %d bytes of UTF-8", r.Resource, r.Name, MaxNameBytes)
 	case !named:
-		return refuse("invalid ACL principal %q: must start with %q", r.Principal, UserPrincipal)
+		return invalid("invalid ACL principal %q: must start with %q", r.Principal, UserPrincipal)
 	case user == Operator:
-		return refuse("invalid ACL principal %q: ACLs do not apply to the operator (a client that has the cluster "+
+		return invalid("invalid ACL principal %q: ACLs do not apply to the operator (a client that has the cluster "+
 			"secret), which has all permissions",
 			r.Principal)
 	case user != "*" && ValidUser(user) != nil:
-		return refuse("invalid ACL principal %q: %v", r.Principal, ValidUser(user))
+		return invalid("invalid ACL principal %q: %v", r.Principal, ValidUser(user))
 	case r.Host != "*" && (r.Host == "" || len(r.Host) > maxAddressBytes || strings.Trim(r.Host, "0123456789abcdef.:") != ""):
-		return refuse("invalid ACL host %q: must be an IP address or \"*\"", r.Host)
+		return invalid("invalid ACL host %q: must be an IP address or \"*\"", r.Host)
 	}
 	return nil
 }
 
-// PutRules is a command: these hold as well. Those that are there already stay.
+// PutRules is the command that adds ACLs. Existing ones are kept.
 type PutRules struct{ Rules []Rule }
 
-// DeleteRules is a command: these hold no more. Those that are not there are passed over.
+// DeleteRules is the command that deletes ACLs. It ignores those that do not exist.
 type DeleteRules struct{ Rules []Rule }
 
 func validRules(all []Rule) error {

@@ -11,21 +11,22 @@ import (
 	"troupe/partitions/sorted"
 )
 
-// Limits of what the catalog knows of users and rules.
+// Limits on users and ACLs.
 const (
 	MaxUsers     = 10_000
 	MaxRules     = 10_000
 	MaxUserBytes = 249 // of a user's name
-	// MaxRulesAtOnce bounds the rules of one command: as many of the longest fit a batch.
+	// MaxRulesAtOnce bounds the rules in one command, so that they fit in a batch even at maximum
+	// length.
 	MaxRulesAtOnce = 1_000
 )
 
-// Operator is the user that whoever holds the cluster's secret logs in as. It may do everything, and the catalog knows nothing of it: so
-// nobody can delete it, or take rights from it.
+// Operator is the user name of clients that log in with the cluster secret. It has all permissions.
+// It is not stored in the catalog, so it cannot be deleted or restricted.
 const Operator = "_operator"
 
-// Security is who may log in, and who may do what. It is immutable. Only a SecurityCommand replaces the State's pointer to it, or a snapshot
-// that is restored: where the pointer is the same nothing has changed.
+// Security holds the users and ACLs. It is immutable. Only a SecurityCommand or a restored snapshot
+// replaces the State's pointer to it, so an unchanged pointer means unchanged content.
 type Security struct {
 	Users sorted.Map[string, *User] // by name
 	Rules []Rule                    // in the order of Rule.Compare, distinct
@@ -39,16 +40,18 @@ type Security struct {
 // Deleting all users does not open them again.
 func (s *Security) RequiresLogin() bool { return s.Users.Len() > 0 || s.LastUserDeleted }
 
-// User is somebody who can log in with a password.
+// User is an account that can log in with a password.
 type User struct {
 	Name string
-	// Since is the catalog's offset where the user was made: it tells a user from an earlier one of that name, who was deleted.
+	// Since is the catalog offset at which the user was created. It distinguishes the user from a
+	// deleted one with the same name.
 	Since id.Offset
-	// Credentials are ordered by mechanism, one of each at most, and never none.
+	// Credentials are ordered by mechanism, with at most one for each. There is at least one.
 	Credentials []Credential
 }
 
-// Credential returns the user's credential for a mechanism; false where there is none. It may be asked of nil.
+// Credential returns the user's credential for a mechanism, and reports whether there is one. u may
+// be nil.
 func (u *User) Credential(m Mechanism) (Credential, bool) {
 	if u != nil {
 		for _, c := range u.Credentials {
@@ -60,30 +63,34 @@ func (u *User) Credential(m Mechanism) (Credential, bool) {
 	return Credential{}, false
 }
 
-// SecurityCommand is a Command that changes State.Security. Its String says what it does, without keys.
+// SecurityCommand is a Command that changes State.Security. Its String describes it without
+// revealing keys.
 type SecurityCommand interface {
 	Command
 	fmt.Stringer
-	// Validate tells whether some state could accept the command: ErrInvalidUser, ErrInvalidCredential or ErrInvalidRule if not.
+	// Validate checks the command independently of any state. It returns ErrInvalidUser,
+	// ErrInvalidCredential or ErrInvalidRule.
 	Validate() error
-	// change returns the security that comes after this one, which stays as it is: the same where nothing changes.
+	// change returns the Security that results from the command, and does not modify s. It returns
+	// s if nothing changes.
 	change(s *Security, at id.Offset) (*Security, error)
 }
 
-// PutCredentials is a command: a user can log in with these, beside those that he has for other mechanisms. One that is not there is made.
+// PutCredentials is the command that sets a user's credentials, and creates the user if necessary.
+// Credentials for other mechanisms are kept.
 type PutCredentials struct {
 	User        string
 	Credentials []Credential
 }
 
-// DeleteCredentials is a command: a user cannot log in by these mechanisms any more. Who has none left is no user any more. Rules about the
-// name stay.
+// DeleteCredentials is the command that deletes a user's credentials for some mechanisms. A user
+// with none left is deleted. ACLs for the name are kept.
 type DeleteCredentials struct {
 	User       string
-	Mechanisms []Mechanism // none: the user whole
+	Mechanisms []Mechanism // empty to delete the user
 }
 
-// ValidUser checks the name of a user: ErrInvalidUser.
+// ValidUser returns ErrInvalidUser if a user name is invalid.
 func ValidUser(name string) error {
 	switch {
 	case name == "" || len(name) > MaxUserBytes:
@@ -196,7 +203,7 @@ func (c DeleteCredentials) DeletesLastUser(s *Security) bool {
 	return err == nil && next.Users.Len() == 0
 }
 
-// applySecurity applies a command that changes who may do what.
+// applySecurity validates and applies a SecurityCommand.
 func applySecurity(c SecurityCommand, next *State) (Result, error) {
 	if err := c.Validate(); err != nil {
 		return Result{}, err
@@ -234,7 +241,7 @@ func decodeDeleteCredentials(r *reader) Command {
 	return DeleteCredentials{User: r.string(), Mechanisms: list(r, 1, func() Mechanism { return Mechanism(r.byte()) })}
 }
 
-// encode appends users, names ascending, and rules, as snapshots have them.
+// encode appends the users, ordered by name, and the rules in the snapshot format.
 func (s *Security) encode(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(s.Users.Len()))
 	for u := range s.Users.Values() {
@@ -243,7 +250,7 @@ func (s *Security) encode(b []byte) []byte {
 	return appendRules(b, s.Rules)
 }
 
-// decodeSecurity reads what encode wrote. What breaks an invariant fails.
+// decodeSecurity decodes the output of encode. It fails if an invariant is violated.
 func decodeSecurity(r *reader) *Security {
 	s := &Security{}
 	last := ""
@@ -269,5 +276,5 @@ func decodeSecurity(r *reader) *Security {
 	return s
 }
 
-// userBytes is the least that a user takes in a snapshot.
+// userBytes is the minimum size of a user in a snapshot.
 const userBytes = 1 + 1 + 1

@@ -206,7 +206,7 @@ func (s *Setting) canonical(value string, level id.Level) (string, error) {
 // parse returns the canonical form of a value, and reports whether it has the setting's type and
 // lies in its range.
 func (s *Setting) parse(value string, level id.Level) (string, bool) {
-	if level >= KafkaParity { // released brokers refuse a word with spaces around it
+	if level >= KafkaParity { // released brokers reject a word with surrounding spaces
 		value = strings.TrimSpace(value)
 	}
 	switch s.Type {
@@ -339,7 +339,7 @@ func (s Setting) revisedAt(level id.Level, revert func(*Setting)) Setting {
 	return s
 }
 
-// common has tables always show the setting.
+// common marks a setting that tables always show.
 func (s Setting) common() Setting {
 	s.Common = true
 	return s

@@ -112,7 +112,8 @@ func TestWiderRangesWaitForTheirLevel(t *testing.T) {
 	}
 }
 
-// Topics that were there before records dated far ahead were refused go on taking them, unless somebody chooses otherwise.
+// Topics created before far-future timestamps were rejected still accept them, unless configured
+// otherwise.
 func TestMostAheadFollowsWhenTheTopicWasMade(t *testing.T) {
 	s := booted(t)
 	s.want(topic("old", 1), nil)
@@ -133,10 +134,10 @@ func TestMostAheadFollowsWhenTheTopicWasMade(t *testing.T) {
 		state := s.fold.State()
 		change := AlterTopic{Topic: state.Topic(id.Topic(c.name)).ID}
 		if c.value != "" {
-			change.Set = map[string]string{mostAhead: c.value}
+			change.Set = map[string]string{maxAheadSetting: c.value}
 		}
 		if c.unset {
-			change.Unset = []string{mostAhead}
+			change.Unset = []string{maxAheadSetting}
 		}
 		if c.unset || c.value != "" {
 			s.want(change, nil)
@@ -146,8 +147,8 @@ func TestMostAheadFollowsWhenTheTopicWasMade(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := restored.State().Topic(id.Topic(c.name))
-		if e := got.Effective(); e.MostAhead != c.want || valueOf(got.Values(), mostAhead).Value != c.shown {
-			t.Errorf("%+v: %d, shown as %s", c, e.MostAhead, valueOf(got.Values(), mostAhead).Value)
+		if e := got.Effective(); e.MostAhead != c.want || valueOf(got.Values(), maxAheadSetting).Value != c.shown {
+			t.Errorf("%+v: %d, shown as %s", c, e.MostAhead, valueOf(got.Values(), maxAheadSetting).Value)
 		}
 	}
 	s.want(AlterTopic{Topic: s.fold.State().Topic("new").ID, Set: map[string]string{timestampType: appendTime}}, nil)
@@ -192,7 +193,7 @@ func TestEveryDefaultIsAllowed(t *testing.T) {
 			}
 			last = s.Name
 		}
-		if len(table) > maxSettingsInHand {
+		if len(table) > maxSettingsPerCommand {
 			t.Errorf("a snapshot cannot hold all %d settings", len(table))
 		}
 	}

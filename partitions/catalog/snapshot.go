@@ -26,25 +26,28 @@ import (
 //	doomed      uvarint n, n × (partition | placed), replicas ascending
 //	nodes       uvarint n, n × (node u64 | state u8 | rack string | level uvarint | number uvarint | listener), ids ascending
 //	            | next number uvarint
-//	security    uvarint n, n × (name string | since varint | credentials), names ascending | rules, ascending; behind the nodes
-//	configs     cluster: settings | brokers, groups: uvarint n, n × (name string | settings), names ascending; behind the security
-//	kafka       per broker u8: 0 or 1 | uvarint n, n × (node u64 | setup), ids ascending; behind the configs
-//	revoked     last user deleted u8: 0 or 1 | revocations, ascending; behind kafka, from format 9 on
+//	security    uvarint n, n × (name string | since varint | credentials), names ascending | rules, ascending; after nodes
+//	configs     cluster: settings | brokers, groups: uvarint n, n × (name string | settings), names ascending; after security
+//	kafka       per broker u8: 0 or 1 | uvarint n, n × (node u64 | setup), ids ascending; after configs
+//	revoked     last user deleted u8: 0 or 1 | revocations, ascending; after kafka, from format 9 on
 //	queues      last id uvarint | uvarint n, n × (name string | uvarint m, m × queue topic), names ascending;
-//	            behind revoked, from format 10 on
+//	            after revoked, from format 10 on
 //	queue topic topic uvarint | id uvarint | opened varint | partitions varint | earliest bool, topics ascending
-//	dead letter users  uvarint n, n × (group string | principal), groups ascending; behind queues, from format 11 on
+//	dead letter users  uvarint n, n × (group string | principal), groups ascending; after queues, from format 11 on
 //	placed      replica uvarint | node u64
 //
-// Primitives are those of commands (codec.go). Equal states have equal snapshots. Format 11 is written from feature level QueueKeys on,
-// format 10 from Queues on, format 9 from Operations on, and format 8 from KafkaParity on.
-// Format 7, which ends with the security and lacks a topic's two flags, is written from Access on, and
-// format 6, which has no security, from NodeLevels on. Formats 3 to 5, which have no levels (a topic's neither), numbers or listeners, are
-// written below that: brokers of the first release read them. Format 4 has no fresh, and is written where that is 0 everywhere: while no new
-// replica is on its way. Format 3 has no epoch either, and is written where that is 0, too: only a recovered catalog is closed to brokers
-// that know nothing else. Formats 1 and 2 are read and never written:
-// format 2 has no recoveries, and format 1 ends an assignment with replicas, and the snapshot with doomed: its one node is the
-// catalog's founder.
+// The primitives are those of commands (codec.go). Equal states have equal snapshots. The feature level
+// determines the format:
+//
+//   - Format 11 is written from QueueKeys on, 10 from Queues, 9 from Operations and 8 from KafkaParity.
+//   - Format 7, from Access on, ends with security and lacks a topic's two flags.
+//   - Format 6, from NodeLevels on, has no security.
+//   - Formats 3 to 5 are written below that level, and the first release reads them. They have no
+//     levels, node numbers or listeners. Format 4 lacks fresh, and is written if that is 0 everywhere.
+//     Format 3 also lacks the epoch, and is written if that is 0 too. So a broker that reads only
+//     format 3 is locked out only by a recovered catalog or while a replica is being added.
+//   - Formats 1 and 2 are only read. Format 2 has no recoveries. In format 1 an assignment ends with
+//     replicas and the snapshot with doomed; its only node is the catalog's founder.
 const (
 	snapshotFormatQueueKeys  = 11
 	snapshotFormatQueues     = 10
@@ -59,10 +62,10 @@ const (
 	snapshotFormatOld        = 1
 )
 
-// Snapshot encodes the state as a fold of it would: StateMachine.Restore reads it.
+// Snapshot encodes the state for StateMachine.Restore.
 func (s *State) Snapshot() []byte { return s.encode() }
 
-// format is the oldest one that can tell the state.
+// format returns the oldest snapshot format that can represent the state.
 func (s *State) format() byte {
 	switch {
 	case s.Level >= QueueKeys:
@@ -194,18 +197,19 @@ func appendPlaced(b []byte, p partitions.Placed) []byte {
 	return binary.LittleEndian.AppendUint64(binary.AppendUvarint(b, uint64(p.Replica)), uint64(p.Node))
 }
 
-// newestFormat returns the newest format that a program reads that knows the feature levels up to one.
-func newestFormat(knows id.Level) byte {
-	if knows < NodeLevels {
+// newestFormat returns the newest format that a release with feature levels up to maxLevel can
+// read.
+func newestFormat(maxLevel id.Level) byte {
+	if maxLevel < NodeLevels {
 		return snapshotFormatFresh
 	}
-	return (&State{Level: knows}).format()
+	return (&State{Level: maxLevel}).format()
 }
 
-// decodeState reads a snapshot as a program does that knows the feature levels up to one.
-func decodeState(b []byte, knows id.Level) (*State, error) {
+// decodeState decodes a snapshot as a release would that supports feature levels up to maxLevel.
+func decodeState(b []byte, maxLevel id.Level) (*State, error) {
 	r := &reader{rest: b}
-	format, newest := r.byte(), newestFormat(knows)
+	format, newest := r.byte(), newestFormat(maxLevel)
 	switch {
 	case !r.bad && format > newest:
 		return nil, fmt.Errorf("unsupported snapshot format %d: this broker reads formats up to %d: %w",
@@ -221,8 +225,8 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 	}
 	if format >= snapshotFormatLevel {
 		s.Level = r.level()
-		if s.Level > knows {
-			return nil, tooHigh(s.Level, knows)
+		if s.Level > maxLevel {
+			return nil, errLevelTooHigh(s.Level, maxLevel)
 		}
 	}
 	s.NextTopic = id.TopicID(r.uvarint())
@@ -248,7 +252,7 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 	}
 	decodeNodes(r, s, format)
 	decodeSections(r, s, format)
-	if format > snapshotFormatSettled && s.format() != format { // what an older one can tell has one encoding
+	if format > snapshotFormatSettled && s.format() != format { // a state has only one encoding: the oldest possible format
 		r.fail()
 	}
 	if r.bad || len(r.rest) != 0 {
@@ -257,7 +261,7 @@ func decodeState(b []byte, knows id.Level) (*State, error) {
 	return s, nil
 }
 
-// decodeSections reads what later formats have added behind the nodes.
+// decodeSections reads the sections that later formats have added after the nodes.
 func decodeSections(r *reader, s *State, format byte) {
 	if format >= snapshotFormatAccess {
 		s.Security = decodeSecurity(r)
@@ -347,7 +351,7 @@ func decodeNodes(r *reader, s *State, format byte) {
 	}
 }
 
-// recoveryBytes is the least that a recovery takes.
+// recoveryBytes is the minimum size of an encoded Recovery.
 const recoveryBytes = 1 + 9 + 1 + 1 + 1
 
 func decodeRecovery(r *reader) Recovery {

@@ -14,26 +14,29 @@ import (
 // StateMachine is the catalog's state machine. It belongs to one replica and is not safe for concurrent use; the States it hands
 // out are.
 type StateMachine struct {
-	state *State   // never nil; replaced, never changed, once State has returned it
-	knows id.Level // a higher feature level is a newer program's
+	state    *State   // never nil; replaced, never modified, once State has returned it
+	maxLevel id.Level // the highest supported feature level
 }
 
 var _ partitions.StateMachine = (*StateMachine)(nil)
 
-// NewStateMachine returns a fold that has applied nothing.
+// NewStateMachine returns a state machine that has applied nothing.
 func NewStateMachine() *StateMachine { return NewStateMachineAtLevel(NewestLevel) }
 
-// NewStateMachineAtLevel returns a fold that refuses what an earlier program refuses, one that knows the feature levels up to this: for
-// simulations.
-func NewStateMachineAtLevel(l id.Level) *StateMachine { return &StateMachine{state: empty(), knows: l} }
+// NewStateMachineAtLevel returns a state machine that behaves like an older release, which supports feature
+// levels up to l. It is for simulations.
+func NewStateMachineAtLevel(l id.Level) *StateMachine {
+	return &StateMachine{state: empty(), maxLevel: l}
+}
 
 // State returns what has been applied so far.
 func (f *StateMachine) State() *State { return f.state }
 
-// maxCommandBytes bounds a batch of commands, decompressed: that of the largest batch a topic can take.
+// maxCommandBytes bounds the decompressed size of a batch of commands.
 const maxCommandBytes = 4 << 20
 
-// Batch wraps a command into the record batch that is proposed to the catalog's partition, or several that are applied together.
+// Batch returns the record batch that proposes c to the catalog's partition. Further commands in
+// the batch are applied together with it.
 func Batch(c Command, at id.Timestamp, more ...Command) []byte {
 	b := batch.NewBuilder(batch.None)
 	for _, c := range append([]Command{c}, more...) {
@@ -46,10 +49,12 @@ func Batch(c Command, at id.Timestamp, more ...Command) []byte {
 	return bytes
 }
 
-// Apply applies the commands of one committed batch, in order, and returns the Result of the last. Proposers put one
-// command into a batch. A record that cannot be read changes nothing but Version and answers ErrInvalidCommand. Where a later program
-// may have written one, nothing is applied and an error is returned that unwraps to partitions.ErrNewer: whoever passed that over would
-// know another catalog than the others from then on.
+// Apply applies the commands of one committed batch in order, and returns the Result of the last.
+// Proposers put one command in a batch. An unreadable record changes only Version, and its result
+// is ErrInvalidCommand.
+//
+// If a newer release may have written a record, Apply applies nothing and returns an error that
+// unwraps to partitions.ErrNewer. Skipping the record would make this replica's catalog diverge.
 func (f *StateMachine) Apply(base id.Offset, bytes []byte) any {
 	h, err := batch.ParseHeader(bytes)
 	if err != nil {
@@ -63,7 +68,7 @@ func (f *StateMachine) Apply(base id.Offset, bytes []byte) any {
 	}
 	read := make([]readCommand, len(records))
 	for i, r := range records {
-		read[i].command, read[i].err = decode(r.Value, f.knows)
+		read[i].command, read[i].err = decode(r.Value, f.maxLevel)
 		if errors.Is(read[i].err, partitions.ErrNewer) {
 			return fmt.Errorf("catalog at offset %d: %w", base+id.Offset(i), read[i].err)
 		}
@@ -78,22 +83,23 @@ func (f *StateMachine) Apply(base id.Offset, bytes []byte) any {
 	return result
 }
 
-// readCommand is a record of a batch: a command, or why it is none.
+// readCommand is a decoded record: a command or an error.
 type readCommand struct {
 	command Command
 	err     error
 }
 
-// apply applies the command at an offset to a branch of the state, which replaces it only if the command was not refused.
+// apply applies the command at an offset to a copy of the state, and keeps the copy unless the
+// command is rejected.
 func (f *StateMachine) apply(at id.Offset, r readCommand) Result {
 	if r.err != nil {
 		return Result{Err: r.err}
 	}
-	next := f.state.branch()
+	next := f.state.clone()
 	next.Version = at
 	result, err := Result{}, error(nil)
 	if kind := storedKind(r.command); kind != kindRaise {
-		err = next.needs(kind.since(), fmt.Sprintf("command of kind %d", kind))
+		err = next.requireLevel(kind.since(), fmt.Sprintf("command of kind %d", kind))
 	}
 	if err == nil {
 		result, err = r.command.apply(next)
@@ -109,10 +115,10 @@ func (f *StateMachine) apply(at id.Offset, r readCommand) Result {
 // Snapshot encodes the state: see snapshot.go.
 func (f *StateMachine) Snapshot() []byte { return f.state.encode() }
 
-// Restore replaces the state by a snapshot's. It changes nothing, and returns partitions.ErrNewer for a later format, ErrInvalidSnapshot
-// for what is no snapshot.
+// Restore replaces the state with a snapshot's. On an error it changes nothing. It returns
+// partitions.ErrNewer for a newer format, and ErrInvalidSnapshot for invalid input.
 func (f *StateMachine) Restore(snapshot []byte) error {
-	s, err := decodeState(snapshot, f.knows)
+	s, err := decodeState(snapshot, f.maxLevel)
 	if err != nil {
 		return err
 	}
@@ -120,7 +126,7 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 	return nil
 }
 
-// add puts a topic into the state, in place of the one that has its id.
+// add inserts a topic, or replaces the one with its ID.
 func (s *State) add(t *Topic) {
 	if was := s.Topics.At(t.ID); was != nil {
 		s.totals.count(was, -1)

@@ -210,7 +210,7 @@ func TestUnreadableBatchesOnlyMoveTheVersion(t *testing.T) {
 	}
 }
 
-// TestNewerCommandsAreNotPassedOver: whoever went on without one would know another catalog than the others, for ever.
+// A replica that skipped a newer command would diverge from the others permanently.
 func TestNewerCommandsAreNotPassedOver(t *testing.T) {
 	s := booted(t)
 	before := s.fold.State()

@@ -8,21 +8,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// Succeed is a command: the majority of the catalog's own partition is lost for ever, and it goes on with what this replica has, in
-// an epoch of its own. It is never proposed: there is nobody to propose it to. It is written behind the survivor's log as the
-// end of what its heir inherits, offline, and so the first that anybody hears of the epoch.
+// Succeed is the command that continues the catalog from one replica, in a new epoch, after the
+// majority of its own partition is permanently lost. It is never proposed, because there is no
+// leader. It is appended offline to the log that the heir inherits, and is the first record of the
+// epoch.
 //
-// What only the lost ones had cannot be known. So that nothing contradicts it should it be met: ids go on far above any that can
-// have been given meanwhile, as offsets and terms do (partitions.Inheritance), and every assignment is written anew, for a partition may
-// have followed a later one, which would fence it from those to come.
+// The lost replicas may have had records that the survivor lacks. To avoid conflicts with them, IDs
+// continue far above any that could have been allocated, as offsets and terms do (see
+// partitions.Inheritance). Every assignment also gets a new version: a partition may have followed
+// a lost one, and would otherwise ignore future assignments.
 type Succeed struct {
 	Epoch    id.Epoch
 	Survivor id.Replica
 	At       id.Timestamp
 }
 
-// InheritedIDs is how many topics, replicas and producers the lost majority can have named that the survivor does not know of: a
-// stated limit. At a million a second it is twelve days of nothing else.
+// InheritedIDs is the assumed limit on the topic, replica or producer IDs that the lost majority
+// allocated without the survivor's knowledge. At a million per second, it lasts twelve days.
 const InheritedIDs = 1 << 40
 
 func (c Succeed) apply(next *State) (Result, error) {
@@ -42,7 +44,7 @@ func (c Succeed) apply(next *State) (Result, error) {
 	next.NextReplica += InheritedIDs
 	next.NextProducer += InheritedIDs
 	if next.Level >= NodeLevels {
-		next.NextNumber = min(next.NextNumber+maxNodes, MostNumber+1) // each of the lost can have enlisted others
+		next.NextNumber = min(next.NextNumber+maxNodes, MostNumber+1) // the lost replicas may have enlisted more brokers
 	}
 	if next.Level >= Queues {
 		next.LastQueue += InheritedIDs
@@ -55,10 +57,10 @@ func (c Succeed) apply(next *State) (Result, error) {
 		}
 		next.add(&t)
 	}
-	return Result{Topic: next.goOn(Partition(), a, whole[at], c.At)}, nil
+	return Result{Topic: next.recoverFrom(Partition(), a, whole[at], c.At)}, nil
 }
 
-// renew gives an assignment another version. Whether it was reached stays.
+// renew gives an assignment a new version, and preserves whether it is reached.
 func (a *Assignment) renew(version id.Offset) {
 	if !a.Moving() {
 		a.Settled = version

@@ -9,8 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// The catalog goes on with what one replica has: under a new id, with ids that nobody can have given, and with assignments that
-// leaders take for later than any they have heard of.
+// The catalog continues from one replica: under a new ID, with IDs that cannot have been allocated,
+// and with assignment versions above any that leaders have seen.
 func TestSucceed(t *testing.T) {
 	m := newMoves(t)
 	m.partition = Partition()

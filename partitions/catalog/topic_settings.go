@@ -28,8 +28,8 @@ const (
 	maxDecompressedBytes = "max.decompressed.message.bytes"
 	maxMessageBytes      = "max.message.bytes"
 	minCompactionLag     = "min.compaction.lag.ms"
-	mostAhead            = "message.timestamp.after.max.ms"
-	mostBehind           = "message.timestamp.before.max.ms"
+	maxAheadSetting      = "message.timestamp.after.max.ms"
+	maxBehindSetting     = "message.timestamp.before.max.ms"
 	replicas             = "replicas"
 	segmentBytes         = "segment.bytes"
 	segmentMillis        = "segment.ms"
@@ -49,7 +49,7 @@ const (
 
 	defaultMaxMessageBytes  = 1<<20 + 12 // Kafka's
 	releasedMaxMessageBytes = 1 << 20    // of topics created below KafkaParity
-	defaultMostAhead        = 3600 * 1000
+	defaultMaxAhead         = 3600 * 1000
 
 	day = 24 * 3600 * 1000
 )
@@ -84,12 +84,12 @@ var activeTopicSettings = []Setting{
 		changed: KafkaParity, earlier: strconv.Itoa(releasedMaxMessageBytes),
 	},
 	{
-		Name: mostAhead, Unit: "ms", Range: "0 or more, such as 1h, or -1 for no limit", Default: strconv.Itoa(defaultMostAhead),
+		Name: maxAheadSetting, Unit: "ms", Range: "0 or more, such as 1h, or -1 for no limit", Default: strconv.Itoa(defaultMaxAhead),
 		Description: "how far a record's timestamp may be ahead of the broker's clock; ignored if the timestamp type is " + appendTime,
-		Synonym:     "log." + mostAhead, Common: true, min: -1, max: math.MaxInt64, since: RecordTimes, released: positiveOrUnlimited,
+		Synonym:     "log." + maxAheadSetting, Common: true, min: -1, max: math.MaxInt64, since: RecordTimes, released: positiveOrUnlimited,
 		changed: RecordTimes, earlier: unlimited,
 	},
-	long(mostBehind, "ms", math.MaxInt64, 0,
+	long(maxBehindSetting, "ms", math.MaxInt64, 0,
 		"how far a record's timestamp may be behind the broker's clock; ignored if the timestamp type is "+appendTime).
 		from("log.message.timestamp.before.max.ms"),
 	{

@@ -2,25 +2,25 @@ package catalog
 
 import "troupe/partitions/id"
 
-// totals sum up the topics of a State, so that nobody has to look at all of them. They follow from the topics: no snapshot holds them.
+// totals caches sums over the topics of a State. It is derived, and no snapshot holds it.
 type totals struct {
-	topics, partitions int // that are not the broker's own
+	topics, partitions int // not counting internal topics
 	held               map[id.Node]Held
 }
 
-// Held is what a node has of the partitions of all topics, the broker's own included.
+// Held counts a node's replicas over all topics, including internal ones.
 type Held struct {
-	Replicas int // that are assigned to it; those that leave do not count
+	Replicas int // assigned replicas; leaving ones do not count
 	Leaders  int // partitions of which it is the preferred leader
 }
 
-// Count returns how many topics there are that are not the broker's own, and how many partitions these have together.
+// Count returns the number of user topics, and the total number of their partitions.
 func (s *State) Count() (topics, partitions int) { return s.totals.topics, s.totals.partitions }
 
-// Held tells what a node has.
+// Held returns a node's replica counts.
 func (s *State) Held(n id.Node) Held { return s.totals.held[n] }
 
-// count adds a topic's numbers, or with sign -1 takes them away.
+// count adds a topic to the totals, or subtracts it if sign is -1.
 func (t *totals) count(topic *Topic, sign int) {
 	if topic.ID >= FirstUserTopic {
 		t.topics += sign
