@@ -10,12 +10,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// Builder makes a batch, record by record, in one buffer that it keeps: appending allocates only when the buffer grows. It
-// is for one goroutine at a time.
+// Builder builds a batch record by record in a reused buffer, so appending allocates only when the
+// buffer grows. It is not safe for concurrent use.
 type Builder struct {
 	codec      Codec
-	compressor *Compressor // made at the first Build that needs it, unless shared
-	buf        []byte      // room for the header, then the records as they are on the wire
+	compressor *Compressor // created by the first Build that needs it, unless shared
+	buf        []byte      // space for the header, then the encoded records
 	packed     []byte      // the compressed batch
 	count      int32
 	first      id.Timestamp // of the first record
@@ -27,26 +27,27 @@ func NewBuilder(codec Codec) *Builder {
 	return &Builder{codec: codec, buf: make([]byte, HeaderSize, 1024)}
 }
 
-// Clone returns a builder with the same records and memory of its own: what Build returned stands for as long as b is left
-// alone.
+// Clone returns a builder with a copy of the records. A result of b.Build stays valid as long as b
+// itself is not used.
 func (b *Builder) Clone() *Builder {
 	c := *b
 	c.buf, c.packed = bytes.Clone(b.buf), nil
 	return &c
 }
 
-// ShareCompressor makes the builder use c, which others may use too as long as no two of them build at the same time.
+// ShareCompressor makes the builder use c. Builders that share c must not build concurrently.
 func (b *Builder) ShareCompressor(c *Compressor) { b.compressor = c }
 
 // Count returns the number of records so far.
 func (b *Builder) Count() int { return int(b.count) }
 
-// Size returns the bytes of the batch so far, header included, not yet compressed.
+// Size returns the uncompressed size of the batch so far, including the header.
 func (b *Builder) Size() int { return len(b.buf) }
 
-// RecordBound returns at least the bytes that a record will add to a batch.
+// RecordBound returns an upper bound on the bytes that a record adds to a batch.
 func RecordBound(key, value []byte, headers []RecordHeader) int {
-	// At most 5 for the length, 1 attribute, 10 and 5 for the deltas, 5 for the count of headers.
+	// At most 5 bytes for the length, 1 for attributes, 10 and 5 for the deltas, and 5 for the
+	// header count.
 	return 26 + payloadSize(key, value, headers)
 }
 
@@ -58,7 +59,7 @@ func payloadSize(key, value []byte, headers []RecordHeader) int {
 	return n
 }
 
-// Append adds a record; the bytes are copied. The batch must stay below 2 GiB, which is its caller's to watch by Size and
+// Append adds a copy of a record. The caller must keep the batch below 2 GiB, using Size and
 // RecordBound.
 func (b *Builder) Append(t id.Timestamp, key, value []byte, headers []RecordHeader) {
 	if b.count == 0 {
@@ -84,8 +85,8 @@ func (b *Builder) Append(t id.Timestamp, key, value []byte, headers []RecordHead
 	b.count++
 }
 
-// Records ranges over what was appended, in order. A record, its slices and its headers stand until the next one; nothing may
-// be appended meanwhile.
+// Records iterates over the appended records in order. A record, with its slices and headers, is
+// valid until the next one. Nothing may be appended during the iteration.
 func (b *Builder) Records() iter.Seq[*Record] {
 	return func(yield func(*Record) bool) {
 		var (
@@ -104,9 +105,10 @@ func (b *Builder) Records() iter.Seq[*Record] {
 	}
 }
 
-// Build returns the batch, with base offset 0 and term 0: a leader stamps both. NoProducer, NoEpoch and NoSequence make one
-// that is not idempotent. The bytes belong to the builder and stand until the next Append, Build or Reset; building again
-// with another sequence is allowed. It returns ErrMalformed for a builder without records, ErrTooLarge or ErrCodec, wrapped.
+// Build returns the batch, with base offset 0 and term 0, which the leader stamps later. Pass
+// NoProducer, NoEpoch and NoSequence for a batch that is not idempotent. The result belongs to the
+// builder and is valid until the next Append, Build or Reset. Build may be called again with
+// another sequence. Errors wrap ErrMalformed if there are no records, ErrTooLarge or ErrCodec.
 func (b *Builder) Build(producer id.Producer, epoch int16, sequence int32) ([]byte, error) {
 	return b.build(0, producer, epoch, sequence)
 }

@@ -2,7 +2,8 @@ package batch
 
 import "fmt"
 
-// Codec is how the records of a batch are compressed. The values are those of the attributes' low three bits.
+// Codec is a batch's compression algorithm. The values are those of the low three bits of the
+// attributes.
 type Codec int8
 
 // The codecs.
@@ -16,7 +17,7 @@ const (
 
 var codecNames = [...]string{"none", "gzip", "snappy", "lz4", "zstd"}
 
-// Known tells whether this package can read and write the codec.
+// Known reports whether this package can read and write the codec.
 func (c Codec) Known() bool { return c >= 0 && int(c) < len(codecNames) }
 
 // String returns the name that settings and flags use.
@@ -27,7 +28,7 @@ func (c Codec) String() string {
 	return codecNames[c]
 }
 
-// ParseCodec reads what String prints. It returns ErrCodec, wrapped, for anything else.
+// ParseCodec parses the output of String. Its error wraps ErrCodec.
 func ParseCodec(name string) (Codec, error) {
 	for c, n := range codecNames {
 		if n == name {

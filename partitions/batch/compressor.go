@@ -11,7 +11,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// Compression is a codec and how hard it tries.
+// Compression is a codec with a compression level.
 type Compression struct {
 	Codec Codec
 	// Level is on Kafka's scale for the codec, or 0 for its default: gzip 1 to 9 or -1, lz4 1 to 17,
@@ -19,16 +19,17 @@ type Compression struct {
 	Level int
 }
 
-// Compressor holds the writers that compressing takes, so that they are made once and can be shared by builders. The zero
-// value is ready. It is for one goroutine at a time.
+// Compressor caches the codecs' writers, so that they are created once and builders can share them.
+// The zero value is ready to use. It is not safe for concurrent use.
 type Compressor struct {
 	gzip     [gzip.BestCompression + 1]*gzip.Writer       // by level; 0 is the default
 	zstd     [zstd.SpeedBestCompression + 1]*zstd.Encoder // by level
 	lz4      *lz4.Writer
-	lz4Level lz4.CompressionLevel // that lz4 is set to
+	lz4Level lz4.CompressionLevel // the current level of lz4
 }
 
-// compress appends src, compressed, to dst. It returns ErrCodec, wrapped, for a codec that is not known.
+// compress appends the compressed form of src to dst. For an unknown codec, the error wraps
+// ErrCodec.
 func (c *Compressor) compress(dst []byte, codec Codec, src []byte) ([]byte, error) {
 	return c.compressLevel(dst, Compression{Codec: codec}, src)
 }
@@ -48,19 +49,19 @@ func (c *Compressor) compressLevel(dst []byte, to Compression, src []byte) ([]by
 		c.gzip[level].Reset(&sink)
 		return writeAll(c.gzip[level], &sink, src)
 	case Snappy:
-		from, most := len(dst), snappy.MaxEncodedLen(len(src))
-		if most < 0 {
+		from, maxLen := len(dst), snappy.MaxEncodedLen(len(src))
+		if maxLen < 0 {
 			return dst, fmt.Errorf("snappy: %d bytes: %w", len(src), ErrTooLarge)
 		}
-		if cap(dst)-from < most {
-			dst = append(make([]byte, 0, from+most), dst...)
+		if cap(dst)-from < maxLen {
+			dst = append(make([]byte, 0, from+maxLen), dst...)
 		}
-		n := len(snappy.Encode(dst[from:from+most], src))
+		n := len(snappy.Encode(dst[from:from+maxLen], src))
 		return dst[:from+n], nil
 	case LZ4:
 		if level := lz4Level(to.Level); c.lz4 == nil || level != c.lz4Level {
 			w := lz4.NewWriter(nil)
-			// 64 KiB is Kafka's choice too; the default would allocate 4 MiB on both sides.
+			// Kafka also uses 64 KiB. The default would allocate 4 MiB in both writer and reader.
 			err := w.Apply(lz4.BlockSizeOption(lz4.Block64Kb), lz4.ChecksumOption(false), lz4.CompressionLevelOption(level))
 			if err != nil {
 				return dst, fmt.Errorf("lz4: %w", err)
@@ -107,7 +108,7 @@ func writeAll(w io.WriteCloser, sink *appender, src []byte) ([]byte, error) {
 	return *sink, nil
 }
 
-// appender is an io.Writer into a slice.
+// appender is an io.Writer that appends to a slice.
 type appender []byte
 
 // Write appends p; it does not fail.

@@ -6,16 +6,18 @@ import (
 	"troupe/partitions/id"
 )
 
-// Decode appends the records of the batch that b begins with to dst. It checks the checksum, and accepts what the log may
-// make of a batch: append time, and records removed by compaction. Records of an uncompressed batch alias b; those of a
-// compressed one share a buffer of their own of at most maxDecompressed bytes.
+// Decode appends the records of the first batch in b to dst. It verifies the checksum, and accepts
+// the changes that the log may make: append time, and records removed by compaction. Records of an
+// uncompressed batch alias b. Those of a compressed batch share a new buffer of at most
+// maxDecompressed bytes.
 //
-// It returns ErrMalformed, ErrChecksum, ErrTooLarge or ErrCodec, wrapped, and then dst as it was.
+// Errors wrap ErrMalformed, ErrChecksum, ErrTooLarge or ErrCodec. On an error, dst is returned
+// unchanged.
 func Decode(dst []Record, b []byte, maxDecompressed int) ([]Record, error) {
 	return new(Decompressor).Decode(dst, b, maxDecompressed)
 }
 
-// Decode is the function Decode with the readers of d.
+// Decode is like the function Decode, but reuses the readers of d.
 func (d *Decompressor) Decode(dst []Record, b []byte, maxDecompressed int) ([]Record, error) {
 	h, err := Verify(b)
 	if err != nil {

@@ -13,35 +13,35 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// Decompressor holds the readers that decompressing takes, so that they are made once. The zero value is ready. It is for
-// one goroutine at a time.
+// Decompressor caches the codecs' readers, so that they are created once. The zero value is ready
+// to use. It is not safe for concurrent use.
 //
-// While it works it takes at most maxDecompressed bytes and the codec's window (zstd: maxWindow). Whoever has many of them
-// bounds how many there are.
+// A call uses at most maxDecompressed bytes plus the codec's window (maxWindow for zstd). To bound
+// total memory, bound the number of Decompressors.
 type Decompressor struct {
 	gzip    *gzip.Reader
 	lz4     *lz4.Reader
 	zstd    *zstd.Decoder
 	source  bytes.Reader
-	scratch []byte // what Validate decompresses into
+	scratch []byte // the output buffer of Validate and Walk
 }
 
 // keptScratch is the largest buffer that a Decompressor keeps between calls. It leaves room for
 // what append adds to a full batch of 1 MiB, the default limit of clients.
 const keptScratch = 2 << 20
 
-// xerial is the beginning of snappy as Java's producers write it: magic, two version numbers, then blocks, each behind its
-// length, big endian:
+// xerial is the magic of the snappy framing that Java producers use. Two version numbers follow,
+// and then length-prefixed blocks. Big endian:
 //
-//	+---------------------------+-----------+--------------+-----------+-------+-----
+//	+-------------------------------+-----------+--------------+----------+-------+-----
 //	| 82 'S' 'N' 'A' 'P' 'P' 'Y' 00 | version 4 | compatible 4 | length 4 | block | …
-//	+---------------------------+-----------+--------------+-----------+-------+-----
+//	+-------------------------------+-----------+--------------+----------+-------+-----
 var xerial = []byte{0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0}
 
 const xerialHeader = 16
 
-// decompress appends to dst what src holds. It returns dst, as far as it got, also with an error: ErrMalformed, ErrTooLarge
-// or ErrCodec, wrapped.
+// decompress appends the decompressed form of src to dst. On an error it returns the partial output
+// too. Errors wrap ErrMalformed, ErrTooLarge or ErrCodec.
 func (d *Decompressor) decompress(dst []byte, c Codec, src []byte, limit int) ([]byte, error) {
 	d.source.Reset(src)
 	switch c {
@@ -75,7 +75,8 @@ func (d *Decompressor) resetGzip() (err error) {
 	return d.gzip.Reset(&d.source)
 }
 
-// One decoder, no goroutines: with a concurrency of 1 zstd works inside Read.
+// resetZstd prepares the decoder. With a concurrency of 1 it works inside Read and starts no
+// goroutines.
 func (d *Decompressor) resetZstd() (err error) {
 	if d.zstd == nil {
 		d.zstd, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
@@ -86,7 +87,8 @@ func (d *Decompressor) resetZstd() (err error) {
 	return d.zstd.Reset(&d.source)
 }
 
-// readUpTo appends all of r to dst, which grows as bytes really come: what a frame says of its size is not believed.
+// readUpTo appends all of r to dst. dst grows only as data arrives, because the size that a frame
+// declares is not trusted.
 func readUpTo(dst []byte, r io.Reader, c Codec, limit int) ([]byte, error) {
 	from := len(dst)
 	for {
@@ -109,7 +111,7 @@ func readUpTo(dst []byte, r io.Reader, c Codec, limit int) ([]byte, error) {
 	}
 }
 
-// readSnappy reads both forms: one raw block, and the framed one of Java's producers.
+// readSnappy reads either a raw block or the framing of Java producers.
 func readSnappy(dst, src []byte, limit int) ([]byte, error) {
 	if !bytes.HasPrefix(src, xerial) {
 		return readSnappyBlock(dst, src, limit)

@@ -7,15 +7,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// What is wrong with a batch. Every error of this package unwraps to one of these.
+// Every error of this package unwraps to one of these.
 var (
-	// ErrMalformed: the bytes are no batch of this format, or contradict themselves.
+	// ErrMalformed: the bytes are not a batch of this format, or are inconsistent.
 	ErrMalformed = errors.New("batch: malformed")
-	// ErrChecksum: the CRC32C does not match: the bytes were damaged on the way.
+	// ErrChecksum: the CRC32C does not match, so the bytes are corrupt.
 	ErrChecksum = errors.New("batch: checksum mismatch")
-	// ErrTooLarge: the batch, or what it decompresses to, is above the limit that was given.
+	// ErrTooLarge: the batch, or its decompressed form, exceeds the given limit.
 	ErrTooLarge = errors.New("batch: too large")
-	// ErrCodec: the compression is not known.
+	// ErrCodec: the compression codec is unknown.
 	ErrCodec = errors.New("batch: unknown codec")
 	// ErrMissingKey: a record has no key, and Limits.RequireKey is set.
 	ErrMissingKey = errors.New("batch: missing key")
@@ -40,7 +40,8 @@ func (e *MissingKeyError) Error() string {
 // Unwrap returns ErrMissingKey.
 func (e *MissingKeyError) Unwrap() error { return ErrMissingKey }
 
-// NewestError is ErrMalformed for a batch that is well formed but for the MaxTimestamp of its header: StampNewest mends it.
+// NewestError is ErrMalformed for a batch whose only fault is the MaxTimestamp in its header.
+// StampNewest corrects that.
 type NewestError struct {
 	Newest id.Timestamp // of the records
 	Header id.Timestamp

@@ -50,7 +50,7 @@ const (
 	attributesKnown        = attributeCodec | attributeAppendTime | attributeTransactional | attributeControl
 )
 
-// NoProducer, NoEpoch and NoSequence stand in the header of a batch whose producer is not idempotent.
+// NoProducer, NoEpoch and NoSequence are the header values of a batch that is not idempotent.
 const (
 	NoProducer id.Producer = -1
 	NoEpoch    int16       = -1
@@ -59,7 +59,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Header is everything a batch says before its records.
+// Header holds the fields that precede a batch's records.
 type Header struct {
 	BaseOffset      id.Offset
 	Length          int32 // bytes after the length field
@@ -75,19 +75,20 @@ type Header struct {
 	Records         int32
 }
 
-// Size returns the bytes of the whole batch.
+// Size returns the size of the whole batch in bytes.
 func (h Header) Size() int { return int(h.Length) + atTerm }
 
 // NextOffset returns the offset that follows the batch.
 func (h Header) NextOffset() id.Offset { return h.BaseOffset + id.Offset(h.LastOffsetDelta) + 1 }
 
-// Codec returns how the records are compressed. It may be one that is not known: Validate checks.
+// Codec returns the records' compression codec. It may be unknown; Validate checks that.
 func (h Header) Codec() Codec { return Codec(h.Attributes & attributeCodec) }
 
-// AppendTime tells whether every record's timestamp is the moment the leader appended the batch, which is MaxTimestamp.
+// AppendTime reports whether every record's timestamp is MaxTimestamp, the time at which the leader
+// appended the batch.
 func (h Header) AppendTime() bool { return h.Attributes&attributeAppendTime != 0 }
 
-// Idempotent tells whether the batch carries a producer id and sequence numbers.
+// Idempotent reports whether the batch has a producer ID and sequence numbers.
 func (h Header) Idempotent() bool { return h.Producer > 0 }
 
 // Transactional reports whether the batch belongs to a transaction. Markers do.
@@ -104,11 +105,12 @@ func (h Header) LastSequence() int32 {
 	return NextSequence(h.FirstSequence, h.LastOffsetDelta)
 }
 
-// NextSequence returns the sequence number n records after s. The numbers go from 0 to 2^31-1 and begin again.
+// NextSequence returns the sequence number n records after s. Sequence numbers wrap from 2^31-1 to
+// 0.
 func NextSequence(s, n int32) int32 { return int32((int64(s) + int64(n)) & math.MaxInt32) }
 
-// ParseHeader reads the header of the batch that b begins with; b may go on after the batch. It checks the magic, and that
-// the whole batch lies in b, but neither the checksum nor the records. It returns ErrMalformed, wrapped.
+// ParseHeader parses the header of the first batch in b. It checks the magic and that b holds the
+// whole batch, but not the checksum or the records. Errors wrap ErrMalformed.
 func ParseHeader(b []byte) (Header, error) {
 	if len(b) < HeaderSize {
 		return Header{}, fmt.Errorf("the batch has only %d bytes, too few for its header: %w", len(b), ErrMalformed)
@@ -140,8 +142,9 @@ func ParseHeader(b []byte) (Header, error) {
 	return h, nil
 }
 
-// Verify reads the header of the batch that b begins with and checks the checksum. It returns ErrMalformed or ErrChecksum,
-// wrapped. It is for batches that were validated once: from a disk, a peer or a broker.
+// Verify parses the header of the first batch in b and verifies the checksum. It is for batches
+// that were validated earlier, and come from a disk, a peer or a broker. Errors wrap ErrMalformed
+// or ErrChecksum.
 func Verify(b []byte) (Header, error) {
 	h, err := ParseHeader(b)
 	if err != nil {
@@ -161,8 +164,8 @@ func Stamp(b []byte, base id.Offset, term id.Term) {
 	binary.BigEndian.PutUint32(b[atTerm:], uint32(term))
 }
 
-// StampAppendTime makes t the timestamp of every record, in place, and computes the checksum anew. b must be exactly one
-// batch that passed ParseHeader.
+// StampAppendTime makes t the timestamp of every record, in place, and recomputes the checksum. b
+// must be exactly one batch that passed ParseHeader.
 func StampAppendTime(b []byte, t id.Timestamp) {
 	attributes := binary.BigEndian.Uint16(b[atAttributes:])
 	binary.BigEndian.PutUint16(b[atAttributes:], attributes|attributeAppendTime)
@@ -170,15 +173,15 @@ func StampAppendTime(b []byte, t id.Timestamp) {
 	binary.BigEndian.PutUint32(b[atCRC:], checksum(b))
 }
 
-// StampNewest writes the newest record's time into the header, in place, and computes the checksum anew. b must be exactly one batch that
-// passed ParseHeader.
+// StampNewest sets the header's MaxTimestamp in place, and recomputes the checksum. b must be
+// exactly one batch that passed ParseHeader.
 func StampNewest(b []byte, t id.Timestamp) {
 	binary.BigEndian.PutUint64(b[atMaxTimestamp:], uint64(t))
 	binary.BigEndian.PutUint32(b[atCRC:], checksum(b))
 }
 
-// Hole returns a batch without records that begins at an offset and ends before another: readers go on behind it. It covers 2^31 offsets at
-// most.
+// Hole returns a batch without records that covers the offsets [from, until), so that readers
+// continue after it. It covers at most 2^31 offsets.
 func Hole(from, until id.Offset) []byte {
 	b := make([]byte, HeaderSize)
 	binary.BigEndian.PutUint64(b, uint64(from))
@@ -187,7 +190,7 @@ func Hole(from, until id.Offset) []byte {
 	b[atMagic] = magic
 	binary.BigEndian.PutUint32(b[atLastOffsetDelta:], uint32(min(until-from-1, math.MaxInt32)))
 	for at := atFirstTimestamp; at < atRecords; at++ {
-		b[at] = 0xff // times, producer, epoch and sequence: none
+		b[at] = 0xff // -1 for the timestamps, producer, epoch and sequence
 	}
 	binary.BigEndian.PutUint32(b[atCRC:], checksum(b))
 	return b

@@ -2,13 +2,13 @@ package batch
 
 import "encoding/binary"
 
-// PartitionFor returns the partition of a key, as Kafka's default partitioner does: records of one key meet in one
-// partition whichever client in whichever language wrote them. partitions must be positive.
+// PartitionFor returns a key's partition as Kafka's default partitioner does, so that all clients
+// send a key to the same partition. partitions must be positive.
 func PartitionFor(key []byte, partitions int32) int32 {
 	return int32(murmur2(key)&0x7fffffff) % partitions
 }
 
-// murmur2 is Austin Appleby's MurmurHash2, 32 bits, with the seed that Kafka gives it.
+// murmur2 is Austin Appleby's 32-bit MurmurHash2, with Kafka's seed.
 func murmur2(data []byte) uint32 {
 	const (
 		seed = 0x9747b28c

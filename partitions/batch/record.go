@@ -15,7 +15,7 @@ type Record struct {
 	Headers   []RecordHeader
 }
 
-// RecordHeader is a name and a value that travel with a record. Names may repeat.
+// RecordHeader is a name and a value attached to a record. Names may repeat.
 type RecordHeader struct {
 	Key   string
 	Value []byte // nil differs from empty
@@ -28,22 +28,22 @@ type RecordHeader struct {
 //	+--------+------------+-----------------+--------------+---------+-----+-----------+-------+---------+----------+
 //	header: | key len | key | value len | value |
 //
-// length counts what follows it; attributes is one byte that means nothing yet.
+// length counts what follows it; attributes is one unused byte.
 
-// smallestRecord is the size of a record without key, value and headers: seven numbers of one byte.
+// smallestRecord is the size of a record without key, value and headers: seven one-byte fields.
 const smallestRecord = 7
 
-// view is a record as it lies in a batch. Its slices alias the batch.
+// view is a parsed record whose slices alias the batch.
 type view struct {
 	timestampDelta int64
 	offsetDelta    int32
 	key, value     []byte
-	headers        int    // how many
-	headerBytes    []byte // all of them, checked
+	headers        int    // the number of headers
+	headerBytes    []byte // the encoded headers, already validated
 }
 
-// readRecord reads the record that body begins with and returns what follows it. It is the one reader of records: it checks
-// every length, the headers' too, and allocates nothing.
+// readRecord parses the first record in body and returns the rest. It is the only record parser. It
+// checks every length, including those of headers, and does not allocate.
 func readRecord(body []byte, v *view) (rest []byte, ok bool) {
 	length, at := varintAt(body, 0)
 	if length < smallestRecord-1 || length > int64(len(body)-at) {
@@ -114,7 +114,7 @@ func (v *view) appendHeaders(dst []RecordHeader) []RecordHeader {
 	return dst
 }
 
-// readBytes reads a length and as many bytes; nil for the length -1. Bytes that are there are never nil.
+// readBytes reads a length-prefixed byte string. The value is nil only for the length -1.
 func readBytes(b []byte) (value, rest []byte, ok bool) {
 	n, b, ok := readLength(b)
 	switch {
@@ -142,7 +142,7 @@ func readVarint(b []byte) (int64, []byte, bool) {
 	return v, b[next:], true
 }
 
-// varintSize returns the bytes that binary.AppendVarint takes for v.
+// varintSize returns the encoded size of v.
 func varintSize(v int64) int {
 	n := 1
 	for u := uint64(v)<<1 ^ uint64(v>>63); u >= 0x80; u >>= 7 {
@@ -151,7 +151,7 @@ func varintSize(v int64) int {
 	return n
 }
 
-// bytesSize returns the bytes that appendBytes takes for v.
+// bytesSize returns how many bytes appendBytes appends for v.
 func bytesSize(v []byte) int {
 	if v == nil {
 		return 1

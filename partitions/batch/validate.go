@@ -9,10 +9,10 @@ import (
 
 // Limits bound a client's batch.
 type Limits struct {
-	Bytes         int // of the whole batch as it is
-	Decompressed  int // bytes of its records
+	Bytes         int // size of the whole batch, as received
+	Decompressed  int // size of its records after decompression
 	Records       int
-	Headers       int // over all records: whoever decodes the batch makes one value of each
+	Headers       int // over all records, because a decoder allocates a value for each
 	RecordHeaders int // of one record
 	// RequireKey rejects records without a key. An empty key is a key.
 	RequireKey bool
@@ -22,15 +22,19 @@ type Limits struct {
 	AllowTransactional bool
 }
 
-// Validate checks all that a broker must know of a client's batch before it is logged. b must be exactly one batch within
-// limits; its checksum must match, its count be its last offset delta + 1, its codec known, its control bit clear, its
-// transactional bit clear unless limits allow it, its times the producer's own, and every record well formed, with the offset
-// deltas 0, 1, 2… and the maximum of its timestamps as the header says it.
+// Validate checks a client's batch before it is appended to the log. It requires that:
+//   - b is exactly one batch, within limits, with a matching checksum and a known codec;
+//   - the control and append time bits are clear, and so is the transactional bit unless limits
+//     allow it;
+//   - every record is well formed, and the offset deltas are 0, 1, 2… up to the header's last
+//     offset delta, unless limits allow compacted batches;
+//   - the header's MaxTimestamp is the maximum of the records' timestamps.
 //
-// It returns ErrMalformed, ErrChecksum, ErrTooLarge or ErrCodec, wrapped; a *MissingKeyError only
-// for a batch with well-formed records; a *NewestError only for a batch that has no other fault.
-// An uncompressed batch costs no allocation. A compressed one makes a Decompressor: who validates many keeps one and calls its
-// Validate.
+// Errors wrap ErrMalformed, ErrChecksum, ErrTooLarge or ErrCodec. A *MissingKeyError is returned
+// only if the records are well formed, and a *NewestError only if the batch has no other fault.
+//
+// An uncompressed batch causes no allocation. A compressed one creates a Decompressor, so use
+// Decompressor.Validate for many batches.
 func Validate(b []byte, limits Limits) (Header, error) {
 	h, err := validateHeader(b, limits)
 	if err != nil {
@@ -42,7 +46,7 @@ func Validate(b []byte, limits Limits) (Header, error) {
 	return h, new(Decompressor).validateBody(h, b[HeaderSize:], limits)
 }
 
-// Validate is the function Validate with the readers and the buffer of d.
+// Validate is like the function Validate, but reuses the readers and the buffer of d.
 func (d *Decompressor) Validate(b []byte, limits Limits) (Header, error) {
 	h, err := validateHeader(b, limits)
 	if err != nil {

@@ -6,12 +6,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// Walk calls visit for each record of the batch that b begins with, in order, until visit returns false. It accepts what
-// Decode accepts, and holds one record at a time: a batch of very many tiny records costs no more than its bytes. The
-// record, its slices and its headers stand only until visit returns.
+// Walk calls visit for each record of the first batch in b, in order, until visit returns false. It
+// accepts the same batches as Decode, but holds one record at a time, so many tiny records need no
+// extra memory. The record, with its slices and headers, is valid only until visit returns.
 //
-// It returns ErrMalformed, ErrChecksum, ErrTooLarge (also for a record with more than maxHeaders headers) or ErrCodec,
-// wrapped; what was visited before was well formed.
+// Errors wrap ErrMalformed, ErrChecksum, ErrCodec or ErrTooLarge, which includes a record with more
+// than maxHeaders headers. Records visited before an error were well formed.
 func (d *Decompressor) Walk(b []byte, maxDecompressed, maxHeaders int, visit func(*Record) bool) error {
 	h, err := Verify(b)
 	if err != nil {

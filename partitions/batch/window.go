@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// maxWindow is the largest window that a zstd frame may ask of its readers, brokers and clients: what zstd's levels up to 19
-// use. Each reader holds a window in memory while it works.
+// maxWindow is the largest zstd window that brokers and clients accept. It is what zstd uses up to
+// level 19. Each reader holds one window in memory.
 const maxWindow = 8 << 20
 
 // The beginning of a zstd frame (RFC 8878, 3.1.1), little endian. Bit 5 of descriptor: there is no window byte.
@@ -24,23 +24,24 @@ const (
 	maxWindowByte = 13 << 3
 )
 
-// errWindow: the limit and the way out, for whoever reads the broker's refusal.
+// errWindow rejects a batch that needs a larger window.
 var errWindow = fmt.Errorf("the records need a zstd window above the limit of 8 MiB; compress at level 19 or below: %w",
 	ErrTooLarge)
 
-// Admit is Validate for a batch that comes from a producer and may be changed: one that asks for a larger zstd window than
-// readers take is made to ask for 8 MiB, where its records can be read so. Encoders that stream at zstd's highest levels ask for
-// 32 MiB and more, however few bytes come.
+// Admit is Validate for a producer's batch, which it may modify. If the batch declares a zstd
+// window above the limit, Admit lowers that to 8 MiB, and accepts the batch if it still decodes.
+// Streaming encoders at zstd's highest levels declare 32 MiB or more, even for tiny inputs.
 func (d *Decompressor) Admit(b []byte, limits Limits) (Header, error) {
 	narrowed := narrowWindow(b)
 	h, err := d.Validate(b, limits)
-	if narrowed && errors.Is(err, ErrMalformed) && !errors.As(err, new(*NewestError)) { // a repetition of what lies too far back, as a rule
+	if narrowed && errors.Is(err, ErrMalformed) && !errors.As(err, new(*NewestError)) { // usually a match beyond the narrowed window
 		return Header{}, errWindow
 	}
 	return h, err
 }
 
-// narrowWindow changes the window in place, and computes the checksum anew. A batch that is damaged stays as it is.
+// narrowWindow lowers the declared window in place, recomputes the checksum, and reports whether it
+// did. It leaves a corrupt batch unchanged.
 func narrowWindow(b []byte) bool {
 	h, err := ParseHeader(b)
 	if err != nil || h.Codec() != Zstd || h.Size() != len(b) {

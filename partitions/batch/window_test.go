@@ -45,7 +45,8 @@ func streamed(t *testing.T, window int, values ...[]byte) []byte {
 	return data
 }
 
-// Clients that leave out the newest time of a batch may have compressed it with a large window, too: who stamps the time has to hear of it.
+// A batch may both lack its max timestamp and declare a large window. The caller still needs the
+// NewestError, to stamp it.
 func TestAdmitTellsTheNewestTimeOfNarrowedBatches(t *testing.T) {
 	data := streamed(t, 32<<20, []byte("a"))
 	StampNewest(data, -1)
