@@ -7,7 +7,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// Coder writes values, or reads them: see Writer and Reader. After the first thing that cannot be read everything stays zero.
+// Coder encodes or decodes values: see Writer and Reader. After the first decoding error, all
+// further values are zero.
 type Coder struct {
 	bytes   []byte // written so far, or not read yet
 	reading bool
@@ -23,16 +24,16 @@ func Reader(b []byte) *Coder { return &Coder{bytes: b, reading: true} }
 // Written returns what a writer has written.
 func (c *Coder) Written() []byte { return c.bytes }
 
-// Whole tells whether a reader found all that was asked for, and nothing more.
+// Whole reports whether a reader has decoded its whole input without error.
 func (c *Coder) Whole() bool { return !c.bad && len(c.bytes) == 0 }
 
-// Reading tells which of both ways the values go.
+// Reading reports whether the Coder decodes.
 func (c *Coder) Reading() bool { return c.reading }
 
-// Refuse has a reader treat what it read as malformed.
+// Refuse marks a reader's input as malformed.
 func (c *Coder) Refuse() { c.bad, c.bytes = true, nil }
 
-// Uint codes a number that is never negative.
+// Uint codes an unsigned integer.
 func Uint[T ~uint8 | ~uint16 | ~uint32 | ~uint64](c *Coder, v *T) {
 	if !c.reading {
 		c.bytes = binary.AppendUvarint(c.bytes, uint64(*v))
@@ -46,7 +47,7 @@ func Uint[T ~uint8 | ~uint16 | ~uint32 | ~uint64](c *Coder, v *T) {
 	}
 }
 
-// Int codes a number that may be negative.
+// Int codes a signed integer.
 func Int[T ~int8 | ~int16 | ~int32 | ~int64](c *Coder, v *T) {
 	if !c.reading {
 		c.bytes = binary.AppendVarint(c.bytes, int64(*v))
@@ -61,7 +62,7 @@ func Int[T ~int8 | ~int16 | ~int32 | ~int64](c *Coder, v *T) {
 	}
 }
 
-// uvarint reads a number in its shortest form.
+// uvarint reads a varint, which must be minimally encoded.
 func (c *Coder) uvarint() uint64 {
 	v, n := binary.Uvarint(c.bytes)
 	if n <= 0 || n > 1 && c.bytes[n-1] == 0 { // a last byte of 0 is padding
@@ -72,7 +73,7 @@ func (c *Coder) uvarint() uint64 {
 	return v
 }
 
-// Bool codes a truth.
+// Bool codes a boolean.
 func (c *Coder) Bool(v *bool) {
 	b := uint8(0)
 	if *v {
@@ -94,7 +95,7 @@ func Text[T ~string](c *Coder, v *T) {
 	c.bytes = append(binary.AppendUvarint(c.bytes, uint64(len(*v))), *v...)
 }
 
-// Bytes codes a list of bytes. An empty one is read as nil.
+// Bytes codes a byte slice. An empty one is read as nil.
 func (c *Coder) Bytes(v *[]byte) {
 	if c.reading {
 		*v = append([]byte(nil), c.take()...)
@@ -103,7 +104,7 @@ func (c *Coder) Bytes(v *[]byte) {
 	c.bytes = append(binary.AppendUvarint(c.bytes, uint64(len(*v))), *v...)
 }
 
-// take reads a length and as many bytes, which still belong to what is read.
+// take reads a length-prefixed byte string. The result aliases the input.
 func (c *Coder) take() []byte {
 	n := c.count(1)
 	taken := c.bytes[:n]
@@ -111,7 +112,8 @@ func (c *Coder) take() []byte {
 	return taken
 }
 
-// count reads a number of things of at least size bytes each, which must still be there: no count makes room for what cannot follow.
+// count reads the length of a list whose items take at least size bytes each. It fails if the
+// remaining input cannot hold them, which bounds allocations.
 func (c *Coder) count(size int) int {
 	n := c.uvarint()
 	if n > uint64(len(c.bytes)/size) {

@@ -1,6 +1,7 @@
-// Package codec turns the values of commands, snapshots and requests into bytes and back. One function lists the fields of a value, and
-// serves both ways: what is written and what is read cannot differ.
+// Package codec encodes and decodes commands, snapshots and requests. One function lists a value's
+// fields and serves both directions, so the encoder and the decoder cannot disagree.
 //
-// Numbers are varints, lists and texts begin with their length. Equal values have equal bytes, and bytes that are not the shortest form
-// of a value are refused: what was read and is written again is the same.
+// Numbers are varints, and lists and strings are length-prefixed. The encoding is canonical: equal
+// values have equal bytes, and any longer form of a value is rejected. So decoding and encoding
+// again gives the same bytes.
 package codec

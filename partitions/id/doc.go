@@ -1,5 +1,5 @@
-// Package id holds the distinct types by which the rooms name things, so that an offset is never passed for an index nor
-// a node for a replica.
+// Package id defines distinct types for identifiers and positions, so that an offset cannot be
+// passed as an index, or a node as a replica.
 //
-// It is a leaf: it imports no room and decides nothing. Every room may import it.
+// It imports no other package of Troupe, and every package may import it.
 package id

@@ -11,20 +11,20 @@ import (
 	"strings"
 )
 
-// ErrMalformed is returned by the Parse functions for text that names no identifier of the kind asked for.
+// ErrMalformed is returned by the Parse functions for text that is not a valid identifier.
 var ErrMalformed = errors.New("id: malformed identifier")
 
-// Topic is the name people give a topic. Names can be used again; a TopicID cannot.
+// Topic is a topic's name. A name can be reused; a TopicID cannot.
 type Topic string
 
-// TopicID names one life of a topic: the catalog counts them up, so a name deleted and created again is another topic.
-// Zero names none.
+// TopicID identifies a topic. The catalog allocates IDs in ascending order, so a topic that is
+// deleted and created again gets a new one. Zero means none.
 type TopicID uint64
 
 // String prints the id as "t17".
 func (t TopicID) String() string { return "t" + strconv.FormatUint(uint64(t), 10) }
 
-// Partition names one partition: the unit of order, leadership and placement.
+// Partition identifies a partition, the unit of ordering, leadership and placement.
 type Partition struct {
 	Topic  TopicID
 	Number int32 // counted from 0 within the topic
@@ -46,23 +46,26 @@ func (p Partition) Compare(q Partition) int {
 	return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Number, q.Number))
 }
 
-// Cluster names a cluster: drawn at random when it is created, the same on every one of its brokers. Zero is "none yet".
+// Cluster identifies a cluster. It is chosen at random when the cluster is created, and shared by
+// all its brokers. Zero means none yet.
 type Cluster uint64
 
 // String prints the id as 16 hexadecimal digits.
 func (c Cluster) String() string { return fmt.Sprintf("%016x", uint64(c)) }
 
-// Epoch tells which catalog a cluster follows: its number counts how often the catalog lost its majority for ever and was recovered
-// from one survivor, and its mark, drawn at random, tells two recoveries apart that know nothing of each other. Zero: it never was.
+// Epoch identifies the catalog history that a cluster follows. Its high 32 bits count the
+// recoveries of the catalog from a lost majority. Its low 32 bits are random, and distinguish
+// independent recoveries. Zero means that there was no recovery.
 type Epoch uint64
 
-// Next draws an epoch that follows e.
+// Next returns a random epoch whose number follows that of e.
 func (e Epoch) Next(r *rand.Rand) Epoch { return Epoch(uint64(e.Number()+1)<<32 | uint64(r.Uint32())) }
 
-// Number counts the recoveries.
+// Number returns the number of recoveries.
 func (e Epoch) Number() uint32 { return uint32(e >> 32) }
 
-// String prints the number, the mark in hexadecimal, and two digits that a mistyped one does not match: "2-9c0ffee1d3".
+// String prints the number, the random part in hexadecimal, and two check digits that catch typing
+// errors: "2-9c0ffee1d3".
 func (e Epoch) String() string {
 	if e == 0 {
 		return "0"
@@ -70,28 +73,29 @@ func (e Epoch) String() string {
 	return fmt.Sprintf("%d-%08x%02x", e.Number(), uint32(e), byte(crc32.ChecksumIEEE(binary.BigEndian.AppendUint64(nil, uint64(e)))))
 }
 
-// ParseEpoch reads what Epoch.String prints of any but zero. It returns ErrMalformed for anything else.
+// ParseEpoch parses the String of a nonzero Epoch. It returns ErrMalformed for anything else.
 func ParseEpoch(s string) (Epoch, error) {
 	number, mark, _ := strings.Cut(s, "-")
 	n, err := strconv.ParseUint(number, 10, 32)
-	m, wrong := strconv.ParseUint(mark, 16, 40)
-	if e := Epoch(n<<32 | m>>8); err == nil && wrong == nil && n > 0 && e.String() == s {
+	m, markErr := strconv.ParseUint(mark, 16, 40)
+	if e := Epoch(n<<32 | m>>8); err == nil && markErr == nil && n > 0 && e.String() == s {
 		return e, nil
 	}
 	return 0, fmt.Errorf("epoch %q: %w", s, ErrMalformed)
 }
 
-// Level is a feature level: what brokers write for each other to read, and the rules by which all of them judge it. It counts up from
-// 1; package catalog says what each one brings. Zero: nobody said.
+// Level is a feature level, which determines the formats that brokers write for each other and the
+// rules that they apply. Levels count from 1, and package catalog describes them. Zero means
+// unknown.
 type Level uint16
 
-// Node names a broker for as long as its data directory lives. Zero names none.
+// Node identifies a broker for the lifetime of its data directory. Zero means none.
 type Node uint64
 
 // String prints the id as 16 hexadecimal digits.
 func (n Node) String() string { return fmt.Sprintf("%016x", uint64(n)) }
 
-// ParseNode reads what Node.String prints. It returns ErrMalformed for anything else.
+// ParseNode parses the output of Node.String. It returns ErrMalformed for anything else.
 func ParseNode(s string) (Node, error) {
 	v, err := strconv.ParseUint(s, 16, 64)
 	if err != nil || v == 0 || len(s) != 16 {
@@ -100,10 +104,10 @@ func ParseNode(s string) (Node, error) {
 	return Node(v), nil
 }
 
-// NewNode draws a node id from r.
+// NewNode returns a random node ID.
 func NewNode(r *rand.Rand) Node { return Node(nonZero(r)) }
 
-// NewCluster draws a cluster id from r.
+// NewCluster returns a random cluster ID.
 func NewCluster(r *rand.Rand) Cluster { return Cluster(nonZero(r)) }
 
 func nonZero(r *rand.Rand) uint64 {
@@ -114,21 +118,22 @@ func nonZero(r *rand.Rand) uint64 {
 	}
 }
 
-// Replica names one copy of one partition, unique in its cluster and never used again; it belongs to one node for ever.
-// It is also the replica's id inside raft. Zero names none.
+// Replica identifies one copy of a partition, and is also its Raft ID. It is unique in the cluster,
+// never reused, and never moves to another node. Zero means none.
 type Replica uint64
 
 // Index is a position in a replica's log, counted in entries from 1. Not every entry holds records: see Offset.
 type Index uint64
 
-// Term numbers the reigns of leaders (Kafka calls it the leader epoch).
+// Term is a Raft term. Kafka calls it the leader epoch.
 type Term uint64
 
-// Offset numbers the records of a partition: dense, from 0, never used twice.
+// Offset is the position of a record in its partition. Offsets are consecutive from 0, and never
+// reused.
 type Offset int64
 
-// Producer names a producer whose repeated sends are recognised. Zero and below name none.
+// Producer identifies an idempotent producer. Zero and negative values mean none.
 type Producer int64
 
-// Timestamp is a moment in milliseconds since 1970-01-01 UTC, the unit of Kafka's record batches.
+// Timestamp is a time in milliseconds since 1970-01-01 UTC, as in Kafka's record batches.
 type Timestamp int64

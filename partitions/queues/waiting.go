@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// readPatience is how long a request stays past its Until while its records are read from disk.
-const readPatience = time.Second
+// readTimeout is how long a request stays past its Until while its records are read from disk.
+const readTimeout = time.Second
 
 // errReading means that delivery continues when the queue's Read is done. It is never returned to a client.
 var errReading = errors.New("queues: waiting for a read")
@@ -55,7 +55,7 @@ func (q *queue) serveWaiting() time.Duration {
 	q.endWaits(nil, func(c *call) bool {
 		until := c.Until
 		if err == errReading {
-			until = max(until, c.arrived+readPatience)
+			until = max(until, c.arrived+readTimeout)
 		}
 		if until > now {
 			wakeAt = min(wakeAt, until)

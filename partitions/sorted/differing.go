@@ -5,8 +5,8 @@ import (
 	"iter"
 )
 
-// Differing iterates over the keys whose values differ between two maps, and those that only one of them has, in their order. It passes over
-// what the maps share without looking at it.
+// Differing iterates, in order, over the keys that have different values in a and b or are in only
+// one of them. It skips chunks that the maps share.
 func Differing[K cmp.Ordered, V comparable](a, b Map[K, V]) iter.Seq[K] {
 	return func(yield func(K) bool) {
 		p, q := cursor[K, V]{m: a}, cursor[K, V]{m: b}
@@ -37,10 +37,10 @@ func Differing[K cmp.Ordered, V comparable](a, b Map[K, V]) iter.Seq[K] {
 	}
 }
 
-// cursor is a place in a map.
+// cursor is a position in a map.
 type cursor[K cmp.Ordered, V any] struct {
 	m         Map[K, V]
-	chunk, at int // at is an entry of the chunk, or 0 where that is the end of the map
+	chunk, at int // at indexes the chunk's entries; it is 0 at the end of the map
 }
 
 func (c *cursor[K, V]) done() bool { return c.chunk == len(c.m.chunks) }

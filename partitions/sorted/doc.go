@@ -1,4 +1,5 @@
-// Package sorted has an immutable map, ordered by its keys. With and Without return a changed copy that shares everything else with the original. So
-// changing a state of ten thousand entries costs a few copies, readers need no lock, and two states can be compared without looking at what they
+// Package sorted provides an immutable map that is ordered by key. With and Without return a
+// changed copy that shares most of its memory with the original. So a change to a map of ten
+// thousand entries copies little, readers need no lock, and comparing two maps skips what they
 // share.
 package sorted

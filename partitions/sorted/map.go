@@ -6,14 +6,15 @@ import (
 	"slices"
 )
 
-// most bounds the entries of a chunk. With copies one chunk and the list of them: that is least where both are about as long, at some ten
-// thousand entries.
-const most = 128
+// maxChunk bounds the entries of a chunk. With copies one chunk and the list of chunks. That is
+// cheapest when both have about the same length, which they do at some ten thousand entries.
+const maxChunk = 128
 
 // Map is an immutable map, ordered by key. The zero value is empty and ready to use.
 //
-// Invariants: no chunk is empty, has more than most entries, or changes once it is in a map; first[i] is the first key of chunks[i]; keys
-// ascend within a chunk and from chunk to chunk. Two neighbours have more than half of most entries together.
+// Invariants: a chunk has 1 to maxChunk entries, and never changes once it is in a map; first[i] is
+// the first key of chunks[i]; keys ascend within and across chunks; two adjacent chunks together
+// have more than maxChunk/2 entries.
 type Map[K cmp.Ordered, V any] struct {
 	first  []K
 	chunks []*chunk[K, V]
@@ -38,10 +39,10 @@ func upTo[K cmp.Ordered](keys []K, k K) int {
 	return low
 }
 
-// Len returns how many entries there are.
+// Len returns the number of entries.
 func (m Map[K, V]) Len() int { return m.length }
 
-// At returns the value of a key; the zero value where there is none.
+// At returns the value of a key, or the zero value if it is absent.
 func (m Map[K, V]) At(k K) V {
 	v, _ := m.Get(k)
 	return v
@@ -58,7 +59,8 @@ func (m Map[K, V]) Get(k K) (v V, found bool) {
 	return v, false
 }
 
-// Nearest returns the value of the last key that is not above k, or of the first one; the zero value where the map is empty.
+// Nearest returns the value of the last key that is not above k, or of the first key if there is
+// none. It returns the zero value for an empty map.
 func (m Map[K, V]) Nearest(k K) (v V) {
 	if m.length == 0 {
 		return v
@@ -67,7 +69,7 @@ func (m Map[K, V]) Nearest(k K) (v V) {
 	return c.values[max(upTo(c.keys, k)-1, 0)]
 }
 
-// With returns the map with another value for a key.
+// With returns a copy of the map in which k has the value v.
 func (m Map[K, V]) With(k K, v V) Map[K, V] {
 	if m.length == 0 {
 		return Map[K, V]{first: []K{k}, chunks: []*chunk[K, V]{{keys: []K{k}, values: []V{v}}}, length: 1}
@@ -81,17 +83,17 @@ func (m Map[K, V]) With(k K, v V) Map[K, V] {
 		return m.replace(i, i+1, 0, same)
 	}
 	larger := &chunk[K, V]{keys: insert(c.keys, at, k), values: insert(c.values, at, v)}
-	if len(larger.keys) <= most {
+	if len(larger.keys) <= maxChunk {
 		return m.replace(i, i+1, 1, larger)
 	}
-	half := most / 2
-	if at == most && i == len(m.chunks)-1 {
-		half = most // keys that ascend fill each chunk
+	half := maxChunk / 2
+	if at == maxChunk && i == len(m.chunks)-1 {
+		half = maxChunk // so that ascending insertions fill each chunk
 	}
 	return m.replace(i, i+1, 1, larger.slice(0, half), larger.slice(half, len(larger.keys)))
 }
 
-// Without returns the map without a key.
+// Without returns a copy of the map without k.
 func (m Map[K, V]) Without(k K) Map[K, V] {
 	if _, found := m.Get(k); !found {
 		return m
@@ -101,11 +103,11 @@ func (m Map[K, V]) Without(k K) Map[K, V] {
 	at := upTo(c.keys, k) - 1
 	smaller := &chunk[K, V]{keys: remove(c.keys, at), values: remove(c.values, at)}
 	from, to := i, i+1
-	if i > 0 && len(m.chunks[i-1].keys)+len(smaller.keys) <= most/2 {
+	if i > 0 && len(m.chunks[i-1].keys)+len(smaller.keys) <= maxChunk/2 {
 		from--
 		smaller = m.chunks[i-1].join(smaller)
 	}
-	if to < len(m.chunks) && len(smaller.keys)+len(m.chunks[to].keys) <= most/2 {
+	if to < len(m.chunks) && len(smaller.keys)+len(m.chunks[to].keys) <= maxChunk/2 {
 		smaller = smaller.join(m.chunks[to])
 		to++
 	}
@@ -115,7 +117,8 @@ func (m Map[K, V]) Without(k K) Map[K, V] {
 	return m.replace(from, to, -1, smaller)
 }
 
-// replace returns the map with other chunks in place of those in [from, to), and so many entries more.
+// replace returns a copy of the map in which with replaces the chunks in [from, to). more is the
+// change in the number of entries.
 func (m Map[K, V]) replace(from, to, more int, with ...*chunk[K, V]) Map[K, V] {
 	n := len(m.chunks) - (to - from) + len(with)
 	next := Map[K, V]{first: make([]K, 0, n), chunks: make([]*chunk[K, V], 0, n), length: m.length + more}

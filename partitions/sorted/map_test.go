@@ -68,10 +68,10 @@ func TestMapsAreAsPlainOnes(t *testing.T) {
 func check(t *testing.T, m Map[int, int]) {
 	t.Helper()
 	for i, c := range m.chunks {
-		if n := len(c.keys); n == 0 || n > most || n != len(c.values) || c.keys[0] != m.first[i] || !slices.IsSorted(c.keys) {
+		if n := len(c.keys); n == 0 || n > maxChunk || n != len(c.values) || c.keys[0] != m.first[i] || !slices.IsSorted(c.keys) {
 			t.Fatalf("chunk %d of %d entries begins at %d", i, n, m.first[i])
 		}
-		if i > 0 && (m.chunks[i-1].keys[len(m.chunks[i-1].keys)-1] >= c.keys[0] || len(m.chunks[i-1].keys)+len(c.keys) <= most/2) {
+		if i > 0 && (m.chunks[i-1].keys[len(m.chunks[i-1].keys)-1] >= c.keys[0] || len(m.chunks[i-1].keys)+len(c.keys) <= maxChunk/2) {
 			t.Fatalf("chunks %d and %d overlap, or should be one", i-1, i)
 		}
 	}
