@@ -8,12 +8,12 @@ import (
 	"strconv"
 )
 
-// bindAddress reads where gossip listens. It returns ErrNoSecret if that can be reached from other machines and there is no
-// key.
+// bindAddress parses and resolves the address that gossip listens on. It returns ErrNoSecret if the
+// address is not loopback and there is no key.
 func bindAddress(ctx context.Context, bind string, secret bool) (ip net.IP, port int, err error) {
 	host, text, err := net.SplitHostPort(bind)
-	number, bad := strconv.ParseUint(text, 10, 16)
-	if err != nil || bad != nil {
+	number, portErr := strconv.ParseUint(text, 10, 16)
+	if err != nil || portErr != nil {
 		return nil, 0, fmt.Errorf("invalid value %q for --gossip: must be HOST:PORT: %w", bind, ErrOption)
 	}
 	ip = net.IPv4zero
@@ -28,7 +28,8 @@ func bindAddress(ctx context.Context, bind string, secret bool) (ip net.IP, port
 	return ip, int(number), nil
 }
 
-// advertised finds the address at which others reach this broker. nil: the one that it is bound to, or memberlist's choice.
+// advertised returns the address at which other brokers reach this one. nil means the bind address,
+// or memberlist's choice.
 func advertised(ctx context.Context, host string, bind net.IP, seeds []seed) (net.IP, error) {
 	if host != "" {
 		ip, err := lookUp(ctx, host)
@@ -72,7 +73,7 @@ func lookUp(ctx context.Context, host string) (net.IP, error) {
 	return ips[0], nil
 }
 
-// resolve looks up the present addresses of seeds. A seed that cannot be resolved has none.
+// resolve looks up the current addresses of the seeds. A seed that cannot be resolved gets none.
 func resolve(ctx context.Context, names []string) (seeds []seed, problems []error) {
 	for _, name := range names {
 		s := seed{name: name}
@@ -93,13 +94,13 @@ func resolve(ctx context.Context, names []string) (seeds []seed, problems []erro
 	return seeds, problems
 }
 
-// onLoopback tells whether only this machine reaches an ip:port.
+// onLoopback reports whether an ip:port is a loopback address.
 func onLoopback(address string) bool {
 	at, err := netip.ParseAddrPort(address)
 	return err == nil && at.Addr().IsLoopback()
 }
 
-// gossipAddress writes an address as serf knows it.
+// gossipAddress formats an address as serf does.
 func gossipAddress(ip net.IP, port uint16) string {
 	address, _ := netip.AddrFromSlice(ip)
 	return netip.AddrPortFrom(address.Unmap(), port).String()

@@ -30,12 +30,12 @@ func TestAdmission(t *testing.T) {
 		"a lower one of a dead one":       {dead, 4, 50, "there:1", ErrTwin},
 	} {
 		a := admission{self: Member{Node: 1}, known: NewView(1, []Member{test.known})}
-		heard := Member{Node: 2, Incarnation: test.incarnation, Nonce: test.nonce, Gossip: test.gossip}
-		if err := a.start(heard); !errors.Is(err, test.want) {
+		other := Member{Node: 2, Incarnation: test.incarnation, Nonce: test.nonce, Gossip: test.gossip}
+		if err := a.checkIncarnation(other); !errors.Is(err, test.want) {
 			t.Errorf("%s: %v", name, err)
 		}
-		heard.Node = 3
-		if err := a.start(heard); err != nil {
+		other.Node = 3
+		if err := a.checkIncarnation(other); err != nil {
 			t.Errorf("%s, but of an unknown node: %v", name, err)
 		}
 	}
@@ -48,7 +48,7 @@ func TestPastIsNoTwin(t *testing.T) {
 		gossip      string
 		want        bool
 	}{{4, "here:1", true}, {4, "there:1", false}, {5, "here:1", false}, {6, "here:1", false}} {
-		if got := a.past(Member{Node: 2, Incarnation: test.incarnation, Gossip: test.gossip}); got != test.want {
+		if got := a.isEarlierStart(Member{Node: 2, Incarnation: test.incarnation, Gossip: test.gossip}); got != test.want {
 			t.Errorf("incarnation %d at %s: %v", test.incarnation, test.gossip, got)
 		}
 	}
@@ -56,12 +56,12 @@ func TestPastIsNoTwin(t *testing.T) {
 
 func TestAdmissionOfClusters(t *testing.T) {
 	for _, test := range []struct {
-		self, heard id.Cluster
+		self, other id.Cluster
 		want        error
 	}{{1, 1, nil}, {1, 0, nil}, {0, 1, nil}, {0, 0, nil}, {1, 2, ErrForeign}} {
 		a := admission{self: Member{Cluster: test.self}}
-		if err := a.cluster(Member{Cluster: test.heard}); !errors.Is(err, test.want) {
-			t.Errorf("cluster %d hears of %d: %v", test.self, test.heard, err)
+		if err := a.checkCluster(Member{Cluster: test.other}); !errors.Is(err, test.want) {
+			t.Errorf("cluster %d hears of %d: %v", test.self, test.other, err)
 		}
 	}
 }
@@ -74,35 +74,35 @@ func TestAdmissionOfEpochs(t *testing.T) {
 	dead := alive
 	dead.Alive = false
 	for name, test := range map[string]struct {
-		self, heard id.Epoch
+		self, other id.Epoch
 		known       Member
 		gossip      string
 		cluster     id.Cluster
 		refused     bool
 		stop        bool
 	}{
-		"the same":                           {self: two, heard: two, gossip: "here:1", cluster: 1},
+		"the same":                           {self: two, other: two, gossip: "here:1", cluster: 1},
 		"none there":                         {self: two, gossip: "here:1"},
-		"a lower one":                        {self: two, heard: one, gossip: "here:1", cluster: 1, refused: true},
+		"a lower one":                        {self: two, other: one, gossip: "here:1", cluster: 1, refused: true},
 		"the one before all":                 {self: one, gossip: "here:1", cluster: 1, refused: true},
-		"a higher one":                       {self: one, heard: two, gossip: "here:1", cluster: 1, refused: true, stop: true},
-		"the first one":                      {heard: one, gossip: "here:1", cluster: 1, refused: true, stop: true},
-		"another of the same number":         {self: two, heard: other, gossip: "here:1", cluster: 1, refused: true, stop: true},
-		"a higher one, restarted in place":   {self: one, heard: two, known: alive, gossip: "here:1", cluster: 1, refused: true, stop: true},
-		"a higher one, restarted elsewhere":  {self: one, heard: two, known: dead, gossip: "there:1", cluster: 1, refused: true, stop: true},
-		"a higher one, of a copy that lives": {self: one, heard: two, known: alive, gossip: "there:1", cluster: 1, refused: true},
+		"a higher one":                       {self: one, other: two, gossip: "here:1", cluster: 1, refused: true, stop: true},
+		"the first one":                      {other: one, gossip: "here:1", cluster: 1, refused: true, stop: true},
+		"another of the same number":         {self: two, other: other, gossip: "here:1", cluster: 1, refused: true, stop: true},
+		"a higher one, restarted in place":   {self: one, other: two, known: alive, gossip: "here:1", cluster: 1, refused: true, stop: true},
+		"a higher one, restarted elsewhere":  {self: one, other: two, known: dead, gossip: "there:1", cluster: 1, refused: true, stop: true},
+		"a higher one, of a copy that lives": {self: one, other: two, known: alive, gossip: "there:1", cluster: 1, refused: true},
 	} {
 		a := admission{self: Member{Node: 1, Cluster: 1, Epoch: test.self}, known: NewView(1, []Member{test.known})}
-		heard := Member{Node: 2, Incarnation: 6, Nonce: 60, Cluster: test.cluster, Epoch: test.heard, Gossip: test.gossip}
-		err := a.cluster(heard)
+		other := Member{Node: 2, Incarnation: 6, Nonce: 60, Cluster: test.cluster, Epoch: test.other, Gossip: test.gossip}
+		err := a.checkCluster(other)
 		if refused := errors.Is(err, ErrEpoch); refused != test.refused || !refused && err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if test.refused && a.superseded(heard) != test.stop {
+		if test.refused && a.superseded(other) != test.stop {
 			t.Errorf("%s: this broker must stop: %v", name, !test.stop)
 		}
-		heard.Node = 1
-		if err := a.cluster(heard); err != nil {
+		other.Node = 1
+		if err := a.checkCluster(other); err != nil {
 			t.Errorf("%s, but of this very broker: %v", name, err)
 		}
 	}
@@ -135,8 +135,8 @@ func TestDuplicateRule(t *testing.T) {
 		"both serve, and the other is old": {5, 51, "there:1", "p:1", duplicateRule{serves: true, young: true, lasting: true}, ErrTwin, true},
 		"both serve, and this one is old":  {5, 49, "there:1", "p:1", duplicateRule{serves: true, lasting: true}, ErrTwin, false},
 	} {
-		heard := Member{Node: 1, Incarnation: test.incarnation, Nonce: test.nonce, Gossip: test.gossip, Peer: test.peer}
-		p, found := test.is.problem(self, heard)
+		other := Member{Node: 1, Incarnation: test.incarnation, Nonce: test.nonce, Gossip: test.gossip, Peer: test.peer}
+		p, found := test.is.problem(self, other)
 		if found != (test.want != nil) || found && !errors.Is(p, test.want) || p.Stop != test.stop {
 			t.Errorf("%s: %v, stop %v", name, p.Err, p.Stop)
 		}
@@ -168,7 +168,7 @@ func TestFlappingIsDamped(t *testing.T) {
 	}
 	for range 20 {
 		see(false, false, false, 0)
-		see(true, false, false, min(f.of[1].risen.Add(mostFlapHold).Sub(now), flapHold<<min(f.of[1].failures-2, 10)))
+		see(true, false, false, min(f.of[1].recovered.Add(maxFlapHold).Sub(now), flapHold<<min(f.of[1].failures-2, 10)))
 	}
 	now = now.Add(flapMemory + 1)
 	see(true, false, true, 0)

@@ -5,51 +5,53 @@ import (
 	"slices"
 )
 
-// share is the even load of a site. Where whole units cannot be dealt out alike, least and most are one apart and either is
-// even: nothing moves for the sake of a unit that several deserve alike.
-type share struct{ least, most int }
+// share is the even load of a site. If the units do not divide evenly, low and high differ by one
+// and both count as even, so that nothing moves for a unit to which several sites have an equal
+// claim.
+type share struct{ low, high int }
 
-// even deals total units to sites, each to the site that has the fewest, never more than a site's limit nor than the room of its group.
-func even(total int, limits, groups, room []int) []share {
-	dealt, left := make([]int, len(limits)), slices.Clone(room)
-	last := make([]int, len(room)) // what the site that got its group's last unit had then
+// evenShares distributes total units, each to the site that has the fewest, without exceeding a
+// site's limit or its group's capacity.
+func evenShares(total int, limits, groups, capacity []int) []share {
+	assigned, left := make([]int, len(limits)), slices.Clone(capacity)
+	last := make([]int, len(capacity)) // for each group, the load of the site that got its last unit
 	lastOfAll := 0
-	// next returns the site with the fewest among those of which ask is true, or -1.
-	next := func(ask func(site int) bool) int {
+	// next returns the eligible site with the fewest units, or -1.
+	next := func(eligible func(site int) bool) int {
 		best := -1
-		for i := range dealt {
-			if dealt[i] < limits[i] && ask(i) && (best < 0 || dealt[i] < dealt[best]) {
+		for i := range assigned {
+			if assigned[i] < limits[i] && eligible(i) && (best < 0 || assigned[i] < assigned[best]) {
 				best = i
 			}
 		}
 		return best
 	}
-	hasRoom := func(site int) bool { return left[groups[site]] > 0 }
+	hasCapacity := func(site int) bool { return left[groups[site]] > 0 }
 	for range total {
-		best := next(hasRoom)
+		best := next(hasCapacity)
 		if best < 0 {
 			break
 		}
-		dealt[best]++
+		assigned[best]++
 		left[groups[best]]--
-		last[groups[best]], lastOfAll = dealt[best], dealt[best]
+		last[groups[best]], lastOfAll = assigned[best], assigned[best]
 	}
-	shares := make([]share, len(dealt))
-	for i := range dealt {
-		rivals, served := hasRoom, lastOfAll
-		if !hasRoom(i) {
+	shares := make([]share, len(assigned))
+	for i := range assigned {
+		rivals, served := hasCapacity, lastOfAll
+		if !hasCapacity(i) {
 			rivals, served = func(site int) bool { return groups[site] == groups[i] }, last[groups[i]]
 		}
-		shares[i] = share{least: dealt[i], most: dealt[i]}
+		shares[i] = share{low: assigned[i], high: assigned[i]}
 		if rival := next(rivals); rival >= 0 && served > 0 {
-			shares[i].least = min(dealt[i], dealt[rival])
-			shares[i].most = min(max(dealt[i], served), limits[i])
+			shares[i].low = min(assigned[i], assigned[rival])
+			shares[i].high = min(max(assigned[i], served), limits[i])
 		}
 	}
 	return shares
 }
 
-// balance evens out loads by moving one unit at a time, as few as will do.
+// balance evens out loads by moving as few units as possible, one at a time.
 type balance struct {
 	load   []int // of each site
 	shares []share
@@ -57,35 +59,37 @@ type balance struct {
 	move   func(unit, from, to int)
 }
 
-// slack is how far a load may lie from the even one: a twentieth, so that rounding leaves it within a tenth of the exact
-// share; no slack, which is within one, where that is less than a unit.
+// slack returns how far a load may differ from the even share. It is 5%, so that with rounding the
+// load stays within 10% of the exact share. If 5% is less than a unit it is 0, which keeps the load
+// within one unit.
 func slack(load int) int { return max(load-1, 0) / 20 }
 
-func (b *balance) above(site int) bool { return b.load[site] > b.shares[site].least }
-func (b *balance) below(site int) bool { return b.load[site] < b.shares[site].most }
-func (b *balance) tooMuch(site int) bool {
-	return b.load[site] > b.shares[site].most+slack(b.shares[site].most)
+func (b *balance) above(site int) bool { return b.load[site] > b.shares[site].low }
+func (b *balance) below(site int) bool { return b.load[site] < b.shares[site].high }
+func (b *balance) overloaded(site int) bool {
+	return b.load[site] > b.shares[site].high+slack(b.shares[site].high)
 }
-func (b *balance) tooLittle(site int) bool {
-	return b.load[site] < b.shares[site].least-slack(b.shares[site].least)
+func (b *balance) underloaded(site int) bool {
+	return b.load[site] < b.shares[site].low-slack(b.shares[site].low)
 }
 
-// settle moves units until no site has too much or too little, or nothing that may move helps. Every shift brings the sum
-// of what is too much and too little down, so it ends.
+// settle moves units until no site is overloaded or underloaded, or no permitted move helps. It
+// terminates because every shift reduces the total imbalance.
 func (b *balance) settle() {
-	for b.shift(b.tooMuch, b.tooLittle) || b.shift(b.tooMuch, b.below) || b.shift(b.above, b.tooLittle) {
+	for b.shift(b.overloaded, b.underloaded) || b.shift(b.overloaded, b.below) || b.shift(b.above, b.underloaded) {
 	}
 }
 
-// shift takes a unit from one of the sources and gives one to one of the sinks, over as few sites between as possible:
-// those pass one on for one they get. It returns false if no such chain exists.
+// shift moves one unit of load from a source to a sink, along the shortest chain of sites. Each
+// site in between gives up one unit and receives another. It returns false if there is no such
+// chain.
 func (b *balance) shift(source, sink func(site int) bool) bool {
-	sites := make([]int, len(b.load)) // the neediest first
+	sites := make([]int, len(b.load)) // furthest below its share first
 	for i := range sites {
 		sites[i] = i
 	}
 	slices.SortStableFunc(sites, func(i, j int) int {
-		return cmp.Compare(b.load[i]-b.shares[i].most, b.load[j]-b.shares[j].most)
+		return cmp.Compare(b.load[i]-b.shares[i].high, b.load[j]-b.shares[j].high)
 	})
 	if !slices.ContainsFunc(sites, sink) {
 		return false
@@ -120,14 +124,15 @@ func (b *balance) shift(source, sink func(site int) bool) bool {
 	return false
 }
 
-// step is how a search got to a site: with which unit, from where.
+// step records how the search reached a site: from which site, by moving which unit.
 type step struct {
 	reached bool
 	from    int // -1 at a source
 	unit    int
 }
 
-// onPath tells whether a unit is moved already on the way to a site: whether it may move twice was not asked.
+// onPath reports whether the path to a site already moves unit. best has not checked that it may
+// move twice.
 func onPath(steps []step, site, unit int) bool {
 	for ; steps[site].from >= 0; site = steps[site].from {
 		if steps[site].unit == unit {

@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// bootstrap is what a broker with --bootstrap-expect knows while it has no cluster.
+// bootstrap is the state of a broker with --bootstrap-expect that has no cluster yet.
 type bootstrap struct {
 	self   id.Node
 	listed []seed
@@ -21,8 +21,10 @@ type seed struct {
 	addresses []string // ip:port; none if it cannot be resolved
 }
 
-// decide tells whether this broker creates the cluster. It does if all listed brokers are seen and no others, none of them has a cluster, and this
-// one is the lowest node. All see the same list, so at most one creates the cluster, and the others adopt it. Otherwise waiting says what is missing.
+// decide reports whether this broker should create the cluster. It should if it sees exactly the
+// listed brokers, none of them has a cluster, and it has the lowest node id. All have the same
+// list, so at most one creates the cluster, and the others adopt it. Otherwise waiting describes
+// what is missing.
 func (b bootstrap) decide() (create bool, waiting string) {
 	at := map[string]Member{}
 	for _, m := range b.seen {

@@ -13,8 +13,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// patience is when a test gives up waiting for what must come; nothing is measured by it.
-const patience = time.Minute
+// timeout is when a test gives up waiting for what must come; nothing is measured by it.
+const timeout = time.Minute
 
 // quick is a Timing for tests: a dead broker is noticed in about a second.
 var quick = Timing{
@@ -92,7 +92,7 @@ func addresses(brokers []*broker) (all []string) {
 // await returns the first view that is as asked.
 func (b *broker) await(what string, is func(*View) bool) *View {
 	b.t.Helper()
-	limit := time.After(patience)
+	limit := time.After(timeout)
 	var last *View
 	for {
 		select {
@@ -104,7 +104,7 @@ func (b *broker) await(what string, is func(*View) bool) *View {
 				return v
 			}
 		case <-limit:
-			b.t.Fatalf("node %v never saw %s; the last view is\n%s", b.self.Node, what, describe(b.View()))
+			b.t.Fatalf("node %v never saw %s; the last view is\n%s", b.self.Node, what, updateLater(b.View()))
 		}
 	}
 }
@@ -127,7 +127,7 @@ func alive(v *View) (nodes []id.Node) {
 // awaitProblem waits for a problem of one kind.
 func (b *broker) awaitProblem(is error) Problem {
 	b.t.Helper()
-	limit := time.After(patience)
+	limit := time.After(timeout)
 	for {
 		select {
 		case p := <-b.problems:
@@ -156,7 +156,7 @@ func (b *broker) awaitJoined() id.Cluster {
 	b.t.Helper()
 	select {
 	case <-b.Joined():
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		b.t.Fatalf("node %v belongs to no cluster: %s", b.self.Node, b.Waiting())
 	}
 	return b.ID()
@@ -174,7 +174,7 @@ func (b *broker) unharmed(refused func(Member) bool) {
 	defer b.mu.Unlock()
 	for _, v := range b.seen {
 		if slices.ContainsFunc(v.Members(), refused) {
-			b.t.Fatalf("node %v saw\n%s", b.self.Node, describe(v))
+			b.t.Fatalf("node %v saw\n%s", b.self.Node, updateLater(v))
 		}
 	}
 }
@@ -182,7 +182,7 @@ func (b *broker) unharmed(refused func(Member) bool) {
 // isNode matches the members of one node.
 func isNode(node id.Node) func(Member) bool { return func(m Member) bool { return m.Node == node } }
 
-func describe(v *View) string {
+func updateLater(v *View) string {
 	var text strings.Builder
 	for _, m := range v.Members() {
 		fmt.Fprintf(&text, "%+v\n", m)

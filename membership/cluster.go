@@ -16,63 +16,66 @@ import (
 	"troupe/partitions/id"
 )
 
-// Cluster takes part in the gossip of this broker's cluster, and is the feed of Views that results. All methods may be called from any
-// goroutine.
+// Cluster runs this broker's gossip, and is the Feed of the resulting Views. It is safe for
+// concurrent use.
 //
-// Serf's events can be late, doubled or lost, so they only cause another look at serf's whole state. Three goroutines work:
-//   - watch reads that state, publishes a View and calls the functions of the Options.
+// Serf's events can be late, duplicated or lost, so they only trigger a new read of serf's whole
+// state. Three goroutines do the work:
+//   - watch reads that state, publishes a View and calls the callbacks in Options.
 //   - rejoin joins missing brokers, which can take seconds.
-//   - spread gossips what has changed about this broker.
+//   - spread gossips changes to this broker's tags.
 type Cluster struct {
 	options Options
 	log     *slog.Logger
 	keys    *memberlist.Keyring // nil without encryption
 	serf    *serf.Serf
-	began   time.Time
+	started time.Time
 	pings   pingCounter
 
 	view  atomic.Pointer[View] // members of this cluster, as published
-	known atomic.Pointer[View] // all members that serf has, of any cluster; admission judges by them
+	known atomic.Pointer[View] // all members that serf has, of any cluster; used by admission
 
-	look     chan struct{} // buffers one signal: there is something new to read from serf
+	dirty    chan struct{} // buffers one signal: serf's state must be read again
 	changed  chan struct{} // buffers one signal: self has changed
-	rekeyed  chan struct{} // buffers one signal: the keys have changed, so a broker that refused the old ones may accept this one
+	rekeyed  chan struct{} // buffers one signal: the keys have changed, so joins that were rejected may now succeed
 	joined   chan struct{} // closed once the cluster's id is durable
 	closing  chan struct{}
 	flapping flapping       // only watch uses it
-	watched  sync.WaitGroup // waits for watch; rejoin may hang on a silent address, and ends by itself
+	watched  sync.WaitGroup // waits for watch; rejoin may block on an unresponsive address, and ends by itself
 	closed   sync.Once
 
-	telling sync.Mutex // held while subscribers are told
-	told    map[int]func(*View)
-	next    int
+	subscribersMu sync.Mutex // held while subscribers are called
+	notify        map[int]func(*View)
+	next          int
 
-	mu            sync.Mutex
-	self          Member     // as the others are to see this broker
-	met           id.Cluster // the cluster that this broker has adopted; self.Cluster has it once it is durable
-	metEpoch      id.Epoch   // likewise
-	bootstrapping bool       // Found is running, so no other cluster may be adopted
-	triedSeeds    bool       // every seed has been tried at least once
-	seeds         []seed
-	waiting       string
-	problems      []Problem
-	reported      map[string]time.Time
-	strangers     map[string]bool // hosts that problems name by their address, see named
-	moved         map[id.Node]*movedBroker
-	doubted       time.Time // when doubt last asked a start whether it lives
-	recalled      time.Time // when recall last asked an earlier start of this node
-	own           ownStarts
+	mu               sync.Mutex
+	self             Member     // as gossiped to other brokers
+	adopted          id.Cluster // the adopted cluster; copied to self.Cluster once it is durable
+	adoptedEpoch     id.Epoch   // likewise
+	bootstrapping    bool       // Found is running, so no other cluster may be adopted
+	triedSeeds       bool       // every seed has been tried at least once
+	seeds            []seed
+	waiting          string
+	problems         []Problem
+	reported         map[string]time.Time
+	strangers        map[string]bool // hosts that problems may name by address: see hostLabel
+	moved            map[id.Node]*movedBroker
+	lastRejectedDial time.Time // when noteIfReachable last dialed
+	lastEarlierDial  time.Time // when noteUnlessEnded last dialed
+	own              ownStarts
 }
 
-// Bounds for what is kept. Problems beyond them are dropped and noted again when they recur. A problem that lasts is reported every remindTime.
+// Limits on memory. Excess problems are dropped, and recorded when they recur. A persistent problem
+// is reported once per reportInterval.
 const (
-	mostProblems  = 64
-	mostReported  = 1024
-	mostStrangers = 64
-	remindTime    = time.Hour
+	maxProblems    = 64
+	maxReported    = 1024
+	maxStrangers   = 64
+	reportInterval = time.Hour
 )
 
-// Open starts to gossip and to look for seeds. It returns ErrOption, ErrNoSecret, or what the network says.
+// Open starts gossip and begins to join the seeds. It returns ErrOption, ErrNoSecret, or a network
+// error.
 func Open(ctx context.Context, o Options) (*Cluster, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -89,12 +92,12 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{
-		options: o, log: o.Log, began: time.Now(), self: o.Self, met: o.Self.Cluster, metEpoch: o.Self.Epoch,
-		look: make(chan struct{}, 1), changed: make(chan struct{}, 1), rekeyed: make(chan struct{}, 1), joined: make(chan struct{}), closing: make(chan struct{}),
-		waiting: noSeedAnswers, told: map[int]func(*View){}, reported: map[string]time.Time{}, strangers: map[string]bool{}, moved: map[id.Node]*movedBroker{},
+		options: o, log: o.Log, started: time.Now(), self: o.Self, adopted: o.Self.Cluster, adoptedEpoch: o.Self.Epoch,
+		dirty: make(chan struct{}, 1), changed: make(chan struct{}, 1), rekeyed: make(chan struct{}, 1), joined: make(chan struct{}), closing: make(chan struct{}),
+		waiting: noSeedResponded, notify: map[int]func(*View){}, reported: map[string]time.Time{}, strangers: map[string]bool{}, moved: map[id.Node]*movedBroker{},
 	}
 	c.options.Timing = o.Timing.withDefaults()
-	if o.Self.Incarnation == 1 { // no copy can exist of a directory that has just been made
+	if o.Self.Incarnation == 1 { // a new directory cannot have a copy
 		c.own.outcome = serves
 	}
 	c.self.Alive = true
@@ -108,14 +111,14 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		if c.keys, err = memberlist.NewKeyring(nil, o.Keys[0]); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrOption, err)
 		}
-		if err := exchangeKeys(c.keys, o.Keys); err != nil {
+		if err := replaceKeys(c.keys, o.Keys); err != nil {
 			return nil, err
 		}
 		config.MemberlistConfig.Keyring = c.keys
 	}
 	events := make(chan serf.Event, 64)
 	config.Tags, config.EventCh, config.Merge = tags, events, mergeDelegate{c}
-	config.Logger = log.New(serfLog{log: o.Log, stranger: c.stranger}, "", 0)
+	config.Logger = log.New(serfLog{log: o.Log, stranger: c.noteWrongSecret}, "", 0)
 	config.MemberlistConfig.Logger = config.Logger
 	config.MemberlistConfig.Ping = &c.pings // serf replaces it only if coordinates are enabled
 	c.publish([]Member{c.self})
@@ -123,7 +126,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	if c.self.Cluster != 0 {
 		close(c.joined)
 	}
-	t, err := listen(config.MemberlistConfig, c.crowd)
+	t, err := listen(config.MemberlistConfig, c.noteFlood)
 	if err == nil {
 		t.notice = c.receiveNotice
 		if c.serf, err = serf.Create(config); err != nil {
@@ -137,7 +140,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// start reads the address that serf settled on, and starts the goroutines.
+// start records the address that serf chose, and starts the goroutines.
 func (c *Cluster) start(events <-chan serf.Event) {
 	own := c.serf.Memberlist().LocalNode()
 	c.mu.Lock()
@@ -155,42 +158,44 @@ func (c *Cluster) start(events <-chan serf.Event) {
 // have none either.
 func (c *Cluster) View() *View { return c.view.Load() }
 
-// Admits is View.Admits over all that gossip knows. A flapping member counts as alive while it is.
+// Admits applies View.Admits to all members that gossip knows. A flapping member counts as alive
+// whenever it actually is.
 func (c *Cluster) Admits(node id.Node, incarnation, nonce uint64) error {
 	return c.known.Load().Admits(node, incarnation, nonce)
 }
 
-// Subscribe calls told with the present view before it returns, and then with every later one, in the order of their versions. told must not
-// block, subscribe or cancel.
-func (c *Cluster) Subscribe(told func(*View)) (cancel func()) {
-	c.telling.Lock()
-	defer c.telling.Unlock()
+// Subscribe calls notify with the current view before it returns, and then with every later view,
+// in version order. notify must not block, subscribe or cancel.
+func (c *Cluster) Subscribe(notify func(*View)) (cancel func()) {
+	c.subscribersMu.Lock()
+	defer c.subscribersMu.Unlock()
 	number := c.next
 	c.next++
-	c.told[number] = told
-	told(c.view.Load())
+	c.notify[number] = notify
+	notify(c.view.Load())
 	return func() {
-		c.telling.Lock()
-		defer c.telling.Unlock()
-		delete(c.told, number)
+		c.subscribersMu.Lock()
+		defer c.subscribersMu.Unlock()
+		delete(c.notify, number)
 	}
 }
 
-// publish stores a view of the members and hands it to the subscribers, unless it equals the present one.
+// publish stores a view of members and passes it to the subscribers, unless it equals the current
+// view.
 func (c *Cluster) publish(members []Member) {
-	c.telling.Lock()
-	defer c.telling.Unlock()
+	c.subscribersMu.Lock()
+	defer c.subscribersMu.Unlock()
 	version := uint64(1)
-	if present := c.view.Load(); present != nil {
-		version = present.Version() + 1
+	if current := c.view.Load(); current != nil {
+		version = current.Version() + 1
 	}
 	v := NewView(version, members)
-	if present := c.view.Load(); present != nil && present.same(v) {
+	if current := c.view.Load(); current != nil && current.same(v) {
 		return
 	}
 	c.view.Store(v)
-	for _, told := range c.told {
-		told(v)
+	for _, subscriber := range c.notify {
+		subscriber(v)
 	}
 }
 
@@ -204,14 +209,15 @@ func (c *Cluster) ID() id.Cluster {
 	return c.self.Cluster
 }
 
-// Gossip returns the address under which others reach this broker's gossip.
+// Gossip returns this broker's advertised gossip address.
 func (c *Cluster) Gossip() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.self.Gossip
 }
 
-// Waiting tells people what this broker waits for before it belongs to a cluster. It is empty once it does.
+// Waiting describes, for operators, why this broker has no cluster yet. It is empty once the broker
+// has one.
 func (c *Cluster) Waiting() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -225,25 +231,26 @@ func (c *Cluster) Waiting() string {
 func (c *Cluster) FoundNoCluster() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.triedSeeds && c.met == 0
+	return c.triedSeeds && c.adopted == 0
 }
 
 // NewMember reports whether this broker had no cluster when it started.
 func (c *Cluster) NewMember() bool { return c.options.Self.Cluster == 0 }
 
-// SetCatalog tells the others whether this broker holds a replica of the catalog. They know soon after it returns.
+// SetCatalog announces whether this broker holds a replica of the catalog. Other brokers learn it
+// shortly after the call returns.
 func (c *Cluster) SetCatalog(holds bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.self.Catalog != holds {
 		c.self.Catalog = holds
 		signal(c.changed)
-		signal(c.look)
+		signal(c.dirty)
 	}
 }
 
-// SetAddresses tells the others where clients and brokers reach this one; empty: nowhere yet. It returns ErrOption for a text that is no
-// address, or too long.
+// SetAddresses announces this broker's addresses for clients and for other brokers. An empty one
+// means none yet. It returns ErrOption if an address is malformed or too long.
 func (c *Cluster) SetAddresses(gateway, peer string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -255,14 +262,14 @@ func (c *Cluster) SetAddresses(gateway, peer string) error {
 	if c.self != m {
 		c.self = m
 		signal(c.changed)
-		signal(c.look)
+		signal(c.dirty)
 	}
 	return nil
 }
 
-// SetKeys exchanges the gossip keys: all are accepted from now on, and the first is used. To rotate a secret, every broker
-// first accepts the new one, then every broker uses it, then every broker drops the old one. Gossip that was opened without
-// a key stays without.
+// SetKeys replaces the gossip keys. All are accepted from now on, and the first is used to encrypt.
+// To rotate a secret, first every broker accepts the new key, then every broker uses it, and then
+// every broker drops the old one. Gossip that was opened without a key cannot be given one.
 func (c *Cluster) SetKeys(keys [][]byte) error {
 	switch {
 	case c.keys == nil && len(keys) == 0:
@@ -280,10 +287,11 @@ func (c *Cluster) SetKeys(keys [][]byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer signal(c.rekeyed)
-	return exchangeKeys(c.keys, keys)
+	return replaceKeys(c.keys, keys)
 }
 
-// Leave says farewell and closes, so that the others need not find this broker dead. It takes two seconds at most.
+// Leave announces that this broker is leaving and then closes, so that the others need not detect a
+// failure. It takes at most two seconds.
 func (c *Cluster) Leave() error {
 	select {
 	case <-c.closing:
@@ -294,7 +302,8 @@ func (c *Cluster) Leave() error {
 	return errors.Join(err, c.Close())
 }
 
-// Close ends gossip without a farewell. Once it has returned, no subscriber and no function of the Options is called any more.
+// Close stops gossip without an announcement. After it returns, no subscriber or callback in
+// Options is called.
 func (c *Cluster) Close() error {
 	var err error
 	c.closed.Do(func() {
@@ -305,7 +314,7 @@ func (c *Cluster) Close() error {
 	return err
 }
 
-// signal puts a signal into a channel that buffers one, unless one is there already.
+// signal sends on a channel with a buffer of one, unless a signal is already pending.
 func signal(one chan<- struct{}) {
 	select {
 	case one <- struct{}{}:

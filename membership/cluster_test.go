@@ -341,16 +341,16 @@ func TestCopiedDirectoryIsRefused(t *testing.T) {
 	}
 	a.await("the original serves", func(v *View) bool { m, _ := v.Member(2); return m.Alive && m.Peer != "" })
 	for _, test := range []struct {
-		start    Member
-		met      error
-		patience time.Duration
+		start   Member
+		met     error
+		timeout time.Duration
 	}{
 		// The copy of a running broker's directory counts one start more; that of one at rest has the same, and another nonce. The first ends when
 		// others have spoken of the original for as long as its patience, without a pause of half of that.
 		{Member{Node: 2, Incarnation: 6, Nonce: 60, Cluster: ours}, ErrContested, 2 * time.Second},
 		{Member{Node: 2, Incarnation: 5, Nonce: 51, Cluster: ours}, ErrTwin, time.Hour},
 	} {
-		timing.Patience = test.patience
+		timing.Patience = test.timeout
 		twin := open(t, Options{Self: test.start, Timing: timing, Seeds: []string{a.Gossip()}})
 		if p := a.awaitProblem(test.met); p.Stop || p.Member.Gossip != twin.Gossip() {
 			t.Fatalf("it is reported as %+v", p)

@@ -9,68 +9,74 @@ import (
 	"time"
 )
 
-// ownStarts is what gossip tells of this broker's own node, and what follows for this start of it. Cluster.mu guards it.
+// ownStarts holds what gossip has reported about this broker's own node, and the outcome for this
+// start. Cluster.mu guards it.
 type ownStarts struct {
 	outcome outcome
-	// When gossip last spoke of the node at another address, and when it began to do so without a pause of half the patience.
+	// last is when gossip last reported the node at another address. first is when those reports
+	// began, counting from the last pause of half of Timing.Patience.
 	last, first time.Time
-	rival       string // the address of a start with the same incarnation, heard of before this one was let on; "": none
+	rival       string // address of a start with the same incarnation, seen before this one could serve; "": none
 
-	// What was heard since AwaitUncontested last asked.
-	elsewhere []string // other addresses, each once, at most mostElsewhere
-	served    []Member // starts at those addresses that have served, at most one for each
-	confirmed bool     // another broker knows this very start
+	// Reports since the last attempt of AwaitUncontested.
+	elsewhere []string // other addresses, each once, at most maxElsewhere
+	served    []Member // starts at those addresses that have served, at most one per address
+	confirmed bool     // another broker knows this start
 }
 
-// outcome says whether this start goes on. It changes once.
+// outcome says whether this start may serve. It changes once.
 type outcome int
 
 const (
-	undecided outcome = iota // AwaitUncontested has yet to let it on
+	undecided outcome = iota // AwaitUncontested has not succeeded yet
 	serves
-	givesWay // another start is the node: this one must never serve
+	yielded // another start is the node, so this one must never serve
 )
 
-const mostElsewhere = 16
+const maxElsewhere = 16
 
-// confirmations is how often AwaitUncontested asks the others, at most, until one of them confirms this start. A broker answers before it has
-// looked at what it was told, so its first answer confirms nothing.
-const confirmations = 5
+// maxConfirmAttempts limits how often AwaitUncontested queries the others while it waits for one to
+// confirm this start. A broker responds before it processes what it received, so its first response
+// confirms nothing.
+const maxConfirmAttempts = 5
 
-// AwaitUncontested returns once no other start of this node is known to live at another address: this start may then serve. Until then its data
-// directory may be a copy. So it must lead nothing and acknowledge nothing, because the original would never hear of it. A broker that has only
-// moved is let on as soon as nothing listens at its old address, or the others have found its earlier start dead.
+// AwaitUncontested returns once no other start of this node is known to be alive at another
+// address. This start may then serve. Until then its data directory may be a copy, so it must not
+// lead or acknowledge anything: the original would never learn of it. A broker that has only moved
+// proceeds as soon as nothing listens at its old address, or the others have declared its earlier
+// start dead.
 //
-// If the other start has served and is running, this one gives way: see yieldToOriginal.
+// If the other start has served and is running, this one yields: see yieldToOriginal.
 //
-// It asks the seeds and all known members. Where none answers, the broker goes on by itself: it may be the first to come back.
+// It queries the seeds and all known members. If none responds, the broker proceeds alone, since it
+// may be the first to come back.
 //
-// It returns ErrRivalEnded if this start has to begin anew, or the context's error. For a start that must not go on at all it never returns nil;
-// Options.Problem is told of that.
+// It returns ErrRivalEnded if the broker has to restart, or the context's error. It never returns
+// nil for a start that must stop, which it reports to Options.Problem.
 func (c *Cluster) AwaitUncontested(ctx context.Context) error {
-	for asked := 1; ; asked++ {
+	for attempt := 1; ; attempt++ {
 		c.mu.Lock()
 		c.own.elsewhere, c.own.served, c.own.confirmed = nil, nil, false
 		c.mu.Unlock()
-		answered := c.hearsOfItself(ctx)
+		responded := c.exchangeState(ctx)
 		c.mu.Lock()
 		elsewhere, served, confirmed := c.own.elsewhere, c.own.served, c.own.confirmed
 		c.mu.Unlock()
 		for _, other := range served {
 			c.yieldToOriginal(other)
 		}
-		living := slices.IndexFunc(elsewhere, func(address string) bool { return !nobodyListens(address) })
+		live := slices.IndexFunc(elsewhere, func(address string) bool { return !refusesConnections(address) })
 		pause := c.options.Timing.Probe
 		switch {
-		case ctx.Err() != nil && living < 0:
+		case ctx.Err() != nil && live < 0:
 			return ctx.Err()
-		case living >= 0: // that start may be the original: either it ends, or it serves and this one gives way
-		case answered && asked == 1:
+		case live >= 0: // that start may be the original: either it ends, or it serves and this one yields
+		case responded && attempt == 1:
 			continue
-		case answered && !confirmed && asked < confirmations:
+		case responded && !confirmed && attempt < maxConfirmAttempts:
 			pause = c.options.Timing.Gossip
 		default:
-			if goesOn, err := c.letOn(); goesOn {
+			if proceed, err := c.tryServe(); proceed {
 				return err
 			}
 		}
@@ -83,13 +89,14 @@ func (c *Cluster) AwaitUncontested(ctx context.Context) error {
 	}
 }
 
-// letOn decides that this start serves, unless it gives way to another. It returns ErrRivalEnded after another start that began at the same time
-// has given way: brokers that have met that one would take this one for its copy, unless it comes back with a higher incarnation.
-func (c *Cluster) letOn() (goesOn bool, err error) {
+// tryServe lets this start serve, unless it has yielded to another. It returns ErrRivalEnded if a
+// simultaneous start has yielded instead. Brokers that met that start would take this one for its
+// copy, unless it restarts with a higher incarnation.
+func (c *Cluster) tryServe() (proceed bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.own.outcome == givesWay:
+	case c.own.outcome == yielded:
 		return false, nil
 	case c.own.rival != "":
 		return true, fmt.Errorf("%w (it ran at %s)", ErrRivalEnded, c.own.rival)
@@ -98,36 +105,36 @@ func (c *Cluster) letOn() (goesOn bool, err error) {
 	return true, nil
 }
 
-// lagTime is how long hearsOfItself waits for further answers after the first one.
-const lagTime = 500 * time.Millisecond
+// extraResponseWait is how long exchangeState waits for more responses after the first.
+const extraResponseWait = 500 * time.Millisecond
 
-// hearsOfItself exchanges the whole state with the others, so that this broker hears what they know of its own node. It returns false if none
-// answers within streamTime.
-func (c *Cluster) hearsOfItself(ctx context.Context) (heard bool) {
-	ctx, cancel := context.WithTimeout(ctx, streamTime)
+// exchangeState exchanges the full state with the other brokers, to learn what they know about this
+// node. It returns false if none responds within streamTimeout.
+func (c *Cluster) exchangeState(ctx context.Context) (responded bool) {
+	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
 	defer cancel()
 	others := c.others()
-	answered := make(chan bool, len(others))
-	for _, address := range others { // at once, so that a silent one does not hold up the rest
+	results := make(chan bool, len(others))
+	for _, address := range others { // concurrently, so that an unresponsive one does not delay the rest
 		go func() {
 			_, err := c.serf.Memberlist().Join([]string{address})
-			answered <- err == nil
+			results <- err == nil
 		}()
 	}
-	var late <-chan time.Time // two starts that began together may each have met another broker: so more than one answer is needed
+	var late <-chan time.Time // two simultaneous starts may have met different brokers, so one response is not enough
 	for range others {
 		select {
-		case one := <-answered:
-			if one && !heard {
-				heard, late = true, time.After(lagTime)
+		case one := <-results:
+			if one && !responded {
+				responded, late = true, time.After(extraResponseWait)
 			}
 		case <-late:
 			return true
 		case <-ctx.Done():
-			return heard
+			return responded
 		}
 	}
-	return heard
+	return responded
 }
 
 // others lists the addresses of the seeds and of all known members, each once, without this broker's own.
@@ -152,41 +159,41 @@ func (c *Cluster) others() (addresses []string) {
 	return addresses
 }
 
-// noteOwnNode notes what others gossip about this very node. The caller holds mu.
-func (c *Cluster) noteOwnNode(self, heard Member) {
+// noteOwnNode records gossip about this broker's own node. The caller holds mu.
+func (c *Cluster) noteOwnNode(self, other Member) {
 	if c.self.Gossip == "" {
-		return // serf is being created, and asks about this start itself
+		return // serf is being created, and is checking this start itself
 	}
-	now, patience, own := time.Now(), c.options.Timing.Patience, &c.own
-	if heard.Incarnation == c.self.Incarnation && heard.Nonce == c.self.Nonce {
+	now, timeout, own := time.Now(), c.options.Timing.Patience, &c.own
+	if other.Incarnation == c.self.Incarnation && other.Nonce == c.self.Nonce {
 		own.confirmed = true
 	}
-	if heard.Gossip != c.self.Gossip {
-		if now.Sub(own.last) > patience/2 {
+	if other.Gossip != c.self.Gossip {
+		if now.Sub(own.last) > timeout/2 {
 			own.first = now
 		}
 		own.last = now
-		if len(own.elsewhere) < mostElsewhere && !slices.Contains(own.elsewhere, heard.Gossip) {
-			own.elsewhere = append(own.elsewhere, heard.Gossip)
+		if len(own.elsewhere) < maxElsewhere && !slices.Contains(own.elsewhere, other.Gossip) {
+			own.elsewhere = append(own.elsewhere, other.Gossip)
 		}
-		listed := slices.ContainsFunc(own.served, func(m Member) bool { return m.Gossip == heard.Gossip })
-		if heard.Peer != "" && !listed && len(own.served) < mostElsewhere {
-			own.served = append(own.served, heard)
+		listed := slices.ContainsFunc(own.served, func(m Member) bool { return m.Gossip == other.Gossip })
+		if other.Peer != "" && !listed && len(own.served) < maxElsewhere {
+			own.served = append(own.served, other)
 		}
 	}
-	rule := duplicateRule{serves: own.outcome == serves, lasting: now.Sub(own.first) >= patience, young: own.first.Sub(c.began) < patience}
-	p, found := rule.problem(self, heard)
+	rule := duplicateRule{serves: own.outcome == serves, lasting: now.Sub(own.first) >= timeout, young: own.first.Sub(c.started) < timeout}
+	p, found := rule.problem(self, other)
 	if !found {
 		return
 	}
-	p.Copy = p.Stop && heard.Peer != "" && heard.Incarnation >= self.Incarnation
+	p.Copy = p.Stop && other.Peer != "" && other.Incarnation >= self.Incarnation
 	if p.Stop && own.outcome != serves {
-		own.outcome = givesWay
-	} else if own.outcome != serves && heard.Incarnation == c.self.Incarnation {
-		own.rival = heard.Gossip
+		own.outcome = yielded
+	} else if own.outcome != serves && other.Incarnation == c.self.Incarnation {
+		own.rival = other.Gossip
 	}
 	if !p.Stop && errors.Is(p.Err, ErrContested) {
-		c.recall(p)
+		c.noteUnlessEnded(p)
 		return
 	}
 	c.note(p)

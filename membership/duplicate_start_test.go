@@ -62,7 +62,7 @@ func TestCopiesThatBeginTogether(t *testing.T) {
 	low.await("both others", func(v *View) bool { return len(v.Members()) == 3 })
 	high.await("both others", func(v *View) bool { return len(v.Members()) == 3 })
 
-	limit, cancel := context.WithTimeout(t.Context(), patience)
+	limit, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	outcome := make(chan error, 2)
 	go func() { outcome <- low.AwaitUncontested(limit) }()

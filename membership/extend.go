@@ -6,13 +6,16 @@ import (
 	"troupe/partitions/id"
 )
 
-// Load is what a site holds already: replicas, and partitions that prefer it as their leader.
+// Load is what a site already holds: its replicas, and the partitions that prefer it as their
+// leader.
 type Load struct{ Replicas, Leaders int }
 
-// Extend decides where new partitions belong, and leaves the others where they are. It knows only how much each site holds, so its cost does not grow
-// with the number of partitions. Each new replica goes to the site with the fewest, and the preferred leadership to the replica whose site leads
-// least. The ring decides between equal sites. Racks, draining and full sites count as in Place. Place leaves what Extend has placed, as long as no
-// site comes or goes.
+// Extend places new partitions and leaves existing ones where they are. It needs only each site's
+// load, so its cost does not grow with the number of existing partitions.
+//
+// Each new replica goes to the site with the fewest, and the preferred leader is the replica whose
+// site leads the fewest. The ring breaks ties. Racks, draining sites and full sites are treated as
+// in Place. Place does not move what Extend has placed, as long as no site is added or removed.
 func Extend(sites []Site, held func(id.Node) Load, partitions []Assignment) []Assignment {
 	l := newLayout(sites, partitions)
 	replicas, leaders := make([]int, len(l.sites)), make([]int, len(l.sites))
@@ -36,7 +39,8 @@ func Extend(sites []Site, held func(id.Node) Load, partitions []Assignment) []As
 	return l.assignments()
 }
 
-// lightest returns the site with the least load for which fit holds; of several, the first on the partition's walk.
+// lightest returns the least loaded site that satisfies fit. Ties go to the first in the
+// partition's ring order.
 func (l *layout) lightest(p *placed, load []int, fit func(site int) bool) int {
 	best := -1
 	for _, site := range p.order {

@@ -7,11 +7,12 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// filter stands between memberlist and serf, and drops what brokers never send. Serf would also act on users' events and queries, queries that
-// exchange the gossip keys, messages to relay, and farewells in another broker's name that make everyone forget it while it lives.
+// filter sits between memberlist and serf, and drops the messages that brokers never send. Serf
+// would otherwise act on user events and queries, queries that change the gossip keys, relay
+// messages, and forged leave messages that make all members forget a live broker.
 type filter struct{ memberlist.Delegate }
 
-// The first byte of the two messages that brokers do send: one leaves, or one is back.
+// The first byte of the two kinds of message that brokers do send.
 const (
 	leaveMessage = 0
 	joinMessage  = 1
@@ -27,13 +28,14 @@ func (f filter) NotifyMsg(message []byte) {
 	}
 }
 
-// prunes tells whether a farewell asks the others to forget its sender. It decodes the message as serf does, which accepts several encodings.
-func prunes(farewell []byte) bool {
+// prunes reports whether a leave message asks the others to forget its node. It decodes the message
+// as serf does, because serf accepts several encodings.
+func prunes(message []byte) bool {
 	var leave struct {
 		LTime uint64
 		Node  string
 		Prune bool
 	}
-	err := codec.NewDecoder(bytes.NewReader(farewell), new(codec.MsgpackHandle)).Decode(&leave)
+	err := codec.NewDecoder(bytes.NewReader(message), new(codec.MsgpackHandle)).Decode(&leave)
 	return err != nil || leave.Prune
 }

@@ -51,11 +51,11 @@ func TestFilter(t *testing.T) {
 	for kind := byte(joinMessage + 1); kind > joinMessage; kind++ { // to 255
 		refused = append(refused, message(kind, map[string]any{"Name": "_serf_use-key", "Node": node}))
 	}
-	var heard said
+	var other said
 	for _, m := range append(refused, passes...) {
-		filter{&heard}.NotifyMsg(m)
+		filter{&other}.NotifyMsg(m)
 	}
-	if d := cmp.Diff(passes, heard.messages); d != "" {
+	if d := cmp.Diff(passes, other.messages); d != "" {
 		t.Fatalf("came through (-want +got):\n%s", d)
 	}
 }

@@ -6,27 +6,29 @@ import (
 	"troupe/partitions/id"
 )
 
-// A member that fails repeatedly flaps. A view shows it alive only after it has stayed alive for a while, twice as long after each failure, so that
-// leaders do not move back and forth with it. The first failure has no such effect, and a farewell is no failure.
+// A member that fails repeatedly is flapping. A view shows it as alive only after it has stayed
+// alive for a hold time, which doubles with each failure, so that leadership does not move back and
+// forth with it. The first failure causes no hold, and a graceful leave is not a failure.
 const (
-	flapHold     = time.Second
-	mostFlapHold = 32 * time.Second
-	flapMemory   = 5 * time.Minute // after which failures are forgotten
+	flapHold    = time.Second
+	maxFlapHold = 32 * time.Second
+	flapMemory  = 5 * time.Minute // after which failures are forgotten
 )
 
-// flapping remembers how often each member failed. The zero value is ready for use.
+// flapping tracks how often each member has failed. The zero value is ready to use.
 type flapping struct {
 	of map[id.Node]*flaps
 }
 
 type flaps struct {
-	alive    bool
-	failures int
-	failed   time.Time // the last time
-	risen    time.Time // when it was last alive again
+	alive     bool
+	failures  int
+	failed    time.Time // the last failure
+	recovered time.Time // the last return to alive
 }
 
-// steady tells whether a view shows a member alive. If the member is alive and is not shown so, again is when that may change.
+// steady reports whether a view should show m as alive. If m is alive but held back, again is when
+// the hold ends.
 func (f *flapping) steady(m Member, now time.Time) (shown bool, again time.Time) {
 	if f.of == nil {
 		f.of = map[id.Node]*flaps{}
@@ -44,13 +46,13 @@ func (f *flapping) steady(m Member, now time.Time) (shown bool, again time.Time)
 		of.failures++
 		of.failed = now
 	case !of.alive && m.Alive:
-		of.risen = now
+		of.recovered = now
 	}
 	of.alive = m.Alive
 	if !m.Alive || of.failures < 2 {
 		return m.Alive, time.Time{}
 	}
-	if until := of.risen.Add(min(flapHold<<min(of.failures-2, 10), mostFlapHold)); now.Before(until) {
+	if until := of.recovered.Add(min(flapHold<<min(of.failures-2, 10), maxFlapHold)); now.Before(until) {
 		return false, until
 	}
 	return true, time.Time{}

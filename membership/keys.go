@@ -8,11 +8,13 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// exchangeKeys makes a ring hold exactly these keys, the first in use, while gossip goes on. keys is not empty.
+// replaceKeys makes a keyring hold exactly these keys, with the first as primary, while gossip is
+// running. keys must not be empty.
 //
-// The ring hands out its own slice, and removes a key by shifting the ones behind it. A reader could see a half-finished shift, unless the last key
-// is removed. So unwanted keys are moved to the end first.
-func exchangeKeys(ring *memberlist.Keyring, keys [][]byte) error {
+// The keyring returns its own slice to readers, and removes a key by shifting the later ones. A
+// reader could see a half-finished shift unless the removed key is the last, so unwanted keys are
+// first moved to the end.
+func replaceKeys(ring *memberlist.Keyring, keys [][]byte) error {
 	for _, key := range keys {
 		if err := ring.AddKey(slices.Clone(key)); err != nil {
 			return fmt.Errorf("%w: %w", ErrOption, err)
@@ -33,7 +35,7 @@ func exchangeKeys(ring *memberlist.Keyring, keys [][]byte) error {
 			return nil
 		}
 		if last := held[len(held)-1]; !unwanted(last) {
-			use(last) // for a moment the second instead of the last
+			use(last) // moves it from last to second place
 			use(keys[0])
 		} else if err := ring.RemoveKey(last); err != nil {
 			return err

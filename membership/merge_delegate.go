@@ -7,12 +7,14 @@ import (
 	"github.com/hashicorp/serf/serf"
 )
 
-// mergeDelegate tells serf which members to accept. Serf asks about all members of another broker's state at once when the two first exchange it, and
-// about one member whenever it hears of that. Memberlist's locks are held meanwhile, so nothing here may call serf.
+// mergeDelegate decides which members serf accepts. Serf passes all members of another broker's
+// state when the two first exchange it, and a single member whenever it receives news of one.
+// Memberlist's locks are held meanwhile, so nothing here may call serf.
 type mergeDelegate struct{ c *Cluster }
 
-// NotifyMerge returns an error to refuse. One foreigner makes it refuse a whole state, so that the gossip of two clusters never mixes. Other reasons
-// for a refusal are found when serf asks about each member.
+// NotifyMerge returns an error to reject the members. One member of another cluster rejects the
+// whole state, so that the gossip of two clusters never mixes. Other reasons apply only when serf
+// passes a single member.
 func (d mergeDelegate) NotifyMerge(members []*serf.Member) error {
 	d.c.mu.Lock()
 	defer d.c.mu.Unlock()
@@ -24,60 +26,60 @@ func (d mergeDelegate) NotifyMerge(members []*serf.Member) error {
 	return nil
 }
 
-// admit judges one member. alone says that serf asks about this one only. The caller holds mu.
+// admit checks one member. alone is set if serf passed only this one. The caller holds mu.
 func (c *Cluster) admit(s serf.Member, alone bool) error {
-	heard, err := memberOf(s)
+	other, err := memberOf(s)
 	a := admission{self: c.self, known: c.known.Load()}
-	a.self.Cluster, a.self.Epoch = c.met, c.metEpoch
+	a.self.Cluster, a.self.Epoch = c.adopted, c.adoptedEpoch
 	if err == nil {
-		err = a.cluster(heard)
+		err = a.checkCluster(other)
 	}
 	if err != nil {
-		c.note(Problem{Member: heard, Err: err, Stop: errors.Is(err, ErrEpoch) && a.superseded(heard)})
+		c.note(Problem{Member: other, Err: err, Stop: errors.Is(err, ErrEpoch) && a.superseded(other)})
 		return err
 	}
-	if heard.Node == c.self.Node {
-		c.noteOwnNode(a.self, heard)
+	if other.Node == c.self.Node {
+		c.noteOwnNode(a.self, other)
 		return nil // memberlist itself refutes what is wrong about this node
 	}
 	if alone {
-		if err := c.checkStart(a.known, heard); err != nil {
+		if err := c.checkStart(a.known, other); err != nil {
 			return err
 		}
 	}
-	if err := a.start(heard); err != nil && alone && !c.succeeded(heard) {
+	if err := a.checkIncarnation(other); err != nil && alone && !c.isReplaced(other) {
 		switch {
 		case errors.Is(err, ErrContested):
-			c.contest(heard, err)
-		case !a.past(heard):
-			c.doubt(heard, err)
+			c.contest(other, err)
+		case !a.isEarlierStart(other):
+			c.noteIfReachable(other, err)
 		}
 		return err
 	}
 	if alone {
-		c.replace(heard)
+		c.replace(other)
 	}
-	c.describe(heard)
-	if c.met == 0 && heard.Cluster != 0 {
+	c.updateLater(other)
+	if c.adopted == 0 && other.Cluster != 0 {
 		if c.bootstrapping {
 			return errors.New("this broker is bootstrapping a cluster")
 		}
-		c.met, c.metEpoch = heard.Cluster, heard.Epoch
-		signal(c.look)
+		c.adopted, c.adoptedEpoch = other.Cluster, other.Epoch
+		signal(c.dirty)
 	}
 	return nil
 }
 
-// checkStart refuses a new start of a node that Options.CheckStart rejects, so that a stale copy never
+// checkStart rejects a new start of a node if Options.CheckStart does, so that a stale copy never
 // displaces the original in gossip. The caller holds mu.
-func (c *Cluster) checkStart(known *View, heard Member) error {
-	current, found := known.Member(heard.Node)
-	if c.options.CheckStart == nil || found && heard.Incarnation <= current.Incarnation {
+func (c *Cluster) checkStart(known *View, other Member) error {
+	current, found := known.Member(other.Node)
+	if c.options.CheckStart == nil || found && other.Incarnation <= current.Incarnation {
 		return nil
 	}
-	err := c.options.CheckStart(heard.Node, heard.Incarnation, heard.Nonce)
+	err := c.options.CheckStart(other.Node, other.Incarnation, other.Nonce)
 	if err != nil && found { // otherwise it may be a rumor of a start that has ended
-		c.doubt(heard, fmt.Errorf("rejected the broker at %s: %w: %w", heard.Gossip, err, ErrTwin))
+		c.noteIfReachable(other, fmt.Errorf("rejected the broker at %s: %w: %w", other.Gossip, err, ErrTwin))
 	}
 	return err
 }

@@ -94,7 +94,7 @@ func TestOnlyTheOriginalEndsACopy(t *testing.T) {
 	moved := open(t, Options{Self: Member{Node: 3, Incarnation: 2, Cluster: ours}})
 	moved.yieldToOriginal(Member{Node: 3, Incarnation: 1, Gossip: original.Gossip(), Peer: self.Peer})
 	moved.yieldToOriginal(Member{Node: 3, Incarnation: 1, Gossip: moved.Gossip(), Peer: self.Peer})
-	if goesOn, err := moved.letOn(); !goesOn || err != nil {
+	if goesOn, err := moved.tryServe(); !goesOn || err != nil {
 		t.Errorf("a moved broker gave way to another broker, or to itself, at its old address: %v", err)
 	}
 

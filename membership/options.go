@@ -15,38 +15,44 @@ import (
 	"troupe/partitions/id"
 )
 
-// DefaultGossipPort is the port of a seed that names none.
+// DefaultGossipPort is used for a seed without a port.
 const DefaultGossipPort = 9644
 
 // KeyBytes is the length of a gossip key.
 const KeyBytes = 32
 
-// Options describe this broker and say how it finds the others.
+// Options describe this broker and how it finds the others.
 type Options struct {
-	// Self is what gossip tells the others of this broker: everything but Gossip and the state. The incarnation must be on disk by now. The
-	// nonce is new at every start. Cluster is 0 while the data directory belongs to no cluster.
+	// Self is what gossip announces about this broker, except for Gossip and the state. The
+	// incarnation must already be durable. The nonce must be new at every start. Cluster is 0 while
+	// the data directory belongs to no cluster.
 	Self Member
 
 	Bind string // host:port of gossip, UDP and TCP; no host: all interfaces; port 0: the kernel's choice
-	// Advertise is the host under which others reach this one. Empty: Bind's host, or, if that means all interfaces, the
-	// address from which this machine reaches the first seed.
+	// Advertise is the host at which other brokers reach this one. The default is Bind's host or,
+	// if that means all interfaces, the address from which this machine reaches the first seed.
 	Advertise string
-	// Keys encrypt gossip. Each has KeyBytes. All are accepted, and the first encrypts. Only gossip on loopback can do without.
+	// Keys encrypt gossip. Each has KeyBytes bytes. All are accepted, and the first encrypts. They
+	// are optional only on loopback.
 	Keys [][]byte
 
-	Seeds []string // HOST[:PORT]; the broker goes on trying those that are not there
-	// Expect is --bootstrap-expect, the number of brokers that create a cluster together. One of them creates it as soon as each broker in
-	// Seeds is seen, this one included, and no other. 0: this broker never creates one.
+	Seeds []string // HOST[:PORT]; unreachable ones are retried
+	// Expect is --bootstrap-expect, the number of brokers that create a cluster together. One of
+	// them creates it as soon as it sees exactly the brokers in Seeds, which must include itself.
+	// If Expect is 0, this broker never creates a cluster.
 	Expect int
-	// Adopt makes the id and the epoch of the cluster that this broker has met durable. The others hear of them after it has returned. A
-	// broker without Self.Cluster needs it. After an error it is called again with the same values.
+	// Adopt durably stores the id and the epoch of the cluster that this broker has met. They are
+	// gossiped only after it has returned. It is required if Self.Cluster is 0. After an error it
+	// is retried with the same values.
 	Adopt func(id.Cluster, id.Epoch) error
-	// Found creates a cluster and makes its id durable. Only a broker with Expect needs it. It gets the brokers that begin the cluster, this
-	// one included. It is called once, and again after each error.
+	// Found creates a cluster and makes its id durable. It is required only with Expect. It
+	// receives the founding brokers, including this one. It is called once, and retried after an
+	// error.
 	Found func([]Member) (id.Cluster, error)
 
-	// Problem is called with what gossip meets and refuses, once an hour for each. The log has it, too. Like Adopt and Found it may
-	// block, and must not call Leave or Close. It may be nil.
+	// Problem is called for each problem that gossip encounters, at most once an hour for each.
+	// Problems are also logged. Like Adopt and Found it may block, and must not call Leave or
+	// Close. It may be nil.
 	Problem func(Problem)
 
 	// CheckStart returns an error for a start of another broker that runs on an outdated data directory.
@@ -60,17 +66,20 @@ type Options struct {
 	Log    *slog.Logger // nil: none
 }
 
-// Timing says how fast gossip notices and spreads. The zero value suits a local network: the others notice a dead broker in about six
-// seconds, and a cluster of two in up to twenty, because nobody can confirm it. Shorter times cost traffic and take a busy broker for a dead one.
+// Timing sets how fast gossip detects failures and spreads news. The zero value suits a local
+// network. A dead broker is then detected in about six seconds, or in up to twenty in a cluster of
+// two, where no third broker can confirm it. Shorter times cost traffic, and may mistake a busy
+// broker for a dead one.
 type Timing struct {
 	Probe        time.Duration // between two probes of a broker
 	ProbeTimeout time.Duration // of a direct probe; other brokers then probe on this one's behalf
-	Suspicion    int           // a silent broker is dead after this many probes at least
+	Suspicion    int           // min number of probe intervals before a silent broker is declared dead
 	Gossip       time.Duration // between two packets of news
-	Exchange     time.Duration // between two exchanges of the whole state, which make up for lost packets
-	Rejoin       time.Duration // at most, between two attempts to join a missing broker
-	// Patience is how long gossip may speak of an earlier start of this node at another address before that start counts as alive. It must
-	// be longer than the others can take to notice a dead broker.
+	Exchange     time.Duration // between two exchanges of the full state, which make up for lost packets
+	Rejoin       time.Duration // max time between two attempts to join a missing broker
+	// Patience is how long gossip may report an earlier start of this node at another address
+	// before that start counts as alive. It must be longer than the others can take to detect a
+	// dead broker.
 	Patience time.Duration
 }
 
@@ -86,20 +95,20 @@ func (p Timing) withDefaults() Timing {
 	}
 }
 
-// The times and counts that no Timing changes.
+// Settings that Timing does not change.
 const (
-	streamTime   = 5 * time.Second        // limit of an exchange over TCP
-	spreadTime   = 2 * time.Second        // limit for a change of tags, or a farewell, to reach others
-	farewellTime = 100 * time.Millisecond // for which a broker that leaves still answers probes
-	forgetTime   = 24 * time.Hour         // after which a view no longer has a member that is gone
+	streamTimeout    = 5 * time.Second        // for an exchange over TCP
+	broadcastTimeout = 2 * time.Second        // for a tag change or a leave message to reach others
+	leaveDelay       = 100 * time.Millisecond // how long a leaving broker still responds to probes
+	tombstoneTimeout = 24 * time.Hour         // how long a failed or departed member stays in views
 	// reclaimTime is how long memberlist reserves a dead node's name for its old address. A later start may use the name from another
 	// address at once, because admission has already checked it.
 	reclaimTime = time.Nanosecond
-	// mostSuspicion is the factor by which memberlist extends the wait for a silent broker while no other broker confirms the silence.
-	mostSuspicion = 3
+	// suspicionMaxMult is the factor by which memberlist extends the wait for a silent broker while no other broker confirms the silence.
+	suspicionMaxMult = 3
 )
 
-// check refuses what cannot work. Its errors unwrap to ErrOption or ErrNoSecret.
+// check validates the options. Its errors unwrap to ErrOption or ErrNoSecret.
 func (o Options) check() error {
 	switch {
 	case o.Self.Node == 0 || o.Self.Incarnation == 0:
@@ -125,23 +134,24 @@ func (o Options) check() error {
 	return nil
 }
 
-// splitSeed reads HOST[:PORT].
+// splitSeed parses HOST[:PORT].
 func splitSeed(seed string) (host string, port uint16, err error) {
 	host, text, err := net.SplitHostPort(seed)
 	if err != nil { // no port
 		host, text, err = net.SplitHostPort(net.JoinHostPort(seed, strconv.Itoa(DefaultGossipPort)))
 	}
-	number, bad := strconv.ParseUint(text, 10, 16)
+	number, portErr := strconv.ParseUint(text, 10, 16)
 	if strings.Contains(host, ":") && net.ParseIP(host) == nil {
 		host = ""
 	}
-	if err != nil || bad != nil || host == "" || number == 0 {
+	if err != nil || portErr != nil || host == "" || number == 0 {
 		return "", 0, fmt.Errorf("invalid value %q for --join: must be HOST or HOST:PORT: %w", seed, ErrOption)
 	}
 	return host, uint16(number), nil
 }
 
-// serfConfig translates the options. It turns off two parts of serf: admission resolves conflicts of names, and nothing reads coordinates.
+// serfConfig converts the options. It disables serf's name conflict resolution, which admission
+// replaces, and its network coordinates, which are unused.
 func (o Options) serfConfig(bind net.IP, port int, advertise net.IP) *serf.Config {
 	timing := o.Timing.withDefaults()
 	m := memberlist.DefaultLANConfig()
@@ -150,10 +160,10 @@ func (o Options) serfConfig(bind net.IP, port int, advertise net.IP) *serf.Confi
 		m.AdvertiseAddr = advertise.String()
 	}
 	m.Label = "troupe" // keeps other programs that use serf apart, with or without a key
-	m.TCPTimeout = streamTime
+	m.TCPTimeout = streamTimeout
 	m.ProbeInterval, m.ProbeTimeout = timing.Probe, timing.ProbeTimeout
 	m.SuspicionMult = timing.Suspicion
-	m.SuspicionMaxTimeoutMult = mostSuspicion
+	m.SuspicionMaxTimeoutMult = suspicionMaxMult
 	m.GossipInterval, m.PushPullInterval = timing.Gossip, timing.Exchange
 	m.DeadNodeReclaimTime = reclaimTime
 	m.EnableCompression = false
@@ -165,8 +175,8 @@ func (o Options) serfConfig(bind net.IP, port int, advertise net.IP) *serf.Confi
 	s.MemberlistConfig = m
 	s.EnableNameConflictResolution = false
 	s.DisableCoordinates = true
-	s.BroadcastTimeout, s.LeavePropagateDelay = spreadTime, farewellTime
-	s.ReconnectTimeout, s.TombstoneTimeout = forgetTime, forgetTime
+	s.BroadcastTimeout, s.LeavePropagateDelay = broadcastTimeout, leaveDelay
+	s.ReconnectTimeout, s.TombstoneTimeout = tombstoneTimeout, tombstoneTimeout
 	s.ReconnectInterval = timing.Rejoin
 	return s
 }

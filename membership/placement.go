@@ -11,35 +11,37 @@ import (
 type Site struct {
 	Node     id.Node
 	Rack     string // sites of one rack may fail together; all sites without a name form one rack
-	Draining bool   // gets no replicas and loses those that it has
-	Full     bool   // gets no replicas and keeps those that it has
+	Draining bool   // gets no new replicas, and gives up those that it has
+	Full     bool   // gets no new replicas, but keeps those that it has
 }
 
 // Assignment is one partition: how many replicas it should have, and where they are. The first node is the preferred leader.
 type Assignment struct {
 	Partition id.Partition
-	Replicas  int // wanted; below 1 counts as 1
+	Replicas  int // replication factor; below 1 counts as 1
 	Nodes     []id.Node
-	// Version is higher the later it was assigned. For balance those move first that were assigned the longest ago: what an operator has just
-	// moved stays there.
+	// Version is higher for more recent assignments. Balancing moves the oldest first, so that what
+	// an operator has just moved stays in place.
 	Version id.Offset
-	// Pinned keeps the replicas and the preferred leader in place, whatever balance and racks would
-	// ask for. They count towards their sites' loads, and still leave draining and lost sites.
+	// Pinned keeps the replicas and the preferred leader in place, regardless of balance and racks.
+	// They count towards their sites' loads, and still leave draining and lost sites.
 	Pinned bool
 }
 
-// Place decides where replicas belong. It is a pure function: equal sites and partitions, in any order, give equal assignments, ordered by partition.
-// Placing the result again changes nothing; where sites are full, placing it a third time.
-//
-//   - The replicas of a partition are on different sites. There are as many as wanted, or as there are sites.
-//   - The replicas of a partition spread over racks as evenly as the number and the sizes of the racks permit.
-//   - Every site holds its even share of replicas, and is the preferred leader of its even share of partitions. Both may differ by a twentieth, and
-//     by what racks demand.
-//   - No more replicas move than these rules demand. Replicas without data move first, then followers, those assigned the longest
-//     ago, and those that the ring prefers elsewhere.
-//   - A replica leaves a draining site only for another site. Where there is none it stays, last in the list. A replica on a node that is no site
-//     counts as lost.
-//   - A full site gets no replica that it does not have.
+// Place computes where replicas belong. It is a pure function: the same sites and partitions, in
+// any order, give the same assignments, ordered by partition. Placing the result again changes
+// nothing. If some sites are full, that holds only from the second result on.
+//   - The replicas of a partition are on different sites. There are as many as wanted, or as there
+//     are sites.
+//   - The replicas of a partition are spread over racks as evenly as the number and the sizes of
+//     the racks permit.
+//   - Every site holds its even share of replicas, and is the preferred leader of its even share of
+//     partitions. Both may be off by 5%, and by whatever racks require.
+//   - No more replicas move than these rules require. Replicas without data move first, then
+//     followers, then the oldest assignments, and then those that the ring prefers elsewhere.
+//   - A replica leaves a draining site only for another site. If there is none it stays, last in
+//     the list. A replica on a node that is not a site counts as lost.
+//   - A full site gets no new replica.
 func Place(sites []Site, partitions []Assignment) []Assignment {
 	l := newLayout(sites, partitions)
 	l.keep()
@@ -49,7 +51,7 @@ func Place(sites []Site, partitions []Assignment) []Assignment {
 	return l.assignments()
 }
 
-// layout is a placement in the making.
+// layout is a placement in progress.
 type layout struct {
 	sites  []Site // without the draining ones, ordered by node
 	racks  []int  // for each site, the index of its rack
@@ -64,10 +66,10 @@ type layout struct {
 
 // placed is one partition in a layout.
 type placed struct {
-	given Assignment
-	sizes []int // for each rack, how many of its sites may hold the partition
-	want  int   // how many replicas it gets on sites
-	most  int   // how many of them one rack may have
+	given      Assignment
+	sizes      []int // for each rack, how many of its sites may hold the partition
+	want       int   // how many replicas it gets on sites
+	maxPerRack int   // max replicas in one rack
 
 	at     []int // sites, each once; the first is the preferred leader
 	inRack []int // for each rack, how many of at it has
@@ -127,37 +129,37 @@ func (l *layout) newPlaced(a Assignment, draining map[id.Node]bool) placed {
 		}
 	}
 	for site, rack := range l.racks {
-		if l.open(&p, site) {
+		if l.canHold(&p, site) {
 			p.sizes[rack]++
 			p.want++
 		}
 	}
 	p.want = min(p.given.Replicas, p.want)
-	p.most = fewestInRack(p.sizes, p.want)
+	p.maxPerRack = minRackLimit(p.sizes, p.want)
 	if a.Pinned {
 		kept := make([]int, l.groups)
 		for _, site := range p.was {
 			kept[l.racks[site]]++
-			p.most = max(p.most, kept[l.racks[site]])
+			p.maxPerRack = max(p.maxPerRack, kept[l.racks[site]])
 		}
 	}
 	return p
 }
 
-// open tells whether a site may hold a replica of a partition.
-func (l *layout) open(p *placed, site int) bool {
+// canHold reports whether a site may hold a replica of a partition.
+func (l *layout) canHold(p *placed, site int) bool {
 	return !l.sites[site].Full || slices.Contains(p.was, site)
 }
 
-// fewestInRack returns the lowest limit for each rack that still leaves room for all replicas.
-func fewestInRack(sizes []int, replicas int) int {
-	for most := 1; ; most++ {
-		room := 0
+// minRackLimit returns the lowest per-rack limit with which all replicas still fit.
+func minRackLimit(sizes []int, replicas int) int {
+	for limit := 1; ; limit++ {
+		capacity := 0
 		for _, size := range sizes {
-			room += min(size, most)
+			capacity += min(size, limit)
 		}
-		if room >= replicas {
-			return most
+		if capacity >= replicas {
+			return limit
 		}
 	}
 }
@@ -168,7 +170,7 @@ func (l *layout) siteOf(node id.Node) (site int, found bool) {
 
 // keep leaves every replica in place that may stay, and computes the even shares.
 func (l *layout) keep() {
-	total, room, had := 0, make([]int, l.groups), make([]int, len(l.sites))
+	total, capacity, had := 0, make([]int, l.groups), make([]int, len(l.sites))
 	for i := range l.placed {
 		p := &l.placed[i]
 		for _, site := range p.was {
@@ -179,7 +181,7 @@ func (l *layout) keep() {
 		}
 		total += p.want
 		for rack, size := range p.sizes {
-			room[rack] += min(size, p.most)
+			capacity[rack] += min(size, p.maxPerRack)
 		}
 	}
 	limits := make([]int, len(l.sites))
@@ -189,11 +191,11 @@ func (l *layout) keep() {
 			limits[site] = had[site]
 		}
 	}
-	l.shares = even(total, limits, l.racks, room)
+	l.shares = evenShares(total, limits, l.racks, capacity)
 }
 
-// fill gives every partition the replicas that it lacks: the first sites of its walk that have less than their share, then
-// those that racks permit. The latter is always possible, see fewestInRack.
+// fill adds the missing replicas of every partition. In ring order, it prefers sites that are below
+// their share, and then takes any that racks permit. There always is one: see minRackLimit.
 func (l *layout) fill() {
 	for i := range l.placed {
 		p := &l.placed[i]
@@ -203,9 +205,9 @@ func (l *layout) fill() {
 			})
 		}
 		for len(p.at) < p.want {
-			at := first(func(s share) int { return s.least })
+			at := first(func(s share) int { return s.low })
 			if at < 0 {
-				at = first(func(s share) int { return s.most })
+				at = first(func(s share) int { return s.high })
 			}
 			if at < 0 {
 				at = first(func(share) int { return len(l.placed) })
@@ -215,9 +217,9 @@ func (l *layout) fill() {
 	}
 }
 
-// permits tells whether a partition may get one more replica, on site.
+// permits reports whether a partition may get another replica on site.
 func (l *layout) permits(p *placed, site int) bool {
-	return p.inRack[l.racks[site]] < p.most && !slices.Contains(p.at, site) && l.open(p, site)
+	return p.inRack[l.racks[site]] < p.maxPerRack && !slices.Contains(p.at, site) && l.canHold(p, site)
 }
 
 func (l *layout) put(partition, site int) {
@@ -235,7 +237,7 @@ func (l *layout) loads() []int {
 	return loads
 }
 
-// settleReplicas moves replicas until every site's load is near its even one.
+// settleReplicas moves replicas until every site's load is near its even share.
 func (l *layout) settleReplicas() {
 	b := balance{load: l.loads(), shares: l.shares, best: l.bestReplica}
 	b.move = func(partition, from, to int) {
@@ -250,25 +252,25 @@ func (l *layout) settleReplicas() {
 	b.settle()
 }
 
-// bestReplica returns the partition whose replica had best move from one site to another.
+// bestReplica returns the partition whose replica is cheapest to move from one site to another.
 func (l *layout) bestReplica(from, to int) (partition int, found bool) {
 	partition = -1
-	var least [4]int
+	var bestCost [4]int
 	for _, i := range l.holds[from] {
 		p := &l.placed[i]
-		if p.given.Pinned || slices.Contains(p.at, to) || !l.open(p, to) || l.racks[from] != l.racks[to] && p.inRack[l.racks[to]] >= p.most {
+		if p.given.Pinned || slices.Contains(p.at, to) || !l.canHold(p, to) || l.racks[from] != l.racks[to] && p.inRack[l.racks[to]] >= p.maxPerRack {
 			continue
 		}
 		cost := [4]int{count(slices.Contains(p.was, from)), count(p.at[0] == from), int(p.given.Version), p.rank[to] - p.rank[from]}
-		if partition < 0 || cmp.Or(slices.Compare(cost[:], least[:]), cmp.Compare(i, partition)) < 0 {
-			partition, least = i, cost
+		if partition < 0 || cmp.Or(slices.Compare(cost[:], bestCost[:]), cmp.Compare(i, partition)) < 0 {
+			partition, bestCost = i, cost
 		}
 	}
 	return partition, partition >= 0
 }
 
-// settleLeaders reorders replicas until every site is the first of nearly its even share of partitions. A leader whose
-// replica has just moved hands on to one that has the data.
+// settleLeaders reorders replicas until every site is the preferred leader of about its even share
+// of partitions. If a leader's replica has just moved, a replica that has the data takes over.
 func (l *layout) settleLeaders() {
 	leads := make([][]int, len(l.sites))
 	for i := range l.placed {
@@ -285,18 +287,18 @@ func (l *layout) settleLeaders() {
 		load[site] = len(leads[site])
 		total += load[site]
 	}
-	b := balance{load: load, shares: even(total, l.loads(), make([]int, len(l.sites)), []int{total})}
+	b := balance{load: load, shares: evenShares(total, l.loads(), make([]int, len(l.sites)), []int{total})}
 	b.best = func(from, to int) (partition int, found bool) {
 		partition = -1
-		var least [3]int
+		var bestCost [3]int
 		for _, i := range leads[from] {
 			p := &l.placed[i]
 			if p.given.Pinned || !slices.Contains(p.at, to) {
 				continue
 			}
 			cost := [3]int{count(!slices.Contains(p.was, to)), int(p.given.Version), p.rank[to] - p.rank[from]}
-			if partition < 0 || cmp.Or(slices.Compare(cost[:], least[:]), cmp.Compare(i, partition)) < 0 {
-				partition, least = i, cost
+			if partition < 0 || cmp.Or(slices.Compare(cost[:], bestCost[:]), cmp.Compare(i, partition)) < 0 {
+				partition, bestCost = i, cost
 			}
 		}
 		return partition, partition >= 0
@@ -311,9 +313,9 @@ func (l *layout) settleLeaders() {
 	b.settle()
 }
 
-// assignments reads the layout.
+// assignments returns the layout's result.
 func (l *layout) assignments() []Assignment {
-	made := make([]Assignment, 0, len(l.placed))
+	result := make([]Assignment, 0, len(l.placed))
 	for i := range l.placed {
 		p := &l.placed[i]
 		a := Assignment{Partition: p.given.Partition, Replicas: p.given.Replicas, Pinned: p.given.Pinned}
@@ -322,9 +324,9 @@ func (l *layout) assignments() []Assignment {
 		}
 		stay := min(a.Replicas-len(a.Nodes), len(p.given.Nodes))
 		a.Nodes = append(a.Nodes, p.given.Nodes[:stay]...)
-		made = append(made, a)
+		result = append(result, a)
 	}
-	return made
+	return result
 }
 
 // toFront moves the i-th element to the front; the others keep their order.

@@ -80,7 +80,7 @@ func checkPlaced(t *testing.T, sites []Site, placed []Assignment) {
 			t.Fatalf("%v has two replicas on one node: %v", a.Partition, a.Nodes)
 		}
 		for name, held := range inRack {
-			if most := fewestInRack(ofRacks, len(a.Nodes)); held > most {
+			if most := minRackLimit(ofRacks, len(a.Nodes)); held > most {
 				t.Fatalf("%v has %d replicas in %q, where %d would do", a.Partition, held, name, most)
 			}
 		}

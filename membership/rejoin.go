@@ -9,31 +9,32 @@ import (
 	"time"
 )
 
-// firstRejoin is the first pause between two attempts to join. Each pause is twice the one before, up to Timing.Rejoin. It begins anew when another
-// broker goes missing, and after the keys have changed.
-const firstRejoin = 200 * time.Millisecond
+// minRejoinBackoff is the first pause between join attempts. The pause doubles up to Timing.Rejoin,
+// and is reset when another broker goes missing or the keys change.
+const minRejoinBackoff = 200 * time.Millisecond
 
-// noSeedAnswers is what Waiting returns before the first attempt to join has ended: that takes seconds if the host is off.
-const noSeedAnswers = "no broker in --join has responded yet"
+// noSeedResponded is what Waiting returns until the first join attempt has ended, which takes
+// seconds if the host is down.
+const noSeedResponded = "no broker in --join has responded yet"
 
 // rejoin keeps joining seeds and known members that are not alive, until the cluster is closed. Serf itself retries only failed members, one at a
 // time and at random. It does not retry a seed that it has never met, or that left and came back.
 func (c *Cluster) rejoin() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	pause, missed := firstRejoin, 0
+	pause, missed := minRejoinBackoff, 0
 	for {
 		missing, problems := c.missing(ctx)
 		for _, address := range missing {
 			if _, err := c.serf.Join([]string{address}, true); err != nil {
 				problems = append(problems, joinError(address, err))
 				c.mu.Lock()
-				c.unreached(address)
+				c.dropUnreachable(address)
 				c.mu.Unlock()
 			}
 		}
 		if len(missing) > missed || len(missing) == 0 {
-			pause = firstRejoin
+			pause = minRejoinBackoff
 		}
 		missed = len(missing)
 		c.tried(problems)
@@ -41,7 +42,7 @@ func (c *Cluster) rejoin() {
 		case <-c.closing:
 			return
 		case <-c.rekeyed:
-			pause = firstRejoin
+			pause = minRejoinBackoff
 		case <-time.After(pause):
 			pause = min(2*pause, c.options.Timing.Rejoin)
 		}
@@ -55,7 +56,7 @@ func (c *Cluster) missing(ctx context.Context) (addresses []string, problems []e
 	c.seeds, seeds = seeds, slices.Clip(seeds)
 	present := map[string]bool{c.self.Gossip: true}
 	for _, m := range c.known.Load().Members() {
-		if m.Alive && !c.succeeding(m) {
+		if m.Alive && !c.isReplacing(m) {
 			present[m.Gossip] = true
 		} else {
 			seeds = append(seeds, seed{name: m.Gossip, addresses: []string{m.Gossip}})
@@ -94,10 +95,10 @@ func (c *Cluster) tried(problems []error) {
 		}
 	}
 	if c.options.Expect == 0 {
-		c.waiting = noSeedAnswers
+		c.waiting = noSeedResponded
 		if len(texts) > 0 {
 			c.waiting += ": " + strings.Join(texts, "; ")
 		}
 	}
-	signal(c.look)
+	signal(c.dirty)
 }

@@ -90,7 +90,7 @@ func (b *broker) settles(all []Member) {
 	b.t.Helper()
 	views := make(chan *View, 1000)
 	defer b.Subscribe(func(v *View) { views <- v })()
-	limit := time.After(patience)
+	limit := time.After(timeout)
 	for {
 		select {
 		case v := <-views:
@@ -102,7 +102,7 @@ func (b *broker) settles(all []Member) {
 				return
 			}
 		case <-limit:
-			b.t.Fatalf("node %v still sees\n%s", b.self.Node, describe(b.View()))
+			b.t.Fatalf("node %v still sees\n%s", b.self.Node, updateLater(b.View()))
 		}
 	}
 }

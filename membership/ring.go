@@ -10,12 +10,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// pointsPerSite is how often a site stands on the ring. More points make the walks of different partitions
-// less alike; beyond this many it could not be seen in what moves when a site joins, because loads are bounded anyway.
+// pointsPerSite is the number of virtual nodes per site. More points make the walks of different
+// partitions less alike. Beyond this number, they made no measurable difference to what moves when
+// a site joins, because loads are bounded anyway.
 const pointsPerSite = 64
 
-// ring is a consistent-hash ring: every site stands on it in many places, and a partition prefers sites in the order in
-// which a walk from its own place meets them. A site that comes or goes changes that order nowhere else.
+// ring is a consistent-hash ring with many points per site. A partition prefers sites in the order
+// in which a walk from its own hash meets them. Adding or removing a site does not change the order
+// of the others.
 type ring struct {
 	points []point // ordered by hash
 	sites  int

@@ -21,7 +21,7 @@ func (c *Cluster) yieldToOriginal(other Member) {
 	if err != nil || c.keys == nil && !onLoopback(other.Gossip) {
 		return
 	}
-	if nobodyListens(other.Gossip) {
+	if refusesConnections(other.Gossip) {
 		return // spares a moved broker the ping's timeout
 	}
 	answered := c.pings.answered.Load()
@@ -38,7 +38,7 @@ func (c *Cluster) yieldToOriginal(other Member) {
 	if c.own.outcome != undecided || c.own.rival == other.Gossip {
 		return // duplicateRule decides between two starts with the same incarnation
 	}
-	c.own.outcome = givesWay
+	c.own.outcome = yielded
 	c.note(Problem{Member: other, Stop: true, Copy: true,
 		Err: fmt.Errorf("broker %v is already running at %s: %w", other.Node, other.Gossip, ErrTwin)})
 }

@@ -9,14 +9,15 @@ import (
 	"strings"
 )
 
-// serfLog logs the lines of serf and memberlist at debug level, because most repeat themselves with every packet. It also looks in them for programs
-// with another secret or none: the two libraries tell of those nowhere else.
+// serfLog logs the lines of serf and memberlist at debug level, because most repeat with every
+// packet. It also scans them for senders with a different secret or none, which the libraries
+// report nowhere else.
 type serfLog struct {
 	log      *slog.Logger
 	stranger func(address string)
 }
 
-// secretLines are parts of log lines, and of errors of a join, that mean another secret.
+// secretLines are substrings of log lines and join errors that indicate a different secret.
 var secretLines = []string{
 	"no installed keys could decrypt the message",
 	"encryption is configured but remote state is not encrypted",
@@ -26,10 +27,10 @@ var secretLines = []string{
 
 var fromAddress = regexp.MustCompile(`from=(\S+)`)
 
-// Write takes one line.
+// Write handles one log line.
 func (j serfLog) Write(line []byte) (int, error) {
 	text := string(bytes.TrimSpace(line))
-	if ofSecret(text) {
+	if isSecretMismatch(text) {
 		if from := fromAddress.FindStringSubmatch(text); from != nil {
 			j.stranger(from[1])
 		}
@@ -46,7 +47,7 @@ func (j serfLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func ofSecret(text string) bool {
+func isSecretMismatch(text string) bool {
 	for _, part := range secretLines {
 		if strings.Contains(text, part) {
 			return true
@@ -55,11 +56,12 @@ func ofSecret(text string) bool {
 	return false
 }
 
-// joinError turns a failed join into an error of this package where there is one, and else shortens serf's text.
+// joinError converts a failed join to one of this package's errors if possible, and otherwise
+// shortens serf's text.
 func joinError(address string, err error) error {
 	text := err.Error()
 	switch {
-	case ofSecret(text):
+	case isSecretMismatch(text):
 		return fmt.Errorf("%s: %w", address, ErrSecret)
 	case strings.Contains(text, "invalid msgType"):
 		return fmt.Errorf("%s: not a gossip port", address)

@@ -9,29 +9,31 @@ import (
 	"troupe/partitions/id"
 )
 
-// A member's tags, as serf carries them (a msgpack map of at most 512 bytes, all of them in every change that is gossiped,
-// hence the short names and hexadecimal numbers):
+// Serf carries a member's tags as a msgpack map of at most 512 bytes, and gossips all of them with
+// every change. Hence the short names and hexadecimal numbers:
 //
-//	f  form of the tags: 1. A higher one is of a newer Troupe and refused.
+//	f  format of the tags: 1. A higher one is from a newer Troupe, and is rejected.
 //	i  incarnation            n  nonce
 //	c  cluster                absent: none yet
 //	e  epoch                  absent: 0
 //	g  gateway's address      p  peer address
 //	r  rack                   v  version
 //	k  "1": holds a replica of the catalog
-//	l  highest feature level known, with "h" behind it where the cluster is to stay at the one that it is at; absent: the first
+//	l  highest known feature level, followed by "h" to hold the cluster at its level; absent: the first
 //
-// Unknown tags come from a newer Troupe and are ignored. Empty ones are left out.
+// Unknown tags come from a newer Troupe and are ignored. Empty ones are omitted.
 const tagForm = "1"
 
-// Bounds for what a broker says of itself in its tags. Together with the names they stay below serf's limit; a test adds them up.
+// Limits on the lengths of tag values. With the names they stay below serf's limit, which a test
+// checks.
 const (
 	MaxAddressBytes = 128 // of gateway and peer address
 	MaxRackBytes    = 64
 	MaxVersionBytes = 64
 )
 
-// encodeTags makes a member's tags. It returns ErrOption if a text is too long, or an address is none.
+// encodeTags returns a member's tags. It returns ErrOption if a value is too long or an address is
+// malformed.
 func encodeTags(m Member) (map[string]string, error) {
 	if err := checkTexts(m); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOption, err)
@@ -61,8 +63,8 @@ func encodeTags(m Member) (map[string]string, error) {
 	return tags, nil
 }
 
-// decodeTags reads what another broker says about itself. Node, Gossip and the state are not in the tags. It returns ErrTags
-// or ErrNewer.
+// decodeTags decodes another broker's tags, which do not include Node, Gossip or the state. It
+// returns ErrTags or ErrNewer.
 func decodeTags(tags map[string]string) (Member, error) {
 	switch form, found := tags["f"]; {
 	case !found:
@@ -109,7 +111,7 @@ func decodeTags(tags map[string]string) (Member, error) {
 	return m, nil
 }
 
-// checkTexts holds the parts of a member that have no fixed length against their bounds.
+// checkTexts validates a member's variable-length fields.
 func checkTexts(m Member) error {
 	for _, address := range []string{m.Gateway, m.Peer} {
 		if len(address) > MaxAddressBytes {

@@ -9,29 +9,32 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Bounds for connections to the gossip port. Memberlist ends each after streamTime, but accepts any number, and reads a whole message before it
-// checks that the secret encrypted it. Brokers connect rarely and for a moment, and try again after a refusal.
+// Limits on connections to the gossip port. Memberlist ends each after streamTimeout, but accepts
+// any number, and reads a whole message before it authenticates it. Brokers connect rarely and
+// briefly, and retry if they are rejected.
 const (
-	mostStreams     = 64
-	mostHostStreams = 16      // from one host, so that it cannot take all
-	streamBytes     = 4 << 20 // enough for the state of thousands of brokers
+	maxStreams     = 64
+	maxHostStreams = 16      // from one host, so that it cannot take all
+	streamBytes    = 4 << 20 // enough for the state of thousands of brokers
 )
 
 var errLongStream = errors.New("membership: gossip stream exceeds the size limit")
 
-// transport is memberlist's own with two changes. It bounds the connections that others open. And it puts filter before serf's delegate. Serf sets
-// that delegate only while memberlist is created, and memberlist then asks the transport for the address to advertise before it listens: that is when
-// begin puts the filter there.
+// transport wraps memberlist's transport. It limits inbound connections, and installs filter in
+// front of serf's delegate.
+//
+// Serf sets that delegate only while it creates the memberlist. Memberlist then calls
+// FinalAdvertiseAddr before it starts to listen, which is when begin installs the filter.
 type transport struct {
 	*memberlist.NetTransport
-	begin   func()
-	notice  func([]byte)      // called for each notice; set it before begin
-	crowd   func(host string) // called for each refused connection
-	streams chan net.Conn
-	closing chan struct{} // closed by close: memberlist takes no more connections
-	close   func()
-	closed  chan struct{} // closed by ended: no more connections or packets arrive
-	ended   func()
+	begin    func()
+	notice   func([]byte)      // called for each notice; set it before begin
+	onReject func(host string) // called for each rejected connection
+	streams  chan net.Conn
+	closing  chan struct{} // closed by close: memberlist takes no more connections
+	close    func()
+	closed   chan struct{} // closed by ended: no more connections or packets arrive
+	ended    func()
 
 	mu    sync.Mutex
 	count int
@@ -41,8 +44,9 @@ type transport struct {
 // portAttempts is how often listen looks for a free port: the kernel chooses one for TCP, and the same one may be taken for UDP.
 const portAttempts = 10
 
-// listen creates a transport that listens from now on, and enters it and the port that the kernel chose into memberlist's configuration.
-func listen(m *memberlist.Config, crowd func(host string)) (*transport, error) {
+// listen creates a listening transport, and stores it and the port that the kernel chose in
+// memberlist's configuration.
+func listen(m *memberlist.Config, onReject func(host string)) (*transport, error) {
 	attempts := 1
 	if m.BindPort == 0 {
 		attempts = portAttempts
@@ -59,7 +63,7 @@ func listen(m *memberlist.Config, crowd func(host string)) (*transport, error) {
 			m.AdvertisePort = m.BindPort
 		}
 		t := &transport{
-			NetTransport: inner, crowd: crowd,
+			NetTransport: inner, onReject: onReject,
 			streams: make(chan net.Conn), closing: make(chan struct{}), closed: make(chan struct{}), hosts: map[string]int{},
 		}
 		t.begin = sync.OnceFunc(func() { m.Delegate = noticeDelegate{filter{m.Delegate}, t.notice} })
@@ -80,15 +84,16 @@ func (t *transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error)
 // StreamCh implements memberlist.Transport.
 func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 
-// Shutdown implements memberlist.Transport. Connections and packets that still arrive are dropped. The second call does nothing: where memberlist
-// fails to start it sometimes calls Shutdown itself, and Open always does.
+// Shutdown implements memberlist.Transport. Connections and packets that still arrive are dropped.
+// It is idempotent: if memberlist fails to start, it sometimes calls Shutdown itself, and Open
+// always does.
 func (t *transport) Shutdown() error {
 	t.close()
 	defer t.ended()
 	return t.NetTransport.Shutdown()
 }
 
-// accept hands on connections while there is room for them, and ends with the transport.
+// accept passes connections to memberlist, within the limits, until the transport is closed.
 func (t *transport) accept() {
 	closing := t.closing
 	var packets <-chan *memberlist.Packet // set while closing, to drop packets that memberlist no longer reads
@@ -98,10 +103,10 @@ func (t *transport) accept() {
 			host := hostOf(conn)
 			if !t.enter(host) {
 				conn.Close()
-				t.crowd(host)
+				t.onReject(host)
 				continue
 			}
-			s := &stream{Conn: conn, rest: streamBytes, leave: sync.OnceFunc(func() { t.leave(host) })}
+			s := &stream{Conn: conn, remaining: streamBytes, leave: sync.OnceFunc(func() { t.leave(host) })}
 			select {
 			case t.streams <- s:
 			case <-t.closing:
@@ -119,7 +124,7 @@ func (t *transport) accept() {
 func (t *transport) enter(host string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.count >= mostStreams || t.hosts[host] >= mostHostStreams {
+	if t.count >= maxStreams || t.hosts[host] >= maxHostStreams {
 		return false
 	}
 	t.count++
@@ -148,17 +153,17 @@ func hostOf(conn net.Conn) string {
 // stream is an accepted connection. One goroutine reads it.
 type stream struct {
 	net.Conn
-	rest  int // bytes that may still be read
-	leave func()
+	remaining int // bytes that may still be read
+	leave     func()
 }
 
 // Read returns errLongStream after streamBytes.
 func (s *stream) Read(b []byte) (int, error) {
-	if s.rest == 0 {
+	if s.remaining == 0 {
 		return 0, errLongStream
 	}
-	n, err := s.Conn.Read(b[:min(len(b), s.rest)])
-	s.rest -= n
+	n, err := s.Conn.Read(b[:min(len(b), s.remaining)])
+	s.remaining -= n
 	return n, err
 }
 

@@ -17,7 +17,7 @@ func TestCrowd(t *testing.T) {
 	b := open(t, Options{Self: Member{Node: 2, Cluster: ours}, Keys: keys, Seeds: addresses([]*broker{a})})
 	a.awaitAlive(1, 2)
 	var crowd []net.Conn
-	for range 2 * mostHostStreams {
+	for range 2 * maxHostStreams {
 		one, err := net.Dial("tcp", a.Gossip())
 		if err != nil {
 			t.Fatal(err)
@@ -69,9 +69,9 @@ func TestUntakenTransportEnds(t *testing.T) {
 // TestInventedStrangers has packets come from more hosts than there are: the log has a line of each of some, and one of all others.
 func TestInventedStrangers(t *testing.T) {
 	a := member(t, 1)
-	for n := range 10 * mostStrangers {
-		a.stranger(fmt.Sprintf("10.0.%d.%d:7946", n/256, n%256))
-		if n < mostStrangers {
+	for n := range 10 * maxStrangers {
+		a.noteWrongSecret(fmt.Sprintf("10.0.%d.%d:7946", n/256, n%256))
+		if n < maxStrangers {
 			a.awaitProblem(ErrSecret)
 		}
 	}
@@ -80,7 +80,7 @@ func TestInventedStrangers(t *testing.T) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.reported) != mostStrangers+1 || len(a.strangers) != mostStrangers {
+	if len(a.reported) != maxStrangers+1 || len(a.strangers) != maxStrangers {
 		t.Errorf("%d lines, %d hosts", len(a.reported), len(a.strangers))
 	}
 }
@@ -88,12 +88,12 @@ func TestInventedStrangers(t *testing.T) {
 // TestCrowdsAreCounted bounds what one host has open, and what all have.
 func TestCrowdsAreCounted(t *testing.T) {
 	c := &transport{hosts: map[string]int{}}
-	for n := range mostStreams + mostHostStreams {
-		host := string(rune('a' + n/mostHostStreams))
-		if full := n >= mostStreams; c.enter(host) == full {
+	for n := range maxStreams + maxHostStreams {
+		host := string(rune('a' + n/maxHostStreams))
+		if full := n >= maxStreams; c.enter(host) == full {
 			t.Fatalf("connection %d is let in: %v", n, !full)
 		}
-		if n == mostHostStreams-1 && c.enter(host) {
+		if n == maxHostStreams-1 && c.enter(host) {
 			t.Fatal("one host has more than its share")
 		}
 	}
@@ -101,7 +101,7 @@ func TestCrowdsAreCounted(t *testing.T) {
 	if c.enter("a") || !c.enter("b") || c.enter("b") {
 		t.Error("room was made for one of b")
 	}
-	for host, n := range map[string]int{"a": mostHostStreams, "b": mostHostStreams, "c": mostHostStreams, "d": mostHostStreams} {
+	for host, n := range map[string]int{"a": maxHostStreams, "b": maxHostStreams, "c": maxHostStreams, "d": maxHostStreams} {
 		for range n {
 			c.leave(host)
 		}
@@ -116,7 +116,7 @@ func TestLongStream(t *testing.T) {
 	here, there := net.Pipe()
 	defer there.Close()
 	left := false
-	s := &stream{Conn: here, rest: 10, leave: func() { left = true }}
+	s := &stream{Conn: here, remaining: 10, leave: func() { left = true }}
 	go there.Write(make([]byte, 20))
 	read, err := io.ReadAll(s)
 	if len(read) != 10 || !errors.Is(err, errLongStream) {

@@ -10,20 +10,20 @@ import (
 // Member is one broker of a cluster.
 type Member struct {
 	Node        id.Node
-	Incarnation uint64     // counts the broker's starts: of two members with one node, the higher one lives
-	Nonce       uint64     // drawn at every start: two nonces with one incarnation mean two copies of a data directory
+	Incarnation uint64     // increases with every start; of two members with one node, the higher is current
+	Nonce       uint64     // random for each start; two nonces with one incarnation mean two copies of a data directory
 	Cluster     id.Cluster // 0: none yet
 	Epoch       id.Epoch   // of the catalog that it follows
 	Gateway     string     // host:port for clients
 	Peer        string     // host:port for other brokers; empty while it has none
 	Gossip      string     // ip:port of its gossip
-	Rack        string     // brokers of one rack may fail together; empty says nothing
+	Rack        string     // brokers of one rack may fail together; empty: unknown
 	Version     string     // of the program
 	Catalog     bool       // it holds a replica of the catalog's partition
-	Level       id.Level   // the highest feature level that it knows; 0: not said, so the first
-	HoldsLevel  bool       // it keeps the cluster at its present feature level
+	Level       id.Level   // the highest feature level that it knows; 0 means the first
+	HoldsLevel  bool       // it keeps the cluster at its current feature level
 	Alive       bool
-	Left        bool // it is not alive because it said farewell, not because it failed
+	Left        bool // it left gracefully, as opposed to failing
 }
 
 // View is the membership at one moment. It is immutable.
@@ -32,7 +32,8 @@ type View struct {
 	members []Member // ordered by node, each node once
 }
 
-// NewView makes a view of members in any order. Of several with one node it keeps the one with the highest incarnation.
+// NewView returns a view of members, given in any order. Of several with the same node it keeps the
+// one with the highest incarnation.
 func NewView(version uint64, members []Member) *View {
 	sorted := slices.Clone(members)
 	slices.SortStableFunc(sorted, func(a, b Member) int {
@@ -48,10 +49,10 @@ func NewView(version uint64, members []Member) *View {
 	return &View{version: version, members: sorted}
 }
 
-// Version numbers the views of one feed; a later one is higher.
+// Version returns the view's number, which increases within one feed.
 func (v *View) Version() uint64 { return v.version }
 
-// Members returns all members, ordered by node. The slice is the caller's.
+// Members returns a copy of all members, ordered by node.
 func (v *View) Members() []Member { return slices.Clone(v.members) }
 
 // Member returns the member of a node; found is false when the view has none.
@@ -71,9 +72,10 @@ func (v *View) Member(node id.Node) (m Member, found bool) {
 	return v.members[i], true
 }
 
-// Admits decides whether a broker that claims to be this start of a node may be taken for that node. It returns ErrTwin, which is final, if a later
-// start of the node is known, or another one with the same incarnation. It returns ErrContested, which may pass, if an earlier start is still alive.
-// It accepts a node that the view does not have, because gossip may be late.
+// Admits checks whether a broker that claims to be this start of a node may be accepted as that
+// node. It returns ErrTwin, which is permanent, if a later start is known, or another with the same
+// incarnation. It returns ErrContested, which may be temporary, if an earlier start is still alive.
+// It accepts a node that is not in the view, because gossip may lag.
 func (v *View) Admits(node id.Node, incarnation, nonce uint64) error {
 	known, found := v.Member(node)
 	switch {
@@ -89,15 +91,15 @@ func (v *View) Admits(node id.Node, incarnation, nonce uint64) error {
 	return nil
 }
 
-// same tells whether two views show the same members.
+// same reports whether two views have the same members.
 func (v *View) same(w *View) bool { return slices.Equal(v.members, w.members) }
 
-// Feed has the newest view. View may be called from any goroutine and does not block.
+// Feed provides the newest view. View may be called from any goroutine and does not block.
 type Feed interface {
 	View() *View
 }
 
-// Single is the feed of a cluster of one broker, which sees itself alive for ever.
+// Single returns the feed of a single-broker cluster, in which m is always alive.
 func Single(m Member) Feed {
 	m.Alive = true
 	return single{NewView(1, []Member{m})}
@@ -105,5 +107,5 @@ func Single(m Member) Feed {
 
 type single struct{ view *View }
 
-// View returns the one view there is.
+// View implements Feed.
 func (s single) View() *View { return s.view }

@@ -17,7 +17,7 @@ func (c *Cluster) listen(events <-chan serf.Event) {
 		select {
 		case e := <-events:
 			if _, ok := e.(serf.MemberEvent); ok {
-				signal(c.look)
+				signal(c.dirty)
 			}
 		case <-c.closing:
 			return
@@ -25,29 +25,30 @@ func (c *Cluster) listen(events <-chan serf.Event) {
 	}
 }
 
-// watch refreshes the view after each signal on look, and at least every Timing.Rejoin.
+// watch refreshes the view after each signal on dirty, and at least every Timing.Rejoin.
 func (c *Cluster) watch() {
 	defer c.watched.Done()
 	timer := time.NewTimer(c.options.Timing.Rejoin)
 	defer timer.Stop()
 	for {
 		select {
-		case <-c.look:
+		case <-c.dirty:
 		case <-timer.C:
 		case <-c.closing:
 			return
 		}
 		again := c.refresh()
-		c.settle()
+		c.adoptOrCreate()
 		c.report()
 		timer.Reset(min(again, c.options.Timing.Rejoin))
 	}
 }
 
-// refresh reads all that serf knows and publishes the view of it. again is the time after which flapping members make the view another one.
+// refresh reads serf's whole state and publishes a view of it. It returns the time until the hold
+// of a flapping member ends, at most Timing.Rejoin.
 func (c *Cluster) refresh() (again time.Duration) {
 	now := time.Now()
-	all := c.everyone()
+	all := c.allMembers()
 	known := NewView(c.known.Load().Version()+1, all)
 	c.known.Store(known)
 	again = c.options.Timing.Rejoin
@@ -71,9 +72,10 @@ func (c *Cluster) refresh() (again time.Duration) {
 	return again
 }
 
-// everyone reads the members from serf, and from memberlist which of them are alive. Serf's own status can stay "leaving" for a broker that
-// left and is back: serf orders farewells by a logical clock that begins anew with every start.
-func (c *Cluster) everyone() []Member {
+// allMembers reads the members from serf, and their liveness from memberlist. Serf's own status can
+// stay "leaving" for a broker that left and came back, because serf orders leave messages by a
+// logical clock that restarts with every start.
+func (c *Cluster) allMembers() []Member {
 	alive := map[string]bool{}
 	for _, n := range c.serf.Memberlist().Members() {
 		alive[n.Name] = true
@@ -85,20 +87,20 @@ func (c *Cluster) everyone() []Member {
 	for _, s := range members {
 		m, err := memberOf(s)
 		if err != nil {
-			continue // mergeDelegate has refused it
+			continue // mergeDelegate has rejected it
 		}
 		m.Alive = alive[s.Name]
 		m.Left = !m.Alive && s.Status == serf.StatusLeft
 		all = append(all, m)
 	}
-	c.displaced(all)
+	c.dropDisplaced(all)
 	for i, m := range all {
 		all[i] = c.successor(m)
 	}
 	return all
 }
 
-// memberOf translates a member of serf's, but not its state.
+// memberOf converts a serf member, except for its state.
 func memberOf(s serf.Member) (Member, error) {
 	node, err := id.ParseNode(s.Name)
 	if err != nil {
@@ -113,10 +115,11 @@ func memberOf(s serf.Member) (Member, error) {
 	return m, nil
 }
 
-// settle makes the id of a cluster that this broker has met durable, or creates a cluster when that is due. Then it tells the others.
-func (c *Cluster) settle() {
+// adoptOrCreate makes the id of an adopted cluster durable, or creates a cluster when that is due.
+// Then it has the id gossiped.
+func (c *Cluster) adoptOrCreate() {
 	c.mu.Lock()
-	met, epoch, self := c.met, c.metEpoch, c.self
+	met, epoch, self := c.adopted, c.adoptedEpoch, c.self
 	due, founders := false, []Member(nil)
 	if met == 0 && c.options.Expect > 0 {
 		b := bootstrap{self: self.Node, listed: c.seeds}
@@ -146,16 +149,17 @@ func (c *Cluster) settle() {
 		c.waiting = err.Error()
 		c.note(Problem{Member: self, Err: fmt.Errorf("cannot save the cluster id: %w", err)})
 	case self.Cluster == 0 && met != 0:
-		c.met, c.self.Cluster, c.self.Epoch = met, met, epoch
+		c.adopted, c.self.Cluster, c.self.Epoch = met, met, epoch
 		close(c.joined)
 		signal(c.changed)
-		signal(c.look)
+		signal(c.dirty)
 	}
 }
 
-// spread keeps the tags that gossip has of this broker equal to self. Memberlist can lose a change: when it meets a rumour about this broker,
-// as after every restart, it refutes the rumour under a higher number with the old tags, and then takes the change for an outdated one. So
-// spread compares the tags after each change, and every Timing.Exchange.
+// spread keeps this broker's gossiped tags equal to self. Memberlist can lose an update: when it
+// receives a rumor about this broker, as after every restart, it refutes the rumor with a higher
+// number and the old tags, and then discards the update as outdated. So spread compares the tags
+// after each change, and every Timing.Exchange.
 func (c *Cluster) spread() {
 	again := time.NewTicker(c.options.Timing.Exchange)
 	defer again.Stop()
@@ -179,25 +183,26 @@ func (c *Cluster) spread() {
 		if err := c.serf.SetTags(tags); err != nil {
 			c.log.Debug("gossip tag update delayed", "reason", err)
 		}
-		signal(c.changed) // to check in the next round that the change has stayed
+		signal(c.changed) // check in the next round that the update took effect
 	}
 }
 
-// note keeps a problem for report, unless it was reported within remindTime. The caller holds mu.
+// note queues a problem for report, unless it was reported within reportInterval. The caller holds
+// mu.
 func (c *Cluster) note(p Problem) {
 	key, now := fmt.Sprint(p.Stop, p.Err), time.Now()
-	if last, found := c.reported[key]; found && now.Sub(last) < remindTime || len(c.problems) >= mostProblems {
+	if last, found := c.reported[key]; found && now.Sub(last) < reportInterval || len(c.problems) >= maxProblems {
 		return
 	}
-	if len(c.reported) >= mostReported {
+	if len(c.reported) >= maxReported {
 		clear(c.reported)
 	}
 	c.reported[key] = now
 	c.problems = append(c.problems, p)
-	signal(c.look)
+	signal(c.dirty)
 }
 
-// report logs the noted problems and hands them to Options.Problem.
+// report logs the queued problems and passes them to Options.Problem.
 func (c *Cluster) report() {
 	c.mu.Lock()
 	problems := c.problems
@@ -211,33 +216,34 @@ func (c *Cluster) report() {
 	}
 }
 
-// stranger notes a packet from a program that does not have this cluster's secret.
-func (c *Cluster) stranger(address string) {
+// noteWrongSecret records a packet from a program that does not have this cluster's secret.
+func (c *Cluster) noteWrongSecret(address string) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		host = address
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	host = c.named(host)
+	host = c.hostLabel(host)
 	c.note(Problem{Member: Member{Gossip: host}, Err: fmt.Errorf("gossip from %s: %w", host, ErrSecret)})
 }
 
-// crowd notes that a host opened too many connections.
-func (c *Cluster) crowd(host string) {
+// noteFlood records that a host opened too many connections.
+func (c *Cluster) noteFlood(host string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	host = c.named(host)
+	host = c.hostLabel(host)
 	c.note(Problem{Member: Member{Gossip: host}, Err: fmt.Errorf("host %s is flooding the gossip port; "+
 		"if it runs no brokers, block it from this port: %w", host, ErrCrowd)})
 }
 
-// named returns a host's address for the first mostStrangers hosts, and one common name for all others. A sender can invent source addresses,
-// and must not fill the log with them. The caller holds mu.
-func (c *Cluster) named(host string) string {
+// hostLabel returns the address of the first maxStrangers hosts, and one shared label for all
+// others. A sender can spoof source addresses, and must not be able to fill the log with them. The
+// caller holds mu.
+func (c *Cluster) hostLabel(host string) string {
 	switch {
 	case c.strangers[host]:
-	case len(c.strangers) >= mostStrangers:
+	case len(c.strangers) >= maxStrangers:
 		return "many other hosts"
 	default:
 		c.strangers[host] = true
