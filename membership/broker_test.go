@@ -100,7 +100,8 @@ func (b *broker) await(what string, is func(*View) bool) *View {
 			if last != nil && v.Version() <= last.Version() {
 				b.t.Fatalf("view %d came after view %d", v.Version(), last.Version())
 			}
-			if last = v; is(v) {
+			last = v
+			if is(v) {
 				return v
 			}
 		case <-limit:

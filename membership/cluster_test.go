@@ -200,7 +200,8 @@ func TestNewcomerAdoptsTheClusterItMeets(t *testing.T) {
 	fails := errors.New("disk")
 	var tries []id.Cluster
 	b := open(t, Options{Self: Member{Node: 2}, Seeds: []string{a.Gossip()}, Adopt: func(cluster id.Cluster, _ id.Epoch) error {
-		if tries = append(tries, cluster); len(tries) == 1 {
+		tries = append(tries, cluster)
+		if len(tries) == 1 {
 			return fails
 		}
 		return nil

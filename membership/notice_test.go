@@ -56,7 +56,8 @@ func TestNoticesAreFiltered(t *testing.T) {
 		MissingBroker{Cluster: ours, Node: 2, From: "127.0.0.1:9"}:         0,
 	} {
 		got = nil
-		if c.receiveNotice(notice.encode()); len(got) != want {
+		c.receiveNotice(notice.encode())
+		if len(got) != want {
 			t.Errorf("%+v was delivered %d times, want %d", notice, len(got), want)
 		}
 	}

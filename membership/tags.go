@@ -101,7 +101,8 @@ func decodeTags(tags map[string]string) (Member, error) {
 	if text, found := tags["l"]; found {
 		number, holds := strings.CutSuffix(text, levelHeld)
 		level, _ := strconv.ParseUint(number, 16, 16)
-		if m.Level, m.HoldsLevel = id.Level(level), holds; level == 0 || levelTag(m) != text {
+		m.Level, m.HoldsLevel = id.Level(level), holds
+		if level == 0 || levelTag(m) != text {
 			return Member{}, fmt.Errorf("tag `l` has the invalid value %.20q: %w", text, ErrTags)
 		}
 	}

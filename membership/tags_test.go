@@ -98,7 +98,8 @@ func TestTagsAreRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		for key, value := range test.change {
-			if tags[key] = value; value == "" {
+			tags[key] = value
+			if value == "" {
 				delete(tags, key)
 			}
 		}

@@ -136,7 +136,8 @@ func (t *transport) leave(host string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.count--
-	if t.hosts[host]--; t.hosts[host] == 0 {
+	t.hosts[host]--
+	if t.hosts[host] == 0 {
 		delete(t.hosts, host)
 	}
 }

@@ -122,7 +122,8 @@ func TestLongStream(t *testing.T) {
 	if len(read) != 10 || !errors.Is(err, errLongStream) {
 		t.Errorf("%d bytes, %v", len(read), err)
 	}
-	if s.Close(); !left {
+	s.Close()
+	if !left {
 		t.Error("it still counts")
 	}
 }

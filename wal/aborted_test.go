@@ -34,7 +34,8 @@ func TestCommittedReads(t *testing.T) {
 					files = max(files, len(abortedNames(k.files())))
 				}
 			}
-			if k.checkAll("at the end"); files < 2 {
+			k.checkAll("at the end")
+			if files < 2 {
 				t.Errorf("there were at most %d files of aborted ranges", files)
 			}
 		})
@@ -173,7 +174,8 @@ func TestDamagedAbortedFileIsRebuilt(t *testing.T) {
 	for what, content := range map[string][]byte{"missing": nil, "flipped": flipped, "empty": {}, "swapped": files[names[0]]} {
 		k.restart(files)
 		path := filepath.Join(k.replicaPath(), names[1])
-		if must(t, os.Remove(path)); content != nil {
+		must(t, os.Remove(path))
+		if content != nil {
 			must(t, os.WriteFile(path, content, 0o640))
 		}
 		got, end, err := k.consume(k.fetch, 0, partitions.ReadCommitted)
@@ -182,7 +184,8 @@ func TestDamagedAbortedFileIsRebuilt(t *testing.T) {
 		}
 		k.put(k.files())
 		o, i := k.inspect()
-		if must(t, o.Close()); i.Health() != HealthSpare {
+		must(t, o.Close())
+		if i.Health() != HealthSpare {
 			t.Errorf("%s: inspection found %+v", what, i.Findings)
 		}
 		k.reopen()
@@ -218,7 +221,8 @@ func TestAbortedFileInterrupted(t *testing.T) {
 	for n, image := range images {
 		for _, files := range image.crashes(rand.New(rand.NewPCG(1, 1)), 2) {
 			k.restart(files)
-			if k.checkAll(fmt.Sprint("crash before step ", n+1)); k.log.Recovered().Newest == k.log.Recovered().Base {
+			k.checkAll(fmt.Sprint("crash before step ", n+1))
+			if k.log.Recovered().Newest == k.log.Recovered().Base {
 				t.Fatalf("crash before step %d: a checkpoint lists a file that is not durable", n+1)
 			}
 		}
@@ -260,7 +264,8 @@ func TestHeirStartsWithoutAbortedFiles(t *testing.T) {
 	k.restart(k.files())
 	found := k.log.Recovered()
 	i, err := partitions.Inherit(found, partitions.Placed{Replica: testHeir, Node: 9})
-	if must(t, err); len(found.Newest.Aborted.Files) != 2 || i.Newest().Index != found.Base.Index {
+	must(t, err)
+	if len(found.Newest.Aborted.Files) != 2 || i.Newest().Index != found.Base.Index {
 		t.Errorf("the heir's checkpoint is at entry %d, and it has none of %+v", i.Newest().Index, found.Newest.Aborted.Files)
 	}
 }
@@ -273,7 +278,8 @@ func TestCompactionEndsWithMarkers(t *testing.T) {
 	k.write(1)
 	k.end(1, true)
 	k.compact()
-	if k.checkAll("open transaction"); k.manifest().Through != 120 {
+	k.checkAll("open transaction")
+	if k.manifest().Through != 120 {
 		t.Fatalf("compacted through offset %d, want the stable offset 120", k.manifest().Through)
 	}
 	k.end(2, false)

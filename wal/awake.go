@@ -60,7 +60,8 @@ func (a *awakeLogs) shrink(extra int) {
 		other := a.lockIdlest()
 		if other == nil {
 			a.waiting.Add(1) // from here on, Log.unlock signals
-			if other = a.lockIdlest(); other == nil {
+			other = a.lockIdlest()
+			if other == nil {
 				a.available.Wait()
 			}
 			a.waiting.Add(-1)

@@ -58,7 +58,8 @@ func (c *crashChecker) checkCrashes(what string, image diskImage, samples int) {
 			c.seen[h.Sum64()] = true
 			c.put(files)
 			o, i := c.inspect()
-			if must(c.t, o.Close()); i.Health() > HealthTorn {
+			must(c.t, o.Close())
+			if i.Health() > HealthTorn {
 				c.t.Fatalf("%s: %+v", what, i.Findings)
 			}
 			c.checkReopened(what, c.reopen())
@@ -74,7 +75,8 @@ func (c *crashChecker) checkReopened(what string, damage *partitions.Damage) {
 	}
 	c.check(what, c.start)
 	c.lead()
-	if must(c.t, c.finish()); !sameManifest(c.manifest(), c.new) {
+	must(c.t, c.finish())
+	if !sameManifest(c.manifest(), c.new) {
 		c.t.Fatalf("%s: the repeated job ends with %+v, want %+v", what, c.manifest(), c.new)
 	}
 	c.check(what+", job repeated", c.start)
@@ -152,7 +154,8 @@ func (c *crashChecker) checkFailure(disk *volatileDisk, before map[string][]byte
 		err = c.settle()
 	}
 	image := disk.image()
-	if disk.directory = ""; len(disk.steps) < disk.failAt {
+	disk.directory = ""
+	if len(disk.steps) < disk.failAt {
 		must(t, err)
 		return false
 	}
@@ -174,7 +177,8 @@ func (c *crashChecker) checkFailure(disk *volatileDisk, before map[string][]byte
 		if jobErr != nil {
 			must(t, c.finish())
 		}
-		if must(t, c.log.Compacted().Sweep()); len(c.strays()) > 0 && failed.Kind != StepRename {
+		must(t, c.log.Compacted().Sweep())
+		if len(c.strays()) > 0 && failed.Kind != StepRename {
 			t.Fatalf("%s: stray files %v", what, c.strays())
 		}
 		c.check(what+", job retried", c.start)

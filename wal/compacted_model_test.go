@@ -78,7 +78,8 @@ func TestOpenWithCompactedDamage(t *testing.T) {
 		if got, _, err := readRecords(s.log, s.through, s.end()); err != nil || !slices.Equal(got, within(s.records, s.through, s.end())) {
 			t.Fatalf("%s: read %v above the compacted end, error %v", name, got, err)
 		}
-		if must(t, s.log.Close()); !maps.EqualFunc(before, s.files(), bytes.Equal) {
+		must(t, s.log.Close())
+		if !maps.EqualFunc(before, s.files(), bytes.Equal) {
 			t.Fatalf("%s: opening changed the files", name)
 		}
 	}
@@ -172,7 +173,8 @@ func (k *keyedLog) checkFindTime() {
 		for t := k.history[0].Time - 9; t <= k.now.Time+1; t++ {
 			n := slices.IndexFunc(records, func(r keyedRecord) bool { return r.Offset >= from && r.Time >= t })
 			at, stamp, found, err := k.log.FindTime(t, from, k.end())
-			if must(k.t, err); found != (n >= 0) {
+			must(k.t, err)
+			if found != (n >= 0) {
 				k.t.Fatalf("time %d from offset %d: found is %v", t, from, found)
 			}
 			if !found {

@@ -67,11 +67,13 @@ func (t *tempFile) Commit(segment compaction.Segment) error {
 	if t.failed == nil && t.size != segment.Size {
 		t.failed = fmt.Errorf("%s has %d bytes, expected %d", segment.Name(), t.size, segment.Size)
 	}
-	if t.sync(); t.failed != nil {
+	t.sync()
+	if t.failed != nil {
 		return t.failed
 	}
 	s := t.store
-	if t.failed = markDiskFull(t.Close()); t.failed == nil {
+	t.failed = markDiskFull(t.Close())
+	if t.failed == nil {
 		t.failed = s.whileOpen(func() error { return markDiskFull(s.log.sys.rename(t.Name(), s.path(segment.Name()))) })
 	}
 	if t.failed != nil {

@@ -283,7 +283,8 @@ func TestDropFrontFails(t *testing.T) {
 			failed := sys.failAt
 			sys.failAt = 0
 			if !reached {
-				if must(t, err); failAt < 4 {
+				must(t, err)
+				if failAt < 4 {
 					t.Fatalf("only %d operations", failAt)
 				}
 				break

@@ -86,7 +86,8 @@ func TestAdoptInterrupted(t *testing.T) {
 			b := newBench(t, Options{system: sys})
 			sys.count, sys.failAt, sys.after = 0, failAt, after
 			_, err := b.directory.Adopt(firstEpoch, testPartition)
-			if done = err == nil; !done && !errors.Is(err, errDisk) {
+			done = err == nil
+			if !done && !errors.Is(err, errDisk) {
 				t.Fatal(err)
 			}
 			sys.failAt = 0

@@ -48,7 +48,8 @@ func (l *Log) Holes() ([]partitions.Hole, error) {
 		l.mu.Lock()
 		end := l.last + 1
 		l.mu.Unlock()
-		if from = m.End(); from >= end {
+		from = m.End()
+		if from >= end {
 			return holes, nil
 		}
 	}

@@ -121,7 +121,8 @@ func scan(owner id.Replica, s SegmentBytes, want id.Index) (*sparse, error) {
 // index.
 func (x *sparse) atIndex(first, index id.Index) (at int64, from id.Index) {
 	i := sort.Search(len(x.points), func(i int) bool { return x.points[i].index > index })
-	if at, from = 0, first; i > 0 {
+	at, from = 0, first
+	if i > 0 {
 		at, from = x.points[i-1].at, x.points[i-1].index
 	}
 	if m := x.markAt(index); m.index > from {

@@ -46,7 +46,8 @@ func FuzzIndexRecord(f *testing.F) {
 	f.Add(goldenIndexRecord.appendTo(nil, testReplica))
 	f.Add(indexRecord{first: 1, end: 2}.appendTo(nil, testReplica))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if b = slices.Clone(b); len(b) >= 8 {
+		b = slices.Clone(b)
+		if len(b) >= 8 {
 			for i, crc := 4, checksum(testReplica, b[8:]); i < 8; i, crc = i+1, crc>>8 {
 				b[i] = byte(crc)
 			}
@@ -143,7 +144,8 @@ func (k *timedLog) reopen(change func()) {
 	}
 	k.restart()
 	k.directory.SetFeatureLevel(IndexLevel)
-	if k.log = k.open(); k.log.recovered.Damage != nil {
+	k.log = k.open()
+	if k.log.recovered.Damage != nil {
 		k.t.Fatalf("damage: %+v", k.log.recovered.Damage)
 	}
 }
@@ -237,7 +239,8 @@ func (k *timedLog) randomStep(r *rand.Rand, saved *[]byte) {
 			base := initial()
 			base.Index, base.NextOffset = l.segments[i].first-1, l.front
 			for ; len(k.entries) > 0 && k.entries[0].Index <= base.Index; k.entries = k.entries[1:] {
-				if base.Term = k.entries[0].Term; k.entries[0].Type == partitions.EntryBatch {
+				base.Term = k.entries[0].Term
+				if k.entries[0].Type == partitions.EntryBatch {
 					base.NextOffset += 2
 				}
 			}
@@ -335,7 +338,8 @@ func TestIndexWaitsForItsLevelAndIsBuiltLater(t *testing.T) {
 	if k.scanned() != 3 {
 		t.Errorf("%d sparse indexes are cached after the build", k.scanned())
 	}
-	if k.reopen(nil); !k.log.Index().Complete() {
+	k.reopen(nil)
+	if !k.log.Index().Complete() {
 		t.Error("the index is incomplete after a restart")
 	}
 }
@@ -401,7 +405,8 @@ func TestIndexOnAFullDisk(t *testing.T) {
 	k.rising(5)
 	k.disk.full = false
 	must(t, k.log.Close())
-	if k.reopen(nil); !k.log.Index().Complete() {
+	k.reopen(nil)
+	if !k.log.Index().Complete() {
 		t.Error("the failed records were not written later")
 	}
 	k.checkSegments()

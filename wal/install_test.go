@@ -415,7 +415,8 @@ func TestInstallFails(t *testing.T) {
 				reached := sys.count >= sys.failAt
 				sys.failAt = 0
 				if !reached {
-					if must(t, err); failAt < 8 {
+					must(t, err)
+					if failAt < 8 {
 						t.Fatalf("only %d operations", failAt)
 					}
 					break

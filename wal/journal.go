@@ -196,7 +196,8 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 	defer j.writing.Unlock()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if g = j.waiting; len(g.commits) == 0 {
+	g = j.waiting
+	if len(g.commits) == 0 {
 		j.committing = false
 		return nil, false
 	}
@@ -239,7 +240,8 @@ func (j *journal) admit(g *journalGroup) bool {
 	}
 	for i := range g.commits {
 		c := &g.commits[i]
-		if c.member = j.members[c.log.owner]; c.member == nil {
+		c.member = j.members[c.log.owner]
+		if c.member == nil {
 			c.member = &journalMember{log: c.log, directory: c.log.directory, oldest: j.current}
 			j.members[c.log.owner] = c.member
 		}

@@ -68,7 +68,8 @@ type journalWorkload struct {
 
 func (w *journalWorkload) reopen(i int) {
 	l, err := w.directory.Open(rigReplica(i))
-	if w.logs[i] = nil; err == nil {
+	w.logs[i] = nil
+	if err == nil {
 		w.logs[i] = l.(*Log)
 		got := w.models[i].recovered(w.t, w.logs[i])
 		w.models[i] = modelledLog{acknowledged: got, offered: got}
@@ -99,7 +100,8 @@ func (w *journalWorkload) step() {
 		write := w.nextWrite(m)
 		m.pending = true
 		l.Commit([]partitions.Write{write}, func(err error) {
-			if m.pending, m.failed = false, err != nil; err == nil {
+			m.pending, m.failed = false, err != nil
+			if err == nil {
 				m.acknowledged = m.offered
 			}
 		})

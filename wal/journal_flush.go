@@ -92,10 +92,12 @@ func (j *journal) maintain() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	f := &j.flusher
-	if j.accepting = j.accepting && !j.diskIsFull(); j.accepting && j.current == j.state.Generation {
+	j.accepting = j.accepting && !j.diskIsFull()
+	if j.accepting && j.current == j.state.Generation {
 		j.rotate()
 	}
-	if f.through = j.current; j.accepting {
+	f.through = j.current
+	if j.accepting {
 		f.through--
 	}
 	for _, r := range slices.Sorted(maps.Keys(j.members)) {

@@ -146,7 +146,8 @@ func parseGroup(file []byte, at int64, journal, generation uint64) (g parsedGrou
 			return g
 		}
 		r, n := parseRecordHeader(rest)
-		if rest = rest[recordHeaderBytes:]; n > int64(len(rest)) {
+		rest = rest[recordHeaderBytes:]
+		if n > int64(len(rest)) {
 			return g
 		}
 		r.Bytes, rest = rest[:n:n], rest[n:]

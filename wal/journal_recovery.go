@@ -46,7 +46,8 @@ func (v *journalRecovery) run() (failed []*redo, err error) {
 	}
 	v.replay(all)
 	failed = slices.DeleteFunc(all, func(r *redo) bool { return r.err == nil })
-	if v.damage = c.Damage; v.damage != nil && !lossMarked(v.data, v.state) {
+	v.damage = c.Damage
+	if v.damage != nil && !lossMarked(v.data, v.state) {
 		for _, r := range replicas {
 			if err := markLost(v.sys, v.directories[r]); err != nil {
 				return nil, fmt.Errorf("%w; cannot mark %s as possibly missing writes: %w", c.Damage, v.directories[r], err)

@@ -262,7 +262,8 @@ func (j *journal) replayAbandoned() map[id.Replica]error {
 			todo := newRedo(r, m.directory, c, j.dir.measure)
 			todo.sequence = m.sequence
 			todo.run(j.sys)
-			if err = todo.err; c.Damage != nil {
+			err = todo.err
+			if c.Damage != nil {
 				err = errors.Join(err, markLost(j.sys, m.directory))
 			}
 		}

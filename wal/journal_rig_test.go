@@ -212,7 +212,8 @@ func (r *journalRig) submit(i, size int) *bool {
 func (r *journalRig) commit(i, size int) {
 	r.t.Helper()
 	acknowledged := r.submit(i, size)
-	if r.runJobs(); !*acknowledged {
+	r.runJobs()
+	if !*acknowledged {
 		r.t.Fatal("the commit was not acknowledged")
 	}
 }

@@ -134,7 +134,8 @@ func TestOrderlyStopLeavesNoJournal(t *testing.T) {
 	must(t, r.logs[0].Close())
 	must(t, r.logs[1].Discard())
 	must(t, r.directory.Close())
-	if identity = r.cache.read(filepath.Join(r.path, identityName)); identity[8] != identityVersion ||
+	identity = r.cache.read(filepath.Join(r.path, identityName))
+	if identity[8] != identityVersion ||
 		hasAnyFile(r.path, journalNames[:]...) {
 		t.Errorf("identity has version %d, or the files remain", identity[8])
 	}
@@ -177,7 +178,8 @@ func TestFailedJournalWriteFailsNoCommit(t *testing.T) {
 	r.powerLoss().verify()
 	r.cache.before = nil
 	r.age()
-	if r.commit(0, 100); !r.directory.JournalStats().Active {
+	r.commit(0, 100)
+	if !r.directory.JournalStats().Active {
 		t.Error("the journal was not created again")
 	}
 }
@@ -226,7 +228,8 @@ func TestReplicaThatCannotBeReplayedHoldsUpNoOther(t *testing.T) {
 			r.cache.before = nil
 			r.stories[1].check(t, r.open(1))
 		}
-		if r.age(); r.storedJournal().ID != 0 {
+		r.age()
+		if r.storedJournal().ID != 0 {
 			t.Errorf("removed=%v: the old journal is still needed", removed)
 		}
 	}
@@ -482,7 +485,8 @@ func TestJournalDamageWhileRunning(t *testing.T) {
 	if r.open(0).Recovered().Damage == nil {
 		t.Error("an acknowledged group was taken for a torn write")
 	}
-	if r.runJobs(); r.storedJournal().ID != 0 {
+	r.runJobs()
+	if r.storedJournal().ID != 0 {
 		t.Error("the damaged journal is still in use")
 	}
 	r = r.powerLoss()

@@ -194,7 +194,8 @@ func (i *Inspection) inspectCompactedSegment(s *SegmentFound) error {
 		return err
 	}
 	scanned.Records, scanned.Lost = s.Records, s.Lost
-	if *s = scanned; s.Err == nil {
+	*s = scanned
+	if s.Err == nil {
 		return nil
 	}
 	text := s.Err.Error()

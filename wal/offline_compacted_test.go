@@ -249,7 +249,8 @@ func TestRebuildManifestAfterCrash(t *testing.T) {
 		}
 		must(t, o.Close())
 		if errors.Is(err, ErrBeyondRepair) && strings.Contains(err.Error(), "overlap") {
-			if refused++; !strings.Contains(err.Error(), "keep the set of segments that covers all offsets") {
+			refused++
+			if !strings.Contains(err.Error(), "keep the set of segments that covers all offsets") {
 				t.Fatalf("step %d: wrong advice: %v", n, err)
 			}
 			continue
@@ -375,7 +376,8 @@ func TestCompactedRepairInterrupted(t *testing.T) {
 		}
 		_, err = o.Repair(i, loss)
 		must(t, errors.Join(err, o.Close()))
-		if s.checkRepaired(fmt.Sprintf("step %d", failAt), loss); failure == nil {
+		s.checkRepaired(fmt.Sprintf("step %d", failAt), loss)
+		if failure == nil {
 			return
 		}
 	}

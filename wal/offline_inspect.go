@@ -133,7 +133,8 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	i := &Inspection{Stored: s, next: map[id.Index]id.Offset{}}
 	if s.Missing {
 		f := Finding{Health: HealthAmnesia, Text: "the replica is registered, but its directory is missing"}
-		if i.Finishable = hasAnyFile(s.Path+repairedSuffix, hardStateName); i.Finishable {
+		i.Finishable = hasAnyFile(s.Path+repairedSuffix, hardStateName)
+		if i.Finishable {
 			f.Text = "a repair was interrupted before its last step; run the repair again"
 		}
 		i.addFinding(f)

@@ -105,7 +105,8 @@ func (v journalOverlay) readSegment(directory string, first id.Index) (SegmentBy
 // inspectJournal adds what the journal says to the hard state that was read.
 func (i *Inspection) inspectJournal(names []string) {
 	v := i.overlay
-	if i.Journaled = len(v.records); i.Journaled > 0 && !v.onlyExtend {
+	i.Journaled = len(v.records)
+	if i.Journaled > 0 && !v.onlyExtend {
 		newest := v.records[len(v.records)-1]
 		i.slot.HardState, i.slot.Durable = newest.HardState, newest.Last
 	}
@@ -124,7 +125,8 @@ func (o *Offline) replayFor(s Stored) (replayed bool, err error) {
 	if o.journal == nil || s.Partition.Topic == catalogTopic {
 		return false, nil
 	}
-	if replayed = o.unreplayed == nil; replayed {
+	replayed = o.unreplayed == nil
+	if replayed {
 		if o.unreplayed, err = o.replayJournal(); err != nil {
 			return false, fmt.Errorf("cannot replay the commit journal of %s: %w", o.Data, markDiskFull(err))
 		}

@@ -75,7 +75,8 @@ func (i *Inspection) Loss() (*Loss, error) {
 // planLoss is Loss for a log that is not beyond repair, whether or not it has peers.
 func (i *Inspection) planLoss() (*Loss, error) {
 	l := &Loss{}
-	if l.findBase(i); l.base == nil && i.headless || !l.hasValidBase(i) {
+	l.findBase(i)
+	if l.base == nil && i.headless || !l.hasValidBase(i) {
 		return nil, fmt.Errorf("%s: %w: both the first segments and the base checkpoint are missing; "+
 			"restore one of the two from a backup of the directory, or delete and recreate the topic",
 			i.Stored, ErrBeyondRepair)

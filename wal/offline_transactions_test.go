@@ -80,7 +80,8 @@ func (k *transactionLog) committedOffsets() (all []id.Offset) {
 	k.t.Helper()
 	for from := id.Offset(0); ; {
 		a, err := k.fetch(partitions.Fetch{Offset: from, MaxBytes: 1 << 20, Isolation: partitions.ReadCommitted})
-		if must(k.t, err); len(a.Batches) == 0 {
+		must(k.t, err)
+		if len(a.Batches) == 0 {
 			return all
 		}
 		for _, b := range a.Batches {

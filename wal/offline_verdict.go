@@ -43,7 +43,8 @@ func (i *Inspection) decide(w *surveyor) {
 	case d != nil && d.Kind == partitions.DamageAmnesia:
 		i.addFinding(Finding{Health: HealthAmnesia, File: d.File, At: d.At, Index: d.Index, Text: d.Reason})
 	case d == nil:
-		if i.Torn = w.bytesAfter(v); i.Torn > 0 {
+		i.Torn = w.bytesAfter(v)
+		if i.Torn > 0 {
 			i.addFinding(Finding{Health: HealthTorn, File: segmentName(w.firsts[v.Segment]), At: int64(v.At), Index: v.Last + 1,
 				Text: fmt.Sprintf("the last %d bytes were never acknowledged and will be truncated when the log is "+
 					"next opened", i.Torn)})

@@ -247,7 +247,8 @@ func (o *opening) discontinuity() (*partitions.Damage, error) {
 		if err != nil {
 			return nil, err
 		}
-		if o.sizes = append(o.sizes, info.Size()); info.Size() == 0 {
+		o.sizes = append(o.sizes, info.Size())
+		if info.Size() == 0 {
 			return &partitions.Damage{
 				Kind: partitions.DamageHole, File: segmentName(first), Index: first,
 				Reason: fmt.Sprintf("segment %s is empty, but is not the last segment", segmentName(first)),

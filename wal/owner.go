@@ -27,7 +27,8 @@ func keepOwner(path string) error {
 	}
 	owner := created
 	if old, err := os.Lstat(strings.TrimSuffix(path, newSuffix)); err == nil {
-		if owner = old; old.Mode() != created.Mode() {
+		owner = old
+		if old.Mode() != created.Mode() {
 			if err := os.Chmod(path, old.Mode().Perm()); err != nil {
 				return err
 			}

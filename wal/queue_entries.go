@@ -121,7 +121,8 @@ func (l *Log) SkipToOffsets(from id.Index) (id.Index, error) {
 		if !ok {
 			break
 		}
-		if from, i = to.index, i+1; from < v.want {
+		from, i = to.index, i+1
+		if from < v.want {
 			break
 		}
 	}

@@ -63,7 +63,8 @@ func TestLookupsAmongQueueEntries(t *testing.T) {
 			k.checkBatches(from, 1<<r.IntN(22))
 			k.checkSkip(index)
 			got, err := k.log.Entries(k.entries[index].Index, k.next, 1)
-			if must(t, err); got[0].Index != k.entries[index].Index {
+			must(t, err)
+			if got[0].Index != k.entries[index].Index {
 				t.Fatalf("read entry %d, want %d", got[0].Index, k.entries[index].Index)
 			}
 		}

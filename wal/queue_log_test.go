@@ -76,11 +76,13 @@ func TestQueueEntriesTriggerCompaction(t *testing.T) {
 			must(t, k.finish())
 		}
 	}
-	if tick(); k.manifest().Through == k.end() {
+	tick()
+	if k.manifest().Through == k.end() {
 		t.Fatal("one batch has triggered a pass")
 	}
 	k.appendQueueEntries(150)
-	if tick(); k.manifest().Through != k.end() || len(k.log.segments) > 1 {
+	tick()
+	if k.manifest().Through != k.end() || len(k.log.segments) > 1 {
 		t.Errorf("compacted through %d of %d, and %d segments remain", k.manifest().Through, k.end(), len(k.log.segments))
 	}
 }

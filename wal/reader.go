@@ -94,7 +94,8 @@ func (l *Log) bounded(i int, budget *scanBudget) (v view, ok bool, err error) {
 	budget.bytes -= max(v.size, minScanCost)
 	l.index.scanning.Lock()
 	defer l.index.scanning.Unlock()
-	if v, _ = l.viewAt(i); !v.known {
+	v, _ = l.viewAt(i)
+	if !v.known {
 		v, err = l.scanSegment(v, !budget.uncached)
 	}
 	return v, err == nil, err
@@ -298,7 +299,8 @@ func (l *Log) find(from id.Offset) (v view, ok bool, lost, err error) {
 		if p.bounds.damagedEnd {
 			lost = l.damaged(p, p.size, p.want)
 		}
-		if found = p.bounds.hasOffsets; found {
+		found = p.bounds.hasOffsets
+		if found {
 			break
 		}
 	}

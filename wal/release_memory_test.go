@@ -106,7 +106,8 @@ func TestRestFails(t *testing.T) {
 			reached := sys.count >= sys.failAt
 			sys.failAt = 0
 			if !reached {
-				if must(t, err); failAt < 4 {
+				must(t, err)
+				if failAt < 4 {
 					t.Fatalf("only %d operations", failAt)
 				}
 				break

@@ -119,7 +119,8 @@ func TestSalvageKeepsRecordsAroundAHole(t *testing.T) {
 		return a, err
 	}
 	got, _, err := k.consume(beforeHole, 0, partitions.ReadCommitted)
-	if must(t, err); len(got) == 0 || !slices.Equal(got, k.committed(0, stable)[:len(got)]) {
+	must(t, err)
+	if len(got) == 0 || !slices.Equal(got, k.committed(0, stable)[:len(got)]) {
 		t.Errorf("before the hole: %v", got)
 	}
 }

@@ -47,7 +47,8 @@ func NewSegmentRepair(owner id.Replica, s SegmentBytes, want id.Index) (*Segment
 		if !ok {
 			break
 		}
-		if m.junk = st.bad || st.index >= want; m.junk {
+		m.junk = st.bad || st.index >= want
+		if m.junk {
 			continue
 		}
 		missing := int(st.index-s.First) - len(m.frames)

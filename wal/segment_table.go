@@ -134,7 +134,8 @@ func (t *timeTree) build(n int, at func(i int) id.Timestamp) {
 	}
 	*t = timeTree{nodes: make([]id.Timestamp, 2*leaves)}
 	for i := range leaves {
-		if t.nodes[leaves+i] = math.MaxInt64; i < n {
+		t.nodes[leaves+i] = math.MaxInt64
+		if i < n {
 			t.nodes[leaves+i] = at(i)
 		}
 	}
@@ -166,7 +167,8 @@ func (t *timeTree) first(i int, stamp id.Timestamp) int {
 		node++
 	}
 	for node < leaves {
-		if node *= 2; t.nodes[node] < stamp {
+		node *= 2
+		if t.nodes[node] < stamp {
 			node++
 		}
 	}
@@ -181,12 +183,14 @@ func (t *timeTree) last(i int, stamp id.Timestamp) int {
 		for node%2 == 0 {
 			node /= 2
 		}
-		if node--; node == 0 {
+		node--
+		if node == 0 {
 			return -1
 		}
 	}
 	for node < leaves {
-		if node = 2*node + 1; t.nodes[node] < stamp {
+		node = 2*node + 1
+		if t.nodes[node] < stamp {
 			node--
 		}
 	}

@@ -125,7 +125,8 @@ func (k *transactionLog) consume(fetch fetchFunc, from id.Offset, i partitions.I
 		for _, b := range a.Batches {
 			h, _ := batch.ParseHeader(b)
 			records, err := batch.Decode(nil, b, 1<<20)
-			if must(k.t, err); h.BaseOffset > from || h.NextOffset() <= from {
+			must(k.t, err)
+			if h.BaseOffset > from || h.NextOffset() <= from {
 				k.t.Fatalf("a read at offset %d returned the batch from %d to %d", from, h.BaseOffset, h.NextOffset())
 			}
 			if h.BaseOffset < k.manifest().Through && (h.Transactional() || h.Producer != batch.NoProducer) {

@@ -57,7 +57,8 @@ func beforeMove(a catalog.Assignment) (stay, fresh []partitions.Placed) {
 			stay = append(stay, r)
 		}
 	}
-	if stay = append(stay, a.Leaving...); len(stay)%2 == 0 {
+	stay = append(stay, a.Leaving...)
+	if len(stay)%2 == 0 {
 		return nil, nil
 	}
 	return stay, fresh

@@ -31,7 +31,8 @@ func TestFullDisksAreGivenNothing(t *testing.T) {
 	}
 	clear(w.disks)
 	w.settle()
-	if after, _ = w.holds(); after[2] != 0 || after[5] < 14 { // a replica of the catalog counts for its share, too
+	after, _ = w.holds()
+	if after[2] != 0 || after[5] < 14 { // a replica of the catalog counts for its share, too
 		t.Errorf("with room everywhere and 2 drained, brokers hold %v", after)
 	}
 }
@@ -85,7 +86,8 @@ func TestFullnessOutlastsAMoment(t *testing.T) {
 		full         bool
 		lasts, since time.Duration
 	}{{true, 1, 0}, {true, 2, 0}, {false, 2, 1}, {true, 3, 0}, {false, 3, 1}, {false, 3, 2}, {false, 3, 3}, {true, 1, 0}} {
-		if d = d.After(1, step.full, 3); d != (DiskFull{FullFor: step.lasts, RoomFor: step.since}) {
+		d = d.After(1, step.full, 3)
+		if d != (DiskFull{FullFor: step.lasts, RoomFor: step.since}) {
 			t.Fatalf("step %d: %+v, want %+v", i, d, step)
 		}
 	}

@@ -137,7 +137,8 @@ func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 	for _, at := range in.State.Partitions() {
 		a, _ := in.State.Assignment(at)
 		one := membership.Assignment{Partition: at, Nodes: nodesOf(a.Replicas), Replicas: p.wanted(in, at, len(a.Replicas), brokers), Version: a.Version}
-		if one.Pinned = a.Pinned; a.Pinned {
+		one.Pinned = a.Pinned
+		if a.Pinned {
 			one.Replicas = max(len(a.Replicas), min(len(a.Replicas)|1, brokers)) // an even number grows when it can
 		}
 		if at == catalog.Partition() && len(a.Replicas) == 1 {
@@ -157,7 +158,8 @@ func (p *Planner) rearrange(in *Input) (moves, held []Step) {
 			continue
 		}
 		command := catalog.Assign{Partition: to.Partition, Nodes: to.Nodes, If: a.Version, Pinned: a.Pinned}
-		if command.Replace = replaced(a, dead); !in.expendable(a, command.Replace) {
+		command.Replace = replaced(a, dead)
+		if !in.expendable(a, command.Replace) {
 			continue
 		}
 		name := in.State.Name(to.Partition)

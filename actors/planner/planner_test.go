@@ -288,7 +288,8 @@ func TestRacksAreKeptApart(t *testing.T) {
 			held := map[string]int{}
 			for _, n := range nodesOf(a.Replicas) {
 				rack := w.members[n].Rack
-				if held[rack]++; at.Topic >= catalog.FirstUserTopic && held[rack] > 1 {
+				held[rack]++
+				if at.Topic >= catalog.FirstUserTopic && held[rack] > 1 {
 					t.Errorf("%s: %v has two replicas in rack %s, of %v", when, at, rack, nodesOf(a.Replicas))
 				}
 			}

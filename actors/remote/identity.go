@@ -90,7 +90,8 @@ func parseHello(b []byte) (Identity, error) {
 		Incarnation: be.Uint64(b[24:]), Nonce: be.Uint64(b[32:]),
 	}
 	if length == helloEpochBytes {
-		if i.Epoch = id.Epoch(be.Uint64(b[helloBytes:])); i.Epoch == 0 {
+		i.Epoch = id.Epoch(be.Uint64(b[helloBytes:]))
+		if i.Epoch == 0 {
 			return Identity{}, fmt.Errorf("the peer's handshake has no catalog epoch: %w", errHandshake)
 		}
 	}

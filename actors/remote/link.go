@@ -155,7 +155,8 @@ func (l *Link) SendParts(to id.Node, parts [][]byte) bool {
 	if l.closed {
 		return false
 	}
-	if p = l.peers[to]; p == nil {
+	p = l.peers[to]
+	if p == nil {
 		if len(l.peers) >= mostKnownPeers {
 			return false
 		}

@@ -36,7 +36,8 @@ func (m *inlineMailbox) PostSystemMessage(message any) {
 func (m *inlineMailbox) enqueue(invoke func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.queued = append(m.queued, invoke); len(m.queued) == 1 {
+	m.queued = append(m.queued, invoke)
+	if len(m.queued) == 1 {
 		go m.run(nil)
 	}
 }

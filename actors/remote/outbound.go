@@ -154,7 +154,8 @@ func (s *outbound) SendMsg(m any) (err error) {
 	message, _ := m.(*remote.RemoteMessage)
 	batch := message.GetMessageBatch()
 	var open bool
-	if s.batch.frames, open = s.dialed.oldest(s.batch.frames[:0], len(batch.GetEnvelopes())); !open {
+	s.batch.frames, open = s.dialed.oldest(s.batch.frames[:0], len(batch.GetEnvelopes()))
+	if !open {
 		return status.Error(codes.Unavailable, errReplaced.Error())
 	}
 	defer clear(s.batch.frames)
@@ -186,7 +187,8 @@ func (s *outbound) RecvMsg(m any) error {
 	if message, ok := m.(*remote.RemoteMessage); !ok || message.GetConnectResponse() == nil {
 		return s.foreign("the peer sent an invalid connect response")
 	}
-	if s.heard = true; s.late.Stop() {
+	s.heard = true
+	if s.late.Stop() {
 		s.dialed.up()
 	}
 	return nil

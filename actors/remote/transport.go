@@ -187,7 +187,8 @@ func (t *transport) enter(host string) error {
 func (t *transport) settle(host string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.handshakes[host]--; t.handshakes[host] == 0 {
+	t.handshakes[host]--
+	if t.handshakes[host] == 0 {
 		delete(t.handshakes, host)
 	}
 }

@@ -67,7 +67,8 @@ type unstableFetched struct{ *Fetched }
 
 func (a unstableFetched) code(c *codec.Coder) {
 	codec.List(c, &a.Offsets, func(e *Commit) { e.code(c) })
-	if codec.List(c, &a.Unstable, c.Partition); len(a.Unstable) == 0 {
+	codec.List(c, &a.Unstable, c.Partition)
+	if len(a.Unstable) == 0 {
 		c.Refuse()
 	}
 }

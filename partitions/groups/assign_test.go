@@ -85,7 +85,8 @@ func TestEveryPartitionHasOneReader(t *testing.T) {
 					t.Fatalf("%s: unordered: %v", assignor, share)
 				}
 				for _, p := range share {
-					if readers[p]++; !d.reads(m, p) {
+					readers[p]++
+					if !d.reads(m, p) {
 						t.Fatalf("%s: %+v: member %d is not subscribed to %v", assignor, d, m, p)
 					}
 				}

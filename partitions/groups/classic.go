@@ -77,7 +77,8 @@ func (c *Coordinator) resumeClassic(g *attended, now *Group) {
 func (g *attended) offer(a *attendee, m *Member) {
 	k, j := &g.classic, &a.classic
 	for _, p := range j.offers {
-		if k.offered[p.Name]--; k.offered[p.Name] == 0 {
+		k.offered[p.Name]--
+		if k.offered[p.Name] == 0 {
 			delete(k.offered, p.Name)
 		}
 	}

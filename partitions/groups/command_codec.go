@@ -58,7 +58,8 @@ func decodeCommand(b []byte) (command, error) {
 				continue
 			}
 			c := codec.Reader(b[2:])
-			if k.code(c); !c.Whole() || byte(k.kind()) != b[1] {
+			k.code(c)
+			if !c.Whole() || byte(k.kind()) != b[1] {
 				return nil, fmt.Errorf("cannot decode command of kind %d (%d bytes): %w",
 					b[1], len(b), ErrInvalidRequest)
 			}

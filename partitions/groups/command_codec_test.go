@@ -139,7 +139,8 @@ func FuzzSnapshot(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fold := NewStateMachine()
 		if fold.Restore(b) == nil {
-			if fold.Check(); !bytes.Equal(fold.Snapshot(), b) {
+			fold.Check()
+			if !bytes.Equal(fold.Snapshot(), b) {
 				t.Errorf("%x was read as something else", b)
 			}
 		}

@@ -102,7 +102,8 @@ func (c *change) apply(f *StateMachine, at id.Timestamp) error {
 		g.Epoch, g.Assigned = c.Epoch, false
 		for i := range g.Members {
 			m := &g.Members[i]
-			if m.Assignment = nil; c.Kind == Classic { // what a downgrade has left
+			m.Assignment = nil
+			if c.Kind == Classic { // what a downgrade has left
 				m.Topics, m.Epoch, m.Owned, m.Target, m.Since = nil, 0, nil, nil, nil
 			}
 		}
@@ -113,7 +114,8 @@ func (c *change) apply(f *StateMachine, at id.Timestamp) error {
 	for _, m := range c.Put {
 		g.put(m)
 	}
-	if g.Emptied = 0; len(g.Members) == 0 {
+	g.Emptied = 0
+	if len(g.Members) == 0 {
 		g.Emptied = at
 	}
 	return nil

@@ -35,7 +35,8 @@ func TestCommandsThatDoNotFit(t *testing.T) {
 		f := everything()
 		before := f.Snapshot()
 		expect(t, fmt.Sprintf("command %d, %+v", i, c.k), c.k.apply(f, 2_000_000_000_000), c.want)
-		if f.Check(); string(f.Snapshot()) != string(before) {
+		f.Check()
+		if string(f.Snapshot()) != string(before) {
 			t.Errorf("command %d, %+v, changes something", i, c.k)
 		}
 	}

@@ -47,7 +47,8 @@ func (f *StateMachine) forget(g *Group, from, until int) {
 }
 
 func (f *StateMachine) uncount(topic id.TopicID) {
-	if f.topics[topic]--; f.topics[topic] == 0 {
+	f.topics[topic]--
+	if f.topics[topic] == 0 {
 		delete(f.topics, topic)
 	}
 }
@@ -139,7 +140,8 @@ func (c *Coordinator) commitOffsets(x *asked, q *CommitOffsets) {
 func (c *Coordinator) validOffsets(offsets []Commit) (valid []Commit, errs []error) {
 	valid, errs = make([]Commit, 0, len(offsets)), make([]error, len(offsets))
 	for i, o := range offsets {
-		if errs[i] = c.committable(&o); errs[i] == nil {
+		errs[i] = c.committable(&o)
+		if errs[i] == nil {
 			o.At = 0 // the time of the log's record counts
 			valid = append(valid, o)
 		}

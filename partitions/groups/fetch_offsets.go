@@ -97,7 +97,8 @@ func (c *Coordinator) awaitTransactions(r *offsetReader) {
 		t := r.awaited[0]
 		c.timers.stop(&r.deadline)
 		waiting := slices.DeleteFunc(c.readers[t.Producer], func(other *offsetReader) bool { return other == r })
-		if c.readers[t.Producer] = waiting; len(waiting) == 0 {
+		c.readers[t.Producer] = waiting
+		if len(waiting) == 0 {
 			delete(c.readers, t.Producer)
 		}
 		return q.Refuse(fmt.Errorf("group %q has offsets pending in an open transaction (transactional id %q): %w",

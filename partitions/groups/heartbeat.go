@@ -54,11 +54,13 @@ func (c *Coordinator) beat(x *asked, request *Beat) {
 	if m != nil && !m.UsesClassic() && g.members[m.ID] != nil {
 		a := g.members[m.ID]
 		a.reader.away, a.reader.inherited, a.reader.incremental = q.Epoch == EpochAway, false, q.incremental
-		if c.heard(a); a.reader.away {
+		c.heard(a)
+		if a.reader.away {
 			c.answer(x, &Beaten{Member: m.ID, Epoch: q.Epoch})
 			return
 		}
-		if q.stale = q.Epoch > 0 && q.Epoch < a.reader.named; !q.stale && q.Epoch <= m.Epoch {
+		q.stale = q.Epoch > 0 && q.Epoch < a.reader.named
+		if !q.stale && q.Epoch <= m.Epoch {
 			a.reader.named = q.Epoch
 		}
 		// The change in flight may free partitions because the member has not heard of them.
@@ -117,7 +119,8 @@ func (c *Coordinator) revise(g *attended) {
 	c.mark(g, k.Gone, true)
 	c.change(g, k, func(err error) {
 		if err == nil {
-			if c.timers.stop(&h.again); r.divided {
+			c.timers.stop(&h.again)
+			if r.divided {
 				c.pauseAssignment(g)
 			}
 			c.revised(g, k)
@@ -174,7 +177,8 @@ func (c *Coordinator) awaitAll(g *attended, heard []*report) {
 			c.refuse(q.x, ErrFencedMember)
 			continue
 		}
-		if a.reader.incremental = q.incremental; q.join != nil {
+		a.reader.incremental = q.incremental
+		if q.join != nil {
 			c.answer(q.x, joinedMixed(c.fold.Group(g.name).Member(a.id)))
 			continue
 		}
@@ -185,7 +189,8 @@ func (c *Coordinator) awaitAll(g *attended, heard []*report) {
 // await answers a member that does not know its present partitions. Others wait until there is news for them.
 func (c *Coordinator) await(g *attended, a *attendee, x *asked, q *Beat) {
 	m := c.fold.Group(g.name).Member(a.id)
-	if c.tell(g, a, m); a.reader.waits != nil { // the member is leaving, so tell did nothing
+	c.tell(g, a, m)
+	if a.reader.waits != nil { // the member is leaving, so tell did nothing
 		c.refuse(a.reader.waits, partitions.ErrOutcomeUnknown)
 		a.reader.waits = nil
 	}
@@ -234,7 +239,8 @@ func (c *Coordinator) mark(g *attended, members []string, leave bool) {
 		if a == nil || m == nil {
 			continue
 		}
-		if a.reader.leaves = leave; !leave && now.Kind == Heartbeat {
+		a.reader.leaves = leave
+		if !leave && now.Kind == Heartbeat {
 			c.tell(g, a, m)
 		}
 	}

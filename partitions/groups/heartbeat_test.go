@@ -196,13 +196,15 @@ func TestSubscriptionsAndTopicsChange(t *testing.T) {
 	q.Epoch, q.Owned = got.Epoch, slices.Concat(parts(0, 1, 2), got.Partitions)
 	a = h.send(q)
 	know("t:3", "u:5", "uu:1", "more-of-it:1", "no-more:1")
-	if got = answer[*Beaten](h, a); len(got.Partitions) != 6 || got.Partitions[5].Topic != 19 {
+	got = answer[*Beaten](h, a)
+	if len(got.Partitions) != 6 || got.Partitions[5].Topic != 19 {
 		t.Fatalf("%+v", got)
 	}
 	q.Epoch = got.Epoch
 	a = h.send(q)
 	know("t:3", "u:0", "uu:1", "more-of-it:1", "no-more:1")
-	if got = answer[*Beaten](h, a); len(got.Partitions) != 1 {
+	got = answer[*Beaten](h, a)
+	if len(got.Partitions) != 1 {
 		t.Fatalf("%+v", got)
 	}
 	h.failOver()
@@ -211,7 +213,8 @@ func TestSubscriptionsAndTopicsChange(t *testing.T) {
 	a = h.send(q)
 	h.waits(a)
 	know("t:3", "u:0", "uu:1", "more-of-it:3", "no-more:1")
-	if got = answer[*Beaten](h, a); len(got.Partitions) != 3 {
+	got = answer[*Beaten](h, a)
+	if len(got.Partitions) != 3 {
 		t.Fatalf("%+v", got)
 	}
 }

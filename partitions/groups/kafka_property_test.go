@@ -226,7 +226,8 @@ func (r *kafkaRun) receive(c *kafkaConsumer) {
 		if len(c.next) > 0 {
 			r.t.Fatalf("%+v is removed from the group while it reads: %v", c, err)
 		}
-		if c.epoch, c.rejoin = 0, true; c.style != incremental {
+		c.epoch, c.rejoin = 0, true
+		if c.style != incremental {
 			c.member = ""
 		}
 	case errors.Is(err, ErrRebalancing):
@@ -297,7 +298,8 @@ func (r *kafkaRun) heartbeat(c *kafkaConsumer) {
 }
 
 func (r *kafkaRun) join(c *kafkaConsumer) {
-	if c.full = true; c.style == eager { // no commits until the sync has returned
+	c.full = true
+	if c.style == eager { // no commits until the sync has returned
 		clear(c.next)
 	}
 	r.call(c, &ClassicJoin{

@@ -91,7 +91,8 @@ func DecodeAnswer(q Request, b []byte, refused error) (Answer, error) {
 // whole reads the fields of a message, which must be all there is.
 func whole(m interface{ code(c *codec.Coder) }, b []byte) error {
 	c := codec.Reader(b[1:])
-	if m.code(c); !c.Whole() {
+	m.code(c)
+	if !c.Whole() {
 		return fmt.Errorf("groups: cannot decode message of kind %d: %w", b[0], partitions.ErrMalformed)
 	}
 	return nil
@@ -105,7 +106,8 @@ func codeError(c *codec.Coder, e *error) {
 		return
 	}
 	var number uint8
-	if codec.Uint(c, &number); int(number) >= len(refusals) {
+	codec.Uint(c, &number)
+	if int(number) >= len(refusals) {
 		c.Refuse()
 		return
 	}

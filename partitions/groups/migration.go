@@ -114,7 +114,8 @@ func (c *Coordinator) abandonRebalance(g *attended) {
 		a := g.members[member]
 		a.classic.wants = nil
 		g.offer(a, nil)
-		if c.release(a, ErrRebalancing); !a.member && a.instance != "" {
+		c.release(a, ErrRebalancing)
+		if !a.member && a.instance != "" {
 			c.dismiss(g, a) // it has not been given its id yet
 		}
 	}
@@ -144,7 +145,8 @@ func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
 		}
 		protocol := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return p.Name == now.Protocol })
 		assigned, userData, valid := decodeAssignment(m.Assignment, c.topics)
-		if valid = valid && protocol >= 0; valid {
+		valid = valid && protocol >= 0
+		if valid {
 			subscriptions[i], valid = decodeSubscription(m.Protocols[protocol].Metadata, c.topics)
 		}
 		switch {
@@ -166,7 +168,8 @@ func (c *Coordinator) upgradedMembers(now *Group) ([]Member, error) {
 	})
 	for _, i := range converted {
 		m := &members[i]
-		if claim(m, subscriptions[i].owned); !now.Assigned {
+		claim(m, subscriptions[i].owned)
+		if !now.Assigned {
 			m.Target = slices.DeleteFunc(slices.Clone(m.Owned), func(p id.Partition) bool { return !c.exists(p) })
 		}
 		m.Since = since(nil, m.Owned, now.Epoch)

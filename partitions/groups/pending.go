@@ -111,7 +111,8 @@ func (f *StateMachine) takePending(k offsetKey, producer id.Producer) (o pending
 	lists := p.offsets[k.group]
 	earlier = slices.IndexFunc(lists[k.partition], func(o pendingOffset) bool { return o.producer == producer })
 	o = lists[k.partition][earlier]
-	if lists[k.partition] = slices.Delete(lists[k.partition], earlier, earlier+1); len(lists[k.partition]) == 0 {
+	lists[k.partition] = slices.Delete(lists[k.partition], earlier, earlier+1)
+	if len(lists[k.partition]) == 0 {
 		delete(lists, k.partition)
 	}
 	if len(lists) == 0 {

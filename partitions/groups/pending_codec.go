@@ -60,7 +60,8 @@ func (f *StateMachine) writePending(c *codec.Coder) {
 func (f *StateMachine) readPending(c *codec.Coder) {
 	var open []partitions.OpenTransaction
 	var offsets []storedOffset
-	if codePending(c, &open, &offsets); len(open) == 0 {
+	codePending(c, &open, &offsets)
+	if len(open) == 0 {
 		c.Refuse()
 	}
 	for i, t := range open {

@@ -49,7 +49,8 @@ func (c *pend) apply(f *StateMachine, at id.Timestamp) error {
 			ID: c.ID, Producer: c.Producer, Epoch: c.Epoch, Number: c.Number, Started: at,
 		})
 	}
-	if g = f.create(c.Commit.Group); len(g.Members) == 0 {
+	g = f.create(c.Commit.Group)
+	if len(g.Members) == 0 {
 		g.Emptied = at
 	}
 	for _, o := range c.Commit.Offsets {

@@ -209,7 +209,8 @@ func TestMembershipOfTransactionalCommits(t *testing.T) {
 		}
 		err := k.apply(f, 1)
 		expect(t, fmt.Sprint("case ", i), err, c.want)
-		if f.Check(); errors.Is(err, ErrRebalancing) || bytes.Equal(f.Snapshot(), before) != (c.want != nil) {
+		f.Check()
+		if errors.Is(err, ErrRebalancing) || bytes.Equal(f.Snapshot(), before) != (c.want != nil) {
 			t.Errorf("case %d: error %v, %d bytes pending", i, err, f.pending.bytes)
 		}
 	}
@@ -360,7 +361,8 @@ func TestSnapshotsWithTransactionsKeepTheirBytes(t *testing.T) {
 	pinned(t, "snapshot_pending.txt", fmt.Sprintf("%x\n", b))
 	restored := NewStateMachine()
 	expect(t, "restore", restored.Restore(b), nil)
-	if restored.Check(); !bytes.Equal(restored.Snapshot(), b) {
+	restored.Check()
+	if !bytes.Equal(restored.Snapshot(), b) {
 		t.Error("the restored fold differs")
 	}
 	if n, oldest := restored.OpenTransactions(); n != 2 || oldest.ID != "b" || oldest.Number != 20 || oldest.Epoch != 3 {

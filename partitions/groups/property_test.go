@@ -120,7 +120,8 @@ func (r *run) settle() {
 	for range 1200 {
 		r.host.pass(100 * time.Millisecond)
 		for _, c := range r.consumers {
-			if r.hear(); c.alive {
+			r.hear()
+			if c.alive {
 				c.act(r)
 			}
 		}
@@ -254,7 +255,8 @@ func (c *consumer) join(r *run) {
 			c.member = joined.Member
 			return
 		}
-		if c.told(joined.Err); joined.Err != nil {
+		c.told(joined.Err)
+		if joined.Err != nil {
 			return
 		}
 		c.member, c.epoch = joined.Member, joined.Epoch
@@ -287,7 +289,8 @@ func (r *run) assigns(joined *ClassicJoined) []Assigned {
 }
 
 func (c *consumer) synced(r *run, a *ClassicSynced) {
-	if c.told(a.Err); a.Err != nil {
+	c.told(a.Err)
+	if a.Err != nil {
 		return
 	}
 	var parts []id.Partition
@@ -312,7 +315,8 @@ func (c *consumer) synced(r *run, a *ClassicSynced) {
 		owners[p] = who
 	}
 	r.asked(c, &FetchOffsets{Group: "g", Partitions: parts}, func(a Answer) {
-		if c.told(a.Refused()); a.Refused() != nil {
+		c.told(a.Refused())
+		if a.Refused() != nil {
 			return
 		}
 		c.reads = map[id.Partition]id.Offset{}
@@ -344,7 +348,8 @@ func (c *consumer) commit(r *run) {
 		return
 	}
 	r.asked(c, q, func(a Answer) {
-		if c.told(a.Refused()); a.Refused() != nil {
+		c.told(a.Refused())
+		if a.Refused() != nil {
 			return
 		}
 		r.progress++

@@ -262,7 +262,8 @@ func (w *network) settle(most time.Duration) time.Duration {
 	w.t.Helper()
 	start := w.now.Elapsed
 	for w.settled() != nil {
-		if w.tick(); w.now.Elapsed-start > most {
+		w.tick()
+		if w.now.Elapsed-start > most {
 			w.t.Fatalf("after %v: %v", most, w.settled())
 		}
 	}
@@ -315,7 +316,8 @@ func (w *network) fault() {
 		w.join([]string{"", fmt.Sprint("static-", w.named)}[w.random.IntN(2)], topics...)
 	case n < 5 && len(w.readers) > 1: // a client ends; one with an instance is started again
 		m := any()
-		if w.stop(m); m.instance != "" {
+		w.stop(m)
+		if m.instance != "" {
 			w.after(time.Duration(w.random.IntN(20_000))*time.Millisecond, func() { w.join(m.instance, m.topics...) })
 		} else if w.random.IntN(2) == 0 {
 			w.travel(func() { w.send(&Leave{Group: "g", Members: []Leaving{{Member: m.name}}}) })

@@ -46,7 +46,8 @@ func (c *Coordinator) park(g *attended, a *attendee, x *asked) {
 	a.classic.waits = x
 	x.giveUp = func() Answer {
 		a.classic.waits = nil
-		if c.heard(a); !a.member { // it is in no epoch yet, and will join as a new member if it comes back
+		c.heard(a)
+		if !a.member { // it is in no epoch yet, and will join as a new member if it comes back
 			c.dismiss(g, a)
 			c.proceed(g)
 		}
@@ -92,7 +93,8 @@ func (c *Coordinator) join(g *attended, a *attendee, x *asked, q *ClassicJoin) {
 	a.session = time.Duration(q.Session) * time.Millisecond
 	g.offer(a, a.classic.wants)
 	k.kind = q.Type
-	if c.heard(a); k.latest != 0 {
+	c.heard(a)
+	if k.latest != 0 {
 		c.timers.start(&k.end, min(c.now.Elapsed+joinPause, k.latest))
 	}
 	c.proceed(g)
@@ -248,7 +250,8 @@ func (c *Coordinator) notBegun(g *attended, k *change, err error) {
 		}
 		a.classic.wants = nil
 		g.offer(a, now.Member(a.id))
-		if c.release(a, fmt.Errorf("group %q, epoch %d: %w", g.name, k.Epoch, err)); !a.member {
+		c.release(a, fmt.Errorf("group %q, epoch %d: %w", g.name, k.Epoch, err))
+		if !a.member {
 			c.dismiss(g, a)
 		}
 	}

@@ -90,7 +90,8 @@ func (r *revision) hear(q *report) (divide bool) {
 	case m == nil:
 		m = q.member()
 		old := r.instance(q.Instance)
-		if divide = old == nil; !divide {
+		divide = old == nil
+		if !divide {
 			divide = !m.wantsSame(old)
 			m.Owned, m.Target = old.reads(), old.Target
 			m.Since = since(nil, m.Owned, r.now.Epoch+1)
@@ -126,7 +127,8 @@ func (r *revision) releaseUnseen(heard []*report) {
 // release frees the partitions that a member gives up by a report.
 func (r *revision) release(m *Member, q *report) {
 	if partitions := m.givesUp(q); len(partitions) > 0 {
-		if r.edit(m).disown(partitions); q.incremental {
+		r.edit(m).disown(partitions)
+		if q.incremental {
 			r.released = append(r.released, m.ID)
 		}
 	}

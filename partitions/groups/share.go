@@ -226,7 +226,8 @@ func (c *Coordinator) reviseShare(g *attended) {
 		}
 		return err != nil
 	})
-	if r.next.Left = r.next.Left || r.resubscribed; len(r.next.Members) > 0 && c.canAssign(r.next.Members) &&
+	r.next.Left = r.next.Left || r.resubscribed
+	if len(r.next.Members) > 0 && c.canAssign(r.next.Members) &&
 		(r.next.Left || g.heartbeat.divide) {
 		r.assign(c.topics)
 		g.heartbeat.divide = false

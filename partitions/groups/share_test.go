@@ -231,7 +231,8 @@ func TestSpread(t *testing.T) {
 			if slices.Min(members) == 0 || slices.Max(members)-slices.Min(members) > 1 {
 				t.Fatalf("seed %d, step %d: members by partition: %v", seed, step, members)
 			}
-			if spread(shares, partitions); fmt.Sprint(shares) != before {
+			spread(shares, partitions)
+			if fmt.Sprint(shares) != before {
 				t.Fatalf("seed %d, step %d: a balanced assignment has changed", seed, step)
 			}
 		}

@@ -48,7 +48,8 @@ func (f *StateMachine) Apply(base id.Offset, bytes []byte) any {
 	}
 	commands, results := make([]command, len(records)), make([]error, len(records))
 	for i, r := range records {
-		if commands[i], results[i] = decodeCommand(r.Value); errors.Is(results[i], partitions.ErrNewer) {
+		commands[i], results[i] = decodeCommand(r.Value)
+		if errors.Is(results[i], partitions.ErrNewer) {
 			return fmt.Errorf("cannot decode the group command at offset %d: %w", r.Offset, results[i])
 		}
 	}

@@ -44,7 +44,8 @@ func (s *shares) remember() {
 func (s *shares) keep(most []int) {
 	s.held = make([][]int32, len(s.members))
 	for n, m := range s.before {
-		if s.holder[n] = nobody; m != nobody && len(s.held[m]) < most[m] {
+		s.holder[n] = nobody
+		if m != nobody && len(s.held[m]) < most[m] {
 			s.give(int32(n), m)
 		}
 	}
@@ -64,7 +65,8 @@ func (s *shares) fill() {
 				continue
 			}
 			for len(s.held[readers[round.next]]) > round.level {
-				if round.next++; round.next == len(readers) {
+				round.next++
+				if round.next == len(readers) {
 					least := slices.MinFunc(readers, func(a, b int32) int { return len(s.held[a]) - len(s.held[b]) })
 					round.level, round.next = len(s.held[least]), 0
 				}

@@ -33,7 +33,8 @@ func (c *Coordinator) classicBeat(x *asked, q *ClassicBeat) {
 		c.refuse(x, err)
 		return
 	}
-	if c.heard(a); g.classic.joining || c.fold.Group(q.Group).mustRejoin(a.id, q.Epoch) {
+	c.heard(a)
+	if g.classic.joining || c.fold.Group(q.Group).mustRejoin(a.id, q.Epoch) {
 		c.refuse(x, ErrRebalancing)
 		return
 	}

@@ -59,7 +59,8 @@ func subscriptions(members []*Member, order []int, d *division) (different []*Me
 			n = d.members[i-1].subscription
 		} else {
 			key, found := fmt.Sprintf("%q%q", m.Pattern, m.Topics), false
-			if n, found = known[key]; !found {
+			n, found = known[key]
+			if !found {
 				n = len(different)
 				known[key] = n
 				different = append(different, m)

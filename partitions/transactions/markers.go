@@ -96,7 +96,8 @@ func (c *Coordinator) Marked(a partitions.MarkerAnswer, now partitions.Moment) {
 	}
 	m := d.marking
 	d.applied = true
-	if m.due--; m.due > 0 {
+	m.due--
+	if m.due > 0 {
 		return
 	}
 	c.log.gatherDone(&done{target{m.id, m.marker.Number}}, now.Elapsed)

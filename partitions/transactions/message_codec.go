@@ -54,7 +54,8 @@ func encode(m message) []byte {
 func decode(m message, b []byte) error {
 	if len(b) > 0 && kind(b[0]) == m.kind() {
 		c := codec.Reader(b[1:])
-		if m.code(c); c.Whole() {
+		m.code(c)
+		if c.Whole() {
 			return nil
 		}
 	}

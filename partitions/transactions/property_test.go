@@ -112,7 +112,8 @@ func (m *model) observe() {
 		if a == nil {
 			continue
 		}
-		if delete(m.sent, n); a.Refused() != nil {
+		delete(m.sent, n)
+		if a.Refused() != nil {
 			continue
 		}
 		switch a := a.(type) {

@@ -27,7 +27,8 @@ func (c *Coordinator) list(q *List) Answer {
 		if len(q.States) > 0 && !slices.Contains(q.States, t.State) {
 			continue
 		}
-		if bytes += len(name) + listedBytes; bytes > pageBytes {
+		bytes += len(name) + listedBytes
+		if bytes > pageBytes {
 			page.More = true
 			break
 		}

@@ -53,13 +53,15 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 	var all []record
 	codec.Int(c, &restored.clock)
 	codec.List(c, &all, func(r *record) {
-		if r.code(c); r.id <= last {
+		r.code(c)
+		if r.id <= last {
 			c.Refuse()
 		}
 		last = r.id
 	})
 	if snapshot[0] > 1 {
-		if codec.Int(c, &restored.evicted); restored.evicted <= 0 {
+		codec.Int(c, &restored.evicted)
+		if restored.evicted <= 0 {
 			c.Refuse()
 		}
 	}
