@@ -72,7 +72,8 @@ func network(host string) netip.Prefix {
 		return netip.Prefix{} // a pipe or a simulation: all clients count together
 	}
 	bits := 32
-	if a = a.Unmap(); a.Is6() {
+	a = a.Unmap()
+	if a.Is6() {
 		bits = 64
 	}
 	p, _ := a.WithZone("").Prefix(bits)

@@ -24,7 +24,8 @@ func TestFailuresAreSlowedDownByAddress(t *testing.T) {
 	if other := fail("10.0.0.2", time.Second); other != firstDelay {
 		t.Errorf("another address is held back %v", other)
 	}
-	if fail("2001:db8:0:1::1", time.Second); fail("2001:db8:0:1::2", time.Second) != 2*firstDelay || fail("2001:db8:0:2::1", time.Second) != firstDelay {
+	fail("2001:db8:0:1::1", time.Second)
+	if fail("2001:db8:0:1::2", time.Second) != 2*firstDelay || fail("2001:db8:0:2::1", time.Second) != firstDelay {
 		t.Error("IPv6 addresses count by their first 64 bits")
 	}
 	if err := converse(p.Begin(Peer{Host: "10.0.0.1"}), s, catalog.ScramSHA256, "ann", "right", ""); err != nil {

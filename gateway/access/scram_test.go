@@ -46,7 +46,8 @@ func converse(i *Identity, s *catalog.Security, m catalog.Mechanism, name, passw
 		if failure != nil {
 			return failure
 		}
-		if said = string(answer.Data); answer.Done {
+		said = string(answer.Data)
+		if answer.Done {
 			_, err := c.Step(said) // the broker has to prove itself, too
 			return err
 		}
@@ -122,7 +123,8 @@ func TestNobodyLearnsWhoExists(t *testing.T) {
 	if bob != again {
 		t.Errorf("an unknown name is told %+v, then %+v", bob, again)
 	}
-	if ann.salt = bob.salt; ann != bob {
+	ann.salt = bob.salt
+	if ann != bob {
 		t.Errorf("a wrong password is told %+v, an unknown name %+v", ann, bob)
 	}
 }
@@ -252,7 +254,8 @@ func FuzzLogin(f *testing.F) {
 			}
 			i.Login(s, 0, "", []byte(last))
 			i = p.Begin(encrypted)
-			if answer, failure = i.Login(s, 0, mechanism, []byte(first)); failure == nil {
+			answer, failure = i.Login(s, 0, mechanism, []byte(first))
+			if failure == nil {
 				whole, _, _ := strings.Cut(string(answer.Data), ",")
 				i.Login(s, 0, "", []byte("c=biws,"+whole+",p="+base64.StdEncoding.EncodeToString(make([]byte, max(0, proof%4097)))))
 			}

@@ -84,7 +84,8 @@ func (c *Client) fetchBatches(ctx context.Context, isolation protocol.Isolation,
 		if len(resp.Partitions) != 1 {
 			return 0, protocol.NewError(protocol.CodeInternal, "the response has %d partitions, want 1", len(resp.Partitions))
 		}
-		switch fetched = &resp.Partitions[0]; {
+		fetched = &resp.Partitions[0]
+		switch {
 		case fetched.Term != 0 && t.stale(partition, fetched.Term):
 			return 0, staleAnswer
 		case fetched.Err != nil:

@@ -208,7 +208,8 @@ const maxReloads = 5
 
 // reloadForTombstones loads a partition again, or stops a first load that cannot keep up.
 func (l *changelog) reloadForTombstones(c *cursor) {
-	if c.missed++; c.missed > maxReloads && !l.complete {
+	c.missed++
+	if c.missed > maxReloads && !l.complete {
 		l.stop(fmt.Errorf("%s: partition %d: %w; this happened in %d consecutive attempts; "+
 			"raise the topic's delete.retention.ms above the time it takes to read the partition",
 			l.action, c.number, errTombstoneMissed, c.missed))
@@ -330,7 +331,8 @@ func (l *changelog) await(ctx context.Context, ends []protocol.ListedOffset) err
 				end = ends[n].Offset
 			}
 			// The first load is complete only when all partitions are at once; see publish.
-			if done[n] = done[n] && ends != nil || c.reached(end); done[n] {
+			done[n] = done[n] && ends != nil || c.reached(end)
+			if done[n] {
 				continue
 			}
 			if c.progress > progress[n] {

@@ -37,7 +37,8 @@ func TestCompactionWaitsForReachableReplicas(t *testing.T) {
 		}
 	}
 	leaderless := CompactionProgress{}
-	if leaderless.assess(); leaderless.Done || leaderless.Waiting == "" {
+	leaderless.assess()
+	if leaderless.Done || leaderless.Waiting == "" {
 		t.Errorf("without a leader: %+v", leaderless)
 	}
 }

@@ -248,7 +248,8 @@ func (c *connection) write() {
 func (c *connection) nextToWrite() (asked *call, over bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if asked = c.queue.pop(); asked == nil {
+	asked = c.queue.pop()
+	if asked == nil {
 		return nil, c.calls == nil
 	}
 	asked.stage, asked.since = writing, time.Now()
@@ -340,7 +341,8 @@ func (c *connection) awaitFrame(reader *bufio.Reader) error {
 			return fmt.Errorf("read: %w", err)
 		}
 		waiting := c.waiting()
-		switch turn = min(c.silence, c.doubt); {
+		turn = min(c.silence, c.doubt)
+		switch {
 		case waiting >= c.silence:
 			return fmt.Errorf("no response within %v", c.silence)
 		case waiting >= c.doubt:

@@ -367,10 +367,12 @@ func TestRecordsRanges(t *testing.T) {
 		n := 0
 		var last error
 		for r, err := range c.Records(ctx) {
-			if last = err; err != nil {
+			last = err
+			if err != nil {
 				continue
 			}
-			if n++; int(r.Offset) != n-1 {
+			n++
+			if int(r.Offset) != n-1 {
 				t.Fatalf("offset %d at position %d", r.Offset, n-1)
 			}
 			if n == 30 {

@@ -29,7 +29,8 @@ func (t *total) count(ctx context.Context, c *client.Client, topic string, recor
 		}
 		t.visits++
 		t.next[r.Partition] = r.Offset + 1
-		if records--; records == 0 {
+		records--
+		if records == 0 {
 			break
 		}
 	}

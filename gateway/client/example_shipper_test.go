@@ -68,7 +68,8 @@ func Example_logShipper() {
 			log.Fatal(err)
 		}
 		fmt.Printf("%s: %s\n", r.Key, r.Value)
-		if shipped--; shipped == 0 {
+		shipped--
+		if shipped == 0 {
 			break
 		}
 	}

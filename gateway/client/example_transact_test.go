@@ -116,7 +116,8 @@ func ExampleGroup_Transact() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		if fmt.Printf("%s\n", r.Value); string(r.Value) == "ONCE" {
+		fmt.Printf("%s\n", r.Value)
+		if string(r.Value) == "ONCE" {
 			break
 		}
 	}

@@ -197,7 +197,8 @@ func (s *expected) once(ctx context.Context) error {
 		term = answer.Partitions[0].Term
 	default:
 		p := &answer.Partitions[0]
-		if err = p.Err; p.Err.Code == protocol.CodeOffsetMismatch && p.Term != 0 {
+		err = p.Err
+		if p.Err.Code == protocol.CodeOffsetMismatch && p.Term != 0 {
 			if s.topic.stale(s.number, p.Term) {
 				return staleAnswer
 			}

@@ -201,7 +201,8 @@ func (g *Group) Poll(ctx context.Context) Fetches {
 	if err := g.checkNoTransaction("poll"); err != nil {
 		return Fetches{err: err}
 	}
-	if g.setTransactional(false); !g.settings.manual {
+	g.setTransactional(false)
+	if !g.settings.manual {
 		g.mark()
 	}
 	return g.poll(ctx)

@@ -151,7 +151,8 @@ func (g *Group) lose() {
 			p.told = false
 			g.lost = append(g.lost, p)
 		}
-		if p.stage = lapsed; !p.out {
+		p.stage = lapsed
+		if !p.out {
 			delete(g.shares, s)
 		}
 	}

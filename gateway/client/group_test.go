@@ -62,7 +62,8 @@ func TestGroupMemberThatTakesItsTime(t *testing.T) {
 		tries := 0
 		g := join(t, b.client(t), GroupResume(func(context.Context, string, int32) (Offset, error) {
 			pass(20 * time.Second)
-			if tries++; tries == 1 {
+			tries++
+			if tries == 1 {
 				return 0, protocol.NewError(protocol.CodeUnknownTopic, "of the program's own")
 			}
 			return 3, nil
@@ -175,7 +176,8 @@ func TestGroupRecordsGoOnBehindTheLast(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if got = append(got, r.Offset); r.Offset == until {
+				got = append(got, r.Offset)
+				if r.Offset == until {
 					break
 				}
 			}
@@ -186,7 +188,8 @@ func TestGroupRecordsGoOnBehindTheLast(t *testing.T) {
 			}
 			b.mu.Unlock()
 		}
-		if got = append(got, next(t, g)...); !slices.Equal(got, []id.Offset{0, 1, 2, 3, 4, 5}) {
+		got = append(got, next(t, g)...)
+		if !slices.Equal(got, []id.Offset{0, 1, 2, 3, 4, 5}) {
 			t.Errorf("read %v", got)
 		}
 	})

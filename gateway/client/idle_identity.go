@@ -22,7 +22,8 @@ type lastUse struct{ at time.Time }
 func (u *lastUse) renew(i *identity, sequence *int32) (cleared bool) {
 	now := time.Now().Round(0) // the monotonic clock stops while the machine is suspended
 	idle := *sequence != 0 && now.Sub(u.at) >= newEpochAfter
-	switch u.at = now; {
+	u.at = now
+	switch {
 	case !idle:
 	case i.epoch == math.MaxInt16:
 		*i, *sequence, cleared = identity{}, 0, true

@@ -458,7 +458,8 @@ func TestNewsCountByTheirTerm(t *testing.T) {
 		t.Errorf("after a hint: %s", about.leader(0))
 	}
 	refusal.Details = protocol.Details{Leader: 1, Gateway: "d", Term: 5}
-	if about.noteLeader(0, 0, refusal); about.leader(0) != "e" {
+	about.noteLeader(0, 0, refusal)
+	if about.leader(0) != "e" {
 		t.Errorf("after an old hint: %s", about.leader(0))
 	}
 }

@@ -124,7 +124,8 @@ func (c *Client) ProduceSync(ctx context.Context, records ...*Record) error {
 		if failed == nil {
 			failed = err
 		}
-		if left -= n; left == 0 {
+		left -= n
+		if left == 0 {
 			close(done)
 		}
 	}

@@ -222,7 +222,8 @@ func ackRanges(acks []*pendingAck) []protocol.Ack {
 		if i > 0 && !a.alone && !acks[i-1].alone {
 			last := &ranges[len(ranges)-1]
 			next := *last
-			if next.Offset, next.Count = last.Offset+Offset(last.Count), 1; next == r {
+			next.Offset, next.Count = last.Offset+Offset(last.Count), 1
+			if next == r {
 				last.Count++
 				continue
 			}

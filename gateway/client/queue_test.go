@@ -323,7 +323,8 @@ func TestAcknowledgeRetries(t *testing.T) {
 				pass(fakeLockDuration / 2)
 				start, attempts := time.Now(), 0
 				fake.fault = func(*protocol.AcknowledgeRequest) fault {
-					switch attempts++; {
+					attempts++
+					switch {
 					case attempts == 1:
 						return c.first
 					case time.Since(start) < c.outage:

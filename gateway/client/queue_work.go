@@ -134,12 +134,14 @@ func (w *worker) take(ctx context.Context) error {
 		for _, d := range deliveries {
 			w.start(d, ctx.Err() == nil)
 		}
-		if empty++; len(deliveries) > 0 || !idle {
+		empty++
+		if len(deliveries) > 0 || !idle {
 			empty = 0
 		}
 		if err == nil && w.untilDrained && empty > 0 {
 			var drained bool
-			if drained, err = w.queue.drained(ctx); drained {
+			drained, err = w.queue.drained(ctx)
+			if drained {
 				break
 			}
 		}

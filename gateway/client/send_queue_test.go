@@ -60,7 +60,8 @@ func TestBusyPartitionLetsOthersLeave(t *testing.T) {
 	for range mostInflight + 1 {
 		next := new(call)
 		q.push(next, busy)
-		if busy = next; q.pop() == other {
+		busy = next
+		if q.pop() == other {
 			return
 		}
 	}

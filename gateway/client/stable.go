@@ -136,7 +136,8 @@ func (w *stableWait) poll(ctx context.Context) error {
 		if listed[i].Err != nil {
 			return explain("read topic "+w.topic.name, listed[i].Err)
 		}
-		if *p.end = listed[i]; p.StableOffset != p.end.StableOffset {
+		*p.end = listed[i]
+		if p.StableOffset != p.end.StableOffset {
 			p.StableOffset, p.Transaction, p.inspected = p.end.StableOffset, OpenTransaction{}, false
 		}
 	}

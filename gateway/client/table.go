@@ -201,7 +201,8 @@ func (t *Table) endLoad(partition int32)   { t.update(func() { t.rows.endLoad(pa
 
 func (t *Table) loaded() {
 	t.update(func() {
-		if t.ready = true; t.onChange != nil {
+		t.ready = true
+		if t.onChange != nil {
 			t.rows.changes = t.rows.contents()
 		}
 	})

@@ -33,7 +33,8 @@ func (m *mirror) change(c Change) {
 	if string(c.Old) != m.values[c.Key] || string(c.Old) == string(c.New) {
 		m.t.Errorf("key %s changed from %q to %q, but was %q", c.Key, c.Old, c.New, m.values[c.Key])
 	}
-	if m.values[c.Key] = string(c.New); c.New == nil {
+	m.values[c.Key] = string(c.New)
+	if c.New == nil {
 		delete(m.values, c.Key)
 	}
 }

@@ -47,7 +47,8 @@ func WithAuthority(authorities []byte) Option {
 			own = own && strings.HasPrefix(c.Subject.CommonName, clusterAuthority)
 		}
 		config := s.useTLS()
-		if config.RootCAs = roots; own && config.ServerName == "" {
+		config.RootCAs = roots
+		if own && config.ServerName == "" {
 			config.ServerName = brokerName
 		}
 	}

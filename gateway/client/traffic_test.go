@@ -85,7 +85,8 @@ func TestTrafficIsExact(t *testing.T) {
 		if m.Next == ends[r.Partition] {
 			delete(ends, r.Partition)
 		}
-		if counted++; len(ends) == 0 {
+		counted++
+		if len(ends) == 0 {
 			break
 		}
 		if counted >= next && len(blows) > 0 {

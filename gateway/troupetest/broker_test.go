@@ -117,7 +117,8 @@ type lossyConn struct {
 // Read throws away what the last permitted read brings.
 func (c *lossyConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if c.reads--; c.reads <= 0 && err == nil {
+	c.reads--
+	if c.reads <= 0 && err == nil {
 		return 0, errors.New("connection reset")
 	}
 	return n, err

@@ -26,7 +26,8 @@ func newTally(want int) *tally {
 func (c *tally) count(r *client.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.seen[string(r.Value)]++; c.seen[string(r.Value)] == 1 && len(c.seen) == c.want {
+	c.seen[string(r.Value)]++
+	if c.seen[string(r.Value)] == 1 && len(c.seen) == c.want {
 		close(c.whole)
 	}
 }

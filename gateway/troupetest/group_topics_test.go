@@ -37,7 +37,8 @@ func TestGroupReadsATopicMadeAnew(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got = append(got, string(r.Value)); len(got) == len(want) {
+			got = append(got, string(r.Value))
+			if len(got) == len(want) {
 				break
 			}
 		}

@@ -17,7 +17,8 @@ func untilLed(t *testing.T, request func() (code int16)) {
 	poll, deadline := time.NewTicker(10*time.Millisecond), time.Now().Add(time.Minute)
 	defer poll.Stop()
 	for code := request(); code != 0; code = request() {
-		if <-poll.C; code != 5 && code != 6 && code != 78 || time.Now().After(deadline) {
+		<-poll.C
+		if code != 5 && code != 6 && code != 78 || time.Now().After(deadline) {
 			t.Fatalf("error code %d", code)
 		}
 	}

@@ -50,7 +50,8 @@ func TestKafkaShareGroupWithKeyOrder(t *testing.T) {
 		held := map[string]bool{}
 		for _, r := range franzReads(t, c, 1) {
 			key := string(r.Key)
-			if deliveries++; held[key] {
+			deliveries++
+			if held[key] {
 				t.Fatalf("two records of key %s are locked at once", key)
 			}
 			held[key], got[key] = true, got[key]+fmt.Sprintf(" %s#%d", r.Value, r.DeliveryCount())
@@ -114,7 +115,8 @@ func TestKafkaShareGroupSurvivesLeaderCrash(t *testing.T) {
 					if job := string(r.Value); confirmed[job] || r.DeliveryCount() == counts[job] {
 						t.Errorf("job %s: delivery %d came twice, or after a confirmed accept", job, r.DeliveryCount())
 					}
-					if counts[string(r.Value)] = r.DeliveryCount(); len(counts) == 1 && r.DeliveryCount() == 1 {
+					counts[string(r.Value)] = r.DeliveryCount()
+					if len(counts) == 1 && r.DeliveryCount() == 1 {
 						holding <- r.Partition
 					}
 				}

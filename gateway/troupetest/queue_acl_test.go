@@ -55,7 +55,8 @@ func TestQueueACLs(t *testing.T) {
 
 	// A request without topics covers only those that the user may access.
 	described, err := worker.DescribeQueue(ctx, "mail")
-	if must(nil, err); !slices.Equal(described.Topics, []string{"jobs"}) || len(described.Partitions) != 1 ||
+	must(nil, err)
+	if !slices.Equal(described.Topics, []string{"jobs"}) || len(described.Partitions) != 1 ||
 		len(described.Settings)+len(described.Defaults) > 0 {
 		t.Errorf("the worker sees %+v", described)
 	}
@@ -63,11 +64,13 @@ func TestQueueACLs(t *testing.T) {
 	must(nil, err)
 	for rejected := 0; rejected < 2; {
 		deliveries, err := q.Acquire(ctx, 10, patience)
-		if must(nil, err); len(deliveries) == 0 {
+		must(nil, err)
+		if len(deliveries) == 0 {
 			t.Fatalf("got only %d records", rejected)
 		}
 		for _, d := range deliveries {
-			if rejected++; d.Topic != "jobs" {
+			rejected++
+			if d.Topic != "jobs" {
 				t.Fatalf("the worker got a record of topic %s", d.Topic)
 			}
 			must(nil, q.Acknowledge(ctx, client.Ack{Delivery: d, Type: client.AckReject})[0])

@@ -31,7 +31,8 @@ func (q *queueConn) wantRedrive(missing protocol.Missing, want redriven) (steps 
 			Redriven: got.Redriven + resp.Redriven, Copied: got.Copied + resp.Copied, Missing: got.Missing + resp.Missing,
 			Compacted: got.Compacted + resp.Compacted, Skipped: got.Skipped + resp.Skipped,
 		}
-		if r.Cursor, done = resp.Cursor, resp.Done; resp.Err != nil {
+		r.Cursor, done = resp.Cursor, resp.Done
+		if resp.Err != nil {
 			got.Err, done = resp.Err.Code, true
 			q.t.Log(resp.Err)
 		}

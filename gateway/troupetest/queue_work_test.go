@@ -53,7 +53,8 @@ func TestHeldRecordDelaysNoOtherKey(t *testing.T) {
 		if r.Err != nil {
 			t.Error(r.Err)
 		}
-		if others++; others == records-records/keys {
+		others++
+		if others == records-records/keys {
 			close(othersDone)
 		}
 	})

@@ -35,7 +35,8 @@ func expectTable(t *testing.T, table *client.Table, want ...string) {
 	for key, value := range table.All() {
 		got = append(got, key+"="+string(value))
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Fatalf("the table has %v, want %v", got, want)
 	}
 }
@@ -81,7 +82,8 @@ func TestTableBehindDeleteRetention(t *testing.T) {
 	if err := writer.DeleteTopic(t.Context(), "state"); err != nil {
 		t.Fatal(err)
 	}
-	if <-table.Done(); !errors.Is(table.Err(), client.CodeUnknownTopic) {
+	<-table.Done()
+	if !errors.Is(table.Err(), client.CodeUnknownTopic) {
 		t.Errorf("after the topic's deletion: %v", table.Err())
 	}
 }

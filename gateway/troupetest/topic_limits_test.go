@@ -88,7 +88,8 @@ func TestLargeRecord(t *testing.T) {
 			t.Fatal(fetches.Err())
 		}
 		for r := range fetches.Records() {
-			if read = true; !bytes.Equal(r.Value, value) {
+			read = true
+			if !bytes.Equal(r.Value, value) {
 				t.Errorf("read %d other bytes", len(r.Value))
 			}
 		}

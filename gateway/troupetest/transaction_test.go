@@ -181,7 +181,8 @@ func testTransactionTimeout(t *testing.T, broker *troupetest.Broker, topic strin
 			c.ProduceSync(ctx, &client.Record{Topic: topic, Value: []byte("plain")}))
 		return errors.Join(err, c.Poll(ctx).Err()) // returns when the timeout has released the plain record
 	})
-	if wantOutcome(t, err, client.ErrAborted); !client.Retriable(err) {
+	wantOutcome(t, err, client.ErrAborted)
+	if !client.Retriable(err) {
 		t.Errorf("not retriable: %v", err)
 	}
 	for client.Retriable(err) {
@@ -321,7 +322,8 @@ func TestTransactionsWithACLs(t *testing.T) {
 	ann, ben := broker.Client(t, client.WithLogin("ann", "secret")), broker.Client(t, client.WithLogin("ben", "secret"))
 	wantOutcome(t, ann.Transact(ctx, writeValues(ctx, "orders", nil, "ann")), nil)
 	err := ben.Transact(ctx, writeValues(ctx, "orders", nil, "ben"))
-	if wantOutcome(t, err, client.CodeNotAuthorized); !strings.Contains(err.Error(), "'transactional-id:__temporary-*'") {
+	wantOutcome(t, err, client.CodeNotAuthorized)
+	if !strings.Contains(err.Error(), "'transactional-id:__temporary-*'") {
 		t.Errorf("the error does not name the missing ACL: %v", err)
 	}
 	for c, want := range map[*client.Client]int{ann: 1, ben: 0} {
@@ -435,7 +437,8 @@ func TestCopyExactlyOnce(t *testing.T) {
 	cancel()
 	copies.running.Wait()
 	got := valuesToEnd(t, c, "out")
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) || copies.aborts.Load() == 0 {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) || copies.aborts.Load() == 0 {
 		t.Errorf("%d records were copied as %d, with %d aborts: %v", len(want), len(got), copies.aborts.Load(), got)
 	}
 }

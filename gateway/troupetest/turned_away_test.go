@@ -19,7 +19,8 @@ func TestClientComesBackForAPlace(t *testing.T) {
 	}
 	dials := 0
 	second := b.Client(t, client.WithDialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-		if dials++; dials == 3 {
+		dials++
+		if dials == 3 {
 			first.Close()
 		}
 		return new(net.Dialer).DialContext(ctx, network, address)
