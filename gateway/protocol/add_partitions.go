@@ -1,6 +1,10 @@
 package protocol
 
-import "troupe/partitions/id"
+import (
+	"math"
+
+	"troupe/partitions/id"
+)
 
 // AddPartitionsRequest asks for more partitions of a topic.
 type AddPartitionsRequest struct {
@@ -22,53 +26,24 @@ func (*AddPartitionsRequest) API() API { return APIAddPartitions }
 // API returns APIAddPartitions.
 func (*AddPartitionsResponse) API() API { return APIAddPartitions }
 
-func (m *AddPartitionsRequest) encode(w *writer) {
-	w.fields(3)
-	w.putStr("topic", m.Topic)
-	w.putUint("topic_id", uint64(m.TopicID))
-	w.putInt("partitions", int64(m.Partitions))
+func (m *AddPartitionsRequest) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(),
+		topicIDField(&m.TopicID),
+		intField("partitions", &m.Partitions, math.MinInt32).required(),
+	}
 }
 
-func (m *AddPartitionsRequest) decode(r *reader) {
-	*m = AddPartitionsRequest{}
-	named, counted := false, false
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic":
-			m.Topic, named = r.str(), true
-		case "topic_id":
-			m.TopicID = r.topicID()
-		case "partitions":
-			m.Partitions, counted = int32(r.int(-1<<31, maxInt32)), true
-		default:
-			return false
-		}
-		return true
-	})
-	r.need(named, "topic")
-	r.need(counted, "partitions")
+func (m *AddPartitionsRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *AddPartitionsRequest) decode(r *reader) { readStruct(r, m) }
+
+func (m *AddPartitionsResponse) layout() []field {
+	return []field{
+		topicIDField(&m.TopicID),
+		intField("partitions", &m.Partitions, 0),
+		offsetField("catalog", &m.Catalog),
+	}
 }
 
-func (m *AddPartitionsResponse) encode(w *writer) {
-	w.fields(3)
-	w.putUint("topic_id", uint64(m.TopicID))
-	w.putInt("partitions", int64(m.Partitions))
-	w.putInt("catalog", int64(m.Catalog))
-}
-
-func (m *AddPartitionsResponse) decode(r *reader) {
-	*m = AddPartitionsResponse{}
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic_id":
-			m.TopicID = r.topicID()
-		case "partitions":
-			m.Partitions = r.partition()
-		case "catalog":
-			m.Catalog = r.offset()
-		default:
-			return false
-		}
-		return true
-	})
-}
+func (m *AddPartitionsResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *AddPartitionsResponse) decode(r *reader) { readStruct(r, m) }

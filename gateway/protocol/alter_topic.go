@@ -25,55 +25,25 @@ func (*AlterTopicRequest) API() API { return APIAlterTopic }
 // API returns APIAlterTopic.
 func (*AlterTopicResponse) API() API { return APIAlterTopic }
 
-func (m *AlterTopicRequest) encode(w *writer) {
-	w.fields(4)
-	w.putStr("topic", m.Topic)
-	w.putUint("topic_id", uint64(m.TopicID))
-	w.putSettings(m.Settings)
-	w.putStrings("unset", m.Unset)
+func (m *AlterTopicRequest) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(),
+		topicIDField(&m.TopicID),
+		settingsField("settings", &m.Settings),
+		textsField("unset", &m.Unset, MaxSettings),
+	}
 }
 
-func (m *AlterTopicRequest) decode(r *reader) {
-	*m = AlterTopicRequest{}
-	named := false
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic":
-			m.Topic, named = r.str(), true
-		case "topic_id":
-			m.TopicID = r.topicID()
-		case "settings":
-			m.Settings = r.settings()
-		case "unset":
-			m.Unset = r.strings(MaxSettings)
-		default:
-			return false
-		}
-		return true
-	})
-	r.need(named, "topic")
+func (m *AlterTopicRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *AlterTopicRequest) decode(r *reader) { readStruct(r, m) }
+
+func (m *AlterTopicResponse) layout() []field {
+	return []field{
+		topicIDField(&m.TopicID),
+		settingsField("settings", &m.Settings),
+		boolField("settings_hidden", &m.SettingsHidden),
+	}
 }
 
-func (m *AlterTopicResponse) encode(w *writer) {
-	w.fields(3)
-	w.putUint("topic_id", uint64(m.TopicID))
-	w.putSettings(m.Settings)
-	w.putBool("settings_hidden", m.SettingsHidden)
-}
-
-func (m *AlterTopicResponse) decode(r *reader) {
-	*m = AlterTopicResponse{}
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic_id":
-			m.TopicID = r.topicID()
-		case "settings":
-			m.Settings = r.settings()
-		case "settings_hidden":
-			m.SettingsHidden = r.bool()
-		default:
-			return false
-		}
-		return true
-	})
-}
+func (m *AlterTopicResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *AlterTopicResponse) decode(r *reader) { readStruct(r, m) }

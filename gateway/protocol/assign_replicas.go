@@ -33,59 +33,31 @@ func (*AssignReplicasRequest) API() API { return APIAssignReplicas }
 // API returns APIAssignReplicas.
 func (*AssignReplicasResponse) API() API { return APIAssignReplicas }
 
-func (m *AssignReplicasRequest) encode(w *writer) {
-	w.fields(6)
-	w.putPlace(m.Topic, m.TopicID, m.Partition)
-	w.putNodes("nodes", m.Nodes)
-	w.putList("replace", len(m.Replace))
-	for _, r := range m.Replace {
-		w.uint(uint64(r))
+func (m *AssignReplicasRequest) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(),
+		topicIDField(&m.TopicID),
+		intField("partition", &m.Partition, 0).required(),
+		appendField("nodes", &m.Nodes, MaxReplicas, (*writer).hexNode, (*reader).node).required(),
+		replicasField("replace", &m.Replace),
+		offsetField("if", &m.If),
 	}
-	w.putInt("if", int64(m.If))
 }
 
-func (m *AssignReplicasRequest) decode(r *reader) {
-	*m = AssignReplicasRequest{If: AnyAssignment}
-	var place requiredPlace
-	placed := false
-	r.fields(func(key string) bool {
-		switch key {
-		case "nodes":
-			placed = true
-			r.list(MaxReplicas, func(int) { m.Nodes = append(m.Nodes, r.node()) })
-		case "replace":
-			r.list(MaxReplicas, func(int) { m.Replace = append(m.Replace, r.replica()) })
-		case "if":
-			m.If = r.offset()
-		default:
-			return place.read(r, key, &m.Topic, &m.TopicID, &m.Partition)
-		}
-		return true
-	})
-	place.need(r)
-	r.need(placed, "nodes")
+func (m *AssignReplicasRequest) setDefaults() { m.If = AnyAssignment }
+
+func (m *AssignReplicasRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *AssignReplicasRequest) decode(r *reader) { readStruct(r, m) }
+
+func (m *AssignReplicasResponse) layout() []field {
+	return []field{
+		topicIDField(&m.TopicID),
+		offsetField("assigned", &m.Assigned),
+		nodesField("replicas", &m.Replicas),
+	}
 }
 
-func (m *AssignReplicasResponse) encode(w *writer) {
-	w.fields(3)
-	w.putUint("topic_id", uint64(m.TopicID))
-	w.putInt("assigned", int64(m.Assigned))
-	w.putNodes("replicas", m.Replicas)
-}
+func (m *AssignReplicasResponse) setDefaults() { m.Assigned = NoOffset }
 
-func (m *AssignReplicasResponse) decode(r *reader) {
-	*m = AssignReplicasResponse{Assigned: NoOffset}
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic_id":
-			m.TopicID = r.topicID()
-		case "assigned":
-			m.Assigned = r.offset()
-		case "replicas":
-			m.Replicas = r.nodes()
-		default:
-			return false
-		}
-		return true
-	})
-}
+func (m *AssignReplicasResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *AssignReplicasResponse) decode(r *reader) { readStruct(r, m) }

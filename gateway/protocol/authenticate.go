@@ -25,19 +25,11 @@ func (m *AuthenticateRequest) layout() []field {
 }
 
 func (m *AuthenticateRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *AuthenticateRequest) decode(r *reader) {
-	*m = AuthenticateRequest{}
-	r.get(m.layout())
-}
+func (m *AuthenticateRequest) decode(r *reader) { readStruct(r, m) }
 
 func (m *AuthenticateResponse) layout() []field {
 	return []field{bytesField("data", &m.Data), boolField("done", &m.Done), intField("lifetime_ms", &m.LifetimeMillis, 0)}
 }
 
 func (m *AuthenticateResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *AuthenticateResponse) decode(r *reader) {
-	*m = AuthenticateResponse{}
-	r.get(m.layout())
-}
+func (m *AuthenticateResponse) decode(r *reader) { readStruct(r, m) }

@@ -1,32 +1,5 @@
 package protocol
 
-import "fmt"
-
-// hexField is a 64-bit id, written as 16 hexadecimal digits.
-func hexField[T ~uint64](key string, v *T) field {
-	return field{
-		key:   key,
-		write: func(w *writer) { w.str(fmt.Sprintf("%016x", uint64(*v))) },
-		read:  func(r *reader) { *v = T(r.hex()) },
-	}
-}
-
-func settingsField(key string, v *map[string]string) field {
-	return field{key: key, write: func(w *writer) { w.settings(*v) }, read: func(r *reader) { *v = r.settings() }}
-}
-
-// batchesField is a list of record batches, which are not copied.
-func batchesField(v *[][]byte, limit int) field {
-	return field{
-		key:   "batches",
-		write: func(w *writer) { writeAll(w, *v, w.bin) },
-		read: func(r *reader) {
-			*v = nil
-			r.list(limit, func(int) { *v = append(*v, r.bin()) })
-		},
-	}
-}
-
 func (m *ExportMetadataRequest) layout() []field {
 	return []field{boolField("credentials", &m.Credentials)}
 }
@@ -94,110 +67,70 @@ func (m *AdvanceRestoreRequest) layout() []field {
 func (*ExportMetadataRequest) API() API { return APIExportMetadata }
 
 func (m *ExportMetadataRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ExportMetadataRequest) decode(r *reader) {
-	*m = ExportMetadataRequest{}
-	r.get(m.layout())
-}
+func (m *ExportMetadataRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIExportMetadata.
 func (*ExportMetadataResponse) API() API { return APIExportMetadata }
 
 func (m *ExportMetadataResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ExportMetadataResponse) decode(r *reader) {
-	*m = ExportMetadataResponse{}
-	r.get(m.layout())
-}
+func (m *ExportMetadataResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIRestoreUser.
 func (*RestoreUserRequest) API() API { return APIRestoreUser }
 
 func (m *RestoreUserRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RestoreUserRequest) decode(r *reader) {
-	*m = RestoreUserRequest{}
-	r.get(m.layout())
-}
+func (m *RestoreUserRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIRestoreUser.
 func (*RestoreUserResponse) API() API { return APIRestoreUser }
 
 func (m *RestoreUserResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RestoreUserResponse) decode(r *reader) {
-	*m = RestoreUserResponse{}
-	r.get(m.layout())
-}
+func (m *RestoreUserResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIRestoreGroup.
 func (*RestoreGroupRequest) API() API { return APIRestoreGroup }
 
 func (m *RestoreGroupRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RestoreGroupRequest) decode(r *reader) {
-	*m = RestoreGroupRequest{}
-	r.get(m.layout())
-}
+func (m *RestoreGroupRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIRestoreGroup.
 func (*RestoreGroupResponse) API() API { return APIRestoreGroup }
 
-func (*RestoreGroupResponse) encode(w *writer) { w.fields(0) }
+func (*RestoreGroupResponse) encode(w *writer) { w.put(nil) }
 func (*RestoreGroupResponse) decode(r *reader) { r.get(nil) }
 
 // API returns APIRestoreTopic.
 func (*RestoreTopicRequest) API() API { return APIRestoreTopic }
 
 func (m *RestoreTopicRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RestoreTopicRequest) decode(r *reader) {
-	*m = RestoreTopicRequest{}
-	r.get(m.layout())
-}
+func (m *RestoreTopicRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIRestoreTopic.
 func (*RestoreTopicResponse) API() API { return APIRestoreTopic }
 
 func (m *RestoreTopicResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RestoreTopicResponse) decode(r *reader) {
-	*m = RestoreTopicResponse{}
-	r.get(m.layout())
-}
+func (m *RestoreTopicResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIRestoreRecords.
 func (*RestoreRecordsRequest) API() API { return APIRestoreRecords }
 
 func (m *RestoreRecordsRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RestoreRecordsRequest) decode(r *reader) {
-	*m = RestoreRecordsRequest{}
-	r.get(m.layout())
-}
+func (m *RestoreRecordsRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIRestoreRecords.
 func (*RestoreRecordsResponse) API() API { return APIRestoreRecords }
 
 func (m *RestoreRecordsResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RestoreRecordsResponse) decode(r *reader) {
-	*m = RestoreRecordsResponse{}
-	r.get(m.layout())
-}
+func (m *RestoreRecordsResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIAdvanceRestore.
 func (*AdvanceRestoreRequest) API() API { return APIAdvanceRestore }
 
 func (m *AdvanceRestoreRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *AdvanceRestoreRequest) decode(r *reader) {
-	*m = AdvanceRestoreRequest{}
-	r.get(m.layout())
-}
+func (m *AdvanceRestoreRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIAdvanceRestore.
 func (*AdvanceRestoreResponse) API() API { return APIAdvanceRestore }
 
-func (*AdvanceRestoreResponse) encode(w *writer) { w.fields(0) }
+func (*AdvanceRestoreResponse) encode(w *writer) { w.put(nil) }
 func (*AdvanceRestoreResponse) decode(r *reader) { r.get(nil) }

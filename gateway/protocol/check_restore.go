@@ -52,18 +52,10 @@ func (m *CheckRestoreResponse) layout() []field {
 func (*CheckRestoreRequest) API() API { return APICheckRestore }
 
 func (m *CheckRestoreRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *CheckRestoreRequest) decode(r *reader) {
-	*m = CheckRestoreRequest{}
-	r.get(m.layout())
-}
+func (m *CheckRestoreRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APICheckRestore.
 func (*CheckRestoreResponse) API() API { return APICheckRestore }
 
 func (m *CheckRestoreResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *CheckRestoreResponse) decode(r *reader) {
-	*m = CheckRestoreResponse{}
-	r.get(m.layout())
-}
+func (m *CheckRestoreResponse) decode(r *reader) { readStruct(r, m) }

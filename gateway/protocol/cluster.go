@@ -65,128 +65,51 @@ func (*DescribeClusterRequest) API() API { return APIDescribeCluster }
 // API returns APIDescribeCluster.
 func (*DescribeClusterResponse) API() API { return APIDescribeCluster }
 
-func (m *DescribeClusterRequest) encode(w *writer) { w.fields(0) }
+func (*DescribeClusterRequest) encode(w *writer) { w.put(nil) }
+func (*DescribeClusterRequest) decode(r *reader) { r.get(nil) }
 
-func (m *DescribeClusterRequest) decode(r *reader) { r.fields(func(string) bool { return false }) }
-
-func (m *DescribeClusterResponse) encode(w *writer) {
-	w.fields(14)
-	w.putStr("cluster", m.Cluster.String())
-	w.putStr("epoch", m.Epoch)
-	w.putNode("self", m.Self)
-	w.putInt("catalog", int64(m.Catalog))
-	w.putInt("topics", m.Topics)
-	w.putInt("partitions", m.Partitions)
-	w.putInt("leaderless", m.Leaderless)
-	w.putNode("catalog_leader", m.CatalogLeader)
-	w.putInt("level", m.Level)
-	w.putInt("next_level", m.NextLevel)
-	w.putStrings("behind", m.Behind)
-	w.putStrings("notices", m.Notices)
-	w.putInt("under_replicated", m.UnderReplicated)
-	w.putList("nodes", len(m.Nodes))
-	for _, n := range m.Nodes {
-		w.fields(17)
-		w.putNode("node", n.Node)
-		w.putStr("gateway", n.Gateway)
-		w.putStr("version", n.Version)
-		w.putBool("alive", n.Alive)
-		w.putStrings("problems", n.Problems)
-		w.putStr("state", n.State)
-		w.putStr("rack", n.Rack)
-		w.putInt("replicas", n.Replicas)
-		w.putInt("leaders", n.Leaders)
-		w.putInt("age_ms", n.AgeMillis)
-		w.putInt("number", n.Number)
-		w.putStr("kafka", n.Kafka)
-		w.putStr("peer", n.Peer)
-		w.putInt("disk_free", n.DiskFree)
-		w.putInt("disk_total", n.DiskTotal)
-		w.putInt("disk_reserve", n.DiskReserve)
-		w.putInt("under_replicated", n.UnderReplicated)
+func (m *DescribeClusterResponse) layout() []field {
+	return []field{
+		hexField("cluster", &m.Cluster),
+		textField("epoch", &m.Epoch),
+		nodeField("self", &m.Self),
+		offsetField("catalog", &m.Catalog),
+		intField("topics", &m.Topics, 0),
+		intField("partitions", &m.Partitions, 0),
+		intField("leaderless", &m.Leaderless, 0),
+		nodeField("catalog_leader", &m.CatalogLeader),
+		rangeField("level", &m.Level, 0, math.MaxUint16),
+		rangeField("next_level", &m.NextLevel, 0, math.MaxUint16),
+		textsField("behind", &m.Behind, maxAnswers),
+		textsField("notices", &m.Notices, maxAnswers),
+		intField("under_replicated", &m.UnderReplicated, 0),
+		listField("nodes", &m.Nodes, maxAnswers),
 	}
 }
 
-func (m *DescribeClusterResponse) decode(r *reader) {
-	*m = DescribeClusterResponse{}
-	r.fields(func(key string) bool {
-		switch key {
-		case "cluster":
-			m.Cluster = id.Cluster(r.hex())
-		case "epoch":
-			m.Epoch = r.str()
-		case "self":
-			m.Self = r.node()
-		case "catalog":
-			m.Catalog = r.offset()
-		case "topics":
-			m.Topics = r.int(0, maxInt64)
-		case "partitions":
-			m.Partitions = r.int(0, maxInt64)
-		case "leaderless":
-			m.Leaderless = r.int(0, maxInt64)
-		case "catalog_leader":
-			m.CatalogLeader = r.node()
-		case "level":
-			m.Level = r.int(0, math.MaxUint16)
-		case "next_level":
-			m.NextLevel = r.int(0, math.MaxUint16)
-		case "behind":
-			m.Behind = r.strings(maxAnswers)
-		case "notices":
-			m.Notices = r.strings(maxAnswers)
-		case "under_replicated":
-			m.UnderReplicated = r.int(0, maxInt64)
-		case "nodes":
-			m.Nodes = listOf[ClusterNode](r, maxAnswers)
-		default:
-			return false
-		}
-		return true
-	})
+func (m *DescribeClusterResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *DescribeClusterResponse) decode(r *reader) { readStruct(r, m) }
+
+func (m *ClusterNode) layout() []field {
+	return []field{
+		nodeField("node", &m.Node),
+		textField("gateway", &m.Gateway),
+		textField("version", &m.Version),
+		boolField("alive", &m.Alive),
+		textsField("problems", &m.Problems, maxAnswers),
+		textField("state", &m.State),
+		textField("rack", &m.Rack),
+		intField("replicas", &m.Replicas, 0),
+		intField("leaders", &m.Leaders, 0),
+		intField("age_ms", &m.AgeMillis, -1),
+		rangeField("number", &m.Number, -1, math.MaxInt32),
+		textField("kafka", &m.Kafka),
+		textField("peer", &m.Peer),
+		intField("disk_free", &m.DiskFree, 0),
+		intField("disk_total", &m.DiskTotal, 0),
+		intField("disk_reserve", &m.DiskReserve, 0),
+		intField("under_replicated", &m.UnderReplicated, -1),
+	}
 }
 
-func (n *ClusterNode) decode(r *reader) {
-	n.Number, n.UnderReplicated = -1, -1
-	r.fields(func(key string) bool {
-		switch key {
-		case "node":
-			n.Node = r.node()
-		case "gateway":
-			n.Gateway = r.str()
-		case "version":
-			n.Version = r.str()
-		case "alive":
-			n.Alive = r.bool()
-		case "problems":
-			n.Problems = r.strings(maxAnswers)
-		case "state":
-			n.State = r.str()
-		case "rack":
-			n.Rack = r.str()
-		case "replicas":
-			n.Replicas = r.int(0, maxInt64)
-		case "leaders":
-			n.Leaders = r.int(0, maxInt64)
-		case "age_ms":
-			n.AgeMillis = r.int(-1, maxInt64)
-		case "number":
-			n.Number = r.int(-1, maxInt32)
-		case "kafka":
-			n.Kafka = r.str()
-		case "peer":
-			n.Peer = r.str()
-		case "disk_free":
-			n.DiskFree = r.int(0, maxInt64)
-		case "disk_total":
-			n.DiskTotal = r.int(0, maxInt64)
-		case "disk_reserve":
-			n.DiskReserve = r.int(0, maxInt64)
-		case "under_replicated":
-			n.UnderReplicated = r.int(-1, maxInt64)
-		default:
-			return false
-		}
-		return true
-	})
-}
+func (m *ClusterNode) setDefaults() { m.Number, m.UnderReplicated = -1, -1 }

@@ -17,39 +17,19 @@ func (*ClusterSettingsRequest) API() API { return APIClusterSettings }
 // API returns APIClusterSettings.
 func (*ClusterSettingsResponse) API() API { return APIClusterSettings }
 
-func (m *ClusterSettingsRequest) encode(w *writer) {
-	w.fields(2)
-	w.putSettings(m.Settings)
-	w.putStrings("unset", m.Unset)
+func (m *ClusterSettingsRequest) layout() []field {
+	return []field{
+		settingsField("settings", &m.Settings),
+		textsField("unset", &m.Unset, MaxSettings),
+	}
 }
 
-func (m *ClusterSettingsRequest) decode(r *reader) {
-	*m = ClusterSettingsRequest{}
-	r.fields(func(key string) bool {
-		switch key {
-		case "settings":
-			m.Settings = r.settings()
-		case "unset":
-			m.Unset = r.strings(MaxSettings)
-		default:
-			return false
-		}
-		return true
-	})
+func (m *ClusterSettingsRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *ClusterSettingsRequest) decode(r *reader) { readStruct(r, m) }
+
+func (m *ClusterSettingsResponse) layout() []field {
+	return []field{settingsField("settings", &m.Settings)}
 }
 
-func (m *ClusterSettingsResponse) encode(w *writer) {
-	w.fields(1)
-	w.putSettings(m.Settings)
-}
-
-func (m *ClusterSettingsResponse) decode(r *reader) {
-	*m = ClusterSettingsResponse{}
-	r.fields(func(key string) bool {
-		if key != "settings" {
-			return false
-		}
-		m.Settings = r.settings()
-		return true
-	})
-}
+func (m *ClusterSettingsResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *ClusterSettingsResponse) decode(r *reader) { readStruct(r, m) }

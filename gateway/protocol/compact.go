@@ -36,11 +36,7 @@ func (m *CompactRequest) layout() []field {
 }
 
 func (m *CompactRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *CompactRequest) decode(r *reader) {
-	*m = CompactRequest{}
-	r.get(m.layout())
-}
+func (m *CompactRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APICompact.
 func (*CompactResponse) API() API { return APICompact }
@@ -50,11 +46,7 @@ func (m *CompactResponse) layout() []field {
 }
 
 func (m *CompactResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *CompactResponse) decode(r *reader) {
-	*m = CompactResponse{}
-	r.get(m.layout())
-}
+func (m *CompactResponse) decode(r *reader) { readStruct(r, m) }
 
 func (p *CompactedPartition) layout() []field {
 	return []field{intField("partition", &p.Partition, 0), errorField(&p.Err), intField("point", &p.Point, -1)}

@@ -41,20 +41,4 @@ func (s *CompactionState) layout() []field {
 	}
 }
 
-// fieldsWithCompaction starts a map of n more keys, and writes the key "compaction" if s is not nil.
-// A nil value for every replica would take the largest topics above MaxElements.
-func (w *writer) fieldsWithCompaction(n int, s *CompactionState) {
-	if s == nil {
-		w.fields(n)
-		return
-	}
-	w.fields(n + 1)
-	w.str("compaction")
-	w.put(s.layout())
-}
-
-func (r *reader) compaction() *CompactionState {
-	s := &CompactionState{LastPass: NoTimestamp}
-	r.get(s.layout())
-	return s
-}
+func (s *CompactionState) setDefaults() { s.LastPass = NoTimestamp }

@@ -57,121 +57,58 @@ func (*CompareReplicasRequest) API() API { return APICompareReplicas }
 // API returns APICompareReplicas.
 func (*CompareReplicasResponse) API() API { return APICompareReplicas }
 
-func (m *CompareReplicasRequest) encode(w *writer) {
-	w.fields(7)
-	w.putPlace(m.Topic, m.TopicID, m.Partition)
-	w.putUint("from", uint64(m.From))
-	w.putUint("end", uint64(m.End))
-	w.putStr("scope", m.Scope)
-	w.putInt("from_offset", int64(m.FromOffset))
-}
-
-func (m *CompareReplicasRequest) decode(r *reader) {
-	*m = CompareReplicasRequest{}
-	var place requiredPlace
-	r.fields(func(key string) bool {
-		switch key {
-		case "from":
-			m.From = r.index()
-		case "end":
-			m.End = r.index()
-		case "scope":
-			m.Scope = r.compareScope()
-		case "from_offset":
-			m.FromOffset = id.Offset(r.int(0, maxInt64))
-		default:
-			return place.read(r, key, &m.Topic, &m.TopicID, &m.Partition)
-		}
-		return true
-	})
-	place.need(r)
-}
-
-func (m *CompareReplicasResponse) encode(w *writer) {
-	w.fields(13)
-	w.putUint("topic_id", uint64(m.TopicID))
-	w.putUint("from", uint64(m.From))
-	w.putUint("through", uint64(m.Through))
-	w.putUint("end", uint64(m.End))
-	w.putInt("log_start", int64(m.LogStart))
-	w.putInt("high_watermark", int64(m.HighWatermark))
-	w.putInt("offset", int64(m.Offset))
-	w.putInt("bytes", m.Bytes)
-	w.putInt("compacted_end", int64(m.CompactedEnd))
-	w.putInt("next_offset", int64(m.NextOffset))
-	w.putInt("records", m.Records)
-	w.putBool("pending", m.Pending)
-	w.putList("replicas", len(m.Replicas))
-	for _, c := range m.Replicas {
-		w.fields(6)
-		w.putNode("node", c.Node)
-		w.putUint("replica", uint64(c.Replica))
-		w.putStr("verdict", c.Verdict)
-		w.putUint("index", uint64(c.Index))
-		w.putInt("offset", int64(c.Offset))
-		w.putStr("reason", c.Reason)
+func (m *CompareReplicasRequest) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(),
+		topicIDField(&m.TopicID),
+		intField("partition", &m.Partition, 0).required(),
+		uintField("from", &m.From),
+		uintField("end", &m.End),
+		valueField("scope", &m.Scope, (*writer).str, (*reader).compareScope),
+		intField("from_offset", &m.FromOffset, 0),
 	}
 }
 
-func (m *CompareReplicasResponse) decode(r *reader) {
-	*m = CompareReplicasResponse{LogStart: NoOffset, HighWatermark: NoOffset, Offset: NoOffset}
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic_id":
-			m.TopicID = r.topicID()
-		case "from":
-			m.From = r.index()
-		case "through":
-			m.Through = r.index()
-		case "end":
-			m.End = r.index()
-		case "log_start":
-			m.LogStart = r.offset()
-		case "high_watermark":
-			m.HighWatermark = r.offset()
-		case "offset":
-			m.Offset = r.offset()
-		case "bytes":
-			m.Bytes = r.int(0, maxInt64)
-		case "compacted_end":
-			m.CompactedEnd = r.offset()
-		case "next_offset":
-			m.NextOffset = r.offset()
-		case "records":
-			m.Records = r.int(0, maxInt64)
-		case "pending":
-			m.Pending = r.bool()
-		case "replicas":
-			m.Replicas = listOf[ComparedReplica](r, MaxReplicas)
-		default:
-			return false
-		}
-		return true
-	})
+func (m *CompareReplicasRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *CompareReplicasRequest) decode(r *reader) { readStruct(r, m) }
+
+func (m *CompareReplicasResponse) layout() []field {
+	return []field{
+		topicIDField(&m.TopicID),
+		uintField("from", &m.From),
+		uintField("through", &m.Through),
+		uintField("end", &m.End),
+		offsetField("log_start", &m.LogStart),
+		offsetField("high_watermark", &m.HighWatermark),
+		offsetField("offset", &m.Offset),
+		intField("bytes", &m.Bytes, 0),
+		offsetField("compacted_end", &m.CompactedEnd),
+		offsetField("next_offset", &m.NextOffset),
+		intField("records", &m.Records, 0),
+		boolField("pending", &m.Pending),
+		listField("replicas", &m.Replicas, MaxReplicas),
+	}
 }
 
-func (m *ComparedReplica) decode(r *reader) {
-	*m = ComparedReplica{Offset: NoOffset}
-	r.fields(func(key string) bool {
-		switch key {
-		case "node":
-			m.Node = r.node()
-		case "replica":
-			m.Replica = r.replica()
-		case "verdict":
-			m.Verdict = r.str()
-		case "index":
-			m.Index = r.index()
-		case "offset":
-			m.Offset = r.offset()
-		case "reason":
-			m.Reason = r.str()
-		default:
-			return false
-		}
-		return true
-	})
+func (m *CompareReplicasResponse) setDefaults() {
+	m.LogStart, m.HighWatermark, m.Offset = NoOffset, NoOffset, NoOffset
 }
+
+func (m *CompareReplicasResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *CompareReplicasResponse) decode(r *reader) { readStruct(r, m) }
+
+func (m *ComparedReplica) layout() []field {
+	return []field{
+		nodeField("node", &m.Node),
+		uintField("replica", &m.Replica),
+		textField("verdict", &m.Verdict),
+		uintField("index", &m.Index),
+		offsetField("offset", &m.Offset),
+		textField("reason", &m.Reason),
+	}
+}
+
+func (m *ComparedReplica) setDefaults() { m.Offset = NoOffset }
 
 func (r *reader) compareScope() string {
 	scope := r.str()

@@ -1,8 +1,7 @@
 package protocol
 
 import (
-	"sort"
-	"strings"
+	"math"
 
 	"troupe/partitions/id"
 )
@@ -31,91 +30,27 @@ func (*CreateTopicRequest) API() API { return APICreateTopic }
 // API returns APICreateTopic.
 func (*CreateTopicResponse) API() API { return APICreateTopic }
 
-func (m *CreateTopicRequest) encode(w *writer) {
-	w.fields(3)
-	w.putStr("topic", m.Topic)
-	w.putInt("partitions", int64(m.Partitions))
-	w.putSettings(m.Settings)
-}
-
-func (m *CreateTopicRequest) decode(r *reader) {
-	*m = CreateTopicRequest{Partitions: DefaultPartitions}
-	named := false
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic":
-			m.Topic, named = r.str(), true
-		case "partitions":
-			m.Partitions = int32(r.int(-1<<31, maxInt32))
-		case "settings":
-			m.Settings = r.settings()
-		default:
-			return false
-		}
-		return true
-	})
-	r.need(named, "topic")
-}
-
-func (m *CreateTopicResponse) encode(w *writer) {
-	w.fields(4)
-	w.putStr("topic", m.Topic)
-	w.putUint("topic_id", uint64(m.TopicID))
-	w.putInt("partitions", int64(m.Partitions))
-	w.putInt("catalog", int64(m.Catalog))
-}
-
-func (m *CreateTopicResponse) decode(r *reader) {
-	*m = CreateTopicResponse{}
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic":
-			m.Topic = r.str()
-		case "topic_id":
-			m.TopicID = r.topicID()
-		case "partitions":
-			m.Partitions = r.partition()
-		case "catalog":
-			m.Catalog = r.offset()
-		default:
-			return false
-		}
-		return true
-	})
-}
-
-// putSettings writes settings in the order of their names, so that equal messages have equal bytes.
-func (w *writer) putSettings(settings map[string]string) { w.putSettingsAs("settings", settings) }
-
-func (w *writer) putSettingsAs(key string, settings map[string]string) {
-	w.str(key)
-	w.settings(settings)
-}
-
-func (w *writer) settings(settings map[string]string) {
-	names := make([]string, 0, len(settings))
-	for name := range settings {
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	w.fields(len(names))
-	for _, name := range names {
-		w.putStr(name, settings[name])
+func (m *CreateTopicRequest) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(),
+		intField("partitions", &m.Partitions, math.MinInt32),
+		settingsField("settings", &m.Settings),
 	}
 }
 
-func (r *reader) settings() map[string]string {
-	settings := make(map[string]string)
-	r.fields(func(name string) bool {
-		if len(settings) == MaxSettings {
-			r.fail("more than %d settings", MaxSettings)
-			return true
-		}
-		settings[strings.Clone(name)] = r.str()
-		return true
-	})
-	if len(settings) == 0 {
-		return nil
+func (m *CreateTopicRequest) setDefaults() { m.Partitions = DefaultPartitions }
+
+func (m *CreateTopicRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *CreateTopicRequest) decode(r *reader) { readStruct(r, m) }
+
+func (m *CreateTopicResponse) layout() []field {
+	return []field{
+		textField("topic", &m.Topic),
+		topicIDField(&m.TopicID),
+		intField("partitions", &m.Partitions, 0),
+		offsetField("catalog", &m.Catalog),
 	}
-	return settings
 }
+
+func (m *CreateTopicResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *CreateTopicResponse) decode(r *reader) { readStruct(r, m) }

@@ -41,67 +41,39 @@ func (*DeleteRecordsRequest) API() API { return APIDeleteRecords }
 // API returns APIDeleteRecords.
 func (*DeleteRecordsResponse) API() API { return APIDeleteRecords }
 
-func (m *DeleteRecordsRequest) encode(w *writer) {
-	w.fields(1)
-	w.putList("partitions", len(m.Partitions))
-	for _, p := range m.Partitions {
-		w.fields(4)
-		w.putStr("topic", p.Topic)
-		w.putUint("topic_id", uint64(p.TopicID))
-		w.putInt("partition", int64(p.Partition))
-		w.putInt("before", int64(p.Before))
+func (m *DeleteRecordsRequest) layout() []field {
+	return []field{listField("partitions", &m.Partitions, MaxPartitions).required()}
+}
+
+func (m *DeleteRecordsRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *DeleteRecordsRequest) decode(r *reader) { readStruct(r, m) }
+
+func (m *DeletePartition) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(),
+		topicIDField(&m.TopicID),
+		intField("partition", &m.Partition, 0).required(),
+		offsetField("before", &m.Before).required(),
 	}
 }
 
-func (m *DeleteRecordsRequest) decode(r *reader) {
-	*m = DeleteRecordsRequest{}
-	listed := false
-	r.field("partitions", func() { m.Partitions, listed = listOf[DeletePartition](r, MaxPartitions), true })
-	r.need(listed, "partitions")
+func (m *DeleteRecordsResponse) layout() []field {
+	return []field{listField("partitions", &m.Partitions, maxAnswers)}
 }
 
-func (p *DeletePartition) decode(r *reader) {
-	var place requiredPlace
-	bounded := false
-	r.fields(func(key string) bool {
-		switch key {
-		case "before":
-			p.Before, bounded = r.offset(), true
-		default:
-			return place.read(r, key, &p.Topic, &p.TopicID, &p.Partition)
-		}
-		return true
-	})
-	place.need(r)
-	r.need(bounded, "before")
+func (m *DeleteRecordsResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *DeleteRecordsResponse) decode(r *reader) { readStruct(r, m) }
+
+func (m *DeletedRecords) layout() []field {
+	return []field{
+		textField("topic", &m.Topic),
+		topicIDField(&m.TopicID),
+		intField("partition", &m.Partition, 0),
+		errorField(&m.Err),
+		offsetField("log_start", &m.LogStart),
+		offsetField("high_watermark", &m.HighWatermark),
+		uintField("term", &m.Term),
+	}
 }
 
-func (m *DeleteRecordsResponse) encode(w *writer) {
-	w.fields(1)
-	putListOf(w, "partitions", m.Partitions)
-}
-
-func (m *DeleteRecordsResponse) decode(r *reader) {
-	*m = DeleteRecordsResponse{}
-	r.field("partitions", func() { m.Partitions = listOf[DeletedRecords](r, maxAnswers) })
-}
-
-func (p *DeletedRecords) encode(w *writer) {
-	w.fields(7)
-	w.putPlace(p.Topic, p.TopicID, p.Partition)
-	w.putError(p.Err)
-	w.putBounds(p.LogStart, p.HighWatermark, p.Term)
-}
-
-func (p *DeletedRecords) decode(r *reader) {
-	*p = DeletedRecords{LogStart: NoOffset, HighWatermark: NoOffset}
-	r.fields(func(key string) bool {
-		switch key {
-		case "error":
-			p.Err = r.error()
-		default:
-			return r.place(key, &p.Topic, &p.TopicID, &p.Partition) || r.bounds(key, &p.LogStart, &p.HighWatermark, &p.Term)
-		}
-		return true
-	})
-}
+func (m *DeletedRecords) setDefaults() { m.LogStart, m.HighWatermark = NoOffset, NoOffset }

@@ -19,23 +19,16 @@ func (*DeleteTopicRequest) API() API { return APIDeleteTopic }
 // API returns APIDeleteTopic.
 func (*DeleteTopicResponse) API() API { return APIDeleteTopic }
 
-func (m *DeleteTopicRequest) encode(w *writer) {
-	w.fields(2)
-	w.putStr("topic", m.Topic)
-	w.putUint("topic_id", uint64(m.TopicID))
+func (m *DeleteTopicRequest) layout() []field {
+	return []field{textField("topic", &m.Topic).required(), topicIDField(&m.TopicID)}
 }
 
-func (m *DeleteTopicRequest) decode(r *reader) {
-	*m = DeleteTopicRequest{}
-	r.namedTopic(&m.Topic, &m.TopicID)
+func (m *DeleteTopicRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *DeleteTopicRequest) decode(r *reader) { readStruct(r, m) }
+
+func (m *DeleteTopicResponse) layout() []field {
+	return []field{topicIDField(&m.TopicID)}
 }
 
-func (m *DeleteTopicResponse) encode(w *writer) {
-	w.fields(1)
-	w.putUint("topic_id", uint64(m.TopicID))
-}
-
-func (m *DeleteTopicResponse) decode(r *reader) {
-	*m = DeleteTopicResponse{}
-	r.field("topic_id", func() { m.TopicID = r.topicID() })
-}
+func (m *DeleteTopicResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *DeleteTopicResponse) decode(r *reader) { readStruct(r, m) }

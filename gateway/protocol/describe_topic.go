@@ -1,10 +1,6 @@
 package protocol
 
-import (
-	"math"
-
-	"troupe/partitions/id"
-)
+import "troupe/partitions/id"
 
 // DescribeTopicRequest asks for everything known about a topic, partition by partition.
 type DescribeTopicRequest struct {
@@ -100,167 +96,66 @@ func (m *DescribeTopicRequest) layout() []field {
 }
 
 func (m *DescribeTopicRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *DescribeTopicRequest) decode(r *reader) { readStruct(r, m) }
 
-func (m *DescribeTopicRequest) decode(r *reader) {
-	*m = DescribeTopicRequest{}
-	r.get(m.layout())
-}
-
-func (m *DescribeTopicResponse) encode(w *writer) {
-	w.fields(11)
-	w.putStr("topic", m.Topic)
-	w.putUint("topic_id", uint64(m.TopicID))
-	w.putInt("created", int64(m.Created))
-	w.putSettings(m.Settings)
-	w.putUint("level", uint64(m.Level))
-	putListOf(w, "partitions", m.Partitions)
-	w.putSettingsAs("inherited", m.Inherited)
-	w.putBool("legacy_policy", m.LegacyPolicy)
-	w.putBool("settings_hidden", m.SettingsHidden)
-	w.putBool("compacted", m.Compacted)
-	w.putInt("partition_count", int64(m.PartitionCount))
-}
-
-func (m *DescribeTopicResponse) decode(r *reader) {
-	*m = DescribeTopicResponse{Created: NoTimestamp}
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic":
-			m.Topic = r.str()
-		case "topic_id":
-			m.TopicID = r.topicID()
-		case "created":
-			m.Created = r.timestamp()
-		case "settings":
-			m.Settings = r.settings()
-		case "inherited":
-			m.Inherited = r.settings()
-		case "legacy_policy":
-			m.LegacyPolicy = r.bool()
-		case "settings_hidden":
-			m.SettingsHidden = r.bool()
-		case "compacted":
-			m.Compacted = r.bool()
-		case "partition_count":
-			m.PartitionCount = int32(r.int(0, math.MaxInt32))
-		case "level":
-			m.Level = id.Level(r.uint(1<<16 - 1))
-		case "partitions":
-			m.Partitions = listOf[DescribedPartition](r, maxAnswers)
-		default:
-			return false
-		}
-		return true
-	})
-}
-
-func (p *DescribedPartition) encode(w *writer) {
-	fields := 15 + min(1, len(p.Gaps))
-	if p.Transactions == nil {
-		w.fieldsWithCompaction(fields, p.Compaction)
-	} else {
-		w.fieldsWithCompaction(fields+1, p.Compaction)
-		w.str("transactions")
-		w.put(p.Transactions.layout())
+func (m *DescribeTopicResponse) layout() []field {
+	return []field{
+		textField("topic", &m.Topic),
+		topicIDField(&m.TopicID),
+		timeField("created", &m.Created),
+		settingsField("settings", &m.Settings),
+		uintField("level", &m.Level),
+		listField("partitions", &m.Partitions, maxAnswers),
+		settingsField("inherited", &m.Inherited),
+		boolField("legacy_policy", &m.LegacyPolicy),
+		boolField("settings_hidden", &m.SettingsHidden),
+		boolField("compacted", &m.Compacted),
+		intField("partition_count", &m.PartitionCount, 0),
 	}
-	if len(p.Gaps) > 0 {
-		w.putGaps(p.Gaps)
-	}
-	w.putInt("partition", int64(p.Partition))
-	w.putNode("leader", p.Leader)
-	w.putStr("role", p.Role)
-	w.putBool("ready", p.Ready)
-	w.putUint("term", uint64(p.Term))
-	w.putInt("log_start", int64(p.LogStart))
-	w.putInt("high_watermark", int64(p.HighWatermark))
-	w.putInt("bytes", p.Bytes)
-	w.putInt("segments", p.Segments)
-	w.putNodes("replicas", p.Replicas)
-	w.putStr("problem", p.Problem)
-	w.putInt("assigned", int64(p.Assigned))
-	w.putBool("settled", p.Settled)
-	w.putList("members", len(p.Members))
-	for _, m := range p.Members {
-		w.fieldsWithCompaction(6, m.Compaction)
-		w.putUint("replica", uint64(m.Replica))
-		w.putNode("node", m.Node)
-		w.putStr("role", m.Role)
-		w.putStr("state", m.State)
-		w.putUint("match", uint64(m.Match))
-		w.putInt("lacks", m.Lacks)
-	}
-	putListOf(w, "recoveries", p.Recoveries)
 }
 
-func (p *DescribedPartition) decode(r *reader) {
-	*p = DescribedPartition{LogStart: NoOffset, HighWatermark: NoOffset, Assigned: NoOffset}
-	r.fields(func(key string) bool {
-		switch key {
-		case "partition":
-			p.Partition = r.partition()
-		case "leader":
-			p.Leader = r.node()
-		case "role":
-			p.Role = r.str()
-		case "ready":
-			p.Ready = r.bool()
-		case "term":
-			p.Term = r.term()
-		case "log_start":
-			p.LogStart = r.offset()
-		case "high_watermark":
-			p.HighWatermark = r.offset()
-		case "bytes":
-			p.Bytes = r.int(0, maxInt64)
-		case "segments":
-			p.Segments = r.int(0, maxInt64)
-		case "replicas":
-			p.Replicas = r.nodes()
-		case "problem":
-			p.Problem = r.str()
-		case "assigned":
-			p.Assigned = r.offset()
-		case "settled":
-			p.Settled = r.bool()
-		case "members":
-			p.Members = listOf[DescribedReplica](r, maxAnswers)
-		case "compaction":
-			p.Compaction = r.compaction()
-		case "transactions":
-			p.Transactions = new(PartitionTransactions)
-			r.get(p.Transactions.layout())
-		case "gaps":
-			p.Gaps = r.gaps()
-		case "recoveries":
-			p.Recoveries = listOf[Recovery](r, maxAnswers)
-		default:
-			return false
-		}
-		return true
-	})
+func (m *DescribeTopicResponse) setDefaults() { m.Created = NoTimestamp }
+
+func (m *DescribeTopicResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *DescribeTopicResponse) decode(r *reader) { readStruct(r, m) }
+
+func (p *DescribedPartition) layout() []field {
+	return []field{
+		optionalField("compaction", &p.Compaction),
+		optionalField("transactions", &p.Transactions),
+		gapsField("gaps", &p.Gaps),
+		intField("partition", &p.Partition, 0),
+		nodeField("leader", &p.Leader),
+		textField("role", &p.Role),
+		boolField("ready", &p.Ready),
+		uintField("term", &p.Term),
+		offsetField("log_start", &p.LogStart),
+		offsetField("high_watermark", &p.HighWatermark),
+		intField("bytes", &p.Bytes, 0),
+		intField("segments", &p.Segments, 0),
+		nodesField("replicas", &p.Replicas),
+		textField("problem", &p.Problem),
+		offsetField("assigned", &p.Assigned),
+		boolField("settled", &p.Settled),
+		listField("members", &p.Members, maxAnswers),
+		listField("recoveries", &p.Recoveries, maxAnswers),
+	}
 }
 
-func (m *DescribedReplica) decode(r *reader) {
-	*m = DescribedReplica{Lacks: -1}
-	r.fields(func(key string) bool {
-		switch key {
-		case "replica":
-			m.Replica = r.replica()
-		case "node":
-			m.Node = r.node()
-		case "role":
-			m.Role = r.str()
-		case "state":
-			m.State = r.str()
-		case "match":
-			m.Match = id.Index(r.uint(math.MaxUint64))
-		case "compaction":
-			m.Compaction = r.compaction()
-		case "lacks":
-			m.Lacks = r.int(-1, maxInt64)
-		default:
-			return false
-		}
-		return true
-	})
+func (p *DescribedPartition) setDefaults() {
+	p.LogStart, p.HighWatermark, p.Assigned = NoOffset, NoOffset, NoOffset
 }
+
+func (m *DescribedReplica) layout() []field {
+	return []field{
+		optionalField("compaction", &m.Compaction),
+		uintField("replica", &m.Replica),
+		nodeField("node", &m.Node),
+		textField("role", &m.Role),
+		textField("state", &m.State),
+		uintField("match", &m.Match),
+		intField("lacks", &m.Lacks, -1),
+	}
+}
+
+func (m *DescribedReplica) setDefaults() { m.Lacks = -1 }

@@ -16,24 +16,12 @@ func (*DismissNodeRequest) API() API { return APIDismissNode }
 // API returns APIDismissNode.
 func (*DismissNodeResponse) API() API { return APIDismissNode }
 
-func (m *DismissNodeRequest) encode(w *writer) {
-	w.fields(1)
-	w.putNode("node", m.Node)
+func (m *DismissNodeRequest) layout() []field {
+	return []field{nodeField("node", &m.Node).required()}
 }
 
-func (m *DismissNodeRequest) decode(r *reader) {
-	*m = DismissNodeRequest{}
-	named := false
-	r.fields(func(key string) bool {
-		if key != "node" {
-			return false
-		}
-		m.Node, named = r.node(), true
-		return true
-	})
-	r.need(named, "node")
-}
+func (m *DismissNodeRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *DismissNodeRequest) decode(r *reader) { readStruct(r, m) }
 
-func (*DismissNodeResponse) encode(w *writer) { w.fields(0) }
-
-func (*DismissNodeResponse) decode(r *reader) { r.fields(func(string) bool { return false }) }
+func (*DismissNodeResponse) encode(w *writer) { w.put(nil) }
+func (*DismissNodeResponse) decode(r *reader) { r.get(nil) }

@@ -18,29 +18,14 @@ func (*DrainNodeRequest) API() API { return APIDrainNode }
 // API returns APIDrainNode.
 func (*DrainNodeResponse) API() API { return APIDrainNode }
 
-func (m *DrainNodeRequest) encode(w *writer) {
-	w.fields(2)
-	w.putNode("node", m.Node)
-	w.putBool("on", m.On)
+func (m *DrainNodeRequest) layout() []field {
+	return []field{nodeField("node", &m.Node).required(), boolField("on", &m.On)}
 }
 
-func (m *DrainNodeRequest) decode(r *reader) {
-	*m = DrainNodeRequest{On: true}
-	named := false
-	r.fields(func(key string) bool {
-		switch key {
-		case "node":
-			m.Node, named = r.node(), true
-		case "on":
-			m.On = r.bool()
-		default:
-			return false
-		}
-		return true
-	})
-	r.need(named, "node")
-}
+func (m *DrainNodeRequest) setDefaults() { m.On = true }
 
-func (*DrainNodeResponse) encode(w *writer) { w.fields(0) }
+func (m *DrainNodeRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *DrainNodeRequest) decode(r *reader) { readStruct(r, m) }
 
-func (*DrainNodeResponse) decode(r *reader) { r.fields(func(string) bool { return false }) }
+func (*DrainNodeResponse) encode(w *writer) { w.put(nil) }
+func (*DrainNodeResponse) decode(r *reader) { r.get(nil) }

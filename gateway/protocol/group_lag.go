@@ -99,11 +99,7 @@ func (m *GroupLagRequest) layout() []field {
 }
 
 func (m *GroupLagRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *GroupLagRequest) decode(r *reader) {
-	*m = GroupLagRequest{}
-	r.get(m.layout())
-}
+func (m *GroupLagRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIGroupLag.
 func (*GroupLagResponse) API() API { return APIGroupLag }
@@ -113,11 +109,7 @@ func (m *GroupLagResponse) layout() []field {
 }
 
 func (m *GroupLagResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *GroupLagResponse) decode(r *reader) {
-	*m = GroupLagResponse{}
-	r.get(m.layout())
-}
+func (m *GroupLagResponse) decode(r *reader) { readStruct(r, m) }
 
 func (g *GroupLag) layout() []field {
 	return []field{

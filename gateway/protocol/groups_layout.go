@@ -20,7 +20,7 @@ func (o *OffsetCommit) layout() []field {
 func (o *GroupOffset) layout() []field {
 	return []field{
 		textField("topic", &o.Topic), topicIDField(&o.TopicID), intField("partition", &o.Partition, 0), errorField(&o.Err),
-		intField("offset", &o.Offset, int64(NoOffset)), textField("metadata", &o.Metadata), intField("time", &o.Time, int64(NoTimestamp)),
+		offsetField("offset", &o.Offset), textField("metadata", &o.Metadata), timeField("time", &o.Time),
 	}
 }
 
@@ -56,11 +56,7 @@ func (m *GroupHeartbeatRequest) layout() []field {
 }
 
 func (m *GroupHeartbeatRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *GroupHeartbeatRequest) decode(r *reader) {
-	*m = GroupHeartbeatRequest{}
-	r.get(m.layout())
-}
+func (m *GroupHeartbeatRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIGroupHeartbeat.
 func (*GroupHeartbeatResponse) API() API { return APIGroupHeartbeat }
@@ -75,11 +71,7 @@ func (m *GroupHeartbeatResponse) layout() []field {
 }
 
 func (m *GroupHeartbeatResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *GroupHeartbeatResponse) decode(r *reader) {
-	*m = GroupHeartbeatResponse{}
-	r.get(m.layout())
-}
+func (m *GroupHeartbeatResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APILeaveGroup.
 func (*LeaveGroupRequest) API() API { return APILeaveGroup }
@@ -92,11 +84,7 @@ func (m *LeaveGroupRequest) layout() []field {
 }
 
 func (m *LeaveGroupRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *LeaveGroupRequest) decode(r *reader) {
-	*m = LeaveGroupRequest{}
-	r.get(m.layout())
-}
+func (m *LeaveGroupRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APILeaveGroup.
 func (*LeaveGroupResponse) API() API { return APILeaveGroup }
@@ -108,11 +96,7 @@ func (m *LeaveGroupResponse) layout() []field {
 }
 
 func (m *LeaveGroupResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *LeaveGroupResponse) decode(r *reader) {
-	*m = LeaveGroupResponse{}
-	r.get(m.layout())
-}
+func (m *LeaveGroupResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APICommitOffsets.
 func (*CommitOffsetsRequest) API() API { return APICommitOffsets }
@@ -130,12 +114,10 @@ func (m *CommitOffsetsRequest) layout() []field {
 	}
 }
 
-func (m *CommitOffsetsRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *CommitOffsetsRequest) setDefaults() { m.Epoch = -1 }
 
-func (m *CommitOffsetsRequest) decode(r *reader) {
-	*m = CommitOffsetsRequest{Epoch: -1}
-	r.get(m.layout())
-}
+func (m *CommitOffsetsRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *CommitOffsetsRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APICommitOffsets.
 func (*CommitOffsetsResponse) API() API { return APICommitOffsets }
@@ -147,11 +129,7 @@ func (m *CommitOffsetsResponse) layout() []field {
 }
 
 func (m *CommitOffsetsResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *CommitOffsetsResponse) decode(r *reader) {
-	*m = CommitOffsetsResponse{}
-	r.get(m.layout())
-}
+func (m *CommitOffsetsResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIGroupOffsets.
 func (*GroupOffsetsRequest) API() API { return APIGroupOffsets }
@@ -165,11 +143,7 @@ func (m *GroupOffsetsRequest) layout() []field {
 }
 
 func (m *GroupOffsetsRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *GroupOffsetsRequest) decode(r *reader) {
-	*m = GroupOffsetsRequest{}
-	r.get(m.layout())
-}
+func (m *GroupOffsetsRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIGroupOffsets.
 func (*GroupOffsetsResponse) API() API { return APIGroupOffsets }
@@ -181,11 +155,7 @@ func (m *GroupOffsetsResponse) layout() []field {
 }
 
 func (m *GroupOffsetsResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *GroupOffsetsResponse) decode(r *reader) {
-	*m = GroupOffsetsResponse{}
-	r.get(m.layout())
-}
+func (m *GroupOffsetsResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIDescribeGroup.
 func (*DescribeGroupRequest) API() API { return APIDescribeGroup }
@@ -197,11 +167,7 @@ func (m *DescribeGroupRequest) layout() []field {
 }
 
 func (m *DescribeGroupRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DescribeGroupRequest) decode(r *reader) {
-	*m = DescribeGroupRequest{}
-	r.get(m.layout())
-}
+func (m *DescribeGroupRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIDescribeGroup.
 func (*DescribeGroupResponse) API() API { return APIDescribeGroup }
@@ -217,11 +183,7 @@ func (m *DescribeGroupResponse) layout() []field {
 }
 
 func (m *DescribeGroupResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DescribeGroupResponse) decode(r *reader) {
-	*m = DescribeGroupResponse{}
-	r.get(m.layout())
-}
+func (m *DescribeGroupResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIListGroups.
 func (*ListGroupsRequest) API() API { return APIListGroups }
@@ -231,11 +193,7 @@ func (*ListGroupsRequest) layout() []field {
 }
 
 func (m *ListGroupsRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ListGroupsRequest) decode(r *reader) {
-	*m = ListGroupsRequest{}
-	r.get(m.layout())
-}
+func (m *ListGroupsRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIListGroups.
 func (*ListGroupsResponse) API() API { return APIListGroups }
@@ -247,11 +205,7 @@ func (m *ListGroupsResponse) layout() []field {
 }
 
 func (m *ListGroupsResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ListGroupsResponse) decode(r *reader) {
-	*m = ListGroupsResponse{}
-	r.get(m.layout())
-}
+func (m *ListGroupsResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIDeleteGroup.
 func (*DeleteGroupRequest) API() API { return APIDeleteGroup }
@@ -263,11 +217,7 @@ func (m *DeleteGroupRequest) layout() []field {
 }
 
 func (m *DeleteGroupRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DeleteGroupRequest) decode(r *reader) {
-	*m = DeleteGroupRequest{}
-	r.get(m.layout())
-}
+func (m *DeleteGroupRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIDeleteGroup.
 func (*DeleteGroupResponse) API() API { return APIDeleteGroup }
@@ -277,11 +227,7 @@ func (*DeleteGroupResponse) layout() []field {
 }
 
 func (m *DeleteGroupResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DeleteGroupResponse) decode(r *reader) {
-	*m = DeleteGroupResponse{}
-	r.get(m.layout())
-}
+func (m *DeleteGroupResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIDeleteGroupOffsets.
 func (*DeleteGroupOffsetsRequest) API() API { return APIDeleteGroupOffsets }
@@ -294,11 +240,7 @@ func (m *DeleteGroupOffsetsRequest) layout() []field {
 }
 
 func (m *DeleteGroupOffsetsRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DeleteGroupOffsetsRequest) decode(r *reader) {
-	*m = DeleteGroupOffsetsRequest{}
-	r.get(m.layout())
-}
+func (m *DeleteGroupOffsetsRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIDeleteGroupOffsets.
 func (*DeleteGroupOffsetsResponse) API() API { return APIDeleteGroupOffsets }
@@ -310,8 +252,4 @@ func (m *DeleteGroupOffsetsResponse) layout() []field {
 }
 
 func (m *DeleteGroupOffsetsResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DeleteGroupOffsetsResponse) decode(r *reader) {
-	*m = DeleteGroupOffsetsResponse{}
-	r.get(m.layout())
-}
+func (m *DeleteGroupOffsetsResponse) decode(r *reader) { readStruct(r, m) }

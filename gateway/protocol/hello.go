@@ -101,90 +101,39 @@ func (*HelloRequest) API() API { return APIHello }
 // API returns APIHello.
 func (*HelloResponse) API() API { return APIHello }
 
-func (m *HelloRequest) encode(w *writer) {
-	w.fields(1)
-	w.putStr("client", m.Client)
+func (m *HelloRequest) layout() []field {
+	return []field{textField("client", &m.Client)}
 }
 
-func (m *HelloRequest) decode(r *reader) {
-	*m = HelloRequest{}
-	r.field("client", func() { m.Client = r.str() })
-}
+func (m *HelloRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *HelloRequest) decode(r *reader) { readStruct(r, m) }
 
-func (m *HelloResponse) encode(w *writer) {
-	w.fields(5)
-	w.putStr("cluster", m.Cluster.String())
-	w.putNode("node", m.Node)
-	w.putStr("version", m.Version)
-	w.putList("apis", len(m.APIs))
-	for _, a := range m.APIs {
-		w.fields(4)
-		w.putUint("api", uint64(a.API))
-		w.putStr("name", a.Name)
-		w.putUint("min", uint64(a.Min))
-		w.putUint("max", uint64(a.Max))
-	}
-	w.str("limits")
-	m.Limits.encode(w)
-}
-
-func (m *HelloResponse) decode(r *reader) {
-	*m = HelloResponse{}
-	r.fields(func(key string) bool {
-		switch key {
-		case "cluster":
-			m.Cluster = id.Cluster(r.hex())
-		case "node":
-			m.Node = r.node()
-		case "version":
-			m.Version = r.str()
-		case "apis":
-			m.APIs = listOf[APIVersions](r, maxAnswers)
-		case "limits":
-			m.Limits.decode(r)
-		default:
-			return false
-		}
-		return true
-	})
-}
-
-func (a *APIVersions) decode(r *reader) {
-	r.fields(func(key string) bool {
-		switch key {
-		case "api":
-			a.API = API(r.uint(1<<16 - 1))
-		case "name":
-			a.Name = r.str()
-		case "min":
-			a.Min = uint16(r.uint(1<<16 - 1))
-		case "max":
-			a.Max = uint16(r.uint(1<<16 - 1))
-		default:
-			return false
-		}
-		return true
-	})
-}
-
-func (l *Limits) encode(w *writer) {
-	fields := l.Fields()
-	w.fields(len(fields))
-	for _, f := range fields {
-		w.putInt(f.Name, *f.Value)
+func (m *HelloResponse) layout() []field {
+	return []field{
+		hexField("cluster", &m.Cluster),
+		nodeField("node", &m.Node),
+		textField("version", &m.Version),
+		listField("apis", &m.APIs, maxAnswers),
+		structField("limits", &m.Limits),
 	}
 }
 
-func (l *Limits) decode(r *reader) {
-	*l = Limits{}
-	fields := l.Fields()
-	r.fields(func(key string) bool {
-		for _, f := range fields {
-			if f.Name == key {
-				*f.Value = r.int(0, maxInt64)
-				return true
-			}
-		}
-		return false
-	})
+func (m *HelloResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *HelloResponse) decode(r *reader) { readStruct(r, m) }
+
+func (m *APIVersions) layout() []field {
+	return []field{
+		uintField("api", &m.API),
+		textField("name", &m.Name),
+		uintField("min", &m.Min),
+		uintField("max", &m.Max),
+	}
+}
+
+func (l *Limits) layout() []field {
+	var fields []field
+	for _, f := range l.Fields() {
+		fields = append(fields, intField(f.Name, f.Value, 0))
+	}
+	return fields
 }

@@ -17,27 +17,12 @@ func (*InitProducerRequest) API() API { return APIInitProducer }
 // API returns APIInitProducer.
 func (*InitProducerResponse) API() API { return APIInitProducer }
 
-func (m *InitProducerRequest) encode(w *writer) { w.fields(0) }
+func (*InitProducerRequest) encode(w *writer) { w.put(nil) }
+func (*InitProducerRequest) decode(r *reader) { r.get(nil) }
 
-func (m *InitProducerRequest) decode(r *reader) { r.fields(func(string) bool { return false }) }
-
-func (m *InitProducerResponse) encode(w *writer) {
-	w.fields(2)
-	w.putInt("producer", int64(m.Producer))
-	w.putInt("epoch", int64(m.Epoch))
+func (m *InitProducerResponse) layout() []field {
+	return []field{intField("producer", &m.Producer, 0), epochField("epoch", &m.Epoch, 0)}
 }
 
-func (m *InitProducerResponse) decode(r *reader) {
-	*m = InitProducerResponse{}
-	r.fields(func(key string) bool {
-		switch key {
-		case "producer":
-			m.Producer = id.Producer(r.int(0, maxInt64))
-		case "epoch":
-			m.Epoch = int16(r.int(0, 1<<15-1))
-		default:
-			return false
-		}
-		return true
-	})
-}
+func (m *InitProducerResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *InitProducerResponse) decode(r *reader) { readStruct(r, m) }

@@ -1,134 +1,148 @@
 package protocol
 
-import (
-	"math"
+// A message declares its wire format in a layout method, which lists its fields in the order in
+// which they are written. The encoder and the decoder use the same list, so they cannot disagree.
+//
+// Produce, Fetch, Acquire and Acknowledge are sent for every batch. They have handwritten encoders
+// and decoders instead, because building a layout allocates closures.
 
-	"troupe/partitions/id"
-)
-
-// field is a key of a body: how its value is written, and how it is read. One list of fields serves both ways, so that what is sent and what
-// is understood cannot differ. Produce and Fetch, which carry batches, spell theirs out: there the closures would be felt.
+// field binds a key of a msgpack map to a struct field. fields.go has the constructors.
 type field struct {
-	key    string
-	needed bool // a message without it is refused
-	write  func(*writer)
-	read   func(*reader)
+	key       string
+	mandatory bool        // decoding fails if the key is missing
+	omit      func() bool // reports whether to leave the key out when encoding; may be nil
+	write     func(*writer)
+	read      func(*reader)
 }
 
-// required has a message refused that lacks the field.
+// required returns f marked as mandatory.
 func (f field) required() field {
-	f.needed = true
+	f.mandatory = true
 	return f
 }
 
-// put writes a body.
+func (f *field) omitted() bool { return f.omit != nil && f.omit() }
+
+// maxFields is the maximum number of fields in a layout.
+const maxFields = 64
+
+// withLayout is a pointer to a struct that has a layout. The layout may depend on the struct's
+// address but not on its contents, because listField reuses one layout for all elements.
+type withLayout[T any] interface {
+	*T
+	layout() []field
+}
+
+// defaulter is implemented by structs in which a missing key does not mean the zero value.
+// setDefaults is called on the zero struct before decoding.
+type defaulter interface{ setDefaults() }
+
+// finisher is implemented by structs whose fields depend on each other. finish is called after
+// decoding, to check or complete them.
+type finisher interface{ finish(*reader) }
+
+// put writes fields as a map.
 func (w *writer) put(fields []field) {
-	w.fields(len(fields))
-	for _, f := range fields {
-		w.str(f.key)
-		f.write(w)
+	n := len(fields)
+	for i := range fields {
+		if fields[i].omitted() {
+			n--
+		}
+	}
+	w.fields(n)
+	for i := range fields {
+		if f := &fields[i]; !f.omitted() {
+			w.str(f.key)
+			f.write(w)
+		}
 	}
 }
 
-// get reads a body. What is not there keeps the value it has.
+// get reads a map into fields. A field whose key is missing keeps its value.
 func (r *reader) get(fields []field) {
-	there := make([]bool, len(fields))
+	var seen [maxFields]bool
 	r.fields(func(key string) bool {
 		for i := range fields {
 			if fields[i].key == key {
 				fields[i].read(r)
-				there[i] = true
+				seen[i] = true
 				return true
 			}
 		}
 		return false
 	})
-	for i, f := range fields {
-		r.need(there[i] || !f.needed, f.key)
+	for i := range fields {
+		r.need(seen[i] || !fields[i].mandatory, fields[i].key)
 	}
 }
 
-// laidOut is what lists its fields.
-type laidOut[T any] interface {
-	*T
-	layout() []field
-}
+// readStruct reads a map into v, replacing its contents.
+func readStruct[T any, P withLayout[T]](r *reader, v P) { readFields(r, (*T)(v), v.layout()) }
 
-func textField[T ~string](key string, v *T) field {
-	return field{key: key, write: func(w *writer) { w.str(string(*v)) }, read: func(r *reader) { *v = T(r.str()) }}
-}
-
-// intField is a whole number from least on.
-func intField[T ~int32 | ~int64](key string, v *T, least int64) field {
-	most := int64(math.MaxInt64)
-	if int64(T(most)) != most {
-		most = math.MaxInt32
+// readFields is readStruct for a caller that already has the layout of v.
+func readFields[T any](r *reader, v *T, fields []field) {
+	var zero T
+	*v = zero
+	if d, ok := any(v).(defaulter); ok {
+		d.setDefaults()
 	}
-	return field{key: key, write: func(w *writer) { w.int(int64(*v)) }, read: func(r *reader) { *v = T(r.int(least, most)) }}
+	r.get(fields)
+	if f, ok := any(v).(finisher); ok {
+		f.finish(r)
+	}
 }
 
-// bytesField is a bin, copied where it is written: a login is not to stay alive with its frame.
-func bytesField[T ~[]byte](key string, v *T) field {
-	return field{key: key, write: func(w *writer) { w.copied(*v) }, read: func(r *reader) { *v = r.bin() }}
-}
-
-func boolField(key string, v *bool) field {
-	return field{key: key, write: func(w *writer) { w.bool(*v) }, read: func(r *reader) { *v = r.bool() }}
-}
-
-func topicIDField(v *id.TopicID) field {
-	return field{key: "topic_id", write: func(w *writer) { w.uint(uint64(*v)) }, read: func(r *reader) { *v = r.topicID() }}
-}
-
-func errorField(v **Error) field {
-	return field{key: "error", write: func(w *writer) { w.error(*v) }, read: func(r *reader) { *v = r.error() }}
-}
-
-// textsField is a list of texts, at most so many.
-func textsField(key string, v *[]string, most int) field {
+// structField is a nested struct.
+func structField[T any, P withLayout[T]](key string, v P) field {
 	return field{
 		key:   key,
-		write: func(w *writer) { writeAll(w, *v, w.str) },
-		read:  func(r *reader) { *v = r.strings(most) },
+		write: func(w *writer) { w.put(v.layout()) },
+		read:  func(r *reader) { readStruct(r, v) },
 	}
 }
 
-// numbersField is a list of partitions' numbers.
-func numbersField(key string, v *[]int32) field {
+// optionalField is a nested struct whose key is left out if the pointer is nil. Writing nil values
+// instead would take the description of the largest topics above MaxElements.
+func optionalField[T any, P withLayout[T]](key string, v **T) field {
 	return field{
 		key:   key,
-		write: func(w *writer) { writeAll(w, *v, func(n int32) { w.int(int64(n)) }) },
+		omit:  func() bool { return *v == nil },
+		write: func(w *writer) { w.put(P(*v).layout()) },
 		read: func(r *reader) {
-			*v = nil
-			r.list(maxAnswers, func(int) { *v = append(*v, r.partition()) })
+			*v = new(T)
+			readStruct(r, P(*v))
 		},
 	}
 }
 
-// listField is a list of things with fields of their own, at most so many.
-func listField[T any, P laidOut[T]](key string, v *[]T, most int) field {
+// listField is a list of up to limit structs. The elements are copied through one scratch struct,
+// so a list builds one layout however long it is.
+func listField[T any, P withLayout[T]](key string, v *[]T, limit int) field {
 	return field{
 		key: key,
 		write: func(w *writer) {
 			w.array(len(*v))
-			for i := range *v {
-				w.put(P(&(*v)[i]).layout())
+			if len(*v) == 0 {
+				return
+			}
+			var scratch T
+			fields := P(&scratch).layout()
+			for _, scratch = range *v {
+				w.put(fields)
 			}
 		},
 		read: func(r *reader) {
 			*v = nil
-			r.list(most, func(int) {
-				var one T
-				r.get(P(&one).layout())
-				*v = append(*v, one)
+			var scratch *T
+			var fields []field
+			r.list(limit, func(i int) {
+				if i == 0 {
+					scratch = new(T)
+					fields = P(scratch).layout()
+				}
+				readFields(r, scratch, fields)
+				*v = append(*v, *scratch)
 			})
 		},
-	}
-}
-
-func writeAll[T any](w *writer, all []T, one func(T)) {
-	w.array(len(all))
-	for _, v := range all {
-		one(v)
 	}
 }

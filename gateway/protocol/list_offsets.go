@@ -63,53 +63,31 @@ func (*ListOffsetsRequest) API() API { return APIListOffsets }
 // API returns APIListOffsets.
 func (*ListOffsetsResponse) API() API { return APIListOffsets }
 
-func (m *ListOffsetsRequest) encode(w *writer) {
-	w.fields(2)
-	w.putStr("isolation", m.Isolation.String())
-	w.putList("partitions", len(m.Partitions))
-	for _, p := range m.Partitions {
-		w.fields(5)
-		w.putStr("topic", p.Topic)
-		w.putUint("topic_id", uint64(p.TopicID))
-		w.putInt("partition", int64(p.Partition))
-		w.putStr("at", p.At.String())
-		w.putInt("time", int64(p.Time))
+func (m *ListOffsetsRequest) layout() []field {
+	return []field{
+		valueField("isolation", &m.Isolation, writeWord, (*reader).isolation),
+		listField("partitions", &m.Partitions, MaxPartitions).required(),
 	}
 }
 
-func (m *ListOffsetsRequest) decode(r *reader) {
-	*m = ListOffsetsRequest{}
-	listed := false
-	r.fields(func(key string) bool {
-		switch key {
-		case "isolation":
-			m.Isolation = r.isolation()
-		case "partitions":
-			m.Partitions, listed = listOf[OffsetPartition](r, MaxPartitions), true
-		default:
-			return false
-		}
-		return true
-	})
-	r.need(listed, "partitions")
+func (m *ListOffsetsRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *ListOffsetsRequest) decode(r *reader) { readStruct(r, m) }
+
+func (m *OffsetPartition) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(),
+		topicIDField(&m.TopicID),
+		intField("partition", &m.Partition, 0).required(),
+		valueField("at", &m.At, writeWord, (*reader).offsetAt),
+		timeField("time", &m.Time),
+	}
 }
 
-func (p *OffsetPartition) decode(r *reader) {
-	p.At, p.Time = OffsetLatest, NoTimestamp
-	var place requiredPlace
-	r.fields(func(key string) bool {
-		switch key {
-		case "at":
-			p.At = r.offsetAt()
-		case "time":
-			p.Time = r.timestamp()
-		default:
-			return place.read(r, key, &p.Topic, &p.TopicID, &p.Partition)
-		}
-		return true
-	})
-	place.need(r)
-	r.need(p.At != OffsetAtTime || p.Time != NoTimestamp, "time")
+func (m *OffsetPartition) setDefaults() { m.At, m.Time = OffsetLatest, NoTimestamp }
+
+// finish rejects a lookup by time that has no time.
+func (m *OffsetPartition) finish(r *reader) {
+	r.need(m.At != OffsetAtTime || m.Time != NoTimestamp, "time")
 }
 
 func (r *reader) offsetAt() OffsetAt {
@@ -123,41 +101,32 @@ func (r *reader) offsetAt() OffsetAt {
 	return OffsetLatest
 }
 
-func (m *ListOffsetsResponse) encode(w *writer) {
-	w.fields(1)
-	putListOf(w, "partitions", m.Partitions)
+func (m *ListOffsetsResponse) layout() []field {
+	return []field{listField("partitions", &m.Partitions, maxAnswers)}
 }
 
-func (m *ListOffsetsResponse) decode(r *reader) {
-	*m = ListOffsetsResponse{}
-	r.field("partitions", func() { m.Partitions = listOf[ListedOffset](r, maxAnswers) })
+func (m *ListOffsetsResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *ListOffsetsResponse) decode(r *reader) { readStruct(r, m) }
+
+func (m *ListedOffset) layout() []field {
+	return []field{
+		textField("topic", &m.Topic),
+		topicIDField(&m.TopicID),
+		intField("partition", &m.Partition, 0),
+		errorField(&m.Err),
+		offsetField("offset", &m.Offset),
+		timeField("time", &m.Time),
+		offsetField("log_start", &m.LogStart),
+		offsetField("high_watermark", &m.HighWatermark),
+		uintField("term", &m.Term),
+		offsetField("stable_offset", &m.StableOffset),
+		offsetField("log_end", &m.LogEnd),
+	}
 }
 
-func (p *ListedOffset) encode(w *writer) {
-	w.fields(11)
-	w.putPlace(p.Topic, p.TopicID, p.Partition)
-	w.putError(p.Err)
-	w.putInt("offset", int64(p.Offset))
-	w.putInt("time", int64(p.Time))
-	w.putBounds(p.LogStart, p.HighWatermark, p.Term)
-	w.putEnds(p.StableOffset, p.LogEnd)
+func (m *ListedOffset) setDefaults() {
+	m.Offset, m.Time = NoOffset, NoTimestamp
+	m.LogStart, m.HighWatermark, m.LogEnd = NoOffset, NoOffset, NoOffset
 }
 
-func (p *ListedOffset) decode(r *reader) {
-	*p = ListedOffset{Offset: NoOffset, Time: NoTimestamp, LogStart: NoOffset, HighWatermark: NoOffset, LogEnd: NoOffset}
-	r.fields(func(key string) bool {
-		switch key {
-		case "error":
-			p.Err = r.error()
-		case "offset":
-			p.Offset = r.offset()
-		case "time":
-			p.Time = r.timestamp()
-		default:
-			return r.place(key, &p.Topic, &p.TopicID, &p.Partition) ||
-				r.bounds(key, &p.LogStart, &p.HighWatermark, &p.Term) || r.readEnds(key, &p.StableOffset, &p.LogEnd)
-		}
-		return true
-	})
-	defaultEnds(p.HighWatermark, &p.StableOffset, &p.LogEnd)
-}
+func (m *ListedOffset) finish(*reader) { defaultEnds(m.HighWatermark, &m.StableOffset, &m.LogEnd) }

@@ -46,112 +46,47 @@ func (*MetadataRequest) API() API { return APIMetadata }
 // API returns APIMetadata.
 func (*MetadataResponse) API() API { return APIMetadata }
 
-func (m *MetadataRequest) encode(w *writer) {
-	w.fields(1)
-	w.putStrings("topics", m.Topics)
+func (m *MetadataRequest) layout() []field {
+	return []field{textsField("topics", &m.Topics, MaxTopics)}
 }
 
-func (m *MetadataRequest) decode(r *reader) {
-	*m = MetadataRequest{}
-	r.field("topics", func() { m.Topics = r.strings(MaxTopics) })
-}
+func (m *MetadataRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *MetadataRequest) decode(r *reader) { readStruct(r, m) }
 
-func (m *MetadataResponse) encode(w *writer) {
-	w.fields(4)
-	w.putStr("cluster", m.Cluster.String())
-	w.putInt("catalog", int64(m.Catalog))
-	w.putList("nodes", len(m.Nodes))
-	for _, n := range m.Nodes {
-		w.fields(3)
-		w.putNode("node", n.Node)
-		w.putStr("gateway", n.Gateway)
-		w.putBool("alive", n.Alive)
-	}
-	putListOf(w, "topics", m.Topics)
-}
-
-func (m *MetadataResponse) decode(r *reader) {
-	*m = MetadataResponse{}
-	r.fields(func(key string) bool {
-		switch key {
-		case "cluster":
-			m.Cluster = id.Cluster(r.hex())
-		case "catalog":
-			m.Catalog = r.offset()
-		case "nodes":
-			m.Nodes = listOf[MetadataNode](r, maxAnswers)
-		case "topics":
-			m.Topics = listOf[MetadataTopic](r, maxAnswers)
-		default:
-			return false
-		}
-		return true
-	})
-}
-
-func (n *MetadataNode) decode(r *reader) {
-	r.fields(func(key string) bool {
-		switch key {
-		case "node":
-			n.Node = r.node()
-		case "gateway":
-			n.Gateway = r.str()
-		case "alive":
-			n.Alive = r.bool()
-		default:
-			return false
-		}
-		return true
-	})
-}
-
-func (t *MetadataTopic) encode(w *writer) {
-	w.fields(4)
-	w.putStr("topic", t.Topic)
-	w.putUint("topic_id", uint64(t.TopicID))
-	w.putError(t.Err)
-	w.putList("partitions", len(t.Partitions))
-	for _, p := range t.Partitions {
-		w.fields(4)
-		w.putInt("partition", int64(p.Partition))
-		w.putNode("leader", p.Leader)
-		w.putUint("term", uint64(p.Term))
-		w.putNodes("replicas", p.Replicas)
+func (m *MetadataResponse) layout() []field {
+	return []field{
+		hexField("cluster", &m.Cluster),
+		offsetField("catalog", &m.Catalog),
+		listField("nodes", &m.Nodes, maxAnswers),
+		listField("topics", &m.Topics, maxAnswers),
 	}
 }
 
-func (t *MetadataTopic) decode(r *reader) {
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic":
-			t.Topic = r.str()
-		case "topic_id":
-			t.TopicID = r.topicID()
-		case "error":
-			t.Err = r.error()
-		case "partitions":
-			t.Partitions = listOf[MetadataPartition](r, maxAnswers)
-		default:
-			return false
-		}
-		return true
-	})
+func (m *MetadataResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *MetadataResponse) decode(r *reader) { readStruct(r, m) }
+
+func (m *MetadataNode) layout() []field {
+	return []field{
+		nodeField("node", &m.Node),
+		textField("gateway", &m.Gateway),
+		boolField("alive", &m.Alive),
+	}
 }
 
-func (p *MetadataPartition) decode(r *reader) {
-	r.fields(func(key string) bool {
-		switch key {
-		case "partition":
-			p.Partition = r.partition()
-		case "leader":
-			p.Leader = r.node()
-		case "term":
-			p.Term = r.term()
-		case "replicas":
-			p.Replicas = r.nodes()
-		default:
-			return false
-		}
-		return true
-	})
+func (m *MetadataTopic) layout() []field {
+	return []field{
+		textField("topic", &m.Topic),
+		topicIDField(&m.TopicID),
+		errorField(&m.Err),
+		listField("partitions", &m.Partitions, maxAnswers),
+	}
+}
+
+func (m *MetadataPartition) layout() []field {
+	return []field{
+		intField("partition", &m.Partition, 0),
+		nodeField("leader", &m.Leader),
+		uintField("term", &m.Term),
+		nodesField("replicas", &m.Replicas),
+	}
 }

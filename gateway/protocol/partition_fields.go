@@ -60,20 +60,3 @@ func (w *writer) putBounds(logStart, highWatermark id.Offset, term id.Term) {
 	w.putInt("high_watermark", int64(highWatermark))
 	w.putUint("term", uint64(term))
 }
-
-// namedTopic reads a request that is about a topic and says no more; its name must be there.
-func (r *reader) namedTopic(topic *string, topicID *id.TopicID) {
-	named := false
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic":
-			*topic, named = r.str(), true
-		case "topic_id":
-			*topicID = r.topicID()
-		default:
-			return false
-		}
-		return true
-	})
-	r.need(named, "topic")
-}

@@ -16,16 +16,14 @@ func (*PingRequest) API() API { return APIPing }
 // API returns APIPing.
 func (*PingResponse) API() API { return APIPing }
 
-func (m *PingRequest) encode(w *writer) { w.fields(0) }
+func (*PingRequest) encode(w *writer) { w.put(nil) }
+func (*PingRequest) decode(r *reader) { r.get(nil) }
 
-func (m *PingRequest) decode(r *reader) { r.fields(func(string) bool { return false }) }
-
-func (m *PingResponse) encode(w *writer) {
-	w.fields(1)
-	w.putInt("now", int64(m.Now))
+func (m *PingResponse) layout() []field {
+	return []field{timeField("now", &m.Now)}
 }
 
-func (m *PingResponse) decode(r *reader) {
-	*m = PingResponse{Now: NoTimestamp}
-	r.field("now", func() { m.Now = r.timestamp() })
-}
+func (m *PingResponse) setDefaults() { m.Now = NoTimestamp }
+
+func (m *PingResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *PingResponse) decode(r *reader) { readStruct(r, m) }

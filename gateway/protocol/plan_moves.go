@@ -30,67 +30,31 @@ func (*PlanMovesRequest) API() API { return APIPlanMoves }
 // API returns APIPlanMoves.
 func (*PlanMovesResponse) API() API { return APIPlanMoves }
 
-func (*PlanMovesRequest) encode(w *writer) { w.fields(0) }
+func (*PlanMovesRequest) encode(w *writer) { w.put(nil) }
+func (*PlanMovesRequest) decode(r *reader) { r.get(nil) }
 
-func (*PlanMovesRequest) decode(r *reader) { r.fields(func(string) bool { return false }) }
-
-func (m *PlanMovesResponse) encode(w *writer) {
-	w.fields(4)
-	for _, list := range []struct {
-		key   string
-		moves []PlannedMove
-	}{{"moving", m.Moving}, {"next", m.Next}, {"held", m.Held}} {
-		w.putList(list.key, len(list.moves))
-		for i := range list.moves {
-			list.moves[i].encode(w)
-		}
+func (m *PlanMovesResponse) layout() []field {
+	return []field{
+		listField("moving", &m.Moving, maxAnswers),
+		listField("next", &m.Next, maxAnswers),
+		listField("held", &m.Held, maxAnswers),
+		appendField("away", &m.Away, maxAnswers, (*writer).hexNode, (*reader).node),
 	}
-	w.putNodes("away", m.Away)
 }
 
-func (m *PlanMovesResponse) decode(r *reader) {
-	*m = PlanMovesResponse{}
-	r.fields(func(key string) bool {
-		switch key {
-		case "moving":
-			m.Moving = listOf[PlannedMove](r, maxAnswers)
-		case "next":
-			m.Next = listOf[PlannedMove](r, maxAnswers)
-		case "held":
-			m.Held = listOf[PlannedMove](r, maxAnswers)
-		case "away":
-			r.list(maxAnswers, func(int) { m.Away = append(m.Away, r.node()) })
-		default:
-			return false
-		}
-		return true
-	})
+func (m *PlanMovesResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *PlanMovesResponse) decode(r *reader) { readStruct(r, m) }
+
+func (m *PlannedMove) layout() []field {
+	return []field{
+		textField("topic", &m.Topic),
+		topicIDField(&m.TopicID),
+		intField("partition", &m.Partition, 0),
+		offsetField("assigned", &m.Assigned),
+		nodesField("from", &m.From),
+		nodesField("to", &m.To),
+		textField("why", &m.Why),
+	}
 }
 
-func (m *PlannedMove) encode(w *writer) {
-	w.fields(7)
-	w.putPlace(m.Topic, m.TopicID, m.Partition)
-	w.putInt("assigned", int64(m.Assigned))
-	w.putNodes("from", m.From)
-	w.putNodes("to", m.To)
-	w.putStr("why", m.Why)
-}
-
-func (m *PlannedMove) decode(r *reader) {
-	*m = PlannedMove{Assigned: NoOffset}
-	r.fields(func(key string) bool {
-		switch key {
-		case "assigned":
-			m.Assigned = r.offset()
-		case "from":
-			m.From = r.nodes()
-		case "to":
-			m.To = r.nodes()
-		case "why":
-			m.Why = r.str()
-		default:
-			return r.place(key, &m.Topic, &m.TopicID, &m.Partition)
-		}
-		return true
-	})
-}
+func (m *PlannedMove) setDefaults() { m.Assigned = NoOffset }

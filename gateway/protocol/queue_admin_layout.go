@@ -1,24 +1,5 @@
 package protocol
 
-import (
-	"slices"
-	"strings"
-)
-
-// oneOf reads a word, and returns its index among names.
-func (r *reader) oneOf(names []string) int {
-	word := r.str()
-	i := slices.Index(names, word)
-	if i < 0 {
-		r.fail("invalid value %q: must be one of %s", word, strings.Join(names, ", "))
-	}
-	return max(i, 0)
-}
-
-func wordField[T ~uint8](key string, v *T, names []string) field {
-	return field{key: key, write: func(w *writer) { w.str(names[*v]) }, read: func(r *reader) { *v = T(r.oneOf(names)) }}
-}
-
 func queueField(v *string) field { return textField("queue", v).required() }
 
 func (m *CreateQueueRequest) layout() []field {
@@ -127,99 +108,43 @@ func (m *DeleteQueueRequest) layout() []field {
 func (*DeleteQueueResponse) layout() []field { return nil }
 
 func (m *CreateQueueRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *CreateQueueRequest) decode(r *reader) {
-	*m = CreateQueueRequest{}
-	r.get(m.layout())
-}
+func (m *CreateQueueRequest) decode(r *reader) { readStruct(r, m) }
 
 func (m *CreateQueueResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *CreateQueueResponse) decode(r *reader) {
-	*m = CreateQueueResponse{}
-	r.get(m.layout())
-}
+func (m *CreateQueueResponse) decode(r *reader) { readStruct(r, m) }
 
 func (m *AlterQueueRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *AlterQueueRequest) decode(r *reader) {
-	*m = AlterQueueRequest{}
-	r.get(m.layout())
-}
+func (m *AlterQueueRequest) decode(r *reader) { readStruct(r, m) }
 
 func (m *AlterQueueResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *AlterQueueResponse) decode(r *reader) {
-	*m = AlterQueueResponse{}
-	r.get(m.layout())
-}
+func (m *AlterQueueResponse) decode(r *reader) { readStruct(r, m) }
 
 func (m *ListQueuesRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ListQueuesRequest) decode(r *reader) {
-	*m = ListQueuesRequest{}
-	r.get(m.layout())
-}
+func (m *ListQueuesRequest) decode(r *reader) { readStruct(r, m) }
 
 func (m *ListQueuesResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ListQueuesResponse) decode(r *reader) {
-	*m = ListQueuesResponse{}
-	r.get(m.layout())
-}
+func (m *ListQueuesResponse) decode(r *reader) { readStruct(r, m) }
 
 func (m *DescribeQueueRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DescribeQueueRequest) decode(r *reader) {
-	*m = DescribeQueueRequest{}
-	r.get(m.layout())
-}
+func (m *DescribeQueueRequest) decode(r *reader) { readStruct(r, m) }
 
 func (m *DescribeQueueResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DescribeQueueResponse) decode(r *reader) {
-	*m = DescribeQueueResponse{}
-	r.get(m.layout())
-}
+func (m *DescribeQueueResponse) decode(r *reader) { readStruct(r, m) }
 
 func (m *ResetQueueRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ResetQueueRequest) decode(r *reader) {
-	*m = ResetQueueRequest{}
-	r.get(m.layout())
-}
+func (m *ResetQueueRequest) decode(r *reader) { readStruct(r, m) }
 
 func (m *ResetQueueResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ResetQueueResponse) decode(r *reader) {
-	*m = ResetQueueResponse{}
-	r.get(m.layout())
-}
+func (m *ResetQueueResponse) decode(r *reader) { readStruct(r, m) }
 
 func (m *RedriveQueueRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RedriveQueueRequest) decode(r *reader) {
-	*m = RedriveQueueRequest{}
-	r.get(m.layout())
-}
+func (m *RedriveQueueRequest) decode(r *reader) { readStruct(r, m) }
 
 func (m *RedriveQueueResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RedriveQueueResponse) decode(r *reader) {
-	*m = RedriveQueueResponse{}
-	r.get(m.layout())
-}
+func (m *RedriveQueueResponse) decode(r *reader) { readStruct(r, m) }
 
 func (m *DeleteQueueRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DeleteQueueRequest) decode(r *reader) {
-	*m = DeleteQueueRequest{}
-	r.get(m.layout())
-}
+func (m *DeleteQueueRequest) decode(r *reader) { readStruct(r, m) }
 
 func (m *DeleteQueueResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DeleteQueueResponse) decode(r *reader) {
-	*m = DeleteQueueResponse{}
-	r.get(m.layout())
-}
+func (m *DeleteQueueResponse) decode(r *reader) { readStruct(r, m) }

@@ -20,18 +20,14 @@ func (g *gapBody) layout() []field {
 	return []field{intField("first", &g.First, 0), intField("next", &g.Next, 0)}
 }
 
-func (w *writer) putGaps(gaps id.Gaps) {
-	w.putList("gaps", len(gaps))
-	for i := range gaps {
-		w.put((*gapBody)(&gaps[i]).layout())
+// gapsField is a list of gaps. Its key is left out if the list is empty.
+func gapsField(key string, v *id.Gaps) field {
+	write := func(w *writer, g id.Gap) { w.put((*gapBody)(&g).layout()) }
+	read := func(r *reader) (g id.Gap) {
+		readStruct(r, (*gapBody)(&g))
+		return g
 	}
-}
-
-func (r *reader) gaps() (gaps id.Gaps) {
-	r.list(maxAnswers, func(int) {
-		var g gapBody
-		r.get(g.layout())
-		gaps = append(gaps, id.Gap(g))
-	})
-	return gaps
+	f := sliceField(key, (*[]id.Gap)(v), maxAnswers, write, read)
+	f.omit = func() bool { return len(*v) == 0 }
+	return f
 }

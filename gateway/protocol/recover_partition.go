@@ -52,24 +52,17 @@ type RecoveryPlan struct {
 }
 
 func (p *RecoveryPlan) layout() []field {
-	node := func(key string, v *id.Node) field {
-		return field{key: key, write: func(w *writer) { w.node(*v) }, read: func(r *reader) { *v = r.node() }}
-	}
 	return []field{
 		textField("state", &p.State),
 		textField("reason", &p.Reason),
-		{
-			key:   "unreachable",
-			write: func(w *writer) { writeAll(w, p.Unreachable, w.node) },
-			read:  func(r *reader) { p.Unreachable = r.nodes() },
-		},
-		node("node", &p.Node),
+		sliceField("unreachable", &p.Unreachable, maxAnswers, (*writer).node, (*reader).node),
+		nodeField("node", &p.Node),
 		textField("damage", &p.Damage),
 		intField("last_index", &p.LastIndex, 0),
 		intField("last_term", &p.LastTerm, 0),
 		intField("high_watermark", &p.HighWatermark, 0),
 		boolField("compacted", &p.Compacted),
-		node("fuller", &p.Fuller),
+		nodeField("fuller", &p.Fuller),
 	}
 }
 
@@ -90,101 +83,41 @@ func (*RecoverPartitionRequest) API() API { return APIRecoverPartition }
 // API returns APIRecoverPartition.
 func (*RecoverPartitionResponse) API() API { return APIRecoverPartition }
 
-func (m *RecoverPartitionRequest) encode(w *writer) {
-	w.fields(6)
-	w.putPlace(m.Topic, m.TopicID, m.Partition)
-	w.putNode("from", m.From)
-	w.putBool("accept_loss", m.AcceptLoss)
-	w.putBool("dry_run", m.DryRun)
-}
-
-func (m *RecoverPartitionRequest) decode(r *reader) {
-	*m = RecoverPartitionRequest{}
-	var place requiredPlace
-	accepted := false
-	r.fields(func(key string) bool {
-		switch key {
-		case "from":
-			m.From = r.node()
-		case "accept_loss":
-			m.AcceptLoss, accepted = r.bool(), true
-		case "dry_run":
-			m.DryRun = r.bool()
-		default:
-			return place.read(r, key, &m.Topic, &m.TopicID, &m.Partition)
-		}
-		return true
-	})
-	place.need(r)
-	r.need(accepted, "accept_loss")
-}
-
-func (m *RecoverPartitionResponse) encode(w *writer) {
-	if m.Plan == nil {
-		w.fields(2)
-	} else {
-		w.fields(3)
-		w.str("plan")
-		w.put(m.Plan.layout())
+func (m *RecoverPartitionRequest) layout() []field {
+	return []field{
+		textField("topic", &m.Topic).required(),
+		topicIDField(&m.TopicID),
+		intField("partition", &m.Partition, 0).required(),
+		nodeField("from", &m.From),
+		boolField("accept_loss", &m.AcceptLoss).required(),
+		boolField("dry_run", &m.DryRun),
 	}
-	w.putUint("topic_id", uint64(m.TopicID))
-	w.str("recovery")
-	m.Recovery.encode(w)
 }
 
-func (m *RecoverPartitionResponse) decode(r *reader) {
-	*m = RecoverPartitionResponse{}
-	r.fields(func(key string) bool {
-		switch key {
-		case "topic_id":
-			m.TopicID = r.topicID()
-		case "recovery":
-			m.Recovery.decode(r)
-		case "plan":
-			m.Plan = new(RecoveryPlan)
-			r.get(m.Plan.layout())
-		default:
-			return false
-		}
-		return true
-	})
-}
+func (m *RecoverPartitionRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *RecoverPartitionRequest) decode(r *reader) { readStruct(r, m) }
 
-func (m *Recovery) encode(w *writer) {
-	w.fields(7)
-	w.putInt("at", int64(m.At))
-	w.putNode("node", m.Node)
-	w.putUint("survivor", uint64(m.Survivor))
-	w.putUint("heir", uint64(m.Heir))
-	w.putInt("assigned", int64(m.Assigned))
-	w.putList("given_up", len(m.GivenUp))
-	for _, r := range m.GivenUp {
-		w.uint(uint64(r))
+func (m *RecoverPartitionResponse) layout() []field {
+	return []field{
+		optionalField("plan", &m.Plan),
+		topicIDField(&m.TopicID),
+		structField("recovery", &m.Recovery),
 	}
-	w.putNodes("nodes", m.Nodes)
 }
 
-func (m *Recovery) decode(r *reader) {
-	*m = Recovery{At: NoTimestamp, Assigned: NoOffset}
-	r.fields(func(key string) bool {
-		switch key {
-		case "at":
-			m.At = r.timestamp()
-		case "node":
-			m.Node = r.node()
-		case "survivor":
-			m.Survivor = r.replica()
-		case "heir":
-			m.Heir = r.replica()
-		case "assigned":
-			m.Assigned = r.offset()
-		case "given_up":
-			r.list(MaxReplicas, func(int) { m.GivenUp = append(m.GivenUp, r.replica()) })
-		case "nodes":
-			m.Nodes = r.nodes()
-		default:
-			return false
-		}
-		return true
-	})
+func (m *RecoverPartitionResponse) encode(w *writer) { w.put(m.layout()) }
+func (m *RecoverPartitionResponse) decode(r *reader) { readStruct(r, m) }
+
+func (m *Recovery) layout() []field {
+	return []field{
+		timeField("at", &m.At),
+		nodeField("node", &m.Node),
+		uintField("survivor", &m.Survivor),
+		uintField("heir", &m.Heir),
+		offsetField("assigned", &m.Assigned),
+		replicasField("given_up", &m.GivenUp),
+		nodesField("nodes", &m.Nodes),
+	}
 }
+
+func (m *Recovery) setDefaults() { m.At, m.Assigned = NoTimestamp, NoOffset }

@@ -56,7 +56,7 @@ type UnrevokeCertificatesResponse struct{}
 // API returns APIListRevocations.
 func (*ListRevocationsRequest) API() API { return APIListRevocations }
 
-func (*ListRevocationsRequest) encode(w *writer) { w.fields(0) }
+func (*ListRevocationsRequest) encode(w *writer) { w.put(nil) }
 func (*ListRevocationsRequest) decode(r *reader) { r.get(nil) }
 
 // API returns APIListRevocations.
@@ -67,11 +67,7 @@ func (m *ListRevocationsResponse) layout() []field {
 }
 
 func (m *ListRevocationsResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ListRevocationsResponse) decode(r *reader) {
-	*m = ListRevocationsResponse{}
-	r.get(m.layout())
-}
+func (m *ListRevocationsResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIRevokeCertificates.
 func (*RevokeCertificatesRequest) API() API { return APIRevokeCertificates }
@@ -81,11 +77,7 @@ func (m *RevokeCertificatesRequest) layout() []field {
 }
 
 func (m *RevokeCertificatesRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RevokeCertificatesRequest) decode(r *reader) {
-	*m = RevokeCertificatesRequest{}
-	r.get(m.layout())
-}
+func (m *RevokeCertificatesRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIRevokeCertificates.
 func (*RevokeCertificatesResponse) API() API { return APIRevokeCertificates }
@@ -95,11 +87,7 @@ func (m *RevokeCertificatesResponse) layout() []field {
 }
 
 func (m *RevokeCertificatesResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *RevokeCertificatesResponse) decode(r *reader) {
-	*m = RevokeCertificatesResponse{}
-	r.get(m.layout())
-}
+func (m *RevokeCertificatesResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIUnrevokeCertificates.
 func (*UnrevokeCertificatesRequest) API() API { return APIUnrevokeCertificates }
@@ -109,14 +97,10 @@ func (m *UnrevokeCertificatesRequest) layout() []field {
 }
 
 func (m *UnrevokeCertificatesRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *UnrevokeCertificatesRequest) decode(r *reader) {
-	*m = UnrevokeCertificatesRequest{}
-	r.get(m.layout())
-}
+func (m *UnrevokeCertificatesRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIUnrevokeCertificates.
 func (*UnrevokeCertificatesResponse) API() API { return APIUnrevokeCertificates }
 
-func (*UnrevokeCertificatesResponse) encode(w *writer) { w.fields(0) }
+func (*UnrevokeCertificatesResponse) encode(w *writer) { w.put(nil) }
 func (*UnrevokeCertificatesResponse) decode(r *reader) { r.get(nil) }

@@ -56,16 +56,12 @@ func (m *PutRulesRequest) layout() []field {
 }
 
 func (m *PutRulesRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *PutRulesRequest) decode(r *reader) {
-	*m = PutRulesRequest{}
-	r.get(m.layout())
-}
+func (m *PutRulesRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIPutRules.
 func (*PutRulesResponse) API() API { return APIPutRules }
 
-func (*PutRulesResponse) encode(w *writer) { w.fields(0) }
+func (*PutRulesResponse) encode(w *writer) { w.put(nil) }
 func (*PutRulesResponse) decode(r *reader) { r.get(nil) }
 
 // API returns APIDeleteRules.
@@ -76,22 +72,18 @@ func (m *DeleteRulesRequest) layout() []field {
 }
 
 func (m *DeleteRulesRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DeleteRulesRequest) decode(r *reader) {
-	*m = DeleteRulesRequest{}
-	r.get(m.layout())
-}
+func (m *DeleteRulesRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIDeleteRules.
 func (*DeleteRulesResponse) API() API { return APIDeleteRules }
 
-func (*DeleteRulesResponse) encode(w *writer) { w.fields(0) }
+func (*DeleteRulesResponse) encode(w *writer) { w.put(nil) }
 func (*DeleteRulesResponse) decode(r *reader) { r.get(nil) }
 
 // API returns APIListRules.
 func (*ListRulesRequest) API() API { return APIListRules }
 
-func (*ListRulesRequest) encode(w *writer) { w.fields(0) }
+func (*ListRulesRequest) encode(w *writer) { w.put(nil) }
 func (*ListRulesRequest) decode(r *reader) { r.get(nil) }
 
 // API returns APIListRules.
@@ -102,8 +94,4 @@ func (m *ListRulesResponse) layout() []field {
 }
 
 func (m *ListRulesResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ListRulesResponse) decode(r *reader) {
-	*m = ListRulesResponse{}
-	r.get(m.layout())
-}
+func (m *ListRulesResponse) decode(r *reader) { readStruct(r, m) }

@@ -65,11 +65,7 @@ func (m *ListTransactionsRequest) layout() []field {
 }
 
 func (m *ListTransactionsRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ListTransactionsRequest) decode(r *reader) {
-	*m = ListTransactionsRequest{}
-	r.get(m.layout())
-}
+func (m *ListTransactionsRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIListTransactions.
 func (*ListTransactionsResponse) API() API { return APIListTransactions }
@@ -79,11 +75,7 @@ func (m *ListTransactionsResponse) layout() []field {
 }
 
 func (m *ListTransactionsResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ListTransactionsResponse) decode(r *reader) {
-	*m = ListTransactionsResponse{}
-	r.get(m.layout())
-}
+func (m *ListTransactionsResponse) decode(r *reader) { readStruct(r, m) }
 
 // DescribeTransactionRequest asks for the state of a transactional id.
 type DescribeTransactionRequest struct{ TransactionalID string }
@@ -99,11 +91,7 @@ func (m *DescribeTransactionRequest) layout() []field {
 }
 
 func (m *DescribeTransactionRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DescribeTransactionRequest) decode(r *reader) {
-	*m = DescribeTransactionRequest{}
-	r.get(m.layout())
-}
+func (m *DescribeTransactionRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIDescribeTransaction.
 func (*DescribeTransactionResponse) API() API { return APIDescribeTransaction }
@@ -113,11 +101,7 @@ func (m *DescribeTransactionResponse) layout() []field {
 }
 
 func (m *DescribeTransactionResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DescribeTransactionResponse) decode(r *reader) {
-	*m = DescribeTransactionResponse{}
-	r.get(m.layout())
-}
+func (m *DescribeTransactionResponse) decode(r *reader) { readStruct(r, m) }
 
 // AbortedTransaction identifies a transaction that an administrator has aborted.
 type AbortedTransaction struct {
@@ -149,21 +133,13 @@ func (m *AbortTransactionRequest) layout() []field {
 }
 
 func (m *AbortTransactionRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *AbortTransactionRequest) decode(r *reader) {
-	*m = AbortTransactionRequest{}
-	r.get(m.layout())
-}
+func (m *AbortTransactionRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIAbortTransaction.
 func (*AbortTransactionResponse) API() API { return APIAbortTransaction }
 
 func (m *AbortTransactionResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *AbortTransactionResponse) decode(r *reader) {
-	*m = AbortTransactionResponse{}
-	r.get(m.layout())
-}
+func (m *AbortTransactionResponse) decode(r *reader) { readStruct(r, m) }
 
 // AbortPartitionTransactionRequest aborts the oldest open transaction of a partition, even if its
 // coordinator has no record of it.
@@ -190,18 +166,10 @@ func (m *AbortPartitionTransactionRequest) layout() []field {
 }
 
 func (m *AbortPartitionTransactionRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *AbortPartitionTransactionRequest) decode(r *reader) {
-	*m = AbortPartitionTransactionRequest{}
-	r.get(m.layout())
-}
+func (m *AbortPartitionTransactionRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIAbortPartitionTransaction.
 func (*AbortPartitionTransactionResponse) API() API { return APIAbortPartitionTransaction }
 
 func (m *AbortPartitionTransactionResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *AbortPartitionTransactionResponse) decode(r *reader) {
-	*m = AbortPartitionTransactionResponse{}
-	r.get(m.layout())
-}
+func (m *AbortPartitionTransactionResponse) decode(r *reader) { readStruct(r, m) }

@@ -1,10 +1,6 @@
 package protocol
 
-import (
-	"math"
-
-	"troupe/partitions/id"
-)
+import "troupe/partitions/id"
 
 // TemporaryIDPrefix begins a transactional id that a client has generated and will not use after it
 // exits. Brokers expire such ids much sooner than others.
@@ -57,15 +53,6 @@ func (r *reader) isolation() Isolation {
 	return ReadCommitted
 }
 
-// epochField is a producer epoch of at least low.
-func epochField(key string, v *int16, low int64) field {
-	return field{
-		key:   key,
-		write: func(w *writer) { w.int(int64(*v)) },
-		read:  func(r *reader) { *v = int16(r.int(low, math.MaxInt16)) },
-	}
-}
-
 // InitTransactionsRequest starts a producer session for a transactional id. It aborts the id's open
 // transaction and fences earlier sessions.
 type InitTransactionsRequest struct {
@@ -109,12 +96,12 @@ func (m *InitTransactionsRequest) layout() []field {
 	}
 }
 
-func (m *InitTransactionsRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *InitTransactionsRequest) decode(r *reader) {
-	*m = InitTransactionsRequest{TimeoutMillis: 60_000, Producer: NoProducer, Epoch: -1}
-	r.get(m.layout())
+func (m *InitTransactionsRequest) setDefaults() {
+	m.TimeoutMillis, m.Producer, m.Epoch = 60_000, NoProducer, -1
 }
+
+func (m *InitTransactionsRequest) encode(w *writer) { w.put(m.layout()) }
+func (m *InitTransactionsRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIInitTransactions.
 func (*InitTransactionsResponse) API() API { return APIInitTransactions }
@@ -124,11 +111,7 @@ func (m *InitTransactionsResponse) layout() []field {
 }
 
 func (m *InitTransactionsResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *InitTransactionsResponse) decode(r *reader) {
-	*m = InitTransactionsResponse{}
-	r.get(m.layout())
-}
+func (m *InitTransactionsResponse) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIEndTransaction.
 func (*EndTransactionRequest) API() API { return APIEndTransaction }
@@ -143,11 +126,7 @@ func (m *EndTransactionRequest) layout() []field {
 }
 
 func (m *EndTransactionRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *EndTransactionRequest) decode(r *reader) {
-	*m = EndTransactionRequest{}
-	r.get(m.layout())
-}
+func (m *EndTransactionRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIEndTransaction.
 func (*EndTransactionResponse) API() API { return APIEndTransaction }
@@ -157,8 +136,4 @@ func (m *EndTransactionResponse) layout() []field {
 }
 
 func (m *EndTransactionResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *EndTransactionResponse) decode(r *reader) {
-	*m = EndTransactionResponse{}
-	r.get(m.layout())
-}
+func (m *EndTransactionResponse) decode(r *reader) { readStruct(r, m) }

@@ -86,16 +86,12 @@ func (m *PutUserRequest) layout() []field {
 }
 
 func (m *PutUserRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *PutUserRequest) decode(r *reader) {
-	*m = PutUserRequest{}
-	r.get(m.layout())
-}
+func (m *PutUserRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIPutUser.
 func (*PutUserResponse) API() API { return APIPutUser }
 
-func (*PutUserResponse) encode(w *writer) { w.fields(0) }
+func (*PutUserResponse) encode(w *writer) { w.put(nil) }
 func (*PutUserResponse) decode(r *reader) { r.get(nil) }
 
 // API returns APIDeleteUser.
@@ -106,22 +102,18 @@ func (m *DeleteUserRequest) layout() []field {
 }
 
 func (m *DeleteUserRequest) encode(w *writer) { w.put(m.layout()) }
-
-func (m *DeleteUserRequest) decode(r *reader) {
-	*m = DeleteUserRequest{}
-	r.get(m.layout())
-}
+func (m *DeleteUserRequest) decode(r *reader) { readStruct(r, m) }
 
 // API returns APIDeleteUser.
 func (*DeleteUserResponse) API() API { return APIDeleteUser }
 
-func (*DeleteUserResponse) encode(w *writer) { w.fields(0) }
+func (*DeleteUserResponse) encode(w *writer) { w.put(nil) }
 func (*DeleteUserResponse) decode(r *reader) { r.get(nil) }
 
 // API returns APIListUsers.
 func (*ListUsersRequest) API() API { return APIListUsers }
 
-func (*ListUsersRequest) encode(w *writer) { w.fields(0) }
+func (*ListUsersRequest) encode(w *writer) { w.put(nil) }
 func (*ListUsersRequest) decode(r *reader) { r.get(nil) }
 
 // API returns APIListUsers.
@@ -132,8 +124,4 @@ func (m *ListUsersResponse) layout() []field {
 }
 
 func (m *ListUsersResponse) encode(w *writer) { w.put(m.layout()) }
-
-func (m *ListUsersResponse) decode(r *reader) {
-	*m = ListUsersResponse{}
-	r.get(m.layout())
-}
+func (m *ListUsersResponse) decode(r *reader) { readStruct(r, m) }

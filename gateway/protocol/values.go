@@ -1,8 +1,12 @@
 package protocol
 
 import (
+	"fmt"
 	"math"
+	"slices"
+	"sort"
 	"strconv"
+	"strings"
 
 	"troupe/partitions/id"
 )
@@ -57,8 +61,11 @@ func (w *writer) node(n id.Node) {
 		w.str("")
 		return
 	}
-	w.str(n.String())
+	w.hexNode(n)
 }
+
+// hexNode is node for elements of lists, where 0 is written in digits too.
+func (w *writer) hexNode(n id.Node) { w.str(n.String()) }
 
 func (r *reader) hex() uint64 {
 	s := r.str()
@@ -82,24 +89,50 @@ func (r *reader) strings(max int) []string {
 	return list
 }
 
-func (w *writer) putNodes(key string, nodes []id.Node) {
-	w.putList(key, len(nodes))
-	for _, n := range nodes {
-		w.str(n.String())
-	}
-}
-
-func (r *reader) nodes() []id.Node {
-	var nodes []id.Node
-	r.list(maxAnswers, func(int) { nodes = append(nodes, r.node()) })
-	return nodes
-}
-
 // replica reads a replica's id; 0 is none.
 func (r *reader) replica() id.Replica { return id.Replica(r.uint(math.MaxUint64)) }
 
-// index reads the index of an entry; 0 is none.
-func (r *reader) index() id.Index { return id.Index(r.uint(math.MaxUint64)) }
-
 // term reads a leader's term.
 func (r *reader) term() id.Term { return id.Term(r.uint(math.MaxUint64)) }
+
+// writeWord writes a value of an enumeration as its name.
+func writeWord[T fmt.Stringer](w *writer, v T) { w.str(v.String()) }
+
+// oneOf reads a word, and returns its index among names.
+func (r *reader) oneOf(names []string) int {
+	word := r.str()
+	i := slices.Index(names, word)
+	if i < 0 {
+		r.fail("invalid value %q: must be one of %s", word, strings.Join(names, ", "))
+	}
+	return max(i, 0)
+}
+
+// settings writes settings sorted by name, so that equal messages have equal bytes.
+func (w *writer) settings(settings map[string]string) {
+	names := make([]string, 0, len(settings))
+	for name := range settings {
+		names = append(names, name)
+	}
+	sort.Strings(names)
+	w.fields(len(names))
+	for _, name := range names {
+		w.putStr(name, settings[name])
+	}
+}
+
+func (r *reader) settings() map[string]string {
+	settings := make(map[string]string)
+	r.fields(func(name string) bool {
+		if len(settings) == MaxSettings {
+			r.fail("more than %d settings", MaxSettings)
+			return true
+		}
+		settings[strings.Clone(name)] = r.str()
+		return true
+	})
+	if len(settings) == 0 {
+		return nil
+	}
+	return settings
+}
