@@ -15,13 +15,13 @@ import (
 // Error codes: TOPIC_EXISTS, INVALID_TOPIC_NAME, INVALID_PARTITIONS, INVALID_SETTING, and
 // OUTCOME_UNKNOWN if the response was lost.
 func (c *Client) CreateTopic(ctx context.Context, topic string, partitions int32, settings map[string]string) (*protocol.CreateTopicResponse, error) {
-	answer := new(protocol.CreateTopicResponse)
+	resp := new(protocol.CreateTopicResponse)
 	request := &protocol.CreateTopicRequest{Topic: topic, Partitions: partitions, Settings: settings}
-	if err := c.cluster.persist(ctx, "create topic "+topic, request, answer, unlessFull(doAgain)); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "create topic "+topic, request, resp, unlessDiskFull(retryIfNotDone)); err != nil {
 		return nil, err
 	}
-	c.topics.created(topic, answer.TopicID, answer.Catalog)
-	return answer, nil
+	c.topics.created(topic, resp.TopicID, resp.Catalog)
+	return resp, nil
 }
 
 // AlterTopic applies the topic settings in set and resets those in unset to their defaults. It
@@ -31,12 +31,12 @@ func (c *Client) CreateTopic(ctx context.Context, topic string, partitions int32
 // Error codes: UNKNOWN_TOPIC_OR_PARTITION, INVALID_SETTING, and INVALID_TOPIC_NAME for an internal
 // topic.
 func (c *Client) AlterTopic(ctx context.Context, topic string, set map[string]string, unset []string) (map[string]string, error) {
-	answer := new(protocol.AlterTopicResponse)
+	resp := new(protocol.AlterTopicResponse)
 	request := &protocol.AlterTopicRequest{Topic: topic, Settings: set, Unset: unset}
-	if err := c.cluster.persist(ctx, "alter topic "+topic, request, answer, askAgain); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "alter topic "+topic, request, resp, retryIdempotent); err != nil {
 		return nil, err
 	}
-	return answer.Settings, nil
+	return resp.Settings, nil
 }
 
 // ClusterSettings applies the cluster-wide settings in set and resets those in unset to their
@@ -48,7 +48,7 @@ func (c *Client) AlterTopic(ctx context.Context, topic string, set map[string]st
 func (c *Client) ClusterSettings(ctx context.Context, set map[string]string, unset []string) (map[string]string, error) {
 	resp := new(protocol.ClusterSettingsResponse)
 	req := &protocol.ClusterSettingsRequest{Settings: set, Unset: unset}
-	if err := c.cluster.persist(ctx, "cluster settings", req, resp, askAgain); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "cluster settings", req, resp, retryIdempotent); err != nil {
 		return nil, err
 	}
 	return resp.Settings, nil
@@ -64,20 +64,20 @@ func (c *Client) ClusterSettings(ctx context.Context, set map[string]string, uns
 // the count is below the current one or above the limit, and INVALID_TOPIC_NAME for an internal
 // topic.
 func (c *Client) AddPartitions(ctx context.Context, topic string, partitions int32) (int32, error) {
-	answer := new(protocol.AddPartitionsResponse)
+	resp := new(protocol.AddPartitionsResponse)
 	request := &protocol.AddPartitionsRequest{Topic: topic, Partitions: partitions}
-	if err := c.cluster.persist(ctx, "add partitions to topic "+topic, request, answer, unlessFull(askAgain)); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "add partitions to topic "+topic, request, resp, unlessDiskFull(retryIdempotent)); err != nil {
 		return 0, err
 	}
-	c.topics.reached(answer.Catalog) // what is behind that does not know the partitions
+	c.topics.reached(resp.Catalog) // older metadata lacks the new partitions
 	c.topics.refresh(topic)
-	return answer.Partitions, nil
+	return resp.Partitions, nil
 }
 
 // DeleteTopic deletes a topic and all its records. It fails with UNKNOWN_TOPIC_OR_PARTITION if the
 // topic does not exist.
 func (c *Client) DeleteTopic(ctx context.Context, topic string) error {
-	return c.cluster.persist(ctx, "delete topic "+topic, &protocol.DeleteTopicRequest{Topic: topic}, new(protocol.DeleteTopicResponse), doAgain)
+	return c.cluster.callWithRetry(ctx, "delete topic "+topic, &protocol.DeleteTopicRequest{Topic: topic}, new(protocol.DeleteTopicResponse), retryIfNotDone)
 }
 
 // DescribeTopic returns the state of a topic and each of its partitions.
@@ -92,11 +92,11 @@ func (c *Client) DescribeTopic(ctx context.Context, topic string) (*protocol.Des
 // Error codes: INVALID_ASSIGNMENT, ASSIGNMENT_CHANGED, MOVE_UNDER_WAY, UNKNOWN_BROKER, and
 // OUTCOME_UNKNOWN if the response was lost.
 func (c *Client) AssignReplicas(ctx context.Context, r *protocol.AssignReplicasRequest) (*protocol.AssignReplicasResponse, error) {
-	answer := new(protocol.AssignReplicasResponse)
-	if err := c.cluster.persist(ctx, fmt.Sprintf("assign replicas of %s/%d", r.Topic, r.Partition), r, answer, doAgain); err != nil {
+	resp := new(protocol.AssignReplicasResponse)
+	if err := c.cluster.callWithRetry(ctx, fmt.Sprintf("assign replicas of %s/%d", r.Topic, r.Partition), r, resp, retryIfNotDone); err != nil {
 		return nil, err
 	}
-	return answer, nil
+	return resp, nil
 }
 
 // DrainNode starts draining a broker if on is true, and cancels the drain otherwise. A draining
@@ -106,7 +106,7 @@ func (c *Client) AssignReplicas(ctx context.Context, r *protocol.AssignReplicasR
 //
 // Error codes: UNKNOWN_BROKER, and BROKER_IN_USE if too few brokers would remain.
 func (c *Client) DrainNode(ctx context.Context, node id.Node, on bool) error {
-	return c.cluster.persist(ctx, fmt.Sprintf("drain broker %v", node), &protocol.DrainNodeRequest{Node: node, On: on}, new(protocol.DrainNodeResponse), doAgain)
+	return c.cluster.callWithRetry(ctx, fmt.Sprintf("drain broker %v", node), &protocol.DrainNodeRequest{Node: node, On: on}, new(protocol.DrainNodeResponse), retryIfNotDone)
 }
 
 // DismissNode decommissions a broker, removing it from the cluster permanently. Drain the broker
@@ -114,8 +114,8 @@ func (c *Client) DrainNode(ctx context.Context, node id.Node, on bool) error {
 //
 // Error codes: UNKNOWN_BROKER, and BROKER_IN_USE if the broker still has replicas.
 func (c *Client) DismissNode(ctx context.Context, node id.Node) error {
-	return c.cluster.persist(ctx, fmt.Sprintf("decommission broker %v", node),
-		&protocol.DismissNodeRequest{Node: node}, new(protocol.DismissNodeResponse), doAgain)
+	return c.cluster.callWithRetry(ctx, fmt.Sprintf("decommission broker %v", node),
+		&protocol.DismissNodeRequest{Node: node}, new(protocol.DismissNodeResponse), retryIfNotDone)
 }
 
 // RecoverPartition restores a partition from one surviving replica after a majority of its replicas
@@ -124,20 +124,20 @@ func (c *Client) DismissNode(ctx context.Context, node id.Node) error {
 //
 // Error codes: NOT_RECOVERABLE, ASSIGNMENT_CHANGED, and OUTCOME_UNKNOWN if the response was lost.
 func (c *Client) RecoverPartition(ctx context.Context, r *protocol.RecoverPartitionRequest) (*protocol.Recovery, error) {
-	answer := new(protocol.RecoverPartitionResponse)
-	if err := c.cluster.persist(ctx, fmt.Sprintf("recover %s/%d", r.Topic, r.Partition), r, answer, doAgain); err != nil {
+	resp := new(protocol.RecoverPartitionResponse)
+	if err := c.cluster.callWithRetry(ctx, fmt.Sprintf("recover %s/%d", r.Topic, r.Partition), r, resp, retryIfNotDone); err != nil {
 		return nil, err
 	}
-	return &answer.Recovery, nil
+	return &resp.Recovery, nil
 }
 
 // PlanMoves returns the running, planned and deferred reassignments, as seen by one broker.
 func (c *Client) PlanMoves(ctx context.Context) (*protocol.PlanMovesResponse, error) {
-	answer := new(protocol.PlanMovesResponse)
-	if err := c.cluster.look(ctx, "get reassignment plan", &protocol.PlanMovesRequest{}, answer); err != nil {
+	resp := new(protocol.PlanMovesResponse)
+	if err := c.cluster.query(ctx, "get reassignment plan", &protocol.PlanMovesRequest{}, resp); err != nil {
 		return nil, err
 	}
-	return answer, nil
+	return resp, nil
 }
 
 // CompareReplicas compares a range of a partition's log across its replicas, starting at log index
@@ -147,30 +147,30 @@ func (c *Client) PlanMoves(ctx context.Context) (*protocol.PlanMovesResponse, er
 // Continue after the response's Through until Through equals End or a replica differs.
 func (c *Client) CompareReplicas(ctx context.Context, topic string, partition int32, from, end id.Index) (*protocol.CompareReplicasResponse, error) {
 	request := &protocol.CompareReplicasRequest{Topic: topic, Partition: partition, From: from, End: end}
-	answer := new(protocol.CompareReplicasResponse)
+	resp := new(protocol.CompareReplicasResponse)
 	action := fmt.Sprintf("compare replicas of %s/%d", topic, partition)
-	if err := c.cluster.look(ctx, action, request, answer); err != nil {
+	if err := c.cluster.query(ctx, action, request, resp); err != nil {
 		return nil, err
 	}
-	return answer, nil
+	return resp, nil
 }
 
 // ListTopics returns all topics except internal ones, sorted by name.
 func (c *Client) ListTopics(ctx context.Context) ([]protocol.MetadataTopic, error) {
-	var answer protocol.MetadataResponse
-	if err := c.cluster.look(ctx, "list topics", &protocol.MetadataRequest{}, &answer); err != nil {
+	var resp protocol.MetadataResponse
+	if err := c.cluster.query(ctx, "list topics", &protocol.MetadataRequest{}, &resp); err != nil {
 		return nil, err
 	}
-	return answer.Topics, nil
+	return resp.Topics, nil
 }
 
 // DescribeCluster returns the state of the cluster and its brokers, as seen by one broker.
 func (c *Client) DescribeCluster(ctx context.Context) (*protocol.DescribeClusterResponse, error) {
-	answer := new(protocol.DescribeClusterResponse)
-	if err := c.cluster.look(ctx, "describe cluster", &protocol.DescribeClusterRequest{}, answer); err != nil {
+	resp := new(protocol.DescribeClusterResponse)
+	if err := c.cluster.query(ctx, "describe cluster", &protocol.DescribeClusterRequest{}, resp); err != nil {
 		return nil, err
 	}
-	return answer, nil
+	return resp, nil
 }
 
 // ListOffsets returns the offset at the given position for each of the listed partitions, in the
@@ -201,8 +201,8 @@ func (t *topic) numbers(chosen []int32) []int32 {
 	return all
 }
 
-// listOffsets asks until every partition has answered, the context ends or the request timeout is over. A partition whose
-// leader is not ready is asked again.
+// listOffsets looks up the offsets of the given partitions. It retries those whose leader is not
+// ready, until ctx is done or the request timeout expires.
 func (c *Client) listOffsets(ctx context.Context, t *topic, at Position, numbers []int32) ([]protocol.ListedOffset, error) {
 	return c.listOffsetsAs(ctx, c.settings.isolation, t, at, numbers)
 }
@@ -218,44 +218,44 @@ func (c *Client) listOffsetsAs(ctx context.Context, isolation protocol.Isolation
 	}
 	deadline := time.Now().Add(c.settings.requestTimeout)
 	for attempt := 0; len(missing) > 0; attempt++ {
-		request, answer := &protocol.ListOffsetsRequest{Isolation: isolation}, new(protocol.ListOffsetsResponse)
+		request, resp := &protocol.ListOffsetsRequest{Isolation: isolation}, new(protocol.ListOffsetsResponse)
 		for _, i := range missing[:min(len(missing), protocol.MaxPartitions)] {
-			kind, stamp := at.ask()
+			kind, stamp := at.lookup()
 			request.Partitions = append(request.Partitions, protocol.OffsetPartition{
 				Topic: t.name, TopicID: t.id, Partition: numbers[i], At: kind, Time: stamp,
 			})
 		}
-		if err := c.cluster.look(ctx, action, request, answer); err != nil {
+		if err := c.cluster.query(ctx, action, request, resp); err != nil {
 			return nil, err
 		}
-		if len(answer.Partitions) != len(request.Partitions) {
-			return nil, explain(action, protocol.NewError(protocol.CodeInternal,
-				"requested %d partitions but the response has %d", len(request.Partitions), len(answer.Partitions)))
+		if len(resp.Partitions) != len(request.Partitions) {
+			return nil, wrapError(action, protocol.NewError(protocol.CodeInternal,
+				"requested %d partitions but the response has %d", len(request.Partitions), len(resp.Partitions)))
 		}
-		var refused error
-		var still []int
-		for k, p := range answer.Partitions {
+		var retryErr error
+		var retry []int
+		for k, p := range resp.Partitions {
 			i := missing[k]
 			switch {
 			case p.Err == nil && t.stale(numbers[i], p.Term):
-				refused, still = staleAnswer, append(still, i)
+				retryErr, retry = errStaleLeader, append(retry, i)
 			case p.Err == nil || p.Offset != protocol.NoOffset:
 				t.noteLeader(numbers[i], p.Term, nil)
 				listed[i] = p
 			case p.Err.Retriable:
-				refused, still = p.Err, append(still, i)
+				retryErr, retry = p.Err, append(retry, i)
 			default:
-				return nil, explain(fmt.Sprintf("%s/%d", action, numbers[i]), p.Err)
+				return nil, wrapError(fmt.Sprintf("%s/%d", action, numbers[i]), p.Err)
 			}
 		}
-		missing = append(still, missing[len(answer.Partitions):]...)
-		if refused == nil {
+		missing = append(retry, missing[len(resp.Partitions):]...)
+		if retryErr == nil {
 			continue
 		}
-		c.cluster.turn()
-		pause := backoff(attempt, refused)
+		c.cluster.rotate()
+		pause := backoff(attempt, retryErr)
 		if time.Now().Add(pause).After(deadline) || wait(ctx, c.closing, pause) != nil {
-			return nil, explain(action, refused)
+			return nil, wrapError(action, retryErr)
 		}
 	}
 	return listed, nil

@@ -48,7 +48,7 @@ type (
 func (c *Client) ExportMetadata(ctx context.Context, credentials bool) (*ExportMetadataResponse, error) {
 	resp := new(ExportMetadataResponse)
 	req := &protocol.ExportMetadataRequest{Credentials: credentials}
-	if err := c.cluster.look(ctx, "export metadata", req, resp); err != nil {
+	if err := c.cluster.query(ctx, "export metadata", req, resp); err != nil {
 		return nil, err
 	}
 	return resp, nil
@@ -87,7 +87,7 @@ func (c *Client) fetchBatches(ctx context.Context, isolation protocol.Isolation,
 		fetched = &resp.Partitions[0]
 		switch {
 		case fetched.Term != 0 && t.stale(partition, fetched.Term):
-			return 0, staleAnswer
+			return 0, errStaleLeader
 		case fetched.Err != nil:
 			return fetched.Term, fetched.Err
 		}
@@ -103,7 +103,7 @@ func (c *Client) fetchBatches(ctx context.Context, isolation protocol.Isolation,
 func (c *Client) BrokerLimits(ctx context.Context) (BrokerLimits, error) {
 	conn, err := c.cluster.connect(ctx, forCalls, "")
 	if err != nil {
-		return BrokerLimits{}, explain("look up the broker's limits", err)
+		return BrokerLimits{}, wrapError("look up the broker's limits", err)
 	}
 	return conn.hello.Limits, nil
 }
@@ -112,7 +112,7 @@ func (c *Client) BrokerLimits(ctx context.Context) (BrokerLimits, error) {
 // changes nothing. Brokers of older releases return UNKNOWN_API.
 func (c *Client) CheckRestore(ctx context.Context, req *CheckRestoreRequest) (*CheckRestoreResponse, error) {
 	resp := new(CheckRestoreResponse)
-	if err := c.cluster.persist(ctx, "check restore", req, resp, unlessFull(askAgain)); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "check restore", req, resp, unlessDiskFull(retryIdempotent)); err != nil {
 		return nil, err
 	}
 	return resp, nil
@@ -123,14 +123,14 @@ func (c *Client) CheckRestore(ctx context.Context, req *CheckRestoreRequest) (*C
 func (c *Client) RestoreUser(ctx context.Context, user ExportedUser) (kept bool, err error) {
 	var resp protocol.RestoreUserResponse
 	req := &protocol.RestoreUserRequest{ExportedUser: user}
-	err = c.cluster.persist(ctx, "restore user "+user.User, req, &resp, askAgain)
+	err = c.cluster.callWithRetry(ctx, "restore user "+user.User, req, &resp, retryIdempotent)
 	return resp.Kept, err
 }
 
 // RestoreGroup stores a group's settings, unless the group has some.
 func (c *Client) RestoreGroup(ctx context.Context, group ExportedGroup) error {
 	req := &protocol.RestoreGroupRequest{ExportedGroup: group}
-	return c.cluster.persist(ctx, "restore group "+group.Group, req, new(protocol.RestoreGroupResponse), askAgain)
+	return c.cluster.callWithRetry(ctx, "restore group "+group.Group, req, new(protocol.RestoreGroupResponse), retryIdempotent)
 }
 
 // RestoreTopic creates a topic that accepts RestoreRecords, or finds the one that was created from
@@ -138,7 +138,7 @@ func (c *Client) RestoreGroup(ctx context.Context, group ExportedGroup) error {
 func (c *Client) RestoreTopic(ctx context.Context, topic ExportedTopic) (*RestoreTopicResponse, error) {
 	resp := new(RestoreTopicResponse)
 	req := &protocol.RestoreTopicRequest{ExportedTopic: topic}
-	if err := c.cluster.persist(ctx, "restore topic "+topic.Topic, req, resp, unlessFull(askAgain)); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "restore topic "+topic.Topic, req, resp, unlessDiskFull(retryIdempotent)); err != nil {
 		return nil, err
 	}
 	return resp, nil
@@ -164,14 +164,14 @@ func (c *Client) RestoreRecords(ctx context.Context, req *RestoreRecordsRequest)
 // there to "confirmed", in which retention applies.
 func (c *Client) AdvanceRestore(ctx context.Context, topic string, topicID TopicID, phase string) error {
 	req := &protocol.AdvanceRestoreRequest{Topic: topic, TopicID: topicID, Phase: phase}
-	return c.cluster.persist(ctx, "restore topic "+topic, req, new(protocol.AdvanceRestoreResponse), askAgain)
+	return c.cluster.callWithRetry(ctx, "restore topic "+topic, req, new(protocol.AdvanceRestoreResponse), retryIdempotent)
 }
 
 // GroupOffsetsNoWait returns all of a group's committed offsets. Unlike [Client.GroupOffsets], it does
 // not wait for open transactions that have pending offsets, so do not start to consume at its results.
 func (c *Client) GroupOffsetsNoWait(ctx context.Context, group string) ([]GroupOffset, error) {
 	req, resp := &protocol.GroupOffsetsRequest{Group: group, IgnorePending: true}, new(protocol.GroupOffsetsResponse)
-	if err := c.cluster.look(ctx, "look up offsets of group "+group, req, resp); err != nil {
+	if err := c.cluster.query(ctx, "look up offsets of group "+group, req, resp); err != nil {
 		return nil, err
 	}
 	return resp.Offsets, nil
@@ -180,7 +180,7 @@ func (c *Client) GroupOffsetsNoWait(ctx context.Context, group string) ([]GroupO
 // CommitGroupOffsets is SetGroupOffsets with metadata and topic IDs.
 func (c *Client) CommitGroupOffsets(ctx context.Context, group string, offsets []OffsetCommit) ([]GroupOffset, error) {
 	req, resp := &protocol.CommitOffsetsRequest{Group: group, Epoch: -1, Offsets: offsets}, new(protocol.CommitOffsetsResponse)
-	if err := c.cluster.persist(ctx, "set offsets of group "+group, req, resp, askAgain); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "set offsets of group "+group, req, resp, retryIdempotent); err != nil {
 		return nil, err
 	}
 	return resp.Offsets, nil
@@ -202,11 +202,11 @@ func (c *Client) atLeader(ctx context.Context, action, name string, partition in
 			return nil
 		}
 		// A mismatch follows a change of leader in the middle of a request.
-		retry := unlessFull(askAgain)(err) ||
+		retry := unlessDiskFull(retryIdempotent)(err) ||
 			errors.Is(err, protocol.CodeOutcomeUnknown) || errors.Is(err, protocol.CodeOffsetMismatch)
 		pause := backoff(attempt, err)
 		if !retry || time.Now().Add(pause).After(deadline) || wait(ctx, c.closing, pause) != nil {
-			return explain(action, err)
+			return wrapError(action, err)
 		}
 		c.topics.refresh(name)
 	}

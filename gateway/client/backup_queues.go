@@ -9,7 +9,7 @@ import (
 // ExportQueue is [Client.DescribeQueue] with the unfinished offsets of each partition, for a backup.
 func (c *Client) ExportQueue(ctx context.Context, queue string) (*DescribeQueueResponse, error) {
 	req, resp := &protocol.DescribeQueueRequest{Queue: queue, Detail: true}, new(protocol.DescribeQueueResponse)
-	if err := c.cluster.look(ctx, "export queue "+queue, req, resp); err != nil {
+	if err := c.cluster.query(ctx, "export queue "+queue, req, resp); err != nil {
 		return nil, err
 	}
 	return resp, nil
@@ -19,5 +19,5 @@ func (c *Client) ExportQueue(ctx context.Context, queue string) (*DescribeQueueR
 // [Client.CreateQueue] it gives the queue no position, so follow it with [Client.ResetQueue].
 func (c *Client) RestoreQueue(ctx context.Context, queue string, topics []string) error {
 	req := &protocol.CreateQueueRequest{Queue: queue, Topics: topics, Bare: true}
-	return c.cluster.persist(ctx, "restore queue "+queue, req, new(protocol.CreateQueueResponse), unlessFull(askAgain))
+	return c.cluster.callWithRetry(ctx, "restore queue "+queue, req, new(protocol.CreateQueueResponse), unlessDiskFull(retryIdempotent))
 }

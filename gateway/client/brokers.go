@@ -10,23 +10,26 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// A request goes to the partition's leader if that matters and is known, else to the broker that answered last, else to the next one. A broker that
-// does not answer is tried last for a while.
+// Broker selection. A request for a partition goes to its leader, if that is known. Other requests
+// go to the broker that last responded, and then to the next one in the list. A broker that fails
+// is penalized: it is tried last for a while.
 //
-// A broker that hangs keeps its connections open, and would hold up every request on them. So one that owes an answer is pinged. Meanwhile other
-// brokers are asked whether one of them leads what it led. If so, it is given up without waiting for the ping.
+// A hung broker keeps its connections open and would stall every request on them, so a broker whose
+// response is overdue is pinged. Meanwhile the client refreshes its metadata. If one of the
+// broker's partitions has a new leader, the client fails over without waiting for the ping.
 
 const (
-	// patience is how long an answer may take, beyond the wait that a fetch asks for, before its broker is pinged. Without another broker to turn to,
-	// none is pinged.
-	patience = 500 * time.Millisecond
-	// lifePatience is how long the broker has to answer the ping. Brokers answer pings whatever else they do.
-	lifePatience = 3 * time.Second
-	// lookPause is the time between two questions for new leaders.
-	lookPause = 100 * time.Millisecond
-	// shortestShun and longestShun bound for how long a broker is tried last after a failure to connect.
-	shortestShun = time.Second
-	longestShun  = 30 * time.Second
+	// pingDelay is how long a response may take, beyond a fetch's own wait, before the broker is
+	// pinged. There is no ping if the client knows no other broker.
+	pingDelay = 500 * time.Millisecond
+	// pingTimeout is how long the broker has to respond to the ping. Brokers respond to pings even
+	// when they are busy.
+	pingTimeout = 3 * time.Second
+	// leaderCheckInterval is how often to check for new leaders while a ping is pending.
+	leaderCheckInterval = 100 * time.Millisecond
+	// minPenalty and maxPenalty bound how long a broker is tried last after a failure to connect.
+	minPenalty = time.Second
+	maxPenalty = 30 * time.Second
 )
 
 // candidates returns the brokers to try, in order.
@@ -45,7 +48,7 @@ func (c *cluster) candidates(address string) []string {
 	now := time.Now()
 	var last []string
 	all = slices.DeleteFunc(all, func(a string) bool {
-		if c.isShunned(a, now) || c.probing[a] {
+		if c.isPenalized(a, now) || c.probing[a] {
 			last = append(last, a)
 			return true
 		}
@@ -54,40 +57,43 @@ func (c *cluster) candidates(address string) []string {
 	return append(all, last...)
 }
 
-func (c *cluster) isShunned(address string, now time.Time) bool {
-	s, shunned := c.shunned[address]
-	return shunned && now.Before(s.until)
+func (c *cluster) isPenalized(address string, now time.Time) bool {
+	s, ok := c.ok[address]
+	return ok && now.Before(s.until)
 }
 
-// usable tells whether it is worth moving from another broker to this one.
+// usable reports whether a broker is worth switching to, because it is not penalized.
 func (c *cluster) usable(address string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.isShunned(address, time.Now())
+	return !c.isPenalized(address, time.Now())
 }
 
-// answered notes that a broker could be connected to, in place of the one that was meant.
-func (c *cluster) answered(address, meant string) {
+// markReachable records a successful connection to address. If that is not the intended broker, it
+// becomes the first to be tried.
+func (c *cluster) markReachable(address, intended string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.shunned, address)
-	if at := slices.Index(c.brokers, address); at >= 0 && address != meant {
+	delete(c.ok, address)
+	if at := slices.Index(c.brokers, address); at >= 0 && address != intended {
 		c.first = at
 	}
 }
 
-// shun makes a broker the last to be tried. This lasts as long as the failed attempt took, so that at most half of the time is lost to it, and twice
-// as long after each further failure.
-func (c *cluster) shun(address string, took time.Duration) {
+// penalize moves a broker to the end of the candidates. The penalty lasts at least as long as the
+// failed attempt took, so that such attempts use at most half of the time. It doubles with each
+// further failure, up to maxPenalty.
+func (c *cluster) penalize(address string, took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	period := min(max(shortestShun, took, 2*c.shunned[address].period), longestShun)
-	c.shunned[address] = shun{period: period, until: time.Now().Add(period)}
+	period := min(max(minPenalty, took, 2*c.ok[address].period), maxPenalty)
+	c.ok[address] = penalty{period: period, until: time.Now().Add(period)}
 }
 
-// denied returns the error of connecting to several brokers if it is permanent: one of them refuses the user, or connecting failed permanently for
-// all. Otherwise it returns an error that has only the text.
-func denied(failed []error) error {
+// permanentConnectError returns a permanent error if any broker rejected the login, or if every
+// attempt in failed ended with a permanent error. Otherwise it returns nil, and replaces the
+// permanent errors in failed with their text so that they no longer match as permanent.
+func permanentConnectError(failed []error) error {
 	if i := slices.IndexFunc(failed, func(err error) bool { return errors.Is(err, ErrLogin) }); i >= 0 {
 		return failed[i]
 	}
@@ -102,14 +108,14 @@ func denied(failed []error) error {
 	return nil
 }
 
-// shun is how long a broker is tried last.
-type shun struct {
+// penalty is the period for which a broker is tried last.
+type penalty struct {
 	period time.Duration
 	until  time.Time
 }
 
-// leave makes another broker the first to be tried, if this one is.
-func (c *cluster) leave(address string) {
+// rotateFrom makes the next broker the first to be tried, if address is the first now.
+func (c *cluster) rotateFrom(address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.brokers[c.first] == address {
@@ -117,14 +123,14 @@ func (c *cluster) leave(address string) {
 	}
 }
 
-// turn makes the next broker the first to be tried.
-func (c *cluster) turn() {
+// rotate makes the next broker the first to be tried.
+func (c *cluster) rotate() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.first = (c.first + 1) % len(c.brokers)
 }
 
-// learn replaces the learned addresses. Those of the settings stay.
+// learn replaces the discovered addresses. The bootstrap addresses are kept.
 func (c *cluster) learn(nodes []protocol.MetadataNode) {
 	brokers := slices.Clone(c.settings.brokers)
 	for _, n := range nodes {
@@ -136,15 +142,16 @@ func (c *cluster) learn(nodes []protocol.MetadataNode) {
 	defer c.mu.Unlock()
 	c.first = max(0, slices.Index(brokers, c.brokers[c.first]))
 	c.brokers = brokers
-	for address := range c.shunned { // any order
+	for address := range c.ok { // any order
 		if !slices.Contains(brokers, address) {
-			delete(c.shunned, address)
+			delete(c.ok, address)
 		}
 	}
 }
 
-// probe pings a broker in the background. If it does not answer, or another broker leads what it led, its connections are closed and their requests
-// go elsewhere. If there is no other broker, probe does nothing.
+// probe pings a broker in the background. If it does not respond, or one of its partitions has a
+// new leader, probe closes its connections so that their requests fail over. It does nothing if the
+// client knows no other broker.
 func (c *cluster) probe(address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -153,10 +160,10 @@ func (c *cluster) probe(address string) {
 	}
 	c.probing[address] = true
 	go func() {
-		err := c.doubt(address)
+		err := c.checkAlive(address)
 		if err != nil && c.closing.Err() == nil {
-			c.shun(address, lifePatience)
-			c.leave(address)
+			c.penalize(address, pingTimeout)
+			c.rotateFrom(address)
 			c.end(fmt.Errorf("the broker at %s is not responding: %w", address, err),
 				func(a string) bool { return a == address })
 		}
@@ -166,16 +173,16 @@ func (c *cluster) probe(address string) {
 	}()
 }
 
-// doubt returns nil if a broker answers a ping, and otherwise the reason to give it up.
-func (c *cluster) doubt(address string) error {
-	answered := make(chan error, 1)
-	go func() { answered <- c.ping(address) }()
-	ticker := time.NewTicker(lookPause)
+// checkAlive returns nil if a broker responds to a ping, and otherwise the reason to fail over.
+func (c *cluster) checkAlive(address string) error {
+	done := make(chan error, 1)
+	go func() { done <- c.ping(address) }()
+	ticker := time.NewTicker(leaderCheckInterval)
 	defer ticker.Stop()
 	deposed := c.watch(address)
 	for {
 		select {
-		case err := <-answered:
+		case err := <-done:
 			return err
 		case <-ticker.C:
 			if deposed() {
@@ -185,41 +192,41 @@ func (c *cluster) doubt(address string) error {
 	}
 }
 
-// errDeposed: another broker leads what a silent one led.
+// errDeposed means that a partition of an unresponsive broker has a new leader.
 var errDeposed = errors.New("partition leadership has moved to another broker")
 
 // ping pings one broker.
 func (c *cluster) ping(address string) error {
-	ctx, cancel := context.WithTimeout(c.closing, lifePatience)
+	ctx, cancel := context.WithTimeout(c.closing, pingTimeout)
 	defer cancel()
-	conn, err := c.at(ctx, forCalls, address)
+	conn, err := c.connectTo(ctx, forCalls, address)
 	if err != nil {
 		return err
 	}
-	answered := make(chan error, 1)
-	conn.send(&protocol.PingRequest{}, new(protocol.PingResponse), func(err error) { answered <- err })
+	done := make(chan error, 1)
+	conn.send(&protocol.PingRequest{}, new(protocol.PingResponse), func(err error) { done <- err })
 	select {
-	case err := <-answered:
+	case err := <-done:
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// elsewhere tells whether another broker may succeed after this error.
-func elsewhere(err error) bool {
-	var refusal *protocol.Error
-	if errors.As(err, &refusal) {
-		return refusal.Retriable && refusal.Code != protocol.CodeThrottled
+// tryOtherBroker reports whether another broker may succeed after err.
+func tryOtherBroker(err error) bool {
+	var brokerErr *protocol.Error
+	if errors.As(err, &brokerErr) {
+		return brokerErr.Retriable && brokerErr.Code != protocol.CodeThrottled
 	}
 	return errors.Is(err, errLost)
 }
 
-// hint returns the leader's address from a refusal, or "".
-func hint(err error) string {
-	var refusal *protocol.Error
-	if errors.As(err, &refusal) && refusal.Code == protocol.CodeNotLeader {
-		return refusal.Details.Gateway
+// leaderAddress returns the leader's address from a NOT_LEADER error, or "".
+func leaderAddress(err error) string {
+	var brokerErr *protocol.Error
+	if errors.As(err, &brokerErr) && brokerErr.Code == protocol.CodeNotLeader {
+		return brokerErr.Details.Gateway
 	}
 	return ""
 }

@@ -6,10 +6,11 @@ import (
 	"sync/atomic"
 )
 
-// budget bounds the bytes of records that are not delivered yet. As long as there is room, taking some is one atomic step.
+// budget limits the bytes of undelivered records. While bytes are free, reserving them takes no
+// lock.
 type budget struct {
 	limit   int64
-	used    atomic.Int64 // at most limit, or one record
+	used    atomic.Int64 // at most limit, unless a single record is larger
 	closed  atomic.Int64 // the part of used in closed batches, which are being sent
 	waiting atomic.Int64 // bytes that callers of take wait for
 
@@ -31,8 +32,9 @@ func (b *budget) try(n int64) bool {
 	}
 }
 
-// take waits for room. If open batches hold the bytes that it needs, it calls hurry, which sends them.
-func (b *budget) take(ctx, closing context.Context, n int64, hurry func()) error {
+// take blocks until it has reserved n bytes. If open batches hold the bytes that it needs, it calls
+// flush to have them sent.
+func (b *budget) take(ctx, closing context.Context, n int64, flush func()) error {
 	if b.try(n) {
 		return nil
 	}
@@ -45,8 +47,8 @@ func (b *budget) take(ctx, closing context.Context, n int64, hurry func()) error
 		if b.try(n) {
 			return nil
 		}
-		if b.short() {
-			hurry()
+		if b.needsFlush() {
+			flush()
 		}
 		select {
 		case <-freed:
@@ -58,13 +60,13 @@ func (b *budget) take(ctx, closing context.Context, n int64, hurry func()) error
 	}
 }
 
-// close notes that a batch of so many bytes takes no more records.
+// close records that a batch of n bytes was closed.
 func (b *budget) close(n int64) { b.closed.Add(n) }
 
-// release returns n bytes. closed is the part of them that close has counted.
+// release frees n bytes, of which closed were counted by close.
 func (b *budget) release(n, closed int64) {
 	b.used.Add(-n)
-	b.closed.Add(-closed) // before waiting callers wake up and look at it
+	b.closed.Add(-closed) // before the waiting callers wake up and read it
 	if b.waiting.Load() > 0 {
 		b.mu.Lock()
 		close(b.freed)
@@ -73,9 +75,11 @@ func (b *budget) release(n, closed int64) {
 	}
 }
 
-// short tells whether open batches should be sent early to make room: they hold half of the budget, or more than callers can do without. Otherwise
-// closed batches make the room, and sending open ones early would only give the broker as much work for fewer records.
-func (b *budget) short() bool {
-	waiting, closed := b.waiting.Load(), b.closed.Load() // closed before used: together they never tell of more open bytes than there were
+// needsFlush reports whether open batches should be sent early to free bytes: a caller is waiting,
+// and open batches hold more than half of the budget or bytes that the callers need. Otherwise the
+// closed batches will free enough, and an early flush would only give the broker the same work for
+// fewer records.
+func (b *budget) needsFlush() bool {
+	waiting, closed := b.waiting.Load(), b.closed.Load() // load closed before used, so that open bytes are never overestimated
 	return waiting > 0 && b.used.Load()-closed+max(waiting, b.limit/2) > b.limit
 }

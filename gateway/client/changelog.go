@@ -57,7 +57,7 @@ func newChangelog(c *Client, t *topic, partitions []int32, state changelogState)
 		loaded: make(chan struct{}),
 	}
 	l.ctx, l.stop = context.WithCancelCause(c.closing)
-	l.reader.over, l.reader.isolation, l.reader.holes = l.ctx.Done(), protocol.ReadCommitted, true
+	l.reader.done, l.reader.isolation, l.reader.holes = l.ctx.Done(), protocol.ReadCommitted, true
 	l.addCursors(t, t.numbers(partitions))
 	return l
 }
@@ -109,7 +109,7 @@ func (l *changelog) startDue() {
 	var due []*cursor
 	now := time.Now()
 	for _, c := range l.cursors {
-		if !c.reading && !now.Before(c.retry) {
+		if !c.partitionReader && !now.Before(c.retry) {
 			due = append(due, c)
 		}
 	}
@@ -119,7 +119,7 @@ func (l *changelog) startDue() {
 			l.state.beginLoad(c.number)
 			l.endLoadIfComplete(c)
 		}
-		c.reading = true
+		c.partitionReader = true
 		l.reader.readFrom(c.topic, c.number, c.next, p.Term)
 	})
 }
@@ -152,18 +152,18 @@ func (l *changelog) askLeaders(cursors []*cursor, f func(*cursor, *protocol.Desc
 			l.fail(c, protocol.NewError(protocol.CodeNotReady, "%s",
 				cmp.Or(resp.Partitions[i].Problem, "the partition has no leader")))
 		case c.topic.stale(c.number, resp.Partitions[i].Term):
-			l.fail(c, staleAnswer)
+			l.fail(c, errStaleLeader)
 		default:
 			f(c, &resp.Partitions[i])
 			continue
 		}
-		l.client.cluster.turn()
+		l.client.cluster.rotate()
 	}
 }
 
 // fail stops the changelog after a permanent error, and otherwise pauses the cursor.
 func (l *changelog) fail(c *cursor, err error) {
-	if refused(err) && !errors.Is(err, protocol.CodeOffsetOutOfRange) {
+	if isFatal(err) && !errors.Is(err, protocol.CodeOffsetOutOfRange) {
 		l.stop(err)
 	}
 	l.reader.forget(l.name, []int32{c.number})
@@ -240,7 +240,7 @@ func (l *changelog) publish() (next time.Time) {
 	copies, complete := make(map[int32]cursor, len(l.cursors)), true
 	for n, c := range l.cursors {
 		copies[n], complete = *c, complete && c.reached(0)
-		if !c.reading && (next.IsZero() || c.retry.Before(next)) {
+		if !c.partitionReader && (next.IsZero() || c.retry.Before(next)) {
 			next = c.retry
 		}
 	}
@@ -280,7 +280,7 @@ func (l *changelog) sync(ctx context.Context) error {
 	defer context.AfterFunc(l.ctx, cancel)()
 	t, err := l.client.topics.learn(ctx, l.name)
 	if err == nil && t.id != l.topicID {
-		err = explain(l.action, recreated(l.name))
+		err = wrapError(l.action, recreated(l.name))
 	}
 	var ends []protocol.ListedOffset
 	if err == nil {
@@ -288,7 +288,7 @@ func (l *changelog) sync(ctx context.Context) error {
 	}
 	for _, end := range ends {
 		if end.Err != nil { // the end of a quarantined replica can be too low
-			err = explain(l.action, end.Err)
+			err = wrapError(l.action, end.Err)
 		}
 	}
 	if topicIsGone(err) {
@@ -365,7 +365,7 @@ func (l *changelog) stallError(c *cursor, after time.Duration) error {
 			message += ": " + c.problem.Error()
 		}
 	}
-	return explain(l.action, protocol.NewError(protocol.CodeNotReady, "%s", message))
+	return wrapError(l.action, protocol.NewError(protocol.CodeNotReady, "%s", message))
 }
 
 // readFrom starts reading a partition that is not being read. Responses from terms before the given
@@ -377,6 +377,6 @@ func (r *reader) readFrom(t *topic, number int32, from Offset, term id.Term) {
 		r.started = r.client.run(r.run)
 	}
 	r.add(t, number, from)
-	r.readings[len(r.readings)-1].term = term
-	r.nudge()
+	r.partitions[len(r.partitions)-1].term = term
+	r.signal()
 }

@@ -28,9 +28,9 @@ type cursor struct {
 	settled Offset // the leader's Settled before the load began
 	loadEnd Offset // the high watermark before the load began
 
-	loading bool // target has not been reached since the load began
-	reading bool // the reader is fetching the partition
-	reload  bool // the next start begins a new load
+	loading         bool // target has not been reached since the load began
+	partitionReader bool // the reader is fetching the partition
+	reload          bool // the next start begins a new load
 
 	missed int // consecutive loads that were abandoned because a tombstone may have been missed
 
@@ -100,6 +100,6 @@ func (c *cursor) advance(s cursorStep, highWatermark Offset) {
 
 // pause stops reading, until a time that grows with the number of failures.
 func (c *cursor) pause(why error) {
-	c.reading, c.problem, c.retry = false, why, time.Now().Add(backoff(c.failures, why))
+	c.partitionReader, c.problem, c.retry = false, why, time.Now().Add(backoff(c.failures, why))
 	c.failures++
 }

@@ -11,17 +11,17 @@ import (
 // A Client produces to, consumes from and administers one cluster. It is safe for concurrent use by
 // multiple goroutines. Call [Client.Close] to release its resources.
 type Client struct {
-	settings settings
-	closing  context.Context // ends with Close
-	stop     context.CancelFunc
-	running  sync.WaitGroup
-	cluster  *cluster
-	topics   *topics
-	budget   *budget
-	batches  sync.Pool // of *producerBatch, empty
-	identity identitySource
-	expects  expects
-	reader   *reader
+	settings     settings
+	closing      context.Context // canceled by Close
+	stop         context.CancelFunc
+	running      sync.WaitGroup
+	cluster      *cluster
+	topics       *topics
+	budget       *budget
+	batches      sync.Pool // of *producerBatch, empty
+	identity     identitySource
+	expectStates expectStates
+	reader       *reader
 
 	transactions *txSessions
 
@@ -80,13 +80,13 @@ func (c *Client) run(f func()) bool {
 // if no broker is reachable. If a broker is at its connection limit, Ping retries until ctx is done
 // or the request timeout expires.
 func (c *Client) Ping(ctx context.Context) (time.Duration, error) {
-	if err := c.cluster.persist(ctx, "ping", &protocol.PingRequest{}, new(protocol.PingResponse), comeBack); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "ping", &protocol.PingRequest{}, new(protocol.PingResponse), retryIfBusy); err != nil {
 		return 0, err
 	}
 	start := time.Now()
-	var answer protocol.PingResponse
-	if err := c.cluster.request(ctx, forCalls, "", &protocol.PingRequest{}, &answer); err != nil {
-		return 0, explain("ping", err)
+	var resp protocol.PingResponse
+	if err := c.cluster.request(ctx, forCalls, "", &protocol.PingRequest{}, &resp); err != nil {
+		return 0, wrapError("ping", err)
 	}
 	return time.Since(start), nil
 }

@@ -31,7 +31,7 @@ func TestBadOptions(t *testing.T) {
 }
 
 func TestPing(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t)
 		if took, err := c.Ping(t.Context()); err != nil || took != 0 {
@@ -49,9 +49,9 @@ func TestPing(t *testing.T) {
 	})
 }
 
-// Any broker of the list will do, and one that is away is tried last afterwards.
+// Any bootstrap broker is enough, and an unreachable one is tried last afterwards.
 func TestSecondBrokerServes(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		var tried []string
 		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -73,9 +73,9 @@ func TestSecondBrokerServes(t *testing.T) {
 	})
 }
 
-// A request that changes something is not sent again when its answer was lost.
+// A request that is not idempotent is not resent after a lost response.
 func TestLostAnswerToCreateTopicIsUnknown(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		requests := 0
 		dial := func(context.Context, string, string) (net.Conn, error) {
@@ -102,9 +102,10 @@ func TestLostAnswerToCreateTopicIsUnknown(t *testing.T) {
 	})
 }
 
-// Whoever asks for a topic while the disk is full is told so at once: it stays full until somebody acts.
+// Creating a topic on a full disk fails at once, because the disk stays full until an operator
+// acts.
 func TestFullDiskIsToldAtOnce(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.diskFull = true
 		if _, err := b.client(t).CreateTopic(t.Context(), "new", 1, nil); !errors.Is(err, protocol.CodeDiskFull) || b.refused != 1 {
@@ -114,7 +115,7 @@ func TestFullDiskIsToldAtOnce(t *testing.T) {
 }
 
 func TestContextEndsAWait(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.fault = func(int, *protocol.ProduceRequest) fault { return fault{silent: true} }
 		c := b.client(t)

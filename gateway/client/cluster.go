@@ -13,7 +13,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// purpose separates requests that must not hold each other up: a fetch waits at the broker, and a produce fills the connection.
+// purpose selects one of a broker's connections. It separates requests that must not block each
+// other: a fetch waits at the broker, and produce requests fill the connection.
 type purpose uint8
 
 const (
@@ -31,14 +32,14 @@ type cluster struct {
 	closing  context.Context
 	watch    func(address string) (deposed func() bool) // see topics.watch
 
-	recordHeaders atomic.Int64 // the most that a record may have, by the last broker connected to; 0: unknown
+	recordHeaders atomic.Int64 // header limit of the last broker connected to; 0 if unknown
 
 	mu      sync.Mutex
 	slots   map[slotKey]*slot
-	brokers []string        // for requests that any broker can answer: those of the settings, then those learned
-	first   int             // index of the broker to try first, which answered last
-	shunned map[string]shun // brokers that did not answer; others are tried first
-	probing map[string]bool // brokers that are being pinged
+	brokers []string           // bootstrap addresses, followed by discovered ones
+	first   int                // index of the broker to try first, normally the last to respond
+	ok      map[string]penalty // brokers that failed and are tried last
+	probing map[string]bool    // brokers that are being pinged
 }
 
 type slotKey struct {
@@ -46,49 +47,50 @@ type slotKey struct {
 	purpose purpose
 }
 
-// slot is the place of one connection. A goroutine must hold its token to open it.
+// slot holds one connection. A goroutine must hold the token to open it.
 type slot struct {
 	token chan struct{} // capacity 1
-	// Under token:
-	denied error     // the last failure, if it was permanent
-	since  time.Time // the time of that failure
-	// Under cluster.mu:
+	// Guarded by token:
+	permanentErr error     // the last failure, if it was permanent
+	since        time.Time // the time of that failure
+	// Guarded by cluster.mu:
 	conn *connection        // nil: none
-	stop context.CancelFunc // ends the last attempt to open it
+	stop context.CancelFunc // cancels the latest attempt to open it
 }
 
-// denialTime is how long a permanent failure to connect is remembered, so that a program that keeps calling does not repeat it each time.
-const denialTime = time.Second
+// permanentErrTTL is how long a permanent connection error is cached, so that a program that keeps
+// calling does not reconnect each time.
+const permanentErrTTL = time.Second
 
 func newCluster(closing context.Context, s *settings, watch func(string) func() bool) *cluster {
 	return &cluster{
 		settings: s, closing: closing, watch: watch, slots: make(map[slotKey]*slot), brokers: slices.Clone(s.brokers),
-		shunned: make(map[string]shun), probing: make(map[string]bool),
+		ok: make(map[string]penalty), probing: make(map[string]bool),
 	}
 }
 
-// connect returns the connection to a broker, and opens it if necessary. If the address is empty or does not answer, it connects to another broker,
-// because each answers every request.
+// connect returns the connection to a broker, opening it if necessary. If address is empty or
+// unreachable, it connects to another broker, because any broker can handle any request.
 func (c *cluster) connect(ctx context.Context, p purpose, address string) (*connection, error) {
 	var failed []error
 	for _, candidate := range c.candidates(address) {
 		started := time.Now()
-		conn, err := c.at(ctx, p, candidate)
+		conn, err := c.connectTo(ctx, p, candidate)
 		if err == nil {
-			c.answered(candidate, address)
+			c.markReachable(candidate, address)
 			return conn, nil
 		}
 		if contextErr(ctx) != nil || errors.Is(err, ErrClosed) {
 			failed = append(failed, err)
 			break
 		}
-		c.shun(candidate, time.Since(started))
+		c.penalize(candidate, time.Since(started))
 		failed = append(failed, err)
 	}
 	if err := contextErr(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", err, errNotSent)
 	}
-	if err := denied(failed); err != nil {
+	if err := permanentConnectError(failed); err != nil {
 		return nil, err
 	}
 	return nil, fmt.Errorf("%w: %w", ErrUnreachable, errors.Join(append(failed, errNotSent)...))
@@ -103,7 +105,7 @@ func contextErr(ctx context.Context) error {
 	return ctx.Err()
 }
 
-func (c *cluster) at(ctx context.Context, p purpose, address string) (*connection, error) {
+func (c *cluster) connectTo(ctx context.Context, p purpose, address string) (*connection, error) {
 	key := slotKey{address, p}
 	c.mu.Lock()
 	s := c.slots[key]
@@ -113,7 +115,7 @@ func (c *cluster) at(ctx context.Context, p purpose, address string) (*connectio
 	}
 	conn := s.conn
 	c.mu.Unlock()
-	if conn != nil && !conn.over() {
+	if conn != nil && !conn.ended() {
 		return conn, nil
 	}
 	select {
@@ -130,24 +132,24 @@ func (c *cluster) at(ctx context.Context, p purpose, address string) (*connectio
 	conn = s.conn
 	s.stop = stop
 	c.mu.Unlock()
-	if conn != nil && !conn.over() {
+	if conn != nil && !conn.ended() {
 		return conn, nil // another goroutine has opened it meanwhile
 	}
-	if time.Since(s.since) < denialTime {
-		return nil, s.denied
+	if time.Since(s.since) < permanentErrTTL {
+		return nil, s.permanentErr
 	}
 	// A broker that hangs accepts connections, but does not answer Hello.
-	defer time.AfterFunc(patience, func() { c.probe(address) }).Stop()
-	conn, err := dialConnection(ctx, c.settings, address, p, func() { c.probe(address) }, func(over *connection) {
+	defer time.AfterFunc(pingDelay, func() { c.probe(address) }).Stop()
+	conn, err := dialConnection(ctx, c.settings, address, p, func() { c.probe(address) }, func(ended *connection) {
 		c.mu.Lock()
-		if s.conn == over {
+		if s.conn == ended {
 			s.conn = nil
 		}
 		c.mu.Unlock()
 	})
 	if err != nil {
 		if permanent(err) {
-			s.denied, s.since = err, time.Now()
+			s.permanentErr, s.since = err, time.Now()
 		}
 		return nil, err
 	}
@@ -164,7 +166,7 @@ func (c *cluster) at(ctx context.Context, p purpose, address string) (*connectio
 // close ends all connections.
 func (c *cluster) close() { c.end(ErrClosed, func(string) bool { return true }) }
 
-// end ends the connections to some addresses, and the attempts to open one.
+// end closes the connections to the addresses that match, and cancels attempts to open them.
 func (c *cluster) end(why error, which func(address string) bool) {
 	c.mu.Lock()
 	var open []*connection
@@ -185,81 +187,85 @@ func (c *cluster) end(why error, which func(address string) bool) {
 	}
 }
 
-// request sends one request and waits for its answer. If the context ends first, the outcome is unknown, unless the request had not been sent.
-func (c *cluster) request(ctx context.Context, p purpose, address string, m, into protocol.Message) error {
+// request sends one request and waits for the response. If ctx is done first, the error wraps
+// errNotSent if the request was still queued, and errLost otherwise.
+func (c *cluster) request(ctx context.Context, p purpose, address string, m, resp protocol.Message) error {
 	conn, err := c.connect(ctx, p, address)
 	if err != nil {
 		return err
 	}
-	answered := make(chan error, 1)
-	asked := conn.sendTraced(c.settings.traceOf(ctx), nil, m, into, func(err error) { answered <- err })
+	done := make(chan error, 1)
+	pending := conn.sendTraced(c.settings.traceOf(ctx), nil, m, resp, func(err error) { done <- err })
 	select {
-	case err := <-answered:
-		if elsewhere(err) {
-			c.leave(conn.address)
+	case err := <-done:
+		if tryOtherBroker(err) {
+			c.rotateFrom(conn.address)
 		}
 		return err
 	case <-ctx.Done():
-		if conn.withdraw(asked) {
+		if conn.withdraw(pending) {
 			return fmt.Errorf("%w: %w", ctx.Err(), errNotSent)
 		}
 		return fmt.Errorf("%w: %w", ctx.Err(), errLost)
 	}
 }
 
-// again tells whether a request may be repeated after an error.
-type again func(error) bool
+// retryPolicy reports whether a request may be retried after an error.
+type retryPolicy func(error) bool
 
-// askAgain is for requests that may be carried out twice.
-func askAgain(err error) bool {
-	return errors.Is(err, errLost) || doAgain(err)
+// retryIdempotent is the policy for requests that may take effect twice.
+func retryIdempotent(err error) bool {
+	return errors.Is(err, errLost) || retryIfNotDone(err)
 }
 
-// doAgain is for requests that must not be carried out twice.
-func doAgain(err error) bool {
-	var refusal *protocol.Error
-	if errors.As(err, &refusal) {
-		return refusal.Retriable
+// retryIfNotDone is the policy for requests that must not take effect twice.
+func retryIfNotDone(err error) bool {
+	var brokerErr *protocol.Error
+	if errors.As(err, &brokerErr) {
+		return brokerErr.Retriable
 	}
 	return errors.Is(err, errNotSent)
 }
 
-// unlessFull is for requests that need room on the brokers' disks. A full disk stays full until an operator acts, so the caller gets that error at
-// once.
-func unlessFull(may again) again {
-	return func(err error) bool { return !errors.Is(err, protocol.CodeDiskFull) && may(err) }
+// unlessDiskFull wraps the policy of a request that needs disk space. A full disk stays full until
+// an operator acts, so that error is returned at once.
+func unlessDiskFull(mayRetry retryPolicy) retryPolicy {
+	return func(err error) bool { return !errors.Is(err, protocol.CodeDiskFull) && mayRetry(err) }
 }
 
-// comeBack is for requests that only look for a broker that answers: a refusal is an answer.
-func comeBack(err error) bool {
-	var refusal *protocol.Error
-	return errors.As(err, &refusal) && refusal.Retriable
+// retryIfBusy is the policy for connectivity checks. It retries a broker's retriable errors, but
+// not connection errors.
+func retryIfBusy(err error) bool {
+	var brokerErr *protocol.Error
+	return errors.As(err, &brokerErr) && brokerErr.Retriable
 }
 
-// persist repeats a request until it has a final answer, the context ends or the request timeout is over. It returns the last error, with its action.
-func (c *cluster) persist(ctx context.Context, action string, m, into protocol.Message, may again) error {
+// callWithRetry sends a request until it succeeds, mayRetry rejects its error, ctx is done or the
+// request timeout expires. It returns the last error, wrapped with action.
+func (c *cluster) callWithRetry(ctx context.Context, action string, m, resp protocol.Message, mayRetry retryPolicy) error {
 	deadline := time.Now().Add(c.settings.requestTimeout)
 	address := ""
 	for attempt := 0; ; attempt++ {
-		err := c.request(ctx, forCalls, address, m, into)
+		err := c.request(ctx, forCalls, address, m, resp)
 		if err == nil {
 			return nil
 		}
 		pause := backoff(attempt, err)
-		if !may(err) || ctx.Err() != nil || errors.Is(err, ErrClosed) || time.Now().Add(pause).After(deadline) {
-			return explain(action, err)
+		if !mayRetry(err) || ctx.Err() != nil || errors.Is(err, ErrClosed) || time.Now().Add(pause).After(deadline) {
+			return wrapError(action, err)
 		}
 		if wait(ctx, c.closing, pause) != nil {
-			return explain(action, err)
+			return wrapError(action, err)
 		}
-		address = hint(err)
+		address = leaderAddress(err)
 	}
 }
 
-// look is persist for requests that change nothing. A lost answer does not make their outcome unknown. In particular, a failed lookup of a topic must
-// not suggest that a record may have been written.
-func (c *cluster) look(ctx context.Context, action string, m, into protocol.Message) error {
-	err := c.persist(ctx, action, m, into, askAgain)
+// query is callWithRetry for read-only requests. It does not report a lost response as an unknown
+// outcome. In particular, a failed topic lookup must not suggest that a record may have been
+// written.
+func (c *cluster) query(ctx context.Context, action string, m, resp protocol.Message) error {
+	err := c.callWithRetry(ctx, action, m, resp, retryIdempotent)
 	var unknown *Error
 	if errors.As(err, &unknown) && unknown.Reason != nil {
 		return fmt.Errorf("%s: %w", action, unknown.Reason)
@@ -268,27 +274,28 @@ func (c *cluster) look(ctx context.Context, action string, m, into protocol.Mess
 }
 
 const (
-	firstPause   = 10 * time.Millisecond
-	longestPause = time.Second
+	minBackoff = 10 * time.Millisecond
+	maxBackoff = time.Second
 )
 
-// backoff returns how long to wait after a number of failures in a row. It doubles each time, and half of it is random, so that clients do not all
-// come back at once. It is at least what a broker asked for, and up to half more.
+// backoff returns the delay after a number of consecutive failures. It doubles with each failure,
+// and half of it is random so that clients do not all retry at once. If err requests a wait, the
+// delay is at least that wait plus up to 50% jitter.
 func backoff(failures int, err error) time.Duration {
-	pause := longestPause
+	pause := maxBackoff
 	if failures < 7 {
-		pause = min(firstPause<<failures, longestPause)
+		pause = min(minBackoff<<failures, maxBackoff)
 	}
 	pause = pause/2 + rand.N(pause/2+1)
-	var refusal *protocol.Error
-	if errors.As(err, &refusal) {
-		asked := min(time.Duration(refusal.Details.WaitMillis)*time.Millisecond, 10*longestPause)
-		pause = max(pause, asked+rand.N(asked/2+1))
+	var brokerErr *protocol.Error
+	if errors.As(err, &brokerErr) {
+		requested := min(time.Duration(brokerErr.Details.WaitMillis)*time.Millisecond, 10*maxBackoff)
+		pause = max(pause, requested+rand.N(requested/2+1))
 	}
 	return pause
 }
 
-// wait waits, unless one of the contexts ends before.
+// wait sleeps for d, or returns an error as soon as either context is done.
 func wait(ctx, closing context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

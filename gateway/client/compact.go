@@ -28,7 +28,7 @@ func (c *Client) compact(ctx context.Context, req *protocol.CompactRequest) (map
 	deadline := time.Now().Add(c.settings.requestTimeout)
 	for attempt := 0; ; attempt++ {
 		resp := new(protocol.CompactResponse)
-		if err := c.cluster.persist(ctx, action, req, resp, askAgain); err != nil {
+		if err := c.cluster.callWithRetry(ctx, action, req, resp, retryIdempotent); err != nil {
 			return nil, err
 		}
 		req.TopicID, req.Partitions = resp.TopicID, nil
@@ -41,16 +41,16 @@ func (c *Client) compact(ctx context.Context, req *protocol.CompactRequest) (map
 			case p.Err.Retriable, errors.Is(p.Err, CodeOutcomeUnknown), errors.Is(p.Err, CodeNotCompacted):
 				last, req.Partitions = p.Err, append(req.Partitions, p.Partition)
 			default:
-				return nil, explain(fmt.Sprintf("%s/%d", action, p.Partition), p.Err)
+				return nil, wrapError(fmt.Sprintf("%s/%d", action, p.Partition), p.Err)
 			}
 		}
 		if last == nil {
 			return points, nil
 		}
-		c.cluster.turn()
+		c.cluster.rotate()
 		pause := backoff(attempt, last)
 		if time.Now().Add(pause).After(deadline) || wait(ctx, c.closing, pause) != nil {
-			return nil, explain(action, last)
+			return nil, wrapError(action, last)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func (c *Client) CompactAndWait(ctx context.Context, topic string, report func([
 		return err
 	}
 	req := protocol.DescribeTopicRequest{Topic: topic, TopicID: before.TopicID, Replicas: true}
-	for pause := firstPause; ; pause = min(pause*3/2, maxCompactionPoll) {
+	for pause := minBackoff; ; pause = min(pause*3/2, maxCompactionPoll) {
 		now, err := c.describe(ctx, req, partitions)
 		if err != nil {
 			return err

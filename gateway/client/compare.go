@@ -31,7 +31,7 @@ func (c *Client) CompareCompacted(ctx context.Context, topic string, partition i
 func (c *Client) compare(ctx context.Context, req *protocol.CompareReplicasRequest) (*CompareReplicasResponse, error) {
 	resp := new(CompareReplicasResponse)
 	action := fmt.Sprintf("compare replicas of %s/%d", req.Topic, req.Partition)
-	if err := c.cluster.look(ctx, action, req, resp); err != nil {
+	if err := c.cluster.query(ctx, action, req, resp); err != nil {
 		return nil, err
 	}
 	return resp, nil

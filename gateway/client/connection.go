@@ -14,45 +14,48 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// connection is a connection to a broker that has answered Hello. Requests are pipelined, and answers find them by their correlation.
+// connection is a connection to a broker that has responded to Hello. Requests are pipelined, and
+// responses are matched to them by correlation ID.
 //
-// One goroutine reads answers and another writes requests, so a broker that stops reading holds up no caller beyond its time limit. The queue is
-// bounded by its users: each call adds one request, and each partition a few batches.
+// One goroutine reads responses and another writes requests, so a broker that stops reading cannot
+// block a caller beyond its deadline. The callers bound the queue: each call adds one request, and
+// each partition a few batches.
 type connection struct {
-	socket  net.Conn // to close: closing TLS would first send a farewell, which a broker that does not read would hold up
-	conn    net.Conn // to read and write: the socket, or TLS over it
-	address string
-	login   *login // nil: none
-	hello   protocol.HelloResponse
-	speaks  map[protocol.API]uint16 // the newest version of each API that the broker speaks
-	silence time.Duration           // how long an answer may take before the connection is given up
-	doubt   time.Duration           // how long an answer may take before doubted is called, again and again
-	doubted func()
+	socket     net.Conn // for closing; tls.Conn.Close writes an alert, which blocks if the broker is not reading
+	conn       net.Conn // for reading and writing: socket, or TLS over it
+	address    string
+	login      *login // nil: none
+	hello      protocol.HelloResponse
+	versions   map[protocol.API]uint16 // the newest version of each API that the broker supports
+	timeout    time.Duration           // how long a response may take before the connection is closed
+	probeAfter time.Duration           // how long a response may take before probe is called, repeatedly
+	probe      func()
 
 	next atomic.Uint64 // correlation of the next request
 	wake chan struct{} // capacity 1: there is something to write, or the connection has ended
 
 	mu    sync.Mutex
 	queue sendQueue
-	calls map[uint64]*call // unanswered requests, those in queue included; nil after the end
-	why   error            // the reason of the end
+	calls map[uint64]*call // pending requests, including those in queue; nil once closed
+	cause error            // why the connection was closed
 }
 
-// call is a request that waits for its answer. connection.mu guards the fields that change.
+// call is a request that waits for its response. connection.mu guards its mutable fields.
 type call struct {
 	correlation uint64
 	frame       protocol.Frame
-	into        protocol.Message
+	resp        protocol.Message
 	done        func(error)
 	stage       stage
 	place       queuePlace
-	since       time.Time // when the writer began with it
-	answered    bool      // while it was being written; the writer then calls done with result
+	since       time.Time // when the writer started to write it
+	completed   bool      // completed while being written; the writer then calls done with result
 	result      error
 }
 
-// stage is how far the writing of a request is. The writer reads the frame only in the stage writing, and done is never called in that stage. So the
-// caller may reuse the frame's memory when done is called.
+// stage is the progress of writing a request. The writer reads the frame only in the writing stage,
+// and done is never called in that stage, so the caller may reuse the frame's memory once done is
+// called.
 type stage uint8
 
 const (
@@ -63,11 +66,12 @@ const (
 
 const readerBytes = 64 << 10
 
-// slowedLogin is how much longer than the dial timeout a login may take: brokers delay their answer to a failed one.
-const slowedLogin = 10 * time.Second
+// loginDelayAllowance is added to the dial timeout for a login, because brokers delay the response
+// to a failed one.
+const loginDelayAllowance = 10 * time.Second
 
-// dialConnection opens a connection, says Hello, and logs in if there is a login.
-func dialConnection(ctx context.Context, s *settings, address string, p purpose, doubted func(), closed func(*connection)) (*connection, error) {
+// dialConnection opens a connection, sends Hello, and logs in if a login is configured.
+func dialConnection(ctx context.Context, s *settings, address string, p purpose, probe func(), closed func(*connection)) (*connection, error) {
 	dialing, cancel := context.WithTimeout(ctx, s.dialTimeout)
 	defer cancel()
 	socket, err := s.dial(dialing, "tcp", address)
@@ -75,22 +79,22 @@ func dialConnection(ctx context.Context, s *settings, address string, p purpose,
 		return nil, fmt.Errorf("connect to %s: %w: %w", address, err, errNotSent)
 	}
 	c := &connection{
-		socket: socket, address: address, silence: s.requestTimeout, doubt: patience, doubted: doubted, calls: make(map[uint64]*call),
+		socket: socket, address: address, timeout: s.requestTimeout, probeAfter: pingDelay, probe: probe, calls: make(map[uint64]*call),
 		wake: make(chan struct{}, 1),
 	}
 	switch p {
 	case forFetch:
-		c.doubt += s.fetchWait
+		c.probeAfter += s.fetchWait
 	case forAcquire:
-		c.doubt += max(s.fetchWait, emptyPause)
+		c.probeAfter += max(s.fetchWait, emptyPause)
 	case forGroup:
-		c.doubt += groupWait
+		c.probeAfter += groupWait
 	}
 	reader, err := c.open(dialing, s)
 	if err == nil && s.login != nil {
-		patient, cancel := context.WithTimeout(ctx, s.dialTimeout+slowedLogin)
+		deadlineCtx, cancel := context.WithTimeout(ctx, s.dialTimeout+loginDelayAllowance)
 		defer cancel()
-		err = c.within(patient, func() error { return c.logIn(s.login, reader) })
+		err = c.withContext(deadlineCtx, func() error { return c.logIn(s.login, reader) })
 	}
 	if err != nil {
 		_ = socket.Close()
@@ -107,8 +111,9 @@ func dialConnection(ctx context.Context, s *settings, address string, p purpose,
 	return c, nil
 }
 
-// within runs the exchange that comes before the first request. If the context ends, it closes the connection, which ends the exchange.
-func (c *connection) within(ctx context.Context, do func() error) error {
+// withContext runs a step of the handshake. If ctx is done first, it closes the connection to
+// interrupt the step.
+func (c *connection) withContext(ctx context.Context, do func() error) error {
 	stop := context.AfterFunc(ctx, func() { _ = c.socket.Close() })
 	err := do()
 	if !stop() { // do failed because the connection was closed
@@ -117,36 +122,37 @@ func (c *connection) within(ctx context.Context, do func() error) error {
 	return err
 }
 
-// open starts TLS, if the settings want it, and says Hello.
+// open starts TLS, if it is configured, and sends Hello.
 func (c *connection) open(ctx context.Context, s *settings) (reader *bufio.Reader, err error) {
-	err = c.within(ctx, func() (err error) {
+	err = c.withContext(ctx, func() (err error) {
 		if c.conn, err = s.secure(ctx, c.socket, c.address); err != nil {
 			return err
 		}
 		reader = bufio.NewReaderSize(c.conn, readerBytes)
-		// With TLS 1.3, a refusal of the client's certificate arrives only now.
+		// With TLS 1.3, a rejection of the client's certificate only arrives now.
 		return explainTLS(c.address, "", c.greet(reader, s.name))
 	})
 	return reader, err
 }
 
 func (c *connection) greet(reader *bufio.Reader, name string) error {
-	if err := c.ask(reader, &protocol.HelloRequest{Client: name}, &c.hello); err != nil {
+	if err := c.roundTrip(reader, &protocol.HelloRequest{Client: name}, &c.hello); err != nil {
 		if speaksTLS(err) || errors.Is(err, protocol.CodeTLSRequired) {
 			text := fmt.Sprintf("the broker at %s requires TLS, but this client is not configured for TLS", c.address)
-			return &permanentError{sentence: text, kind: ErrTLS, cause: err}
+			return &permanentError{message: text, kind: ErrTLS, cause: err}
 		}
 		return err
 	}
-	c.speaks = make(map[protocol.API]uint16, len(c.hello.APIs))
+	c.versions = make(map[protocol.API]uint16, len(c.hello.APIs))
 	for _, a := range c.hello.APIs {
-		c.speaks[a.API] = a.Max
+		c.versions[a.API] = a.Max
 	}
 	return nil
 }
 
-// ask sends a request and waits for its answer. No other goroutine uses the connection yet.
-func (c *connection) ask(reader *bufio.Reader, m, into protocol.Message) error {
+// roundTrip sends a request and waits for the response. It is for the handshake, when no other
+// goroutine uses the connection.
+func (c *connection) roundTrip(reader *bufio.Reader, m, resp protocol.Message) error {
 	frame := net.Buffers(protocol.EncodeRequest(0, m))
 	if _, err := frame.WriteTo(c.conn); err != nil {
 		return err
@@ -162,131 +168,137 @@ func (c *connection) ask(reader *bufio.Reader, m, into protocol.Message) error {
 	case header.Err != nil:
 		return header.Err
 	}
-	return body.Decode(into)
+	return body.Decode(resp)
 }
 
-// version returns the newest version of an API that both sides know. For an API that the broker does not know, it leaves the refusal to the broker.
+// version returns the newest version of an API that both sides support. If the broker lacks the
+// API, version leaves it to the broker to reject the request.
 func (c *connection) version(a protocol.API) uint16 {
-	if theirs, ok := c.speaks[a]; ok {
+	if theirs, ok := c.versions[a]; ok {
 		return min(theirs, a.MaxVersion())
 	}
 	return a.MaxVersion()
 }
 
-// send queues a request and returns at once. It calls done exactly once, possibly before it returns. done must not block. Its error is nil if into
-// was filled, a *protocol.Error if the broker refused, and otherwise wraps errNotSent or errLost. The memory that m refers to must not change until
-// done is called.
-func (c *connection) send(m protocol.Message, into protocol.Message, done func(error)) *call {
-	return c.sendTraced("", nil, m, into, done)
+// send queues a request and returns at once. It calls done exactly once, possibly before it
+// returns; done must not block. The error is nil if resp was filled, a *protocol.Error if the
+// broker rejected the request, and otherwise wraps errNotSent or errLost. The memory that m refers
+// to must not change until done is called.
+func (c *connection) send(m protocol.Message, resp protocol.Message, done func(error)) *call {
+	return c.sendTraced("", nil, m, resp, done)
 }
 
-// sendTraced is send for a request of a trace; "" means none. earlier is the request with the partition's batch before this one, or nil: see sendQueue.
-func (c *connection) sendTraced(traceparent string, earlier *call, m protocol.Message, into protocol.Message, done func(error)) *call {
-	asked := &call{correlation: c.next.Add(1), into: into, done: done}
-	version := max(c.version(m.API()), protocol.MinVersion(m)) // the broker refuses a version that it lacks
-	asked.frame = protocol.EncodeTracedRequest(version, asked.correlation, m, traceparent)
+// sendTraced is send with a traceparent, which may be empty. earlier is the request that carries
+// the partition's previous batch, or nil: see sendQueue.
+func (c *connection) sendTraced(traceparent string, earlier *call, m protocol.Message, resp protocol.Message, done func(error)) *call {
+	req := &call{correlation: c.next.Add(1), resp: resp, done: done}
+	version := max(c.version(m.API()), protocol.MinVersion(m)) // the broker rejects a version that it lacks
+	req.frame = protocol.EncodeTracedRequest(version, req.correlation, m, traceparent)
 	c.mu.Lock()
 	if c.calls == nil {
-		why := c.why
+		why := c.cause
 		c.mu.Unlock()
 		done(notSent(why))
-		return asked
+		return req
 	}
-	c.calls[asked.correlation] = asked
+	c.calls[req.correlation] = req
 	if earlier != nil && c.calls[earlier.correlation] != earlier {
-		earlier = nil // answered, or of another connection
+		earlier = nil // already completed, or on another connection
 	}
-	c.queue.push(asked, earlier)
+	c.queue.push(req, earlier)
 	c.mu.Unlock()
-	c.nudge()
-	return asked
+	c.signal()
+	return req
 }
 
-func (c *connection) nudge() {
+func (c *connection) signal() {
 	select {
 	case c.wake <- struct{}{}:
 	default:
 	}
 }
 
-// withdraw removes a request from the queue without calling its done. It returns false if the writer has begun with it.
-func (c *connection) withdraw(asked *call) bool {
+// withdraw removes a request from the queue without calling its done function. It returns false if
+// the request is no longer queued.
+func (c *connection) withdraw(req *call) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if asked.stage != queued || c.calls[asked.correlation] != asked {
+	if req.stage != queued || c.calls[req.correlation] != req {
 		return false
 	}
-	delete(c.calls, asked.correlation)
-	c.queue.remove(asked)
+	delete(c.calls, req.correlation)
+	c.queue.remove(req)
 	return true
 }
 
 // write writes queued requests in order until the connection ends.
 func (c *connection) write() {
 	for {
-		asked, over := c.nextToWrite()
+		req, over := c.nextToWrite()
 		switch {
 		case over:
 			return
-		case asked == nil:
+		case req == nil:
 			<-c.wake
 			continue
 		}
 		size := 0
-		for _, part := range asked.frame {
+		for _, part := range req.frame {
 			size += len(part)
 		}
-		frame := net.Buffers(asked.frame)
+		frame := net.Buffers(req.frame)
 		n, err := frame.WriteTo(c.conn)
-		c.wrote(asked, n >= int64(size))
+		c.wrote(req, n >= int64(size))
 		if err != nil {
 			c.end(fmt.Errorf("write: %w", err))
 		}
 	}
 }
 
-func (c *connection) nextToWrite() (asked *call, over bool) {
+func (c *connection) nextToWrite() (req *call, closed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	asked = c.queue.pop()
-	if asked == nil {
+	req = c.queue.pop()
+	if req == nil {
 		return nil, c.calls == nil
 	}
-	asked.stage, asked.since = writing, time.Now()
-	return asked, false
+	req.stage, req.since = writing, time.Now()
+	return req, false
 }
 
-// wrote notes that the writer is done with a request, and calls done if the answer came meanwhile. If only a part of the frame was written, no broker
-// carries it out, and the request counts as not sent.
-func (c *connection) wrote(asked *call, whole bool) {
+// wrote records that the writer has finished with a request, and calls done if the request was
+// completed meanwhile. A broker never executes a partial frame, so such a request counts as not
+// sent.
+func (c *connection) wrote(req *call, whole bool) {
 	c.mu.Lock()
-	asked.frame, asked.stage = nil, written
+	req.frame, req.stage = nil, written
 	if !whole {
-		asked.stage = queued
+		req.stage = queued
 	}
-	finished, result := asked.answered, asked.result
+	finished, result := req.completed, req.result
 	if !whole && errors.Is(result, errLost) {
-		result = notSent(c.why)
+		result = notSent(c.cause)
 	}
 	c.mu.Unlock()
 	if finished {
-		asked.done(result)
+		req.done(result)
 	}
 }
 
-// answer completes a request that is no longer in calls. If the writer still has it, the writer calls done.
-func (c *connection) answer(asked *call, err error) {
+// complete finishes a request that is no longer in calls. If it is still being written, the writer
+// calls done.
+func (c *connection) complete(req *call, err error) {
 	c.mu.Lock()
-	if asked.stage == writing {
-		asked.answered, asked.result = true, err
+	if req.stage == writing {
+		req.completed, req.result = true, err
 		c.mu.Unlock()
 		return
 	}
 	c.mu.Unlock()
-	asked.done(err)
+	req.done(err)
 }
 
-// read handles answers until the connection fails, and returns the reason.
+// read handles responses until the connection fails, and returns the error.
 func (c *connection) read(reader *bufio.Reader) error {
 	for {
 		if err := c.awaitFrame(reader); err != nil {
@@ -301,36 +313,39 @@ func (c *connection) read(reader *bufio.Reader) error {
 			return err
 		}
 		c.mu.Lock()
-		answered := c.calls[header.Correlation]
+		req := c.calls[header.Correlation]
 		delete(c.calls, header.Correlation)
 		c.mu.Unlock()
 		switch {
-		case answered != nil && c.login != nil && errors.Is(asError(header.Err), protocol.CodeLoginRequired):
-			// The user was deleted, perhaps made anew. The next connection logs in again or gets the reason.
-			c.answer(answered, notSent(header.Err))
+		case req != nil && c.login != nil && errors.Is(asError(header.Err), protocol.CodeLoginRequired):
+			// The user was deleted, and perhaps recreated. The next connection logs in again or
+			// gets the error.
+			c.complete(req, notSent(header.Err))
 			return fmt.Errorf("login is no longer valid: %v", header.Err)
-		case answered == nil && header.Err != nil && header.Correlation == 0:
-			// This concerns the whole connection. It answers no request, so their outcomes stay open.
+		case req == nil && header.Err != nil && header.Correlation == 0:
+			// This error concerns the whole connection, so the outcomes of pending requests are
+			// unknown.
 			return fmt.Errorf("connection error from the broker: %v", header.Err)
-		case answered == nil:
+		case req == nil:
 			return fmt.Errorf("received a response with unknown correlation ID %d", header.Correlation)
 		case header.Err != nil:
-			c.answer(answered, header.Err)
+			c.complete(req, header.Err)
 		default:
-			if err := body.Decode(answered.into); err != nil {
-				c.answer(answered, lost(fmt.Errorf("cannot decode %v response: %w", answered.into.API(), err)))
+			if err := body.Decode(req.resp); err != nil {
+				c.complete(req, lost(fmt.Errorf("cannot decode %v response: %w", req.resp.API(), err)))
 				return err
 			}
-			c.answer(answered, nil)
+			c.complete(req, nil)
 		}
 	}
 }
 
-// awaitFrame waits for the first byte of an answer. It waits for ever while there is no request, and otherwise until the oldest one has waited for
-// silence. The rest of the frame has the same deadline.
+// awaitFrame waits for the first byte of a response. It waits indefinitely while no request is
+// pending, and otherwise until the oldest request has waited for c.timeout. The rest of the frame
+// is read under the last deadline that it set.
 func (c *connection) awaitFrame(reader *bufio.Reader) error {
-	for turn := min(c.silence, c.doubt); ; {
-		if err := c.conn.SetReadDeadline(time.Now().Add(turn)); err != nil {
+	for interval := min(c.timeout, c.probeAfter); ; {
+		if err := c.conn.SetReadDeadline(time.Now().Add(interval)); err != nil {
 			return fmt.Errorf("read: %w", err)
 		}
 		_, err := reader.Peek(1)
@@ -341,26 +356,26 @@ func (c *connection) awaitFrame(reader *bufio.Reader) error {
 			return fmt.Errorf("read: %w", err)
 		}
 		waiting := c.waiting()
-		turn = min(c.silence, c.doubt)
+		interval = min(c.timeout, c.probeAfter)
 		switch {
-		case waiting >= c.silence:
-			return fmt.Errorf("no response within %v", c.silence)
-		case waiting >= c.doubt:
-			c.doubted()
+		case waiting >= c.timeout:
+			return fmt.Errorf("no response within %v", c.timeout)
+		case waiting >= c.probeAfter:
+			c.probe()
 		default:
-			turn -= waiting // so that the next deadline is when the oldest has waited for that long
+			interval -= waiting // so that the next deadline is when the oldest has waited for that long
 		}
 	}
 }
 
-// waiting returns how long the oldest request has waited since the writer began with it.
+// waiting returns how long the oldest pending request has waited since its write began.
 func (c *connection) waiting() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	oldest := time.Duration(0)
-	for _, asked := range c.calls {
-		if asked.stage != queued {
-			oldest = max(oldest, time.Since(asked.since))
+	for _, req := range c.calls {
+		if req.stage != queued {
+			oldest = max(oldest, time.Since(req.since))
 		}
 	}
 	return oldest
@@ -378,7 +393,7 @@ func (c *connection) end(why error) {
 	c.mu.Lock()
 	calls := c.calls
 	if calls != nil {
-		c.calls, c.why = nil, why
+		c.calls, c.cause = nil, why
 		c.queue.clear()
 	}
 	c.mu.Unlock()
@@ -386,22 +401,23 @@ func (c *connection) end(why error) {
 	for _, unanswered := range calls {
 		c.fail(unanswered, why)
 	}
-	c.nudge()
+	c.signal()
 }
 
-// fail completes a request that will get no answer. One that was never written counts as not sent.
-func (c *connection) fail(asked *call, why error) {
+// fail completes a request that will get no response. If it was never written, it counts as not
+// sent.
+func (c *connection) fail(req *call, why error) {
 	c.mu.Lock()
-	never := asked.stage == queued
+	never := req.stage == queued
 	c.mu.Unlock()
 	if never {
-		asked.done(notSent(why))
+		req.done(notSent(why))
 		return
 	}
-	c.answer(asked, lost(why))
+	c.complete(req, lost(why))
 }
 
-func (c *connection) over() bool {
+func (c *connection) ended() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.calls == nil

@@ -13,7 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Whatever a connection ends for: what was sent over it and not answered is unknown, and what comes later is not sent.
+// However a connection ends, its pending requests have an unknown outcome, and later ones are not
+// sent.
 func TestEndOfAConnection(t *testing.T) {
 	for _, why := range []error{
 		errors.New("reset"),
@@ -22,7 +23,7 @@ func TestEndOfAConnection(t *testing.T) {
 		fmt.Errorf("the ping: %w", errLost),
 		ErrClosed,
 	} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			b.fault = func(int, *protocol.ProduceRequest) fault { return fault{silent: true} }
 			c := b.client(t)
@@ -31,20 +32,20 @@ func TestEndOfAConnection(t *testing.T) {
 				t.Fatal(err)
 			}
 			ask := func() <-chan error {
-				answer := make(chan error, 2)
+				done := make(chan error, 2)
 				conn.send(&protocol.ProduceRequest{Topic: "t", Partitions: make([]protocol.ProducePartition, 1)}, new(protocol.ProduceResponse),
-					func(err error) { answer <- err })
-				return answer
+					func(err error) { done <- err })
+				return done
 			}
 			sent := ask()
 			synctest.Wait()
 			conn.end(why)
 			late := ask()
 			synctest.Wait()
-			if err := <-sent; !errors.Is(err, errLost) || errors.Is(err, errNotSent) || doAgain(err) || !mayHaveHappened(err) {
+			if err := <-sent; !errors.Is(err, errLost) || errors.Is(err, errNotSent) || retryIfNotDone(err) || !mayHaveHappened(err) {
 				t.Errorf("sent, and the connection ended for %q: %v", why, err)
 			}
-			if err := <-late; !errors.Is(err, errNotSent) || errors.Is(err, errLost) || !doAgain(err) || mayHaveHappened(err) {
+			if err := <-late; !errors.Is(err, errNotSent) || errors.Is(err, errLost) || !retryIfNotDone(err) || mayHaveHappened(err) {
 				t.Errorf("sent after the end for %q: %v", why, err)
 			}
 			if len(sent)+len(late) != 0 {
@@ -54,9 +55,10 @@ func TestEndOfAConnection(t *testing.T) {
 	}
 }
 
-// A leader appends, hangs, and takes no new connection: that the ping could not be sent says nothing of the record.
+// A leader appends, hangs and accepts no new connection. That the ping was not sent says nothing
+// about the record.
 func TestRecordIsNotWrittenTwiceWhenItsLeaderHangs(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 2)
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault {
 			if n > 1 {
@@ -77,22 +79,22 @@ func TestRecordIsNotWrittenTwiceWhenItsLeaderHangs(t *testing.T) {
 	})
 }
 
-// A broker that takes nothing from its connections holds up no record beyond the delivery timeout. What did not leave is
-// surely not appended.
+// A broker that stops reading delays no record beyond the delivery timeout. Unsent records are
+// definitely not appended.
 func TestDeliveryTimeoutWhileTheSocketIsFull(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t, WithDeliveryTimeout(time.Second), WithBatchBytes(1))
 		allDelivered(t, produceEach(t, c, 1), 1)
 		b.deafen(t)
 		start := time.Now()
-		var fates []error
+		var results []error
 		for i := range 4 { // read and never answered; being written; two that wait for that
 			if err := c.Produce(t.Context(), &Record{Topic: "t", Value: []byte(value(i))}, func(_ *Record, err error) {
 				if took := time.Since(start); took != time.Second {
 					t.Errorf("record %d was settled after %v", i, took)
 				}
-				fates = append(fates, err)
+				results = append(results, err)
 			}); err != nil {
 				t.Fatal(err)
 			}
@@ -100,7 +102,7 @@ func TestDeliveryTimeoutWhileTheSocketIsFull(t *testing.T) {
 		if err := c.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		for i, err := range fates {
+		for i, err := range results {
 			if !errors.Is(err, ErrDeliveryTimeout) || errors.Is(err, ErrOutcomeUnknown) != (i < 2) {
 				t.Errorf("record %d: %v", i, err)
 			}
@@ -108,7 +110,7 @@ func TestDeliveryTimeoutWhileTheSocketIsFull(t *testing.T) {
 	})
 }
 
-// Every call ends with its context, though the connection takes nothing.
+// Every call returns when its context is done, even if the connection is blocked.
 func TestContextsWhileTheSocketIsFull(t *testing.T) {
 	record := func() *Record { return &Record{Topic: "t", Value: []byte("v")} }
 	for name, call := range map[string]func(context.Context, *Client) error{
@@ -131,7 +133,7 @@ func TestContextsWhileTheSocketIsFull(t *testing.T) {
 			return c.Flush(ctx)
 		},
 	} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			c := b.client(t)
 			allDelivered(t, produceEach(t, c, 1), 1)
@@ -151,7 +153,7 @@ func TestContextsWhileTheSocketIsFull(t *testing.T) {
 	}
 }
 
-// A broker that has too many connections says when to come back: every call does, until its time is over.
+// A broker at its connection limit says when to retry. Every call retries until it times out.
 func TestClientThatIsTurnedAwayComesBack(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *Client) error{
 		"ping":    func(ctx context.Context, c *Client) error { _, err := c.Ping(ctx); return err },
@@ -159,7 +161,7 @@ func TestClientThatIsTurnedAwayComesBack(t *testing.T) {
 		"produce": func(ctx context.Context, c *Client) error { return c.ProduceSync(ctx, &Record{Topic: "t"}) },
 		"create":  func(ctx context.Context, c *Client) error { _, err := c.CreateTopic(ctx, "u", 1, nil); return err },
 	} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			b.full = true
 			c := b.client(t, WithRequestTimeout(10*time.Second))
@@ -179,14 +181,15 @@ func TestClientThatIsTurnedAwayComesBack(t *testing.T) {
 	}
 }
 
-// What only looks leaves nothing unknown, though its answer is lost; a record whose topic could not be looked up is not written.
+// A read-only request has no unknown outcome, even if its response is lost. A record whose topic
+// lookup failed is not written.
 func TestLookingLeavesNothingUnknown(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *Client) error{
 		"produce":      func(ctx context.Context, c *Client) error { return c.ProduceSync(ctx, &Record{Topic: "t"}) },
 		"list offsets": func(ctx context.Context, c *Client) error { _, err := c.ListOffsets(ctx, "t", FromEnd()); return err },
 		"list topics":  func(ctx context.Context, c *Client) error { _, err := c.ListTopics(ctx); return err },
 	} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			b.deafen(t)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -198,9 +201,9 @@ func TestLookingLeavesNothingUnknown(t *testing.T) {
 	}
 }
 
-// A batch whose producer id was asked for, and never came, was not sent.
+// A batch whose producer ID request got no response counts as not sent.
 func TestLostProducerIDIsNoUnknownOutcome(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t)
 		if _, err := c.ListOffsets(t.Context(), "t", FromEnd()); err != nil {

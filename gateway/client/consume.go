@@ -26,7 +26,7 @@ func (c *Client) Consume(ctx context.Context, topic string, from Position, parti
 	offsets := make([]id.Offset, len(numbers))
 	for i, number := range numbers {
 		if number < 0 || int(number) >= len(t.producers) {
-			return explain("consume "+topic, protocol.NewError(protocol.CodeUnknownTopic,
+			return wrapError("consume "+topic, protocol.NewError(protocol.CodeUnknownTopic,
 				"partition %d of topic %s does not exist (the partition count is %d)", number, topic, len(t.producers)))
 		}
 		offsets[i] = from.offset

@@ -14,7 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// fill appends n records to a partition, per to each batch, stamped a second apart from 1000 s on; each tells its offset.
+// fill appends n records to a partition, in batches of per records. Their timestamps are a second
+// apart, starting at 1000 s, and each holds its offset.
 func (b *fakeBroker) fill(t *testing.T, partition, n, per int) {
 	t.Helper()
 	b.mu.Lock()
@@ -72,7 +73,7 @@ func TestConsumeFromEveryPosition(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			story(t, func(t *testing.T) {
+			withFakeClock(t, func(t *testing.T) {
 				b := newFakeBroker("t", 3)
 				for p := range 3 {
 					b.fill(t, p, 100, 10)
@@ -90,9 +91,10 @@ func TestConsumeFromEveryPosition(t *testing.T) {
 	}
 }
 
-// At the end a fetch waits in the broker, and an append ends the wait: nothing is polled in a hurry.
+// At the end of the log a fetch waits in the broker until the next append. The client does not
+// spin.
 func TestConsumeFromEndWaits(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 2)
 		b.fill(t, 0, 100, 10)
 		c := b.client(t, WithFetchWait(10*time.Second))
@@ -115,7 +117,7 @@ func TestConsumeFromEndWaits(t *testing.T) {
 		<-acknowledged
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if b.fetches > 5*2 { // each of the two partitions goes a way of its own
+		if b.fetches > 5*2 { // the two partitions are fetched separately
 			t.Errorf("%d fetches in 35 s of waiting 10 s each, two at a time", b.fetches)
 		}
 	})
@@ -123,7 +125,7 @@ func TestConsumeFromEndWaits(t *testing.T) {
 
 // Partitions that are added while Consume asks for offsets are read, too, and each once.
 func TestPartitionsAddedDuringConsumeAreRead(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t)
 		before, err := c.topics.learn(t.Context(), "t")
@@ -138,25 +140,26 @@ func TestPartitionsAddedDuringConsumeAreRead(t *testing.T) {
 		if !c.reader.read(before, []int32{0}, []id.Offset{0}, true) {
 			t.Fatal("the client is closed")
 		}
-		if n := len(c.reader.readings); n != 3 {
+		if n := len(c.reader.partitions); n != 3 {
 			t.Fatalf("%d partitions are read, of 3", n)
 		}
-		c.reader.widen(after, 1)
+		c.reader.addNewPartitions(after, 1)
 		for p := range 3 {
 			b.fill(t, p, 10, 10)
 		}
 		if d := cmp.Diff(map[int32]id.Offset{0: 0, 1: 0, 2: 0}, read(t, c, 30)); d != "" {
 			t.Error(d)
 		}
-		if n := len(c.reader.readings); n != 3 {
+		if n := len(c.reader.partitions); n != 3 {
 			t.Errorf("%d partitions are read, of 3", n)
 		}
 	})
 }
 
-// Of a topic that was created again nothing is read before Consume is called for it, the partitions included that it gets later.
+// A recreated topic, including partitions added to it later, is not read until Consume is called
+// for it.
 func TestPartitionsAddedToAnotherTopicOfTheNameAreNotRead(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t)
 		if err := c.Consume(t.Context(), "t", FromStart()); err != nil {
@@ -172,15 +175,15 @@ func TestPartitionsAddedToAnotherTopicOfTheNameAreNotRead(t *testing.T) {
 		if _, err := c.topics.learn(t.Context(), "t"); err != nil {
 			t.Fatal(err)
 		}
-		if n := len(c.reader.readings); n != 1 {
+		if n := len(c.reader.partitions); n != 1 {
 			t.Errorf("%d partitions are read, of which 1 was asked for", n)
 		}
 	})
 }
 
-// Brokers of the first release answer at once, that there is nothing new, for as long as their clock has been set back.
+// Brokers of the first release return empty fetches at once while their clock is set back.
 func TestHastyBrokerIsNotAskedAsFastAsItAnswers(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.hasty = true
 		c := b.client(t)
@@ -198,7 +201,7 @@ func TestHastyBrokerIsNotAskedAsFastAsItAnswers(t *testing.T) {
 }
 
 func TestFetchingAheadIsBounded(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.fill(t, 0, 10_000, 10)
 		c := b.client(t, WithFetchBytes(2000))
@@ -217,7 +220,7 @@ func TestFetchingAheadIsBounded(t *testing.T) {
 }
 
 func TestOffsetOutOfRange(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.fill(t, 0, 100, 10)
 		c := b.client(t)
@@ -225,11 +228,11 @@ func TestOffsetOutOfRange(t *testing.T) {
 			t.Fatal(err)
 		}
 		err := c.Poll(t.Context()).Err()
-		var told *Error
-		if !errors.Is(err, protocol.CodeOffsetOutOfRange) || !errors.As(err, &told) || told.Retriable() {
+		var e *Error
+		if !errors.Is(err, protocol.CodeOffsetOutOfRange) || !errors.As(err, &e) || e.Retriable() {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(protocol.Details{Asked: 500, LogStart: 0, LogEnd: 100}, told.Cause.Details); d != "" {
+		if d := cmp.Diff(protocol.Details{Asked: 500, LogStart: 0, LogEnd: 100}, e.Cause.Details); d != "" {
 			t.Error(d)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -244,9 +247,10 @@ func TestOffsetOutOfRange(t *testing.T) {
 	})
 }
 
-// Nor is a deposed leader believed that has less than was read already: its successor has the rest.
+// OFFSET_OUT_OF_RANGE from a deposed leader is ignored, because its successor has the remaining
+// records.
 func TestOutOfRangeOfALowerTermIsDiscarded(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		p := &b.topics["t"].partitions[0]
 		p.term = 7
@@ -274,9 +278,9 @@ func TestOutOfRangeOfALowerTermIsDiscarded(t *testing.T) {
 	})
 }
 
-// A deposed leader's answer may lack what a newer one has shown: it is dropped.
+// A deposed leader's response may lack records that a newer leader has returned, so it is dropped.
 func TestLowerTermIsDiscarded(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.topics["t"].partitions[0].term = 7
 		b.fill(t, 0, 10, 10)
@@ -304,7 +308,7 @@ func TestLowerTermIsDiscarded(t *testing.T) {
 }
 
 func TestConsumeSurvivesALostBroker(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 2)
 		b.fill(t, 0, 100, 10)
 		c := b.client(t)
@@ -331,7 +335,7 @@ func TestConsumeSurvivesALostBroker(t *testing.T) {
 }
 
 func TestDamagedBatchIsNotServed(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.fill(t, 0, 30, 10)
 		p := &b.topics["t"].partitions[0]
@@ -355,7 +359,7 @@ func TestDamagedBatchIsNotServed(t *testing.T) {
 }
 
 func TestRecordsRanges(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.fill(t, 0, 30, 10)
 		c := b.client(t)
@@ -394,7 +398,7 @@ func TestRecordsRanges(t *testing.T) {
 }
 
 func TestListOffsets(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 2)
 		b.fill(t, 1, 20, 10)
 		c := b.client(t)

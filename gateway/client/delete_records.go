@@ -37,52 +37,52 @@ func (c *Client) DeleteRecords(ctx context.Context, topic string, before map[int
 	}
 	deadline := time.Now().Add(c.settings.requestTimeout)
 	for attempt := 0; len(missing) > 0; attempt++ {
-		asked := missing[:min(len(missing), protocol.MaxPartitions)]
-		answers, err := c.deleteOnce(ctx, action, t, before, numbers, asked)
+		indexes := missing[:min(len(missing), protocol.MaxPartitions)]
+		results, err := c.deleteOnce(ctx, action, t, before, numbers, indexes)
 		if err != nil {
 			return nil, err
 		}
-		var refused error
-		var still []int
-		for k, p := range answers {
+		var retryErr error
+		var retry []int
+		for k, p := range results {
 			switch {
 			case p.Err == nil:
-				deleted[asked[k]] = p
+				deleted[indexes[k]] = p
 			case p.Err.Retriable || errors.Is(p.Err, protocol.CodeOutcomeUnknown):
-				refused, still = p.Err, append(still, asked[k])
+				retryErr, retry = p.Err, append(retry, indexes[k])
 			case errors.Is(p.Err, protocol.CodeOffsetOutOfRange) && p.Term != 0 && t.stale(p.Partition, p.Term):
-				refused, still = staleAnswer, append(still, asked[k])
+				retryErr, retry = errStaleLeader, append(retry, indexes[k])
 			default:
-				return nil, explain(fmt.Sprintf("%s/%d", action, p.Partition), p.Err)
+				return nil, wrapError(fmt.Sprintf("%s/%d", action, p.Partition), p.Err)
 			}
 		}
-		missing = append(still, missing[len(asked):]...)
-		if refused == nil {
+		missing = append(retry, missing[len(indexes):]...)
+		if retryErr == nil {
 			continue
 		}
-		c.cluster.turn()
-		pause := backoff(attempt, refused)
+		c.cluster.rotate()
+		pause := backoff(attempt, retryErr)
 		if time.Now().Add(pause).After(deadline) || wait(ctx, c.closing, pause) != nil {
-			return nil, explain(action, refused)
+			return nil, wrapError(action, retryErr)
 		}
 	}
 	return deleted, nil
 }
 
-// deleteOnce asks for some of the partitions.
-func (c *Client) deleteOnce(ctx context.Context, action string, t *topic, before map[int32]id.Offset, numbers []int32, asked []int) ([]protocol.DeletedRecords, error) {
-	request, answer := new(protocol.DeleteRecordsRequest), new(protocol.DeleteRecordsResponse)
-	for _, i := range asked {
+// deleteOnce sends one request for the partitions at the given indexes of numbers.
+func (c *Client) deleteOnce(ctx context.Context, action string, t *topic, before map[int32]id.Offset, numbers []int32, indexes []int) ([]protocol.DeletedRecords, error) {
+	request, resp := new(protocol.DeleteRecordsRequest), new(protocol.DeleteRecordsResponse)
+	for _, i := range indexes {
 		request.Partitions = append(request.Partitions, protocol.DeletePartition{
 			Topic: t.name, TopicID: t.id, Partition: numbers[i], Before: before[numbers[i]],
 		})
 	}
-	if err := c.cluster.persist(ctx, action, request, answer, askAgain); err != nil {
+	if err := c.cluster.callWithRetry(ctx, action, request, resp, retryIdempotent); err != nil {
 		return nil, err
 	}
-	if len(answer.Partitions) != len(asked) {
-		return nil, explain(action, protocol.NewError(protocol.CodeInternal,
-			"requested %d partitions but the response has %d", len(asked), len(answer.Partitions)))
+	if len(resp.Partitions) != len(indexes) {
+		return nil, wrapError(action, protocol.NewError(protocol.CodeInternal,
+			"requested %d partitions but the response has %d", len(indexes), len(resp.Partitions)))
 	}
-	return answer.Partitions, nil
+	return resp.Partitions, nil
 }

@@ -32,7 +32,7 @@ func (c *Client) describe(ctx context.Context, req protocol.DescribeTopicRequest
 	for {
 		req.Limit = max(1, min(describePage, end-req.First))
 		resp := new(protocol.DescribeTopicResponse)
-		if err := c.cluster.look(ctx, "describe topic "+req.Topic, &req, resp); err != nil {
+		if err := c.cluster.query(ctx, "describe topic "+req.Topic, &req, resp); err != nil {
 			return nil, err
 		}
 		for _, p := range resp.Partitions {

@@ -33,33 +33,35 @@ var (
 	ErrOutcomeUnknown error = protocol.CodeOutcomeUnknown
 )
 
-// The two ways in which a connection fails a request. They tell whether a broker may have received it.
+// A connection fails a request with one of these errors. Only with errLost may the broker have
+// received it.
 var (
 	errNotSent = errors.New("request not sent")
 	errLost    = errors.New("connection lost before the response arrived")
 )
 
-// notSent makes the error of a request that was not sent, and lost that of one that was sent and not answered. why may stem from another request on
-// the connection, so it is only shown as text.
-func notSent(why error) error { return unanswered(why, errNotSent) }
-func lost(why error) error    { return unanswered(why, errLost) }
+// notSent returns the error for a request that was not sent, and lost the error for one that got no
+// response. why may come from another request on the connection, so only its text is kept, unless
+// it is ErrClosed.
+func notSent(why error) error { return connectionError(why, errNotSent) }
+func lost(why error) error    { return connectionError(why, errLost) }
 
-func unanswered(why, fate error) error {
+func connectionError(why, kind error) error {
 	if errors.Is(why, ErrClosed) {
-		return fmt.Errorf("%w: %w", ErrClosed, fate)
+		return fmt.Errorf("%w: %w", ErrClosed, kind)
 	}
-	return fmt.Errorf("%v: %w", why, fate)
+	return fmt.Errorf("%v: %w", why, kind)
 }
 
-// permanentError says why connecting to a broker fails and will fail again.
+// permanentError is a failure to connect that a retry would not fix.
 type permanentError struct {
-	sentence string
-	kind     error // ErrTLS or ErrLogin
-	cause    error // may be nil
+	message string
+	kind    error // ErrTLS or ErrLogin
+	cause   error // may be nil
 }
 
-// Error returns the sentence.
-func (e *permanentError) Error() string { return e.sentence }
+// Error returns the message.
+func (e *permanentError) Error() string { return e.message }
 
 // Unwrap returns the kind and the cause.
 func (e *permanentError) Unwrap() []error {
@@ -69,11 +71,11 @@ func (e *permanentError) Unwrap() []error {
 	return []error{e.kind, e.cause}
 }
 
-// permanent tells whether connecting would fail again with this error.
+// permanent reports whether err is a failure to connect that a retry would not fix.
 func permanent(err error) bool { return errors.Is(err, ErrTLS) || errors.Is(err, ErrLogin) }
 
-// staleAnswer replaces the answer of a leader that is known to be deposed.
-var staleAnswer error = protocol.NewError(protocol.CodeStaleLeader, "the response came from a former leader")
+// errStaleLeader replaces a response from a leader that is known to be deposed.
+var errStaleLeader error = protocol.NewError(protocol.CodeStaleLeader, "the response came from a former leader")
 
 // An Error is an error with a stable [Code]. It reports a rejected request or a request whose
 // outcome is unknown.
@@ -133,9 +135,10 @@ func unknownOutcome(action string, reason error) error {
 	}
 }
 
-// explain turns the error of a request into one that names its action. A refusal becomes an *Error, and a lost answer an unknown outcome.
-func explain(action string, err error) error {
-	var refusal *protocol.Error
+// wrapError adds the action to a request's error. A broker's error becomes an *Error, and a lost
+// response an unknown outcome.
+func wrapError(action string, err error) error {
+	var brokerErr *protocol.Error
 	switch {
 	case err == nil:
 		return nil
@@ -143,8 +146,8 @@ func explain(action string, err error) error {
 		return unknownOutcome(action, err)
 	case permanent(err):
 		return fmt.Errorf("%s: %w", action, err)
-	case errors.As(err, &refusal):
-		return &Error{Action: action, Cause: refusal}
+	case errors.As(err, &brokerErr):
+		return &Error{Action: action, Cause: brokerErr}
 	}
 	return fmt.Errorf("%s: %w", action, err)
 }

@@ -27,7 +27,7 @@ func ExampleQueue_Work() {
 	if _, err := c.CreateQueue(ctx, "mail", []string{"outbox"}, settings); err != nil {
 		log.Fatal(err)
 	}
-	for _, address := range []string{"ann@example.org", "busy@example.org", "nobody"} {
+	for _, address := range []string{"ann@example.org", "busy@example.org", "invalid"} {
 		if err := c.ProduceSync(ctx, &client.Record{Topic: "outbox", Value: []byte(address)}); err != nil {
 			log.Fatal(err)
 		}
@@ -62,5 +62,5 @@ func ExampleQueue_Work() {
 	// Unordered output:
 	// sent to ann@example.org on delivery 1
 	// sent to busy@example.org on delivery 2
-	// dead letter: nobody
+	// dead letter: invalid
 }

@@ -72,11 +72,11 @@ func (c *counter) take(ctx context.Context, r *client.Record) error {
 	c.mu.Unlock()
 	at, status := fields(r.Value)
 	if at != m.Minute && m.Minute != "" {
-		told, err := json.Marshal(m)
+		value, err := json.Marshal(m)
 		if err != nil {
 			return err
 		}
-		if err := c.client.ProduceExpect(ctx, "traffic", r.Partition, m.end, &client.Record{Value: told}); err != nil {
+		if err := c.client.ProduceExpect(ctx, "traffic", r.Partition, m.end, &client.Record{Value: value}); err != nil {
 			return err
 		}
 		m.end++

@@ -11,31 +11,33 @@ import (
 	"troupe/partitions/id"
 )
 
-// expects holds, for each partition that ProduceExpect was called for, what makes its sends recognisable. They have nothing
-// to do with partitionProducer: a batch that is refused because the partition ends elsewhere leaves no gap in anybody's sequence.
-type expects struct {
-	mu   sync.Mutex
-	each map[id.Partition]*expect
+// expectStates holds the idempotence state of each partition that ProduceExpect was called for. It
+// is separate from partitionProducer, so that a batch rejected with OFFSET_MISMATCH leaves no gap
+// in the sequence numbers of Produce.
+type expectStates struct {
+	mu          sync.Mutex
+	byPartition map[id.Partition]*expectState
 }
 
-// expect is one partition's. Whoever holds its token has the one batch in flight.
-type expect struct {
+// expectState is the state of one partition. Only the holder of the token may have a batch in
+// flight.
+type expectState struct {
 	token    chan struct{} // capacity 1
-	identity identity      // zero: to be asked for
+	identity identity      // zero until one is requested
 	sequence int32         // of the next record
 	used     lastUse
 }
 
-func (x *expects) of(p id.Partition) *expect {
+func (x *expectStates) of(p id.Partition) *expectState {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.each == nil {
-		x.each = make(map[id.Partition]*expect)
+	if x.byPartition == nil {
+		x.byPartition = make(map[id.Partition]*expectState)
 	}
-	if x.each[p] == nil {
-		x.each[p] = &expect{token: make(chan struct{}, 1)}
+	if x.byPartition[p] == nil {
+		x.byPartition[p] = &expectState{token: make(chan struct{}, 1)}
 	}
-	return x.each[p]
+	return x.byPartition[p]
 }
 
 // ProduceExpect atomically appends records to a partition, but only if the partition's end offset
@@ -56,39 +58,39 @@ func (c *Client) ProduceExpect(ctx context.Context, topic string, partition int3
 		return err
 	}
 	if partition < 0 || int(partition) >= len(t.producers) {
-		return explain(action, protocol.NewError(protocol.CodeUnknownTopic,
+		return wrapError(action, protocol.NewError(protocol.CodeUnknownTopic,
 			"partition %d of topic %s does not exist (the partition count is %d)", partition, topic, len(t.producers)))
 	}
 	if end < 0 {
-		return explain(action, protocol.NewError(protocol.CodeInvalidRequest,
+		return wrapError(action, protocol.NewError(protocol.CodeInvalidRequest,
 			"invalid expected end offset %d: must not be negative", end))
 	}
 	builder := batch.NewBuilder(c.settings.codec)
 	for i, r := range records {
-		if refusal := c.refuse(r); refusal != nil {
-			return explain(fmt.Sprintf("%s: record %d of %d", action, i, len(records)), refusal)
+		if brokerErr := c.validateRecord(r); brokerErr != nil {
+			return wrapError(fmt.Sprintf("%s: record %d of %d", action, i, len(records)), brokerErr)
 		}
 		builder.Append(timestamp(r.Timestamp), r.Key, r.Value, r.Headers)
 		if builder.Size() > c.settings.recordLimit() {
-			return explain(action, protocol.NewError(protocol.CodeBatchTooLarge,
+			return wrapError(action, protocol.NewError(protocol.CodeBatchTooLarge,
 				"the records exceed the client's buffer of %d bytes; raise it with WithBufferBytes",
 				c.settings.recordLimit()))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.settings.deliveryTimeout)
 	defer cancel()
-	x := c.expects.of(id.Partition{Topic: t.id, Number: partition})
+	x := c.expectStates.of(id.Partition{Topic: t.id, Number: partition})
 	select {
 	case x.token <- struct{}{}:
 		defer func() { <-x.token }()
 	case <-ctx.Done():
-		return explain(action, ctx.Err())
+		return wrapError(action, ctx.Err())
 	case <-c.closing.Done():
-		return explain(action, ErrClosed)
+		return wrapError(action, ErrClosed)
 	}
 	x.used.renew(&x.identity, &x.sequence)
-	send := expected{client: c, expect: x, topic: t, number: partition, end: end, builder: builder}
-	if err := send.persist(ctx, action); err != nil {
+	send := expectCall{client: c, expect: x, topic: t, number: partition, end: end, builder: builder}
+	if err := send.sendWithRetry(ctx, action); err != nil {
 		return err
 	}
 	for i, r := range records {
@@ -97,82 +99,84 @@ func (c *Client) ProduceExpect(ctx context.Context, topic string, partition int3
 	return nil
 }
 
-// expected is one call of ProduceExpect that has its turn.
-type expected struct {
+// expectCall is a call of ProduceExpect that holds its partition's token.
+type expectCall struct {
 	client  *Client
-	expect  *expect
+	expect  *expectState
 	topic   *topic
 	number  int32
 	end     id.Offset
 	builder *batch.Builder
-	// maybe is set when a send ended without the broker's word that it is not done.
-	maybe bool
-	term  id.Term // of the leader that said last where the partition ends; 0: not told
+	// maybeAppended is set once an attempt has ended with an unknown outcome.
+	maybeAppended bool
+	term          id.Term // term of the leader that last reported the end offset; 0 if none has
 }
 
-// persist sends the batch until its fate is known, or there is no more time.
-func (s *expected) persist(ctx context.Context, action string) error {
+// sendWithRetry sends the batch until its outcome is known or ctx is done.
+func (s *expectCall) sendWithRetry(ctx context.Context, action string) error {
 	for attempt := 0; ; attempt++ {
-		err := s.once(ctx)
-		s.maybe = s.maybe || mayHaveHappened(err)
-		var refusal *protocol.Error
-		errors.As(err, &refusal)
+		err := s.sendOnce(ctx)
+		s.maybeAppended = s.maybeAppended || mayHaveHappened(err)
+		var brokerErr *protocol.Error
+		errors.As(err, &brokerErr)
 		switch {
 		case err == nil:
 			s.expect.sequence = batch.NextSequence(s.expect.sequence, int32(s.builder.Count()))
 			return nil
-		case errors.Is(err, protocol.CodeOffsetMismatch) && (!s.maybe || refusal.Details.LogEnd > s.end && s.confirmed(ctx)):
-			// An earlier send would have been recognised, and one still on its way is refused too: ends only rise.
-			return explain(action, err)
-		case errors.Is(err, protocol.CodeOffsetMismatch) && refusal.Details.LogEnd > s.end, s.again(err, refusal):
+		case errors.Is(err, protocol.CodeOffsetMismatch) && (!s.maybeAppended || brokerErr.Details.LogEnd > s.end && s.confirmed(ctx)):
+			// An earlier attempt would have been detected as a duplicate. One that is still in
+			// transit will be rejected too, because the end offset only grows.
+			return wrapError(action, err)
+		case errors.Is(err, protocol.CodeOffsetMismatch) && brokerErr.Details.LogEnd > s.end, s.shouldRetry(err, brokerErr):
 			if wait(ctx, s.client.closing, backoff(attempt, err)) == nil {
 				continue
 			}
 		}
-		s.expect.identity = identity{} // what is still on its way must meet no other batch of its sequence
+		s.expect.identity = identity{} // an attempt in transit must not share its sequence numbers with a later batch
 		switch {
-		case s.maybe:
+		case s.maybeAppended:
 			return unknownOutcome(action, err)
 		case topicIsGone(err):
 			s.client.topics.gone(s.topic.name, s.topic.id, err)
-		case !refused(err) && !errors.Is(err, errBuild) && !errors.Is(err, ErrClosed):
+		case !isFatal(err) && !errors.Is(err, errBuild) && !errors.Is(err, ErrClosed):
 			err = fmt.Errorf("%w: %w", ErrDeliveryTimeout, err)
 		}
-		return explain(action, err)
+		return wrapError(action, err)
 	}
 }
 
-// confirmed tells whether the leader that said where the partition ends leads it. One that was deposed, and does not know, does not
-// recognise what its successor has appended.
-func (s *expected) confirmed(ctx context.Context) bool {
-	listed, err := s.client.listOffsets(ctx, s.topic, FromEnd(), []int32{s.number}) // which a majority confirms
+// confirmed reports whether the leader that reported the end offset is the current one. A deposed
+// leader cannot detect a duplicate of a batch that its successor has appended.
+func (s *expectCall) confirmed(ctx context.Context) bool {
+	listed, err := s.client.listOffsets(ctx, s.topic, FromEnd(), []int32{s.number}) // confirmed by a quorum
 	return err == nil && listed[0].Err == nil && s.term != 0 && listed[0].Term == s.term
 }
 
-// again tells whether another send may do better. A partition that has forgotten the producer, or lost what came before, gets
-// a new one, unless an earlier send may be in the log under the old one.
-func (s *expected) again(err error, refusal *protocol.Error) bool {
+// shouldRetry reports whether another attempt may succeed. If the partition has forgotten the
+// producer or lost its earlier batches, the retry uses a new identity, unless an earlier attempt
+// may have been appended under the old one.
+func (s *expectCall) shouldRetry(err error, brokerErr *protocol.Error) bool {
 	switch {
 	case errors.Is(err, errBuild), errors.Is(err, ErrClosed), permanent(err):
 		return false
-	case refusal == nil, refusal.Retriable, refusal.Code == protocol.CodeOutcomeUnknown:
+	case brokerErr == nil, brokerErr.Retriable, brokerErr.Code == protocol.CodeOutcomeUnknown:
 		return true
-	case refusal.Code == protocol.CodeUnknownProducer, refusal.Code == protocol.CodeOutOfOrderSequence:
+	case brokerErr.Code == protocol.CodeUnknownProducer, brokerErr.Code == protocol.CodeOutOfOrderSequence:
 		s.expect.identity = identity{}
-		return !s.maybe
+		return !s.maybeAppended
 	}
 	return false
 }
 
-// errBuild marks batches that cannot be built, or that no broker would take.
+// errBuild marks a batch that cannot be built, or that no broker would accept.
 var errBuild = errors.New("cannot build the batch")
 
-// once sends the batch once and waits for the answer.
-func (s *expected) once(ctx context.Context) error {
+// sendOnce sends the batch and waits for the response.
+func (s *expectCall) sendOnce(ctx context.Context) error {
 	x := s.expect
 	if x.identity == (identity{}) {
 		fresh, err := s.client.newIdentity(ctx)
-		if refused(err) {
+		if isFatal(err) {
 			return err
 		}
 		if err != nil {
@@ -184,23 +188,23 @@ func (s *expected) once(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errBuild, err)
 	}
-	var answer protocol.ProduceResponse
+	var resp protocol.ProduceResponse
 	request := &protocol.ProduceRequest{Topic: s.topic.name, TopicID: s.topic.id, Acks: protocol.AcksQuorum,
 		Partitions: []protocol.ProducePartition{{Partition: s.number, Batch: data, ExpectEnd: s.end}}}
-	err = s.client.cluster.request(ctx, forProduce, s.topic.leader(s.number), request, &answer)
+	err = s.client.cluster.request(ctx, forProduce, s.topic.leader(s.number), request, &resp)
 	var term id.Term
 	switch {
 	case err != nil:
-	case len(answer.Partitions) != 1:
-		err = fmt.Errorf("expected 1 partition in the response, got %d: %w", len(answer.Partitions), errLost)
-	case answer.Partitions[0].Err == nil, answer.Partitions[0].Err.Code == protocol.CodeDuplicate:
-		term = answer.Partitions[0].Term
+	case len(resp.Partitions) != 1:
+		err = fmt.Errorf("expected 1 partition in the response, got %d: %w", len(resp.Partitions), errLost)
+	case resp.Partitions[0].Err == nil, resp.Partitions[0].Err.Code == protocol.CodeDuplicate:
+		term = resp.Partitions[0].Term
 	default:
-		p := &answer.Partitions[0]
+		p := &resp.Partitions[0]
 		err = p.Err
 		if p.Err.Code == protocol.CodeOffsetMismatch && p.Term != 0 {
 			if s.topic.stale(s.number, p.Term) {
-				return staleAnswer
+				return errStaleLeader
 			}
 			s.term = p.Term
 			s.client.topics.noteLeader(s.topic, s.number, p.Term, nil)

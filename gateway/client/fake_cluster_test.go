@@ -9,48 +9,51 @@ import (
 	"troupe/partitions/id"
 )
 
-// fakeNode is one of several brokers that stand before one fakeBroker: what is replicated they share, what they believe and
-// whether they answer is their own. A nil one is the only broker, which leads everything.
+// fakeNode is one of several brokers in front of one fakeBroker. They share the replicated state,
+// but each has its own view of the leader and its own faults. A nil fakeNode is the only broker,
+// and leads every partition.
 type fakeNode struct {
 	cluster *fakeBroker
 	id      id.Node
 	address string
 
-	// fakeBroker.mu guards what follows, and mu what hears needs.
+	// fakeBroker.mu guards the next fields, and mu those that receive uses.
 	down     bool // refuses connections
-	forwards bool // takes what is not its own to the leader
-	believes belief
+	forwards bool // forwards requests for other leaders' partitions
+	believes leaderView
 	catalog  id.Offset
 	blind    bool // knows of no topic
-	unsure   bool // it cannot tell whether it is behind
+	unsure   bool // cannot confirm that its catalog is current
 
-	mu     sync.Mutex
-	frozen bool // takes connections and frames, and answers nothing
-	old    bool // speaks version 1 of everything
-	asked  map[protocol.API]int
-	spoken map[protocol.API]uint16
+	mu           sync.Mutex
+	frozen       bool // accepts connections and frames, but never responds
+	old          bool // supports only version 1 of each API
+	requestCount map[protocol.API]int
+	spoken       map[protocol.API]uint16
 }
 
-// belief is who leads all partitions, as a node has heard.
-type belief struct {
+// leaderView is a node's view of the leader of all partitions.
+type leaderView struct {
 	leader id.Node
 	term   id.Term
 }
 
-// newFakeCluster returns a broker of several nodes, fake:1 and so on; the first leads in term 1.
+// newFakeCluster returns a fake with several nodes, named fake:1 and so on. The first leads in term
+// 1.
 func newFakeCluster(topic string, partitions, nodes int) *fakeBroker {
 	b := newFakeBroker(topic, partitions)
 	b.nodes = map[string]*fakeNode{}
 	for i := range nodes {
-		n := &fakeNode{cluster: b, id: id.Node(i + 1), address: fmt.Sprintf("fake:%d", i+1), believes: belief{1, 1}, catalog: 5,
-			asked: map[protocol.API]int{}, spoken: map[protocol.API]uint16{}}
+		n := &fakeNode{cluster: b, id: id.Node(i + 1), address: fmt.Sprintf("fake:%d", i+1), believes: leaderView{1, 1}, catalog: 5,
+			requestCount: map[protocol.API]int{}, spoken: map[protocol.API]uint16{}}
 		b.nodes[n.address] = n
 	}
 	return b
 }
 
-// elect makes a node the leader of everything, in the next term. Those named hear of it.
-func (b *fakeBroker) elect(leader int, hear ...int) {
+// elect makes a node the leader of all partitions in the next term. Only the listed nodes learn of
+// it.
+func (b *fakeBroker) elect(leader int, informed ...int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var term id.Term
@@ -60,8 +63,8 @@ func (b *fakeBroker) elect(leader int, hear ...int) {
 			term = t.partitions[i].term
 		}
 	}
-	for _, n := range append(hear, leader) {
-		b.nodes[fmt.Sprintf("fake:%d", n)].believes = belief{id.Node(leader), term}
+	for _, n := range append(informed, leader) {
+		b.nodes[fmt.Sprintf("fake:%d", n)].believes = leaderView{id.Node(leader), term}
 	}
 }
 
@@ -87,16 +90,16 @@ func (b *fakeBroker) kill(node int) {
 	}
 }
 
-// asked tells how often a node was asked for something.
-func (b *fakeBroker) asked(node int, api protocol.API) (n int) {
-	b.on(node, func(f *fakeNode) { n = f.asked[api] })
+// requestCount returns how many requests of an API a node has received.
+func (b *fakeBroker) requestCount(node int, api protocol.API) (n int) {
+	b.on(node, func(f *fakeNode) { n = f.requestCount[api] })
 	return n
 }
 
-func (n *fakeNode) hears(h protocol.RequestHeader) bool {
+func (n *fakeNode) receive(h protocol.RequestHeader) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.asked[h.API]++
+	n.requestCount[h.API]++
 	n.spoken[h.API] = h.Version
 	return !n.frozen
 }
@@ -125,7 +128,7 @@ func (n *fakeNode) versions() []protocol.APIVersions {
 	return all
 }
 
-// metadata puts what the node believes into an answer.
+// metadata fills in the node's view of the cluster.
 func (n *fakeNode) metadata(m *protocol.MetadataResponse) *protocol.MetadataResponse {
 	if n == nil {
 		return m
@@ -150,9 +153,10 @@ func (n *fakeNode) metadata(m *protocol.MetadataResponse) *protocol.MetadataResp
 	return m
 }
 
-// refusal is what a node says to a request for a partition that it does not lead; nil if it serves it, or forwards it. A node
-// that believes that it leads, and is wrong, has lost touch with the others.
-func (n *fakeNode) refusal(topic string, partition int32) *protocol.Error {
+// leaderError returns the node's error for a partition that it does not lead, or nil if it serves
+// or forwards the request. A node that wrongly considers itself the leader is partitioned from the
+// others.
+func (n *fakeNode) leaderError(topic string, partition int32) *protocol.Error {
 	switch {
 	case n == nil:
 		return nil
@@ -170,7 +174,8 @@ func (n *fakeNode) refusal(topic string, partition int32) *protocol.Error {
 	return e
 }
 
-// noCatalog is what a node says to what concerns the catalog, and cannot take to its leader: that it leads the partitions.
+// noCatalog returns the node's error for a catalog request that it cannot forward. The error points
+// to the partitions' leader.
 func (n *fakeNode) noCatalog() *protocol.Error {
 	if n == nil || n.believes.leader == n.id || n.forwards {
 		return nil
@@ -180,19 +185,19 @@ func (n *fakeNode) noCatalog() *protocol.Error {
 	return e
 }
 
-// refuse puts refusals into the answer to a fetch.
-func (n *fakeNode) refuse(answer *protocol.FetchResponse) (refused bool) {
-	for i := range answer.Partitions {
-		p := &answer.Partitions[i]
-		if e := n.refusal(p.Topic, p.Partition); e != nil {
+// rejectFetch adds the node's errors to a fetch response.
+func (n *fakeNode) rejectFetch(resp *protocol.FetchResponse) (rejected bool) {
+	for i := range resp.Partitions {
+		p := &resp.Partitions[i]
+		if e := n.leaderError(p.Topic, p.Partition); e != nil {
 			*p = protocol.FetchedPartition{Topic: p.Topic, Partition: p.Partition, Err: e, LogStart: -1, HighWatermark: -1, NextOffset: p.NextOffset}
-			refused = true
+			rejected = true
 		}
 	}
-	return refused
+	return rejected
 }
 
-// sentOnce fails the test if a value ever came under two producer ids.
+// sentOnce fails the test if a value was ever sent under two producer IDs.
 func (b *fakeBroker) sentOnce(t *testing.T) {
 	t.Helper()
 	b.mu.Lock()

@@ -10,41 +10,41 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// fakeLogins has a fake broker ask for logins.
+// fakeLogins makes a fake broker require logins.
 type fakeLogins struct {
-	mu       sync.Mutex
-	users    map[string]string // their passwords
-	lives    map[string]int    // of each name: a user that was deleted and made again is another one
-	lifetime int64             // of a login, in milliseconds
-	begun    int
-	wrong    int
-	impostor string // what a broker that does not know the password answers in the place of its proof
+	mu        sync.Mutex
+	users     map[string]string // their passwords
+	instances map[string]int    // counts the creations of each name; a recreated user is a different user
+	lifetime  int64             // of a login, in milliseconds
+	begun     int
+	err       int
+	impostor  string // sent instead of the server's proof, by a broker that lacks the password
 }
 
-// fakeLogin is what a connection has of a login.
+// fakeLogin is a connection's login state.
 type fakeLogin struct {
 	user         string
-	life         int
+	instance     int
 	conversation *scram.ServerConversation
 }
 
-// put makes a user, or another one of that name.
+// put creates or recreates a user.
 func (f *fakeLogins) put(user, password string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.users[user] = password
-	f.lives[user]++
+	f.instances[user]++
 }
 
 func (f *fakeLogins) delete(user string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.users, user)
-	f.lives[user]++
+	f.instances[user]++
 }
 
-// refuse is what somebody is told who has not logged in.
-func (f *fakeLogins) refuse(l *fakeLogin, m protocol.Message) *protocol.Error {
+// checkLogin returns the error for a connection that is not logged in.
+func (f *fakeLogins) checkLogin(l *fakeLogin, m protocol.Message) *protocol.Error {
 	switch m.(type) {
 	case *protocol.HelloRequest, *protocol.PingRequest, *protocol.AuthenticateRequest:
 		return nil
@@ -54,7 +54,7 @@ func (f *fakeLogins) refuse(l *fakeLogin, m protocol.Message) *protocol.Error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if _, known := f.users[l.user]; known && f.lives[l.user] == l.life {
+	if _, known := f.users[l.user]; known && f.instances[l.user] == l.instance {
 		return nil
 	}
 	return protocol.NewError(protocol.CodeLoginRequired, "log in first")
@@ -64,7 +64,7 @@ func (f *fakeLogins) step(l *fakeLogin, m *protocol.AuthenticateRequest) (*proto
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	refuse := func() (*protocol.AuthenticateResponse, *protocol.Error) {
-		f.wrong++
+		f.err++
 		return nil, protocol.NewError(protocol.CodeLoginFailed, "the name or the password is wrong")
 	}
 	if m.Mechanism == Plain {
@@ -73,7 +73,7 @@ func (f *fakeLogins) step(l *fakeLogin, m *protocol.AuthenticateRequest) (*proto
 		if len(parts) != 3 || parts[2] == "" || f.users[parts[1]] != parts[2] {
 			return refuse()
 		}
-		l.user, l.life = parts[1], f.lives[parts[1]]
+		l.user, l.instance = parts[1], f.instances[parts[1]]
 		return &protocol.AuthenticateResponse{Done: true, LifetimeMillis: f.lifetime}, nil
 	}
 	if l.conversation == nil {
@@ -98,7 +98,7 @@ func (f *fakeLogins) step(l *fakeLogin, m *protocol.AuthenticateRequest) (*proto
 		}
 		l.conversation = server.NewConversation()
 	}
-	answer, err := l.conversation.Step(string(m.Data))
+	resp, err := l.conversation.Step(string(m.Data))
 	done := l.conversation.Done()
 	switch {
 	case done && f.impostor != "":
@@ -107,9 +107,9 @@ func (f *fakeLogins) step(l *fakeLogin, m *protocol.AuthenticateRequest) (*proto
 		l.conversation = nil
 		return refuse()
 	case !done:
-		return &protocol.AuthenticateResponse{Data: []byte(answer)}, nil
+		return &protocol.AuthenticateResponse{Data: []byte(resp)}, nil
 	}
-	l.user, l.life = l.conversation.Username(), f.lives[l.conversation.Username()]
+	l.user, l.instance = l.conversation.Username(), f.instances[l.conversation.Username()]
 	l.conversation = nil
-	return &protocol.AuthenticateResponse{Data: []byte(answer), Done: true, LifetimeMillis: f.lifetime}, nil
+	return &protocol.AuthenticateResponse{Data: []byte(resp), Done: true, LifetimeMillis: f.lifetime}, nil
 }

@@ -18,7 +18,7 @@ type fakeQueue struct {
 	locks      uint64
 	deleted    bool
 	delay      time.Duration // of Acquire responses with records
-	refusal    protocol.Code // of partition 1 in Acquire responses, if it is not 0
+	brokerErr  protocol.Code // of partition 1 in Acquire responses, if it is not 0
 	// fault is called for each Acknowledge request; nil serves them all.
 	fault func(*protocol.AcknowledgeRequest) fault
 	// requests has the acknowledgements of each request, such as "[accept 0/1+2]".
@@ -95,21 +95,21 @@ func (q *fakeQueue) acquire(s *fakeSession, correlation uint64, m *protocol.Acqu
 	for waiting := true; ; {
 		q.broker.mu.Lock()
 		response, changed, deleted := &protocol.AcquireResponse{Deliveries: q.lock(m.MaxRecords)}, q.broker.changed, q.deleted
-		delay, refusal := q.delay, q.refusal
+		delay, brokerErr := q.delay, q.brokerErr
 		q.broker.mu.Unlock()
 		if len(response.Deliveries) > 0 {
 			pass(delay)
 		}
-		if refusal != 0 {
-			failed := protocol.Delivery{Topic: "t", Partition: 1, Err: protocol.NewError(refusal, "refused")}
+		if brokerErr != 0 {
+			failed := protocol.Delivery{Topic: "t", Partition: 1, Err: protocol.NewError(brokerErr, "refused")}
 			response.Deliveries = append(response.Deliveries, failed)
 		}
 		switch {
 		case deleted:
-			s.answer(protocol.EncodeError(correlation, protocol.NewError(protocol.CodeUnknownQueue, "deleted")))
+			s.respond(protocol.EncodeError(correlation, protocol.NewError(protocol.CodeUnknownQueue, "deleted")))
 			return
 		case len(response.Deliveries) > 0 || !waiting:
-			s.answer(protocol.EncodeResponse(correlation, response))
+			s.respond(protocol.EncodeResponse(correlation, response))
 			return
 		}
 		select {
@@ -177,7 +177,7 @@ func (q *fakeQueue) acknowledge(s *fakeSession, correlation uint64, m *protocol.
 			if f.held != nil {
 				<-f.held
 			}
-			s.answer(protocol.EncodeResponse(correlation, response))
+			s.respond(protocol.EncodeResponse(correlation, response))
 		}()
 	}
 	return !f.cutAfter

@@ -14,23 +14,24 @@ import (
 	"troupe/partitions/id"
 )
 
-// fakeBroker is a broker of one node in memory that keeps the protocol's promises, idempotence among them. Faults say what
-// happens to a produce instead.
+// fakeBroker is an in-memory broker that keeps the protocol's guarantees, including idempotence.
+// Tests can inject faults into produce requests.
 type fakeBroker struct {
 	limits protocol.Limits
-	// fault is asked before each produce, with its number from 1; nil serves them all.
+	// fault is called before each produce request with its number, starting at 1. nil serves them
+	// all.
 	fault func(n int, r *protocol.ProduceRequest) fault
 
 	mu         sync.Mutex
-	full       bool          // turns new connections away
+	full       bool          // throttles new connections
 	down       bool          // refuses connections
-	diskFull   bool          // refuses new topics
-	refused    int           // new topics, for that
-	hasty      bool          // lets no fetch wait for more than a millisecond
-	topicBytes int           // largest batch that a topic takes; 0: the broker's limit
-	tooLarge   int           // produces refused for that
-	latest     id.Timestamp  // the latest time that topics take; 0: any
-	deaf       chan struct{} // not nil: no session reads a further request until it is closed
+	diskFull   bool          // rejects new topics
+	refused    int           // number of topics rejected for that reason
+	hasty      bool          // ends every fetch's wait after a millisecond
+	topicBytes int           // the topics' batch limit; 0 for the broker's
+	tooLarge   int           // number of produce requests rejected for that reason
+	latest     id.Timestamp  // the latest timestamp that topics accept; 0 for any
+	deaf       chan struct{} // if not nil, sessions stop reading requests until it is closed
 	topics     map[string]*fakeTopic
 	nextTopic  id.TopicID
 	producers  id.Producer
@@ -38,14 +39,14 @@ type fakeBroker struct {
 	fetches    int
 	dials      int
 	nodes      map[string]*fakeNode            // by address; nil: one node that answers at every address
-	sent       map[string]map[id.Producer]bool // under which producer ids each value ever came
+	sent       map[string]map[id.Producer]bool // the producer IDs under which each value was sent
 	changed    chan struct{}                   // closed and replaced whenever a partition grows
 	open       map[*fakeSession]struct{}
 	traced     []string   // the requests that came with a trace context: API and trace
 	group      *fakeGroup // nil: there are none
 	onFetch    func()     // if not nil, called under mu before each fetch is served
 	describes  int
-	logins     *fakeLogins // nil: nobody is asked for one
+	logins     *fakeLogins // nil if no login is required
 
 	coordinator *fakeCoordinator // nil for a broker without transactions
 	queue       *fakeQueue       // nil for a broker without queues
@@ -71,11 +72,11 @@ type appended struct {
 	epoch       int16
 }
 
-// fault is what becomes of one produce.
+// fault is what happens to one produce request.
 type fault struct {
-	code      protocol.Code // answer this, not done; 0: serve
-	end       id.Offset     // of the log, as the details of code tell
-	term      id.Term       // of the leader that answers code
+	code      protocol.Code // return this error without appending; 0 to serve it
+	end       id.Offset     // the log end in the error's details
+	term      id.Term       // term of the leader that returns the error
 	cutBefore bool          // drop the connection before appending
 	cutAfter  bool          // append, and drop the connection instead of answering
 	silent    bool          // neither append nor answer
@@ -95,7 +96,7 @@ func (b *fakeBroker) create(topic string, partitions int) {
 	b.topics[topic] = t
 }
 
-// grow adds partitions to a topic, until it has so many.
+// grow increases a topic's partition count to partitions.
 func (b *fakeBroker) grow(topic string, partitions int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -134,9 +135,9 @@ func (b *fakeBroker) dial(_ context.Context, _, address string) (net.Conn, error
 	if b.full {
 		go func() {
 			_, _ = protocol.ReadFrame(ours, protocol.DefaultFrameBytes)
-			refusal := protocol.NewError(protocol.CodeThrottled, "there are 3 connections, as many as there may be")
-			refusal.Details = protocol.Details{Limit: "connections", WaitMillis: 100}
-			buffers := net.Buffers(protocol.EncodeError(0, refusal))
+			brokerErr := protocol.NewError(protocol.CodeThrottled, "there are 3 connections, as many as there may be")
+			brokerErr.Details = protocol.Details{Limit: "connections", WaitMillis: 100}
+			buffers := net.Buffers(protocol.EncodeError(0, brokerErr))
 			_, _ = buffers.WriteTo(ours)
 			_ = ours.Close()
 		}()
@@ -200,10 +201,10 @@ func (s *fakeSession) serve() {
 		if err != nil {
 			return
 		}
-		if s.node != nil && !s.node.hears(h) {
+		if s.node != nil && !s.node.receive(h) {
 			continue
 		}
-		if hears := s.broker.hears(); hears != nil && h.API != protocol.APIHello {
+		if hears := s.broker.readGate(); hears != nil && h.API != protocol.APIHello {
 			<-hears
 		}
 		m := h.API.NewRequest()
@@ -214,11 +215,11 @@ func (s *fakeSession) serve() {
 			s.broker.mu.Unlock()
 		}
 		if err != nil {
-			s.answer(protocol.EncodeError(h.Correlation, protocol.NewError(protocol.CodeInvalidRequest, "%v", err)))
+			s.respond(protocol.EncodeError(h.Correlation, protocol.NewError(protocol.CodeInvalidRequest, "%v", err)))
 			continue
 		}
-		if e := s.broker.logins.refuse(&s.login, m); e != nil {
-			s.answer(protocol.EncodeError(h.Correlation, e))
+		if e := s.broker.logins.checkLogin(&s.login, m); e != nil {
+			s.respond(protocol.EncodeError(h.Correlation, e))
 			continue
 		}
 		if f, ok := m.(*protocol.FetchRequest); ok {
@@ -231,7 +232,7 @@ func (s *fakeSession) serve() {
 	}
 }
 
-// deafen has the broker keep its connections open and take nothing from them, for the rest of the test.
+// deafen makes the broker keep its connections open but stop reading, for the rest of the test.
 func (b *fakeBroker) deafen(t *testing.T) {
 	deaf := make(chan struct{})
 	t.Cleanup(func() { close(deaf) })
@@ -240,14 +241,14 @@ func (b *fakeBroker) deafen(t *testing.T) {
 	b.deaf = deaf
 }
 
-func (b *fakeBroker) hears() chan struct{} {
+func (b *fakeBroker) readGate() chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.deaf
 }
 
-// answer writes from a goroutine of its own: a pipe has no buffer.
-func (s *fakeSession) answer(f protocol.Frame) {
+// respond writes from a separate goroutine, because a pipe has no buffer.
+func (s *fakeSession) respond(f protocol.Frame) {
 	if s.node.silent() {
 		return
 	}
@@ -269,40 +270,40 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 	if handled, connected := b.queue.handle(s, correlation, m); handled {
 		return connected
 	}
-	var answer protocol.Message
+	var resp protocol.Message
 	switch m := m.(type) {
 	case *protocol.HelloRequest:
-		answer = &protocol.HelloResponse{Version: "fake", APIs: s.node.versions(), Limits: b.limits}
+		resp = &protocol.HelloResponse{Version: "fake", APIs: s.node.versions(), Limits: b.limits}
 	case *protocol.PingRequest:
-		answer = &protocol.PingResponse{}
+		resp = &protocol.PingResponse{}
 	case *protocol.AuthenticateRequest:
 		step, e := b.logins.step(&s.login, m)
 		if e != nil {
-			s.answer(protocol.EncodeError(correlation, e))
+			s.respond(protocol.EncodeError(correlation, e))
 			return true
 		}
-		answer = step
+		resp = step
 	case *protocol.InitProducerRequest:
 		b.producers++
-		answer = &protocol.InitProducerResponse{Producer: b.producers}
+		resp = &protocol.InitProducerResponse{Producer: b.producers}
 	case *protocol.MetadataRequest:
-		answer = s.node.metadata(b.metadata(m))
+		resp = s.node.metadata(b.metadata(m))
 	case *protocol.CreateTopicRequest:
 		if e := s.node.noCatalog(); e != nil {
-			s.answer(protocol.EncodeError(correlation, e))
+			s.respond(protocol.EncodeError(correlation, e))
 			return true
 		}
 		if b.diskFull {
 			b.refused++
-			s.answer(protocol.EncodeError(correlation, protocol.NewError(protocol.CodeDiskFull, "a fault")))
+			s.respond(protocol.EncodeError(correlation, protocol.NewError(protocol.CodeDiskFull, "a fault")))
 			return true
 		}
 		b.create(m.Topic, int(m.Partitions))
-		answer = &protocol.CreateTopicResponse{Topic: m.Topic, TopicID: b.topics[m.Topic].id, Partitions: m.Partitions}
+		resp = &protocol.CreateTopicResponse{Topic: m.Topic, TopicID: b.topics[m.Topic].id, Partitions: m.Partitions}
 	case *protocol.DescribeTopicRequest:
-		answer = b.describe(m)
+		resp = b.describe(m)
 	case *protocol.ListOffsetsRequest:
-		answer = b.listOffsets(m)
+		resp = b.listOffsets(m)
 	case *protocol.ProduceRequest:
 		b.produces++
 		var f fault
@@ -314,14 +315,14 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 			return true
 		case f.cutBefore:
 			return false
-		case s.node.refusal(m.Topic, m.Partitions[0].Partition) != nil:
-			answer = produced(protocol.ProducedPartition{Partition: m.Partitions[0].Partition, Err: s.node.refusal(m.Topic, m.Partitions[0].Partition), BaseOffset: -1})
+		case s.node.leaderError(m.Topic, m.Partitions[0].Partition) != nil:
+			resp = produced(protocol.ProducedPartition{Partition: m.Partitions[0].Partition, Err: s.node.leaderError(m.Topic, m.Partitions[0].Partition), BaseOffset: -1})
 		case f.code != 0:
-			refusal := protocol.NewError(f.code, "a fault")
-			refusal.Details.LogEnd = f.end
-			answer = produced(protocol.ProducedPartition{Partition: m.Partitions[0].Partition, Err: refusal, BaseOffset: -1, Term: f.term})
+			brokerErr := protocol.NewError(f.code, "a fault")
+			brokerErr.Details.LogEnd = f.end
+			resp = produced(protocol.ProducedPartition{Partition: m.Partitions[0].Partition, Err: brokerErr, BaseOffset: -1, Term: f.term})
 		default:
-			answer = produced(b.produce(m))
+			resp = produced(b.produce(m))
 		}
 		if f.cutAfter {
 			return false
@@ -330,7 +331,7 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 			go func() {
 				select {
 				case <-f.held:
-					s.answer(protocol.EncodeResponse(correlation, answer))
+					s.respond(protocol.EncodeResponse(correlation, resp))
 				case <-s.over:
 				}
 			}()
@@ -341,10 +342,10 @@ func (s *fakeSession) handle(correlation uint64, m protocol.Message) bool {
 			b.group.handle(s, correlation, m)
 			return true
 		}
-		s.answer(protocol.EncodeError(correlation, protocol.NewError(protocol.CodeUnknownAPI, "the fake has no %v", m.API())))
+		s.respond(protocol.EncodeError(correlation, protocol.NewError(protocol.CodeUnknownAPI, "the fake has no %v", m.API())))
 		return true
 	}
-	s.answer(protocol.EncodeResponse(correlation, answer))
+	s.respond(protocol.EncodeResponse(correlation, resp))
 	return true
 }
 
@@ -353,24 +354,24 @@ func produced(p protocol.ProducedPartition) *protocol.ProduceResponse {
 }
 
 func (b *fakeBroker) metadata(m *protocol.MetadataRequest) *protocol.MetadataResponse {
-	answer := &protocol.MetadataResponse{Nodes: []protocol.MetadataNode{{Node: 1, Gateway: "fake:1", Alive: true}}}
+	resp := &protocol.MetadataResponse{Nodes: []protocol.MetadataNode{{Node: 1, Gateway: "fake:1", Alive: true}}}
 	for _, name := range m.Topics {
-		about := protocol.MetadataTopic{Topic: name}
+		meta := protocol.MetadataTopic{Topic: name}
 		if t := b.topics[name]; t != nil {
-			about.TopicID = t.id
+			meta.TopicID = t.id
 			for i := range t.partitions {
-				about.Partitions = append(about.Partitions, protocol.MetadataPartition{Partition: int32(i), Leader: 1, Replicas: []id.Node{1}})
+				meta.Partitions = append(meta.Partitions, protocol.MetadataPartition{Partition: int32(i), Leader: 1, Replicas: []id.Node{1}})
 			}
 		} else {
-			about.Err = protocol.NewError(protocol.CodeUnknownTopic, "no topic %s", name)
+			meta.Err = protocol.NewError(protocol.CodeUnknownTopic, "no topic %s", name)
 		}
-		answer.Topics = append(answer.Topics, about)
+		resp.Topics = append(resp.Topics, meta)
 	}
-	return answer
+	return resp
 }
 
 func (b *fakeBroker) listOffsets(m *protocol.ListOffsetsRequest) *protocol.ListOffsetsResponse {
-	answer := new(protocol.ListOffsetsResponse)
+	resp := new(protocol.ListOffsetsResponse)
 	for _, q := range m.Partitions {
 		p := &b.topics[q.Topic].partitions[q.Partition]
 		l := protocol.ListedOffset{Topic: q.Topic, Partition: q.Partition, Offset: p.start, Time: -1, LogStart: p.start, HighWatermark: p.next, Term: p.term}
@@ -386,9 +387,9 @@ func (b *fakeBroker) listOffsets(m *protocol.ListOffsetsRequest) *protocol.ListO
 				}
 			}
 		}
-		answer.Partitions = append(answer.Partitions, l)
+		resp.Partitions = append(resp.Partitions, l)
 	}
-	return answer
+	return resp
 }
 
 func (b *fakeBroker) produce(m *protocol.ProduceRequest) protocol.ProducedPartition {
@@ -414,7 +415,7 @@ func (b *fakeBroker) produce(m *protocol.ProduceRequest) protocol.ProducedPartit
 		return refuse(protocol.CodeInvalidBatch)
 	}
 	if b.latest > 0 && h.MaxTimestamp > b.latest {
-		return b.refuseTimes(in.Batch, out)
+		return b.rejectTimes(in.Batch, out)
 	}
 	p := &t.partitions[in.Partition]
 	out.Term = p.term
@@ -456,8 +457,8 @@ func (b *fakeBroker) produce(m *protocol.ProduceRequest) protocol.ProducedPartit
 	return out
 }
 
-// refuseTimes names the first record that is dated too late.
-func (b *fakeBroker) refuseTimes(in []byte, out protocol.ProducedPartition) protocol.ProducedPartition {
+// rejectTimes reports the first record whose timestamp is too late.
+func (b *fakeBroker) rejectTimes(in []byte, out protocol.ProducedPartition) protocol.ProducedPartition {
 	records, _ := batch.Decode(nil, in, 1<<26)
 	at := slices.IndexFunc(records, func(r batch.Record) bool { return r.Timestamp > b.latest })
 	out.Err = protocol.NewError(protocol.CodeInvalidBatch, "record %d is dated too late", at)
@@ -481,12 +482,12 @@ func (s *fakeSession) fetch(correlation uint64, m *protocol.FetchRequest) {
 	defer timer.Stop()
 	for last := false; ; {
 		s.broker.mu.Lock()
-		answer, full := s.broker.fetched(m)
-		full = s.node.refuse(answer) || full
+		resp, full := s.broker.fetched(m)
+		full = s.node.rejectFetch(resp) || full
 		changed := s.broker.changed
 		s.broker.mu.Unlock()
 		if full || last || m.MinBytes == 0 {
-			s.answer(protocol.EncodeResponse(correlation, answer))
+			s.respond(protocol.EncodeResponse(correlation, resp))
 			return
 		}
 		select {
@@ -499,8 +500,8 @@ func (s *fakeSession) fetch(correlation uint64, m *protocol.FetchRequest) {
 	}
 }
 
-func (b *fakeBroker) fetched(m *protocol.FetchRequest) (answer *protocol.FetchResponse, full bool) {
-	answer = new(protocol.FetchResponse)
+func (b *fakeBroker) fetched(m *protocol.FetchRequest) (resp *protocol.FetchResponse, full bool) {
+	resp = new(protocol.FetchResponse)
 	for _, q := range m.Partitions {
 		p := &b.topics[q.Topic].partitions[q.Partition]
 		f := protocol.FetchedPartition{Topic: q.Topic, Partition: q.Partition, LogStart: p.start, HighWatermark: p.next, Term: p.term, NextOffset: q.Offset}
@@ -518,7 +519,7 @@ func (b *fakeBroker) fetched(m *protocol.FetchRequest) (answer *protocol.FetchRe
 			f.Batches, f.NextOffset, full = append(f.Batches, stored), h.NextOffset(), true
 			size += len(stored)
 		}
-		answer.Partitions = append(answer.Partitions, f)
+		resp.Partitions = append(resp.Partitions, f)
 	}
-	return answer, full
+	return resp, full
 }

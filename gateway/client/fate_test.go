@@ -14,17 +14,18 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Sent and never answered: nobody knows. Never sent: certainly not done.
+// A record that was sent without a response has an unknown outcome. One that was never sent
+// definitely failed.
 func TestDeliveryTimeout(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.fault = func(int, *protocol.ProduceRequest) fault { return fault{silent: true} }
 		c := b.client(t, WithDeliveryTimeout(10*time.Second))
 		start := time.Now()
 		err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("lost")})
-		var told *Error
-		if !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, ErrDeliveryTimeout) || !errors.As(err, &told) ||
-			told.Code() != protocol.CodeOutcomeUnknown || told.Retriable() || told.Outcome() != protocol.Unknown {
+		var e *Error
+		if !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, ErrDeliveryTimeout) || !errors.As(err, &e) ||
+			e.Code() != protocol.CodeOutcomeUnknown || e.Retriable() || e.Outcome() != protocol.Unknown {
 			t.Fatalf("sent and never answered: %v", err)
 		}
 		if took := time.Since(start); took != 10*time.Second {
@@ -51,15 +52,16 @@ func TestDeliveryTimeout(t *testing.T) {
 	})
 }
 
-// After the answer to one batch is lost for good, those sent after it are unknown too; later ones are not.
+// If the response to a batch is permanently lost, the batches in flight behind it are unknown too.
+// Later ones are not.
 func TestUnknownSpreadsToWhatWasSentAfter(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{silent: n <= 5} }
 		c := b.client(t, WithBatchBytes(1), WithDeliveryTimeout(10*time.Second))
-		var fates []error
+		var results []error
 		for i := range 8 {
-			if err := c.Produce(t.Context(), &Record{Topic: "t", Value: []byte(value(i))}, func(_ *Record, err error) { fates = append(fates, err) }); err != nil {
+			if err := c.Produce(t.Context(), &Record{Topic: "t", Value: []byte(value(i))}, func(_ *Record, err error) { results = append(results, err) }); err != nil {
 				t.Fatal(err)
 			}
 			pass(time.Second)
@@ -67,7 +69,7 @@ func TestUnknownSpreadsToWhatWasSentAfter(t *testing.T) {
 		if err := c.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		for i, err := range fates {
+		for i, err := range results {
 			if unknown := errors.Is(err, ErrOutcomeUnknown); unknown != (i < 5) || (i >= 5 && err != nil) {
 				t.Errorf("record %d: %v", i, err)
 			}
@@ -78,9 +80,10 @@ func TestUnknownSpreadsToWhatWasSentAfter(t *testing.T) {
 	})
 }
 
-// A refused batch leaves a gap in the sequence: what follows goes under another producer id, once and in order.
+// A rejected batch leaves a gap in the sequence. Later batches use a new producer ID, and are
+// appended once and in order.
 func TestRefusedBatchDoesNotStopOthers(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		next := make(chan struct{})
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault {
@@ -93,21 +96,21 @@ func TestRefusedBatchDoesNotStopOthers(t *testing.T) {
 			return fault{}
 		}
 		c := b.client(t, WithBatchBytes(1))
-		var fates []error
+		var results []error
 		for i := range 10 {
-			if err := c.Produce(t.Context(), &Record{Topic: "t", Value: []byte(value(i))}, func(_ *Record, err error) { fates = append(fates, err) }); err != nil {
+			if err := c.Produce(t.Context(), &Record{Topic: "t", Value: []byte(value(i))}, func(_ *Record, err error) { results = append(results, err) }); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if err := c.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		for i, err := range fates {
+		for i, err := range results {
 			if refused := errors.Is(err, protocol.CodeBatchTooLarge); refused != (i == 2) {
 				t.Errorf("record %d: %v", i, err)
 			}
 		}
-		want := append(wanted(2), wanted(10)[3:]...)
+		want := append(wantValues(2), wantValues(10)[3:]...)
 		if d := cmp.Diff(want, b.values(t, "t", 0)); d != "" {
 			t.Error(d)
 		}
@@ -120,25 +123,25 @@ func (b *fakeBroker) forgetProducers() {
 	clear(b.topics["t"].partitions[0].producers)
 }
 
-// What a partition refuses because it has forgotten the producer, and what is in flight behind, is surely not appended: it
-// goes again under another id, in order.
+// If a partition has forgotten the producer, the rejected batch and those behind it are definitely
+// not appended. They are resent in order under a new ID.
 func TestForgottenProducerTakesAnotherID(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t, WithBatchBytes(1))
 		allDelivered(t, produceEach(t, c, 2), 2)
 		b.forgetProducers()
-		var fates []error
+		var results []error
 		for i := range 8 {
-			if err := c.Produce(t.Context(), &Record{Topic: "t", Value: []byte(value(i + 2))}, func(_ *Record, err error) { fates = append(fates, err) }); err != nil {
+			if err := c.Produce(t.Context(), &Record{Topic: "t", Value: []byte(value(i + 2))}, func(_ *Record, err error) { results = append(results, err) }); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if err := c.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		allDelivered(t, fates, 8)
-		if d := cmp.Diff(wanted(10), b.values(t, "t", 0)); d != "" {
+		allDelivered(t, results, 8)
+		if d := cmp.Diff(wantValues(10), b.values(t, "t", 0)); d != "" {
 			t.Error(d)
 		}
 		if err := c.ProduceExpect(t.Context(), "t", 0, 10, &Record{Value: []byte(value(10))}); err != nil {
@@ -148,16 +151,16 @@ func TestForgottenProducerTakesAnotherID(t *testing.T) {
 		if err := c.ProduceExpect(t.Context(), "t", 0, 11, &Record{Value: []byte(value(11))}); err != nil {
 			t.Errorf("with an expected end: %v", err)
 		}
-		if d := cmp.Diff(wanted(12), b.values(t, "t", 0)); d != "" {
+		if d := cmp.Diff(wantValues(12), b.values(t, "t", 0)); d != "" {
 			t.Error(d)
 		}
 	})
 }
 
-// A partition that forgot the producer cannot tell whether it has the batch from an earlier send whose answer got lost:
-// unknown, and never sent under a new id.
+// A partition that forgot the producer cannot detect a duplicate of an attempt whose response was
+// lost. The outcome is unknown, and the batch is never sent under a new ID.
 func TestForgottenProducerLeavesUnknownWhatWasSentBefore(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t)
 		allDelivered(t, produceEach(t, c, 2), 2)
@@ -174,16 +177,16 @@ func TestForgottenProducerLeavesUnknownWhatWasSentBefore(t *testing.T) {
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("next")}); err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(append(wanted(2), "once", "next"), b.values(t, "t", 0)); d != "" {
+		if d := cmp.Diff(append(wantValues(2), "once", "next"), b.values(t, "t", 0)); d != "" {
 			t.Error(d)
 		}
 		b.sentOnce(t)
 	})
 }
 
-// Without idempotence a lost answer is unknown at once: nothing is sent twice.
+// Without idempotence, a lost response is an unknown outcome at once. Nothing is sent twice.
 func TestLeaderAcksAreNotSentAgain(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{cutAfter: n == 1} }
 		c := b.client(t, WithAcks(protocol.AcksLeader))
@@ -200,7 +203,7 @@ func TestLeaderAcksAreNotSentAgain(t *testing.T) {
 }
 
 func TestTopicRecreated(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t)
 		allDelivered(t, produceEach(t, c, 2), 2)
@@ -221,7 +224,7 @@ func TestTopicRecreated(t *testing.T) {
 }
 
 func TestBatchAboveTheBrokersLimitFailsHere(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.limits.BatchBytes = 5000
 		c := b.client(t)
@@ -234,7 +237,7 @@ func TestBatchAboveTheBrokersLimitFailsHere(t *testing.T) {
 }
 
 func TestCloseSettlesEverything(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 2)
 		b.fault = func(int, *protocol.ProduceRequest) fault { return fault{silent: true} }
 		c := b.client(t)
@@ -257,24 +260,26 @@ func TestCloseSettlesEverything(t *testing.T) {
 	})
 }
 
-// A broker that stops answering is given up after the request timeout, and the batch goes again on a new connection.
+// The connection to an unresponsive broker is closed after the request timeout, and the batch is
+// resent on a new one.
 func TestSilentBrokerIsLeft(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{silent: n == 1} }
 		c := b.client(t, WithRequestTimeout(5*time.Second))
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte(value(0))}); err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(wanted(1), b.values(t, "t", 0)); d != "" || b.produces != 2 {
+		if d := cmp.Diff(wantValues(1), b.values(t, "t", 0)); d != "" || b.produces != 2 {
 			t.Errorf("%d produces: %s", b.produces, d)
 		}
 	})
 }
 
-// After a refusal nothing is sent until all in flight is answered and the pause is over: it would be out of order.
+// After a rejection, nothing is sent until all batches in flight have results and the backoff is
+// over. It would be out of order.
 func TestNothingIsSentWhileOneMustGoAgain(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		first, second := make(chan struct{}), make(chan struct{})
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault {
@@ -304,57 +309,58 @@ func TestNothingIsSentWhileOneMustGoAgain(t *testing.T) {
 		if err := c.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(wanted(5), b.values(t, "t", 0)); d != "" {
+		if d := cmp.Diff(wantValues(5), b.values(t, "t", 0)); d != "" {
 			t.Error(d)
 		}
 	})
 }
 
 func TestDecideRetry(t *testing.T) {
-	first, behind, doubtful := &producerBatch{alone: true}, &producerBatch{}, &producerBatch{alone: true, maybe: true}
-	refusal := func(c protocol.Code) error { return protocol.NewError(c, "refused") }
+	first, behind, doubtful := &producerBatch{alone: true}, &producerBatch{}, &producerBatch{alone: true, maybeAppended: true}
+	brokerErr := func(c protocol.Code) error { return protocol.NewError(c, "refused") }
 	lost := fmt.Errorf("reset: %w", errLost)
 	for _, c := range []struct {
-		name       string
-		err        error
-		p          *producerBatch
-		idempotent bool
-		want       retryDecision
-		maybe      bool
+		name          string
+		err           error
+		p             *producerBatch
+		idempotent    bool
+		want          retryDecision
+		maybeAppended bool
 	}{
 		{"fine", nil, first, true, delivered, false},
 		{"not sent", errNotSent, first, false, sendAgain, false},
 		{"lost", lost, first, true, sendAgain, true},
 		{"lost, not idempotent", lost, first, false, failed, true},
-		{"there already", refusal(protocol.CodeDuplicate), first, true, delivered, false},
-		{"no leader", refusal(protocol.CodeNotLeader), first, false, sendAgain, false},
-		{"unknown", refusal(protocol.CodeOutcomeUnknown), first, true, sendAgain, true},
-		{"unknown, not idempotent", refusal(protocol.CodeOutcomeUnknown), first, false, failed, true},
-		{"overtaken", refusal(protocol.CodeOutOfOrderSequence), behind, true, sendAgain, false},
-		{"gap", refusal(protocol.CodeOutOfOrderSequence), first, true, sendRenewed, false},
-		{"gap, and perhaps appended", refusal(protocol.CodeOutOfOrderSequence), doubtful, true, failed, false},
-		{"overtaken by the first", refusal(protocol.CodeUnknownProducer), behind, true, sendAgain, false},
-		{"forgotten", refusal(protocol.CodeUnknownProducer), first, true, sendRenewed, false},
-		{"forgotten, and perhaps appended", refusal(protocol.CodeUnknownProducer), doubtful, true, failed, false},
-		{"fenced", refusal(protocol.CodeFencedProducer), first, true, failed, false},
-		{"too large", refusal(protocol.CodeBatchTooLarge), first, true, failed, false},
-		{"several too large", refusal(protocol.CodeBatchTooLarge), &producerBatch{promises: make([]promise, 2)}, false, sendSplit, false},
-		{"broken broker", refusal(protocol.CodeInternal), first, true, failed, true},
+		{"there already", brokerErr(protocol.CodeDuplicate), first, true, delivered, false},
+		{"no leader", brokerErr(protocol.CodeNotLeader), first, false, sendAgain, false},
+		{"unknown", brokerErr(protocol.CodeOutcomeUnknown), first, true, sendAgain, true},
+		{"unknown, not idempotent", brokerErr(protocol.CodeOutcomeUnknown), first, false, failed, true},
+		{"overtaken", brokerErr(protocol.CodeOutOfOrderSequence), behind, true, sendAgain, false},
+		{"gap", brokerErr(protocol.CodeOutOfOrderSequence), first, true, sendRenewed, false},
+		{"gap, and perhaps appended", brokerErr(protocol.CodeOutOfOrderSequence), doubtful, true, failed, false},
+		{"overtaken by the first", brokerErr(protocol.CodeUnknownProducer), behind, true, sendAgain, false},
+		{"forgotten", brokerErr(protocol.CodeUnknownProducer), first, true, sendRenewed, false},
+		{"forgotten, and perhaps appended", brokerErr(protocol.CodeUnknownProducer), doubtful, true, failed, false},
+		{"fenced", brokerErr(protocol.CodeFencedProducer), first, true, failed, false},
+		{"too large", brokerErr(protocol.CodeBatchTooLarge), first, true, failed, false},
+		{"several too large", brokerErr(protocol.CodeBatchTooLarge), &producerBatch{promises: make([]promise, 2)}, false, sendSplit, false},
+		{"broken broker", brokerErr(protocol.CodeInternal), first, true, failed, true},
 		{"a code to come", &protocol.Error{Code: 999, Retriable: true}, first, true, sendAgain, true},
 	} {
 		if got := decideRetry(c.err, c.p, c.idempotent); got != c.want {
 			t.Errorf("%s: decided %d, want %d", c.name, got, c.want)
 		}
-		if got := mayHaveHappened(c.err); got != c.maybe {
-			t.Errorf("%s: may have happened %v, want %v", c.name, got, c.maybe)
+		if got := mayHaveHappened(c.err); got != c.maybeAppended {
+			t.Errorf("%s: may have happened %v, want %v", c.name, got, c.maybeAppended)
 		}
 	}
 }
 
-// A batch that may be appended is looked for where a leader refuses it that was deposed; one that leads is believed.
+// If a deposed leader rejects a batch that may have been appended, the client retries. It trusts
+// the current leader.
 func TestExpectationRefusedByADeposedLeader(t *testing.T) {
 	for term, want := range map[id.Term]error{6: nil, 7: protocol.CodeOffsetMismatch} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			b.topics["t"].partitions[0].term = 7
 			b.fault = func(n int, _ *protocol.ProduceRequest) fault {

@@ -43,8 +43,9 @@ type Fetched struct {
 	Err error
 }
 
-// isNews reports whether a program that has consumed up to an offset needs to see f.
-func (f *Fetched) isNews(consumed id.Offset) bool {
+// hasUpdate reports whether f should be returned to a program that has consumed up to the given
+// offset.
+func (f *Fetched) hasUpdate(consumed id.Offset) bool {
 	return len(f.Records) > 0 || len(f.Gaps) > 0 || f.Err != nil || consumed < f.HighWatermark && f.HighWatermark <= f.Next
 }
 

@@ -30,22 +30,22 @@ type Group struct {
 	name     string
 	settings groupSettings
 	reader   *reader
-	ctx      context.Context // ended by Close with ErrClosed, or with the reason why the member is out of the group for good
+	ctx      context.Context // canceled by Close with ErrClosed, or with the fatal error that ended the membership
 	stop     context.CancelCauseFunc
 	ended    sync.WaitGroup
-	news     chan struct{} // capacity 1: the assignment has changed
-	commits  chan struct{} // capacity 1: held during a commit, so that committed offsets never go back
+	changed  chan struct{} // capacity 1: signals assignmentLoop
+	commits  chan struct{} // capacity 1: held during a commit, so that committed offsets never decrease
 
-	mu        sync.Mutex
-	member    string
-	epoch     int32 // 0: the member is not in the group
-	every     time.Duration
-	heard     time.Time            // when the last answered heartbeat was sent; the broker counts the session from there or later
-	wanted    map[share]id.TopicID // the partitions that the broker has assigned, with the topic's id
-	shares    map[share]*progress  // the partitions that the member reads, or has yet to give up
-	lost      []*progress          // partitions that GroupRevoked has yet to hear of
-	unread    []Fetched            // what was left when a loop over Records ended
-	interrupt context.CancelFunc   // ends a waiting heartbeat, because there is something to report
+	mu                sync.Mutex
+	member            string
+	epoch             int32 // 0: the member is not in the group
+	heartbeatInterval time.Duration
+	lastHeartbeat     time.Time                     // send time of the last successful heartbeat; the broker's session starts no earlier
+	assignment        map[topicPartition]id.TopicID // the partitions that the broker has assigned, with their topic IDs
+	shares            map[topicPartition]*progress  // the partitions that the member consumes or has yet to release
+	lost              []*progress                   // lost partitions that have yet to be reported to GroupRevoked
+	unread            []Fetched                     // records left over when a loop over Records exited early
+	interrupt         context.CancelFunc            // cancels a waiting heartbeat, so that the next one reports a change
 
 	transactional bool // the last poll was by Transact, so only its commit makes records processed
 	inTransaction bool // Transact has polled and not yet returned
@@ -55,18 +55,18 @@ type Group struct {
 type GroupOption func(*groupSettings)
 
 type groupSettings struct {
-	topics    []string
-	pattern   string
-	from      Position
-	instance  string
-	assignor  string
-	session   time.Duration
-	rebalance time.Duration
-	every     time.Duration
-	manual    bool
-	resume    func(ctx context.Context, topic string, partition int32) (id.Offset, error)
-	assigned  func(map[string][]int32)
-	revoked   func(map[string][]int32, bool)
+	topics         []string
+	pattern        string
+	from           Position
+	instance       string
+	assignor       string
+	session        time.Duration
+	rebalance      time.Duration
+	commitInterval time.Duration
+	manual         bool
+	resume         func(ctx context.Context, topic string, partition int32) (id.Offset, error)
+	assigned       func(map[string][]int32)
+	revoked        func(map[string][]int32, bool)
 }
 
 // GroupPattern also subscribes to every topic whose entire name matches the RE2 regular expression
@@ -119,8 +119,8 @@ func GroupResume(next func(ctx context.Context, topic string, partition int32) (
 
 // GroupAssigned sets a function that is called with newly assigned partitions, keyed by topic. The
 // function must not call methods of the [Group].
-func GroupAssigned(told func(partitions map[string][]int32)) GroupOption {
-	return func(s *groupSettings) { s.assigned = told }
+func GroupAssigned(f func(partitions map[string][]int32)) GroupOption {
+	return func(s *groupSettings) { s.assigned = f }
 }
 
 // GroupRevoked sets a function that is called with revoked partitions, keyed by topic. If lost is
@@ -128,8 +128,8 @@ func GroupAssigned(told func(partitions map[string][]int32)) GroupOption {
 // the member was unreachable for too long and other members may already be consuming them.
 //
 // The function must not call methods of the [Group]. It is not called by [Group.Close].
-func GroupRevoked(told func(partitions map[string][]int32, lost bool)) GroupOption {
-	return func(s *groupSettings) { s.revoked = told }
+func GroupRevoked(f func(partitions map[string][]int32, lost bool)) GroupOption {
+	return func(s *groupSettings) { s.revoked = f }
 }
 
 // Group joins the named consumer group and subscribes to topics, which need not exist yet. It
@@ -140,7 +140,7 @@ func GroupRevoked(told func(partitions map[string][]int32, lost bool)) GroupOpti
 // OTHER_GROUP_KIND if Kafka clients are using the group, and NOT_AUTHORIZED if access is denied to
 // the group or to all of the topics.
 func (c *Client) Group(ctx context.Context, name string, topics []string, options ...GroupOption) (*Group, error) {
-	s := groupSettings{topics: topics, session: 45 * time.Second, rebalance: 5 * time.Minute, every: time.Second}
+	s := groupSettings{topics: topics, session: 45 * time.Second, rebalance: 5 * time.Minute, commitInterval: time.Second}
 	for _, option := range options {
 		option(&s)
 	}
@@ -148,21 +148,21 @@ func (c *Client) Group(ctx context.Context, name string, topics []string, option
 		return nil, fmt.Errorf("group %s: at least one topic or a pattern is required: %w", name, ErrOption)
 	}
 	g := &Group{
-		client: c, name: name, settings: s, member: rand.Text(), shares: map[share]*progress{}, news: make(chan struct{}, 1), commits: make(chan struct{}, 1),
+		client: c, name: name, settings: s, member: rand.Text(), shares: map[topicPartition]*progress{}, changed: make(chan struct{}, 1), commits: make(chan struct{}, 1),
 	}
 	g.ctx, g.stop = context.WithCancelCause(c.closing)
 	g.reader = newReader(c)
-	g.reader.over, g.reader.holes = g.ctx.Done(), true
-	again := func(err error) bool {
-		return askAgain(err) || s.instance != "" && errors.Is(err, protocol.CodeInstanceInUse)
+	g.reader.done, g.reader.holes = g.ctx.Done(), true
+	mayRetry := func(err error) bool {
+		return retryIdempotent(err) || s.instance != "" && errors.Is(err, protocol.CodeInstanceInUse)
 	}
-	var answer protocol.GroupHeartbeatResponse
-	if err := c.cluster.persist(ctx, g.action("join"), g.heartbeat(0), &answer, again); err != nil {
+	var resp protocol.GroupHeartbeatResponse
+	if err := c.cluster.callWithRetry(ctx, g.action("join"), g.heartbeat(0), &resp, mayRetry); err != nil {
 		g.stop(err)
 		return nil, err
 	}
-	g.told(&answer, time.Now())
-	for _, task := range []func(){g.attend, g.follow, g.commitAlways} {
+	g.applyAssignment(&resp, time.Now())
+	for _, task := range []func(){g.heartbeatLoop, g.assignmentLoop, g.commitLoop} {
 		g.ended.Add(1)
 		if !c.run(func() { defer g.ended.Done(); task() }) {
 			return nil, fmt.Errorf("group %s: %w", name, ErrClosed)
@@ -174,7 +174,8 @@ func (c *Client) Group(ctx context.Context, name string, topics []string, option
 	return g, nil
 }
 
-// deniedAll returns an error if the member may not see any of its topics. To the group such topics do not exist, so the member would wait for ever.
+// deniedAll returns an error if the user is denied access to all of the subscribed topics. The
+// group treats such topics as nonexistent, so the member would wait forever.
 func (g *Group) deniedAll(ctx context.Context) (err error) {
 	if g.settings.pattern != "" {
 		return nil
@@ -203,14 +204,14 @@ func (g *Group) Poll(ctx context.Context) Fetches {
 	}
 	g.setTransactional(false)
 	if !g.settings.manual {
-		g.mark()
+		g.markProcessed()
 	}
 	return g.poll(ctx)
 }
 
-// poll waits for records. No earlier ones are being processed.
+// poll waits for records. The program must have finished with all earlier ones.
 func (g *Group) poll(ctx context.Context) Fetches {
-	g.turn()
+	g.beginPoll()
 	for g.ctx.Err() == nil {
 		partitions, more := g.take()
 		if len(partitions) > 0 {
@@ -251,7 +252,7 @@ func (g *Group) Records(ctx context.Context) iter.Seq2[*Record, error] {
 						return
 					}
 					if !g.passed(r) {
-						break // others may read the rest already
+						break // another member may already be consuming the rest
 					}
 				}
 				if p.Err != nil && !yield(nil, p.Err) {
@@ -264,7 +265,7 @@ func (g *Group) Records(ctx context.Context) iter.Seq2[*Record, error] {
 				return
 			}
 			if !g.settings.manual {
-				g.mark() // gaps, too
+				g.markProcessed() // also covers trailing gaps
 			}
 		}
 	}
@@ -280,14 +281,14 @@ func (g *Group) Commit(ctx context.Context, records ...*Record) error {
 	if err := g.checkNoTransaction("commit offsets of"); err != nil {
 		return err
 	}
-	own := len(records) > 0 || g.mark()
+	own := len(records) > 0 || g.markProcessed()
 	for _, r := range records {
 		own = g.processed(r) && own
 	}
 	if err := g.commit(ctx, func(*progress) bool { return true }); err != nil || own {
 		return err
 	}
-	return explain(g.action("commit offsets of"), protocol.NewError(protocol.CodeUnknownMember,
+	return wrapError(g.action("commit offsets of"), protocol.NewError(protocol.CodeUnknownMember,
 		"some partitions are no longer assigned to this member"))
 }
 
@@ -297,7 +298,7 @@ func (g *Group) Partitions() map[string][]int32 {
 	defer g.mu.Unlock()
 	var all []*progress
 	for _, p := range g.shares { // any order
-		if p.stage == reads {
+		if p.stage == consuming {
 			all = append(all, p)
 		}
 	}
@@ -325,9 +326,9 @@ func (g *Group) Close() error {
 		return err
 	}
 	request := &protocol.LeaveGroupRequest{Group: g.name, Members: []protocol.LeavingMember{{Member: g.member}}}
-	left := g.client.cluster.persist(ctx, g.action("leave"), request, new(protocol.LeaveGroupResponse), askAgain)
+	left := g.client.cluster.callWithRetry(ctx, g.action("leave"), request, new(protocol.LeaveGroupResponse), retryIdempotent)
 	if errors.Is(left, protocol.CodeUnknownMember) {
-		left = nil // the broker has taken it out before
+		left = nil // the broker has already removed the member
 	}
 	return errors.Join(err, left)
 }

@@ -9,40 +9,40 @@ import (
 	"troupe/partitions/id"
 )
 
-// follow begins to read what the broker has the member read, and gives up the rest, until the group is closed. All functions of the program are
-// called here, one after the other.
-func (g *Group) follow() {
-	defer g.tellLost()
-	again := time.NewTimer(0)
-	defer again.Stop()
+// assignmentLoop starts newly assigned partitions and releases revoked ones, until the group is
+// closed. All of the program's callbacks run here, one at a time.
+func (g *Group) assignmentLoop() {
+	defer g.reportLost()
+	retry := time.NewTimer(0)
+	defer retry.Stop()
 	for failures := 0; ; {
 		select {
-		case <-g.news:
-		case <-again.C:
+		case <-g.changed:
+		case <-retry.C:
 		case <-g.ctx.Done():
 			return
 		}
-		g.tellLost()
+		g.reportLost()
 		g.release()
 		err := g.begin()
 		switch {
 		case err == nil:
 			failures = 0
 			continue
-		case refused(err) && !topicIsGone(err):
+		case isFatal(err) && !topicIsGone(err):
 			g.mu.Lock()
 			g.lose()
 			g.mu.Unlock()
 			g.stop(err)
 			return
 		}
-		again.Reset(backoff(failures, err))
+		retry.Reset(backoff(failures, err))
 		failures++
 	}
 }
 
-// tellLost tells the program of partitions that others may read already.
-func (g *Group) tellLost() {
+// reportLost passes the lost partitions to the GroupRevoked callback.
+func (g *Group) reportLost() {
 	g.mu.Lock()
 	lost := g.lost
 	g.lost = nil
@@ -52,19 +52,19 @@ func (g *Group) tellLost() {
 	}
 }
 
-// release gives up the partitions that are to go, and of which nothing is under way.
+// release commits and gives up the revoked partitions whose records are no longer being processed.
 func (g *Group) release() {
-	goes := func(p *progress) bool { return p.stage == leaving && !p.out }
-	if len(g.those(goes)) == 0 {
+	releasable := func(p *progress) bool { return p.stage == revoking && !p.polled }
+	if len(g.filter(releasable)) == 0 {
 		return
 	}
-	// Where that fails, whoever reads next reads some records again.
-	_ = g.commit(g.ctx, goes)
+	// If the commit fails, the next owner consumes some records again.
+	_ = g.commit(g.ctx, releasable)
 	g.mu.Lock()
 	var released []*progress
 	for _, p := range g.shares { // any order
-		if goes(p) {
-			p.told = false
+		if releasable(p) {
+			p.announced = false
 			released = append(released, p)
 		}
 	}
@@ -75,24 +75,25 @@ func (g *Group) release() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, p := range released {
-		if g.shares[p.share] == p {
-			delete(g.shares, p.share)
+		if g.shares[p.topicPartition] == p {
+			delete(g.shares, p.topicPartition)
 		}
 	}
-	g.hurry()
+	g.interruptHeartbeat()
 }
 
-// begin reads partitions from where the group has come to, or from where it is to begin. An error is of what could not be begun yet.
+// begin starts consuming the assigned partitions that are not started yet. It returns the errors of
+// those that it could not start.
 func (g *Group) begin() error {
 	topics := map[id.TopicID][]*progress{}
 	g.mu.Lock()
-	for s, topicID := range g.wanted { // any order
+	for s, topicID := range g.assignment { // any order
 		p := g.shares[s]
 		if p == nil {
-			p = &progress{share: s, topicID: topicID, deleted: NoOffset}
+			p = &progress{topicPartition: s, topicID: topicID, deleted: NoOffset}
 			g.shares[s] = p
 		}
-		if p.stage == begins {
+		if p.stage == starting {
 			topics[topicID] = append(topics[topicID], p)
 		}
 	}
@@ -104,7 +105,7 @@ func (g *Group) begin() error {
 	return failed
 }
 
-// beginTopic begins partitions of one topic.
+// beginTopic starts partitions of one topic.
 func (g *Group) beginTopic(all []*progress) error {
 	name, topicID := all[0].topic, all[0].topicID
 	numbers := make([]int32, len(all))
@@ -119,26 +120,26 @@ func (g *Group) beginTopic(all []*progress) error {
 		return err
 	}
 	if t.id != topicID || !t.has(numbers) {
-		return explain(g.action("consume in"), protocol.NewError(protocol.CodeNotReady,
+		return wrapError(g.action("consume in"), protocol.NewError(protocol.CodeNotReady,
 			"the client's metadata for topic %s does not match the group's assignment yet", name))
 	}
-	places, err := g.places(t, all, numbers)
+	places, err := g.startPositions(t, all, numbers)
 	if err != nil {
 		return err
 	}
 
-	// Meanwhile the broker may have given them to somebody else.
-	still := func(p *progress, s shareStage) bool { return g.shares[p.share] == p && p.stage == s }
+	// The broker may have reassigned them in the meantime.
+	still := func(p *progress, s assignmentStage) bool { return g.shares[p.topicPartition] == p && p.stage == s }
 	var fresh []*progress
 	g.mu.Lock()
 	for i, p := range all {
-		if !still(p, begins) {
+		if !still(p, starting) {
 			continue
 		}
-		p.stage, p.deleted, p.rewound = reads, NoOffset, false
-		p.committed, p.done, p.handed = min(places[i].committed, places[i].next), places[i].next, places[i].next
-		if !p.told {
-			p.told = true
+		p.stage, p.deleted, p.rewound = consuming, NoOffset, false
+		p.committed, p.done, p.returned = min(places[i].committed, places[i].next), places[i].next, places[i].next
+		if !p.announced {
+			p.announced = true
 			fresh = append(fresh, p)
 		}
 	}
@@ -149,8 +150,8 @@ func (g *Group) beginTopic(all []*progress) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, p := range all {
-		if still(p, reads) {
-			g.reader.read(t, []int32{p.partition}, []id.Offset{p.handed}, false)
+		if still(p, consuming) {
+			g.reader.read(t, []int32{p.partition}, []id.Offset{p.returned}, false)
 		}
 	}
 	return nil
@@ -165,37 +166,39 @@ func (t *topic) has(numbers []int32) bool {
 	return true
 }
 
-// place is where to begin in a partition.
-type place struct {
+// startPosition is where to start consuming a partition.
+type startPosition struct {
 	next      id.Offset
-	committed id.Offset // NoOffset: the group has committed nothing
+	committed id.Offset // NoOffset if the group has committed nothing
 }
 
-// places returns where to begin in each partition: where the program says, else where the group has come to, else where GroupFrom says.
-func (g *Group) places(t *topic, all []*progress, numbers []int32) ([]place, error) {
+// startPositions returns where to start in each partition: at the offset from GroupResume, else at
+// the committed offset, else at the GroupFrom position.
+func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]startPosition, error) {
 	request := &protocol.GroupOffsetsRequest{Group: g.name, Partitions: []protocol.GroupPartitions{{Topic: t.name, TopicID: t.id, Partitions: numbers}}}
-	answer := new(protocol.GroupOffsetsResponse)
+	resp := new(protocol.GroupOffsetsResponse)
 	// The request waits while a transaction has pending offsets. It must hold up neither the commits on
 	// its connection nor, with retries of its own, the release of other partitions.
-	if err := g.client.cluster.request(g.ctx, forGroup, "", request, answer); refused(err) {
-		return nil, explain(g.action("look up offsets of"), err)
+	if err := g.client.cluster.request(g.ctx, forGroup, "", request, resp); isFatal(err) {
+		return nil, wrapError(g.action("look up offsets of"), err)
 	} else if err != nil {
 		return nil, err
 	}
-	if len(answer.Offsets) != len(numbers) {
-		return nil, explain(g.action("look up offsets of"), protocol.NewError(protocol.CodeInternal,
-			"requested %d partitions but the response has %d", len(numbers), len(answer.Offsets)))
+	if len(resp.Offsets) != len(numbers) {
+		return nil, wrapError(g.action("look up offsets of"), protocol.NewError(protocol.CodeInternal,
+			"requested %d partitions but the response has %d", len(numbers), len(resp.Offsets)))
 	}
-	places := make([]place, len(numbers))
+	places := make([]startPosition, len(numbers))
 	var fresh []int32 // numbers
 	var at []int      // their indexes
 	for i, p := range all {
-		committed := answer.Offsets[i].Offset
-		places[i] = place{committed, committed}
+		committed := resp.Offsets[i].Offset
+		places[i] = startPosition{committed, committed}
 		if g.settings.resume != nil {
 			next, err := g.settings.resume(g.ctx, t.name, p.partition)
 			if err != nil {
-				return nil, fmt.Errorf("resume %s/%d: %v", t.name, p.partition, err) // the program's own affair, whatever code it has
+				// %v, because a code in the program's own error must not affect the group
+				return nil, fmt.Errorf("resume %s/%d: %v", t.name, p.partition, err)
 			}
 			if next != NoOffset {
 				places[i].next = next
@@ -222,7 +225,7 @@ func (g *Group) places(t *topic, all []*progress, numbers []int32) ([]place, err
 			places[i].next = from.offset
 		}
 		if from.kind == atStart && places[i].committed == NoOffset {
-			places[i].committed = places[i].next // whoever comes next begins at the start, too
+			places[i].committed = places[i].next // nothing to commit: the next owner also begins at the start
 		}
 	}
 	return places, nil

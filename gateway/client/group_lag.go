@@ -13,7 +13,7 @@ import (
 // It fails with UNKNOWN_API if the broker is too old to report lag.
 func (c *Client) GroupLag(ctx context.Context, req protocol.GroupLagRequest) (*protocol.GroupLagResponse, error) {
 	resp := new(protocol.GroupLagResponse)
-	if err := c.cluster.look(ctx, "look up consumer lag", &req, resp); err != nil {
+	if err := c.cluster.query(ctx, "look up consumer lag", &req, resp); err != nil {
 		return nil, err
 	}
 	return resp, nil

@@ -10,10 +10,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// groupWait bounds how long a broker holds a heartbeat that has no news.
+// groupWait bounds how long a broker holds a heartbeat while the assignment is unchanged.
 const groupWait = 5 * time.Second
 
-// heartbeat makes the next one; the answer may wait so long for news.
+// heartbeat builds the next request. The broker may hold it for wait.
 func (g *Group) heartbeat(wait time.Duration) *protocol.GroupHeartbeatRequest {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -36,9 +36,9 @@ func (g *Group) heartbeat(wait time.Duration) *protocol.GroupHeartbeatRequest {
 	return request
 }
 
-// attend sends heartbeats, until the group is closed or the member is out of it for good. It waits for nothing else: a program that takes its time
-// stays a member.
-func (g *Group) attend() {
+// heartbeatLoop sends heartbeats until the group is closed or a fatal error occurs. It never waits
+// for the program, so a slow program remains a member.
+func (g *Group) heartbeatLoop() {
 	for failures := 0; ; failures++ {
 		err := g.beat()
 		if err == nil {
@@ -51,7 +51,8 @@ func (g *Group) attend() {
 	}
 }
 
-// beat sends a heartbeat and takes its answer. It returns earlier when there is news for the broker, and when the session ends.
+// beat sends one heartbeat and applies the response. It returns early if interruptHeartbeat is
+// called or the session expires.
 func (g *Group) beat() error {
 	ctx, cancel := context.WithCancel(g.ctx)
 	defer cancel()
@@ -60,70 +61,70 @@ func (g *Group) beat() error {
 	sent := time.Now()
 	ends := sent.Add(g.settings.session)
 	if g.epoch != 0 {
-		ends = g.heard.Add(g.settings.session)
+		ends = g.lastHeartbeat.Add(g.settings.session)
 	}
-	wait := min(g.every, groupWait)
+	wait := min(g.heartbeatInterval, groupWait)
 	g.mu.Unlock()
-	patient, done := context.WithDeadline(ctx, ends)
+	deadlineCtx, done := context.WithDeadline(ctx, ends)
 	defer done()
-	answer := new(protocol.GroupHeartbeatResponse)
-	err := g.client.cluster.request(patient, forGroup, "", g.heartbeat(wait), answer)
+	resp := new(protocol.GroupHeartbeatResponse)
+	err := g.client.cluster.request(deadlineCtx, forGroup, "", g.heartbeat(wait), resp)
 	switch {
 	case err == nil:
-		g.told(answer, sent)
+		g.applyAssignment(resp, sent)
 	case ctx.Err() != nil && g.ctx.Err() == nil:
-		return nil // the next one says more, and is told the same
+		return nil // interrupted: the next heartbeat reports the change and gets the same assignment
 	}
 	return err
 }
 
-// hurry has the next heartbeat sent at once. g.mu is held.
-func (g *Group) hurry() {
+// interruptHeartbeat makes the next heartbeat go out at once. The caller holds g.mu.
+func (g *Group) interruptHeartbeat() {
 	if g.interrupt != nil {
 		g.interrupt()
 	}
 }
 
-// told takes what the broker has the member read from now on. What is not named is given up.
-func (g *Group) told(answer *protocol.GroupHeartbeatResponse, sent time.Time) {
+// applyAssignment applies a heartbeat response. Partitions that it does not list are revoked.
+func (g *Group) applyAssignment(resp *protocol.GroupHeartbeatResponse, sent time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.epoch, g.heard = answer.Epoch, sent
-	g.every = time.Duration(answer.HeartbeatMillis) * time.Millisecond
-	g.wanted = map[share]id.TopicID{}
-	for _, named := range answer.Partitions {
+	g.epoch, g.lastHeartbeat = resp.Epoch, sent
+	g.heartbeatInterval = time.Duration(resp.HeartbeatMillis) * time.Millisecond
+	g.assignment = map[topicPartition]id.TopicID{}
+	for _, named := range resp.Partitions {
 		for _, number := range named.Partitions {
-			g.wanted[share{named.Topic, number}] = named.TopicID
+			g.assignment[topicPartition{named.Topic, number}] = named.TopicID
 		}
 	}
 	for s, p := range g.shares { // any order
-		topicID, keeps := g.wanted[s]
+		topicID, keeps := g.assignment[s]
 		switch {
-		case keeps && topicID == p.topicID || p.stage == leaving || p.stage == lapsed:
-		case !p.told:
+		case keeps && topicID == p.topicID || p.stage == revoking || p.stage == lapsed:
+		case !p.announced:
 			delete(g.shares, s)
 		default:
-			p.stage = leaving
+			p.stage = revoking
 			g.reader.forget(s.topic, []int32{s.partition})
 		}
 	}
 	g.notify()
 }
 
-// notify has follow look at what there is to begin or to give up.
+// notify wakes assignmentLoop.
 func (g *Group) notify() {
 	select {
-	case g.news <- struct{}{}:
+	case g.changed <- struct{}{}:
 	default:
 	}
 }
 
-// recover does what an error of a heartbeat asks for. It returns false where the member is out of the group for good.
+// recover handles the error of a heartbeat. It returns false if the error is fatal.
 func (g *Group) recover(err error) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	var refusal *protocol.Error
-	switch refused := errors.As(err, &refusal); {
+	var brokerErr *protocol.Error
+	switch rejected := errors.As(err, &brokerErr); {
 	case errors.Is(err, protocol.CodeUnknownMember):
 		g.lose()
 		g.member = rand.Text()
@@ -131,31 +132,33 @@ func (g *Group) recover(err error) bool {
 		// Joining again would not show whether another member had the partitions in the meantime.
 		g.lose()
 	case errors.Is(err, protocol.CodeStaleMember):
-		g.epoch = 0 // the broker tells the newest
-	case permanent(err), refused && !refusal.Retriable && refusal.Code != protocol.CodeOutcomeUnknown:
+		g.epoch = 0 // the next response has the current epoch
+	case permanent(err), rejected && !brokerErr.Retriable && brokerErr.Code != protocol.CodeOutcomeUnknown:
 		g.lose()
-		g.stop(explain(g.action("send heartbeat to"), err))
+		g.stop(wrapError(g.action("send heartbeat to"), err))
 		return false
-	case g.epoch != 0 && time.Since(g.heard) >= g.settings.session:
-		// The broker may have been away for as long: then the member has its partitions still, and is told so under the same id.
+	case g.epoch != 0 && time.Since(g.lastHeartbeat) >= g.settings.session:
+		// The broker may have been down for as long. In that case the member still owns its
+		// partitions, and gets them back by rejoining with the same ID.
 		g.lose()
 	}
 	return true
 }
 
-// lose stops reading at once: others may read the partitions already. The member joins anew. g.mu is held.
+// lose stops consuming at once, because other members may already own the partitions. The next
+// heartbeat rejoins the group. The caller holds g.mu.
 func (g *Group) lose() {
 	for s, p := range g.shares { // any order
 		g.reader.forget(s.topic, []int32{s.partition})
-		if p.told {
-			p.told = false
+		if p.announced {
+			p.announced = false
 			g.lost = append(g.lost, p)
 		}
 		p.stage = lapsed
-		if !p.out {
+		if !p.polled {
 			delete(g.shares, s)
 		}
 	}
-	g.wanted, g.epoch = nil, 0
+	g.assignment, g.epoch = nil, 0
 	g.notify()
 }

@@ -11,67 +11,68 @@ import (
 	"troupe/partitions/id"
 )
 
-// share is a partition that a member reads.
-type share struct {
+// topicPartition identifies a partition by topic name and number.
+type topicPartition struct {
 	topic     string
 	partition int32
 }
 
-// shareStage is what a member does with a partition.
+// assignmentStage is the state of a partition in a member.
 //
-//	begins ──► reads ──► leaving ──► (given up)
-//	   ▲         │
-//	   └─────────┘ what was to be read next is deleted
+//	starting ──► consuming ──► revoking ──► (released)
+//	   ▲             │
+//	   └─────────────┘ the next record was deleted
 //
-// From each of them it lapses when the member was out of reach for too long.
-type shareStage uint8
+// Any stage changes to lapsed if the member was unreachable for too long.
+type assignmentStage uint8
 
 const (
-	begins  shareStage = iota // it is being found out where
-	reads                     // what comes is handed out
-	leaving                   // another member is to have it: nothing more is handed out
-	lapsed                    // others may read it already, and something that was handed out is under way: until that is over it is not begun anew
+	starting  assignmentStage = iota // the start position is being looked up
+	consuming                        // Poll returns its records
+	revoking                         // being moved to another member; Poll returns no more records
+	lapsed                           // lost while polled records are being processed; not restarted until they are done
 )
 
-// progress is how far a member has come in a partition. Group.mu guards it.
+// progress is a member's position in a partition. Group.mu guards it.
 //
-// Invariant: committed ≤ done ≤ handed.
+// Invariant: committed ≤ done ≤ returned.
 type progress struct {
-	share
-	topicID   id.TopicID // of the topic with that name
-	stage     shareStage
-	told      bool      // the program was told of it by GroupAssigned, and not yet by GroupRevoked
-	out       bool      // something that Poll returned may be under way
-	committed id.Offset // NoOffset: nothing
-	done      id.Offset // of the next record that is not processed
-	handed    id.Offset // of the next record that Poll has not returned
-	deleted   id.Offset // where reading found the next record deleted: it is not begun there again, nor before; else NoOffset
+	topicPartition
+	topicID   id.TopicID // ID of the topic when the partition was assigned
+	stage     assignmentStage
+	announced bool      // reported to GroupAssigned, and not yet to GroupRevoked
+	polled    bool      // records that Poll returned may still be being processed
+	committed id.Offset // NoOffset if nothing is committed
+	done      id.Offset // offset of the next unprocessed record
+	returned  id.Offset // offset of the next record that Poll has not returned
+	deleted   id.Offset // offset that was found deleted, or NoOffset; a restart must begin above it
 	rewound   bool      // a transaction has aborted: reading resumes at done if nothing is committed
 }
 
-// turn begins the next Poll: nothing that was handed out before is under way.
-func (g *Group) turn() {
+// beginPoll records that the program has finished with all records returned so far.
+func (g *Group) beginPoll() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for s, p := range g.shares { // any order
-		p.out = false
+		p.polled = false
 		switch {
 		case p.stage == lapsed:
 			delete(g.shares, s)
-		case p.stage == reads && p.deleted != NoOffset:
-			p.stage = begins
-		case p.stage != leaving:
+		case p.stage == consuming && p.deleted != NoOffset:
+			p.stage = starting
+		case p.stage != revoking:
 			continue
 		}
 		g.notify()
 	}
 	g.unread = slices.DeleteFunc(g.unread, func(f Fetched) bool {
-		p := g.shares[share{f.Topic, f.Partition}]
-		return p == nil || p.stage != reads
+		p := g.shares[topicPartition{f.Topic, f.Partition}]
+		return p == nil || p.stage != consuming
 	})
 }
 
-// take returns what is ready of the partitions that the member reads, and a channel that is closed when there is more.
+// take returns what has been fetched from the partitions being consumed, and a channel that is
+// closed when there is more.
 func (g *Group) take() ([]Fetched, <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -79,30 +80,31 @@ func (g *Group) take() ([]Fetched, <-chan struct{}) {
 	ready := append(g.unread, fetched...)
 	g.unread = nil
 	ready = slices.DeleteFunc(ready, func(f Fetched) bool {
-		p := g.shares[share{f.Topic, f.Partition}]
-		if p == nil || p.stage != reads || topicIsGone(f.Err) && len(f.Records) == 0 {
+		p := g.shares[topicPartition{f.Topic, f.Partition}]
+		if p == nil || p.stage != consuming || topicIsGone(f.Err) && len(f.Records) == 0 {
 			return true
 		}
-		before := p.handed
-		p.handed = max(p.handed, f.Next)
-		if !f.isNews(before) {
+		before := p.returned
+		p.returned = max(p.returned, f.Next)
+		if !f.hasUpdate(before) {
 			// Only markers and aborted records. If retention deleted them while the committed offset is
 			// below them, the next member would report a loss.
 			if p.done == before && !g.settings.manual && !g.transactional {
-				p.done = p.handed
+				p.done = p.returned
 			}
 			return true
 		}
 		if errors.Is(f.Err, protocol.CodeOffsetOutOfRange) {
-			p.deleted = p.handed
+			p.deleted = p.returned
 		}
-		p.out = true
+		p.polled = true
 		return false
 	})
 	return ready, more
 }
 
-// putBack keeps for the next Poll what a loop over Records was left before: the first partition's records from one on, and all of the others.
+// putBack saves what a loop over Records did not reach, for the next Poll: the first partition's
+// records from index from, and all of the other partitions.
 func (g *Group) putBack(rest []Fetched, from int) {
 	if len(rest) == 0 {
 		return
@@ -111,55 +113,58 @@ func (g *Group) putBack(rest []Fetched, from int) {
 	defer g.mu.Unlock()
 	rest[0].Records = rest[0].Records[from:]
 	for _, f := range rest {
-		p := g.shares[share{f.Topic, f.Partition}]
+		p := g.shares[topicPartition{f.Topic, f.Partition}]
 		if p == nil || p.stage == lapsed || len(f.Records) == 0 && f.Err == nil {
 			continue
 		}
 		if len(f.Records) > 0 {
-			p.handed = min(p.handed, f.Records[0].Offset)
+			p.returned = min(p.returned, f.Records[0].Offset)
 		}
-		p.deleted = NoOffset // the error comes again
+		p.deleted = NoOffset // the error will be returned again
 		g.unread = append(g.unread, f)
 	}
 }
 
-// mark counts everything that was handed out as processed. It returns false if some of it is not the member's any more.
-func (g *Group) mark() bool {
+// markProcessed marks all returned records as processed. It returns false if the member has lost
+// one of their partitions.
+func (g *Group) markProcessed() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	own := true
 	for _, p := range g.shares { // any order
-		p.done = p.handed
+		p.done = p.returned
 		own = own && p.stage != lapsed
 	}
 	return own
 }
 
-// processed counts a record as processed, and all before it. It returns false if the partition is not the member's any more.
+// processed marks r and all earlier records as processed. It returns false if the member no longer
+// owns the partition.
 func (g *Group) processed(r *Record) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p := g.shares[share{r.Topic, r.Partition}]
-	if p == nil || p.stage == lapsed || r.Offset >= p.handed {
+	p := g.shares[topicPartition{r.Topic, r.Partition}]
+	if p == nil || p.stage == lapsed || r.Offset >= p.returned {
 		return false
 	}
 	p.done = max(p.done, r.Offset+1)
 	return true
 }
 
-// passed notes that a loop over Records has gone on behind a record. It returns false if the partition is not the member's any more.
+// passed is called when a loop over Records advances past r. It returns false if the member no
+// longer owns the partition.
 func (g *Group) passed(r *Record) bool {
 	if !g.settings.manual {
 		return g.processed(r)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p := g.shares[share{r.Topic, r.Partition}]
+	p := g.shares[topicPartition{r.Topic, r.Partition}]
 	return p != nil && p.stage != lapsed
 }
 
-// those returns some of the partitions, in any order.
-func (g *Group) those(which func(*progress) bool) []*progress {
+// filter returns the partitions that match, in any order.
+func (g *Group) filter(which func(*progress) bool) []*progress {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var all []*progress
@@ -171,21 +176,22 @@ func (g *Group) those(which func(*progress) bool) []*progress {
 	return all
 }
 
-// commitAlways commits what is processed, again and again.
-func (g *Group) commitAlways() {
-	ticker := time.NewTicker(g.settings.every)
+// commitLoop commits the processed offsets periodically.
+func (g *Group) commitLoop() {
+	ticker := time.NewTicker(g.settings.commitInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			_ = g.commit(g.ctx, func(*progress) bool { return true }) // what could not be, the next round tries again
+			_ = g.commit(g.ctx, func(*progress) bool { return true }) // the next tick retries after an error
 		case <-g.ctx.Done():
 			return
 		}
 	}
 }
 
-// commit commits what is processed of some partitions, until it is on disk, the context ends, or the request timeout is over.
+// commit commits the processed offsets of the partitions that match. It retries until they are on
+// disk, ctx is done or the request timeout expires.
 func (g *Group) commit(ctx context.Context, which func(*progress) bool) error {
 	select {
 	case g.commits <- struct{}{}:
@@ -195,57 +201,59 @@ func (g *Group) commit(ctx context.Context, which func(*progress) bool) error {
 	}
 	deadline := time.Now().Add(g.client.settings.requestTimeout)
 	for attempt := 0; ; attempt++ {
-		request, asked := g.due(which)
-		if len(asked) == 0 {
+		request, parts := g.commitRequest(which)
+		if len(parts) == 0 {
 			return nil
 		}
-		answer := new(protocol.CommitOffsetsResponse)
-		err := g.client.cluster.persist(ctx, g.action("commit offsets of"), request, answer, askAgain)
+		resp := new(protocol.CommitOffsetsResponse)
+		err := g.client.cluster.callWithRetry(ctx, g.action("commit offsets of"), request, resp, retryIdempotent)
 		if err == nil {
-			err = g.committed(request, asked, answer)
+			err = g.applyCommit(request, parts, resp)
 		}
-		if err == nil && len(asked) == protocol.MaxPartitions {
+		if err == nil && len(parts) == protocol.MaxPartitions {
 			continue // there may be more
 		}
-		// The member reaches a new epoch with its next heartbeat, and may commit then.
+		// The member gets the new epoch with its next heartbeat, and can commit then.
 		if !errors.Is(err, protocol.CodeStaleMember) || time.Now().After(deadline) || wait(ctx, g.client.closing, backoff(attempt, nil)) != nil {
 			return err
 		}
 	}
 }
 
-// due makes a request of what is processed and not committed.
-func (g *Group) due(which func(*progress) bool) (*protocol.CommitOffsetsRequest, []*progress) {
+// commitRequest builds a request for the offsets that are processed but not committed, and returns
+// it with their partitions.
+func (g *Group) commitRequest(which func(*progress) bool) (*protocol.CommitOffsetsRequest, []*progress) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	request := &protocol.CommitOffsetsRequest{Group: g.name, Member: g.member, Instance: g.settings.instance, Epoch: g.epoch}
-	var asked []*progress
+	var parts []*progress
 	for _, p := range g.shares { // any order
-		if p.stage != lapsed && p.done > p.committed && which(p) && len(asked) < protocol.MaxPartitions {
-			asked = append(asked, p)
+		if p.stage != lapsed && p.done > p.committed && which(p) && len(parts) < protocol.MaxPartitions {
+			parts = append(parts, p)
 			request.Offsets = append(request.Offsets, protocol.OffsetCommit{Topic: p.topic, TopicID: p.topicID, Partition: p.partition, Offset: p.done})
 		}
 	}
-	return request, asked
+	return request, parts
 }
 
-// committed takes an answer, and returns why a partition was refused. One whose topic is no more has nothing to commit.
-func (g *Group) committed(request *protocol.CommitOffsetsRequest, asked []*progress, answer *protocol.CommitOffsetsResponse) error {
-	if len(answer.Offsets) != len(asked) {
-		return explain(g.action("commit offsets of"), protocol.NewError(protocol.CodeInternal,
-			"requested %d partitions but the response has %d", len(asked), len(answer.Offsets)))
+// applyCommit records the committed offsets, and returns an error if a partition was rejected.
+// Errors for deleted topics are ignored.
+func (g *Group) applyCommit(request *protocol.CommitOffsetsRequest, parts []*progress, resp *protocol.CommitOffsetsResponse) error {
+	if len(resp.Offsets) != len(parts) {
+		return wrapError(g.action("commit offsets of"), protocol.NewError(protocol.CodeInternal,
+			"requested %d partitions but the response has %d", len(parts), len(resp.Offsets)))
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	var refused error
-	for i, p := range asked {
-		if e := answer.Offsets[i].Err; e != nil && !topicIsGone(e) {
-			refused = explain(g.action("commit offsets of"), e)
+	var rejected error
+	for i, p := range parts {
+		if e := resp.Offsets[i].Err; e != nil && !topicIsGone(e) {
+			rejected = wrapError(g.action("commit offsets of"), e)
 			continue
 		}
 		p.committed = max(p.committed, request.Offsets[i].Offset)
 	}
-	return refused
+	return rejected
 }
 
 // byName lists partitions by topic.

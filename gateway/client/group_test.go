@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// newGroupBroker has a topic of one partition with n records, and a group.
+// newGroupBroker returns a broker with a group and a topic of one partition with n records.
 func newGroupBroker(t *testing.T, n int) *fakeBroker {
 	b := newFakeBroker("t", 1)
 	b.group = &fakeGroup{offsets: map[int32]id.Offset{}}
@@ -21,7 +21,7 @@ func newGroupBroker(t *testing.T, n int) *fakeBroker {
 	return b
 }
 
-// join joins with the shortest session, and ends with the test.
+// join joins the group with the shortest session timeout. The member is closed with the test.
 func join(t *testing.T, c *Client, options ...GroupOption) *Group {
 	t.Helper()
 	g, err := c.Group(t.Context(), "g", []string{"t"}, append([]GroupOption{GroupSession(6 * time.Second)}, options...)...)
@@ -45,7 +45,7 @@ func next(t *testing.T, g *Group) (offsets []id.Offset) {
 	return offsets
 }
 
-// away cuts the broker off, or brings it back.
+// away makes the broker unreachable, or reachable again.
 func (b *fakeBroker) away(away bool) {
 	b.mu.Lock()
 	b.down = away
@@ -55,9 +55,10 @@ func (b *fakeBroker) away(away bool) {
 	}
 }
 
-// A program may take longer than a session to find out where it was: it stays a member, and reads on when it knows.
+// GroupResume may take longer than a session. The member stays in the group, and consumes once it
+// returns.
 func TestGroupMemberThatTakesItsTime(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newGroupBroker(t, 5)
 		tries := 0
 		g := join(t, b.client(t), GroupResume(func(context.Context, string, int32) (Offset, error) {
@@ -77,11 +78,12 @@ func TestGroupMemberThatTakesItsTime(t *testing.T) {
 	})
 }
 
-// A member that hears nothing for a session stops reading, and goes on where it was when the broker is back.
+// A member without a response for a whole session stops consuming, and resumes when the broker is
+// back.
 func TestGroupMemberOutOfReach(t *testing.T) {
 	for _, silence := range []time.Duration{5 * time.Second, 60 * time.Second} {
 		t.Run(fmt.Sprint(silence), func(t *testing.T) {
-			story(t, func(t *testing.T) {
+			withFakeClock(t, func(t *testing.T) {
 				b := newGroupBroker(t, 4)
 				var lost []time.Duration
 				start := time.Now()
@@ -120,9 +122,10 @@ func TestGroupMemberOutOfReach(t *testing.T) {
 	}
 }
 
-// A broker that was away for longer than a session gives every member a full one: a member that comes back is the same.
+// A broker that was down for longer than a session restarts every session, so a member rejoins with
+// the same ID.
 func TestGroupMemberKeepsItsID(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newGroupBroker(t, 1)
 		g := join(t, b.client(t))
 		next(t, g)
@@ -141,13 +144,14 @@ func TestGroupMemberKeepsItsID(t *testing.T) {
 	})
 }
 
-// Close does not wait for a broker that is away for longer than a request may take, and says what could not be committed.
+// Close waits for an unreachable broker no longer than the request timeout, and reports the failed
+// commit.
 func TestGroupCloseWithoutBroker(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newGroupBroker(t, 2)
 		g := join(t, b.client(t, WithRequestTimeout(10*time.Second)))
 		next(t, g)
-		g.mark()
+		g.markProcessed()
 		b.away(true)
 		start := time.Now()
 		if err := g.Close(); !errors.Is(err, ErrUnreachable) && !errors.Is(err, context.DeadlineExceeded) {
@@ -165,9 +169,10 @@ func TestGroupCloseWithoutBroker(t *testing.T) {
 	})
 }
 
-// What a loop was left before comes next; what it saw counts as processed only then.
+// After an early exit, the next loop continues with the next record. Only then does the last one
+// count as processed.
 func TestGroupRecordsGoOnBehindTheLast(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newGroupBroker(t, 6)
 		g := join(t, b.client(t))
 		var got []id.Offset
@@ -195,9 +200,10 @@ func TestGroupRecordsGoOnBehindTheLast(t *testing.T) {
 	})
 }
 
-// Records that the group had yet to read were deleted: it is told, and goes on with the first that is left.
+// If unconsumed records were deleted, the member reports that and continues with the first
+// remaining record.
 func TestGroupReadsOnAfterRetention(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newGroupBroker(t, 8)
 		b.group.offsets[0] = 2
 		b.topics["t"].partitions[0].start = 5
@@ -211,9 +217,9 @@ func TestGroupReadsOnAfterRetention(t *testing.T) {
 	})
 }
 
-// An instance that comes back before the broker misses it waits for its place.
+// A static member that restarts before its session has expired waits for its instance ID.
 func TestGroupInstanceComesBackSoon(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newGroupBroker(t, 1)
 		b.group.taken = time.Now().Add(4 * time.Second)
 		if got := next(t, join(t, b.client(t), GroupInstance("one"))); !slices.Equal(got, []id.Offset{0}) {

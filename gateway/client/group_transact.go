@@ -45,7 +45,7 @@ func (g *Group) Transact(ctx context.Context, fn func(*Tx, Fetches) error) error
 	}
 	g.client.transactions.release(session)
 	if !g.setTransactional(true) && !g.settings.manual {
-		g.mark() // the records of an earlier Poll
+		g.markProcessed() // the records of an earlier Poll
 	}
 	fetches := g.poll(ctx)
 	if fetches.err != nil {
@@ -101,9 +101,9 @@ func (g *Group) beginTransaction() (polled []polledOffset) {
 	defer g.mu.Unlock()
 	g.inTransaction = true
 	for _, p := range g.shares { // any order
-		if p.out || p.stage == reads && p.handed > p.done {
-			p.out = true
-			polled = append(polled, polledOffset{p, p.handed})
+		if p.polled || p.stage == consuming && p.returned > p.done {
+			p.polled = true
+			polled = append(polled, polledOffset{p, p.returned})
 		}
 	}
 	return polled
@@ -118,15 +118,15 @@ func (g *Group) endTransaction(polled []polledOffset, committed bool) {
 			p.committed, p.done = max(p.committed, p.offset), p.offset
 			continue
 		}
-		p.handed = p.done
-		if p.stage == reads {
-			p.stage, p.rewound = begins, true
+		p.returned = p.done
+		if p.stage == consuming {
+			p.stage, p.rewound = starting, true
 			g.reader.forget(p.topic, []int32{p.partition})
 			g.notify()
 		}
 	}
 	g.mu.Unlock()
-	g.turn()
+	g.beginPoll()
 }
 
 // addOffsets adds the offsets to a transaction. The group's coordinator refuses them if the member
@@ -163,11 +163,11 @@ func (g *Group) sendOffsets(tx *Tx, action string, polled []polledOffset) error 
 		TransactionalID: tx.id, Producer: tx.identity.producer, ProducerEpoch: tx.identity.epoch,
 	}
 	lost := slices.ContainsFunc(polled, func(p polledOffset) bool {
-		return g.shares[p.share] != p.progress || p.stage == lapsed
+		return g.shares[p.topicPartition] != p.progress || p.stage == lapsed
 	})
 	g.mu.Unlock()
 	if lost {
-		return explain(action, protocol.NewError(CodeUnknownMember, "some partitions are no longer assigned to this member"))
+		return wrapError(action, protocol.NewError(CodeUnknownMember, "some partitions are no longer assigned to this member"))
 	}
 	for _, p := range polled {
 		req.Offsets = append(req.Offsets, protocol.OffsetCommit{
@@ -175,16 +175,16 @@ func (g *Group) sendOffsets(tx *Tx, action string, polled []polledOffset) error 
 		})
 	}
 	resp := new(protocol.CommitOffsetsResponse)
-	if err := g.client.cluster.persist(tx.ctx, action, req, resp, repeatable); err != nil {
+	if err := g.client.cluster.callWithRetry(tx.ctx, action, req, resp, repeatable); err != nil {
 		return err
 	}
 	if len(resp.Offsets) != len(polled) {
-		return explain(action, protocol.NewError(CodeInternal,
+		return wrapError(action, protocol.NewError(CodeInternal,
 			"requested %d partitions but the response has %d", len(polled), len(resp.Offsets)))
 	}
 	for _, o := range resp.Offsets {
 		if o.Err != nil && !topicIsGone(o.Err) {
-			return explain(fmt.Sprintf("%s in %s/%d", action, o.Topic, o.Partition), o.Err)
+			return wrapError(fmt.Sprintf("%s in %s/%d", action, o.Topic, o.Partition), o.Err)
 		}
 	}
 	return nil

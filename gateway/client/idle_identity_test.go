@@ -17,7 +17,7 @@ func TestExpiredProducerSurvivesALostConnection(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			story(t, func(t *testing.T) {
+			withFakeClock(t, func(t *testing.T) {
 				b := newFakeBroker("t", 1)
 				b.fault = func(n int, _ *protocol.ProduceRequest) fault {
 					if n == 2 {

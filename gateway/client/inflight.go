@@ -10,56 +10,63 @@ import (
 	"troupe/partitions/id"
 )
 
-// mostInflight is how many batches in flight are safe: a partition remembers the last five of each producer, and recognises no older one that is sent
-// again.
-const mostInflight = 5
+// maxInflight is the maximum number of batches in flight per partition. A partition remembers each
+// producer's last five batches, and cannot detect a duplicate of an older one.
+const maxInflight = 5
 
-// inflight holds the batches that a partitionProducer has sent, and those that it must send again. Only the producer's goroutine uses it.
+// inflight holds the batches that a partitionProducer has sent, and those that it must resend. Only
+// the producer's goroutine uses it.
 //
-// A batch gets its sequence numbers when it is first sent, so a batch that was never sent leaves no gap. After any answer but a success nothing more
-// is sent until everything in flight is answered. Then all undelivered batches are sent again, in order and with the same bytes, so that the broker
-// recognises those that it has.
+// A batch gets its sequence numbers when it is first sent, so a batch that was never sent leaves no
+// gap. After any error, nothing more is sent until every batch in flight has a result. Then all
+// undelivered batches are resent in order and with the same bytes, so that the broker detects
+// duplicates.
 //
-// A batch that fails for good leaves a gap in the sequence, and the producer continues under a new identity. The batches behind it depend on what is
-// known:
-//   - If the failed batch was certainly not appended, the gap keeps them out, too. They are sent again under the new identity.
-//   - If its outcome is unknown, so is theirs, unless they were answered or never sent. They fail as well.
+// A batch that fails permanently leaves a gap in the sequence, and the producer continues under a
+// new identity. What happens to the later batches depends on its outcome:
+//   - If it was definitely not appended, the gap keeps them out too. They are resent under the new
+//     identity.
+//   - If its outcome is unknown, so is theirs, unless they have a definite result or were never
+//     sent. They fail as well.
 //
-// A partition that has forgotten the producer leaves the same gap, but no batch fails: all are sent again under the new identity.
+// A partition that has forgotten the producer causes the same gap, but no batch fails: all are
+// resent under the new identity.
 //
-// A transaction cannot change its identity. There, the first batch that fails ends the producer.
+// A transaction cannot change its identity, so there the first failed batch ends the producer.
 //
-// A batch that is too large for its topic is sent again in parts, which share its sequence numbers. In a batch with records dated too far ahead, only
-// those fail.
+// A batch that is too large for its topic is split, and the parts share its sequence numbers. If
+// some records of a batch have timestamps too far in the future, or lack a required key, only those
+// fail.
 type inflight struct {
-	producer   *partitionProducer
-	identity   identity // zero: the producer has none yet
-	left       bool     // the producer no longer uses the client's common identity
-	sequence   int32    // of the next record
-	used       lastUse
-	sent       []*producerBatch // in flight, in order
-	again      []*producerBatch // to be sent before any new batch, in order
-	halted     bool             // a batch in sent was answered, and not with a success
-	attempts   uint64
-	pause      time.Time // when sending may go on
-	trouble    error     // the last failure; nil after a delivery
-	connection *connection
-	compressor batch.Compressor
+	producer    *partitionProducer
+	identity    identity // zero: the producer has none yet
+	ownIdentity bool     // the producer no longer uses the client's shared identity
+	sequence    int32    // of the next record
+	used        lastUse
+	sent        []*producerBatch // in flight, in order
+	retry       []*producerBatch // to be resent before any new batch, in order
+	halted      bool             // a batch in sent has got an error
+	attempts    uint64
+	pause       time.Time // when sending may resume
+	lastErr     error     // the last failure; nil after a delivery
+	connection  *connection
+	compressor  batch.Compressor
 }
 
-// answer is the outcome of sending a batch once.
-type answer struct {
+// sendResult is the result of one attempt to send a batch.
+type sendResult struct {
 	attempt uint64
 	err     error
 	base    id.Offset
-	term    id.Term // of the leader that answered; 0: unknown
+	term    id.Term // term of the leader that responded; 0 if unknown
 }
 
-// advance does all work that is due. next is when more will be due; zero: only after a wake-up. ended says that the producer has ended.
+// advance does all work that is due. next is when more will be due, or zero if only a wake-up can
+// bring more. ended reports whether the producer has ended.
 func (f *inflight) advance(now time.Time) (next time.Time, ended bool) {
 	for {
-		for _, a := range f.producer.takeAnswers() {
-			f.note(a)
+		for _, a := range f.producer.takeResults() {
+			f.record(a)
 		}
 		f.settle()
 		if _, ended, why := f.producer.state(); ended {
@@ -67,7 +74,7 @@ func (f *inflight) advance(now time.Time) (next time.Time, ended bool) {
 			return time.Time{}, true
 		}
 		f.expire(now)
-		if f.halted || len(f.sent) >= f.most() || now.Before(f.pause) || f.turning() {
+		if f.halted || len(f.sent) >= f.maxBatches() || now.Before(f.pause) || f.leaderChanged() {
 			break
 		}
 		b, later := f.next(now)
@@ -89,16 +96,17 @@ func (f *inflight) advance(now time.Time) (next time.Time, ended bool) {
 	return next, false
 }
 
-func (f *inflight) most() int {
+func (f *inflight) maxBatches() int {
 	if f.idempotent() {
-		return mostInflight
+		return maxInflight
 	}
-	return 1 // without sequence numbers a failure would break the order of several
+	return 1 // without sequence numbers, a retry could reorder batches
 }
 
-// turning tells whether the partition's leader is another broker than the one that has the batches in flight. Then the next batch must wait for their
-// answers: batches on two connections could overtake each other.
-func (f *inflight) turning() bool {
+// leaderChanged reports whether the partition's leader differs from the broker that has the batches
+// in flight. If so, the next batch must wait for their results, because batches on two connections
+// could be reordered.
+func (f *inflight) leaderChanged() bool {
 	if len(f.sent) == 0 || f.connection == nil {
 		return false
 	}
@@ -124,7 +132,7 @@ func (f *inflight) action() string {
 }
 
 func (f *inflight) next(now time.Time) (*producerBatch, time.Time) {
-	if len(f.again) > 0 {
+	if len(f.retry) > 0 {
 		return f.nextAgain(), time.Time{}
 	}
 	b, later := f.producer.take(now)
@@ -132,28 +140,28 @@ func (f *inflight) next(now time.Time) (*producerBatch, time.Time) {
 		return nil, later
 	}
 	if len(f.sent) == 0 && f.idempotent() && f.producer.tx == nil && f.used.renew(&f.identity, &f.sequence) {
-		f.left = true
+		f.ownIdentity = true
 	}
 	if f.isTooLarge(b) {
-		f.again = f.split(b)
+		f.retry = f.split(b)
 		return f.nextAgain(), time.Time{}
 	}
 	return b, time.Time{}
 }
 
 func (f *inflight) nextAgain() *producerBatch {
-	b := f.again[0]
-	f.again = f.again[1:]
+	b := f.retry[0]
+	f.retry = f.retry[1:]
 	return b
 }
 
-// oldest returns when the oldest undelivered batch began: its time runs out first.
+// oldest returns the creation time of the oldest undelivered batch, which expires first.
 func (f *inflight) oldest() time.Time {
 	switch {
 	case len(f.sent) > 0:
-		return f.sent[0].born
-	case len(f.again) > 0:
-		return f.again[0].born
+		return f.sent[0].created
+	case len(f.retry) > 0:
+		return f.retry[0].created
 	}
 	return f.producer.waitingSince()
 }
@@ -164,14 +172,14 @@ func (f *inflight) send(b *producerBatch) {
 		f.sent = append(f.sent, b)
 		return
 	}
-	ctx, cancel := context.WithDeadline(f.producer.client.closing, f.deadline(b.born))
+	ctx, cancel := context.WithDeadline(f.producer.client.closing, f.deadline(b.created))
 	defer cancel()
 	if tx := f.producer.tx; tx != nil {
 		defer context.AfterFunc(tx.ctx, cancel)()
 	}
 	err := f.prepare(ctx)
-	if err != nil && !refused(err) {
-		f.again = append([]*producerBatch{b}, f.again...)
+	if err != nil && !isFatal(err) {
+		f.retry = append([]*producerBatch{b}, f.retry...)
 		f.postpone(b, err)
 		return
 	}
@@ -179,41 +187,41 @@ func (f *inflight) send(b *producerBatch) {
 		err = f.build(b)
 	}
 	if err != nil {
-		// Treat it as if a broker had refused it, so that the batches in flight are settled first.
-		b.answered, b.answer = true, answer{attempt: b.attempt, err: err, base: NoOffset}
+		// Treat it as if a broker had rejected it, so that the batches in flight are settled first.
+		b.completed, b.result = true, sendResult{attempt: b.attempt, err: err, base: NoOffset}
 		f.sent, f.halted = append(f.sent, b), true
 		return
 	}
 	f.attempts++
-	b.attempt, b.alone, b.answered = f.attempts, len(f.sent) == 0, false
+	b.attempt, b.alone, b.completed = f.attempts, len(f.sent) == 0, false
 	var earlier *call
 	if !b.alone {
-		earlier = f.sent[len(f.sent)-1].asked
+		earlier = f.sent[len(f.sent)-1].lastCall
 	}
 	f.sent = append(f.sent, b)
-	attempt, into := b.attempt, new(protocol.ProduceResponse)
+	attempt, resp := b.attempt, new(protocol.ProduceResponse)
 	request := &protocol.ProduceRequest{Topic: f.producer.topic, TopicID: f.producer.topicID, Acks: f.acks(),
 		Partitions: []protocol.ProducePartition{{Partition: f.producer.number, Batch: b.bytes, ExpectEnd: protocol.NoOffset}}}
 	if tx := f.producer.tx; tx != nil {
 		request.TransactionalID = tx.id
 	}
-	b.asked = f.connection.sendTraced(b.trace, earlier, request, into, func(err error) {
-		a := answer{attempt: attempt, err: err, base: NoOffset}
+	b.lastCall = f.connection.sendTraced(b.trace, earlier, request, resp, func(err error) {
+		a := sendResult{attempt: attempt, err: err, base: NoOffset}
 		switch {
 		case err != nil:
-		case len(into.Partitions) != 1:
-			a.err = fmt.Errorf("expected 1 partition in the response, got %d: %w", len(into.Partitions), errLost)
-		case into.Partitions[0].Err != nil:
-			a.err = into.Partitions[0].Err
+		case len(resp.Partitions) != 1:
+			a.err = fmt.Errorf("expected 1 partition in the response, got %d: %w", len(resp.Partitions), errLost)
+		case resp.Partitions[0].Err != nil:
+			a.err = resp.Partitions[0].Err
 		default:
-			a.base, a.term = into.Partitions[0].BaseOffset, into.Partitions[0].Term
+			a.base, a.term = resp.Partitions[0].BaseOffset, resp.Partitions[0].Term
 		}
-		f.producer.answered(a)
+		f.producer.addResult(a)
 	})
 }
 
-// prepare gets a connection and an identity. It keeps the connection while batches are in flight, because batches on two connections could overtake
-// each other.
+// prepare gets a connection and an identity. It keeps the connection while batches are in flight,
+// because batches on two connections could be reordered.
 func (f *inflight) prepare(ctx context.Context) error {
 	if len(f.sent) == 0 {
 		leader, _, _ := f.producer.state()
@@ -229,7 +237,7 @@ func (f *inflight) prepare(ctx context.Context) error {
 	case !f.idempotent():
 		f.identity = anonymous
 	case f.identity != identity{}:
-	case f.left:
+	case f.ownIdentity:
 		fresh, err := f.producer.client.newIdentity(ctx)
 		if err != nil {
 			return err
@@ -245,7 +253,8 @@ func (f *inflight) prepare(ctx context.Context) error {
 	return nil
 }
 
-// build encodes the batch, once for each identity. It refuses a batch that the broker would not accept, with the broker's error.
+// build encodes the batch, once per identity. If the broker would reject the batch, build returns
+// the same error code.
 func (f *inflight) build(b *producerBatch) error {
 	if b.bytes != nil {
 		return nil
@@ -266,10 +275,10 @@ func (f *inflight) build(b *producerBatch) error {
 	if err != nil {
 		return protocol.NewError(protocol.CodeInvalidBatch, "%v", err)
 	}
-	if most := f.connection.hello.Limits.BatchBytes; most > 0 && int64(len(bytes)) > most {
+	if limit := f.connection.hello.Limits.BatchBytes; limit > 0 && int64(len(bytes)) > limit {
 		return protocol.NewError(protocol.CodeBatchTooLarge,
 			"batch is %d bytes (%d records), which exceeds the broker's limit of %d bytes", len(bytes),
-			b.builder.Count(), most)
+			b.builder.Count(), limit)
 	}
 	b.bytes = bytes
 	if !b.numbered {
@@ -279,48 +288,48 @@ func (f *inflight) build(b *producerBatch) error {
 	return nil
 }
 
-// note stores an answer with its batch. It drops answers to earlier attempts.
-func (f *inflight) note(a answer) {
+// record stores a result in its batch. It ignores the results of earlier attempts.
+func (f *inflight) record(a sendResult) {
 	for _, b := range f.sent {
 		if b.attempt == a.attempt {
-			b.answered, b.answer = true, a
-			b.maybe = b.maybe || mayHaveHappened(a.err)
+			b.completed, b.result = true, a
+			b.maybeAppended = b.maybeAppended || mayHaveHappened(a.err)
 			f.halted = f.halted || a.err != nil
 			f.producer.client.topics.noteLeader(f.producer.topicNow(), f.producer.number, a.term, a.err)
 		}
 	}
 }
 
-// settle decides, in order, what becomes of the batches that are answered.
+// settle acts on the results of the batches in flight, in order.
 func (f *inflight) settle() {
-	for len(f.sent) > 0 && f.sent[0].answered {
+	for len(f.sent) > 0 && f.sent[0].completed {
 		b := f.sent[0]
-		decision := decideRetry(b.answer.err, b, f.idempotent())
+		decision := decideRetry(b.result.err, b, f.idempotent())
 		if decision == sendRenewed && f.producer.tx != nil {
 			decision = failed
 		}
 		switch decision {
 		case delivered:
-			f.sent, f.trouble = f.sent[1:], nil
-			f.producer.finish(b, b.answer.base, nil)
+			f.sent, f.lastErr = f.sent[1:], nil
+			f.producer.finish(b, b.result.base, nil)
 		case sendAgain:
-			if !f.allAnswered() {
+			if !f.allCompleted() {
 				return
 			}
 			f.rewind()
 		case sendRenewed:
-			if !f.allAnswered() {
+			if !f.allCompleted() {
 				return
 			}
 			f.renew()
 		case sendSplit:
-			if !f.allAnswered() {
+			if !f.allCompleted() {
 				return
 			}
 			f.splitAll()
 		case failed:
-			err := b.answer.err
-			f.setApart(err)
+			err := b.result.err
+			f.isolateRejected(err)
 			f.abandon(err)
 		}
 	}
@@ -329,51 +338,53 @@ func (f *inflight) settle() {
 	}
 }
 
-func (f *inflight) allAnswered() bool {
+func (f *inflight) allCompleted() bool {
 	for _, b := range f.sent {
-		if !b.answered {
+		if !b.completed {
 			return false
 		}
 	}
 	return true
 }
 
-// rewind sends everything in flight again after a pause. All of it is answered. Delivered batches keep their place and still count as in flight.
-// Otherwise the partition could receive so many batches that it forgets the first one.
+// rewind queues all batches in flight, which all have results, to be resent after a backoff.
+// Delivered batches keep their position and still count as in flight. Otherwise the partition could
+// receive so many batches that it forgets the first one.
 func (f *inflight) rewind() {
 	head := f.sent[0]
-	f.again = append(f.sent, f.again...)
+	f.retry = append(f.sent, f.retry...)
 	f.sent = nil
-	f.postpone(head, head.answer.err)
+	f.postpone(head, head.result.err)
 }
 
-// postpone pauses sending, longer with each failure of the batch, and has the topic's leaders looked up meanwhile.
+// postpone pauses sending for a backoff that grows with the batch's failures, and refreshes the
+// topic's metadata meanwhile.
 func (f *inflight) postpone(b *producerBatch, err error) {
-	f.pause, f.trouble = time.Now().Add(backoff(b.failures, err)), err
+	f.pause, f.lastErr = time.Now().Add(backoff(b.failures, err)), err
 	b.failures++
-	if told := f.producer.client.settings.trouble; told != nil {
-		told(f.producer.topic, f.producer.number, err)
+	if report := f.producer.client.settings.trouble; report != nil {
+		report(f.producer.topic, f.producer.number, err)
 	}
 	f.producer.client.topics.refresh(f.producer.topic)
 }
 
-// renew sends everything in flight again under another identity, after a pause. All of it is answered. The first batch was certainly not appended, so
-// none of the others was.
+// renew queues all batches in flight, which all have results, to be resent under a new identity
+// after a backoff. The first batch was definitely not appended, so none of the others was.
 func (f *inflight) renew() {
-	head, err := f.sent[0], f.sent[0].answer.err
-	all := append(f.sent, f.again...)
-	f.sent, f.again = nil, nil
+	head, err := f.sent[0], f.sent[0].result.err
+	all := append(f.sent, f.retry...)
+	f.sent, f.retry = nil, nil
 	f.leaveIdentity(all, false, err)
 	f.postpone(head, err)
 }
 
-// abandon makes the first batch fail for good, and decides what becomes of the others: see inflight.
+// abandon fails the first batch permanently, and handles the others as described at inflight.
 func (f *inflight) abandon(err error) {
-	behind := append(append([]*producerBatch(nil), f.sent...), f.again...)
+	behind := append(append([]*producerBatch(nil), f.sent...), f.retry...)
 	f.withdraw(behind)
 	head := behind[0]
-	unknown := head.maybe || head.isOut()
-	f.again, f.sent, f.halted = nil, nil, false
+	unknown := head.maybeAppended || head.isPending()
+	f.retry, f.sent, f.halted = nil, nil, false
 	if !unknown && topicIsGone(err) {
 		// The callback may produce to a new topic of the same name, so the old one must be forgotten first.
 		f.producer.client.topics.gone(f.producer.topic, f.producer.topicID, err)
@@ -381,38 +392,40 @@ func (f *inflight) abandon(err error) {
 	if unknown {
 		f.producer.finish(head, NoOffset, unknownOutcome(f.action(), err))
 	} else {
-		f.producer.finish(head, NoOffset, explain(f.action(), err))
+		f.producer.finish(head, NoOffset, wrapError(f.action(), err))
 	}
 	f.leaveIdentity(behind[1:], unknown, err)
 }
 
-// leaveIdentity has batches sent again under another identity. Delivered ones succeed. If the outcome of an earlier batch is unknown, those that may
-// have been appended fail.
+// leaveIdentity queues batches to be resent under a new identity. Delivered batches succeed
+// instead. If unknown is set, because an earlier batch has an unknown outcome, those that may have
+// been appended fail.
 func (f *inflight) leaveIdentity(batches []*producerBatch, unknown bool, err error) {
-	f.identity, f.sequence, f.left = identity{}, 0, true
+	f.identity, f.sequence, f.ownIdentity = identity{}, 0, true
 	for _, b := range batches {
 		switch {
 		case b.isDelivered():
-			f.producer.finish(b, b.answer.base, nil)
-		case unknown && (b.maybe || b.isOut()):
+			f.producer.finish(b, b.result.base, nil)
+		case unknown && (b.maybeAppended || b.isPending()):
 			f.producer.finish(b, NoOffset, unknownOutcome(f.action(), err))
 		default:
 			b.renew()
-			f.again = append(f.again, b)
+			f.retry = append(f.retry, b)
 		}
 	}
 }
 
-// withdraw takes back batches that the connection has not begun to write: they were certainly not sent.
+// withdraw takes back the batches that the connection has not begun to write, and marks them as not
+// sent.
 func (f *inflight) withdraw(sent []*producerBatch) {
 	for _, b := range sent {
-		if b.isOut() && f.connection.withdraw(b.asked) {
-			b.answered, b.answer = true, answer{attempt: b.attempt, err: errNotSent, base: NoOffset}
+		if b.isPending() && f.connection.withdraw(b.lastCall) {
+			b.completed, b.result = true, sendResult{attempt: b.attempt, err: errNotSent, base: NoOffset}
 		}
 	}
 }
 
-// expire makes batches fail that are older than the delivery timeout.
+// expire fails the batches that are older than the delivery timeout.
 func (f *inflight) expire(now time.Time) {
 	for {
 		oldest := f.oldest()
@@ -420,10 +433,10 @@ func (f *inflight) expire(now time.Time) {
 			return
 		}
 		late := fmt.Errorf("%w after %v", ErrDeliveryTimeout, f.producer.client.settings.deliveryTimeout)
-		if f.trouble != nil { // as text only: what it unwraps to must not decide whether batches are sent again
-			late = fmt.Errorf("%w; last error: %v", late, f.trouble)
+		if f.lastErr != nil { // as text only: what it unwraps to must not decide whether batches are sent again
+			late = fmt.Errorf("%w; last error: %v", late, f.lastErr)
 		}
-		if len(f.sent)+len(f.again) > 0 {
+		if len(f.sent)+len(f.retry) > 0 {
 			f.abandon(late)
 			continue
 		}
@@ -431,29 +444,30 @@ func (f *inflight) expire(now time.Time) {
 		if b == nil {
 			return
 		}
-		f.producer.finish(b, NoOffset, explain(f.action(), late))
+		f.producer.finish(b, NoOffset, wrapError(f.action(), late))
 	}
 }
 
-// giveUp makes all batches fail at the end of the producer. why is nil if the client was closed.
+// giveUp finishes all batches when the producer ends: those that are not delivered fail. why is nil
+// if the client was closed.
 func (f *inflight) giveUp(why *protocol.Error) {
 	reason := error(ErrClosed)
 	if why != nil {
 		reason = why
 	}
 	f.withdraw(f.sent)
-	rest := append(f.sent, f.again...)
-	f.sent, f.again = nil, nil
+	rest := append(f.sent, f.retry...)
+	f.sent, f.retry = nil, nil
 	rest = append(rest, f.producer.takeAll()...)
 	for _, b := range rest {
 		if b.isDelivered() {
-			f.producer.finish(b, b.answer.base, nil)
+			f.producer.finish(b, b.result.base, nil)
 			continue
 		}
-		if b.maybe || b.isOut() {
+		if b.maybeAppended || b.isPending() {
 			f.producer.finish(b, NoOffset, unknownOutcome(f.action(), reason))
 			continue
 		}
-		f.producer.finish(b, NoOffset, explain(f.action(), reason))
+		f.producer.finish(b, NoOffset, wrapError(f.action(), reason))
 	}
 }

@@ -8,97 +8,102 @@ import (
 	"troupe/partitions/id"
 )
 
-// leading is what is known of a partition's leader. It is only a hint, because every broker forwards requests that are not for it, and a leader that
-// does not answer is replaced (brokers.go). News of a lower term than the highest seen are outdated.
+// leaderHint is what the client knows about a partition's leader. It is only a hint: any broker
+// forwards requests to the leader, and the client fails over from an unresponsive one (brokers.go).
+// Information from a term below the highest seen is stale.
 //
-// Invariant: seen never falls, and told ≤ seen.
-type leading struct {
-	address string  // where requests go; empty: any broker
-	seen    id.Term // the highest term that any answer has named
-	told    id.Term // the term in which address leads. Below seen, another may lead by now; 0: address is a guess
+// Invariant: seen never decreases, and term ≤ seen.
+type leaderHint struct {
+	address string  // where requests go; empty for any broker
+	seen    id.Term // the highest term in any response
+	term    id.Term // the term in which address leads; 0 if address is a guess, below seen if it may be stale
 	before  string  // the address before the last change
 	moved   time.Time
 }
 
 const (
-	// relook is the time between two questions about a topic whose leaders are uncertain.
-	relook = 10 * time.Second
-	// longestAge is the time after which a topic in use is looked up again. Brokers do not report new partitions and new brokers by themselves.
-	longestAge = time.Minute
+	// leaderRefreshInterval is the time between metadata refreshes while a leader is uncertain.
+	leaderRefreshInterval = 10 * time.Second
+	// maxMetadataAge is the time after which the metadata of a topic in use is refreshed. Brokers
+	// do not push new partitions or brokers to clients.
+	maxMetadataAge = time.Minute
 )
 
 // leader returns the address of a partition's leader; empty if unknown.
 func (t *topic) leader(partition int32) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if int(partition) < len(t.leads) {
-		return t.leads[partition].address
+	if int(partition) < len(t.leaders) {
+		return t.leaders[partition].address
 	}
 	return ""
 }
 
-// ledSince returns the partitions whose requests have gone to an address at any time since then.
+// ledSince returns the partitions whose requests have gone to address at any time since then.
 func (t *topic) ledSince(address string, then time.Time) (numbers []int32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for n := range t.leads {
-		if l := &t.leads[n]; l.address == address || l.before == address && !l.moved.Before(then) {
+	for n := range t.leaders {
+		if l := &t.leaders[n]; l.address == address || l.before == address && !l.moved.Before(then) {
 			numbers = append(numbers, int32(n))
 		}
 	}
 	return numbers
 }
 
-// hear takes over what a broker says of all partitions' leaders.
-func (t *topic) hear(told []protocol.MetadataPartition, at map[id.Node]string) {
+// updateLeaders applies the leaders in a metadata response. at maps brokers to their addresses.
+func (t *topic) updateLeaders(partitions []protocol.MetadataPartition, at map[id.Node]string) {
 	if t.former != nil {
-		t.former.hear(told, at)
+		t.former.updateLeaders(partitions, at)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.looked = time.Now()
-	for _, p := range told {
-		t.point(p.Partition, at[p.Leader], p.Term)
+	t.lastLookup = time.Now()
+	for _, p := range partitions {
+		t.setLeader(p.Partition, at[p.Leader], p.Term)
 	}
 }
 
-// point notes the address from which a partition is led in a term; 0: the address is a guess. The caller holds t.mu.
-func (t *topic) point(partition int32, address string, term id.Term) {
-	if int(partition) >= len(t.leads) || address == "" {
+// setLeader records the address of a partition's leader in a term. A term of 0 means that the
+// address is a guess. The caller holds t.mu.
+func (t *topic) setLeader(partition int32, address string, term id.Term) {
+	if int(partition) >= len(t.leaders) || address == "" {
 		return
 	}
-	l := &t.leads[partition]
+	l := &t.leaders[partition]
 	switch {
 	case term > 0 && term >= l.seen:
 		if l.address != address {
 			l.before, l.moved = l.address, time.Now()
 		}
-		l.address, l.seen, l.told = address, term, term
-	case term == 0 && l.told == 0:
+		l.address, l.seen, l.term = address, term, term
+	case term == 0 && l.term == 0:
 		l.address = address
 	}
 }
 
-// noteLeader notes what an answer says of a partition's leader. If that is not enough, it asks a broker.
-func (t *topics) noteLeader(about *topic, partition int32, term id.Term, err error) {
-	if about.noteLeader(partition, term, err) {
-		t.refresh(about.name)
+// noteLeader records what a response reveals about a partition's leader, and refreshes the metadata
+// if necessary.
+func (t *topics) noteLeader(rule *topic, partition int32, term id.Term, err error) {
+	if rule.noteLeader(partition, term, err) {
+		t.refresh(rule.name)
 	}
 }
 
-// noteLeader notes what an answer says of a partition's leader: its term, or the address in a refusal. It returns whether a broker should be asked.
-func (t *topic) noteLeader(partition int32, term id.Term, err error) (ask bool) {
+// noteLeader records what a response reveals about a partition's leader: its term, or the address
+// in a NOT_LEADER error. It reports whether the metadata should be refreshed.
+func (t *topic) noteLeader(partition int32, term id.Term, err error) (refresh bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if int(partition) >= len(t.leads) {
+	if int(partition) >= len(t.leaders) {
 		return false
 	}
-	l := &t.leads[partition]
-	var refusal *protocol.Error
+	l := &t.leaders[partition]
+	var brokerErr *protocol.Error
 	switch {
-	case errors.As(err, &refusal) && refusal.Code == protocol.CodeNotLeader:
-		if refusal.Details.Term > 0 {
-			t.point(partition, refusal.Details.Gateway, refusal.Details.Term)
+	case errors.As(err, &brokerErr) && brokerErr.Code == protocol.CodeNotLeader:
+		if brokerErr.Details.Term > 0 {
+			t.setLeader(partition, brokerErr.Details.Gateway, brokerErr.Details.Term)
 		}
 		return true
 	case err != nil:
@@ -107,13 +112,13 @@ func (t *topic) noteLeader(partition int32, term id.Term, err error) (ask bool) 
 		l.seen = term
 		return true
 	}
-	age := time.Since(t.looked)
-	return age > longestAge || l.told < l.seen && age > relook
+	age := time.Since(t.lastLookup)
+	return age > maxMetadataAge || l.term < l.seen && age > leaderRefreshInterval
 }
 
-// stale tells whether an answer comes from a deposed leader.
+// stale reports whether a response with the given term comes from a deposed leader.
 func (t *topic) stale(partition int32, term id.Term) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return int(partition) < len(t.leads) && term < t.leads[partition].seen
+	return int(partition) < len(t.leaders) && term < t.leaders[partition].seen
 }

@@ -13,16 +13,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// produceFrom produces records first to last-1 to partition 0, a batch each, without waiting for their fate, 100 ms apart,
-// and calls between before each of them.
-func produceFrom(t *testing.T, c *Client, first, last int, fates *[]error, between func(i int)) {
+// produceFrom produces records first to last-1 to partition 0, 100 ms apart and one per batch,
+// without waiting for results. It calls between before each record.
+func produceFrom(t *testing.T, c *Client, first, last int, results *[]error, between func(i int)) {
 	t.Helper()
 	for i := first; i < last; i++ {
 		if between != nil {
 			between(i)
 		}
 		r := (&Record{Topic: "t", Value: []byte(value(i))}).ToPartition(0)
-		if err := c.Produce(t.Context(), r, func(_ *Record, err error) { *fates = append(*fates, err) }); err != nil {
+		if err := c.Produce(t.Context(), r, func(_ *Record, err error) { *results = append(*results, err) }); err != nil {
 			t.Fatal(err)
 		}
 		pass(100 * time.Millisecond)
@@ -34,71 +34,71 @@ func produceFrom(t *testing.T, c *Client, first, last int, fates *[]error, betwe
 
 func (b *fakeBroker) holds(t *testing.T, n int) {
 	t.Helper()
-	if d := cmp.Diff(wanted(n), b.values(t, "t", 0)); d != "" {
+	if d := cmp.Diff(wantValues(n), b.values(t, "t", 0)); d != "" {
 		t.Error(d)
 	}
 	b.sentOnce(t)
 }
 
-// The old leader refuses and points to the new one: the next batch goes there, and the rest stay there.
+// The old leader returns NOT_LEADER with the new one's address. All later batches go there.
 func TestHintIsFollowed(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		c := b.client(t, WithBatchBytes(1))
-		var fates []error
-		produceFrom(t, c, 0, 30, &fates, func(i int) {
+		var results []error
+		produceFrom(t, c, 0, 30, &results, func(i int) {
 			if i == 10 {
 				b.elect(2, 1)
 			}
 		})
-		allDelivered(t, fates, 30)
+		allDelivered(t, results, 30)
 		b.holds(t, 30)
-		if old, now, other := b.asked(1, protocol.APIProduce), b.asked(2, protocol.APIProduce), b.asked(3, protocol.APIProduce); old > 12 || now < 20 || other != 0 {
+		if old, now, other := b.requestCount(1, protocol.APIProduce), b.requestCount(2, protocol.APIProduce), b.requestCount(3, protocol.APIProduce); old > 12 || now < 20 || other != 0 {
 			t.Errorf("%d produces to the old leader, %d to the new one, %d to the third", old, now, other)
 		}
 	})
 }
 
-// The old leader forwards: nothing fails, and the term in an answer tells that another leads. The client goes there, and
-// waits for what is in flight before it does.
+// The old leader forwards requests, so nothing fails, but the term in a response reveals the
+// change. The client switches once its batches in flight have results.
 func TestLeaderIsFollowedWithoutAFailure(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		for n := range 3 {
 			b.on(n+1, func(n *fakeNode) { n.forwards = true })
 		}
 		var troubles int
 		c := b.client(t, WithBatchBytes(1), WithTrouble(func(string, int32, error) { troubles++ }))
-		var fates []error
+		var results []error
 		held := make(chan struct{})
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault {
-			if n == 10 { // in flight at the old leader when the news come
+			if n == 10 { // in flight at the old leader when the client learns of the change
 				return fault{held: held}
 			}
 			return fault{}
 		}
-		produceFrom(t, c, 0, 30, &fates, func(i int) {
+		produceFrom(t, c, 0, 30, &results, func(i int) {
 			switch i {
 			case 10:
 				b.elect(2, 1, 3)
 			case 14:
-				if n := b.asked(2, protocol.APIProduce); n != 0 {
+				if n := b.requestCount(2, protocol.APIProduce); n != 0 {
 					t.Errorf("%d produces by another route while one was in flight", n)
 				}
 				close(held)
 			}
 		})
-		allDelivered(t, fates, 30)
+		allDelivered(t, results, 30)
 		b.holds(t, 30)
-		if now := b.asked(2, protocol.APIProduce); now < 12 || troubles != 0 {
+		if now := b.requestCount(2, protocol.APIProduce); now < 12 || troubles != 0 {
 			t.Errorf("%d produces to the new leader, %d failures", now, troubles)
 		}
 	})
 }
 
-// A partition that always has something in flight turns as well: it stops for as long as that takes.
+// A partition that always has batches in flight switches too, by pausing until they have results.
 func TestABusyLaneTurns(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		for n := range 3 {
 			b.on(n+1, func(n *fakeNode) { n.forwards = true })
@@ -109,29 +109,30 @@ func TestABusyLaneTurns(t *testing.T) {
 			return fault{held: late}
 		}
 		c := b.client(t, WithBatchBytes(1))
-		var fates []error
-		produceFrom(t, c, 0, 60, &fates, func(i int) {
+		var results []error
+		produceFrom(t, c, 0, 60, &results, func(i int) {
 			if i == 20 {
 				b.elect(2, 1, 3)
 			}
 		})
-		allDelivered(t, fates, 60)
+		allDelivered(t, results, 60)
 		b.holds(t, 60)
-		if now := b.asked(2, protocol.APIProduce); now < 30 {
+		if now := b.requestCount(2, protocol.APIProduce); now < 30 {
 			t.Errorf("%d produces to the new leader", now)
 		}
 	})
 }
 
-// A leader dies with answers owed; another is elected a second later. Nothing is lost, doubled or sent under another id. The
-// old one comes back believing what it did: nobody goes back to it.
+// A leader dies with requests pending, and another is elected a second later. Nothing is lost,
+// duplicated or sent under a new ID. The old leader returns with its stale view, and the client
+// does not go back to it.
 func TestLeaderDiesAndComesBack(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		c := b.client(t, WithBatchBytes(1), WithBroker("fake:1", "fake:2"))
-		var fates []error
+		var results []error
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{cutAfter: n == 11} }
-		produceFrom(t, c, 0, 60, &fates, func(i int) {
+		produceFrom(t, c, 0, 60, &results, func(i int) {
 			switch i {
 			case 10: // appended, and its answer is lost
 				go func() {
@@ -144,18 +145,18 @@ func TestLeaderDiesAndComesBack(t *testing.T) {
 				b.on(1, func(n *fakeNode) { n.down = false })
 			}
 		})
-		allDelivered(t, fates, 60)
+		allDelivered(t, results, 60)
 		b.holds(t, 60)
-		if back := b.asked(1, protocol.APIProduce); back > 12 {
+		if back := b.requestCount(1, protocol.APIProduce); back > 12 {
 			t.Errorf("%d produces to the leader that died", back)
 		}
 	})
 }
 
-// A leader that hangs keeps its connections open and answers nothing, not even a Ping: it is left soon after another is elected,
-// by writers, readers and questions alike.
+// A hung leader keeps its connections open but responds to nothing, not even a Ping. Producers,
+// consumers and other calls fail over soon after another leader is elected.
 func TestFrozenLeaderIsLeft(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		b.fill(t, 0, 10, 10)
 		c := b.client(t)
@@ -169,28 +170,29 @@ func TestFrozenLeaderIsLeft(t *testing.T) {
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte(value(10))}); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(start); took > patience+2*lookPause {
+		if took := time.Since(start); took > pingDelay+2*leaderCheckInterval {
 			t.Errorf("written after %v", took)
 		}
 		read(t, c, 1)
 		if _, err := c.ListOffsets(t.Context(), "t", FromEnd()); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(start); took > 2*(patience+lookPause)+defaults().fetchWait {
+		if took := time.Since(start); took > 2*(pingDelay+leaderCheckInterval)+defaults().fetchWait {
 			t.Errorf("all of it took %v", took)
 		}
 		b.sentOnce(t)
 	})
 }
 
-// It is left as soon when a question who leads waits for it, too, and when the answer came before it was doubted.
+// Failover is just as fast if a metadata request is waiting for the hung leader too, or if the new
+// leader was known before the probe began.
 func TestFrozenLeaderIsLeftWhateverIsAsked(t *testing.T) {
 	for name, ask := range map[string]func(*Client){
 		"it":      func(c *Client) { c.topics.refresh("t") },
-		"another": func(c *Client) { c.cluster.turn(); c.topics.refresh("t") },
+		"another": func(c *Client) { c.cluster.rotate(); c.topics.refresh("t") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			story(t, func(t *testing.T) {
+			withFakeClock(t, func(t *testing.T) {
 				b := newFakeCluster("t", 1, 3)
 				c := b.client(t)
 				if _, err := c.ListOffsets(t.Context(), "t", FromEnd()); err != nil {
@@ -205,7 +207,7 @@ func TestFrozenLeaderIsLeftWhateverIsAsked(t *testing.T) {
 				if err := <-written; err != nil {
 					t.Fatal(err)
 				}
-				if took := time.Since(start); took > patience+2*lookPause {
+				if took := time.Since(start); took > pingDelay+2*leaderCheckInterval {
 					t.Errorf("written after %v", took)
 				}
 				b.holds(t, 1)
@@ -214,9 +216,9 @@ func TestFrozenLeaderIsLeftWhateverIsAsked(t *testing.T) {
 	}
 }
 
-// A broker that is only slow answers a Ping: it is waited for.
+// A broker that is only slow responds to the Ping, so the client waits for it.
 func TestSlowLeaderIsWaitedFor(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		slow := make(chan struct{})
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault {
@@ -230,27 +232,28 @@ func TestSlowLeaderIsWaitedFor(t *testing.T) {
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte(value(0))}); err != nil {
 			t.Fatal(err)
 		}
-		if b.produces != 1 || b.asked(1, protocol.APIPing) == 0 {
-			t.Errorf("%d sends, %d pings", b.produces, b.asked(1, protocol.APIPing))
+		if b.produces != 1 || b.requestCount(1, protocol.APIPing) == 0 {
+			t.Errorf("%d sends, %d pings", b.produces, b.requestCount(1, protocol.APIPing))
 		}
 	})
 }
 
-// Nobody answers for the whole delivery timeout: what was sent is unknown, and what was not is certainly not done.
+// No broker responds for the whole delivery timeout. Sent records have an unknown outcome, and
+// unsent ones definitely failed.
 func TestUnknownIsToldHonestly(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault { return fault{cutAfter: n == 2} }
 		c := b.client(t, WithBatchBytes(1), WithDeliveryTimeout(10*time.Second))
-		var fates []error
-		produceFrom(t, c, 0, 4, &fates, func(i int) {
-			if i == 1 { // its answer is lost, and nobody can be connected to any more
+		var results []error
+		produceFrom(t, c, 0, 4, &results, func(i int) {
+			if i == 1 { // its response is lost, and then no broker is reachable
 				for n := range 3 {
 					b.on(n+1, func(n *fakeNode) { n.down = true })
 				}
 			}
 		})
-		for i, err := range fates {
+		for i, err := range results {
 			if unknown := errors.Is(err, ErrOutcomeUnknown); unknown != (i == 1) || (err == nil) != (i == 0) {
 				t.Errorf("record %d: %v", i, err)
 			}
@@ -259,9 +262,10 @@ func TestUnknownIsToldHonestly(t *testing.T) {
 	})
 }
 
-// The settings name brokers that are gone, and one that answers once: the others are known from it.
+// Only one bootstrap broker responds, and only once. The client discovers the other brokers from
+// it.
 func TestBrokersToldOfAreAskedToo(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		for n := range 3 {
 			b.on(n+1, func(n *fakeNode) { n.forwards = true })
@@ -285,9 +289,9 @@ func TestBrokersToldOfAreAskedToo(t *testing.T) {
 	})
 }
 
-// A broker that is behind with the catalog knows no such topic. It is not believed.
+// A broker with a stale catalog reports an unknown topic. The client does not trust it.
 func TestBrokerBehindIsNotBelieved(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 2)
 		for n := range 2 {
 			b.on(n+1, func(n *fakeNode) { n.forwards = true })
@@ -310,9 +314,9 @@ func TestBrokerBehindIsNotBelieved(t *testing.T) {
 	})
 }
 
-// A broker that cannot tell whether there is such a topic is asked again, or another one is.
+// If a broker cannot confirm whether a topic exists, the client retries there or at another broker.
 func TestBrokerThatCannotTell(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 2)
 		for n := range 2 {
 			b.on(n+1, func(n *fakeNode) { n.forwards, n.unsure = true, true })
@@ -331,16 +335,16 @@ func TestBrokerThatCannotTell(t *testing.T) {
 	})
 }
 
-// A broker that cannot do what is asked, and cannot reach the one that can, points to it.
+// A broker that can neither serve nor forward a request points to the broker that can.
 func TestCallsFollowHints(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		b.elect(3, 1, 2)
 		c := b.client(t, WithBroker("fake:1"))
 		if _, err := c.CreateTopic(t.Context(), "new", 1, nil); err != nil {
 			t.Fatal(err)
 		}
-		if n := b.asked(3, protocol.APICreateTopic); n != 1 {
+		if n := b.requestCount(3, protocol.APICreateTopic); n != 1 {
 			t.Errorf("node 3 leads the catalog and was asked %d times", n)
 		}
 	})
@@ -348,7 +352,7 @@ func TestCallsFollowHints(t *testing.T) {
 
 // Readers follow the leader, too.
 func TestReaderFollowsTheLeader(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 2, 3)
 		b.fill(t, 0, 10, 10)
 		b.fill(t, 1, 10, 10)
@@ -362,11 +366,11 @@ func TestReaderFollowsTheLeader(t *testing.T) {
 			if i == 1 {
 				b.kill(2)
 			}
-			before := b.asked(leader, protocol.APIFetch)
+			before := b.requestCount(leader, protocol.APIFetch)
 			b.fill(t, 0, 10, 10)
 			b.fill(t, 1, 10, 10)
 			read(t, c, 20)
-			if b.asked(leader, protocol.APIFetch) == before {
+			if b.requestCount(leader, protocol.APIFetch) == before {
 				t.Errorf("node %d leads and is not asked", leader)
 			}
 		}
@@ -378,9 +382,10 @@ func TestReaderFollowsTheLeader(t *testing.T) {
 	})
 }
 
-// What is known of a topic in use is looked up now and then: brokers that join are asked when the others are gone.
+// The metadata of a topic in use is refreshed periodically, so the client can fail over to brokers
+// that joined later.
 func TestMetadataIsRefreshed(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 3)
 		for n := range 3 {
 			b.on(n+1, func(n *fakeNode) { n.forwards = true })
@@ -399,8 +404,8 @@ func TestMetadataIsRefreshed(t *testing.T) {
 		b.mu.Lock()
 		b.nodes["fake:3"] = joining
 		b.mu.Unlock()
-		pass(longestAge + time.Second)
-		produce(1) // finds that what is known is old
+		pass(maxMetadataAge + time.Second)
+		produce(1) // notices that the metadata is old
 		synctest.Wait()
 		b.kill(1)
 		b.kill(2)
@@ -410,9 +415,9 @@ func TestMetadataIsRefreshed(t *testing.T) {
 	})
 }
 
-// A broker is spoken to in versions that it knows.
+// The client uses API versions that the broker supports.
 func TestOldBrokerIsSpokenToInItsVersion(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeCluster("t", 1, 1)
 		b.on(1, func(n *fakeNode) { n.old = true })
 		c := b.client(t)
@@ -427,13 +432,14 @@ func TestOldBrokerIsSpokenToInItsVersion(t *testing.T) {
 	})
 }
 
-// What is told of an earlier term is old, whoever tells it; a guess counts only where nothing better is known.
+// Information from an earlier term is stale, whatever its source. A guess is used only if nothing
+// better is known.
 func TestNewsCountByTheirTerm(t *testing.T) {
-	about := &topic{leads: make([]leading, 1)}
+	meta := &topic{leaders: make([]leaderHint, 1)}
 	tell := func(address string, term id.Term, want string) {
 		t.Helper()
-		about.hear([]protocol.MetadataPartition{{Leader: 1, Term: term}}, map[id.Node]string{1: address})
-		if got := about.leader(0); got != want {
+		meta.updateLeaders([]protocol.MetadataPartition{{Leader: 1, Term: term}}, map[id.Node]string{1: address})
+		if got := meta.leader(0); got != want {
 			t.Errorf("told of %s in term %d: goes to %s, want %s", address, term, got, want)
 		}
 	}
@@ -443,23 +449,23 @@ func TestNewsCountByTheirTerm(t *testing.T) {
 	tell("guess", 0, "a")
 	tell("b", 2, "a")
 	tell("b", 3, "b")
-	if !about.noteLeader(0, 5, nil) || about.noteLeader(0, 5, nil) && time.Since(about.looked) < relook {
+	if !meta.noteLeader(0, 5, nil) || meta.noteLeader(0, 5, nil) && time.Since(meta.lastLookup) < leaderRefreshInterval {
 		t.Error("an answer of a later term asks for the leader, once")
 	}
 	tell("c", 4, "b")
 	tell("guess", 0, "b")
 	tell("d", 5, "d")
-	if !about.stale(0, 4) || about.stale(0, 5) {
+	if !meta.stale(0, 4) || meta.stale(0, 5) {
 		t.Error("term 4 is stale, term 5 is not")
 	}
-	refusal := protocol.NewError(protocol.CodeNotLeader, "not here")
-	refusal.Details = protocol.Details{Leader: 2, Gateway: "e", Term: 6}
-	if !about.noteLeader(0, 0, refusal) || about.leader(0) != "e" {
-		t.Errorf("after a hint: %s", about.leader(0))
+	brokerErr := protocol.NewError(protocol.CodeNotLeader, "not here")
+	brokerErr.Details = protocol.Details{Leader: 2, Gateway: "e", Term: 6}
+	if !meta.noteLeader(0, 0, brokerErr) || meta.leader(0) != "e" {
+		t.Errorf("after a hint: %s", meta.leader(0))
 	}
-	refusal.Details = protocol.Details{Leader: 1, Gateway: "d", Term: 5}
-	about.noteLeader(0, 0, refusal)
-	if about.leader(0) != "e" {
-		t.Errorf("after an old hint: %s", about.leader(0))
+	brokerErr.Details = protocol.Details{Leader: 1, Gateway: "d", Term: 5}
+	meta.noteLeader(0, 0, brokerErr)
+	if meta.leader(0) != "e" {
+		t.Errorf("after an old hint: %s", meta.leader(0))
 	}
 }

@@ -10,7 +10,7 @@ import (
 // [Client.DescribeCluster], it needs no permission.
 func (c *Client) ListBrokers(ctx context.Context) ([]string, error) {
 	var resp protocol.MetadataResponse
-	if err := c.cluster.look(ctx, "list brokers", &protocol.MetadataRequest{}, &resp); err != nil {
+	if err := c.cluster.query(ctx, "list brokers", &protocol.MetadataRequest{}, &resp); err != nil {
 		return nil, err
 	}
 	var addresses []string

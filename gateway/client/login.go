@@ -28,14 +28,14 @@ func WithLogin(user, password string) Option {
 // [ScramSHA512] or [Plain].
 func WithMechanism(name string) Option { return func(s *settings) { s.mechanism = name } }
 
-// login is who a client logs in as.
+// login holds the client's credentials.
 type login struct {
 	user, password string
 	mechanism      string
-	scram          *scram.Client // remembers the keys that it has derived; nil: PLAIN
+	scram          *scram.Client // caches the derived keys; nil for PLAIN
 }
 
-// prepare makes a login ready for connections.
+// prepare validates the credentials and sets up the mechanism.
 func (l *login) prepare(mechanism string) error {
 	l.mechanism = mechanism
 	hash, known := map[string]scram.HashGeneratorFcn{ScramSHA256: scram.SHA256, ScramSHA512: scram.SHA512, Plain: nil}[mechanism]
@@ -49,107 +49,111 @@ func (l *login) prepare(mechanism string) error {
 	case hash == nil:
 		return nil
 	}
-	// The text as it is, as Kafka's clients and tools have it.
+	// Skip SASLprep, as Kafka's clients and tools do.
 	var err error
 	l.scram, err = hash.NewClientUnprepped(l.user, l.password, "")
 	return err
 }
 
-// asking sends one request over a connection and waits for the answer.
-type asking func(m, into protocol.Message) error
+// roundTripFunc sends one request over a connection and waits for the response.
+type roundTripFunc func(m, resp protocol.Message) error
 
-// logIn logs in over a connection that was just opened, and again before the login ends.
+// logIn logs in on a new connection, and schedules the renewal of the login.
 func (c *connection) logIn(l *login, reader *bufio.Reader) error {
 	if l == nil {
 		return nil
 	}
 	_, secured := c.conn.(*tls.Conn)
 	switch {
-	case c.speaks[protocol.APIAuthenticate] == 0:
-		return l.fails(c.address, "runs an older version that does not support logins", nil)
+	case c.versions[protocol.APIAuthenticate] == 0:
+		return l.loginError(c.address, "runs an older version that does not support logins", nil)
 	case l.scram == nil && !secured:
-		return l.fails(c.address, "would receive the password unencrypted: "+Plain+" requires TLS", nil)
+		return l.loginError(c.address, "would receive the password unencrypted: "+Plain+" requires TLS", nil)
 	}
-	lifetime, err := l.converse(c.address, func(m, into protocol.Message) error { return c.ask(reader, m, into) })
+	lifetime, err := l.authenticate(c.address, func(m, resp protocol.Message) error { return c.roundTrip(reader, m, resp) })
 	c.login = l
 	c.renewAfter(lifetime)
 	return err
 }
 
-// renewAfter logs in again before the login ends, while requests go on. A lifetime of 0 has no end.
+// renewAfter schedules a new login before the current one expires. Requests continue meanwhile. A
+// lifetime of 0 means that the login does not expire.
 func (c *connection) renewAfter(lifetime time.Duration) {
 	if lifetime == 0 {
 		return
 	}
 	time.AfterFunc(lifetime*4/5, func() {
-		lifetime, err := c.login.converse(c.address, func(m, into protocol.Message) error {
-			answered := make(chan error, 1)
-			c.send(m, into, func(err error) { answered <- err })
-			return <-answered
+		lifetime, err := c.login.authenticate(c.address, func(m, resp protocol.Message) error {
+			done := make(chan error, 1)
+			c.send(m, resp, func(err error) { done <- err })
+			return <-done
 		})
 		if err != nil {
-			c.end(fmt.Errorf("renew login: %w", err)) // the next connection finds out whether that is for good
+			c.end(fmt.Errorf("renew login: %w", err)) // the next connection finds out whether the error is permanent
 			return
 		}
 		c.renewAfter(lifetime)
 	})
 }
 
-// converse logs in, and returns how long that lasts; 0: for ever.
-func (l *login) converse(address string, ask asking) (time.Duration, error) {
+// authenticate runs the SASL exchange, and returns the lifetime of the login, or 0 if it does not
+// expire.
+func (l *login) authenticate(address string, send roundTripFunc) (time.Duration, error) {
 	if l.scram == nil {
-		answer, err := l.step(address, ask, "\x00"+l.user+"\x00"+l.password)
-		return millis(answer.LifetimeMillis), err
+		resp, err := l.step(address, send, "\x00"+l.user+"\x00"+l.password)
+		return millis(resp.LifetimeMillis), err
 	}
 	conversation := l.scram.NewConversation()
-	var answer protocol.AuthenticateResponse
+	var resp protocol.AuthenticateResponse
 	for !conversation.Done() {
-		err := bearable(string(answer.Data))
+		err := checkIterations(string(resp.Data))
 		message := ""
 		if err == nil {
-			message, err = conversation.Step(string(answer.Data))
+			message, err = conversation.Step(string(resp.Data))
 		}
 		if err != nil {
-			return 0, l.fails(address, "failed SCRAM server verification: "+err.Error(), err)
+			return 0, l.loginError(address, "failed SCRAM server verification: "+err.Error(), err)
 		}
 		if conversation.Done() {
 			break
 		}
-		if answer, err = l.step(address, ask, message); err != nil {
+		if resp, err = l.step(address, send, message); err != nil {
 			return 0, err
 		}
 	}
-	if !conversation.Valid() || !answer.Done {
-		return 0, l.fails(address, "failed SCRAM server verification", nil)
+	if !conversation.Valid() || !resp.Done {
+		return 0, l.loginError(address, "failed SCRAM server verification", nil)
 	}
-	return millis(answer.LifetimeMillis), nil
+	return millis(resp.LifetimeMillis), nil
 }
 
 // step sends one message of a login.
-func (l *login) step(address string, ask asking, message string) (protocol.AuthenticateResponse, error) {
-	var answer protocol.AuthenticateResponse
-	err := ask(&protocol.AuthenticateRequest{Mechanism: l.mechanism, Data: []byte(message)}, &answer)
-	var refusal *protocol.Error
-	if errors.As(err, &refusal) && !refusal.Retriable {
-		err = l.fails(address, "rejected the login: "+refusal.Message, refusal)
+func (l *login) step(address string, send roundTripFunc, message string) (protocol.AuthenticateResponse, error) {
+	var resp protocol.AuthenticateResponse
+	err := send(&protocol.AuthenticateRequest{Mechanism: l.mechanism, Data: []byte(message)}, &resp)
+	var brokerErr *protocol.Error
+	if errors.As(err, &brokerErr) && !brokerErr.Retriable {
+		err = l.loginError(address, "rejected the login: "+brokerErr.Message, brokerErr)
 	}
-	return answer, err
+	return resp, err
 }
 
-// fails is why a broker does not let the user in, or is not to be trusted.
-func (l *login) fails(address, why string, cause error) error {
-	return &permanentError{sentence: fmt.Sprintf("cannot log in as %q: the broker at %s %s", l.user, address, why), kind: ErrLogin, cause: cause}
+// loginError returns the permanent error for a broker that rejects the login or cannot be trusted
+// with it.
+func (l *login) loginError(address, why string, cause error) error {
+	return &permanentError{message: fmt.Sprintf("cannot log in as %q: the broker at %s %s", l.user, address, why), kind: ErrLogin, cause: cause}
 }
 
-// mostIterations bounds the work that a broker can put on a client. Brokers store at most 16,384.
-const mostIterations = 1 << 20
+// maxIterations bounds the work that a broker can demand of a client. Brokers store at most 16,384
+// iterations.
+const maxIterations = 1 << 20
 
-// bearable refuses a broker's first message that asks for too much work.
-func bearable(message string) error {
+// checkIterations rejects a SCRAM server-first message whose iteration count is too high.
+func checkIterations(message string) error {
 	_, count, _ := strings.Cut(message, ",i=")
 	count, _, _ = strings.Cut(count, ",")
-	if n, err := strconv.Atoi(count); err == nil && n > mostIterations {
-		return fmt.Errorf("the broker's SCRAM iteration count %d exceeds this client's limit of %d", n, mostIterations)
+	if n, err := strconv.Atoi(count); err == nil && n > maxIterations {
+		return fmt.Errorf("the broker's SCRAM iteration count %d exceeds this client's limit of %d", n, maxIterations)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 // guarded returns a fake broker with a user ann, whose password is "secret".
 func guarded() (*fakeBroker, *fakeLogins) {
 	b := newFakeBroker("t", 1)
-	b.logins = &fakeLogins{users: map[string]string{}, lives: map[string]int{}}
+	b.logins = &fakeLogins{users: map[string]string{}, instances: map[string]int{}}
 	b.logins.put("ann", "secret")
 	return b, b.logins
 }
@@ -24,7 +24,7 @@ func TestLogin(t *testing.T) {
 	trusted := newAuthority(t, "an authority")
 	config := &tls.Config{Certificates: []tls.Certificate{sign(t, trusted, &x509.Certificate{DNSNames: []string{"fake"}})}}
 	for _, mechanism := range []string{ScramSHA256, ScramSHA512, Plain} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b, _ := guarded()
 			c := b.client(t, overTLS(b, config), WithAuthority(trusted.pem), WithLogin("ann", "secret"), WithMechanism(mechanism))
 			if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("v")}); err != nil {
@@ -34,9 +34,9 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// A login that fails is told at once, by every call, and is not tried for each.
+// Every call reports a failed login at once, without repeating the login each time.
 func TestWrongPassword(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b, logins := guarded()
 		c := b.client(t, WithLogin("ann", "guess"))
 		start := time.Now()
@@ -53,16 +53,16 @@ func TestWrongPassword(t *testing.T) {
 				}
 			}
 		}
-		if logins.wrong > 1 || time.Since(start) > 0 {
-			t.Errorf("%d logins, and %v", logins.wrong, time.Since(start))
+		if logins.err > 1 || time.Since(start) > 0 {
+			t.Errorf("%d logins, and %v", logins.err, time.Since(start))
 		}
 	})
 }
 
-// A broker that takes any password, because it knows none, gets nothing.
+// A broker that accepts any password, because it knows none, receives no requests.
 func TestBrokerThatDoesNotKnowThePassword(t *testing.T) {
 	for _, proof := range []string{"v=" + strings.Repeat("A", 43) + "=", "v=", "e=other-error", "nonsense"} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b, logins := guarded()
 			logins.impostor = proof
 			err := b.client(t, WithLogin("ann", "secret")).ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("v")})
@@ -74,7 +74,7 @@ func TestBrokerThatDoesNotKnowThePassword(t *testing.T) {
 }
 
 func TestPasswordStaysWhereItWouldBeSeen(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b, logins := guarded()
 		_, err := b.client(t, WithLogin("ann", "secret"), WithMechanism(Plain)).Ping(t.Context())
 		if !errors.Is(err, ErrLogin) || logins.begun > 0 {
@@ -83,9 +83,10 @@ func TestPasswordStaysWhereItWouldBeSeen(t *testing.T) {
 	})
 }
 
-// A user that is deleted is out; one that is there again goes on by himself, and loses nothing.
+// A deleted user loses access. If the user is recreated, the client logs in again and loses no
+// records.
 func TestLoginThatTheBrokerEnds(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b, logins := guarded()
 		c := b.client(t, WithLogin("ann", "secret"))
 		allDelivered(t, produceEach(t, c, 1), 1)
@@ -106,9 +107,9 @@ func TestLoginThatTheBrokerEnds(t *testing.T) {
 	})
 }
 
-// Who reads hears of it, too: records that never come would be a riddle.
+// A consumer gets the login error too, instead of waiting for records forever.
 func TestReaderWithoutALogin(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b, logins := guarded()
 		c := b.client(t, WithLogin("ann", "secret"))
 		if err := c.Consume(t.Context(), "t", FromStart()); err != nil {
@@ -123,9 +124,9 @@ func TestReaderWithoutALogin(t *testing.T) {
 	})
 }
 
-// A login with a lifetime is renewed while the connection goes on.
+// A login with a lifetime is renewed while the connection stays in use.
 func TestLoginIsRenewed(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b, logins := guarded()
 		logins.lifetime = 10_000
 		c := b.client(t, WithLogin("ann", "secret"))

@@ -46,7 +46,7 @@ func (c *Client) lookup(ctx context.Context, topic string, key []byte, partition
 	}
 	for _, n := range partitions {
 		if n < 0 || int(n) >= len(known.producers) {
-			return nil, nil, explain("read topic "+topic, protocol.NewError(protocol.CodeUnknownTopic,
+			return nil, nil, wrapError("read topic "+topic, protocol.NewError(protocol.CodeUnknownTopic,
 				"partition %d of topic %s does not exist (the partition count is %d)", n, topic, len(known.producers)))
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// Every type of another package that an exported function, field or method mentions has a name here, and so has every code:
-// a program imports this package alone.
+// Every foreign type in the exported API has an alias here, and so has every code, so that programs
+// need only this package.
 func TestProgramsNeedThisPackageAlone(t *testing.T) {
 	named, used := map[string]bool{}, map[string]string{}
 	paths, err := filepath.Glob("*.go")
@@ -73,7 +73,7 @@ func TestProgramsNeedThisPackageAlone(t *testing.T) {
 	}
 }
 
-// mentions notes the names of other packages of this module in a type.
+// mentions records the names from other packages of this module that occur in a type.
 func mentions(in ast.Node, by string, used map[string]string) {
 	ast.Inspect(in, func(n ast.Node) bool {
 		if e, ok := n.(ast.Expr); ok && foreign(e) != "" {
@@ -83,7 +83,8 @@ func mentions(in ast.Node, by string, used map[string]string) {
 	})
 }
 
-// foreign returns a name of another package of this module, with its package, or nothing.
+// foreign returns e as a qualified name if it is from another package of this module, and otherwise
+// "".
 func foreign(e ast.Expr) string {
 	selector, ok := e.(*ast.SelectorExpr)
 	if !ok {

@@ -44,7 +44,7 @@ type settings struct {
 	isolation          protocol.Isolation
 	transactionalID    string // empty for temporary ids
 	transactionTimeout time.Duration
-	wrong              error // of an invalid option; New returns it
+	err                error // from an invalid option; New returns it
 }
 
 func defaults() settings {
@@ -120,8 +120,8 @@ func WithDeliveryTimeout(d time.Duration) Option { return func(s *settings) { s.
 
 // WithTrouble sets a function that is called each time a batch fails and will be retried. Use it to
 // log or display the cause of a delay. The function may be called concurrently and must not block.
-func WithTrouble(told func(topic string, partition int32, err error)) Option {
-	return func(s *settings) { s.trouble = told }
+func WithTrouble(f func(topic string, partition int32, err error)) Option {
+	return func(s *settings) { s.trouble = f }
 }
 
 // WithFetchBytes limits the bytes prefetched per partition. A single batch may exceed the limit.
@@ -193,8 +193,8 @@ func (s *settings) check() error {
 		}
 	}
 	switch {
-	case s.wrong != nil:
-		return fmt.Errorf("%w: %w", s.wrong, ErrOption)
+	case s.err != nil:
+		return fmt.Errorf("%w: %w", s.err, ErrOption)
 	case s.dial == nil:
 		return fmt.Errorf("dialer must not be nil: %w", ErrOption)
 	case s.linger < 0 || s.fetchWait < 0:

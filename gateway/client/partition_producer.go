@@ -10,15 +10,16 @@ import (
 )
 
 var (
-	// errEnded says that the topic of the partitionProducer was deleted.
+	// errEnded means that the partitionProducer's topic was deleted.
 	errEnded = errors.New("the topic was deleted")
-	// errMovedOn says that a record without a key did not fit into the open batch, and belongs into the next partition's. A new batch here would
-	// linger with this one record while the others go there.
-	errMovedOn = errors.New("the client has switched to the next partition for records without a key")
+	// errStickyAdvanced means that a record without a key did not fit into the open batch, and must
+	// go to the next partition. A new batch here would linger with this one record, because later
+	// records go there too.
+	errStickyAdvanced = errors.New("the client has switched to the next partition for records without a key")
 )
 
-// partitionProducer sends the records of one partition. Produce fills its batches under mu. The first record starts a goroutine, which owns
-// everything else and sends the batches in order.
+// partitionProducer sends the records of one partition. Produce fills its batches under mu. The
+// first record starts a goroutine, which owns all other state and sends the batches in order.
 type partitionProducer struct {
 	client  *Client
 	topic   string
@@ -28,14 +29,14 @@ type partitionProducer struct {
 	wake    chan struct{} // capacity 1: something under mu has changed
 
 	mu      sync.Mutex
-	current *topic           // the newest description of the topic
-	open    *producerBatch   // that Produce fills; nil: none
+	current *topic           // the newest metadata of the topic
+	open    *producerBatch   // the batch that Produce fills, or nil
 	full    []*producerBatch // closed batches that the goroutine has yet to take, in order
 	newest  *producerBatch   // the last batch that is not finished
-	answers []answer         // that the goroutine has yet to take
+	results []sendResult     // results that the goroutine has yet to take
 	started bool
 	ended   bool
-	why     *protocol.Error // the reason of the end; nil: the client was closed
+	cause   *protocol.Error // why the producer ended; nil if the client was closed
 
 	inflight inflight // only the goroutine uses it
 }
@@ -46,7 +47,8 @@ func newPartitionProducer(c *Client, t *topic, number int32) *partitionProducer 
 	return p
 }
 
-// append puts a record into the open batch. trace is the traceparent of the Produce call. It returns errEnded, errMovedOn or ErrClosed.
+// append adds a record to the open batch. trace is the traceparent of the Produce call. The error
+// is errEnded, errStickyAdvanced or ErrClosed.
 func (p *partitionProducer) append(t *topic, r *Record, callback func(*Record, error), size int, trace string) error {
 	stamp := timestamp(r.Timestamp)
 	limit := t.size.atMost(p.client.settings.batchBytes)
@@ -58,17 +60,17 @@ func (p *partitionProducer) append(t *topic, r *Record, callback func(*Record, e
 	wake := false
 	if p.open != nil && p.open.builder.Size()+size > limit {
 		p.closeOpen(t)
-		if r.goesAnywhere() {
+		if r.hasNoAffinity() {
 			p.mu.Unlock()
-			p.nudge()
-			return errMovedOn
+			p.signal()
+			return errStickyAdvanced
 		}
 		wake = true
 	}
 	b := p.open
 	if b == nil {
 		b = p.client.batches.Get().(*producerBatch)
-		b.born = time.Now()
+		b.created = time.Now()
 		p.open, p.newest, p.current = b, b, t
 		wake = true
 	}
@@ -84,14 +86,14 @@ func (p *partitionProducer) append(t *topic, r *Record, callback func(*Record, e
 	}
 	p.mu.Unlock()
 	if wake {
-		p.nudge()
+		p.signal()
 	}
 	return nil
 }
 
 func (p *partitionProducer) mayAppend() error {
 	switch {
-	case p.ended && p.why == nil:
+	case p.ended && p.cause == nil:
 		return ErrClosed
 	case p.ended:
 		return errEnded
@@ -108,10 +110,10 @@ func (p *partitionProducer) mayAppend() error {
 
 func (p *partitionProducer) closeOpen(t *topic) {
 	p.full = append(p.full, p.takeOpen())
-	t.moveOn(p.number)
+	t.advanceSticky(p.number)
 }
 
-// takeOpen closes the open batch.
+// takeOpen closes the open batch and returns it.
 func (p *partitionProducer) takeOpen() *producerBatch {
 	b := p.open
 	p.open = nil
@@ -119,42 +121,44 @@ func (p *partitionProducer) takeOpen() *producerBatch {
 	return b
 }
 
-// nudge wakes the goroutine.
-func (p *partitionProducer) nudge() {
+// signal wakes the goroutine.
+func (p *partitionProducer) signal() {
 	select {
 	case p.wake <- struct{}{}:
 	default:
 	}
 }
 
-// hurry sends what lingers now. The returned channel is closed when all records so far are delivered or have failed. It is nil if there are none.
-func (p *partitionProducer) hurry() <-chan struct{} {
+// flush makes the open batch due at once. It returns a channel that is closed when all records so
+// far have been delivered or have failed, or nil if there are none.
+func (p *partitionProducer) flush() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.newest == nil {
 		return nil
 	}
 	if p.open != nil {
-		p.open.hurried = true
+		p.open.flushing = true
 	}
 	if p.newest.finished == nil {
 		p.newest.finished = make(chan struct{})
 	}
-	p.nudge()
+	p.signal()
 	return p.newest.finished
 }
 
-// end makes all records fail, present and later ones.
+// end fails all current and future records.
 func (p *partitionProducer) end(why *protocol.Error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.ended {
-		p.ended, p.why = true, why
-		p.nudge()
+		p.ended, p.cause = true, why
+		p.signal()
 	}
 }
 
-// take returns the next batch that is due. If there is none, later is when the open batch is due; zero: there is no open batch.
+// take returns the next batch that is due. If there is none, later is when the open batch will be
+// due, or zero if there is no open batch.
 func (p *partitionProducer) take(now time.Time) (b *producerBatch, later time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -167,16 +171,16 @@ func (p *partitionProducer) take(now time.Time) (b *producerBatch, later time.Ti
 	if p.open == nil {
 		return nil, time.Time{}
 	}
-	due := p.open.born.Add(p.client.settings.linger)
-	if due.After(now) && !p.open.hurried && !p.client.budget.short() {
+	due := p.open.created.Add(p.client.settings.linger)
+	if due.After(now) && !p.open.flushing && !p.client.budget.needsFlush() {
 		return nil, due
 	}
 	b = p.takeOpen()
-	p.current.moveOn(p.number)
+	p.current.advanceSticky(p.number)
 	return b, time.Time{}
 }
 
-// takeAll returns all batches, due or not. It is called at the end.
+// takeAll returns all batches, due or not. It is called when the producer ends.
 func (p *partitionProducer) takeAll() []*producerBatch {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -188,32 +192,33 @@ func (p *partitionProducer) takeAll() []*producerBatch {
 	return all
 }
 
-// answered takes an answer from a connection. It must not block.
-func (p *partitionProducer) answered(a answer) {
+// addResult passes a result from a connection to the goroutine. It must not block.
+func (p *partitionProducer) addResult(a sendResult) {
 	p.mu.Lock()
-	p.answers = append(p.answers, a)
+	p.results = append(p.results, a)
 	p.mu.Unlock()
-	p.nudge()
+	p.signal()
 }
 
-// takeAnswers returns the answers that have arrived since the last call.
-func (p *partitionProducer) takeAnswers() []answer {
+// takeResults returns the results that have arrived since the last call.
+func (p *partitionProducer) takeResults() []sendResult {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	answers := p.answers
-	p.answers = nil
+	answers := p.results
+	p.results = nil
 	return answers
 }
 
-// waitingSince returns when the oldest batch began that take has not returned; zero: there is none.
+// waitingSince returns the creation time of the oldest batch that take has not returned, or zero if
+// there is none.
 func (p *partitionProducer) waitingSince() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
 	case len(p.full) > 0:
-		return p.full[0].born
+		return p.full[0].created
 	case p.open != nil:
-		return p.open.born
+		return p.open.created
 	}
 	return time.Time{}
 }
@@ -222,22 +227,23 @@ func (p *partitionProducer) waitingSince() time.Time {
 func (p *partitionProducer) state() (leader string, ended bool, why *protocol.Error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if gone := p.current.why.Load(); gone != nil && p.tx != nil && !p.ended {
-		p.ended, p.why = true, gone // a topic ends only its own producers
+	if gone := p.current.cause.Load(); gone != nil && p.tx != nil && !p.ended {
+		p.ended, p.cause = true, gone // a topic ends only its own producers
 	}
-	return p.current.leader(p.number), p.ended, p.why
+	return p.current.leader(p.number), p.ended, p.cause
 }
 
-// topicNow returns the newest description of the topic.
+// topicNow returns the newest metadata of the topic.
 func (p *partitionProducer) topicNow() *topic {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.current
 }
 
-// finish keeps a batch's promises and gives its memory back. base is the offset of its first record, or NoOffset.
+// finish runs a batch's callbacks and releases its memory. base is the offset of its first record,
+// or NoOffset.
 func (p *partitionProducer) finish(b *producerBatch, base id.Offset, err error) {
-	b.keep(p.number, base, err)
+	b.runCallbacks(p.number, base, err)
 	p.client.budget.release(b.charged, b.charged)
 	p.mu.Lock()
 	if p.newest == b {
@@ -248,13 +254,13 @@ func (p *partitionProducer) finish(b *producerBatch, base id.Offset, err error) 
 	if finished != nil {
 		close(finished)
 	}
-	if b.isOut() {
-		return // a connection may still write its bytes
+	if b.isPending() {
+		return // a connection may still be writing its bytes
 	}
 	p.discard(b)
 }
 
-// run is the producer's goroutine. It ends with the topic or the client.
+// run is the producer's goroutine. It returns when the topic is deleted or the client is closed.
 func (p *partitionProducer) run() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

@@ -53,8 +53,9 @@ func (p Position) String() string {
 	return "time " + p.time.Format(time.RFC3339Nano)
 }
 
-// ask returns the question for a broker that finds the position. An offset needs none.
-func (p Position) ask() (at protocol.OffsetAt, t id.Timestamp) {
+// lookup returns the ListOffsets query for the position. An offset position maps to the earliest
+// offset.
+func (p Position) lookup() (at protocol.OffsetAt, t id.Timestamp) {
 	switch p.kind {
 	case atEnd:
 		return protocol.OffsetLatest, protocol.NoTimestamp

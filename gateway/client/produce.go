@@ -33,13 +33,13 @@ func (c *Client) TryProduce(ctx context.Context, r *Record, callback func(*Recor
 
 // produce buffers a record. tx is nil outside transactions.
 func (c *Client) produce(ctx context.Context, tx *Tx, r *Record, callback func(*Record, error),
-	patient bool) (*partitionProducer, error) {
-	if refusal := c.refuse(r); refusal != nil {
-		return nil, explain("produce to "+r.Topic, refusal)
+	block bool) (*partitionProducer, error) {
+	if brokerErr := c.validateRecord(r); brokerErr != nil {
+		return nil, wrapError("produce to "+r.Topic, brokerErr)
 	}
 	size := batch.RecordBound(r.Key, r.Value, r.Headers)
-	if patient {
-		if err := c.budget.take(ctx, c.closing, int64(size), c.hurry); err != nil {
+	if block {
+		if err := c.budget.take(ctx, c.closing, int64(size), c.wakeProducers); err != nil {
 			return nil, fmt.Errorf("produce to %s: buffer of %d bytes is full: %w", r.Topic, c.settings.bufferBytes, err)
 		}
 	} else if !c.budget.try(int64(size)) {
@@ -53,7 +53,8 @@ func (c *Client) produce(ctx context.Context, tx *Tx, r *Record, callback func(*
 	return p, err
 }
 
-// place puts a record into its partition's batch. If the partitionProducer has ended, its topic was deleted, and place looks the name up again.
+// place adds a record to its partition's batch. If the partitionProducer has ended, its topic was
+// deleted, and place looks the name up again.
 func (c *Client) place(ctx context.Context, tx *Tx, r *Record, callback func(*Record, error),
 	size int) (*partitionProducer, error) {
 	trace := c.settings.traceOf(ctx)
@@ -72,7 +73,7 @@ func (c *Client) place(ctx context.Context, tx *Tx, r *Record, callback func(*Re
 				return nil, err
 			}
 		}
-		if err = p.append(t, r, callback, size, trace); err != errEnded && err != errMovedOn {
+		if err = p.append(t, r, callback, size, trace); err != errEnded && err != errStickyAdvanced {
 			return p, err
 		}
 	}
@@ -83,7 +84,7 @@ func (t *topic) route(r *Record) (int32, error) {
 	n := int32(len(t.producers))
 	switch {
 	case r.pinned && (r.Partition < 0 || r.Partition >= n), n == 0:
-		return 0, explain("produce to "+t.name, protocol.NewError(protocol.CodeUnknownTopic,
+		return 0, wrapError("produce to "+t.name, protocol.NewError(protocol.CodeUnknownTopic,
 			"partition %d of topic %s does not exist (the partition count is %d)", r.Partition, t.name, n))
 	case r.pinned:
 		return r.Partition, nil
@@ -93,16 +94,17 @@ func (t *topic) route(r *Record) (int32, error) {
 	return t.sticky.Load() % n, nil
 }
 
-// moveOn sends records without a key to the next partition. It is called with the partition whose batch was closed, and does nothing if they go
-// elsewhere already.
-func (t *topic) moveOn(from int32) {
+// advanceSticky directs records without a key to the next partition. from is the partition whose
+// batch was closed. It does nothing if those records already go to another partition.
+func (t *topic) advanceSticky(from int32) {
 	t.sticky.CompareAndSwap(from, (from+1)%int32(len(t.producers)))
 }
 
-// hurry wakes all producers, so that they send what lingers while the buffer is short.
-func (c *Client) hurry() {
-	c.topics.eachProducer((*partitionProducer).nudge)
-	c.transactions.eachProducer((*partitionProducer).nudge)
+// wakeProducers wakes all producers, so that they send their open batches if the buffer is nearly
+// full.
+func (c *Client) wakeProducers() {
+	c.topics.eachProducer((*partitionProducer).signal)
+	c.transactions.eachProducer((*partitionProducer).signal)
 }
 
 // ProduceSync sends records without lingering and waits until each has been delivered or has
@@ -134,9 +136,9 @@ func (c *Client) ProduceSync(ctx context.Context, records ...*Record) error {
 	}
 	touched := make(map[*partitionProducer]struct{}, 1)
 	for i, r := range records {
-		if refusal := c.refuse(r); refusal != nil {
+		if brokerErr := c.validateRecord(r); brokerErr != nil {
 			r.Offset = NoOffset
-			settle(1, explain("produce to "+r.Topic, refusal))
+			settle(1, wrapError("produce to "+r.Topic, brokerErr))
 			continue
 		}
 		p, err := c.produce(ctx, nil, r, func(_ *Record, err error) { settle(1, err) }, true)
@@ -150,7 +152,7 @@ func (c *Client) ProduceSync(ctx context.Context, records ...*Record) error {
 		touched[p] = struct{}{}
 	}
 	for p := range touched {
-		p.hurry()
+		p.flush()
 	}
 	select {
 	case <-done:
@@ -170,7 +172,7 @@ func (c *Client) ProduceSync(ctx context.Context, records ...*Record) error {
 func (c *Client) Flush(ctx context.Context) error {
 	var settled []<-chan struct{}
 	c.topics.eachProducer(func(p *partitionProducer) {
-		if done := p.hurry(); done != nil {
+		if done := p.flush(); done != nil {
 			settled = append(settled, done)
 		}
 	})
@@ -184,7 +186,7 @@ func (c *Client) Flush(ctx context.Context) error {
 	return nil
 }
 
-// identity lets a broker recognise a batch that is sent again.
+// identity is a producer ID and epoch, with which a broker detects duplicate batches.
 type identity struct {
 	producer id.Producer
 	epoch    int16
@@ -194,16 +196,16 @@ var anonymous = identity{producer: batch.NoProducer, epoch: batch.NoEpoch}
 
 // identitySource holds the identity that all partitions share until one needs its own.
 type identitySource struct {
-	token  chan struct{} // capacity 1: a goroutine puts a value in before it uses common, and takes it out afterwards
-	common identity      // zero before the first request for one
+	token  chan struct{} // capacity 1: held while common is used
+	common identity      // zero until one is requested
 }
 
 func (c *Client) newIdentity(ctx context.Context) (identity, error) {
-	var answer protocol.InitProducerResponse
-	if err := c.cluster.request(ctx, forCalls, "", &protocol.InitProducerRequest{}, &answer); err != nil {
+	var resp protocol.InitProducerResponse
+	if err := c.cluster.request(ctx, forCalls, "", &protocol.InitProducerRequest{}, &resp); err != nil {
 		return identity{}, err
 	}
-	return identity{answer.Producer, answer.Epoch}, nil
+	return identity{resp.Producer, resp.Epoch}, nil
 }
 
 func (c *Client) commonIdentity(ctx context.Context) (identity, error) {

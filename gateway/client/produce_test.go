@@ -17,18 +17,18 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// story runs a test on a clock of its own: waiting costs nothing and is exact.
-func story(t *testing.T, f func(t *testing.T)) {
+// withFakeClock runs a test on a fake clock, where waiting is instant and exact.
+func withFakeClock(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	synctest.Test(t, f)
 }
 
-// pass lets time go by in a story: outside of one it would be a sleep.
+// pass lets time pass. Outside withFakeClock it would really sleep.
 func pass(d time.Duration) { <-time.After(d) }
 
 func value(i int) string { return fmt.Sprintf("%05d", i) }
 
-func wanted(n int) []string {
+func wantValues(n int) []string {
 	values := make([]string, n)
 	for i := range values {
 		values[i] = value(i)
@@ -36,38 +36,38 @@ func wanted(n int) []string {
 	return values
 }
 
-// produceEach produces n records to partition 0, each in a batch of its own, and returns what became of them in the order
-// of the callbacks.
+// produceEach produces n records to partition 0, one per batch, and returns their results in
+// callback order.
 func produceEach(t *testing.T, c *Client, n int) []error {
 	t.Helper()
-	var fates []error
+	var results []error
 	for i := range n {
 		r := (&Record{Topic: "t", Value: []byte(value(i))}).ToPartition(0)
 		err := c.Produce(t.Context(), r, func(got *Record, err error) {
-			if string(got.Value) != value(len(fates)) {
-				t.Errorf("callback %d is for record %s", len(fates), got.Value)
+			if string(got.Value) != value(len(results)) {
+				t.Errorf("callback %d is for record %s", len(results), got.Value)
 			}
-			fates = append(fates, err)
+			results = append(results, err)
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.hurry()
-		c.topics.eachProducer(func(p *partitionProducer) { p.hurry() })
+		c.wakeProducers()
+		c.topics.eachProducer(func(p *partitionProducer) { p.flush() })
 		synctest.Wait()
 	}
 	if err := c.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return fates
+	return results
 }
 
-func allDelivered(t *testing.T, fates []error, n int) {
+func allDelivered(t *testing.T, results []error, n int) {
 	t.Helper()
-	if len(fates) != n {
-		t.Fatalf("%d callbacks for %d records", len(fates), n)
+	if len(results) != n {
+		t.Fatalf("%d callbacks for %d records", len(results), n)
 	}
-	for i, err := range fates {
+	for i, err := range results {
 		if err != nil {
 			t.Fatalf("record %d: %v", i, err)
 		}
@@ -75,7 +75,7 @@ func allDelivered(t *testing.T, fates []error, n int) {
 }
 
 func TestProduceBatchesByLinger(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t, WithLinger(7*time.Millisecond))
 		var first, last *Record
@@ -105,14 +105,14 @@ func TestProduceBatchesByLinger(t *testing.T) {
 		if b.produces != 1 || first.Offset != 0 || last.Offset != 99 {
 			t.Errorf("%d produces, offsets %d and %d", b.produces, first.Offset, last.Offset)
 		}
-		if d := cmp.Diff(wanted(101), b.values(t, "t", 0)); d != "" {
+		if d := cmp.Diff(wantValues(101), b.values(t, "t", 0)); d != "" {
 			t.Error(d)
 		}
 	})
 }
 
 func TestProduceWithoutLingerGoesAtOnce(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		c := newFakeBroker("t", 1).client(t, WithLinger(0))
 		start := time.Now()
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("v")}); err != nil {
@@ -130,7 +130,7 @@ func TestProduceWithoutLingerGoesAtOnce(t *testing.T) {
 }
 
 func TestProduceBatchesBySize(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t, WithLinger(time.Hour/2), WithDeliveryTimeout(time.Hour), WithBatchBytes(10_000))
 		for range 100 {
@@ -146,7 +146,7 @@ func TestProduceBatchesBySize(t *testing.T) {
 }
 
 func TestProduceRoutes(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 7)
 		c := b.client(t)
 		for i := range 100 {
@@ -181,11 +181,11 @@ func TestProduceRoutes(t *testing.T) {
 
 func TestProduceEveryCodec(t *testing.T) {
 	for _, codec := range []batch.Codec{batch.None, batch.Gzip, batch.Snappy, batch.LZ4, batch.Zstd} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			c := b.client(t, WithCompression(codec))
 			allDelivered(t, produceEach(t, c, 20), 20)
-			if d := cmp.Diff(wanted(20), b.values(t, "t", 0)); d != "" {
+			if d := cmp.Diff(wantValues(20), b.values(t, "t", 0)); d != "" {
 				t.Error(codec, d)
 			}
 			h, _ := batch.ParseHeader(b.topics["t"].partitions[0].batches[0])
@@ -196,7 +196,7 @@ func TestProduceEveryCodec(t *testing.T) {
 	}
 }
 
-// Whatever happens between send and answer, every record is there once, in order.
+// Whatever fails between request and response, every record is appended once, in order.
 func TestFaultsNeitherDuplicateNorReorder(t *testing.T) {
 	single := map[string]fault{
 		"cut before append": {cutBefore: true},
@@ -208,7 +208,7 @@ func TestFaultsNeitherDuplicateNorReorder(t *testing.T) {
 	for name, f := range single {
 		for at := 1; at <= 8; at++ {
 			t.Run(fmt.Sprintf("%s at %d", name, at), func(t *testing.T) {
-				story(t, func(t *testing.T) {
+				withFakeClock(t, func(t *testing.T) {
 					b := newFakeBroker("t", 1)
 					b.fault = func(n int, _ *protocol.ProduceRequest) fault {
 						if n == at {
@@ -217,7 +217,7 @@ func TestFaultsNeitherDuplicateNorReorder(t *testing.T) {
 						return fault{}
 					}
 					allDelivered(t, produceEach(t, b.client(t), 12), 12)
-					if d := cmp.Diff(wanted(12), b.values(t, "t", 0)); d != "" {
+					if d := cmp.Diff(wantValues(12), b.values(t, "t", 0)); d != "" {
 						t.Error(d)
 					}
 				})
@@ -226,9 +226,9 @@ func TestFaultsNeitherDuplicateNorReorder(t *testing.T) {
 	}
 }
 
-// Whoever asked is told of each failed attempt, and of nothing else.
+// The WithTrouble callback is called for each failed attempt, and for nothing else.
 func TestTroubleIsTold(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault {
 			if n <= 2 {
@@ -237,28 +237,29 @@ func TestTroubleIsTold(t *testing.T) {
 			return fault{}
 		}
 		var mu sync.Mutex
-		var told []string
+		var reports []string
 		c := b.client(t, WithTrouble(func(topic string, partition int32, err error) {
 			mu.Lock()
 			defer mu.Unlock()
-			told = append(told, fmt.Sprintf("%s/%d %v", topic, partition, errors.Is(err, protocol.CodeDiskFull)))
+			reports = append(reports, fmt.Sprintf("%s/%d %v", topic, partition, errors.Is(err, protocol.CodeDiskFull)))
 		}))
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("x")}); err != nil {
 			t.Fatal(err)
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if d := cmp.Diff([]string{"t/0 true", "t/0 true"}, told); d != "" {
+		if d := cmp.Diff([]string{"t/0 true", "t/0 true"}, reports); d != "" {
 			t.Error(d)
 		}
 	})
 }
 
-// Five in flight, answers held back, faults drawn from a seed: order and count must hold for each.
+// With five batches in flight, delayed responses and random faults, order and count must hold for
+// every seed.
 func TestFaultsUnderLoad(t *testing.T) {
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			story(t, func(t *testing.T) {
+			withFakeClock(t, func(t *testing.T) {
 				random, faults := rand.New(rand.NewPCG(seed, 1)), rand.New(rand.NewPCG(seed, 2))
 				b := newFakeBroker("t", 3)
 				b.fault = func(int, *protocol.ProduceRequest) fault {
@@ -297,7 +298,7 @@ func TestFaultsUnderLoad(t *testing.T) {
 					t.Fatal(err)
 				}
 				for p := range 3 {
-					if d := cmp.Diff(wanted(200), b.values(t, "t", p)); d != "" {
+					if d := cmp.Diff(wantValues(200), b.values(t, "t", p)); d != "" {
 						t.Errorf("partition %d: %s", p, d)
 					}
 				}
@@ -311,7 +312,7 @@ func TestFaultsUnderLoad(t *testing.T) {
 
 func TestFiveInFlightAndNoMore(t *testing.T) {
 	for acks, want := range map[protocol.Acks]int{protocol.AcksQuorum: 5, protocol.AcksLeader: 1} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			gate := make(chan struct{})
 			b.fault = func(int, *protocol.ProduceRequest) fault { return fault{held: gate} }
@@ -329,7 +330,7 @@ func TestFiveInFlightAndNoMore(t *testing.T) {
 			if err := c.Flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if d := cmp.Diff(wanted(12), b.values(t, "t", 0)); d != "" {
+			if d := cmp.Diff(wantValues(12), b.values(t, "t", 0)); d != "" {
 				t.Error(d)
 			}
 		})
@@ -337,7 +338,7 @@ func TestFiveInFlightAndNoMore(t *testing.T) {
 }
 
 func TestBufferFull(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		gate := make(chan struct{})
 		b.fault = func(int, *protocol.ProduceRequest) fault { return fault{held: gate} }
@@ -375,7 +376,7 @@ func TestBufferFull(t *testing.T) {
 
 // With WithMaxRecordBytes a record that is larger than the buffer has it to itself.
 func TestRecordLargerThanTheBuffer(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		c := newFakeBroker("t", 1).client(t, WithBufferBytes(10_000), WithBatchBytes(10_000), WithMaxRecordBytes(30_000))
 		record := func(n int) *Record { return &Record{Topic: "t", Value: make([]byte, n)} }
 		if err := c.Produce(t.Context(), record(10), nil); err != nil {
@@ -397,9 +398,9 @@ func TestRecordLargerThanTheBuffer(t *testing.T) {
 	})
 }
 
-// Who waits for room does not wait for somebody else's linger.
+// A Produce call that waits for buffer space does not wait for another batch's linger.
 func TestFullBufferEndsLinger(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		c := newFakeBroker("t", 3).client(t, WithLinger(time.Minute), WithBufferBytes(10_000), WithBatchBytes(10_000))
 		start := time.Now()
 		for i := range 12 {
@@ -414,11 +415,12 @@ func TestFullBufferEndsLinger(t *testing.T) {
 	})
 }
 
-// Records that may go anywhere fill one batch after the other, however small the buffer is: nothing of them leaves early for want of room, which the
-// batches that are on their way give back, and none begins a batch where it would wait for the others to come round.
+// Records without a key fill one batch after another, however small the buffer is. No batch is sent
+// early for space that the batches in flight will free, and no record starts a batch in a partition
+// that the others have left.
 func TestBatchesFill(t *testing.T) {
-	story(t, func(t *testing.T) {
-		const batches, records = 100, 4 // of so many
+	withFakeClock(t, func(t *testing.T) {
+		const batches, records = 100, 4 // records per batch
 		b := newFakeBroker("t", 7)
 		c := b.client(t, WithLinger(time.Minute), WithBufferBytes(20_000), WithBatchBytes(4200))
 		for range batches * records {
@@ -437,7 +439,7 @@ func TestBatchesFill(t *testing.T) {
 
 // A topic that grew keeps the partition producers it has, with their sequences.
 func TestTopicGrows(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t)
 		allDelivered(t, produceEach(t, c, 3), 3)

@@ -7,33 +7,34 @@ import (
 	"troupe/partitions/id"
 )
 
-// producerBatch is a batch on its way: filled under the lock of its partitionProducer, then owned by that
-// producer's goroutine until it is finished.
+// producerBatch is an undelivered batch. It is filled under the lock of its partitionProducer, and
+// then owned by that producer's goroutine until it is finished.
 type producerBatch struct {
 	builder  *batch.Builder
 	promises []promise // one for each record, in order
-	charged  int64     // bytes to give back to the budget
-	born     time.Time // of its first record: linger and delivery timeout count from here
-	hurried  bool      // does not linger: somebody waits for it
+	charged  int64     // bytes to release to the budget
+	created  time.Time // when the first record was added; linger and delivery timeout count from here
+	flushing bool      // a caller is waiting for it, so it does not linger
 	finished chan struct{}
-	trace    string // the traceparent of its first record that has one; "": none has
+	trace    string // traceparent of the first record that has one, or empty
 
-	// What follows is about sending.
-	bytes    []byte // as built under inflight's identity; nil: to be built
-	numbered bool   // first is set
-	first    int32  // sequence number of the first record, under inflight's identity
-	attempt  uint64 // number of the last send, unique in the partition; 0: never sent
-	asked    *call  // the last send
-	failures int    // sends that ended without delivery
-	alone    bool   // at the last send nothing was in flight before it
-	answered bool   // the last send has its answer
-	answer   answer
-	// maybe is set when a send ended without the broker's word that it is not done: from then on the batch is delivered,
-	// or its outcome is unknown. Only the proof that it cannot have been appended clears it (inflight.abandon).
-	maybe bool
+	// The remaining fields track sending.
+	bytes     []byte // encoded under inflight's identity; nil if not yet built
+	numbered  bool   // first is set
+	first     int32  // sequence number of the first record, under inflight's identity
+	attempt   uint64 // number of the last attempt, unique in the partition; 0 if never sent
+	lastCall  *call  // request of the last attempt
+	failures  int    // attempts that ended without delivery
+	alone     bool   // no earlier batch was in flight at the last attempt
+	completed bool   // the last attempt has a result
+	result    sendResult
+	// maybeAppended is set once an attempt has ended with an unknown outcome. From then on the
+	// batch is either delivered or fails with an unknown outcome. Only proof that it cannot have
+	// been appended clears the flag (inflight.abandon).
+	maybeAppended bool
 }
 
-// promise is what is owed for one record.
+// promise is a record and the callback that waits for its result.
 type promise struct {
 	record   *Record
 	callback func(*Record, error)
@@ -50,23 +51,24 @@ func (b *producerBatch) reset() {
 	*b = producerBatch{builder: b.builder, promises: b.promises[:0]}
 }
 
-// renew makes a batch that surely is not appended ready to go under another identity. Bytes that may still be written to a
-// connection are left alone.
+// renew prepares a batch that was definitely not appended for another identity. It does not reuse
+// bytes that a connection may still be writing.
 func (b *producerBatch) renew() {
-	if b.isOut() {
+	if b.isPending() {
 		b.builder = b.builder.Clone()
 	}
-	b.bytes, b.numbered, b.maybe, b.attempt, b.answered = nil, false, false, 0, false
+	b.bytes, b.numbered, b.maybeAppended, b.attempt, b.completed = nil, false, false, 0, false
 }
 
-// isDelivered tells that the broker has said so; an older batch may still keep its promises waiting.
-func (b *producerBatch) isDelivered() bool { return b.answered && b.answer.err == nil }
+// isDelivered reports whether the broker has acknowledged the batch. Its callbacks may still be
+// waiting for an earlier batch.
+func (b *producerBatch) isDelivered() bool { return b.completed && b.result.err == nil }
 
-// isOut tells that its last send has no answer.
-func (b *producerBatch) isOut() bool { return b.attempt > 0 && !b.answered }
+// isPending reports whether the last attempt has no result yet.
+func (b *producerBatch) isPending() bool { return b.attempt > 0 && !b.completed }
 
-// keep tells the records where they are, or why they are nowhere.
-func (b *producerBatch) keep(partition int32, base id.Offset, err error) {
+// runCallbacks sets each record's partition and offset, and calls its callback with err.
+func (b *producerBatch) runCallbacks(partition int32, base id.Offset, err error) {
 	for i := range b.promises {
 		r := b.promises[i].record
 		r.Partition, r.Offset = partition, NoOffset

@@ -27,7 +27,7 @@ type Queue struct {
 	mu sync.Mutex // also guards Delivery.lease
 	// lanes holds the acknowledgements that wait to be sent. A partition has an entry exactly while a
 	// goroutine sends its acknowledgements.
-	lanes map[share][]*pendingAck
+	lanes map[topicPartition][]*pendingAck
 }
 
 // A Delivery is a record that a queue has locked for this client. No other worker gets the record
@@ -45,7 +45,7 @@ type Delivery struct {
 
 // A deliveryLock names a lock in an acknowledgement.
 type deliveryLock struct {
-	share
+	topicPartition
 	queueID, number uint64
 	offset          Offset
 }
@@ -77,7 +77,7 @@ func (q *Queue) leaseOf(d *Delivery) lease {
 // Error codes: UNKNOWN_QUEUE, UNKNOWN_TOPIC_OR_PARTITION, QUEUE_LIMIT, and OTHER_GROUP_KIND if a
 // consumer group has the name.
 func (c *Client) Queue(ctx context.Context, name string, topics []string) (*Queue, error) {
-	q := &Queue{client: c, name: name, topics: slices.Clone(topics), lanes: map[share][]*pendingAck{}}
+	q := &Queue{client: c, name: name, topics: slices.Clone(topics), lanes: map[topicPartition][]*pendingAck{}}
 	if err := q.open(ctx); err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (c *Client) Queue(ctx context.Context, name string, topics []string) (*Queu
 func (q *Queue) open(ctx context.Context) error {
 	c := q.client
 	req := &protocol.AcquireRequest{Queue: q.name, Topics: q.topics}
-	if err := c.cluster.persist(ctx, "open queue "+q.name, req, new(protocol.AcquireResponse), mayRecover); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "open queue "+q.name, req, new(protocol.AcquireResponse), mayRecover); err != nil {
 		return err
 	}
 	topics := q.topics
@@ -155,8 +155,8 @@ func mayRecover(err error) bool {
 	if _, ok := errors.AsType[partitionError](err); ok {
 		return true
 	}
-	if refusal, ok := errors.AsType[*protocol.Error](err); ok {
-		return refusal.Retriable || refusal.Outcome() == protocol.Unknown
+	if brokerErr, ok := errors.AsType[*protocol.Error](err); ok {
+		return brokerErr.Retriable || brokerErr.Outcome() == protocol.Unknown
 	}
 	return errors.Is(err, errNotSent) || errors.Is(err, errLost)
 }
@@ -174,23 +174,23 @@ func (q *Queue) acquireOnce(ctx context.Context, maxRecords int, maxWait time.Du
 	response, sent := new(protocol.AcquireResponse), time.Now()
 	action := "acquire records of queue " + q.name
 	if err := q.client.cluster.request(ctx, forAcquire, "", request, response); err != nil {
-		return nil, explain(action, err)
+		return nil, wrapError(action, err)
 	}
 	var deliveries []*Delivery
-	failure := explain(action, asError(response.Err))
+	failure := wrapError(action, asError(response.Err))
 	for i := range response.Deliveries {
 		p := &response.Deliveries[i]
 		var err error
 		if deliveries, err = appendDeliveries(deliveries, p, newLease(sent, p.LockMillis)); err == nil {
 			continue
 		}
-		failure = partitionError{explain(fmt.Sprintf("%s from %s/%d", action, p.Topic, p.Partition), err)}
+		failure = partitionError{wrapError(fmt.Sprintf("%s from %s/%d", action, p.Topic, p.Partition), err)}
 	}
 	if len(deliveries) > 0 {
 		return deliveries, nil
 	}
-	if elsewhere(failure) {
-		q.client.cluster.turn() // this broker may be cut off from the leaders
+	if tryOtherBroker(failure) {
+		q.client.cluster.rotate() // this broker may be cut off from the leaders
 	}
 	return nil, failure
 }
@@ -206,7 +206,7 @@ func appendDeliveries(dst []*Delivery, p *protocol.Delivery, l lease) ([]*Delive
 	defer queueDecoders.Put(d)
 	acquired := p.Acquired
 	for _, b := range p.Batches {
-		records, err := d.Decode(d.scratch[:0], b, mostDecompressed)
+		records, err := d.Decode(d.scratch[:0], b, maxDecompressed)
 		if err != nil {
 			return dst, fmt.Errorf("cannot decode a batch: %w", err)
 		}
@@ -224,7 +224,7 @@ func appendDeliveries(dst []*Delivery, p *protocol.Delivery, l lease) ([]*Delive
 					Timestamp: time.UnixMilli(int64(r.Timestamp)), Key: r.Key, Value: r.Value, Headers: r.Headers,
 				},
 				Count: int(acquired[0].Deliveries), LockDuration: l.duration, lease: l,
-				lock: deliveryLock{share{p.Topic, p.Partition}, p.QueueID, p.Lock, r.Offset},
+				lock: deliveryLock{topicPartition{p.Topic, p.Partition}, p.QueueID, p.Lock, r.Offset},
 			})
 		}
 		clear(records) // or the pool would keep the frame's memory alive

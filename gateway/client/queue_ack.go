@@ -108,15 +108,15 @@ type pendingAck struct {
 // submit queues acknowledgements. Each partition has at most one request in flight: what is submitted
 // meanwhile forms the next one, and a partition without a leader delays no other.
 func (q *Queue) submit(acks ...*pendingAck) {
-	var started []share
+	var started []topicPartition
 	now := time.Now()
 	q.mu.Lock()
 	for _, a := range acks {
 		a.submitted = now
-		lane, running := q.lanes[a.Delivery.lock.share]
-		q.lanes[a.Delivery.lock.share] = append(lane, a)
+		lane, running := q.lanes[a.Delivery.lock.topicPartition]
+		q.lanes[a.Delivery.lock.topicPartition] = append(lane, a)
 		if !running {
-			started = append(started, a.Delivery.lock.share)
+			started = append(started, a.Delivery.lock.topicPartition)
 		}
 	}
 	q.mu.Unlock()
@@ -128,7 +128,7 @@ func (q *Queue) submit(acks ...*pendingAck) {
 }
 
 // runLane sends the acknowledgements of a partition until none is left.
-func (q *Queue) runLane(s share) {
+func (q *Queue) runLane(s topicPartition) {
 	var pending []*pendingAck
 	for failures := 0; ; {
 		q.mu.Lock()
@@ -182,7 +182,7 @@ func (q *Queue) fail(a *pendingAck, err error) {
 	case a.maybeApplied && a.Type != AckRenew:
 		a.done(unknownOutcome(q.ackAction(a.Ack), err))
 	default:
-		a.done(explain(q.ackAction(a.Ack), err))
+		a.done(wrapError(q.ackAction(a.Ack), err))
 	}
 }
 
@@ -271,8 +271,8 @@ func (q *Queue) sendAcks(acks []*pendingAck) (retry []*pendingAck, transient err
 		}
 		acks = acks[r.Count:]
 	}
-	if failure == nil && elsewhere(transient) {
-		q.client.cluster.turn() // this broker may be cut off from the leader
+	if failure == nil && tryOtherBroker(transient) {
+		q.client.cluster.rotate() // this broker may be cut off from the leader
 	}
 	return retry, transient
 }

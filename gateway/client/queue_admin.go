@@ -47,7 +47,7 @@ func (c *Client) CreateQueue(ctx context.Context, queue string, topics []string,
 	settings map[string]string) (*QueueInfo, error) {
 	req := &protocol.CreateQueueRequest{Queue: queue, Topics: topics, Settings: settings}
 	resp := new(protocol.CreateQueueResponse)
-	if err := c.cluster.persist(ctx, "create queue "+queue, req, resp, unlessFull(doAgain)); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "create queue "+queue, req, resp, unlessDiskFull(retryIfNotDone)); err != nil {
 		return nil, err
 	}
 	return &resp.QueueInfo, nil
@@ -59,7 +59,7 @@ func (c *Client) CreateQueue(ctx context.Context, queue string, topics []string,
 // Error codes: UNKNOWN_QUEUE, UNKNOWN_TOPIC_OR_PARTITION, INVALID_SETTING and QUEUE_LIMIT.
 func (c *Client) AlterQueue(ctx context.Context, req AlterQueueRequest) (*QueueInfo, error) {
 	resp := new(protocol.AlterQueueResponse)
-	if err := c.cluster.persist(ctx, "alter queue "+req.Queue, &req, resp, unlessFull(askAgain)); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "alter queue "+req.Queue, &req, resp, unlessDiskFull(retryIdempotent)); err != nil {
 		return nil, err
 	}
 	return &resp.QueueInfo, nil
@@ -68,7 +68,7 @@ func (c *Client) AlterQueue(ctx context.Context, req AlterQueueRequest) (*QueueI
 // ListQueues returns all queues, including Kafka clients' share groups, sorted by name.
 func (c *Client) ListQueues(ctx context.Context) ([]QueueInfo, error) {
 	resp := new(protocol.ListQueuesResponse)
-	if err := c.cluster.look(ctx, "list queues", &protocol.ListQueuesRequest{}, resp); err != nil {
+	if err := c.cluster.query(ctx, "list queues", &protocol.ListQueuesRequest{}, resp); err != nil {
 		return nil, err
 	}
 	return resp.Queues, nil
@@ -79,7 +79,7 @@ func (c *Client) ListQueues(ctx context.Context) ([]QueueInfo, error) {
 // exist.
 func (c *Client) DescribeQueue(ctx context.Context, queue string) (*DescribeQueueResponse, error) {
 	resp := new(protocol.DescribeQueueResponse)
-	if err := c.cluster.look(ctx, "describe queue "+queue, &protocol.DescribeQueueRequest{Queue: queue}, resp); err != nil {
+	if err := c.cluster.query(ctx, "describe queue "+queue, &protocol.DescribeQueueRequest{Queue: queue}, resp); err != nil {
 		return nil, err
 	}
 	return resp, nil
@@ -93,7 +93,7 @@ func (c *Client) DescribeQueue(ctx context.Context, queue string) (*DescribeQueu
 // members.
 func (c *Client) ResetQueue(ctx context.Context, req ResetQueueRequest) ([]ResetPartition, error) {
 	resp := new(protocol.ResetQueueResponse)
-	if err := c.cluster.persist(ctx, "reset queue "+req.Queue, &req, resp, doAgain); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "reset queue "+req.Queue, &req, resp, retryIfNotDone); err != nil {
 		return nil, err
 	}
 	return resp.Partitions, nil
@@ -105,7 +105,7 @@ func (c *Client) ResetQueue(ctx context.Context, req ResetQueueRequest) ([]Reset
 // Error codes: UNKNOWN_QUEUE, and QUEUE_IN_USE while the queue has Kafka members or, without Force,
 // locked records.
 func (c *Client) DeleteQueue(ctx context.Context, req DeleteQueueRequest) error {
-	return c.cluster.persist(ctx, "delete queue "+req.Queue, &req, new(protocol.DeleteQueueResponse), doAgain)
+	return c.cluster.callWithRetry(ctx, "delete queue "+req.Queue, &req, new(protocol.DeleteQueueResponse), retryIfNotDone)
 }
 
 // A RedriveResult counts the dead letters that [Client.RedriveQueue] has read.
@@ -131,7 +131,7 @@ func (c *Client) RedriveQueue(ctx context.Context, queue string, missing Missing
 	action := "redrive queue " + queue
 	for req := (&protocol.RedriveQueueRequest{Queue: queue, Missing: missing}); ; {
 		resp := new(protocol.RedriveQueueResponse)
-		if err := c.cluster.persist(ctx, action, req, resp, doAgain); err != nil {
+		if err := c.cluster.callWithRetry(ctx, action, req, resp, retryIfNotDone); err != nil {
 			return total, err
 		}
 		total.DeadLetterTopic = resp.DeadLetterTopic
@@ -141,7 +141,7 @@ func (c *Client) RedriveQueue(ctx context.Context, queue string, missing Missing
 		total.Skipped += resp.Skipped
 		total.Compacted += resp.Compacted
 		if resp.Err != nil || resp.Done {
-			return total, explain(action, asError(resp.Err))
+			return total, wrapError(action, asError(resp.Err))
 		}
 		req.Cursor = resp.Cursor
 	}

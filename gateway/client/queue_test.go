@@ -195,12 +195,12 @@ func TestWorkSkipsExpiredDelivery(t *testing.T) {
 func TestWorkOutlastsPartitionError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, q := newFakeQueue(t)
-		fake.refusal = CodeQueueLimit
+		fake.brokerErr = CodeQueueLimit
 		var retries atomic.Int32
 		w := startWork(t, q, 1, acceptAll, WorkRetries(func(error) { retries.Add(1) }))
 		pass(time.Minute)
 		fake.add(0, "a")
-		pass(longestPause)
+		pass(maxBackoff)
 		w.stop(t, "a#1 accept confirmed")
 		if n := retries.Load(); n < 60 || n > 150 {
 			t.Errorf("%d retries in a minute, want one or two per second", n)

@@ -179,7 +179,7 @@ func (q *Queue) drained(ctx context.Context) (bool, error) {
 		case len(q.topics) > 0 && !slices.Contains(q.topics, p.Topic):
 		case p.Err != nil:
 			action := fmt.Sprintf("describe queue %s in %s/%d", q.name, p.Topic, p.Partition)
-			return false, partitionError{explain(action, p.Err)}
+			return false, partitionError{wrapError(action, p.Err)}
 		case !p.Started, p.Waiting+p.Locked+p.Delayed > 0, p.Dead > 0 && p.Problem == "":
 			return false, nil
 		}

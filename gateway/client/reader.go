@@ -10,22 +10,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// reader fetches ahead for every partition that is being read. One goroutine plans the fetches. Each fetch has a goroutine of its own, so a slow or
-// absent broker holds up only its own partitions. A partition is in one fetch at a time.
+// reader prefetches records for the partitions being consumed. One goroutine plans the fetches.
+// Each fetch runs in its own goroutine, so a slow or unreachable broker delays only its own
+// partitions. A partition is in one fetch at a time.
 type reader struct {
 	client    *Client
 	wake      chan struct{}   // capacity 1
-	over      <-chan struct{} // closed when the reader must end before the client; nil: never
+	done      <-chan struct{} // closed when the reader must end before the client; nil: never
 	decoders  sync.Pool       // of *decoder
 	isolation protocol.Isolation
 	holes     bool // collect also returns progress past offsets that have no record
 
-	mu       sync.Mutex
-	readings []*reading            // in the order of Consume
-	whole    map[string]id.TopicID // topics that are read whole, with partitions that are added later
-	rounds   uint64                // counts fetches, see reading.served
-	more     chan struct{}         // closed and replaced when collect has something new
-	started  bool
+	mu         sync.Mutex
+	partitions []*partitionReader    // in the order of Consume
+	whole      map[string]id.TopicID // topics consumed in full, including partitions added later
+	rounds     uint64                // counts fetches, see partitionReader.served
+	more       chan struct{}         // closed and replaced when collect has something new
+	started    bool
 }
 
 func newReader(c *Client) *reader {
@@ -33,7 +34,8 @@ func newReader(c *Client) *reader {
 		isolation: c.settings.isolation, decoders: sync.Pool{New: func() any { return new(decoder) }}}
 }
 
-// read begins to read partitions; with whole, also those that are added to the topic later. It returns false after Close.
+// read starts reading partitions. With whole, it also reads those that are added to the topic
+// later. It returns false after Close.
 func (r *reader) read(t *topic, numbers []int32, offsets []id.Offset, whole bool) bool {
 	r.forget(t.name, numbers)
 	r.mu.Lock()
@@ -49,25 +51,27 @@ func (r *reader) read(t *topic, numbers []int32, offsets []id.Offset, whole bool
 	}
 	if whole {
 		r.whole[t.name] = t.id
-		// Partitions may have been added since t was looked up. widen was called then, before whole had the topic.
+		// Partitions may have been added since t was looked up, when addNewPartitions did not yet
+		// find the topic in whole.
 		if now := (*r.client.topics.known.Load())[t.name]; now != nil && now.id == t.id {
 			r.addFrom(now, len(t.producers))
 		}
 	}
-	r.nudge()
+	r.signal()
 	return true
 }
 
-// add begins to read a partition. The caller holds mu.
+// add starts reading a partition. The caller holds mu.
 func (r *reader) add(t *topic, number int32, from id.Offset) {
-	r.readings = append(r.readings, &reading{topic: t, number: number, next: from, polledTo: from,
+	r.partitions = append(r.partitions, &partitionReader{topic: t, number: number, next: from, polledTo: from,
 		ready: Fetched{LogStart: NoOffset, HighWatermark: NoOffset, StableOffset: NoOffset, LogEnd: NoOffset}})
 }
 
-// addFrom begins to read the partitions from a number on that are not being read yet, from their beginnings. The caller holds mu.
+// addFrom starts reading, at offset 0, each partition numbered first or higher that is not being
+// read yet. The caller holds mu.
 func (r *reader) addFrom(t *topic, first int) {
 	reads := map[int32]bool{}
-	for _, x := range r.readings {
+	for _, x := range r.partitions {
 		if x.topic.id == t.id {
 			reads[x.number] = true
 		}
@@ -79,13 +83,14 @@ func (r *reader) addFrom(t *topic, first int) {
 	}
 }
 
-// widen begins to read partitions that were added to a topic, if the topic is read whole.
-func (r *reader) widen(t *topic, first int) {
+// addNewPartitions starts reading the partitions that were added to a topic, if the topic is
+// consumed in full.
+func (r *reader) addNewPartitions(t *topic, first int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.whole[t.name] == t.id {
 		r.addFrom(t, first)
-		r.nudge()
+		r.signal()
 	}
 }
 
@@ -95,7 +100,7 @@ func (r *reader) forget(topic string, numbers []int32) {
 	if len(numbers) == 0 {
 		delete(r.whole, topic)
 	}
-	r.readings = slices.DeleteFunc(r.readings, func(x *reading) bool {
+	r.partitions = slices.DeleteFunc(r.partitions, func(x *partitionReader) bool {
 		return x.topic.name == topic && (len(numbers) == 0 || slices.Contains(numbers, x.number))
 	})
 }
@@ -105,18 +110,18 @@ func (r *reader) collect() ([]Fetched, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var partitions []Fetched
-	for _, x := range r.readings {
+	for _, x := range r.partitions {
 		if f, ok := x.polled(r.holes); ok {
 			partitions = append(partitions, f)
 		}
 	}
 	if len(partitions) > 0 {
-		r.nudge()
+		r.signal()
 	}
 	return partitions, r.more
 }
 
-func (r *reader) nudge() {
+func (r *reader) signal() {
 	select {
 	case r.wake <- struct{}{}:
 	default:
@@ -140,7 +145,7 @@ func (r *reader) run() {
 		select {
 		case <-r.wake:
 		case <-timer.C:
-		case <-r.over:
+		case <-r.done:
 			return
 		case <-r.client.closing.Done():
 			return
@@ -148,23 +153,25 @@ func (r *reader) run() {
 	}
 }
 
-// route is a connection that a group of partitions is fetched over. Each broker has several, and a partition keeps its own. So the broker reads for
-// one group while the client decodes the answer for another.
+// route identifies the partitions that are fetched together. Each broker has several routes, and a
+// partition always uses the same lane. The broker can thus read for one route while the client
+// decodes the response for another.
 type route struct {
 	address string
-	way     int32
+	lane    int32
 }
 
-// fetchWays is how many connections a reader uses to each broker. With one, broker and client would wait for each other in turn. Many would only make
-// the answers smaller.
-const fetchWays = 3
+// fetchLanes is the number of concurrent fetches that a reader sends to each broker. With one,
+// broker and client would wait for each other in turn. Many more would only make the responses
+// smaller.
+const fetchLanes = 3
 
 // plan groups the partitions that are due by their route, and marks them busy. next is when another one will be due.
-func (r *reader) plan(now time.Time) (groups map[route][]*reading, next time.Time) {
+func (r *reader) plan(now time.Time) (groups map[route][]*partitionReader, next time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	groups = make(map[route][]*reading)
-	for _, x := range r.readings {
+	groups = make(map[route][]*partitionReader)
+	for _, x := range r.partitions {
 		due, later := x.due(now, r.client.settings.fetchBytes)
 		if !due {
 			if !later.IsZero() && (next.IsZero() || later.Before(next)) {
@@ -172,69 +179,70 @@ func (r *reader) plan(now time.Time) (groups map[route][]*reading, next time.Tim
 			}
 			continue
 		}
-		to := route{x.topic.leader(x.number), x.number % fetchWays}
+		to := route{x.topic.leader(x.number), x.number % fetchLanes}
 		if len(groups[to]) < protocol.MaxPartitions {
 			x.busy = true
 			groups[to] = append(groups[to], x)
 		} else {
-			r.nudge() // the next plan takes it
+			r.signal() // the next plan takes it
 		}
 	}
 	for _, group := range groups {
-		// A broker fills its answer in the order of the request, so the partitions that have waited longest come first.
-		slices.SortStableFunc(group, func(a, b *reading) int { return cmp.Compare(a.served, b.served) })
+		// A broker fills its response in the order of the request, so the partitions that have
+		// waited longest come first.
+		slices.SortStableFunc(group, func(a, b *partitionReader) int { return cmp.Compare(a.served, b.served) })
 	}
 	return groups, next
 }
 
-// fetch sends one fetch for a group of partitions and stores what it brought.
-func (r *reader) fetch(address string, group []*reading) {
+// fetch sends one fetch for a group of partitions and stores the results.
+func (r *reader) fetch(address string, group []*partitionReader) {
 	request := r.request(group)
-	answer, asked := new(protocol.FetchResponse), time.Now()
-	err := r.client.cluster.request(r.client.closing, forFetch, address, request, answer)
-	if err == nil && len(answer.Partitions) != len(group) {
+	resp, sent := new(protocol.FetchResponse), time.Now()
+	err := r.client.cluster.request(r.client.closing, forFetch, address, request, resp)
+	if err == nil && len(resp.Partitions) != len(group) {
 		err = protocol.NewError(protocol.CodeInternal, "requested %d partitions but the response has %d", len(group),
-			len(answer.Partitions))
+			len(resp.Partitions))
 	}
 	if err != nil {
 		r.failed(group, err)
 		return
 	}
-	brought := make([]decoded, len(group))
+	results := make([]decoded, len(group))
 	d := r.decoders.Get().(*decoder)
 	for i := range group {
-		brought[i] = d.decode(&answer.Partitions[i], request.Partitions[i].Offset)
+		results[i] = d.decode(&resp.Partitions[i], request.Partitions[i].Offset)
 	}
 	r.decoders.Put(d)
 
-	now, news, reroute := time.Now(), false, map[string]struct{}{}
-	empty := !slices.ContainsFunc(brought, decoded.tells)
+	now, updated, reroute := time.Now(), false, map[string]struct{}{}
+	empty := !slices.ContainsFunc(results, decoded.hasUpdate)
 	r.mu.Lock()
 	r.rounds++
 	for i, x := range group {
 		x.busy = false
 		if empty {
-			x.pause = asked.Add(min(emptyPause, r.client.settings.fetchWait))
+			x.pause = sent.Add(min(emptyPause, r.client.settings.fetchWait))
 		}
-		if brought[i].bytes > 0 {
+		if results[i].bytes > 0 {
 			x.served = r.rounds
 		}
-		p := &answer.Partitions[i]
-		fresh, elsewhere := x.take(p, brought[i], now)
-		news = news || fresh
+		p := &resp.Partitions[i]
+		fresh, elsewhere := x.take(p, results[i], now)
+		updated = updated || fresh
 		if x.topic.noteLeader(x.number, p.Term, asError(p.Err)) || elsewhere {
 			reroute[x.topic.name] = struct{}{}
 		}
 	}
-	r.tell(news)
+	r.notifyIf(updated)
 	r.mu.Unlock()
 	for name := range reroute {
 		r.client.topics.refresh(name)
 	}
-	r.nudge()
+	r.signal()
 }
 
-// asError converts a refusal without making a nil pointer a non-nil error.
+// asError converts e to an error without turning a nil pointer into a non-nil interface.
 func asError(e *protocol.Error) error {
 	if e == nil {
 		return nil
@@ -242,12 +250,13 @@ func asError(e *protocol.Error) error {
 	return e
 }
 
-func (r *reader) request(group []*reading) *protocol.FetchRequest {
+func (r *reader) request(group []*partitionReader) *protocol.FetchRequest {
 	s := &r.client.settings
-	// The broker reserves this much while the fetch waits, and stops reading a connection whose budget is used up. Asking for more than these
-	// partitions may bring would hold up the other fetches.
-	most := min(fetchFrameBytes, len(group)*s.fetchBytes)
-	request := &protocol.FetchRequest{MinBytes: 1, MaxBytes: int32(most), WaitMillis: int32(s.fetchWait.Milliseconds()),
+	// The broker reserves this many bytes while the fetch waits, and stops reading a connection
+	// whose budget is used up. Requesting more than these partitions can return would block the
+	// other fetches.
+	limit := min(fetchFrameBytes, len(group)*s.fetchBytes)
+	request := &protocol.FetchRequest{MinBytes: 1, MaxBytes: int32(limit), WaitMillis: int32(s.fetchWait.Milliseconds()),
 		Isolation: r.isolation}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -259,34 +268,34 @@ func (r *reader) request(group []*reading) *protocol.FetchRequest {
 	return request
 }
 
-// fetchFrameBytes bounds the batches of one answer, which has to fit into a frame.
+// fetchFrameBytes bounds the batches in one response, which must fit into a frame.
 const fetchFrameBytes = 4 << 20
 
-// failed makes a group wait after a fetch without an answer. Poll returns the error only if a broker refused the whole fetch. Otherwise the records
-// come when the broker is back.
-func (r *reader) failed(group []*reading, err error) {
+// failed backs off a group of partitions after a failed fetch. Poll returns the error only if it is
+// fatal. Otherwise the fetch is retried.
+func (r *reader) failed(group []*partitionReader, err error) {
 	now := time.Now()
 	r.mu.Lock()
-	told := false
+	updated := false
 	for _, x := range group {
 		x.busy = false
 		x.postpone(now, err)
-		if refused(err) {
-			x.stopped, told = true, true
-			x.ready.Err = explain("fetch "+x.topic.name, err)
+		if isFatal(err) {
+			x.stopped, updated = true, true
+			x.ready.Err = wrapError("fetch "+x.topic.name, err)
 		}
 	}
-	r.tell(told)
+	r.notifyIf(updated)
 	r.mu.Unlock()
 	for _, x := range group {
 		r.client.topics.refresh(x.topic.name)
 	}
-	r.nudge()
+	r.signal()
 }
 
-// tell wakes the callers of Poll if there is news. The caller holds mu.
-func (r *reader) tell(news bool) {
-	if news {
+// notifyIf wakes the callers of Poll if updated is true. The caller holds mu.
+func (r *reader) notifyIf(updated bool) {
+	if updated {
 		close(r.more)
 		r.more = make(chan struct{})
 	}

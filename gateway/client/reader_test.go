@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestGapsAreTold: between batches, in front of them, and where nothing follows.
+// Gaps are reported between batches, before them, and when no batch follows.
 func TestGapsAreTold(t *testing.T) {
 	at := func(base id.Offset, records int) []byte {
 		b := batch.NewBuilder(batch.None)
@@ -25,7 +25,7 @@ func TestGapsAreTold(t *testing.T) {
 		batch.Stamp(out, base, 1)
 		return out
 	}
-	r := &reading{topic: &topic{name: "pets"}, next: 3}
+	r := &partitionReader{topic: &topic{name: "pets"}, next: 3}
 	answers := []protocol.FetchedPartition{
 		{Batches: [][]byte{at(2, 3), at(5, 1), at(10, 2)}, HighWatermark: 40, NextOffset: 12},
 		{Batches: [][]byte{at(20, 1)}, HighWatermark: 40, NextOffset: 21},
@@ -43,7 +43,7 @@ func TestGapsAreTold(t *testing.T) {
 	if diff := cmp.Diff([]Gap{{6, 10}, {12, 20}, {21, 40}}, got.Gaps); diff != "" || !ok || len(got.Records) != 6 || r.next != 40 {
 		t.Errorf("%d records, then at %d (-want +got):\n%s", len(got.Records), r.next, diff)
 	}
-	r.ready.Gaps = []Gap{{40, 50}} // alone it is news too
+	r.ready.Gaps = []Gap{{40, 50}} // a gap alone is an update too
 	if _, ok := r.polled(false); !ok {
 		t.Error("a gap is not polled")
 	}
@@ -56,9 +56,9 @@ func TestFetchReservesWhatItMayBring(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	one := &reading{topic: &topic{name: "pets"}}
+	one := &partitionReader{topic: &topic{name: "pets"}}
 	for partitions, want := range map[int]int32{1: 1 << 20, 3: 3 << 20, 9: fetchFrameBytes} {
-		group := make([]*reading, partitions)
+		group := make([]*partitionReader, partitions)
 		for i := range group {
 			group[i] = one
 		}

@@ -10,26 +10,27 @@ import (
 	"troupe/partitions/id"
 )
 
-// reading is one partition that is being read. reader.mu guards it.
-type reading struct {
+// partitionReader is the fetch state of one partition. reader.mu guards it.
+type partitionReader struct {
 	topic    *topic
 	number   int32
 	next     id.Offset // to fetch; earlier records are in ready or were returned
 	polledTo id.Offset // Next of the last Fetched that was returned
-	term     id.Term   // the highest seen: answers of a lower term come from a deposed leader
+	term     id.Term   // the highest seen; responses with a lower term come from a deposed leader
 	ready    Fetched   // what Poll has not returned yet
 	bytes    int       // of ready
-	busy     bool      // a fetch is under way
-	stopped  bool      // an error has ended the reading
+	busy     bool      // a fetch is in flight
+	stopped  bool      // a fatal error has stopped the fetches
 	pause    time.Time // when the next fetch may begin
-	failed   int       // fetches without success in a row
-	served   uint64    // number of the last fetch that brought records, see reader.rounds
+	failed   int       // consecutive failed fetches
+	served   uint64    // number of the last fetch that returned records, see reader.rounds
 }
 
-// due tells whether the partition should be fetched now. If only its pause prevents that, it returns the pause's end.
-func (r *reading) due(now time.Time, most int) (bool, time.Time) {
+// due reports whether the partition should be fetched now. If only a pause prevents that, it
+// returns the end of the pause.
+func (r *partitionReader) due(now time.Time, limit int) (bool, time.Time) {
 	switch {
-	case r.busy || r.stopped || r.bytes >= most:
+	case r.busy || r.stopped || r.bytes >= limit:
 		return false, time.Time{}
 	case now.Before(r.pause):
 		return false, r.pause
@@ -39,9 +40,9 @@ func (r *reading) due(now time.Time, most int) (bool, time.Time) {
 
 // polled takes what is ready, and reports whether there is anything. With holes, that includes
 // progress past offsets that have no record.
-func (r *reading) polled(holes bool) (Fetched, bool) {
+func (r *partitionReader) polled(holes bool) (Fetched, bool) {
 	r.ready.Next = r.next
-	if !r.ready.isNews(r.polledTo) && (!holes || r.next == r.polledTo) {
+	if !r.ready.hasUpdate(r.polledTo) && (!holes || r.next == r.polledTo) {
 		return Fetched{}, false
 	}
 	f := r.ready
@@ -51,7 +52,7 @@ func (r *reading) polled(holes bool) (Fetched, bool) {
 	return f, true
 }
 
-// decoded is what a fetch brought for one partition. It is decoded before the lock is taken.
+// decoded is the result of a fetch for one partition. It is decoded before the lock is taken.
 type decoded struct {
 	records []Record
 	gaps    []Gap
@@ -61,20 +62,21 @@ type decoded struct {
 	err     error
 }
 
-// tells returns whether the fetch brought anything, such as an error.
-func (got decoded) tells() bool { return got.next > got.from || got.err != nil }
+// hasUpdate reports whether the fetch made progress or returned an error.
+func (got decoded) hasUpdate() bool { return got.next > got.from || got.err != nil }
 
-// emptyPause is the least time between a fetch that brought nothing and the next one. Mostly a broker lets such a fetch wait for much longer. Brokers
-// of the first release answer it at once after their clock was set back, and would be asked again and again without this pause.
+// emptyPause is the minimum time from the start of an empty fetch to the next one. A broker
+// normally holds such a fetch much longer. Brokers of the first release respond at once after their
+// clock was set back, and the client would spin without this pause.
 const emptyPause = 50 * time.Millisecond
 
-// decoder holds memory that is used again for each answer.
+// decoder holds buffers that are reused for each response.
 type decoder struct {
 	batch.Decompressor
 	scratch []batch.Record
 }
 
-// decode makes records of an answer's batches, beginning at offset next.
+// decode returns the records in a response's batches, starting at offset next.
 func (d *decoder) decode(p *protocol.FetchedPartition, next id.Offset) decoded {
 	got := decoded{from: next, next: next}
 	if p.Err != nil && len(p.Batches) == 0 {
@@ -88,7 +90,7 @@ func (d *decoder) decode(p *protocol.FetchedPartition, next id.Offset) decoded {
 			continue // compaction may leave a batch that ends below the requested offset
 		}
 		if err == nil {
-			scratch, err = d.Decode(scratch, b, mostDecompressed)
+			scratch, err = d.Decode(scratch, b, maxDecompressed)
 		}
 		if err != nil {
 			got.err = fmt.Errorf("cannot decode the batch at offset %d: %w", got.next, err)
@@ -104,7 +106,7 @@ func (d *decoder) decode(p *protocol.FetchedPartition, next id.Offset) decoded {
 		got.skip(p.NextOffset)
 	}
 	if got.err == nil && p.Err != nil {
-		got.err = p.Err // DAMAGED: the batches that came with it are sound
+		got.err = p.Err // DAMAGED: the batches that came with it are intact
 	}
 	got.records = make([]Record, 0, len(scratch))
 	for i := range scratch {
@@ -131,11 +133,12 @@ func (got *decoded) skip(to id.Offset) {
 	}
 }
 
-// mostDecompressed bounds the decompressed size of a batch. Brokers accept none that is larger.
-const mostDecompressed = batch.MaxBytes
+// maxDecompressed bounds the decompressed size of a batch. Brokers reject larger ones.
+const maxDecompressed = batch.MaxBytes
 
-// take adds what a fetch brought. news says that Poll has something new to return, and reroute that the partition's leader should be looked up.
-func (r *reading) take(p *protocol.FetchedPartition, got decoded, now time.Time) (news, reroute bool) {
+// take stores the result of a fetch. updated reports whether Poll has something new to return, and
+// reroute whether the partition's leader should be looked up.
+func (r *partitionReader) take(p *protocol.FetchedPartition, got decoded, now time.Time) (updated, reroute bool) {
 	if p.Term < r.term && (p.Err == nil || p.Term != 0) {
 		r.postpone(now, nil)
 		return false, true
@@ -153,35 +156,37 @@ func (r *reading) take(p *protocol.FetchedPartition, got decoded, now time.Time)
 	r.ready.Gaps = append(r.ready.Gaps, got.gaps...)
 	r.bytes += got.bytes
 	r.next = got.next
-	news = got.next > got.from
-	if news {
+	updated = got.next > got.from
+	if updated {
 		r.failed = 0
 	}
 	if got.err == nil {
 		r.failed = 0
-		return news, false
+		return updated, false
 	}
 	r.postpone(now, got.err)
-	var refusal *protocol.Error
-	if errors.As(got.err, &refusal) {
-		// A broker with an outdated catalog also says that a topic was deleted. So the topic is looked up before that is believed.
-		doubtful := topicIsGone(refusal) && r.topic.why.Load() == nil
-		r.stopped = !refusal.Retriable && !doubtful
-		if transient(refusal) || doubtful {
-			return news, true
+	var brokerErr *protocol.Error
+	if errors.As(got.err, &brokerErr) {
+		// A broker with a stale catalog also reports a topic as deleted, so confirm that with a
+		// metadata lookup first.
+		unconfirmed := topicIsGone(brokerErr) && r.topic.cause.Load() == nil
+		r.stopped = !brokerErr.Retriable && !unconfirmed
+		if transient(brokerErr) || unconfirmed {
+			return updated, true
 		}
 	}
-	r.ready.Err = explain(fmt.Sprintf("fetch %s/%d from offset %d", r.topic.name, r.number, r.next), got.err)
+	r.ready.Err = wrapError(fmt.Sprintf("fetch %s/%d from offset %d", r.topic.name, r.number, r.next), got.err)
 	return true, !r.stopped
 }
 
-// transient tells whether an error is not worth reporting because the next fetch will probably succeed. DAMAGED and UNAVAILABLE are reported and
-// retried, since an operator must know of them.
+// transient reports whether an error is not worth returning because the next fetch will probably
+// succeed. DAMAGED and UNAVAILABLE are both returned and retried, since an operator must know about
+// them.
 func transient(e *protocol.Error) bool {
 	return e.Retriable && e.Code != protocol.CodeDamaged && e.Code != protocol.CodeUnavailable
 }
 
-func (r *reading) postpone(now time.Time, err error) {
+func (r *partitionReader) postpone(now time.Time, err error) {
 	r.pause = now.Add(backoff(r.failed, err))
 	r.failed++
 }

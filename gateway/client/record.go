@@ -48,17 +48,19 @@ type Record struct {
 	pinned bool // ToPartition has chosen Partition
 }
 
-// goesAnywhere tells whether the client may choose any partition.
-func (r *Record) goesAnywhere() bool { return r.Key == nil && !r.pinned }
+// hasNoAffinity reports whether the client may choose any partition for r.
+func (r *Record) hasNoAffinity() bool { return r.Key == nil && !r.pinned }
 
-// latest is the last timestamp of a record: one more, and its distance to NoTimestamp would not fit a batch.
-var latest = time.UnixMilli(math.MaxInt64 - 1)
+// maxTimestamp is the latest valid record timestamp. With a later one, the delta from NoTimestamp
+// would overflow in a batch.
+var maxTimestamp = time.UnixMilli(math.MaxInt64 - 1)
 
-// refuse returns why no broker would take the record, whatever else is in its batch: the others there must not share its fate.
-func (c *Client) refuse(r *Record) *protocol.Error {
+// validateRecord returns an error if a broker would reject r in any batch. Checking this early
+// keeps the other records of the batch from failing with it.
+func (c *Client) validateRecord(r *Record) *protocol.Error {
 	size, headers := batch.RecordBound(r.Key, r.Value, r.Headers), MaxHeaders
-	if told := c.cluster.recordHeaders.Load(); told > 0 {
-		headers = min(headers, int(told))
+	if brokerLimit := c.cluster.recordHeaders.Load(); brokerLimit > 0 {
+		headers = min(headers, int(brokerLimit))
 	}
 	switch {
 	case size > c.settings.recordLimit():
@@ -68,7 +70,7 @@ func (c *Client) refuse(r *Record) *protocol.Error {
 	case len(r.Headers) > headers:
 		return protocol.NewError(protocol.CodeBatchTooLarge, "record has %d headers, which exceeds the limit of %d",
 			len(r.Headers), headers)
-	case !r.Timestamp.IsZero() && (r.Timestamp.After(latest) || r.Timestamp.UnixMilli() < int64(protocol.NoTimestamp)):
+	case !r.Timestamp.IsZero() && (r.Timestamp.After(maxTimestamp) || r.Timestamp.UnixMilli() < int64(protocol.NoTimestamp)):
 		return protocol.NewError(protocol.CodeInvalidBatch,
 			"invalid record timestamp %v: must be between the years 1970 and 292278994",
 			r.Timestamp.UTC())

@@ -12,9 +12,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A broker can be set to take fewer headers than it could: what it tells in Hello counts.
+// A broker can be configured with a lower header limit. The client uses the one from Hello.
 func TestFewerHeadersThanARecordMayHave(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.limits.RecordHeaders = 3
 		c := b.client(t)
@@ -28,7 +28,7 @@ func TestFewerHeadersThanARecordMayHave(t *testing.T) {
 	})
 }
 
-// A record that no broker would take is refused by the call that made it, and alone: its neighbours are delivered.
+// An invalid record is rejected by the call that produced it. Its neighbours are delivered.
 func TestRecordIsRefusedAlone(t *testing.T) {
 	for name, c := range map[string]struct {
 		odd  Record
@@ -46,7 +46,7 @@ func TestRecordIsRefusedAlone(t *testing.T) {
 		"above the buffer":  {Record{Key: make([]byte, 70<<20)}, protocol.CodeBatchTooLarge},
 		"time and no value": {Record{Timestamp: time.UnixMilli(1)}, 0},
 	} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			client := b.client(t)
 			odd := c.odd

@@ -14,7 +14,7 @@ func (c *Client) PlanRecovery(ctx context.Context, topic string, partition int32
 	request := &protocol.RecoverPartitionRequest{Topic: topic, Partition: partition, From: from, DryRun: true}
 	var response protocol.RecoverPartitionResponse
 	action := fmt.Sprintf("plan the recovery of %s/%d", topic, partition)
-	if err := c.cluster.look(ctx, action, request, &response); err != nil {
+	if err := c.cluster.query(ctx, action, request, &response); err != nil {
 		return nil, err
 	}
 	if response.Plan == nil {

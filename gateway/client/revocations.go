@@ -13,7 +13,7 @@ type Revocation = protocol.Revocation
 // ListRevocations returns all certificate revocations.
 func (c *Client) ListRevocations(ctx context.Context) ([]Revocation, error) {
 	var resp protocol.ListRevocationsResponse
-	if err := c.cluster.look(ctx, "list revocations", &protocol.ListRevocationsRequest{}, &resp); err != nil {
+	if err := c.cluster.query(ctx, "list revocations", &protocol.ListRevocationsRequest{}, &resp); err != nil {
 		return nil, err
 	}
 	return resp.Revocations, nil
@@ -28,7 +28,7 @@ func (c *Client) RevokeCertificates(ctx context.Context, revocations []Revocatio
 	var effective []Revocation
 	for some := range slices.Chunk(revocations, protocol.MaxRevocations) {
 		req, resp := &protocol.RevokeCertificatesRequest{Revocations: some}, new(protocol.RevokeCertificatesResponse)
-		if err := c.cluster.persist(ctx, "revoke certificates", req, resp, askAgain); err != nil {
+		if err := c.cluster.callWithRetry(ctx, "revoke certificates", req, resp, retryIdempotent); err != nil {
 			return nil, err
 		}
 		effective = append(effective, resp.Revocations...)
@@ -43,7 +43,7 @@ func (c *Client) RevokeCertificates(ctx context.Context, revocations []Revocatio
 func (c *Client) UnrevokeCertificates(ctx context.Context, revocations []Revocation) error {
 	for some := range slices.Chunk(revocations, protocol.MaxRevocations) {
 		req, resp := &protocol.UnrevokeCertificatesRequest{Revocations: some}, new(protocol.UnrevokeCertificatesResponse)
-		if err := c.cluster.persist(ctx, "remove revocations", req, resp, askAgain); err != nil {
+		if err := c.cluster.callWithRetry(ctx, "remove revocations", req, resp, retryIdempotent); err != nil {
 			return err
 		}
 	}

@@ -2,29 +2,32 @@ package client
 
 import "container/list"
 
-// sendQueue holds the requests that a connection has not begun to write. They leave in the order in which they came, except that a batch joins an earlier
-// one of its partition that still waits. Batches that reach a broker together share a write to the log and an fsync. In the order of their coming, those
-// for a thousand partitions would each need their own.
+// sendQueue holds the requests that a connection has not begun to write. It is FIFO, except that a
+// batch is placed right behind a queued batch of the same partition. Batches that reach a broker
+// together share a log write and an fsync. In strict FIFO order, with a thousand partitions, each
+// would need its own.
 //
-// Invariant: a run of batches is at most mostInflight long, so a busy partition cannot keep the others waiting.
+// Invariant: a run of such batches is at most maxInflight long, so a busy partition cannot starve
+// the others.
 type sendQueue struct{ calls list.List }
 
-// queuePlace is where a call waits.
+// queuePlace is a call's position in a sendQueue.
 type queuePlace struct {
-	element *list.Element // nil: it does not wait
+	element *list.Element // nil if the call is not queued
 	ahead   int           // calls before it in its run
 }
 
-// push adds a call: right behind an earlier one that it is to join, or else at the end. earlier may be nil.
+// push adds a call right behind earlier, if that is queued and its run is not full, and otherwise
+// at the end. earlier may be nil.
 func (q *sendQueue) push(c, earlier *call) {
-	if earlier != nil && earlier.place.element != nil && earlier.place.ahead+1 < mostInflight {
+	if earlier != nil && earlier.place.element != nil && earlier.place.ahead+1 < maxInflight {
 		c.place = queuePlace{element: q.calls.InsertAfter(c, earlier.place.element), ahead: earlier.place.ahead + 1}
 		return
 	}
 	c.place = queuePlace{element: q.calls.PushBack(c)}
 }
 
-// pop takes the first call; nil: there is none.
+// pop removes and returns the first call, or nil if the queue is empty.
 func (q *sendQueue) pop() *call {
 	first := q.calls.Front()
 	if first == nil {
@@ -35,7 +38,7 @@ func (q *sendQueue) pop() *call {
 	return c
 }
 
-// remove takes a call out, if it waits.
+// remove removes a call, if it is queued.
 func (q *sendQueue) remove(c *call) {
 	if c.place.element != nil {
 		q.calls.Remove(c.place.element)
@@ -43,7 +46,7 @@ func (q *sendQueue) remove(c *call) {
 	}
 }
 
-// clear takes all calls out.
+// clear removes all calls.
 func (q *sendQueue) clear() {
 	for q.pop() != nil {
 	}

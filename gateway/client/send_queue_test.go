@@ -11,7 +11,7 @@ import (
 
 // Batches that wait for a broker reach it partition by partition, and each partition's in their order.
 func TestWaitingBatchesOfAPartitionLeaveTogether(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 3)
 		var arrived []int32
 		b.fault = func(_ int, r *protocol.ProduceRequest) fault {
@@ -57,7 +57,7 @@ func TestBusyPartitionLetsOthersLeave(t *testing.T) {
 	busy, other := new(call), new(call)
 	q.push(busy, nil)
 	q.push(other, nil)
-	for range mostInflight + 1 {
+	for range maxInflight + 1 {
 		next := new(call)
 		q.push(next, busy)
 		busy = next
@@ -65,5 +65,5 @@ func TestBusyPartitionLetsOthersLeave(t *testing.T) {
 			return
 		}
 	}
-	t.Errorf("more than %d batches of one partition went first", mostInflight)
+	t.Errorf("more than %d batches of one partition went first", maxInflight)
 }

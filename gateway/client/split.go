@@ -9,40 +9,42 @@ import (
 	"troupe/partitions/batch"
 )
 
-// batchSize is the size from which a topic has refused batches, or a broker. What is too large may be the bytes as they are,
-// compressed or not, the records or their headers: a refusal says only that less is needed, and half the size is tried next,
-// for all partitions of the topic.
+// batchSize is a topic's batch size limit, learned from BATCH_TOO_LARGE errors. The exceeded limit
+// may be on compressed bytes, uncompressed bytes, records or headers. The error only shows that
+// batches must be smaller, so all partitions of the topic try half the size next.
 type batchSize struct {
-	most    atomic.Int64 // bytes before compression; 0: none was refused
-	refused atomic.Int64 // when, in Unix seconds
+	limit      atomic.Int64 // uncompressed bytes; 0 if no batch was rejected
+	rejectedAt atomic.Int64 // Unix seconds of the last rejection
 }
 
-// refusalAge is how long a refusal counts: a limit can be raised, and some records compress better than others.
-const refusalAge = 10 * time.Minute
+// sizeLimitTTL is how long a learned limit applies. The topic's limit can be raised, and some
+// records compress better than others.
+const sizeLimitTTL = 10 * time.Minute
 
-// atMost returns the size at which to close a batch: the client's own, or less.
-func (s *batchSize) atMost(own int) int {
-	if learned := s.most.Load(); learned > 0 && learned < int64(own) {
+// atMost returns the size at which to close a batch: the configured size or the learned limit,
+// whichever is lower.
+func (s *batchSize) atMost(configured int) int {
+	if learned := s.limit.Load(); learned > 0 && learned < int64(configured) {
 		return int(learned)
 	}
-	return own
+	return configured
 }
 
-// learn takes that a batch of so many bytes was too large.
+// learn records that a batch of the given size was too large.
 func (s *batchSize) learn(size int, now time.Time) {
-	s.refused.Store(now.Unix())
+	s.rejectedAt.Store(now.Unix())
 	for half := max(int64(size)/2, 1); ; {
-		known := s.most.Load()
-		if known > 0 && known <= half || s.most.CompareAndSwap(known, half) {
+		known := s.limit.Load()
+		if known > 0 && known <= half || s.limit.CompareAndSwap(known, half) {
 			return
 		}
 	}
 }
 
-// forget has the client's own size tried again when the last refusal is old.
+// forget drops the learned limit if the last rejection is older than sizeLimitTTL.
 func (s *batchSize) forget(now time.Time) {
-	if now.Sub(time.Unix(s.refused.Load(), 0)) > refusalAge {
-		s.most.Store(0)
+	if now.Sub(time.Unix(s.rejectedAt.Load(), 0)) > sizeLimitTTL {
+		s.limit.Store(0)
 	}
 }
 
@@ -50,45 +52,47 @@ func (f *inflight) learnSize(b *producerBatch) {
 	f.producer.topicNow().size.learn(b.builder.Size(), time.Now())
 }
 
-func (f *inflight) mostBytes() int {
+func (f *inflight) maxBatchBytes() int {
 	return f.producer.topicNow().size.atMost(f.producer.client.settings.batchBytes)
 }
 
-// isTooLarge tells whether a batch that no connection writes is larger than the topic is known to take, and can be split.
+// isTooLarge reports whether b exceeds the topic's batch size and can be split. No connection may
+// be writing b.
 func (f *inflight) isTooLarge(b *producerBatch) bool {
-	return len(b.promises) > 1 && b.builder.Size() > f.mostBytes()
+	return len(b.promises) > 1 && b.builder.Size() > f.maxBatchBytes()
 }
 
 func (f *inflight) split(b *producerBatch) []*producerBatch {
-	return f.producer.split(b, f.mostBytes())
+	return f.producer.split(b, f.maxBatchBytes())
 }
 
-// splitAll splits the head of what is in flight, which was refused for its size, and what is as large behind it. All is
-// answered. Nothing pauses: the parts may go at once.
+// splitAll splits the first batch in flight, which was rejected for its size, and any oversized
+// batches behind it. All batches in flight have results. The parts are sent without a backoff.
 func (f *inflight) splitAll() {
 	f.learnSize(f.sent[0])
-	all := append(f.sent[1:], f.again...)
-	f.again, f.sent = f.split(f.sent[0]), nil
+	all := append(f.sent[1:], f.retry...)
+	f.retry, f.sent = f.split(f.sent[0]), nil
 	for _, b := range all {
-		if f.isTooLarge(b) && !b.maybe && !b.isDelivered() {
-			f.again = append(f.again, f.split(b)...)
+		if f.isTooLarge(b) && !b.maybeAppended && !b.isDelivered() {
+			f.retry = append(f.retry, f.split(b)...)
 		} else {
-			f.again = append(f.again, b)
+			f.retry = append(f.retry, b)
 		}
 	}
 }
 
-// split makes batches of at most so many bytes, or of one record, of one that no connection writes any more. They have its
-// sequence numbers, if it has some, and whoever waits for it waits for the last of them.
-func (p *partitionProducer) split(b *producerBatch, most int) []*producerBatch {
+// split divides b into batches of at most limit bytes, or of a single record. No connection may be
+// writing b. The parts inherit its sequence numbers, if it has any, and callers that wait for b
+// wait for the last part.
+func (p *partitionProducer) split(b *producerBatch, limit int) []*producerBatch {
 	var parts []*producerBatch
 	var part *producerBatch
 	next := 0
 	for r := range b.builder.Records() {
 		size := batch.RecordBound(r.Key, r.Value, r.Headers)
-		if part == nil || part.builder.Size()+size > most {
+		if part == nil || part.builder.Size()+size > limit {
 			part = p.part(b)
-			part.numbered, part.maybe = b.numbered, b.maybe
+			part.numbered, part.maybeAppended = b.numbered, b.maybeAppended
 			part.first = batch.NextSequence(b.first, int32(next))
 			parts = append(parts, part)
 		}
@@ -99,48 +103,51 @@ func (p *partitionProducer) split(b *producerBatch, most int) []*producerBatch {
 	return parts
 }
 
-// setApart divides the head of what is in flight where some of its records were refused for their times or keys: these come first, to fail alone, and
-// the others behind them, to be sent again. The head stays whole where all of them were, or where an earlier send of it may have been appended.
-func (f *inflight) setApart(err error) {
+// isolateRejected divides the first batch in flight if some of its records were rejected for their
+// timestamps or missing keys. Those records come first and fail alone; the others follow and are
+// resent. The batch stays whole if all of its records were rejected, or if an earlier attempt may
+// have been appended.
+func (f *inflight) isolateRejected(err error) {
 	head := f.sent[0]
-	var refusal *protocol.Error
-	if !errors.As(err, &refusal) || refusal.Details.LatestTime == 0 && !refusal.Details.MissingKey || head.maybe {
+	var brokerErr *protocol.Error
+	if !errors.As(err, &brokerErr) || brokerErr.Details.LatestTime == 0 && !brokerErr.Details.MissingKey || head.maybeAppended {
 		return
 	}
-	why, refused, others, next := refusal.Details, f.producer.part(head), f.producer.part(head), 0
+	details, rejected, others, next := brokerErr.Details, f.producer.part(head), f.producer.part(head), 0
 	for r := range head.builder.Records() {
-		into := others
-		late := why.LatestTime != 0 && (r.Timestamp > why.LatestTime || next == int(why.Record))
-		if late || why.MissingKey && r.Key == nil {
-			into = refused
+		dst := others
+		late := details.LatestTime != 0 && (r.Timestamp > details.LatestTime || next == int(details.Record))
+		if late || details.MissingKey && r.Key == nil {
+			dst = rejected
 		}
-		into.take(r, head.promises[next])
+		dst.take(r, head.promises[next])
 		next++
 	}
-	if len(refused.promises) == 0 || len(others.promises) == 0 {
-		f.producer.discard(refused)
+	if len(rejected.promises) == 0 || len(others.promises) == 0 {
+		f.producer.discard(rejected)
 		f.producer.discard(others)
 		return
 	}
 	f.producer.replace(head, others)
-	f.sent = append([]*producerBatch{refused, others}, f.sent[1:]...)
+	f.sent = append([]*producerBatch{rejected, others}, f.sent[1:]...)
 }
 
-// part begins a batch that is to have some of another's records.
+// part returns an empty batch that is to take some of b's records.
 func (p *partitionProducer) part(b *producerBatch) *producerBatch {
 	part := p.client.batches.Get().(*producerBatch)
-	part.born, part.failures, part.trace = b.born, b.failures, b.trace
+	part.created, part.failures, part.trace = b.created, b.failures, b.trace
 	return part
 }
 
-// take adds a record of another batch.
+// take adds a record from another batch.
 func (b *producerBatch) take(r *batch.Record, owed promise) {
 	b.builder.Append(r.Timestamp, r.Key, r.Value, r.Headers)
 	b.promises = append(b.promises, owed)
 	b.charged += int64(batch.RecordBound(r.Key, r.Value, r.Headers))
 }
 
-// replace ends a batch whose records others have taken. Whoever waits for it waits for the last of them.
+// replace discards b after its records have moved to other batches. Callers that wait for b then
+// wait for last.
 func (p *partitionProducer) replace(b, last *producerBatch) {
 	p.mu.Lock()
 	if p.newest == b {

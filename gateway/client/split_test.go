@@ -14,7 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A topic that takes less than the client fills gets every record, in order and once, and the client learns what it takes.
+// A topic whose batch limit is below the client's gets every record once and in order, and the
+// client learns the limit.
 func TestBatchesAboveTheTopicsLimitAreSplit(t *testing.T) {
 	const records = 5000
 	for name, options := range map[string][]Option{
@@ -22,19 +23,19 @@ func TestBatchesAboveTheTopicsLimitAreSplit(t *testing.T) {
 		"compressed": {WithCompression(batch.Gzip)},
 		"leader":     {WithAcks(protocol.AcksLeader)},
 	} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			b.topicBytes = 8 << 10
 			c := b.client(t, options...)
 			produce := func(first int) {
 				t.Helper()
-				var fates []error
+				var results []error
 				for i := range records {
 					if err := c.Produce(t.Context(), &Record{Topic: "t", Value: fmt.Appendf(nil, "%05d%095d", first+i, i*i)}, func(r *Record, err error) {
 						if err == nil && int(r.Offset) != first+i {
 							t.Errorf("%s: record %d has offset %d", name, first+i, r.Offset)
 						}
-						fates = append(fates, err)
+						results = append(results, err)
 					}); err != nil {
 						t.Fatal(err)
 					}
@@ -42,7 +43,7 @@ func TestBatchesAboveTheTopicsLimitAreSplit(t *testing.T) {
 				if err := c.Flush(t.Context()); err != nil {
 					t.Fatal(err)
 				}
-				allDelivered(t, fates, records)
+				allDelivered(t, results, records)
 			}
 			produce(0)
 			learning := b.tooLarge
@@ -59,16 +60,17 @@ func TestBatchesAboveTheTopicsLimitAreSplit(t *testing.T) {
 			if n := b.topics["t"].partitions[0].next; n != 2*records {
 				t.Errorf("%s: %d records", name, n)
 			}
-			// What was refused long ago is tried again, for the limit may have been raised.
+			// A size that was rejected long ago is tried again, because the limit may have been
+			// raised.
 			b.mu.Lock()
 			b.topicBytes, b.produces = 0, 0
 			b.mu.Unlock()
-			pass(2 * refusalAge)
+			pass(2 * sizeLimitTTL)
 			allDelivered(t, produceEach(t, c, 1), 1)
 			pass(time.Second)
 			size := c.settings.batchBytes
-			if most := (*c.topics.known.Load())["t"].size.atMost(size); most != size {
-				t.Errorf("%s: batches of %d bytes long after the last refusal, the client's own are %d", name, most, size)
+			if limit := (*c.topics.known.Load())["t"].size.atMost(size); limit != size {
+				t.Errorf("%s: batches of %d bytes long after the last refusal, the client's own are %d", name, limit, size)
 			}
 		})
 	}
@@ -80,29 +82,29 @@ func TestRecordAboveTheTopicsLimitIsRefusedAlone(t *testing.T) {
 		"topic":  func(b *fakeBroker) { b.topicBytes = 1000 },
 		"broker": func(b *fakeBroker) { b.limits.BatchBytes = 1000 },
 	} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			limit(b)
 			c := b.client(t)
-			var fates []error
+			var results []error
 			for i := range 30 {
 				content := []byte(value(i))
 				if i == 13 {
 					content = bytes.Repeat([]byte("x"), 2000)
 				}
-				if err := c.Produce(t.Context(), &Record{Topic: "t", Value: content}, func(_ *Record, err error) { fates = append(fates, err) }); err != nil {
+				if err := c.Produce(t.Context(), &Record{Topic: "t", Value: content}, func(_ *Record, err error) { results = append(results, err) }); err != nil {
 					t.Fatal(err)
 				}
 			}
 			if err := c.Flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			for i, err := range fates {
+			for i, err := range results {
 				if refused := errors.Is(err, protocol.CodeBatchTooLarge); refused != (i == 13) || err != nil && i != 13 {
 					t.Errorf("%s: record %d: %v", name, i, err)
 				}
 			}
-			want := append(wanted(13), wanted(30)[14:]...)
+			want := append(wantValues(13), wantValues(30)[14:]...)
 			if d := cmp.Diff(want, b.values(t, "t", 0)); d != "" {
 				t.Errorf("%s: %s", name, d)
 			}
@@ -110,9 +112,10 @@ func TestRecordAboveTheTopicsLimitIsRefusedAlone(t *testing.T) {
 	}
 }
 
-// A batch that was appended before its topic took less, and whose answer got lost, is not appended again in parts.
+// A batch that was appended before the topic's limit was lowered, and whose response was lost, is
+// not appended again in parts.
 func TestSplitOfWhatIsThereIsUnknown(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t)
 		allDelivered(t, produceEach(t, c, 1), 1)
@@ -127,13 +130,14 @@ func TestSplitOfWhatIsThereIsUnknown(t *testing.T) {
 		if !errors.Is(err, ErrOutcomeUnknown) || b.tooLarge == 0 {
 			t.Errorf("%v, after %d refusals for size", err, b.tooLarge)
 		}
-		if d := cmp.Diff(wanted(4), b.values(t, "t", 0)); d != "" {
+		if d := cmp.Diff(wantValues(4), b.values(t, "t", 0)); d != "" {
 			t.Error(d)
 		}
 	})
 }
 
-// Records that are dated too far ahead are refused alone: those beside and behind them are appended in order, each once.
+// Only the records with timestamps too far ahead are rejected. The others are appended once and in
+// order.
 func TestRecordsDatedTooFarAheadAreRefusedAlone(t *testing.T) {
 	late := map[int]bool{0: true, 3: true, 4: true, 17: true, 29: true}
 	for name, options := range map[string][]Option{
@@ -142,11 +146,11 @@ func TestRecordsDatedTooFarAheadAreRefusedAlone(t *testing.T) {
 		"each alone": {WithBatchBytes(1)},
 		"leader":     {WithAcks(protocol.AcksLeader), WithBatchBytes(300)},
 	} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			b.latest = id.Timestamp(time.Now().Add(time.Hour).UnixMilli())
 			c := b.client(t, options...)
-			fates, want := map[string]error{}, []string(nil)
+			results, want := map[string]error{}, []string(nil)
 			for i := range 30 {
 				r := &Record{Topic: "t", Value: []byte(value(i)), Timestamp: time.Now()}
 				if late[i] {
@@ -154,7 +158,7 @@ func TestRecordsDatedTooFarAheadAreRefusedAlone(t *testing.T) {
 				} else {
 					want = append(want, value(i))
 				}
-				if err := c.Produce(t.Context(), r, func(r *Record, err error) { fates[string(r.Value)] = err }); err != nil {
+				if err := c.Produce(t.Context(), r, func(r *Record, err error) { results[string(r.Value)] = err }); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -162,8 +166,8 @@ func TestRecordsDatedTooFarAheadAreRefusedAlone(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i := range 30 {
-				err, told := fates[value(i)]
-				if refused := errors.Is(err, protocol.CodeInvalidBatch) && !errors.Is(err, ErrOutcomeUnknown); !told || refused != late[i] || err != nil && !late[i] {
+				err, called := results[value(i)]
+				if refused := errors.Is(err, protocol.CodeInvalidBatch) && !errors.Is(err, ErrOutcomeUnknown); !called || refused != late[i] || err != nil && !late[i] {
 					t.Errorf("%s: record %d: %v", name, i, err)
 				}
 			}
@@ -177,9 +181,10 @@ func TestRecordsDatedTooFarAheadAreRefusedAlone(t *testing.T) {
 	}
 }
 
-// Where an earlier send may have been appended, nothing of the batch goes again, and nobody is told that a record is not there.
+// If an earlier attempt may have been appended, no part of the batch is resent, and no record is
+// reported as not written.
 func TestRefusedTimesAfterALostAnswerAreUnknown(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t)
 		b.fault = func(n int, _ *protocol.ProduceRequest) fault {
@@ -188,22 +193,22 @@ func TestRefusedTimesAfterALostAnswerAreUnknown(t *testing.T) {
 			}
 			return fault{cutAfter: n == 1}
 		}
-		var fates []error
+		var results []error
 		for i := range 3 {
-			if err := c.Produce(t.Context(), &Record{Topic: "t", Value: []byte(value(i))}, func(_ *Record, err error) { fates = append(fates, err) }); err != nil {
+			if err := c.Produce(t.Context(), &Record{Topic: "t", Value: []byte(value(i))}, func(_ *Record, err error) { results = append(results, err) }); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if err := c.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		for i, err := range fates {
+		for i, err := range results {
 			if !errors.Is(err, ErrOutcomeUnknown) {
 				t.Errorf("record %d: %v", i, err)
 			}
 		}
-		if d := cmp.Diff(wanted(3), b.values(t, "t", 0)); d != "" || len(fates) != 3 {
-			t.Errorf("%d fates, %s", len(fates), d)
+		if d := cmp.Diff(wantValues(3), b.values(t, "t", 0)); d != "" || len(results) != 3 {
+			t.Errorf("%d fates, %s", len(results), d)
 		}
 	})
 }

@@ -134,7 +134,7 @@ func (w *stableWait) poll(ctx context.Context) error {
 	}
 	for i, p := range w.pending {
 		if listed[i].Err != nil {
-			return explain("read topic "+w.topic.name, listed[i].Err)
+			return wrapError("read topic "+w.topic.name, listed[i].Err)
 		}
 		*p.end = listed[i]
 		if p.StableOffset != p.end.StableOffset {
@@ -187,7 +187,7 @@ func (w *stableWait) hidesOnlyOwnRecords(ctx context.Context, p *pendingPartitio
 			},
 		}
 		resp := new(protocol.FetchResponse)
-		if size >= stableInspectBytes || w.client.cluster.look(ctx, "fetch", req, resp) != nil ||
+		if size >= stableInspectBytes || w.client.cluster.query(ctx, "fetch", req, resp) != nil ||
 			len(resp.Partitions) != 1 || resp.Partitions[0].Err != nil || resp.Partitions[0].NextOffset <= next {
 			return false
 		}

@@ -38,7 +38,7 @@ func WithAuthority(authorities []byte) Option {
 	return func(s *settings) {
 		certificates, err := certfile.Authorities(certfile.File{Data: authorities, Label: "the argument of WithAuthority"})
 		if err != nil {
-			s.wrong = err
+			s.err = err
 			return
 		}
 		roots, own := x509.NewCertPool(), true
@@ -54,8 +54,8 @@ func WithAuthority(authorities []byte) Option {
 	}
 }
 
-// clusterAuthority begins the name of an authority that a cluster has made, and brokerName stands in every certificate that it makes for a
-// broker: actors/remote says so.
+// clusterAuthority is the prefix of the name of a CA that a cluster has generated. brokerName is in
+// every broker certificate that such a CA issues. Both must match actors/remote.
 const (
 	clusterAuthority = "Troupe client authority "
 	brokerName       = "troupe-broker"
@@ -68,13 +68,13 @@ func WithCertificate(certificate, key []byte) Option {
 		pair, err := certfile.KeyPair(certfile.File{Data: certificate, Label: "the certificate argument"},
 			certfile.File{Data: key, Label: "the key argument"})
 		if err != nil {
-			s.wrong = fmt.Errorf("cannot load the client certificate and key: %w", err)
+			s.err = fmt.Errorf("cannot load the client certificate and key: %w", err)
 		}
 		s.useTLS().Certificates = []tls.Certificate{pair}
 	}
 }
 
-// useTLS returns the configuration of TLS, to be changed while options are applied.
+// useTLS enables TLS and returns its configuration, for options to modify.
 func (s *settings) useTLS() *tls.Config {
 	if s.tls == nil {
 		s.tls = new(tls.Config)
@@ -82,7 +82,7 @@ func (s *settings) useTLS() *tls.Config {
 	return s.tls
 }
 
-// secure encrypts a connection that was just opened, if it is to be encrypted.
+// secure performs the TLS handshake on a new connection, if TLS is enabled.
 func (s *settings) secure(ctx context.Context, conn net.Conn, address string) (net.Conn, error) {
 	if s.tls == nil {
 		return conn, nil
@@ -91,7 +91,7 @@ func (s *settings) secure(ctx context.Context, conn net.Conn, address string) (n
 	if config.ServerName == "" {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {
-			host = address // a dialer of the program's own may take any
+			host = address // a custom dialer may accept addresses without a port
 		}
 		config = config.Clone()
 		config.ServerName = host
@@ -103,7 +103,8 @@ func (s *settings) secure(ctx context.Context, conn net.Conn, address string) (n
 	return secured, nil
 }
 
-// explainTLS says why a connection cannot be secured, where that will not mend itself; other errors come back as they are.
+// explainTLS turns a TLS error that a retry would not fix into a permanentError with a clear
+// message. It returns other errors unchanged.
 func explainTLS(address, host string, err error) error {
 	var (
 		plain     tls.RecordHeaderError
@@ -112,31 +113,31 @@ func explainTLS(address, host string, err error) error {
 		invalid   x509.CertificateInvalidError
 		remote    *net.OpError
 	)
-	sentence := ""
+	message := ""
 	switch {
 	case errors.As(err, &plain):
-		sentence = fmt.Sprintf("the listener at %s does not use TLS, but this client is configured for TLS", address)
+		message = fmt.Sprintf("the listener at %s does not use TLS, but this client is configured for TLS", address)
 	case errors.As(err, &authority):
-		sentence = fmt.Sprintf("the broker at %s has a certificate signed by an untrusted CA%s", address,
+		message = fmt.Sprintf("the broker at %s has a certificate signed by an untrusted CA%s", address,
 			issuer(authority.Cert))
 	case errors.As(err, &name):
-		sentence = fmt.Sprintf("the broker at %s has a certificate that is valid for %s, not for %s", address,
+		message = fmt.Sprintf("the broker at %s has a certificate that is valid for %s, not for %s", address,
 			namesOf(name.Certificate), host)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		sentence = fmt.Sprintf("the broker at %s has a certificate that is expired or not yet valid "+
+		message = fmt.Sprintf("the broker at %s has a certificate that is expired or not yet valid "+
 			"(valid from %s to %s, current time %s)", address,
 			invalid.Cert.NotBefore.Format(time.RFC3339), invalid.Cert.NotAfter.Format(time.RFC3339), time.Now().UTC().Format(time.RFC3339))
 	case errors.As(err, &remote) && remote.Op == "remote error":
-		sentence = fmt.Sprintf("the broker at %s rejected the TLS handshake: %v", address, remote.Err)
+		message = fmt.Sprintf("the broker at %s rejected the TLS handshake: %v", address, remote.Err)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		sentence = fmt.Sprintf("the broker at %s has a certificate that failed verification: %v", address, err)
+		message = fmt.Sprintf("the broker at %s has a certificate that failed verification: %v", address, err)
 	default:
 		return err
 	}
-	return &permanentError{sentence: sentence, kind: ErrTLS, cause: err}
+	return &permanentError{message: message, kind: ErrTLS, cause: err}
 }
 
-// issuer names who signed a certificate.
+// issuer returns the name of a certificate's issuer in parentheses, or "" if it has none.
 func issuer(c *x509.Certificate) string {
 	if c == nil || c.Issuer.String() == "" {
 		return ""
@@ -156,8 +157,8 @@ func namesOf(c *x509.Certificate) string {
 	return strings.Join(names, ", ")
 }
 
-// speaksTLS tells from the answer to a greeting, read as a frame, that the listener speaks TLS: an alert begins with 21 and the version's
-// major number 3.
+// speaksTLS reports whether err shows that the response to Hello was a TLS alert. Read as a frame
+// length, an alert begins with record type 21 and major version 3.
 func speaksTLS(err error) bool {
 	var length *protocol.LengthError
 	return errors.As(err, &length) && length.Announced>>16 == 21<<8|3

@@ -34,7 +34,8 @@ func newAuthority(t *testing.T, name string) *authority {
 	return &authority{pem: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: own.Certificate[0]}), own: own}
 }
 
-// sign makes a certificate that is valid in stories, whose clocks begin in the year 2000, unless it says otherwise; without an authority it signs itself.
+// sign issues a certificate, self-signed if by is nil. Unless c sets its validity, it is valid on
+// the fake clock, which starts in the year 2000.
 func sign(t *testing.T, by *authority, c *x509.Certificate) tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -60,7 +61,7 @@ func sign(t *testing.T, by *authority, c *x509.Certificate) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}
 }
 
-// overTLS has connections to a fake broker go through TLS.
+// overTLS makes connections to a fake broker use TLS.
 func overTLS(b *fakeBroker, server *tls.Config) Option {
 	return WithDialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		plain, err := b.dial(ctx, network, address)
@@ -99,7 +100,7 @@ func (o *outbox) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// write writes until it is handed nothing, and closes the connection.
+// write writes until it receives no data, and then closes the connection.
 func (o *outbox) write() {
 	defer o.Conn.Close()
 	for b := range o.writes {
@@ -113,7 +114,7 @@ func (o *outbox) write() {
 func TestTLS(t *testing.T) {
 	trusted := newAuthority(t, "an authority")
 	broker := &tls.Config{Certificates: []tls.Certificate{sign(t, trusted, &x509.Certificate{DNSNames: []string{"fake"}})}}
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t, overTLS(b, broker), WithAuthority(trusted.pem))
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("v")}); err != nil {
@@ -125,7 +126,7 @@ func TestTLS(t *testing.T) {
 	})
 }
 
-// Each call says at once what is wrong, and names it.
+// Each call fails at once with an error that names the problem.
 func TestConnectionThatCannotBeSecured(t *testing.T) {
 	trusted, other := newAuthority(t, "an authority"), newAuthority(t, "an authority")
 	broker := func(c *x509.Certificate) *tls.Config {
@@ -147,7 +148,7 @@ func TestConnectionThatCannotBeSecured(t *testing.T) {
 		{"certificate demanded", picky, []Option{WithAuthority(trusted.pem)}, []string{"certificate required"}},
 		{"plain listener", nil, []Option{WithTLS(nil)}, []string{"does not use TLS"}},
 	} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
 			options := test.options
 			if test.server == nil {
@@ -179,41 +180,41 @@ func TestConnectionThatCannotBeSecured(t *testing.T) {
 	}
 }
 
-// answering has a listener answer whatever comes with some bytes, and close.
-func answering(b *fakeBroker, answer ...[]byte) Option {
+// answering makes a listener respond to any input with fixed bytes, and close the connection.
+func answering(b *fakeBroker, reply ...[]byte) Option {
 	return WithDialer(func(context.Context, string, string) (net.Conn, error) {
 		b.dials++
 		ours, theirs := net.Pipe()
 		go func() {
 			defer ours.Close()
 			_, _ = ours.Read(make([]byte, 1<<14))
-			buffers := net.Buffers(slices.Clone(answer))
+			buffers := net.Buffers(slices.Clone(reply))
 			_, _ = buffers.WriteTo(ours)
 		}()
 		return theirs, nil
 	})
 }
 
-// What a listener that speaks TLS says to a client that does not, is understood.
+// A client without TLS recognizes the response of a TLS listener.
 func TestPlainClientOfAListenerWithTLS(t *testing.T) {
-	for name, answer := range map[string]protocol.Frame{
+	for name, reply := range map[string]protocol.Frame{
 		"an alert of TLS":    {{21, 3, 1, 0, 2, 2, 70}}, // fatal: protocol version
 		"a broker's refusal": protocol.EncodeError(0, protocol.NewError(protocol.CodeTLSRequired, "TLS only")),
 	} {
-		story(t, func(t *testing.T) {
+		withFakeClock(t, func(t *testing.T) {
 			b := newFakeBroker("t", 1)
-			if _, err := b.client(t, answering(b, answer...)).Ping(t.Context()); !errors.Is(err, ErrTLS) || !strings.Contains(err.Error(), "requires TLS, but this client is not") {
+			if _, err := b.client(t, answering(b, reply...)).Ping(t.Context()); !errors.Is(err, ErrTLS) || !strings.Contains(err.Error(), "requires TLS, but this client is not") {
 				t.Errorf("%s: %v", name, err)
 			}
 		})
 	}
 }
 
-// One broker of several with a certificate that does not verify is as one that is down.
+// One broker of several whose certificate fails verification is treated as down.
 func TestOneBrokerThatCannotBeSecured(t *testing.T) {
 	trusted := newAuthority(t, "an authority")
 	config := &tls.Config{Certificates: []tls.Certificate{sign(t, trusted, &x509.Certificate{DNSNames: []string{"fake"}})}}
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		c := b.client(t, WithBroker("other:1", "fake:1"), overTLS(b, config), WithAuthority(trusted.pem))
 		if err := c.ProduceSync(t.Context(), &Record{Topic: "t", Value: []byte("v")}); err != nil {
@@ -222,11 +223,11 @@ func TestOneBrokerThatCannotBeSecured(t *testing.T) {
 	})
 }
 
-// The authority that a cluster has made speaks for its brokers wherever they are.
+// A cluster's own CA vouches for its brokers at any address.
 func TestClusterIsTrustedWhereverItIs(t *testing.T) {
 	cluster := newAuthority(t, clusterAuthority+"0123456789abcdef")
 	config := &tls.Config{Certificates: []tls.Certificate{sign(t, cluster, &x509.Certificate{DNSNames: []string{brokerName, "elsewhere"}})}}
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		if _, err := b.client(t, overTLS(b, config), WithAuthority(cluster.pem)).Ping(t.Context()); err != nil {
 			t.Error(err)

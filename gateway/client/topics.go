@@ -12,33 +12,33 @@ import (
 	"troupe/partitions/id"
 )
 
-// topics knows the partitions of the topics in use. Reading it takes no lock.
+// topics caches the metadata of the topics in use. Reading it takes no lock.
 type topics struct {
 	client *Client
 	known  atomic.Pointer[map[string]*topic] // copied for each change
 
 	mu      sync.Mutex // held to replace known
-	cluster id.Cluster // whose catalog it is
-	catalog id.Offset  // the newest that any broker has named; answers from an older one are outdated
+	cluster id.Cluster // the cluster that catalog refers to
+	catalog id.Offset  // highest catalog offset seen; metadata with a lower one is stale
 }
 
-// topic describes a topic with one id. A topic that is deleted and created anew under its name gets another one.
+// topic is the metadata for one topic ID. A topic that is deleted and recreated gets a new one.
 type topic struct {
 	name      string
 	id        id.TopicID
 	producers []*partitionProducer // by partition
 	// sticky is the partition that gets records without a key, until its batch is closed.
-	sticky atomic.Int32
-	asking atomic.Bool // a refresh is under way
-	size   *batchSize  // that the topic accepts
+	sticky     atomic.Int32
+	refreshing atomic.Bool // a refresh is in progress
+	size       *batchSize  // learned batch size limit
 
-	mu     sync.Mutex
-	leads  []leading // by partition
-	looked time.Time // when a broker last described it, or was asked to
-	// why is set when the topic was deleted.
-	why atomic.Pointer[protocol.Error]
-	// former is the description from before partitions were added, which readers and partition producers may still use. It gets the same news of
-	// leaders and of the topic's end.
+	mu         sync.Mutex
+	leaders    []leaderHint // by partition
+	lastLookup time.Time    // when the metadata was last received or requested
+	// cause is set when the topic was deleted.
+	cause atomic.Pointer[protocol.Error]
+	// former is the metadata from before partitions were added, which readers and partition
+	// producers may still use. Leader changes and the topic's deletion are applied to it too.
 	former *topic
 }
 
@@ -48,7 +48,7 @@ func newTopics(c *Client) *topics {
 	return t
 }
 
-// get returns a topic. If it is unknown, it asks a broker.
+// get returns a topic's metadata, fetching it if it is not cached.
 func (t *topics) get(ctx context.Context, name string) (*topic, error) {
 	if known := (*t.known.Load())[name]; known != nil {
 		return known, nil
@@ -56,68 +56,70 @@ func (t *topics) get(ctx context.Context, name string) (*topic, error) {
 	return t.learn(ctx, name)
 }
 
-// learn asks a broker about a topic. If the topic has the same id as before, its partition producers go on; otherwise they end.
+// learn fetches a topic's metadata. If the topic ID is unchanged, its partition producers continue;
+// otherwise they end.
 func (t *topics) learn(ctx context.Context, name string) (*topic, error) {
 	action := "look up topic " + name
 	for {
-		answer, err := t.ask(ctx, action, name)
+		resp, err := t.fetchMetadata(ctx, action, name)
 		if err != nil {
 			return nil, err
 		}
-		i := slices.IndexFunc(answer.Topics, func(about protocol.MetadataTopic) bool { return about.Topic == name })
+		i := slices.IndexFunc(resp.Topics, func(meta protocol.MetadataTopic) bool { return meta.Topic == name })
 		if i < 0 {
-			return nil, explain(action, protocol.NewError(protocol.CodeUnknownTopic,
+			return nil, wrapError(action, protocol.NewError(protocol.CodeUnknownTopic,
 				"topic %s is missing from the broker's metadata response", name))
 		}
-		about := &answer.Topics[i]
-		if about.Err != nil {
-			if about.Err.Code == protocol.CodeUnknownTopic {
-				t.forget(name, 0, about.Err)
+		meta := &resp.Topics[i]
+		if meta.Err != nil {
+			if meta.Err.Code == protocol.CodeUnknownTopic {
+				t.forget(name, 0, meta.Err)
 			}
-			return nil, explain(action, about.Err)
+			return nil, wrapError(action, meta.Err)
 		}
-		t.client.cluster.learn(answer.Nodes)
-		if merged := t.merge(about, addresses(answer.Nodes), answer.Catalog); merged != nil {
+		t.client.cluster.learn(resp.Nodes)
+		if merged := t.merge(meta, addresses(resp.Nodes), resp.Catalog); merged != nil {
 			return merged, nil
 		}
 	}
 }
 
-// ask asks brokers about a topic until the answer is as new as anything that a broker has told before.
-func (t *topics) ask(ctx context.Context, action, name string) (*protocol.MetadataResponse, error) {
+// fetchMetadata requests a topic's metadata, trying other brokers until a response is at least as
+// new as all earlier ones.
+func (t *topics) fetchMetadata(ctx context.Context, action, name string) (*protocol.MetadataResponse, error) {
 	deadline := time.Now().Add(t.client.settings.requestTimeout)
 	for attempt := 0; ; attempt++ {
-		var answer protocol.MetadataResponse
-		err := t.client.cluster.look(ctx, action, &protocol.MetadataRequest{Topics: []string{name}}, &answer)
+		var resp protocol.MetadataResponse
+		err := t.client.cluster.query(ctx, action, &protocol.MetadataRequest{Topics: []string{name}}, &resp)
 		if err != nil {
-			return &answer, err
+			return &resp, err
 		}
-		behind := undecided(&answer)
-		if t.fresh(answer.Cluster, answer.Catalog) && behind == nil {
-			return &answer, nil
+		retryErr := retriableTopicError(&resp)
+		if t.fresh(resp.Cluster, resp.Catalog) && retryErr == nil {
+			return &resp, nil
 		}
-		if behind == nil {
-			behind = protocol.NewError(protocol.CodeNotReady, "all reachable brokers have stale metadata")
+		if retryErr == nil {
+			retryErr = protocol.NewError(protocol.CodeNotReady, "all reachable brokers have stale metadata")
 		}
-		t.client.cluster.turn()
+		t.client.cluster.rotate()
 		pause := backoff(attempt, nil)
 		if time.Now().Add(pause).After(deadline) || wait(ctx, t.client.closing, pause) != nil {
-			return nil, explain(action, behind)
+			return nil, wrapError(action, retryErr)
 		}
 	}
 }
 
-// undecided returns the reason why a broker cannot describe a topic yet; nil if it can.
-func undecided(answer *protocol.MetadataResponse) *protocol.Error {
-	for i := range answer.Topics {
-		if err := answer.Topics[i].Err; err != nil && err.Retriable {
+// retriableTopicError returns the reason why a broker cannot describe a topic yet, or nil.
+func retriableTopicError(resp *protocol.MetadataResponse) *protocol.Error {
+	for i := range resp.Topics {
+		if err := resp.Topics[i].Err; err != nil && err.Retriable {
 			return err
 		}
 	}
 	return nil
 }
 
-// fresh notes how new a broker's catalog is, and returns whether no other broker had a newer one.
+// fresh records a broker's catalog offset, and reports whether it is the highest seen.
 func (t *topics) fresh(cluster id.Cluster, catalog id.Offset) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -128,14 +130,15 @@ func (t *topics) fresh(cluster id.Cluster, catalog id.Offset) bool {
 	return catalog == t.catalog
 }
 
-// reached notes that the catalog is at least this new.
+// reached records that the catalog has reached the given offset.
 func (t *topics) reached(catalog id.Offset) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.catalog = max(t.catalog, catalog)
 }
 
-// created notes that a topic was created. Records produced from now on are not for an earlier topic of that name.
+// created records that a topic was created, so that later records do not go to an earlier topic of
+// that name.
 func (t *topics) created(name string, topicID id.TopicID, catalog id.Offset) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -158,31 +161,32 @@ func addresses(nodes []protocol.MetadataNode) map[id.Node]string {
 	return at
 }
 
-// merge takes over a broker's description of a topic, from a catalog this new. It returns nil if the description is outdated by now.
-func (t *topics) merge(about *protocol.MetadataTopic, at map[id.Node]string, catalog id.Offset) *topic {
-	n := len(about.Partitions)
+// merge stores a topic's metadata, which comes from the given catalog offset. It returns nil if
+// that offset is stale by now.
+func (t *topics) merge(meta *protocol.MetadataTopic, at map[id.Node]string, catalog id.Offset) *topic {
+	n := len(meta.Partitions)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if catalog < t.catalog {
 		return nil
 	}
-	old := (*t.known.Load())[about.Topic]
-	same := old != nil && old.id == about.TopicID
+	old := (*t.known.Load())[meta.Topic]
+	same := old != nil && old.id == meta.TopicID
 	if same {
 		old.size.forget(time.Now())
 	}
 	if same && len(old.producers) == n {
-		old.hear(about.Partitions, at)
+		old.updateLeaders(meta.Partitions, at)
 		return old
 	}
-	merged := &topic{name: about.Topic, id: about.TopicID, producers: make([]*partitionProducer, n), leads: make([]leading, n), size: new(batchSize)}
+	merged := &topic{name: meta.Topic, id: meta.TopicID, producers: make([]*partitionProducer, n), leaders: make([]leaderHint, n), size: new(batchSize)}
 	if same {
 		merged.size, merged.former = old.size, old
 		old.mu.Lock()
-		copy(merged.leads, old.leads)
+		copy(merged.leaders, old.leaders)
 		old.mu.Unlock()
 	}
-	merged.hear(about.Partitions, at)
+	merged.updateLeaders(meta.Partitions, at)
 	for i := range merged.producers {
 		if same && i < len(old.producers) {
 			merged.producers[i] = old.producers[i]
@@ -190,9 +194,9 @@ func (t *topics) merge(about *protocol.MetadataTopic, at map[id.Node]string, cat
 		}
 		merged.producers[i] = newPartitionProducer(t.client, merged, int32(i))
 	}
-	t.replace(func(next map[string]*topic) { next[about.Topic] = merged })
+	t.replace(func(next map[string]*topic) { next[meta.Topic] = merged })
 	if same {
-		t.client.reader.widen(merged, len(old.producers))
+		t.client.reader.addNewPartitions(merged, len(old.producers))
 	}
 	if old != nil && !same {
 		endProducers(old, recreated(old.name))
@@ -200,7 +204,8 @@ func (t *topics) merge(about *protocol.MetadataTopic, at map[id.Node]string, cat
 	return merged
 }
 
-// forget drops a topic and ends its partition producers, if it has the given id; 0: any.
+// forget drops a topic and ends its partition producers, if it has the given ID. An ID of 0 matches
+// any.
 func (t *topics) forget(name string, topicID id.TopicID, why *protocol.Error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -212,62 +217,63 @@ func (t *topics) forget(name string, topicID id.TopicID, why *protocol.Error) {
 	endProducers(old, why)
 }
 
-// gone is forget after a broker's error.
+// gone calls forget if err is a broker's error.
 func (t *topics) gone(name string, topicID id.TopicID, err error) {
-	var refusal *protocol.Error
-	if errors.As(err, &refusal) {
-		t.forget(name, topicID, refusal)
+	var brokerErr *protocol.Error
+	if errors.As(err, &brokerErr) {
+		t.forget(name, topicID, brokerErr)
 	}
 }
 
-// refresh asks about a known topic again in the background, one question at a time.
+// refresh fetches a cached topic's metadata in the background, unless a refresh is in progress.
 func (t *topics) refresh(name string) {
 	if known := (*t.known.Load())[name]; known != nil {
-		t.relearn(known, &known.asking)
+		t.refreshAsync(known, &known.refreshing)
 	}
 }
 
-// relearn asks about a known topic again in the background, unless asking says that a question is open.
-func (t *topics) relearn(known *topic, asking *atomic.Bool) {
-	if !asking.CompareAndSwap(false, true) {
+// refreshAsync fetches a cached topic's metadata in the background, unless inProgress is set.
+func (t *topics) refreshAsync(known *topic, inProgress *atomic.Bool) {
+	if !inProgress.CompareAndSwap(false, true) {
 		return
 	}
 	known.mu.Lock()
-	known.looked = time.Now()
+	known.lastLookup = time.Now()
 	known.mu.Unlock()
 	started := t.client.run(func() {
-		defer asking.Store(false)
-		// After an error the known description stays in use, and its users ask again.
+		defer inProgress.Store(false)
+		// After an error the cached metadata stays in use, and its users refresh again.
 		_, _ = t.learn(t.client.closing, known.name)
 	})
 	if !started {
-		asking.Store(false)
+		inProgress.Store(false)
 	}
 }
 
-// watch remembers which partitions are led from an address. The returned function asks who leads them now, and tells whether another broker leads any
-// of them.
+// watch records which partitions the broker at address leads. The returned function starts a
+// metadata refresh, and reports whether any of them has another leader.
 func (t *topics) watch(address string) (deposed func() bool) {
-	// A request that waits for its answer may have been sent just before another broker came to lead.
-	then := time.Now().Add(-patience - t.client.settings.fetchWait)
+	// A pending request may have been sent just before the leader changed.
+	then := time.Now().Add(-pingDelay - t.client.settings.fetchWait)
 	led := map[string][]int32{} // by topic
 	for name, topic := range *t.known.Load() {
 		if numbers := topic.ledSince(address, then); len(numbers) > 0 {
 			led[name] = numbers
 		}
 	}
-	// A refresh may itself wait for the doubted broker, so these questions have flags of their own.
-	asking := make(map[string]*atomic.Bool, len(led))
+	// An ordinary refresh may itself be waiting for the suspect broker, so these refreshes have
+	// their own flags.
+	inProgress := make(map[string]*atomic.Bool, len(led))
 	for name := range led {
-		asking[name] = new(atomic.Bool)
+		inProgress[name] = new(atomic.Bool)
 	}
-	look := func() bool {
+	check := func() bool {
 		for name, numbers := range led { // any order
 			topic := (*t.known.Load())[name]
 			if topic == nil {
 				continue
 			}
-			t.relearn(topic, asking[name])
+			t.refreshAsync(topic, inProgress[name])
 			if slices.ContainsFunc(numbers, func(n int32) bool {
 				leader := topic.leader(n)
 				return leader != "" && leader != address
@@ -277,8 +283,8 @@ func (t *topics) watch(address string) (deposed func() bool) {
 		}
 		return false
 	}
-	look()
-	return look
+	check()
+	return check
 }
 
 func (t *topics) replace(change func(map[string]*topic)) {
@@ -292,8 +298,8 @@ func (t *topics) replace(change func(map[string]*topic)) {
 }
 
 func endProducers(t *topic, why *protocol.Error) {
-	for life := t; life != nil; life = life.former {
-		life.why.Store(why)
+	for instance := t; instance != nil; instance = instance.former {
+		instance.cause.Store(why)
 	}
 	for _, p := range t.producers {
 		p.end(why)

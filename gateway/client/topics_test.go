@@ -7,22 +7,22 @@ import (
 	"troupe/partitions/id"
 )
 
-// Readers hold on to a topic as it was when they began. What is told of its leaders, and of its end, reaches them however often
-// partitions were added since.
+// Readers keep the topic metadata that they started with. Leader changes and the topic's deletion
+// reach them, however often partitions were added since.
 func TestFormerTopicsHear(t *testing.T) {
 	c := newFakeBroker("pets", 1).client(t)
 	at := map[id.Node]string{1: "a:1", 2: "b:1"}
-	about := func(partitions int32, leader id.Node, term id.Term) *protocol.MetadataTopic {
-		told := &protocol.MetadataTopic{Topic: "pets", TopicID: 7}
+	meta := func(partitions int32, leader id.Node, term id.Term) *protocol.MetadataTopic {
+		old := &protocol.MetadataTopic{Topic: "pets", TopicID: 7}
 		for n := range partitions {
-			told.Partitions = append(told.Partitions, protocol.MetadataPartition{Partition: n, Leader: leader, Term: term})
+			old.Partitions = append(old.Partitions, protocol.MetadataPartition{Partition: n, Leader: leader, Term: term})
 		}
-		return told
+		return old
 	}
-	first := c.topics.merge(about(1, 1, 1), at, 0)
-	second := c.topics.merge(about(2, 1, 1), at, 0)
-	third := c.topics.merge(about(4, 1, 1), at, 0)
-	if same := c.topics.merge(about(4, 2, 2), at, 0); same != third || third.producers[0] != first.producers[0] {
+	first := c.topics.merge(meta(1, 1, 1), at, 0)
+	second := c.topics.merge(meta(2, 1, 1), at, 0)
+	third := c.topics.merge(meta(4, 1, 1), at, 0)
+	if same := c.topics.merge(meta(4, 2, 2), at, 0); same != third || third.producers[0] != first.producers[0] {
 		t.Error("the topic or its first producer is another one")
 	}
 	for i, topic := range []*topic{first, second, third} {
@@ -32,13 +32,14 @@ func TestFormerTopicsHear(t *testing.T) {
 	}
 	c.topics.forget("pets", 7, protocol.NewError(protocol.CodeUnknownTopic, "it is no more"))
 	for i, topic := range []*topic{first, second, third} {
-		if topic.why.Load() == nil {
+		if topic.cause.Load() == nil {
 			t.Errorf("%d times before: it goes on", 2-i)
 		}
 	}
 }
 
-// Whoever creates a topic anew writes to that one from then on, even where nothing has told the client before that the earlier one is gone.
+// A client that recreates a topic writes to the new one from then on, even if it had not noticed
+// the deletion.
 func TestCreatedTopicIsTheOneWrittenTo(t *testing.T) {
 	b := newFakeBroker("pets", 1)
 	c := b.client(t)
@@ -49,13 +50,13 @@ func TestCreatedTopicIsTheOneWrittenTo(t *testing.T) {
 		if got := b.values(t, "pets", 0); len(got) != 1 || got[0] != value {
 			t.Errorf("the topic has %v, and %s was written", got, value)
 		}
-		if _, err := c.CreateTopic(t.Context(), "pets", 1, nil); err != nil { // the fake takes an earlier one away
+		if _, err := c.CreateTopic(t.Context(), "pets", 1, nil); err != nil { // the fake replaces an earlier topic
 			t.Fatal(err)
 		}
 	}
 }
 
-// What a broker told before a topic was created is not taken after that.
+// Metadata from before a topic's creation is ignored afterwards.
 func TestNewsFromBeforeACreationIsOld(t *testing.T) {
 	c := newFakeBroker("pets", 1).client(t)
 	before := &protocol.MetadataTopic{Topic: "pets", TopicID: 1}

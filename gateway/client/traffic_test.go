@@ -26,13 +26,15 @@ import (
 
 const (
 	trafficPartitions = 12
-	// countFor in the environment makes this test binary a counter of Example_traffic, for the broker at that address. countAs is the
-	// name under which it comes back; without one it is a new member each time.
+	// The environment variable countFor makes this test binary a counter of Example_traffic, for
+	// the broker at that address. countAs is its instance ID; without one it is a new member each
+	// time.
 	countFor = "TEST_COUNT_FOR"
 	countAs  = "TEST_COUNT_AS"
 )
 
-// countTraffic counts until its process ends, or its standard input does: then whoever started it is no more.
+// countTraffic counts until its process ends or its standard input is closed, which means that its
+// parent has exited.
 func countTraffic(broker string) error {
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
@@ -51,16 +53,18 @@ func countTraffic(broker string) error {
 	return count.run(context.Background(), -1, options...)
 }
 
-// TestTrafficIsExact has three processes count a real web server's log as Example_traffic does. They are killed at random moments while they
-// count, and come back; one is stopped until others have taken over, and goes on then as if nothing had happened. In the end each minute has
-// each status as often as the file has it.
+// TestTrafficIsExact has three processes count a real web server's log as Example_traffic does.
+// They are killed at random moments and restarted. One is suspended until the others have taken
+// over, and then resumed. In the end the counts per minute and status must match the file.
 //
-// The moments are numbers of minutes counted, not times, so that each lands while there is something to count.
+// The moments are numbers of minutes counted, not times, so that each falls while there is
+// something to count.
 func TestTrafficIsExact(t *testing.T) {
 	broker := troupetest.Start(t, troupetest.WithTopic("requests", trafficPartitions), troupetest.WithTopic("traffic", trafficPartitions))
 	c := broker.Client(t)
 	want, ends := sendAccessLog(t, c)
-	// Who has a name gets its partitions back at once; what another one leaves lies there until its session ends.
+	// A static member gets its partitions back at once. Those of a dynamic member wait until its
+	// session expires.
 	one, two, other := countingProcess(t, broker.Addr(), "one"), countingProcess(t, broker.Addr(), "two"), countingProcess(t, broker.Addr(), "")
 	blows := []func(){one.kill, two.kill, one.kill, two.kill, one.kill, two.kill, one.kill, two.kill}
 
@@ -100,7 +104,7 @@ func TestTrafficIsExact(t *testing.T) {
 	if len(blows) > 0 || !other.stopped() {
 		t.Errorf("%d processes were to be killed yet when everything was counted; one is stopped: %v", len(blows), other.stopped())
 	}
-	other.goOn()
+	other.resume()
 	for len(readUnnamed(t, c)) == 0 { // until it is in the group again, or its successor
 		if _, err := c.Ping(t.Context()); err != nil {
 			t.Fatal(err)
@@ -121,8 +125,9 @@ func TestTrafficIsExact(t *testing.T) {
 	}
 }
 
-// sendAccessLog writes the log, each client's requests to one partition. It returns how often each minute has each status, and how many lines
-// each partition has. One more line follows in each: a minute is told when the next one begins.
+// sendAccessLog produces the log, with each client's requests in one partition. It returns the
+// counts per minute and status, and the number of lines in each partition. One more line follows in
+// each, because a minute is written when the next one begins.
 func sendAccessLog(t *testing.T, c *client.Client) (times map[string]int, ends map[int32]client.Offset) {
 	lines, err := accesslog.Lines()
 	if err != nil {
@@ -157,7 +162,7 @@ func sendAccessLog(t *testing.T, c *client.Client) (times map[string]int, ends m
 	return times, ends
 }
 
-// readUnnamed returns which partitions are read by members without a name.
+// readUnnamed returns the partitions that are assigned to members without an instance ID.
 func readUnnamed(t *testing.T, c *client.Client) (partitions []int32) {
 	group, err := c.DescribeGroup(t.Context(), "traffic")
 	if err != nil {
@@ -177,10 +182,10 @@ func readUnnamed(t *testing.T, c *client.Client) (partitions []int32) {
 type countingProcesses struct {
 	mu      sync.Mutex
 	running *exec.Cmd
-	killed  bool // running was told to end
-	still   bool // running is stopped
-	late    bool // running was stopped, and may meet somebody who counts in its place
-	over    bool // no other one starts
+	killed  bool // running was killed
+	still   bool // running is suspended
+	late    bool // running was suspended, so another member may have taken over
+	over    bool // no further process starts
 }
 
 // countingProcess runs countTraffic in a process that is started again whenever it ends, until the test does.
@@ -201,7 +206,7 @@ func countingProcess(t *testing.T, broker, name string) *countingProcesses {
 	return p
 }
 
-// run runs one process, and returns whether there is to be another.
+// run runs one process, and reports whether to start another.
 func (p *countingProcesses) run(t *testing.T, broker, name string) bool {
 	command := exec.Command(os.Args[0])
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a stopped process of a group without a parent is ended by the system
@@ -243,9 +248,9 @@ func (p *countingProcesses) kill() {
 	}
 }
 
-// stop has the process that runs stand still, as that of a machine that is suspended; goOn ends that.
-func (p *countingProcesses) stop() { p.signal(syscall.SIGSTOP, true) }
-func (p *countingProcesses) goOn() { p.signal(syscall.SIGCONT, false) }
+// stop suspends the running process, and resume continues it.
+func (p *countingProcesses) stop()   { p.signal(syscall.SIGSTOP, true) }
+func (p *countingProcesses) resume() { p.signal(syscall.SIGCONT, false) }
 
 func (p *countingProcesses) signal(s syscall.Signal, still bool) {
 	p.mu.Lock()

@@ -156,7 +156,7 @@ func (tx *Tx) flush(ctx context.Context) error {
 // hurry sends all batches now. It returns channels that are closed when they are finished.
 func (tx *Tx) hurry() (finished []<-chan struct{}) {
 	for _, p := range tx.allProducers() {
-		if done := p.hurry(); done != nil {
+		if done := p.flush(); done != nil {
 			finished = append(finished, done)
 		}
 	}

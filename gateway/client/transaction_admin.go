@@ -19,7 +19,7 @@ func (c *Client) ListTransactions(ctx context.Context, states ...string) ([]Tran
 	var all []Transaction
 	for req := (&protocol.ListTransactionsRequest{States: states}); ; req.After = all[len(all)-1].ID {
 		resp := new(protocol.ListTransactionsResponse)
-		if err := c.cluster.look(ctx, "list transactions", req, resp); err != nil {
+		if err := c.cluster.query(ctx, "list transactions", req, resp); err != nil {
 			return nil, explainOldBroker(err)
 		}
 		all = append(all, resp.Transactions...)
@@ -37,7 +37,7 @@ func (c *Client) ListTransactions(ctx context.Context, states ...string) ([]Tran
 func (c *Client) DescribeTransaction(ctx context.Context, transactionalID string) (*Transaction, error) {
 	req := &protocol.DescribeTransactionRequest{TransactionalID: transactionalID}
 	resp := new(protocol.DescribeTransactionResponse)
-	if err := c.cluster.look(ctx, "describe transaction", req, resp); err != nil {
+	if err := c.cluster.query(ctx, "describe transaction", req, resp); err != nil {
 		return nil, explainOldBroker(err)
 	}
 	return &resp.Transaction, nil
@@ -52,7 +52,7 @@ func (c *Client) AbortTransaction(ctx context.Context, transactionalID string,
 	number int64) (*AbortedTransaction, error) {
 	req := &protocol.AbortTransactionRequest{TransactionalID: transactionalID, Number: number}
 	resp := new(protocol.AbortTransactionResponse)
-	if err := c.cluster.persist(ctx, "abort transaction "+transactionalID, req, resp, doAgain); err != nil {
+	if err := c.cluster.callWithRetry(ctx, "abort transaction "+transactionalID, req, resp, retryIfNotDone); err != nil {
 		return nil, explainOldBroker(err)
 	}
 	return &resp.AbortedTransaction, nil
@@ -72,7 +72,7 @@ func (c *Client) AbortPartitionTransaction(ctx context.Context, topic string, pa
 	req := &protocol.AbortPartitionTransactionRequest{Topic: topic, Partition: partition, Number: number}
 	resp := new(protocol.AbortPartitionTransactionResponse)
 	action := fmt.Sprintf("abort the oldest transaction in %s/%d", topic, partition)
-	if err := c.cluster.persist(ctx, action, req, resp, doAgain); err != nil {
+	if err := c.cluster.callWithRetry(ctx, action, req, resp, retryIfNotDone); err != nil {
 		return nil, explainOldBroker(err)
 	}
 	return &resp.AbortedTransaction, nil
@@ -85,6 +85,6 @@ func explainOldBroker(err error) error {
 	if !errors.As(err, &e) || e.Code() != CodeUnknownAPI && e.Code() != CodeUnsupportedVersion {
 		return err
 	}
-	return explain(e.Action, protocol.NewError(CodeUpgradeNeeded,
+	return wrapError(e.Action, protocol.NewError(CodeUpgradeNeeded,
 		"the broker runs a version of Troupe without transactions; upgrade all brokers of the cluster"))
 }

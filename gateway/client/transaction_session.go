@@ -122,7 +122,7 @@ func (s *txSession) prepare(ctx context.Context) error {
 	}
 	if s.decision != nil {
 		if err := s.sendDecision(ctx); s.decision != nil {
-			return explain("ending the previous transaction of transactional id "+s.id, err)
+			return wrapError("ending the previous transaction of transactional id "+s.id, err)
 		}
 	}
 	if !s.confirmed.IsZero() && time.Since(s.confirmed) < maxSessionIdle {
@@ -147,13 +147,13 @@ func (s *txSession) init(ctx context.Context) error {
 		Producer: s.identity.producer, Epoch: s.identity.epoch,
 	}
 	resp := new(protocol.InitTransactionsResponse)
-	err := s.client.cluster.persist(ctx, "initialize transactional id "+s.id, req, resp, unlessFull(repeatable))
+	err := s.client.cluster.callWithRetry(ctx, "initialize transactional id "+s.id, req, resp, unlessDiskFull(repeatable))
 	switch {
 	case err == nil:
 		s.identity, s.confirmed = identity{resp.Producer, resp.Epoch}, time.Now()
 	case errors.Is(err, CodeNotAuthorized) && settings.transactionalID == "":
 		// The broker's advice names this one random id.
-		return explain("begin transaction", protocol.NewError(CodeNotAuthorized, "the user has no write permission on "+
+		return wrapError("begin transaction", protocol.NewError(CodeNotAuthorized, "the user has no write permission on "+
 			"temporary transactional ids; ask an administrator to run `troupe acl allow USER write "+
 			"'transactional-id:%s*'`, or set an id with WithTransactionalID", protocol.TemporaryIDPrefix))
 	case !outdated(err):
@@ -165,8 +165,8 @@ func (s *txSession) init(ctx context.Context) error {
 	return explainOldBroker(err)
 }
 
-// repeatable is askAgain for a request that is also safe to repeat after an unknown outcome.
-func repeatable(err error) bool { return askAgain(err) || errors.Is(err, CodeOutcomeUnknown) }
+// repeatable is retryIdempotent for a request that is also safe to repeat after an unknown outcome.
+func repeatable(err error) bool { return retryIdempotent(err) || errors.Is(err, CodeOutcomeUnknown) }
 
 // outdated reports whether the coordinator has refused a request because the session's identity no
 // longer has the transaction.
@@ -200,7 +200,7 @@ func (s *txSession) sendDecision(ctx context.Context) error {
 		case !repeatable(err), errors.Is(err, ErrClosed), wait(ctx, s.client.closing, backoff(attempt, err)) != nil:
 			return err
 		}
-		address = hint(err)
+		address = leaderAddress(err)
 	}
 }
 
@@ -219,10 +219,10 @@ func (s *txSession) commit(parent context.Context) error {
 		// expires. If neither has happened, the refusal also proves that no earlier attempt succeeded.
 		kept := s.init(ctx) == nil && s.identity.producer == producer
 		if !s.sent || kept {
-			return s.aborted(explain(action, err))
+			return s.aborted(wrapError(action, err))
 		}
 	case !s.sent:
-		return s.abortWithin(ctx, explain(action, err))
+		return s.abortWithin(ctx, wrapError(action, err))
 	}
 	return &txError{outcome: ErrOutcomeUnknown, cause: unknownOutcome(action, err), id: txID}
 }

@@ -43,9 +43,9 @@ func (c *fakeCoordinator) handle(s *fakeSession, correlation uint64, m protocol.
 	case cut:
 		return true, false
 	case 0:
-		s.answer(protocol.EncodeResponse(correlation, resp))
+		s.respond(protocol.EncodeResponse(correlation, resp))
 	default:
-		s.answer(protocol.EncodeError(correlation, protocol.NewError(code, "a fault")))
+		s.respond(protocol.EncodeError(correlation, protocol.NewError(code, "a fault")))
 	}
 	return true, true
 }
@@ -137,7 +137,7 @@ func TestTransactOutcomes(t *testing.T) {
 			"aborted", false, "init produce abort", "abort produce commit"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			story(t, func(t *testing.T) {
+			withFakeClock(t, func(t *testing.T) {
 				b := newFakeBroker("t", 1)
 				b.script(c.faults)
 				client := b.client(t, WithTransactionalID("x"), WithAcks(AcksLeader))
@@ -155,7 +155,7 @@ func TestTransactOutcomes(t *testing.T) {
 }
 
 func TestTransactReplacesATemporaryIDThatWasTakenOver(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.script(map[string][]protocol.Code{"commit": {CodeFencedProducer, 0}, "recover": {CodeFencedProducer}})
 		c := b.client(t)
@@ -173,7 +173,7 @@ func TestTransactReplacesATemporaryIDThatWasTakenOver(t *testing.T) {
 }
 
 func TestTransactRenewsAnIdleID(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.script(nil)
 		c := b.client(t)
@@ -190,7 +190,7 @@ func TestTransactRenewsAnIdleID(t *testing.T) {
 }
 
 func TestTransactReturnsSoonAfterItsContext(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newFakeBroker("t", 1)
 		b.script(nil)
 		c := b.client(t)
@@ -210,7 +210,7 @@ func TestTransactReturnsSoonAfterItsContext(t *testing.T) {
 }
 
 func TestTransactAgainstAnOlderBroker(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		c := newFakeBroker("t", 1).client(t)
 		err := c.Transact(t.Context(), func(*Tx) error { panic("called") })
 		if !errors.Is(err, CodeUpgradeNeeded) || Retriable(err) || !strings.Contains(err.Error(), "upgrade all brokers") {
@@ -227,7 +227,7 @@ func TestTransactionalRequestsAreNotDowngraded(t *testing.T) {
 	for want, m := range map[uint16]protocol.Message{
 		1: &protocol.CommitOffsetsRequest{}, 2: &protocol.CommitOffsetsRequest{TransactionalID: "x"},
 	} {
-		conn := &connection{speaks: map[protocol.API]uint16{m.API(): 1}, calls: map[uint64]*call{}}
+		conn := &connection{versions: map[protocol.API]uint16{m.API(): 1}, calls: map[uint64]*call{}}
 		header, _, err := protocol.ParseRequest(conn.send(m, nil, nil).frame.Payload())
 		if err != nil || header.Version != want {
 			t.Errorf("%+v is sent in version %d (%v), want %d", m, header.Version, err, want)
@@ -261,7 +261,7 @@ func TestGroupTransactRewinds(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			story(t, func(t *testing.T) {
+			withFakeClock(t, func(t *testing.T) {
 				b := newGroupBroker(t, 3)
 				b.script(c.faults)
 				g := join(t, b.client(t))
@@ -293,7 +293,7 @@ func TestGroupTransactRewinds(t *testing.T) {
 
 // TestGroupTransactRewindsWithoutACommit fails the first commit of a group that starts at the end.
 func TestGroupTransactRewindsWithoutACommit(t *testing.T) {
-	story(t, func(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
 		b := newGroupBroker(t, 3)
 		b.script(map[string][]protocol.Code{"plain offsets": {protocol.CodeInternal}})
 		g := join(t, b.client(t), GroupFrom(FromEnd()))

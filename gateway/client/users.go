@@ -27,7 +27,7 @@ const (
 	MostIterations  = 16_384
 )
 
-// saltBytes is what a new credential's salt has.
+// saltBytes is the length of a new credential's salt.
 const saltBytes = 24
 
 // PasswordCredentials derives one SCRAM credential per mechanism from a password, for use with
@@ -68,11 +68,11 @@ func PasswordCredentials(password string, iterations int, mechanisms ...string) 
 
 // ListUsers returns the users that have a password, sorted by name.
 func (c *Client) ListUsers(ctx context.Context) ([]ListedUser, error) {
-	var answer protocol.ListUsersResponse
-	if err := c.cluster.look(ctx, "list users", &protocol.ListUsersRequest{}, &answer); err != nil {
+	var resp protocol.ListUsersResponse
+	if err := c.cluster.query(ctx, "list users", &protocol.ListUsersRequest{}, &resp); err != nil {
 		return nil, err
 	}
-	return answer.Users, nil
+	return resp.Users, nil
 }
 
 // PutUser creates a user or updates its credentials; see [PasswordCredentials]. Existing
@@ -81,7 +81,7 @@ func (c *Client) ListUsers(ctx context.Context) ([]ListedUser, error) {
 // Error codes: INVALID_USER, INVALID_CREDENTIAL, TOO_MANY_USERS, UPGRADE_NEEDED.
 func (c *Client) PutUser(ctx context.Context, user string, credentials []Credential) error {
 	request := &protocol.PutUserRequest{User: user, Credentials: credentials}
-	return c.cluster.persist(ctx, "create or update user "+user, request, new(protocol.PutUserResponse), askAgain)
+	return c.cluster.callWithRetry(ctx, "create or update user "+user, request, new(protocol.PutUserResponse), retryIdempotent)
 }
 
 // DeleteUser deletes a user or, if mechanisms are given, only the user's credentials for those
@@ -91,16 +91,16 @@ func (c *Client) PutUser(ctx context.Context, user string, credentials []Credent
 // Error codes: UNKNOWN_USER, UPGRADE_NEEDED, and OUTCOME_UNKNOWN if the response was lost.
 func (c *Client) DeleteUser(ctx context.Context, user string, mechanisms ...string) error {
 	request := &protocol.DeleteUserRequest{User: user, Mechanisms: mechanisms}
-	return c.cluster.persist(ctx, "delete user "+user, request, new(protocol.DeleteUserResponse), doAgain)
+	return c.cluster.callWithRetry(ctx, "delete user "+user, request, new(protocol.DeleteUserResponse), retryIfNotDone)
 }
 
 // ListRules returns all ACLs, grouped by resource.
 func (c *Client) ListRules(ctx context.Context) ([]Rule, error) {
-	var answer protocol.ListRulesResponse
-	if err := c.cluster.look(ctx, "list ACLs", &protocol.ListRulesRequest{}, &answer); err != nil {
+	var resp protocol.ListRulesResponse
+	if err := c.cluster.query(ctx, "list ACLs", &protocol.ListRulesRequest{}, &resp); err != nil {
 		return nil, err
 	}
-	return answer.Rules, nil
+	return resp.Rules, nil
 }
 
 // PutRules creates ACLs in addition to the existing ones; see [ParseRules]. It is idempotent and
@@ -110,7 +110,7 @@ func (c *Client) ListRules(ctx context.Context) ([]Rule, error) {
 func (c *Client) PutRules(ctx context.Context, rules []Rule) error {
 	for some := range slices.Chunk(rules, protocol.MaxRules) {
 		req := &protocol.PutRulesRequest{Rules: some}
-		if err := c.cluster.persist(ctx, "create ACLs", req, new(protocol.PutRulesResponse), askAgain); err != nil {
+		if err := c.cluster.callWithRetry(ctx, "create ACLs", req, new(protocol.PutRulesResponse), retryIdempotent); err != nil {
 			return err
 		}
 	}
@@ -124,7 +124,7 @@ func (c *Client) PutRules(ctx context.Context, rules []Rule) error {
 func (c *Client) DeleteRules(ctx context.Context, rules []Rule) error {
 	for some := range slices.Chunk(rules, protocol.MaxRules) {
 		req := &protocol.DeleteRulesRequest{Rules: some}
-		if err := c.cluster.persist(ctx, "delete ACLs", req, new(protocol.DeleteRulesResponse), askAgain); err != nil {
+		if err := c.cluster.callWithRetry(ctx, "delete ACLs", req, new(protocol.DeleteRulesResponse), retryIdempotent); err != nil {
 			return err
 		}
 	}
