@@ -5,19 +5,18 @@ import (
 	"strings"
 )
 
-// compactionWaiting returns why the replica's compaction cannot proceed, or "".
-func (p *partition) compactionWaiting() string {
-	c := &p.compaction
-	if c.status.Waiting != "" && (p.life.replica.NeedsPass() || c.dropRetry.failures > 0) {
+// stallReason returns why the replica's compaction cannot proceed, or "".
+func (c *compactionRunner) stallReason() string {
+	if c.status.Waiting != "" && (c.host.active().replica.NeedsPass() || c.dropRetry.failures > 0) {
 		return strings.TrimPrefix(c.status.Waiting, "partitions: ")
 	}
-	if c.planErrors.reported != "" && p.leads.Load() != 0 && p.settings.Compaction.Enabled {
+	if c.planErrors.reported != "" && c.leads.Load() != 0 && c.host.topicSettings().Compaction.Enabled {
 		return c.planErrors.reported
 	}
 	return ""
 }
 
-// setCompactionWaiting publishes the result of compactionWaiting. It allocates only on a change.
+// setCompactionWaiting publishes the result of stallReason. It allocates only on a change.
 func (a *address) setCompactionWaiting(reason string) {
 	switch old := a.compactionStall.Load(); {
 	case reason == "" && old != nil:

@@ -13,17 +13,17 @@ const journalLostFile = "journal-lost"
 
 // damageState is what the remedy for a quarantined replica depends on.
 type damageState struct {
-	stalled     bool // see partition.repairStalled
+	stalled     bool // see logRepair.stalled
 	journalLost bool
 }
 
 // publishDamage updates the address of a quarantined partition.
-func (p *partition) publishDamage() {
-	state := &damageState{stalled: p.repairStalled()}
-	if log := p.life.log; log != nil && log.Recovered().Damage != nil {
+func (r *logRepair) publishDamage() {
+	state := &damageState{stalled: r.stalled()}
+	if log := r.host.active().log; log != nil && log.Recovered().Damage != nil {
 		state.journalLost = log.Recovered().Damage.File == journalLostFile
 	}
-	p.damageState.Store(state)
+	r.damageState.Store(state)
 }
 
 func isQuarantined(problem string) bool { return strings.HasPrefix(problem, "quarantined, ") }

@@ -34,32 +34,32 @@ type letterStall struct {
 }
 
 // lettersWritten ends a writer's problem.
-func (p *partition) lettersWritten(queue queues.ID, w *letterWriter) {
-	if config, _ := p.queueConfig(queue); w.reported && config != nil {
-		p.log.Info("dead letters recovered", "queue", config.Name, "partition", p.title(p.partition), "was", w.reason)
+func (r *queueRunner) lettersWritten(queue queues.ID, w *letterWriter) {
+	if config, _ := r.queueConfig(queue); w.reported && config != nil {
+		r.log.Info("dead letters recovered", "queue", config.Name, "partition", r.title(r.partition), "was", w.reason)
 	}
 	w.letterProblem = letterProblem{}
 }
 
 // tendDeadLetters drops the writers that are no longer needed, and reports the problems that last.
-func (p *partition) tendDeadLetters(now time.Duration) {
+func (r *queueRunner) tendDeadLetters(now time.Duration) {
 	var stall *letterStall
 	var statuses []queues.Status
-	for _, queue := range slices.Sorted(maps.Keys(p.letters.byQueue)) {
-		w := p.letters.byQueue[queue]
-		config, _ := p.queueConfig(queue)
-		if config == nil || uint64(w.term) != p.leads.Load() {
-			delete(p.letters.byQueue, queue)
+	for _, queue := range slices.Sorted(maps.Keys(r.letters.byQueue)) {
+		w := r.letters.byQueue[queue]
+		config, _ := r.queueConfig(queue)
+		if config == nil || uint64(w.term) != r.leads.Load() {
+			delete(r.letters.byQueue, queue)
 			continue
 		}
 		if w.reason == "" {
 			continue
 		}
 		if statuses == nil {
-			statuses = p.life.replica.QueueStatuses()
+			statuses = r.host.active().replica.QueueStatuses()
 		}
 		if !slices.ContainsFunc(statuses, func(s queues.Status) bool { return s.Queue == queue && s.Dead > 0 }) {
-			p.lettersWritten(queue, w) // the queue no longer has a dead-letter topic
+			r.lettersWritten(queue, w) // the queue no longer has a dead-letter topic
 			w.restart()
 			continue
 		}
@@ -68,7 +68,7 @@ func (p *partition) tendDeadLetters(now time.Duration) {
 		}
 		if !w.reported {
 			w.reported = true
-			p.log.Warn("dead letters are delayed", "queue", config.Name, "partition", p.title(p.partition),
+			r.log.Warn("dead letters are delayed", "queue", config.Name, "partition", r.title(r.partition),
 				"problem", w.reason, "next", "fix the cause; the records are kept, and writing is retried automatically")
 		}
 		if stall == nil {
@@ -76,7 +76,7 @@ func (p *partition) tendDeadLetters(now time.Duration) {
 		}
 		stall.count++
 	}
-	p.letterStall.Store(stall)
+	r.letterStall.Store(stall)
 }
 
 // deadLetterProblems describes the queues whose dead letters cannot be written. The partitions of a

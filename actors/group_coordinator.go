@@ -87,10 +87,10 @@ func (c *groupCoordinator) flush(host coordinatorHost[groups.Request, groups.Ans
 		host.propose(proposal.Number, proposal.Batch, proposal.Reserve)
 	}
 	for _, e := range out.Enlists {
-		host.p.enlist(e, c.Enlisted)
+		host.c.transactions.enlist(e, c.Enlisted)
 	}
 	for _, r := range out.Releases {
-		host.p.router.releaseMember(r)
+		host.c.router.releaseMember(r)
 	}
 	for _, a := range out.Answers {
 		host.answer(a.Request, a.Answer)

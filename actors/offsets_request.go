@@ -62,7 +62,7 @@ func (p *partition) answerOffsets(resp partitions.OffsetAnswer) {
 	case *offsetsRequest:
 		q.answer(p.route.rejectStaleOffsets(resp))
 	case coordinatorRequest:
-		p.resumeRead(q, resp.Err)
+		p.coordination.resumeRead(q, resp.Err)
 	}
 }
 

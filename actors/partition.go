@@ -91,18 +91,16 @@ type partition struct {
 	lagging lagging
 	noSpace noSpace
 	partitionRequests
-	coordination coordination
-	compaction   compactionRunner
-	transfer     segmentTransfer
-	letters      letterWriters
-	logRepair
+	partitionFeatures
 }
 
-func newPartition(s *shared, p *replicaSpec, catalog *actor.PID) *partition {
-	return &partition{
-		shared: s, address: p.address, spec: p, settings: p.settings, assignment: p.assignment, catalog: catalog,
+func newPartition(s *shared, spec *replicaSpec, catalog *actor.PID) *partition {
+	p := &partition{
+		shared: s, address: spec.address, spec: spec, settings: spec.settings, assignment: spec.assignment, catalog: catalog,
 		partitionRequests: partitionRequests{waiting: map[partitions.Request]request{}},
 	}
+	p.connectFeatures()
+	return p
 }
 
 // Messages to a partition about its whole life.
@@ -155,7 +153,7 @@ func (p *partition) Receive(c actor.Context) {
 		if p.running() {
 			p.configureReplica()
 		}
-		p.repairNext()
+		p.repair.advance()
 	case roomChanged:
 		if p.running() {
 			p.tellDiskFull()
@@ -198,8 +196,10 @@ func (p *partition) Receive(c actor.Context) {
 func (p *partition) open() {
 	p.instance++
 	p.phase, p.jobs, p.ticks, p.saving = phaseQueued, jobs{}, 0, 0
-	p.logRepair, p.aside, p.coordination = logRepair{}, nil, coordination{}
-	p.compaction, p.transfer = compactionRunner{}, segmentTransfer{}
+	p.aside = nil
+	for _, f := range p.features() {
+		f.reset()
+	}
 	if p.slots = p.openings; p.spec.create && p.spec.survivor == 0 && !p.seams.Disk.Registered(p.replica) {
 		p.slots = p.births
 	}
@@ -235,8 +235,8 @@ func (p *partition) slotGranted(by *slots) {
 		p.begin()
 	case by == p.removals && p.phase == phaseRemoving:
 		p.send(p.storage, removeOrder{})
-	case by == p.compaction.slots:
-		p.compaction.granted = by.holds(p.replica) // the grant may be for a request that was withdrawn
+	default:
+		p.compaction.slotGranted(by)
 	}
 }
 
@@ -254,7 +254,9 @@ func (p *partition) opened(m opened) {
 		return
 	}
 	p.phase = phaseSettling
-	p.startCoordinator()
+	for _, f := range p.features() {
+		f.start()
+	}
 	p.configureReplica()
 	p.tellDiskFull()
 	p.checkIndex()
@@ -266,7 +268,7 @@ func (p *partition) opened(m opened) {
 
 // configureReplica passes on the settings and the assignment.
 func (p *partition) configureReplica() {
-	p.retains.Store(p.settings.Retention != partitions.Retention{}) // startCompaction adds to that
+	p.retains.Store(p.settings.Retention != partitions.Retention{}) // compactionRunner.startJob adds to that
 	p.ages.Store(p.settings.Retention.ByAge || p.coordination.coordinator != nil)
 	p.life.replica.Configure(p.settings)
 	p.life.replica.Assign(p.assignment)
@@ -279,7 +281,7 @@ func (p *partition) quarantined(q *partitions.Quarantine) {
 	p.complain("quarantined, read-only: " + q.String())
 	p.settle()
 	p.handleHeld()
-	p.repairNext()
+	p.repair.advance()
 }
 
 // settle tells the catalog's actor whether the partition serves from now on.
@@ -334,9 +336,9 @@ func (p *partition) fail(err error) {
 	}
 	p.failure, p.phase = err, phaseEnding
 	p.jobs.cancel()
-	p.closeCompaction()
-	p.transfer.cancel()
-	p.closeQueues()
+	for _, f := range p.features() {
+		f.stop()
+	}
 	p.slots.release(p.replica)
 	p.ticking.Store(false)
 	p.cached.Store(0)
@@ -476,7 +478,7 @@ func (p *partition) abandon() {
 	why := fmt.Errorf("%w: the partition's replica on this broker was stopped", partitions.ErrUnavailable)
 	p.slots.release(p.replica)
 	p.removals.release(p.replica)
-	p.releaseCompactionSlot()
+	p.compaction.releaseSlot()
 	if p.phase != phaseGone {
 		p.complain("the replica stopped unexpectedly")
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 )
@@ -18,6 +20,9 @@ import (
 // Invariants: at most one step of job is on the pool, and the actor does not touch job meanwhile.
 // No job starts while the runner is suspended.
 type compactionRunner struct {
+	featureBase
+	host compactionHost
+
 	slots   *slots // where a slot is held or awaited; nil otherwise
 	granted bool
 
@@ -37,6 +42,17 @@ type compactionRunner struct {
 	planErrors           planErrors
 }
 
+// compactionHost is what compaction needs from its partition.
+type compactionHost interface {
+	featureHost
+	ref() (self *actor.PID, instance uint64)
+	finish(n partitions.Request) request
+	leaving() bool
+	steppingAside() bool
+	topicSettings() *partitions.Settings
+	storeTrim(t *partitions.Trim)
+}
+
 // compactionRetry is the back-off after failed jobs.
 type compactionRetry struct {
 	failures int
@@ -47,102 +63,100 @@ type compactionRetry struct {
 	giveUp time.Duration
 }
 
-// resume continues something in a partition's actor after a wait. It is dropped if the life has ended.
-type resume struct {
-	unlogged
-	instance uint64
-	do       func()
+func (c *compactionRunner) reset() { *c = compactionRunner{featureBase: c.featureBase, host: c.host} }
+
+func (c *compactionRunner) endTurn() (needsTicks bool) {
+	c.startJob()
+	return false
 }
 
-// after calls do in the actor after a delay, if the replica is still running then.
-func (p *partition) after(d time.Duration, do func()) {
-	if d <= 0 {
-		do()
-		return
+// slotGranted handles the grant of a slot, which may be for a request that was withdrawn.
+func (c *compactionRunner) slotGranted(by *slots) {
+	if by == c.slots {
+		c.granted = by.holds(c.replica)
 	}
-	p.later(d, p.self, resume{instance: p.instance, do: do})
 }
 
-// startCompaction starts the job that the replica needs next, if any. It runs after every turn.
-func (p *partition) startCompaction() {
-	c, replica := &p.compaction, p.life.replica
-	p.setCompactionWaiting(p.compactionWaiting())
+// startJob starts the job that the replica needs next, if any. It runs after every turn.
+func (c *compactionRunner) startJob() {
+	replica := c.host.active().replica
+	c.setCompactionWaiting(c.stallReason())
 	if !replica.Compacts() && c.slots == nil || c.job != nil {
 		return
 	}
-	if !p.retains.Load() && replica.Compacts() {
-		p.retains.Store(true)
+	if !c.retains.Load() && replica.Compacts() {
+		c.retains.Store(true)
 	}
-	allowed := !c.suspended && !p.leaving() && p.aside == nil
+	allowed := !c.suspended && !c.host.leaving() && !c.host.steppingAside()
 	if allowed && !c.dropRetry.blocked {
 		c.job = replica.StartDrop()
 	}
 	switch {
 	case c.job != nil:
 	case !allowed || c.passRetry.blocked || !replica.NeedsPass():
-		p.releaseCompactionSlot()
+		c.releaseSlot()
 	case replica.Trimming():
 		if c.granted { // a request that is still waiting keeps its place
-			p.releaseCompactionSlot()
+			c.releaseSlot()
 		}
 	case c.slots == nil:
-		if c.slots = p.compactions.large; p.life.log.Size().Bytes <= smallPartitionBytes {
-			c.slots = p.compactions.small
+		if c.slots = c.compactions.large; c.host.active().log.Size().Bytes <= smallPartitionBytes {
+			c.slots = c.compactions.small
 		}
-		c.slots.request(p.replica, p.self, urgentNone)
+		self, _ := c.host.ref()
+		c.slots.request(c.replica, self, urgentNone)
 	case c.granted:
 		c.job = replica.StartPass()
 	}
 	if c.job != nil {
-		c.began, c.io, c.floor = p.seams.Clock.Now().Elapsed, compaction.Stats{}, p.compactionFloor()
-		c.room, _ = p.checkCompactionSpace(c.floor)
-		p.stepCompaction()
+		c.began, c.io, c.floor = c.seams.Clock.Now().Elapsed, compaction.Stats{}, c.compactionFloor()
+		c.room, _ = c.checkCompactionSpace(c.floor)
+		c.stepJob()
 	}
 }
 
-func (p *partition) releaseCompactionSlot() {
-	if c := &p.compaction; c.slots != nil {
-		c.slots.release(p.replica)
+func (c *compactionRunner) releaseSlot() {
+	if c.slots != nil {
+		c.slots.release(c.replica)
 		c.slots, c.granted = nil, false
 	}
 }
 
-// stepCompaction runs the next step of the job, unless it must be aborted.
-func (p *partition) stepCompaction() {
-	c, running := &p.compaction, p.compaction.job
-	if c.suspended || running.Obsolete() || p.leaving() || p.aside != nil {
-		p.abortCompaction(nil)
+// stepJob runs the next step of the job, unless it must be aborted.
+func (c *compactionRunner) stepJob() {
+	running := c.job
+	if c.suspended || running.Obsolete() || c.host.leaving() || c.host.steppingAside() {
+		c.abortJob(nil)
 		return
 	}
-	if _, err := p.checkCompactionSpace(c.floor); err != nil && running.Pass() {
-		p.abortCompaction(err)
+	if _, err := c.checkCompactionSpace(c.floor); err != nil && running.Pass() {
+		c.abortJob(err)
 		return
 	}
-	began, done := p.seams.Clock.Now().Elapsed, false
+	began, done := c.seams.Clock.Now().Elapsed, false
 	c.onPool = true
-	p.runJob(WorkCompact, "compact", func(job) (err error) {
+	c.host.runJob(WorkCompact, "compact", func(job) (err error) {
 		done, err = running.Step()
 		return err
 	}, func(err error) {
-		if c.onPool = false; !p.running() {
-			p.closeCompaction()
+		if c.onPool = false; !c.host.running() {
+			c.stop()
 			return
 		}
-		bytes := p.countCompaction(done && err == nil)
+		bytes := c.countStep(done && err == nil)
 		switch {
 		case err != nil:
-			p.abortCompaction(err)
+			c.abortJob(err)
 		case done:
-			p.compactionCompleted()
+			c.jobCompleted()
 		default:
-			p.after(p.compactionPause(bytes, p.seams.Clock.Now().Elapsed-began), p.stepCompaction)
+			c.host.after(c.compactionPause(bytes, c.seams.Clock.Now().Elapsed-began), c.stepJob)
 		}
 	})
 }
 
-// countCompaction accounts for the last step, and returns its bytes of I/O.
-func (p *partition) countCompaction(completed bool) int64 {
-	c := &p.compaction
+// countStep accounts for the last step, and returns its bytes of I/O.
+func (c *compactionRunner) countStep(completed bool) int64 {
 	io, percent := c.job.Progress()
 	step := compaction.Stats{Read: io.Read - c.io.Read, Written: io.Written - c.io.Written}
 	c.io, c.status.Percent = io, percent
@@ -150,109 +164,107 @@ func (p *partition) countCompaction(completed bool) int64 {
 	if completed && c.job.Pass() {
 		passes = 1
 	}
-	p.life.replica.CountCompaction(step, passes)
-	if p.space.spent(step.Written) {
-		p.send(p.diskMonitor, crossed{})
+	c.host.active().replica.CountCompaction(step, passes)
+	if c.space.spent(step.Written) {
+		c.send(c.diskMonitor, crossed{})
 	}
 	return step.Read + step.Written
 }
 
-func (p *partition) compactionCompleted() {
-	c, now := &p.compaction, p.seams.Clock.Now()
+func (c *compactionRunner) jobCompleted() {
+	now := c.seams.Clock.Now()
 	if !c.job.Pass() {
 		if c.dropRetry = (compactionRetry{}); c.passRetry.failures == 0 {
 			c.status.Waiting = ""
 		}
-		p.endCompaction()
+		c.endJob()
 		return
 	}
 	if c.status.Waiting != "" {
-		p.log.Info("compaction resumed", "partition", p.title(p.partition))
+		c.log.Info("compaction resumed", "partition", c.title(c.partition))
 	}
 	took := now.Elapsed - c.began
 	c.passRetry, c.status = compactionRetry{}, partitions.CompactionStatus{LastPass: now.Time, LastMillis: took.Milliseconds()}
-	p.log.Debug("compaction pass completed", "partition", p.title(p.partition), "took", took,
+	c.log.Debug("compaction pass completed", "partition", c.title(c.partition), "took", took,
 		"read_bytes", c.io.Read, "written_bytes", c.io.Written)
-	p.endCompaction()
+	c.endJob()
 }
 
-// abortCompaction removes the job's output and ends it. cause is nil if the job was canceled.
-func (p *partition) abortCompaction(cause error) {
-	c, running := &p.compaction, p.compaction.job
+// abortJob removes the job's output and ends it. cause is nil if the job was canceled.
+func (c *compactionRunner) abortJob(cause error) {
+	running := c.job
 	if errors.Is(cause, partitions.ErrPoisoned) || errors.Is(cause, partitions.ErrAbortedFile) || final(cause) {
-		p.fail(cause)
+		c.host.fail(cause)
 		return
 	}
 	c.onPool = true
-	p.runJob(WorkCompact, "abort compaction", func(job) error { return running.Abort() }, func(error) {
-		if c.onPool = false; !p.running() {
-			p.closeCompaction()
+	c.host.runJob(WorkCompact, "abort compaction", func(job) error { return running.Abort() }, func(error) {
+		if c.onPool = false; !c.host.running() {
+			c.stop()
 			return
 		}
 		if cause != nil && !running.Obsolete() {
-			p.compactionFailed(cause)
+			c.jobFailed(cause)
 		}
-		p.endCompaction()
+		c.endJob()
 	})
 }
 
-// compactionFailed reports a failure and schedules the next attempt.
-func (p *partition) compactionFailed(err error) {
-	c, retry := &p.compaction, &p.compaction.dropRetry
+// jobFailed reports a failure and schedules the next attempt.
+func (c *compactionRunner) jobFailed(err error) {
+	retry := &c.dropRetry
 	if c.job.Pass() {
 		retry = &c.passRetry
 	}
 	if c.status.Waiting != err.Error() {
-		p.log.Warn("compaction failed and will be retried", "partition", p.title(p.partition), "error", err)
+		c.log.Warn("compaction failed and will be retried", "partition", c.title(c.partition), "error", err)
 	}
 	c.status.Waiting = err.Error()
-	p.note(err)
+	c.host.note(err)
 	// A pass that has done much I/O waits longer, so that failing attempts do not occupy the disk.
-	now := p.seams.Clock.Now().Elapsed
-	delay := max(p.limits.delay(retry.failures+1), min(now-c.began, p.limits.CompactionRetry))
+	now := c.seams.Clock.Now().Elapsed
+	delay := max(c.limits.delay(retry.failures+1), min(now-c.began, c.limits.CompactionRetry))
 	*retry = compactionRetry{failures: retry.failures + 1, blocked: true}
 	if errors.Is(err, partitions.ErrDiskFull) && c.job.Pass() && c.io.Read > smallPartitionBytes {
-		retry.room, retry.giveUp = c.room, now+p.limits.CompactionRetry
+		retry.room, retry.giveUp = c.room, now+c.limits.CompactionRetry
 	}
 	var again func()
 	again = func() {
-		room, _ := p.checkCompactionSpace(p.compactionFloor())
-		if retry.blocked = room < 2*retry.room && p.seams.Clock.Now().Elapsed < retry.giveUp; retry.blocked {
-			p.after(p.limits.SpaceEvery, again)
+		room, _ := c.checkCompactionSpace(c.compactionFloor())
+		if retry.blocked = room < 2*retry.room && c.seams.Clock.Now().Elapsed < retry.giveUp; retry.blocked {
+			c.host.after(c.limits.SpaceEvery, again)
 		}
 	}
-	p.after(delay, again)
+	c.host.after(delay, again)
 }
 
-func (p *partition) endCompaction() {
-	c := &p.compaction
+func (c *compactionRunner) endJob() {
 	c.job, c.status.Percent = nil, 0
-	p.releaseCompactionSlot()
-	p.life.replica.CompactionEnded()
+	c.releaseSlot()
+	c.host.active().replica.CompactionEnded()
 	if waiter := c.waiter; waiter != nil {
 		c.waiter = nil
 		waiter()
 	}
 }
 
-// closeCompaction releases the job's files and slot when the life ends. If a step is on the pool, it
+// stop releases the job's files and slot when the life ends. If a step is on the pool, it
 // is called again after that step.
-func (p *partition) closeCompaction() {
-	p.setCompactionWaiting("")
-	if c := &p.compaction; !c.onPool {
+func (c *compactionRunner) stop() {
+	c.setCompactionWaiting("")
+	if !c.onPool {
 		if c.job != nil {
 			c.job.Close()
 		}
 		c.job, c.waiter = nil, nil
-		p.releaseCompactionSlot()
+		c.releaseSlot()
 	}
 }
 
-// suspendCompaction cancels the running job and starts no other until resumeCompaction, so that the
+// suspend cancels the running job and starts no other until resume, so that the
 // caller can change the store. It calls then once no job is running, unless the life ends first. A
 // later call replaces a function that is still waiting.
-func (p *partition) suspendCompaction(then func()) {
-	c := &p.compaction
+func (c *compactionRunner) suspend(then func()) {
 	if c.suspended = true; c.job != nil {
 		c.waiter = then
 		return
@@ -260,48 +272,46 @@ func (p *partition) suspendCompaction(then func()) {
 	then()
 }
 
-// resumeCompaction ends a suspension. The store may have another manifest now.
-func (p *partition) resumeCompaction() {
-	p.compaction.suspended, p.compaction.waiter = false, nil
-	if p.running() {
-		p.life.replica.ManifestChanged()
+// resume ends a suspension. The store may have another manifest now.
+func (c *compactionRunner) resume() {
+	c.suspended, c.waiter = false, nil
+	if c.host.running() {
+		c.host.active().replica.ManifestChanged()
 	}
 }
 
-// describeCompaction completes the replica's part of the status.
-func (p *partition) describeCompaction(s *partitions.CompactionStatus) {
-	c := &p.compaction
+// describe completes the replica's part of the status.
+func (c *compactionRunner) describe(status *partitions.Status) {
+	s := &status.Compaction
 	s.Running, s.Percent, s.LastPass, s.LastMillis = c.slots != nil, c.status.Percent, c.status.LastPass, c.status.LastMillis
-	s.Waiting = p.compactionWaiting()
+	s.Waiting = c.stallReason()
 }
 
 // prepareTrim reads the entries that a trim after a pass drops, so that appends need not wait for that.
-func (p *partition) prepareTrim(t *partitions.Trim) {
-	began, bytes := p.seams.Clock.Now().Elapsed, int64(0)
-	p.runJob(WorkCompact, "prepare trim", func(j job) (err error) {
+func (c *compactionRunner) prepareTrim(t *partitions.Trim) {
+	began, bytes := c.seams.Clock.Now().Elapsed, int64(0)
+	c.host.runJob(WorkCompact, "prepare trim", func(j job) (err error) {
 		bytes, err = t.Prepare(j.log)
 		return err
 	}, func(err error) {
 		switch {
-		case !p.running():
+		case !c.host.running():
 		case err == nil && bytes > 0:
-			p.after(p.compactionPause(bytes, p.seams.Clock.Now().Elapsed-began), func() {
-				p.send(p.storage, trimOrder{instance: p.instance, trim: t})
-			})
-		case err == nil || p.life.replica.RaftStatus().First != t.Base.Index+1: // or a snapshot replaced the log
-			p.life.replica.Trimmed(t.Base)
+			c.host.after(c.compactionPause(bytes, c.seams.Clock.Now().Elapsed-began), func() { c.host.storeTrim(t) })
+		case err == nil || c.host.active().replica.RaftStatus().First != t.Base.Index+1: // or a snapshot replaced the log
+			c.host.active().replica.Trimmed(t.Base)
 		default:
-			p.trimFailed(t, err)
+			c.trimFailed(t, err)
 		}
 	})
 }
 
 // trimFailed handles an error of Trim.Prepare. The next checkpoint or pass leads to another attempt.
-func (p *partition) trimFailed(t *partitions.Trim, err error) {
+func (c *compactionRunner) trimFailed(t *partitions.Trim, err error) {
 	if !errors.Is(err, partitions.ErrDamaged) {
-		p.fail(err) // the log may be poisoned, and reopening it retries the trim
+		c.host.fail(err) // the log may be poisoned, and reopening it retries the trim
 		return
 	}
-	p.note(err)
-	p.life.replica.Trimmed(t.Base)
+	c.host.note(err)
+	c.host.active().replica.Trimmed(t.Base)
 }

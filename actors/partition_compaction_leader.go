@@ -6,26 +6,26 @@ import (
 	"troupe/partitions"
 )
 
-// carryOutCompaction carries out the part of an Outbox that concerns a leader's compaction points.
-func (p *partition) carryOutCompaction(out *partitions.Outbox) {
+// carryOut carries out the part of an Outbox that concerns a leader's compaction points.
+func (c *compactionRunner) carryOut(out *partitions.Outbox) {
 	for _, a := range out.Compacted {
-		if q, ok := p.finish(a.Request).(*compactRequest); ok {
+		if q, ok := c.host.finish(a.Request).(*compactRequest); ok {
 			q.answer(a)
 		}
 	}
 	for _, follower := range out.Polls {
-		p.pollCompactedEnd(follower)
+		c.pollEnd(follower)
 	}
 	if plan := out.Plan; plan != nil {
-		p.runJob(WorkBackground, "plan compaction", func(j job) error { return plan.Run(j.log) }, func(err error) {
-			p.note(err)
-			p.countPlanError(err)
+		c.host.runJob(WorkBackground, "plan compaction", func(j job) error { return plan.Run(j.log) }, func(err error) {
+			c.host.note(err)
+			c.countPlanError(err)
 			switch {
-			case !p.running():
+			case !c.host.running():
 			case err == nil && plan.Proposes():
-				p.confirmPlan(plan)
+				c.confirmPlan(plan)
 			default:
-				p.planned(plan, err)
+				c.planned(plan, err)
 			}
 		})
 	}
@@ -40,24 +40,24 @@ type planErrors struct {
 
 const maxPlanErrors = 10
 
-func (p *partition) countPlanError(err error) {
-	e := &p.compaction.planErrors
+func (c *compactionRunner) countPlanError(err error) {
+	e := &c.planErrors
 	if err == nil {
 		*e = planErrors{}
 	} else if e.count++; e.count == maxPlanErrors {
 		e.reported = "cannot determine the offset to compact up to: " + err.Error()
-		p.log.Warn("compaction failed and will be retried", "partition", p.title(p.partition), "error", e.reported)
+		c.log.Warn("compaction failed and will be retried", "partition", c.title(c.partition), "error", e.reported)
 	}
 }
 
-func (p *partition) tickCompaction() {
-	p.life.replica.TickCompaction(p.seams.Clock.Now(), p.clocks.agrees())
+func (c *compactionRunner) checkDue() {
+	c.host.active().replica.TickCompaction(c.seams.Clock.Now(), c.clocks.agrees())
 }
 
-func (p *partition) pollCompactedEnd(follower partitions.Placed) {
-	s, self, instance := p.shared, p.self, p.instance
-	p.router.DescribeReplica(p.partition, follower, func(status partitions.Status) {
-		s.send(self, resume{instance: instance, do: func() { p.life.replica.Polled(follower.Replica, status.Compaction.End) }})
+func (c *compactionRunner) pollEnd(follower partitions.Placed) {
+	resume := c.host.resumer()
+	c.router.DescribeReplica(c.partition, follower, func(status partitions.Status) {
+		resume(func() { c.host.active().replica.Polled(follower.Replica, status.Compaction.End) })
 	})
 }
 
@@ -65,16 +65,16 @@ var errSettingsChanged = errors.New("the topic's settings have changed")
 
 // confirmPlan checks the plan's settings against a catalog that is newer than the plan. This broker
 // may not have heard yet that compaction was turned off, while producers already rely on it.
-func (p *partition) confirmPlan(plan *partitions.CompactionPlan) {
-	s, self, instance, topicID := p.shared, p.self, p.instance, p.partition.Topic
+func (c *compactionRunner) confirmPlan(plan *partitions.CompactionPlan) {
+	s, resume, topicID := c.shared, c.host.resumer(), c.partition.Topic
 	s.router.Refresh(func(err error) {
 		if topic := s.router.Catalog().Topics.At(topicID); err == nil && (topic == nil || topic.Effective().Compaction != plan.Settings) {
 			err = errSettingsChanged
 		}
-		s.send(self, resume{instance: instance, do: func() { p.planned(plan, err) }})
+		resume(func() { c.planned(plan, err) })
 	})
 }
 
-func (p *partition) planned(plan *partitions.CompactionPlan, err error) {
-	p.life.replica.Planned(plan, err, p.seams.Clock.Now())
+func (c *compactionRunner) planned(plan *partitions.CompactionPlan, err error) {
+	c.host.active().replica.Planned(plan, err, c.seams.Clock.Now())
 }

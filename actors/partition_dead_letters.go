@@ -56,39 +56,39 @@ func (w *letterWriter) restart() { w.producer, w.sequence, w.unconfirmed = 0, 0,
 // letterJob is one run of a queues.DeadLetters. Its methods run in the partition's actor.
 type letterJob struct {
 	*queues.DeadLetters
-	p *partition
+	r *queueRunner
 	w *letterWriter
 }
 
 // writeDeadLetters starts a job of the replica's.
-func (p *partition) writeDeadLetters(job *queues.DeadLetters) {
-	w, term := p.letters.byQueue[job.Queue], p.life.replica.RaftStatus().Term
+func (r *queueRunner) writeDeadLetters(job *queues.DeadLetters) {
+	w, term := r.letters.byQueue[job.Queue], r.host.active().replica.RaftStatus().Term
 	if w == nil || w.term != term || w.generation != job.Generation {
-		if p.letters.byQueue == nil {
-			p.letters.byQueue = map[queues.ID]*letterWriter{}
+		if r.letters.byQueue == nil {
+			r.letters.byQueue = map[queues.ID]*letterWriter{}
 		}
 		w = &letterWriter{term: term, generation: job.Generation}
-		p.letters.byQueue[job.Queue] = w
+		r.letters.byQueue[job.Queue] = w
 	}
-	p.resumer()(letterJob{job, p, w}.start) // in a later turn, because it may call the replica
+	r.host.resumer()(letterJob{job, r, w}.start) // in a later turn, because it may call the replica
 }
 
 func (j letterJob) start() {
-	p, w := j.p, j.w
-	state := p.router.Catalog()
+	r, w := j.r, j.w
+	state := r.router.Catalog()
 	topic, err := deadLetterTopic(state, j.Config)
 	if err != nil {
 		j.fail(err)
 		return
 	}
-	target := id.Partition{Topic: topic.ID, Number: queues.LetterPartition(p.partition.Number, len(topic.Partitions))}
+	target := id.Partition{Topic: topic.ID, Number: queues.LetterPartition(r.partition.Number, len(topic.Partitions))}
 	if b := w.unconfirmed; target != w.target || b != nil && !slices.Equal(b.records, j.Below(b.through)) {
 		w.restart()
 		w.target = target
 	}
-	switch source := state.Topics.At(p.partition.Topic); {
+	switch source := state.Topics.At(r.partition.Topic); {
 	case source == nil:
-		j.fail(unknown(p.partition))
+		j.fail(unknown(r.partition))
 	case w.unconfirmed != nil:
 		j.produce(w.unconfirmed)
 	case w.producer == 0:
@@ -117,8 +117,8 @@ func deadLetterTopic(state *catalog.State, c *queues.Config) (*catalog.Topic, er
 }
 
 func (j letterJob) initProducer() {
-	resume := j.p.resumer()
-	j.p.router.InitProducer(func(producer id.Producer, _ int16, err error) {
+	resume := j.r.host.resumer()
+	j.r.router.InitProducer(func(producer id.Producer, _ int16, err error) {
 		resume(func() {
 			if err != nil {
 				j.fail(err)
@@ -132,13 +132,13 @@ func (j letterJob) initProducer() {
 
 // build reads the originals and builds the next batch on the pool.
 func (j letterJob) build(source id.Topic, settings partitions.Settings) {
-	p, producer, sequence := j.p, j.w.producer, j.w.sequence
+	r, producer, sequence := j.r, j.w.producer, j.w.sequence
 	o := queues.LetterOptions{
-		Topic: source, Partition: p.partition.Number, Lend: p.inflate.lend, Now: p.seams.Clock.Now().Time,
-		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey, Cluster: p.router.Catalog().Cluster,
+		Topic: source, Partition: r.partition.Number, Lend: r.inflate.lend, Now: r.seams.Clock.Now().Time,
+		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey, Cluster: r.router.Catalog().Cluster,
 	}
 	var b letterBatch
-	p.runJob(WorkRead, "dead letters", func(pool job) error {
+	r.host.runJob(WorkRead, "dead letters", func(pool job) error {
 		o.Read = pool.log.ReadBatches
 		letters, through, err := j.Build(o)
 		if err != nil {
@@ -151,9 +151,9 @@ func (j letterJob) build(source id.Topic, settings partitions.Settings) {
 		return err
 	}, func(err error) {
 		switch {
-		case !p.running():
+		case !r.host.running():
 		case err != nil:
-			p.note(err)
+			r.host.note(err)
 			j.fail(err)
 		default:
 			j.produce(&b)
@@ -176,25 +176,25 @@ func compressLetters(plain []byte, settings partitions.Settings) []byte {
 }
 
 func (j letterJob) produce(b *letterBatch) {
-	if j.p.leads.Load() != uint64(j.w.term) || j.p.leaving() { // the next leader writes the same dead letters
-		j.p.life.replica.DeadLettersDone(j.DeadLetters, 0, "")
+	if j.r.leads.Load() != uint64(j.w.term) || j.r.host.leaving() { // the next leader writes the same dead letters
+		j.r.host.active().replica.DeadLettersDone(j.DeadLetters, 0, "")
 		return
 	}
-	j.p.letters.producing++
-	resume := j.p.resumer()
-	j.p.router.Produce(j.w.target, partitions.Produce{
+	j.r.letters.producing++
+	resume := j.r.host.resumer()
+	j.r.router.Produce(j.w.target, partitions.Produce{
 		Batch: b.bytes, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation,
 	}, func(a partitions.ProduceAnswer) { resume(func() { j.produced(b, a.Err) }) })
 }
 
 func (j letterJob) produced(b *letterBatch, err error) {
 	w := j.w
-	j.p.letters.producing--
+	j.r.letters.producing--
 	switch {
 	case err == nil:
 		w.sequence, w.unconfirmed = batch.NextSequence(w.sequence, b.count), nil
-		j.p.lettersWritten(j.Queue, w)
-		j.p.life.replica.DeadLettersDone(j.DeadLetters, b.through, "")
+		j.r.lettersWritten(j.Queue, w)
+		j.r.host.active().replica.DeadLettersDone(j.DeadLetters, b.through, "")
 		return
 	case errors.Is(err, partitions.ErrOutcomeUnknown):
 		w.unconfirmed = b
@@ -218,6 +218,6 @@ func mayRetryBatch(err error) bool {
 
 func (j letterJob) fail(err error) {
 	problem := fmt.Sprintf("cannot write dead letters to topic %q: %v", j.Config.DeadLetterTopic, err)
-	j.w.failed(problem, j.p.seams.Clock.Now().Elapsed)
-	j.p.life.replica.DeadLettersDone(j.DeadLetters, 0, problem)
+	j.w.failed(problem, j.r.seams.Clock.Now().Elapsed)
+	j.r.host.active().replica.DeadLettersDone(j.DeadLetters, 0, problem)
 }

@@ -101,3 +101,26 @@ func (p *partition) sumEntries(q *digestRequest) {
 		p.note(err)
 	})
 }
+
+// committed tells up to which entry this replica knows its log to be committed, for a peer that wants entries from lo on, or why
+// there are none to be had.
+func (p *partition) committed(lo id.Index) (known id.Index, err error) {
+	if p.life == nil || p.life.log == nil || !p.running() && p.phase != phaseQuarantined {
+		return 0, p.refusal()
+	}
+	found := p.life.log.Recovered()
+	first, known := found.First, min(found.HardState.Commit, found.Last)
+	if p.running() {
+		s := p.life.replica.Status()
+		first, known = s.First, s.Applied
+	}
+	switch {
+	case lo < first:
+		return 0, fmt.Errorf("%s: entry %d is not in the log, which starts at entry %d: %w",
+			p.name, lo, first, partitions.ErrOffsetOutOfRange)
+	case lo > known:
+		return 0, fmt.Errorf("%s: entry %d is above the last known committed entry %d: %w",
+			p.name, lo, known, partitions.ErrNotReady)
+	}
+	return known, nil
+}

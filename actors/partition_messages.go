@@ -106,8 +106,6 @@ func (p *partition) work(message any) {
 		if m.instance == p.instance {
 			p.fail(m.err)
 		}
-	case tendQueues:
-		p.tendQueues()
 	case scrub:
 		p.scrub(m)
 	case buildIndex:
@@ -119,7 +117,9 @@ func (p *partition) work(message any) {
 			m.do()
 		}
 	default:
-		p.workOnRepair(message)
+		for _, f := range p.features() {
+			f.handle(message)
+		}
 	}
 }
 
@@ -135,7 +135,9 @@ func (p *partition) tick() {
 	}
 	p.life.replica.Tick(p.seams.Clock.Now().Elapsed)
 	p.watchFollowers()
-	p.tickCoordinator()
+	for _, f := range p.features() {
+		f.tick()
+	}
 	if p.aside != nil && !p.handOver() {
 		p.fail(p.aside)
 		return
@@ -192,20 +194,23 @@ func (p *partition) finishTurn() {
 	}
 	p.carryOutReplica()
 	p.noteStanding()
-	p.settleQueues()
-	p.carryOutCoordinator()
+	for _, f := range p.features() {
+		f.step()
+	}
 	p.yieldLeadership()
 	p.windDown()
 	p.count()
 	if !p.running() {
 		return
 	}
-	p.startCompaction()
-	if idle := p.life.replica.Idle() && p.coordination.idle(); p.ticking.Load() == idle {
+	needsTicks := false
+	for _, f := range p.features() {
+		needsTicks = f.endTurn() || needsTicks
+	}
+	if idle := p.life.replica.Idle() && !needsTicks; p.ticking.Load() == idle {
 		p.ticking.Store(!idle)
 	}
 	p.allowDeferral()
-	p.publishQueues()
 	p.publishLimitUsage()
 	p.publishProducers()
 	p.cached.Store(int64(p.life.replica.CachedBytes()))
@@ -219,7 +224,7 @@ func (p *partition) finishTurn() {
 
 // carryOutReplica carries out the replica's Outbox.
 func (p *partition) carryOutReplica() {
-	p.serveQueues()
+	p.queues.serve()
 	out := p.life.replica.Outbox()
 	p.publishBounds()
 	p.postMessages(out.Messages)
@@ -231,9 +236,9 @@ func (p *partition) carryOutReplica() {
 		p.send(p.storage, saveOrder{instance: p.instance, checkpoint: out.Checkpoint})
 	}
 	if out.Trim != nil && out.Trim.Compacted() {
-		p.prepareTrim(out.Trim)
+		p.compaction.prepareTrim(out.Trim)
 	} else if out.Trim != nil {
-		p.send(p.storage, trimOrder{instance: p.instance, trim: out.Trim})
+		p.storeTrim(out.Trim)
 	}
 	if p.observe != nil {
 		p.observe(p.life.replica.StateMachine())
@@ -252,20 +257,20 @@ func (p *partition) carryOutReplica() {
 	for _, kind := range collectingKinds {
 		kind.collect(p, out)
 	}
-	p.enlistBatches(out.Enlists)
+	p.transactions.enlistBatches(out.Enlists)
 	for _, r := range out.Reads {
 		p.read(r)
 	}
-	p.carryOutQueues(&out)
+	p.queues.carryOut(&out)
 	for _, s := range out.Searches {
 		p.search(s)
 	}
 	if out.Survey != nil {
 		p.survey(out.Survey)
 	}
-	p.carryOutCompaction(&out)
+	p.compaction.carryOut(&out)
 	if out.Pull != nil {
-		p.startPull(*out.Pull)
+		p.transfer.startPull(*out.Pull)
 	}
 	if out.Failed != nil {
 		p.fail(out.Failed)
@@ -319,9 +324,8 @@ func (p *partition) status() partitions.Status {
 		s = p.life.replica.Describe()
 		s.Parked += p.route.watches.waiting()
 		s.Problem = cmp.Or(p.readProblem(), p.keepsAll(p.address))
-		p.describeCompaction(&s.Compaction)
-		if c := p.coordination.coordinator; c != nil {
-			c.describe(&s)
+		for _, f := range p.features() {
+			f.describe(&s)
 		}
 	case p.phase == phaseQuarantined:
 		s = p.life.quarantine.Status(s)
@@ -342,7 +346,7 @@ func (p *partition) answerParked() {
 				p.answerEmpty(q)
 			}
 		case *queueRequest:
-			p.endQueueWait(q)
+			p.queues.endWait(q)
 		}
 	}
 }
@@ -361,7 +365,7 @@ func (p *partition) yieldLeadership() {
 // windDown ends a stopping partition step by step. It answers the requests under way, hands over the leadership if another replica can take it, and
 // saves a last checkpoint, which spares the next start the replay. Then the log closes.
 func (p *partition) windDown() {
-	if !p.leaving() || !p.running() || len(p.waiting) > 0 || p.letters.producing > 0 || p.handOver() {
+	if !p.leaving() || !p.running() || len(p.waiting) > 0 || p.queues.letters.producing > 0 || p.handOver() {
 		return
 	}
 	if p.exit == exitLeaving {

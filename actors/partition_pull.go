@@ -40,40 +40,40 @@ type pull struct {
 }
 
 // startPull handles Outbox.Pull.
-func (p *partition) startPull(want partitions.Pull) {
-	u, now := p.transfer.pull, p.seams.Clock.Now().Elapsed
+func (t *segmentTransfer) startPull(want partitions.Pull) {
+	u, now := t.pull, t.seams.Clock.Now().Elapsed
 	if u == nil {
 		u = &pull{Pull: want, requested: now, began: now}
-		p.transfer.pull = u
-		p.log.Info("copying compacted segments from the leader",
-			"partition", p.title(p.partition), "broker", want.Node.String(), "offset", int64(want.End))
-		p.suspendCompaction(func() { p.attemptPull(u) })
+		t.pull = u
+		t.log.Info("copying compacted segments from the leader",
+			"partition", t.title(t.partition), "broker", want.Node.String(), "offset", int64(want.End))
+		t.compaction.suspend(func() { t.attemptPull(u) })
 		return
 	}
 	moved := want.Node != u.Node
 	u.Pull, u.requested = want, now
 	switch {
 	case moved && u.waiting:
-		p.attemptPull(u)
+		t.attemptPull(u)
 	case moved:
-		p.transfer.download.end(errNewSource)
+		t.download.end(errNewSource)
 	}
 }
 
-func (p *partition) attemptPull(u *pull) {
+func (t *segmentTransfer) attemptPull(u *pull) {
 	switch {
-	case p.transfer.pull != u:
+	case t.pull != u:
 		return
-	case partitions.ManifestOf(p.life.log).Through >= u.End:
-		p.log.Info("copied compacted segments", "partition", p.title(p.partition),
-			"duration", p.seams.Clock.Now().Elapsed-u.began)
-		p.endPull()
+	case partitions.ManifestOf(t.host.active().log).Through >= u.End:
+		t.log.Info("copied compacted segments", "partition", t.title(t.partition),
+			"duration", t.seams.Clock.Now().Elapsed-u.began)
+		t.endPull()
 		return
 	}
 	u.attempt++
 	u.waiting = true
 	attempt, node := u.attempt, u.Node
-	p.requestManifest(node, func(resp manifestResponse, err error) {
+	t.requestManifest(node, func(resp manifestResponse, err error) {
 		if u.attempt != attempt {
 			return
 		}
@@ -84,69 +84,69 @@ func (p *partition) attemptPull(u *pull) {
 				node, resp.manifest.Through, u.End)
 		}
 		if err != nil {
-			p.pullAttempted(u, err)
+			t.pullAttempted(u, err)
 			return
 		}
-		p.findMissing(resp.manifest.Segments, nil, func(missing []compaction.Segment) {
+		t.findMissing(resp.manifest.Segments, nil, func(missing []compaction.Segment) {
 			if u.Node != node {
-				p.pullAttempted(u, errNewSource)
+				t.pullAttempted(u, errNewSource)
 				return
 			}
-			p.adopt(node, resp.manifest, missing, func(err error) { p.pullAttempted(u, err) })
+			t.adopt(node, resp.manifest, missing, func(err error) { t.pullAttempted(u, err) })
 		})
 	})
 }
 
 // pullAttempted continues after an attempt. A newer snapshot may need more than it has installed.
-func (p *partition) pullAttempted(u *pull, err error) {
+func (t *segmentTransfer) pullAttempted(u *pull, err error) {
 	if err == nil || errors.Is(err, errNewSource) {
-		p.attemptPull(u)
+		t.attemptPull(u)
 		return
 	}
-	if p.seams.Clock.Now().Elapsed-u.requested > pullPatience {
-		p.log.Info("stopped copying compacted segments: no leader has requested the copy recently",
-			"partition", p.title(p.partition), "reason", err)
-		p.sweepPulled(p.endPull)
+	if t.seams.Clock.Now().Elapsed-u.requested > pullPatience {
+		t.log.Info("stopped copying compacted segments: no leader has requested the copy recently",
+			"partition", t.title(t.partition), "reason", err)
+		t.sweepPulled(t.endPull)
 		return
 	}
-	if u.failures++; u.failures >= pullWarnAfter && p.readProblem() == "" {
-		p.log.Warn("cannot copy compacted segments", "partition", p.title(p.partition), "reason", err,
+	if u.failures++; u.failures >= pullWarnAfter && t.readProblem() == "" {
+		t.log.Warn("cannot copy compacted segments", "partition", t.title(t.partition), "reason", err,
 			"next", "the copy is retried automatically")
-		p.setProblem(pullProblem + err.Error())
-	} else if strings.HasPrefix(p.readProblem(), pullProblem) {
-		p.setProblem(pullProblem + err.Error())
+		t.setProblem(pullProblem + err.Error())
+	} else if strings.HasPrefix(t.readProblem(), pullProblem) {
+		t.setProblem(pullProblem + err.Error())
 	}
 	backOff := func() {
 		u.waiting = true
 		attempt := u.attempt
-		p.after(transferDelay(p.limits, u.failures), func() {
+		t.host.after(transferDelay(t.limits, u.failures), func() {
 			if u.attempt == attempt {
-				p.attemptPull(u)
+				t.attemptPull(u)
 			}
 		})
 	}
 	if errors.Is(err, partitions.ErrDiskFull) {
-		p.sweepPulled(backOff) // the space may be taken by segments of a manifest that is gone
+		t.sweepPulled(backOff) // the space may be taken by segments of a manifest that is gone
 		return
 	}
 	backOff()
 }
 
 // sweepPulled removes the segments that were copied but not installed, and then calls next.
-func (p *partition) sweepPulled(next func()) {
-	p.runJob(WorkBackground, "remove copied segments", func(j job) error {
+func (t *segmentTransfer) sweepPulled(next func()) {
+	t.host.runJob(WorkBackground, "remove copied segments", func(j job) error {
 		return partitions.StoreOf(j.log).Sweep()
 	}, func(error) { // a later sweep or the next opening removes what is left
-		if p.running() {
+		if t.host.running() {
 			next()
 		}
 	})
 }
 
-func (p *partition) endPull() {
-	p.transfer.pull = nil
-	if strings.HasPrefix(p.readProblem(), pullProblem) {
-		p.complain(p.flaw())
+func (t *segmentTransfer) endPull() {
+	t.pull = nil
+	if strings.HasPrefix(t.readProblem(), pullProblem) {
+		t.host.complain(t.host.flaw())
 	}
-	p.resumeCompaction()
+	t.compaction.resume()
 }

@@ -15,6 +15,24 @@ const tendTicks = int(time.Second / tickTime)
 // while its replica is idle.
 type tendQueues struct{ unlogged }
 
+// queueRunner does the I/O for the queues of a replica: it reads their records, writes their dead
+// letters (partition_dead_letters.go), and holds requests until the catalog has their queue.
+type queueRunner struct {
+	featureBase
+	host    queueHost
+	letters letterWriters
+}
+
+// queueHost is what queues need from their partition.
+type queueHost interface {
+	featureHost
+	requestHost
+	serving() bool
+	carryOutReplica()
+	rebuildAborted(err error) bool
+	answerDamage(err error) error
+}
+
 // queueConfig is the queues.Lookup of this broker's replicas.
 func (s *shared) queueConfig(queue queues.ID) (config *queues.Config, deleted bool) {
 	return s.router.Catalog().QueueConfig(queue)
@@ -26,106 +44,112 @@ func (s *shared) knowsQueue(queue queues.ID) bool {
 	return config != nil || deleted
 }
 
-// askQueue passes a waiting request to the replica. A queue is usually first used right after it was
+// submit passes a waiting request to the replica. A queue is usually first used right after it was
 // opened through another broker, so a leader that does not know it waits for its catalog to catch up.
-func (p *partition) askQueue(q *queueRequest, now partitions.Moment) {
-	if p.knowsQueue(q.req.Queue) || !p.life.replica.RaftStatus().Ready {
-		q.hand(p.life.replica, now)
+func (r *queueRunner) submit(q *queueRequest, now partitions.Moment) {
+	if r.knowsQueue(q.req.Queue) || !r.host.active().replica.RaftStatus().Ready {
+		q.hand(r.host.active().replica, now)
 		return
 	}
 	q.awaitsCatalog = true
-	resume, n := p.resumer(), q.number()
-	p.router.Refresh(func(err error) { resume(func() { p.catalogRefreshed(n, err) }) })
+	resume, n := r.host.resumer(), q.number()
+	r.router.Refresh(func(err error) { resume(func() { r.catalogRefreshed(n, err) }) })
 }
 
 // catalogRefreshed continues a request that has waited for the catalog.
-func (p *partition) catalogRefreshed(n partitions.Request, err error) {
-	q, waits := p.waiting[n].(*queueRequest)
+func (r *queueRunner) catalogRefreshed(n partitions.Request, err error) {
+	q, waits := r.host.pending(n).(*queueRequest)
 	if !waits {
 		return
 	}
 	q.awaitsCatalog = false
-	if p.knowsQueue(q.req.Queue) {
-		q.hand(p.life.replica, p.seams.Clock.Now())
+	if r.knowsQueue(q.req.Queue) {
+		q.hand(r.host.active().replica, r.seams.Clock.Now())
 		return
 	}
 	if err == nil {
 		err = queues.ErrUnknown
 	}
-	p.finish(n).refuse(fmt.Errorf("%s: queue ID %d: %w", p.title(p.partition), q.req.Queue, err))
+	r.host.finish(n).refuse(fmt.Errorf("%s: queue ID %d: %w", r.title(r.partition), q.req.Queue, err))
 }
 
-// endQueueWait makes a request complete without waiting for records.
-func (p *partition) endQueueWait(q *queueRequest) {
+// endWait makes a request complete without waiting for records.
+func (r *queueRunner) endWait(q *queueRequest) {
 	switch {
 	case !q.awaitsCatalog:
-		p.life.replica.EndQueueWait(q.number())
-	case p.leaving():
+		r.host.active().replica.EndQueueWait(q.number())
+	case r.host.leaving():
 		q.awaitsCatalog = false
-		p.finish(q.number()).refuse(p.leaveReason())
+		r.host.finish(q.number()).refuse(r.host.leaveReason())
 	default:
 		q.req.Until = 0
 	}
 }
 
-// serveQueues lets the queues' leader act on everything that has happened in this turn.
-func (p *partition) serveQueues() {
-	if p.life.replica.QueuesDue() {
-		p.life.replica.ServeQueues(p.seams.Clock.Now())
+// serve lets the queues' leader act on everything that has happened in this turn.
+func (r *queueRunner) serve() {
+	if r.host.active().replica.QueuesDue() {
+		r.host.active().replica.ServeQueues(r.seams.Clock.Now())
 	}
 }
 
-// settleQueues serves the queues again if taking the outbox has committed records for them. The
+// step serves the queues again if taking the outbox has committed records for them. The
 // replica asks for a tick if that is not enough.
-func (p *partition) settleQueues() {
-	if p.running() && p.life.replica.QueuesDue() {
-		p.carryOutReplica()
+func (r *queueRunner) step() {
+	if r.host.running() && r.host.active().replica.QueuesDue() {
+		r.host.carryOutReplica()
 	}
 }
 
-func (p *partition) tendQueues() {
-	if p.phase == phaseServing {
-		now := p.seams.Clock.Now()
-		p.life.replica.TendQueues(now)
-		p.tendDeadLetters(now.Elapsed)
+func (r *queueRunner) handle(message any) {
+	if _, ok := message.(tendQueues); ok {
+		r.tend()
 	}
 }
 
-// closeQueues is called when a life ends.
-func (p *partition) closeQueues() {
-	p.letters = letterWriters{}
-	p.letterStall.Store(nil)
-	p.hasQueues.Store(false)
-}
-
-// publishQueues tells the ticker whether the partition needs tendQueues.
-func (p *partition) publishQueues() {
-	if has := p.life.replica.HasQueues() || len(p.letters.byQueue) > 0; has != p.hasQueues.Load() {
-		p.hasQueues.Store(has)
+func (r *queueRunner) tend() {
+	if r.host.serving() {
+		now := r.seams.Clock.Now()
+		r.host.active().replica.TendQueues(now)
+		r.tendDeadLetters(now.Elapsed)
 	}
 }
 
-// carryOutQueues starts the jobs that the queues have put into an outbox.
-func (p *partition) carryOutQueues(out *partitions.Outbox) {
+func (r *queueRunner) stop() {
+	r.letters = letterWriters{}
+	r.letterStall.Store(nil)
+	r.hasQueues.Store(false)
+}
+
+// endTurn tells the ticker whether the partition needs tendQueues.
+func (r *queueRunner) endTurn() (needsTicks bool) {
+	if has := r.host.active().replica.HasQueues() || len(r.letters.byQueue) > 0; has != r.hasQueues.Load() {
+		r.hasQueues.Store(has)
+	}
+	return false
+}
+
+// carryOut starts the jobs that the queues have put into an outbox.
+func (r *queueRunner) carryOut(out *partitions.Outbox) {
 	for _, read := range out.QueueReads {
-		p.readForQueue(read)
+		r.read(read)
 	}
 	for _, job := range out.DeadLetters {
-		p.writeDeadLetters(job)
+		r.writeDeadLetters(job)
 	}
 }
 
-// readForQueue runs a queue's read on the pool.
-func (p *partition) readForQueue(read *partitions.QueueRead) {
-	s := p.shared
-	p.runJob(WorkRead, "queue read", func(j job) error {
+// read runs a queue's read on the pool.
+func (r *queueRunner) read(read *partitions.QueueRead) {
+	s := r.shared
+	r.host.runJob(WorkRead, "queue read", func(j job) error {
 		began := s.elapsed()
 		err := read.Run(j.log, s.inflate.lend)
 		s.meter.Read(s.elapsed() - began)
 		return err
 	}, func(err error) {
-		if !p.rebuildAborted(err) && p.running() {
-			p.life.replica.QueueReadDone(read, p.answerDamage(err))
+		if !r.host.rebuildAborted(err) && r.host.running() {
+			r.host.active().replica.QueueReadDone(read, r.host.answerDamage(err))
 		}
 	})
 }

@@ -162,3 +162,14 @@ func (p *partition) handOver() bool {
 	p.carryOutReplica()
 	return true
 }
+
+// others lists the nodes of the partition's other replicas.
+func (p *partition) others() []id.Node {
+	var all []id.Node
+	for _, r := range p.assignment.Replicas {
+		if r.Node != p.shared.node {
+			all = append(all, r.Node)
+		}
+	}
+	return all
+}

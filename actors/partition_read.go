@@ -66,7 +66,7 @@ func (p *partition) survey(q *partitions.Survey) {
 func (p *partition) retain() {
 	if p.phase == phaseServing {
 		p.life.replica.Retain(p.seams.Clock.Now(), p.clocks.agrees())
-		p.tickCompaction()
+		p.compaction.checkDue()
 	}
 }
 

@@ -2,8 +2,9 @@ package actors
 
 import (
 	"errors"
-	"fmt"
 	"slices"
+
+	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -18,6 +19,10 @@ import (
 //
 // Invariant: at most one step is under way, of this life.
 type logRepair struct {
+	featureBase
+	host     repairHost
+	transfer *segmentTransfer // copies the compacted segments
+
 	holes  []partitions.Hole // what is missing, as far as is known; none before the first look
 	busy   bool
 	next   int // of the others, which to ask
@@ -29,19 +34,25 @@ type logRepair struct {
 	compacted compactedRepair
 }
 
+// repairHost is what log repair needs from its partition.
+type repairHost interface {
+	featureHost
+	ref() (self *actor.PID, instance uint64)
+	inQuarantine() bool
+	others() []id.Node
+	committed(lo id.Index) (id.Index, error)
+	complain(sentence string)
+	storeEntries(entries []partitions.Entry)
+	reportLost()
+	reopenRepaired()
+}
+
+func (r *logRepair) reset() {
+	*r = logRepair{featureBase: r.featureBase, host: r.host, transfer: r.transfer}
+}
+
 // entriesAtOnce bounds the payload of one answer with entries; one entry always fits.
 const entriesAtOnce = 2 << 20
-
-// others lists the nodes of the partition's other replicas.
-func (p *partition) others() []id.Node {
-	var all []id.Node
-	for _, r := range p.assignment.Replicas {
-		if r.Node != p.shared.node {
-			all = append(all, r.Node)
-		}
-	}
-	return all
-}
 
 // Steps of a repair.
 type (
@@ -66,84 +77,83 @@ type (
 	}
 )
 
-// workOnRepair handles the messages of a repair.
-func (p *partition) workOnRepair(message any) {
+// handle handles the messages of a repair.
+func (r *logRepair) handle(message any) {
+	_, instance := r.host.ref()
 	switch m := message.(type) {
 	case given:
-		if m.instance == p.instance {
-			p.entriesGiven(m)
+		if m.instance == instance {
+			r.entriesGiven(m)
 		}
 	case filled:
-		if m.instance == p.instance && p.phase == phaseQuarantined {
-			p.entriesFilled(m)
+		if m.instance == instance && r.host.inQuarantine() {
+			r.entriesFilled(m)
 		}
 	case repairAgain:
-		if m.instance == p.instance {
-			p.repairNext()
+		if m.instance == instance {
+			r.advance()
 		}
 	}
 }
 
-// repairNext takes the next step, if the log can be repaired and no step is under way.
-func (p *partition) repairNext() {
-	m := &p.logRepair
-	if p.phase == phaseQuarantined {
-		p.publishDamage()
+// advance takes the next step, if the log can be repaired and no step is under way.
+func (r *logRepair) advance() {
+	if r.host.inQuarantine() {
+		r.publishDamage()
 	}
-	if p.phase != phaseQuarantined || m.busy || p.seams.Peers == nil || len(p.others()) == 0 {
+	if !r.host.inQuarantine() || r.busy || r.seams.Peers == nil || len(r.host.others()) == 0 {
 		return
 	}
-	if p.life.quarantine.Amnesic() {
-		p.requestReplacement()
+	if r.host.active().quarantine.Amnesic() {
+		r.requestReplacement()
 		return
 	}
-	m.busy = true
-	if !m.compacted.whole && partitions.StoreOf(p.life.log) != nil {
-		p.repairCompacted()
+	r.busy = true
+	if !r.compacted.whole && partitions.StoreOf(r.host.active().log) != nil {
+		r.repairCompacted()
 		return
 	}
-	if len(m.holes) == 0 {
-		p.findHoles()
+	if len(r.holes) == 0 {
+		r.findHoles()
 		return
 	}
-	p.fetchEntries(m.holes[0])
+	r.fetchEntries(r.holes[0])
 }
 
-// repairStalled reports whether a quarantined log cannot be repaired in place, as far as is known:
+// stalled reports whether a quarantined log cannot be repaired in place, as far as is known:
 // its damage is not of that kind, or every other replica was asked in vain.
-func (p *partition) repairStalled() bool {
-	m, others := &p.logRepair, len(p.others())
-	return others == 0 || p.seams.Peers == nil || p.life.quarantine.Amnesic() || m.hopeless ||
-		m.tries > others || m.compacted.failures >= pullWarnAfter
+func (r *logRepair) stalled() bool {
+	others := len(r.host.others())
+	return others == 0 || r.seams.Peers == nil || r.host.active().quarantine.Amnesic() || r.hopeless ||
+		r.tries > others || r.compacted.failures >= pullWarnAfter
 }
 
 // findHoles reads the whole log for what is missing.
-func (p *partition) findHoles() {
+func (r *logRepair) findHoles() {
 	var holes []partitions.Hole
-	p.runJob(WorkBackground, "look for holes", func(j job) (err error) {
+	r.host.runJob(WorkBackground, "look for holes", func(j job) (err error) {
 		holes, err = j.log.Holes()
 		return err
-	}, func(err error) { p.holesFound(holes, err) })
+	}, func(err error) { r.holesFound(holes, err) })
 }
 
-func (p *partition) holesFound(holes []partitions.Hole, err error) {
-	p.logRepair.busy = false
+func (r *logRepair) holesFound(holes []partitions.Hole, err error) {
+	r.busy = false
 	switch {
 	case errors.Is(err, partitions.ErrDamaged):
-		p.logRepair.hopeless = true
-		p.complain("quarantined, and cannot be repaired: " + p.life.quarantine.String())
-		p.publishDamage()
-		p.requestReplacement()
+		r.hopeless = true
+		r.host.complain("quarantined, and cannot be repaired: " + r.host.active().quarantine.String())
+		r.publishDamage()
+		r.requestReplacement()
 	case err != nil:
-		p.repairLater()
+		r.retryLater()
 	case len(holes) == 0:
-		p.damage = nil
-		p.fail(errRepaired)
+		r.host.reopenRepaired()
 	default:
-		p.log.Info("repairing damaged log from peers",
-			"partition", p.title(p.partition), "holes", len(holes), "first", uint64(holes[0].First))
-		p.logRepair.holes = holes
-		p.repairNext()
+		r.log.Info("repairing damaged log from peers",
+			"partition", r.title(r.partition), "holes", len(holes), "first", uint64(holes[0].First))
+		r.holes = holes
+		r.advance()
 	}
 }
 
@@ -151,94 +161,71 @@ func (p *partition) holesFound(holes []partitions.Hole, err error) {
 var errRepaired = errors.New("actors: the log has been repaired")
 
 // fetchEntries asks the next of the others for what is missing.
-func (p *partition) fetchEntries(h partitions.Hole) {
-	m, others := &p.logRepair, p.others()
-	node := others[m.next%len(others)]
-	m.next++
-	s, self, instance := p.shared, p.self, p.instance
+func (r *logRepair) fetchEntries(h partitions.Hole) {
+	others := r.host.others()
+	node := others[r.next%len(others)]
+	r.next++
+	s := r.shared
+	self, instance := r.host.ref()
 	q := &entriesRequest{lo: h.First, hi: h.Last + 1}
 	q.done = func(entries []partitions.Entry, err error) {
 		s.send(self, given{instance: instance, entries: entries, err: err})
 	}
-	s.peers.to(node).request(p.partition, q)
+	s.peers.to(node).request(r.partition, q)
 }
 
 // entriesGiven takes a peer's answer.
-func (p *partition) entriesGiven(g given) {
-	m := &p.logRepair
+func (r *logRepair) entriesGiven(g given) {
 	switch {
-	case p.phase != phaseQuarantined:
+	case !r.host.inQuarantine():
 	case g.err != nil || len(g.entries) == 0:
-		m.busy = false
+		r.busy = false
 		if errors.Is(g.err, partitions.ErrOffsetOutOfRange) {
-			m.beyond++
+			r.beyond++
 		}
-		if m.tries++; m.tries == len(p.others()) && m.beyond == m.tries {
-			p.complain("quarantined, and no other replica still has the lost entries")
-			p.requestReplacement()
+		if r.tries++; r.tries == len(r.host.others()) && r.beyond == r.tries {
+			r.host.complain("quarantined, and no other replica still has the lost entries")
+			r.requestReplacement()
 		}
-		p.repairLater()
+		r.retryLater()
 	default:
-		m.tries, m.beyond = 0, 0
-		p.send(p.storage, fillOrder{instance: p.instance, entries: g.entries})
+		r.tries, r.beyond = 0, 0
+		r.host.storeEntries(g.entries)
 	}
 }
 
 // entriesFilled comes when entries are back in the log, or were refused.
-func (p *partition) entriesFilled(f filled) {
-	m := &p.logRepair
-	m.busy = false
+func (r *logRepair) entriesFilled(f filled) {
+	r.busy = false
 	switch {
 	case f.err != nil:
-		m.holes = nil // look again
-		p.log.Warn("cannot restore entries from a peer",
-			"partition", p.title(p.partition), "reason", f.err, "next", "the repair is retried automatically")
-		p.repairLater()
+		r.holes = nil // look again
+		r.log.Warn("cannot restore entries from a peer",
+			"partition", r.title(r.partition), "reason", f.err, "next", "the repair is retried automatically")
+		r.retryLater()
 		return
-	case len(m.holes) > 0:
-		if m.holes[0].First = f.through + 1; m.holes[0].First > m.holes[0].Last {
-			m.holes = slices.Delete(m.holes, 0, 1)
+	case len(r.holes) > 0:
+		if r.holes[0].First = f.through + 1; r.holes[0].First > r.holes[0].Last {
+			r.holes = slices.Delete(r.holes, 0, 1)
 		}
 	}
-	p.repairNext()
+	r.advance()
 }
 
-func (p *partition) repairLater() {
-	p.later(p.limits.delay(p.logRepair.tries+1), p.self, repairAgain{instance: p.instance})
-}
-
-// committed tells up to which entry this replica knows its log to be committed, for a peer that wants entries from lo on, or why
-// there are none to be had.
-func (p *partition) committed(lo id.Index) (known id.Index, err error) {
-	if p.life == nil || p.life.log == nil || !p.running() && p.phase != phaseQuarantined {
-		return 0, p.refusal()
-	}
-	found := p.life.log.Recovered()
-	first, known := found.First, min(found.HardState.Commit, found.Last)
-	if p.running() {
-		s := p.life.replica.Status()
-		first, known = s.First, s.Applied
-	}
-	switch {
-	case lo < first:
-		return 0, fmt.Errorf("%s: entry %d is not in the log, which starts at entry %d: %w",
-			p.name, lo, first, partitions.ErrOffsetOutOfRange)
-	case lo > known:
-		return 0, fmt.Errorf("%s: entry %d is above the last known committed entry %d: %w",
-			p.name, lo, known, partitions.ErrNotReady)
-	}
-	return known, nil
+func (r *logRepair) retryLater() {
+	self, instance := r.host.ref()
+	r.later(r.limits.delay(r.tries+1), self, repairAgain{instance: instance})
 }
 
 // supplyEntries answers a peer that lacks entries, with those that this replica knows to be committed.
-func (p *partition) supplyEntries(q *entriesRequest) {
-	known, err := p.committed(q.lo)
+func (r *logRepair) supplyEntries(q *entriesRequest) {
+	known, err := r.host.committed(q.lo)
 	if err != nil {
 		q.refuse(err)
 		return
 	}
 	var entries []partitions.Entry
-	p.runJob(WorkBackground, "read entries for a peer", func(j job) (err error) {
+	r.host.runJob(WorkBackground, "read entries for a peer", func(j job) (err error) {
 		entries, err = j.log.Entries(q.lo, min(q.hi, known+1), entriesAtOnce)
 		return err
 	}, func(err error) { q.answer(entries, err) })

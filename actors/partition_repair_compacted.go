@@ -53,65 +53,65 @@ func manifestUsable(log partitions.Log) bool {
 	return partitions.ManifestOf(log).Through >= requiredEnd(log)
 }
 
-// repairSources returns the brokers that may have a replica. During a move, the leader need not be
+// sources returns the brokers that may have a replica. During a move, the leader need not be
 // in the assignment.
-func (p *partition) repairSources() []id.Node {
-	nodes := p.others()
-	if leader, _ := p.leaders.leader(p.partition); leader != 0 && leader != p.shared.node && !slices.Contains(nodes, leader) {
+func (r *logRepair) sources() []id.Node {
+	nodes := r.host.others()
+	if leader, _ := r.leaders.leader(r.partition); leader != 0 && leader != r.shared.node && !slices.Contains(nodes, leader) {
 		nodes = append(nodes, leader)
 	}
 	return nodes
 }
 
 // repairCompacted runs one round.
-func (p *partition) repairCompacted() {
-	r, log := &p.logRepair.compacted, p.life.log
-	if r.intact == nil {
-		r.intact = map[compaction.Segment]bool{}
+func (r *logRepair) repairCompacted() {
+	c, log := &r.compacted, r.host.active().log
+	if c.intact == nil {
+		c.intact = map[compaction.Segment]bool{}
 	}
 	if !manifestUsable(log) {
-		p.adoptFromAny(p.repairSources(), nil)
+		r.adoptFromAny(r.sources(), nil)
 		return
 	}
 	own := partitions.ManifestOf(log)
-	p.findMissing(own.Segments, r.intact, func(damaged []compaction.Segment) {
-		if len(damaged) > 0 && r.failures == 0 {
-			p.log.Info("repairing damaged compacted segments from peers",
-				"partition", p.title(p.partition), "segments", len(damaged), "first", damaged[0].Name())
+	r.transfer.findMissing(own.Segments, c.intact, func(damaged []compaction.Segment) {
+		if len(damaged) > 0 && c.failures == 0 {
+			r.log.Info("repairing damaged compacted segments from peers",
+				"partition", r.title(r.partition), "segments", len(damaged), "first", damaged[0].Name())
 		}
-		p.replaceSegments(damaged, p.repairSources(), func() {
+		r.replaceSegments(damaged, r.sources(), func() {
 			damage := log.Recovered().Damage
 			switch {
-			case slices.ContainsFunc(damaged, func(s compaction.Segment) bool { return !r.intact[s] }):
-				p.adoptFromAny(p.repairSources(), nil)
+			case slices.ContainsFunc(damaged, func(s compaction.Segment) bool { return !c.intact[s] }):
+				r.adoptFromAny(r.sources(), nil)
 			case own.Through > 0 || damage != nil && damage.File == manifestFile:
 				// This makes the names of new files durable, and rewrites a damaged manifest.
-				p.installManifest(own, p.compactedRoundEnded)
+				r.transfer.installManifest(own, r.compactedRoundEnded)
 			default:
-				p.compactedRoundEnded(nil)
+				r.compactedRoundEnded(nil)
 			}
 		})
 	})
 }
 
 // replaceSegments tries each source in turn for each segment, and then calls done.
-func (p *partition) replaceSegments(segments []compaction.Segment, sources []id.Node, done func()) {
+func (r *logRepair) replaceSegments(segments []compaction.Segment, sources []id.Node, done func()) {
 	switch {
 	case len(segments) == 0:
 		done()
 		return
 	case len(sources) == 0:
-		p.replaceSegments(segments[1:], p.repairSources(), done)
+		r.replaceSegments(segments[1:], r.sources(), done)
 		return
 	}
-	p.startDownload(sources[0], segments[:1], true, func(err error) {
+	r.transfer.startDownload(sources[0], segments[:1], true, func(err error) {
 		switch {
-		case !p.logOpen():
+		case !r.host.inQuarantine():
 		case err != nil:
-			p.replaceSegments(segments, sources[1:], done)
+			r.replaceSegments(segments, sources[1:], done)
 		default:
-			p.logRepair.compacted.intact[segments[0]] = true
-			p.replaceSegments(segments[1:], p.repairSources(), done)
+			r.compacted.intact[segments[0]] = true
+			r.replaceSegments(segments[1:], r.sources(), done)
 		}
 	})
 }
@@ -120,97 +120,97 @@ func (p *partition) replaceSegments(segments []compaction.Segment, sources []id.
 var errNoSource = errors.New("no reachable replica has compacted segments up to the required offset")
 
 // adoptFromAny tries to adopt the set of each source in turn. failure is why an earlier one failed.
-func (p *partition) adoptFromAny(sources []id.Node, failure error) {
+func (r *logRepair) adoptFromAny(sources []id.Node, failure error) {
 	if len(sources) == 0 {
 		if failure == nil {
 			failure = errNoSource
 		}
-		p.compactedRoundEnded(failure)
+		r.compactedRoundEnded(failure)
 		return
 	}
-	p.requestManifest(sources[0], func(resp manifestResponse, err error) {
-		if err != nil || resp.manifest.Through < requiredEnd(p.life.log) {
-			p.adoptFromAny(sources[1:], failure)
+	r.transfer.requestManifest(sources[0], func(resp manifestResponse, err error) {
+		if err != nil || resp.manifest.Through < requiredEnd(r.host.active().log) {
+			r.adoptFromAny(sources[1:], failure)
 			return
 		}
-		p.findMissing(resp.manifest.Segments, p.logRepair.compacted.intact, func(missing []compaction.Segment) {
-			p.adopt(sources[0], resp.manifest, missing, func(err error) {
+		r.transfer.findMissing(resp.manifest.Segments, r.compacted.intact, func(missing []compaction.Segment) {
+			r.transfer.adopt(sources[0], resp.manifest, missing, func(err error) {
 				if err != nil {
-					p.adoptFromAny(sources[1:], err)
+					r.adoptFromAny(sources[1:], err)
 					return
 				}
-				p.log.Info("replaced damaged compacted segments with those of a peer",
-					"partition", p.title(p.partition), "broker", sources[0].String())
-				p.compactedRoundEnded(nil)
+				r.log.Info("replaced damaged compacted segments with those of a peer",
+					"partition", r.title(r.partition), "broker", sources[0].String())
+				r.compactedRoundEnded(nil)
 			})
 		})
 	})
 }
 
-func (p *partition) compactedRoundEnded(err error) {
-	r := &p.logRepair.compacted
-	if r.whole = err == nil; r.whole {
-		r.failures, p.logRepair.busy = 0, false
-		p.repairNext()
+func (r *logRepair) compactedRoundEnded(err error) {
+	c := &r.compacted
+	if c.whole = err == nil; c.whole {
+		c.failures, r.busy = 0, false
+		r.advance()
 		return
 	}
-	if r.failures++; r.failures >= pullWarnAfter {
-		p.complain(fmt.Sprintf("quarantined, and its compacted segments cannot be repaired yet: %v; cause of the "+
+	if c.failures++; c.failures >= pullWarnAfter {
+		r.host.complain(fmt.Sprintf("quarantined, and its compacted segments cannot be repaired yet: %v; cause of the "+
 			"quarantine: %v",
-			err, p.life.quarantine))
+			err, r.host.active().quarantine))
 	}
-	if r.failures >= replaceAfterRounds && err == errNoSource {
-		p.requestReplacement()
+	if c.failures >= replaceAfterRounds && err == errNoSource {
+		r.requestReplacement()
 	}
-	p.after(transferDelay(p.limits, r.failures), func() {
-		p.logRepair.busy = false
-		p.repairNext()
+	r.host.after(transferDelay(r.limits, c.failures), func() {
+		r.busy = false
+		r.advance()
 	})
 }
 
 // requestReplacement asks the catalog to replace this replica, which deletes its files. Compacted
 // segments may be the last good copy of their records, so a replica that has any first waits until
 // a leader has verified all of its own.
-func (p *partition) requestReplacement() {
-	r, log := &p.logRepair.compacted, p.life.log
+func (r *logRepair) requestReplacement() {
+	c, log := &r.compacted, r.host.active().log
 	switch {
 	case partitions.StoreOf(log) == nil || max(requiredEnd(log), partitions.ManifestOf(log).Through) == 0:
-		p.send(p.catalog, forgotten{replica: p.replica})
-	case !r.confirming:
-		r.confirming = true
-		p.confirmLeader(p.repairSources(), 1)
+		r.host.reportLost()
+	case !c.confirming:
+		c.confirming = true
+		r.confirmLeader(r.sources(), 1)
 	}
 }
 
 // confirmLeader looks for a leader among the sources, and has it verify its compacted segments.
-func (p *partition) confirmLeader(sources []id.Node, round int) {
+func (r *logRepair) confirmLeader(sources []id.Node, round int) {
 	if len(sources) == 0 {
-		p.after(transferDelay(p.limits, round), func() { p.confirmLeader(p.repairSources(), round+1) })
+		r.host.after(transferDelay(r.limits, round), func() { r.confirmLeader(r.sources(), round+1) })
 		return
 	}
-	next := func() { p.confirmLeader(sources[1:], round) }
-	p.requestManifest(sources[0], func(resp manifestResponse, err error) {
+	next := func() { r.confirmLeader(sources[1:], round) }
+	r.transfer.requestManifest(sources[0], func(resp manifestResponse, err error) {
 		if err != nil || !resp.leader {
 			next()
 			return
 		}
-		p.confirmSegments(sources[0], resp.manifest.Segments, next)
+		r.confirmSegments(sources[0], resp.manifest.Segments, next)
 	})
 }
 
-func (p *partition) confirmSegments(leader id.Node, segments []compaction.Segment, failed func()) {
+func (r *logRepair) confirmSegments(leader id.Node, segments []compaction.Segment, failed func()) {
 	if len(segments) == 0 {
-		p.send(p.catalog, forgotten{replica: p.replica})
+		r.host.reportLost()
 		return
 	}
-	p.peers.to(leader).request(p.partition, &chunkRequest{segment: segments[0], done: inActor(p, func(_ []byte, err error) {
+	r.peers.to(leader).request(r.partition, &chunkRequest{segment: segments[0], done: inActor(r.host, func(_ []byte, err error) {
 		switch {
 		case errors.Is(err, partitions.ErrThrottled):
-			p.after(tickTime, func() { p.confirmSegments(leader, segments, failed) })
+			r.host.after(tickTime, func() { r.confirmSegments(leader, segments, failed) })
 		case err != nil:
 			failed()
 		default:
-			p.confirmSegments(leader, segments[1:], failed)
+			r.confirmSegments(leader, segments[1:], failed)
 		}
 	})})
 }

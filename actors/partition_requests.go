@@ -41,20 +41,20 @@ func (p *partition) handle(q request, now partitions.Moment) {
 	switch q := q.(type) {
 	case *describeRequest:
 		s := p.status()
-		s.Forgotten = s.Forgotten || q.inspect && p.phase == phaseQuarantined && p.repairStalled()
+		s.Forgotten = s.Forgotten || q.inspect && p.phase == phaseQuarantined && p.repair.stalled()
 		q.answer(s)
 		return
 	case giveUp:
 		p.giveUp(q.of)
 		return
 	case *entriesRequest:
-		p.supplyEntries(q)
+		p.repair.supplyEntries(q)
 		return
 	case *digestRequest:
 		p.sumEntries(q)
 		return
 	}
-	if p.handleCompacted(q) {
+	if p.transfer.serve(q) {
 		return
 	}
 	if p.phase == phaseQueued {
@@ -65,14 +65,14 @@ func (p *partition) handle(q request, now partitions.Moment) {
 		p.waiting[q.number()] = q
 		switch q := q.(type) {
 		case coordinatorRequest:
-			p.consult(q)
+			p.coordination.submit(q)
 		case *queueRequest:
-			p.askQueue(q, now)
+			p.queues.submit(q, now)
 		case *producersRequest:
 			p.scanProducers(q)
 		case *compactRequest:
 			q.hand(p.life.replica, now)
-			p.tickCompaction()
+			p.compaction.checkDue()
 		case *transferRequest:
 			p.finish(q.number()).hand(p.life.replica, now) // which answers it, or sends it elsewhere
 		default:
@@ -140,10 +140,10 @@ func (p *partition) giveUp(n partitions.Request) {
 		}
 		return
 	case coordinatorRequest:
-		p.abandonWait(q)
+		p.coordination.abandonWait(q)
 		return
 	case *queueRequest:
-		p.endQueueWait(q)
+		p.queues.endWait(q)
 		return
 	}
 	for i, h := range p.held {

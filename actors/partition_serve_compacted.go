@@ -13,57 +13,57 @@ import (
 // A replica serves its compacted data to peers while it runs, and also in quarantine: replicas that
 // are damaged in different segments repair each other.
 
-// handleCompacted handles q if it is a request for compacted data, and reports whether it is.
-func (p *partition) handleCompacted(q request) bool {
+// serve handles q if it is a request for compacted data, and reports whether it is.
+func (t *segmentTransfer) serve(q request) bool {
 	var serve func()
 	switch q := q.(type) {
 	case *manifestRequest:
-		serve = func() { p.serveManifest(q) }
+		serve = func() { t.serveManifest(q) }
 	case *chunkRequest:
-		serve = func() { p.serveChunk(q) }
+		serve = func() { t.serveChunk(q) }
 	case *recordDigestRequest:
-		serve = func() { p.serveRecordDigest(q) }
+		serve = func() { t.serveRecordDigest(q) }
 	default:
 		return false
 	}
 	switch {
-	case !p.logOpen():
-		q.refuse(p.refusal())
-	case partitions.StoreOf(p.life.log) == nil:
-		q.refuse(fmt.Errorf("%s has no compacted data: %w", p.name, partitions.ErrUnavailable))
+	case !t.host.logOpen():
+		q.refuse(t.host.refusal())
+	case partitions.StoreOf(t.host.active().log) == nil:
+		q.refuse(fmt.Errorf("%s has no compacted data: %w", t.name, partitions.ErrUnavailable))
 	default:
 		serve()
 	}
 	return true
 }
 
-func (p *partition) serveManifest(q *manifestRequest) {
-	if p.phase == phaseQuarantined && !manifestUsable(p.life.log) {
-		q.refuse(fmt.Errorf("%s has lost its manifest: %w", p.name, partitions.ErrDamaged))
+func (t *segmentTransfer) serveManifest(q *manifestRequest) {
+	if t.host.active().quarantine != nil && !manifestUsable(t.host.active().log) {
+		q.refuse(fmt.Errorf("%s has lost its manifest: %w", t.name, partitions.ErrDamaged))
 		return
 	}
-	leader := p.running() && p.aside == nil && p.life.replica.RaftStatus().Ready
-	q.done.call(manifestResponse{manifest: partitions.ManifestOf(p.life.log), leader: leader}, nil)
+	leader := t.host.running() && !t.host.steppingAside() && t.host.active().replica.RaftStatus().Ready
+	q.done.call(manifestResponse{manifest: partitions.ManifestOf(t.host.active().log), leader: leader}, nil)
 }
 
 // serveChunk reads under the same quota and throttle as entries for a follower that lags. It keeps no
 // state: a peer that is throttled sends its request again.
-func (p *partition) serveChunk(q *chunkRequest) {
+func (t *segmentTransfer) serveChunk(q *chunkRequest) {
 	cost := int(q.length)
 	if q.length == 0 {
 		cost = int(q.segment.Size)
 	}
-	if p.running() {
-		if partitions.ManifestOf(p.life.log).Lists(q.segment) {
-			p.life.replica.HoldCompaction()
+	if t.host.running() {
+		if partitions.ManifestOf(t.host.active().log).Lists(q.segment) {
+			t.host.active().replica.HoldCompaction()
 		}
-		if !p.life.replica.ReserveCatchUp(cost) {
+		if !t.host.active().replica.ReserveCatchUp(cost) {
 			q.refuse(partitions.ErrThrottled)
 			return
 		}
 	}
 	var data []byte
-	p.runJob(WorkBackground, "read a compacted segment for a peer", func(j job) (err error) {
+	t.host.runJob(WorkBackground, "read a compacted segment for a peer", func(j job) (err error) {
 		if q.length == 0 {
 			return checkSegment(partitions.StoreOf(j.log), q.segment, true)
 		}
@@ -71,11 +71,11 @@ func (p *partition) serveChunk(q *chunkRequest) {
 		return readChunk(partitions.StoreOf(j.log), q.segment, data, q.position)
 	}, func(err error) {
 		if errors.Is(err, compaction.ErrReplaced) {
-			err = fmt.Errorf("%s does not have that segment: %w", p.name, partitions.ErrOffsetOutOfRange)
+			err = fmt.Errorf("%s does not have that segment: %w", t.name, partitions.ErrOffsetOutOfRange)
 		}
 		q.done.call(data, err)
-		if p.running() && partitions.ManifestOf(p.life.log).Lists(q.segment) {
-			p.note(err)
+		if t.host.running() && partitions.ManifestOf(t.host.active().log).Lists(q.segment) {
+			t.host.note(err)
 		}
 	})
 }
@@ -97,17 +97,17 @@ func readChunk(files compaction.Files, s compaction.Segment, data []byte, positi
 	return err
 }
 
-func (p *partition) serveRecordDigest(q *recordDigestRequest) {
-	if p.running() {
-		p.life.replica.HoldCompactionToCompare()
+func (t *segmentTransfer) serveRecordDigest(q *recordDigestRequest) {
+	if t.host.running() {
+		t.host.active().replica.HoldCompactionToCompare()
 	}
 	var d partitions.RecordDigest
-	p.runJob(WorkBackground, "compute a digest of compacted records", func(j job) (err error) {
+	t.host.runJob(WorkBackground, "compute a digest of compacted records", func(j job) (err error) {
 		d, err = digestRecords(j, q)
 		return err
 	}, func(err error) {
 		q.done.call(d, err)
-		p.note(err)
+		t.host.note(err)
 	})
 }
 

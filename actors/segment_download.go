@@ -23,7 +23,7 @@ const (
 //
 // All fields belong to the partition's actor, except that file belongs to the job while writing is set.
 type download struct {
-	p    *partition
+	t    *segmentTransfer
 	node id.Node
 	// useReserve allows writes to the disk reserve, for segments that replace files of the same size.
 	useReserve bool
@@ -52,9 +52,9 @@ type segmentChunk struct {
 }
 
 // startDownload starts the partition's only download. It calls done once, even if the life ends.
-func (p *partition) startDownload(node id.Node, segments []compaction.Segment, useReserve bool, done func(error)) {
-	d := &download{p: p, node: node, segments: segments, useReserve: useReserve, done: done, window: 1}
-	p.transfer.download = d
+func (t *segmentTransfer) startDownload(node id.Node, segments []compaction.Segment, useReserve bool, done func(error)) {
+	d := &download{t: t, node: node, segments: segments, useReserve: useReserve, done: done, window: 1}
+	t.download = d
 	d.advance()
 }
 
@@ -65,7 +65,7 @@ func (d *download) advance() {
 	}
 	for len(d.segments) > 0 && len(d.chunks) < downloadChunks {
 		s := d.segments[0]
-		length := min(s.Size-d.position, d.p.limits.PullChunkBytes, maxChunkBytes)
+		length := min(s.Size-d.position, d.t.limits.PullChunkBytes, maxChunkBytes)
 		d.chunks = append(d.chunks, &segmentChunk{segment: s, position: d.position, length: length})
 		if d.position += length; d.position == s.Size {
 			d.segments, d.position = d.segments[1:], 0
@@ -88,8 +88,8 @@ func (d *download) advance() {
 func (d *download) request(c *segmentChunk) {
 	c.requested = true
 	d.inFlight++
-	d.p.peers.to(d.node).request(d.p.partition, &chunkRequest{segment: c.segment, position: c.position, length: c.length,
-		done: inActor(d.p, func(data []byte, err error) { d.received(c, data, err) })})
+	d.t.peers.to(d.node).request(d.t.partition, &chunkRequest{segment: c.segment, position: c.position, length: c.length,
+		done: inActor(d.t.host, func(data []byte, err error) { d.received(c, data, err) })})
 }
 
 func (d *download) received(c *segmentChunk, data []byte, err error) {
@@ -115,10 +115,10 @@ func (d *download) pause(throttled bool) {
 	delay := tickTime / 2
 	if !throttled {
 		d.failures++
-		delay = d.p.limits.delay(d.failures)
+		delay = d.t.limits.delay(d.failures)
 	}
 	d.paused = true
-	d.p.after(delay, func() {
+	d.t.host.after(delay, func() {
 		d.paused = false
 		d.advance()
 	})
@@ -126,7 +126,7 @@ func (d *download) pause(throttled bool) {
 
 // write appends the leading chunks of one segment that have arrived.
 func (d *download) write() {
-	if err := d.p.space.err(); err != nil && !d.useReserve {
+	if err := d.t.space.err(); err != nil && !d.useReserve {
 		d.end(err)
 		return
 	}
@@ -134,9 +134,9 @@ func (d *download) write() {
 	for n < len(d.chunks) && d.chunks[n].data != nil && d.chunks[n].position > 0 {
 		n++
 	}
-	chunks, s := slices.Clone(d.chunks[:n]), d.p.shared
+	chunks, s := slices.Clone(d.chunks[:n]), d.t.shared
 	d.writing = true
-	d.p.runJob(WorkBackground, "write a compacted segment", func(j job) error {
+	d.t.host.runJob(WorkBackground, "write a compacted segment", func(j job) error {
 		return d.appendChunks(s, partitions.StoreOf(j.log), chunks)
 	}, func(err error) {
 		d.writing, d.chunks = false, slices.Delete(d.chunks, 0, n)
@@ -145,7 +145,7 @@ func (d *download) write() {
 			d.release()
 		case errors.Is(err, compaction.ErrCorrupt):
 			// Chunks are served without a checksum test, so the peer does not know yet.
-			d.p.peers.to(d.node).request(d.p.partition, &chunkRequest{segment: chunks[0].segment})
+			d.t.peers.to(d.node).request(d.t.partition, &chunkRequest{segment: chunks[0].segment})
 			d.end(fmt.Errorf("broker %v sent a damaged segment: %w", d.node, err))
 		case err != nil:
 			d.end(err)
@@ -206,6 +206,6 @@ func (d *download) release() {
 	if d.file != nil {
 		d.file.Discard()
 	}
-	d.p.transfer.download = nil
+	d.t.download = nil
 	d.done(d.err)
 }

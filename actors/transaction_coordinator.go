@@ -79,7 +79,7 @@ func (c *transactionCoordinator) flush(host coordinatorHost[transactions.Request
 		host.propose(proposal.Number, proposal.Batch, proposal.Reserve)
 	}
 	for _, d := range out.Markers {
-		host.p.sendMarker(d.Partition, d.Marker, c.Marked)
+		host.c.transactions.sendMarker(d.Partition, d.Marker, c.Marked)
 	}
 	for _, a := range out.Answers {
 		host.answer(a.Request, a.Answer)

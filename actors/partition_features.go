@@ -1,0 +1,72 @@
+package actors
+
+import "troupe/partitions"
+
+// feature is a part of a partition's actor that has its own state and logic, such as compaction. It
+// reaches the partition only through a host interface (partition_host.go). All methods run in the
+// actor. Those that run in every turn must not allocate.
+type feature interface {
+	// reset clears the state of the previous instance, before the next one opens.
+	reset()
+	// start is called once the log has opened with a replica, and not in quarantine.
+	start()
+	// handle receives each message that the partition itself does not know, in any phase.
+	handle(message any)
+	// tick is called after the replica's Tick.
+	tick()
+	// step is called in every turn, after the replica's outbox was carried out. It may give the
+	// replica more work. The instance may have failed earlier in the turn.
+	step()
+	// endTurn is called at the end of a turn if the replica is still running. It starts background
+	// work and publishes state, and reports whether the feature needs ticks.
+	endTurn() (needsTicks bool)
+	// describe adds to the status of a running replica.
+	describe(s *partitions.Status)
+	// stop is called when the instance ends, even if start was not. Jobs may still be on the pool,
+	// and their completions run later.
+	stop()
+}
+
+// partitionFeatures holds a partition's features by value, so they need no allocation of their own.
+type partitionFeatures struct {
+	compaction   compactionRunner
+	transfer     segmentTransfer
+	queues       queueRunner
+	transactions transactionSender
+	coordination coordination
+	repair       logRepair
+}
+
+// features lists the features in the order in which the actor calls them.
+func (f *partitionFeatures) features() [6]feature {
+	return [...]feature{&f.compaction, &f.transfer, &f.queues, &f.transactions, &f.coordination, &f.repair}
+}
+
+// connectFeatures gives each feature its host, and the other features that it uses.
+func (p *partition) connectFeatures() {
+	base := featureBase{p.shared, p.address}
+	p.partitionFeatures = partitionFeatures{
+		compaction:   compactionRunner{featureBase: base, host: p},
+		transfer:     segmentTransfer{featureBase: base, host: p, compaction: &p.compaction},
+		queues:       queueRunner{featureBase: base, host: p},
+		transactions: transactionSender{featureBase: base, host: p},
+		coordination: coordination{featureBase: base, host: p, transactions: &p.transactions},
+		repair:       logRepair{featureBase: base, host: p, transfer: &p.transfer},
+	}
+}
+
+// featureBase is embedded in every feature. It provides the broker's services, the partition's
+// published state, and an empty default for each method of feature.
+type featureBase struct {
+	*shared
+	*address
+}
+
+func (*featureBase) reset()                      {}
+func (*featureBase) start()                      {}
+func (*featureBase) handle(any)                  {}
+func (*featureBase) tick()                       {}
+func (*featureBase) step()                       {}
+func (*featureBase) endTurn() (needsTicks bool)  { return false }
+func (*featureBase) describe(*partitions.Status) {}
+func (*featureBase) stop()                       {}
