@@ -13,22 +13,22 @@ func (r *Router) AlterSettings(c catalog.AlterSettings, done func(error)) {
 		done(r.plannerInput(state).Below("cluster, broker and group settings need", catalog.KafkaParity))
 		return
 	}
-	r.askCatalog(&settingsOrder{command: c, done: done})
+	r.submitToCatalog(&settingsRequest{command: c, done: done})
 }
 
-type settingsOrder struct {
+type settingsRequest struct {
 	command catalog.AlterSettings
 	done    completion[error]
 }
 
-func (o *settingsOrder) begin(c *catalogActor) { c.propose(o.command, o) }
+func (o *settingsRequest) begin(c *catalogActor) { c.propose(o.command, o) }
 
-func (o *settingsOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
+func (o *settingsRequest) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err == nil {
 		c.log.Info("settings changed", "of", o.command.String(), "set", o.command.Set, "unset", o.command.Unset)
 	}
 	c.reconcile()
-	o.refuse(err)
+	o.reject(err)
 }
 
-func (o *settingsOrder) refuse(err error) { o.done.call(err) }
+func (o *settingsRequest) reject(err error) { o.done.call(err) }

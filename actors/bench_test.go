@@ -30,13 +30,13 @@ func realNode(tb testing.TB, disk Disk) *Node {
 
 func createTopic(tb testing.TB, n *Node, name id.Topic, count int32) *catalog.Topic {
 	tb.Helper()
-	type answer struct {
+	type response struct {
 		topic *catalog.Topic
 		err   error
 	}
-	got := make(chan answer, 1)
+	got := make(chan response, 1)
 	n.Router().CreateTopic(catalog.CreateTopic{Name: name, Partitions: count}, func(t *catalog.Topic, err error) {
-		got <- answer{t, err}
+		got <- response{t, err}
 	})
 	a := <-got
 	if a.err != nil {
@@ -95,15 +95,15 @@ func TestRealWorld(t *testing.T) {
 }
 
 // nullDisk makes logs that keep nothing but what an empty log must say.
-type nullDisk struct{ births sync.Map }
+type nullDisk struct{ creations sync.Map }
 
 func (d *nullDisk) Create(_ id.Partition, r id.Replica, c *partitions.Checkpoint, s partitions.HardState) error {
-	d.births.Store(r, nullLog{replica: r, birth: c, state: s})
+	d.creations.Store(r, nullLog{replica: r, birth: c, state: s})
 	return nil
 }
 
 func (d *nullDisk) Registered(r id.Replica) bool {
-	_, ok := d.births.Load(r)
+	_, ok := d.creations.Load(r)
 	return ok
 }
 
@@ -111,7 +111,7 @@ func (d *nullDisk) Replicas(p id.Partition) []id.Replica { return nil }
 func (d *nullDisk) Held() map[id.Replica]id.Partition    { return nil }
 
 func (d *nullDisk) Open(_ id.Partition, r id.Replica) (partitions.Log, error) {
-	l, _ := d.births.Load(r)
+	l, _ := d.creations.Load(r)
 	return l.(nullLog), nil
 }
 

@@ -77,7 +77,7 @@ func TestListOffsets(t *testing.T) {
 		{partitions.ListOffsets{At: partitions.OffsetAtTime, Time: late}, 1, late},
 		{partitions.ListOffsets{At: partitions.OffsetAtTime, Time: late + 1}, 3, -1},
 	} {
-		a := &answers[partitions.OffsetAnswer]{}
+		a := &responses[partitions.OffsetAnswer]{}
 		w.node.Router().ListOffsets(at(topic, 0), c.list, a.take)
 		w.run()
 		if got := a.only(t); got.Err != nil || got.Offset != c.offset || got.Time != c.time {
@@ -90,7 +90,7 @@ func TestRefusedTopics(t *testing.T) {
 	w := newWorld(t)
 	first := w.create("orders", 1)
 	ask := func(c catalog.CreateTopic) (*catalog.Topic, error) {
-		var got answers[error]
+		var got responses[error]
 		var topic *catalog.Topic
 		w.node.Router().CreateTopic(c, func(t *catalog.Topic, err error) { topic = t; got.take(err) })
 		w.run()
@@ -102,7 +102,7 @@ func TestRefusedTopics(t *testing.T) {
 	if _, err := ask(catalog.CreateTopic{Name: "a/b", Partitions: 1}); !errors.Is(err, catalog.ErrInvalidName) {
 		t.Errorf("bad name: %v", err)
 	}
-	var got answers[error]
+	var got responses[error]
 	w.node.Router().DeleteTopic(99, got.take)
 	w.run()
 	if err := got.only(t); !errors.Is(err, partitions.ErrUnknownTopic) {
@@ -126,8 +126,8 @@ func TestProducerIDsAreNeverGivenTwice(t *testing.T) {
 	seen := map[id.Producer]bool{}
 	draw := func(n int) {
 		t.Helper()
-		asked, done := n, 0
-		for range asked {
+		requested, done := n, 0
+		for range requested {
 			w.node.Router().InitProducer(func(p id.Producer, epoch int16, err error) {
 				done++
 				if err != nil || p <= 0 || epoch != 0 || seen[p] {
@@ -137,8 +137,8 @@ func TestProducerIDsAreNeverGivenTwice(t *testing.T) {
 			})
 		}
 		w.run()
-		if done != asked {
-			t.Fatalf("%d of %d answered", done, asked)
+		if done != requested {
+			t.Fatalf("%d of %d answered", done, requested)
 		}
 	}
 	draw(3)
@@ -152,8 +152,8 @@ func TestProducerIDsAreNeverGivenTwice(t *testing.T) {
 func TestWaitsEnd(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)
-	park := func() (*answers[partitions.FetchAnswer], func()) {
-		a := &answers[partitions.FetchAnswer]{}
+	park := func() (*responses[partitions.FetchAnswer], func()) {
+		a := &responses[partitions.FetchAnswer]{}
 		q := partitions.Fetch{Offset: w.status(at(topic, 0)).HighWatermark, MaxBytes: 100, Until: w.in(time.Second)}
 		stop := w.node.Router().Fetch(at(topic, 0), q, a.take)
 		w.run()
@@ -220,7 +220,7 @@ func TestAnotherClustersDiskIsRefused(t *testing.T) {
 	if !errors.Is(err, partitions.ErrMisplaced) || len(w.node.Problems()) == 0 {
 		t.Fatalf("%v, %v", err, w.node.Problems())
 	}
-	var got answers[error]
+	var got responses[error]
 	w.node.Router().InitProducer(func(_ id.Producer, _ int16, err error) { got.take(err) })
 	w.run()
 	if err := got.only(t); !errors.Is(err, partitions.ErrUnavailable) {
@@ -232,7 +232,7 @@ func TestAnotherClustersDiskIsRefused(t *testing.T) {
 func TestAnotherEpochIsRefused(t *testing.T) {
 	w := newWorld(t)
 	const epoch = id.Epoch(1<<32 | 7)
-	var got answers[partitions.ProduceAnswer]
+	var got responses[partitions.ProduceAnswer]
 	w.node.Router().Produce(catalog.Partition(), partitions.Produce{
 		Batch: catalog.Batch(catalog.Succeed{Epoch: epoch, Survivor: catalog.FirstReplica}, 1), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation,
 	}, got.take)

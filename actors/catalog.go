@@ -13,49 +13,53 @@ import (
 	"troupe/partitions/id"
 )
 
-// readyTime is how long a start waits for partitions that wait for others to open.
+// readyTime is how long a broker's start waits for partitions that are queued for a slot or have no
+// leader yet.
 const readyTime = 250 * time.Millisecond
 
 const (
-	// forgetAtOnce bounds one Forget command.
-	forgetAtOnce = 1000
-	// eraseAtOnce bounds the jobs on the pool that erase what no actor serves.
-	eraseAtOnce = 64
+	// maxForgetBatch limits the replicas in one Forget command.
+	maxForgetBatch = 1000
+	// maxErasures limits the concurrent jobs that delete replicas without an actor.
+	maxErasures = 64
 )
 
-// catalogActor is the actor that owns this broker's view of the catalog. It follows the state that __catalog-0 applies: it starts the partitions that live here,
-// removes those that do not any more, and writes the routing table. It also proposes what clients ask of the catalog.
+// catalogActor owns this broker's view of the catalog. It follows the state of __catalog-0, starts
+// the partitions that are assigned here, removes those that no longer are, and writes the routing
+// table. It also proposes clients' commands to the catalog.
 //
-// Invariants: routes lead to exactly the hosted replicas that are not leaving; state is the newest one reconciled, and its
-// version only grows; an id of the block [nextProducer, endProducer) is given once.
+// Invariants:
+//   - routes contains exactly the hosted replicas that are not leaving.
+//   - state is the newest reconciled state, and its version only grows.
+//   - Each ID in [nextProducer, endProducer) is issued once.
 type catalogActor struct {
 	*shared
-	routing *routingTable
-	orders  *requestQueue[catalogRequest]
-	router  *Router
-	cluster id.Cluster
-	epoch   id.Epoch
-	begins  bool     // Options.Bootstrap
-	level   id.Level // Options.Level
-	knows   id.Level // Options.Knows
-	limit   partitions.Limits
-	node    *actor.PID
-	self    *actor.PID
-	own     *address // of the catalog's own partition; nil where this broker holds no replica of it
-	taken   []catalogRequest
-	at      int
+	routing       *routingTable
+	requests      *requestQueue[catalogRequest]
+	router        *Router
+	cluster       id.Cluster
+	epoch         id.Epoch
+	bootstrap     bool     // Options.Bootstrap
+	level         id.Level // Options.Level
+	maxLevel      id.Level // Options.Knows
+	replicaLimits partitions.Limits
+	node          *actor.PID
+	self          *actor.PID
+	own           *address // of the local replica of the catalog's partition, or nil
+	taken         []catalogRequest
+	at            int
 
-	awake    bool // the catalog is known, and this broker follows it
-	sure     bool // what is known of it is the newest that can be had at the start
-	follower catalogFollower
-	unseen   []*decision // concluded in the catalog, and not seen here yet
-	refresh  refreshing
-	state    *catalog.State
-	hosted   map[id.Replica]*hostedReplica
-	routes   tableEdits
-	creating map[id.TopicID][]creation
+	loaded     bool // the catalog is loaded or being bootstrapped, and this broker follows it
+	stateValid bool // the local replica, if any, has settled, so the known state is a valid starting point
+	follower   catalogFollower
+	awaited    []*decision // committed, but not yet visible in this broker's state
+	refresh    refreshing
+	state      *catalog.State
+	hosted     map[id.Replica]*hostedReplica
+	routes     tableEdits
+	creating   map[id.TopicID][]creation
 
-	wanted                    []*producerOrder // requests that wait for a producer id
+	producerRequests          []*initProducerRequest // requests that wait for a producer ID
 	reserving                 bool
 	nextProducer, endProducer id.Producer
 
@@ -63,40 +67,40 @@ type catalogActor struct {
 
 	kafka       catalog.Listener   // Options.Kafka
 	kafkaSetup  catalog.KafkaSetup // Options.KafkaSetup
-	advertising bool               // the catalog is being told of it
+	advertising bool               // an advertiseProposal is in flight
 
-	erasing    map[id.Replica]bool // erased or about to be, and still doomed in the catalog
-	unerased   []id.Replica        // of erasing: could not be, and are tried again
-	erasures   int                 // jobs on the pool; at most eraseAtOnce
-	erased     []id.Replica        // to be forgotten
+	erasing    map[id.Replica]bool // erased or being erased, and still doomed in the catalog
+	unerased   []id.Replica        // those of erasing that failed and will be retried
+	erasures   int                 // jobs on the pool; at most maxErasures
+	erased     []id.Replica        // to be reported in a Forget command
 	forgetting bool
 
-	yielding map[id.Replica]bool // told to hand over what they lead, and not done with it
-	yields   func()              // set while partitions yield; called when that is over
+	yielding  map[id.Replica]bool // replicas that are still transferring leadership
+	onYielded func()              // set while partitions yield; called when all have
 
-	started   func(error) // told once
-	impatient bool        // opensLong is on its way, or was here
-	halting   func()      // set once the broker stops; called when it has
-	broken    error       // a bug met here: the actor only stops from there on
+	started       func(error) // called once, when the start completes
+	readyTimerSet bool        // readyTimeout was scheduled
+	halting       func()      // set once the broker is stopping; called when it has stopped
+	broken        error       // a permanent failure; from then on the actor only shuts down
 }
 
-// Messages to the catalog's actor about its state, and the partitions that follow from it.
+// Messages to the catalog actor about the catalog's state and the hosted partitions.
 type (
-	// applied: the catalog's fold has a newer state.
+	// applied signals that the catalog's state machine has a newer state.
 	applied struct{ unlogged }
-	// settled: a partition has opened and serves, or does not.
+	// settled reports that a partition has finished opening, and whether it serves.
 	settled struct {
 		unlogged
 		address *address
 		serving bool
 	}
-	// opensLong: the partitions have had some time to open since the catalog is known.
-	opensLong struct{ unlogged }
+	// readyTimeout signals that readyTime has passed during the broker's start.
+	readyTimeout struct{ unlogged }
 )
 
 // Receive handles one message.
 func (c *catalogActor) Receive(ctx actor.Context) {
-	defer c.rescue("catalog", c.crash)
+	defer c.recoverPanic("catalog", c.crash)
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		c.self = ctx.Self()
@@ -104,24 +108,24 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 		c.serve()
 		c.startRounds()
 	case *actor.Stopped:
-		c.refuseAll()
+		c.rejectAll()
 	case wake:
 		c.serve()
 	case applied:
 		c.advance()
-	case news:
-		c.takeNews(m.answer)
+	case catalogFetched:
+		c.applyUpdates(m.resp)
 	case catalogState:
 		c.restore(m)
 	case followAgain:
-		c.askNews()
+		c.fetchUpdates()
 	case overdue:
 		c.overdue(m.decision)
 	case electing:
 		c.checkLeaders(m.topic)
-	case newest:
-		c.takeVersion(m.answer)
-	case outdated:
+	case leaderVersion:
+		c.takeVersion(m.resp)
+	case refreshTimeout:
 		c.expire()
 	case settled:
 		c.replicaSettled(m)
@@ -136,8 +140,8 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 		c.replicaErased(m.replica, m.err)
 		c.eraseDoomed()
 		c.finish()
-	case opensLong:
-		c.openedLong()
+	case readyTimeout:
+		c.readyTimedOut()
 	case createOverdue:
 		c.announce(m.topic)
 	case retry:
@@ -152,7 +156,7 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 		c.noteLostReplicas(m)
 	case rounds:
 		c.rounds()
-	case brokerCame:
+	case brokerJoined:
 		c.planSoon()
 	case planAgain:
 		c.planAgain()
@@ -161,81 +165,84 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 	}
 }
 
-// open starts the catalog's own partition where this broker holds a replica of it, and else follows that of others.
+// open starts the local replica of the catalog's partition if there is one, and otherwise follows
+// the catalog from other brokers.
 func (c *catalogActor) open() {
 	here := c.seams.Disk.Replicas(catalog.Partition())
 	switch {
 	case len(here) > 0:
-		c.holdCatalog(here[len(here)-1], []partitions.Placed{{Replica: catalog.FirstReplica, Node: c.shared.node}})
-	case c.begins || c.seams.Peers == nil:
-		c.holdCatalog(catalog.FirstReplica, []partitions.Placed{{Replica: catalog.FirstReplica, Node: c.shared.node}})
+		c.hostCatalog(here[len(here)-1], []partitions.Placed{{Replica: catalog.FirstReplica, Node: c.shared.node}})
+	case c.bootstrap || c.seams.Peers == nil:
+		c.hostCatalog(catalog.FirstReplica, []partitions.Placed{{Replica: catalog.FirstReplica, Node: c.shared.node}})
 	default:
-		c.sure = true
+		c.stateValid = true
 		c.follow()
 	}
 	c.publish(c.routing.published.Load().state)
 }
 
-// holdCatalog starts a replica of the catalog's partition. What it applies is what this broker follows.
-func (c *catalogActor) holdCatalog(replica id.Replica, founders []partitions.Placed) {
+// hostCatalog starts a replica of the catalog's partition. This broker follows the state that it
+// applies.
+func (c *catalogActor) hostCatalog(replica id.Replica, founders []partitions.Placed) {
 	p := &replicaSpec{
-		address: newAddress(c.shared, c.node, catalog.Partition(), replica), founders: founders, limits: c.limit,
-		settings: (&catalog.Topic{}).Effective(), fold: func() partitions.StateMachine { return c.newFold() },
-		create: c.begins || replica != catalog.FirstReplica,
+		address: newAddress(c.shared, c.node, catalog.Partition(), replica), founders: founders, limits: c.replicaLimits,
+		settings: (&catalog.Topic{}).Effective(), newStateMachine: func() partitions.StateMachine { return c.newStateMachine() },
+		create: c.bootstrap || replica != catalog.FirstReplica,
 	}
 	c.own = p.address
-	shell := newPartition(c.shared, p, c.self)
-	board, self := c.routing, c.self
-	shell.observe = func(fold partitions.StateMachine) {
-		if board.noteState(fold.(*catalog.StateMachine).State()) {
+	part := newPartition(c.shared, p, c.self)
+	routing, self := c.routing, c.self
+	part.observe = func(machine partitions.StateMachine) {
+		if routing.noteState(machine.(*catalog.StateMachine).State()) {
 			c.send(self, applied{})
 		}
 	}
 	c.hosted[replica] = &hostedReplica{address: p.address}
 	c.routes.set(catalog.Partition(), p.address)
-	c.send(c.node, spawnOrder{partition: shell})
+	c.send(c.node, spawnRequest{partition: part})
 }
 
-func (c *catalogActor) newFold() *catalog.StateMachine {
-	return catalog.NewStateMachineAtLevel(c.knows)
+func (c *catalogActor) newStateMachine() *catalog.StateMachine {
+	return catalog.NewStateMachineAtLevel(c.maxLevel)
 }
 
-// serve begins what waits in the queue.
+// serve starts the requests in the queue.
 func (c *catalogActor) serve() {
 	if c.broken != nil {
 		return
 	}
-	c.taken, c.at = c.orders.pop(c.taken[:0], c.limits.RequestsATurn), 0
+	c.taken, c.at = c.requests.pop(c.taken[:0], c.limits.RequestsATurn), 0
 	for c.at < len(c.taken) {
 		c.taken[c.at].begin(c)
 		if c.taken == nil {
-			return // the actor stopped for good, and refused all requests
+			return // the actor failed permanently, and rejected all requests
 		}
-		c.at++ // not before: a request that panics in between is refused with the rest
+		c.at++ // after begin, so that a request that panics is rejected with the rest
 	}
 	clear(c.taken)
 	c.taken, c.at = c.taken[:0], 0
 }
 
-// propose writes a command to the catalog's log, wherever that is led. The proposal is concluded with its answer.
+// propose appends a command to the catalog's log, on whichever broker leads it, and then concludes
+// p with the result.
 func (c *catalogActor) propose(command catalog.Command, p proposal) {
 	c.proposeAt(partitions.NoExpectation, p, command)
 }
 
-// proposeAt writes commands that are applied together, and only if the log ends there.
+// proposeAt appends commands that are applied atomically, and only if the log ends at end.
 func (c *catalogActor) proposeAt(end id.Offset, p proposal, first catalog.Command, more ...catalog.Command) {
-	orders := c.orders
+	requests := c.requests
 	c.router.Produce(catalog.Partition(), partitions.Produce{
 		Batch: catalog.Batch(first, c.seams.Clock.Now().Time, more...), Acks: partitions.AcksQuorum, ExpectEnd: end,
 	}, func(a partitions.ProduceAnswer) {
-		d := &decision{proposal: p, answer: a}
-		if err := orders.pushAlways(d); err != nil {
-			d.refuse(err)
+		d := &decision{proposal: p, resp: a}
+		if err := requests.pushAlways(d); err != nil {
+			d.reject(err)
 		}
 	})
 }
 
-// replicaSettled takes a partition's report that it serves, or does not.
+// replicaSettled handles a partition's report of whether it serves.
 func (c *catalogActor) replicaSettled(m settled) {
 	t := c.hosted[m.address.replica]
 	if t == nil {
@@ -247,7 +254,7 @@ func (c *catalogActor) replicaSettled(m settled) {
 		c.ready()
 		return
 	}
-	c.sure = true
+	c.stateValid = true
 	switch {
 	case m.serving:
 		c.follower.wanted = false
@@ -255,40 +262,40 @@ func (c *catalogActor) replicaSettled(m settled) {
 		c.completeStart(fmt.Errorf("%w: catalog partition: %s", partitions.ErrUnavailable, c.own.readProblem()))
 		return
 	default:
-		c.follow() // its quorum, or this copy of it, is not there: what is known goes on, and others may know more
+		c.follow() // the local replica or its quorum is unavailable, and other brokers may have a newer state
 	}
 	c.advance()
 }
 
-// advance follows the newest state known, once that can be relied on as a beginning.
+// advance applies the newest known state, once that is a valid starting point.
 func (c *catalogActor) advance() {
-	if !c.sure || c.broken != nil {
+	if !c.stateValid || c.broken != nil {
 		return
 	}
-	state := c.routing.fold.Load()
+	state := c.routing.latest.Load()
 	switch {
 	case state != nil && state.Epoch != c.epoch && state.Epoch.Number() >= c.epoch.Number():
 		c.crash(fmt.Errorf("the catalog has epoch %v, but this broker expects epoch %v: %w",
 			state.Epoch, c.epoch, partitions.ErrMisplaced))
 		return
-	case c.awake:
+	case c.loaded:
 	case state == nil || state.Cluster == 0:
-		if c.begins && c.own != nil && c.own.leading() {
-			c.awake = true
-			bootstrapOrder{catalog.Bootstrap{Cluster: c.cluster, Node: c.shared.node, At: c.seams.Clock.Now().Time}}.propose(c)
+		if c.bootstrap && c.own != nil && c.own.leading() {
+			c.loaded = true
+			bootstrapProposal{catalog.Bootstrap{Cluster: c.cluster, Node: c.shared.node, At: c.seams.Clock.Now().Time}}.propose(c)
 		}
 		return
 	case state.Cluster != c.cluster:
 		c.crash(fmt.Errorf("the catalog belongs to cluster %v, but this broker belongs to cluster %v: %w",
 			state.Cluster, c.cluster, partitions.ErrMisplaced))
 		return
-	case state.Epoch.Number() < c.epoch.Number(): // a log that is replayed, and has not come to where the epoch begins
+	case state.Epoch.Number() < c.epoch.Number(): // the log is being replayed, and has not reached the start of the epoch
 		sentence := fmt.Sprintf("this broker's copy of the catalog is at epoch %v; waiting for it to reach epoch %v",
 			state.Epoch, c.epoch)
 		c.routing.problem.Store(&sentence)
 		return
 	default:
-		c.awake = true
+		c.loaded = true
 		c.routing.problem.Store(nil)
 	}
 	c.reconcile()
@@ -297,17 +304,18 @@ func (c *catalogActor) advance() {
 	c.ready()
 }
 
-// ready completes the start once the catalog is known and every partition has opened or said why not. After a while it does not wait any longer for
-// those that wait for each other, being so many, nor for those that wait for a leader on another broker: see openedLong.
+// ready completes the start once the catalog is known and every partition has opened or reported a
+// problem. After readyTime it no longer waits for partitions that are queued for a slot, or that
+// wait for a leader on another broker: see readyTimedOut.
 func (c *catalogActor) ready() {
 	if c.started == nil || c.state == nil {
 		return
 	}
-	for _, t := range c.hosted { // all or nothing: the order does not matter
+	for _, t := range c.hosted { // any order: all must have settled
 		if !t.settled {
-			if !c.impatient {
-				c.impatient = true
-				c.later(readyTime, c.self, opensLong{})
+			if !c.readyTimerSet {
+				c.readyTimerSet = true
+				c.sendAfter(readyTime, c.self, readyTimeout{})
 			}
 			return
 		}
@@ -315,16 +323,17 @@ func (c *catalogActor) ready() {
 	c.completeStart(nil)
 }
 
-// openedLong completes the start unless partitions are opening that nothing holds up. Requests for the others are held until these serve.
-func (c *catalogActor) openedLong() {
-	if c.openings.exhausted() || c.births.exhausted() || !c.openings.used() && !c.births.used() {
+// readyTimedOut completes the start, unless partitions are opening and none is queued for a slot.
+// Requests for partitions that do not serve yet are held.
+func (c *catalogActor) readyTimedOut() {
+	if c.openings.exhausted() || c.creations.exhausted() || !c.openings.used() && !c.creations.used() {
 		c.completeStart(nil)
 	} else if c.started != nil {
-		c.later(readyTime, c.self, opensLong{})
+		c.sendAfter(readyTime, c.self, readyTimeout{})
 	}
 }
 
-// completeStart completes the start with an error, or nil.
+// completeStart reports the result of the start, once.
 func (c *catalogActor) completeStart(err error) {
 	if started := c.started; started != nil {
 		c.started = nil
@@ -332,7 +341,8 @@ func (c *catalogActor) completeStart(err error) {
 	}
 }
 
-// crash ends the actor's work for good: its state can no longer be trusted. Partitions that run go on.
+// crash stops the actor's work permanently, because its state can no longer be trusted. Running
+// partitions continue.
 func (c *catalogActor) crash(err error) {
 	if c.broken != nil {
 		return
@@ -344,33 +354,33 @@ func (c *catalogActor) crash(err error) {
 		"next", "topics cannot be created, altered or deleted until the broker is restarted; "+
 			"report this as a bug and include the log")
 	c.completeStart(err)
-	c.refuseAll()
+	c.rejectAll()
 }
 
-// refuseAll completes everything that waits here.
-func (c *catalogActor) refuseAll() {
+// rejectAll completes all pending requests.
+func (c *catalogActor) rejectAll() {
 	why := errStopped
 	if c.broken != nil {
 		why = fmt.Errorf("%w: %v", partitions.ErrUnavailable, c.broken)
 	}
-	queued := append(slices.Clone(c.taken[c.at:]), c.orders.close(why)...)
+	queued := append(slices.Clone(c.taken[c.at:]), c.requests.close(why)...)
 	c.taken, c.at = nil, 0
-	for _, w := range c.wanted {
+	for _, w := range c.producerRequests {
 		queued = append(queued, w)
 	}
-	for _, d := range c.unseen {
+	for _, d := range c.awaited {
 		queued = append(queued, d)
 	}
-	for _, o := range c.refresh.orders {
+	for _, o := range c.refresh.requests {
 		queued = append(queued, o)
 	}
-	c.unseen, c.wanted, c.refresh.orders = nil, nil, nil
+	c.awaited, c.producerRequests, c.refresh.requests = nil, nil, nil
 	for _, o := range queued {
-		c.safely(func() { o.refuse(why) })
+		c.safely(func() { o.reject(why) })
 	}
 	for _, topic := range slices.Sorted(maps.Keys(c.creating)) {
 		for _, n := range c.creating[topic] {
-			c.safely(func() { n.order.complete(n.topic, nil) }) // it is created: that is durable
+			c.safely(func() { n.order.complete(n.topic, nil) }) // the creation is already durable
 		}
 	}
 	clear(c.creating)

@@ -2,8 +2,8 @@ package actors
 
 import "troupe/partitions/catalog"
 
-// advertise tells the catalog where this broker serves clients that speak Kafka's protocol, until it says so: the catalog is where brokers
-// look that tell clients of each other.
+// advertise registers this broker's Kafka listeners in the catalog, unless they are current. Other
+// brokers read them there for their metadata responses.
 func (c *catalogActor) advertise() {
 	known := c.state.Nodes[c.shared.node]
 	if known == nil || known.State == catalog.Gone || c.state.Level < catalog.NodeLevels || c.advertising {
@@ -17,14 +17,14 @@ func (c *catalogActor) advertise() {
 	}
 	if !current {
 		c.advertising = true
-		c.propose(command, advertiseOrder{})
+		c.propose(command, advertiseProposal{})
 	}
 }
 
-// advertiseOrder is that being told. What fails is tried again with the next round.
-type advertiseOrder struct{}
+// advertiseProposal is that registration. After a failure, the next round retries it.
+type advertiseProposal struct{}
 
-func (advertiseOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
+func (advertiseProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
 	c.advertising = false
 	if err != nil {
 		c.log.Debug("cannot register Kafka listeners in the catalog", "reason", err)

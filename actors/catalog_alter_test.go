@@ -12,7 +12,7 @@ import (
 
 func (w *testWorld) alter(c catalog.AlterTopic) error {
 	w.t.Helper()
-	a := &answers[error]{}
+	a := &responses[error]{}
 	w.node.Router().AlterTopic(c, func(_ *catalog.Topic, err error) { a.take(err) })
 	w.run()
 	return a.only(w.t)
@@ -63,20 +63,20 @@ func TestAddPartitions(t *testing.T) {
 	c := newMixedCluster(t, Limits{}, newest, newest, newest)
 	topic := c.create(c.brokers[0], "orders", 1, c.brokers[0])
 	c.until("that partitions can be added", func() bool { return c.brokers[2].level() == newest })
-	asked, away := c.brokers[1], c.brokers[2]
+	queried, away := c.brokers[1], c.brokers[2]
 	if leader, _ := leaderOf(c.brokers[0], catalog.Partition()); leader == away.id {
-		asked, away = away, asked
+		queried, away = away, queried
 	}
 	away.kill()
-	c.until("that it is noticed", func() bool { return !asked.node.shared.answering(away.id) })
-	added := &answers[error]{}
-	asked.node.Router().AddPartitions(catalog.AddPartitions{Topic: topic.ID, Partitions: 4}, func(_ *catalog.Topic, err error) { added.take(err) })
+	c.until("that it is noticed", func() bool { return !queried.node.shared.reachable(away.id) })
+	added := &responses[error]{}
+	queried.node.Router().AddPartitions(catalog.AddPartitions{Topic: topic.ID, Partitions: 4}, func(_ *catalog.Topic, err error) { added.take(err) })
 	c.until("added", func() bool { return len(added.all) > 0 })
 	if err := added.only(t); err != nil {
 		t.Fatal(err)
 	}
 	for n := int32(1); n < 4; n++ { // the first may wait for another leader
-		if a := asked.produce(at(topic, n), "x"); a.Err != nil {
+		if a := queried.produce(at(topic, n), "x"); a.Err != nil {
 			t.Errorf("partition %d: %v", n, a.Err)
 		}
 	}

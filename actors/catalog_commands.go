@@ -8,30 +8,31 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// catalogRequest is something the catalog's actor was asked: a command that the catalog is to decide on, or a question that the actor answers itself.
-// Like a request's, its completion is called by the first that completes it, and by no one after.
+// catalogRequest is a request to the catalog actor: a command for the catalog, or a query that the
+// actor serves itself. As with request, only the first completion counts.
 type catalogRequest interface {
-	// begin starts it, in the catalog's actor.
+	// begin starts the request, in the catalog actor.
 	begin(c *catalogActor)
-	// refuse completes it with an error, anywhere.
-	refuse(err error)
+	// reject completes the request with an error, on any goroutine.
+	reject(err error)
 }
 
-// proposal is what a command was proposed for. Where a completion waits for it, it is a catalogRequest, too.
+// proposal is the continuation of a proposed command. If a caller waits for it, it is also a
+// catalogRequest.
 type proposal interface {
-	// conclude goes on with what the catalog answered, in the catalog's actor.
+	// conclude handles the command's result, in the catalog actor.
 	conclude(c *catalogActor, r catalog.Result, err error)
 }
 
-type alterOrder struct {
+type alterTopicRequest struct {
 	command catalog.AlterTopic
 	done    resultCompletion[*catalog.Topic]
 }
 
-func (o *alterOrder) begin(c *catalogActor) { c.propose(o.command, o) }
+func (o *alterTopicRequest) begin(c *catalogActor) { c.propose(o.command, o) }
 
-// conclude has told the topic's partitions here, before it answers.
-func (o *alterOrder) conclude(c *catalogActor, r catalog.Result, err error) {
+// conclude sends the new settings to the topic's local partitions before it responds.
+func (o *alterTopicRequest) conclude(c *catalogActor, r catalog.Result, err error) {
 	if err == nil {
 		c.log.Info("topic altered", "topic", string(r.Topic.Name), "id", r.Topic.ID.String(), "settings", r.Topic.Settings)
 	}
@@ -39,35 +40,35 @@ func (o *alterOrder) conclude(c *catalogActor, r catalog.Result, err error) {
 	o.complete(r.Topic, err)
 }
 
-func (o *alterOrder) complete(t *catalog.Topic, err error) {
+func (o *alterTopicRequest) complete(t *catalog.Topic, err error) {
 	o.done.call(t, err)
 }
 
-func (o *alterOrder) refuse(err error) { o.complete(nil, err) }
+func (o *alterTopicRequest) reject(err error) { o.complete(nil, err) }
 
-type deleteOrder struct {
+type deleteTopicRequest struct {
 	command catalog.DeleteTopic
 	done    completion[error]
 }
 
-func (o *deleteOrder) begin(c *catalogActor) { c.propose(o.command, o) }
+func (o *deleteTopicRequest) begin(c *catalogActor) { c.propose(o.command, o) }
 
-func (o *deleteOrder) conclude(c *catalogActor, r catalog.Result, err error) {
+func (o *deleteTopicRequest) conclude(c *catalogActor, r catalog.Result, err error) {
 	if err == nil {
 		c.log.Info("topic deleted", "topic", string(r.Topic.Name), "id", r.Topic.ID.String())
 	}
 	c.reconcile()
-	o.refuse(err)
+	o.reject(err)
 }
 
-func (o *deleteOrder) refuse(err error) {
+func (o *deleteTopicRequest) reject(err error) {
 	o.done.call(err)
 }
 
-// bootstrapOrder begins the cluster.
-type bootstrapOrder struct{ command catalog.Bootstrap }
+// bootstrapProposal creates the cluster.
+type bootstrapProposal struct{ command catalog.Bootstrap }
 
-func (o bootstrapOrder) propose(c *catalogActor) {
+func (o bootstrapProposal) propose(c *catalogActor) {
 	if c.level > catalog.FirstLevel {
 		c.proposeAt(partitions.NoExpectation, o, o.command, catalog.Raise{Level: c.level})
 		return
@@ -75,7 +76,7 @@ func (o bootstrapOrder) propose(c *catalogActor) {
 	c.propose(o.command, o)
 }
 
-func (o bootstrapOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
+func (o bootstrapProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err != nil {
 		c.completeStart(fmt.Errorf("cannot bootstrap cluster %v: %w", o.command.Cluster, err))
 		return
@@ -84,19 +85,19 @@ func (o bootstrapOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	c.ready()
 }
 
-// decision brings what the catalog's partition answered back to the catalog's actor.
+// decision carries the response of the catalog's partition back to the catalog actor.
 type decision struct {
 	proposal proposal
-	answer   partitions.ProduceAnswer
+	resp     partitions.ProduceAnswer
 }
 
 func (d *decision) result() catalog.Result {
-	r, _ := d.answer.Result.(catalog.Result)
+	r, _ := d.resp.Result.(catalog.Result)
 	return r
 }
 
 func (d *decision) begin(c *catalogActor) {
-	result, err := d.result(), d.answer.Err
+	result, err := d.result(), d.resp.Err
 	if err == nil && c.await(d, result) {
 		return
 	}
@@ -106,23 +107,23 @@ func (d *decision) begin(c *catalogActor) {
 	if errors.Is(err, partitions.ErrNotLeader) {
 		err = fmt.Errorf("the catalog has no reachable leader: %w", err)
 	}
-	if t := result.Topic; t != nil && len(t.Partitions) == 0 { // from another broker: it names the topic only
-		if known := c.routing.fold.Load().Topics.At(t.ID); known != nil {
+	if t := result.Topic; t != nil && len(t.Partitions) == 0 { // a response from another broker has only the topic's ID and name
+		if known := c.routing.latest.Load().Topics.At(t.ID); known != nil {
 			result.Topic = known
-		} else if _, deletes := d.proposal.(*deleteOrder); !deletes && err == nil {
+		} else if _, deletes := d.proposal.(*deleteTopicRequest); !deletes && err == nil {
 			err = fmt.Errorf("topic %q was deleted during the request: %w", t.Name, partitions.ErrUnknownTopic)
 		}
 	}
 	d.proposal.conclude(c, result, err)
 }
 
-func (d *decision) refuse(err error) {
-	if d.answer.Err == nil {
+func (d *decision) reject(err error) {
+	if d.resp.Err == nil {
 		err = fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, err)
 	} else {
-		err = d.answer.Err
+		err = d.resp.Err
 	}
-	if asked, waits := d.proposal.(catalogRequest); waits {
-		asked.refuse(err)
+	if req, waits := d.proposal.(catalogRequest); waits {
+		req.reject(err)
 	}
 }

@@ -14,7 +14,7 @@ func TestUpgradeReconfiguresCompactedTopics(t *testing.T) {
 	b := c.brokers[0]
 	c.until("the previous level", func() bool { return b.level() == catalog.Compaction-1 })
 	topic := c.create(b, "table", 1, b)
-	var altered answers[error]
+	var altered responses[error]
 	b.node.Router().AlterTopic(
 		catalog.AlterTopic{Topic: topic.ID, Set: map[string]string{catalog.CleanupPolicy: "compact"}},
 		func(_ *catalog.Topic, err error) { altered.take(err) })

@@ -5,62 +5,65 @@ import (
 	"troupe/partitions/id"
 )
 
-// creation is a topic whose partitions here open, and whose others find leaders.
+// creation is a new topic that waits for its local partitions to open and for all partitions to
+// elect leaders.
 type creation struct {
 	topic *catalog.Topic
-	order *createOrder
-	// Of the first creation of a topic: how often its leaders were looked at, and whether that comes again by itself.
+	order *createRequest
+	// Only in a topic's first creation: how often its leaders were checked, and whether another
+	// check is scheduled.
 	looks   int
 	looking bool
-	// The partitions below opened have settled here, those below led had a leader: each is looked at until then, and not again with every
-	// one that follows.
+	// The partitions below opened have settled here, and those below led have had a leader. These
+	// cursors avoid checking a partition again whenever a later one settles.
 	opened, led int
 }
 
 // Timers of a topic that is being created.
 type (
-	// electing: it is time to look again whether its partitions have leaders.
+	// electing triggers another check of whether its partitions have leaders.
 	electing struct {
 		unlogged
 		topic id.TopicID
 	}
-	// createOverdue: its partitions have had long enough to open.
+	// createOverdue signals that CreateWait has expired.
 	createOverdue struct {
 		unlogged
 		topic id.TopicID
 	}
 )
 
-// createOrder creates partitions: a topic, or more of one.
-type createOrder struct {
-	command catalog.Command
-	what    string
-	done    resultCompletion[*catalog.Topic]
+// createRequest creates a topic, or adds partitions to one.
+type createRequest struct {
+	command    catalog.Command
+	logMessage string
+	done       resultCompletion[*catalog.Topic]
 }
 
-func (o *createOrder) begin(c *catalogActor) { c.propose(o.command, o) }
+func (o *createRequest) begin(c *catalogActor) { c.propose(o.command, o) }
 
-// conclude waits for the topic's partitions here to open, and for those elsewhere to have leaders.
-func (o *createOrder) conclude(c *catalogActor, r catalog.Result, err error) {
+// conclude starts waiting for the topic's local partitions to open, and for all to have leaders.
+func (o *createRequest) conclude(c *catalogActor, r catalog.Result, err error) {
 	if err != nil {
 		o.complete(r.Topic, err)
 		return
 	}
-	c.log.Info(o.what, "topic", string(r.Topic.Name), "id", r.Topic.ID.String(), "partitions", len(r.Topic.Partitions))
+	c.log.Info(o.logMessage, "topic", string(r.Topic.Name), "id", r.Topic.ID.String(), "partitions", len(r.Topic.Partitions))
 	c.reconcile()
-	c.later(c.limits.CreateWait, c.self, createOverdue{topic: r.Topic.ID})
+	c.sendAfter(c.limits.CreateWait, c.self, createOverdue{topic: r.Topic.ID})
 	c.creating[r.Topic.ID] = append(c.creating[r.Topic.ID], creation{topic: r.Topic, order: o})
 	c.complete(r.Topic.ID)
 }
 
-func (o *createOrder) complete(t *catalog.Topic, err error) {
+func (o *createRequest) complete(t *catalog.Topic, err error) {
 	o.done.call(t, err)
 }
 
-func (o *createOrder) refuse(err error) { o.complete(nil, err) }
+func (o *createRequest) reject(err error) { o.complete(nil, err) }
 
-// complete ends the creations of a topic whose partitions here are all settled and whose others have leaders that this broker
-// knows, or that is no more. Elections that take too long are not waited for: the topic is created.
+// complete finishes a topic's creations once all its local partitions have settled and this broker
+// knows all leaders, or the topic is deleted. It does not wait for slow elections, because the
+// topic exists either way.
 func (c *catalogActor) complete(topic id.TopicID) {
 	created := c.creating[topic]
 	if len(created) == 0 {
@@ -76,14 +79,15 @@ func (c *catalogActor) complete(topic id.TopicID) {
 	if c.leaderless(&created[0]) {
 		if !created[0].looking {
 			created[0].looking = true
-			c.later(tickTime, c.self, electing{topic: topic})
+			c.sendAfter(tickTime, c.self, electing{topic: topic})
 		}
 		return
 	}
 	c.announce(topic)
 }
 
-// announce completes the requests that created a topic. Its partitions can be used, or that takes too long.
+// announce completes the requests that created a topic, because its partitions are usable or the
+// wait has timed out.
 func (c *catalogActor) announce(topic id.TopicID) {
 	created := c.creating[topic]
 	delete(c.creating, topic)
@@ -92,7 +96,7 @@ func (c *catalogActor) announce(topic id.TopicID) {
 	}
 }
 
-// checkLeaders looks once more at the leaders of a topic that is being created.
+// checkLeaders checks the leaders of a new topic again.
 func (c *catalogActor) checkLeaders(topic id.TopicID) {
 	if created := c.creating[topic]; len(created) > 0 {
 		created[0].looks++
@@ -101,7 +105,7 @@ func (c *catalogActor) checkLeaders(topic id.TopicID) {
 	}
 }
 
-// leaderless tells whether a created topic has partitions without a leader, which cannot be used yet.
+// leaderless reports whether a new topic has partitions whose leader is still worth waiting for.
 func (c *catalogActor) leaderless(n *creation) bool {
 	if c.seams.Peers == nil || c.routing.published.Load().state.Topics.At(n.topic.ID) == nil || n.looks >= c.limits.OpeningTicks {
 		return false

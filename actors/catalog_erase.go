@@ -6,26 +6,27 @@ import (
 	"troupe/partitions/id"
 )
 
-// Messages to the catalog's actor about replicas that are to be deleted.
+// Messages to the catalog actor about doomed replicas, which the catalog has marked for deletion.
 type (
-	// erased: a job has deleted a doomed replica that no actor served, or could not.
+	// erased reports the result of deleting a doomed replica that had no actor.
 	erased struct {
 		unlogged
 		replica id.Replica
 		err     error
 	}
-	// retry: look again at what is doomed and not forgotten.
+	// retry triggers another attempt to erase and forget doomed replicas.
 	retry struct{ unlogged }
 )
 
-// eraseDoomed erases the doomed replicas of this node that no actor serves: a crash may have come between the deletion of a
-// topic and that of its bytes. What is left over begins when these are erased.
+// eraseDoomed deletes this node's doomed replicas that have no actor, for example after a crash
+// between the deletion of a topic and that of its files. It starts up to maxErasures jobs, and the
+// rest when those have ended.
 func (c *catalogActor) eraseDoomed() {
 	if c.state == nil || c.halting != nil || c.erasures > 0 {
 		return
 	}
 	for _, d := range c.state.Doomed {
-		if c.erasures == eraseAtOnce {
+		if c.erasures == maxErasures {
 			return
 		}
 		if d.Node != c.shared.node || c.hosted[d.Replica] != nil || c.erasing[d.Replica] {
@@ -37,15 +38,15 @@ func (c *catalogActor) eraseDoomed() {
 		s.seams.Pool.Run(WorkBackground, func() {
 			m := erased{replica: d.Replica}
 			defer func() { s.send(self, m) }()
-			defer s.rescue("erase", func(err error) { m.err = err })
-			if s.seams.Disk.Registered(d.Replica) { // or else it was assigned, and taken back before it was made
+			defer s.recoverPanic("erase", func(err error) { m.err = err })
+			if s.seams.Disk.Registered(d.Replica) { // otherwise it was unassigned before it was created
 				m.err = s.seams.Disk.Remove(d.Partition, d.Replica)
 			}
 		})
 	}
 }
 
-// retry looks again at what could not be erased, or forgotten.
+// retry repeats the deletions and Forget commands that have failed.
 func (c *catalogActor) retry() {
 	for _, r := range c.unerased {
 		delete(c.erasing, r)
@@ -55,42 +56,42 @@ func (c *catalogActor) retry() {
 	c.forgetErased()
 }
 
-// replicaErased notes that a doomed replica's bytes are gone, or tries again later.
+// replicaErased records that a doomed replica's files are gone, or schedules a retry.
 func (c *catalogActor) replicaErased(replica id.Replica, err error) {
 	if err != nil {
 		c.log.Error("cannot remove the files of a deleted replica", "replica", uint64(replica), "error", err,
 			"next", "the removal is retried automatically; check the disk if this persists")
 		c.unerased = append(c.unerased, replica)
-		c.later(c.limits.RestartDelayMost, c.self, retry{})
+		c.sendAfter(c.limits.RestartDelayMost, c.self, retry{})
 		return
 	}
 	c.erased = append(c.erased, replica)
 	c.forgetErased()
 }
 
-// forgetErased tells the catalog what is erased. While more replicas wait for their removal it collects them, because each command has every broker
-// go through all that are doomed.
+// forgetErased reports erased replicas to the catalog. It batches them while more removals are
+// queued, because each command makes every broker scan all doomed replicas.
 func (c *catalogActor) forgetErased() {
 	if c.forgetting || len(c.erased) == 0 || c.halting != nil || c.broken != nil {
 		return
 	}
-	if len(c.erased) < forgetAtOnce && c.removals.exhausted() {
+	if len(c.erased) < maxForgetBatch && c.removals.exhausted() {
 		return
 	}
 	c.forgetting = true
-	n := min(len(c.erased), forgetAtOnce)
-	forgetOrder{slices.Clone(c.erased[:n])}.propose(c)
+	n := min(len(c.erased), maxForgetBatch)
+	forgetProposal{slices.Clone(c.erased[:n])}.propose(c)
 }
 
-// forgetOrder tells the catalog that doomed replicas are erased.
-type forgetOrder struct{ replicas []id.Replica }
+// forgetProposal tells the catalog that doomed replicas are erased.
+type forgetProposal struct{ replicas []id.Replica }
 
-func (o forgetOrder) propose(c *catalogActor) { c.propose(catalog.Forget{Replicas: o.replicas}, o) }
+func (o forgetProposal) propose(c *catalogActor) { c.propose(catalog.Forget{Replicas: o.replicas}, o) }
 
-func (o forgetOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
+func (o forgetProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
 	c.forgetting = false
 	if err != nil {
-		c.later(c.limits.RestartDelayMost, c.self, retry{})
+		c.sendAfter(c.limits.RestartDelayMost, c.self, retry{})
 		return
 	}
 	for _, r := range o.replicas {

@@ -11,74 +11,75 @@ import (
 	"troupe/partitions/id"
 )
 
-// catalogFollower follows the catalog from its leader. A broker needs it if its own replica of the catalog cannot follow: it has none, or one that is
-// damaged or without a quorum.
+// catalogFollower fetches the catalog from its leader. A broker needs it if it has no replica of
+// the catalog, or one that is damaged or has no quorum.
 //
-// Invariant: at most one question is open.
+// Invariant: at most one request is in flight.
 type catalogFollower struct {
-	fold   *catalog.StateMachine
-	wanted bool
-	asked  bool
-	turn   int // index of the broker to ask next while there is no leader
+	machine  *catalog.StateMachine
+	wanted   bool
+	inFlight bool
+	nextPeer int // index of the broker to try next while there is no leader
 }
 
-// followBytes is how much the follower asks for at once.
+// followBytes is the max size of one fetch.
 const followBytes = 1 << 20
 
-// Messages to the catalog's actor while it follows from other brokers.
+// Messages to the catalog actor while it follows the catalog from other brokers.
 type (
-	// news: the catalog's leader has sent new records.
-	news struct {
+	// catalogFetched carries the leader's response to a fetch.
+	catalogFetched struct {
 		unlogged
-		answer partitions.FetchAnswer
+		resp partitions.FetchAnswer
 	}
-	// catalogState: a broker has sent the whole state.
+	// catalogState carries a broker's snapshot of the catalog.
 	catalogState struct {
 		unlogged
 		snapshot []byte
 		err      error
 	}
-	// followAgain: the pause before the next question is over.
+	// followAgain signals that the pause before the next request is over.
 	followAgain struct{ unlogged }
-	// overdue: a decision has waited long enough for this broker's own state to show it.
+	// overdue signals that a decision has timed out waiting to appear in this broker's state.
 	overdue struct {
 		unlogged
 		decision *decision
 	}
 )
 
-// follow starts to ask the catalog's leader for new records.
+// follow starts fetching new records from the catalog's leader.
 func (c *catalogActor) follow() {
 	c.follower.wanted = true
-	c.askNews()
+	c.fetchUpdates()
 }
 
-// askNews asks for the records behind the newest known state. The question waits at the leader until there are some.
-func (c *catalogActor) askNews() {
+// fetchUpdates fetches the records after the newest known state. The fetch waits at the leader
+// until there are some.
+func (c *catalogActor) fetchUpdates() {
 	t := &c.follower
-	if !t.wanted || t.asked || c.halting != nil || c.broken != nil {
+	if !t.wanted || t.inFlight || c.halting != nil || c.broken != nil {
 		return
 	}
-	if t.fold == nil {
-		t.fold = c.newFold()
+	if t.machine == nil {
+		t.machine = c.newStateMachine()
 	}
-	if known := c.routing.fold.Load(); known != nil && known.Version > t.fold.State().Version {
-		if err := t.fold.Restore(known.Snapshot()); err != nil {
+	if known := c.routing.latest.Load(); known != nil && known.Version > t.machine.State().Version {
+		if err := t.machine.Restore(known.Snapshot()); err != nil {
 			panic(&partitions.InvariantError{Invariant: "restoring a catalog snapshot must succeed",
 				Got: err, Want: nil})
 		}
 	}
-	t.asked = true
+	t.inFlight = true
 	s, self := c.shared, c.self
 	c.router.Fetch(catalog.Partition(), partitions.Fetch{
-		Offset: t.fold.State().Version, MaxBytes: followBytes,
+		Offset: t.machine.State().Version, MaxBytes: followBytes,
 		Until: c.seams.Clock.Now().Elapsed + c.limits.CatalogWait,
-	}, func(a partitions.FetchAnswer) { s.send(self, news{answer: a}) })
+	}, func(a partitions.FetchAnswer) { s.send(self, catalogFetched{resp: a}) })
 }
 
-// takeNews handles the leader's answer.
-func (c *catalogActor) takeNews(a partitions.FetchAnswer) {
-	c.follower.asked = false
+// applyUpdates handles the leader's response.
+func (c *catalogActor) applyUpdates(a partitions.FetchAnswer) {
+	c.follower.inFlight = false
 	var bounds *partitions.RangeError
 	err := a.Err
 	if err == nil {
@@ -89,29 +90,31 @@ func (c *catalogActor) takeNews(a partitions.FetchAnswer) {
 	}
 	c.reportSearch(err)
 	switch {
-	case errors.As(err, &bounds) && c.follower.fold.State().Version < bounds.LogStart:
-		c.askState()
-	case err != nil && !c.awake:
-		c.askAnyState()
+	case errors.As(err, &bounds) && c.follower.machine.State().Version < bounds.LogStart:
+		c.requestState()
+	case err != nil && !c.loaded:
+		c.requestAnyState()
 	case err != nil:
-		c.later(c.limits.CatalogRetry, c.self, followAgain{})
+		c.sendAfter(c.limits.CatalogRetry, c.self, followAgain{})
 	case len(a.Batches) == 0:
-		// Leaders of the first release answer at once after their clock was set back. Without this pause they would be asked again and again.
-		c.later(tickTime, c.self, followAgain{})
+		// Leaders of the first release respond at once after their clock was set back. This pause
+		// prevents a busy loop.
+		c.sendAfter(tickTime, c.self, followAgain{})
 	default:
 		c.publishFollowed()
-		c.askNews()
+		c.fetchUpdates()
 	}
 }
 
-// stopAsTooOld ends the actor's work. The catalog has records that this program does not understand, and following it without them would be wrong.
+// stopAsTooOld stops the actor's work. The catalog has records that this version does not
+// understand, and skipping them would be wrong.
 func (c *catalogActor) stopAsTooOld(err error) {
 	c.crash(fmt.Errorf("%w; upgrade this broker (its data is unchanged)", err))
 }
 
 // reportSearch shows operators that a starting broker has not found the catalog yet.
 func (c *catalogActor) reportSearch(err error) {
-	if err == nil || c.awake {
+	if err == nil || c.loaded {
 		return
 	}
 	sentence := "cannot serve clients until another broker sends the catalog; retrying: " + err.Error()
@@ -122,16 +125,17 @@ func (c *catalogActor) reportSearch(err error) {
 
 // publishFollowed publishes the follower's state.
 func (c *catalogActor) publishFollowed() {
-	if c.routing.noteState(c.follower.fold.State()) {
+	if c.routing.noteState(c.follower.machine.State()) {
 		c.advance()
 	}
 }
 
-// apply folds batches. It skips those that were folded before. The first one may begin below the requested offset.
+// apply applies batches to the state machine, and skips those that were applied before. The first
+// may start below the requested offset.
 func (t *catalogFollower) apply(batches [][]byte) error {
 	for _, b := range batches {
 		h, err := batch.ParseHeader(b)
-		at := t.fold.State().Version
+		at := t.machine.State().Version
 		switch {
 		case err != nil:
 			return fmt.Errorf("catalog at offset %d: %w", at, err)
@@ -140,25 +144,27 @@ func (t *catalogFollower) apply(batches [][]byte) error {
 		case h.BaseOffset != at:
 			return &partitions.RangeError{Err: partitions.ErrOffsetOutOfRange, Asked: at, LogStart: h.BaseOffset, LogEnd: h.NextOffset()}
 		}
-		if err, failed := t.fold.Apply(h.BaseOffset, b).(error); failed {
+		if err, failed := t.machine.Apply(h.BaseOffset, b).(error); failed {
 			return err
 		}
 	}
 	return nil
 }
 
-// askState asks for the whole state, because the log no longer has the records behind the known one.
-func (c *catalogActor) askState() { c.router.send(catalog.Partition(), c.stateRequest()) }
+// requestState requests a snapshot, because the log no longer has the records after the known
+// state.
+func (c *catalogActor) requestState() { c.router.send(catalog.Partition(), c.newStateRequest()) }
 
-func (c *catalogActor) stateRequest() *foldRequest {
-	c.follower.asked = true
+func (c *catalogActor) newStateRequest() *stateRequest {
+	c.follower.inFlight = true
 	s, self := c.shared, c.self
-	return &foldRequest{done: func(snapshot []byte, err error) { s.send(self, catalogState{snapshot: snapshot, err: err}) }}
+	return &stateRequest{done: func(snapshot []byte, err error) { s.send(self, catalogState{snapshot: snapshot, err: err}) }}
 }
 
-// askAnyState asks one broker after the other for its state of the catalog. A starting broker must be able to open its partitions while the catalog
-// has no leader. An outdated state was true once, and the rest follows later.
-func (c *catalogActor) askAnyState() {
+// requestAnyState requests a snapshot of the catalog from each live broker in turn. A starting
+// broker must be able to open its partitions while the catalog has no leader. A stale state was
+// valid once, and the rest is fetched later.
+func (c *catalogActor) requestAnyState() {
 	var others []id.Node
 	for _, m := range c.router.members.View().Members() {
 		if m.Alive && m.Node != c.shared.node {
@@ -166,72 +172,73 @@ func (c *catalogActor) askAnyState() {
 		}
 	}
 	if len(others) == 0 {
-		c.later(c.limits.CatalogRetry, c.self, followAgain{})
+		c.sendAfter(c.limits.CatalogRetry, c.self, followAgain{})
 		return
 	}
-	c.follower.turn++
-	p, q := c.peers.to(others[c.follower.turn%len(others)]), c.stateRequest()
+	c.follower.nextPeer++
+	p, q := c.peers.to(others[c.follower.nextPeer%len(others)]), c.newStateRequest()
 	f, err := p.prepare(catalog.Partition(), q)
 	if err != nil {
-		q.refuse(err)
+		q.reject(err)
 		return
 	}
-	p.ask(f)
+	p.submit(f)
 }
 
 func (c *catalogActor) restore(m catalogState) {
-	c.follower.asked = false
-	fold := c.newFold()
+	c.follower.inFlight = false
+	machine := c.newStateMachine()
 	err := m.err
 	if err == nil {
-		if err = fold.Restore(m.snapshot); errors.Is(err, partitions.ErrNewer) {
+		if err = machine.Restore(m.snapshot); errors.Is(err, partitions.ErrNewer) {
 			c.stopAsTooOld(err)
 			return
 		}
 	}
 	if err != nil {
 		c.reportSearch(err)
-		c.later(c.limits.CatalogRetry, c.self, followAgain{})
+		c.sendAfter(c.limits.CatalogRetry, c.self, followAgain{})
 		return
 	}
-	if fold.State().Version > c.follower.fold.State().Version {
-		c.follower.fold = fold
+	if machine.State().Version > c.follower.machine.State().Version {
+		c.follower.machine = machine
 	}
 	c.publishFollowed()
-	c.askNews()
+	c.fetchUpdates()
 }
 
-// await keeps a decision of the catalog until this broker's own state shows it, because a client may look at once after its answer. It returns false
-// if there is nothing to wait for.
+// await holds a decision until this broker's own state reflects it, because a client may read the
+// catalog right after the response. It returns false if there is nothing to wait for.
 func (c *catalogActor) await(d *decision, r catalog.Result) bool {
-	if known := c.routing.fold.Load(); known != nil && known.Version >= r.Version {
+	if known := c.routing.latest.Load(); known != nil && known.Version >= r.Version {
 		return false
 	}
-	c.unseen = append(c.unseen, d)
-	c.later(c.limits.ForwardWait, c.self, overdue{decision: d})
+	c.awaited = append(c.awaited, d)
+	c.sendAfter(c.limits.ForwardWait, c.self, overdue{decision: d})
 	return true
 }
 
-// conclude completes the decisions that this broker's state now shows.
+// conclude completes the decisions that this broker's state now reflects.
 func (c *catalogActor) conclude() {
-	waiting := c.unseen
-	c.unseen = nil
+	waiting := c.awaited
+	c.awaited = nil
 	for i, d := range waiting {
-		if r := d.result(); c.routing.fold.Load().Version < r.Version {
-			c.unseen = append(c.unseen, waiting[i])
+		if r := d.result(); c.routing.latest.Load().Version < r.Version {
+			c.awaited = append(c.awaited, waiting[i])
 			continue
 		}
 		d.begin(c)
 	}
 }
 
-// overdue stops waiting for a decision. It stands, but this broker does not know its result.
+// overdue stops waiting for a decision. The command is committed, but this broker does not know its
+// result.
 func (c *catalogActor) overdue(d *decision) {
-	at := slices.Index(c.unseen, d)
+	at := slices.Index(c.awaited, d)
 	if at < 0 {
 		return
 	}
-	c.unseen = slices.Delete(c.unseen, at, at+1)
+	c.awaited = slices.Delete(c.awaited, at, at+1)
 	d.proposal.conclude(c, catalog.Result{}, fmt.Errorf("the catalog processed the change, but this broker has not "+
 		"received the result yet: %w",
 		partitions.ErrOutcomeUnknown))

@@ -27,7 +27,7 @@ func TestProposalsThroughAnyBroker(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	seen := map[id.Producer]bool{}
 	for _, b := range c.brokers {
-		var got answers[error]
+		var got responses[error]
 		b.node.Router().InitProducer(func(p id.Producer, _ int16, err error) {
 			if seen[p] {
 				t.Errorf("producer %d is given twice", p)
@@ -42,7 +42,7 @@ func TestProposalsThroughAnyBroker(t *testing.T) {
 	}
 	through := c.brokers[2]
 	topic := c.create(through, "orders", 1, c.brokers[1])
-	var again answers[error]
+	var again responses[error]
 	through.node.Router().CreateTopic(catalog.CreateTopic{Name: "orders", Partitions: 1, Placements: [][]id.Node{{2}}},
 		func(there *catalog.Topic, err error) {
 			if there == nil || there.ID != topic.ID {
@@ -50,7 +50,7 @@ func TestProposalsThroughAnyBroker(t *testing.T) {
 			}
 			again.take(err)
 		})
-	var altered, deleted answers[error]
+	var altered, deleted responses[error]
 	through.node.Router().AlterTopic(catalog.AlterTopic{Topic: topic.ID, Set: map[string]string{"max.message.bytes": "4096"}},
 		func(there *catalog.Topic, err error) {
 			if err == nil && there.Effective().MaxBatchBytes != 4096 {
@@ -91,8 +91,8 @@ func TestCatalogLoadedWhole(t *testing.T) {
 		c.create(c.brokers[i%2], id.Topic(fmt.Sprint("t", i)), 3, c.brokers[i%2])
 	}
 	own := c.brokers[0].node.router.find(catalog.Partition())
-	got := &answers[partitions.DeleteAnswer]{}
-	own.ask(deleteKind.newCall(partitions.DeleteRecords{Request: own.next(), Before: partitions.EverythingSoFar}, got.take))
+	got := &responses[partitions.DeleteAnswer]{}
+	own.submit(deleteKind.newCall(partitions.DeleteRecords{Request: own.next(), Before: partitions.EverythingSoFar}, got.take))
 	c.run()
 	if a := got.only(t); a.Err != nil || a.LogStart == 0 {
 		t.Fatalf("%+v", a)
@@ -113,7 +113,7 @@ func TestCatalogLoadedWhole(t *testing.T) {
 func TestCatalogLoadedWholeLater(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
 	c.split(c.brokers[0], c.brokers[1], true)
-	var got answers[error]
+	var got responses[error]
 	c.brokers[0].node.Router().CreateTopic(catalog.CreateTopic{Name: "orders", Partitions: 1, Placements: [][]id.Node{{1}}},
 		func(_ *catalog.Topic, err error) { got.take(err) })
 	c.run()
@@ -121,7 +121,7 @@ func TestCatalogLoadedWholeLater(t *testing.T) {
 		t.Fatal(err)
 	}
 	own := c.brokers[0].node.router.find(catalog.Partition())
-	own.ask(deleteKind.newCall(
+	own.submit(deleteKind.newCall(
 		partitions.DeleteRecords{Request: own.next(), Before: partitions.EverythingSoFar},
 		func(a partitions.DeleteAnswer) { got.take(a.Err) },
 	))
@@ -139,11 +139,11 @@ func TestCatalogAway(t *testing.T) {
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers[1:]...), 0)
 	c.leader(p)
 	c.brokers[0].kill()
-	var refused answers[error]
+	var rejected responses[error]
 	c.brokers[1].node.Router().CreateTopic(catalog.CreateTopic{Name: "x", Partitions: 1, Placements: [][]id.Node{{2}}},
-		func(_ *catalog.Topic, err error) { refused.take(err) })
+		func(_ *catalog.Topic, err error) { rejected.take(err) })
 	c.pass(time.Second)
-	if err := refused.only(t); !errors.Is(err, partitions.ErrNotReady) {
+	if err := rejected.only(t); !errors.Is(err, partitions.ErrNotReady) {
 		t.Errorf("create without the catalog: %v", err)
 	}
 	for i, b := range c.brokers[1:] {
@@ -166,9 +166,9 @@ func TestDecisionsWaitForTheTail(t *testing.T) {
 	hold := true
 	c.hold = func(_, to id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
-		return hold && to == 2 && kind == frameAnswer && what == askFetch
+		return hold && to == 2 && kind == frameResponse && what == reqFetch
 	}
-	var created answers[error]
+	var created responses[error]
 	create := func(name id.Topic) {
 		c.brokers[1].node.Router().CreateTopic(catalog.CreateTopic{Name: name, Partitions: 1, Placements: [][]id.Node{{1}}},
 			func(_ *catalog.Topic, err error) { created.take(err) })
@@ -182,10 +182,10 @@ func TestDecisionsWaitForTheTail(t *testing.T) {
 	if err := created.only(t); err != nil {
 		t.Fatal(err)
 	}
-	created = answers[error]{}
+	created = responses[error]{}
 	c.lose = func(_, to id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
-		return to == 2 && kind == frameAnswer && what == askFetch
+		return to == 2 && kind == frameResponse && what == reqFetch
 	}
 	create("late")
 	c.pass(DefaultLimits.ForwardWait - time.Second)

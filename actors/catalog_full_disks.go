@@ -8,18 +8,19 @@ import (
 	"troupe/partitions/id"
 )
 
-// full tells whether a broker's disk is full, as it last said.
+// full reports whether a broker's disk is full, according to its last health report.
 func (s *shared) full(n id.Node) bool {
 	if n == s.node {
 		return s.space.err() != nil
 	}
-	told := s.peers.to(n).lastHealth.Load()
-	return told != nil && told.full
+	report := s.peers.to(n).lastHealth.Load()
+	return report != nil && report.full
 }
 
-// fullLately tells whether a broker's disk is full, or was within RoomAfter: its replicas are not to lead. Without that wait leadership would go to
-// and fro where room comes and goes.
-func (s *shared) fullLately(n id.Node) bool {
+// fullRecently reports whether a broker's disk is full, or was within RoomAfter. Its replicas
+// should not lead. Without that delay, leadership would flap when free space hovers around the
+// reserve.
+func (s *shared) fullRecently(n id.Node) bool {
 	if n == 0 || s.full(n) {
 		return n != 0
 	}
@@ -38,7 +39,7 @@ func (s *shared) disks(state *catalog.State) map[id.Node]planner.DiskFull {
 	return all
 }
 
-// watchDisks notes, with each round, for how long disks are full, and for how long they have had room again.
+// watchDisks updates, in each round, how long disks have been full or have had free space again.
 func (c *catalogActor) watchDisks() {
 	disks := c.moves.disks
 	for _, n := range c.state.NodeIDs() {

@@ -6,11 +6,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// level is the cluster's feature level, as far as this broker has heard. It never falls, so other brokers may only be further. Ask it before
-// you send another broker anything that the first release does not read: a frame of a new kind, a new request, one more field, an error with
-// a new number (sentinelSince). A broker drops what it cannot read, and an answer to it never comes. So:
+// level returns the cluster's feature level as known here. It never decreases, so other brokers can
+// only be ahead. Check it before sending another broker anything that the first release cannot
+// read: a new kind of frame or request, a new field, or a new error number (sentinelSince). A
+// broker drops what it cannot read, and never responds to it.
 //
-//	if s.level() >= catalog.NodeLevels { // every broker knows what came with that
+//	if s.level() >= catalog.NodeLevels { // every broker supports what that level added
 func (s *shared) level() id.Level {
 	if s.newest != nil {
 		if known := s.newest.Load(); known != nil {
@@ -20,7 +21,7 @@ func (s *shared) level() id.Level {
 	return catalog.FirstLevel
 }
 
-// watchLevel notes, with each round, whether the cluster's feature level can rise.
+// watchLevel tracks, in each round, how long the cluster has been ready for a higher feature level.
 func (c *catalogActor) watchLevel() {
 	now := planner.LevelRise{To: c.plannerInput().AttainableLevel(), Links: c.peers.begun.Load()}
 	if last := c.moves.levelRise; last.To == now.To && last.Links == now.Links {

@@ -86,16 +86,16 @@ func TestLevelIsHeld(t *testing.T) {
 // planned has the catalog's actor propose a step that was decided earlier.
 type planned struct{ planner.Step }
 
-func (p planned) begin(c *catalogActor) { planOrder(p).propose(c) }
+func (p planned) begin(c *catalogActor) { planProposal(p).propose(c) }
 
-func (planned) refuse(error) {}
+func (planned) reject(error) {}
 
 // A level that was decided on one catalog is not proposed to another: somebody may have been enlisted in between who does not know it.
 func TestLevelIsRaisedOnWhatWasSeen(t *testing.T) {
 	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.FirstLevel)
 	leader, earlier := c.brokers[0], c.brokers[1]
-	leader.node.Router().askCatalog(planned{planner.Step{Command: catalog.Enlist{Node: 9}, Why: "it comes first"}})
-	leader.node.Router().askCatalog(planned{planner.Step{Command: catalog.Raise{Level: catalog.NewestLevel}, Why: "every broker knew it"}})
+	leader.node.Router().submitToCatalog(planned{planner.Step{Command: catalog.Enlist{Node: 9}, Why: "it comes first"}})
+	leader.node.Router().submitToCatalog(planned{planner.Step{Command: catalog.Raise{Level: catalog.NewestLevel}, Why: "every broker knew it"}})
 	c.until("enlisted", func() bool { return earlier.node.Router().Catalog().Nodes[9] != nil })
 	c.pass(time.Second)
 	if p := earlier.node.Problems(); leader.level() != catalog.FirstLevel || len(p) > 0 {

@@ -13,26 +13,28 @@ import (
 	"troupe/partitions/id"
 )
 
-// replicaMoves is the catalog's actor's part in where replicas live. On every broker it reports what leaders here have reached
-// and what replicas here have lost; on the one that leads the catalog it has the planner decide, and proposes that.
+// replicaMoves is the catalog actor's state for replica placement. Every broker reports the
+// assignments that its leaders have reached and the replicas that it has lost. The catalog's leader
+// also runs the planner and proposes its steps.
 //
-// Invariants: at most one command of the planner's is under way, and one Moved of each partition; what is remembered of
-// others' reports names replicas that the catalog has on the broker that reported them.
+// Invariants:
+//   - At most one planner command is in flight, and at most one Moved per partition.
+//   - A replica enters lost only if the catalog assigns it to the broker that reported it.
 type replicaMoves struct {
 	planner planner.Planner
 	members membership.Feed
 
-	reached   map[id.Partition]id.Offset // the version that a leader here has reached, until the catalog knows
-	reporting map[id.Partition]bool      // a Moved is under way
-	forgotten map[id.Replica]bool        // replicas here whose log is lost
+	reached   map[id.Partition]id.Offset // the assignment version that a local leader has reached, until the catalog records it
+	reporting map[id.Partition]bool      // a Moved is in flight
+	forgotten map[id.Replica]bool        // local replicas whose log is lost
 
-	lost      map[id.Replica]bool // as all brokers have reported to this one
+	lost      map[id.Replica]bool // as reported to this broker by all brokers
 	away      map[id.Node]time.Duration
 	disks     map[id.Node]planner.DiskFull
 	levelRise planner.LevelRise
-	steps     []planner.Step // decided, the first of them under way
-	began     bool           // the rounds go on
-	soon      bool           // the planner looks before the next round
+	steps     []planner.Step // planned; the first is in flight
+	began     bool           // the rounds have started
+	soon      bool           // planAgain is scheduled
 }
 
 func newReplicaMoves(l Limits, m membership.Feed) replicaMoves {
@@ -43,26 +45,26 @@ func newReplicaMoves(l Limits, m membership.Feed) replicaMoves {
 	}
 }
 
-// Messages to the catalog's actor about where replicas live.
+// Messages to the catalog actor about replica placement.
 type (
-	// rounds: it is time to look how the cluster is.
+	// rounds triggers the periodic check of the cluster.
 	rounds struct{ unlogged }
-	// brokerCame: gossip and a link agree that a broker is there, which they did not before.
-	brokerCame struct{ unlogged }
-	// planAgain: something has changed since the planner decided last.
+	// brokerJoined signals that gossip and a link now agree that a broker is up.
+	brokerJoined struct{ unlogged }
+	// planAgain signals that something has changed since the planner last ran.
 	planAgain struct{ unlogged }
-	// reached: the partition's leader lives here, and its configuration is what that version of the assignment wants.
+	// reached reports that a local leader's Raft configuration matches a version of the assignment.
 	reached struct {
 		unlogged
 		partition id.Partition
 		version   id.Offset
 	}
-	// forgotten: a replica here has lost its log, or what it must know of it.
+	// forgotten reports that a local replica has lost its log or its vote.
 	forgotten struct {
 		unlogged
 		replica id.Replica
 	}
-	// reported: a broker says that these replicas of its have lost their logs.
+	// reported carries a broker's list of replicas that have lost their logs.
 	reported struct {
 		unlogged
 		from     id.Node
@@ -70,24 +72,24 @@ type (
 	}
 )
 
-// startRounds begins to look after the cluster, where there is one.
+// startRounds starts the periodic checks, unless the broker has no peers.
 func (c *catalogActor) startRounds() {
 	if c.seams.Peers != nil && !c.moves.began {
 		c.moves.began = true
-		c.later(c.limits.RoundsEvery, c.self, rounds{})
+		c.sendAfter(c.limits.RoundsEvery, c.self, rounds{})
 	}
 }
 
-// rounds looks how the cluster is.
+// rounds runs one periodic check of the cluster.
 func (c *catalogActor) rounds() {
 	if c.halting != nil || c.broken != nil {
 		return
 	}
-	c.later(c.limits.RoundsEvery, c.self, rounds{})
+	c.sendAfter(c.limits.RoundsEvery, c.self, rounds{})
 	switch {
 	case c.own == nil:
 	case c.own.alone.Load():
-		c.follow() // what this broker holds of the catalog may have been removed without a word, before it had heard any of it
+		c.follow() // the local replica may have been removed from the group without learning of it
 	case c.state != nil:
 		c.follower.wanted = false
 	}
@@ -104,14 +106,15 @@ func (c *catalogActor) rounds() {
 }
 
 const (
-	// planShare is which part of the time between two rounds passes before the planner looks at a change.
+	// planShare divides RoundsEvery to give the delay between a change and the planner's run.
 	planShare = 20
-	// planPause is added for each partition: the planner looks at all of them, and takes about a twentieth of that for each.
+	// planPause is added to that delay per partition. The planner visits all partitions, and needs
+	// about a twentieth of it for each.
 	planPause = 100 * time.Microsecond
 )
 
-// planSoon has the planner look before the next round, for something has changed: a broker that has come is enlisted, and the next step of
-// a move begins, without a wait for the round. Many changes in a row have it look once.
+// planSoon runs the planner before the next round, so that a new broker is enlisted, and the next
+// step of a move starts, without delay. A burst of changes causes one run.
 func (c *catalogActor) planSoon() {
 	p := &c.moves
 	if p.soon || !p.began || c.own == nil || !c.own.leading() {
@@ -120,10 +123,11 @@ func (c *catalogActor) planSoon() {
 	p.soon = true
 	_, partitions := c.routing.published.Load().state.Count()
 	pause := c.limits.RoundsEvery/planShare + time.Duration(partitions)*planPause
-	c.later(min(pause, c.limits.RoundsEvery), c.self, planAgain{})
+	c.sendAfter(min(pause, c.limits.RoundsEvery), c.self, planAgain{})
 }
 
-// planAgain is that look. What takes time to decide, such as that a broker is gone for good, is left to the rounds.
+// planAgain runs the planner for planSoon. Only the rounds advance timeouts, such as that for
+// replacing a broker.
 func (c *catalogActor) planAgain() {
 	c.moves.soon = false
 	if c.halting == nil && c.broken == nil && c.state != nil {
@@ -131,8 +135,9 @@ func (c *catalogActor) planAgain() {
 	}
 }
 
-// watchBrokers notes which brokers have come and gone. A broker counts as away while gossip does not have it alive and no link to it is up:
-// either alone may be wrong. For how long is counted in rounds: the clock may be set, and a broker that stood still has seen nobody.
+// watchBrokers tracks how long brokers have been down. A broker counts as down only if gossip does
+// not report it alive and no link to it is up, because either alone may be wrong. Time is counted
+// in rounds: the clock may be set, and a broker that was paused has observed nothing.
 func (c *catalogActor) watchBrokers() {
 	p, view := &c.moves, c.moves.members.View()
 	for _, n := range c.state.NodeIDs() {
@@ -148,11 +153,11 @@ func (c *catalogActor) watchBrokers() {
 	}
 }
 
-// plannerInput is what this broker sees of the cluster now.
+// plannerInput returns this broker's current view of the cluster.
 func (c *catalogActor) plannerInput() *planner.Input {
 	return &planner.Input{
 		State: c.state, View: c.moves.members.View(), Away: c.moves.away, Disks: c.moves.disks, Lost: c.moves.lost,
-		LevelRise: c.moves.levelRise, Linked: c.answering, Leaderless: c.leaderlessWithLostReplicas(),
+		LevelRise: c.moves.levelRise, Linked: c.reachable, Leaderless: c.leaderlessWithLostReplicas(),
 	}
 }
 
@@ -177,23 +182,25 @@ func (c *catalogActor) leaderlessWithLostReplicas() map[id.Partition]bool {
 	return all
 }
 
-// proposeMoves has the planner decide, on the broker that leads the catalog and sees all of it, and proposes what it decides, one
-// command after the other. What the first one changes may make the next one void; then the catalog refuses it.
+// proposeMoves runs the planner if this broker leads the catalog and has reconciled its newest
+// state, and proposes the steps one at a time. If a step invalidates a later one, the catalog
+// rejects that.
 func (c *catalogActor) proposeMoves() {
 	p := &c.moves
-	if len(p.steps) > 0 || !c.own.leading() || c.state.Version != c.routing.fold.Load().Version {
+	if len(p.steps) > 0 || !c.own.leading() || c.state.Version != c.routing.latest.Load().Version {
 		return
 	}
 	if p.steps = p.planner.Next(c.plannerInput()); len(p.steps) > 0 {
-		planOrder{p.steps[0]}.propose(c)
+		planProposal{p.steps[0]}.propose(c)
 	}
 }
 
-// planOrder proposes what the planner decided.
-type planOrder struct{ planner.Step }
+// planProposal proposes one step of the planner.
+type planProposal struct{ planner.Step }
 
-// propose sends a command to the catalog. A feature level is valid only for the catalog that it was decided on: a broker that does not know it may be enlisted in between.
-func (o planOrder) propose(c *catalogActor) {
+// propose sends the command to the catalog. A raise of the feature level is conditional on the
+// catalog's version, because a broker that does not support the level may be enlisted in between.
+func (o planProposal) propose(c *catalogActor) {
 	if _, raises := o.Command.(catalog.Raise); raises {
 		c.proposeAt(c.state.Version, o, o.Command)
 		return
@@ -201,7 +208,7 @@ func (o planOrder) propose(c *catalogActor) {
 	c.propose(o.Command, o)
 }
 
-func (o planOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
+func (o planProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err != nil {
 		c.log.Info("the catalog rejected a planned change; planning again", "plan", o.Why, "reason", err)
 		c.moves.steps = nil
@@ -211,7 +218,7 @@ func (o planOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	c.reconcile()
 	if p := &c.moves; len(p.steps) > 0 {
 		if p.steps = p.steps[1:]; len(p.steps) > 0 && c.own.leading() {
-			planOrder{p.steps[0]}.propose(c)
+			planProposal{p.steps[0]}.propose(c)
 			return
 		}
 		p.steps = nil
@@ -219,18 +226,18 @@ func (o planOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	}
 }
 
-// reportMoved tells the catalog what leaders here have reached.
+// reportMoved tells the catalog which assignments local leaders have reached.
 func (c *catalogActor) reportMoved() {
 	p := &c.moves
 	for _, at := range slices.SortedFunc(maps.Keys(p.reached), comparePartitions) {
 		a, found := c.state.Assignment(at)
 		switch version := p.reached[at]; {
-		case c.halting != nil || p.reporting[at] || found && a.Version < version: // the catalog known here is behind
+		case c.halting != nil || p.reporting[at] || found && a.Version < version: // the local catalog is behind
 		case !found || a.Version > version || !a.Moving():
 			delete(p.reached, at)
 		default:
 			p.reporting[at] = true
-			movedOrder{a.Moved(at)}.propose(c)
+			movedProposal{a.Moved(at)}.propose(c)
 		}
 	}
 }
@@ -239,12 +246,13 @@ func comparePartitions(a, b id.Partition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Number, b.Number))
 }
 
-// movedOrder tells the catalog that an assignment is reached. What fails is tried again with the next round.
-type movedOrder struct{ command catalog.Moved }
+// movedProposal tells the catalog that an assignment is reached. After a failure, the next round
+// retries it.
+type movedProposal struct{ command catalog.Moved }
 
-func (o movedOrder) propose(c *catalogActor) { c.propose(o.command, o) }
+func (o movedProposal) propose(c *catalogActor) { c.propose(o.command, o) }
 
-func (o movedOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
+func (o movedProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
 	delete(c.moves.reporting, o.command.Partition)
 	if err == nil {
 		c.log.Info("partition reassignment completed",
@@ -253,8 +261,8 @@ func (o movedOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
 	c.reconcile()
 }
 
-// reportLostReplicas tells the broker that leads the catalog which replicas here have lost their logs, until the catalog has others in
-// their place.
+// reportLostReplicas tells the catalog's leader which local replicas have lost their logs, until
+// the catalog has replaced them.
 func (c *catalogActor) reportLostReplicas() {
 	p := &c.moves
 	if len(p.forgotten) == 0 || c.state == nil || c.seams.Peers == nil {
@@ -278,8 +286,8 @@ func (c *catalogActor) reportLostReplicas() {
 	}
 }
 
-// noteLostReplicas takes a broker's word for what it has lost, as far as the catalog has that on this broker. It is forgotten with the
-// replicas.
+// noteLostReplicas records a broker's lost replicas, if the catalog assigns them to that broker. It
+// drops the entries of replicas that are no longer assigned.
 func (c *catalogActor) noteLostReplicas(m reported) {
 	if c.state == nil {
 		return

@@ -20,11 +20,11 @@ func (c *testCluster) settled(what string, so func(*catalog.State) bool) {
 	c.t.Helper()
 	c.until(what, func() bool {
 		for _, b := range c.brokers {
-			if b.life == nil {
+			if b.instance == nil {
 				continue
 			}
 			s := b.node.Router().Catalog()
-			if moving(s) || !so(s) || slices.ContainsFunc(s.Doomed, func(d catalog.Doomed) bool { return c.broker(d.Node).life != nil }) {
+			if moving(s) || !so(s) || slices.ContainsFunc(s.Doomed, func(d catalog.Doomed) bool { return c.broker(d.Node).instance != nil }) {
 				return false
 			}
 		}
@@ -90,7 +90,7 @@ func TestClusterGrowsByItself(t *testing.T) {
 	c.leader(p).kill()
 	c.leader(p)
 	for _, b := range c.brokers {
-		if b.life != nil {
+		if b.instance != nil {
 			if a := b.produce(p, "after"); a.Err != nil {
 				t.Fatalf("broker %d: %v", b.id, a.Err)
 			}
@@ -106,7 +106,7 @@ func TestDrainedBrokerHoldsNothing(t *testing.T) {
 	topic := c.create(c.brokers[3], "t", 3, c.brokers[0], c.brokers[1], c.brokers[3])
 	p := id.Partition{Topic: topic.ID, Number: 1}
 	c.brokers[2].produce(p, "a")
-	var done answers[error]
+	var done responses[error]
 	c.brokers[1].node.Router().Drain(catalog.Drain{Node: 4, On: true}, done.take)
 	c.until("drained", func() bool { return len(done.all) > 0 })
 	if err := done.only(t); err != nil {
@@ -139,7 +139,7 @@ func TestDrainNeedsBrokersThatAreThere(t *testing.T) {
 	c := newCluster(t, 4, Limits{})
 	c.create(c.brokers[0], "t", 1, c.brokers[0], c.brokers[1], c.brokers[2])
 	drain := func() error {
-		var done answers[error]
+		var done responses[error]
 		c.brokers[0].node.Router().Drain(catalog.Drain{Node: 3, On: true}, done.take)
 		c.until("answered", func() bool { return len(done.all) > 0 })
 		return done.only(t)
@@ -253,7 +253,7 @@ func TestMoveToABrokerThatDiesIsTakenBack(t *testing.T) {
 	c.brokers[0].produce(p, "before")
 	held := holding(c.brokers[0].node.Router().Catalog(), p)
 	c.split(c.brokers[3], c.leader(p), true) // or it would have arrived by then
-	var done answers[error]
+	var done responses[error]
 	c.brokers[0].node.Router().Assign(catalog.Assign{Partition: p, Nodes: []id.Node{4, 1, 2}, If: catalog.AnyVersion},
 		func(_ *catalog.Topic, err error) { done.take(err) })
 	c.until("assigned", func() bool { return len(done.all) > 0 })
@@ -292,7 +292,7 @@ func TestLeaderWithoutItsBaseHandsOver(t *testing.T) {
 		t.Errorf("problems: %s", problems)
 	}
 	nodes := []id.Node{2, 1, 4}
-	moved := &answers[error]{}
+	moved := &responses[error]{}
 	victim.node.Router().Assign(catalog.Assign{Partition: p, Nodes: nodes, If: catalog.AnyVersion}, func(_ *catalog.Topic, err error) { moved.take(err) })
 	c.settled("moved", func(s *catalog.State) bool { return strings.Contains(holding(s, p), "0004") })
 	if err := moved.only(t); err != nil {

@@ -9,131 +9,137 @@ import (
 	"troupe/partitions/id"
 )
 
-// Refresh completes when Catalog() shows at least what the catalog's leader had applied when this was called: a topic that is
-// not in it then is unknown, and was not only created through another broker a moment ago. The error says that it cannot be
-// told whether the catalog known here is behind: partitions.ErrNotReady, ErrThrottled, or ErrUnavailable where the broker stops.
+// Refresh completes when Catalog() reflects at least what the catalog's leader had applied at the
+// time of the call. A topic that is missing then does not exist, rather than having just been
+// created through another broker. An error means that the local catalog may be stale:
+// partitions.ErrNotReady, ErrThrottled, or ErrUnavailable if the broker is stopping.
 func (r *Router) Refresh(done func(error)) {
-	if r.shared.seams.Peers == nil { // no other broker could know more
+	if r.shared.seams.Peers == nil { // no other broker can have a newer state
 		done(nil)
 		return
 	}
-	r.askCatalog(&refreshOrder{done: done})
+	r.submitToCatalog(&refreshRequest{done: done})
 }
 
-// refreshing is the catalog's actor's part in that: the catalog's leader is asked how far it is, and the answer waited for
-// until this broker is as far.
+// refreshing is the catalog actor's state for Refresh. The actor queries the catalog's leader for
+// its version, and waits until this broker has reached it.
 //
-// Invariants: one question at most is under way; an order waits for a question that began after it, so that those who come
-// meanwhile share the next one. Each is completed in the order they came, unless it is refused.
+// Invariants:
+//   - At most one query is in flight.
+//   - A request uses only a query that started after it, so requests that arrive meanwhile share
+//     the next one.
+//   - Requests succeed in order of arrival.
 type refreshing struct {
-	orders []*refreshOrder // in the order they came
-	asks   bool            // a question is under way
-	timed  bool            // the first of the orders is watched: it waits no longer than ForwardWait
+	requests []*refreshRequest // in order of arrival
+	querying bool              // a query is in flight
+	timed    bool              // a timer limits the first request's wait to ForwardWait
 }
 
-type refreshOrder struct {
+type refreshRequest struct {
 	done    completion[error]
-	since   time.Duration // by the monotonic clock
-	asked   bool          // a question that began after it
-	known   bool          // what that one was answered is in version
+	since   time.Duration // monotonic time of arrival
+	queried bool          // a query has started after it arrived
+	known   bool          // version holds that query's result
 	version id.Offset
 }
 
-func (o *refreshOrder) begin(c *catalogActor) {
+func (o *refreshRequest) begin(c *catalogActor) {
 	o.since = c.seams.Clock.Now().Elapsed
-	c.refresh.orders = append(c.refresh.orders, o)
-	c.askVersion()
+	c.refresh.requests = append(c.refresh.requests, o)
+	c.requestVersion()
 	c.watchRefresh()
 }
 
-func (o *refreshOrder) refuse(err error) {
+func (o *refreshRequest) reject(err error) {
 	o.done.call(err)
 }
 
-// Messages to the catalog's actor while requests wait for its newest state.
+// Messages to the catalog actor while requests wait for its newest state.
 type (
-	// newest: the catalog's leader has answered how far it is.
-	newest struct {
+	// leaderVersion carries the response of the catalog's leader.
+	leaderVersion struct {
 		unlogged
-		answer partitions.OffsetAnswer
+		resp partitions.OffsetAnswer
 	}
-	// outdated: it is time to refuse those that have waited for too long.
-	outdated struct{ unlogged }
+	// refreshTimeout signals that the oldest request may have timed out.
+	refreshTimeout struct{ unlogged }
 )
 
-// askVersion asks the catalog's leader how far it is, for all requests that have no question under way. It answers for a quorum.
-func (c *catalogActor) askVersion() {
+// requestVersion queries the leader's version for all requests that have no query yet. The leader
+// confirms it with a quorum.
+func (c *catalogActor) requestVersion() {
 	r := &c.refresh
-	if n := len(r.orders); r.asks || n == 0 || r.orders[n-1].asked {
+	if n := len(r.requests); r.querying || n == 0 || r.requests[n-1].queried {
 		return
 	}
-	for _, o := range r.orders {
-		o.asked = true
+	for _, o := range r.requests {
+		o.queried = true
 	}
-	r.asks = true
+	r.querying = true
 	s, self := c.shared, c.self
 	c.router.ListOffsets(catalog.Partition(), partitions.ListOffsets{At: partitions.OffsetLatest},
-		func(a partitions.OffsetAnswer) { s.send(self, newest{answer: a}) })
+		func(a partitions.OffsetAnswer) { s.send(self, leaderVersion{resp: a}) })
 }
 
-// takeVersion takes the answer. An error does not name the catalog's leader: the client asked about something else.
+// takeVersion handles the leader's response. It does not wrap an error, which could name the
+// catalog's leader to a client that needs another partition's.
 func (c *catalogActor) takeVersion(a partitions.OffsetAnswer) {
-	c.refresh.asks = false
-	concerned := func(o *refreshOrder) bool { return o.asked && !o.known }
+	c.refresh.querying = false
+	concerned := func(o *refreshRequest) bool { return o.queried && !o.known }
 	if a.Err != nil {
 		c.end(concerned, fmt.Errorf("%w: this broker's copy of the catalog may be stale: %v",
 			partitions.ErrNotReady, a.Err))
 	}
-	for _, o := range c.refresh.orders {
+	for _, o := range c.refresh.requests {
 		if concerned(o) {
 			o.known, o.version = true, a.Offset
 		}
 	}
 	c.refreshed()
-	c.askVersion()
+	c.requestVersion()
 }
 
-// refreshed completes the requests whose version this broker shows by now.
+// refreshed completes the requests whose version this broker has reached.
 func (c *catalogActor) refreshed() {
-	if len(c.refresh.orders) > 0 {
+	if len(c.refresh.requests) > 0 {
 		shown := c.routing.published.Load().state.Version
-		c.end(func(o *refreshOrder) bool { return o.known && o.version <= shown }, nil)
+		c.end(func(o *refreshRequest) bool { return o.known && o.version <= shown }, nil)
 	}
 }
 
-// expire refuses the requests that have waited for too long.
+// expire rejects the requests that have timed out.
 func (c *catalogActor) expire() {
 	c.refresh.timed = false
 	before := c.seams.Clock.Now().Elapsed - c.limits.ForwardWait
-	c.end(func(o *refreshOrder) bool { return o.since <= before },
+	c.end(func(o *refreshRequest) bool { return o.since <= before },
 		fmt.Errorf("%w: this broker's copy of the catalog is stale, or the catalog is not responding",
 			partitions.ErrNotReady))
 	c.watchRefresh()
 }
 
-// watchRefresh sees to it that the first of the orders does not wait for too long.
+// watchRefresh starts the timer for the oldest request, unless it is running.
 func (c *catalogActor) watchRefresh() {
 	r := &c.refresh
-	if r.timed || len(r.orders) == 0 {
+	if r.timed || len(r.requests) == 0 {
 		return
 	}
 	r.timed = true
-	passed := c.seams.Clock.Now().Elapsed - r.orders[0].since
-	c.later(c.limits.ForwardWait-passed, c.self, outdated{})
+	passed := c.seams.Clock.Now().Elapsed - r.requests[0].since
+	c.sendAfter(c.limits.ForwardWait-passed, c.self, refreshTimeout{})
 }
 
-// end completes some of the orders.
-func (c *catalogActor) end(which func(*refreshOrder) bool, why error) {
-	var ended, rest []*refreshOrder
-	for _, o := range c.refresh.orders {
+// end completes the requests that match which.
+func (c *catalogActor) end(which func(*refreshRequest) bool, why error) {
+	var ended, rest []*refreshRequest
+	for _, o := range c.refresh.requests {
 		if which(o) {
 			ended = append(ended, o)
 		} else {
 			rest = append(rest, o)
 		}
 	}
-	c.refresh.orders = rest
+	c.refresh.requests = rest
 	for _, o := range ended {
-		c.safely(func() { o.refuse(why) })
+		c.safely(func() { o.reject(why) })
 	}
 }

@@ -18,9 +18,9 @@ func behind(t *testing.T) (*testCluster, *testBroker, id.Partition) {
 	c := newCluster(t, 2, Limits{})
 	c.hold = func(_, to id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
-		return to == 2 && (kind == frameAnswer && what == askFetch || kind == frameLeaders)
+		return to == 2 && (kind == frameResponse && what == reqFetch || kind == frameLeaders)
 	}
-	var got answers[error]
+	var got responses[error]
 	var topic *catalog.Topic
 	c.brokers[0].node.Router().CreateTopic(catalog.CreateTopic{Name: "orders", Partitions: 1, Placements: [][]id.Node{{1}}},
 		func(t *catalog.Topic, err error) {
@@ -37,8 +37,8 @@ func behind(t *testing.T) (*testCluster, *testBroker, id.Partition) {
 	return c, c.brokers[1], at(topic, 0)
 }
 
-// questions counts the requests of one kind that brokers send to others.
-func (c *testCluster) questions(kind byte) *int {
+// requestCount counts the requests of one kind that brokers send to others.
+func (c *testCluster) requestCount(kind byte) *int {
 	n := 0
 	c.lose = func(_, _ id.Node, frame []byte) bool {
 		if k, what := kindOf(frame); k == frameRequest && what == kind {
@@ -49,8 +49,8 @@ func (c *testCluster) questions(kind byte) *int {
 	return &n
 }
 
-func (b *testBroker) refresh() *answers[error] {
-	a := &answers[error]{}
+func (b *testBroker) refresh() *responses[error] {
+	a := &responses[error]{}
 	b.node.Router().Refresh(a.take)
 	return a
 }
@@ -58,8 +58,8 @@ func (b *testBroker) refresh() *answers[error] {
 // What this broker has not heard of yet is waited for, in the order in which it was asked for.
 func TestUnknownUntilHeard(t *testing.T) {
 	c, b, p := behind(t)
-	asked := c.questions(askOffsets)
-	var sent []*answers[partitions.ProduceAnswer]
+	before := c.requestCount(reqOffsets)
+	var sent []*responses[partitions.ProduceAnswer]
 	for _, v := range []string{"a", "b", "c"} {
 		sent = append(sent, b.send(p, v))
 		c.run()
@@ -78,8 +78,8 @@ func TestUnknownUntilHeard(t *testing.T) {
 	if err := refreshed.only(t); err != nil {
 		t.Error(err)
 	}
-	if *asked != 4 {
-		t.Errorf("%d questions for 4 that came one after the other", *asked)
+	if *before != 4 {
+		t.Errorf("%d questions for 4 that came one after the other", *before)
 	}
 	for i, a := range sent {
 		if got := a.only(t); got.Err != nil || got.Base != id.Offset(i) {
@@ -135,15 +135,15 @@ func TestReallyUnknown(t *testing.T) {
 // says so, in time, and once.
 func TestCatalogOutOfReach(t *testing.T) {
 	for _, l := range []struct {
-		name string
-		lose func(kind, what byte) bool
-		cut  bool
-		most time.Duration
+		name  string
+		lose  func(kind, what byte) bool
+		cut   bool
+		limit time.Duration
 	}{
 		{"no link", nil, true, 0},
-		{"the question is lost", func(kind, what byte) bool { return kind == frameRequest && what == askOffsets }, false, DefaultLimits.ForwardWait},
-		{"the answer is lost", func(kind, what byte) bool { return kind == frameAnswer && what == askOffsets }, false, DefaultLimits.ForwardWait},
-		{"the news is lost", func(kind, what byte) bool { return kind == frameAnswer && what == askFetch }, false, DefaultLimits.ForwardWait},
+		{"the question is lost", func(kind, what byte) bool { return kind == frameRequest && what == reqOffsets }, false, DefaultLimits.ForwardWait},
+		{"the answer is lost", func(kind, what byte) bool { return kind == frameResponse && what == reqOffsets }, false, DefaultLimits.ForwardWait},
+		{"the news is lost", func(kind, what byte) bool { return kind == frameResponse && what == reqFetch }, false, DefaultLimits.ForwardWait},
 	} {
 		t.Run(l.name, func(t *testing.T) {
 			c, b, p := behind(t)
@@ -155,16 +155,16 @@ func TestCatalogOutOfReach(t *testing.T) {
 			}
 			sent, refreshed := b.send(p, "x"), b.refresh()
 			c.run()
-			c.pass(l.most / 2)
+			c.pass(l.limit / 2)
 			late := b.refresh() // shares no question with them
-			c.pass(l.most/2 + 100*time.Millisecond)
+			c.pass(l.limit/2 + 100*time.Millisecond)
 			if a := sent.only(t); !errors.Is(a.Err, partitions.ErrNotReady) || errors.Is(a.Err, partitions.ErrUnknownTopic) {
 				t.Errorf("produce: %v", a.Err)
 			}
 			if err := refreshed.only(t); !errors.Is(err, partitions.ErrNotReady) {
 				t.Errorf("refresh: %v", err)
 			}
-			c.pass(l.most)
+			c.pass(l.limit)
 			if err := late.only(t); !errors.Is(err, partitions.ErrNotReady) {
 				t.Errorf("a later one: %v", err)
 			}
@@ -178,16 +178,16 @@ func TestCatalogOutOfReach(t *testing.T) {
 // Those who come while a question is under way share the next one: its answer may be older than they.
 func TestRefreshesShareQuestions(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
-	b, asked := c.brokers[1], c.questions(askOffsets)
-	c.hold = only(frameAnswer, askOffsets, 1)
-	all := []*answers[error]{b.refresh()}
+	b, before := c.brokers[1], c.requestCount(reqOffsets)
+	c.hold = only(frameResponse, reqOffsets, 1)
+	all := []*responses[error]{b.refresh()}
 	c.run()
 	for range 50 {
 		all = append(all, b.refresh())
 	}
 	c.run()
-	if *asked != 1 {
-		t.Errorf("%d questions at a time", *asked)
+	if *before != 1 {
+		t.Errorf("%d questions at a time", *before)
 	}
 	c.letGo()
 	for i, a := range all {
@@ -195,8 +195,8 @@ func TestRefreshesShareQuestions(t *testing.T) {
 			t.Errorf("%d: %v", i, err)
 		}
 	}
-	if *asked != 2 {
-		t.Errorf("asked %d times, want 2", *asked)
+	if *before != 2 {
+		t.Errorf("asked %d times, want 2", *before)
 	}
 }
 
@@ -231,7 +231,7 @@ func TestRefreshOfABrokerThatStops(t *testing.T) {
 // A broker alone knows all there is.
 func TestRefreshAlone(t *testing.T) {
 	w := newWorld(t)
-	got := &answers[error]{}
+	got := &responses[error]{}
 	w.node.Router().Refresh(got.take)
 	if err := got.only(t); err != nil {
 		t.Fatal(err)

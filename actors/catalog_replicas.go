@@ -13,7 +13,7 @@ import (
 // hostedReplica is a partition that runs on this broker.
 type hostedReplica struct {
 	address *address
-	// settings and assignment are those that the partition was last told.
+	// settings and assignment are those that were last sent to the partition.
 	settings   partitions.Settings
 	assignment id.Offset
 	settled    bool
@@ -23,7 +23,7 @@ type hostedReplica struct {
 // reconcile makes this broker's replicas match the newest state. It looks only at topics that have changed, so its cost does not grow with the number
 // of topics.
 func (c *catalogActor) reconcile() {
-	s := c.routing.fold.Load()
+	s := c.routing.latest.Load()
 	if s == nil || c.state != nil && s.Version <= c.state.Version || c.halting != nil {
 		return
 	}
@@ -33,21 +33,21 @@ func (c *catalogActor) reconcile() {
 	}
 	c.state = s
 	var unwanted []id.Replica
-	news := true // all changes are new topics
+	onlyCreated := true // all changes are new topics
 	for topic := range sorted.Differing(before, s.Topics) {
 		was := before.At(topic)
-		news = news && was == nil && before.Len() > 0
+		onlyCreated = onlyCreated && was == nil && before.Len() > 0
 		unwanted = append(unwanted, c.hostTopic(was, s.Topics.At(topic))...)
 	}
-	if own, _ := s.Assignment(catalog.Partition()); c.own != nil && !slices.Contains(c.here(own), c.own.replica) {
-		unwanted = append(unwanted, c.own.replica) // it may have run before this state, or any, named it
+	if own, _ := s.Assignment(catalog.Partition()); c.own != nil && !slices.Contains(c.localReplicas(own), c.own.replica) {
+		unwanted = append(unwanted, c.own.replica) // it may have started before any state listed it
 	}
 	slices.Sort(unwanted)
 	for _, r := range slices.Compact(unwanted) {
 		c.stopReplica(r)
 	}
 	c.publish(s)
-	if !news {
+	if !onlyCreated {
 		c.lookForStrays()
 		c.planSoon()
 	}
@@ -58,8 +58,8 @@ func (c *catalogActor) reconcile() {
 	c.eraseDoomed()
 }
 
-// hostTopic starts and configures the replicas of a topic that belong here, and returns those that no longer do. was is nil for a new topic, now for
-// a deleted one.
+// hostTopic starts and configures the replicas of a topic that belong here, and returns those that
+// no longer do. was is nil for a new topic, and now is nil for a deleted one.
 func (c *catalogActor) hostTopic(was, now *catalog.Topic) (unwanted []id.Replica) {
 	if was == nil {
 		was = &catalog.Topic{}
@@ -72,7 +72,7 @@ func (c *catalogActor) hostTopic(was, now *catalog.Topic) (unwanted []id.Replica
 		if n < len(was.Partitions) && !altered && sameReplicas(was.Partitions[n], a) {
 			continue
 		}
-		for _, r := range c.here(a) {
+		for _, r := range c.localReplicas(a) {
 			c.ensureReplica(now, int32(n), r)
 		}
 	}
@@ -82,9 +82,9 @@ func (c *catalogActor) hostTopic(was, now *catalog.Topic) (unwanted []id.Replica
 			if sameReplicas(a, now.Partitions[n]) {
 				continue
 			}
-			kept = c.here(now.Partitions[n])
+			kept = c.localReplicas(now.Partitions[n])
 		}
-		for _, r := range c.here(a) {
+		for _, r := range c.localReplicas(a) {
 			if !slices.Contains(kept, r) {
 				unwanted = append(unwanted, r)
 			}
@@ -93,14 +93,16 @@ func (c *catalogActor) hostTopic(was, now *catalog.Topic) (unwanted []id.Replica
 	return unwanted
 }
 
-// sameReplicas tells whether an assignment names the same replicas as before. Within one version only the list of leaving replicas changes, and it only
-// gets shorter, so its length is enough.
+// sameReplicas reports whether an assignment has the same replicas as before. Within one version
+// only the list of leaving replicas changes, and it only shrinks, so comparing its length is
+// enough.
 func sameReplicas(was, now catalog.Assignment) bool {
 	return was.Version == now.Version && len(was.Leaving) == len(now.Leaving)
 }
 
-// here returns the replicas of an assignment that run on this broker. It leaves out one whose log is lost. Its bytes stay until the catalog dooms it.
-func (c *catalogActor) here(a catalog.Assignment) (replicas []id.Replica) {
+// localReplicas returns the replicas of an assignment that run on this broker. It omits one whose
+// log is lost; its files stay until the catalog dooms it.
+func (c *catalogActor) localReplicas(a catalog.Assignment) (replicas []id.Replica) {
 	for _, all := range [...][]partitions.Placed{a.Replicas, a.Leaving} {
 		for _, r := range all {
 			if r.Node == c.shared.node && !slices.Contains(a.Ruined, r.Replica) {
@@ -121,7 +123,7 @@ func (c *catalogActor) startSuccessors(at id.Partition) {
 	if t == nil || int(at.Number) >= len(t.Partitions) {
 		return
 	}
-	for _, r := range c.here(t.Partitions[at.Number]) {
+	for _, r := range c.localReplicas(t.Partitions[at.Number]) {
 		c.ensureReplica(t, at.Number, r)
 	}
 	if len(c.routes.edits) > 0 {
@@ -129,14 +131,15 @@ func (c *catalogActor) startSuccessors(at id.Partition) {
 	}
 }
 
-// ensureReplica starts a replica if it does not run yet, and tells it the catalog's settings and assignment.
+// ensureReplica starts a replica if it is not running, and sends it the catalog's settings and
+// assignment.
 func (c *catalogActor) ensureReplica(t *catalog.Topic, number int32, replica id.Replica) {
 	switch known := c.hosted[replica]; {
 	case known != nil && !known.leaving:
 		c.configure(known, t, number)
 	case known != nil:
 	case t.ID == catalog.TopicID && c.own == nil:
-		c.holdCatalog(replica, t.Partitions[number].Founders)
+		c.hostCatalog(replica, t.Partitions[number].Founders)
 		c.configure(c.hosted[replica], t, number)
 	case t.ID != catalog.TopicID && c.hosted[t.Partitions[number].Inherits(replica)] == nil: // otherwise it starts when that one has ended
 		c.startReplica(t, number, replica)
@@ -147,18 +150,19 @@ func (c *catalogActor) ensureReplica(t *catalog.Topic, number int32, replica id.
 func (c *catalogActor) startReplica(t *catalog.Topic, number int32, replica id.Replica) {
 	at, a := id.Partition{Topic: t.ID, Number: number}, t.Partitions[number]
 	p := &replicaSpec{
-		address: newAddress(c.shared, c.node, at, replica), founders: a.Founders, fold: foldOf(t.ID, &c.limits),
-		settings: t.Effective(), assignment: assignmentOf(a), limits: c.limit, survivor: a.Inherits(replica), create: true,
+		address: newAddress(c.shared, c.node, at, replica), founders: a.Founders, newStateMachine: stateMachineOf(t.ID, &c.limits),
+		settings: t.Effective(), assignment: assignmentOf(a), limits: c.replicaLimits, survivor: a.Inherits(replica), create: true,
 	}
 	c.hosted[replica] = &hostedReplica{address: p.address, settings: p.settings, assignment: a.Version}
 	c.routes.set(at, p.address)
-	c.send(c.node, spawnOrder{partition: newPartition(c.shared, p, c.self)})
+	c.send(c.node, spawnRequest{partition: newPartition(c.shared, p, c.self)})
 }
 
-// foldOf returns the maker of a topic's state machine; nil for clients' topics. The catalog's own is made by its actor.
-func foldOf(topic id.TopicID, limits *Limits) func() partitions.StateMachine {
+// stateMachineOf returns the constructor of a topic's state machine, or nil for user topics. The
+// catalog actor creates the catalog's own.
+func stateMachineOf(topic id.TopicID, limits *Limits) func() partitions.StateMachine {
 	if row := coordinatorTopicOf(topic); row != nil {
-		return func() partitions.StateMachine { return row.newFold(limits) }
+		return func() partitions.StateMachine { return row.newStateMachine(limits) }
 	}
 	return nil
 }
@@ -167,29 +171,30 @@ func assignmentOf(a catalog.Assignment) partitions.Assignment {
 	return partitions.Assignment{Version: a.Version, Replicas: a.Replicas}
 }
 
-// configure tells a partition its topic's settings and its assignment, if they have changed.
+// configure sends a partition its topic's settings and its assignment, if they have changed.
 func (c *catalogActor) configure(t *hostedReplica, topic *catalog.Topic, number int32) {
 	settings, a := topic.Effective(), topic.Partitions[number]
 	if t.settings == settings && t.assignment == a.Version {
 		return
 	}
 	t.settings, t.assignment = settings, a.Version
-	c.send(c.node, configureOrder{address: t.address, configure: configure{settings: settings, assignment: assignmentOf(a)}})
+	c.send(c.node, configureRequest{address: t.address, configure: configure{settings: settings, assignment: assignmentOf(a)}})
 }
 
-// stopReplica ends a replica that no longer belongs here. Its bytes are deleted only if the catalog has doomed this very replica.
+// stopReplica stops a replica that no longer belongs here. Its files are deleted only if the
+// catalog has doomed this exact replica.
 func (c *catalogActor) stopReplica(replica id.Replica) {
 	t := c.hosted[replica]
 	if replica >= c.state.NextReplica {
 		return // the state is older than the replica
 	}
 	if t == nil || t.leaving || t.address == c.own && c.state.Topics.At(catalog.TopicID) == nil {
-		return // it never began; or before the cluster's first command nobody is in the catalog, its own partition neither
+		return // it is not running, or the cluster is not bootstrapped and the catalog does not list its own partition yet
 	}
 	t.leaving = true
 	c.routes.unset(t.address)
 	_, doomed := slices.BinarySearchFunc(c.state.Doomed, replica, func(d catalog.Doomed, r id.Replica) int { return cmp.Compare(d.Replica, r) })
-	c.send(c.node, leaveOrder{address: t.address, leave: leave{remove: doomed}})
+	c.send(c.node, leaveRequest{address: t.address, leave: leave{remove: doomed}})
 	c.complete(t.address.partition.Topic)
 	if t.address == c.own {
 		c.own = nil
@@ -197,7 +202,7 @@ func (c *catalogActor) stopReplica(replica id.Replica) {
 	}
 }
 
-// publish shows the router the state and the present table.
+// publish makes the state and the current table visible to the router.
 func (c *catalogActor) publish(s *catalog.State) {
 	c.routing.published.Store(newRoutingView(s, c.routes.publish()))
 }

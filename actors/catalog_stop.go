@@ -7,14 +7,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// gone tells the catalog's actor that a partition has ended; erased, that its bytes are deleted.
+// gone notifies the catalog actor that a partition has ended. erased is set if its files were
+// deleted.
 type gone struct {
 	unlogged
 	address *address
 	erased  bool
 }
 
-// replicaGone takes a partition's report that it has ended.
+// replicaGone handles a partition's report that it has ended.
 func (c *catalogActor) replicaGone(m gone) {
 	replica := m.address.replica
 	leaving := c.hosted[replica] != nil && c.hosted[replica].leaving
@@ -25,40 +26,41 @@ func (c *catalogActor) replicaGone(m gone) {
 			c.erasing[replica] = true
 			c.replicaErased(replica, nil)
 		} else {
-			c.later(c.limits.RestartDelayMost, c.self, retry{})
+			c.sendAfter(c.limits.RestartDelayMost, c.self, retry{})
 			c.eraseDoomed()
 		}
 		c.startSuccessors(m.address.partition)
 	}
-	c.ready() // what has left is not waited for
+	c.ready() // the start no longer waits for this replica
 	c.finish()
 }
 
-// yielded tells the catalog's actor that a partition leads nothing any more, or nothing that others could lead.
+// yielded notifies the catalog actor that a partition no longer leads, or has no replica to
+// transfer leadership to.
 type yielded struct {
 	unlogged
 	address *address
 }
 
-// yield has every partition hand over what it leads here.
+// yield asks every partition to transfer its leadership.
 func (c *catalogActor) yield(done func()) {
-	if c.yields != nil || c.halting != nil {
+	if c.onYielded != nil || c.halting != nil {
 		c.safely(done)
 		return
 	}
-	c.yields, c.yielding = done, map[id.Replica]bool{}
+	c.onYielded, c.yielding = done, map[id.Replica]bool{}
 	for _, r := range slices.Sorted(maps.Keys(c.hosted)) {
 		c.yielding[r] = true
-		c.send(c.node, yieldOrder{address: c.hosted[r].address})
+		c.send(c.node, yieldRequest{address: c.hosted[r].address})
 	}
 	c.yielded(0)
 }
 
-// yielded notes that a replica leads nothing any more.
+// yielded records that a replica has finished yielding.
 func (c *catalogActor) yielded(r id.Replica) {
 	delete(c.yielding, r)
-	if done := c.yields; done != nil && (len(c.yielding) == 0 || c.halting != nil) {
-		c.yields = nil
+	if done := c.onYielded; done != nil && (len(c.yielding) == 0 || c.halting != nil) {
+		c.onYielded = nil
 		c.safely(done)
 	}
 }
@@ -71,14 +73,14 @@ func (c *catalogActor) halt(done func()) {
 	c.halting = done
 	c.yielded(0)
 	c.completeStart(errStopped)
-	c.refuseAll()
+	c.rejectAll()
 	for _, r := range slices.Sorted(maps.Keys(c.hosted)) {
-		c.send(c.node, leaveOrder{address: c.hosted[r].address})
+		c.send(c.node, leaveRequest{address: c.hosted[r].address})
 	}
 	c.finish()
 }
 
-// finish ends a stopping broker's tree once nothing of it runs.
+// finish stops the actor tree of a stopping broker once no partition or erasure is running.
 func (c *catalogActor) finish() {
 	if c.halting == nil || len(c.hosted) > 0 || c.erasures > 0 {
 		return

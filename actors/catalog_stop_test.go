@@ -32,7 +32,7 @@ func (w *testWorld) stop() {
 
 func (w *testWorld) delete(t id.TopicID) {
 	w.t.Helper()
-	var got answers[error]
+	var got responses[error]
 	w.node.Router().DeleteTopic(t, got.take)
 	w.run()
 	if err := got.only(w.t); err != nil {
@@ -43,11 +43,11 @@ func (w *testWorld) delete(t id.TopicID) {
 func TestDeleteWhileRequestsAreInFlight(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 2)
-	parked := &answers[partitions.FetchAnswer]{}
+	parked := &responses[partitions.FetchAnswer]{}
 	w.node.Router().Fetch(at(topic, 0), partitions.Fetch{MaxBytes: 1, Until: w.in(time.Minute)}, parked.take)
 	w.run()
 	w.holding = true
-	var deleted answers[error]
+	var deleted responses[error]
 	w.node.Router().DeleteTopic(topic.ID, deleted.take)
 	w.run()
 	w.jobs[0]() // the catalog's write
@@ -105,7 +105,7 @@ func TestBytesOfDeletedTopicsGoEventually(t *testing.T) {
 func TestReplicasThatWereNeverMadeAreForgotten(t *testing.T) {
 	w := newWorld(t)
 	w.disk.onCreate = func(id.Replica) error { return errDisk }
-	created := &answers[*catalog.Topic]{}
+	created := &responses[*catalog.Topic]{}
 	w.node.Router().CreateTopic(catalog.CreateTopic{Name: "orders", Partitions: 2}, func(t *catalog.Topic, _ error) { created.take(t) })
 	w.pass(DefaultLimits.CreateWait + time.Second)
 	w.delete(created.only(t).ID)
@@ -119,7 +119,7 @@ func TestStopFinishesWhatIsUnderWay(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)
 	w.produce(at(topic, 0), "a")
-	parked := &answers[partitions.FetchAnswer]{}
+	parked := &responses[partitions.FetchAnswer]{}
 	w.node.Router().Fetch(at(topic, 0), partitions.Fetch{Offset: 1, MaxBytes: 1, Until: w.in(time.Minute)}, parked.take)
 	w.holding = true
 	flying := w.send(at(topic, 0), "b")
@@ -148,7 +148,7 @@ func TestStopFinishesWhatIsUnderWay(t *testing.T) {
 		t.Fatalf("stopped %d times, open %d, %d checkpoints, the last at offset %d", stopped, m.open, m.checkpoints,
 			m.checkpoint.NextOffset)
 	}
-	var got answers[error]
+	var got responses[error]
 	w.node.Router().InitProducer(func(_ id.Producer, _ int16, err error) { got.take(err) })
 	w.run()
 	if err := got.only(t); !errors.Is(err, partitions.ErrUnavailable) {
@@ -192,7 +192,7 @@ func TestStopWhileOpening(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.node = n
-	var ready answers[error]
+	var ready responses[error]
 	if err := n.Start(ready.take); err != nil {
 		t.Fatal(err)
 	}
@@ -220,7 +220,7 @@ func TestYield(t *testing.T) {
 		c.leader(at(topic, n))
 	}
 	yields := c.brokers[0]
-	var done answers[bool]
+	var done responses[bool]
 	yields.node.Yield(func() { done.take(true) })
 	c.until("yielded", func() bool { return len(done.all) == 1 })
 	for n := range int32(6) {

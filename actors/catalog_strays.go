@@ -9,11 +9,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// mostStrays bounds the replicas that are named.
-const mostStrays = 8
+// maxStrays limits how many replicas the message lists.
+const maxStrays = 8
 
-// lookForStrays shows operators which replicas this broker holds that a recovered catalog does not know: what made them is lost with
-// the majority that decided it. They are not run, and not deleted. While no catalog was ever recovered there are none.
+// lookForStrays reports local replicas that a recovered catalog does not list, because the commands
+// that created them were lost with the catalog's majority. They are neither run nor deleted. There
+// are none unless the catalog has been recovered.
 func (c *catalogActor) lookForStrays() {
 	if c.epoch == 0 {
 		return
@@ -36,8 +37,8 @@ func (c *catalogActor) lookForStrays() {
 	}
 	var names []string
 	for _, r := range slices.Sorted(maps.Keys(held)) {
-		if len(names) == mostStrays {
-			names = append(names, fmt.Sprintf("%d more", len(held)-mostStrays))
+		if len(names) == maxStrays {
+			names = append(names, fmt.Sprintf("%d more", len(held)-maxStrays))
 			break
 		}
 		names = append(names, fmt.Sprintf("replica %d of %v", uint64(r), held[r]))

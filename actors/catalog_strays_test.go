@@ -13,14 +13,14 @@ import (
 // TestStraysAreShown: what a recovered catalog does not know is named, unless it only has not heard of it yet, or it is on its way
 // out.
 func TestStraysAreShown(t *testing.T) {
-	fold, disk := catalog.NewStateMachine(), newMemoryDisk()
+	machine, disk := catalog.NewStateMachine(), newMemoryDisk()
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 0xc, Node: 7}, catalog.CreateTopic{Name: "known", Partitions: 1, Placements: [][]id.Node{{7}}},
 		catalog.CreateTopic{Name: "deleted", Partitions: 1, Placements: [][]id.Node{{7}}}, catalog.DeleteTopic{Topic: catalog.FirstUserTopic + 1},
 	} {
-		fold.Apply(id.Offset(i), catalog.Batch(c, 1))
+		machine.Apply(id.Offset(i), catalog.Batch(c, 1))
 	}
-	state := *fold.State()
+	state := *machine.State()
 	state.NextReplica = 1000
 	hold := func(topic id.TopicID, replicas ...id.Replica) {
 		for _, r := range replicas {

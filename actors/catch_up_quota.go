@@ -6,29 +6,32 @@ import (
 	"time"
 )
 
-// catchUpQuota bounds how much all that this broker leads may read, in one tick, for followers that have fallen behind
-// what is in memory. A broker that comes back would otherwise be sent everything at once, on the disks, processors and links
-// that whoever writes meanwhile waits for: producers' 99th percentile was measured at thirteen times its usual.
+// catchUpQuota limits how much this broker's leaders read from disk per tick for lagging followers.
+// Without it, a returning broker would be sent everything at once, competing with producers for
+// disk, CPU and network: their p99 latency was measured at thirteen times its usual value.
 //
-// While anybody writes here that is a rate, but at least four times what is written: two followers and a new replica of the same
-// partition may be behind at once, and each must come closer. When nobody has written for a few seconds there is no bound.
+// While producers are writing, the limit is a fixed rate, but at least four times the write rate:
+// two followers and a new replica of one partition may lag at once, and each must gain ground.
+// After a few seconds without writes there is no limit.
 //
-// It implements partitions.Pace: partitions spend at the same time.
+// It implements partitions.Pace, and partitions use it concurrently.
 type catchUpQuota struct {
-	tickBytes int64        // of a tick, while somebody writes
-	left      atomic.Int64 // of the present tick; below zero it is owed by the next
+	tickBytes int64        // the limit per tick while producers are writing
+	left      atomic.Int64 // in the current tick; a deficit carries over to the next
 	spent     atomic.Int64 // since the last tick
-	withheld  atomic.Int64 // times that nothing was allowed, since the last tick
+	withheld  atomic.Int64 // reads denied since the last tick
 	wrote     atomic.Int64 // since the last tick, by producers
 
-	// lately is the most that was written in one tick, an eighth less with each tick since. The ticker's.
-	lately int64
+	// recent is the max bytes written in one tick, decaying by an eighth per tick. Only the ticker
+	// uses it.
+	recent int64
 }
 
 const (
-	// readBytesMost is the most that one read may take while somebody writes: the partition does nothing else meanwhile.
-	readBytesMost = 256 << 10
-	// readFactor is how many times what is written may be read.
+	// maxReadBytes limits one read while producers are writing, because the partition does nothing
+	// else meanwhile.
+	maxReadBytes = 256 << 10
+	// readFactor is the multiple of the write rate that may always be read.
 	readFactor = 4
 )
 
@@ -45,7 +48,7 @@ func (p *catchUpQuota) Allowance() int {
 	case left == math.MaxInt64:
 		return math.MaxInt
 	default:
-		return int(min(left, readBytesMost))
+		return int(min(left, maxReadBytes))
 	}
 }
 
@@ -57,22 +60,23 @@ func (p *catchUpQuota) Spend(bytes int, urgent bool) {
 	}
 }
 
-// written tells that producers had so many bytes appended.
+// written records bytes that producers have appended.
 func (p *catchUpQuota) written(bytes int64) {
 	if bytes > 0 {
 		p.wrote.Add(bytes)
 	}
 }
 
-// somebodyWrites tells whether producers do, or have in the last few seconds. The ticker's.
-func (p *catchUpQuota) somebodyWrites() bool { return p.lately > 0 }
+// hasWrites reports whether producers have written in the last few seconds. Only the ticker may
+// call it.
+func (p *catchUpQuota) hasWrites() bool { return p.recent > 0 }
 
-// tick begins the next tick, and returns how much was read in the last one, and how often none was allowed. What is spent at
-// this very moment may count for neither.
+// tick starts the next tick. It returns the bytes read and the reads denied in the last one. A
+// concurrent Spend may be charged to neither tick.
 func (p *catchUpQuota) tick() (spent, withheld int64) {
 	left := int64(math.MaxInt64)
-	if p.lately = max(p.wrote.Swap(0), p.lately-(p.lately+7)/8); p.lately > 0 {
-		left = min(p.left.Load(), 0) + max(p.tickBytes, readFactor*p.lately)
+	if p.recent = max(p.wrote.Swap(0), p.recent-(p.recent+7)/8); p.recent > 0 {
+		left = min(p.left.Load(), 0) + max(p.tickBytes, readFactor*p.recent)
 	}
 	p.left.Store(left)
 	return p.spent.Swap(0), p.withheld.Swap(0)

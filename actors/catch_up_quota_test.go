@@ -42,7 +42,7 @@ func TestPace(t *testing.T) {
 	}
 	p.written(1 << 20)
 	p.tick()
-	if n := p.Allowance(); n != readBytesMost {
+	if n := p.Allowance(); n != maxReadBytes {
 		t.Errorf("%d bytes are allowed at once", n)
 	}
 	if n := p.spendAll(); n != 4<<20 {

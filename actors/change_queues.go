@@ -13,22 +13,22 @@ func (r *Router) ChangeQueues(c catalog.QueueCommand, done func(error)) {
 		done(err)
 		return
 	}
-	r.askCatalog(&queueOrder{command: c, done: done})
+	r.submitToCatalog(&queueChangeRequest{command: c, done: done})
 }
 
-type queueOrder struct {
+type queueChangeRequest struct {
 	command catalog.QueueCommand
 	done    completion[error]
 }
 
-func (o *queueOrder) begin(c *catalogActor) { c.propose(o.command, o) }
+func (o *queueChangeRequest) begin(c *catalogActor) { c.propose(o.command, o) }
 
-func (o *queueOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
+func (o *queueChangeRequest) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err == nil {
 		c.log.Info("queues changed", "change", o.command.String())
 	}
 	c.reconcile()
-	o.refuse(err)
+	o.reject(err)
 }
 
-func (o *queueOrder) refuse(err error) { o.done.call(err) }
+func (o *queueChangeRequest) reject(err error) { o.done.call(err) }

@@ -7,9 +7,12 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// ChangeSecurity proposes other users or rules. It completes when this broker's Catalog shows them. Errors: those of the command's Validate,
-// catalog.ErrUnknownUser, ErrTooManyUsers, ErrTooManyRules, and those of a produce to the catalog's partition; catalog.ErrLevel, with the
-// brokers to upgrade, where some do not know users yet.
+// ChangeSecurity proposes a change of users or ACLs. It completes when this broker's Catalog
+// reflects it.
+//
+// Errors: those of the command's Validate, catalog.ErrUnknownUser, ErrTooManyUsers,
+// ErrTooManyRules, those of a produce to the catalog's partition, and catalog.ErrLevel, with the
+// brokers to upgrade, if some do not support the command yet.
 func (r *Router) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 	state, err := r.Catalog(), c.Validate()
 	switch {
@@ -35,25 +38,25 @@ func (r *Router) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 		done(err)
 		return
 	}
-	r.askCatalog(&securityOrder{command: c, done: done})
+	r.submitToCatalog(&securityRequest{command: c, done: done})
 }
 
-// securityOrder is a command about users or rules.
-type securityOrder struct {
+// securityRequest is a command about users or ACLs.
+type securityRequest struct {
 	command catalog.SecurityCommand
 	done    completion[error]
 }
 
-func (o *securityOrder) begin(c *catalogActor) { c.propose(o.command, o) }
+func (o *securityRequest) begin(c *catalogActor) { c.propose(o.command, o) }
 
-func (o *securityOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
+func (o *securityRequest) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err == nil {
 		c.log.Info("users or ACLs changed", "change", o.command.String())
 	}
 	c.reconcile() // publishes the change, which callers read from Router.Catalog on completion
-	o.refuse(err)
+	o.reject(err)
 }
 
-func (o *securityOrder) refuse(err error) {
+func (o *securityRequest) reject(err error) {
 	o.done.call(err)
 }

@@ -27,7 +27,7 @@ func newChaos(t *testing.T, seed uint64) *chaos {
 	c := &chaos{testWorld: newWorld(t), Rand: rand.New(rand.NewPCG(seed, 1))}
 	c.topics = []*catalog.Topic{c.create("a", 2), c.create("b", 2)}
 	for range 300 {
-		c.ask()
+		c.submit()
 		c.step()
 	}
 	done := c.expect()
@@ -49,7 +49,7 @@ func (c *chaos) expect() func(kind string, err error) {
 	}
 }
 
-func (c *chaos) ask() {
+func (c *chaos) submit() {
 	r, p, done := c.node.Router(), at(c.topics[c.IntN(len(c.topics))], int32(c.IntN(3))), c.expect()
 	switch c.IntN(12) {
 	case 0, 1, 2, 3:

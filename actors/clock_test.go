@@ -50,7 +50,7 @@ func TestSearchByAppendTimeAfterAClockJump(t *testing.T) {
 	c.pass(time.Second)
 	req := partitions.ListOffsets{At: partitions.OffsetAppended, Time: near.node.Router().Now().Time}
 	near.produce(p, "new")
-	var a answers[partitions.OffsetAnswer]
+	var a responses[partitions.OffsetAnswer]
 	near.node.Router().ListOffsets(p, req, a.take)
 	c.run()
 	if got := a.only(t); got.Err != nil || got.Offset != 1 {
@@ -67,7 +67,7 @@ func TestRefreshUnderAWrongClock(t *testing.T) {
 	b.skew = -day
 	second := b.refresh()
 	c.pass(DefaultLimits.ForwardWait + 100*time.Millisecond)
-	for _, a := range []*answers[error]{first, second} {
+	for _, a := range []*responses[error]{first, second} {
 		if err := a.only(t); !errors.Is(err, partitions.ErrNotReady) {
 			t.Errorf("%v", err)
 		}

@@ -20,9 +20,9 @@ func TestClusterChaos(t *testing.T) {
 }
 
 type chaosSend struct {
-	value string
-	life  *testLife // of the broker that was asked
-	got   answers[partitions.ProduceAnswer]
+	value    string
+	instance *testInstance // of the broker that was asked
+	got      responses[partitions.ProduceAnswer]
 }
 
 func clusterChaos(t *testing.T, r *rand.Rand) {
@@ -34,7 +34,7 @@ func clusterChaos(t *testing.T, r *rand.Rand) {
 	c.lose = func(id.Node, id.Node, []byte) bool { return r.IntN(200) == 0 }
 	up := func() (all []*testBroker) {
 		for _, b := range c.brokers {
-			if b.life != nil {
+			if b.instance != nil {
 				all = append(all, b)
 			}
 		}
@@ -48,7 +48,7 @@ func clusterChaos(t *testing.T, r *rand.Rand) {
 			b.kill()
 		case n < 6:
 			for _, dead := range c.brokers {
-				if dead.life == nil {
+				if dead.instance == nil {
 					dead.start()
 					break
 				}
@@ -58,7 +58,7 @@ func clusterChaos(t *testing.T, r *rand.Rand) {
 				c.split(b, other, r.IntN(2) == 0)
 			}
 		case n < 70:
-			s := &chaosSend{value: fmt.Sprint("v", len(sent)), life: b.life}
+			s := &chaosSend{value: fmt.Sprint("v", len(sent)), instance: b.instance}
 			sent = append(sent, s)
 			q := partitions.Produce{Batch: testBatch(c.now, s.value), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
 			b.node.Router().Produce(p, q, s.got.take)
@@ -67,7 +67,7 @@ func clusterChaos(t *testing.T, r *rand.Rand) {
 	}
 	c.lose, c.cut = nil, map[[2]id.Node]bool{}
 	for _, b := range c.brokers {
-		if b.life == nil {
+		if b.instance == nil {
 			b.start()
 		}
 	}
@@ -100,7 +100,7 @@ func (c *testCluster) compare(p id.Partition, sent []*chaosSend) {
 		n := times[s.value]
 		switch {
 		case len(s.got.all) == 0:
-			if !s.life.over {
+			if !s.instance.over {
 				c.t.Errorf("%s was never answered, and the broker that was asked lives", s.value)
 			}
 		case len(s.got.all) > 1:

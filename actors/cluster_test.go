@@ -31,12 +31,12 @@ type testCluster struct {
 
 // testBroker is one data directory and its lives.
 type testBroker struct {
-	cluster *testCluster
-	id      id.Node
-	disk    *memoryDisk
-	lives   uint64
-	skew    id.Timestamp // of its wall clock
-	life    *testLife    // nil while it is down
+	cluster  *testCluster
+	id       id.Node
+	disk     *memoryDisk
+	lives    uint64
+	skew     id.Timestamp  // of its wall clock
+	instance *testInstance // nil while it is down
 	// program is the highest feature level that its program knows; 0: the newest, and it tells the others none.
 	program id.Level
 	holds   bool // cluster.hold_feature_level
@@ -45,42 +45,42 @@ type testBroker struct {
 	ready   []error
 }
 
-// testLife is the world of one life: when it is over nothing of it runs any more.
-type testLife struct {
+// testInstance is the world of one life: when it is over nothing of it runs any more.
+type testInstance struct {
 	*testBroker
 	over bool
 }
 
-func (l *testLife) Now() partitions.Moment {
+func (l *testInstance) Now() partitions.Moment {
 	now := l.cluster.Now()
 	now.Time += l.skew
 	return now
 }
 
-func (l *testLife) After(d time.Duration, f func()) func() {
+func (l *testInstance) After(d time.Duration, f func()) func() {
 	return l.cluster.After(d, func() { l.ifAlive(f) })
 }
 
-func (l *testLife) ifAlive(f func()) {
+func (l *testInstance) ifAlive(f func()) {
 	if !l.over {
 		f()
 	}
 }
 
-func (l *testLife) Run(kind Work, job func()) { l.cluster.Run(kind, func() { l.ifAlive(job) }) }
+func (l *testInstance) Run(kind Work, job func()) { l.cluster.Run(kind, func() { l.ifAlive(job) }) }
 
-func (l *testLife) Schedule(f func()) { l.cluster.Schedule(func() { l.ifAlive(f) }) }
+func (l *testInstance) Schedule(f func()) { l.cluster.Schedule(func() { l.ifAlive(f) }) }
 
-func (l *testLife) Throughput() int { return 1 << 30 }
+func (l *testInstance) Throughput() int { return 1 << 30 }
 
 // Send delivers a copy, and spoils what it was given: nobody may look at a frame after it was sent.
-func (l *testLife) Send(to id.Node, frame []byte) bool {
+func (l *testInstance) Send(to id.Node, frame []byte) bool {
 	c, from := l.cluster, l.id
 	if len(frame) > MaxFrameBytes {
 		c.t.Errorf("a frame of %d bytes", len(frame))
 	}
 	other := c.broker(to)
-	if other == nil || other.life == nil || c.cut[[2]id.Node{from, to}] {
+	if other == nil || other.instance == nil || c.cut[[2]id.Node{from, to}] {
 		return false
 	}
 	copied := slices.Clone(frame)
@@ -91,8 +91,8 @@ func (l *testLife) Send(to id.Node, frame []byte) bool {
 	if c.lose != nil && c.lose(from, to, copied) {
 		return true
 	}
-	life := other.life
-	deliver := func() { life.ifAlive(func() { other.node.Receive(from, copied) }) }
+	instance := other.instance
+	deliver := func() { instance.ifAlive(func() { other.node.Receive(from, copied) }) }
 	switch {
 	case c.hold != nil && c.hold(from, to, copied):
 		c.held = append(c.held, deliver)
@@ -105,14 +105,14 @@ func (l *testLife) Send(to id.Node, frame []byte) bool {
 }
 
 // Queued implements QueuedPeers.
-func (l *testLife) Queued(to id.Node) int { return l.cluster.queued[[2]id.Node{l.id, to}] }
+func (l *testInstance) Queued(to id.Node) int { return l.cluster.queued[[2]id.Node{l.id, to}] }
 
 // View implements membership.Feed: everybody knows who is up.
 func (c *testCluster) View() *membership.View {
 	var all []membership.Member
 	for _, b := range c.brokers {
 		all = append(all, membership.Member{
-			Node: b.id, Incarnation: b.lives, Gateway: fmt.Sprintf("broker-%d:1", b.id), Peer: fmt.Sprintf("broker-%d:2", b.id), Alive: b.life != nil || c.late, Catalog: b.id == c.brokers[0].id,
+			Node: b.id, Incarnation: b.lives, Gateway: fmt.Sprintf("broker-%d:1", b.id), Peer: fmt.Sprintf("broker-%d:2", b.id), Alive: b.instance != nil || c.late, Catalog: b.id == c.brokers[0].id,
 			Level: b.program, HoldsLevel: b.holds,
 		})
 	}
@@ -164,9 +164,9 @@ func (c *testCluster) broker(node id.Node) *testBroker {
 
 func (b *testBroker) start() {
 	b.lives++
-	b.life, b.ready = &testLife{testBroker: b}, nil
+	b.instance, b.ready = &testInstance{testBroker: b}, nil
 	o := Options{
-		Seams:   Seams{Clock: b.life, Disk: b.disk, Pool: b.life, Dispatcher: b.life, Peers: b.life},
+		Seams:   Seams{Clock: b.instance, Disk: b.disk, Pool: b.instance, Dispatcher: b.instance, Peers: b.instance},
 		Cluster: 0xc, Node: b.id, Incarnation: b.lives, Members: b.cluster, Bootstrap: b.id == 1, Check: true, Limits: b.cluster.limits, Knows: b.program,
 		Kafka: b.kafka,
 	}
@@ -179,7 +179,7 @@ func (b *testBroker) start() {
 	}
 	b.node = n
 	for _, other := range b.cluster.brokers { // links may begin before the broker does
-		if other != b && other.life != nil {
+		if other != b && other.instance != nil {
 			other.node.Reachable(b.id, true)
 			n.Reachable(other.id, true)
 		}
@@ -191,10 +191,10 @@ func (b *testBroker) start() {
 
 // kill loses the process and what was not synced. The others' links to it end.
 func (b *testBroker) kill() {
-	b.life.over, b.life = true, nil
+	b.instance.over, b.instance = true, nil
 	b.disk.powerLoss()
 	for _, other := range b.cluster.brokers {
-		if other.life != nil {
+		if other.instance != nil {
 			other.node.Reachable(b.id, false)
 		}
 	}
@@ -237,7 +237,7 @@ func (c *testCluster) create(through *testBroker, name id.Topic, n int32, on ...
 	for _, b := range on {
 		nodes = append(nodes, b.id)
 	}
-	var got answers[error]
+	var got responses[error]
 	var topic *catalog.Topic
 	through.node.Router().CreateTopic(catalog.CreateTopic{Name: name, Partitions: n, Placements: catalog.PlaceOn(n, nodes...)},
 		func(t *catalog.Topic, err error) {
@@ -253,7 +253,7 @@ func (c *testCluster) create(through *testBroker, name id.Topic, n int32, on ...
 	}
 	c.until("known everywhere", func() bool {
 		return !slices.ContainsFunc(c.brokers, func(b *testBroker) bool {
-			return b.life != nil && b.node.Router().Catalog().Topic(name) == nil
+			return b.instance != nil && b.node.Router().Catalog().Topic(name) == nil
 		})
 	})
 	return topic
@@ -266,7 +266,7 @@ func (c *testCluster) leader(p id.Partition) *testBroker {
 	c.until(fmt.Sprintf("a leader of %v", p), func() bool {
 		found = nil
 		for _, b := range c.brokers {
-			if b.life != nil && b.node.router.find(p).leading() {
+			if b.instance != nil && b.node.router.find(p).leading() {
 				found = b
 			}
 		}
@@ -274,7 +274,7 @@ func (c *testCluster) leader(p id.Partition) *testBroker {
 			return false
 		}
 		for _, b := range c.brokers {
-			if node, _ := leaderOf(b, p); b.life != nil && node != found.id {
+			if node, _ := leaderOf(b, p); b.instance != nil && node != found.id {
 				return false
 			}
 		}
@@ -284,14 +284,14 @@ func (c *testCluster) leader(p id.Partition) *testBroker {
 }
 
 func leaderOf(b *testBroker, p id.Partition) (id.Node, id.Term) {
-	if b.life == nil {
+	if b.instance == nil {
 		return 0, 0
 	}
 	return b.node.Router().Leader(p)
 }
 
-func (b *testBroker) send(p id.Partition, values ...string) *answers[partitions.ProduceAnswer] {
-	a := &answers[partitions.ProduceAnswer]{}
+func (b *testBroker) send(p id.Partition, values ...string) *responses[partitions.ProduceAnswer] {
+	a := &responses[partitions.ProduceAnswer]{}
 	q := partitions.Produce{Batch: testBatch(b.cluster.now, values...), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
 	b.node.Router().Produce(p, q, a.take)
 	return a
@@ -306,7 +306,7 @@ func (b *testBroker) produce(p id.Partition, values ...string) partitions.Produc
 
 func (b *testBroker) fetch(p id.Partition, at id.Offset) partitions.FetchAnswer {
 	b.cluster.t.Helper()
-	a := &answers[partitions.FetchAnswer]{}
+	a := &responses[partitions.FetchAnswer]{}
 	b.node.Router().Fetch(p, partitions.Fetch{Offset: at, MaxBytes: 1 << 30}, a.take)
 	b.cluster.until("answered", func() bool { return len(a.all) > 0 })
 	return a.only(b.cluster.t)

@@ -9,11 +9,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// A request to compact a partition now, and its answer, from feature level 6 on:
+// A request to compact a partition now, and its response, from feature level 6 on:
 //
 //	22 compact   no body
 //	             through u64 | term u64
-const askCompact = 22
+const reqCompact = 22
 
 // Compact asks a partition's leader to compact all records that min.compaction.lag.ms allows. It
 // completes when the compaction point is committed; each replica's Status.Compaction then shows its
@@ -21,9 +21,9 @@ const askCompact = 22
 func (r *Router) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
 	q := &compactRequest{done: done}
 	if err := r.shared.fence.err(); err != nil {
-		q.refuse(err)
+		q.reject(err)
 	} else if level := r.Catalog().Level; level < compactKind.level {
-		q.refuse(fmt.Errorf("compaction needs feature level %d, but the cluster is at level %d: %w",
+		q.reject(fmt.Errorf("compaction needs feature level %d, but the cluster is at level %d: %w",
 			compactKind.level, level, catalog.ErrLevel))
 	} else {
 		r.send(p, q)
@@ -31,12 +31,12 @@ func (r *Router) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
 }
 
 var compactKind = requestKind{
-	number: askCompact, level: catalog.Compaction,
+	number: reqCompact, level: catalog.Compaction,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		done := func(resp partitions.CompactAnswer) { in.respond(in.compacted(resp)) }
 		return &compactRequest{done: done}, r.end("compact")
 	},
-	encodeRefusal: func(head peerRequest, err error) []byte { return head.compacted(partitions.CompactAnswer{Err: err}) },
+	encodeError: func(head peerRequest, err error) []byte { return head.compacted(partitions.CompactAnswer{Err: err}) },
 }
 
 type compactRequest struct {
@@ -47,30 +47,30 @@ type compactRequest struct {
 
 func (q *compactRequest) number() partitions.Request                { return q.request }
 func (q *compactRequest) renumber(n partitions.Request)             { q.request = n }
-func (q *compactRequest) refuse(err error)                          { q.answer(partitions.CompactAnswer{Err: err}) }
-func (q *compactRequest) what() byte                                { return askCompact }
+func (q *compactRequest) reject(err error)                          { q.respond(partitions.CompactAnswer{Err: err}) }
+func (q *compactRequest) kindNumber() byte                          { return reqCompact }
 func (q *compactRequest) size() int                                 { return 0 }
 func (q *compactRequest) until() time.Duration                      { return 0 }
 func (q *compactRequest) appendTo(b []byte, _ time.Duration) []byte { return b }
 
-func (q *compactRequest) hand(r *partitions.Replica, _ partitions.Moment) { r.Compact(q.request) }
+func (q *compactRequest) passTo(r *partitions.Replica, _ partitions.Moment) { r.Compact(q.request) }
 
-func (q *compactRequest) answer(a partitions.CompactAnswer) {
+func (q *compactRequest) respond(a partitions.CompactAnswer) {
 	if !q.routed.redirected(q, a.Err) {
 		q.done.call(a)
 	}
 }
 
 func (q peerRequest) compacted(a partitions.CompactAnswer) []byte {
-	return appendNumbers(q.answerFrame(a.Err, 2*8), int64(a.Through), int64(a.Term))
+	return appendNumbers(q.responseFrame(a.Err, 2*8), int64(a.Through), int64(a.Term))
 }
 
-func (q *compactRequest) readAnswer(r *frameReader, h answerContext) error {
+func (q *compactRequest) readResponse(r *frameReader, h responseContext) error {
 	a := partitions.CompactAnswer{Err: r.error(), Through: id.Offset(r.u64()), Term: id.Term(r.u64())}
 	if err := r.end("compacted"); err != nil {
 		return err
 	}
 	h.learn(a.Term, a.Err)
-	q.answer(a)
+	q.respond(a)
 	return nil
 }

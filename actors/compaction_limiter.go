@@ -34,7 +34,7 @@ func (l *compactionLimiter) tick() {
 }
 
 // compactionPause returns how long to wait after a step that did so many bytes of I/O in a given
-// time. There is no limit while nobody writes to the broker.
+// time. There is no limit while no producer writes to the broker.
 func (s *shared) compactionPause(bytes int64, took time.Duration) time.Duration {
 	recent := s.compactions.recent.Load()
 	if recent == 0 {
@@ -45,7 +45,7 @@ func (s *shared) compactionPause(bytes int64, took time.Duration) time.Duration 
 }
 
 // compactionFloor returns the free space below which a pass that starts now must stop. Normally a
-// pass stays clear of the disk reserve. Once producers are refused anyway it may use half of the
+// pass stays clear of the disk reserve. Once producers are rejected anyway it may use half of the
 // reserve, because it may be what frees the disk.
 func (s *shared) compactionFloor() int64 {
 	_, reserve := s.space.space()

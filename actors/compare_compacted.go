@@ -36,9 +36,9 @@ func comparePoints(a, b partitions.RecordDigest) int {
 // request asks the replicas fit[lo:hi] for their digests and then calls next.
 func (c *compactedComparison) request(lo, hi int, maxBytes uint32, next func()) {
 	arrived := c.await(hi-lo, next)
-	for n, i := range c.fit[lo:hi] {
+	for n, i := range c.compared[lo:hi] {
 		result := &c.results[lo+n]
-		c.pose(c.placed[i], &recordDigestRequest{from: c.from, end: c.until, maxBytes: maxBytes,
+		c.send(c.placed[i], &recordDigestRequest{from: c.from, end: c.until, maxBytes: maxBytes,
 			done: func(d partitions.RecordDigest, err error) {
 				*result = recordDigestResult{d, err}
 				arrived()
@@ -48,17 +48,17 @@ func (c *compactedComparison) request(lo, hi int, maxBytes uint32, next func()) 
 
 // probe requests the digest of an empty range, which returns only the compaction point.
 func (c *compactedComparison) probe() {
-	c.results = make([]recordDigestResult, len(c.fit))
-	c.request(0, len(c.fit), 0, func() {
-		c.from = max(c.asked.FromOffset, c.answer.LogStart)
+	c.results = make([]recordDigestResult, len(c.compared))
+	c.request(0, len(c.compared), 0, func() {
+		c.from = max(c.req.FromOffset, c.result.LogStart)
 		for _, r := range c.results {
 			if r.err == nil && comparePoints(r.RecordDigest, c.point) > 0 {
 				c.point = r.RecordDigest
 			}
 			c.from = max(c.from, r.Start)
 		}
-		c.answer.CompactedEnd = c.point.Through
-		c.exclude(len(c.fit))
+		c.result.CompactedEnd = c.point.Through
+		c.exclude(len(c.compared))
 		c.first()
 	})
 }
@@ -68,35 +68,35 @@ func (c *compactedComparison) probe() {
 func (c *compactedComparison) exclude(n int) bool {
 	var fit []int
 	for k, r := range c.results[:n] {
-		switch i := c.fit[k]; {
+		switch i := c.compared[k]; {
 		case errors.Is(r.err, partitions.ErrOffsetOutOfRange), r.err == nil && comparePoints(r.RecordDigest, c.point) > 0:
-			c.answer.Pending = true
-			c.leave(i, "its compacted data changed during the comparison")
+			c.result.Pending = true
+			c.markUncompared(i, "its compacted data changed during the comparison")
 		case r.err != nil:
-			c.leave(i, r.err.Error())
+			c.markUncompared(i, r.err.Error())
 		case comparePoints(r.RecordDigest, c.point) < 0:
-			c.answer.Pending = true
-			c.leave(i, fmt.Sprintf("it has not finished the latest compaction pass "+
+			c.result.Pending = true
+			c.markUncompared(i, fmt.Sprintf("it has not finished the latest compaction pass "+
 				"(compacted up to offset %d; another replica has reached offset %d)", r.Through, c.point.Through))
 		default:
 			fit = append(fit, i)
 		}
 	}
 	excluded := len(fit) < n
-	c.fit = append(fit, c.fit[n:]...)
+	c.compared = append(fit, c.compared[n:]...)
 	return excluded
 }
 
 // first lets one replica choose the end of the range.
 func (c *compactedComparison) first() {
-	c.results, c.until, c.limit = make([]recordDigestResult, len(c.fit)), c.point.Through, 0
-	c.answer.NextOffset = c.until
+	c.results, c.until, c.limit = make([]recordDigestResult, len(c.compared)), c.point.Through, 0
+	c.result.NextOffset = c.until
 	switch {
-	case len(c.fit) < 2:
-		c.leaveAll("there is no other replica to compare it with")
-		c.done(c.answer)
+	case len(c.compared) < 2:
+		c.excludeAll("there is no other replica to compare it with")
+		c.done(c.result)
 	case c.from >= c.until:
-		c.finish(make([]bool, len(c.fit)))
+		c.finish(make([]bool, len(c.compared)))
 	default:
 		c.request(0, 1, compareBytes, c.rest)
 	}
@@ -109,12 +109,12 @@ func (c *compactedComparison) rest() {
 		return
 	}
 	d := c.results[0]
-	c.until, c.answer.NextOffset, c.answer.Records, c.answer.Bytes = d.Next, d.Next, d.Records, d.Bytes
-	c.request(1, len(c.fit), 0, c.bisect)
+	c.until, c.result.NextOffset, c.result.Records, c.result.Bytes = d.Next, d.Next, d.Records, d.Bytes
+	c.request(1, len(c.compared), 0, c.bisect)
 }
 
 func (c *compactedComparison) bisect() {
-	if c.exclude(len(c.fit)) {
+	if c.exclude(len(c.compared)) {
 		c.first()
 		return
 	}
@@ -132,18 +132,18 @@ func (c *compactedComparison) bisect() {
 		c.limit = c.until
 	}
 	c.until = c.from + max((c.limit-c.from)/2, 1)
-	c.request(0, len(c.fit), 0, c.bisect)
+	c.request(0, len(c.compared), 0, c.bisect)
 }
 
 func (c *compactedComparison) finish(differs []bool) {
-	for n, i := range c.fit {
-		r := &c.answer.Replicas[i]
+	for n, i := range c.compared {
+		r := &c.result.Replicas[i]
 		r.Verdict = partitions.VerdictEqual
 		if differs[n] {
 			r.Verdict, r.Offset = partitions.VerdictDiffers, c.from
 		}
 	}
-	c.done(c.answer)
+	c.done(c.result)
 }
 
 // requireCompacted wraps the completion of a comparison whose client does not know about compacted

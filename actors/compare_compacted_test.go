@@ -57,7 +57,7 @@ func (d alteredDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) 
 }
 
 func (c *walCluster) compareOnce(q partitions.Compare) partitions.Comparison {
-	var got answers[partitions.Comparison]
+	var got responses[partitions.Comparison]
 	c.brokers[0].node.Router().Compare(c.p, q, got.take)
 	c.until("compared", func() bool { return len(got.all) > 0 })
 	return got.only(c.t)
@@ -123,7 +123,7 @@ func TestRecordDigestsAreBounded(t *testing.T) {
 	j, records, ranges := job{log: c.log(c.brokers[0]), canceled: new(atomic.Bool)}, int64(0), 0
 	for from := id.Offset(0); from < 200; ranges++ {
 		d, err := digestRecords(j, &recordDigestRequest{from: from, end: 200, maxBytes: 1})
-		if err != nil || d.Next <= from || d.Bytes > digestAtOnce {
+		if err != nil || d.Next <= from || d.Bytes > digestReadBytes {
 			t.Fatalf("from offset %d: %+v, %v", from, d, err)
 		}
 		from, records = d.Next, records+d.Records

@@ -10,14 +10,16 @@ import (
 	"troupe/partitions/id"
 )
 
-// compareBytes of payload, or one entry, are read by each replica for one answer.
+// compareBytes is how much payload each replica reads for one comparison. It reads at least one
+// entry.
 const compareBytes = 4 << 20
 
-// Compare has a piece of the logs of a partition's replicas compared: each broker sums up what it has of the same entries, off
-// the partition's actor, and the sums are held together here. Where they differ the first entry that does is looked for.
-// Whoever asks goes on behind the piece, as fast as it likes: nothing goes on by itself, and nothing is remembered.
+// Compare compares one range of the logs of a partition's replicas. Each broker computes a digest
+// of the same entries, outside the partition's actor. If the digests differ, a binary search finds
+// the first entry that does. Compare keeps no state: the caller continues after the range, at its
+// own pace.
 //
-// Errors: partitions.ErrUnknownTopic. A replica that cannot be compared says why.
+// Errors: partitions.ErrUnknownTopic. A replica that cannot be compared has a reason in the result.
 func (r *Router) Compare(p id.Partition, q partitions.Compare, done func(partitions.Comparison)) {
 	a, found := r.Catalog().Assignment(p)
 	if !found {
@@ -27,35 +29,37 @@ func (r *Router) Compare(p id.Partition, q partitions.Compare, done func(partiti
 	if q.Scope == partitions.CompareDefault {
 		done = requireCompacted(done)
 	}
-	c := &comparing{router: r, partition: p, asked: q, placed: a.Replicas, done: done}
+	c := &comparing{router: r, partition: p, req: q, placed: a.Replicas, done: done}
 	c.survey()
 }
 
-// comparing is one such comparison: how are the replicas, then what are their sums, then, where these differ, in halves.
+// comparing is one run of Compare. It gets the replicas' statuses, then their digests, and bisects
+// if those differ.
 //
-//	survey ──► first ──► rest ──► halve ... ──► end
+//	survey ──► first ──► rest ──► bisect ... ──► end
 //
-// Invariants: left answers are to come, each once; what comes of a step is looked at when all of it is there.
+// Invariant: left responses are outstanding, and each arrives once. A step's results are read only
+// when all have arrived.
 type comparing struct {
-	router    *Router
-	partition id.Partition
-	asked     partitions.Compare
-	placed    []partitions.Placed
-	done      func(partitions.Comparison)
-	again     bool // the survey was made once more, since a log's front was dropped meanwhile
-	waited    bool // for followers to learn the commit index
+	router     *Router
+	partition  id.Partition
+	req        partitions.Compare
+	placed     []partitions.Placed
+	done       func(partitions.Comparison)
+	resurveyed bool // the survey was repeated because a log was trimmed meanwhile
+	waited     bool // for followers to learn the commit index
 
-	answer  partitions.Comparison
-	fit     []int               // of placed: those that are compared
-	digests []partitions.Digest // of fit
-	lo, mid id.Index            // what is being summed up, inclusive
-	hi      id.Index            // the first entry that differs lies between lo and here; 0: it is not known that one does
+	result   partitions.Comparison
+	compared []int               // indexes into placed of the replicas that are compared
+	digests  []partitions.Digest // parallel to compared
+	lo, mid  id.Index            // the range being digested, inclusive
+	hi       id.Index            // the first differing entry is in [lo, hi]; 0 while no difference is known
 
 	mu   sync.Mutex
 	left int
 }
 
-// await has then called when n answers have come.
+// await returns a function that calls then when it has been called n times.
 func (c *comparing) await(n int, then func()) (arrived func()) {
 	c.mu.Lock()
 	c.left = n
@@ -71,17 +75,17 @@ func (c *comparing) await(n int, then func()) (arrived func()) {
 	}
 }
 
-// pose asks the broker of a replica about it.
-func (c *comparing) pose(p partitions.Placed, q forwarded) { c.router.askReplica(c.partition, p, q) }
+// send sends a request to a replica's broker.
+func (c *comparing) send(p partitions.Placed, q forwarded) { c.router.sendToReplica(c.partition, p, q) }
 
-// survey asks how the replicas are.
+// survey requests the status of every replica.
 func (c *comparing) survey() {
-	c.answer = partitions.Comparison{Offset: -1, Replicas: make([]partitions.Compared, len(c.placed))}
+	c.result = partitions.Comparison{Offset: -1, Replicas: make([]partitions.Compared, len(c.placed))}
 	all := make([]partitions.Status, len(c.placed))
 	arrived := c.await(len(c.placed), func() { c.surveyed(all) })
 	for i, p := range c.placed {
-		c.answer.Replicas[i] = partitions.Compared{Placed: p, Offset: -1}
-		c.pose(p, statusRequest(c.partition, p, func(s partitions.Status) {
+		c.result.Replicas[i] = partitions.Compared{Placed: p, Offset: -1}
+		c.send(p, statusRequest(c.partition, p, func(s partitions.Status) {
 			all[i] = s
 			arrived()
 		}))
@@ -104,38 +108,38 @@ func awaitsCommit(all []partitions.Status) bool {
 
 // surveyed decides what is to be compared, and which replicas take part.
 func (c *comparing) surveyed(all []partitions.Status) {
-	if c.asked.End == 0 && c.asked.Scope != partitions.CompareCompacted && !c.waited && awaitsCommit(all) {
+	if c.req.End == 0 && c.req.Scope != partitions.CompareCompacted && !c.waited && awaitsCommit(all) {
 		c.waited = true
 		c.router.After(commitWait, c.survey)
 		return
 	}
-	c.fit = nil
+	c.compared = nil
 	var fit []partitions.Status
 	for i, s := range all {
 		switch {
 		case s.Role == partitions.RoleStopped && !c.router.shared.linked(c.placed[i].Node):
-			c.leave(i, "its broker is unreachable")
+			c.markUncompared(i, "its broker is unreachable")
 		case s.Role == partitions.RoleStopped || s.Role == partitions.RoleQuarantined:
-			c.leave(i, s.Problem)
+			c.markUncompared(i, s.Problem)
 		case s.Applied == 0:
-			c.leave(i, "it has no entries yet")
+			c.markUncompared(i, "it has no entries yet")
 		default:
-			c.fit, fit = append(c.fit, i), append(fit, s)
-			c.answer.CompactedEnd = max(c.answer.CompactedEnd, s.Compaction.End)
+			c.compared, fit = append(c.compared, i), append(fit, s)
+			c.result.CompactedEnd = max(c.result.CompactedEnd, s.Compaction.End)
 		}
 	}
-	a := &c.answer
+	a := &c.result
 	first, applied, start, watermark := partitions.Common(fit)
 	a.LogStart, a.HighWatermark = start, watermark
-	a.From, a.End = max(first, c.asked.From), applied
-	if c.asked.End != 0 {
-		a.End = c.asked.End
+	a.From, a.End = max(first, c.req.From), applied
+	if c.req.End != 0 {
+		a.End = c.req.End
 	}
 	a.Through = a.End
 	switch {
 	case len(fit) < 2:
-		c.leaveAll("there is no other replica to compare it with")
-	case c.asked.Scope == partitions.CompareCompacted:
+		c.excludeAll("there is no other replica to compare it with")
+	case c.req.Scope == partitions.CompareCompacted:
 		a.From, a.Through, a.End = 0, 0, 0
 		compacted := &compactedComparison{comparing: c}
 		if a.CompactedEnd == 0 { // the replicas may be below the feature level of compaction
@@ -145,98 +149,99 @@ func (c *comparing) surveyed(all []partitions.Status) {
 		compacted.probe()
 		return
 	case a.CompactedEnd > 0 && a.From > a.End && a.End <= applied:
-		c.end(make([]bool, len(c.fit))) // compaction has removed these entries from a log
+		c.end(make([]bool, len(c.compared))) // compaction has removed these entries from a log
 		return
 	case first > applied:
-		c.leaveAll(fmt.Sprintf("the replicas have no entry in common: one log starts at entry %d, and another ends "+
+		c.excludeAll(fmt.Sprintf("the replicas have no entry in common: one log starts at entry %d, and another ends "+
 			"earlier, at entry %d",
 			first, applied))
 	case a.End > applied:
-		c.leaveAll(fmt.Sprintf("cannot compare up to entry %d, because one replica's log now ends earlier, at entry "+
+		c.excludeAll(fmt.Sprintf("cannot compare up to entry %d, because one replica's log now ends earlier, at entry "+
 			"%d", a.End, applied))
 	case a.From <= a.End:
 		c.first()
 		return
 	}
-	c.done(c.answer)
+	c.done(c.result)
 }
 
-// leave counts a replica out.
-func (c *comparing) leave(i int, reason string) {
-	c.answer.Replicas[i].Verdict, c.answer.Replicas[i].Reason = partitions.VerdictUncompared, reason
+// exclude marks a replica as not compared.
+func (c *comparing) markUncompared(i int, reason string) {
+	c.result.Replicas[i].Verdict, c.result.Replicas[i].Reason = partitions.VerdictUncompared, reason
 }
 
-func (c *comparing) leaveAll(reason string) {
-	for _, i := range c.fit {
-		c.leave(i, reason)
+func (c *comparing) excludeAll(reason string) {
+	for _, i := range c.compared {
+		c.markUncompared(i, reason)
 	}
-	c.fit = nil
+	c.compared = nil
 }
 
-// first has one replica sum up a piece: where it ends is where the others' is to end.
+// first gets a digest from one replica, which fixes the end of the range for the others.
 func (c *comparing) first() {
-	c.digests, c.lo, c.hi = make([]partitions.Digest, len(c.fit)), c.answer.From, 0
-	c.sum(0, c.answer.End, compareBytes, c.await(1, func() {
+	c.digests, c.lo, c.hi = make([]partitions.Digest, len(c.compared)), c.result.From, 0
+	c.requestDigest(0, c.result.End, compareBytes, c.await(1, func() {
 		switch d := c.digests[0]; {
 		case d.Err != nil:
 			c.fail()
 		default:
-			c.answer.Through, c.answer.Offset, c.answer.Bytes = d.Through, d.Offset, d.Bytes
+			c.result.Through, c.result.Offset, c.result.Bytes = d.Through, d.Offset, d.Bytes
 			c.mid = d.Through
 			c.rest(1)
 		}
 	}))
 }
 
-// rest has the replicas from the n-th on sum up the same.
+// rest requests the digest of the current range from the replicas from index n on.
 func (c *comparing) rest(n int) {
-	arrived := c.await(len(c.fit)-n, c.decide)
-	for i := n; i < len(c.fit); i++ {
-		c.sum(i, c.mid, 0, arrived)
+	arrived := c.await(len(c.compared)-n, c.decide)
+	for i := n; i < len(c.compared); i++ {
+		c.requestDigest(i, c.mid, 0, arrived)
 	}
 }
 
-func (c *comparing) sum(i int, through id.Index, most uint32, arrived func()) {
-	c.pose(c.placed[c.fit[i]], &digestRequest{lo: c.lo, hi: through + 1, most: most, done: func(d partitions.Digest) {
+func (c *comparing) requestDigest(i int, through id.Index, maxBytes uint32, arrived func()) {
+	c.send(c.placed[c.compared[i]], &digestRequest{lo: c.lo, hi: through + 1, maxBytes: maxBytes, done: func(d partitions.Digest) {
 		c.digests[i] = d
 		arrived()
 	}})
 }
 
-// fail counts those out that could not sum up, and begins anew with the others. Where the front of a log was dropped
-// meanwhile, what is in common is looked at once more.
+// fail excludes the replicas whose digest failed, and restarts with the others. If a log was
+// trimmed meanwhile, it repeats the survey once.
 func (c *comparing) fail() {
 	failed := map[int]string{}
 	for n, d := range c.digests {
-		if errors.Is(d.Err, partitions.ErrOffsetOutOfRange) && !c.again {
-			c.again = true
+		if errors.Is(d.Err, partitions.ErrOffsetOutOfRange) && !c.resurveyed {
+			c.resurveyed = true
 			c.survey()
 			return
 		}
 		if d.Err != nil {
-			failed[c.fit[n]] = d.Err.Error()
+			failed[c.compared[n]] = d.Err.Error()
 		}
 	}
 	for i, reason := range failed {
-		c.leave(i, reason)
+		c.markUncompared(i, reason)
 	}
-	c.fit = slices.DeleteFunc(c.fit, func(i int) bool { return failed[i] != "" })
-	if len(c.fit) < 2 {
-		c.leaveAll("there is no other replica to compare it with")
-		c.done(c.answer)
+	c.compared = slices.DeleteFunc(c.compared, func(i int) bool { return failed[i] != "" })
+	if len(c.compared) < 2 {
+		c.excludeAll("there is no other replica to compare it with")
+		c.done(c.result)
 		return
 	}
 	c.first()
 }
 
-// decide looks at the sums over lo to mid: of the whole piece at first, then of one half of what differs, until it is one entry.
+// decide compares the digests of [lo, mid]: first of the whole range, then of one half of the
+// differing part, until that is one entry.
 func (c *comparing) decide() {
 	if slices.ContainsFunc(c.digests, func(d partitions.Digest) bool { return d.Err != nil }) {
 		c.fail()
 		return
 	}
 	switch differs, same := partitions.Judge(c.digests); {
-	case same && (c.hi == 0 || c.mid == c.hi): // or it was mended in this moment
+	case same && (c.hi == 0 || c.mid == c.hi): // or the difference was repaired just now
 		c.end(differs)
 		return
 	case !same && c.lo == c.mid:
@@ -251,15 +256,16 @@ func (c *comparing) decide() {
 	c.rest(0)
 }
 
-// end says of each replica that took part whether it differs, in the entry at mid.
+// end records for each compared replica whether it differs in the entry at mid, and completes the
+// comparison.
 func (c *comparing) end(differs []bool) {
-	for n, i := range c.fit {
-		r := &c.answer.Replicas[i]
+	for n, i := range c.compared {
+		r := &c.result.Replicas[i]
 		r.Verdict = partitions.VerdictEqual
 		if differs[n] {
 			r.Verdict, r.Index, r.Offset = partitions.VerdictDiffers, c.mid, c.digests[n].Offset
-			c.answer.Through = c.mid
+			c.result.Through = c.mid
 		}
 	}
-	c.done(c.answer)
+	c.done(c.result)
 }

@@ -18,7 +18,7 @@ import (
 func (b *testBroker) compare(p id.Partition, q partitions.Compare) (c partitions.Comparison, pieces int) {
 	b.cluster.t.Helper()
 	for {
-		var got answers[partitions.Comparison]
+		var got responses[partitions.Comparison]
 		b.node.Router().Compare(p, q, got.take)
 		b.cluster.until("compared", func() bool { return len(got.all) > 0 })
 		c = got.only(b.cluster.t)
@@ -88,7 +88,7 @@ func TestComparisonGoesInPieces(t *testing.T) {
 		c.brokers[0].produce(p, large)
 	}
 	c.settled("at rest", everywhere(3))
-	var got answers[partitions.Comparison]
+	var got responses[partitions.Comparison]
 	c.brokers[1].node.Router().Compare(p, partitions.Compare{}, got.take)
 	c.until("a piece", func() bool { return len(got.all) > 0 })
 	first := got.only(t)

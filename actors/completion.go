@@ -1,17 +1,17 @@
 package actors
 
-// completion is what a request calls with its answer. Only the first call counts: the end of an actor can refuse everything that it finds, whether
-// it was answered or not.
+// completion is a request's callback. Only the first call counts, so a stopping actor can reject
+// all its requests without knowing which are already complete.
 type completion[A any] func(A)
 
-func (c *completion[A]) call(answer A) {
+func (c *completion[A]) call(resp A) {
 	if done := *c; done != nil {
 		*c = nil
-		done(answer)
+		done(resp)
 	}
 }
 
-// resultCompletion is a completion for an answer that is a result or an error.
+// resultCompletion is a completion that receives a result or an error.
 type resultCompletion[R any] func(R, error)
 
 func (c *resultCompletion[R]) call(result R, err error) {

@@ -10,7 +10,7 @@ import (
 // and encodes its own messages:
 //
 //	request    length u32, the encoded request
-//	response   length u32, the encoded answer; empty if the request did not reach the partition
+//	response   length u32, the encoded response; empty if the request did not reach the partition
 
 // coordinatorRequest is a request to a coordinator of any kind.
 type coordinatorRequest interface {
@@ -22,7 +22,7 @@ type coordinatorRequest interface {
 }
 
 // coordinatorCall implements coordinatorRequest for a coordinatorKind.
-type coordinatorCall[Q coordinatorMessage[A], A coordinatorAnswer] struct {
+type coordinatorCall[Q coordinatorMessage[A], A coordinatorResponse] struct {
 	redirectable
 	kind    *coordinatorKind[Q, A]
 	req     Q
@@ -38,10 +38,10 @@ type coordinatorCall[Q coordinatorMessage[A], A coordinatorAnswer] struct {
 func (k *coordinatorKind[Q, A]) requestRow() *requestKind {
 	return &requestKind{
 		number: k.number, level: k.level, parks: true,
-		decode:        k.decode,
-		encodeRefusal: func(head peerRequest, err error) []byte { return encodeCoordinated(head, nil, err) },
-		ordered:       func(q forwarded) bool { return k.ordered(q.(*coordinatorCall[Q, A]).req) },
-		writes:        func(q forwarded) bool { return k.writes(q.(*coordinatorCall[Q, A]).req) },
+		decode:      k.decode,
+		encodeError: func(head peerRequest, err error) []byte { return encodeCoordinated(head, nil, err) },
+		ordered:     func(q forwarded) bool { return k.ordered(q.(*coordinatorCall[Q, A]).req) },
+		writes:      func(q forwarded) bool { return k.writes(q.(*coordinatorCall[Q, A]).req) },
 	}
 }
 
@@ -50,23 +50,23 @@ func (k *coordinatorKind[Q, A]) decode(in inbound, r frameReader) (forwarded, er
 	if err != nil {
 		return nil, err
 	}
-	done := func(resp A) { in.respond(encodeCoordinated(in.peerRequest, k.encodeAnswer(resp), resp.Refused())) }
+	done := func(resp A) { in.respond(encodeCoordinated(in.peerRequest, k.encodeResponse(resp), resp.Refused())) }
 	return &coordinatorCall[Q, A]{kind: k, req: req, done: done}, r.end("coordinate")
 }
 
-func encodeCoordinated(head peerRequest, answer []byte, err error) []byte {
-	return appendBytes(head.answerFrame(err, 4+len(answer)), answer)
+func encodeCoordinated(head peerRequest, resp []byte, err error) []byte {
+	return appendBytes(head.responseFrame(err, 4+len(resp)), resp)
 }
 
-func (q *coordinatorCall[Q, A]) number() partitions.Request                  { return q.request }
-func (q *coordinatorCall[Q, A]) renumber(n partitions.Request)               { q.request = n }
-func (q *coordinatorCall[Q, A]) hand(*partitions.Replica, partitions.Moment) {}
-func (q *coordinatorCall[Q, A]) what() byte                                  { return q.kind.number }
-func (q *coordinatorCall[Q, A]) until() time.Duration                        { return q.deadline }
-func (q *coordinatorCall[Q, A]) size() int                                   { return 4 + len(q.encode()) }
-func (q *coordinatorCall[Q, A]) refuse(err error)                            { q.answer(q.req.Refuse(err)) }
-func (q *coordinatorCall[Q, A]) topic() *coordinatorTopic                    { return &q.kind.coordinatorTopic }
-func (q *coordinatorCall[Q, A]) reads() bool                                 { return q.kind.reads(q.req) }
+func (q *coordinatorCall[Q, A]) number() partitions.Request                    { return q.request }
+func (q *coordinatorCall[Q, A]) renumber(n partitions.Request)                 { q.request = n }
+func (q *coordinatorCall[Q, A]) passTo(*partitions.Replica, partitions.Moment) {}
+func (q *coordinatorCall[Q, A]) kindNumber() byte                              { return q.kind.number }
+func (q *coordinatorCall[Q, A]) until() time.Duration                          { return q.deadline }
+func (q *coordinatorCall[Q, A]) size() int                                     { return 4 + len(q.encode()) }
+func (q *coordinatorCall[Q, A]) reject(err error)                              { q.respond(q.req.Refuse(err)) }
+func (q *coordinatorCall[Q, A]) topic() *coordinatorTopic                      { return &q.kind.coordinatorTopic }
+func (q *coordinatorCall[Q, A]) reads() bool                                   { return q.kind.reads(q.req) }
 
 func (q *coordinatorCall[Q, A]) encode() []byte {
 	if q.encoded == nil {
@@ -79,24 +79,24 @@ func (q *coordinatorCall[Q, A]) appendTo(b []byte, _ time.Duration) []byte {
 	return appendBytes(b, q.encode())
 }
 
-func (q *coordinatorCall[Q, A]) readAnswer(r *frameReader, h answerContext) error {
-	refused, body := r.error(), r.bytes()
+func (q *coordinatorCall[Q, A]) readResponse(r *frameReader, h responseContext) error {
+	respErr, body := r.error(), r.bytes()
 	if err := r.end("coordinated"); err != nil {
 		return err
 	}
-	h.learn(0, refused)
-	if len(body) == 0 && refused != nil {
-		q.refuse(refused)
+	h.learn(0, respErr)
+	if len(body) == 0 && respErr != nil {
+		q.reject(respErr)
 		return nil
 	}
-	resp, err := q.kind.decodeAnswer(q.req, body, refused)
+	resp, err := q.kind.decodeResponse(q.req, body, respErr)
 	if err == nil {
-		q.answer(resp)
+		q.respond(resp)
 	}
 	return err
 }
 
-func (q *coordinatorCall[Q, A]) answer(resp A) {
+func (q *coordinatorCall[Q, A]) respond(resp A) {
 	if !q.routed.redirected(q, resp.Refused()) {
 		q.done.call(resp)
 	}

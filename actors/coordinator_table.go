@@ -27,10 +27,10 @@ func coordinatorTopicOf(topic id.TopicID) *coordinatorTopic {
 }
 
 // coordinator is the leader's part of an internal topic's state machine, with requests Q and
-// answers A. Only the partition's actor calls it (partition_coordinator.go), so it needs no locks.
-type coordinator[Q coordinatorMessage[A], A coordinatorAnswer] interface {
+// responses A. Only the partition's actor calls it (partition_coordinator.go), so it needs no locks.
+type coordinator[Q coordinatorMessage[A], A coordinatorResponse] interface {
 	coordinatorControl
-	// Ask passes a request. A later flush must answer it exactly once.
+	// Ask passes a request. A later flush must respond to it exactly once.
 	Ask(n partitions.Request, req Q, now partitions.Moment)
 	// flush passes the coordinator's outbox to the host, proposals first, and reports whether it had
 	// any work. The host calls it until it has none.
@@ -41,12 +41,12 @@ type coordinator[Q coordinatorMessage[A], A coordinatorAnswer] interface {
 type coordinatorControl interface {
 	// Lead is called when the replica leads and has applied all entries of earlier terms.
 	Lead(term id.Term, now partitions.Moment)
-	// Resign is called when the replica no longer leads. It must answer all open requests: with why,
+	// Resign is called when the replica no longer leads. It must respond to all open requests: with why,
 	// or with partitions.ErrOutcomeUnknown if their proposals may still commit.
 	Resign(why error)
 	// Know passes the newest catalog state, before any request that may depend on it.
 	Know(state *catalog.State)
-	// GiveUp is called when a client stops waiting. It must answer the request if it is still open.
+	// GiveUp is called when a client stops waiting. It must respond to the request if it is still open.
 	GiveUp(n partitions.Request)
 	// Concluded passes the outcome of a proposal, possibly after Resign.
 	Concluded(proposal uint64, result partitions.ProduceAnswer, now partitions.Moment)
@@ -69,13 +69,13 @@ type coordinatorControl interface {
 type coordinatorMessage[A any] interface {
 	// At returns the partition whose leader coordinates the request.
 	At() id.Partition
-	// Refuse returns the request's answer with an error.
+	// Refuse returns the request's response with an error.
 	Refuse(err error) A
 }
 
-// coordinatorAnswer is the constraint for a coordinator's answer type.
-type coordinatorAnswer interface {
-	// Refused returns the answer's error, or nil.
+// coordinatorResponse is the constraint for a coordinator's response type.
+type coordinatorResponse interface {
+	// Refused returns the response's error, or nil.
 	Refused() error
 }
 
@@ -88,14 +88,14 @@ type coordinatorTopic struct {
 	settings   map[string]string
 	// level is the feature level that introduced the coordinator.
 	level id.Level
-	// newFold returns the empty state machine of one partition.
-	newFold func(limits *Limits) partitions.StateMachine
+	// newStateMachine returns the empty state machine of one partition.
+	newStateMachine func(limits *Limits) partitions.StateMachine
 
 	// These name the feature (in the plural), the coordinator and its topic in errors and logs.
 	featureTitle, coordinatorTitle, topicTitle string
 
-	// start returns the coordinator of a fold. It is set by addCoordinatorKind.
-	start func(fold partitions.StateMachine, limits Limits) hostedCoordinator
+	// start returns the coordinator of a state machine. It is set by addCoordinatorKind.
+	start func(machine partitions.StateMachine, limits Limits) hostedCoordinator
 }
 
 // levelError returns the error for a cluster whose feature level is below the coordinator's.
@@ -105,19 +105,19 @@ func (t *coordinatorTopic) levelError(level id.Level) error {
 }
 
 // coordinatorKind is a row of the table. All of its functions are required.
-type coordinatorKind[Q coordinatorMessage[A], A coordinatorAnswer] struct {
+type coordinatorKind[Q coordinatorMessage[A], A coordinatorResponse] struct {
 	coordinatorTopic
-	// newCoordinator returns the coordinator of a fold that newFold returned.
-	newCoordinator func(fold partitions.StateMachine, limits Limits) coordinator[Q, A]
+	// newCoordinator returns the coordinator of a state machine that newStateMachine returned.
+	newCoordinator func(machine partitions.StateMachine, limits Limits) coordinator[Q, A]
 
 	// number is the request number between brokers. See coordinator_request.go for the frames.
 	number        byte
 	encodeRequest func(req Q) []byte
 	decodeRequest func(b []byte) (Q, error)
-	// encodeAnswer must not return an empty slice. The answer's error travels separately, and is
-	// passed to decodeAnswer as refused.
-	encodeAnswer func(resp A) []byte
-	decodeAnswer func(req Q, b []byte, refused error) (A, error)
+	// encodeResponse must not return an empty slice. The response's error travels separately, and is
+	// passed to decodeResponse as respErr.
+	encodeResponse func(resp A) []byte
+	decodeResponse func(req Q, b []byte, respErr error) (A, error)
 
 	// reads reports whether a quorum must confirm leadership before the coordinator gets the request.
 	reads func(req Q) bool
@@ -129,17 +129,17 @@ type coordinatorKind[Q coordinatorMessage[A], A coordinatorAnswer] struct {
 	maxWait func(req Q, limits *Limits) time.Duration
 	// createsTopic reports whether the request creates the topic if it does not exist.
 	createsTopic func(req Q) bool
-	// answerWithoutTopic answers any other request while the topic does not exist.
-	answerWithoutTopic func(req Q) A
+	// responseWithoutTopic responds to any other request while the topic does not exist.
+	responseWithoutTopic func(req Q) A
 }
 
 // addCoordinatorKind adds a row to this table, and the row's request to the table of requests.
-func addCoordinatorKind[Q coordinatorMessage[A], A coordinatorAnswer](k *coordinatorKind[Q, A]) {
+func addCoordinatorKind[Q coordinatorMessage[A], A coordinatorResponse](k *coordinatorKind[Q, A]) {
 	if coordinatorTopics[k.topic] != nil {
 		panic(fmt.Sprintf("actors: topic %v has two kinds of coordinator", k.topic))
 	}
-	k.start = func(fold partitions.StateMachine, limits Limits) hostedCoordinator {
-		return typedCoordinator[Q, A]{k.newCoordinator(fold, limits)}
+	k.start = func(machine partitions.StateMachine, limits Limits) hostedCoordinator {
+		return typedCoordinator[Q, A]{k.newCoordinator(machine, limits)}
 	}
 	coordinatorTopics[k.topic] = &k.coordinatorTopic
 	addRequestKind(k.requestRow())

@@ -22,14 +22,14 @@ func init() { addCoordinatorKind(&counterKind) }
 
 var counterPartition = id.Partition{Topic: catalog.FirstUserTopic - 1}
 
-var counterKind = coordinatorKind[counterRequest, counterAnswer]{
+var counterKind = coordinatorKind[counterRequest, counterResponse]{
 	coordinatorTopic: coordinatorTopic{
 		topic: counterPartition.Topic, name: "__counter", partitions: 1, level: catalog.Groups,
-		newFold:      func(*Limits) partitions.StateMachine { return &counterFold{} },
-		featureTitle: "counters", coordinatorTitle: "counter coordinator", topicTitle: "counter topic",
+		newStateMachine: func(*Limits) partitions.StateMachine { return &counterMachine{} },
+		featureTitle:    "counters", coordinatorTitle: "counter coordinator", topicTitle: "counter topic",
 	},
-	newCoordinator: func(fold partitions.StateMachine, _ Limits) coordinator[counterRequest, counterAnswer] {
-		return &counterCoordinator{fold: fold.(*counterFold), open: map[partitions.Request]bool{}}
+	newCoordinator: func(machine partitions.StateMachine, _ Limits) coordinator[counterRequest, counterResponse] {
+		return &counterCoordinator{machine: machine.(*counterMachine), open: map[partitions.Request]bool{}}
 	},
 
 	number:        200,
@@ -38,45 +38,45 @@ var counterKind = coordinatorKind[counterRequest, counterAnswer]{
 		r := frameReader{rest: b}
 		return counterRequest{increment: r.bool()}, r.end("counter request")
 	},
-	encodeAnswer: func(resp counterAnswer) []byte { return appendNumbers(nil, int64(resp.value)) },
-	decodeAnswer: func(_ counterRequest, b []byte, refused error) (counterAnswer, error) {
+	encodeResponse: func(resp counterResponse) []byte { return appendNumbers(nil, int64(resp.value)) },
+	decodeResponse: func(_ counterRequest, b []byte, respErr error) (counterResponse, error) {
 		r := frameReader{rest: b}
-		return counterAnswer{value: int(r.u64()), err: refused}, r.end("counter answer")
+		return counterResponse{value: int(r.u64()), err: respErr}, r.end("counter answer")
 	},
 
-	reads:              func(req counterRequest) bool { return !req.increment },
-	writes:             counterRequest.increments,
-	ordered:            counterRequest.increments,
-	fenced:             counterRequest.increments,
-	createsTopic:       counterRequest.increments,
-	maxWait:            func(counterRequest, *Limits) time.Duration { return 0 },
-	answerWithoutTopic: func(counterRequest) counterAnswer { return counterAnswer{} },
+	reads:                func(req counterRequest) bool { return !req.increment },
+	writes:               counterRequest.increments,
+	ordered:              counterRequest.increments,
+	fenced:               counterRequest.increments,
+	createsTopic:         counterRequest.increments,
+	maxWait:              func(counterRequest, *Limits) time.Duration { return 0 },
+	responseWithoutTopic: func(counterRequest) counterResponse { return counterResponse{} },
 }
 
 type counterRequest struct{ increment bool }
 
-func (req counterRequest) increments() bool           { return req.increment }
-func (counterRequest) At() id.Partition               { return counterPartition }
-func (counterRequest) Refuse(err error) counterAnswer { return counterAnswer{err: err} }
+func (req counterRequest) increments() bool             { return req.increment }
+func (counterRequest) At() id.Partition                 { return counterPartition }
+func (counterRequest) Refuse(err error) counterResponse { return counterResponse{err: err} }
 
-type counterAnswer struct {
+type counterResponse struct {
 	value int
 	err   error
 }
 
-func (resp counterAnswer) Refused() error { return resp.err }
+func (resp counterResponse) Refused() error { return resp.err }
 
-// counterFold counts batches.
-type counterFold struct{ value int }
+// counterMachine counts batches.
+type counterMachine struct{ value int }
 
-func (f *counterFold) Snapshot() []byte { return []byte(strconv.Itoa(f.value)) }
+func (f *counterMachine) Snapshot() []byte { return []byte(strconv.Itoa(f.value)) }
 
-func (f *counterFold) Apply(id.Offset, []byte) any {
+func (f *counterMachine) Apply(id.Offset, []byte) any {
 	f.value++
 	return f.value
 }
 
-func (f *counterFold) Restore(b []byte) (err error) {
+func (f *counterMachine) Restore(b []byte) (err error) {
 	if f.value = 0; len(b) > 0 {
 		f.value, err = strconv.Atoi(string(b))
 	}
@@ -84,18 +84,18 @@ func (f *counterFold) Restore(b []byte) (err error) {
 }
 
 type counterCoordinator struct {
-	fold *counterFold
+	machine *counterMachine
 	// open has the requests without an answer. Their proposals have the same numbers.
 	open   map[partitions.Request]bool
 	outbox []func(counterHost)
 }
 
-type counterHost = coordinatorHost[counterRequest, counterAnswer]
+type counterHost = coordinatorHost[counterRequest, counterResponse]
 
 func (c *counterCoordinator) Ask(n partitions.Request, req counterRequest, now partitions.Moment) {
 	c.open[n] = true
 	if !req.increment {
-		c.answer(n, counterAnswer{value: c.fold.value})
+		c.respond(n, counterResponse{value: c.machine.value})
 		return
 	}
 	b := batch.NewBuilder(batch.None)
@@ -107,20 +107,20 @@ func (c *counterCoordinator) Ask(n partitions.Request, req counterRequest, now p
 	c.outbox = append(c.outbox, func(host counterHost) { host.propose(uint64(n), encoded, false) })
 }
 
-func (c *counterCoordinator) answer(n partitions.Request, resp counterAnswer) {
+func (c *counterCoordinator) respond(n partitions.Request, resp counterResponse) {
 	if c.open[n] {
 		delete(c.open, n)
-		c.outbox = append(c.outbox, func(host counterHost) { host.answer(n, resp) })
+		c.outbox = append(c.outbox, func(host counterHost) { host.respond(n, resp) })
 	}
 }
 
 func (c *counterCoordinator) Concluded(proposal uint64, result partitions.ProduceAnswer, _ partitions.Moment) {
 	value, _ := result.Result.(int)
-	c.answer(partitions.Request(proposal), counterAnswer{value: value, err: result.Err})
+	c.respond(partitions.Request(proposal), counterResponse{value: value, err: result.Err})
 }
 
 func (c *counterCoordinator) GiveUp(n partitions.Request) {
-	c.answer(n, counterAnswer{err: partitions.ErrOutcomeUnknown})
+	c.respond(n, counterResponse{err: partitions.ErrOutcomeUnknown})
 }
 
 func (c *counterCoordinator) Resign(error) {
@@ -152,16 +152,16 @@ func (*counterCoordinator) AppendLimitUsage(all []partitions.LimitUsage) []parti
 
 // counterFrames returns a sample request and response.
 func counterFrames() []namedFrame {
-	head := peerRequest{incarnation: 3, number: 0x31, what: counterKind.number}
-	q := &coordinatorCall[counterRequest, counterAnswer]{kind: &counterKind, req: counterRequest{increment: true}}
+	head := peerRequest{incarnation: 3, number: 0x31, kindNumber: counterKind.number}
+	q := &coordinatorCall[counterRequest, counterResponse]{kind: &counterKind, req: counterRequest{increment: true}}
 	request := requestFrame(head.incarnation, counterPartition, q, 0)
 	setNumber(request, head.number)
-	response := encodeCoordinated(head, counterKind.encodeAnswer(counterAnswer{value: 7}), nil)
-	return []namedFrame{{fmt.Sprint("request ", head.what), request}, {fmt.Sprint("answer ", head.what), response}}
+	response := encodeCoordinated(head, counterKind.encodeResponse(counterResponse{value: 7}), nil)
+	return []namedFrame{{fmt.Sprint("request ", head.kindNumber), request}, {fmt.Sprint("answer ", head.kindNumber), response}}
 }
 
-func (b *testBroker) sendCounter(req counterRequest) *answers[counterAnswer] {
-	got := &answers[counterAnswer]{}
+func (b *testBroker) sendCounter(req counterRequest) *responses[counterResponse] {
+	got := &responses[counterResponse]{}
 	counterKind.send(b.node.Router(), req, got.take)
 	return got
 }
@@ -234,7 +234,7 @@ func TestCoordinatorRefusesRequestsOfAnotherKind(t *testing.T) {
 	c, topic := newGroupsCluster(t)
 	c.brokers[0].expectCounter(counterRequest{increment: true}, 1)
 	for _, p := range []id.Partition{counterPartition, at(topic, 0)} {
-		got := &answers[groups.Answer]{}
+		got := &responses[groups.Answer]{}
 		req := commitTo("g", topic, 1)
 		q := &coordinatorCall[groups.Request, groups.Answer]{kind: &groupKind, req: req, done: got.take}
 		c.leader(p).node.Router().send(p, q)

@@ -13,7 +13,7 @@ func TestStoppedCrewLeavesNoGoroutinesAndStillRunsWork(t *testing.T) {
 		burst := func() {
 			var running sync.WaitGroup
 			gate := make(chan struct{})
-			for range 2 * crew.most {
+			for range 2 * crew.maxWorkers {
 				running.Add(1)
 				crew.Schedule(func() { <-gate; running.Done() })
 			}
@@ -24,8 +24,8 @@ func TestStoppedCrewLeavesNoGoroutinesAndStillRunsWork(t *testing.T) {
 		burst()
 		crew.Stop()
 		burst()
-		if crew.hands != 0 {
-			t.Errorf("%d goroutines are left", crew.hands)
+		if crew.workers != 0 {
+			t.Errorf("%d goroutines are left", crew.workers)
 		}
 	})
 }

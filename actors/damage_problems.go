@@ -80,7 +80,7 @@ func (n *Node) remedyFor(state *catalog.State, a *address) remedy {
 		return remedyJournalRepair
 	case single:
 		return remedyLogRepair
-	case leader != 0 && leader != n.shared.node && n.sees(n.options.Members.View(), leader):
+	case leader != 0 && leader != n.shared.node && n.isUp(n.options.Members.View(), leader):
 		return remedyFromLeader
 	case !damage.stalled:
 		return remedyRepairing

@@ -9,9 +9,9 @@ import (
 	"troupe/partitions/queues"
 )
 
-// letterPatience is how long dead letters may fail before that is reported. An election in the
+// letterWarnAfter is how long dead letters may fail before that is reported. An election in the
 // dead-letter topic takes less.
-const letterPatience = 3 * time.Second
+const letterWarnAfter = 3 * time.Second
 
 // letterProblem is why a queue's dead letters have failed since the last success.
 type letterProblem struct {
@@ -63,7 +63,7 @@ func (r *queueRunner) tendDeadLetters(now time.Duration) {
 			w.restart()
 			continue
 		}
-		if now-w.since < letterPatience {
+		if now-w.since < letterWarnAfter {
 			continue
 		}
 		if !w.reported {

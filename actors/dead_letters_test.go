@@ -175,7 +175,7 @@ func TestLostResponseDuplicatesNoDeadLetter(t *testing.T) {
 	dead := q.useDeadLetters(c.brokers[1])
 	loseResponse := func() {
 		c.lose = func(_, to id.Node, frame []byte) bool {
-			if kind, what := kindOf(frame); to == b.id && kind == frameAnswer && what == askProduce {
+			if kind, what := kindOf(frame); to == b.id && kind == frameResponse && what == reqProduce {
 				c.lose = nil
 				return true
 			}
@@ -207,7 +207,7 @@ func TestRedriveDuringAWriteLosesNoDeadLetter(t *testing.T) {
 	q.expectLetters(dead, "0=a")
 	c.hold = func(_, _ id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
-		return kind == frameAnswer && what == askProduce
+		return kind == frameResponse && what == reqProduce
 	}
 	q.reject("b")
 	c.hold = nil
@@ -228,7 +228,7 @@ func TestShutdownDuplicatesNoDeadLetter(t *testing.T) {
 	q.expectLetters(dead, "0=a")
 	c.hold = func(_, _ id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
-		return kind == frameAnswer && what == askProduce
+		return kind == frameResponse && what == reqProduce
 	}
 	q.reject("b")
 	if len(c.held) != 1 {

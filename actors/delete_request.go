@@ -12,18 +12,18 @@ import (
 //
 //	4 delete   before u64
 //	           bounds (frame_answer.go)
-const askDelete = 4
+const reqDelete = 4
 
-// DeleteRecords moves a partition's log start up. It refuses the broker's own partitions with
+// DeleteRecords moves a partition's log start up. It rejects the broker's own partitions with
 // catalog.ErrInvalidName.
 func (r *Router) DeleteRecords(p id.Partition, q partitions.DeleteRecords, done func(partitions.DeleteAnswer)) {
 	d := deleteKind.newCall(q, done)
 	if p.Topic < catalog.FirstUserTopic {
-		d.refuse(fmt.Errorf("partition %v belongs to an internal topic: %w", p, catalog.ErrInvalidName))
+		d.reject(fmt.Errorf("partition %v belongs to an internal topic: %w", p, catalog.ErrInvalidName))
 		return
 	}
 	if err := r.shared.fence.err(); err != nil {
-		d.refuse(err)
+		d.reject(err)
 		return
 	}
 	r.send(p, d)
@@ -32,11 +32,11 @@ func (r *Router) DeleteRecords(p id.Partition, q partitions.DeleteRecords, done 
 type deleteRequest = replicaCall[partitions.DeleteRecords, partitions.DeleteAnswer]
 
 var deleteKind = callKind[partitions.DeleteRecords, partitions.DeleteAnswer]{
-	requestKind: requestKind{number: askDelete, level: catalog.FirstLevel, writes: always, collect: collectDeleted},
+	requestKind: requestKind{number: reqDelete, level: catalog.FirstLevel, writes: always, collect: collectDeleted},
 
 	requestNumber: func(req *partitions.DeleteRecords) *partitions.Request { return &req.Request },
-	hand:          (*partitions.Replica).DeleteRecords,
-	refusal:       func(err error) partitions.DeleteAnswer { return partitions.DeleteAnswer{Err: err} },
+	passTo:        (*partitions.Replica).DeleteRecords,
+	errorResponse: func(err error) partitions.DeleteAnswer { return partitions.DeleteAnswer{Err: err} },
 	outcome:       func(resp partitions.DeleteAnswer) (id.Term, error) { return resp.Term, resp.Err },
 	rejectStale:   (*route).rejectStaleDeleted,
 
@@ -50,12 +50,12 @@ var deleteKind = callKind[partitions.DeleteRecords, partitions.DeleteAnswer]{
 func collectDeleted(p *partition, out partitions.Outbox) {
 	for _, resp := range out.Deleted {
 		if q, ok := p.finish(resp.Request).(*deleteRequest); ok {
-			q.answer(p.route.rejectStaleDeleted(resp))
+			q.respond(p.route.rejectStaleDeleted(resp))
 		}
 	}
 }
 
-// rejectStaleDeleted replaces an earlier leader's refusal that says where the partition ends. A
+// rejectStaleDeleted replaces an earlier leader's error that says where the partition ends. A
 // success is true whichever leader reports it.
 func (r *route) rejectStaleDeleted(resp partitions.DeleteAnswer) partitions.DeleteAnswer {
 	if err := r.stale(resp.Term, resp.Err); resp.Err != nil && err != nil {
@@ -70,7 +70,7 @@ func decodeDeleteRecords(r frameReader) (partitions.DeleteRecords, error) {
 }
 
 func encodeDeleted(head peerRequest, resp partitions.DeleteAnswer) []byte {
-	return appendBounds(head.answerFrame(resp.Err, boundsBytes), resp.LogStart, resp.HighWatermark, resp.Term)
+	return appendBounds(head.responseFrame(resp.Err, boundsBytes), resp.LogStart, resp.HighWatermark, resp.Term)
 }
 
 func decodeDeleted(r *frameReader) (partitions.DeleteAnswer, error) {

@@ -9,7 +9,7 @@ import (
 	"troupe/partitions"
 )
 
-// diskSpace is what a broker knows of the room on its disk. Anyone may ask.
+// diskSpace tracks the free space on the broker's disk. It is safe for concurrent use.
 type diskSpace struct {
 	mu      sync.Mutex
 	reserve partitions.Reserve
@@ -35,7 +35,7 @@ func (r *diskSpace) space() (partitions.Space, int64) {
 	return r.reserve.Space()
 }
 
-// err returns why nothing that takes room is taken on; nil while there is room.
+// err returns why new data is rejected, or nil while the disk has free space and is not stalled.
 func (r *diskSpace) err() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -53,8 +53,8 @@ func (r *Router) DiskSpace() partitions.Space {
 	return space
 }
 
-// diskFull is the reason that replicas give as long as the disk is full. It tells of the room there is when somebody reads
-// it: a producer that comes hours later is not told an old number.
+// diskFull is the error that replicas return while the disk is full. Its text is computed on each
+// call, so a producer hours later does not see a stale number.
 type diskFull struct{ space *diskSpace }
 
 // Error describes the disk as it is now.
@@ -68,55 +68,55 @@ func (e diskFull) Error() string {
 // Unwrap returns ErrDiskFull.
 func (e diskFull) Unwrap() error { return partitions.ErrDiskFull }
 
-// diskMonitor is the actor that looks at the disk. Below the reserve it has every partition but the catalog's refuse batches:
-// what frees the disk goes through the catalog (the deletion of a topic) or takes next to nothing (a log start, a
-// checkpoint), and comes out of the reserve.
+// diskMonitor is the actor that measures the disk. Below the reserve it makes every partition
+// except the catalog's reject batches. Whatever frees space uses the reserve: it goes through the
+// catalog (deleting a topic) or is tiny (a log start, a checkpoint).
 type diskMonitor struct {
 	*shared
 	routing *routingTable
 	self    *actor.PID
 	cancel  func()
-	watch   func() // ends the timer of watchWrites
-	failed  bool   // the last look did
+	watch   func() // cancels the timer of watchWrites
+	failed  bool   // the last measurement failed
 }
 
 // Messages to the disk monitor.
 type (
-	// look: it is time to look at the disk.
-	look struct{ unlogged }
-	// measured: the pool has looked.
+	// measure triggers a measurement.
+	measure struct{ unlogged }
+	// measured carries a measurement from the pool.
 	measured struct {
 		unlogged
 		space partitions.Space
 		err   error
 	}
-	// watchWrites: it is time to see whether writes come to an end.
+	// watchWrites triggers the check for stalled writes.
 	watchWrites struct{ unlogged }
-	// crossed: the disk is full, by what was written since.
-	crossed struct{ unlogged }
+	// reserveReached signals that the writes since the last measurement have filled the disk.
+	reserveReached struct{ unlogged }
 )
 
 // Receive handles the timer and what the pool has measured.
 func (w *diskMonitor) Receive(c actor.Context) {
-	defer w.rescue("disk monitor", func(error) {})
+	defer w.recoverPanic("disk monitor", func(error) {})
 	switch m := c.Message().(type) {
 	case *actor.Started:
 		w.self, w.cancel = c.Self(), func() {}
-		w.watch = w.later(w.limits.SpaceEvery, w.self, watchWrites{})
+		w.watch = w.sendAfter(w.limits.SpaceEvery, w.self, watchWrites{})
 		w.useJournal()
-		w.look()
+		w.measure()
 	case watchWrites:
 		w.tickJournal()
-		w.watch = w.later(w.limits.SpaceEvery, w.self, watchWrites{})
+		w.watch = w.sendAfter(w.limits.SpaceEvery, w.self, watchWrites{})
 		if w.space.watchWrites(w.seams.Clock.Now().Elapsed) {
-			w.tellPartitions()
+			w.notifyPartitions()
 		}
-	case look:
-		w.look()
-	case crossed:
-		w.tellPartitions()
+	case measure:
+		w.measure()
+	case reserveReached:
+		w.notifyPartitions()
 	case measured:
-		w.cancel = w.later(w.limits.SpaceEvery, w.self, look{})
+		w.cancel = w.sendAfter(w.limits.SpaceEvery, w.self, measure{})
 		w.measured(m)
 	case *actor.Stopping:
 		w.cancel()
@@ -124,13 +124,14 @@ func (w *diskMonitor) Receive(c actor.Context) {
 	}
 }
 
-// look has the pool ask the disk. The next look comes after its answer: on a disk that hangs they do not pile up.
-func (w *diskMonitor) look() {
+// measure measures the disk on the pool. The next measurement is scheduled only after the result,
+// so they do not pile up on a stalled disk.
+func (w *diskMonitor) measure() {
 	s, self := w.shared, w.self
 	s.seams.Pool.Run(WorkWrite, func() {
 		var m measured
 		defer func() { s.send(self, m) }()
-		defer s.rescue("space", func(err error) { m.err = err })
+		defer s.recoverPanic("space", func(err error) { m.err = err })
 		m.space, m.err = s.seams.Disk.Space()
 	})
 }
@@ -145,12 +146,12 @@ func (w *diskMonitor) measured(m measured) {
 	}
 	w.failed = false
 	if w.space.measured(m.space) {
-		w.tellPartitions()
+		w.notifyPartitions()
 	}
 }
 
-// tellPartitions lets every partition look at the disk anew.
-func (w *diskMonitor) tellPartitions() {
+// notifyPartitions makes every partition check the disk's state again.
+func (w *diskMonitor) notifyPartitions() {
 	if err := w.space.err(); err != nil {
 		w.log.Error("disk full or stalled: rejecting writes and new topics, and transferring leadership where possible",
 			"reason", err)
@@ -159,6 +160,6 @@ func (w *diskMonitor) tellPartitions() {
 		w.log.Info("disk accepts writes again", "directory", space.Directory, "free_bytes", space.Free)
 	}
 	for _, a := range w.routing.published.Load().order() {
-		w.send(a.pid, roomChanged{})
+		w.send(a.pid, diskStateChanged{})
 	}
 }

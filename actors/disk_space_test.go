@@ -13,8 +13,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// room sets how many MiB of the disk are free, of 1000 with a reserve of 50, and lets the broker see it.
-func (w *testWorld) room(free int64) {
+// freeBytes sets how many MiB of the disk are free, of 1000 with a reserve of 50, and lets the broker see it.
+func (w *testWorld) freeBytes(free int64) {
 	w.t.Helper()
 	w.disk.mu.Lock()
 	w.disk.space.Free = free << 20
@@ -24,7 +24,7 @@ func (w *testWorld) room(free int64) {
 
 func (w *testWorld) createErr(name id.Topic) error {
 	w.t.Helper()
-	var got answers[error]
+	var got responses[error]
 	w.node.Router().CreateTopic(catalog.CreateTopic{Name: name, Partitions: 1}, func(_ *catalog.Topic, err error) { got.take(err) })
 	w.run()
 	return got.only(w.t)
@@ -38,7 +38,7 @@ func TestFullDisk(t *testing.T) {
 	for _, v := range []string{"a", "b", "c"} {
 		w.produce(p, v)
 	}
-	w.room(49)
+	w.freeBytes(49)
 	for range 2 {
 		a := w.produce(p, "d")
 		if !errors.Is(a.Err, partitions.ErrDiskFull) {
@@ -62,7 +62,7 @@ func TestFullDisk(t *testing.T) {
 			t.Fatalf("problems %q", got)
 		}
 		w.crash() // it is full for the next life too
-		w.room(49)
+		w.freeBytes(49)
 	}
 	if a := w.deleteRecords(p, 1); a.Err != nil || w.memory(topic, 0).base.NextOffset != 1 {
 		t.Fatalf("deleted: %+v, base at offset %d", a, w.memory(topic, 0).base.NextOffset)
@@ -72,16 +72,16 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal("a topic cannot be deleted")
 	}
 	w.disk.spaceErr = fmt.Errorf("statfs: %w", errDisk) // nobody knows: nothing changes
-	w.room(1000)
+	w.freeBytes(1000)
 	if a := w.produce(p, "d"); !errors.Is(a.Err, partitions.ErrDiskFull) {
 		t.Fatalf("produced: %+v", a)
 	}
 	w.disk.spaceErr = nil
-	w.room(54) // not yet a tenth above the reserve
+	w.freeBytes(54) // not yet a tenth above the reserve
 	if a := w.produce(p, "d"); !errors.Is(a.Err, partitions.ErrDiskFull) || !strings.Contains(a.Err.Error(), "54.0 MiB free") {
 		t.Fatalf("produced: %+v", a)
 	}
-	w.room(55)
+	w.freeBytes(55)
 	if a := w.produce(p, "d"); a.Err != nil || a.Base != 3 {
 		t.Fatalf("produced: %+v", a)
 	}
@@ -98,7 +98,7 @@ func TestFullDisk(t *testing.T) {
 func TestFullBetweenLooks(t *testing.T) {
 	w := newWorld(t)
 	p := id.Partition{Topic: w.create("orders", 1).ID}
-	w.room(52)
+	w.freeBytes(52)
 	large := strings.Repeat("x", 900_000)
 	for range 2 {
 		if a := w.produce(p, large); a.Err != nil {
@@ -109,7 +109,7 @@ func TestFullBetweenLooks(t *testing.T) {
 	if a := w.produce(p, large); !errors.Is(a.Err, partitions.ErrDiskFull) {
 		t.Fatalf("produced: %+v", a)
 	}
-	w.room(60)
+	w.freeBytes(60)
 	if a := w.produce(p, large); a.Err != nil {
 		t.Fatal(a.Err)
 	}

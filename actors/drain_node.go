@@ -8,29 +8,32 @@ import (
 	"troupe/partitions/id"
 )
 
-// Drain proposes that a broker takes no more replicas and that those it has move away, or, with On false, the opposite. It
-// completes when the catalog has it; the moves follow. Errors: catalog.ErrUnknownNode, ErrNodeInUse where too few brokers
-// would be left for some topic, by the catalog or by what is seen from here, and those of a produce to the catalog's partition.
+// Drain proposes that a broker takes no more replicas and that its replicas move away. With On
+// false, it cancels that. It completes when the catalog has recorded it; the moves follow.
+//
+// Errors: catalog.ErrUnknownNode, ErrNodeInUse if too few brokers would be left for some topic, in
+// the catalog or as seen from here, and those of a produce to the catalog's partition.
 func (r *Router) Drain(c catalog.Drain, done func(error)) {
 	what := "broker drain cancelled"
 	if c.On {
 		what = "broker drain started"
-		if err := r.spares(c.Node); err != nil {
+		if err := r.checkDrainable(c.Node); err != nil {
 			done(err)
 			return
 		}
 	}
-	r.askCatalog(&nodeOrder{command: c, node: c.Node, what: what, done: done})
+	r.submitToCatalog(&nodeRequest{command: c, node: c.Node, logMessage: what, done: done})
 }
 
-// spares tells whether the other brokers that are here can take what a broker has. The catalog counts those that are away, too, and the
-// drain would wait for them.
-func (r *Router) spares(n id.Node) error {
+// checkDrainable returns an error unless the other live brokers can take a broker's replicas. The
+// catalog's own check also counts brokers that are down, for which the drain would then wait.
+func (r *Router) checkDrainable(n id.Node) error {
 	state := r.Catalog()
 	if known := state.Nodes[n]; known == nil || known.State != catalog.Active {
-		return nil // the catalog has a word for that
+		return nil // the catalog decides this case
 	}
-	seen := planner.Input{State: state, View: r.members.View(), Linked: r.shared.answering} // disks that are full take what comes later
+	// without Disks, because full disks can take replicas later
+	seen := planner.Input{State: state, View: r.members.View(), Linked: r.shared.reachable}
 	all, here := seen.TakersBeside(n)
 	err := state.Spares(here)
 	if err != nil && here < all {
@@ -39,30 +42,32 @@ func (r *Router) spares(n id.Node) error {
 	return err
 }
 
-// Dismiss proposes that a broker without replicas leaves the cluster for ever. Errors: catalog.ErrUnknownNode, ErrNodeInUse
-// while it has replicas, and those of a produce to the catalog's partition.
+// Dismiss proposes to permanently remove a broker without replicas from the cluster.
+//
+// Errors: catalog.ErrUnknownNode, ErrNodeInUse while it has replicas, and those of a produce to the
+// catalog's partition.
 func (r *Router) Dismiss(c catalog.Dismiss, done func(error)) {
-	r.askCatalog(&nodeOrder{command: c, node: c.Node, what: "broker permanently removed", done: done})
+	r.submitToCatalog(&nodeRequest{command: c, node: c.Node, logMessage: "broker permanently removed", done: done})
 }
 
-// nodeOrder is a command about one broker.
-type nodeOrder struct {
-	command catalog.Command
-	node    id.Node
-	what    string
-	done    completion[error]
+// nodeRequest is a command about one broker.
+type nodeRequest struct {
+	command    catalog.Command
+	node       id.Node
+	logMessage string
+	done       completion[error]
 }
 
-func (o *nodeOrder) begin(c *catalogActor) { c.propose(o.command, o) }
+func (o *nodeRequest) begin(c *catalogActor) { c.propose(o.command, o) }
 
-func (o *nodeOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
+func (o *nodeRequest) conclude(c *catalogActor, _ catalog.Result, err error) {
 	if err == nil {
-		c.log.Info(o.what, "broker", o.node.String())
+		c.log.Info(o.logMessage, "broker", o.node.String())
 	}
 	c.reconcile()
-	o.refuse(err)
+	o.reject(err)
 }
 
-func (o *nodeOrder) refuse(err error) {
+func (o *nodeRequest) reject(err error) {
 	o.done.call(err)
 }

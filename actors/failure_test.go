@@ -20,7 +20,7 @@ func TestWritesThatQueueShareOneSync(t *testing.T) {
 	m := w.memory(topic, 0)
 	m.groups, m.syncs = nil, 0
 	w.holding = true
-	var all []*answers[partitions.ProduceAnswer]
+	var all []*responses[partitions.ProduceAnswer]
 	for range 10 {
 		all = append(all, w.send(at(topic, 0), "x"))
 		w.run()
@@ -47,14 +47,14 @@ func TestWritesThatQueueShareOneSync(t *testing.T) {
 
 func TestAWriteErrorRestartsAndLosesNothing(t *testing.T) {
 	for _, c := range []struct {
-		what string
-		fail func(*memory, func() error)
+		kindNumber string
+		fail       func(*memory, func() error)
 	}{
 		{"append", func(m *memory, f func() error) { m.onAppend = f }},
 		{"sync", func(m *memory, f func() error) { m.onSync = f }},
 		{"panic", func(m *memory, f func() error) { m.onSync = func() error { panic(f()) } }},
 	} {
-		t.Run(c.what, func(t *testing.T) {
+		t.Run(c.kindNumber, func(t *testing.T) {
 			w := newWorld(t)
 			topic := w.create("orders", 1)
 			if a := w.produce(at(topic, 0), "kept"); a.Err != nil {
@@ -62,7 +62,7 @@ func TestAWriteErrorRestartsAndLosesNothing(t *testing.T) {
 			}
 			m := w.memory(topic, 0)
 			c.fail(m, func() error { return errDisk })
-			parked := &answers[partitions.FetchAnswer]{}
+			parked := &responses[partitions.FetchAnswer]{}
 			w.node.Router().Fetch(at(topic, 0), partitions.Fetch{Offset: 1, MaxBytes: 1, Until: w.in(time.Minute)}, parked.take)
 			w.run()
 			if a := w.produce(at(topic, 0), "lost"); !errors.Is(a.Err, partitions.ErrOutcomeUnknown) || !strings.Contains(a.Err.Error(), errDisk.Error()) {
@@ -112,7 +112,7 @@ func TestNothingIsWrittenAfterAFailedWrite(t *testing.T) {
 	w.run()
 	w.holding = false
 	w.run()
-	for _, a := range []*answers[partitions.ProduceAnswer]{first, second} {
+	for _, a := range []*responses[partitions.ProduceAnswer]{first, second} {
 		if got := a.only(t); !errors.Is(got.Err, partitions.ErrOutcomeUnknown) {
 			t.Errorf("%+v", got)
 		}
@@ -218,7 +218,7 @@ func TestReadsEndBeforeTheLogCloses(t *testing.T) {
 	w.produce(at(topic, 0), "b")
 	m := w.memory(topic, 0)
 	w.holding = true
-	cold := &answers[partitions.FetchAnswer]{}
+	cold := &responses[partitions.FetchAnswer]{}
 	w.node.Router().Fetch(at(topic, 0), partitions.Fetch{Offset: 0, MaxBytes: 1}, cold.take)
 	w.run()
 	m.onAppend = func() error { return errDisk }
@@ -260,7 +260,7 @@ func TestACatalogThatCannotOpenFailsTheStart(t *testing.T) {
 	if err := w.boot(nil); !errors.Is(err, partitions.ErrUnavailable) || len(w.node.Problems()) != 1 {
 		t.Fatalf("%v, %v", err, w.node.Problems())
 	}
-	var got answers[error]
+	var got responses[error]
 	w.node.Router().DeleteTopic(16, got.take)
 	w.run()
 	if err := got.only(t); !errors.Is(err, partitions.ErrDamaged) {
@@ -272,7 +272,7 @@ func TestACrashOfTheCatalogsActorLeavesPartitionsAlone(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)
 	w.holding = true
-	var ids, late answers[error]
+	var ids, late responses[error]
 	w.node.Router().InitProducer(func(_ id.Producer, _ int16, err error) { ids.take(err) })
 	w.run()
 	w.node.shared.send(w.node.catalog, settled{address: nil}) // no address: a bug

@@ -22,7 +22,7 @@ func (f *fence) err() error {
 // ID to get as far as the error for their write.
 func (f *fence) check(request catalogRequest) error {
 	switch request.(type) {
-	case *refreshOrder, *planRequest, *producerOrder:
+	case *refreshRequest, *planRequest, *initProducerRequest:
 		return nil
 	}
 	return f.err()

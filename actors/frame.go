@@ -15,24 +15,24 @@ const MaxFrameBytes = 4<<20 + frameOverheadBytes
 // frameOverheadBytes is more than any frame adds to the one batch that it carries.
 const frameOverheadBytes = 64 << 10
 
-// frameVersion is the layout written and read here. Another one is partitions.ErrNewer.
+// frameVersion is the version of the frame layout. Any other causes partitions.ErrNewer.
 const frameVersion = 1
 
-// A frame between two brokers, little endian, no padding. The link it travels over detects damage and proves who sent it. What is new
-// here waits for the cluster's feature level: see shared.level.
+// A frame between two brokers is little endian, without padding. The link detects corruption and
+// authenticates the sender. Additions must wait for the cluster's feature level: see shared.level.
 //
 //	+---------+------+-----------------------------------------------------------------+
 //	| version | kind | body, to the end of the frame                                   |   u8, u8
 //	+---------+------+-----------------------------------------------------------------+
 //	1 messages   n × { partition, length u32, message (partitions/message_codec.go) }, n ≥ 1
 //	2 request    frame_request.go
-//	3 answer     frame_answer.go
+//	3 response   frame_answer.go
 //	4 cancel     number u64 of a request whose wait is to end
-//	5 leaders    n × { partition, term u64 }: what the sender leads, and serves; term 0: what it holds and knows no leader of
-//	6 chunk      number u64 | size u32 of the whole | at u32 | bytes: part of a frame that is too large for one
-//	7 lost       n × replica u64: replicas of the sender's that have lost their logs
+//	5 leaders    n × { partition, term u64 }: what the sender leads and serves; term 0: its replica knows no leader
+//	6 chunk      number u64 | total size u32 | position u32 | bytes: part of a frame above MaxFrameBytes
+//	7 lost       n × replica u64: the sender's replicas that have lost their logs
 //	8 health     peer_health.go
-//	9 full       nothing: the disk of the sender is full, as its next health tells for people
+//	9 full       empty: the sender's disk is full; its next health frame has the message for operators
 //	10 clock     peer_clocks.go; from feature level 2 on
 //	11 large     peer_large_request.go; from feature level 4 on
 //	12 usage     peer_usage.go; from feature level 5 on
@@ -42,7 +42,7 @@ const frameVersion = 1
 const (
 	frameMessages = 1
 	frameRequest  = 2
-	frameAnswer   = 3
+	frameResponse = 3
 	frameCancel   = 4
 	frameLeaders  = 5
 	frameChunk    = 6
@@ -59,16 +59,16 @@ const (
 	partitionBytes = 8 + 4
 	messageHeader  = partitionBytes + 4
 	leaderBytes    = partitionBytes + 8
-	pieceHeader    = 8 + 4 + 4
+	chunkHeader    = 8 + 4 + 4
 )
 
-// startFrame begins a frame of a kind, with room for so many bytes of body.
+// startFrame starts a frame of a kind, with capacity for a body of the given size.
 func startFrame(kind byte, body int) []byte {
 	return append(make([]byte, 0, frameHeader+body), frameVersion, kind)
 }
 
-// openFrame returns a frame's kind and body. It returns partitions.ErrMalformed for bytes that are none, and
-// partitions.ErrNewer for a layout that this program does not know.
+// openFrame returns a frame's kind and body. It returns partitions.ErrMalformed for a truncated
+// frame, and partitions.ErrNewer for an unknown version.
 func openFrame(b []byte) (kind byte, body frameReader, err error) {
 	switch {
 	case len(b) < frameHeader:
@@ -86,7 +86,7 @@ type carriedMessage struct {
 	message   partitions.Message
 }
 
-// size is how many bytes of a frame it takes.
+// size returns its encoded size.
 func (c carriedMessage) size() int { return messageHeader + c.message.Size() }
 
 func (c carriedMessage) appendTo(b []byte) []byte {
@@ -141,7 +141,7 @@ func (r *frameReader) lost() ([]id.Replica, error) {
 	return all, nil
 }
 
-// chunk is a part of a frame that is too large for one. The frames of one sender are numbered.
+// chunk is a part of a frame above MaxFrameBytes. Each sender numbers its chunked frames.
 type chunk struct {
 	number   uint64
 	size, at uint32
@@ -149,7 +149,7 @@ type chunk struct {
 }
 
 func (p chunk) frame() []byte {
-	b := startFrame(frameChunk, pieceHeader+len(p.bytes))
+	b := startFrame(frameChunk, chunkHeader+len(p.bytes))
 	b = binary.LittleEndian.AppendUint64(b, p.number)
 	b = binary.LittleEndian.AppendUint32(b, p.size)
 	return append(binary.LittleEndian.AppendUint32(b, p.at), p.bytes...)

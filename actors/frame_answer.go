@@ -10,40 +10,40 @@ import (
 	"troupe/partitions/id"
 )
 
-// The body of an answer repeats what was asked, so that one cannot be taken for another:
+// The body of a response repeats its request's identity, so that it cannot be matched with another:
 //
-//	+------+--------+------+-------+------------------------------------------------------+
-//	| life | number | what | error | body                                                 |   u64, u64, u8, frame_error.go
-//	+------+--------+------+-------+------------------------------------------------------+
+//	+-------------+--------+------+-------+-----------------------------------------------+
+//	| incarnation | number | kind | error | body                                          |   u64, u64, u8, frame_error.go
+//	+-------------+--------+------+-------+-----------------------------------------------+
 //	1 produce   base | append time | bounds | duplicate u8 | result
 //	2 fetch     bounds | skip | verified u8 | count u32, count × { length u32, batch } | withheld (frame_isolation.go)
 //	3 offsets   offsets_request.go
 //	4 delete    delete_request.go
 //	5 describe  frame_status.go
-//	6 fold      length u32, a snapshot of the catalog's state
+//	6 state     length u32, a snapshot of the catalog's state
 //
-//	bounds      log start | high watermark | term           all u64, as the fields without a size are
+//	bounds      log start | high watermark | term           all u64, like all fields without a size
 //	result      0 u8, or 1 u8 | error | topic u64 | name: length u32, bytes | first | count | version: the catalog's
 const (
-	answerHeader = 8 + 8 + 1
-	boundsBytes  = 3 * 8
+	responseHeader = 8 + 8 + 1
+	boundsBytes    = 3 * 8
 )
 
-// answerFrame begins the answer to a question, with room for so many bytes of body. A broker that stops has done nothing, and
-// another one will lead soon: who asked may wait for that.
-func (q peerRequest) answerFrame(err error, body int) []byte {
+// responseFrame starts the response to a request, with capacity for a body of the given size. It
+// makes errStopped retriable: the request had no effect, and another broker will soon lead.
+func (q peerRequest) responseFrame(err error, body int) []byte {
 	if errors.Is(err, errStopped) && !errors.Is(err, partitions.ErrOutcomeUnknown) {
 		err = fmt.Errorf("%w: the broker that received the request is shutting down", partitions.ErrNotReady)
 	}
-	b := startFrame(frameAnswer, answerHeader+1+body)
+	b := startFrame(frameResponse, responseHeader+1+body)
 	b = binary.LittleEndian.AppendUint64(b, q.incarnation)
-	b = append(binary.LittleEndian.AppendUint64(b, q.number), q.what)
+	b = append(binary.LittleEndian.AppendUint64(b, q.number), q.kindNumber)
 	return appendError(b, err, q.level)
 }
 
-// answered reads the head of an answer, up to its error.
-func (r *frameReader) answered() (peerRequest, error) {
-	q := peerRequest{incarnation: r.u64(), number: r.u64(), what: r.u8()}
+// responseHead reads the head of a response, up to its error.
+func (r *frameReader) responseHead() (peerRequest, error) {
+	q := peerRequest{incarnation: r.u64(), number: r.u64(), kindNumber: r.u8()}
 	if r.short {
 		return q, r.malformed("answer")
 	}
@@ -73,7 +73,7 @@ func appendBool(b []byte, v bool) []byte {
 }
 
 func (q peerRequest) produced(a partitions.ProduceAnswer) []byte {
-	b := q.answerFrame(a.Err, 2*8+boundsBytes+2)
+	b := q.responseFrame(a.Err, 2*8+boundsBytes+2)
 	b = appendNumbers(b, int64(a.Base), int64(a.AppendTime))
 	b = appendBool(appendBounds(b, a.LogStart, a.HighWatermark, a.Term), a.Duplicate)
 	result, ok := a.Result.(catalog.Result)
@@ -111,7 +111,7 @@ func (q peerRequest) fetched(a partitions.FetchAnswer) []byte {
 	for _, batch := range a.Batches {
 		size += 4 + len(batch)
 	}
-	b := q.answerFrame(a.Err, size)
+	b := q.responseFrame(a.Err, size)
 	b = appendNumbers(appendBounds(b, a.LogStart, a.HighWatermark, a.Term), int64(a.Skip))
 	b = appendBool(b, a.Verified)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(a.Batches)))
@@ -121,7 +121,8 @@ func (q peerRequest) fetched(a partitions.FetchAnswer) []byte {
 	return appendWithheld(b, a.Withheld)
 }
 
-// fetched reads batches that share the frame's memory: they go to a client, and nobody keeps them.
+// fetched decodes a fetch response. Its batches share the frame's memory, because they go to a
+// client and are not retained.
 func (r *frameReader) fetched() (partitions.FetchAnswer, error) {
 	a := partitions.FetchAnswer{Err: r.error()}
 	r.bounds(&a.LogStart, &a.HighWatermark, &a.Term)
@@ -136,12 +137,12 @@ func (r *frameReader) fetched() (partitions.FetchAnswer, error) {
 	return a, r.end("fetched")
 }
 
-func (q peerRequest) folded(snapshot []byte, err error) []byte {
-	return appendBytes(q.answerFrame(err, 4+len(snapshot)), snapshot)
+func (q peerRequest) stateResponse(snapshot []byte, err error) []byte {
+	return appendBytes(q.responseFrame(err, 4+len(snapshot)), snapshot)
 }
 
-func (r *frameReader) folded() (snapshot []byte, refused, err error) {
-	refused = r.error()
+func (r *frameReader) stateResponse() (snapshot []byte, respErr, err error) {
+	respErr = r.error()
 	snapshot = r.bytes()
-	return snapshot, refused, r.end("folded")
+	return snapshot, respErr, r.end("folded")
 }

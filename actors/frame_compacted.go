@@ -22,24 +22,24 @@ import (
 //
 // The manifest format is drawn in partitions/compaction/manifest.go.
 const (
-	askManifest     = 24
-	askSegmentChunk = 25
-	askRecordDigest = 26
+	reqManifest     = 24
+	reqSegmentChunk = 25
+	reqRecordDigest = 26
 
 	// maxChunkBytes is the largest chunk that a broker may request.
 	maxChunkBytes = 1 << 20
 )
 
 var (
-	manifestKind     = newCompactedKind(askManifest, decodeManifestRequest)
-	chunkKind        = newCompactedKind(askSegmentChunk, decodeChunkRequest)
-	recordDigestKind = newCompactedKind(askRecordDigest, decodeRecordDigestRequest)
+	manifestKind     = newCompactedKind(reqManifest, decodeManifestRequest)
+	chunkKind        = newCompactedKind(reqSegmentChunk, decodeChunkRequest)
+	recordDigestKind = newCompactedKind(reqRecordDigest, decodeRecordDigestRequest)
 )
 
 func newCompactedKind(number byte, decode func(inbound, frameReader) (forwarded, error)) requestKind {
 	return requestKind{
 		number: number, level: catalog.Compaction, decode: decode,
-		encodeRefusal: func(head peerRequest, err error) []byte { return head.answerFrame(err, 0) },
+		encodeError: func(head peerRequest, err error) []byte { return head.responseFrame(err, 0) },
 	}
 }
 
@@ -47,11 +47,11 @@ func newCompactedKind(number byte, decode func(inbound, frameReader) (forwarded,
 // replica, whether or not it leads, and are never redirected.
 type replicaRequest struct{ request partitions.Request }
 
-func (q *replicaRequest) number() partitions.Request                  { return q.request }
-func (q *replicaRequest) renumber(n partitions.Request)               { q.request = n }
-func (q *replicaRequest) hand(*partitions.Replica, partitions.Moment) {}
-func (q *replicaRequest) attach(*routedRequest)                       {}
-func (q *replicaRequest) until() time.Duration                        { return 0 }
+func (q *replicaRequest) number() partitions.Request                    { return q.request }
+func (q *replicaRequest) renumber(n partitions.Request)                 { q.request = n }
+func (q *replicaRequest) passTo(*partitions.Replica, partitions.Moment) {}
+func (q *replicaRequest) attach(*routedRequest)                         {}
+func (q *replicaRequest) until() time.Duration                          { return 0 }
 
 func decodeManifestRequest(in inbound, r frameReader) (forwarded, error) {
 	return &manifestRequest{done: respondWith(in, appendManifestResponse)}, r.end("manifest")
@@ -79,7 +79,7 @@ func decodeRecordDigestRequest(in inbound, r frameReader) (forwarded, error) {
 // respondWith returns a completion that encodes a response and sends it.
 func respondWith[R any](in inbound, encode func([]byte, R) []byte) resultCompletion[R] {
 	return func(result R, err error) {
-		frame := in.answerFrame(err, 0)
+		frame := in.responseFrame(err, 0)
 		if err == nil {
 			frame = encode(frame, result)
 		}
@@ -90,14 +90,14 @@ func respondWith[R any](in inbound, encode func([]byte, R) []byte) resultComplet
 // readResponse decodes a response and completes its request.
 func readResponse[R any](r *frameReader, name string, done *resultCompletion[R], decode func() R) error {
 	var result R
-	refused := r.error()
-	if refused == nil {
+	respErr := r.error()
+	if respErr == nil {
 		result = decode()
 	}
 	if err := r.end(name); err != nil {
 		return err
 	}
-	done.call(result, refused)
+	done.call(result, respErr)
 	return nil
 }
 
@@ -119,16 +119,16 @@ type manifestResponse struct {
 	leader   bool // the replica leads, and knows of no damage in its data
 }
 
-func (q *manifestRequest) what() byte                                { return askManifest }
+func (q *manifestRequest) kindNumber() byte                          { return reqManifest }
 func (q *manifestRequest) size() int                                 { return 0 }
 func (q *manifestRequest) appendTo(b []byte, _ time.Duration) []byte { return b }
-func (q *manifestRequest) refuse(err error)                          { q.done.call(manifestResponse{}, err) }
+func (q *manifestRequest) reject(err error)                          { q.done.call(manifestResponse{}, err) }
 
 func appendManifestResponse(b []byte, resp manifestResponse) []byte {
 	return appendBytes(appendBool(b, resp.leader), resp.manifest.AppendTo(nil))
 }
 
-func (q *manifestRequest) readAnswer(r *frameReader, c answerContext) error {
+func (q *manifestRequest) readResponse(r *frameReader, c responseContext) error {
 	return readResponse(r, "manifest", &q.done, func() manifestResponse {
 		resp := manifestResponse{leader: r.bool(), manifest: r.manifest()}
 		if m := resp.manifest; m != nil && m.Through > 0 && m.Partition != c.partition {
@@ -149,9 +149,9 @@ type chunkRequest struct {
 	done             resultCompletion[[]byte]
 }
 
-func (q *chunkRequest) what() byte       { return askSegmentChunk }
+func (q *chunkRequest) kindNumber() byte { return reqSegmentChunk }
 func (q *chunkRequest) size() int        { return 256 }
-func (q *chunkRequest) refuse(err error) { q.done.call(nil, err) }
+func (q *chunkRequest) reject(err error) { q.done.call(nil, err) }
 
 func (q *chunkRequest) appendTo(b []byte, _ time.Duration) []byte {
 	only := compaction.Manifest{Through: q.segment.Next, Segments: []compaction.Segment{q.segment}}
@@ -159,7 +159,7 @@ func (q *chunkRequest) appendTo(b []byte, _ time.Duration) []byte {
 	return appendBytes(b, only.AppendTo(nil))
 }
 
-func (q *chunkRequest) readAnswer(r *frameReader, _ answerContext) error {
+func (q *chunkRequest) readResponse(r *frameReader, _ responseContext) error {
 	return readResponse(r, "segment chunk", &q.done, func() []byte {
 		data := r.bytes()
 		r.short = r.short || int64(len(data)) != q.length
@@ -176,9 +176,9 @@ type recordDigestRequest struct {
 	done      resultCompletion[partitions.RecordDigest]
 }
 
-func (q *recordDigestRequest) what() byte       { return askRecordDigest }
+func (q *recordDigestRequest) kindNumber() byte { return reqRecordDigest }
 func (q *recordDigestRequest) size() int        { return 2*8 + 4 }
-func (q *recordDigestRequest) refuse(err error) { q.done.call(partitions.RecordDigest{}, err) }
+func (q *recordDigestRequest) reject(err error) { q.done.call(partitions.RecordDigest{}, err) }
 
 func (q *recordDigestRequest) appendTo(b []byte, _ time.Duration) []byte {
 	return binary.LittleEndian.AppendUint32(appendNumbers(b, int64(q.from), int64(q.end)), q.maxBytes)
@@ -189,7 +189,7 @@ func appendRecordDigest(b []byte, d partitions.RecordDigest) []byte {
 	return appendNumbers(b, int64(d.Sum), d.Records, d.Bytes)
 }
 
-func (q *recordDigestRequest) readAnswer(r *frameReader, _ answerContext) error {
+func (q *recordDigestRequest) readResponse(r *frameReader, _ responseContext) error {
 	return readResponse(r, "record digest", &q.done, func() partitions.RecordDigest {
 		return partitions.RecordDigest{
 			Start: id.Offset(r.u64()), Through: id.Offset(r.u64()), Purged: id.Offset(r.u64()), Next: id.Offset(r.u64()),

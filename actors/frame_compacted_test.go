@@ -28,36 +28,36 @@ func compactedFrames(p id.Partition) (all []namedFrame) {
 		{&chunkRequest{segment: sampleSegment, position: 0x41, length: 7}, appendBytes(nil, "a chunk")},
 		{&recordDigestRequest{from: 5, end: 9, maxBytes: 1000}, appendRecordDigest(nil, digest)},
 	} {
-		head := peerRequest{incarnation: 3, number: 0x31, what: c.request.what(), level: catalog.Compaction}
+		head := peerRequest{incarnation: 3, number: 0x31, kindNumber: c.request.kindNumber(), level: catalog.Compaction}
 		frame := requestFrame(3, p, c.request, 0)
 		setNumber(frame, head.number)
 		all = append(all,
-			namedFrame{fmt.Sprintf("request %d", head.what), frame},
-			namedFrame{fmt.Sprintf("answer %d", head.what), append(head.answerFrame(nil, 0), c.response...)},
-			namedFrame{fmt.Sprintf("answer %d refused", head.what), head.refused(partitions.ErrThrottled)})
+			namedFrame{fmt.Sprintf("request %d", head.kindNumber), frame},
+			namedFrame{fmt.Sprintf("answer %d", head.kindNumber), append(head.responseFrame(nil, 0), c.response...)},
+			namedFrame{fmt.Sprintf("answer %d refused", head.kindNumber), head.errorFrame(partitions.ErrThrottled)})
 	}
 	return all
 }
 
-// compactedAnswerAgain decodes a response as the answer to a matching request, and encodes it again.
-func compactedAnswerAgain(head peerRequest, r frameReader) ([]byte, error) {
+// reencodeCompactedResponse decodes a response as the answer to a matching request, and encodes it again.
+func reencodeCompactedResponse(head peerRequest, r frameReader) ([]byte, error) {
 	head.level = catalog.NewestLevel
 	var sent recordedResponses
 	in, peek := inbound{peerRequest: head, responder: &sent}, r
 	_ = peek.error() // the fields after it show which request the response matches
 	var q forwarded = &recordDigestRequest{done: respondWith(in, appendRecordDigest)}
-	var context answerContext
-	switch head.what {
-	case askManifest:
+	var context responseContext
+	switch head.kindNumber {
+	case reqManifest:
 		q = &manifestRequest{done: respondWith(in, appendManifestResponse)}
 		peek.bool()
 		if m := peek.manifest(); m != nil {
 			context.partition = m.Partition
 		}
-	case askSegmentChunk:
+	case reqSegmentChunk:
 		q = &chunkRequest{length: int64(peek.u32()), done: respondWith(in, appendBytes[[]byte])}
 	}
-	if err := q.readAnswer(&r, context); err != nil {
+	if err := q.readResponse(&r, context); err != nil {
 		return nil, err
 	}
 	return sent[0], nil
@@ -74,7 +74,7 @@ func TestInvalidCompactedFrames(t *testing.T) {
 		"a negative offset":    &recordDigestRequest{from: -1, end: 5},
 	} {
 		r := frameReader{rest: q.appendTo(nil, 0)}
-		if _, err := requestKinds[q.what()].decode(inbound{}, r); !errors.Is(err, partitions.ErrMalformed) {
+		if _, err := requestKinds[q.kindNumber()].decode(inbound{}, r); !errors.Is(err, partitions.ErrMalformed) {
 			t.Errorf("request for %s: %v", name, err)
 		}
 	}
@@ -83,9 +83,9 @@ func TestInvalidCompactedFrames(t *testing.T) {
 		&manifestRequest{}:       appendManifestResponse([]byte{0}, manifestResponse{manifest: other}),
 		&chunkRequest{length: 6}: appendBytes([]byte{0}, "short"),
 	} {
-		err := q.readAnswer(&frameReader{rest: response}, answerContext{partition: id.Partition{Topic: 16}})
+		err := q.readResponse(&frameReader{rest: response}, responseContext{partition: id.Partition{Topic: 16}})
 		if !errors.Is(err, partitions.ErrMalformed) {
-			t.Errorf("response to request %d: %v", q.what(), err)
+			t.Errorf("response to request %d: %v", q.kindNumber(), err)
 		}
 	}
 }

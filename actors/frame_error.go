@@ -13,19 +13,20 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// An error travels as the numbers of the sentinels it unwraps to, with its text and what else is useful of it:
+// An error is encoded as the numbers of the sentinels that it wraps, its details and its text:
 //
 //	+-----------------+-------------------------------------------------------------------------+
-//	| n u8; 0: none   | n × number u8, ascending | leader, term, asked, start, end u64 | text   |   text: length u32, bytes
+//	| n u8; 0: none   | n × number u8, ascending | leader, term, offset, start, end u64 | text  |   text: length u32, bytes
 //	+-----------------+-------------------------------------------------------------------------+
 //
-// leader and term are a NotLeaderError's, the three after them a RangeError's; 0 where the error is none.
+// leader and term come from a NotLeaderError, and the next three from a RangeError. They are 0 for
+// other errors.
 //
-// errorTextBytes bounds the text. It is for people.
+// errorTextBytes limits the text, which is only for display.
 const errorTextBytes = 1 << 10
 
-// sentinels numbers what can be the answer to a request. The positions travel: never change one, and say of a new one in sentinelSince
-// with which feature level it came.
+// sentinels numbers the errors that a response can carry. The indexes are part of the wire format:
+// never change one, and add each new one's feature level to sentinelSince.
 var sentinels = [...]error{
 	1:  partitions.ErrOutcomeUnknown,
 	2:  partitions.ErrNotLeader,
@@ -114,8 +115,8 @@ var sentinels = [...]error{
 	85: queues.ErrLimit,
 }
 
-// sentinelSince is the feature level from which on a number may travel: a broker that does not know one cannot read the whole answer.
-// 0: it always may.
+// sentinelSince returns the feature level from which an error number may be sent, or 0 if it always
+// may. A broker that does not know a number cannot decode the response at all.
 func sentinelSince(number int) id.Level {
 	switch {
 	case number >= 79:
@@ -142,14 +143,14 @@ type relayed struct {
 	causes []error
 }
 
-// Error returns the text it had there.
+// Error returns the original text.
 func (e *relayed) Error() string { return e.text }
 
-// Unwrap returns what it unwrapped to there.
+// Unwrap returns the errors that the original wrapped.
 func (e *relayed) Unwrap() []error { return e.causes }
 
-// appendError appends an error, or none, for a cluster at a feature level. One that unwraps to nothing that has a number there leaves the
-// outcome unknown.
+// appendError encodes an error, which may be nil, for a cluster at a feature level. An error that
+// wraps no sentinel of that level is sent as ErrOutcomeUnknown.
 func appendError(b []byte, err error, level id.Level) []byte {
 	if err == nil {
 		return append(b, 0)
@@ -201,7 +202,7 @@ func (r *frameReader) error() error {
 			e.causes = append(e.causes, leader)
 			leader = &partitions.NotLeaderError{}
 		case partitions.ErrOffsetOutOfRange, partitions.ErrOffsetMismatch:
-			r.short = r.short || bounds.Err != nil // one range has one of them
+			r.short = r.short || bounds.Err != nil // a RangeError wraps only one of them
 			bounds.Err = cause
 			e.causes = append(e.causes, bounds)
 		default:

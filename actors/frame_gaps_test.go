@@ -14,7 +14,7 @@ import (
 
 func TestStatusFrameWithGaps(t *testing.T) {
 	status := partitions.Status{Gaps: id.Gaps{{First: 1, Next: 2}}}
-	q := peerRequest{number: 1, what: askDescribe, level: catalog.GapCounts - 1}
+	q := peerRequest{number: 1, kindNumber: reqDescribe, level: catalog.GapCounts - 1}
 	if !bytes.Equal(q.described(status), q.described(partitions.Status{})) {
 		t.Error("gaps are sent to a broker that cannot read them")
 	}
@@ -24,7 +24,7 @@ func TestStatusFrameWithGaps(t *testing.T) {
 	if got := hex.EncodeToString(frame); !strings.HasSuffix(got, want) {
 		t.Errorf("got %s, want the suffix %s", got, want)
 	}
-	r := frameReader{rest: frame[len(q.answerFrame(nil, 0)):]}
+	r := frameReader{rest: frame[len(q.responseFrame(nil, 0)):]}
 	if got, err := r.status(); err != nil || !slices.Equal(got.Gaps, status.Gaps) {
 		t.Errorf("got gaps %v: %v", got.Gaps, err)
 	}

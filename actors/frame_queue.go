@@ -25,7 +25,7 @@ import (
 //	ack        span | type u8 | lock | delay: nanoseconds | reason: text
 //	status     queue | started u8 | the numbers of queueStatusNumbers | limit: text | problem: text | list of span
 const (
-	askQueue = 34
+	reqQueue = 34
 
 	spanBytes          = 2 * 8
 	ackBytes           = spanBytes + 1 + 8 + 8 + 4
@@ -48,7 +48,7 @@ func queueRequestSize(q *queues.Request) int {
 func appendQueueRequest(b []byte, q *queues.Request, now time.Duration) []byte {
 	b = appendNumbers(append(b, byte(q.Op)), int64(q.Queue), int64(q.Holder.Member), int64(q.Holder.Session))
 	b = binary.LittleEndian.AppendUint32(b, uint32(q.MaxRecords))
-	b = binary.LittleEndian.AppendUint32(b, uint32(min(q.MaxBytes, fetchAnswerBytes)))
+	b = binary.LittleEndian.AppendUint32(b, uint32(min(q.MaxBytes, maxFetchBytes)))
 	wait := min(max(q.Until-now, 0), math.MaxUint32*time.Millisecond)
 	b = binary.LittleEndian.AppendUint32(b, uint32((wait+time.Millisecond-1)/time.Millisecond))
 	b = appendNumbers(appendBool(appendBool(b, q.WholeBatches), q.Detail), int64(q.Offset))
@@ -68,7 +68,7 @@ func (r *frameReader) queueRequest(now time.Duration) (queues.Request, error) {
 		MaxRecords: int32(r.u32()), MaxBytes: int32(r.u32()), Until: now + time.Duration(r.u32())*time.Millisecond,
 		WholeBatches: r.bool(), Detail: r.bool(), Offset: id.Offset(r.u64()), MinBytes: int32(r.u32()),
 	}
-	r.short = r.short || q.MaxBytes > fetchAnswerBytes
+	r.short = r.short || q.MaxBytes > maxFetchBytes
 	q.Acks = readList(r, ackBytes, func() queues.Ack {
 		ack := queues.Ack{
 			Span: r.span(), Type: queues.AckType(r.u8()), Lock: queues.Lock(r.u64()), Delay: time.Duration(r.u64()),
@@ -89,7 +89,7 @@ func (q peerRequest) queued(a queues.Answer) []byte {
 	for _, batch := range a.Batches {
 		size += 4 + len(batch)
 	}
-	b := appendBool(appendNumbers(q.answerFrame(a.Err, size), int64(a.Term)), a.Acked)
+	b := appendBool(appendNumbers(q.responseFrame(a.Err, size), int64(a.Term)), a.Acked)
 	b = appendCount(b, len(a.AckErrs))
 	for _, err := range a.AckErrs {
 		b = appendError(b, err, q.level)
@@ -114,7 +114,7 @@ func (q peerRequest) queued(a queues.Answer) []byte {
 	return b
 }
 
-// queued reads the answer to a request with so many acknowledgements. Its batches share the
+// queued reads the response to a request with so many acknowledgements. Its batches share the
 // frame's memory.
 func (r *frameReader) queued(acks int) (queues.Answer, error) {
 	a := queues.Answer{Err: r.error(), Term: id.Term(r.u64()), Acked: r.bool()}

@@ -20,7 +20,7 @@ import (
 func span(first, next id.Offset) queues.Span { return queues.Span{First: first, Next: next} }
 
 var (
-	queueHead = peerRequest{incarnation: 3, number: 0x31, what: askQueue}
+	queueHead = peerRequest{incarnation: 3, number: 0x31, kindNumber: reqQueue}
 
 	sampleQueueRequest = queues.Request{
 		Op: queues.OpAcquire, Queue: 0x41, Holder: queues.Holder{Member: 0x42, Session: 0x43},
@@ -31,7 +31,7 @@ var (
 		MaxRecords: 500, MaxBytes: 1 << 20, MinBytes: 0x47, WholeBatches: true, Until: 300 * time.Millisecond,
 		Offset: queues.End, Spans: []queues.Span{span(7, 9)}, Detail: true,
 	}
-	sampleQueueAnswer = queues.Answer{
+	sampleQueueResponse = queues.Answer{
 		Term: 4, Acked: true, AckErrs: []error{nil, queues.ErrLockLost},
 		Acquired: []queues.Acquired{{Span: span(10, 12), Count: 1}, {Span: span(14, 15), Count: 1000}},
 		Batches:  [][]byte{[]byte("one"), []byte("two")}, Lock: 0x46, LockDuration: 30 * time.Second, Ready: 7,
@@ -53,18 +53,18 @@ func queueFrames(p id.Partition) []namedFrame {
 	setNumber(request, 0x31)
 	return []namedFrame{
 		{"request 34", request},
-		{"answer 34", queueHead.queued(sampleQueueAnswer)},
-		{"answer 34 refused", queueHead.refused(queues.ErrNotStarted)},
+		{"answer 34", queueHead.queued(sampleQueueResponse)},
+		{"answer 34 refused", queueHead.errorFrame(queues.ErrNotStarted)},
 	}
 }
 
-func queueAnswerAgain(q peerRequest, r frameReader) ([]byte, error) {
+func reencodeQueueResponse(q peerRequest, r frameReader) ([]byte, error) {
 	a, err := r.queued(len(sampleQueueRequest.Acks))
 	return q.queued(a), err
 }
 
 func decodeQueued(frame []byte, acks int) (queues.Answer, error) {
-	r := frameReader{rest: frame[frameHeader+answerHeader:]}
+	r := frameReader{rest: frame[frameHeader+responseHeader:]}
 	return r.queued(acks)
 }
 
@@ -82,8 +82,8 @@ func TestQueueFramesKeepEveryField(t *testing.T) {
 	// The errors keep their numbers even if the responder's catalog does not show the level yet.
 	head := queueHead
 	head.level = catalog.Queues - 1
-	a, err := decodeQueued(head.queued(sampleQueueAnswer), 2)
-	if diff := cmp.Diff(sampleQueueAnswer, a, cmpopts.EquateErrors()); err != nil || diff != "" {
+	a, err := decodeQueued(head.queued(sampleQueueResponse), 2)
+	if diff := cmp.Diff(sampleQueueResponse, a, cmpopts.EquateErrors()); err != nil || diff != "" {
 		t.Errorf("answer: %v (-sent +received):\n%s", err, diff)
 	}
 }
@@ -93,7 +93,7 @@ func TestQueueFramesAreBounded(t *testing.T) {
 	encoded := appendQueueRequest(nil, &req, 0)
 	r := frameReader{rest: encoded}
 	got, err := r.queueRequest(0)
-	if err != nil || got.MaxBytes != fetchAnswerBytes || len(got.Acks[0].Reason) != maxReasonBytes {
+	if err != nil || got.MaxBytes != maxFetchBytes || len(got.Acks[0].Reason) != maxReasonBytes {
 		t.Fatalf("got MaxBytes %d in a request of %d bytes, %v", got.MaxBytes, len(encoded), err)
 	}
 

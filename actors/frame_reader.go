@@ -8,8 +8,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// frameReader reads the fields of a frame's body. After the first one that does not fit, short is set and everything reads
-// as zero.
+// frameReader decodes the fields of a frame's body. After the first field that is truncated or
+// invalid, short is set and everything reads as zero.
 type frameReader struct {
 	rest  []byte
 	short bool
@@ -53,7 +53,7 @@ func (r *frameReader) bool() bool {
 	return v == 1
 }
 
-// bytes reads a length and so many bytes, which share the frame's memory.
+// bytes reads a length-prefixed byte string, which shares the frame's memory.
 func (r *frameReader) bytes() []byte {
 	n := r.u32()
 	if uint64(n) > uint64(len(r.rest)) {
@@ -62,7 +62,8 @@ func (r *frameReader) bytes() []byte {
 	return r.take(int(n))
 }
 
-// count reads how many items of at least size bytes follow. It trusts no number that the remaining bytes cannot hold.
+// count reads the number of items that follow, each of at least size bytes. It rejects a number
+// that the remaining bytes cannot hold.
 func (r *frameReader) count(size int) int {
 	n := r.u32()
 	if r.short || uint64(n)*uint64(size) > uint64(len(r.rest)) {

@@ -8,7 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// The body of the answer to a description:
+// The body of the response to a description:
 //
 //	+------+---------------------------+------------+----------------+--------------------+---------+
 //	| role | flags, u8 each            | n × number | places         | peers              | problem |   u8, -, u64 each
@@ -34,7 +34,7 @@ const (
 	peerStatusBytes = placedBytes + 2 + 2*8 + 4
 )
 
-// statusNumbers lists the fields that are one number each, in the order in which they travel. Add at the end.
+// statusNumbers lists the 64-bit fields of a status, in wire order. Add new ones at the end.
 func statusNumbers(s *partitions.Status) (unsigned []*uint64, signed []*int64) {
 	unsigned = []*uint64{
 		(*uint64)(&s.Replica), (*uint64)(&s.Term), (*uint64)(&s.Node), (*uint64)(&s.Leader), (*uint64)(&s.LeaderNode),
@@ -49,7 +49,7 @@ func statusNumbers(s *partitions.Status) (unsigned []*uint64, signed []*int64) {
 	return unsigned, signed
 }
 
-// statusCounts lists the fields that count what is there.
+// statusCounts lists the int fields of a status, in wire order.
 func statusCounts(s *partitions.Status) []*int {
 	return []*int{&s.Parked, &s.Uncommitted, &s.Producers, &s.Log.Segments}
 }
@@ -65,7 +65,7 @@ func compactionNumbers(s *partitions.Status) []*int64 {
 }
 
 func (q peerRequest) described(s partitions.Status) []byte {
-	b := append(q.answerFrame(nil, 512), byte(s.Role))
+	b := append(q.responseFrame(nil, 512), byte(s.Role))
 	b = appendPartition(appendBool(appendBool(appendBool(appendBool(b, s.Ready), s.Joint), s.Settled), s.Forgotten), s.Partition)
 	unsigned, signed := statusNumbers(&s)
 	for _, v := range unsigned {
@@ -104,10 +104,10 @@ func (q peerRequest) described(s partitions.Status) []byte {
 	return b
 }
 
-// undescribed is the answer of a broker that has no replica to describe.
-func (q peerRequest) undescribed(err error) []byte { return q.answerFrame(err, 0) }
+// describeError encodes the response of a broker that has no replica to describe.
+func (q peerRequest) describeError(err error) []byte { return q.responseFrame(err, 0) }
 
-// status reads a description, which is absent where the answer held an error.
+// status decodes a status. A response with an error has none.
 func (r *frameReader) status() (s partitions.Status, err error) {
 	if role := r.u8(); role <= byte(partitions.RoleStopped) {
 		s.Role = partitions.Role(role)

@@ -82,8 +82,8 @@ func sampleFrames(t testing.TB) []namedFrame {
 		&fetchRequest{Fetch: partitions.Fetch{Offset: 5, MaxBytes: 1000, Until: 300 * time.Millisecond}},
 		offsetsKind.newCall(partitions.ListOffsets{At: partitions.OffsetAtTime, Time: 77}, nil),
 		deleteKind.newCall(partitions.DeleteRecords{Before: partitions.EverythingSoFar}, nil),
-		&describeRequest{}, &foldRequest{}, &entriesRequest{lo: 5, hi: 9},
-		&digestRequest{lo: 5, hi: 9, most: 1000},
+		&describeRequest{}, &stateRequest{}, &entriesRequest{lo: 5, hi: 9},
+		&digestRequest{lo: 5, hi: 9, maxBytes: 1000},
 		&coordinatorCall[groups.Request, groups.Answer]{
 			kind: &groupKind, req: &groups.Leave{Group: "g", Members: []groups.Leaving{{Member: "m"}}},
 		},
@@ -92,7 +92,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 	for _, q := range requests {
 		frame := requestFrame(3, p, q, 0)
 		setNumber(frame, 0x31)
-		all = append(all, namedFrame{fmt.Sprintf("request %d", q.what()), frame})
+		all = append(all, namedFrame{fmt.Sprintf("request %d", q.kindNumber()), frame})
 	}
 	epochEnd := requestFrame(3, p, offsetsKind.newCall(partitions.ListOffsets{At: partitions.OffsetEpochEnd, Epoch: 7}, nil), 0)
 	setNumber(epochEnd, 0x31)
@@ -108,8 +108,8 @@ func sampleFrames(t testing.TB) []namedFrame {
 	setNumber(restoring, 0x31)
 	all = append(all, namedFrame{"request 13", restoring})
 	q := peerRequest{incarnation: 3, number: 0x31}
-	ask := func(what byte) peerRequest { q.what = what; return q }
-	newest := func(what byte) peerRequest { q.what, q.level = what, catalog.NewestLevel; return q }
+	ask := func(what byte) peerRequest { q.kindNumber = what; return q }
+	newest := func(what byte) peerRequest { q.kindNumber, q.level = what, catalog.NewestLevel; return q }
 	result := catalog.Result{Err: catalog.ErrTopicExists, Topic: &catalog.Topic{ID: 16, Name: "orders"}, First: 2, Count: 3, Version: 4}
 	status := partitions.Status{
 		Partition: p, Replica: 1, Role: partitions.RoleLeader, Term: 2, Node: 3, Leader: 4, LeaderNode: 5, Ready: true, LogStart: 6,
@@ -127,45 +127,45 @@ func sampleFrames(t testing.TB) []namedFrame {
 	inspect := requestFrame(3, p, &describeRequest{replica: 7, inspect: true}, 0)
 	setNumber(inspect, 0x31)
 	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p), transactionalProduceFrames(p), queueFrames(p)),
-		namedFrame{"answer 1", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
-		namedFrame{"answer 1 of the catalog", ask(askProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
-		namedFrame{"answer 1 refused", ask(askProduce).refused(elsewhere)},
-		namedFrame{"answer 2", ask(askFetch).fetched(partitions.FetchAnswer{Batches: [][]byte{[]byte("one"), []byte("two")}, LogStart: 1, HighWatermark: 2, Term: 3})},
-		namedFrame{"answer 2 in a gap", ask(askFetch).fetched(partitions.FetchAnswer{Skip: 4, LogStart: 1, HighWatermark: 4, Term: 3})},
-		namedFrame{"answer 2 from quarantine", ask(askFetch).fetched(partitions.FetchAnswer{Err: fmt.Errorf("%w: %w", partitions.ErrDamaged, bounds), Verified: true})},
-		namedFrame{"answer 3", encodeOffsets(ask(askOffsets), partitions.OffsetAnswer{Offset: 1, Time: -1, LogStart: 2, HighWatermark: 3, Term: 4, Epoch: 3})},
-		namedFrame{"answer 4", encodeDeleted(ask(askDelete), partitions.DeleteAnswer{LogStart: 1, HighWatermark: 2, Term: 3})},
-		namedFrame{"answer 5", ask(askDescribe).described(status)},
-		namedFrame{"answer 5 refused", ask(askDescribe).refused(partitions.ErrNotReady)},
-		namedFrame{"answer 6", ask(askFold).folded([]byte("state"), nil)},
-		namedFrame{"answer 7", ask(askEntries).supplied([]partitions.Entry{
+		namedFrame{"answer 1", ask(reqProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
+		namedFrame{"answer 1 of the catalog", ask(reqProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
+		namedFrame{"answer 1 refused", ask(reqProduce).errorFrame(elsewhere)},
+		namedFrame{"answer 2", ask(reqFetch).fetched(partitions.FetchAnswer{Batches: [][]byte{[]byte("one"), []byte("two")}, LogStart: 1, HighWatermark: 2, Term: 3})},
+		namedFrame{"answer 2 in a gap", ask(reqFetch).fetched(partitions.FetchAnswer{Skip: 4, LogStart: 1, HighWatermark: 4, Term: 3})},
+		namedFrame{"answer 2 from quarantine", ask(reqFetch).fetched(partitions.FetchAnswer{Err: fmt.Errorf("%w: %w", partitions.ErrDamaged, bounds), Verified: true})},
+		namedFrame{"answer 3", encodeOffsets(ask(reqOffsets), partitions.OffsetAnswer{Offset: 1, Time: -1, LogStart: 2, HighWatermark: 3, Term: 4, Epoch: 3})},
+		namedFrame{"answer 4", encodeDeleted(ask(reqDelete), partitions.DeleteAnswer{LogStart: 1, HighWatermark: 2, Term: 3})},
+		namedFrame{"answer 5", ask(reqDescribe).described(status)},
+		namedFrame{"answer 5 refused", ask(reqDescribe).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 6", ask(reqState).stateResponse([]byte("state"), nil)},
+		namedFrame{"answer 7", ask(reqEntries).supplied([]partitions.Entry{
 			{Index: 5, Term: 2, Type: partitions.EntryEmpty}, {Index: 6, Term: 3, Type: partitions.EntryBatch, AppendTime: 4, Payload: []byte("a batch")},
 		}, nil)},
-		namedFrame{"answer 7 refused", ask(askEntries).refused(partitions.ErrNotReady)},
-		namedFrame{"answer 8", ask(askDigest).digested(partitions.Digest{Through: 5, Sum: 6, Bytes: 7, Offset: 8})},
-		namedFrame{"answer 8 refused", ask(askDigest).refused(partitions.ErrDamaged)},
-		namedFrame{"answer 9", encodeCoordinated(newest(askCoordinate),
+		namedFrame{"answer 7 refused", ask(reqEntries).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 8", ask(reqDigest).digested(partitions.Digest{Through: 5, Sum: 6, Bytes: 7, Offset: 8})},
+		namedFrame{"answer 8 refused", ask(reqDigest).errorFrame(partitions.ErrDamaged)},
+		namedFrame{"answer 9", encodeCoordinated(newest(reqCoordinate),
 			groups.EncodeAnswer(&groups.Left{Errors: []error{groups.ErrUnknownMember}}), groups.ErrRebalancing)},
-		namedFrame{"answer 9 refused", ask(askCoordinate).refused(elsewhere)},
-		namedFrame{"answer 20", ask(askTransfer).transferred(transferAnswer{leads: true, term: 4})},
-		namedFrame{"answer 20 refused", ask(askTransfer).refused(partitions.ErrUnavailable)},
-		namedFrame{"answer 21", ask(askProducers).activeProducers([]partitions.ActiveProducer{{Producer: 1, Epoch: 2, LastSequence: 3, LastTime: -1}}, nil)},
-		namedFrame{"answer 21 refused", ask(askProducers).refused(elsewhere)},
+		namedFrame{"answer 9 refused", ask(reqCoordinate).errorFrame(elsewhere)},
+		namedFrame{"answer 20", ask(reqTransfer).transferred(transferResponse{leads: true, term: 4})},
+		namedFrame{"answer 20 refused", ask(reqTransfer).errorFrame(partitions.ErrUnavailable)},
+		namedFrame{"answer 21", ask(reqProducers).activeProducers([]partitions.ActiveProducer{{Producer: 1, Epoch: 2, LastSequence: 3, LastTime: -1}}, nil)},
+		namedFrame{"answer 21 refused", ask(reqProducers).errorFrame(elsewhere)},
 		namedFrame{"request 3 for an epoch", epochEnd},
-		namedFrame{"answer 3 with an epoch", encodeOffsets(newest(askOffsets), partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
-		namedFrame{"answer 2 refused", ask(askFetch).refused(partitions.ErrNotReady)},
-		namedFrame{"answer 3 refused", ask(askOffsets).refused(partitions.ErrNotReady)},
-		namedFrame{"answer 4 refused", ask(askDelete).refused(partitions.ErrNotReady)},
-		namedFrame{"answer 6 refused", ask(askFold).refused(partitions.ErrNotReady)},
-		namedFrame{"answer 12", ask(askLinkedProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
-		namedFrame{"answer 12 refused", ask(askLinkedProduce).refused(partitions.ErrNotReady)},
-		namedFrame{"answer 13", ask(askRestore).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
-		namedFrame{"answer 13 refused", ask(askRestore).refused(partitions.ErrNotReady)},
+		namedFrame{"answer 3 with an epoch", encodeOffsets(newest(reqOffsets), partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
+		namedFrame{"answer 2 refused", ask(reqFetch).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 3 refused", ask(reqOffsets).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 4 refused", ask(reqDelete).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 6 refused", ask(reqState).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 12", ask(reqLinkedProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
+		namedFrame{"answer 12 refused", ask(reqLinkedProduce).errorFrame(partitions.ErrNotReady)},
+		namedFrame{"answer 13", ask(reqRestore).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
+		namedFrame{"answer 13 refused", ask(reqRestore).errorFrame(partitions.ErrNotReady)},
 		namedFrame{"request 40", inspect},
-		namedFrame{"answer 40", ask(askInspect).described(status)},
+		namedFrame{"answer 40", ask(reqInspect).described(status)},
 		namedFrame{"request 22", compact},
-		namedFrame{"answer 22", ask(askCompact).compacted(partitions.CompactAnswer{Through: 5, Term: 4})},
-		namedFrame{"answer 22 refused", ask(askCompact).refused(partitions.ErrNotReady)},
+		namedFrame{"answer 22", ask(reqCompact).compacted(partitions.CompactAnswer{Through: 5, Term: 4})},
+		namedFrame{"answer 22 refused", ask(reqCompact).errorFrame(partitions.ErrNotReady)},
 	)
 }
 
@@ -205,9 +205,9 @@ func again(b []byte) ([]byte, error) {
 		}
 		return out, err
 	case frameRequest:
-		return requestAgain(r)
-	case frameAnswer:
-		return answerAgain(r)
+		return reencodeRequest(r)
+	case frameResponse:
+		return reencodeResponse(r)
 	case frameCancel:
 		n, err := r.cancel()
 		return cancelFrame(n), err
@@ -238,12 +238,12 @@ func again(b []byte) ([]byte, error) {
 	return nil, partitions.ErrMalformed
 }
 
-func requestAgain(r frameReader) ([]byte, error) {
-	q, err := r.question()
+func reencodeRequest(r frameReader) ([]byte, error) {
+	q, err := r.requestHead()
 	if err != nil {
 		return nil, err
 	}
-	kind := requestKinds[q.what]
+	kind := requestKinds[q.kindNumber]
 	if kind == nil {
 		return nil, partitions.ErrMalformed
 	}
@@ -256,70 +256,70 @@ func requestAgain(r frameReader) ([]byte, error) {
 	return out, nil
 }
 
-func answerAgain(r frameReader) ([]byte, error) {
-	q, err := r.answered()
+func reencodeResponse(r frameReader) ([]byte, error) {
+	q, err := r.responseHead()
 	if err != nil {
 		return nil, err
 	}
-	switch q.what {
-	case askProduce, askLinkedProduce, askRestore, askTransactionalProduce:
+	switch q.kindNumber {
+	case reqProduce, reqLinkedProduce, reqRestore, reqTransactionalProduce:
 		a, err := r.produced()
 		return q.produced(a), err
-	case askFetch:
+	case reqFetch:
 		a, err := r.fetched()
 		return q.fetched(a), err
-	case askOffsets:
+	case reqOffsets:
 		a, err := decodeOffsets(&r)
 		if a.Epoch != 0 {
 			q.level = catalog.KafkaParity
 		}
 		return encodeOffsets(q, a), err
-	case askDelete:
+	case reqDelete:
 		a, err := decodeDeleted(&r)
 		return encodeDeleted(q, a), err
-	case askDescribe, askInspect:
-		if refused := r.error(); refused != nil {
-			return q.refused(refused), r.end("status")
+	case reqDescribe, reqInspect:
+		if respErr := r.error(); respErr != nil {
+			return q.errorFrame(respErr), r.end("status")
 		}
 		s, err := r.status()
 		return q.described(s), err
-	case askFold:
-		snapshot, refused, err := r.folded()
-		return q.folded(snapshot, refused), err
-	case askEntries:
-		asked := &entriesRequest{lo: 1, hi: 1000}
+	case reqState:
+		snapshot, respErr, err := r.stateResponse()
+		return q.stateResponse(snapshot, respErr), err
+	case reqEntries:
+		req := &entriesRequest{lo: 1, hi: 1000}
 		var frame []byte
-		asked.done = func(entries []partitions.Entry, refused error) { frame = q.supplied(entries, refused) }
-		err := asked.readAnswer(&r, answerContext{})
+		req.done = func(entries []partitions.Entry, respErr error) { frame = q.supplied(entries, respErr) }
+		err := req.readResponse(&r, responseContext{})
 		return frame, err
-	case askDigest:
+	case reqDigest:
 		var frame []byte
-		asked := &digestRequest{done: func(d partitions.Digest) { frame = q.digested(d) }}
-		err := asked.readAnswer(&r, answerContext{})
+		req := &digestRequest{done: func(d partitions.Digest) { frame = q.digested(d) }}
+		err := req.readResponse(&r, responseContext{})
 		return frame, err
-	case askManifest, askSegmentChunk, askRecordDigest:
-		return compactedAnswerAgain(q, r)
-	case askCompact:
+	case reqManifest, reqSegmentChunk, reqRecordDigest:
+		return reencodeCompactedResponse(q, r)
+	case reqCompact:
 		var frame []byte
 		q.level = catalog.NewestLevel
-		asked := &compactRequest{done: func(a partitions.CompactAnswer) { frame = q.compacted(a) }}
-		err := asked.readAnswer(&r, answerContext{leaders: newLeaders()})
+		req := &compactRequest{done: func(a partitions.CompactAnswer) { frame = q.compacted(a) }}
+		err := req.readResponse(&r, responseContext{leaders: newLeaders()})
 		return frame, err
-	case askTransfer:
+	case reqTransfer:
 		a, err := r.transferred()
 		return q.transferred(a), err
-	case askProducers, askOpenProducers:
-		all, refused, err := r.activeProducers(q.what == askOpenProducers)
-		return q.activeProducers(all, refused), err
-	case askQueue:
-		return queueAnswerAgain(q, r)
-	case askMark:
+	case reqProducers, reqOpenProducers:
+		all, respErr, err := r.activeProducers(q.kindNumber == reqOpenProducers)
+		return q.activeProducers(all, respErr), err
+	case reqQueue:
+		return reencodeQueueResponse(q, r)
+	case reqMark:
 		resp, err := markKind.decodeResponse(&r)
 		return markKind.encodeResponse(q, resp), err
-	case askCoordinate, askTransact:
-		refused, body := r.error(), r.bytes()
+	case reqCoordinate, reqTransact:
+		respErr, body := r.error(), r.bytes()
 		q.level = catalog.NewestLevel
-		return appendBytes(q.answerFrame(refused, 0), body), r.end("coordinated")
+		return appendBytes(q.responseFrame(respErr, 0), body), r.end("coordinated")
 	}
 	return nil, partitions.ErrMalformed
 }
@@ -349,14 +349,14 @@ func TestFramesTravelWhole(t *testing.T) {
 
 // An error that the first release has no number for would make the whole answer unreadable there: it keeps to those it has.
 func TestNewErrorsWaitForTheirLevel(t *testing.T) {
-	refused := catalog.Result{Err: fmt.Errorf("%w: %w", catalog.ErrInvalidCommand, catalog.ErrLevel)}
+	rejected := catalog.Result{Err: fmt.Errorf("%w: %w", catalog.ErrInvalidCommand, catalog.ErrLevel)}
 	for level, travels := range map[id.Level]bool{catalog.FirstLevel: false, catalog.NodeLevels: true} {
-		q := peerRequest{incarnation: 3, number: 0x31, what: askProduce, level: level}
-		_, r, err := openFrame(q.produced(partitions.ProduceAnswer{Result: refused}))
+		q := peerRequest{incarnation: 3, number: 0x31, kindNumber: reqProduce, level: level}
+		_, r, err := openFrame(q.produced(partitions.ProduceAnswer{Result: rejected}))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := r.answered(); err != nil {
+		if _, err := r.responseHead(); err != nil {
 			t.Fatal(err)
 		}
 		a, err := r.produced()

@@ -7,33 +7,33 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// A produce of a transaction, from feature level 7, answered like 1:
+// A produce of a transaction, from feature level 7, with the response of 1:
 //
 //	32   transactional id: length u32, bytes | add u8 | linked u8 | the body of 12 if linked, else of 1
-const askTransactionalProduce = 32
+const reqTransactionalProduce = 32
 
 var transactionalProduceKind = requestKind{
-	number: askTransactionalProduce, level: catalog.Transactions, ordered: always, writes: always,
-	decode: decodeTransactionalProduce, encodeRefusal: produceKind.encodeRefusal,
+	number: reqTransactionalProduce, level: catalog.Transactions, ordered: always, writes: always,
+	decode: decodeTransactionalProduce, encodeError: produceKind.encodeError,
 }
 
 // transactionalProduce is the form in which a produce with a transactional id is sent to another broker.
 type transactionalProduce struct{ *produceRequest }
 
-func (q transactionalProduce) what() byte { return askTransactionalProduce }
+func (q transactionalProduce) kindNumber() byte { return reqTransactionalProduce }
 func (q transactionalProduce) size() int {
 	return 4 + len(q.Transaction.ID) + 2 + q.produceRequest.size()
 }
 
 func (q transactionalProduce) appendTo(b []byte, now time.Duration) []byte {
 	b = appendBool(appendBytes(b, q.Transaction.ID), q.Transaction.Add)
-	return q.produceRequest.appendTo(appendBool(b, q.produceRequest.what() == askLinkedProduce), now)
+	return q.produceRequest.appendTo(appendBool(b, q.produceRequest.kindNumber() == reqLinkedProduce), now)
 }
 
 func decodeTransactionalProduce(in inbound, r frameReader) (forwarded, error) {
-	transaction, body := partitions.Transactional{ID: string(r.bytes()), Add: r.bool()}, byte(askProduce)
+	transaction, body := partitions.Transactional{ID: string(r.bytes()), Add: r.bool()}, byte(reqProduce)
 	if r.bool() {
-		body = askLinkedProduce
+		body = reqLinkedProduce
 	}
 	if r.short || transaction.ID == "" {
 		return nil, r.malformed("transactional produce")

@@ -19,7 +19,7 @@ func transactionalProduceFrames(p id.Partition) []namedFrame {
 		return frame
 	}
 	head := func(what byte) peerRequest {
-		return peerRequest{incarnation: 3, number: 0x31, what: what, level: catalog.Transactions}
+		return peerRequest{incarnation: 3, number: 0x31, kindNumber: what, level: catalog.Transactions}
 	}
 	plain := partitions.Produce{Batch: []byte("a batch"), Acks: partitions.AcksQuorum, Transaction: partitions.Transactional{ID: "t"}}
 	linked := plain
@@ -31,11 +31,11 @@ func transactionalProduceFrames(p id.Partition) []namedFrame {
 	return []namedFrame{
 		{"request 32", request(&produceRequest{Produce: plain})},
 		{"request 32 with a link", request(&produceRequest{Produce: linked})},
-		{"answer 32", head(askTransactionalProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
-		{"answer 32 refused", head(askTransactionalProduce).refused(partitions.ErrNotReady)},
+		{"answer 32", head(reqTransactionalProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
+		{"answer 32 refused", head(reqTransactionalProduce).errorFrame(partitions.ErrNotReady)},
 		{"request 33", request(&producersRequest{open: true})},
-		{"answer 33", head(askOpenProducers).activeProducers(producers, nil)},
-		{"answer 33 refused", head(askOpenProducers).refused(partitions.ErrNotReady)},
+		{"answer 33", head(reqOpenProducers).activeProducers(producers, nil)},
+		{"answer 33 refused", head(reqOpenProducers).errorFrame(partitions.ErrNotReady)},
 	}
 }
 
@@ -44,7 +44,7 @@ func (b *testBroker) produceInTransaction(p id.Partition, w transactions.Writer,
 	builder.Append(1, nil, []byte("value"), nil)
 	records, _ := builder.BuildTransactional(w.Producer, w.Epoch, 0)
 	b.cluster.until("a definite answer", func() bool {
-		got := &answers[partitions.ProduceAnswer]{}
+		got := &responses[partitions.ProduceAnswer]{}
 		b.node.Router().Produce(p, partitions.Produce{
 			Batch: records, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation, Transaction: t,
 		}, got.take)

@@ -11,14 +11,14 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// askCoordinate is the number of requests to group coordinators, from feature level 2 on.
-const askCoordinate = 9
+// reqCoordinate is the number of requests to group coordinators, from feature level 2 on.
+const reqCoordinate = 9
 
 // Coordinate sends a request to a group's coordinator, the leader of the group's partition. The
 // first group creates the topic of these partitions. Calling giveUp ends the wait of a parked
 // request. It may be called at any time, more than once.
 //
-// An answer's error is one of package groups, one of a produce, or catalog.ErrLevel if the
+// A response's error is one of package groups, one of a produce, or catalog.ErrLevel if the
 // cluster's feature level is too low.
 func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
 	return r.coordinate(q, nil, done)
@@ -48,35 +48,35 @@ var groupKind = coordinatorKind[groups.Request, groups.Answer]{
 		topic: groups.TopicID, name: groups.TopicName, partitions: groups.Partitions, level: catalog.Groups,
 		// Groups are stored in checkpoints, so the log holds only what a restart or a lagging replica
 		// needs. The largest batch is that of a group of the max size.
-		settings: map[string]string{"max.message.bytes": "4194304", "retention.bytes": "16777216"},
-		newFold:  func(*Limits) partitions.StateMachine { return groups.NewStateMachine() },
+		settings:        map[string]string{"max.message.bytes": "4194304", "retention.bytes": "16777216"},
+		newStateMachine: func(*Limits) partitions.StateMachine { return groups.NewStateMachine() },
 
 		featureTitle: "consumer groups", coordinatorTitle: "group coordinator", topicTitle: "consumer offsets topic",
 	},
-	newCoordinator: func(fold partitions.StateMachine, limits Limits) coordinator[groups.Request, groups.Answer] {
-		f := fold.(*groups.StateMachine)
-		return &groupCoordinator{Coordinator: groups.NewCoordinator(f, limits.Groups), fold: f}
+	newCoordinator: func(machine partitions.StateMachine, limits Limits) coordinator[groups.Request, groups.Answer] {
+		f := machine.(*groups.StateMachine)
+		return &groupCoordinator{Coordinator: groups.NewCoordinator(f, limits.Groups), machine: f}
 	},
 
-	number:        askCoordinate,
-	encodeRequest: groups.EncodeRequest,
-	decodeRequest: groups.DecodeRequest,
-	encodeAnswer:  groups.EncodeAnswer,
-	decodeAnswer:  groups.DecodeAnswer,
+	number:         reqCoordinate,
+	encodeRequest:  groups.EncodeRequest,
+	decodeRequest:  groups.DecodeRequest,
+	encodeResponse: groups.EncodeAnswer,
+	decodeResponse: groups.DecodeAnswer,
 
-	reads:              groups.Reads,
-	writes:             isGroupWrite,
-	ordered:            isOffsetCommit, // of two commits by a member, the later one counts
-	fenced:             isOffsetCommit,
-	maxWait:            maxGroupWait,
-	createsTopic:       createsGroup,
-	answerWithoutTopic: answerWithoutGroups,
+	reads:                groups.Reads,
+	writes:               isGroupWrite,
+	ordered:              isOffsetCommit, // of two commits by a member, the later one counts
+	fenced:               isOffsetCommit,
+	maxWait:              maxGroupWait,
+	createsTopic:         createsGroup,
+	responseWithoutTopic: responseWithoutGroups,
 }
 
 // groupCoordinator connects the coordinator of package groups to its host, metrics and status.
 type groupCoordinator struct {
 	*groups.Coordinator
-	fold *groups.StateMachine
+	machine *groups.StateMachine
 	// reported are the totals at the last report.
 	reported groups.Counts
 }
@@ -93,7 +93,7 @@ func (c *groupCoordinator) flush(host coordinatorHost[groups.Request, groups.Ans
 		host.c.router.releaseMember(r)
 	}
 	for _, a := range out.Answers {
-		host.answer(a.Request, a.Answer)
+		host.respond(a.Request, a.Answer)
 	}
 	return len(out.Proposals)+len(out.Enlists)+len(out.Answers) > 0
 }
@@ -114,7 +114,7 @@ func (c *groupCoordinator) report(m Meter) {
 
 func (c *groupCoordinator) describe(s *partitions.Status) {
 	s.Groups, s.Members = c.Size()
-	s.OpenTransactions, s.OldestTransaction = c.fold.OpenTransactions()
+	s.OpenTransactions, s.OldestTransaction = c.machine.OpenTransactions()
 }
 
 // isGroupWrite excludes joins and heartbeats: a member repeats them, and so learns their outcome.
@@ -156,7 +156,7 @@ func createsGroup(req groups.Request) bool {
 	return false
 }
 
-func answerWithoutGroups(req groups.Request) groups.Answer {
+func responseWithoutGroups(req groups.Request) groups.Answer {
 	switch req.(type) {
 	case *groups.List, *groups.FetchOffsets:
 		return req.Refuse(nil)

@@ -13,8 +13,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// ask waits for the answer of a group's coordinator.
-func ask[A groups.Answer](b *testBroker, q groups.Request) A {
+// submit waits for the answer of a group's coordinator.
+func submit[A groups.Answer](b *testBroker, q groups.Request) A {
 	b.cluster.t.Helper()
 	got, _ := b.coordinate(q)
 	b.cluster.until("answered", func() bool { return len(got.all) > 0 })
@@ -40,7 +40,7 @@ func (b *testBroker) committed(group string) id.Offset {
 	b.cluster.t.Helper()
 	var a *groups.Fetched
 	b.cluster.until("what is committed can be told", func() bool {
-		a = ask[*groups.Fetched](b, &groups.FetchOffsets{Group: group, All: true})
+		a = submit[*groups.Fetched](b, &groups.FetchOffsets{Group: group, All: true})
 		return !errors.Is(a.Err, partitions.ErrNotReady) && !errors.Is(a.Err, partitions.ErrNotLeader)
 	})
 	if a.Err != nil || len(a.Offsets) != 1 {
@@ -55,7 +55,7 @@ func TestCommitsOutliveTheirCoordinator(t *testing.T) {
 	place := groups.PartitionOf("g")
 	for i := id.Offset(1); i <= 12; i++ {
 		through := c.brokers[i%3]
-		c.until("committed", func() bool { return ask[*groups.Committed](through, commitTo("g", topic, i)).Err == nil })
+		c.until("committed", func() bool { return submit[*groups.Committed](through, commitTo("g", topic, i)).Err == nil })
 		if i%4 == 0 {
 			dead := c.leader(place)
 			dead.kill()
@@ -73,7 +73,7 @@ func TestCommitsOutliveTheirCoordinator(t *testing.T) {
 			t.Errorf("broker %d tells %d", b.id, got)
 		}
 	}
-	if err := ask[*groups.Described](c.brokers[0], &groups.Describe{Group: "nobody's"}).Err; !errors.Is(err, groups.ErrUnknownGroup) {
+	if err := submit[*groups.Described](c.brokers[0], &groups.Describe{Group: "nobody's"}).Err; !errors.Is(err, groups.ErrUnknownGroup) {
 		t.Errorf("of a group that is not there: %v", err)
 	}
 }
@@ -87,7 +87,7 @@ func join(member string) *groups.ClassicJoin {
 // begin has members join through different brokers, new ones where they have no id, and the first assign. It returns their ids and the epoch.
 func (c *testCluster) begin(members ...string) ([]string, int32) {
 	c.t.Helper()
-	var joins []*answers[groups.Answer]
+	var joins []*responses[groups.Answer]
 	for i, m := range members {
 		got, _ := c.brokers[i%len(c.brokers)].coordinate(join(m))
 		joins = append(joins, got)
@@ -96,7 +96,7 @@ func (c *testCluster) begin(members ...string) ([]string, int32) {
 }
 
 // sync waits for joins, and has the group's leader assign.
-func (c *testCluster) sync(joins []*answers[groups.Answer]) (members []string, epoch int32) {
+func (c *testCluster) sync(joins []*responses[groups.Answer]) (members []string, epoch int32) {
 	c.t.Helper()
 	var leads *groups.ClassicJoined
 	for _, got := range joins {
@@ -112,7 +112,7 @@ func (c *testCluster) sync(joins []*answers[groups.Answer]) (members []string, e
 	if leads == nil || len(leads.Members) != len(joins) {
 		c.t.Fatalf("the group's leader is %+v, of %d members", leads, len(joins))
 	}
-	if err := ask[*groups.ClassicSynced](c.brokers[0], &groups.ClassicSync{Group: "g", Member: leads.Member, Epoch: leads.Epoch}).Err; err != nil {
+	if err := submit[*groups.ClassicSynced](c.brokers[0], &groups.ClassicSync{Group: "g", Member: leads.Member, Epoch: leads.Epoch}).Err; err != nil {
 		c.t.Fatal(err)
 	}
 	return members, leads.Epoch
@@ -135,9 +135,9 @@ func TestMembersFollowTheirCoordinator(t *testing.T) {
 	if len(here.all)+len(there.all) > 0 {
 		t.Fatalf("who waits was answered: %v", append(here.all, there.all...)[0].Refused())
 	}
-	joins := []*answers[groups.Answer]{here, there}
+	joins := []*responses[groups.Answer]{here, there}
 	for i, m := range members {
-		if err := ask[*groups.Done](c.brokers[i], &groups.ClassicBeat{Group: "g", Member: m, Epoch: epoch}).Err; !errors.Is(err, groups.ErrRebalancing) {
+		if err := submit[*groups.Done](c.brokers[i], &groups.ClassicBeat{Group: "g", Member: m, Epoch: epoch}).Err; !errors.Is(err, groups.ErrRebalancing) {
 			t.Fatalf("the heartbeat of %s at the next coordinator: %v", m, err)
 		}
 		got, _ := c.brokers[i].coordinate(join(m))
@@ -176,7 +176,7 @@ func TestGroupsLogStaysSmall(t *testing.T) {
 	commits := func(through *testBroker, from, to id.Offset) {
 		t.Helper()
 		for i := from; i < to; i += 50 {
-			var all []*answers[groups.Answer]
+			var all []*responses[groups.Answer]
 			for k := i; k < i+50; k++ {
 				q := commitTo("g", topic, k)
 				q.Offsets[0].Metadata = note
@@ -222,7 +222,7 @@ func TestGroupsLogStaysSmall(t *testing.T) {
 	if s := of(seen, place); s.Groups != 1 || s.Members != 0 {
 		t.Errorf("%d groups with %d members are coordinated", s.Groups, s.Members)
 	}
-	if got := ask[*groups.Fetched](away, &groups.FetchOffsets{Group: "g", All: true}); len(got.Offsets) != 2 || got.Offsets[1].Offset != 3599 {
+	if got := submit[*groups.Fetched](away, &groups.FetchOffsets{Group: "g", All: true}); len(got.Offsets) != 2 || got.Offsets[1].Offset != 3599 {
 		t.Errorf("committed is %v: %+v", got.Err, got.Offsets)
 	}
 }
@@ -235,7 +235,7 @@ func of(o Observation, p id.Partition) partitions.Status {
 // coordinate asks a broker that is alone, and lets time pass until it is answered.
 func (w *testWorld) coordinate(q groups.Request) groups.Answer {
 	w.t.Helper()
-	got := &answers[groups.Answer]{}
+	got := &responses[groups.Answer]{}
 	w.node.Router().Coordinate(q, got.take)
 	w.pass(time.Second)
 	return got.only(w.t)
@@ -262,11 +262,11 @@ func TestGroupsOfOneBroker(t *testing.T) {
 			t.Fatalf("after a loss of power: %+v", a)
 		}
 	}
-	w.room(49)
+	w.freeBytes(49)
 	if err := w.coordinate(commitTo("g", topic, 9)).Refused(); !errors.Is(err, partitions.ErrDiskFull) {
 		t.Errorf("with a full disk: %v", err)
 	}
-	w.room(900)
+	w.freeBytes(900)
 	first := w.coordinate(join("")).(*groups.ClassicJoined)
 	if first.Err != nil {
 		t.Fatal(first.Err)
@@ -274,7 +274,7 @@ func TestGroupsOfOneBroker(t *testing.T) {
 	if want := (groups.Counts{Rebalances: 1, Commits: 3}); y.coordinated != want {
 		t.Errorf("counted %+v, want %+v", y.coordinated, want)
 	}
-	waits, stopped := &answers[groups.Answer]{}, 0
+	waits, stopped := &responses[groups.Answer]{}, 0
 	w.node.Router().Coordinate(join(""), waits.take)
 	w.pass(time.Second)
 	w.node.Stop(func() { stopped++ })

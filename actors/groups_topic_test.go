@@ -12,8 +12,8 @@ import (
 )
 
 // coordinate asks the coordinator of a group through a broker.
-func (b *testBroker) coordinate(q groups.Request) (*answers[groups.Answer], func()) {
-	a := &answers[groups.Answer]{}
+func (b *testBroker) coordinate(q groups.Request) (*responses[groups.Answer], func()) {
+	a := &responses[groups.Answer]{}
 	return a, b.node.Router().Coordinate(q, a.take)
 }
 
@@ -25,9 +25,9 @@ func commit(group string, offset id.Offset) *groups.CommitOffsets {
 func TestGroupsTopic(t *testing.T) {
 	newest, first := catalog.NewestLevel, catalog.FirstLevel
 	c := newMixedCluster(t, Limits{}, newest, newest, first)
-	refused, _ := c.brokers[1].coordinate(commit("g", 5))
+	rejected, _ := c.brokers[1].coordinate(commit("g", 5))
 	c.run()
-	if err := refused.only(t).Refused(); !errors.Is(err, catalog.ErrLevel) {
+	if err := rejected.only(t).Refused(); !errors.Is(err, catalog.ErrLevel) {
 		t.Fatalf("with an older broker: %v", err)
 	}
 	c.brokers[2].upgrade(newest)
@@ -37,9 +37,9 @@ func TestGroupsTopic(t *testing.T) {
 		&groups.List{}: nil, &groups.FetchOffsets{Group: "g"}: nil, &groups.Describe{Group: "g"}: groups.ErrUnknownGroup,
 		&groups.ClassicBeat{Group: "g"}: groups.ErrUnknownMember,
 	} {
-		asked, _ := c.brokers[1].coordinate(q)
+		resp, _ := c.brokers[1].coordinate(q)
 		c.run()
-		if err := asked.only(t).Refused(); !errors.Is(err, want) {
+		if err := resp.only(t).Refused(); !errors.Is(err, want) {
 			t.Errorf("%T without any group: %v", q, err)
 		}
 	}
@@ -47,7 +47,7 @@ func TestGroupsTopic(t *testing.T) {
 		t.Fatal("a question created the topic")
 	}
 
-	var all []*answers[groups.Answer]
+	var all []*responses[groups.Answer]
 	for i := range 30 {
 		a, _ := c.brokers[i%3].coordinate(commit("g", id.Offset(i)))
 		all = append(all, a)
@@ -60,7 +60,7 @@ func TestGroupsTopic(t *testing.T) {
 	if topic == nil || len(topic.Partitions) != int(groups.Partitions) || len(topic.Partitions[0].Replicas) != 3 {
 		t.Fatalf("%+v", topic)
 	}
-	deleted := &answers[partitions.DeleteAnswer]{}
+	deleted := &responses[partitions.DeleteAnswer]{}
 	c.brokers[0].node.Router().DeleteRecords(id.Partition{Topic: groups.TopicID}, partitions.DeleteRecords{Before: partitions.EverythingSoFar}, deleted.take)
 	c.run()
 	if err := deleted.only(t).Err; !errors.Is(err, catalog.ErrInvalidName) {

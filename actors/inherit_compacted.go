@@ -19,7 +19,7 @@ func (i *inheriting) copyCompacted(from partitions.Log) error {
 	if err != nil {
 		return err
 	}
-	defer i.letGo(to)
+	defer i.closeLog(to)
 	store := partitions.StoreOf(to)
 	if store.Manifest().Through == m.Through {
 		return nil

@@ -13,14 +13,14 @@ import (
 // A request for the state of one replica's log, for a recovery, from feature level 10 on:
 //
 //	40 inspect   replica u64
-//	             as the answer to 5
+//	             as the response to 5
 //
 // Unlike a description, it also reaches a replica that is ruined and no longer runs. Forgotten is
 // also set for a damaged log that the other replicas have failed to repair.
-const askInspect = 40
+const reqInspect = 40
 
 var inspectKind = requestKind{
-	number: askInspect, level: catalog.DamagedRecovery, encodeRefusal: peerRequest.undescribed,
+	number: reqInspect, level: catalog.DamagedRecovery, encodeError: peerRequest.describeError,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		done := func(s partitions.Status) { in.respond(in.described(s)) }
 		q := &describeRequest{partition: in.partition, replica: id.Replica(r.u64()), inspect: true, done: done}
@@ -37,12 +37,12 @@ func (n *Node) serveInspect(in inbound, r frameReader) error {
 	return err
 }
 
-// inspect answers a request to inspect a replica on this broker. running is the partition's replica
+// inspect responds to a request to inspect a replica on this broker. running is the partition's replica
 // that runs here, or nil.
 func (s *shared) inspect(running *address, q *describeRequest) {
 	if running != nil && running.replica == q.replica {
 		q.renumber(running.next())
-		running.ask(q)
+		running.submit(q)
 		return
 	}
 	var assignment catalog.Assignment
@@ -50,12 +50,12 @@ func (s *shared) inspect(running *address, q *describeRequest) {
 		assignment, _ = state.Assignment(q.partition)
 	}
 	if !slices.Contains(assignment.Ruined, q.replica) {
-		q.answer(partitions.Status{Partition: q.partition, Replica: q.replica, Role: partitions.RoleOpening})
+		q.respond(partitions.Status{Partition: q.partition, Replica: q.replica, Role: partitions.RoleOpening})
 		return
 	}
 	s.seams.Pool.Run(WorkOpen, func() {
-		defer s.rescue("inspect", q.refuse)
-		q.answer(s.inspectRuined(q.partition, q.replica))
+		defer s.recoverPanic("inspect", q.reject)
+		q.respond(s.inspectRuined(q.partition, q.replica))
 	})
 }
 
@@ -72,7 +72,7 @@ func (s *shared) inspectRuined(p id.Partition, r id.Replica) partitions.Status {
 		}
 		return status
 	}
-	defer s.letGo(log)
+	defer s.closeCopied(log)
 	q := partitions.NewQuarantine(log, fmt.Errorf("replica %d was already removed from the partition", r))
 	status = q.Status(status)
 	status.Forgotten, status.Problem = true, q.String()

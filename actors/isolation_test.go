@@ -45,7 +45,7 @@ func (c *transactingCluster) begin() {
 		c.t.Fatal(err)
 	}
 	c.until("written", func() bool {
-		got := &answers[partitions.ProduceAnswer]{}
+		got := &responses[partitions.ProduceAnswer]{}
 		c.leader(c.p).node.Router().Produce(c.p, partitions.Produce{
 			Batch: records, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation,
 			Transaction: partitions.Transactional{ID: "t", Add: true},
@@ -74,7 +74,7 @@ func (c *transactingCluster) alternate(n int) {
 // read returns the keys that a broker serves, and its last answer.
 func (c *transactingCluster) read(b *testBroker, i partitions.Isolation) (keys []string, a partitions.FetchAnswer) {
 	for at := id.Offset(0); ; {
-		got := &answers[partitions.FetchAnswer]{}
+		got := &responses[partitions.FetchAnswer]{}
 		b.node.Router().Fetch(c.p, partitions.Fetch{Offset: at, MaxBytes: 300, Isolation: i}, got.take)
 		c.until("answered", func() bool { return len(got.all) > 0 })
 		if a = got.only(c.t); a.Err != nil || len(a.Batches) == 0 {
@@ -122,8 +122,8 @@ func TestIsolationBetweenBrokers(t *testing.T) {
 			t.Errorf("isolation %d: got %v and %+v, want %v", isolation, got, a, keys)
 		}
 	}
-	var listed answers[partitions.OffsetAnswer]
-	var described answers[partitions.Status]
+	var listed responses[partitions.OffsetAnswer]
+	var described responses[partitions.Status]
 	remote.node.Router().ListOffsets(c.p, partitions.ListOffsets{
 		At: partitions.OffsetAtTime, Time: 0, Isolation: partitions.ReadUncommitted,
 	}, listed.take)
@@ -153,7 +153,7 @@ func TestAbortedRangesSurviveLostFilesAndMoves(t *testing.T) {
 	for _, b := range c.brokers[:3] {
 		c.until("the broker leads", func() bool {
 			leader := c.leader(c.p)
-			leader.node.router.find(c.p).ask(&transferRequest{to: b.node.router.find(c.p).replica, done: func(transferAnswer) {}})
+			leader.node.router.find(c.p).submit(&transferRequest{to: b.node.router.find(c.p).replica, done: func(transferResponse) {}})
 			return leader == b
 		})
 		c.awaitCommitted(b)
@@ -169,7 +169,7 @@ func TestIsolationFrames(t *testing.T) {
 		setNumber(frame, 1)
 		return frame
 	}
-	head := func(what byte) peerRequest { return peerRequest{number: 1, what: what} }
+	head := func(what byte) peerRequest { return peerRequest{number: 1, kindNumber: what} }
 	open := partitions.OpenTransaction{ID: "t", Producer: 4, Number: 5, First: 6, Started: 7, Epoch: 8}
 	for name, c := range map[string]struct {
 		old, new []byte
@@ -181,14 +181,14 @@ func TestIsolationFrames(t *testing.T) {
 			request(offsetsKind.newCall(partitions.ListOffsets{At: partitions.OffsetAtTime, Isolation: partitions.ReadUncommitted}, nil)),
 			"01",
 		},
-		"fetched": {head(askFetch).fetched(partitions.FetchAnswer{}), head(askFetch).fetched(partitions.FetchAnswer{Withheld: w}), withheld},
+		"fetched": {head(reqFetch).fetched(partitions.FetchAnswer{}), head(reqFetch).fetched(partitions.FetchAnswer{Withheld: w}), withheld},
 		"listed": {
-			encodeOffsets(head(askOffsets), partitions.OffsetAnswer{}), encodeOffsets(head(askOffsets), partitions.OffsetAnswer{Withheld: w}),
+			encodeOffsets(head(reqOffsets), partitions.OffsetAnswer{}), encodeOffsets(head(reqOffsets), partitions.OffsetAnswer{Withheld: w}),
 			"0000000000000000" + withheld,
 		},
 		"status": {
-			head(askDescribe).described(partitions.Status{}),
-			head(askDescribe).described(partitions.Status{Withheld: w, OpenTransactions: 3, OldestTransaction: open}),
+			head(reqDescribe).described(partitions.Status{}),
+			head(reqDescribe).described(partitions.Status{Withheld: w, OpenTransactions: 3, OldestTransaction: open}),
 			strings.Repeat("00", 8*len(compactionNumbers(new(partitions.Status)))+1+2*8+4) + withheld + "0300000000000000" +
 				"0400000000000000" + "0500000000000000" + "0600000000000000" + "0700000000000000" + "0800000000000000" + "0100000074",
 		},

@@ -3,21 +3,22 @@ package actors
 import "slices"
 
 const (
-	// writesEach and opensEach are how many jobs may be under way for each fsync that the disk does at once. Writes mostly wait:
-	// logs bound their fsyncs themselves, and make many files durable in one step, but only those that wait together. Openings
-	// also read, and hold what they read in memory.
-	writesEach = 32
-	opensEach  = 8
-	// oldestEvery is how often the job that has waited longest goes first, whatever its kind: often enough for work in the
-	// background to end some day, and too rarely to be felt by clients.
+	// writesPerSync and opensPerSync are how many jobs may run per concurrent fsync of the disk.
+	// Write jobs mostly wait: logs limit their own fsyncs, and can make many files durable in one
+	// step, but only those that wait together. Open jobs also read, and hold the data in memory.
+	writesPerSync = 32
+	opensPerSync  = 8
+	// oldestEvery is how often a lane's oldest job goes first, whatever its kind: often enough that
+	// background work finishes, and too rarely for clients to notice.
 	oldestEvery = 8
 	// compactJobs is how many jobs of WorkCompact run at once: the two passes of a broker, and trims and copies.
 	compactJobs = 6
 )
 
-// JobQueue holds the jobs that wait for a Pool, and decides which begins next. Writes, openings, compaction and the rest have a lane each,
-// so that none of them waits for another's. Within it the oldest of the most urgent kind goes first, and every eighth time
-// the oldest of all, so that no kind waits for ever.
+// JobQueue holds the jobs that wait for a Pool, and decides which starts next. Writes, openings,
+// compaction and the rest each have a lane, so that they do not block each other. Within a lane,
+// the oldest job of the most urgent kind goes first. Every eighth time the oldest of any kind does,
+// so that no kind starves.
 type JobQueue struct {
 	lanes   [len(kindsOf)]lane
 	waiting [workKinds][]queuedJob
@@ -29,19 +30,19 @@ type queuedJob struct {
 	run    func()
 }
 
-// lane is for the jobs of some kinds.
+// lane limits the concurrency of some kinds of jobs.
 type lane struct {
-	most  int
-	busy  int // jobs under way; never above most
+	limit int
+	busy  int // running jobs; never above limit
 	begun uint64
 }
 
 // kindsOf are the kinds that share a lane, the most urgent first.
 var kindsOf = [...][]Work{{WorkWrite}, {WorkOpen}, {WorkRead, WorkBackground}, {WorkCompact}}
 
-// NewJobQueue makes a queue for a disk that does so many fsyncs, and so many cold reads, at once.
+// NewJobQueue creates a queue for a disk that runs syncs fsyncs, and as many cold reads, at once.
 func NewJobQueue(syncs int) JobQueue {
-	return JobQueue{lanes: [len(kindsOf)]lane{{most: syncs * writesEach}, {most: syncs * opensEach}, {most: syncs}, {most: compactJobs}}}
+	return JobQueue{lanes: [len(kindsOf)]lane{{limit: syncs * writesPerSync}, {limit: syncs * opensPerSync}, {limit: syncs}, {limit: compactJobs}}}
 }
 
 // Add puts a job behind the others of its kind.
@@ -50,11 +51,12 @@ func (q *JobQueue) Add(kind Work, job func()) {
 	q.waiting[kind] = append(q.waiting[kind], queuedJob{q.added, job})
 }
 
-// Next takes the job that is to begin now; nil: none may. Ended must be called when it has ended.
+// Next removes and returns the job that should start now, or nil if none may. The caller must call
+// Ended when it has finished.
 func (q *JobQueue) Next() (kind Work, job func()) {
 	for i := range q.lanes {
 		l := &q.lanes[i]
-		if kind = q.first(kindsOf[i], (l.begun+1)%oldestEvery == 0); kind < 0 || l.busy == l.most {
+		if kind = q.first(kindsOf[i], (l.begun+1)%oldestEvery == 0); kind < 0 || l.busy == l.limit {
 			continue
 		}
 		l.busy++
@@ -68,7 +70,7 @@ func (q *JobQueue) Next() (kind Work, job func()) {
 	return 0, nil
 }
 
-// first picks the kind whose turn it is; -1: nothing waits.
+// first returns the kind whose turn it is, or -1 if no job is waiting.
 func (q *JobQueue) first(kinds []Work, oldest bool) Work {
 	next := Work(-1)
 	for _, kind := range kinds {
@@ -80,7 +82,7 @@ func (q *JobQueue) first(kinds []Work, oldest bool) Work {
 	return next
 }
 
-// Ended notes that a job has ended: another may begin.
+// Ended records that a job has finished, so another may start.
 func (q *JobQueue) Ended(kind Work) {
 	for i, kinds := range kindsOf {
 		if slices.Contains(kinds, kind) {

@@ -61,7 +61,7 @@ func TestJobQueueBoundsWhatRuns(t *testing.T) {
 	for kind, job := q.Next(); job != nil; kind, job = q.Next() {
 		running[kind]++
 	}
-	if running[WorkWrite] != 2*writesEach || running[WorkOpen] != 2*opensEach || running[WorkRead]+running[WorkBackground] != 2 {
+	if running[WorkWrite] != 2*writesPerSync || running[WorkOpen] != 2*opensPerSync || running[WorkRead]+running[WorkBackground] != 2 {
 		t.Errorf("under way are %v", running)
 	}
 	q.Ended(WorkWrite)

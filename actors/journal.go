@@ -56,7 +56,7 @@ func (s *storage) commitJob(instance uint64, log CommitLog, writes []partitions.
 			s.committed(writes, s.elapsed()-began)
 			s.send(self, persistedWrites(instance, writes))
 		}
-		defer s.rescue("write", finish)
+		defer s.recoverPanic("write", finish)
 		log.Commit(writes, finish)
 	}
 }

@@ -26,7 +26,7 @@ func (p *partition) publishLimitUsage() {
 		return
 	}
 	g := &p.limitGauge
-	g.scratch = p.life.replica.AppendLimitUsage(g.scratch[:0])
+	g.scratch = p.current.replica.AppendLimitUsage(g.scratch[:0])
 	if c := p.coordination.coordinator; c != nil {
 		g.scratch = c.AppendLimitUsage(g.scratch)
 	}

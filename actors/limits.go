@@ -8,75 +8,84 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// Limits bound what one broker's actors hold, and how long they wait. Zero fields take their defaults.
+// Limits bound the memory, concurrency and timeouts of one broker's actors. Zero fields take their
+// defaults.
 type Limits struct {
-	// Requests wait for one partition's actor, before it has taken them and while it opens; above it ErrThrottled.
+	// Requests is how many requests may be queued for one partition's actor, and how many it holds
+	// while it opens. A full queue returns ErrThrottled.
 	Requests int // default 4096
-	// RequestsATurn are handled between two looks at the mailbox.
+	// RequestsATurn is how many requests an actor handles before it checks its mailbox again.
 	RequestsATurn int // default 256
-	// Proposals wait for the catalog's actor; above it ErrThrottled.
+	// Proposals is how many requests may be queued for the catalog actor. A full queue returns
+	// ErrThrottled.
 	Proposals int // default 1024
 	// ProducerBlock is how many producer ids are reserved in the catalog at once.
 	ProducerBlock int64 // default 1000
-	// RestartDelay comes before the first attempt to open a failed log again; it doubles up to RestartDelayMost.
+	// RestartDelay is the back-off before the first attempt to reopen a failed log. It doubles up
+	// to RestartDelayMost.
 	RestartDelay     time.Duration // default 100 ms
 	RestartDelayMost time.Duration // default 10 s
-	// Openings is how many partitions open at one time, those first for which requests wait.
-	Openings int // default 16: with more the topics beside them wait longer, and all of them are open no sooner
-	// OpeningsBeside is the same while somebody writes, who would wait for the disk behind them.
+	// Openings is how many partitions open at once. Those with waiting requests go first.
+	Openings int // default 16; more would delay other topics without finishing sooner
+	// OpeningsBeside replaces Openings while producers are writing, because they share the disk.
 	OpeningsBeside int // default 4, and never more than Openings
-	// OpeningsASecond is how many open in a second while somebody writes, who would wait for the processors behind them.
+	// OpeningsASecond limits openings per second while producers are writing, because they share
+	// the CPUs.
 	OpeningsASecond int // default 640
-	// Births is how many partitions have their logs made at one time. They share the fsyncs of that, so the next ones begin when all of
-	// them are done.
+	// Births is how many partitions create their logs at once. They share fsyncs, so the next group
+	// starts when all of them are done.
 	Births int // default 64
-	// BirthsASecond is how many are made in a second while somebody writes.
+	// BirthsASecond limits log creations per second while producers are writing.
 	BirthsASecond int // default 320
-	// Removals is how many partitions have their bytes deleted at one time.
+	// Removals is how many partitions delete their files at once.
 	Removals int // default 2
-	// RemovalsASecond is how many are deleted in a second while somebody writes, who would wait for the disk behind them.
+	// RemovalsASecond limits deletions per second while producers are writing, because they share
+	// the disk.
 	RemovalsASecond int // default 320
-	// OpeningTicks is how long a partition that opened holds requests until it has a leader; then ErrNotReady.
+	// OpeningTicks is how long a newly opened partition holds requests while it has no leader. Then
+	// they get ErrNotReady.
 	OpeningTicks int // default 60: 3 s
-	// CacheBytes is how much of their newest entries all replicas together keep in memory for fetches. It is looked at with each tick.
+	// CacheBytes limits the total size of all replicas' tail caches. It is enforced at each tick.
 	CacheBytes int64 // default 64 MiB
-	// RestAfter is how long nobody writes to a log before it lets go of its memory.
+	// RestAfter is how long a log must be without writes before it releases its memory.
 	RestAfter time.Duration // default 15 s
-	// ScrubBytes is how much of old segments is read in a second to verify its checksums; 0, the default: none.
+	// ScrubBytes is how many bytes of old segments are verified per second. The default, 0,
+	// disables scrubbing.
 	ScrubBytes int64
-	// ScrubEvery is the time from the beginning of one round over all logs to the next; a round that takes longer is followed by
-	// the next one.
+	// ScrubEvery is the time between the starts of two scrub rounds over all logs. Rounds never
+	// overlap.
 	ScrubEvery time.Duration // default 24 h
-	// ScrubPatience is how long one segment may take before the rest of its log is passed over.
+	// ScrubPatience is the timeout for scrubbing one segment. After it, the rest of that log is
+	// skipped.
 	ScrubPatience time.Duration // default 1 min
-	// SpaceEvery is how often the room on the disk is looked at.
+	// SpaceEvery is how often free disk space is measured.
 	SpaceEvery time.Duration // default 1 s
-	// PeerBytes, or one message, and PeerFrames wait for the sender to one other broker; above it messages between replicas
-	// are lost, and requests get ErrThrottled.
+	// PeerBytes and PeerFrames limit the send queue for one other broker; one message always fits.
+	// Beyond them, Raft messages are dropped and requests get ErrThrottled.
 	PeerBytes  int64 // default 64 MiB
 	PeerFrames int   // default 16384
-	// Mail waits for one partition's replica; what comes above it is lost.
+	// Mail is how many Raft messages may be queued for one replica. Further ones are dropped.
 	Mail int // default 1024
-	// Forwards are requests that one other broker has not answered; above it ErrThrottled.
+	// Forwards limits the requests in flight to one other broker. Further ones get ErrThrottled.
 	// Requests that wait for a queue's records have a separate limit, which is 16 times as high.
 	Forwards int // default 4096
-	// ForwardWait is how long a forwarded request waits for its answer, beyond the time that it asks to wait for itself.
-	// So long also waits who must first know that the catalog seen here is new enough.
+	// ForwardWait is the timeout of a forwarded request, in addition to the request's own wait
+	// time. It also limits waits for the local catalog to catch up.
 	ForwardWait time.Duration // default 10 s
-	// ReadWait is the same for a request that changes nothing: it may simply be asked again.
+	// ReadWait replaces ForwardWait for requests that change nothing, and so are safe to retry.
 	ReadWait time.Duration // default 2 s
 	// JoinWait is how long another broker may keep a request that waits for the members of a consumer group.
 	JoinWait time.Duration // default 30 min
-	// Groups are those of the coordinators of consumer groups.
+	// Groups are the limits of the group coordinators.
 	Groups groups.Limits
-	// Transactions are those of the transaction coordinators.
+	// Transactions are the limits of the transaction coordinators.
 	Transactions transactions.Limits
-	// ChunkedBytes bounds the snapshots and large batches that are queued for one other broker, and so
-	// the largest snapshot. ChunkedATick is how much of a snapshot leaves with each tick.
+	// ChunkedBytes bounds the snapshots and large batches that are queued for one other broker, and
+	// so the largest snapshot. ChunkedATick is how much of a snapshot is sent per tick.
 	ChunkedBytes int // default 256 MiB
 	ChunkedATick int // default 2 MiB: 40 MiB/s
-	// CatchUpBytes are read in a second, in all, for followers that have fallen behind, while somebody writes: or four times as
-	// much as is written, where that is more.
+	// CatchUpBytes is how many bytes per second the broker reads for lagging followers while
+	// producers are writing, or four times the write rate if that is more.
 	CatchUpBytes int64 // default 40 MiB
 	// CompactionBytes is how much a compaction pass reads and writes per second while producers write to
 	// this broker, or eight times what they write if that is more. Without producers there is no limit.
@@ -85,35 +94,40 @@ type Limits struct {
 	CompactionRetry time.Duration // default 10 min
 	// PullChunkBytes is how much of a compacted segment one request copies from a peer; at most 1 MiB.
 	PullChunkBytes int64 // default 256 KiB
-	// LeadersEvery is how often other brokers are told all that this one leads, in ticks. What changes is told at once.
+	// LeadersEvery is how often, in ticks, the broker broadcasts all partitions that it leads.
+	// Changes are broadcast at once.
 	LeadersEvery int // default 60: 3 s
-	// RetainEvery is how often a leader looks whether records are too old or too many for what their topic keeps, in ticks.
+	// RetainEvery is how often, in ticks, a leader checks its topic's retention limits.
 	RetainEvery int // default 10: 500 ms
-	// CatalogWait is how long one question for news of the catalog waits for some.
+	// CatalogWait is how long a fetch from the catalog waits for new records.
 	CatalogWait time.Duration // default 2 s
-	// CatalogRetry comes before the next question when one was not answered.
+	// CatalogRetry is the back-off after a failed fetch from the catalog.
 	CatalogRetry time.Duration // default 200 ms
-	// RoundsEvery is how often the broker that leads the catalog looks how the cluster is, and every other tells it what it
-	// has lost.
+	// RoundsEvery is how often the catalog's leader checks the cluster, and other brokers report
+	// their lost replicas to it.
 	RoundsEvery time.Duration // default 1 s
-	// Moves is how many partitions are on the move in the cluster at one time.
+	// Moves is how many partitions in the cluster may be moving at once.
 	Moves int // default 16
-	// CancelAfter is how long a broker may be away, or its disk full, before moves to it are taken back.
+	// CancelAfter is how long a broker may be down, or its disk full, before moves to it are
+	// canceled.
 	CancelAfter time.Duration // default 15 s
-	// RoomAfter is how long a broker whose disk was full must have had room before more replicas move there.
+	// RoomAfter is how long a broker whose disk was full must have had free space before more
+	// replicas move there.
 	RoomAfter time.Duration // default 10 min
-	// ReplaceAfter is how long a broker may be away before its replicas are made anew on others.
+	// ReplaceAfter is how long a broker may be down before its replicas are replaced on other
+	// brokers.
 	ReplaceAfter time.Duration // default 10 min
-	// RaiseAfter is how long every broker must have known a feature level, without a link between brokers beginning, before the cluster
-	// is at it.
+	// RaiseAfter is how long every broker must have supported a feature level, with no new link
+	// between brokers, before the cluster is raised to it.
 	RaiseAfter time.Duration // default 10 s
-	// CreateWait is how long the answer to a new topic's creator waits for its partitions to open. They hold requests meanwhile.
+	// CreateWait is how long the response to a topic creation waits for the partitions to open.
+	// They hold requests meanwhile.
 	CreateWait time.Duration // default 6 s
-	// StopWait is how long a stopping partition waits for what is under way.
+	// StopWait is how long a stopping partition waits for requests in flight.
 	StopWait time.Duration // default 5 s
 }
 
-// DefaultLimits are what zero fields of Limits stand for.
+// DefaultLimits has the values that replace zero fields of Limits.
 var DefaultLimits = Limits{
 	Requests:         4096,
 	RequestsATurn:    256,

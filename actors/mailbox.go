@@ -7,17 +7,18 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 )
 
-// mailbox is protoactor's own, which can be posted to before its actor runs. Protoactor makes an actor's name known a moment
-// before its mailbox can call the actor: a message of that moment panics in its sender, and leaves a mailbox that waits for
-// ever for a turn that never comes. System messages are not held: the first is actor.Started, and comes when the actor can be called.
+// mailbox wraps protoactor's mailbox so that it accepts messages before its actor runs. Protoactor
+// registers an actor's name just before its mailbox can invoke the actor. A message sent in that
+// window panics in the sender, and leaves the mailbox stuck forever. System messages are not held:
+// the first is actor.Started, which arrives when the actor can be invoked.
 //
-// Invariant: once open, early is empty.
+// Invariant: once open is set, early is empty.
 type mailbox struct {
 	actor.Mailbox
 	open atomic.Bool
 
 	mu    sync.Mutex
-	early []any // what came before Start, in order
+	early []any // messages that arrived before Start, in order
 }
 
 func newMailbox() actor.Mailbox { return &mailbox{Mailbox: actor.Unbounded()()} }
@@ -30,7 +31,7 @@ func (m *mailbox) PostUserMessage(message any) {
 	m.Mailbox.PostUserMessage(message)
 }
 
-// hold keeps a message until Start. False: that is over.
+// hold keeps a message until Start. It returns false if Start has already run.
 func (m *mailbox) hold(message any) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -41,7 +42,7 @@ func (m *mailbox) hold(message any) bool {
 	return true
 }
 
-// Start implements actor.Mailbox: the last step of a spawn, behind actor.Started.
+// Start implements actor.Mailbox. It is the last step of a spawn, after actor.Started.
 func (m *mailbox) Start() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

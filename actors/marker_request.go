@@ -10,33 +10,33 @@ import (
 // A request to write a transaction marker, from feature level 7 on. The response has only an error.
 //
 //	29 mark   producer u64, epoch u64, number u64, coordinator term u64, commit u8
-const askMark = 29
+const reqMark = 29
 
 // Mark asks a partition's leader to end a transaction there. In __groups, the marker is a command
 // of the group coordinator.
 func (r *Router) Mark(p id.Partition, m partitions.Marker, done func(partitions.MarkerAnswer)) {
 	// The call's request number changes on its way.
-	answer := func(err error) { done(partitions.MarkerAnswer{Request: m.Request, Err: err}) }
+	respond := func(err error) { done(partitions.MarkerAnswer{Request: m.Request, Err: err}) }
 	switch {
 	case r.shared.level() < catalog.Transactions:
-		answer(transactionKind.levelError(r.shared.level()))
+		respond(transactionKind.levelError(r.shared.level()))
 	case r.shared.fence.err() != nil:
-		answer(r.shared.fence.err())
+		respond(r.shared.fence.err())
 	case p.Topic == groups.TopicID:
-		r.Coordinate(&groups.EndTransaction{Number: p.Number, Marker: m}, func(a groups.Answer) { answer(a.Refused()) })
+		r.Coordinate(&groups.EndTransaction{Number: p.Number, Marker: m}, func(a groups.Answer) { respond(a.Refused()) })
 	default:
-		r.send(p, markKind.newCall(m, func(a partitions.MarkerAnswer) { answer(a.Err) }))
+		r.send(p, markKind.newCall(m, func(a partitions.MarkerAnswer) { respond(a.Err) }))
 	}
 }
 
 type markRequest = replicaCall[partitions.Marker, partitions.MarkerAnswer]
 
 var markKind = callKind[partitions.Marker, partitions.MarkerAnswer]{
-	requestKind: requestKind{number: askMark, level: catalog.Transactions, writes: always, collect: collectMarked},
+	requestKind: requestKind{number: reqMark, level: catalog.Transactions, writes: always, collect: collectMarked},
 
 	requestNumber: func(req *partitions.Marker) *partitions.Request { return &req.Request },
-	hand:          (*partitions.Replica).Mark,
-	refusal:       func(err error) partitions.MarkerAnswer { return partitions.MarkerAnswer{Err: err} },
+	passTo:        (*partitions.Replica).Mark,
+	errorResponse: func(err error) partitions.MarkerAnswer { return partitions.MarkerAnswer{Err: err} },
 	outcome:       func(resp partitions.MarkerAnswer) (id.Term, error) { return 0, resp.Err },
 	// An applied marker is true whichever leader reports it.
 	rejectStale: func(_ *route, resp partitions.MarkerAnswer) partitions.MarkerAnswer { return resp },
@@ -44,7 +44,7 @@ var markKind = callKind[partitions.Marker, partitions.MarkerAnswer]{
 	requestBytes:   4*8 + 1,
 	encodeRequest:  appendMarker,
 	decodeRequest:  decodeMarker,
-	encodeResponse: func(head peerRequest, resp partitions.MarkerAnswer) []byte { return head.answerFrame(resp.Err, 0) },
+	encodeResponse: func(head peerRequest, resp partitions.MarkerAnswer) []byte { return head.responseFrame(resp.Err, 0) },
 	decodeResponse: func(r *frameReader) (partitions.MarkerAnswer, error) {
 		resp := partitions.MarkerAnswer{Err: r.error()}
 		return resp, r.end("marked")
@@ -54,7 +54,7 @@ var markKind = callKind[partitions.Marker, partitions.MarkerAnswer]{
 func collectMarked(p *partition, out partitions.Outbox) {
 	for _, resp := range out.Marked {
 		if q, ok := p.finish(resp.Request).(*markRequest); ok {
-			q.answer(resp)
+			q.respond(resp)
 		}
 	}
 }

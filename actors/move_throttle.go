@@ -165,7 +165,7 @@ func (q partitionQuota) eachLimit(f func(*rateBucket)) {
 // Allowance implements partitions.CatchUpQuota.
 func (q partitionQuota) Allowance() int {
 	allowed := math.MaxInt
-	q.eachLimit(func(b *rateBucket) { allowed = min(allowed, int(min(max(b.tokens, 0), readBytesMost))) })
+	q.eachLimit(func(b *rateBucket) { allowed = min(allowed, int(min(max(b.tokens, 0), maxReadBytes))) })
 	if allowed == 0 {
 		return 0
 	}

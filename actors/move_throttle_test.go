@@ -12,7 +12,7 @@ import (
 // Nodes 1, 2 and 3 are brokers 0, 1 and 2. Partitions 0 and 2 move from node 1 to node 3, partition
 // 1 moves from node 2 to node 3, and partition 3 stays.
 func throttledCatalog(t *testing.T, sending, receiving string) *catalog.State {
-	fold := catalog.NewStateMachine()
+	machine := catalog.NewStateMachine()
 	commands := []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1}, catalog.Enlist{Node: 2}, catalog.Enlist{Node: 3}, catalog.Raise{Level: catalog.KafkaParity},
 		catalog.CreateTopic{Name: "t", Partitions: 4, Placements: [][]id.Node{{1}, {2}, {1}, {1}}, Settings: map[string]string{
@@ -26,11 +26,11 @@ func throttledCatalog(t *testing.T, sending, receiving string) *catalog.State {
 		commands = append(commands, catalog.Assign{Partition: p, Nodes: []id.Node{3}, If: catalog.AnyVersion})
 	}
 	for i, c := range commands {
-		if err := fold.Apply(id.Offset(i), catalog.Batch(c, 1)).(catalog.Result).Err; err != nil {
+		if err := machine.Apply(id.Offset(i), catalog.Batch(c, 1)).(catalog.Result).Err; err != nil {
 			t.Fatal(err)
 		}
 	}
-	return fold.State()
+	return machine.State()
 }
 
 func TestMoveThrottleRates(t *testing.T) {

@@ -27,12 +27,12 @@ func TestCatalogOfANewerProgram(t *testing.T) {
 	topic := c.create(holder, "orders", 1, holder)
 	before := holder.node.Router().Catalog().Version
 	proposeNewer(holder)
-	told := func(b *testBroker) func() bool {
+	reports := func(b *testBroker) func() bool {
 		return func() bool {
 			return slices.ContainsFunc(b.node.Problems(), func(p string) bool { return strings.Contains(p, partitions.ErrNewer.Error()) })
 		}
 	}
-	c.until("that it is newer", told(holder))
+	c.until("that it is newer", reports(holder))
 	if v := holder.node.Router().Catalog().Version; v != before {
 		t.Errorf("the catalog went from %d to %d", before, v)
 	}
@@ -41,7 +41,7 @@ func TestCatalogOfANewerProgram(t *testing.T) {
 	}
 	holder.kill()
 	holder.start()
-	c.until("that it is newer, after a restart", told(holder))
+	c.until("that it is newer, after a restart", reports(holder))
 	c.pass(time.Minute)
 	if v := holder.node.Router().Catalog().Version; v > before {
 		t.Errorf("the catalog went from %d to %d after a restart", before, v)
@@ -50,9 +50,9 @@ func TestCatalogOfANewerProgram(t *testing.T) {
 
 // A broker that tails the catalog does not pass over what a later program wrote either.
 func TestTailOfANewerProgram(t *testing.T) {
-	tailing := catalogFollower{fold: catalog.NewStateMachine()}
-	if err := tailing.apply([][]byte{newerCommand()}); !errors.Is(err, partitions.ErrNewer) || tailing.fold.State().Version != 0 {
-		t.Errorf("%v, at version %d", err, tailing.fold.State().Version)
+	tailing := catalogFollower{machine: catalog.NewStateMachine()}
+	if err := tailing.apply([][]byte{newerCommand()}); !errors.Is(err, partitions.ErrNewer) || tailing.machine.State().Version != 0 {
+		t.Errorf("%v, at version %d", err, tailing.machine.State().Version)
 	}
 }
 

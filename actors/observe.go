@@ -9,26 +9,27 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// Meter is told what the actors do, for whoever keeps count. Its methods are called from actors and from the pool, at the
-// same time: once for each turn that did something, for each fsync and for each cold read, never for each record. They must
-// not block.
+// Meter receives the actors' metrics. Its methods are called concurrently, from actors and from the
+// pool: once per turn that did something, per fsync and per cold read, but never per record. They
+// must not block.
 type Meter interface {
-	// Counted tells what a replica has done since the last call for it.
+	// Counted reports what a replica has done since the last call for it.
 	Counted(added partitions.Counts)
-	// Synced tells that one Sync made so many entries durable, and how long it took. None: a vote or a commit index alone.
+	// Synced reports the latency of one Sync and how many entries it made durable. That is 0 if it
+	// wrote only a vote or a commit index.
 	Synced(took time.Duration, entries int)
-	// Read tells that a range was read from segment files.
+	// Read reports the latency of a read from segment files.
 	Read(took time.Duration)
-	// Scrubbed tells that so many bytes of a log were read to verify them, and whether some did not.
+	// Scrubbed reports how many bytes of a log were verified, and whether any were damaged.
 	Scrubbed(bytes int64, damaged bool)
-	// CaughtUp tells that so many bytes were read, in one tick, from logs for followers that had fallen behind, and how often one
-	// of them got none because of CatchUpBytes.
+	// CaughtUp reports how many bytes were read for lagging followers in one tick, and how many
+	// reads CatchUpBytes denied.
 	CaughtUp(bytes, withheld int64)
-	// Coordinated tells what the coordinator of a partition's consumer groups has done since the last call for it.
+	// Coordinated reports what a partition's group coordinator has done since the last call for it.
 	Coordinated(added groups.Counts)
 	// Transacted reports the transactions that a coordinator has decided since the last call for it.
 	Transacted(added transactions.Counts)
-	// Restarted tells that a partition's log failed and closed, and will be opened again.
+	// Restarted reports that a partition's log failed and closed, and will be reopened.
 	Restarted()
 }
 
@@ -51,45 +52,48 @@ func (s *shared) elapsed() time.Duration {
 	return s.seams.Stopwatch()
 }
 
-// Observation is a broker's partitions, each as it was when it was asked, all of them within one wait.
+// Observation has the statuses of a broker's partitions. Each is taken at a slightly different time
+// within one call of Observe.
 type Observation struct {
-	Partitions []partitions.Status // of those that answered, in the order of partitions
-	Silent     int                 // partitions that did not answer before the wait was given up
+	Partitions []partitions.Status // of those that responded, in partition order
+	Silent     int                 // how many did not respond before the wait was ended
 	Problems   []string            // as Node.Problems
 }
 
-// Observe asks every partition of this broker how it is. done is called once, on any goroutine, when all have answered or
-// when the function returned is called: it gives up the wait, and may be called at any time, repeatedly.
+// Observe requests the status of every partition of this broker. It calls done once, on any
+// goroutine, when all have responded or when giveUp is called. giveUp may be called at any time,
+// more than once.
 //
-// The questions enter the queues even where requests are throttled: a broker that is overloaded is worth looking at.
+// The requests are queued even while others are throttled, because an overloaded broker is the one
+// to observe.
 func (n *Node) Observe(done func(Observation)) (giveUp func()) {
-	asked := n.routing.published.Load().order()
-	o := &observing{answers: make([]*partitions.Status, len(asked)), left: len(asked), done: done, problems: n.Problems}
-	if len(asked) == 0 {
+	all := n.routing.published.Load().order()
+	o := &observing{responses: make([]*partitions.Status, len(all)), left: len(all), done: done, problems: n.Problems}
+	if len(all) == 0 {
 		o.end()
 	}
-	for i, a := range asked {
-		q := &describeRequest{request: a.next(), partition: a.partition, replica: a.replica, done: func(s partitions.Status) { o.answer(i, s) }}
+	for i, a := range all {
+		q := &describeRequest{request: a.next(), partition: a.partition, replica: a.replica, done: func(s partitions.Status) { o.record(i, s) }}
 		if err := a.queue.pushAlways(q); err != nil {
-			q.refuse(err)
+			q.reject(err)
 		}
 	}
 	return o.end
 }
 
-// observing gathers the answers of one Observe.
+// observing collects the responses of one Observe.
 type observing struct {
 	problems func() []string
 
-	mu      sync.Mutex
-	answers []*partitions.Status
-	left    int
-	done    func(Observation) // nil once called
+	mu        sync.Mutex
+	responses []*partitions.Status
+	left      int
+	done      func(Observation) // nil once called
 }
 
-func (o *observing) answer(i int, s partitions.Status) {
+func (o *observing) record(i int, s partitions.Status) {
 	o.mu.Lock()
-	o.answers[i] = &s
+	o.responses[i] = &s
 	o.left--
 	last := o.left == 0
 	o.mu.Unlock()
@@ -98,13 +102,13 @@ func (o *observing) answer(i int, s partitions.Status) {
 	}
 }
 
-// end hands over what there is, once.
+// end calls done with the responses so far, unless it was called before.
 func (o *observing) end() {
 	o.mu.Lock()
 	done := o.done
 	o.done = nil
 	seen := Observation{Problems: o.problems()}
-	for _, s := range o.answers {
+	for _, s := range o.responses {
 		if s == nil {
 			seen.Silent++
 		} else {

@@ -15,7 +15,7 @@ import (
 //
 // The response has the epoch from feature level 4 on, and only if it is not 0 or withheld follows.
 // frame_isolation.go describes the optional last fields.
-const askOffsets = 3
+const reqOffsets = 3
 
 // ListOffsets asks a partition for an offset.
 func (r *Router) ListOffsets(p id.Partition, q partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
@@ -26,11 +26,11 @@ func (r *Router) ListOffsets(p id.Partition, q partitions.ListOffsets, done func
 type offsetsRequest = replicaCall[partitions.ListOffsets, partitions.OffsetAnswer]
 
 var offsetsKind = callKind[partitions.ListOffsets, partitions.OffsetAnswer]{
-	requestKind: requestKind{number: askOffsets, level: catalog.FirstLevel, shortTimeout: true, collect: collectOffsets},
+	requestKind: requestKind{number: reqOffsets, level: catalog.FirstLevel, shortTimeout: true, collect: collectOffsets},
 
 	requestNumber: func(req *partitions.ListOffsets) *partitions.Request { return &req.Request },
-	hand:          handListOffsets,
-	refusal:       func(err error) partitions.OffsetAnswer { return partitions.OffsetAnswer{Err: err, Time: -1} },
+	passTo:        passListOffsets,
+	errorResponse: func(err error) partitions.OffsetAnswer { return partitions.OffsetAnswer{Err: err, Time: -1} },
 	outcome:       func(resp partitions.OffsetAnswer) (id.Term, error) { return resp.Term, resp.Err },
 	rejectStale:   (*route).rejectStaleOffsets,
 
@@ -41,7 +41,7 @@ var offsetsKind = callKind[partitions.ListOffsets, partitions.OffsetAnswer]{
 	decodeResponse: decodeOffsets,
 }
 
-func handListOffsets(r *partitions.Replica, req partitions.ListOffsets, now partitions.Moment) {
+func passListOffsets(r *partitions.Replica, req partitions.ListOffsets, now partitions.Moment) {
 	if req.At == partitions.OffsetAppended {
 		// The request has a wall-clock time, whereas append times ignore a large jump of that clock for a while.
 		req.Time -= now.Time - r.Believe(now).Time
@@ -51,16 +51,16 @@ func handListOffsets(r *partitions.Replica, req partitions.ListOffsets, now part
 
 func collectOffsets(p *partition, out partitions.Outbox) {
 	for _, resp := range out.Offsets {
-		p.answerOffsets(resp)
+		p.completeOffsets(resp)
 	}
 }
 
-// answerOffsets completes a request for an offset, or resumes the coordinator read that used the
+// completeOffsets completes a request for an offset, or resumes the coordinator read that used the
 // request to confirm leadership.
-func (p *partition) answerOffsets(resp partitions.OffsetAnswer) {
+func (p *partition) completeOffsets(resp partitions.OffsetAnswer) {
 	switch q := p.finish(resp.Request).(type) {
 	case *offsetsRequest:
-		q.answer(p.route.rejectStaleOffsets(resp))
+		q.respond(p.route.rejectStaleOffsets(resp))
 	case coordinatorRequest:
 		p.coordination.resumeRead(q, resp.Err)
 	}
@@ -96,7 +96,7 @@ func decodeListOffsets(r frameReader) (partitions.ListOffsets, error) {
 }
 
 func encodeOffsets(head peerRequest, resp partitions.OffsetAnswer) []byte {
-	b := head.answerFrame(resp.Err, 3*8+boundsBytes+1+withheldBytes)
+	b := head.responseFrame(resp.Err, 3*8+boundsBytes+1+withheldBytes)
 	b = appendNumbers(b, int64(resp.Offset), int64(resp.Time))
 	b = appendBool(appendBounds(b, resp.LogStart, resp.HighWatermark, resp.Term), resp.Verified)
 	if resp.Epoch != 0 && head.level >= catalog.KafkaParity || resp.Withheld != (partitions.Withheld{}) {

@@ -15,28 +15,29 @@ import (
 //
 //	queued ──► opening ──► settling ──► serving ──┐ failure, or the exit is done
 //	   ▲          │                               ▼
-//	   │          ├────► quarantined ─────────► ending ──► closing ──► waiting (for the clock) ──► queued
-//	   │          └────► waiting                              ├───────► stopped, for good
+//	   │          ├────► quarantined ─────────► ending ──► closing ──► waiting (back-off) ──► queued
+//	   │          └────► waiting                              ├───────► stopped, permanently
 //	   └────────────────────┘                                 └───────► removing ──► gone
 //
-// If the log is not to be deleted, closing leads to gone at once.
+// A partition that leaves without deleting its log goes from closing directly to gone.
 type phase uint8
 
 const (
-	phaseQueued      phase = iota // waits for a slot to open in; requests are held
-	phaseOpening                  // the log opens; requests are held
-	phaseSettling                 // the replica runs and does not serve yet; requests are held
+	phaseQueued      phase = iota // waiting for a slot to open in; requests are held
+	phaseOpening                  // the log is opening; requests are held
+	phaseSettling                 // the replica runs but does not serve yet; requests are held
 	phaseServing                  //
 	phaseQuarantined              // the log is damaged; reads only
-	phaseEnding                   // requests have been answered; work on the pool ends
-	phaseClosing                  // the log closes
+	phaseEnding                   // all requests are completed; waiting for jobs on the pool
+	phaseClosing                  // the log is closing
 	phaseWaiting                  // closed until the next attempt to open
 	phaseStopped                  // final; status shows it, and an operator must act
-	phaseRemoving                 // waits for a slot, then the log is deleted
+	phaseRemoving                 // waiting for a slot, then deleting the log
 	phaseGone                     // final; the broker no longer has the partition
 )
 
-// exit is how far a partition is with leaving this broker. It is separate from phase because the partition serves while it hands over.
+// exit is a partition's progress in leaving this broker. It is separate from phase because the
+// partition serves while it transfers leadership.
 //
 //	staying ──yield──► yielding ──► yielded ──leave──► leaving ──► saving
 //	   └────────────────leave────────────────────────────▲
@@ -44,52 +45,54 @@ type exit uint8
 
 const (
 	exitNone     exit = iota
-	exitYielding      // hands over its leadership and goes on serving
-	exitYielded       // has handed over, and told the catalog's actor
-	exitLeaving       // takes no more requests, answers those under way and hands over its leadership
-	exitSaving        // saves a last checkpoint and then ends
+	exitYielding      // transferring leadership, and still serving
+	exitYielded       // has transferred leadership, and notified the catalog actor
+	exitLeaving       // accepts no requests, completes those in flight and transfers leadership
+	exitSaving        // saving a last checkpoint before it ends
 )
 
-// partition is the actor of one partition. It runs one replica at a time, called a life, and starts the next one after a failure. It outlives its
-// replicas, so it is the one that answers every request exactly once.
+// partition is the actor of one partition. It runs one instance of the replica at a time, and
+// starts a new one after a failure. Because it outlives them, it can complete every request exactly
+// once.
 //
 // Invariants:
-//   - life is set from settling to closing.
-//   - A request in waiting was handed to the replica of this life, or waits for the pool.
-//   - The queue is closed as soon as the partition is told to leave.
-//   - The partition has one of slots, or waits for one, from queued until it serves, waits for other replicas, or has failed. It has one of
-//     removals while its bytes are deleted.
+//   - current is set from settling to closing.
+//   - A request in waiting was passed to the current replica, or waits for the pool.
+//   - The queue is closed as soon as the partition receives leave.
+//   - The partition holds or awaits one of slots from queued until it serves, waits for other
+//     replicas, or has failed. It holds one of removals while its files are deleted.
 type partition struct {
 	*shared
 	*address
 	spec *replicaSpec
 	// settings are the topic's. They are newer than the spec's if the topic was altered after the actor started.
 	settings   partitions.Settings
-	assignment partitions.Assignment              // likewise
-	catalog    *actor.PID                         // the catalog's actor; it is told when the partition has settled, and when it is gone
-	observe    func(fold partitions.StateMachine) // called before answers, whenever the fold may have changed; may be nil
+	assignment partitions.Assignment                 // likewise
+	catalog    *actor.PID                            // the catalog actor, which receives settled and gone
+	observe    func(machine partitions.StateMachine) // called before responses whenever the state machine may have changed; may be nil
 
 	self     *actor.PID
 	context  actor.Context // of this actor
-	storage  *actor.PID    // nil until the first life opens or closes
-	slots    *slots        // where this life gets a slot to open in: openings, or births
+	storage  *actor.PID    // nil until the first instance opens or closes
+	slots    *slots        // where this instance gets a slot to open in: openings or creations
 	phase    phase
-	instance uint64 // number of the newest life
-	life     *life
+	instance uint64 // number of the newest instance
+	current  *current
 	jobs     jobs
 	tries    int   // attempts to open since the partition last served
-	failure  error // why it closes, waits or is stopped
-	// damage is what ended an earlier life: damage in a log that had opened. Opening reads only the end of a log, and the next life would fail in the
-	// same way, so it is opened in quarantine.
-	damage  error
-	aside   error // damage for whose repair the leader first hands over
-	exit    exit
-	removes bool              // the log is to be deleted; set with exitLeaving
-	told    id.Offset         // version of the last assignment that was reported as reached
-	follows led               // the leader on another broker, as last published
-	counted partitions.Counts // of this life's replica, as last given to the meter
-	lagging lagging
-	noSpace noSpace
+	failure  error // why it is closing, waiting or stopped
+	// damage is the error of an earlier instance that found damage after its log had opened.
+	// Opening reads only the end of a log, so the next instance would fail in the same way. It is
+	// opened in quarantine instead.
+	damage          error
+	pendingFailure  error // damage or a disk error that ends the instance once it no longer leads
+	exit            exit
+	removes         bool              // the log is to be deleted; set with exitLeaving
+	reportedVersion id.Offset         // version of the last assignment that was reported as reached
+	follows         led               // the leader on another broker, as last published
+	counted         partitions.Counts // of the current replica, as last reported to the meter
+	lagging         lagging
+	noSpace         noSpace
 	partitionRequests
 	partitionFeatures
 }
@@ -103,9 +106,10 @@ func newPartition(s *shared, spec *replicaSpec, catalog *actor.PID) *partition {
 	return p
 }
 
-// Messages to a partition about its whole life.
+// Lifecycle messages to a partition.
 type (
-	// yield asks the partition to hand over its leadership. done belongs to the catalog's actor, which calls it when all partitions have.
+	// yield asks the partition to transfer its leadership. done belongs to the catalog actor, which
+	// calls it when all partitions have.
 	yield struct {
 		unlogged
 		done func()
@@ -115,24 +119,25 @@ type (
 		unlogged
 		remove bool
 	}
-	// configure has the topic's settings and the partition's assignment, for this life and later ones.
+	// configure carries the topic's settings and the partition's assignment, for this instance and
+	// later ones.
 	configure struct {
 		unlogged
 		settings   partitions.Settings
 		assignment partitions.Assignment
 	}
-	// hurry says that StopWait is over.
-	hurry struct{ unlogged }
-	// reopen says that the pause before the next attempt to open is over.
+	// stopTimeout signals that StopWait has expired.
+	stopTimeout struct{ unlogged }
+	// reopen signals that the back-off before the next attempt to open has expired.
 	reopen struct {
 		unlogged
 		instance uint64
 	}
 )
 
-// Receive handles one message. A panic ends this life of the partition, not the actor.
+// Receive handles one message. A panic ends the current instance, not the actor.
 func (p *partition) Receive(c actor.Context) {
-	defer p.rescue(p.name, p.fail)
+	defer p.recoverPanic(p.name, p.fail)
 	switch m := c.Message().(type) {
 	case *actor.Started:
 		p.self, p.context = c.Self(), c
@@ -154,23 +159,23 @@ func (p *partition) Receive(c actor.Context) {
 			p.configureReplica()
 		}
 		p.repair.advance()
-	case roomChanged:
+	case diskStateChanged:
 		if p.running() {
-			p.tellDiskFull()
+			p.updateDiskFull()
 		}
 		p.spaceReturned()
 	case dropCache:
 		if p.running() {
-			p.life.replica.DropCache()
+			p.current.replica.DropCache()
 		}
 	case retain:
 		p.retain()
 	case expireProducers:
 		if p.phase == phaseServing {
-			p.life.replica.ExpireProducers(p.seams.Clock.Now(), m.idle)
+			p.current.replica.ExpireProducers(p.seams.Clock.Now(), m.idle)
 		}
-	case hurry:
-		p.hurry()
+	case stopTimeout:
+		p.stopTimeout()
 	case reopen:
 		if m.instance == p.instance && p.phase == phaseWaiting {
 			p.open()
@@ -180,7 +185,7 @@ func (p *partition) Receive(c actor.Context) {
 	case opened:
 		p.opened(m)
 	case closed:
-		p.ended(m)
+		p.logClosed(m)
 	case removed:
 		p.removed(m)
 	default:
@@ -192,16 +197,16 @@ func (p *partition) Receive(c actor.Context) {
 	}
 }
 
-// open begins a life. Messages about an earlier one are recognised by its number.
+// open starts a new instance. Messages for earlier ones are recognized by their number.
 func (p *partition) open() {
 	p.instance++
 	p.phase, p.jobs, p.ticks, p.saving = phaseQueued, jobs{}, 0, 0
-	p.aside = nil
+	p.pendingFailure = nil
 	for _, f := range p.features() {
 		f.reset()
 	}
 	if p.slots = p.openings; p.spec.create && p.spec.survivor == 0 && !p.seams.Disk.Registered(p.replica) {
-		p.slots = p.births
+		p.slots = p.creations
 	}
 	switch {
 	case p.partition.Topic == catalog.TopicID: // all other partitions wait for the catalog
@@ -213,8 +218,8 @@ func (p *partition) open() {
 	}
 }
 
-// startStorage starts the storage child, unless it runs. That waits until it is needed, because thousands of partitions may start at one time, and
-// open one after the other.
+// startStorage starts the storage child if it is not running. It starts lazily, because thousands
+// of partitions may start at once and then open a few at a time.
 func (p *partition) startStorage() {
 	if p.storage == nil {
 		p.storage = p.spawn(p.context, &storage{shared: p.shared, spec: p.spec, name: "storage of " + p.name}, "storage")
@@ -225,7 +230,7 @@ func (p *partition) startStorage() {
 func (p *partition) begin() {
 	p.phase = phaseOpening
 	p.startStorage()
-	p.send(p.storage, openOrder{instance: p.instance, damage: p.damage, again: p.tries > 0})
+	p.send(p.storage, openRequest{instance: p.instance, damage: p.damage, afterFailure: p.tries > 0})
 }
 
 // slotGranted handles the grant of a slot. The partition may no longer need it.
@@ -234,7 +239,7 @@ func (p *partition) slotGranted(by *slots) {
 	case by == p.slots && p.phase == phaseQueued:
 		p.begin()
 	case by == p.removals && p.phase == phaseRemoving:
-		p.send(p.storage, removeOrder{})
+		p.send(p.storage, removeRequest{})
 	default:
 		p.compaction.slotGranted(by)
 	}
@@ -244,12 +249,12 @@ func (p *partition) opened(m opened) {
 	if m.instance != p.instance || p.phase != phaseOpening {
 		return
 	}
-	p.life, p.counted = m.life, partitions.Counts{}
+	p.current, p.counted = m.current, partitions.Counts{}
 	if p.leaving() || m.err != nil {
 		p.fail(m.err)
 		return
 	}
-	if q := p.life.quarantine; q != nil {
+	if q := p.current.quarantine; q != nil {
 		p.quarantined(q)
 		return
 	}
@@ -258,10 +263,10 @@ func (p *partition) opened(m opened) {
 		f.start()
 	}
 	p.configureReplica()
-	p.tellDiskFull()
+	p.updateDiskFull()
 	p.checkIndex()
 	p.ticking.Store(true)
-	if s := p.life.replica.RaftStatus(); p.slots == p.births || s.Role != partitions.RoleLeader && s.Role != partitions.RoleCandidate {
+	if s := p.current.replica.RaftStatus(); p.slots == p.creations || s.Role != partitions.RoleLeader && s.Role != partitions.RoleCandidate {
 		p.slots.release(p.replica) // the replica now waits for others, which may need slots on their brokers
 	}
 }
@@ -270,29 +275,30 @@ func (p *partition) opened(m opened) {
 func (p *partition) configureReplica() {
 	p.retains.Store(p.settings.Retention != partitions.Retention{}) // compactionRunner.startJob adds to that
 	p.ages.Store(p.settings.Retention.ByAge || p.coordination.coordinator != nil)
-	p.life.replica.Configure(p.settings)
-	p.life.replica.Assign(p.assignment)
+	p.current.replica.Configure(p.settings)
+	p.current.replica.Assign(p.assignment)
 }
 
 func (p *partition) quarantined(q *partitions.Quarantine) {
 	p.phase = phaseQuarantined
 	p.alone.Store(true)
 	p.failure = q.Reason
-	p.complain("quarantined, read-only: " + q.String())
+	p.reportProblem("quarantined, read-only: " + q.String())
 	p.settle()
 	p.handleHeld()
 	p.repair.advance()
 }
 
-// settle tells the catalog's actor whether the partition serves from now on.
+// settle releases the opening slot, and reports to the catalog actor whether the partition serves.
 func (p *partition) settle() {
 	p.slots.release(p.replica)
 	p.opens.Store(0)
 	p.send(p.catalog, settled{address: p.address, serving: p.phase == phaseServing})
 }
 
-// complain shows operators why the partition does not serve, and logs it if it is new. "" means that it serves again.
-func (p *partition) complain(sentence string) {
+// reportProblem publishes the partition's problem for operators, and logs it if it has changed. ""
+// clears it.
+func (p *partition) reportProblem(sentence string) {
 	switch was := p.readProblem(); {
 	case sentence == was:
 	case sentence == "":
@@ -310,7 +316,7 @@ func (p *partition) advice() string {
 	switch {
 	case errors.Is(p.failure, partitions.ErrNewer):
 		return "run the newer version of Troupe that wrote this data; nothing was changed"
-	case p.aside != nil, p.phase == phaseQuarantined && p.seams.Peers != nil && len(p.others()) > 0:
+	case p.pendingFailure != nil, p.phase == phaseQuarantined && p.seams.Peers != nil && len(p.others()) > 0:
 		return "check the disk; `troupe cluster status` shows whether the other replicas can repair this one, and " +
 			"the command to run if they cannot"
 	case p.phase == phaseQuarantined || p.phase == phaseServing:
@@ -319,13 +325,14 @@ func (p *partition) advice() string {
 	case errors.Is(p.failure, partitions.ErrDiskFull):
 		return "free up disk space, or move replicas with `troupe cluster drain ID`; " +
 			"the partition then resumes automatically"
-	case final(p.failure):
+	case isPermanent(p.failure):
 		return "the log is closed and its data is intact; report this as a bug and include the broker's log"
 	}
 	return "the partition is reopened automatically; check the disk if this persists"
 }
 
-// fail ends this life. It answers all requests and closes the log. What comes next depends on the failure.
+// fail ends the current instance: it rejects all requests and closes the log. What follows depends
+// on the error: see logClosed.
 func (p *partition) fail(err error) {
 	if p.phase >= phaseEnding {
 		return
@@ -343,20 +350,20 @@ func (p *partition) fail(err error) {
 	p.ticking.Store(false)
 	p.cached.Store(0)
 	p.leads.Store(0)
-	p.leaders.doubt(p.partition, p.shared.node)
+	p.leaders.forgetLeader(p.partition, p.shared.node)
 	p.publishBounds()
 	p.alone.Store(true)
-	p.unled.Store(0) // the failure is the problem to show now
+	p.leaderlessSince.Store(0) // the failure is the problem to show now
 	if !p.leaving() && err != errRepaired {
 		p.reportFailure(err)
 	}
-	p.refuseAll(p.refusal())
+	p.rejectAll(p.notServingError())
 	p.close()
 }
 
 func (p *partition) failureKind() string {
 	switch {
-	case final(p.failure):
+	case isPermanent(p.failure):
 		return "stopped permanently: "
 	case errors.Is(p.failure, partitions.ErrDiskFull):
 		return "out of disk space: "
@@ -364,41 +371,42 @@ func (p *partition) failureKind() string {
 	return "restarting: "
 }
 
-// refusal returns the error for requests while the partition does not serve. It unwraps to one sentinel; the failure itself is only text.
-func (p *partition) refusal() error {
+// notServingError returns the error for requests while the partition does not serve. It wraps one
+// sentinel, and includes the failure only as text.
+func (p *partition) notServingError() error {
 	switch {
 	case p.leaving():
 		return p.leaveReason()
 	case p.failure == nil:
 		return fmt.Errorf("%w: the partition is opening", partitions.ErrNotReady)
-	case final(p.failure):
+	case isPermanent(p.failure):
 		return fmt.Errorf("%w: %v", partitions.ErrUnavailable, p.failure)
 	}
 	return fmt.Errorf("%w: the partition is restarting after an error: %v", partitions.ErrNotReady, p.failure)
 }
 
-// close asks the storage child to close the log, once the pool has no job of this life left.
+// close asks the storage child to close the log, once the instance has no job left on the pool.
 func (p *partition) close() {
 	if p.phase == phaseEnding && p.jobs.running == 0 {
 		p.phase = phaseClosing
 		p.startStorage()
-		p.send(p.storage, closeOrder{instance: p.instance, discard: p.leaving() && p.removes})
+		p.send(p.storage, closeRequest{instance: p.instance, discard: p.leaving() && p.removes})
 	}
 }
 
-// ended handles the end of a life: its log is closed, and only now may another life begin.
-func (p *partition) ended(m closed) {
+// logClosed finishes the shutdown of an instance. Only now may another one start.
+func (p *partition) logClosed(m closed) {
 	if m.instance != p.instance || p.phase != phaseClosing {
 		return
 	}
-	p.life = nil
+	p.current = nil
 	switch {
 	case p.leaving() && p.removes:
 		p.phase = phaseRemoving
 		p.removals.request(p.replica, p.self, urgentNone)
 	case p.leaving():
 		p.end(false)
-	case final(p.failure):
+	case isPermanent(p.failure):
 		p.phase = phaseStopped
 		p.settle()
 	default:
@@ -406,11 +414,11 @@ func (p *partition) ended(m closed) {
 		p.tries++
 		p.meter.Restarted()
 		p.settle()
-		p.later(p.limits.delay(p.tries), p.self, reopen{instance: p.instance})
+		p.sendAfter(p.limits.delay(p.tries), p.self, reopen{instance: p.instance})
 	}
 }
 
-// leaving tells whether the partition was told to leave.
+// leaving reports whether the partition has received leave.
 func (p *partition) leaving() bool { return p.exit >= exitLeaving }
 
 // leaveReason returns the error for requests to a partition that is leaving.
@@ -421,21 +429,22 @@ func (p *partition) leaveReason() error {
 	return errStopped
 }
 
-// leave ends the partition. With remove it ends at once. Otherwise it first finishes what is under way, for StopWait at most.
+// leave ends the partition. With remove it ends at once. Otherwise it first waits up to StopWait
+// for requests in flight.
 func (p *partition) leave(m leave) {
 	if p.leaving() {
 		if !m.remove && p.removals.withdraw(p.replica) {
-			p.end(false) // the broker stops: the next start deletes the bytes
+			p.end(false) // the broker is stopping; its next start deletes the files
 		}
 		return
 	}
 	p.exit, p.removes = exitLeaving, m.remove
-	p.refuseEach(p.queue.close(p.leaveReason()), p.leaveReason())
+	p.rejectEach(p.queue.close(p.leaveReason()), p.leaveReason())
 	p.publishBounds()
 	switch p.phase {
-	case phaseQueued, phaseWaiting, phaseStopped: // nothing is open: the close order only brings the answer
+	case phaseQueued, phaseWaiting, phaseStopped: // nothing is open; the close request only triggers closed
 		p.slots.release(p.replica)
-		p.refuseAll(p.leaveReason())
+		p.rejectAll(p.leaveReason())
 		p.phase = phaseEnding
 		p.close()
 	case phaseQuarantined:
@@ -445,24 +454,24 @@ func (p *partition) leave(m leave) {
 			p.fail(nil)
 			return
 		}
-		p.refuseEach(p.held, p.leaveReason())
+		p.rejectEach(p.held, p.leaveReason())
 		p.held = nil
-		p.answerParked()
-		p.later(p.limits.StopWait, p.self, hurry{})
+		p.completeParked()
+		p.sendAfter(p.limits.StopWait, p.self, stopTimeout{})
 	}
 }
 
-// hurry ends the wait for what is under way.
-func (p *partition) hurry() {
+// stopTimeout stops waiting for requests in flight.
+func (p *partition) stopTimeout() {
 	if p.phase == phaseSettling || p.phase == phaseServing {
 		p.fail(nil)
 	}
 }
 
-// removed handles the deletion of a replica's bytes, or its failure.
+// removed handles the result of deleting the replica's files.
 func (p *partition) removed(m removed) {
 	if m.err != nil {
-		p.complain("cannot delete the replica's files: " + m.err.Error())
+		p.reportProblem("cannot delete the replica's files: " + m.err.Error())
 	}
 	p.end(m.err == nil)
 }
@@ -473,16 +482,17 @@ func (p *partition) end(erased bool) {
 	p.send(p.catalog, gone{address: p.address, erased: erased})
 }
 
-// abandon answers all requests that are left when the actor has stopped. There are some only if it was stopped from outside.
+// abandon rejects the requests that are left when the actor has stopped. There are any only if it
+// was stopped from outside.
 func (p *partition) abandon() {
 	why := fmt.Errorf("%w: the partition's replica on this broker was stopped", partitions.ErrUnavailable)
 	p.slots.release(p.replica)
 	p.removals.release(p.replica)
 	p.compaction.releaseSlot()
 	if p.phase != phaseGone {
-		p.complain("the replica stopped unexpectedly")
+		p.reportProblem("the replica stopped unexpectedly")
 	}
-	p.refuseEach(p.queue.close(why), why)
+	p.rejectEach(p.queue.close(why), why)
 	p.address.publish(servedBounds{})
-	p.refuseAll(why)
+	p.rejectAll(why)
 }

@@ -10,32 +10,33 @@ import (
 	"troupe/partitions/id"
 )
 
-// address is how the rest of the broker reaches a partition. It exists as long as this broker hosts the partition, across all its lives.
+// address is how the rest of the broker reaches a partition and reads its published state. It
+// exists as long as this broker hosts the partition, across all instances.
 type address struct {
-	partition  id.Partition
-	replica    id.Replica
-	name       string // of the actor, also used in the log
-	pid        *actor.PID
-	queue      requestQueue[request]
-	requests   atomic.Uint64 // the last request number
-	ticking    atomic.Bool   // the replica needs ticks
-	cached     atomic.Int64  // bytes that the replica can let go of
-	retains    atomic.Bool   // the topic bounds the age or size of what is kept
-	ages       atomic.Bool   // the topic bounds the age, or the partition has a coordinator, whose state expires
-	unindexed  atomic.Bool   // the log has segments to index in the background
-	hasQueues  atomic.Bool   // the replica needs tendQueues
-	leads      atomic.Uint64 // the term in which the replica leads and serves; 0: it does not
-	alone      atomic.Bool   // the replica has not heard from a leader for silentTicks
-	opens      atomic.Int64  // monotonic time at which it began to open, for the first time since the broker's start; 0: it has opened, or shown why not
-	unled      atomic.Int64  // monotonic time since which the replica knows no leader; 0: it knows one, or does not run
-	announced  id.Term       // what other brokers were last told of leads; only the ticker uses it
-	deferred   deferredTicks
-	route      *route
-	served     servedBounds              // for Router.Watch; route.watches.mu guards it
-	inbox      requestQueue[peerMessage] // messages from replicas on other brokers
-	inboxBytes atomic.Int64              // bytes in inbox
-	problem    atomic.Pointer[string]
-	lags       atomic.Pointer[[]lag] // followers that were behind at the last look; nil: none
+	partition       id.Partition
+	replica         id.Replica
+	name            string // of the actor, also used in the log
+	pid             *actor.PID
+	queue           requestQueue[request]
+	requests        atomic.Uint64 // the last request number
+	ticking         atomic.Bool   // the replica needs ticks
+	cached          atomic.Int64  // bytes that the replica can drop from its cache
+	retains         atomic.Bool   // the replica needs retain messages: its topic has a retention limit or is compacted
+	ages            atomic.Bool   // the topic has a time limit, or the partition has a coordinator, whose state expires
+	unindexed       atomic.Bool   // the log has segments to index in the background
+	hasQueues       atomic.Bool   // the replica needs tendQueues
+	leads           atomic.Uint64 // the term in which the replica leads and serves, or 0
+	alone           atomic.Bool   // the replica has not heard from a leader for silentTicks
+	opens           atomic.Int64  // monotonic time at which it first began to open; 0 once it has opened or reported a problem
+	leaderlessSince atomic.Int64  // monotonic time since which the replica has known no leader; 0 if it knows one or is not running
+	announced       id.Term       // the value of leads that was last broadcast; only the ticker uses it
+	deferred        deferredTicks
+	route           *route
+	served          servedBounds              // for Router.Watch; route.watches.mu guards it
+	inbox           requestQueue[peerMessage] // messages from replicas on other brokers
+	inboxBytes      atomic.Int64              // bytes in inbox
+	problem         atomic.Pointer[string]
+	lags            atomic.Pointer[[]lag] // followers that lagged at the last check, or nil
 
 	oldestProducer  atomic.Int64                // see Replica.OldestProducerTime
 	damageState     atomic.Pointer[damageState] // nil until the replica is quarantined
@@ -45,7 +46,7 @@ type address struct {
 	limitGauge limitGauge
 }
 
-// newAddress makes the address of a partition whose actor is a child of node.
+// newAddress creates the address of a partition whose actor is a child of node.
 func newAddress(s *shared, node *actor.PID, p id.Partition, r id.Replica) *address {
 	a := &address{partition: p, replica: r, name: replicaName(p, r)}
 	a.pid = s.system.NewLocalPID(node.Id + "/" + a.name)
@@ -60,14 +61,14 @@ func newAddress(s *shared, node *actor.PID, p id.Partition, r id.Replica) *addre
 // replicaName returns a name that no other actor of this broker ever has, because replica ids are not reused.
 func replicaName(p id.Partition, r id.Replica) string { return fmt.Sprintf("partition/%v-r%d", p, r) }
 
-// ask queues a request, or refuses it.
-func (a *address) ask(q request) {
+// submit queues a request, or rejects it.
+func (a *address) submit(q request) {
 	if err := a.queue.push(q); err != nil {
-		q.refuse(fmt.Errorf("%s: %w", a.name, err))
+		q.reject(fmt.Errorf("%s: %w", a.name, err))
 	}
 }
 
-// leading tells whether the partition is led here, as far as is known. It is false for nil.
+// leading reports whether this broker leads the partition, as far as it knows. It is false for nil.
 func (a *address) leading() bool {
 	if a == nil {
 		return false
@@ -78,7 +79,7 @@ func (a *address) leading() bool {
 
 func (a *address) next() partitions.Request { return partitions.Request(a.requests.Add(1)) }
 
-// setProblem stores why the partition does not serve, for operators; "" if it does.
+// setProblem publishes the partition's problem for operators. "" clears it.
 func (a *address) setProblem(sentence string) { a.problem.Store(&sentence) }
 
 func (a *address) readProblem() string {

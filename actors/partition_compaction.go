@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/compaction"
 )
 
-// compactionRunner runs the compaction jobs of one life of a partition, step by step on the pool.
+// compactionRunner runs the compaction jobs of one instance of a partition, step by step on the pool.
 //
 //	idle ──► waiting for a slot ──► stepping ◄──► pausing
 //	 ▲                                  │
@@ -26,12 +26,12 @@ type compactionRunner struct {
 	slots   *slots // where a slot is held or awaited; nil otherwise
 	granted bool
 
-	job    *partitions.CompactionJob
-	onPool bool
-	began  time.Duration    // when job started
-	io     compaction.Stats // of job, as far as it is counted
-	floor  int64            // see compactionFloor
-	room   int64            // the space above floor when job started
+	job       *partitions.CompactionJob
+	onPool    bool
+	began     time.Duration    // when job started
+	io        compaction.Stats // of job, as far as it is counted
+	floor     int64            // see compactionFloor
+	freeBytes int64            // the space above floor when job started
 
 	suspended bool
 	waiter    func() // to call when job has ended
@@ -57,10 +57,10 @@ type compactionHost interface {
 type compactionRetry struct {
 	failures int
 	blocked  bool
-	// room is the space that was not enough for the last pass, and giveUp the time until which no
+	// freeBytes is the space that was not enough for the last pass, and giveUp the time until which no
 	// pass starts with less than twice that. Both are 0 if it failed for another reason.
-	room   int64
-	giveUp time.Duration
+	freeBytes int64
+	giveUp    time.Duration
 }
 
 func (c *compactionRunner) reset() { *c = compactionRunner{featureBase: c.featureBase, host: c.host} }
@@ -110,7 +110,7 @@ func (c *compactionRunner) startJob() {
 	}
 	if c.job != nil {
 		c.began, c.io, c.floor = c.seams.Clock.Now().Elapsed, compaction.Stats{}, c.compactionFloor()
-		c.room, _ = c.checkCompactionSpace(c.floor)
+		c.freeBytes, _ = c.checkCompactionSpace(c.floor)
 		c.stepJob()
 	}
 }
@@ -166,7 +166,7 @@ func (c *compactionRunner) countStep(completed bool) int64 {
 	}
 	c.host.active().replica.CountCompaction(step, passes)
 	if c.space.spent(step.Written) {
-		c.send(c.diskMonitor, crossed{})
+		c.send(c.diskMonitor, reserveReached{})
 	}
 	return step.Read + step.Written
 }
@@ -193,7 +193,7 @@ func (c *compactionRunner) jobCompleted() {
 // abortJob removes the job's output and ends it. cause is nil if the job was canceled.
 func (c *compactionRunner) abortJob(cause error) {
 	running := c.job
-	if errors.Is(cause, partitions.ErrPoisoned) || errors.Is(cause, partitions.ErrAbortedFile) || final(cause) {
+	if errors.Is(cause, partitions.ErrPoisoned) || errors.Is(cause, partitions.ErrAbortedFile) || isPermanent(cause) {
 		c.host.fail(cause)
 		return
 	}
@@ -220,18 +220,18 @@ func (c *compactionRunner) jobFailed(err error) {
 		c.log.Warn("compaction failed and will be retried", "partition", c.title(c.partition), "error", err)
 	}
 	c.status.Waiting = err.Error()
-	c.host.note(err)
+	c.host.noteDamage(err)
 	// A pass that has done much I/O waits longer, so that failing attempts do not occupy the disk.
 	now := c.seams.Clock.Now().Elapsed
 	delay := max(c.limits.delay(retry.failures+1), min(now-c.began, c.limits.CompactionRetry))
 	*retry = compactionRetry{failures: retry.failures + 1, blocked: true}
 	if errors.Is(err, partitions.ErrDiskFull) && c.job.Pass() && c.io.Read > smallPartitionBytes {
-		retry.room, retry.giveUp = c.room, now+c.limits.CompactionRetry
+		retry.freeBytes, retry.giveUp = c.freeBytes, now+c.limits.CompactionRetry
 	}
 	var again func()
 	again = func() {
-		room, _ := c.checkCompactionSpace(c.compactionFloor())
-		if retry.blocked = room < 2*retry.room && c.seams.Clock.Now().Elapsed < retry.giveUp; retry.blocked {
+		freeBytes, _ := c.checkCompactionSpace(c.compactionFloor())
+		if retry.blocked = freeBytes < 2*retry.freeBytes && c.seams.Clock.Now().Elapsed < retry.giveUp; retry.blocked {
 			c.host.after(c.limits.SpaceEvery, again)
 		}
 	}
@@ -248,7 +248,7 @@ func (c *compactionRunner) endJob() {
 	}
 }
 
-// stop releases the job's files and slot when the life ends. If a step is on the pool, it
+// stop releases the job's files and slot when the instance ends. If a step is on the pool, it
 // is called again after that step.
 func (c *compactionRunner) stop() {
 	c.setCompactionWaiting("")
@@ -262,7 +262,7 @@ func (c *compactionRunner) stop() {
 }
 
 // suspend cancels the running job and starts no other until resume, so that the
-// caller can change the store. It calls then once no job is running, unless the life ends first. A
+// caller can change the store. It calls then once no job is running, unless the instance ends first. A
 // later call replaces a function that is still waiting.
 func (c *compactionRunner) suspend(then func()) {
 	if c.suspended = true; c.job != nil {
@@ -312,6 +312,6 @@ func (c *compactionRunner) trimFailed(t *partitions.Trim, err error) {
 		c.host.fail(err) // the log may be poisoned, and reopening it retries the trim
 		return
 	}
-	c.host.note(err)
+	c.host.noteDamage(err)
 	c.host.active().replica.Trimmed(t.Base)
 }

@@ -10,7 +10,7 @@ import (
 func (c *compactionRunner) carryOut(out *partitions.Outbox) {
 	for _, a := range out.Compacted {
 		if q, ok := c.host.finish(a.Request).(*compactRequest); ok {
-			q.answer(a)
+			q.respond(a)
 		}
 	}
 	for _, follower := range out.Polls {
@@ -18,7 +18,7 @@ func (c *compactionRunner) carryOut(out *partitions.Outbox) {
 	}
 	if plan := out.Plan; plan != nil {
 		c.host.runJob(WorkBackground, "plan compaction", func(j job) error { return plan.Run(j.log) }, func(err error) {
-			c.host.note(err)
+			c.host.noteDamage(err)
 			c.countPlanError(err)
 			switch {
 			case !c.host.running():

@@ -75,7 +75,7 @@ func (c *compactingCluster) set(through *testBroker, settings ...string) {
 		name, value, _ := strings.Cut(s, "=")
 		alter.Set[name] = value
 	}
-	var done answers[error]
+	var done responses[error]
 	through.node.Router().AlterTopic(alter, func(_ *catalog.Topic, err error) { done.take(err) })
 	c.until("altered", func() bool { return len(done.all) > 0 })
 	if err := done.only(c.t); err != nil {
@@ -90,7 +90,7 @@ func (c *compactingCluster) state() partitions.CompactionStatus {
 // force requests a pass through a broker, and returns the answer.
 func (c *compactingCluster) force(through *testBroker) partitions.CompactAnswer {
 	c.t.Helper()
-	var got answers[partitions.CompactAnswer]
+	var got responses[partitions.CompactAnswer]
 	through.node.Router().Compact(c.p, got.take)
 	c.until("answered", func() bool { return len(got.all) > 0 })
 	return got.only(c.t)
@@ -101,7 +101,7 @@ func (c *compactingCluster) wantEnd(after time.Duration, want id.Offset, why str
 	c.t.Helper()
 	c.pass(after)
 	for _, b := range c.brokers {
-		if got := c.local(b).Compaction; b.life != nil && got.End != want {
+		if got := c.local(b).Compaction; b.instance != nil && got.End != want {
 			c.t.Fatalf("broker %d has compacted to offset %d, want %d (%s): %+v", b.id, got.End, want, why, got)
 		}
 	}
@@ -228,11 +228,11 @@ func TestLeaderBehindSettledServesNoOldValues(t *testing.T) {
 		t.Fatalf("broker %d leads, and the preferred leader has %+v", leader.id, s.Compaction)
 	}
 	a := preferred.node.router.find(c.p)
-	leader.node.router.find(c.p).ask(&transferRequest{to: a.replica, done: func(transferAnswer) {}})
+	leader.node.router.find(c.p).submit(&transferRequest{to: a.replica, done: func(transferResponse) {}})
 	c.until("it leads", a.leading)
-	var old, end answers[partitions.FetchAnswer]
-	a.ask(&fetchRequest{Fetch: partitions.Fetch{Request: a.next(), Offset: 0, MaxBytes: 1 << 20}, done: old.take})
-	a.ask(&fetchRequest{Fetch: partitions.Fetch{Request: a.next(), Offset: 6, MaxBytes: 1 << 20}, done: end.take})
+	var old, end responses[partitions.FetchAnswer]
+	a.submit(&fetchRequest{Fetch: partitions.Fetch{Request: a.next(), Offset: 0, MaxBytes: 1 << 20}, done: old.take})
+	a.submit(&fetchRequest{Fetch: partitions.Fetch{Request: a.next(), Offset: 6, MaxBytes: 1 << 20}, done: end.take})
 	c.run()
 	if !errors.Is(old.only(t).Err, partitions.ErrNotReady) || end.only(t).Err != nil {
 		t.Fatalf("below Settled: %+v; at the end: %+v", old.only(t), end.only(t))
@@ -397,7 +397,7 @@ func TestEpochEndInACompactedPartition(t *testing.T) {
 	c.put(50, 60, "second")
 	c.compact(c.brokers...)
 	c.put(60, 61, "third")
-	var got answers[partitions.OffsetAnswer]
+	var got responses[partitions.OffsetAnswer]
 	c.leader(c.p).node.Router().ListOffsets(c.p, partitions.ListOffsets{At: partitions.OffsetEpochEnd, Epoch: term}, got.take)
 	c.until("answered", func() bool { return len(got.all) > 0 })
 	if a := got.only(t); a.Err != nil || a.Offset < 50 || a.Offset > 61 {
@@ -530,9 +530,9 @@ func TestQuarantinedReplicaServesNoOldValues(t *testing.T) {
 	}
 	b.start()
 	c.until("quarantined", func() bool { return c.local(b).Role == partitions.RoleQuarantined })
-	var got answers[partitions.FetchAnswer]
+	var got responses[partitions.FetchAnswer]
 	a := b.node.router.find(c.p)
-	a.ask(&fetchRequest{Fetch: partitions.Fetch{Request: a.next(), MaxBytes: 1}, done: got.take})
+	a.submit(&fetchRequest{Fetch: partitions.Fetch{Request: a.next(), MaxBytes: 1}, done: got.take})
 	c.until("answered", func() bool { return len(got.all) > 0 })
 	if a := got.only(t); len(a.Batches) > 0 || !errors.Is(a.Err, partitions.ErrNotReady) {
 		t.Errorf("got %d batches, %v", len(a.Batches), a.Err)

@@ -9,8 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// coordination hosts the coordinator of an internal topic's partition, for one life of the replica.
-// The coordinator runs in the partition's actor and reads the replica's own fold, so it sees
+// coordination hosts the coordinator of an internal topic's partition, for one instance of the replica.
+// The coordinator runs in the partition's actor and reads the replica's own state machine, so it sees
 // exactly what is applied.
 //
 // Invariants:
@@ -38,7 +38,7 @@ type coordination struct {
 // coordinationHost is what a coordinator needs from its partition.
 type coordinationHost interface {
 	requestHost
-	active() *life
+	active() *current
 	running() bool
 	moment() partitions.Moment
 	track(q request)
@@ -52,16 +52,16 @@ const pauseTicks = 2 * partitions.ElectionTicks
 // hostedCoordinator is a coordinator of any kind.
 type hostedCoordinator interface {
 	coordinatorControl
-	// ask passes a request, which must be for this kind of coordinator.
-	ask(q coordinatorRequest, now partitions.Moment)
+	// submit passes a request, which must be for this kind of coordinator.
+	submit(q coordinatorRequest, now partitions.Moment)
 	// flush carries out the coordinator's outbox, and reports whether it had any work.
 	flush(in *coordination) bool
 }
 
 // typedCoordinator implements hostedCoordinator.
-type typedCoordinator[Q coordinatorMessage[A], A coordinatorAnswer] struct{ coordinator[Q, A] }
+type typedCoordinator[Q coordinatorMessage[A], A coordinatorResponse] struct{ coordinator[Q, A] }
 
-func (c typedCoordinator[Q, A]) ask(q coordinatorRequest, now partitions.Moment) {
+func (c typedCoordinator[Q, A]) submit(q coordinatorRequest, now partitions.Moment) {
 	c.Ask(q.number(), q.(*coordinatorCall[Q, A]).req, now)
 }
 
@@ -70,7 +70,7 @@ func (c typedCoordinator[Q, A]) flush(in *coordination) bool {
 }
 
 // coordinatorHost carries out the items of a coordinator's outbox.
-type coordinatorHost[Q coordinatorMessage[A], A coordinatorAnswer] struct{ c *coordination }
+type coordinatorHost[Q coordinatorMessage[A], A coordinatorResponse] struct{ c *coordination }
 
 // propose appends a batch of commands to the log. Concluded gets the outcome under the same number.
 // With reserve, the batch is written even if the disk is below its reserve.
@@ -84,10 +84,10 @@ func (h coordinatorHost[Q, A]) propose(number uint64, batch []byte, reserve bool
 	}, c.seams.Clock.Now())
 }
 
-// answer completes a request that was passed to Ask.
-func (h coordinatorHost[Q, A]) answer(n partitions.Request, resp A) {
+// respond completes a request that was passed to Ask.
+func (h coordinatorHost[Q, A]) respond(n partitions.Request, resp A) {
 	if q, ok := h.c.host.finish(n).(*coordinatorCall[Q, A]); ok {
-		h.c.safely(func() { q.answer(resp) })
+		h.c.safely(func() { q.respond(resp) })
 	}
 }
 
@@ -110,28 +110,28 @@ func (c *coordination) submit(q coordinatorRequest) {
 	switch {
 	case c.topic != q.topic():
 		c.host.finish(q.number())
-		q.refuse(fmt.Errorf("%s: this partition does not store %s: %w",
+		q.reject(fmt.Errorf("%s: this partition does not store %s: %w",
 			c.name, q.topic().featureTitle, partitions.ErrUnknownTopic))
 	case c.paused(s) && len(c.early) < c.limits.Requests:
 		c.early = append(c.early, q.number())
 	case c.term == 0:
 		c.host.finish(q.number())
-		q.refuse(fmt.Errorf("%s: %w", c.name, c.resigned(s)))
+		q.reject(fmt.Errorf("%s: %w", c.name, c.resigned(s)))
 	case q.reads():
 		c.host.active().replica.ListOffsets(partitions.ListOffsets{Request: q.number(), At: partitions.OffsetLatest})
 	default:
-		c.coordinator.ask(q, c.host.moment())
+		c.coordinator.submit(q, c.host.moment())
 	}
 }
 
 // resumeRead continues a read once a quorum has confirmed that this replica still leads.
 func (c *coordination) resumeRead(q coordinatorRequest, err error) {
 	if err != nil {
-		q.refuse(err)
+		q.reject(err)
 		return
 	}
 	c.host.track(q)
-	c.coordinator.ask(q, c.host.moment())
+	c.coordinator.submit(q, c.host.moment())
 }
 
 // paused reports whether requests are held because the leader is unknown or is not ready yet.
@@ -172,7 +172,7 @@ func (c *coordination) follow() {
 func (c *coordination) abandonWait(q coordinatorRequest) {
 	if slices.Contains(c.early, q.number()) {
 		c.host.finish(q.number())
-		q.refuse(fmt.Errorf("%s: no %s is available yet: %w",
+		q.reject(fmt.Errorf("%s: no %s is available yet: %w",
 			c.name, q.topic().coordinatorTitle, partitions.ErrNotReady))
 		return
 	}
@@ -236,9 +236,9 @@ type proposalRequest struct {
 	proposal uint64
 }
 
-func (q *proposalRequest) number() partitions.Request                  { return q.request }
-func (q *proposalRequest) hand(*partitions.Replica, partitions.Moment) {}
+func (q *proposalRequest) number() partitions.Request                    { return q.request }
+func (q *proposalRequest) passTo(*partitions.Replica, partitions.Moment) {}
 
-// refuse does nothing. The coordinator has ended with its replica, and the requests that waited for
-// the proposal are refused separately.
-func (q *proposalRequest) refuse(error) {}
+// reject does nothing. The coordinator has ended with its replica, and the requests that waited for
+// the proposal are rejected separately.
+func (q *proposalRequest) reject(error) {}

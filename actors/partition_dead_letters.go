@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/queues"
 )
 
-// letterWriters is the state of dead letters in one life of a partition.
+// letterWriters is the state of dead letters in one instance of a partition.
 type letterWriters struct {
 	// byQueue has the queues that have had dead letters in the present term.
 	byQueue map[queues.ID]*letterWriter
@@ -153,7 +153,7 @@ func (j letterJob) build(source id.Topic, settings partitions.Settings) {
 		switch {
 		case !r.host.running():
 		case err != nil:
-			r.host.note(err)
+			r.host.noteDamage(err)
 			j.fail(err)
 		default:
 			j.produce(&b)
@@ -208,7 +208,7 @@ func (j letterJob) produced(b *letterBatch, err error) {
 	j.fail(err)
 }
 
-// mayRetryBatch reports whether the same batch may succeed after it was refused with err.
+// mayRetryBatch reports whether the same batch may succeed after it was rejected with err.
 func mayRetryBatch(err error) bool {
 	return !slices.ContainsFunc([]error{
 		partitions.ErrBatchTooLarge, partitions.ErrInvalidBatch, partitions.ErrUnknownProducer,

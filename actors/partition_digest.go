@@ -11,45 +11,46 @@ import (
 	"troupe/partitions/id"
 )
 
-// A request for the sum over a range of a replica's entries, and its answer:
+// A request for a digest of a range of a replica's entries, and its response:
 //
-//	8 digest     lo u64 | hi u64, exclusive | most bytes u32; 0: the whole range
+//	8 digest     lo u64 | hi u64, exclusive | max bytes u32; 0: the whole range
 //	             through u64 | sum u64 | bytes u64 | offset u64
-const askDigest = 8
+const reqDigest = 8
 
 var digestKind = requestKind{
-	number: askDigest, level: catalog.FirstLevel, decode: decodeDigestRequest,
-	encodeRefusal: func(head peerRequest, err error) []byte {
+	number: reqDigest, level: catalog.FirstLevel, decode: decodeDigestRequest,
+	encodeError: func(head peerRequest, err error) []byte {
 		return head.digested(partitions.Digest{Err: err, Offset: -1})
 	},
 }
 
-// digestRequest asks a certain broker for the sum over its replica's entries from lo to below hi: as many of them as hold most
-// bytes of payload, at least one; where most is 0 all of them.
+// digestRequest asks a specific broker for a digest of its replica's entries in [lo, hi). The
+// digest may stop early once it covers maxBytes of payload, but covers at least one entry. If
+// maxBytes is 0, it covers the whole range.
 type digestRequest struct {
-	lo, hi id.Index
-	most   uint32
-	done   completion[partitions.Digest]
-	told   partitions.Request
+	lo, hi   id.Index
+	maxBytes uint32
+	done     completion[partitions.Digest]
+	request  partitions.Request
 }
 
-func (q *digestRequest) number() partitions.Request                  { return q.told }
-func (q *digestRequest) renumber(n partitions.Request)               { q.told = n }
-func (q *digestRequest) hand(*partitions.Replica, partitions.Moment) {}
-func (q *digestRequest) attach(*routedRequest)                       {}
-func (q *digestRequest) refuse(err error)                            { q.answer(partitions.Digest{Err: err, Offset: -1}) }
-func (q *digestRequest) what() byte                                  { return askDigest }
-func (q *digestRequest) size() int                                   { return 2*8 + 4 }
-func (q *digestRequest) until() time.Duration                        { return 0 }
+func (q *digestRequest) number() partitions.Request                    { return q.request }
+func (q *digestRequest) renumber(n partitions.Request)                 { q.request = n }
+func (q *digestRequest) passTo(*partitions.Replica, partitions.Moment) {}
+func (q *digestRequest) attach(*routedRequest)                         {}
+func (q *digestRequest) reject(err error)                              { q.respond(partitions.Digest{Err: err, Offset: -1}) }
+func (q *digestRequest) kindNumber() byte                              { return reqDigest }
+func (q *digestRequest) size() int                                     { return 2*8 + 4 }
+func (q *digestRequest) until() time.Duration                          { return 0 }
 func (q *digestRequest) appendTo(b []byte, _ time.Duration) []byte {
-	return binary.LittleEndian.AppendUint32(appendNumbers(b, int64(q.lo), int64(q.hi)), q.most)
+	return binary.LittleEndian.AppendUint32(appendNumbers(b, int64(q.lo), int64(q.hi)), q.maxBytes)
 }
-func (q *digestRequest) answer(d partitions.Digest) {
+func (q *digestRequest) respond(d partitions.Digest) {
 	q.done.call(d)
 }
 
 func decodeDigestRequest(in inbound, r frameReader) (forwarded, error) {
-	q := &digestRequest{lo: id.Index(r.u64()), hi: id.Index(r.u64()), most: r.u32()}
+	q := &digestRequest{lo: id.Index(r.u64()), hi: id.Index(r.u64()), maxBytes: r.u32()}
 	if q.lo >= q.hi {
 		return nil, fmt.Errorf("invalid digest range %d to %d (exclusive): %w", q.lo, q.hi, partitions.ErrMalformed)
 	}
@@ -58,37 +59,37 @@ func decodeDigestRequest(in inbound, r frameReader) (forwarded, error) {
 }
 
 func (q peerRequest) digested(d partitions.Digest) []byte {
-	return appendNumbers(q.answerFrame(d.Err, 4*8), int64(d.Through), int64(d.Sum), d.Bytes, int64(d.Offset))
+	return appendNumbers(q.responseFrame(d.Err, 4*8), int64(d.Through), int64(d.Sum), d.Bytes, int64(d.Offset))
 }
 
-func (q *digestRequest) readAnswer(r *frameReader, _ answerContext) error {
+func (q *digestRequest) readResponse(r *frameReader, _ responseContext) error {
 	d := partitions.Digest{Err: r.error(), Through: id.Index(r.u64()), Sum: r.u64(), Bytes: int64(r.u64()), Offset: id.Offset(r.u64())}
 	if err := r.end("digest"); err != nil {
 		return err
 	}
-	q.answer(d)
+	q.respond(d)
 	return nil
 }
 
-// digestAtOnce is how much of a log is in memory while its sum is made.
-const digestAtOnce = 1 << 20
+// digestReadBytes is how much of a log is held in memory while a digest is computed.
+const digestReadBytes = 1 << 20
 
-// sumEntries has the pool read a range of the log, beside whatever the partition does, and sum it up.
-func (p *partition) sumEntries(q *digestRequest) {
+// serveDigest reads a range of the log on the pool and responds with its digest.
+func (p *partition) serveDigest(q *digestRequest) {
 	known, err := p.committed(q.lo)
-	if err == nil && q.most == 0 && q.hi > known+1 {
+	if err == nil && q.maxBytes == 0 && q.hi > known+1 {
 		err = fmt.Errorf("%s: entry %d is above the last known committed entry %d: %w",
 			p.name, q.hi-1, known, partitions.ErrNotReady)
 	}
 	if err != nil {
-		q.refuse(err)
+		q.reject(err)
 		return
 	}
 	sum, hi := partitions.Digest{Offset: -1}, min(q.hi, known+1)
 	p.runJob(WorkBackground, "sum up entries", func(j job) (err error) {
-		for lo := q.lo; lo < hi && err == nil && (q.most == 0 || sum.Bytes < int64(q.most)); lo = sum.Through + 1 {
+		for lo := q.lo; lo < hi && err == nil && (q.maxBytes == 0 || sum.Bytes < int64(q.maxBytes)); lo = sum.Through + 1 {
 			var entries []partitions.Entry
-			entries, err = j.log.Entries(lo, hi, digestAtOnce)
+			entries, err = j.log.Entries(lo, hi, digestReadBytes)
 			for _, e := range entries {
 				sum.Add(e)
 			}
@@ -97,21 +98,21 @@ func (p *partition) sumEntries(q *digestRequest) {
 		return err
 	}, func(err error) {
 		sum.Err = err
-		q.answer(sum)
-		p.note(err)
+		q.respond(sum)
+		p.noteDamage(err)
 	})
 }
 
-// committed tells up to which entry this replica knows its log to be committed, for a peer that wants entries from lo on, or why
-// there are none to be had.
+// committed returns the last entry that this replica knows to be committed, or an error if it
+// cannot supply committed entries from lo on.
 func (p *partition) committed(lo id.Index) (known id.Index, err error) {
-	if p.life == nil || p.life.log == nil || !p.running() && p.phase != phaseQuarantined {
-		return 0, p.refusal()
+	if p.current == nil || p.current.log == nil || !p.running() && p.phase != phaseQuarantined {
+		return 0, p.notServingError()
 	}
-	found := p.life.log.Recovered()
+	found := p.current.log.Recovered()
 	first, known := found.First, min(found.HardState.Commit, found.Last)
 	if p.running() {
-		s := p.life.replica.Status()
+		s := p.current.replica.Status()
 		first, known = s.First, s.Applied
 	}
 	switch {

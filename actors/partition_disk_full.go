@@ -7,40 +7,43 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// noSpace is what a partition remembers of a write that found no room. Its replica opens again, follows, votes and answers
-// reads, until the next write finds none either. For operators that is one problem: it is told once, and is over when the disk
-// has room again, or had it all the time and takes a write.
+// noSpace records that a write failed because the disk was full. The replica reopens, follows,
+// votes and serves reads until its next write fails too. Operators see that cycle as one problem.
+// It is logged once, and ends when the disk has free space again or, if it never measured full,
+// when a write succeeds.
 //
 // Invariant: wrote is set only while failed is.
 type noSpace struct {
-	failed bool // its last life ended for want of room
+	failed bool // the last instance ended because the disk was full
 	wrote  bool // entries were written since
 }
 
-// roomChanged tells a partition that the disk is full now, or has room again.
-type roomChanged struct{ unlogged }
+// diskStateChanged notifies a partition that the disk has become full, or has free space again.
+type diskStateChanged struct{ unlogged }
 
-// reportFailure takes the failure that a life ends with, and tells operators of it unless they know.
+// reportFailure publishes the error that ends an instance. It does not log a repeated disk-full
+// error.
 func (p *partition) reportFailure(err error) {
 	known := p.noSpace.failed
 	p.noSpace = noSpace{failed: errors.Is(err, partitions.ErrDiskFull)}
 	if sentence := p.failureKind() + err.Error(); known && p.noSpace.failed {
 		p.setProblem(sentence)
 	} else {
-		p.complain(sentence)
+		p.reportProblem(sentence)
 	}
 }
 
-// resolveProblem ends the problem of a replica that serves, unless it was one of room and there may still be none.
+// resolveProblem clears the problem of a serving replica, unless it was a full disk that may still
+// be full.
 func (p *partition) resolveProblem() {
 	if p.phase != phaseServing || p.noSpace.failed && (!p.noSpace.wrote || p.space.err() != nil) {
 		return
 	}
 	p.tries, p.noSpace = 0, noSpace{}
-	p.complain(p.flaw())
+	p.reportProblem(p.checkpointProblem())
 }
 
-// written takes note that entries are on disk.
+// written records that entries have become durable.
 func (p *partition) written() {
 	if p.noSpace.failed && !p.noSpace.wrote {
 		p.noSpace.wrote = true
@@ -48,8 +51,8 @@ func (p *partition) written() {
 	}
 }
 
-// spaceReturned comes when the disk has room again, or has none any more. A log that waits for room opens at once; one that nobody
-// writes to has nothing else to show that it could.
+// spaceReturned clears a disk-full failure if the disk has free space again. A log that is backing
+// off opens at once. An idle log has no write that could clear the failure.
 func (p *partition) spaceReturned() {
 	if !p.noSpace.failed || p.space.err() != nil {
 		return
@@ -63,15 +66,16 @@ func (p *partition) spaceReturned() {
 	p.resolveProblem()
 }
 
-// tellDiskFull tells the living replica whether the disk is full. A partition that opens later asks by itself.
-func (p *partition) tellDiskFull() {
-	if p.partition == catalog.Partition() && !p.space.hangs() { // what frees a full disk is written there
-		p.life.replica.SetDiskFull(nil)
+// updateDiskFull tells the running replica whether the disk is full. It is also called when a
+// replica opens.
+func (p *partition) updateDiskFull() {
+	if p.partition == catalog.Partition() && !p.space.hangs() { // freeing a full disk needs writes to the catalog
+		p.current.replica.SetDiskFull(nil)
 		return
 	}
 	if p.space.err() != nil {
-		p.life.replica.SetDiskFull(diskFull{p.space})
+		p.current.replica.SetDiskFull(diskFull{p.space})
 	} else {
-		p.life.replica.SetDiskFull(nil)
+		p.current.replica.SetDiskFull(nil)
 	}
 }

@@ -24,7 +24,7 @@ func TestNoRoomIsToldOnce(t *testing.T) {
 	}
 	var log bytes.Buffer
 	full.node.shared.log = slog.New(slog.NewTextHandler(&log, nil))
-	told := func(what string) int { return strings.Count(log.String(), what) }
+	logged := func(what string) int { return strings.Count(log.String(), what) }
 	full.fills(0)
 	m, failed := full.disk.replicas[full.disk.Replicas(p)[0]], 0
 	m.onAppend = func() error {
@@ -37,7 +37,7 @@ func TestNoRoomIsToldOnce(t *testing.T) {
 		}
 		c.pass(time.Second)
 	}
-	if n := told("partition unhealthy"); n != 1 || failed < 4 || told("partition recovered") != 0 {
+	if n := logged("partition unhealthy"); n != 1 || failed < 4 || logged("partition recovered") != 0 {
 		t.Errorf("%d writes failed, %d times it was told:\n%s", failed, n, log.String())
 	}
 	if problems := strings.Join(full.node.Problems(), "\n"); !strings.Contains(problems, "out of disk space") {
@@ -45,12 +45,12 @@ func TestNoRoomIsToldOnce(t *testing.T) {
 	}
 	m.onAppend = nil
 	c.pass(20 * time.Second) // what is written now comes out of the reserve
-	if told("partition recovered") != 0 {
+	if logged("partition recovered") != 0 {
 		t.Errorf("it is over while the disk is full:\n%s", log.String())
 	}
 	full.fills(900)
 	c.until("no problem", func() bool { return len(full.node.Problems()) == 0 })
-	if told("partition unhealthy") != 1 || told("partition recovered") != 1 {
+	if logged("partition unhealthy") != 1 || logged("partition recovered") != 1 {
 		t.Errorf("in the end the log says\n%s", log.String())
 	}
 	if a := full.node.router.find(p); a.partition != p || c.leader(p).fetch(p, 0).HighWatermark != id.Offset(20) {

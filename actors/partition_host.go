@@ -12,7 +12,7 @@ import (
 // interface, which adds to this one or replaces it. partition implements them all.
 type featureHost interface {
 	// Reading the applied state.
-	active() *life
+	active() *current
 	running() bool
 
 	// Working outside the current turn.
@@ -21,7 +21,7 @@ type featureHost interface {
 	resumer() func(do func())
 
 	// Reporting errors.
-	note(err error)
+	noteDamage(err error)
 	fail(err error)
 }
 
@@ -34,7 +34,7 @@ type requestHost interface {
 }
 
 // active returns the current instance. It is nil while the log is closed.
-func (p *partition) active() *life { return p.life }
+func (p *partition) active() *current { return p.current }
 
 // ref returns the actor and the number of the current instance, for messages to the partition.
 func (p *partition) ref() (self *actor.PID, instance uint64) { return p.self, p.instance }
@@ -46,13 +46,13 @@ func (p *partition) inQuarantine() bool { return p.phase == phaseQuarantined }
 func (p *partition) logOpen() bool { return p.running() || p.phase == phaseQuarantined }
 
 // steppingAside reports whether the replica will restart as soon as it no longer leads.
-func (p *partition) steppingAside() bool { return p.aside != nil }
+func (p *partition) steppingAside() bool { return p.pendingFailure != nil }
 
 func (p *partition) topicSettings() *partitions.Settings { return &p.settings }
 
 // moment returns the time for a coordinator's decisions. A wall clock that jumps ahead expires
 // nothing until the replica trusts it.
-func (p *partition) moment() partitions.Moment { return p.life.replica.Believe(p.seams.Clock.Now()) }
+func (p *partition) moment() partitions.Moment { return p.current.replica.Believe(p.seams.Clock.Now()) }
 
 // pending returns a request that is not completed yet, or nil.
 func (p *partition) pending(n partitions.Request) request { return p.waiting[n] }
@@ -62,12 +62,12 @@ func (p *partition) track(q request) { p.waiting[q.number()] = q }
 
 // storeTrim sends a trim to the storage child, which reports trimmed.
 func (p *partition) storeTrim(t *partitions.Trim) {
-	p.send(p.storage, trimOrder{instance: p.instance, trim: t})
+	p.send(p.storage, trimRequest{instance: p.instance, trim: t})
 }
 
 // storeEntries sends entries that the log has lost to the storage child, which reports filled.
 func (p *partition) storeEntries(entries []partitions.Entry) {
-	p.send(p.storage, fillOrder{instance: p.instance, entries: entries})
+	p.send(p.storage, fillRequest{instance: p.instance, entries: entries})
 }
 
 // reportLost asks the catalog to replace this replica.
@@ -92,7 +92,7 @@ func (p *partition) after(d time.Duration, do func()) {
 		do()
 		return
 	}
-	p.later(d, p.self, resume{instance: p.instance, do: do})
+	p.sendAfter(d, p.self, resume{instance: p.instance, do: do})
 }
 
 // resumer returns a function that may be called on any goroutine. It runs do in the partition's

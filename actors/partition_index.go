@@ -12,7 +12,7 @@ import (
 // and its next lookup continues where this one stopped. It is below the request timeouts of clients.
 const searchTimeout = 5 * time.Second
 
-// searchQueue holds the lookups by time of one life while any of them needs several steps, which happens
+// searchQueue holds the lookups by time of one instance while any of them needs several steps, which happens
 // where segments are not indexed yet. They take turns, so that retries never scan in parallel.
 //
 // Invariant: waiting is empty unless busy is set, and then the step of one lookup is on the pool.
@@ -44,7 +44,7 @@ func (p *partition) stepSearch(s *timeSearch, queued bool) {
 		if errors.Is(err, partitions.ErrIndexing) {
 			queue.waiting = append(queue.waiting, s)
 		} else {
-			p.answerSearch(s, err)
+			p.completeSearch(s, err)
 		}
 		if queued || !queue.busy {
 			p.nextSearch()
@@ -59,9 +59,9 @@ func (p *partition) nextSearch() {
 		s := queue.waiting[0]
 		queue.waiting[0], queue.waiting = nil, queue.waiting[1:]
 		switch {
-		case !p.logOpen(): // the request was refused when the life ended
+		case !p.logOpen(): // the request was rejected when the instance ended
 		case p.seams.Clock.Now().Elapsed >= s.deadline:
-			p.answerOffsets(offsetsRefusal(s.Answer.Request, partitions.ErrIndexing))
+			p.completeOffsets(offsetsError(s.Answer.Request, partitions.ErrIndexing))
 		default:
 			queue.busy = true
 			p.stepSearch(s, true)
@@ -69,17 +69,17 @@ func (p *partition) nextSearch() {
 	}
 }
 
-func offsetsRefusal(n partitions.Request, err error) partitions.OffsetAnswer {
+func offsetsError(n partitions.Request, err error) partitions.OffsetAnswer {
 	return partitions.OffsetAnswer{Request: n, Err: err, Time: -1}
 }
 
-func (p *partition) answerSearch(s *timeSearch, err error) {
+func (p *partition) completeSearch(s *timeSearch, err error) {
 	a := s.Answer
-	a.Err, a.Verified = p.answerDamage(both(a.Err, err)), a.Verified && err == nil
+	a.Err, a.Verified = p.clientReadError(joinErrors(a.Err, err)), a.Verified && err == nil
 	if a.Found() && p.phase == phaseServing {
-		a.Epoch = p.life.replica.EpochAt(a.Offset)
+		a.Epoch = p.current.replica.EpochAt(a.Offset)
 	}
-	p.answerOffsets(a)
+	p.completeOffsets(a)
 }
 
 // indexStepBytes is how much a broker scans per tick to index segments in the background: 40 MiB/s.
@@ -105,7 +105,7 @@ func (t *ticker) indexNext(all []*address) {
 func (p *partition) checkIndex() {
 	var index partitions.SegmentIndex
 	if p.running() {
-		index = partitions.IndexOf(p.life.log)
+		index = partitions.IndexOf(p.current.log)
 	}
 	p.unindexed.Store(index != nil && !index.Complete())
 }

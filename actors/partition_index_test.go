@@ -90,8 +90,8 @@ func (w *segmentedWorld) indexFiles() []string {
 	return paths
 }
 
-func (w *segmentedWorld) lookUp(at id.Timestamp) *answers[partitions.OffsetAnswer] {
-	a := &answers[partitions.OffsetAnswer]{}
+func (w *segmentedWorld) lookUp(at id.Timestamp) *responses[partitions.OffsetAnswer] {
+	a := &responses[partitions.OffsetAnswer]{}
 	w.node.Router().ListOffsets(w.p, partitions.ListOffsets{At: partitions.OffsetAtTime, Time: at}, a.take)
 	w.run()
 	return a
@@ -113,7 +113,7 @@ func TestLookupsInAnUnindexedLogTakeTurnsAndTimeOut(t *testing.T) {
 	abandoned := w.lookUp(newest)
 	w.job()
 	w.run()
-	retries := []*answers[partitions.OffsetAnswer]{w.lookUp(newest), w.lookUp(newest)}
+	retries := []*responses[partitions.OffsetAnswer]{w.lookUp(newest), w.lookUp(newest)}
 	if len(w.jobs) != 1 || len(abandoned.all) > 0 {
 		t.Fatalf("%d jobs for three lookups; responses: %+v", len(w.jobs), abandoned.all)
 	}

@@ -11,13 +11,14 @@ import (
 // inheritBytes is how much of the survivor's log is copied at once.
 const inheritBytes = 4 << 20
 
-// inherit opens the log of an heir, having made or finished it first. It runs on the pool, as opening does; the survivor's
-// replica has ended before the heir's actor was started.
+// inherit opens the log of an heir, the replica that continues a recovered partition from the
+// surviving one. It first creates or finishes that log. It runs on the pool, and the survivor's
+// replica has ended before the heir's actor started.
 func (p *replicaSpec) inherit(s *shared) (partitions.Log, error) {
 	at, heir := p.address.partition, partitions.Placed{Replica: p.address.replica, Node: s.node}
-	i := inheriting{disk: s.seams.Disk, partition: at, survivor: p.survivor, heir: heir, letGo: s.letGo}
+	i := inheriting{disk: s.seams.Disk, partition: at, survivor: p.survivor, heir: heir, closeLog: s.closeCopied}
 	if s.level() >= catalog.DamagedRecovery {
-		i.salvage = &salvaging{folded: p.fold != nil, report: func(lost []partitions.Hole) {
+		i.salvage = &salvaging{hasStateMachine: p.newStateMachine != nil, report: func(lost []partitions.Hole) {
 			s.log.Warn("the recovered replica has unreadable entries; their offsets become gaps",
 				"partition", s.title(at), "replica", uint64(p.survivor), "entries", fmt.Sprint(lost))
 		}}
@@ -30,12 +31,13 @@ func (p *replicaSpec) inherit(s *shared) (partitions.Log, error) {
 	return s.seams.Disk.Open(at, heir.Replica)
 }
 
-// Inherit makes the log of an heir, on a disk that no broker runs on, or finishes it: a copy of the survivor's, as
-// partitions.Inheritance has it, with batches behind the gap that ends it. It is how the catalog goes on, which cannot decide about
-// itself without its majority.
+// Inherit creates or finishes the log of an heir, on a disk that no broker is using. The log is a
+// copy of the survivor's, as partitions.Inheritance defines it, and batches follow the gap at its
+// end. This is how the catalog is recovered, because it cannot commit its own recovery without a
+// majority.
 func Inherit(disk Disk, at id.Partition, survivor id.Replica, heir partitions.Placed, batches ...[]byte) error {
 	i := inheriting{disk: disk, partition: at, survivor: survivor, heir: heir, batches: batches}
-	i.letGo = func(log partitions.Log) { _ = log.Close() } // what matters of it is durable
+	i.closeLog = func(log partitions.Log) { _ = log.Close() } // everything that matters is already durable
 	return i.run()
 }
 
@@ -43,28 +45,28 @@ func Inherit(disk Disk, at id.Partition, survivor id.Replica, heir partitions.Pl
 // partitions.Salvage keeps. The disk must have a Salvage method, as wal.Directory does.
 func InheritDamaged(disk Disk, at id.Partition, survivor id.Replica, heir partitions.Placed, batches ...[]byte) error {
 	i := inheriting{disk: disk, partition: at, survivor: survivor, heir: heir, batches: batches}
-	i.letGo = func(log partitions.Log) { _ = log.Close() }
-	i.salvage = &salvaging{folded: true, report: func([]partitions.Hole) {}}
+	i.closeLog = func(log partitions.Log) { _ = log.Close() }
+	i.salvage = &salvaging{hasStateMachine: true, report: func([]partitions.Hole) {}}
 	return i.run()
 }
 
-// inheriting is the making of an heir's log out of that of a survivor.
+// inheriting builds an heir's log from a survivor's.
 //
-// Whatever interrupts it, the heir's log is unfinished until the last step is durable, and the next attempt goes on. The
-// survivor's bytes stay until the heir leads: only then are they doomed.
+// After any interruption, the heir's log counts as unfinished until the last step is durable, and
+// the next attempt resumes it. The survivor's files are doomed only once the heir leads.
 type inheriting struct {
 	disk      Disk
 	partition id.Partition
 	survivor  id.Replica
 	heir      partitions.Placed
 	batches   [][]byte             // to follow the gap
-	letGo     func(partitions.Log) // closes a log that was copied from or to
+	closeLog  func(partitions.Log) // closes a log that was copied from or to
 	salvage   *salvaging           // nil if the survivor must be intact
 }
 
 // salvaging lets an heir inherit from a survivor that is damaged, or that lacks earlier recoveries.
 type salvaging struct {
-	folded            bool
+	hasStateMachine   bool
 	recoveries, newer int // see partitions.Inheritance.Follows
 	report            func(lost []partitions.Hole)
 }
@@ -89,12 +91,12 @@ func (i *inheriting) openSurvivor() (from partitions.Log, own *partitions.Inheri
 		return nil, nil, err
 	}
 	if salvages {
-		own, err = partitions.Salvage(from, lost, i.salvage.folded, i.heir)
+		own, err = partitions.Salvage(from, lost, i.salvage.hasStateMachine, i.heir)
 	} else {
 		own, err = partitions.Inherit(from.Recovered(), i.heir)
 	}
 	if err != nil {
-		i.letGo(from)
+		i.closeLog(from)
 		return nil, nil, err
 	}
 	if i.salvage != nil {
@@ -123,13 +125,13 @@ func (i *inheriting) run() error {
 	return nil
 }
 
-// copyLog makes the heir's log, or goes on with it, and finishes it.
+// copyLog creates or resumes the heir's log, and finishes it.
 func (i *inheriting) copyLog() error {
 	from, own, err := i.openSurvivor()
 	if err != nil {
 		return survivorLost(err)
 	}
-	defer i.letGo(from)
+	defer i.closeLog(from)
 	own.Compacted(partitions.ManifestOf(from).Through)
 	birth, state := own.Birth()
 	if err := i.disk.Create(i.partition, i.heir.Replica, birth, state); err != nil {
@@ -142,17 +144,19 @@ func (i *inheriting) copyLog() error {
 	if err != nil {
 		return err
 	}
-	defer i.letGo(to)
+	defer i.closeLog(to)
 	return copyEntries(own, from, to, i.batches)
 }
 
-// letGo closes a log that was copied from or to. What matters of it is durable.
-func (s *shared) letGo(log partitions.Log) {
-	defer s.rescue("close", func(error) {})
+// closeCopied closes a log that was copied from or to. It ignores errors, because everything that
+// matters is already durable.
+func (s *shared) closeCopied(log partitions.Log) {
+	defer s.recoverPanic("close", func(error) {})
 	_ = log.Close()
 }
 
-// survivorLost keeps damage of the survivor's from passing for damage of the heir's.
+// survivorLost wraps an error of the survivor's log so that it is not mistaken for damage to the
+// heir's.
 func survivorLost(err error) error {
 	return fmt.Errorf("%w: %v; the surviving replica's files are kept", partitions.ErrUnavailable, err)
 }
@@ -181,7 +185,7 @@ func copyEntries(i *partitions.Inheritance, from, to partitions.Log, batches [][
 		}
 		next = own[len(own)-1].Index + 1
 		if own = above(own, have.Last); len(own) == 0 {
-			continue // of an earlier attempt
+			continue // an earlier attempt has copied them
 		}
 		if err := put(own, nil); err != nil {
 			return err

@@ -7,13 +7,13 @@ import (
 	"troupe/partitions"
 )
 
-// errJobCanceled is the result of a job whose life ended before the job did.
+// errJobCanceled is the result of a job whose instance ended before the job did.
 var errJobCanceled = fmt.Errorf("%w: the partition is closing", partitions.ErrNotReady)
 
-// jobs tracks the work of one life on the pool. The log closes only when none is running.
+// jobs tracks the work of one instance on the pool. The log closes only when none is running.
 type jobs struct {
 	running  int
-	canceled *atomic.Bool // set when the life ends; nil before its first job
+	canceled *atomic.Bool // set when the instance ends; nil before its first job
 
 	searches searchQueue
 	indexing bool // a step of buildIndex is running
@@ -32,7 +32,7 @@ type job struct {
 	canceled *atomic.Bool
 }
 
-// err returns errJobCanceled once the life has ended. A long job checks it between its steps.
+// err returns errJobCanceled once the instance has ended. A long job checks it between its steps.
 func (j job) err() error {
 	if j.canceled.Load() {
 		return errJobCanceled
@@ -56,11 +56,11 @@ func (p *partition) runJob(kind Work, name string, work func(job) error, done fu
 	}
 	p.jobs.running++
 	s, self, instance := p.shared, p.self, p.instance
-	j := job{log: p.life.log, canceled: p.jobs.canceled}
+	j := job{log: p.current.log, canceled: p.jobs.canceled}
 	s.seams.Pool.Run(kind, func() {
 		m := jobEnded{instance: instance, done: done, err: j.err()}
 		defer func() { s.send(self, m) }()
-		defer s.rescue(name, func(err error) { m.err = err })
+		defer s.recoverPanic(name, func(err error) { m.err = err })
 		if m.err == nil {
 			m.err = work(j)
 		}
@@ -72,6 +72,6 @@ func (p *partition) jobEnded(m jobEnded) {
 		return
 	}
 	p.jobs.running--
-	defer p.close() // also if done panics in a life that is already ending
+	defer p.close() // also if done panics in an instance that is already ending
 	m.done(m.err)
 }

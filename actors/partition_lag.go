@@ -10,43 +10,45 @@ import (
 	"troupe/partitions/id"
 )
 
-// A partition that leads looks now and then who of its followers is not level with it, and the broker tells operators: without
-// them what is written has fewer copies than were asked for, and the next failure may have writes wait.
+// A leader periodically checks which of its followers lag, and the broker reports them to
+// operators. While they lag, new records have fewer copies than the replication factor, and one
+// more failure may block writes.
 
-// laggingEvery is how often it looks, in ticks. What it sees twice in a row counts: for a moment anybody may be behind.
+// laggingEvery is the number of ticks between checks. A follower is reported after two in a row,
+// because any follower may lag briefly.
 const laggingEvery = 20
 
-// lag is a voter on another broker that is not level.
+// lag is a voter on another broker that is not in sync.
 type lag struct {
-	node id.Node
-	away bool // nothing is heard of it; otherwise it is behind, and is sent what it lacks
+	node     id.Node
+	inactive bool // it does not respond; otherwise it is catching up
 }
 
-// compare orders by broker, and those that are away first.
+// compare orders by broker, and then unresponsive followers first.
 func (l lag) compare(m lag) int {
-	if c := cmp.Compare(l.node, m.node); c != 0 || l.away == m.away {
+	if c := cmp.Compare(l.node, m.node); c != 0 || l.inactive == m.inactive {
 		return c
 	}
-	if l.away {
+	if l.inactive {
 		return -1
 	}
 	return 1
 }
 
-// lagging is what a partition has seen of its followers.
+// lagging is the state of a partition's checks of its followers.
 type lagging struct {
 	ticks int
 	last  []lag
 }
 
-// watchFollowers comes with every tick.
+// watchFollowers is called at every tick.
 func (p *partition) watchFollowers() {
 	if p.lagging.ticks++; p.lagging.ticks%laggingEvery != 0 {
 		return
 	}
 	var now []lag
-	for _, f := range p.life.replica.Followers() {
-		if l := (lag{f.Node, !f.Active}); !f.Learner && f.Node != 0 && (l.away || f.State == partitions.StateBehind) {
+	for _, f := range p.current.replica.Followers() {
+		if l := (lag{f.Node, !f.Active}); !f.Learner && f.Node != 0 && (l.inactive || f.State == partitions.StateBehind) {
 			now = append(now, l)
 		}
 	}
@@ -62,9 +64,10 @@ func (p *partition) watchFollowers() {
 	}
 }
 
-// lags says, as sentences for an operator, which brokers are not level in how many partitions led here. Of those that gossip has
-// down it is known that they are away; others may answer by now, or answer for some partitions alone.
-func (b *routingTable) lags(down, answers func(id.Node) bool) []string {
+// lags returns messages for operators about which brokers lag in how many of the partitions led
+// here. It omits inactive followers on brokers that gossip reports down, which are reported anyway.
+// Other brokers may be responding by now, or only for some partitions.
+func (b *routingTable) lags(down, responds func(id.Node) bool) []string {
 	counts := map[lag]int{}
 	for _, a := range b.published.Load().order() {
 		if known := a.lags.Load(); known != nil && a.leads.Load() != 0 {
@@ -76,24 +79,24 @@ func (b *routingTable) lags(down, answers func(id.Node) bool) []string {
 	var all []string
 	for _, l := range slices.SortedFunc(maps.Keys(counts), lag.compare) {
 		switch {
-		case !l.away:
+		case !l.inactive:
 			all = append(all, fmt.Sprintf("broker %v is catching up on %s that this broker leads; "+
 				"run `troupe cluster partitions --unsettled` to see the lag",
-				l.node, several(counts[l])))
-		case answers(l.node):
+				l.node, partitionCount(counts[l])))
+		case responds(l.node):
 			all = append(all, fmt.Sprintf("broker %v is up but not yet replicating %s that this broker leads: the "+
 				"follower has just started, or its replicas are unhealthy",
-				l.node, several(counts[l])))
+				l.node, partitionCount(counts[l])))
 		case !down(l.node):
 			// Health checks of released versions match "broker ID does not answer".
 			all = append(all, fmt.Sprintf("broker %v does not answer requests for %s that this broker leads: the "+
-				"follower has stalled or just crashed, or its peer port is unreachable", l.node, several(counts[l])))
+				"follower has stalled or just crashed, or its peer port is unreachable", l.node, partitionCount(counts[l])))
 		}
 	}
 	return all
 }
 
-func several(partitions int) string {
+func partitionCount(partitions int) string {
 	if partitions == 1 {
 		return "1 partition"
 	}

@@ -26,7 +26,7 @@ func TestBrokersTellWhoIsNotLevel(t *testing.T) {
 			third = b
 		}
 	}
-	told := func(words string) func() bool {
+	reports := func(words string) func() bool {
 		return func() bool { return strings.Contains(strings.Join(third.seen(leader.id).Problems, "\n"), words) }
 	}
 	if all := leader.node.Problems(); len(all) > 0 {
@@ -34,7 +34,7 @@ func TestBrokersTellWhoIsNotLevel(t *testing.T) {
 	}
 	c.split(follower, leader, true)
 	c.split(follower, third, true)
-	c.until("who does not answer", told("broker "+follower.id.String()+" does not answer requests for "))
+	c.until("who does not answer", reports("broker "+follower.id.String()+" does not answer requests for "))
 	for range 4 {
 		leader.produce(p, strings.Repeat("x", 600<<10))
 	}
@@ -49,7 +49,7 @@ func TestBrokersTellWhoIsNotLevel(t *testing.T) {
 		if len(third.seen(leader.id).Problems) == 0 {
 			t.Error("between away and behind all seems well: who waits for that would go on")
 		}
-		return told("broker " + follower.id.String() + " is catching up on 1 partition that this broker leads")()
+		return reports("broker " + follower.id.String() + " is catching up on 1 partition that this broker leads")()
 	})
 	c.until("that it is level", func() bool { return len(third.seen(leader.id).Problems) == 0 })
 	if all := leader.node.Problems(); len(all) > 0 {
@@ -62,7 +62,7 @@ func TestWhoIsNotLevelIsToldOnce(t *testing.T) {
 	b := newRoutingTable()
 	a := &address{partition: id.Partition{Topic: 16}}
 	a.leads.Store(4)
-	a.lags.Store(&[]lag{{node: 3, away: true}, {node: 2}})
+	a.lags.Store(&[]lag{{node: 3, inactive: true}, {node: 2}})
 	var r tableEdits
 	r.set(a.partition, a)
 	r.set(id.Partition{Topic: 16, Number: 1}, &address{partition: id.Partition{Topic: 16, Number: 1}})

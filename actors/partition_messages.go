@@ -10,12 +10,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// Reports of the storage child to its partition. They carry the number of the life that they belong to.
+// Reports from the storage child to its partition. They carry the number of their instance.
 type (
 	opened struct {
 		unlogged
 		instance uint64
-		life     *life // nil if err is set
+		current  *current // nil if err is set
 		err      error
 	}
 	persisted struct {
@@ -39,11 +39,11 @@ type (
 		unlogged
 		instance uint64
 	}
-	// postponed: the disk had no room for an order, which has to be given again.
+	// postponed returns a request that failed because the disk was full, and must be sent again.
 	postponed struct {
 		unlogged
 		instance uint64
-		order    any
+		request  any
 	}
 	failed struct {
 		unlogged
@@ -60,7 +60,7 @@ type (
 	}
 )
 
-// work handles a message for the living replica. Messages for an earlier life are dropped.
+// work handles a message for the current instance. Messages for earlier ones are dropped.
 func (p *partition) work(message any) {
 	switch m := message.(type) {
 	case wake:
@@ -70,14 +70,14 @@ func (p *partition) work(message any) {
 		p.handleTick()
 	case unreachable:
 		if p.running() {
-			p.life.replica.Unreachable(m.replica)
+			p.current.replica.Unreachable(m.replica)
 			if m.problem != "" {
-				p.complain(m.problem)
+				p.reportProblem(m.problem)
 			}
 		}
 	case persisted:
 		if m.instance == p.instance && p.running() {
-			p.life.replica.Persisted(m.through)
+			p.current.replica.Persisted(m.through)
 			if m.entries {
 				p.written()
 			}
@@ -85,22 +85,22 @@ func (p *partition) work(message any) {
 	case saved:
 		if m.instance == p.instance && p.running() {
 			p.saving--
-			p.life.replica.CheckpointSaved(m.index)
+			p.current.replica.CheckpointSaved(m.index)
 		}
 	case trimmed:
 		if m.instance == p.instance && p.running() {
 			if m.err != nil {
-				p.complain("serving, but cannot remove its oldest records from disk: " + m.err.Error())
+				p.reportProblem("serving, but cannot remove its oldest records from disk: " + m.err.Error())
 			}
-			p.life.replica.Trimmed(m.base)
+			p.current.replica.Trimmed(m.base)
 		}
 	case rested:
 		if m.instance == p.instance && p.running() {
-			p.life.replica.Rest()
+			p.current.replica.Rest()
 		}
 	case postponed:
 		if m.instance == p.instance && p.running() {
-			p.later(p.limits.SpaceEvery, p.storage, m.order)
+			p.sendAfter(p.limits.SpaceEvery, p.storage, m.request)
 		}
 	case failed:
 		if m.instance == p.instance {
@@ -123,23 +123,23 @@ func (p *partition) work(message any) {
 	}
 }
 
-// tick says that TickMillis have passed.
+// tick signals that TickMillis have passed.
 type tick struct{ unlogged }
 
-// running tells whether the replica may be called.
+// running reports whether the replica may be called.
 func (p *partition) running() bool { return p.phase == phaseSettling || p.phase == phaseServing }
 
 func (p *partition) tick() {
 	if !p.running() {
 		return
 	}
-	p.life.replica.Tick(p.seams.Clock.Now().Elapsed)
+	p.current.replica.Tick(p.seams.Clock.Now().Elapsed)
 	p.watchFollowers()
 	for _, f := range p.features() {
 		f.tick()
 	}
-	if p.aside != nil && !p.handOver() {
-		p.fail(p.aside)
+	if p.pendingFailure != nil && !p.handOver() {
+		p.fail(p.pendingFailure)
 		return
 	}
 	if p.phase != phaseSettling {
@@ -147,53 +147,57 @@ func (p *partition) tick() {
 	}
 	if p.ticks++; p.ticks == p.limits.OpeningTicks {
 		p.settle()
-		p.refuseEach(p.held, partitions.ErrNotReady)
+		p.rejectEach(p.held, partitions.ErrNotReady)
 		p.held = nil
 	}
 }
 
-// note handles damage that a read has met. If there are other replicas, the partition hands over what it leads and is then repaired. A single replica
-// goes on, because its other ranges are whole.
-func (p *partition) note(err error) {
+// noteDamage handles err if it reports damage that a read has found. If there are other replicas,
+// the partition transfers its leadership and is then repaired. A sole replica keeps serving,
+// because the rest of its log is intact.
+func (p *partition) noteDamage(err error) {
 	if p.phase != phaseServing || !errors.Is(err, partitions.ErrDamaged) {
 		return
 	}
 	p.stepAside(err)
-	p.complain("serving, but a read found damaged data: " + err.Error())
+	p.reportProblem("serving, but a read found damaged data: " + err.Error())
 }
 
-// answerDamage handles damage that a client's read has met, and returns the client's error. Damage that other replicas can repair is soon over.
-func (p *partition) answerDamage(err error) error {
+// clientReadError handles the error of a client's read, and returns the error for the client. That
+// is retriable if a restart or other replicas can fix the cause.
+func (p *partition) clientReadError(err error) error {
 	if errors.Is(err, partitions.ErrPoisoned) { // a background fsync has failed, and no write has noticed yet
-		if p.aside == nil && p.running() {
-			p.aside = err
+		if p.pendingFailure == nil && p.running() {
+			p.pendingFailure = err
 			p.ticking.Store(true)
 		}
 		return fmt.Errorf("%w: the partition is restarting after a disk error: %v", partitions.ErrNotReady, err)
 	}
-	p.note(err)
-	if p.aside == nil || !errors.Is(err, partitions.ErrDamaged) {
+	p.noteDamage(err)
+	if p.pendingFailure == nil || !errors.Is(err, partitions.ErrDamaged) {
 		return err
 	}
 	return fmt.Errorf("%w: the log is damaged and is being repaired from other replicas: %v",
 		partitions.ErrNotReady, err)
 }
 
-// stepAside repairs a damaged replica from the others as soon as it no longer leads.
+// stepAside schedules the repair of a damaged replica from its peers, for as soon as it no longer
+// leads.
 func (p *partition) stepAside(err error) {
-	if p.aside == nil && p.running() && p.seams.Peers != nil && len(p.others()) > 0 {
-		p.aside = err
+	if p.pendingFailure == nil && p.running() && p.seams.Peers != nil && len(p.others()) > 0 {
+		p.pendingFailure = err
 		p.ticking.Store(true)
 	}
 }
 
-// finishTurn is called after every message. It carries out what the replica wants, and what follows from its new state.
+// finishTurn runs after every message. It carries out the replica's outbox, steps the features, and
+// publishes the replica's new state.
 func (p *partition) finishTurn() {
 	if !p.running() {
 		return
 	}
 	p.carryOutReplica()
-	p.noteStanding()
+	p.publishRaftStatus()
 	for _, f := range p.features() {
 		f.step()
 	}
@@ -207,33 +211,33 @@ func (p *partition) finishTurn() {
 	for _, f := range p.features() {
 		needsTicks = f.endTurn() || needsTicks
 	}
-	if idle := p.life.replica.Idle() && !needsTicks; p.ticking.Load() == idle {
+	if idle := p.current.replica.Idle() && !needsTicks; p.ticking.Load() == idle {
 		p.ticking.Store(!idle)
 	}
 	p.allowDeferral()
 	p.publishLimitUsage()
 	p.publishProducers()
-	p.cached.Store(int64(p.life.replica.CachedBytes()))
+	p.cached.Store(int64(p.current.replica.CachedBytes()))
 	if p.check {
-		p.life.replica.Check()
+		p.current.replica.Check()
 	}
 	if p.watch != nil {
-		p.watch(p.life.replica)
+		p.watch(p.current.replica)
 	}
 }
 
 // carryOutReplica carries out the replica's Outbox.
 func (p *partition) carryOutReplica() {
 	p.queues.serve()
-	out := p.life.replica.Outbox()
+	out := p.current.replica.Outbox()
 	p.publishBounds()
 	p.postMessages(out.Messages)
 	if len(out.Writes) > 0 {
-		p.send(p.storage, writeOrder{instance: p.instance, writes: out.Writes})
+		p.send(p.storage, writeRequest{instance: p.instance, writes: out.Writes})
 	}
 	if out.Checkpoint != nil {
 		p.saving++
-		p.send(p.storage, saveOrder{instance: p.instance, checkpoint: out.Checkpoint})
+		p.send(p.storage, saveRequest{instance: p.instance, checkpoint: out.Checkpoint})
 	}
 	if out.Trim != nil && out.Trim.Compacted() {
 		p.compaction.prepareTrim(out.Trim)
@@ -241,18 +245,18 @@ func (p *partition) carryOutReplica() {
 		p.storeTrim(out.Trim)
 	}
 	if p.observe != nil {
-		p.observe(p.life.replica.StateMachine())
+		p.observe(p.current.replica.StateMachine())
 	}
 	for _, a := range out.Produced {
 		switch q := p.finish(a.Request).(type) {
 		case *produceRequest:
-			q.answer(p.route.produced(a))
+			q.respond(p.route.produced(a))
 		case *proposalRequest:
 			p.coordination.coordinator.Concluded(q.proposal, a, p.moment())
 		}
 	}
 	for _, a := range out.Fetched {
-		p.answerFetch(a)
+		p.completeFetch(a)
 	}
 	for _, kind := range collectingKinds {
 		kind.collect(p, out)
@@ -277,16 +281,16 @@ func (p *partition) carryOutReplica() {
 	}
 }
 
-// count tells the meter what the replica has done since the last call.
+// count reports to the meter what the replica has done since the last call.
 func (p *partition) count() {
 	if !p.running() {
 		return
 	}
-	if now := p.life.replica.Counts(); now != p.counted {
+	if now := p.current.replica.Counts(); now != p.counted {
 		added := now.Since(p.counted)
 		p.counted = now
 		p.meter.Counted(added)
-		if p.partition.Topic != catalog.TopicID { // brokers write to the catalog by themselves
+		if p.partition.Topic != catalog.TopicID { // catalog writes come from brokers, not producers
 			p.catchUp.written(added.Bytes)
 		}
 	}
@@ -299,17 +303,18 @@ func (p *partition) finish(n partitions.Request) request {
 	return q
 }
 
-func (p *partition) answerFetch(a partitions.FetchAnswer) {
+func (p *partition) completeFetch(a partitions.FetchAnswer) {
 	if q, ok := p.finish(a.Request).(*fetchRequest); ok {
-		q.answer(p.route.fetched(a))
+		q.respond(p.route.fetched(a))
 	}
 }
 
-// bounded replaces the answer of a read whose range was deleted meanwhile by an error with the log's present start.
-func (p *partition) bounded(a partitions.FetchAnswer) partitions.FetchAnswer {
+// withCurrentBounds replaces the response of a read whose range was deleted meanwhile with an error
+// that has the log's current bounds.
+func (p *partition) withCurrentBounds(a partitions.FetchAnswer) partitions.FetchAnswer {
 	q, ok := p.waiting[a.Request].(*fetchRequest)
 	if ok && p.running() && errors.Is(a.Err, partitions.ErrOffsetOutOfRange) {
-		b := p.life.replica.Bounds()
+		b := p.current.replica.Bounds()
 		return b.FetchAnswer(a.Request, b.OutOfRange(q.Offset))
 	}
 	return a
@@ -321,14 +326,14 @@ func (p *partition) status() partitions.Status {
 	switch {
 	case p.running():
 		p.publishBounds()
-		s = p.life.replica.Describe()
+		s = p.current.replica.Describe()
 		s.Parked += p.route.watches.waiting()
-		s.Problem = cmp.Or(p.readProblem(), p.keepsAll(p.address))
+		s.Problem = cmp.Or(p.readProblem(), p.retentionPaused(p.address))
 		for _, f := range p.features() {
 			f.describe(&s)
 		}
 	case p.phase == phaseQuarantined:
-		s = p.life.quarantine.Status(s)
+		s = p.current.quarantine.Status(s)
 	case p.phase == phaseStopped || p.leaving():
 		s.Role = partitions.RoleStopped
 	default:
@@ -337,13 +342,14 @@ func (p *partition) status() partitions.Status {
 	return s
 }
 
-// answerParked answers every parked fetch and queue request without records, because the broker stops.
-func (p *partition) answerParked() {
+// completeParked completes every parked fetch and queue request without records, because the broker
+// is stopping.
+func (p *partition) completeParked() {
 	for _, n := range p.numbers() {
 		switch q := p.waiting[n].(type) {
 		case *fetchRequest:
 			if !q.reading {
-				p.answerEmpty(q)
+				p.completeEmpty(q)
 			}
 		case *queueRequest:
 			p.queues.endWait(q)
@@ -351,7 +357,8 @@ func (p *partition) answerParked() {
 	}
 }
 
-// yieldLeadership hands over the leadership before the broker stops. The partition goes on serving, and hands over again if it is elected once more.
+// yieldLeadership transfers leadership before the broker stops. The partition keeps serving, and
+// transfers it again if it is re-elected.
 func (p *partition) yieldLeadership() {
 	if p.exit != exitYielding && p.exit != exitYielded || p.running() && p.handOver() {
 		return
@@ -362,15 +369,16 @@ func (p *partition) yieldLeadership() {
 	}
 }
 
-// windDown ends a stopping partition step by step. It answers the requests under way, hands over the leadership if another replica can take it, and
-// saves a last checkpoint, which spares the next start the replay. Then the log closes.
+// windDown advances the shutdown of a leaving partition. It waits for requests in flight, transfers
+// leadership if another replica can take it, and saves a last checkpoint, so that the next start
+// needs no replay. Then the log closes.
 func (p *partition) windDown() {
 	if !p.leaving() || !p.running() || len(p.waiting) > 0 || p.queues.letters.producing > 0 || p.handOver() {
 		return
 	}
 	if p.exit == exitLeaving {
 		p.exit = exitSaving
-		p.life.replica.SaveCheckpoint()
+		p.current.replica.SaveCheckpoint()
 		p.carryOutReplica()
 	}
 	if p.saving == 0 {

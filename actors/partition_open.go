@@ -10,30 +10,32 @@ import (
 	"troupe/partitions/id"
 )
 
-// replicaSpec is how a partition's lives begin: what the catalog says of it. It does not change, and is read on the pool.
+// replicaSpec describes how to open a partition's replica, according to the catalog. It is
+// immutable, and is read on the pool.
 type replicaSpec struct {
 	address  *address
 	founders []partitions.Placed
 	settings partitions.Settings
-	// assignment is what the catalog wants of the partition; zero while that is not known.
-	assignment partitions.Assignment
-	limits     partitions.Limits
-	fold       func() partitions.StateMachine // nil for ordinary partitions
-	// survivor is the replica on this node whose log this one's begins with; 0: none.
+	// assignment is the partition's assignment in the catalog, or zero while that is unknown.
+	assignment      partitions.Assignment
+	limits          partitions.Limits
+	newStateMachine func() partitions.StateMachine // nil for ordinary partitions
+	// survivor is the replica on this node whose log this replica inherits, or 0.
 	survivor id.Replica
-	// create permits to make the log if the replica was never created here.
+	// create allows creating the log if the replica has never existed here.
 	create bool
 }
 
-// life is one instance of a partition: everything that ends when it is restarted. Either replica or quarantine is set.
-type life struct {
+// replicaInstance is one run of a partition's replica: everything that ends at a restart. Either
+// replica or quarantine is set.
+type current struct {
 	log        partitions.Log // nil in quarantine when there is nothing to read from
 	replica    *partitions.Replica
 	quarantine *partitions.Quarantine
 }
 
-// openLog opens the replica's log, having made it if this is its birth. It returns partitions.ErrDamaged when nothing of
-// the log can be read.
+// openLog opens the replica's log, and creates it first if the replica is new. It returns
+// partitions.ErrDamaged if nothing of the log can be read.
 func (p *replicaSpec) openLog(s *shared) (partitions.Log, error) {
 	if p.survivor != 0 {
 		return p.inherit(s)
@@ -47,28 +49,29 @@ func (p *replicaSpec) openLog(s *shared) (partitions.Log, error) {
 	return s.seams.Disk.Open(at, replica)
 }
 
-// createLog makes the log of a replica that was never here. Only a founder is born; any other begins empty.
+// createLog creates the log of a new replica. A founder gets an initial checkpoint; any other
+// replica starts empty.
 func (p *replicaSpec) createLog(s *shared) error {
 	at, replica := p.address.partition, p.address.replica
 	if !p.create {
 		return fmt.Errorf("this data directory has no log for replica %d: %w", replica, partitions.ErrUnavailable)
 	}
-	var birth *partitions.Checkpoint // nil: everything comes with the first snapshot
+	var initial *partitions.Checkpoint // nil if everything comes with the first snapshot
 	var state partitions.HardState
 	if slices.Contains(p.founders, partitions.Placed{Replica: replica, Node: s.node}) {
 		var c partitions.Checkpoint
 		c, state = partitions.Birth(p.founders)
-		birth = &c
+		initial = &c
 	}
-	if err := s.seams.Disk.Create(at, replica, birth, state); err != nil {
+	if err := s.seams.Disk.Create(at, replica, initial, state); err != nil {
 		return fmt.Errorf("cannot create replica %d: %w", replica, err)
 	}
 	return nil
 }
 
-// start builds a replica on an opened log, or what stands in for one on a damaged log.
-func (p *replicaSpec) start(s *shared, log partitions.Log, o openOrder) (*life, error) {
-	l := &life{log: log}
+// start creates a replica for an open log, or a quarantine if the log is damaged.
+func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*current, error) {
+	l := &current{log: log}
 	if o.damage != nil {
 		l.quarantine = partitions.NewQuarantine(log, o.damage)
 		return l, nil
@@ -76,8 +79,8 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openOrder) (*life, 
 	var err error
 	l.replica, err = partitions.New(partitions.Options{
 		Partition: p.address.partition, Replica: p.address.replica, Node: s.node,
-		Log: log, Fold: p.fold, Settings: p.settings, Limits: p.limits, CatchUp: partitionQuota{s, p.address.partition}, Full: s.fullLately,
-		Prove: o.again, Congested: s.congested, Scratch: &scratch, Queues: s.queueConfig,
+		Log: log, Fold: p.newStateMachine, Settings: p.settings, Limits: p.limits, CatchUp: partitionQuota{s, p.address.partition}, Full: s.fullRecently,
+		Prove: o.afterFailure, Congested: s.congested, Scratch: &scratch, Queues: s.queueConfig,
 		ExtendCheckpoints: func() bool { return s.level() >= catalog.GapCounts },
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {

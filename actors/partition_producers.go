@@ -14,13 +14,13 @@ import (
 //
 //	21 producers   count u32, count × { producer i64 | last time i64 | epoch u32 | last sequence u32 }
 //
-// From feature level 7 on, request 33 is sent instead. In its answer each producer continues with its
+// From feature level 7 on, request 33 is sent instead. In its response each producer continues with its
 // open transaction:
 //
 //	number i64, and unless that is 0: first i64 | started i64 | epoch u32 | id: length u32, bytes
 const (
-	askProducers        = 21
-	askOpenProducers    = 33
+	reqProducers        = 21
+	reqOpenProducers    = 33
 	activeProducerBytes = 2*8 + 2*4
 )
 
@@ -33,17 +33,17 @@ func (r *Router) Producers(p id.Partition, done func([]partitions.ActiveProducer
 		r.send(p, q)
 	case a.leading():
 		q.request = a.next()
-		a.ask(q)
+		a.submit(q)
 	default:
-		q.refuse(fmt.Errorf("until the cluster reaches feature level %d, a request to list the producers of %v "+
+		q.reject(fmt.Errorf("until the cluster reaches feature level %d, a request to list the producers of %v "+
 			"must be sent to the partition's leader: %w",
 			producersKind.level, p, catalog.ErrLevel))
 	}
 }
 
 var (
-	producersKind     = newProducersKind(askProducers, catalog.KafkaParity)
-	openProducersKind = newProducersKind(askOpenProducers, catalog.Transactions)
+	producersKind     = newProducersKind(reqProducers, catalog.KafkaParity)
+	openProducersKind = newProducersKind(reqOpenProducers, catalog.Transactions)
 )
 
 func newProducersKind(number byte, level id.Level) requestKind {
@@ -51,9 +51,9 @@ func newProducersKind(number byte, level id.Level) requestKind {
 		number: number, level: level,
 		decode: func(in inbound, r frameReader) (forwarded, error) {
 			done := func(all []partitions.ActiveProducer, err error) { in.respond(in.activeProducers(all, err)) }
-			return &producersRequest{done: done, open: number == askOpenProducers}, r.end("producers")
+			return &producersRequest{done: done, open: number == reqOpenProducers}, r.end("producers")
 		},
-		encodeRefusal: func(head peerRequest, err error) []byte { return head.activeProducers(nil, err) },
+		encodeError: func(head peerRequest, err error) []byte { return head.activeProducers(nil, err) },
 	}
 }
 
@@ -64,34 +64,34 @@ type producersRequest struct {
 	done    resultCompletion[[]partitions.ActiveProducer]
 }
 
-func (q *producersRequest) number() partitions.Request                  { return q.request }
-func (q *producersRequest) renumber(n partitions.Request)               { q.request = n }
-func (q *producersRequest) hand(*partitions.Replica, partitions.Moment) {} // see scanProducers
-func (q *producersRequest) refuse(err error)                            { q.answer(nil, err) }
-func (q *producersRequest) size() int                                   { return 0 }
-func (q *producersRequest) until() time.Duration                        { return 0 }
-func (q *producersRequest) appendTo(b []byte, _ time.Duration) []byte   { return b }
+func (q *producersRequest) number() partitions.Request                    { return q.request }
+func (q *producersRequest) renumber(n partitions.Request)                 { q.request = n }
+func (q *producersRequest) passTo(*partitions.Replica, partitions.Moment) {} // see scanProducers
+func (q *producersRequest) reject(err error)                              { q.respond(nil, err) }
+func (q *producersRequest) size() int                                     { return 0 }
+func (q *producersRequest) until() time.Duration                          { return 0 }
+func (q *producersRequest) appendTo(b []byte, _ time.Duration) []byte     { return b }
 
-func (q *producersRequest) what() byte {
+func (q *producersRequest) kindNumber() byte {
 	if q.open {
-		return askOpenProducers
+		return reqOpenProducers
 	}
-	return askProducers
+	return reqProducers
 }
 
-func (q *producersRequest) answer(all []partitions.ActiveProducer, err error) {
+func (q *producersRequest) respond(all []partitions.ActiveProducer, err error) {
 	if !q.routed.redirected(q, err) {
 		q.done.call(all, err)
 	}
 }
 
 func (q peerRequest) activeProducers(all []partitions.ActiveProducer, err error) []byte {
-	b := binary.LittleEndian.AppendUint32(q.answerFrame(err, 4+len(all)*activeProducerBytes), uint32(len(all)))
+	b := binary.LittleEndian.AppendUint32(q.responseFrame(err, 4+len(all)*activeProducerBytes), uint32(len(all)))
 	for _, p := range all {
 		b = appendNumbers(b, int64(p.Producer), int64(p.LastTime))
 		b = binary.LittleEndian.AppendUint32(b, uint32(p.Epoch))
 		b = binary.LittleEndian.AppendUint32(b, uint32(p.LastSequence))
-		if q.what != askOpenProducers {
+		if q.kindNumber != reqOpenProducers {
 			continue
 		}
 		if b = appendNumbers(b, int64(p.Open.Number)); p.Open.Number != 0 {
@@ -102,8 +102,8 @@ func (q peerRequest) activeProducers(all []partitions.ActiveProducer, err error)
 	return b
 }
 
-func (r *frameReader) activeProducers(open bool) (all []partitions.ActiveProducer, refused, err error) {
-	refused = r.error()
+func (r *frameReader) activeProducers(open bool) (all []partitions.ActiveProducer, respErr, err error) {
+	respErr = r.error()
 	for range r.count(activeProducerBytes) {
 		p := partitions.ActiveProducer{Producer: id.Producer(r.u64()), LastTime: id.Timestamp(r.u64())}
 		epoch := r.u32()
@@ -114,7 +114,7 @@ func (r *frameReader) activeProducers(open bool) (all []partitions.ActiveProduce
 		}
 		all = append(all, p)
 	}
-	return all, refused, r.end("producers")
+	return all, respErr, r.end("producers")
 }
 
 func (r *frameReader) producerTransaction(p id.Producer) (t partitions.OpenTransaction) {
@@ -128,21 +128,21 @@ func (r *frameReader) producerTransaction(p id.Producer) (t partitions.OpenTrans
 	return t
 }
 
-func (q *producersRequest) readAnswer(r *frameReader, h answerContext) error {
-	all, refused, err := r.activeProducers(q.open)
+func (q *producersRequest) readResponse(r *frameReader, h responseContext) error {
+	all, respErr, err := r.activeProducers(q.open)
 	if err != nil {
 		return err
 	}
-	h.learn(0, refused)
-	q.answer(all, refused)
+	h.learn(0, respErr)
+	q.respond(all, respErr)
 	return nil
 }
 
 // scanProducers runs a waiting request on the pool.
 func (p *partition) scanProducers(q *producersRequest) {
-	scan, err := p.life.replica.ScanProducers()
+	scan, err := p.current.replica.ScanProducers()
 	if err != nil {
-		p.finish(q.request).refuse(err)
+		p.finish(q.request).reject(err)
 		return
 	}
 	var producers []partitions.ActiveProducer
@@ -151,7 +151,7 @@ func (p *partition) scanProducers(q *producersRequest) {
 		return nil
 	}, func(err error) {
 		if p.finish(q.request) != nil {
-			q.answer(producers, err)
+			q.respond(producers, err)
 		}
 	})
 }

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// pullPatience is how long a pull keeps retrying without a new request from the replica. A leader
+	// pullTimeout is how long a pull keeps retrying without a new request from the replica. A leader
 	// that still needs it repeats its snapshot every partitions.SnapshotTicks.
-	pullPatience = 3 * partitions.SnapshotTicks * tickTime
+	pullTimeout = 3 * partitions.SnapshotTicks * tickTime
 	// pullWarnAfter is the number of failed attempts in a row that is reported as a problem.
 	pullWarnAfter = 5
 
@@ -103,7 +103,7 @@ func (t *segmentTransfer) pullAttempted(u *pull, err error) {
 		t.attemptPull(u)
 		return
 	}
-	if t.seams.Clock.Now().Elapsed-u.requested > pullPatience {
+	if t.seams.Clock.Now().Elapsed-u.requested > pullTimeout {
 		t.log.Info("stopped copying compacted segments: no leader has requested the copy recently",
 			"partition", t.title(t.partition), "reason", err)
 		t.sweepPulled(t.endPull)
@@ -146,7 +146,7 @@ func (t *segmentTransfer) sweepPulled(next func()) {
 func (t *segmentTransfer) endPull() {
 	t.pull = nil
 	if strings.HasPrefix(t.readProblem(), pullProblem) {
-		t.host.complain(t.host.flaw())
+		t.host.reportProblem(t.host.checkpointProblem())
 	}
 	t.compaction.resume()
 }

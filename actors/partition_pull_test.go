@@ -135,7 +135,7 @@ func TestThrottledMoveOfCompactedData(t *testing.T) {
 	const rate = 50
 	router, target, leader := c.brokers[0].node.Router(), c.brokers[0], c.leader(c.p)
 	before := c.manifest(leader)
-	var done answers[error]
+	var done responses[error]
 	take := func(_ *catalog.Topic, err error) { done.take(err) }
 	router.AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.LeaderThrottledRate: "50"}}, done.take)
 	router.AlterTopic(catalog.AlterTopic{Topic: c.p.Topic, Set: map[string]string{

@@ -52,7 +52,7 @@ func TestDamageIsQuarantined(t *testing.T) {
 	for kind, want := range map[partitions.OffsetAt]id.Offset{
 		partitions.OffsetEarliest: 0, partitions.OffsetLatest: 3, partitions.OffsetAtTime: 0,
 	} {
-		a := &answers[partitions.OffsetAnswer]{}
+		a := &responses[partitions.OffsetAnswer]{}
 		w.node.Router().ListOffsets(p, partitions.ListOffsets{At: kind, Time: 1}, a.take)
 		w.run()
 		if got := a.only(t); !errors.Is(got.Err, partitions.ErrDamaged) || got.Offset != want {

@@ -30,7 +30,7 @@ type queueHost interface {
 	serving() bool
 	carryOutReplica()
 	rebuildAborted(err error) bool
-	answerDamage(err error) error
+	clientReadError(err error) error
 }
 
 // queueConfig is the queues.Lookup of this broker's replicas.
@@ -48,7 +48,7 @@ func (s *shared) knowsQueue(queue queues.ID) bool {
 // opened through another broker, so a leader that does not know it waits for its catalog to catch up.
 func (r *queueRunner) submit(q *queueRequest, now partitions.Moment) {
 	if r.knowsQueue(q.req.Queue) || !r.host.active().replica.RaftStatus().Ready {
-		q.hand(r.host.active().replica, now)
+		q.passTo(r.host.active().replica, now)
 		return
 	}
 	q.awaitsCatalog = true
@@ -64,13 +64,13 @@ func (r *queueRunner) catalogRefreshed(n partitions.Request, err error) {
 	}
 	q.awaitsCatalog = false
 	if r.knowsQueue(q.req.Queue) {
-		q.hand(r.host.active().replica, r.seams.Clock.Now())
+		q.passTo(r.host.active().replica, r.seams.Clock.Now())
 		return
 	}
 	if err == nil {
 		err = queues.ErrUnknown
 	}
-	r.host.finish(n).refuse(fmt.Errorf("%s: queue ID %d: %w", r.title(r.partition), q.req.Queue, err))
+	r.host.finish(n).reject(fmt.Errorf("%s: queue ID %d: %w", r.title(r.partition), q.req.Queue, err))
 }
 
 // endWait makes a request complete without waiting for records.
@@ -80,7 +80,7 @@ func (r *queueRunner) endWait(q *queueRequest) {
 		r.host.active().replica.EndQueueWait(q.number())
 	case r.host.leaving():
 		q.awaitsCatalog = false
-		r.host.finish(q.number()).refuse(r.host.leaveReason())
+		r.host.finish(q.number()).reject(r.host.leaveReason())
 	default:
 		q.req.Until = 0
 	}
@@ -121,7 +121,7 @@ func (r *queueRunner) stop() {
 	r.hasQueues.Store(false)
 }
 
-// endTurn tells the ticker whether the partition needs tendQueues.
+// endTurn publishes whether the partition needs tendQueues.
 func (r *queueRunner) endTurn() (needsTicks bool) {
 	if has := r.host.active().replica.HasQueues() || len(r.letters.byQueue) > 0; has != r.hasQueues.Load() {
 		r.hasQueues.Store(has)
@@ -149,7 +149,7 @@ func (r *queueRunner) read(read *partitions.QueueRead) {
 		return err
 	}, func(err error) {
 		if !r.host.rebuildAborted(err) && r.host.running() {
-			r.host.active().replica.QueueReadDone(read, r.host.answerDamage(err))
+			r.host.active().replica.QueueReadDone(read, r.host.clientReadError(err))
 		}
 	})
 }

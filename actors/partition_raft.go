@@ -6,10 +6,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// This file is about a partition's replica among those on other brokers: what they tell each other, and which of them answers
-// requests.
+// This file connects a replica to its peers on other brokers: it carries their Raft messages and
+// tracks their leader.
 
-// silentTicks is how long a replica that hears no leader may be one that the others have removed.
+// silentTicks is how long a replica must be without a leader before it suspects that it was removed
+// from the group.
 const silentTicks = 2 * partitions.ElectionTicks
 
 // peerMessage is a message that a replica on another broker has sent.
@@ -19,8 +20,8 @@ type peerMessage struct {
 	bytes   int64
 }
 
-// deliver takes a frame of messages to the partitions they are for. What a replica keeps of a message shares its memory: a
-// small message is copied, so that it does not hold a large frame.
+// deliver passes a frame's messages to their partitions. A replica may retain a message's memory,
+// so a small message is copied to avoid pinning a large frame.
 func (n *Node) deliver(from *peer, frame []byte) error {
 	view := n.routing.published.Load()
 	r := frameReader{rest: frame[frameHeader:]}
@@ -32,7 +33,7 @@ func (n *Node) deliver(from *peer, frame []byte) error {
 		}
 		a := view.find(p)
 		if a == nil {
-			continue // it has left, or is not here yet: what matters comes again
+			continue // the replica has left or not started yet; Raft resends what matters
 		}
 		if len(bytes) < len(frame)/4 {
 			bytes = append([]byte(nil), bytes...)
@@ -46,26 +47,28 @@ func (n *Node) deliver(from *peer, frame []byte) error {
 	return nil
 }
 
-// receive puts a message into the inbox, which drops it when it is full, as a link would.
+// receive puts a message into the inbox. If that is full, the message is dropped, as a network
+// would drop it.
 func (a *address) receive(m peerMessage) {
 	wake := !m.message.Deferrable() || !a.deferred.responses.Load()
-	if held := a.inboxBytes.Add(m.bytes); held > max(inboxBytesMost, m.bytes) || a.inbox.add(m, a.inbox.limit, wake) != nil {
+	if held := a.inboxBytes.Add(m.bytes); held > max(maxInboxBytes, m.bytes) || a.inbox.add(m, a.inbox.limit, wake) != nil {
 		a.inboxBytes.Add(-m.bytes)
 	}
 }
 
-// inboxBytesMost wait for one replica at most, or one message. A leader has 16 MiB and one batch on its way to a follower, or a snapshot.
-const inboxBytesMost = 64<<20 + batch.MaxBytes
+// maxInboxBytes limits a replica's inbox, except that one message always fits. A leader has at most
+// 16 MiB and one batch in flight to a follower, or a snapshot.
+const maxInboxBytes = 64<<20 + batch.MaxBytes
 
-// unreachable tells a partition that a message for a replica on another broker was certainly not sent. problem says why, where that is news
-// for operators.
+// unreachable notifies a partition that a message for a replica on another broker was definitely
+// not sent. problem is set if operators need to know why.
 type unreachable struct {
 	unlogged
 	replica id.Replica
 	problem string
 }
 
-// stepReplica hands the replica what others have sent it.
+// stepReplica passes the messages in the inbox to the replica.
 func (p *partition) stepReplica() {
 	p.messages = p.inbox.pop(p.messages[:0], p.limits.RequestsATurn)
 	for _, m := range p.messages {
@@ -76,13 +79,13 @@ func (p *partition) stepReplica() {
 	}
 	for _, m := range p.messages {
 		if p.running() {
-			p.life.replica.Step(m.from.node, m.message)
+			p.current.replica.Step(m.from.node, m.message)
 		}
 	}
 	clear(p.messages)
 }
 
-// postMessages sends what the replica tells others. A message whose broker the replica does not know is lost.
+// postMessages sends the replica's messages. It drops those whose broker the replica does not know.
 func (p *partition) postMessages(all []partitions.Message) {
 	for _, m := range all {
 		if m.Node == 0 || m.Node == p.shared.node {
@@ -94,13 +97,13 @@ func (p *partition) postMessages(all []partitions.Message) {
 	}
 }
 
-// noteStanding takes note of what the replica is among the others. From settling on it serves as soon as it leads, and has applied
-// what it must know for that, or follows a leader: then it names that one.
-func (p *partition) noteStanding() {
+// publishRaftStatus publishes the replica's role and its leader. A settling partition starts
+// serving once its replica is a ready leader, or follows a leader that it can name to clients.
+func (p *partition) publishRaftStatus() {
 	if !p.running() {
 		return
 	}
-	s := p.life.replica.RaftStatus()
+	s := p.current.replica.RaftStatus()
 	if alone := s.Silent > silentTicks; alone != p.alone.Load() {
 		p.alone.Store(alone)
 	}
@@ -117,14 +120,14 @@ func (p *partition) noteStanding() {
 	now := p.seams.Clock.Now().Elapsed
 	switch known := leads != 0 || s.LeaderNode != 0 && s.LeaderNode != p.shared.node && s.Silent <= silentTicks; {
 	case known:
-		p.unled.Store(0)
-	case p.unled.Load() == 0:
-		p.unled.Store(max(1, int64(now)))
+		p.leaderlessSince.Store(0)
+	case p.leaderlessSince.Load() == 0:
+		p.leaderlessSince.Store(max(1, int64(now)))
 	case p.leaderless(now):
-		p.leaders.doubt(p.partition, p.shared.node) // it may have led itself, and has lost its quorum
+		p.leaders.forgetLeader(p.partition, p.shared.node) // it may have been the leader, and lost its quorum
 	}
-	if version, ok := p.life.replica.Reached(); ok && version != p.told {
-		p.told = version
+	if version, ok := p.current.replica.Reached(); ok && version != p.reportedVersion {
+		p.reportedVersion = version
 		p.send(p.catalog, reached{partition: p.partition, version: version})
 	}
 	if follows := (led{p.partition, s.Term}); s.Role != partitions.RoleLeader && s.LeaderNode != 0 && p.follows != follows {
@@ -140,11 +143,11 @@ func (p *partition) noteStanding() {
 	}
 }
 
-// flaw is what is wrong with a replica that serves all the same, as a sentence for operators; "" where nothing is. Without the
-// checkpoint that its log begins with it votes and serves as well as any, but can bring no new replica up to date, and deletes
+// checkpointProblem describes a damaged base checkpoint for operators, or returns "". Such a
+// replica votes and serves normally, but cannot send a snapshot to a new replica, and deletes
 // nothing.
-func (p *partition) flaw() string {
-	found := p.life.log.Recovered()
+func (p *partition) checkpointProblem() string {
+	found := p.current.log.Recovered()
 	if found.Base != nil || found.Newest == nil || p.seams.Peers == nil || len(p.others()) == 0 {
 		return ""
 	}
@@ -152,18 +155,19 @@ func (p *partition) flaw() string {
 		"replica will transfer leadership"
 }
 
-// handOver tells that a stopping partition still leads replicas that could go on without it, having asked one of them to.
+// handOver starts a leadership transfer if the replica leads and there are other voters, and
+// reports whether that was the case.
 func (p *partition) handOver() bool {
-	s := p.life.replica.RaftStatus()
+	s := p.current.replica.RaftStatus()
 	if s.Role != partitions.RoleLeader || s.Voters < 2 {
 		return false
 	}
-	p.life.replica.Transfer()
+	p.current.replica.Transfer()
 	p.carryOutReplica()
 	return true
 }
 
-// others lists the nodes of the partition's other replicas.
+// others returns the nodes of the partition's other replicas.
 func (p *partition) others() []id.Node {
 	var all []id.Node
 	for _, r := range p.assignment.Replicas {

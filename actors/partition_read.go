@@ -8,10 +8,10 @@ import (
 	"troupe/partitions/batch"
 )
 
-// retain asks a partition to look whether records are too old, or too many.
+// retain asks a partition to apply its topic's retention limits.
 type retain struct{ unlogged }
 
-// read runs a Read of the living replica's on the pool.
+// read runs a partitions.Read on the pool.
 func (p *partition) read(r partitions.Read) {
 	if q, ok := p.waiting[r.Answer.Request].(*fetchRequest); ok {
 		q.reading = true
@@ -24,12 +24,12 @@ func (p *partition) read(r partitions.Read) {
 		return err
 	}, func(err error) {
 		if p.rebuildAborted(err) {
-			err = p.refusal()
+			err = p.notServingError()
 		}
 		a := r.Answer
-		a.Err, a.Verified = both(a.Err, err), a.Verified && err == nil
-		a.Err = p.answerDamage(a.Err)
-		p.answerFetch(p.bounded(a))
+		a.Err, a.Verified = joinErrors(a.Err, err), a.Verified && err == nil
+		a.Err = p.clientReadError(a.Err)
+		p.completeFetch(p.withCurrentBounds(a))
 	})
 }
 
@@ -43,7 +43,7 @@ func (p *partition) rebuildAborted(err error) bool {
 	return true
 }
 
-// survey has the pool look for the first record to keep.
+// survey searches on the pool for the first record that retention keeps.
 func (p *partition) survey(q *partitions.Survey) {
 	p.runJob(WorkBackground, "survey", func(j job) error { return q.Step(j.log) }, func(err error) {
 		if errors.Is(err, partitions.ErrIndexing) {
@@ -52,40 +52,40 @@ func (p *partition) survey(q *partitions.Survey) {
 			}
 			return
 		}
-		p.note(err)
+		p.noteDamage(err)
 		if err != nil && p.phase == phaseServing && p.readProblem() == "" {
-			p.complain("serving, but cannot apply the topic's retention: " + err.Error())
+			p.reportProblem("serving, but cannot apply the topic's retention: " + err.Error())
 		}
 		if p.running() {
-			p.life.replica.Surveyed(q, p.seams.Clock.Now())
+			p.current.replica.Surveyed(q, p.seams.Clock.Now())
 		}
 	})
 }
 
-// retain has the replica look at what it keeps.
+// retain makes the replica check retention and compaction.
 func (p *partition) retain() {
 	if p.phase == phaseServing {
-		p.life.replica.Retain(p.seams.Clock.Now(), p.clocks.agrees())
+		p.current.replica.Retain(p.seams.Clock.Now(), p.clocks.agrees())
 		p.compaction.checkDue()
 	}
 }
 
-// inflater is the decompressor that searches look into batches with. There is one for all, so that however many run at once, they hold
-// the decompressed records of one batch in memory.
+// inflater is the broker's decompressor for searches and queue reads. They share one, so that
+// together they hold only one decompressed batch in memory.
 type inflater struct {
 	mu  sync.Mutex
 	one batch.Decompressor
 }
 
-// lend calls f with it, as soon as nobody else has it: f must not wait for anything.
+// lend calls f with exclusive use of the decompressor. f must not block.
 func (i *inflater) lend(f func(*batch.Decompressor)) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	f(&i.one)
 }
 
-// both keeps the mark that an answer already carries.
-func both(mark, err error) error {
+// joinErrors adds err to the error that a response already carries. Either may be nil.
+func joinErrors(mark, err error) error {
 	switch {
 	case mark == nil:
 		return err

@@ -10,26 +10,27 @@ import (
 	"troupe/partitions/id"
 )
 
-// logRepair is how a quarantined partition gets back the entries that its log has lost, from replicas on other brokers that
-// have applied them. The replica keeps its id and its vote: it has forgotten nothing that it cannot be told again, and takes
-// no part in anything until the log is whole. One that has forgotten its vote, or whose peers no longer have what it lacks,
-// is reported to the catalog's leader, which has another made in its place.
+// logRepair restores the entries that a quarantined log has lost, from replicas on other brokers
+// that have applied them. The replica keeps its ID and its vote, because it has lost nothing that
+// it cannot fetch again. It takes no part in Raft until the log is complete. A replica that has
+// lost its vote, or whose peers no longer have the missing entries, is reported to the catalog's
+// leader, which replaces it.
 //
-//	looking ──► asking ──► filling ──► looking ... whole: closed, and opened anew
+//	find holes ──► fetch ──► fill ──► find holes ... none: close and reopen
 //
-// Invariant: at most one step is under way, of this life.
+// Invariant: at most one step is in progress, and it belongs to the current instance.
 type logRepair struct {
 	featureBase
 	host     repairHost
 	transfer *segmentTransfer // copies the compacted segments
 
-	holes  []partitions.Hole // what is missing, as far as is known; none before the first look
-	busy   bool
-	next   int // of the others, which to ask
-	tries  int // since something was filled
-	beyond int // of those, how many were told that the peer does not reach back so far
-	// hopeless is set once the log is found to have lost more than entries.
-	hopeless bool
+	holes   []partitions.Hole // the known missing ranges; empty before the first scan
+	busy    bool
+	next    int // which of the other replicas to try next
+	tries   int // failed fetches since the last successful one
+	trimmed int // how many of those failed because the peer had trimmed the entries
+	// unrepairable is set once the log is found to have lost more than entries.
+	unrepairable bool
 
 	compacted compactedRepair
 }
@@ -41,7 +42,7 @@ type repairHost interface {
 	inQuarantine() bool
 	others() []id.Node
 	committed(lo id.Index) (id.Index, error)
-	complain(sentence string)
+	reportProblem(sentence string)
 	storeEntries(entries []partitions.Entry)
 	reportLost()
 	reopenRepaired()
@@ -51,26 +52,26 @@ func (r *logRepair) reset() {
 	*r = logRepair{featureBase: r.featureBase, host: r.host, transfer: r.transfer}
 }
 
-// entriesAtOnce bounds the payload of one answer with entries; one entry always fits.
-const entriesAtOnce = 2 << 20
+// maxEntriesBytes limits the payload of one response with entries. One entry always fits.
+const maxEntriesBytes = 2 << 20
 
 // Steps of a repair.
 type (
-	// given: a peer has answered with entries.
-	given struct {
+	// entriesFetched carries a peer's response.
+	entriesFetched struct {
 		unlogged
 		instance uint64
 		entries  []partitions.Entry
 		err      error
 	}
-	// filled: the storage child has put entries back, or could not.
+	// filled reports that the storage child has restored entries, or failed to.
 	filled struct {
 		unlogged
 		instance uint64
-		through  id.Index // the last entry given
+		through  id.Index // the last entry of the request
 		err      error
 	}
-	// repairAgain: the delay before another attempt is over.
+	// repairAgain signals that the back-off has expired.
 	repairAgain struct {
 		unlogged
 		instance uint64
@@ -81,9 +82,9 @@ type (
 func (r *logRepair) handle(message any) {
 	_, instance := r.host.ref()
 	switch m := message.(type) {
-	case given:
+	case entriesFetched:
 		if m.instance == instance {
-			r.entriesGiven(m)
+			r.entriesFetched(m)
 		}
 	case filled:
 		if m.instance == instance && r.host.inQuarantine() {
@@ -96,7 +97,7 @@ func (r *logRepair) handle(message any) {
 	}
 }
 
-// advance takes the next step, if the log can be repaired and no step is under way.
+// advance starts the next step, if the log can be repaired and no step is in progress.
 func (r *logRepair) advance() {
 	if r.host.inQuarantine() {
 		r.publishDamage()
@@ -120,15 +121,15 @@ func (r *logRepair) advance() {
 	r.fetchEntries(r.holes[0])
 }
 
-// stalled reports whether a quarantined log cannot be repaired in place, as far as is known:
-// its damage is not of that kind, or every other replica was asked in vain.
+// stalled reports whether a quarantined log cannot be repaired in place, as far as is known: its
+// damage is not of that kind, or no other replica could supply the data.
 func (r *logRepair) stalled() bool {
 	others := len(r.host.others())
-	return others == 0 || r.seams.Peers == nil || r.host.active().quarantine.Amnesic() || r.hopeless ||
+	return others == 0 || r.seams.Peers == nil || r.host.active().quarantine.Amnesic() || r.unrepairable ||
 		r.tries > others || r.compacted.failures >= pullWarnAfter
 }
 
-// findHoles reads the whole log for what is missing.
+// findHoles scans the whole log for missing entries.
 func (r *logRepair) findHoles() {
 	var holes []partitions.Hole
 	r.host.runJob(WorkBackground, "look for holes", func(j job) (err error) {
@@ -141,8 +142,8 @@ func (r *logRepair) holesFound(holes []partitions.Hole, err error) {
 	r.busy = false
 	switch {
 	case errors.Is(err, partitions.ErrDamaged):
-		r.hopeless = true
-		r.host.complain("quarantined, and cannot be repaired: " + r.host.active().quarantine.String())
+		r.unrepairable = true
+		r.host.reportProblem("quarantined, and cannot be repaired: " + r.host.active().quarantine.String())
 		r.publishDamage()
 		r.requestReplacement()
 	case err != nil:
@@ -157,10 +158,10 @@ func (r *logRepair) holesFound(holes []partitions.Hole, err error) {
 	}
 }
 
-// errRepaired ends the life of a quarantine whose log is whole again.
+// errRepaired ends a quarantined instance whose log is complete again.
 var errRepaired = errors.New("actors: the log has been repaired")
 
-// fetchEntries asks the next of the others for what is missing.
+// fetchEntries requests a hole's entries from the next replica in turn.
 func (r *logRepair) fetchEntries(h partitions.Hole) {
 	others := r.host.others()
 	node := others[r.next%len(others)]
@@ -169,37 +170,37 @@ func (r *logRepair) fetchEntries(h partitions.Hole) {
 	self, instance := r.host.ref()
 	q := &entriesRequest{lo: h.First, hi: h.Last + 1}
 	q.done = func(entries []partitions.Entry, err error) {
-		s.send(self, given{instance: instance, entries: entries, err: err})
+		s.send(self, entriesFetched{instance: instance, entries: entries, err: err})
 	}
 	s.peers.to(node).request(r.partition, q)
 }
 
-// entriesGiven takes a peer's answer.
-func (r *logRepair) entriesGiven(g given) {
+// entriesFetched handles a peer's response.
+func (r *logRepair) entriesFetched(g entriesFetched) {
 	switch {
 	case !r.host.inQuarantine():
 	case g.err != nil || len(g.entries) == 0:
 		r.busy = false
 		if errors.Is(g.err, partitions.ErrOffsetOutOfRange) {
-			r.beyond++
+			r.trimmed++
 		}
-		if r.tries++; r.tries == len(r.host.others()) && r.beyond == r.tries {
-			r.host.complain("quarantined, and no other replica still has the lost entries")
+		if r.tries++; r.tries == len(r.host.others()) && r.trimmed == r.tries {
+			r.host.reportProblem("quarantined, and no other replica still has the lost entries")
 			r.requestReplacement()
 		}
 		r.retryLater()
 	default:
-		r.tries, r.beyond = 0, 0
+		r.tries, r.trimmed = 0, 0
 		r.host.storeEntries(g.entries)
 	}
 }
 
-// entriesFilled comes when entries are back in the log, or were refused.
+// entriesFilled handles the result of writing fetched entries to the log.
 func (r *logRepair) entriesFilled(f filled) {
 	r.busy = false
 	switch {
 	case f.err != nil:
-		r.holes = nil // look again
+		r.holes = nil // scan again
 		r.log.Warn("cannot restore entries from a peer",
 			"partition", r.title(r.partition), "reason", f.err, "next", "the repair is retried automatically")
 		r.retryLater()
@@ -214,19 +215,19 @@ func (r *logRepair) entriesFilled(f filled) {
 
 func (r *logRepair) retryLater() {
 	self, instance := r.host.ref()
-	r.later(r.limits.delay(r.tries+1), self, repairAgain{instance: instance})
+	r.sendAfter(r.limits.delay(r.tries+1), self, repairAgain{instance: instance})
 }
 
-// supplyEntries answers a peer that lacks entries, with those that this replica knows to be committed.
+// supplyEntries responds to a peer's repair with entries that this replica knows to be committed.
 func (r *logRepair) supplyEntries(q *entriesRequest) {
 	known, err := r.host.committed(q.lo)
 	if err != nil {
-		q.refuse(err)
+		q.reject(err)
 		return
 	}
 	var entries []partitions.Entry
 	r.host.runJob(WorkBackground, "read entries for a peer", func(j job) (err error) {
-		entries, err = j.log.Entries(q.lo, min(q.hi, known+1), entriesAtOnce)
+		entries, err = j.log.Entries(q.lo, min(q.hi, known+1), maxEntriesBytes)
 		return err
-	}, func(err error) { q.answer(entries, err) })
+	}, func(err error) { q.respond(entries, err) })
 }

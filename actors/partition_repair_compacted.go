@@ -19,7 +19,7 @@ import (
 // Nothing is removed until a complete and verified set is installed.
 type compactedRepair struct {
 	whole    bool                        // the manifest and all its segments have been verified
-	intact   map[compaction.Segment]bool // the files that were verified or committed in this life
+	intact   map[compaction.Segment]bool // the files that were verified or committed in this instance
 	failures int                         // rounds that did not make it whole
 	// confirming is set once a replacement was requested: see requestReplacement.
 	confirming bool
@@ -155,7 +155,7 @@ func (r *logRepair) compactedRoundEnded(err error) {
 		return
 	}
 	if c.failures++; c.failures >= pullWarnAfter {
-		r.host.complain(fmt.Sprintf("quarantined, and its compacted segments cannot be repaired yet: %v; cause of the "+
+		r.host.reportProblem(fmt.Sprintf("quarantined, and its compacted segments cannot be repaired yet: %v; cause of the "+
 			"quarantine: %v",
 			err, r.host.active().quarantine))
 	}

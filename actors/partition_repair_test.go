@@ -144,7 +144,7 @@ func TestHoleBelowEverybodysLogIsReplaced(t *testing.T) {
 	victim.kill()
 	bad := m.spoil(0, 1)
 	m.damage = &partitions.Damage{Kind: partitions.DamageHole, Index: bad[0], Reason: "a flipped bit"}
-	var got answers[partitions.DeleteAnswer]
+	var got responses[partitions.DeleteAnswer]
 	leader := c.leader(p)
 	leader.node.Router().DeleteRecords(p, partitions.DeleteRecords{Before: 2}, got.take)
 	c.until("deleted", func() bool { return len(got.all) > 0 && leader.memoryOf(p).begins() > bad[0] })
@@ -163,7 +163,7 @@ func TestEntriesAreBounded(t *testing.T) {
 		var all []partitions.Entry
 		var failed error
 		n := 0
-		b.node.router.find(p).ask(&entriesRequest{lo: lo, hi: hi, done: func(e []partitions.Entry, err error) { all, failed, n = e, err, n+1 }})
+		b.node.router.find(p).submit(&entriesRequest{lo: lo, hi: hi, done: func(e []partitions.Entry, err error) { all, failed, n = e, err, n+1 }})
 		c.run()
 		if n != 1 {
 			t.Fatalf("%d answers", n)

@@ -12,15 +12,15 @@ import (
 // Invariant: a request that is not completed is in taken[handled:], in held or in waiting.
 type partitionRequests struct {
 	messages []peerMessage // from the inbox, on their way to the replica
-	taken    []request     // from the queue, in order; the first handled ones are dealt with
+	taken    []request     // from the queue, in order; taken[:handled] are done
 	handled  int
-	held     []request                      // that came while the partition opened, in order
-	waiting  map[partitions.Request]request // that the replica or the pool has
-	ticks    int                            // while settling, since this life began
+	held     []request                      // arrived while the partition was opening, in order
+	waiting  map[partitions.Request]request // in progress in the replica or on the pool
+	ticks    int                            // ticks that this instance has spent settling
 	saving   int                            // checkpoints that are being written
 }
 
-// takeRequests handles what waits in the queue.
+// takeRequests handles the messages in the inbox and the requests in the queue.
 func (p *partition) takeRequests() {
 	p.stepReplica()
 	p.taken, p.handled = p.queue.pop(p.taken[:0], p.limits.RequestsATurn), 0
@@ -28,21 +28,21 @@ func (p *partition) takeRequests() {
 	for p.handled < len(p.taken) {
 		p.handle(p.taken[p.handled], now)
 		if p.taken == nil {
-			return // the replica ended, and refuseAll has refused them
+			return // the replica ended, and rejectAll has rejected them
 		}
-		p.handled++ // after handle, so that refuseAll also refuses a request that panicked
+		p.handled++ // after handle, so that rejectAll also rejects a request that panicked
 	}
 	clear(p.taken)
 	p.taken, p.handled = p.taken[:0], 0
 }
 
-// handle passes on, answers, holds or refuses one request, as the phase demands.
+// handle passes on, completes, holds or rejects one request, depending on the phase.
 func (p *partition) handle(q request, now partitions.Moment) {
 	switch q := q.(type) {
 	case *describeRequest:
 		s := p.status()
 		s.Forgotten = s.Forgotten || q.inspect && p.phase == phaseQuarantined && p.repair.stalled()
-		q.answer(s)
+		q.respond(s)
 		return
 	case giveUp:
 		p.giveUp(q.of)
@@ -51,7 +51,7 @@ func (p *partition) handle(q request, now partitions.Moment) {
 		p.repair.supplyEntries(q)
 		return
 	case *digestRequest:
-		p.sumEntries(q)
+		p.serveDigest(q)
 		return
 	}
 	if p.transfer.serve(q) {
@@ -71,23 +71,23 @@ func (p *partition) handle(q request, now partitions.Moment) {
 		case *producersRequest:
 			p.scanProducers(q)
 		case *compactRequest:
-			q.hand(p.life.replica, now)
+			q.passTo(p.current.replica, now)
 			p.compaction.checkDue()
 		case *transferRequest:
-			p.finish(q.number()).hand(p.life.replica, now) // which answers it, or sends it elsewhere
+			p.finish(q.number()).passTo(p.current.replica, now) // which completes or redirects it
 		default:
-			q.hand(p.life.replica, now)
+			q.passTo(p.current.replica, now)
 		}
 	case p.phase == phaseQuarantined:
-		p.askQuarantined(q)
+		p.handleQuarantined(q)
 	case p.phase <= phaseSettling && p.tries == 0 && p.ticks < p.limits.OpeningTicks && len(p.held) < p.limits.Requests:
 		p.held = append(p.held, q)
 	default:
-		q.refuse(p.refusal())
+		q.reject(p.notServingError())
 	}
 }
 
-// handleHeld handles the held requests in the order in which they came.
+// handleHeld handles the held requests in order of arrival.
 func (p *partition) handleHeld() {
 	now := p.seams.Clock.Now()
 	for len(p.held) > 0 {
@@ -97,20 +97,20 @@ func (p *partition) handleHeld() {
 	p.held = nil
 }
 
-// askQuarantined answers a request for a damaged log.
-func (p *partition) askQuarantined(q request) {
-	z := p.life.quarantine
+// handleQuarantined handles a request for a damaged log.
+func (p *partition) handleQuarantined(q request) {
+	z := p.current.quarantine
 	switch q := q.(type) {
 	case *fetchRequest:
 		if len(p.others()) > 0 && (p.settings.Compaction.Enabled || z.Compacted()) {
 			// The others may have removed values that this replica still has, and then their tombstones.
-			q.refuse(fmt.Errorf("%w: this replica of a compacted partition is being repaired from other replicas: %v",
+			q.reject(fmt.Errorf("%w: this replica of a compacted partition is being repaired from other replicas: %v",
 				partitions.ErrNotReady, z.Reason))
 			return
 		}
 		a, read := z.Fetch(q.Fetch)
 		if read == nil {
-			q.answer(a)
+			q.respond(a)
 			return
 		}
 		p.waiting[q.number()] = q
@@ -118,25 +118,26 @@ func (p *partition) askQuarantined(q request) {
 	case *offsetsRequest:
 		a, search := z.ListOffsets(q.req)
 		if search == nil {
-			q.answer(a)
+			q.respond(a)
 			return
 		}
 		p.waiting[q.number()] = q
 		p.search(*search)
 	default:
-		q.refuse(z.Err())
+		q.reject(z.Err())
 	}
 }
 
-// giveUp ends the wait of a request. A fetch is answered with what there is. A held request is refused.
+// giveUp ends the wait of a request. A parked fetch completes without records. A held request is
+// rejected.
 func (p *partition) giveUp(n partitions.Request) {
 	if p.phase == phaseServing {
-		p.carryOutReplica() // its answer may be there already
+		p.carryOutReplica() // its response may be ready already
 	}
 	switch q := p.waiting[n].(type) {
 	case *fetchRequest:
 		if !q.reading {
-			p.answerEmpty(q)
+			p.completeEmpty(q)
 		}
 		return
 	case coordinatorRequest:
@@ -149,18 +150,18 @@ func (p *partition) giveUp(n partitions.Request) {
 	for i, h := range p.held {
 		if h.number() == n {
 			p.held = slices.Delete(p.held, i, i+1)
-			h.refuse(partitions.ErrNotReady)
+			h.reject(partitions.ErrNotReady)
 			return
 		}
 	}
 }
 
-// answerEmpty answers a parked fetch without records.
-func (p *partition) answerEmpty(q *fetchRequest) {
+// completeEmpty completes a parked fetch without records.
+func (p *partition) completeEmpty(q *fetchRequest) {
 	n := q.number()
-	p.life.replica.Cancel(n)
+	p.current.replica.Cancel(n)
 	delete(p.waiting, n)
-	q.answer(p.route.fetched(p.life.replica.Bounds().FetchAnswer(n, nil)))
+	q.respond(p.route.fetched(p.current.replica.Bounds().FetchAnswer(n, nil)))
 }
 
 // numbers returns the numbers of the waiting requests, in order.
@@ -173,19 +174,20 @@ func (p *partition) numbers() []partitions.Request {
 	return all
 }
 
-// refuseAll completes all requests. Those that a replica had may have taken effect, and the others have not.
-func (p *partition) refuseAll(why error) {
+// rejectAll completes all requests with an error. Those that reached the replica may have taken
+// effect; the others have not.
+func (p *partition) rejectAll(why error) {
 	for _, n := range p.numbers() {
 		q := p.finish(n)
-		p.safely(func() { q.refuse(lostError(q, why)) })
+		p.safely(func() { q.reject(lostError(q, why)) })
 	}
-	p.refuseEach(p.held, why)
-	p.refuseEach(p.taken[p.handled:], why)
+	p.rejectEach(p.held, why)
+	p.rejectEach(p.taken[p.handled:], why)
 	p.held, p.taken, p.handled = nil, nil, 0
 }
 
-func (p *partition) refuseEach(all []request, why error) {
+func (p *partition) rejectEach(all []request, why error) {
 	for _, q := range all {
-		p.safely(func() { q.refuse(why) })
+		p.safely(func() { q.reject(why) })
 	}
 }

@@ -28,9 +28,9 @@ func (t *segmentTransfer) serve(q request) bool {
 	}
 	switch {
 	case !t.host.logOpen():
-		q.refuse(t.host.refusal())
+		q.reject(t.host.notServingError())
 	case partitions.StoreOf(t.host.active().log) == nil:
-		q.refuse(fmt.Errorf("%s has no compacted data: %w", t.name, partitions.ErrUnavailable))
+		q.reject(fmt.Errorf("%s has no compacted data: %w", t.name, partitions.ErrUnavailable))
 	default:
 		serve()
 	}
@@ -39,7 +39,7 @@ func (t *segmentTransfer) serve(q request) bool {
 
 func (t *segmentTransfer) serveManifest(q *manifestRequest) {
 	if t.host.active().quarantine != nil && !manifestUsable(t.host.active().log) {
-		q.refuse(fmt.Errorf("%s has lost its manifest: %w", t.name, partitions.ErrDamaged))
+		q.reject(fmt.Errorf("%s has lost its manifest: %w", t.name, partitions.ErrDamaged))
 		return
 	}
 	leader := t.host.running() && !t.host.steppingAside() && t.host.active().replica.RaftStatus().Ready
@@ -58,7 +58,7 @@ func (t *segmentTransfer) serveChunk(q *chunkRequest) {
 			t.host.active().replica.HoldCompaction()
 		}
 		if !t.host.active().replica.ReserveCatchUp(cost) {
-			q.refuse(partitions.ErrThrottled)
+			q.reject(partitions.ErrThrottled)
 			return
 		}
 	}
@@ -75,7 +75,7 @@ func (t *segmentTransfer) serveChunk(q *chunkRequest) {
 		}
 		q.done.call(data, err)
 		if t.host.running() && partitions.ManifestOf(t.host.active().log).Lists(q.segment) {
-			t.host.note(err)
+			t.host.noteDamage(err)
 		}
 	})
 }
@@ -107,7 +107,7 @@ func (t *segmentTransfer) serveRecordDigest(q *recordDigestRequest) {
 		return err
 	}, func(err error) {
 		q.done.call(d, err)
-		t.host.note(err)
+		t.host.noteDamage(err)
 	})
 }
 
@@ -121,7 +121,7 @@ func digestRecords(j job, q *recordDigestRequest) (partitions.RecordDigest, erro
 		if err := j.err(); err != nil {
 			return d, err
 		}
-		batches, err := j.log.ReadBatches(d.Next, m.Through, digestAtOnce)
+		batches, err := j.log.ReadBatches(d.Next, m.Through, digestReadBytes)
 		if d.Next < m.Start || partitions.ManifestOf(j.log) != m {
 			return d, fmt.Errorf("the compacted data has changed: %w", partitions.ErrOffsetOutOfRange)
 		}

@@ -43,9 +43,9 @@ func (p *partition) handleTick() {
 // allowDeferral publishes what may wait for the next turn.
 func (p *partition) allowDeferral() {
 	ticks := 0
-	if p.phase == phaseServing && p.exit == exitNone && p.aside == nil {
-		ticks = p.life.replica.QuietTicks(p.seams.Clock.Now().Elapsed)
+	if p.phase == phaseServing && p.exit == exitNone && p.pendingFailure == nil {
+		ticks = p.current.replica.QuietTicks(p.seams.Clock.Now().Elapsed)
 	}
 	p.deferred.allowed.Store(int32(ticks))
-	p.deferred.responses.Store(ticks > 0 && p.life.replica.AppliedAll())
+	p.deferred.responses.Store(ticks > 0 && p.current.replica.AppliedAll())
 }

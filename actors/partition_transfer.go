@@ -29,9 +29,9 @@ type transferHost interface {
 	featureHost
 	logOpen() bool
 	steppingAside() bool
-	refusal() error
-	complain(sentence string)
-	flaw() string
+	notServingError() error
+	reportProblem(sentence string)
+	checkpointProblem() string
 }
 
 func (t *segmentTransfer) reset() { t.pull, t.download = nil, nil }
@@ -50,7 +50,7 @@ func transferDelay(l Limits, failures int) time.Duration {
 	return min(l.RestartDelay<<min(failures-1, 16), maxTransferDelay)
 }
 
-// requestManifest requests a peer's manifest. done runs in the actor, unless the life has ended.
+// requestManifest requests a peer's manifest. done runs in the actor, unless the instance has ended.
 func (t *segmentTransfer) requestManifest(node id.Node, done func(manifestResponse, error)) {
 	t.peers.to(node).request(t.partition, &manifestRequest{done: inActor(t.host, done)})
 }
@@ -73,7 +73,7 @@ func checkSegment(files compaction.Files, s compaction.Segment, full bool) error
 // findMissing calls done with the segments of which this replica has no usable file. With a nil
 // intact it reads only footers. Otherwise it verifies the segments that are not in intact, and adds
 // the good ones. Each segment is a job of its own, so that reads for clients get their turn. done is
-// not called if the life ends.
+// not called if the instance ends.
 func (t *segmentTransfer) findMissing(segments []compaction.Segment, intact map[compaction.Segment]bool, done func([]compaction.Segment)) {
 	var missing []compaction.Segment
 	var next func()
@@ -105,7 +105,7 @@ func (t *segmentTransfer) findMissing(segments []compaction.Segment, intact map[
 }
 
 // adopt downloads the missing segments of a peer's manifest and then installs it. done is not called
-// if the life ends.
+// if the instance ends.
 func (t *segmentTransfer) adopt(node id.Node, m *compaction.Manifest, missing []compaction.Segment, done func(error)) {
 	need := (&compaction.Manifest{Segments: missing}).Bytes()
 	if space, reserve := t.space.space(); need > 0 && space.Total > 0 && space.Free-need < reserve {
@@ -124,7 +124,7 @@ func (t *segmentTransfer) adopt(node id.Node, m *compaction.Manifest, missing []
 	})
 }
 
-// installManifest replaces the replica's manifest. done is not called if the life ends, which it does
+// installManifest replaces the replica's manifest. done is not called if the instance ends, which it does
 // if the outcome is unknown.
 func (t *segmentTransfer) installManifest(m *compaction.Manifest, done func(error)) {
 	own := *m

@@ -14,7 +14,7 @@ import (
 
 func (w *testWorld) deleteRecords(p id.Partition, before id.Offset) partitions.DeleteAnswer {
 	w.t.Helper()
-	a := &answers[partitions.DeleteAnswer]{}
+	a := &responses[partitions.DeleteAnswer]{}
 	w.node.Router().DeleteRecords(p, partitions.DeleteRecords{Before: before}, a.take)
 	w.run()
 	return a.only(w.t)

@@ -15,29 +15,30 @@ import (
 	"troupe/partitions/id"
 )
 
-// peer is where the rest of the broker reaches another one: the address of its sender, as address is that of a partition.
+// peer is how the rest of the broker reaches another broker. It is to a peerSender what address is
+// to a partition.
 type peer struct {
 	shared     *shared
 	node       id.Node
 	pid        *actor.PID
 	queue      requestQueue[outgoing]
 	held       atomic.Int64 // bytes in the queue
-	busy       atomic.Bool  // something waits for the next tick
-	runs       bool         // its sender was started; the node's actor's
+	busy       atomic.Bool  // the sender needs the next tick
+	runs       bool         // its sender was started; only the node's actor uses it
 	up         atomic.Bool  // there is a link, as far as is known
-	newLink    atomic.Bool  // a link has begun, and what this broker leads was not told over it
+	newLink    atomic.Bool  // a link has started, and this broker's leaderships were not sent over it yet
 	lastHealth atomic.Pointer[health]
-	quiet      atomic.Int32             // ticks since a frame of it came, counted by the ticker while gossip has it alive
-	full       atomic.Bool              // its disk is, says the health that comes next
-	fullAt     atomic.Int64             // when it last said so, by the monotonic clock; 0: never
-	clock      atomic.Pointer[toldTime] // nil: not told yet
+	quiet      atomic.Int32                // ticks since its last frame, counted by the ticker while gossip reports it alive
+	full       atomic.Bool                 // its disk is full; belongs to the health report that follows
+	fullAt     atomic.Int64                // monotonic time of its last report of a full disk, or 0
+	clock      atomic.Pointer[clockSample] // nil until it reports its time
 
 	lastUsage atomic.Pointer[partitions.Usage] // nil until it reports one
 	// nextLimits belongs to the health that follows it.
 	nextLimits atomic.Pointer[[]partitions.LimitUsage]
 
-	dropped    atomic.Int64 // frames of it that could not be read, since that was last told
-	complained atomic.Int64 // when that was, by the monotonic clock; 0: never
+	dropped  atomic.Int64 // its unreadable frames since the last warning
+	warnedAt atomic.Int64 // monotonic time of that warning, or 0
 
 	incoming incomingRequests
 	chunks   chunkAssembly
@@ -46,48 +47,50 @@ type peer struct {
 
 func (p *peer) name() string { return fmt.Sprintf("peer-%v", p.node) }
 
-// outgoing is what a sender is given.
+// outgoing is an item in a sender's queue.
 type outgoing interface {
-	// weight is how many bytes it takes, about.
+	// weight returns its approximate size in bytes.
 	weight() int64
-	// deliver is the sender's part of it, in its actor.
+	// deliver processes the item, in the sender's actor.
 	deliver(c *peerSender)
 }
 
 // queueCharge returns what something counts against Limits.PeerBytes. A chunked frame counts as one
 // frame, or a single large batch would make the queue drop heartbeats; Limits.ChunkedBytes bounds
 // such frames once the sender has taken them.
-func queueCharge(what outgoing) int64 { return min(what.weight(), MaxFrameBytes) }
+func queueCharge(item outgoing) int64 { return min(item.weight(), MaxFrameBytes) }
 
-// post queues something that may be lost. False: it is lost, because too much waits.
-func (p *peer) post(what outgoing) bool {
-	w := queueCharge(what)
-	if held := p.held.Add(w); held > max(p.shared.limits.PeerBytes, w) || p.queue.push(what) != nil {
+// post queues an item that may be dropped. It returns false if it was, because the queue is full or
+// closed.
+func (p *peer) post(item outgoing) bool {
+	w := queueCharge(item)
+	if held := p.held.Add(w); held > max(p.shared.limits.PeerBytes, w) || p.queue.push(item) != nil {
 		p.held.Add(-w)
 		return false
 	}
 	return true
 }
 
-// pass queues what must not be lost for lack of room: it ends something that was let in before, or takes next to nothing. False: the broker stops.
-func (p *peer) pass(what outgoing) bool {
-	w := queueCharge(what)
+// postAlways queues an item even if the queue is full. It is for items that are tiny, or that
+// finish work that was already admitted. It returns false if the broker is stopping.
+func (p *peer) postAlways(item outgoing) bool {
+	w := queueCharge(item)
 	p.held.Add(w)
-	if p.queue.pushAlways(what) != nil {
+	if p.queue.pushAlways(item) != nil {
 		p.held.Add(-w)
 		return false
 	}
 	return true
 }
 
-// peers finds the one sender to each broker, and has it started when it is asked for first.
+// peers holds one peer per broker, and starts its sender on first use.
 type peers struct {
 	shared *shared
 	node   *actor.PID // the parent of all senders
 
 	mu    sync.Mutex
-	known atomic.Pointer[known] // replaced under mu, never changed
-	begun atomic.Int64          // links to any of them, since this broker started
+	known atomic.Pointer[known] // copied on write, under mu
+	begun atomic.Int64          // links that have started since this broker did
 }
 
 type known struct {
@@ -101,7 +104,7 @@ func newPeers(s *shared, node *actor.PID) *peers {
 	return p
 }
 
-// to returns the sender to a broker.
+// to returns the peer for a broker.
 func (p *peers) to(node id.Node) *peer {
 	if one := p.known.Load().byNode[node]; one != nil {
 		return one
@@ -124,16 +127,17 @@ func (p *peers) to(node id.Node) *peer {
 	return added
 }
 
-// linked tells whether there is a link to a broker, as far as is known, or it is this one.
+// linked reports whether n is this broker or, as far as is known, has a link to it.
 func (s *shared) linked(n id.Node) bool {
 	return n == s.node || s.seams.Peers != nil && s.peers.to(n).up.Load()
 }
 
-// order returns every broker that was ever reached for, in the order of nodes.
+// order returns all peers that were ever used, ordered by node.
 func (p *peers) order() []*peer { return p.known.Load().order }
 
-// Receive takes a frame that the broker from has sent: whoever calls has made sure of that. It does not block, may be called
-// from any goroutine, and in the order in which a link delivers. The frame is the node's from here on.
+// Receive handles a frame from another broker, and takes ownership of it. The caller must have
+// authenticated from, and must pass the frames of one link in order. Receive does not block, and
+// may be called on any goroutine.
 func (n *Node) Receive(from id.Node, frame []byte) {
 	p := n.shared.peers.to(from)
 	p.quiet.Store(0)
@@ -143,15 +147,15 @@ func (n *Node) Receive(from id.Node, frame []byte) {
 	}
 }
 
-// complainEvery is the least time between two lines of the log about one broker's frames: one of another version may send any
-// number that cannot be read.
-const complainEvery = time.Minute
+// dropWarningEvery is the min time between two warnings about one broker's frames. A broker of
+// another version may send any number of unreadable ones.
+const dropWarningEvery = time.Minute
 
-// drop logs that a frame of the broker could not be read, or counts it for the next line.
+// drop logs that a frame was unreadable, or counts it for the next warning.
 func (p *peer) drop(reason error) {
 	p.dropped.Add(1)
-	now, last := int64(p.shared.seams.Clock.Now().Elapsed), p.complained.Load()
-	if last != 0 && now-last < int64(complainEvery) || !p.complained.CompareAndSwap(last, now) {
+	now, last := int64(p.shared.seams.Clock.Now().Elapsed), p.warnedAt.Load()
+	if last != 0 && now-last < int64(dropWarningEvery) || !p.warnedAt.CompareAndSwap(last, now) {
 		return
 	}
 	p.shared.log.Warn("dropped frames from a peer",
@@ -159,8 +163,8 @@ func (p *peer) drop(reason error) {
 		"next", "compare the versions of both brokers; if they are the same, report this as a bug")
 }
 
-// Reachable tells that a link to a broker begins, or has ended: frames that were on their way then may be lost. What was
-// asked over it and is not answered never will be.
+// Reachable reports that a link to a broker has started or ended. When a link ends, frames in
+// transit may be lost, and requests in flight on it never get a response.
 func (n *Node) Reachable(node id.Node, up bool) {
 	p := n.shared.peers.to(node)
 	p.up.Store(up)
@@ -170,7 +174,7 @@ func (n *Node) Reachable(node id.Node, up bool) {
 		return
 	}
 	p.incoming.endWaits()
-	p.pass(&linkEnded{})
+	p.postAlways(&linkEnded{})
 }
 
 func (n *Node) receive(from *peer, frame []byte) error {
@@ -189,10 +193,10 @@ func (n *Node) receive(from *peer, frame []byte) error {
 			return err
 		}
 		return n.serve(from, request)
-	case frameAnswer:
-		q, err := body.answered()
+	case frameResponse:
+		q, err := body.responseHead()
 		if err == nil {
-			from.pass(&incomingAnswer{request: q, body: body, bytes: int64(len(frame))})
+			from.postAlways(&incomingResponse{request: q, body: body, bytes: int64(len(frame))})
 		}
 		return err
 	case frameCancel:
@@ -203,7 +207,7 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		all, err := body.leaders()
 		for _, l := range all {
 			if l.term == 0 {
-				n.shared.leaders.doubt(l.partition, from.node)
+				n.shared.leaders.forgetLeader(l.partition, from.node)
 				continue
 			}
 			n.shared.leaders.learn(l.partition, l.term, from.node)
@@ -253,7 +257,7 @@ func (n *Node) receiveHealth(from *peer, body *frameReader) error {
 func (p *peer) receiveClock(body *frameReader) error {
 	shown, err := body.clock()
 	if err == nil {
-		p.clock.Store(&toldTime{time: shown, at: p.shared.seams.Clock.Now().Elapsed})
+		p.clock.Store(&clockSample{time: shown, at: p.shared.seams.Clock.Now().Elapsed})
 	}
 	return err
 }

@@ -8,15 +8,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// answerContext relates another broker's answer to what is known of the partition's leader.
-type answerContext struct {
+// responseContext relates another broker's response to what is known about the partition's leader.
+type responseContext struct {
 	leaders   *leaders
 	partition id.Partition
 	from      id.Node
 }
 
-// learn notes what an answer says of the leader.
-func (h answerContext) learn(term id.Term, err error) {
+// learn records what a response reveals about the leader.
+func (h responseContext) learn(term id.Term, err error) {
 	var other *partitions.NotLeaderError
 	switch {
 	case errors.As(err, &other):
@@ -26,8 +26,8 @@ func (h answerContext) learn(term id.Term, err error) {
 	}
 }
 
-// fetched checks the answer to a fetch. It refuses one from an earlier leader than the newest known, because that one may show less than clients have
-// seen.
+// fetched checks the response to a fetch. It replaces one from an earlier leader than the newest
+// known with an error, because that leader may show less than clients have seen.
 func (r *route) fetched(a partitions.FetchAnswer) partitions.FetchAnswer {
 	if err := r.stale(a.Term, a.Err); err != nil {
 		return partitions.FetchAnswer{Request: a.Request, Err: err}
@@ -35,8 +35,9 @@ func (r *route) fetched(a partitions.FetchAnswer) partitions.FetchAnswer {
 	return a
 }
 
-// produced checks a refusal that says where the partition ends. An earlier leader may not know that. Nothing was appended, so the refusal can be
-// replaced. A success is true whichever leader reports it.
+// produced checks an error that reports the partition's end offset, which an earlier leader may not
+// know. Nothing was appended, so the error can be replaced. A success is valid whichever leader
+// reports it.
 func (r *route) produced(a partitions.ProduceAnswer) partitions.ProduceAnswer {
 	if err := r.stale(a.Term, a.Err); a.Err != nil && err != nil {
 		a.Err = err
@@ -44,11 +45,11 @@ func (r *route) produced(a partitions.ProduceAnswer) partitions.ProduceAnswer {
 	return a
 }
 
-// stale returns the error that replaces an answer of an earlier leader; nil for any other answer. Of errors it concerns only those that say what the
-// log holds.
+// stale returns the error that replaces a response from an earlier leader, or nil for any other
+// response. The only errors that it replaces are those that describe the log's contents.
 func (r *route) stale(term id.Term, err error) error {
-	tells := err == nil || term != 0 && (errors.Is(err, partitions.ErrOffsetOutOfRange) || errors.Is(err, partitions.ErrOffsetMismatch))
-	if seen := id.Term(r.seen.Load()); tells && term < seen {
+	describesLog := err == nil || term != 0 && (errors.Is(err, partitions.ErrOffsetOutOfRange) || errors.Is(err, partitions.ErrOffsetMismatch))
+	if seen := id.Term(r.seen.Load()); describesLog && term < seen {
 		return fmt.Errorf("%v: the response came from a former leader (leader epoch %d); "+
 			"the partition is already at leader epoch %d: %w",
 			r.partition, term, seen, partitions.ErrStaleLeader)
@@ -56,48 +57,48 @@ func (r *route) stale(term id.Term, err error) error {
 	return nil
 }
 
-func (q *produceRequest) readAnswer(r *frameReader, h answerContext) error {
+func (q *produceRequest) readResponse(r *frameReader, h responseContext) error {
 	a, err := r.produced()
 	if err != nil {
 		return err
 	}
 	h.learn(a.Term, a.Err)
 	a.Request = q.Request
-	q.answer(h.leaders.route(h.partition).produced(a))
+	q.respond(h.leaders.route(h.partition).produced(a))
 	return nil
 }
 
-func (q *fetchRequest) readAnswer(r *frameReader, h answerContext) error {
+func (q *fetchRequest) readResponse(r *frameReader, h responseContext) error {
 	a, err := r.fetched()
 	if err != nil {
 		return err
 	}
 	h.learn(a.Term, a.Err)
 	a.Request = q.Request
-	q.answer(h.leaders.route(h.partition).fetched(a))
+	q.respond(h.leaders.route(h.partition).fetched(a))
 	return nil
 }
 
-func (q *describeRequest) readAnswer(r *frameReader, h answerContext) error {
-	if refused := r.error(); refused != nil && !r.short {
-		h.learn(0, refused)
-		q.refuse(refused)
+func (q *describeRequest) readResponse(r *frameReader, h responseContext) error {
+	if respErr := r.error(); respErr != nil && !r.short {
+		h.learn(0, respErr)
+		q.reject(respErr)
 		return r.end("status")
 	}
 	s, err := r.status()
 	if err != nil {
 		return err
 	}
-	q.answer(s)
+	q.respond(s)
 	return nil
 }
 
-func (q *foldRequest) readAnswer(r *frameReader, h answerContext) error {
-	snapshot, refused, err := r.folded()
+func (q *stateRequest) readResponse(r *frameReader, h responseContext) error {
+	snapshot, respErr, err := r.stateResponse()
 	if err != nil {
 		return err
 	}
-	h.learn(0, refused)
-	q.answer(snapshot, refused)
+	h.learn(0, respErr)
+	q.respond(snapshot, respErr)
 	return nil
 }

@@ -12,16 +12,16 @@ import (
 )
 
 const (
-	// chunkBytes is how much of a frame that is too large for one travels in each chunk.
+	// chunkBytes is the size of each chunk of an oversized frame.
 	chunkBytes = 1 << 20
 	// chunkWindow is how far chunks fill the link's send queue. It bounds how long they delay
 	// heartbeats and other partitions, and allows 160 MiB/s when it is refilled at each tick.
 	chunkWindow = 8 << 20
 )
 
-// chunkedFrames is the queue of frames that are too large for one: snapshots of large partitions,
-// and everything that carries a large batch. They leave chunk by chunk, one frame after the other,
-// while other frames pass them.
+// chunkedFrames is the queue of frames above MaxFrameBytes: snapshots of large partitions, and
+// everything that carries a large batch. They are sent chunk by chunk, one frame at a time, while
+// other frames overtake them.
 //
 // Invariants: only the first frame may be partly sent. bytes is the sum of the frames' sizes and of
 // what waits behind them, and at most Limits.ChunkedBytes.
@@ -97,7 +97,7 @@ func (c *peerSender) reserveChunked(n int) bool {
 	return true
 }
 
-// sendChunked queues a frame and reports whether there was room for it.
+// sendChunked queues a frame and reports whether it fit.
 func (c *peerSender) sendChunked(l *chunkedFrame) bool {
 	if !c.reserveChunked(l.size) {
 		return false
@@ -109,7 +109,7 @@ func (c *peerSender) sendChunked(l *chunkedFrame) bool {
 	return true
 }
 
-// sendBehind makes o wait until l has left, and reports whether there was room for it.
+// sendBehind makes o wait until l is sent, and reports whether it fit in the queue.
 func (c *peerSender) sendBehind(l *chunkedFrame, o ordered) bool {
 	if !c.reserveChunked(int(o.weight())) {
 		return false
@@ -144,10 +144,10 @@ func (c *peerSender) sendLargeMessage(m *replicaMessage) {
 // sendLargeReply queues a response that is too large for a frame, or sends an error in its place.
 func (c *peerSender) sendLargeReply(frame []byte) {
 	body := frameReader{rest: frame[frameHeader:]}
-	q, _ := body.answered() // this broker has encoded it
-	if !c.sendChunked(&chunkedFrame{size: len(frame), frame: frame, paced: q.what == askFold}) {
+	q, _ := body.responseHead() // this broker has encoded it
+	if !c.sendChunked(&chunkedFrame{size: len(frame), frame: frame, paced: q.kindNumber == reqState}) {
 		q.level = c.level()
-		c.sendFrame(q.refused(fmt.Errorf("%d bytes are queued on the peer connection of broker %v: %w",
+		c.sendFrame(q.errorFrame(fmt.Errorf("%d bytes are queued on the peer connection of broker %v: %w",
 			c.chunked.bytes, c.shared.node, partitions.ErrThrottled)))
 	}
 }
@@ -245,26 +245,27 @@ func (c *peerSender) dropChunked(drop func(*chunkedFrame) bool) {
 
 func everyFrame(*chunkedFrame) bool { return true }
 
-// chunkAssembly puts the chunks of one broker's frames together again. They come in order or not at all: a chunk that does not
-// continue what is there ends that frame, and another begins only with its first chunk.
+// chunkAssembly reassembles one broker's chunked frames. Chunks arrive in order or not at all. A
+// chunk that does not continue the current frame discards it, and a new frame starts only with its
+// first chunk.
 type chunkAssembly struct {
 	mu     sync.Mutex
 	number uint64
-	frame  []byte // nil: none is under way
+	frame  []byte // nil if none is in progress
 
-	// answering is set by each chunk of a response, and cleared by the sender at each tick.
-	answering atomic.Bool
+	// responding is set by each chunk of a response, and cleared by the sender at each tick.
+	responding atomic.Bool
 }
 
-// add takes a chunk, and returns the frame that it completes.
-func (a *chunkAssembly) add(r frameReader, most int) (whole []byte, err error) {
+// add adds a chunk, and returns the frame if it is now complete.
+func (a *chunkAssembly) add(r frameReader, limit int) (whole []byte, err error) {
 	p, err := r.chunk()
 	if err != nil {
 		return nil, err
 	}
-	if int64(p.size) > int64(most) {
+	if int64(p.size) > int64(limit) {
 		return nil, fmt.Errorf("the chunked frame has %d bytes: must be at most %d: %w",
-			p.size, most, partitions.ErrMalformed)
+			p.size, limit, partitions.ErrMalformed)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -276,8 +277,8 @@ func (a *chunkAssembly) add(r frameReader, most int) (whole []byte, err error) {
 		return nil, nil
 	}
 	a.frame = append(a.frame, p.bytes...)
-	if len(a.frame) >= frameHeader && a.frame[1] == frameAnswer {
-		a.answering.Store(true)
+	if len(a.frame) >= frameHeader && a.frame[1] == frameResponse {
+		a.responding.Store(true)
 	}
 	if len(a.frame) < int(p.size) {
 		return nil, nil

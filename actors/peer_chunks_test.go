@@ -23,7 +23,7 @@ func largeBatchCluster(t *testing.T, limits Limits) (*testCluster, id.Partition,
 		return !slices.ContainsFunc(c.brokers, func(b *testBroker) bool { return b.level() < catalog.KafkaParity })
 	})
 	topic := c.create(c.brokers[0], "orders", 1, c.brokers...)
-	altered := &answers[error]{}
+	altered := &responses[error]{}
 	c.brokers[0].node.Router().AlterTopic(
 		catalog.AlterTopic{Topic: topic.ID, Set: map[string]string{"max.message.bytes": "32MiB"}},
 		func(_ *catalog.Topic, err error) { altered.take(err) })
@@ -96,8 +96,8 @@ func TestLargeBatchKeepsOrder(t *testing.T) {
 	leader, near := brokers[0], brokers[1]
 	_, term := leaderOf(near, p)
 	links := newSlowLinks(c, 1<<20)
-	sent := []*answers[partitions.ProduceAnswer]{near.send(p, "a"), near.send(p, largeValue), near.send(p, "b")}
-	listed := &answers[partitions.OffsetAnswer]{}
+	sent := []*responses[partitions.ProduceAnswer]{near.send(p, "a"), near.send(p, largeValue), near.send(p, "b")}
+	listed := &responses[partitions.OffsetAnswer]{}
 	near.node.Router().ListOffsets(p, partitions.ListOffsets{At: partitions.OffsetEarliest}, listed.take)
 	links.until("listed", func() bool { return len(listed.all) > 0 })
 	if err := listed.only(t).Err; err != nil || links.chunked[[2]id.Node{leader.id, near.id}] > 0 {
@@ -155,7 +155,7 @@ func TestLargeBatchFetchOverSlowLink(t *testing.T) {
 	}
 	c.pass(time.Second)
 	links := newSlowLinks(c, 1<<20)
-	got := &answers[partitions.FetchAnswer]{}
+	got := &responses[partitions.FetchAnswer]{}
 	brokers[1].node.Router().Fetch(p, partitions.Fetch{MaxBytes: 1}, got.take)
 	links.until("fetched", func() bool { return len(got.all) > 0 })
 	if a := got.only(t); a.Err != nil || !slices.Equal(values(t, a.Batches), []string{largeValue}) {
@@ -167,7 +167,7 @@ func TestLargeBatchFetchOverSlowLink(t *testing.T) {
 func TestLargeBatchEndsWithItsLink(t *testing.T) {
 	c, p, brokers := largeBatchCluster(t, Limits{})
 	leader, near := brokers[0], brokers[1]
-	sent := []*answers[partitions.ProduceAnswer]{near.send(p, largeValue), near.send(p, "behind")}
+	sent := []*responses[partitions.ProduceAnswer]{near.send(p, largeValue), near.send(p, "behind")}
 	c.run()
 	c.split(near, leader, true)
 	c.run()

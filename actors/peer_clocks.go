@@ -12,25 +12,27 @@ import (
 	"troupe/partitions/id"
 )
 
-// A leader whose wall clock is ahead takes young records for old ones. So brokers tell each other the time, and a leader deletes nothing by
-// age while its clock is far from the median of all, its own included.
+// A leader whose wall clock is ahead would treat new records as expired. So brokers exchange their
+// time, and a leader deletes nothing by age while its clock is far from the median of all clocks,
+// including its own.
 //
-//	10 clock     time i64: what the sender's wall clock shows, in milliseconds; less than mostTime either way
+//	10 clock     time i64: the sender's wall clock, in milliseconds; its magnitude is below maxClockTime
 //
-// The median is right as long as most clocks are. Of two that disagree nobody can tell which is wrong: then neither broker deletes.
+// The median is right as long as most clocks are. If there are only two and they disagree, either
+// may be wrong, so neither broker deletes.
 const (
-	mostTime = 1 << 60
+	maxClockTime = 1 << 60
 
-	clockTicks    = 20               // lie between two frames
-	clockRecent   = 5 * time.Second  // what was told longer ago does not count beside what is newer
-	clockPatience = 10 * time.Second // after a start, for those that have not told their time
-	clocksApart   = id.Timestamp(time.Minute / time.Millisecond)
+	clockTicks         = 20               // between two frames
+	clockRecent        = 5 * time.Second  // older samples are ignored if there are newer ones
+	clockSampleTimeout = 10 * time.Second // how long a starting broker waits for missing samples
+	maxClockSkew       = id.Timestamp(time.Minute / time.Millisecond)
 )
 
-// toldTime is what the wall clock of another broker showed when its frame came.
-type toldTime struct {
+// clockSample is the wall clock of another broker when its frame arrived.
+type clockSample struct {
 	time id.Timestamp
-	at   time.Duration // by the monotonic clock here
+	at   time.Duration // local monotonic time
 }
 
 func clockFrame(now id.Timestamp) []byte {
@@ -39,25 +41,27 @@ func clockFrame(now id.Timestamp) []byte {
 
 func (r *frameReader) clock() (id.Timestamp, error) {
 	t := id.Timestamp(r.u64())
-	if t <= -mostTime || t >= mostTime {
+	if t <= -maxClockTime || t >= maxClockTime {
 		return 0, fmt.Errorf("invalid clock value %d: %w", t, partitions.ErrMalformed)
 	}
 	return t, r.end("clock")
 }
 
-// clocks is what a broker knows of its own wall clock. The ticker alone writes it.
+// clocks holds the result of comparing this broker's wall clock with the others. Only the ticker
+// writes it.
 type clocks struct {
-	since   time.Duration          // when it first wanted to know, by the monotonic clock; 0: never
-	problem atomic.Pointer[string] // a sentence for operators, "" where the clock agrees with the others; nil: not known yet
+	since   time.Duration          // monotonic time of the first comparison, or 0
+	problem atomic.Pointer[string] // a message for operators; "" if the clocks agree, and nil while that is unknown
 }
 
-// agrees tells whether the clock can be relied on to delete records by their age.
+// agrees reports whether the clock can be trusted for deleting records by age.
 func (c *clocks) agrees() bool {
 	p := c.problem.Load()
 	return p != nil && *p == ""
 }
 
-// compareClocks looks whether the wall clock here agrees with those of the others. A broker that has no others believes its own.
+// compareClocks checks whether the local wall clock agrees with the others. A broker without peers
+// trusts its own.
 func (s *shared) compareClocks() {
 	known := s.clocks.problem.Load()
 	if s.seams.Peers == nil {
@@ -67,14 +71,14 @@ func (s *shared) compareClocks() {
 		return
 	}
 	if s.level() < catalog.Retention {
-		return // nobody tells the time, and no topic says how long it keeps records
+		return // brokers do not send their time, and no topic has a retention time
 	}
 	now := s.seams.Clock.Now()
 	if s.clocks.since == 0 {
 		s.clocks.since = max(1, now.Elapsed)
 	}
 	others, all := s.otherClocks(now)
-	if known == nil && !all && now.Elapsed-s.clocks.since < clockPatience {
+	if known == nil && !all && now.Elapsed-s.clocks.since < clockSampleTimeout {
 		return
 	}
 	problem := disagreement(others)
@@ -87,8 +91,9 @@ func (s *shared) compareClocks() {
 	s.clocks.problem.Store(&problem)
 }
 
-// otherClocks returns how far the clocks of the other brokers are ahead of the one here, and whether all have told their time since this
-// broker started. Where nobody has told it lately, what was told last counts: a clock does not get right because the others have gone.
+// otherClocks returns how far the other brokers' clocks are ahead of the local one, and whether all
+// have reported since this broker started. If no sample is recent, the last ones count: a clock
+// does not become right because the other brokers are gone.
 func (s *shared) otherClocks(now partitions.Moment) (ahead []id.Timestamp, all bool) {
 	state := s.newest.Load()
 	var recent, last []id.Timestamp
@@ -97,13 +102,13 @@ func (s *shared) otherClocks(now partitions.Moment) (ahead []id.Timestamp, all b
 		if n == s.node || state.Nodes[n].State == catalog.Gone {
 			continue
 		}
-		told := s.peers.to(n).clock.Load()
-		if told == nil {
+		sample := s.peers.to(n).clock.Load()
+		if sample == nil {
 			all = false
 			continue
 		}
-		age := now.Elapsed - told.at
-		last = append(last, told.time+id.Timestamp(age.Milliseconds())-now.Time)
+		age := now.Elapsed - sample.at
+		last = append(last, sample.time+id.Timestamp(age.Milliseconds())-now.Time)
 		if age <= clockRecent {
 			recent = append(recent, last[len(last)-1])
 		}
@@ -114,10 +119,10 @@ func (s *shared) otherClocks(now partitions.Moment) (ahead []id.Timestamp, all b
 	return recent, all
 }
 
-// disagreement says, as a sentence for operators, that the clock here is too far from the median; "" where it is not. It is given how far
-// the others are ahead.
+// disagreement returns a message for operators if the local clock is too far from the median, and
+// otherwise "". others has how far the other clocks are ahead.
 func disagreement(others []id.Timestamp) string {
-	if m := median(append(slices.Clone(others), 0)); max(m, -m) <= clocksApart {
+	if m := median(append(slices.Clone(others), 0)); max(m, -m) <= maxClockSkew {
 		return ""
 	}
 	by, where := median(others), "behind"
@@ -135,26 +140,26 @@ func disagreement(others []id.Timestamp) string {
 		"whichever clock is wrong", lasts, where)
 }
 
-// median orders what it is given, which is not empty.
+// median sorts all, which must not be empty, and returns its median.
 func median(all []id.Timestamp) id.Timestamp {
 	slices.Sort(all)
 	low, high := all[(len(all)-1)/2], all[len(all)/2]
 	return low + (high-low)/2
 }
 
-// keepsAll says, as a sentence for operators, why a partition that is led here loses no records by age, though its topic wants that; "" where
-// it does.
-func (s *shared) keepsAll(a *address) string {
+// retentionPaused returns a message for operators if clock skew pauses time-based retention in a
+// partition that is led here, and otherwise "".
+func (s *shared) retentionPaused(a *address) string {
 	if p := s.clocks.problem.Load(); p != nil && a.ages.Load() && a.leads.Load() != 0 {
 		return *p
 	}
 	return ""
 }
 
-// clockProblem says that some partition led here loses no records by age: once for all of them.
+// clockProblem returns that message once for all partitions.
 func (n *Node) clockProblem() string {
 	for _, a := range n.routing.published.Load().order() {
-		if p := n.shared.keepsAll(a); p != "" {
+		if p := n.shared.retentionPaused(a); p != "" {
 			return p
 		}
 	}

@@ -21,7 +21,7 @@ func keeping(t *testing.T, n int) (*testCluster, *testBroker, id.Partition) {
 	b := c.brokers[n-1]
 	c.until("that the feature level rises", func() bool { return b.level() == catalog.NewestLevel })
 	p := at(c.create(b, "orders", 1, b), 0)
-	set := &answers[error]{}
+	set := &responses[error]{}
 	b.node.Router().AlterTopic(catalog.AlterTopic{Topic: p.Topic, Set: map[string]string{"retention.ms": "1h"}}, func(_ *catalog.Topic, err error) { set.take(err) })
 	c.until("altered", func() bool { return len(set.all) > 0 })
 	if err := set.only(t); err != nil {
@@ -42,7 +42,7 @@ func (b *testBroker) restart(skew id.Timestamp) {
 
 func (b *testBroker) status(p id.Partition) partitions.Status {
 	b.cluster.t.Helper()
-	a := &answers[partitions.Status]{}
+	a := &responses[partitions.Status]{}
 	b.node.Router().Describe(p, a.take)
 	b.cluster.until("described", func() bool { return len(a.all) > 0 })
 	return a.only(b.cluster.t)
@@ -120,24 +120,24 @@ func TestAWrongClockStaysWrongAlone(t *testing.T) {
 func TestTimeIsToldFromItsLevelOn(t *testing.T) {
 	first, newest := catalog.FirstLevel, catalog.NewestLevel
 	c := newMixedCluster(t, Limits{}, newest, newest, first)
-	told := map[id.Node]int{}
+	frames := map[id.Node]int{}
 	c.lose = func(_, to id.Node, frame []byte) bool {
 		if frame[1] == frameClock {
-			told[to]++
+			frames[to]++
 		}
 		return false
 	}
 	c.pass(time.Minute)
-	if len(told) > 0 {
-		t.Errorf("below the level: told %v", told)
+	if len(frames) > 0 {
+		t.Errorf("below the level: told %v", frames)
 	}
 	c.brokers[2].upgrade(newest)
 	c.until("that it rises", func() bool { return c.brokers[0].level() == newest })
 	c.brokers[2].upgrade(first)
-	clear(told)
+	clear(frames)
 	c.pass(10 * time.Second)
-	if told[1] == 0 || told[2] == 0 || told[3] > 0 {
-		t.Errorf("at the level, with an earlier program at broker 3: told %v", told)
+	if frames[1] == 0 || frames[2] == 0 || frames[3] > 0 {
+		t.Errorf("at the level, with an earlier program at broker 3: told %v", frames)
 	}
 }
 
@@ -155,7 +155,7 @@ func TestDisagreement(t *testing.T) {
 		{[]id.Timestamp{-180 * minute, -181 * minute}, "3 h ahead of"},
 		{[]id.Timestamp{0, 50 * day}, ""},
 		{[]id.Timestamp{3 * day, 3 * day, 0, 3 * day}, "3 days behind"},
-		{[]id.Timestamp{mostTime, -mostTime}, ""},
+		{[]id.Timestamp{maxClockTime, -maxClockTime}, ""},
 	} {
 		got := disagreement(c.others)
 		if c.want == "" && got != "" || !strings.Contains(got, c.want) {

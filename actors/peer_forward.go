@@ -9,23 +9,23 @@ import (
 	"troupe/partitions/id"
 )
 
-// forward is a request on its way to the broker that leads its partition, and its answer on the way back.
+// forward is a request to another broker, from when it is queued until its response arrives.
 type forward struct {
 	partition id.Partition
 	request   forwarded
 	frame     []byte // until it is sent
 	number    uint64 // once it is sent
-	ticks     uint64 // that it waits for its answer; once it is sent, the tick at which it is given up
+	ticks     uint64 // its timeout; once it is sent, the tick at which it expires
 	queueWait bool   // it may wait for a queue's records
 }
 
-// prepare makes the forward of a request, unless it is too large for the other broker.
+// prepare encodes a request, or returns an error if it is too large for the other broker.
 func (p *peer) prepare(partition id.Partition, q forwarded) (*forward, error) {
 	now := p.shared.seams.Clock.Now().Elapsed
 	f := &forward{partition: partition, request: q, frame: requestFrame(p.shared.incarnation, partition, q, now)}
 	wait := max(q.until()-now, 0)
-	f.queueWait = wait > 0 && q.what() == askQueue
-	if requestKinds[q.what()].shortTimeout {
+	f.queueWait = wait > 0 && q.kindNumber() == reqQueue
+	if requestKinds[q.kindNumber()].shortTimeout {
 		wait += p.shared.limits.ReadWait
 	} else {
 		wait += p.shared.limits.ForwardWait
@@ -39,20 +39,20 @@ func (p *peer) prepare(partition id.Partition, q forwarded) (*forward, error) {
 	return f, nil
 }
 
-// request asks a broker about a partition, or refuses the request.
+// request sends a request about a partition to the broker, or rejects it.
 func (p *peer) request(partition id.Partition, q forwarded) {
 	f, err := p.prepare(partition, q)
 	if err != nil {
-		q.refuse(err)
+		q.reject(err)
 		return
 	}
-	p.ask(f)
+	p.submit(f)
 }
 
-// ask sends a request, or refuses it.
-func (p *peer) ask(f *forward) {
+// submit queues a prepared request, or rejects it.
+func (p *peer) submit(f *forward) {
 	if !p.post(f) {
-		f.request.refuse(fmt.Errorf("%v: the send queue for broker %v is full: %w",
+		f.request.reject(fmt.Errorf("%v: the send queue for broker %v is full: %w",
 			f.partition, p.node, partitions.ErrThrottled))
 	}
 }
@@ -61,7 +61,7 @@ func (f *forward) weight() int64 { return int64(f.request.size() + requestHeader
 
 // stream returns the request's stream: a batch must not pass an earlier one for its partition.
 func (f *forward) stream() stream {
-	if f.request.what() != askProduce {
+	if f.request.kindNumber() != reqProduce {
 		return stream{}
 	}
 	return stream{partition: f.partition}
@@ -73,12 +73,12 @@ func (f *forward) stream() stream {
 const queueWaitsPerForward = 16
 
 func (f *forward) deliver(c *peerSender) {
-	pending, limit := len(c.asked)-c.queueWaits, c.limits.Forwards
+	pending, limit := len(c.pending)-c.queueWaits, c.limits.Forwards
 	if f.queueWait {
 		pending, limit = c.queueWaits, queueWaitsPerForward*limit
 	}
 	if pending >= limit {
-		f.request.refuse(fmt.Errorf("%v: %d requests are already waiting for broker %v: %w",
+		f.request.reject(fmt.Errorf("%v: %d requests are already waiting for broker %v: %w",
 			f.partition, pending, c.peer.node,
 			partitions.ErrThrottled))
 		return
@@ -89,7 +89,7 @@ func (f *forward) deliver(c *peerSender) {
 	case earlier == nil:
 		f.send(c)
 	case !c.sendBehind(earlier, f):
-		c.refuseQueued(f)
+		c.rejectQueued(f)
 	}
 }
 
@@ -105,8 +105,8 @@ func (f *forward) send(c *peerSender) {
 }
 
 func (f *forward) abandon(c *peerSender) {
-	c.leaders.doubt(f.partition, c.peer.node)
-	c.safely(func() { f.request.refuse(c.unlinked(f)) })
+	c.leaders.forgetLeader(f.partition, c.peer.node)
+	c.safely(func() { f.request.reject(c.unlinked(f)) })
 }
 
 // assignNumber gives a request the next number, and returns it.
@@ -119,10 +119,10 @@ func (c *peerSender) assignNumber(f *forward) uint64 {
 // await starts the wait for the response to a request that was sent.
 func (c *peerSender) await(f *forward) {
 	f.ticks += c.ticks
-	if len(c.asked) == 0 || f.ticks < c.nextExpiry {
+	if len(c.pending) == 0 || f.ticks < c.nextExpiry {
 		c.nextExpiry = f.ticks
 	}
-	c.asked[f.number] = f
+	c.pending[f.number] = f
 	if f.queueWait {
 		c.queueWaits++
 	}
@@ -130,7 +130,7 @@ func (c *peerSender) await(f *forward) {
 
 // forget undoes await.
 func (c *peerSender) forget(f *forward) {
-	delete(c.asked, f.number)
+	delete(c.pending, f.number)
 	if f.queueWait {
 		c.queueWaits--
 	}
@@ -140,70 +140,74 @@ func (c *peerSender) unlinked(f *forward) error {
 	return fmt.Errorf("%v: broker %v is unreachable: %w", f.partition, c.peer.node, partitions.ErrNotReady)
 }
 
-// forwardCancel is the end of a forward's wait.
+// forwardCancel ends a forwarded request's wait.
 type forwardCancel struct{ of *forward }
 
 func (w forwardCancel) weight() int64 { return 0 }
 
-// deliver has the broker that was asked end it. One that was not asked yet is ended once more when it is: see routedRequest.askAt.
+// deliver sends the cancellation if the request is in flight. One that was not queued yet is
+// canceled again afterwards: see routedRequest.submitCancelable.
 func (w forwardCancel) deliver(c *peerSender) {
-	if f := w.of; c.asked[f.number] == f {
+	if f := w.of; c.pending[f.number] == f {
 		c.sendFrame(cancelFrame(f.number))
 	}
 }
 
-// incomingAnswer is an answer of the other broker's.
-type incomingAnswer struct {
+// incomingResponse is a response from the other broker.
+type incomingResponse struct {
 	request peerRequest
 	body    frameReader
 	bytes   int64
 }
 
-func (a *incomingAnswer) weight() int64 { return a.bytes }
+func (a *incomingResponse) weight() int64 { return a.bytes }
 
-// deliver completes the request that was asked. An answer that comes twice, too late or to an earlier life meets none.
-func (a *incomingAnswer) deliver(c *peerSender) {
-	f := c.asked[a.request.number]
-	if f == nil || a.request.incarnation != c.incarnation || a.request.what != f.request.what() {
+// deliver completes the matching request. It ignores a response that is duplicated, late, or for an
+// earlier incarnation.
+func (a *incomingResponse) deliver(c *peerSender) {
+	f := c.pending[a.request.number]
+	if f == nil || a.request.incarnation != c.incarnation || a.request.kindNumber != f.request.kindNumber() {
 		return
 	}
 	c.forget(f)
 	c.safely(func() {
-		if err := f.request.readAnswer(&a.body, answerContext{leaders: c.leaders, partition: f.partition, from: c.peer.node}); err != nil {
-			f.request.refuse(f.lost(err))
+		if err := f.request.readResponse(&a.body, responseContext{leaders: c.leaders, partition: f.partition, from: c.peer.node}); err != nil {
+			f.request.reject(f.lost(err))
 		}
 	})
 }
 
-// lost is what a request is told that was sent, and whose answer will never be known.
+// lost returns the error for a request that was sent and will never get a response.
 func (f *forward) lost(why error) error {
 	return lostError(f.request, fmt.Errorf("%v: %w: %v", f.partition, partitions.ErrNotReady, why))
 }
 
-// linkEnded tells that the link has ended: answers that are under way are lost.
+// linkEnded signals that the link has ended, so responses in transit are lost.
 type linkEnded struct{}
 
 func (*linkEnded) weight() int64 { return 0 }
 
 func (*linkEnded) deliver(c *peerSender) {
 	c.dropChunked(everyFrame)
-	c.refuseAsked(func(*forward) bool { return true }, fmt.Errorf("the peer connection to broker %v was closed",
+	c.rejectPending(func(*forward) bool { return true }, fmt.Errorf("the peer connection to broker %v was closed",
 		c.peer.node))
 }
 
-// supersededTicks is how long the answer of a broker that leads no more is waited for: it is on its way, or never comes.
+// supersededTicks is how long to wait for the response of a former leader. It is either in transit
+// or will never come.
 const supersededTicks = 4 // 200 ms
 
-// hurrySuperseded gives the requests little time whose partition another broker leads by now. The one that was asked may be dead
-// without its link showing it, and while they wait nothing goes to the new leader: see route.
+// hurrySuperseded shortens the timeout of requests whose partition has a new leader. The old one
+// may have failed without its link ending, and while they wait no produce goes to the new one: see
+// produceOrder.
 func (c *peerSender) hurrySuperseded() {
-	news := c.leaders.news.Load()
-	if news == c.leaderNews {
+	changes := c.leaders.changes.Load()
+	if changes == c.leaderChanges {
 		return
 	}
-	c.leaderNews = news
+	c.leaderChanges = changes
 	c.dropSuperseded()
-	for _, f := range c.asked { // any order
+	for _, f := range c.pending { // any order
 		if node, _ := c.leaders.leader(f.partition); node != 0 && node != c.peer.node {
 			f.ticks = min(f.ticks, c.ticks+supersededTicks)
 			c.nextExpiry = min(c.nextExpiry, f.ticks)
@@ -214,56 +218,58 @@ func (c *peerSender) hurrySuperseded() {
 // extendReads restarts the timeout of reads while a large response arrives: theirs may be that one
 // or queued behind it. On a slow link a large batch could otherwise never be fetched.
 func (c *peerSender) extendReads() {
-	if !c.chunks.answering.Swap(false) {
+	if !c.chunks.responding.Swap(false) {
 		return
 	}
 	until := c.ticks + uint64(c.limits.ReadWait/tickTime)
-	for _, f := range c.asked { // any order
-		if requestKinds[f.request.what()].largeResponse {
+	for _, f := range c.pending { // any order
+		if requestKinds[f.request.kindNumber()].largeResponse {
 			f.ticks = max(f.ticks, until)
 		}
 	}
 }
 
-// expire ends what has waited for too long, counted in ticks.
+// expire rejects the requests that have timed out. Time is counted in ticks.
 func (c *peerSender) expire() {
-	if len(c.asked) == 0 || c.ticks < c.nextExpiry {
+	if len(c.pending) == 0 || c.ticks < c.nextExpiry {
 		return
 	}
-	c.refuseAsked(func(f *forward) bool { return f.ticks <= c.ticks }, fmt.Errorf("broker %v did not respond in time",
+	c.rejectPending(func(f *forward) bool { return f.ticks <= c.ticks }, fmt.Errorf("broker %v did not respond in time",
 		c.peer.node))
 	first := true
-	for _, f := range c.asked { // any order: a minimum
+	for _, f := range c.pending { // any order: a minimum
 		if first || f.ticks < c.nextExpiry {
 			c.nextExpiry, first = f.ticks, false
 		}
 	}
 }
 
-// refuseAsked completes those requests that were asked, in their order.
-func (c *peerSender) refuseAsked(which func(*forward) bool, why error) {
-	for _, number := range slices.Sorted(maps.Keys(c.asked)) {
-		f := c.asked[number]
+// rejectPending rejects the requests in flight that match which, in the order in which they were
+// sent.
+func (c *peerSender) rejectPending(which func(*forward) bool, why error) {
+	for _, number := range slices.Sorted(maps.Keys(c.pending)) {
+		f := c.pending[number]
 		if !which(f) {
 			continue
 		}
 		c.forget(f)
-		c.leaders.doubt(f.partition, c.peer.node)
-		c.safely(func() { f.request.refuse(f.lost(why)) })
+		c.leaders.forgetLeader(f.partition, c.peer.node)
+		c.safely(func() { f.request.reject(f.lost(why)) })
 	}
 }
 
-// refuseAll completes all requests when the broker stops. Answers to other brokers still leave.
-func (c *peerSender) refuseAll() {
-	for _, what := range append(slices.Clone(c.taken[c.at:]), c.queue.close(errStopped)...) {
-		if f, ok := what.(*forward); ok {
-			c.safely(func() { f.request.refuse(errStopped) })
+// rejectAll completes all requests when the broker stops. Responses to the other broker are still
+// sent.
+func (c *peerSender) rejectAll() {
+	for _, item := range append(slices.Clone(c.taken[c.at:]), c.queue.close(errStopped)...) {
+		if f, ok := item.(*forward); ok {
+			c.safely(func() { f.request.reject(errStopped) })
 			continue
 		}
-		what.deliver(c)
+		item.deliver(c)
 	}
 	c.taken, c.at = nil, 0
 	c.sendMerged()
 	c.dropChunked(everyFrame)
-	c.refuseAsked(func(*forward) bool { return true }, errStopped)
+	c.rejectPending(func(*forward) bool { return true }, errStopped)
 }

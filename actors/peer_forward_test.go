@@ -20,11 +20,11 @@ func kindOf(frame []byte) (kind, what byte) {
 	}
 	switch kind {
 	case frameRequest:
-		q, _ := r.question()
-		return kind, q.what
-	case frameAnswer:
-		q, _ := r.answered()
-		return kind, q.what
+		q, _ := r.requestHead()
+		return kind, q.kindNumber
+	case frameResponse:
+		q, _ := r.responseHead()
+		return kind, q.kindNumber
 	}
 	return kind, 0
 }
@@ -48,8 +48,8 @@ func remote(t *testing.T, limits Limits) (*testCluster, *testBroker, *testBroker
 	return c, c.brokers[0], c.brokers[1], p
 }
 
-func (b *testBroker) park(p id.Partition, at id.Offset, wait time.Duration) (*answers[partitions.FetchAnswer], func()) {
-	a := &answers[partitions.FetchAnswer]{}
+func (b *testBroker) park(p id.Partition, at id.Offset, wait time.Duration) (*responses[partitions.FetchAnswer], func()) {
+	a := &responses[partitions.FetchAnswer]{}
 	q := partitions.Fetch{Offset: at, MaxBytes: 1000, Until: b.cluster.in(wait)}
 	stop := b.node.Router().Fetch(p, q, a.take)
 	b.cluster.run()
@@ -90,7 +90,7 @@ func TestForwardedFetchWaits(t *testing.T) {
 // A wait that is given up before the request has left ends, too.
 func TestForwardGivenUpEarly(t *testing.T) {
 	c, near, _, p := remote(t, Limits{})
-	a := &answers[partitions.FetchAnswer]{}
+	a := &responses[partitions.FetchAnswer]{}
 	stop := near.node.Router().Fetch(p, partitions.Fetch{MaxBytes: 1, Until: c.in(time.Minute)}, a.take)
 	stop()
 	c.run()
@@ -105,9 +105,9 @@ func TestLostForwards(t *testing.T) {
 		name string
 		kind byte
 		done bool
-	}{{"request", frameRequest, false}, {"answer", frameAnswer, true}} {
+	}{{"request", frameRequest, false}, {"answer", frameResponse, true}} {
 		c, near, far, p := remote(t, Limits{})
-		c.lose = only(lost.kind, askProduce, 1)
+		c.lose = only(lost.kind, reqProduce, 1)
 		sent := near.send(p, "a")
 		c.pass(DefaultLimits.ForwardWait - 100*time.Millisecond)
 		if len(sent.all) != 0 {
@@ -120,8 +120,8 @@ func TestLostForwards(t *testing.T) {
 		if f := far.fetch(p, 0); (len(f.Batches) == 1) != lost.done {
 			t.Errorf("%s lost: the log holds %d batches", lost.name, len(f.Batches))
 		}
-		c.lose = only(lost.kind, askFetch, 1)
-		fetched := &answers[partitions.FetchAnswer]{}
+		c.lose = only(lost.kind, reqFetch, 1)
+		fetched := &responses[partitions.FetchAnswer]{}
 		near.node.Router().Fetch(p, partitions.Fetch{MaxBytes: 1}, fetched.take)
 		c.pass(DefaultLimits.ReadWait + 100*time.Millisecond)
 		if a := fetched.only(t); !errors.Is(a.Err, partitions.ErrNotReady) {
@@ -133,7 +133,7 @@ func TestLostForwards(t *testing.T) {
 // A clock that is set back makes no wait longer.
 func TestForwardsUnderAWrongClock(t *testing.T) {
 	c, near, _, p := remote(t, Limits{})
-	c.lose = only(frameAnswer, askProduce, 1)
+	c.lose = only(frameResponse, reqProduce, 1)
 	sent := near.send(p, "a")
 	c.run()
 	near.skew = -3_600_000
@@ -148,7 +148,7 @@ func TestForwardsUnderAWrongClock(t *testing.T) {
 
 func TestLinkEnds(t *testing.T) {
 	c, near, far, p := remote(t, Limits{})
-	c.lose = only(frameAnswer, askProduce, 1)
+	c.lose = only(frameResponse, reqProduce, 1)
 	sent := near.send(p, "a")
 	parked, _ := near.park(p, 1, time.Minute)
 	c.split(near, far, true)
@@ -174,14 +174,14 @@ func TestLinkEnds(t *testing.T) {
 // A frame that comes twice, or from an earlier life, does nothing.
 func TestForwardsHappenOnce(t *testing.T) {
 	c, near, far, p := remote(t, Limits{})
-	var request, answer []byte
+	var request, response []byte
 	c.lose = func(_, _ id.Node, frame []byte) bool {
 		switch kind, what := kindOf(frame); {
-		case what != askProduce:
+		case what != reqProduce:
 		case kind == frameRequest:
 			request = slices.Clone(frame)
-		case kind == frameAnswer:
-			answer = slices.Clone(frame)
+		case kind == frameResponse:
+			response = slices.Clone(frame)
 		}
 		return false
 	}
@@ -191,10 +191,10 @@ func TestForwardsHappenOnce(t *testing.T) {
 		t.Fatal(a.Err)
 	}
 	far.node.Receive(near.id, slices.Clone(request))
-	near.node.Receive(far.id, slices.Clone(answer))
+	near.node.Receive(far.id, slices.Clone(response))
 	c.run()
 	first.only(t)
-	old := slices.Clone(answer)
+	old := slices.Clone(response)
 	near.kill()
 	near.start()
 	c.until("started", func() bool { node, _ := leaderOf(near, p); return len(near.ready) == 1 && node == far.id })
@@ -215,9 +215,9 @@ func TestForwardBudgets(t *testing.T) {
 	c, near, _, p := remote(t, Limits{Forwards: 3, PeerBytes: 4 << 10})
 	c.lose = func(_, _ id.Node, frame []byte) bool {
 		k, w := kindOf(frame)
-		return k == frameAnswer && w == askProduce
+		return k == frameResponse && w == reqProduce
 	}
-	var all []*answers[partitions.ProduceAnswer]
+	var all []*responses[partitions.ProduceAnswer]
 	for range 4 {
 		all = append(all, near.send(p, "a"))
 		c.run()
@@ -252,13 +252,13 @@ func TestForwardBudgets(t *testing.T) {
 func TestOversize(t *testing.T) {
 	c, near, far, p := remote(t, Limits{})
 	q := partitions.Produce{Batch: make([]byte, MaxFrameBytes), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
-	refused := &answers[partitions.ProduceAnswer]{}
-	near.node.Router().Produce(p, q, refused.take)
-	if a := refused.only(t); !errors.Is(a.Err, partitions.ErrBatchTooLarge) {
+	rejected := &responses[partitions.ProduceAnswer]{}
+	near.node.Router().Produce(p, q, rejected.take)
+	if a := rejected.only(t); !errors.Is(a.Err, partitions.ErrBatchTooLarge) {
 		t.Errorf("too large: %v", a.Err)
 	}
 	q.Batch = q.Batch[:1<<20] // it reaches the leader, which looks at it
-	seen := &answers[partitions.ProduceAnswer]{}
+	seen := &responses[partitions.ProduceAnswer]{}
 	near.node.Router().Produce(p, q, seen.take)
 	c.run()
 	if a := seen.only(t); !errors.Is(a.Err, partitions.ErrInvalidBatch) {
@@ -288,9 +288,9 @@ func TestForwardedRefusals(t *testing.T) {
 	if f := near.fetch(p, 7); !errors.As(f.Err, &bounds) || bounds.Asked != 7 || bounds.LogEnd != 3 {
 		t.Errorf("beyond the end: %v", f.Err)
 	}
-	listed := &answers[partitions.OffsetAnswer]{}
+	listed := &responses[partitions.OffsetAnswer]{}
 	near.node.Router().ListOffsets(p, partitions.ListOffsets{At: partitions.OffsetLatest}, listed.take)
-	deleted := &answers[partitions.DeleteAnswer]{}
+	deleted := &responses[partitions.DeleteAnswer]{}
 	near.node.Router().DeleteRecords(p, partitions.DeleteRecords{Before: 2}, deleted.take)
 	c.run()
 	if a := listed.only(t); a.Err != nil || a.Offset != 3 {
@@ -299,7 +299,7 @@ func TestForwardedRefusals(t *testing.T) {
 	if a := deleted.only(t); a.Err != nil || a.LogStart != 2 || a.HighWatermark != 3 {
 		t.Errorf("deleted: %+v", a)
 	}
-	near2, far2 := &answers[partitions.Status]{}, &answers[partitions.Status]{}
+	near2, far2 := &responses[partitions.Status]{}, &responses[partitions.Status]{}
 	near.node.Router().Describe(p, near2.take)
 	far.node.Router().Describe(p, far2.take)
 	c.run()
@@ -316,8 +316,8 @@ func TestForwardedRefusals(t *testing.T) {
 func TestStaleLeader(t *testing.T) {
 	c, near, far, p := remote(t, Limits{})
 	far.produce(p, "x")
-	c.hold = only(frameAnswer, askFetch, 1)
-	fetched := &answers[partitions.FetchAnswer]{}
+	c.hold = only(frameResponse, reqFetch, 1)
+	fetched := &responses[partitions.FetchAnswer]{}
 	near.node.Router().Fetch(p, partitions.Fetch{MaxBytes: 1}, fetched.take)
 	c.run()
 	_, term := leaderOf(near, p)
@@ -334,14 +334,14 @@ func TestStaleLeaderHere(t *testing.T) {
 	far.produce(p, "x")
 	ended, _ := far.park(p, 1, 200*time.Millisecond)
 	givenUp, giveUp := far.park(p, 1, time.Minute)
-	listed := &answers[partitions.OffsetAnswer]{}
+	listed := &responses[partitions.OffsetAnswer]{}
 	c.run()
 	far.node.Router().ListOffsets(p, partitions.ListOffsets{At: partitions.OffsetEarliest}, listed.take)
 	_, term := leaderOf(far, p)
 	far.node.shared.leaders.learn(p, term+1, 0)
 	giveUp()
 	beyond := far.fetch(p, 99) // its successor may have it
-	expecting, deleted := &answers[partitions.ProduceAnswer]{}, &answers[partitions.DeleteAnswer]{}
+	expecting, deleted := &responses[partitions.ProduceAnswer]{}, &responses[partitions.DeleteAnswer]{}
 	far.node.Router().Produce(p, partitions.Produce{Batch: testBatch(c.now, "y"), Acks: partitions.AcksQuorum, ExpectEnd: 99}, expecting.take)
 	far.node.Router().DeleteRecords(p, partitions.DeleteRecords{Before: 99}, deleted.take)
 	c.pass(time.Second)

@@ -28,26 +28,26 @@ func (b *testBroker) seen(n id.Node) partitions.NodeView {
 // Every broker knows what is wrong with every other, how old that is, and says so when it gets too old.
 func TestBrokersTellEachOtherWhatIsWrong(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
-	asked, other := c.brokers[0], c.brokers[2]
-	c.until("the first word", func() bool { return asked.seen(3).AgeMillis >= 0 })
+	queried, other := c.brokers[0], c.brokers[2]
+	c.until("the first word", func() bool { return queried.seen(3).AgeMillis >= 0 })
 	c.pass(20 * time.Second)
-	if v := asked.seen(3); v.AgeMillis > 3000 || len(v.Problems) > 0 || v.Peer != "broker-3:2" {
+	if v := queried.seen(3); v.AgeMillis > 3000 || len(v.Problems) > 0 || v.Peer != "broker-3:2" {
 		t.Errorf("while all is well: %+v", v)
 	}
 	full := "the disk is full"
 	other.node.routing.problem.Store(&full)
-	c.until("what is wrong", func() bool { return len(asked.seen(3).Problems) > 0 })
-	if v := asked.seen(3); v.AgeMillis > 100 || v.Problems[0] != "catalog: "+full {
+	c.until("what is wrong", func() bool { return len(queried.seen(3).Problems) > 0 })
+	if v := queried.seen(3); v.AgeMillis > 100 || v.Problems[0] != "catalog: "+full {
 		t.Errorf("just told: %+v", v)
 	}
 	other.node.routing.problem.Store(nil)
-	c.until("that it is over", func() bool { return len(asked.seen(3).Problems) == 0 })
-	c.split(asked, other, true)
+	c.until("that it is over", func() bool { return len(queried.seen(3).Problems) == 0 })
+	c.split(queried, other, true)
 	c.pass(14 * time.Second)
-	if v := asked.seen(3); v.Alive || v.AgeMillis < 10_000 || len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "no response for 14 s") {
+	if v := queried.seen(3); v.Alive || v.AgeMillis < 10_000 || len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "no response for 14 s") {
 		t.Errorf("cut off for a while: %+v", v)
 	}
-	if v := asked.seen(1); v.AgeMillis != 0 {
+	if v := queried.seen(1); v.AgeMillis != 0 {
 		t.Errorf("itself: %+v", v)
 	}
 }
@@ -78,14 +78,14 @@ func TestTheDeadAreKnownSoon(t *testing.T) {
 				}
 			}
 			c.pass(3 * time.Second)
-			for _, asked := range []*testBroker{left, c.brokers[3]} {
+			for _, queried := range []*testBroker{left, c.brokers[3]} {
 				for _, b := range lost {
-					if v := asked.seen(b.id); v.Alive || len(v.Problems) != 1 {
-						t.Errorf("broker %d sees %+v", asked.id, v)
+					if v := queried.seen(b.id); v.Alive || len(v.Problems) != 1 {
+						t.Errorf("broker %d sees %+v", queried.id, v)
 					}
 				}
-				if leader, _ := asked.node.Router().Leader(p); leader != 0 {
-					t.Errorf("broker %d believes that broker %d leads", asked.id, leader)
+				if leader, _ := queried.node.Router().Leader(p); leader != 0 {
+					t.Errorf("broker %d believes that broker %d leads", queried.id, leader)
 				}
 			}
 			if all := left.node.Problems(); len(all) == 0 || !strings.HasPrefix(all[0], "2 of 4 brokers are down: ") {
@@ -102,10 +102,10 @@ func TestTheSlowAreNotDead(t *testing.T) {
 	all := func(when string) {
 		for range 20 {
 			c.pass(50 * time.Millisecond)
-			for _, asked := range c.brokers {
+			for _, queried := range c.brokers {
 				for _, other := range c.brokers {
-					if v := asked.seen(other.id); !v.Alive {
-						t.Fatalf("%s: broker %d sees %+v", when, asked.id, v)
+					if v := queried.seen(other.id); !v.Alive {
+						t.Fatalf("%s: broker %d sees %+v", when, queried.id, v)
 					}
 				}
 			}
@@ -174,10 +174,10 @@ func TestHealthIsBounded(t *testing.T) {
 	}
 	_, r, _ := openFrame(healthFrame(all))
 	got, err := r.health()
-	if err != nil || len(got) != mostProblems || !strings.HasPrefix(got[mostProblems-1], "and 37 more problems") || len(got[0]) != problemBytes {
+	if err != nil || len(got) != maxProblems || !strings.HasPrefix(got[maxProblems-1], "and 37 more problems") || len(got[0]) != problemBytes {
 		t.Errorf("%d problems, the last %q: %v", len(got), got[len(got)-1], err)
 	}
-	few := slices.Clone(all[:mostProblems])
+	few := slices.Clone(all[:maxProblems])
 	for i := range few {
 		few[i] = few[i][:20]
 	}
@@ -189,11 +189,11 @@ func TestHealthIsBounded(t *testing.T) {
 
 func TestEndedLinkIsReportedAtOnce(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
-	asked, other := c.brokers[0], c.brokers[2]
-	c.until("the first health report", func() bool { return asked.seen(3).AgeMillis >= 0 })
+	queried, other := c.brokers[0], c.brokers[2]
+	c.until("the first health report", func() bool { return queried.seen(3).AgeMillis >= 0 })
 	for _, apart := range []bool{true, false} {
-		c.split(asked, other, apart)
-		if v := asked.seen(3); !v.Alive || v.Disconnected != apart || asked.seen(2).Disconnected {
+		c.split(queried, other, apart)
+		if v := queried.seen(3); !v.Alive || v.Disconnected != apart || queried.seen(2).Disconnected {
 			t.Errorf("link ended=%t: got %+v", apart, v)
 		}
 	}

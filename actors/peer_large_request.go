@@ -42,24 +42,24 @@ func (r *frameReader) largeRequest() (frameReader, error) {
 	return frameReader{rest: r.rest[:end]}, nil
 }
 
-// sendLargeRequest queues a request to be sent in chunks, or refuses it.
+// sendLargeRequest queues a request to be sent in chunks, or rejects it.
 func (c *peerSender) sendLargeRequest(f *forward) {
 	frame := largeRequestFrame(f.frame)
 	f.frame = nil
 	if !c.sendChunked(&chunkedFrame{size: len(frame), frame: frame, request: f, stream: f.stream()}) {
-		c.refuseQueued(f)
+		c.rejectQueued(f)
 	}
 }
 
-// refuseQueued refuses a request for which the queue of chunked frames has no room.
-func (c *peerSender) refuseQueued(f *forward) {
+// rejectQueued rejects a request for which the queue of chunked frames is full.
+func (c *peerSender) rejectQueued(f *forward) {
 	c.safely(func() {
-		f.request.refuse(fmt.Errorf("%v: %d bytes are queued for broker %v: %w",
+		f.request.reject(fmt.Errorf("%v: %d bytes are queued for broker %v: %w",
 			f.partition, c.chunked.bytes, c.peer.node, partitions.ErrThrottled))
 	})
 }
 
-// dropSuperseded refuses the unsent large requests whose partition another broker leads by now.
+// dropSuperseded rejects the unsent large requests whose partition another broker leads by now.
 func (c *peerSender) dropSuperseded() {
 	c.dropChunked(func(l *chunkedFrame) bool {
 		if l.request == nil {

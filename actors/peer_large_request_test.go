@@ -51,7 +51,7 @@ func TestLargeRequestLimit(t *testing.T) {
 		c.until("at the level", func() bool { return near.level() == tc.level })
 		p := at(c.create(near, "orders", 1, c.brokers[1]), 0)
 		c.leader(p)
-		got := &answers[partitions.ProduceAnswer]{}
+		got := &responses[partitions.ProduceAnswer]{}
 		q := partitions.Produce{Batch: make([]byte, tc.size), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
 		near.node.Router().Produce(p, q, got.take)
 		c.until("answered", func() bool { return len(got.all) > 0 })

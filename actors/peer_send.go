@@ -10,11 +10,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// peerSender is the actor between this broker and one other. Everything that partitions and the router send there passes through it, and so do the
-// answers. All that one turn finds in the queue travels together. Heartbeats that are not urgent travel with the next tick, or with an earlier frame.
+// peerSender is the actor between this broker and one other. Everything that partitions and the
+// router send there passes through it, and so do the responses. The messages that one turn finds in
+// the queue share a frame. Heartbeats that are not urgent wait for the next tick, or for an earlier
+// frame.
 //
-// Invariants: asked holds the requests that were sent and are neither answered nor given up. Requests leave in the order of their numbers. making
-// holds the messages of senders, each small enough for a frame.
+// Invariants:
+//   - pending holds the requests that were sent and have not completed or expired.
+//   - Requests are sent in the order of their numbers.
+//   - merged holds the messages of sources, and each of them fits in a frame.
 type peerSender struct {
 	*shared
 	*peer
@@ -23,42 +27,42 @@ type peerSender struct {
 
 	merged  messageFrame
 	sources []messageSource
-	urgent  bool // that frame must not wait for the next tick
+	urgent  bool // merged must not wait for the next tick
 
-	number     uint64 // of the last request
-	asked      map[uint64]*forward
-	queueWaits int    // how many in asked have queueWait set
-	ticks      uint64 // counted while something waits
-	nextExpiry uint64 // the tick before which no request in asked expires
-	leaderNews uint64 // leaders.news when asked was last compared with the known leaders
+	number        uint64 // of the last request
+	pending       map[uint64]*forward
+	queueWaits    int    // how many in pending have queueWait set
+	ticks         uint64 // counted while something waits
+	nextExpiry    uint64 // no request in pending expires before this tick
+	leaderChanges uint64 // leaders.changes when pending was last compared with the known leaders
 
 	chunked     chunkedFrames
-	lateReplies []lateReply // in the order in which they were made
+	lateReplies []lateReply // oldest first
 }
 
-// messageSource is the partition to tell if a message was certainly not sent.
+// messageSource is the partition to notify if a message was definitely not sent.
 type messageSource struct {
 	address *address
 	to      id.Replica
 }
 
 func newPeerSender(p *peer) *peerSender {
-	return &peerSender{shared: p.shared, peer: p, asked: map[uint64]*forward{}}
+	return &peerSender{shared: p.shared, peer: p, pending: map[uint64]*forward{}}
 }
 
-// flush says that a tick has passed while something waited.
+// flush is the tick of a sender that has pending work.
 type flush struct{ unlogged }
 
 // Receive handles one message.
 func (c *peerSender) Receive(ctx actor.Context) {
-	defer c.rescue("sender to "+c.peer.node.String(), c.skip)
+	defer c.recoverPanic("sender to "+c.peer.node.String(), c.skip)
 	switch ctx.Message().(type) {
 	case *actor.Started, wake:
 		c.serve()
 	case flush:
 		c.tick()
 	case *actor.Stopped:
-		c.refuseAll()
+		c.rejectAll()
 	}
 }
 
@@ -68,9 +72,9 @@ func (c *peerSender) serve() {
 		c.taken, c.at = c.queue.pop(c.taken[:0], c.limits.RequestsATurn), 0
 	}
 	for c.at < len(c.taken) {
-		what := c.taken[c.at]
-		what.deliver(c)
-		c.held.Add(-queueCharge(what))
+		item := c.taken[c.at]
+		item.deliver(c)
+		c.held.Add(-queueCharge(item))
 		c.at++
 	}
 	clear(c.taken)
@@ -81,23 +85,24 @@ func (c *peerSender) serve() {
 	c.noteBusy()
 }
 
-// skip continues behind the message that made the sender panic. A request in it may have been sent.
+// skip continues after the item that made the sender panic. If that is a request, it may have been
+// sent.
 func (c *peerSender) skip(err error) {
 	if c.at == len(c.taken) {
 		return
 	}
-	what := c.taken[c.at]
-	c.held.Add(-queueCharge(what))
+	item := c.taken[c.at]
+	c.held.Add(-queueCharge(item))
 	c.at++
-	if f, ok := what.(*forward); ok && c.asked[f.number] != f {
-		c.safely(func() { f.request.refuse(f.lost(err)) })
+	if f, ok := item.(*forward); ok && c.pending[f.number] != f {
+		c.safely(func() { f.request.reject(f.lost(err)) })
 	}
 	c.send(c.pid, wake{})
 }
 
-// noteBusy makes the ticker call while anything waits.
+// noteBusy publishes whether the sender needs ticks.
 func (c *peerSender) noteBusy() {
-	busy := c.merged.size > 0 || len(c.asked) > 0 || c.chunked.waits() || len(c.lateReplies) > 0
+	busy := c.merged.size > 0 || len(c.pending) > 0 || c.chunked.waits() || len(c.lateReplies) > 0
 	if c.busy.Load() != busy {
 		c.busy.Store(busy)
 	}
@@ -115,7 +120,7 @@ func (c *peerSender) tick() {
 	c.noteBusy()
 }
 
-// sendFrame gives a frame to the link. It returns false if the frame was certainly not sent.
+// sendFrame passes a frame to the link. It returns false if the frame was definitely not sent.
 func (c *peerSender) sendFrame(frame []byte) bool {
 	n := len(frame)
 	if c.seams.Peers == nil || !c.seams.Peers.Send(c.peer.node, frame) {
@@ -208,7 +213,7 @@ func (c *peerSender) sendMerged() {
 	c.sources = c.sources[:0]
 }
 
-// unreachable tells each partition, once for each replica, that a message was not sent.
+// unreachable notifies each partition, once per replica, that a message was not sent.
 func (c *peerSender) unreachable(all []messageSource) {
 	for i, s := range all {
 		if i == 0 || all[i-1] != s {
@@ -222,7 +227,7 @@ type encodedFrame []byte
 
 func (s encodedFrame) weight() int64 { return int64(len(s)) }
 
-// deliver sends the frame. If it is lost, the waiting side asks again or gives up at its deadline.
+// deliver sends the frame. If it is lost, the receiver retries or times out.
 func (s encodedFrame) deliver(c *peerSender) {
 	switch {
 	case len(s) <= MaxFrameBytes:
@@ -232,15 +237,16 @@ func (s encodedFrame) deliver(c *peerSender) {
 	}
 }
 
-// reply is an answer to a request of the other broker.
+// reply is a response to a request from the other broker.
 type reply struct{ encodedFrame }
 
-// deliver sends the answer, or tries for a while: a new broker may ask before this one knows how to reach it.
+// deliver sends the response, and retries for a while, because a new broker may send a request
+// before this one knows its address.
 func (r reply) deliver(c *peerSender) {
 	switch {
 	case len(r.encodedFrame) > MaxFrameBytes:
 		c.sendLargeReply(r.encodedFrame)
-	case !c.sendFrame(r.encodedFrame) && len(c.lateReplies) < mostLateReplies:
+	case !c.sendFrame(r.encodedFrame) && len(c.lateReplies) < maxLateReplies:
 		c.lateReplies = append(c.lateReplies, lateReply{r.encodedFrame, lateReplyTicks})
 	}
 }
@@ -270,19 +276,20 @@ func (c *peerSender) notDelivered(undelivered func(why error)) {
 	})
 }
 
-// lateReply is an answer that could not be sent yet.
+// lateReply is a response that could not be sent yet.
 type lateReply struct {
 	frame []byte
-	ticks int // that are left for trying
+	ticks int // left for retries
 }
 
-// Bounds for late answers: how many wait, and for how many ticks. After that the other broker has asked again.
+// Limits on late responses: how many are kept, and for how many ticks. By then the other broker has
+// retried.
 const (
-	mostLateReplies = 64
-	lateReplyTicks  = 40 // 2 s
+	maxLateReplies = 64
+	lateReplyTicks = 40 // 2 s
 )
 
-// sendLateReplies tries late answers again.
+// sendLateReplies retries the late responses.
 func (c *peerSender) sendLateReplies() {
 	waiting := c.lateReplies
 	c.lateReplies = nil

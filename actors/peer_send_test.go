@@ -42,8 +42,8 @@ func (b *testBroker) strays(p id.Partition) int64 {
 
 // status asks a replica of this broker, wherever the partition is led.
 func (a *address) status(c *testCluster) partitions.Status {
-	got := &answers[partitions.Status]{}
-	a.ask(&describeRequest{request: a.next(), partition: a.partition, replica: a.replica, done: got.take})
+	got := &responses[partitions.Status]{}
+	a.submit(&describeRequest{request: a.next(), partition: a.partition, replica: a.replica, done: got.take})
 	c.run()
 	return got.only(c.t)
 }
@@ -152,8 +152,8 @@ func TestHeartbeatsTravelTogether(t *testing.T) {
 		return false
 	}
 	c.pass(3 * time.Second)
-	if most := 6 * 60; messages > most || heartbeats < 30*2*2*15 {
-		t.Errorf("%d heartbeats and answers in %d frames; at most %d are right", heartbeats, messages, most)
+	if limit := 6 * 60; messages > limit || heartbeats < 30*2*2*15 {
+		t.Errorf("%d heartbeats and answers in %d frames; at most %d are right", heartbeats, messages, limit)
 	}
 }
 
@@ -243,7 +243,7 @@ func TestAnswerWaitsForAWayBack(t *testing.T) {
 	c.leader(p)
 	back := [2]id.Node{c.brokers[0].id, c.brokers[1].id}
 	c.cut[back] = true
-	got := &answers[partitions.OffsetAnswer]{}
+	got := &responses[partitions.OffsetAnswer]{}
 	c.brokers[1].node.Router().ListOffsets(p, partitions.ListOffsets{At: partitions.OffsetLatest}, got.take)
 	c.pass(time.Second)
 	if len(got.all) > 0 {

@@ -11,18 +11,18 @@ import (
 	"troupe/partitions/id"
 )
 
-// incomingRequests are the requests that one other broker has sent here.
+// incomingRequests tracks the requests from one other broker.
 //
-// Invariant: a number is accepted only if it is above all earlier ones of the same start of that broker. So a frame that arrives twice, or long after
-// its link has ended, does nothing.
+// Invariant: a request is accepted only if its number is above all earlier ones of the same
+// incarnation. So a frame that arrives twice, or long after its link has ended, has no effect.
 type incomingRequests struct {
 	mu          sync.Mutex
 	incarnation uint64
-	last        uint64            // the highest number of that start
+	last        uint64            // the highest number of that incarnation
 	parked      map[uint64]func() // functions that end the wait of a request, by its number
 }
 
-// accept tells whether a request is new.
+// accept reports whether a request is new.
 func (q *incomingRequests) accept(one peerRequest) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -33,7 +33,7 @@ func (q *incomingRequests) accept(one peerRequest) bool {
 	return true
 }
 
-// park keeps the function that ends a request's wait until answered is called.
+// park stores the function that ends a request's wait, until unpark is called.
 func (q *incomingRequests) park(number uint64, giveUp func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -43,7 +43,7 @@ func (q *incomingRequests) park(number uint64, giveUp func()) {
 	q.parked[number] = giveUp
 }
 
-func (q *incomingRequests) answered(number uint64) {
+func (q *incomingRequests) unpark(number uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	delete(q.parked, number)
@@ -59,7 +59,7 @@ func (q *incomingRequests) endWait(number uint64) {
 	}
 }
 
-// endWaits ends all waits, because the answers can no longer arrive.
+// endWaits ends all waits, because the responses can no longer be delivered.
 func (q *incomingRequests) endWaits() {
 	q.mu.Lock()
 	var all []func()
@@ -72,27 +72,27 @@ func (q *incomingRequests) endWaits() {
 	}
 }
 
-// serve answers a request of another broker. It never forwards the request again.
+// serve handles a request from another broker. It never forwards the request again.
 func (n *Node) serve(from *peer, r frameReader) error {
-	head, err := r.question()
+	head, err := r.requestHead()
 	if err != nil || !from.incoming.accept(head) {
 		return err
 	}
 	head.level = n.shared.level()
-	kind := requestKinds[head.what]
+	kind := requestKinds[head.kindNumber]
 	if kind == nil {
-		return fmt.Errorf("unknown request kind %d: %w", head.what, partitions.ErrMalformed)
+		return fmt.Errorf("unknown request kind %d: %w", head.kindNumber, partitions.ErrMalformed)
 	}
 	in := inbound{peerRequest: head, sender: from.node, responder: from, router: n.router}
-	if kind == &foldKind {
-		return n.serveFold(in, r)
+	if kind == &stateKind {
+		return n.serveState(in, r)
 	}
 	if kind == &inspectKind {
 		return n.serveInspect(in, r)
 	}
 	a := n.router.find(head.partition)
 	if a == nil {
-		from.reply(head, head.refused(n.elsewhere(head.partition)))
+		from.reply(head, head.errorFrame(n.elsewhere(head.partition)))
 		return nil
 	}
 	in.replica = a.replica
@@ -105,10 +105,10 @@ func (n *Node) serve(from *peer, r frameReader) error {
 	}
 	number := a.next()
 	q.renumber(number)
-	if kind.parks { // before ask, because the response may come before ask returns
+	if kind.parks { // before submit, because the response may come before submit returns
 		from.incoming.park(head.number, func() { _ = a.queue.pushAlways(giveUp{of: number}) })
 	}
-	a.ask(q)
+	a.submit(q)
 	return nil
 }
 
@@ -121,32 +121,32 @@ func (n *Node) elsewhere(p id.Partition) error {
 		p, n.shared.node, partitions.ErrNotReady)
 }
 
-// serveFold responds with the catalog's whole state, as far as this broker knows it. That needs no
-// replica of the catalog.
-func (n *Node) serveFold(in inbound, r frameReader) error {
-	q, err := foldKind.decode(in, r)
+// serveState responds with a snapshot of the newest catalog state known here. That needs no replica
+// of the catalog.
+func (n *Node) serveState(in inbound, r frameReader) error {
+	q, err := stateKind.decode(in, r)
 	if err != nil {
 		return err
 	}
-	if state := n.routing.fold.Load(); state == nil || state.Cluster == 0 {
-		q.refuse(n.elsewhere(catalog.Partition()))
+	if state := n.routing.latest.Load(); state == nil || state.Cluster == 0 {
+		q.reject(n.elsewhere(catalog.Partition()))
 	} else {
-		q.(*foldRequest).answer(state.Snapshot(), nil)
+		q.(*stateRequest).respond(state.Snapshot(), nil)
 	}
 	return nil
 }
 
 // respond implements responder.
 func (p *peer) respond(head peerRequest, frame []byte) {
-	if requestKinds[head.what].parks {
-		p.incoming.answered(head.number)
+	if requestKinds[head.kindNumber].parks {
+		p.incoming.unpark(head.number)
 	}
 	p.reply(head, frame)
 }
 
 // respondOr implements responder.
 func (p *peer) respondOr(head peerRequest, frame []byte, undelivered func(why error)) {
-	p.incoming.answered(head.number)
+	p.incoming.unpark(head.number)
 	if !p.post(guardedReply{frame, undelivered}) {
 		undelivered(p.sendQueueFull())
 	}
@@ -156,16 +156,17 @@ func (p *peer) sendQueueFull() error {
 	return fmt.Errorf("the send queue of broker %v is full: %w", p.shared.node, partitions.ErrThrottled)
 }
 
-// reply sends an answer. If too much waits for the link already, it sends an error in place of a large answer.
+// reply sends a response. If the send queue is full, it replaces a large response with an error.
 func (p *peer) reply(q peerRequest, frame []byte) {
 	if len(frame) < smallReply {
-		p.pass(reply{frame})
+		p.postAlways(reply{frame})
 		return
 	}
 	if !p.post(reply{frame}) {
-		p.pass(reply{q.refused(p.sendQueueFull())})
+		p.postAlways(reply{q.errorFrame(p.sendQueueFull())})
 	}
 }
 
-// smallReply is the size up to which an answer is always sent. The asking broker bounds how many there are.
+// smallReply is the size below which a response is always queued. The requesting broker limits how
+// many there are.
 const smallReply = 4 << 10

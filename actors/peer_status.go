@@ -11,27 +11,28 @@ import (
 	"troupe/partitions/id"
 )
 
-// statusBroadcast tells the other brokers what this one leads, and its problems. It sends changes at once, and everything now and then, since frames
-// can be lost. It belongs to the ticker. Every broker does this, so there are links between all of them.
+// statusBroadcast sends this broker's leaderships and problems to the other brokers. It sends
+// changes at once, and everything periodically, since frames can be lost. It belongs to the ticker.
+// Every broker does this, so all of them are linked.
 type statusBroadcast struct {
 	*shared
 	routing      *routingTable
 	members      membership.Feed
 	findProblems func() []string // returns the present problems
-	problems     []string        // that were sent last
+	problems     []string        // as last sent
 	greeted      map[id.Node]bool
-	here         map[id.Node]bool // brokers that gossip has alive and that answer over a link
-	catalog      *actor.PID       // the catalog's actor, which must know of new brokers
+	up           map[id.Node]bool // brokers that gossip reports alive and that are reachable
+	catalog      *actor.PID       // the catalog actor, which is notified of new brokers
 	ticks        int
 }
 
-// healthEvery is the number of ticks between two looks for problems.
+// healthEvery is the number of ticks between two checks for problems.
 const healthEvery = 10
 
 func newStatusBroadcast(r *root) *statusBroadcast {
 	return &statusBroadcast{
 		shared: r.shared, routing: r.routing, members: r.members, findProblems: r.problems,
-		greeted: map[id.Node]bool{}, here: map[id.Node]bool{}, catalog: r.catalog,
+		greeted: map[id.Node]bool{}, up: map[id.Node]bool{}, catalog: r.catalog,
 	}
 }
 
@@ -66,9 +67,9 @@ func (h *statusBroadcast) tick() {
 		case p.newLink.Swap(false) || whole || !h.greeted[m.Node]:
 			h.greeted[m.Node] = true
 			h.sendHealth(p)
-			h.sendLeaders(p, h.whatIsLed(order))
+			h.sendLeaders(p, h.ledPartitions(order))
 		default:
-			if worse || h.ticks%max(1, h.limits.LeadersEvery/2) == 0 { // often enough that no broker's knowledge counts as old
+			if worse || h.ticks%max(1, h.limits.LeadersEvery/2) == 0 { // often enough that no report counts as outdated
 				h.sendHealth(p)
 			}
 			h.sendLeaders(p, changed)
@@ -76,9 +77,9 @@ func (h *statusBroadcast) tick() {
 	}
 }
 
-// whatIsLed returns the partitions that this broker leads. With term 0 it adds those whose replica here knows no leader, for brokers that still take
-// this one for it.
-func (h *statusBroadcast) whatIsLed(order []*address) []led {
+// ledPartitions returns the partitions that this broker leads. It adds, with term 0, those whose
+// local replica knows no leader, for brokers that still consider this one the leader.
+func (h *statusBroadcast) ledPartitions(order []*address) []led {
 	var all []led
 	now := h.seams.Clock.Now().Elapsed
 	for _, a := range order {
@@ -89,8 +90,8 @@ func (h *statusBroadcast) whatIsLed(order []*address) []led {
 	return all
 }
 
-// countSilence counts the ticks since each living broker was last heard, and pings the silent ones. It tells the catalog's actor of brokers that are
-// new or back.
+// countSilence counts the ticks since each live broker's last frame, and probes the silent ones. It
+// notifies the catalog actor of brokers that are new or back.
 func (h *statusBroadcast) countSilence() {
 	came := false
 	for _, m := range h.members.View().Members() {
@@ -101,19 +102,19 @@ func (h *statusBroadcast) countSilence() {
 		if m.Alive {
 			p := h.peers.to(m.Node)
 			if p.quiet.Add(1)%probeTicks == 0 {
-				p.request(nowhere, &describeRequest{partition: nowhere, done: func(partitions.Status) {}})
+				p.request(probePartition, &describeRequest{partition: probePartition, done: func(partitions.Status) {}})
 			}
-			here = h.answering(m.Node)
+			here = h.reachable(m.Node)
 		}
-		came = came || here && !h.here[m.Node]
-		h.here[m.Node] = here
+		came = came || here && !h.up[m.Node]
+		h.up[m.Node] = here
 	}
 	if came {
-		h.send(h.catalog, brokerCame{})
+		h.send(h.catalog, brokerJoined{})
 	}
 }
 
-// refreshProblems looks for problems, and returns whether they have changed.
+// refreshProblems collects the problems, and reports whether they have changed.
 func (h *statusBroadcast) refreshProblems() bool {
 	problems := h.findProblems()
 	if slices.Equal(problems, h.problems) {
@@ -137,18 +138,19 @@ func (h *statusBroadcast) sendHealth(p *peer) {
 	}
 }
 
-// sendTime sends a broker this one's wall clock now and then, if its program knows that frame.
+// sendTime periodically sends the local wall clock to a broker whose version supports that frame.
 func (h *statusBroadcast) sendTime(m membership.Member) {
 	if h.ticks%clockTicks == 0 && h.level() >= catalog.Retention && m.Level >= catalog.Retention {
 		h.peers.to(m.Node).post(encodedFrame(clockFrame(h.seams.Clock.Now().Time)))
 	}
 }
 
-// sendLeaders sends what is led, in as many frames as it takes. A lost one is made up for by the next full broadcast.
+// sendLeaders sends leaderships, in as many frames as needed. The next full broadcast makes up for
+// a lost frame.
 func (h *statusBroadcast) sendLeaders(p *peer, all []led) {
-	const most = MaxFrameBytes / leaderBytes / 2
+	const limit = MaxFrameBytes / leaderBytes / 2
 	for len(all) > 0 {
-		n := min(len(all), most)
+		n := min(len(all), limit)
 		p.post(encodedFrame(leadersFrame(all[:n])))
 		all = all[n:]
 	}

@@ -2,19 +2,19 @@ package actors
 
 import "time"
 
-// hangTime is how long a write may take before the disk counts as one that hangs. A leader on such a disk can acknowledge nothing, while replicas on
-// other brokers could.
+// hangTime is how long a write may take before the disk counts as stalled. A leader on such a disk
+// can acknowledge nothing, while replicas on other brokers could.
 const hangTime = 5 * time.Second
 
-// pendingWrites are the group commits that the disk has not ended yet. The lock of diskSpace guards them.
+// pendingWrites tracks the group commits in progress. The lock of diskSpace guards it.
 type pendingWrites struct {
 	next  int
-	began map[int]time.Duration // by the monotonic clock
-	late  int                   // looks in a row at which one was late
+	began map[int]time.Duration // monotonic start times
+	late  int                   // consecutive checks that found a late write
 	hangs bool
 }
 
-// writeBegins notes a group commit, and returns what notes its end.
+// writeBegins records the start of a group commit, and returns a function that records its end.
 func (r *diskSpace) writeBegins(now time.Duration) (ends func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -32,8 +32,9 @@ func (r *diskSpace) writeBegins(now time.Duration) (ends func()) {
 	}
 }
 
-// watchWrites looks whether a write is late, and tells whether the disk has begun to hang, or goes on. One look alone may come right after the whole
-// process stood still, so it takes two.
+// watchWrites checks for late writes, and reports whether the disk has stalled or recovered. A
+// stall needs two consecutive checks, because one may come right after the whole process was
+// paused.
 func (r *diskSpace) watchWrites(now time.Duration) (changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -49,7 +50,7 @@ func (r *diskSpace) watchWrites(now time.Duration) (changed bool) {
 	return w.hangs != before
 }
 
-// hangs tells whether the disk takes no writes.
+// hangs reports whether the disk is stalled.
 func (r *diskSpace) hangs() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -6,9 +6,13 @@ import (
 	"troupe/partitions"
 )
 
-// Plan tells what moves in the cluster, what will, and what is held back, as this broker sees it. It changes nothing: the broker that leads
-// the catalog carries out what is next, a few at a time. Errors: partitions.ErrNotReady while the catalog is not known here.
-func (r *Router) Plan(done func(partitions.MovePlan, error)) { r.askCatalog(&planRequest{done: done}) }
+// Plan reports the cluster's running, upcoming and blocked moves, as this broker sees them. It
+// changes nothing: the catalog's leader carries out the moves, a few at a time.
+//
+// Errors: partitions.ErrNotReady while the catalog is not loaded.
+func (r *Router) Plan(done func(partitions.MovePlan, error)) {
+	r.submitToCatalog(&planRequest{done: done})
+}
 
 // planRequest asks for the plan.
 type planRequest struct {
@@ -17,7 +21,7 @@ type planRequest struct {
 
 func (q *planRequest) begin(c *catalogActor) {
 	if c.state == nil {
-		q.refuse(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
+		q.reject(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
 		return
 	}
 	q.complete(c.moves.planner.Preview(c.plannerInput()), nil)
@@ -27,4 +31,4 @@ func (q *planRequest) complete(p partitions.MovePlan, err error) {
 	q.done.call(p, err)
 }
 
-func (q *planRequest) refuse(err error) { q.complete(partitions.MovePlan{}, err) }
+func (q *planRequest) reject(err error) { q.complete(partitions.MovePlan{}, err) }

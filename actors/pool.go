@@ -2,7 +2,7 @@ package actors
 
 import "sync"
 
-// RealPool runs jobs on goroutines, which it starts as jobs come.
+// RealPool runs jobs on goroutines, which it starts on demand.
 type RealPool struct {
 	mu    sync.Mutex
 	queue JobQueue
@@ -20,12 +20,13 @@ type poolJob struct {
 // idleWorkers is how many goroutines the pool of RealSeams keeps while there is no work.
 const idleWorkers = 64
 
-// NewPool makes a pool for a disk that does n fsyncs, and n cold reads, at once. Its goroutines end
-// when there are no jobs.
+// NewPool creates a pool for a disk that runs n fsyncs, and n cold reads, at once. Its goroutines
+// exit when there are no jobs.
 func NewPool(n int) *RealPool { return &RealPool{queue: NewJobQueue(n)} }
 
-// Run queues a job, and passes it to a goroutine unless as many run as may. Bounds: each partition has one job for its
-// storage and one for each of its reads, and both are bounded by the requests that a broker lets in.
+// Run queues a job, and starts it unless its lane is full. The queue needs no limit of its own:
+// each partition has one job for its storage and one per read, and the broker limits the requests
+// that it admits.
 func (p *RealPool) Run(kind Work, job func()) {
 	p.mu.Lock()
 	p.queue.Add(kind, job)

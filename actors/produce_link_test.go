@@ -25,7 +25,7 @@ func (b *testBroker) produceLinked(p id.Partition, number, after uint64, sequenc
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &answers[partitions.ProduceAnswer]{}
+	a := &responses[partitions.ProduceAnswer]{}
 	b.node.Router().Produce(p, partitions.Produce{
 		Batch: data, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation, AnySequence: anySequence,
 		Link: partitions.Link{Stream: partitions.StreamID{Number: 1}, Number: number, After: after},
@@ -46,7 +46,7 @@ func forwarding(t *testing.T, level id.Level) (near, far *testBroker, p id.Parti
 func TestLinkedBatchNeedsItsPredecessor(t *testing.T) {
 	near, far, p := forwarding(t, catalog.KafkaParity)
 	for _, step := range []struct {
-		what          string
+		kindNumber    string
 		through       *testBroker
 		number, after uint64
 		want          error
@@ -60,7 +60,7 @@ func TestLinkedBatchNeedsItsPredecessor(t *testing.T) {
 		{"behind the retry", near, 7, 6, nil},
 	} {
 		if err := step.through.produceLinked(p, step.number, step.after, -1, false); !errors.Is(err, step.want) {
-			t.Errorf("%s: got %v, want %v", step.what, err, step.want)
+			t.Errorf("%s: got %v, want %v", step.kindNumber, err, step.want)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func TestLinkedBatchNeedsItsPredecessor(t *testing.T) {
 func TestLinksAreNotForwardedToOlderBrokers(t *testing.T) {
 	near, _, p := forwarding(t, catalog.KafkaParity-1)
 	near.cluster.lose = func(_, _ id.Node, frame []byte) bool {
-		if kind, what := kindOf(frame); kind == frameRequest && what == askLinkedProduce {
+		if kind, what := kindOf(frame); kind == frameRequest && what == reqLinkedProduce {
 			t.Error("a link was forwarded")
 		}
 		return false

@@ -36,7 +36,7 @@ func (t *ticker) expireProducers(all []*address) {
 
 // publishProducers updates the time that the ticker reads.
 func (p *partition) publishProducers() {
-	if oldest := int64(p.life.replica.OldestProducerTime()); oldest != p.oldestProducer.Load() {
+	if oldest := int64(p.current.replica.OldestProducerTime()); oldest != p.oldestProducer.Load() {
 		p.oldestProducer.Store(oldest)
 	}
 }

@@ -18,12 +18,12 @@ import (
 // OpReleaseAll takes effect after those that it has passed to this method before, and ends the waits
 // of their requests.
 //
-// The answer's error is one of package queues, one of a produce, catalog.ErrLevel, or
+// The response's error is one of package queues, one of a produce, catalog.ErrLevel, or
 // catalog.ErrInvalidName for an internal topic.
 func (r *Router) Queue(p id.Partition, q queues.Request, done func(queues.Answer)) (giveUp func()) {
 	call := &queueRequest{req: q, done: done}
 	if err := r.checkQueueRequest(p, q.Op); err != nil {
-		call.refuse(err)
+		call.reject(err)
 		return func() {}
 	}
 	w := &routedRequest{router: r, partition: p}
@@ -33,7 +33,7 @@ func (r *Router) Queue(p id.Partition, q queues.Request, done func(queues.Answer
 		r.acks.after(member, func() { w.send(call) })
 	case q.Holder.Member != 0 && len(q.Acks) > 0:
 		r.acks.add(member, w)
-		w.sendAcks(q, r.Now().Elapsed+ackPatience, func(a queues.Answer) {
+		w.sendAcks(q, r.Now().Elapsed+ackTimeout, func(a queues.Answer) {
 			r.acks.remove(member, w)
 			done(a)
 		})
@@ -67,14 +67,14 @@ func (r *Router) checkQueueLevel() error {
 }
 
 var queueKind = requestKind{
-	number: askQueue, level: catalog.Queues, parks: true, largeResponse: true,
+	number: reqQueue, level: catalog.Queues, parks: true, largeResponse: true,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		req, err := r.queueRequest(in.now)
 		return &queueRequest{req: req, done: func(a queues.Answer) { in.respondExcerpt(&req, a) }}, err
 	},
-	encodeRefusal: func(head peerRequest, err error) []byte { return head.queued(queues.Answer{Err: err}) },
-	collect:       collectQueued,
-	writes:        func(q forwarded) bool { return q.(*queueRequest).writes() },
+	encodeError: func(head peerRequest, err error) []byte { return head.queued(queues.Answer{Err: err}) },
+	collect:     collectQueued,
+	writes:      func(q forwarded) bool { return q.(*queueRequest).writes() },
 }
 
 // queueRequest is a queues.Request on its way to the partition's leader.
@@ -83,7 +83,7 @@ type queueRequest struct {
 	req     queues.Request
 	request partitions.Request
 	done    completion[queues.Answer]
-	// acked is the answer of a former leader that committed the request's Acks, or nil. The request
+	// acked is the response of a former leader that committed the request's Acks, or nil. The request
 	// goes on to the next leader without them.
 	acked *queues.Answer
 	// awaitsCatalog is set while the partition holds the request until its catalog has the queue.
@@ -92,12 +92,12 @@ type queueRequest struct {
 
 func (q *queueRequest) number() partitions.Request    { return q.request }
 func (q *queueRequest) renumber(n partitions.Request) { q.request = n }
-func (q *queueRequest) what() byte                    { return askQueue }
+func (q *queueRequest) kindNumber() byte              { return reqQueue }
 func (q *queueRequest) size() int                     { return queueRequestSize(&q.req) }
 func (q *queueRequest) until() time.Duration          { return q.req.Until }
-func (q *queueRequest) refuse(err error)              { q.answer(queues.Answer{Err: err}) }
+func (q *queueRequest) reject(err error)              { q.respond(queues.Answer{Err: err}) }
 
-func (q *queueRequest) hand(r *partitions.Replica, now partitions.Moment) {
+func (q *queueRequest) passTo(r *partitions.Replica, now partitions.Moment) {
 	r.Queue(q.request, q.req, now)
 }
 
@@ -112,7 +112,7 @@ func changesQueue(req *queues.Request) bool {
 	return len(req.Acks) > 0 || req.Op != queues.OpDescribe && req.Op != queues.OpAwait
 }
 
-func (q *queueRequest) answer(a queues.Answer) {
+func (q *queueRequest) respond(a queues.Answer) {
 	if a.Acked && len(q.req.Acks) > 0 && errors.Is(a.Err, partitions.ErrNotLeader) {
 		q.acked, q.req.Acks = new(a), nil
 	}
@@ -139,17 +139,17 @@ func (w *routedRequest) dropAcquire(req *queues.Request) {
 	}
 }
 
-func (q *queueRequest) readAnswer(r *frameReader, h answerContext) error {
+func (q *queueRequest) readResponse(r *frameReader, h responseContext) error {
 	a, err := r.queued(len(q.req.Acks))
 	if err != nil {
 		return err
 	}
 	h.learn(a.Term, a.Err)
-	q.answer(q.rejectStale(h.leaders.route(h.partition), a))
+	q.respond(q.rejectStale(h.leaders.route(h.partition), a))
 	return nil
 }
 
-// rejectStale replaces a description by an earlier leader than the newest known. Any other answer
+// rejectStale replaces a description by an earlier leader than the newest known. Any other response
 // reports committed changes, and is true whichever leader sends it.
 func (q *queueRequest) rejectStale(r *route, a queues.Answer) queues.Answer {
 	if q.req.Op == queues.OpDescribe {
@@ -164,12 +164,12 @@ func collectQueued(p *partition, out partitions.Outbox) {
 	for i := range out.Queued {
 		resp := &out.Queued[i]
 		if q, ok := p.finish(resp.Request).(*queueRequest); ok {
-			q.answer(q.rejectStale(p.route, resp.Answer))
+			q.respond(q.rejectStale(p.route, resp.Answer))
 		}
 	}
 }
 
-// respondQueued sends an answer to the broker that asked. If it certainly cannot be delivered, its
+// respondQueued sends a response to the requesting broker. If it certainly cannot be delivered, its
 // records are returned, so that they neither wait for their locks to expire nor lose an attempt.
 func (in inbound) respondQueued(req *queues.Request, a queues.Answer) {
 	frame := in.queued(a)
@@ -183,14 +183,14 @@ func (in inbound) respondQueued(req *queues.Request, a queues.Answer) {
 		})
 	case len(frame) >= smallReply && changesQueue(req):
 		in.responder.respondOr(in.peerRequest, frame, func(why error) {
-			in.respond(in.refused(fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why)))
+			in.respond(in.errorFrame(fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why)))
 		})
 	default:
 		in.respond(frame)
 	}
 }
 
-// returnRequest returns the request that undoes the delivery in an answer.
+// returnRequest returns the request that undoes the delivery in a response.
 func returnRequest(req *queues.Request, a *queues.Answer) queues.Request {
 	acks := make([]queues.Ack, len(a.Acquired))
 	for i, acquired := range a.Acquired {

@@ -71,7 +71,7 @@ func (c *testCluster) newTestQueue(on ...*testBroker) *testQueue {
 // await waits for the only completion of a request.
 func await[A any](c *testCluster, send func(done func(A))) A {
 	c.t.Helper()
-	got := &answers[A]{}
+	got := &responses[A]{}
 	send(got.take)
 	c.until("answered", func() bool { return len(got.all) > 0 })
 	return got.only(c.t)
@@ -86,7 +86,7 @@ func (c *testCluster) must(err error) {
 
 // alive returns the first broker that is running.
 func (c *testCluster) alive() *testBroker {
-	return c.brokers[slices.IndexFunc(c.brokers, func(b *testBroker) bool { return b.life != nil })]
+	return c.brokers[slices.IndexFunc(c.brokers, func(b *testBroker) bool { return b.instance != nil })]
 }
 
 func (b *testBroker) changeQueues(command catalog.QueueCommand) error {
@@ -104,7 +104,7 @@ func (q *testQueue) open() {
 
 func (q *testQueue) start() {
 	q.t.Helper()
-	q.must(q.ask(q.leader(q.p), queues.Request{Op: queues.OpStart}).Err)
+	q.must(q.submit(q.leader(q.p), queues.Request{Op: queues.OpStart}).Err)
 }
 
 // set changes group settings, given as pairs of a name and a value. An empty value removes one.
@@ -122,19 +122,19 @@ func (q *testQueue) set(pairs ...string) {
 	q.pass(100 * time.Millisecond)
 }
 
-func (q *testQueue) send(b *testBroker, req queues.Request) (*answers[queues.Answer], func()) {
-	got := &answers[queues.Answer]{}
+func (q *testQueue) send(b *testBroker, req queues.Request) (*responses[queues.Answer], func()) {
+	got := &responses[queues.Answer]{}
 	req.Queue = q.id
 	return got, b.node.Router().Queue(q.p, req, got.take)
 }
 
-func (q *testQueue) ask(b *testBroker, req queues.Request) queues.Answer {
+func (q *testQueue) submit(b *testBroker, req queues.Request) queues.Answer {
 	q.t.Helper()
 	got, _ := q.send(b, req)
-	return q.answer(got)
+	return q.respond(got)
 }
 
-func (q *testQueue) answer(got *answers[queues.Answer]) queues.Answer {
+func (q *testQueue) respond(got *responses[queues.Answer]) queues.Answer {
 	q.t.Helper()
 	q.until("answered", func() bool { return len(got.all) > 0 })
 	return got.only(q.t)
@@ -145,7 +145,7 @@ func acquireRequest(n int32) queues.Request {
 }
 
 // park sends a request that must wait for records.
-func (q *testQueue) park(b *testBroker, req queues.Request) (*answers[queues.Answer], func()) {
+func (q *testQueue) park(b *testBroker, req queues.Request) (*responses[queues.Answer], func()) {
 	q.t.Helper()
 	req.Until = q.in(time.Hour)
 	got, giveUp := q.send(b, req)
@@ -170,7 +170,7 @@ func (q *testQueue) expect(a queues.Answer, want string) queues.Answer {
 
 func (q *testQueue) acquire(b *testBroker, n int32, want string) queues.Answer {
 	q.t.Helper()
-	return q.expect(q.ask(b, acquireRequest(n)), want)
+	return q.expect(q.submit(b, acquireRequest(n)), want)
 }
 
 // acksOf acknowledges all records of an answer.
@@ -183,7 +183,7 @@ func acksOf(a queues.Answer, as queues.AckType) (acks []queues.Ack) {
 
 func (q *testQueue) acknowledge(b *testBroker, acks []queues.Ack) {
 	q.t.Helper()
-	a := q.ask(b, queues.Request{Op: queues.OpAcknowledge, Acks: acks})
+	a := q.submit(b, queues.Request{Op: queues.OpAcknowledge, Acks: acks})
 	if err := errors.Join(append(a.AckErrs, a.Err)...); err != nil || !a.Acked {
 		q.t.Fatalf("acknowledged: %v, %v", a.Acked, err)
 	}
@@ -191,7 +191,7 @@ func (q *testQueue) acknowledge(b *testBroker, acks []queues.Ack) {
 
 func (q *testQueue) describe() *queues.Status {
 	q.t.Helper()
-	a := q.ask(q.leader(q.p), queues.Request{Op: queues.OpDescribe})
+	a := q.submit(q.leader(q.p), queues.Request{Op: queues.OpDescribe})
 	q.must(a.Err)
 	return a.Status
 }
@@ -279,11 +279,11 @@ func TestQueueLocksSurviveTheLeader(t *testing.T) {
 	q.acknowledge(b, acksOf(first, queues.AckAccept))
 	q.acknowledge(b, acksOf(q.acquire(b, 10, "2-2/1"), queues.AckAccept))
 	waiting, _ := q.park(b, acquireRequest(10))
-	q.expect(q.answer(waiting), "1-1/2")
+	q.expect(q.respond(waiting), "1-1/2")
 	if held := c.now - locked; held < 20_000 || held > 20_200 {
 		t.Errorf("a lock of 20 s ended after %d ms", held)
 	}
-	a := q.ask(b, queues.Request{Op: queues.OpAcknowledge, Acks: acksOf(second, queues.AckAccept)})
+	a := q.submit(b, queues.Request{Op: queues.OpAcknowledge, Acks: acksOf(second, queues.AckAccept)})
 	if len(a.AckErrs) != 1 || !errors.Is(a.AckErrs[0], queues.ErrLockLost) {
 		t.Errorf("a late acknowledgement: %+v", a)
 	}
@@ -303,12 +303,12 @@ func TestWaitingQueueRequestFollowsTheLeader(t *testing.T) {
 	// The response is held until the sender knows the next leader.
 	c.hold = func(from, to id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
-		return kind == frameAnswer && what == askQueue
+		return kind == frameResponse && what == reqQueue
 	}
 	q.transfer(next)
 	c.letGo()
 	next.produce(q.p, "b")
-	if a := q.expect(q.answer(waiting), "1-1/1"); !a.Acked || errors.Join(a.AckErrs...) != nil {
+	if a := q.expect(q.respond(waiting), "1-1/1"); !a.Acked || errors.Join(a.AckErrs...) != nil {
 		t.Errorf("acknowledged: %v, %v", a.Acked, a.AckErrs)
 	}
 }
@@ -322,11 +322,11 @@ func TestReleaseDoesNotOvertakeAcknowledgements(t *testing.T) {
 	holder := queues.Holder{Member: 7, Session: 1}
 	req := acquireRequest(2)
 	req.Holder = holder
-	q.expect(q.ask(sender, req), "0-1/1")
+	q.expect(q.submit(sender, req), "0-1/1")
 
 	c.hold = func(from, to id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
-		return to == old.id && kind == frameRequest && what == askQueue
+		return to == old.id && kind == frameRequest && what == reqQueue
 	}
 	req.Acks, req.Until = []queues.Ack{{Span: span(0, 1), Type: queues.AckAccept}}, c.in(time.Hour)
 	accepted, _ := q.send(sender, req)
@@ -334,10 +334,10 @@ func TestReleaseDoesNotOvertakeAcknowledgements(t *testing.T) {
 	released, _ := q.send(sender, queues.Request{Op: queues.OpReleaseAll, Holder: holder})
 	c.run()
 	c.letGo()
-	if a := q.expect(q.answer(accepted), ""); !a.Acked || errors.Join(a.AckErrs...) != nil {
+	if a := q.expect(q.respond(accepted), ""); !a.Acked || errors.Join(a.AckErrs...) != nil {
 		t.Errorf("acknowledged: %v, %v", a.Acked, a.AckErrs)
 	}
-	q.must(q.answer(released).Err)
+	q.must(q.respond(released).Err)
 	q.acquire(sender, 10, "1-1/2")
 	if n := len(sender.node.router.acks.members); n != 0 {
 		t.Errorf("%d members are still registered", n)
@@ -360,7 +360,7 @@ func TestUndeliverableRecordsAreReturned(t *testing.T) {
 			c.must(leader.produce(q.p, strings.Repeat("x", size)).Err)
 			c.pass(100 * time.Millisecond)
 			clear(c.cut)
-			if a := q.answer(waiting); !errors.Is(a.Err, partitions.ErrNotReady) || !a.Acked || a.Acquired != nil {
+			if a := q.respond(waiting); !errors.Is(a.Err, partitions.ErrNotReady) || !a.Acked || a.Acquired != nil {
 				t.Errorf("got %v, acknowledged %v, acquired %v", a.Err, a.Acked, a.Acquired)
 			}
 			if a := q.acquire(sender, 1, "1-1/1"); len(a.Batches) != 1 || len(a.Batches[0]) < size {
@@ -385,14 +385,14 @@ func TestLostQueueAnswerHasUnknownOutcome(t *testing.T) {
 	q := c.newTestQueue(c.brokers[1])
 	c.lose = func(_, _ id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
-		return kind == frameAnswer && what == askQueue
+		return kind == frameResponse && what == reqQueue
 	}
-	got := map[queues.Op]*answers[queues.Answer]{}
+	got := map[queues.Op]*responses[queues.Answer]{}
 	for op := queues.OpAcquire; op <= queues.OpRedrive; op++ {
 		got[op], _ = q.send(c.brokers[0], queues.Request{Op: op, Holder: queues.Holder{Member: 1}})
 	}
 	for op, a := range got {
-		err := q.answer(a).Err
+		err := q.respond(a).Err
 		if reads := op == queues.OpDescribe || op == queues.OpAwait; errors.Is(err, partitions.ErrOutcomeUnknown) == reads {
 			t.Errorf("operation %d: %v", op, err)
 		}
@@ -406,7 +406,7 @@ func TestQueueRequestWaitsForTheLeadersCatalog(t *testing.T) {
 	c.leader(q.p)
 	c.hold = func(_, to id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
-		return to == leader.id && kind == frameAnswer && what == askFetch
+		return to == leader.id && kind == frameResponse && what == reqFetch
 	}
 	q.open()
 	started, _ := q.send(sender, queues.Request{Op: queues.OpStart})
@@ -418,7 +418,7 @@ func TestQueueRequestWaitsForTheLeadersCatalog(t *testing.T) {
 		t.Errorf("got %+v", a)
 	}
 	q.id++
-	if err := q.ask(sender, acquireRequest(1)).Err; !errors.Is(err, queues.ErrUnknown) {
+	if err := q.submit(sender, acquireRequest(1)).Err; !errors.Is(err, queues.ErrUnknown) {
 		t.Errorf("an ID that was never assigned: %v", err)
 	}
 }
@@ -471,12 +471,12 @@ func TestDeletedQueueLeavesNothing(t *testing.T) {
 
 	old := *q
 	q.open()
-	if err := q.ask(b, acquireRequest(1)).Err; !errors.Is(err, queues.ErrNotStarted) {
+	if err := q.submit(b, acquireRequest(1)).Err; !errors.Is(err, queues.ErrNotStarted) {
 		t.Errorf("the new queue: %v", err)
 	}
 	q.start()
 	q.acquire(b, 10, "0-1/1")
-	late := old.ask(b, queues.Request{Op: queues.OpAcknowledge, Acks: acksOf(held, queues.AckAccept)})
+	late := old.submit(b, queues.Request{Op: queues.OpAcknowledge, Acks: acksOf(held, queues.AckAccept)})
 	if s := q.describe(); !errors.Is(late.Err, queues.ErrUnknown) || s.Locked != 2 {
 		t.Errorf("an acknowledgement for the old queue: %v, status %+v", late.Err, s)
 	}
@@ -488,7 +488,7 @@ func TestDeletedTopicEndsQueueRequests(t *testing.T) {
 	local, _ := q.park(c.brokers[1], queues.Request{Op: queues.OpAwait, MaxRecords: 1})
 	forwarded, _ := q.park(c.brokers[0], queues.Request{Op: queues.OpAwait, MaxRecords: 1})
 	c.must(await(c, func(done func(error)) { c.brokers[0].node.Router().DeleteTopic(q.p.Topic, done) }))
-	for _, a := range []queues.Answer{q.answer(local), q.answer(forwarded)} {
+	for _, a := range []queues.Answer{q.respond(local), q.respond(forwarded)} {
 		if !errors.Is(a.Err, partitions.ErrUnknownTopic) {
 			t.Errorf("got %v, want %v", a.Err, partitions.ErrUnknownTopic)
 		}
@@ -521,10 +521,10 @@ func TestRefusedQueueRequests(t *testing.T) {
 	b := c.brokers[0]
 	c.until("the level is raised", func() bool { return b.level() == catalog.Queues-1 })
 	q := &testQueue{testCluster: c, name: "mail", p: at(c.createPinned("jobs", 1, c.brokers[1]), 0), id: 1}
-	sent := c.questions(askQueue)
+	sent := c.requestCount(reqQueue)
 	for _, err := range []error{
 		b.changeQueues(catalog.OpenQueue{Name: q.name, Topics: []id.TopicID{q.p.Topic}}),
-		q.ask(b, queues.Request{Op: queues.OpDescribe}).Err,
+		q.submit(b, queues.Request{Op: queues.OpDescribe}).Err,
 	} {
 		if !errors.Is(err, catalog.ErrLevel) || !strings.Contains(err.Error(), "broker-2") || *sent != 0 {
 			t.Errorf("with an older broker: %v, and %d requests were sent", err, *sent)
@@ -539,16 +539,16 @@ func TestRefusedQueueRequests(t *testing.T) {
 		t.Errorf("delete an unknown queue: %v", err)
 	}
 	internal := testQueue{testCluster: c, p: catalog.Partition(), id: q.id}
-	if err := internal.ask(b, acquireRequest(1)).Err; !errors.Is(err, catalog.ErrInvalidName) {
+	if err := internal.submit(b, acquireRequest(1)).Err; !errors.Is(err, catalog.ErrInvalidName) {
 		t.Errorf("internal topic: %v", err)
 	}
 	b.node.Fence("a second cluster")
-	for _, err := range []error{q.ask(b, acquireRequest(1)).Err, b.changeQueues(catalog.DeleteQueue{Name: q.name})} {
+	for _, err := range []error{q.submit(b, acquireRequest(1)).Err, b.changeQueues(catalog.DeleteQueue{Name: q.name})} {
 		if !errors.Is(err, partitions.ErrUnavailable) {
 			t.Errorf("on a fenced broker: %v", err)
 		}
 	}
-	c.must(q.ask(b, queues.Request{Op: queues.OpDescribe}).Err)
+	c.must(q.submit(b, queues.Request{Op: queues.OpDescribe}).Err)
 }
 
 // A partition takes one turn per second for an idle queue, and none without queues.
@@ -594,7 +594,7 @@ func TestLargeQueueStateMoves(t *testing.T) {
 		q.start()
 		q.set(catalog.QueueDeadLetterTopic, "missing", catalog.QueueMaxLocks, "10000", catalog.QueueLockDuration, "3600000")
 		held = q.acquire(leader, 1, "0-0/1")
-		for a := q.ask(leader, acquireRequest(records)); a.Acquired != nil; a = q.ask(leader, acquireRequest(records)) {
+		for a := q.submit(leader, acquireRequest(records)); a.Acquired != nil; a = q.submit(leader, acquireRequest(records)) {
 			var acks []queues.Ack
 			for at := a.Acquired[0].First; at < a.Acquired[0].Next; at++ {
 				acks = append(acks, queues.Ack{
@@ -641,11 +641,11 @@ func TestExpiredMemberLosesItsLocks(t *testing.T) {
 	for i, member := range []string{"silent", "other"} {
 		req := acquireRequest(1)
 		req.Holder = queues.Holder{Member: queues.MemberHash(member), Session: 1}
-		q.expect(q.ask(b, req), fmt.Sprintf("%d-%d/1", i, i))
+		q.expect(q.submit(b, req), fmt.Sprintf("%d-%d/1", i, i))
 	}
 	c.pass(40 * time.Second)
 	waiting, _ := q.park(b, acquireRequest(10))
-	q.expect(q.answer(waiting), "0-0/2")
+	q.expect(q.respond(waiting), "0-0/2")
 }
 
 // A leader that finds damage hands over, and the next one delivers the records from its own log.
@@ -658,7 +658,7 @@ func TestQueueReadFindsDamage(t *testing.T) {
 	}
 	c.pass(time.Second)
 	old.memoryOf(q.p).spoil(0, 1)
-	if a := q.ask(old, acquireRequest(10)); !errors.Is(a.Err, partitions.ErrNotReady) || a.Acquired != nil {
+	if a := q.submit(old, acquireRequest(10)); !errors.Is(a.Err, partitions.ErrNotReady) || a.Acquired != nil {
 		t.Fatalf("got %v, acquired %v", a.Err, a.Acquired)
 	}
 	c.until("another replica leads", func() bool { return c.leader(q.p) != old })
@@ -676,10 +676,10 @@ func TestMemberAcknowledgementsOutlastAnElection(t *testing.T) {
 	old.produce(q.p, "a", "b")
 	req := acquireRequest(2)
 	req.Holder = queues.Holder{Member: 7, Session: 1}
-	q.expect(q.ask(sender, req), "0-1/1")
+	q.expect(q.submit(sender, req), "0-1/1")
 	accept := func(offset id.Offset) queues.Answer {
 		acks := []queues.Ack{{Span: span(offset, offset+1), Type: queues.AckAccept}}
-		return q.ask(sender, queues.Request{Op: queues.OpAcknowledge, Holder: req.Holder, Acks: acks})
+		return q.submit(sender, queues.Request{Op: queues.OpAcknowledge, Holder: req.Holder, Acks: acks})
 	}
 	old.kill()
 	if a := accept(0); a.Err != nil || !a.Acked || a.AckErrs != nil {
@@ -702,7 +702,7 @@ func TestIdleWorkersDoNotThrottleProducers(t *testing.T) {
 	}
 	req := acquireRequest(1)
 	req.Until = c.in(time.Hour)
-	if err := q.ask(sender, req).Err; !errors.Is(err, partitions.ErrThrottled) {
+	if err := q.submit(sender, req).Err; !errors.Is(err, partitions.ErrThrottled) {
 		t.Errorf("one more wait: %v", err)
 	}
 	c.must(sender.produce(q.p, "a").Err)
@@ -717,15 +717,15 @@ func TestAbandonedRequestOnlyRetriesItsAcknowledgements(t *testing.T) {
 	old.produce(q.p, "a", "b")
 	req := acquireRequest(1)
 	req.Holder, req.Queue = queues.Holder{Member: 7, Session: 1}, q.describe().Queue
-	q.expect(q.ask(sender, req), "0-0/1")
+	q.expect(q.submit(sender, req), "0-0/1")
 
 	old.kill()
 	req.Acks = []queues.Ack{{Span: span(0, 1), Type: queues.AckAccept}}
-	var answer *queues.Answer
-	giveUp := sender.node.router.Queue(q.p, req, func(a queues.Answer) { answer = &a })
+	var resp *queues.Answer
+	giveUp := sender.node.router.Queue(q.p, req, func(a queues.Answer) { resp = &a })
 	giveUp()
-	c.until("the request is answered", func() bool { return answer != nil })
-	if !answer.Acked || answer.AckErrs != nil || answer.Acquired != nil {
-		t.Errorf("got %+v", answer)
+	c.until("the request is answered", func() bool { return resp != nil })
+	if !resp.Acked || resp.AckErrs != nil || resp.Acquired != nil {
+		t.Errorf("got %+v", resp)
 	}
 }

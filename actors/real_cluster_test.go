@@ -164,8 +164,8 @@ func TestRealCluster(t *testing.T) {
 		answered := make(chan partitions.FetchAnswer, 1)
 		nodes[0].Router().Fetch(at(topic, p), partitions.Fetch{MaxBytes: 1 << 20}, func(a partitions.FetchAnswer) { answered <- a })
 		a := <-answered
-		if most, got := 3*each, len(values(t, a.Batches)); a.Err != nil || got > most || got < most-int(unknown[p].Load()) {
-			t.Errorf("partition %d: %v, %d records of %d, %d of unknown outcome", p, a.Err, got, most, unknown[p].Load())
+		if limit, got := 3*each, len(values(t, a.Batches)); a.Err != nil || got > limit || got < limit-int(unknown[p].Load()) {
+			t.Errorf("partition %d: %v, %d records of %d, %d of unknown outcome", p, a.Err, got, limit, unknown[p].Load())
 		}
 	}
 	for _, n := range nodes[:2] {

@@ -78,7 +78,7 @@ func TestRecoverWithoutIntactReplica(t *testing.T) {
 	}
 	behind.memoryOf(p).damage = &partitions.Damage{Kind: partitions.DamageAmnesia, File: journalLostFile, Reason: "no journal"}
 	c.loseJournal(p, c.brokers[1:]...)
-	var unreachable answers[[]id.Node]
+	var unreachable responses[[]id.Node]
 	c.brokers[1].node.Router().PlanRecovery(p, 0, func(plan partitions.RecoveryPlan, _ error) { unreachable.take(plan.Unreachable) })
 	c.until("planned", func() bool { return len(unreachable.all) > 0 })
 	if got := unreachable.only(t); !slices.Equal(got, []id.Node{behind.id}) {

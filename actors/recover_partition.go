@@ -11,54 +11,56 @@ import (
 	"troupe/partitions/id"
 )
 
-// Recover has a partition whose majority is lost for ever go on with what one replica has: that on the broker from, or, where
-// that is 0, the one that has most. What only the lost ones had is lost. It completes when this broker knows the decision; the
-// survivor's broker carries it out afterwards.
+// Recover continues a partition that has permanently lost its majority from a single replica: the
+// one on broker from or, if from is 0, the most complete one. Records that only the lost replicas
+// had are lost. It completes when this broker knows the decision; the survivor's broker carries it
+// out afterwards.
 //
-// Every broker that may hold a replica, and that gossip or a link has here, is asked how its replica is; Recover is refused
-// while those that are here can elect a leader, or have more than the survivor. Nobody can ask those that are not here: that
-// they are lost for ever, and not merely cut off, is the operator's word. See catalog.Recovery for what ends them if it was
-// wrong.
+// Recover gets the status from every broker that may hold a replica and is up according to gossip
+// or a link. It fails if those replicas can elect a leader, or have more than the survivor. The
+// other brokers cannot be checked: the operator asserts that they are lost, and not merely cut off.
+// See catalog.Recovery for how their replicas are stopped if that was wrong.
 //
-// From catalog.DamagedRecovery on, a partition without an intact replica continues with the most complete
-// damaged one: see partitions.PlanRecovery.
+// From catalog.DamagedRecovery on, a partition without an intact replica continues with the most
+// complete damaged one: see partitions.PlanRecovery.
 //
-// Errors: partitions.ErrNotRecoverable, ErrUnknownTopic, catalog.ErrAssignmentChanged, and those of a produce to the catalog's
-// partition.
+// Errors: partitions.ErrNotRecoverable, ErrUnknownTopic, catalog.ErrAssignmentChanged, and those of
+// a produce to the catalog's partition.
 func (r *Router) Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error)) {
-	r.askCatalog(&recoverOrder{partition: p, from: from, done: done})
+	r.submitToCatalog(&recoverRequest{partition: p, from: from, done: done})
 }
 
 // PlanRecovery reports what Recover would do, and changes nothing. The errors are those of Recover.
 // The plan's Available and Unreachable are also set with an error.
 func (r *Router) PlanRecovery(p id.Partition, from id.Node, done func(partitions.RecoveryPlan, error)) {
-	o := &recoverOrder{partition: p, from: from, dryRun: true}
+	o := &recoverRequest{partition: p, from: from, dryRun: true}
 	o.done = func(_ *catalog.Topic, err error) { done(o.plan, err) }
-	r.askCatalog(o)
+	r.submitToCatalog(o)
 }
 
-// recoverOrder asks the brokers that are here, then proposes.
+// recoverRequest collects the statuses from the brokers that are up, and then proposes the
+// recovery.
 //
-// Invariant: missing statuses are still to come, each exactly once.
-type recoverOrder struct {
+// Invariant: missing statuses are outstanding, and each arrives exactly once.
+type recoverRequest struct {
 	partition id.Partition
 	from      id.Node
 	dryRun    bool
-	state     *catalog.State // that was looked at
+	state     *catalog.State // on which the decision is based
 	plan      partitions.RecoveryPlan
-	there     []partitions.Status
+	statuses  []partitions.Status
 	missing   int
-	completed atomic.Bool // several statuses may be refused at one time
+	completed atomic.Bool // several statuses may be rejected concurrently
 	done      func(*catalog.Topic, error)
 }
 
-func (o *recoverOrder) begin(c *catalogActor) {
+func (o *recoverRequest) begin(c *catalogActor) {
 	if c.state == nil {
-		o.refuse(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
+		o.reject(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
 		return
 	}
 	if err := c.state.RecoverableIfDamaged(o.partition); err != nil {
-		o.refuse(err)
+		o.reject(err)
 		return
 	}
 	a, _ := c.state.Assignment(o.partition)
@@ -82,16 +84,16 @@ func (o *recoverOrder) begin(c *catalogActor) {
 	}
 	for _, p := range here {
 		describe(o.partition, p, func(s partitions.Status) {
-			h := statusHeard{recovery: o, status: s}
-			if err := c.orders.pushAlways(h); err != nil {
-				h.refuse(err)
+			h := statusReceived{recovery: o, status: s}
+			if err := c.requests.pushAlways(h); err != nil {
+				h.reject(err)
 			}
 		})
 	}
 }
 
-// present tells whether a broker is seen by gossip, or has a link to this one: either may be wrong. One that is gone for ever
-// does not count.
+// present reports whether gossip reports a broker alive or it has a link to this one, because
+// either alone may be wrong. It is false for a broker that was removed from the cluster.
 func (c *catalogActor) present(n id.Node) bool {
 	if node := c.state.Nodes[n]; node != nil && node.State == catalog.Gone {
 		return false
@@ -100,7 +102,8 @@ func (c *catalogActor) present(n id.Node) bool {
 	return found && m.Alive || c.linked(n)
 }
 
-// statusRequest is the question how a certain replica is. One that its broker does not have is described as stopped.
+// statusRequest returns a request for the status of a specific replica. If its broker does not have
+// it, it is described as stopped.
 func statusRequest(at id.Partition, p partitions.Placed, done func(partitions.Status)) *describeRequest {
 	return &describeRequest{partition: at, replica: p.Replica, done: func(s partitions.Status) {
 		if s.Replica != p.Replica {
@@ -112,23 +115,24 @@ func statusRequest(at id.Partition, p partitions.Placed, done func(partitions.St
 	}}
 }
 
-// describe asks a broker how its replica is. Where it does not say, the replica is described as stopped, with the reason.
+// describe requests a replica's status from its broker. If that fails, the replica is described as
+// stopped, with the reason.
 func (c *catalogActor) describe(at id.Partition, p partitions.Placed, done func(partitions.Status)) {
 	q := statusRequest(at, p, done)
 	if p.Node == c.shared.node {
 		t := c.hosted[p.Replica]
 		if t == nil || t.leaving {
-			q.refuse(errors.New("the replica is not running on this broker"))
+			q.reject(errors.New("the replica is not running on this broker"))
 			return
 		}
 		q.renumber(t.address.next())
-		t.address.ask(q)
+		t.address.submit(q)
 		return
 	}
 	c.peers.to(p.Node).request(at, q)
 }
 
-// inspectReplica is describe with askInspect.
+// inspectReplica is describe with reqInspect.
 func (c *catalogActor) inspectReplica(at id.Partition, p partitions.Placed, done func(partitions.Status)) {
 	q := statusRequest(at, p, done)
 	q.inspect = true
@@ -142,28 +146,28 @@ func (c *catalogActor) inspectReplica(at id.Partition, p partitions.Placed, done
 	}
 }
 
-// statusHeard brings what a broker has said back to the catalog's actor.
-type statusHeard struct {
-	recovery *recoverOrder
+// statusReceived carries a replica's status back to the catalog actor.
+type statusReceived struct {
+	recovery *recoverRequest
 	status   partitions.Status
 }
 
-func (h statusHeard) begin(c *catalogActor) {
+func (h statusReceived) begin(c *catalogActor) {
 	o := h.recovery
-	o.there = append(o.there, h.status)
+	o.statuses = append(o.statuses, h.status)
 	if o.missing--; o.missing == 0 {
 		o.decide(c)
 	}
 }
 
-func (h statusHeard) refuse(err error) { h.recovery.refuse(err) }
+func (h statusReceived) reject(err error) { h.recovery.reject(err) }
 
-// decide chooses the survivor, once all statuses have come.
-func (o *recoverOrder) decide(c *catalogActor) {
+// decide chooses the survivor, once all statuses have arrived.
+func (o *recoverRequest) decide(c *catalogActor) {
 	a, _ := o.state.Assignment(o.partition)
 	plan, err := o.choose(a)
 	o.plan.Survivor, o.plan.Fuller = plan.Survivor, plan.Fuller
-	o.plan.Available = slices.ContainsFunc(o.there, func(s partitions.Status) bool {
+	o.plan.Available = slices.ContainsFunc(o.statuses, func(s partitions.Status) bool {
 		return s.Role == partitions.RoleLeader && s.Ready
 	})
 	if err == nil && !o.dryRun && o.from == 0 && plan.Fuller != 0 && o.state.Level >= catalog.DamagedRecovery {
@@ -179,19 +183,19 @@ func (o *recoverOrder) decide(c *catalogActor) {
 	}, o)
 }
 
-func (o *recoverOrder) choose(a catalog.Assignment) (plan partitions.RecoveryPlan, err error) {
-	damaged := slices.ContainsFunc(o.there, func(s partitions.Status) bool { return s.Role == partitions.RoleQuarantined })
+func (o *recoverRequest) choose(a catalog.Assignment) (plan partitions.RecoveryPlan, err error) {
+	damaged := slices.ContainsFunc(o.statuses, func(s partitions.Status) bool { return s.Role == partitions.RoleQuarantined })
 	if err := o.state.Recoverable(o.partition); err != nil && !damaged {
 		return plan, err
 	}
 	if o.state.Level < catalog.DamagedRecovery {
-		if plan.Survivor, err = partitions.Survivor(o.there, o.from); err != nil && damaged {
+		if plan.Survivor, err = partitions.Survivor(o.statuses, o.from); err != nil && damaged {
 			err = fmt.Errorf("recovery from a damaged replica needs feature level %d, but the cluster is at level %d; %w",
 				catalog.DamagedRecovery, o.state.Level, err)
 		}
 	} else {
 		var members, replaced []partitions.Status
-		for _, s := range o.there {
+		for _, s := range o.statuses {
 			// The heir of an earlier recovery may be unable to copy its survivor. The operator can name another.
 			stuck := a.Moving() && len(a.Replicas) == 1 && a.Inherits(s.Replica) != 0 &&
 				s.Role == partitions.RoleOpening && s.Problem != ""
@@ -209,7 +213,7 @@ func (o *recoverOrder) choose(a catalog.Assignment) (plan partitions.RecoveryPla
 	return plan, err
 }
 
-func (o *recoverOrder) conclude(c *catalogActor, r catalog.Result, err error) {
+func (o *recoverRequest) conclude(c *catalogActor, r catalog.Result, err error) {
 	if err == nil {
 		all := r.Topic.Partitions[o.partition.Number].Recoveries
 		last := all[len(all)-1]
@@ -221,10 +225,10 @@ func (o *recoverOrder) conclude(c *catalogActor, r catalog.Result, err error) {
 	o.complete(r.Topic, err)
 }
 
-func (o *recoverOrder) complete(t *catalog.Topic, err error) {
+func (o *recoverRequest) complete(t *catalog.Topic, err error) {
 	if !o.completed.Swap(true) {
 		o.done(t, err)
 	}
 }
 
-func (o *recoverOrder) refuse(err error) { o.complete(nil, err) }
+func (o *recoverRequest) reject(err error) { o.complete(nil, err) }

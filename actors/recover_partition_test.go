@@ -17,7 +17,7 @@ import (
 // recover asks a broker to go on with what one replica has; from 0: whichever.
 func (b *testBroker) recover(p id.Partition, from id.Node) error {
 	b.cluster.t.Helper()
-	var got answers[error]
+	var got responses[error]
 	b.node.Router().Recover(p, from, func(_ *catalog.Topic, err error) { got.take(err) })
 	b.cluster.until("answered", func() bool { return len(got.all) > 0 })
 	return got.only(b.cluster.t)
@@ -77,16 +77,16 @@ func lostMajority(t *testing.T, records ...string) (c *testCluster, p id.Partiti
 			t.Fatal(a.Err)
 		}
 	}
-	c.refused(c.brokers[0].recover(p, survivor.id), "it is led")
+	c.respErr(c.brokers[0].recover(p, survivor.id), "it is led")
 	c.brokers[3].kill()
-	c.refused(c.brokers[0].recover(p, survivor.id), "a majority is there")
+	c.respErr(c.brokers[0].recover(p, survivor.id), "a majority is there")
 	c.brokers[4].kill()
 	c.cut = map[[2]id.Node]bool{}
 	return c, p
 }
 
-// refused makes sure that a recovery was.
-func (c *testCluster) refused(err error, why string) {
+// respErr makes sure that a recovery was.
+func (c *testCluster) respErr(err error, why string) {
 	c.t.Helper()
 	if !errors.Is(err, partitions.ErrNotRecoverable) {
 		c.t.Fatalf("recovered though %s: %v", why, err)
@@ -99,9 +99,9 @@ func TestRecoverLostMajority(t *testing.T) {
 	c, p := lostMajority(t, "a", "b")
 	before, _ := c.brokers[0].node.Router().Catalog().Assignment(p)
 	_, term := leaderOf(c.brokers[0], p)
-	c.refused(c.brokers[1].recover(p, c.brokers[0].id), "broker 1 has none of it")
-	c.refused(c.brokers[1].recover(p, c.brokers[4].id), "broker 5 is not there")
-	c.refused(c.brokers[1].recover(catalog.Partition(), 0), "the catalog decides")
+	c.respErr(c.brokers[1].recover(p, c.brokers[0].id), "broker 1 has none of it")
+	c.respErr(c.brokers[1].recover(p, c.brokers[4].id), "broker 5 is not there")
+	c.respErr(c.brokers[1].recover(catalog.Partition(), 0), "the catalog decides")
 	if err := c.brokers[1].recover(id.Partition{Topic: 99}, 0); !errors.Is(err, partitions.ErrUnknownTopic) {
 		t.Fatal(err)
 	}
@@ -271,22 +271,22 @@ func TestRecoverTwice(t *testing.T) {
 	for _, r := range grown.Replicas[:2] {
 		c.broker(r.Node).kill()
 	}
-	asked := c.brokers[slices.IndexFunc(c.brokers, func(b *testBroker) bool { return b.life != nil })]
+	queried := c.brokers[slices.IndexFunc(c.brokers, func(b *testBroker) bool { return b.instance != nil })]
 	c.leader(catalog.Partition())
 	survivor.memoryOf(p).onSave = func() error { return errDisk } // as if it crashed: what made its configuration is replayed
-	if err := asked.recover(p, survivor.id); err != nil {
+	if err := queried.recover(p, survivor.id); err != nil {
 		t.Fatal(err)
 	}
 	if leader := c.leader(p); leader != survivor {
 		t.Fatalf("broker %d leads", leader.id)
 	}
-	if a := asked.produce(p, "at last"); a.Err != nil || a.Base != 3+2*partitions.InheritedOffsets {
+	if a := queried.produce(p, "at last"); a.Err != nil || a.Base != 3+2*partitions.InheritedOffsets {
 		t.Fatalf("%+v", a)
 	}
-	if d := cmp.Diff([]string{"a", "b", "after", "at last"}, asked.everything(p)); d != "" {
+	if d := cmp.Diff([]string{"a", "b", "after", "at last"}, queried.everything(p)); d != "" {
 		t.Fatalf("records (-want +got):\n%s", d)
 	}
-	if a, _ := asked.node.Router().Catalog().Assignment(p); len(a.Recoveries) != 2 {
+	if a, _ := queried.node.Router().Catalog().Assignment(p); len(a.Recoveries) != 2 {
 		t.Errorf("recoveries %+v", a.Recoveries)
 	}
 }

@@ -9,20 +9,22 @@ import (
 	"troupe/partitions/id"
 )
 
-// request is one request to a partition. Its completion is called with the first answer or refusal, and later ones are dropped. So a partition that
-// ends can refuse every request it has, without knowing which of them were answered.
+// request is one request to a partition. Only the first response or error reaches its completion.
+// So a partition that ends can reject all its requests without knowing which are already complete.
 type request interface {
 	// number identifies the request among those of its partition.
 	number() partitions.Request
-	// hand gives the request to a replica that serves. The answer comes through the replica's Outbox.
-	hand(r *partitions.Replica, now partitions.Moment)
-	// refuse completes the request with an error.
-	refuse(err error)
+	// passTo passes the request to a serving replica. The response comes through the replica's
+	// Outbox.
+	passTo(r *partitions.Replica, now partitions.Moment)
+	// reject completes the request with an error.
+	reject(err error)
 }
 
 // redirectable is part of every request that may go to another broker.
 type redirectable struct {
-	// routed may send the request elsewhere instead of completing it; nil: it may not.
+	// routed may redirect the request instead of completing it. It is nil if redirects are not
+	// allowed.
 	routed *routedRequest
 }
 
@@ -31,7 +33,7 @@ func (t *redirectable) attach(w *routedRequest) { t.routed = w }
 type produceRequest struct {
 	partitions.Produce
 	redirectable
-	taken time.Duration // when a replica took it, as Moment.Elapsed; 0: none has
+	taken time.Duration // when a replica accepted it, as Moment.Elapsed, or 0
 	done  completion[partitions.ProduceAnswer]
 }
 
@@ -39,13 +41,13 @@ func (q *produceRequest) number() partitions.Request { return q.Request }
 
 func (q *produceRequest) renumber(n partitions.Request) { q.Request = n }
 
-func (q *produceRequest) hand(r *partitions.Replica, now partitions.Moment) {
+func (q *produceRequest) passTo(r *partitions.Replica, now partitions.Moment) {
 	q.taken = now.Elapsed
 	r.Produce(q.Produce, now)
 }
 
 // unlink prepares the request for a broker that may not know partitions.Link. It returns false if
-// nothing else keeps the batch from overtaking its predecessor, which must then be answered first.
+// nothing else keeps the batch from overtaking its predecessor, which must then complete first.
 func (q *produceRequest) unlink() bool {
 	if q.Link.After != 0 {
 		if h, err := batch.ParseHeader(q.Batch); err != nil || !h.Idempotent() {
@@ -56,7 +58,7 @@ func (q *produceRequest) unlink() bool {
 	return true
 }
 
-func (q *produceRequest) answer(a partitions.ProduceAnswer) {
+func (q *produceRequest) respond(a partitions.ProduceAnswer) {
 	if q.routed.redirected(q, a.Err) {
 		return
 	}
@@ -64,15 +66,15 @@ func (q *produceRequest) answer(a partitions.ProduceAnswer) {
 	q.done.call(a)
 }
 
-func (q *produceRequest) refuse(err error) {
-	q.answer(partitions.ProduceAnswer{Request: q.Request, Err: err, Base: -1, AppendTime: -1})
+func (q *produceRequest) reject(err error) {
+	q.respond(partitions.ProduceAnswer{Request: q.Request, Err: err, Base: -1, AppendTime: -1})
 }
 
 type fetchRequest struct {
 	partitions.Fetch
 	redirectable
 	done completion[partitions.FetchAnswer]
-	// reading is set while the pool reads for this fetch: then its wait can no longer be ended.
+	// reading is set while the pool reads for this fetch. It can then no longer be canceled.
 	reading bool
 }
 
@@ -80,28 +82,28 @@ func (q *fetchRequest) number() partitions.Request { return q.Request }
 
 func (q *fetchRequest) renumber(n partitions.Request) { q.Request = n }
 
-func (q *fetchRequest) hand(r *partitions.Replica, now partitions.Moment) {
+func (q *fetchRequest) passTo(r *partitions.Replica, now partitions.Moment) {
 	r.Fetch(q.Fetch, now.Elapsed)
 }
 
-func (q *fetchRequest) answer(a partitions.FetchAnswer) {
+func (q *fetchRequest) respond(a partitions.FetchAnswer) {
 	if q.routed.redirected(q, a.Err) {
 		return
 	}
 	q.done.call(a)
 }
 
-func (q *fetchRequest) refuse(err error) {
-	q.answer(partitions.FetchAnswer{Request: q.Request, Err: err})
+func (q *fetchRequest) reject(err error) {
+	q.respond(partitions.FetchAnswer{Request: q.Request, Err: err})
 }
 
-// describeRequest asks for a partition's state. The partition's actor answers it in every phase.
+// describeRequest asks for a partition's status. The partition's actor responds in every phase.
 type describeRequest struct {
 	redirectable
 	request   partitions.Request
 	partition id.Partition
-	replica   id.Replica // that was asked for; 0: any
-	inspect   bool       // see askInspect
+	replica   id.Replica // the requested replica, or 0 for any
+	inspect   bool       // see reqInspect
 	done      completion[partitions.Status]
 }
 
@@ -109,53 +111,53 @@ func (q *describeRequest) number() partitions.Request { return q.request }
 
 func (q *describeRequest) renumber(n partitions.Request) { q.request = n }
 
-func (q *describeRequest) hand(r *partitions.Replica, _ partitions.Moment) { q.answer(r.Describe()) }
+func (q *describeRequest) passTo(r *partitions.Replica, _ partitions.Moment) { q.respond(r.Describe()) }
 
-func (q *describeRequest) answer(s partitions.Status) {
+func (q *describeRequest) respond(s partitions.Status) {
 	q.done.call(s)
 }
 
-func (q *describeRequest) refuse(err error) {
+func (q *describeRequest) reject(err error) {
 	if q.routed.redirected(q, err) {
 		return
 	}
-	q.answer(partitions.Status{
-		Partition: q.partition, Replica: q.replica, Role: partitions.RoleStopped, LogStart: -1, HighWatermark: -1, Problem: q.spoken(err),
+	q.respond(partitions.Status{
+		Partition: q.partition, Replica: q.replica, Role: partitions.RoleStopped, LogStart: -1, HighWatermark: -1, Problem: q.problemText(err),
 	})
 }
 
-// spoken returns an error as text for people, who see the partition's name beside it.
-func (q *describeRequest) spoken(err error) string {
+// problemText formats an error for display beside the partition's name.
+func (q *describeRequest) problemText(err error) string {
 	text := strings.TrimPrefix(err.Error(), q.partition.String()+": ")
 	return strings.TrimSuffix(text, ": "+partitions.ErrNotReady.Error())
 }
 
-// foldRequest asks another broker for the catalog's whole state.
-type foldRequest struct {
+// newStateRequest asks another broker for a snapshot of the catalog.
+type stateRequest struct {
 	redirectable
 	done resultCompletion[[]byte]
 }
 
-func (q *foldRequest) number() partitions.Request { return 0 }
+func (q *stateRequest) number() partitions.Request { return 0 }
 
-func (q *foldRequest) renumber(partitions.Request) {}
+func (q *stateRequest) renumber(partitions.Request) {}
 
-func (q *foldRequest) hand(*partitions.Replica, partitions.Moment) {}
+func (q *stateRequest) passTo(*partitions.Replica, partitions.Moment) {}
 
-func (q *foldRequest) answer(snapshot []byte, err error) {
+func (q *stateRequest) respond(snapshot []byte, err error) {
 	if q.routed.redirected(q, err) {
 		return
 	}
 	q.done.call(snapshot, err)
 }
 
-func (q *foldRequest) refuse(err error) { q.answer(nil, err) }
+func (q *stateRequest) reject(err error) { q.respond(nil, err) }
 
 // giveUp ends the wait of a fetch, or of a request to a coordinator. It has no completion of its own.
 type giveUp struct{ of partitions.Request }
 
 func (g giveUp) number() partitions.Request { return g.of }
 
-func (g giveUp) hand(*partitions.Replica, partitions.Moment) {}
+func (g giveUp) passTo(*partitions.Replica, partitions.Moment) {}
 
-func (g giveUp) refuse(error) {}
+func (g giveUp) reject(error) {}

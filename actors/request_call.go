@@ -10,15 +10,15 @@ import (
 // callKind describes a request Q that a partition's leader passes to its replica, and that does not
 // park. A is the response. delete_request.go is a complete example.
 type callKind[Q, A any] struct {
-	// requestKind is the kind's row, without decode and encodeRefusal, which row adds.
+	// requestKind is the kind's row, without decode and encodeError, which row adds.
 	requestKind
 
 	// requestNumber returns the field that identifies a request within its partition.
 	requestNumber func(req *Q) *partitions.Request
-	// hand passes a request to the replica. The response comes back through collect.
-	hand func(r *partitions.Replica, req Q, now partitions.Moment)
-	// refusal returns a response that has only an error.
-	refusal func(err error) A
+	// passTo passes a request to the replica. The response comes back through collect.
+	passTo func(r *partitions.Replica, req Q, now partitions.Moment)
+	// errorResponse returns a response that has only an error.
+	errorResponse func(err error) A
 	// outcome returns the term of the leader that responded, or 0, and the response's error.
 	outcome func(resp A) (id.Term, error)
 	// rejectStale replaces a response that may be outdated because a newer leader is known.
@@ -39,7 +39,7 @@ func (k *callKind[Q, A]) row() *requestKind {
 		req, err := k.decodeRequest(r)
 		return k.newCall(req, func(resp A) { in.respond(k.encodeResponse(in.peerRequest, resp)) }), err
 	}
-	row.encodeRefusal = func(head peerRequest, err error) []byte { return k.encodeResponse(head, k.refusal(err)) }
+	row.encodeError = func(head peerRequest, err error) []byte { return k.encodeResponse(head, k.errorResponse(err)) }
 	return &row
 }
 
@@ -57,31 +57,31 @@ type replicaCall[Q, A any] struct {
 
 func (q *replicaCall[Q, A]) number() partitions.Request    { return *q.kind.requestNumber(&q.req) }
 func (q *replicaCall[Q, A]) renumber(n partitions.Request) { *q.kind.requestNumber(&q.req) = n }
-func (q *replicaCall[Q, A]) what() byte                    { return q.kind.number }
+func (q *replicaCall[Q, A]) kindNumber() byte              { return q.kind.number }
 func (q *replicaCall[Q, A]) size() int                     { return q.kind.requestBytes }
 func (q *replicaCall[Q, A]) until() time.Duration          { return 0 }
-func (q *replicaCall[Q, A]) refuse(err error)              { q.answer(q.kind.refusal(err)) }
+func (q *replicaCall[Q, A]) reject(err error)              { q.respond(q.kind.errorResponse(err)) }
 
-func (q *replicaCall[Q, A]) hand(r *partitions.Replica, now partitions.Moment) {
-	q.kind.hand(r, q.req, now)
+func (q *replicaCall[Q, A]) passTo(r *partitions.Replica, now partitions.Moment) {
+	q.kind.passTo(r, q.req, now)
 }
 
 func (q *replicaCall[Q, A]) appendTo(b []byte, _ time.Duration) []byte {
 	return q.kind.encodeRequest(b, q.req)
 }
 
-func (q *replicaCall[Q, A]) answer(resp A) {
+func (q *replicaCall[Q, A]) respond(resp A) {
 	if _, err := q.kind.outcome(resp); !q.routed.redirected(q, err) {
 		q.done.call(resp)
 	}
 }
 
-func (q *replicaCall[Q, A]) readAnswer(r *frameReader, h answerContext) error {
+func (q *replicaCall[Q, A]) readResponse(r *frameReader, h responseContext) error {
 	resp, err := q.kind.decodeResponse(r)
 	if err != nil {
 		return err
 	}
 	h.learn(q.kind.outcome(resp))
-	q.answer(q.kind.rejectStale(h.leaders.route(h.partition), resp))
+	q.respond(q.kind.rejectStale(h.leaders.route(h.partition), resp))
 	return nil
 }

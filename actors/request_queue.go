@@ -7,29 +7,32 @@ import (
 	"troupe/partitions"
 )
 
-// requestQueue is a bounded queue of requests beside an actor's mailbox. A mailbox is unbounded, and drops its messages when the actor stops. This
-// queue refuses requests when it is full, and returns those that are left when it closes, so no request is lost.
+// requestQueue is a bounded queue of requests beside an actor's mailbox. A mailbox is unbounded,
+// and drops its messages when the actor stops. This queue rejects requests when it is full, and
+// returns the remaining ones when it closes, so no request is lost.
 //
 // Any goroutine may push. Only the actor may pop.
 type requestQueue[T any] struct {
 	limit int
-	// wake tells the actor that a request waits. It is called once between two pops.
+	// wake notifies the actor that a request is waiting. It is called at most once between two
+	// pops.
 	wake func()
 
 	mu     sync.Mutex
 	queue  []T
 	woken  bool  // wake has been called since the last pop
-	closed error // the reason for refusals; nil: the queue is open
+	closed error // the error for new requests; nil while the queue is open
 }
 
-// wake is the message that tells an actor of a request in its queue.
+// wake notifies an actor of a request in its queue.
 type wake struct{ unlogged }
 
 // push queues a request. If it returns an error, the caller must complete the request: partitions.ErrThrottled when the queue is full, or the error
 // that it was closed with.
 func (d *requestQueue[T]) push(request T) error { return d.add(request, d.limit, true) }
 
-// pushAlways queues a request even if the queue is full. It is for requests that end one which is queued already.
+// pushAlways queues a request even if the queue is full. It is for requests that finish or cancel
+// one that was already admitted.
 func (d *requestQueue[T]) pushAlways(request T) error { return d.add(request, int(^uint(0)>>1), true) }
 
 var errFull = errors.Join(partitions.ErrThrottled, errors.New("the partition's request queue is full"))
@@ -55,10 +58,11 @@ func (d *requestQueue[T]) add(request T, limit int, wake bool) error {
 	return nil
 }
 
-// pop appends up to most requests to into, in the order in which they came. If more are left, it calls wake again.
-func (d *requestQueue[T]) pop(into []T, most int) []T {
+// pop appends up to limit requests to into, in order of arrival. If more are left, it calls wake
+// again.
+func (d *requestQueue[T]) pop(into []T, limit int) []T {
 	d.mu.Lock()
-	n := min(most, len(d.queue))
+	n := min(limit, len(d.queue))
 	into = append(into, d.queue[:n]...)
 	rest := copy(d.queue, d.queue[n:])
 	clear(d.queue[rest:])
@@ -71,7 +75,8 @@ func (d *requestQueue[T]) pop(into []T, most int) []T {
 	return into
 }
 
-// close makes the queue refuse requests with err, and returns those that still wait. A second call does nothing.
+// close makes the queue reject requests with err, and returns those that are still queued. A second
+// call does nothing.
 func (d *requestQueue[T]) close(err error) []T {
 	d.mu.Lock()
 	defer d.mu.Unlock()

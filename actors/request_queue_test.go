@@ -55,7 +55,7 @@ func TestRequestsBehindAClosingDoorAreRefused(t *testing.T) {
 	}
 	topic := w.create("orders", 1)
 	a := w.node.routing.published.Load().find(at(topic, 0))
-	var all []*answers[partitions.ProduceAnswer]
+	var all []*responses[partitions.ProduceAnswer]
 	for range 3 {
 		all = append(all, w.send(at(topic, 0), "x"))
 	}
@@ -77,7 +77,7 @@ func TestRequestsTakenWithAPanickingOneAreAnswered(t *testing.T) {
 	w.node.Router().Describe(at(topic, 0), func(partitions.Status) { panic("the client's bug") })
 	a, b := w.send(at(topic, 0), "x"), w.send(at(topic, 0), "y")
 	w.run()
-	for _, got := range []*answers[partitions.ProduceAnswer]{a, b} {
+	for _, got := range []*responses[partitions.ProduceAnswer]{a, b} {
 		if a := got.only(t); !errors.Is(a.Err, partitions.ErrNotReady) {
 			t.Errorf("%+v", a)
 		}
@@ -86,9 +86,9 @@ func TestRequestsTakenWithAPanickingOneAreAnswered(t *testing.T) {
 
 func TestRequestsBeforeAnActorStartsAreServed(t *testing.T) {
 	w := newWorld(t)
-	var created answers[*catalog.Topic]
+	var created responses[*catalog.Topic]
 	w.node.Router().CreateTopic(catalog.CreateTopic{Name: "orders", Partitions: 1}, func(t *catalog.Topic, _ error) { created.take(t) })
-	var early *answers[partitions.ProduceAnswer]
+	var early *responses[partitions.ProduceAnswer]
 	for early == nil {
 		if len(w.actors) > 0 {
 			f := w.actors[0]
@@ -111,7 +111,7 @@ func TestRequestsBeforeAnActorStartsAreServed(t *testing.T) {
 func TestCreateWaitsUntilPartitionsAreOpen(t *testing.T) {
 	w := newWorld(t)
 	w.holding = true
-	var created answers[error]
+	var created responses[error]
 	w.node.Router().CreateTopic(catalog.CreateTopic{Name: "orders", Partitions: 2}, func(_ *catalog.Topic, err error) { created.take(err) })
 	for i := 0; len(created.all) == 0; i++ {
 		w.run()
@@ -160,7 +160,7 @@ func TestHeldRequestsAreBounded(t *testing.T) {
 	}
 	w.holding = true
 	w.run() // the partition's opening waits for the pool
-	var all []*answers[partitions.ProduceAnswer]
+	var all []*responses[partitions.ProduceAnswer]
 	for range 3 {
 		all = append(all, w.send(at(topic, 0), "x"))
 		w.run()

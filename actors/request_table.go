@@ -19,7 +19,7 @@ func init() {
 		offsetsKind.row(),
 		deleteKind.row(),
 		&describeKind,
-		&foldKind,
+		&stateKind,
 		&entriesKind,
 		&digestKind,
 		&linkedProduceKind,
@@ -59,9 +59,9 @@ type requestKind struct {
 	// decode parses a request's body. The returned request passes its response to in.respond. The
 	// reader is passed by value so that it does not escape to the heap.
 	decode func(in inbound, r frameReader) (forwarded, error)
-	// encodeRefusal encodes a response that has only an error.
-	encodeRefusal func(head peerRequest, err error) []byte
-	// collect completes the requests that a replica has answered in its outbox. It may be nil.
+	// encodeError encodes a response that has only an error.
+	encodeError func(head peerRequest, err error) []byte
+	// collect completes the requests that a replica has responded to in its outbox. It may be nil.
 	collect func(p *partition, out partitions.Outbox)
 
 	// ordered reports whether a request must take effect in the order in which its client sent it.
@@ -94,7 +94,7 @@ func always(forwarded) bool { return true }
 
 // inOrder reports whether a request must take effect in the order in which its client sent it.
 func inOrder(q forwarded) bool {
-	ordered := requestKinds[q.what()].ordered
+	ordered := requestKinds[q.kindNumber()].ordered
 	return ordered != nil && ordered(q)
 }
 
@@ -102,17 +102,19 @@ func inOrder(q forwarded) bool {
 // whose response will never come. For a write the outcome is unknown, and why becomes mere text.
 func lostError(q request, why error) error {
 	if f, ok := q.(forwarded); ok {
-		if writes := requestKinds[f.what()].writes; writes != nil && writes(f) {
+		if writes := requestKinds[f.kindNumber()].writes; writes != nil && writes(f) {
 			return fmt.Errorf("%w: %v", partitions.ErrOutcomeUnknown, why)
 		}
 	}
 	return why
 }
 
-// refused encodes a response that has only an error. The request's kind must be in the table.
-func (q peerRequest) refused(err error) []byte { return requestKinds[q.what].encodeRefusal(q, err) }
+// errorFrame encodes a response that has only an error. The request's kind must be in the table.
+func (q peerRequest) errorFrame(err error) []byte {
+	return requestKinds[q.kindNumber].encodeError(q, err)
+}
 
-// inbound is the context in which a request from another broker is decoded and answered.
+// inbound is the context in which a request from another broker is decoded and responded to.
 type inbound struct {
 	peerRequest
 	// sender is the broker that sent the request.

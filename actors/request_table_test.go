@@ -24,12 +24,12 @@ func (r *recordedResponses) respondOr(head peerRequest, frame []byte, _ func(err
 func decodeRequestFrame(t *testing.T, frame []byte, to responder) (peerRequest, forwarded) {
 	t.Helper()
 	r := frameReader{rest: frame[frameHeader:]}
-	head, err := r.question()
+	head, err := r.requestHead()
 	if err != nil {
 		t.Fatal(err)
 	}
 	head.level = catalog.NewestLevel
-	q, err := requestKinds[head.what].decode(inbound{peerRequest: head, responder: to}, r)
+	q, err := requestKinds[head.kindNumber].decode(inbound{peerRequest: head, responder: to}, r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,10 +43,10 @@ func relay(t *testing.T, request, response []byte) []byte {
 	var sent recordedResponses
 	head, q := decodeRequestFrame(t, request, &sent)
 	r := frameReader{rest: response[frameHeader:]}
-	if _, err := r.answered(); err != nil {
+	if _, err := r.responseHead(); err != nil {
 		t.Fatal(err)
 	}
-	if err := q.readAnswer(&r, answerContext{leaders: newLeaders(), partition: head.partition, from: 2}); err != nil {
+	if err := q.readResponse(&r, responseContext{leaders: newLeaders(), partition: head.partition, from: 2}); err != nil {
 		t.Fatal(err)
 	}
 	if len(sent) != 1 {
@@ -83,7 +83,7 @@ func TestEveryRequestKindRoundTrips(t *testing.T) {
 			if size := len(q.appendTo(nil, 0)); size > q.size() {
 				t.Errorf("the request has %d bytes, but its size is %d", size, q.size())
 			}
-			refusal := head.refused(fmt.Errorf("sample refusal: %w", partitions.ErrThrottled))
+			refusal := head.errorFrame(fmt.Errorf("sample refusal: %w", partitions.ErrThrottled))
 			if got := relay(t, request, refusal); !bytes.Contains(got, []byte("sample refusal")) {
 				t.Errorf("the refusal's error was dropped: %x", got)
 			}

@@ -12,22 +12,22 @@ func (r *Router) AdvanceRestore(c catalog.AdvanceRestore, done func(error)) {
 		done(err)
 		return
 	}
-	r.askCatalog(&advanceOrder{command: c, done: done})
+	r.submitToCatalog(&advanceRequest{command: c, done: done})
 }
 
-type advanceOrder struct {
+type advanceRequest struct {
 	command catalog.AdvanceRestore
 	done    completion[error]
 }
 
-func (o *advanceOrder) begin(c *catalogActor) { c.propose(o.command, o) }
+func (o *advanceRequest) begin(c *catalogActor) { c.propose(o.command, o) }
 
-func (o *advanceOrder) conclude(c *catalogActor, _ catalog.Result, err error) {
+func (o *advanceRequest) conclude(c *catalogActor, _ catalog.Result, err error) {
 	c.reconcile()
-	o.refuse(err)
+	o.reject(err)
 }
 
-func (o *advanceOrder) refuse(err error) { o.done.call(err) }
+func (o *advanceRequest) reject(err error) { o.done.call(err) }
 
 // canRestore returns catalog.ErrLevel if some broker may not know the commands of a restore.
 func (r *Router) canRestore() error {

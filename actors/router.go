@@ -12,16 +12,17 @@ import (
 	"troupe/partitions/id"
 )
 
-// Router takes requests of clients to the actors that answer them. Its methods never block, and any goroutine may call them. Every completion is
-// called exactly once, on any goroutine, possibly before the method returns. Completions must not block.
+// Router passes clients' requests to the actors that serve them. Its methods never block, and any
+// goroutine may call them. Every completion is called exactly once, on any goroutine, possibly
+// before the method returns. Completions must not block.
 type Router struct {
-	shared  *shared
-	routing *routingTable
-	orders  *requestQueue[catalogRequest]
-	cluster func() partitions.ClusterView
-	down    func() (down, of int)
-	members membership.Feed
-	streams atomic.Uint64 // the last number that NewStream returned
+	shared   *shared
+	routing  *routingTable
+	requests *requestQueue[catalogRequest]
+	cluster  func() partitions.ClusterView
+	down     func() (down, of int)
+	members  membership.Feed
+	streams  atomic.Uint64 // the last number that NewStream returned
 	// creations has the requests that wait for a coordinator topic, by topic ID.
 	creations [catalog.FirstUserTopic]topicCreation
 	acks      pendingAcks
@@ -45,12 +46,14 @@ func (r *Router) After(d time.Duration, f func()) { r.shared.seams.Clock.After(d
 // NewStream returns a number for partitions.StreamID that it has not returned before.
 func (r *Router) NewStream() uint64 { return r.streams.Add(1) }
 
-// CreateTopic proposes a topic. Without placements, its partitions go to the brokers with the most room, as seen from here. CreateTopic sets At. It
-// completes when this broker routes to the partitions, each of those here has opened or shows a problem in its status, and all have leaders or have
-// had time to elect them.
+// CreateTopic proposes a topic, and sets At. Without placements, the planner places its partitions,
+// based on this broker's view of the cluster. It completes when this broker routes to the
+// partitions, each local one has opened or reports a problem in its status, and all have leaders or
+// have had time to elect them.
 //
-// Errors: partitions.ErrDiskFull, catalog.ErrTopicExists (with the topic that exists), ErrInvalidName, ErrInvalidPartitions, ErrInvalidSetting,
-// ErrTooFewNodes, and those of a produce to the catalog's partition.
+// Errors: partitions.ErrDiskFull, catalog.ErrTopicExists (with the existing topic), ErrInvalidName,
+// ErrInvalidPartitions, ErrInvalidSetting, ErrTooFewNodes, and those of a produce to the catalog's
+// partition.
 func (r *Router) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, error)) {
 	if err := c.Validate(); err != nil {
 		done(nil, err)
@@ -72,14 +75,15 @@ func (r *Router) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, er
 		}
 	}
 	c.At = r.Now().Time
-	r.askCatalog(&createOrder{command: c, what: "topic created", done: done})
+	r.submitToCatalog(&createRequest{command: c, logMessage: "topic created", done: done})
 }
 
-// AddPartitions proposes more partitions for a topic. Without placements, they go to the brokers with the most room. It completes as CreateTopic
+// AddPartitions proposes more partitions for a topic. It places them and completes as CreateTopic
 // does.
 //
-// Errors: those of CreateTopic but for the name's, partitions.ErrUnknownTopic, and catalog.ErrInvalidPartitions for fewer partitions than there are,
-// or where the feature level does not allow more.
+// Errors: those of CreateTopic that do not concern the name, partitions.ErrUnknownTopic, and
+// catalog.ErrInvalidPartitions if the count is below the current one or the feature level does not
+// allow adding partitions.
 func (r *Router) AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic, error)) {
 	state := r.Catalog()
 	err := state.CanAddPartitions()
@@ -96,43 +100,45 @@ func (r *Router) AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic
 		done(nil, err)
 		return
 	}
-	r.askCatalog(&createOrder{command: c, what: "partitions added", done: done})
+	r.submitToCatalog(&createRequest{command: c, logMessage: "partitions added", done: done})
 }
 
 // plannerInput returns what the planner needs to place replicas, as seen from here.
 func (r *Router) plannerInput(state *catalog.State) *planner.Input {
-	return &planner.Input{State: state, View: r.members.View(), Linked: r.shared.answering, Disks: r.shared.disks(state)}
+	return &planner.Input{State: state, View: r.members.View(), Linked: r.shared.reachable, Disks: r.shared.disks(state)}
 }
 
-// AlterTopic proposes other settings for a topic. It completes when this broker knows them and has told its partitions.
+// AlterTopic proposes new settings for a topic. It completes when this broker knows them and has
+// sent them to its partitions.
 //
-// Errors: partitions.ErrUnknownTopic, catalog.ErrInvalidName for a topic of the broker's own, catalog.ErrInvalidSetting, and those of a produce to
-// the catalog's partition.
+// Errors: partitions.ErrUnknownTopic, catalog.ErrInvalidName for an internal topic,
+// catalog.ErrInvalidSetting, and those of a produce to the catalog's partition.
 func (r *Router) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, error)) {
 	if err := c.Validate(); err != nil {
 		done(nil, err)
 		return
 	}
-	r.askCatalog(&alterOrder{command: c, done: done})
+	r.submitToCatalog(&alterTopicRequest{command: c, done: done})
 }
 
-// DeleteTopic proposes to delete a topic. It completes when this broker no longer routes to it. The topic's bytes are deleted later.
+// DeleteTopic proposes to delete a topic. It completes when this broker no longer routes to it. The
+// topic's files are deleted later.
 //
-// Errors: partitions.ErrUnknownTopic, catalog.ErrInvalidName for a topic of the broker's own.
+// Errors: partitions.ErrUnknownTopic, catalog.ErrInvalidName for an internal topic.
 func (r *Router) DeleteTopic(topic id.TopicID, done func(error)) {
-	r.askCatalog(&deleteOrder{command: catalog.DeleteTopic{Topic: topic}, done: done})
+	r.submitToCatalog(&deleteTopicRequest{command: catalog.DeleteTopic{Topic: topic}, done: done})
 }
 
 // InitProducer returns a new producer id, with epoch 0. No id is ever returned twice.
 func (r *Router) InitProducer(done func(id.Producer, int16, error)) {
-	r.askCatalog(&producerOrder{done: done})
+	r.submitToCatalog(&initProducerRequest{done: done})
 }
 
-func (r *Router) askCatalog(o catalogRequest) {
+func (r *Router) submitToCatalog(o catalogRequest) {
 	if err := r.shared.fence.check(o); err != nil {
-		o.refuse(err)
-	} else if err := r.orders.push(o); err != nil {
-		o.refuse(err)
+		o.reject(err)
+	} else if err := r.requests.push(o); err != nil {
+		o.reject(err)
 	}
 }
 
@@ -143,13 +149,13 @@ func (r *Router) Produce(p id.Partition, q partitions.Produce, done func(partiti
 
 func (r *Router) produce(p id.Partition, q partitions.Produce, g guard, done func(partitions.ProduceAnswer)) {
 	if err := r.shared.fence.err(); err != nil {
-		(&produceRequest{Produce: q, done: done}).refuse(err)
+		(&produceRequest{Produce: q, done: done}).reject(err)
 		return
 	}
 	a := r.find(p)
 	if a.leading() && a.route.order.idle() {
 		q.Request = a.next()
-		a.ask(&produceRequest{Produce: q, done: done})
+		a.submit(&produceRequest{Produce: q, done: done})
 		return
 	}
 	w := &routedRequest{router: r, partition: p, guard: g}
@@ -164,35 +170,37 @@ func (r *Router) Fetch(p id.Partition, q partitions.Fetch, done func(partitions.
 		return r.send(p, &fetchRequest{Fetch: q, done: done})
 	}
 	q.Request = a.next()
-	a.ask(&fetchRequest{Fetch: q, done: done})
+	a.submit(&fetchRequest{Fetch: q, done: done})
 	var once atomic.Bool
 	return func() {
 		if !once.Swap(true) {
-			_ = a.queue.pushAlways(giveUp{of: q.Request}) // if the queue is closed, it has refused the fetch, too
+			_ = a.queue.pushAlways(giveUp{of: q.Request}) // a closed queue has rejected the fetch too
 		}
 	}
 }
 
-// Describe returns the state of a partition as its leader sees it. If no broker can be asked, the answer is a stopped replica with the reason.
+// Describe returns the status of a partition as its leader sees it. If no broker is available, the
+// status is that of a stopped replica, with the reason.
 func (r *Router) Describe(p id.Partition, done func(partitions.Status)) {
 	r.send(p, &describeRequest{partition: p, done: done})
 }
 
-// DescribeHere returns the state of this broker's own replica of a partition, even while requests are throttled. If there is none, the answer is a
-// stopped replica with the reason.
+// DescribeHere returns the status of this broker's replica of a partition, even while requests are
+// throttled. If there is none, the status is that of a stopped replica, with the reason.
 func (r *Router) DescribeHere(p id.Partition, done func(partitions.Status)) {
 	q, a := &describeRequest{partition: p, done: done}, r.find(p)
 	if a == nil {
-		q.refuse(unknown(p))
+		q.reject(unknown(p))
 		return
 	}
 	q.request, q.replica = a.next(), a.replica
 	if err := a.queue.pushAlways(q); err != nil {
-		q.refuse(err)
+		q.reject(err)
 	}
 }
 
-// Leader returns the broker that leads a partition and the highest term, as far as this broker has heard; 0 for what it has not heard.
+// Leader returns a partition's leader and highest term as known to this broker. Each is 0 if it is
+// unknown.
 func (r *Router) Leader(p id.Partition) (id.Node, id.Term) { return r.shared.leaders.leader(p) }
 
 func (r *Router) find(p id.Partition) *address { return r.routing.published.Load().find(p) }

@@ -11,8 +11,8 @@ import (
 	"troupe/partitions/queues"
 )
 
-// ackPatience is how long a member's acknowledgements are retried. It covers an election.
-const ackPatience = 3 * time.Second
+// ackTimeout is how long a member's acknowledgements are retried. It covers an election.
+const ackTimeout = 3 * time.Second
 
 // sendAcks sends a member's request with acknowledgements, and retries until the deadline if it finds
 // no leader. Kafka's clients do not retry acknowledgements, so otherwise every change of the leader
@@ -43,7 +43,7 @@ type queueMember struct {
 // release could reach a new leader while an acknowledgement is still at the former one, and
 // accepted records would be delivered again.
 //
-// produceOrder does not fit here: it refuses requests while the leader changes, and a request that
+// produceOrder does not fit here: it rejects requests while the leader changes, and a request that
 // waits for records would hold up the partition's producers.
 type pendingAcks struct {
 	mu sync.Mutex
@@ -56,7 +56,7 @@ type memberAcks struct {
 	releases []heldRelease // in order of arrival
 }
 
-// heldRelease is an OpReleaseAll that is sent when all requests in after are answered.
+// heldRelease is an OpReleaseAll that is sent when all requests in after have completed.
 type heldRelease struct {
 	after []*routedRequest
 	send  func()
@@ -74,7 +74,7 @@ func (p *pendingAcks) add(key queueMember, w *routedRequest) {
 	p.members[key] = m
 }
 
-// remove unregisters an answered request, and sends the releases that waited only for it.
+// remove unregisters a completed request, and sends the releases that waited only for it.
 func (p *pendingAcks) remove(key queueMember, w *routedRequest) {
 	answered := func(other *routedRequest) bool { return other == w }
 	var ready []heldRelease
@@ -98,7 +98,7 @@ func (p *pendingAcks) remove(key queueMember, w *routedRequest) {
 	}
 }
 
-// after ends the waits of the member's pending requests, and calls send when they are answered.
+// after ends the waits of the member's pending requests, and calls send when they have completed.
 func (p *pendingAcks) after(key queueMember, send func()) {
 	p.mu.Lock()
 	m, found := p.members[key]

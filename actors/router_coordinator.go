@@ -22,27 +22,27 @@ func (k *coordinatorKind[Q, A]) sendGuarded(r *Router, req Q, g guard, done func
 	creation := &r.creations[k.topic]
 	switch state := r.Catalog(); {
 	case k.fenced(req) && r.shared.fence.err() != nil:
-		q.refuse(r.shared.fence.err())
+		q.reject(r.shared.fence.err())
 	case state.Topics.At(k.topic) != nil:
 		// An ordered request must not overtake those that still wait for the creation to complete.
 		if !k.ordered(req) || !creation.queueIfCreating(r, q, w) {
 			w.send(q)
 		}
 	case state.Cluster == 0:
-		q.refuse(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
+		q.reject(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
 	case state.Level < k.level:
-		q.refuse(k.levelError(state.Level))
+		q.reject(k.levelError(state.Level))
 	case k.createsTopic(req):
 		creation.await(r, q, w)
 	default:
 		r.Refresh(func(err error) {
 			switch {
 			case err != nil:
-				q.refuse(err)
+				q.reject(err)
 			case r.Catalog().Topics.At(k.topic) != nil:
 				w.send(q)
 			default:
-				q.answer(k.answerWithoutTopic(req))
+				q.respond(k.responseWithoutTopic(req))
 			}
 		})
 	}
@@ -95,7 +95,7 @@ func (t *topicCreation) queueAndUnlock(r *Router, q coordinatorRequest, w *route
 	}
 	t.mu.Unlock()
 	if full {
-		q.refuse(fmt.Errorf("%d requests are already waiting for the %s: %w",
+		q.reject(fmt.Errorf("%d requests are already waiting for the %s: %w",
 			limit, q.topic().topicTitle, partitions.ErrThrottled))
 	}
 }
@@ -110,17 +110,17 @@ func (t *topicCreation) create(r *Router, row *coordinatorTopic) {
 		t.created(row, err)
 		return
 	}
-	r.askCatalog(&createOrder{
+	r.submitToCatalog(&createRequest{
 		command: catalog.CreateInternal{
 			Topic: row.topic, Name: row.name, Partitions: row.partitions, Settings: row.settings,
 			Placements: placements, At: r.Now().Time,
 		},
-		what: row.topicTitle + " created",
-		done: func(_ *catalog.Topic, err error) { t.created(row, err) },
+		logMessage: row.topicTitle + " created",
+		done:       func(_ *catalog.Topic, err error) { t.created(row, err) },
 	})
 }
 
-// created sends or refuses the waiting requests. None of them has taken effect, even if the outcome
+// created sends or rejects the waiting requests. None of them has taken effect, even if the outcome
 // of the creation is unknown.
 func (t *topicCreation) created(row *coordinatorTopic, err error) {
 	if errors.Is(err, partitions.ErrOutcomeUnknown) {
@@ -132,7 +132,7 @@ func (t *topicCreation) created(row *coordinatorTopic, err error) {
 	for waiting := t.take(); len(waiting) > 0; waiting = t.take() {
 		for _, w := range waiting {
 			if err != nil {
-				w.request.refuse(err)
+				w.request.reject(err)
 			} else {
 				w.route.send(w.request)
 			}

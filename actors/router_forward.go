@@ -10,19 +10,19 @@ import (
 	"troupe/partitions/id"
 )
 
-// mostRedirects bounds how often a request is sent to yet another broker, after one answered that it does not lead the partition.
-const mostRedirects = 2
+// maxRedirects limits how often a request is sent to another broker after a not-leader response.
+const maxRedirects = 2
 
-// routedRequest sends a request to the leader of its partition, here or on another broker. If that broker answers that it does not lead, it has done
-// nothing, and the request goes to the next one.
+// routedRequest sends a request to the leader of its partition, here or on another broker. A
+// not-leader response means that the request had no effect, so it is sent to the next candidate.
 type routedRequest struct {
 	router    *Router
 	partition id.Partition
 	guard     guard
 	redirects int
-	target    id.Node    // the broker that has it
+	target    id.Node    // the broker that it was last sent to
 	place     orderPlace // of a request that must stay in order
-	refreshed bool       // it has waited for the catalog once already
+	refreshed bool       // it has already waited for a catalog refresh
 
 	mu     sync.Mutex
 	over   bool   // endWait was called
@@ -41,11 +41,11 @@ func (w *routedRequest) send(q forwarded) {
 	r := w.router
 	target, a := r.target(w.partition)
 	ordered := inOrder(q)
-	_, whole := q.(*foldRequest)
+	_, whole := q.(*stateRequest)
 	if w.guard != nil && target != 0 {
 		if err := w.guard(target); err != nil {
 			w.place.end()
-			q.refuse(err)
+			q.reject(err)
 			return
 		}
 	}
@@ -54,7 +54,7 @@ func (w *routedRequest) send(q forwarded) {
 		w.noTarget(q, ordered)
 		return
 	case ordered && !w.place.begin(&r.shared.leaders.route(w.partition).order, target):
-		q.refuse(fmt.Errorf("%v: the leader has changed or was only just discovered; to keep requests in order, "+
+		q.reject(fmt.Errorf("%v: the leader has changed or was only just discovered; to keep requests in order, "+
 			"earlier requests must finish first: %w",
 			w.partition, partitions.ErrNotReady))
 		return
@@ -64,34 +64,34 @@ func (w *routedRequest) send(q forwarded) {
 	if target == r.shared.node {
 		n := a.next()
 		q.renumber(n)
-		w.askAt(func() { _ = a.queue.pushAlways(giveUp{of: n}) }, func() { a.ask(q) })
+		w.submitCancelable(func() { _ = a.queue.pushAlways(giveUp{of: n}) }, func() { a.submit(q) })
 		return
 	}
 	if produce, ok := q.(*produceRequest); ok && r.shared.level() < linkedProduceKind.level && !produce.unlink() {
-		q.refuse(partitions.ErrPredecessor)
+		q.reject(partitions.ErrPredecessor)
 		return
 	}
-	if q = forPeer(q); q.what() == askTransactionalProduce && r.shared.level() < transactionalProduceKind.level {
-		q.refuse(fmt.Errorf("transactions need feature level %d: %w", transactionalProduceKind.level, catalog.ErrLevel))
+	if q = forPeer(q); q.kindNumber() == reqTransactionalProduce && r.shared.level() < transactionalProduceKind.level {
+		q.reject(fmt.Errorf("transactions need feature level %d: %w", transactionalProduceKind.level, catalog.ErrLevel))
 		return
 	}
 	p := r.shared.peers.to(target)
 	f, err := p.prepare(w.partition, q)
 	if err != nil {
-		q.refuse(err)
+		q.reject(err)
 		return
 	}
-	w.askAt(func() { p.pass(forwardCancel{f}) }, func() { p.ask(f) })
+	w.submitCancelable(func() { p.postAlways(forwardCancel{f}) }, func() { p.submit(f) })
 }
 
-// noTarget handles a request that no broker can be asked. If the partition is unknown here, it asks the catalog's leader for newer state and tries
-// once more.
+// noTarget handles a request for which no broker is known. If the partition is unknown here, it
+// refreshes the catalog and tries once more.
 func (w *routedRequest) noTarget(q forwarded, ordered bool) {
 	partition := w.partition
 	w.place.end()
 	why := w.router.whyNoTarget(partition)
 	if w.refreshed || !errors.Is(why, partitions.ErrUnknownTopic) {
-		q.refuse(why)
+		q.reject(why)
 		return
 	}
 	w.refreshed = true
@@ -104,21 +104,22 @@ func (w *routedRequest) noTarget(q forwarded, ordered bool) {
 			return
 		}
 		w.place.end()
-		q.refuse(fmt.Errorf("%v is unknown to this broker: %w", partition, err))
+		q.reject(fmt.Errorf("%v is unknown to this broker: %w", partition, err))
 	})
 }
 
-// askAt calls ask, which sends the request, and keeps giveUp, which ends its wait there.
-func (w *routedRequest) askAt(giveUp, ask func()) {
+// submitCancelable calls submit, which sends the request, and stores giveUp, which ends its wait at
+// the target.
+func (w *routedRequest) submitCancelable(giveUp, submit func()) {
 	w.mu.Lock()
 	w.giveUp = giveUp
 	w.mu.Unlock()
-	ask()
+	submit()
 	w.mu.Lock()
 	over := w.over
 	w.mu.Unlock()
 	if over {
-		giveUp() // endWait came before the request had arrived, and so without effect
+		giveUp() // endWait may have run before the request arrived, and had no effect
 	}
 }
 
@@ -147,7 +148,7 @@ func (w *routedRequest) redirected(q forwarded, err error) bool {
 	}
 	w.place.end()
 	var other *partitions.NotLeaderError
-	if w.redirects == mostRedirects || !errors.As(err, &other) || errors.Is(err, partitions.ErrOutcomeUnknown) {
+	if w.redirects == maxRedirects || !errors.As(err, &other) || errors.Is(err, partitions.ErrOutcomeUnknown) {
 		return false
 	}
 	w.router.shared.leaders.learn(w.partition, other.Term, other.Leader)
@@ -155,13 +156,13 @@ func (w *routedRequest) redirected(q forwarded, err error) bool {
 		return false
 	}
 	w.redirects++
-	q.attach(nil) // a refusal from here on is final
+	q.attach(nil) // an error from here on is final
 	w.send(q)
 	return true
 }
 
-// target returns the broker to ask for a partition: its leader if known, else one that should know the leader; 0: none. The address is set if it is
-// this broker.
+// target returns the broker to send a partition's request to: its leader if known, else one that
+// should know the leader, else 0. The address is set if it is this broker.
 func (r *Router) target(p id.Partition) (id.Node, *address) {
 	self, a := r.shared.node, r.find(p)
 	leader, _ := r.shared.leaders.leader(p)
@@ -178,8 +179,9 @@ func (r *Router) target(p id.Partition) (id.Node, *address) {
 	return r.probableHolder(p), nil
 }
 
-// probableHolder returns the first living broker on which the catalog places the partition. For the catalog's own partition it returns a broker that
-// says it holds a replica, or else any living one.
+// probableHolder returns the first live broker that the catalog assigns the partition to. For the
+// catalog's own partition it falls back to a broker that advertises a replica, and then to any live
+// one.
 func (r *Router) probableHolder(p id.Partition) id.Node {
 	members := r.members.View()
 	if t := r.Catalog().Topics.At(p.Topic); t != nil && p.Number >= 0 && int(p.Number) < len(t.Partitions) {
@@ -205,7 +207,7 @@ func (r *Router) probableHolder(p id.Partition) id.Node {
 	return any
 }
 
-// whyNoTarget returns the error for a request that no broker can be asked.
+// whyNoTarget returns the error for a request without a target.
 func (r *Router) whyNoTarget(p id.Partition) error {
 	if r.Catalog().Cluster == 0 {
 		return fmt.Errorf("%v: the catalog is not loaded yet: %w", p, partitions.ErrNotReady)

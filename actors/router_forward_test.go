@@ -32,7 +32,7 @@ func TestDetour(t *testing.T) {
 		t.Errorf("produce: %+v", got)
 	}
 	near.mislead(p, wrong)
-	f := &answers[partitions.FetchAnswer]{}
+	f := &responses[partitions.FetchAnswer]{}
 	near.node.Router().Fetch(p, partitions.Fetch{MaxBytes: 1}, f.take)
 	c.run()
 	if got := f.only(t); got.Err != nil || len(got.Batches) != 1 {
@@ -56,17 +56,17 @@ func TestDetoursEnd(t *testing.T) {
 	for _, b := range c.brokers[1:] {
 		b.node.shared.leaders.learn(p, term+1, 7-max(b.id, 3)) // 3 believes in 4, and 4 in 3
 	}
-	asked := 0
+	requests := 0
 	c.lose = func(_, _ id.Node, frame []byte) bool {
-		if kind, what := kindOf(frame); kind == frameRequest && what == askProduce {
-			asked++
+		if kind, what := kindOf(frame); kind == frameRequest && what == reqProduce {
+			requests++
 		}
 		return false
 	}
 	a := c.brokers[1].send(p, "a")
 	c.run()
-	if got := a.only(t); !errors.Is(got.Err, partitions.ErrNotLeader) || asked != 1+mostRedirects {
-		t.Errorf("asked %d times, then %+v", asked, got)
+	if got := a.only(t); !errors.Is(got.Err, partitions.ErrNotLeader) || requests != 1+maxRedirects {
+		t.Errorf("asked %d times, then %+v", requests, got)
 	}
 }
 
@@ -75,7 +75,7 @@ func TestOneRouteAtATime(t *testing.T) {
 	c := newCluster(t, 4, Limits{})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers[1:]...), 0)
 	near, leads := c.brokers[0], c.leader(p)
-	c.hold = only(frameRequest, askProduce, 1)
+	c.hold = only(frameRequest, reqProduce, 1)
 	first := near.send(p, "first")
 	c.run()
 	second := leads
@@ -85,8 +85,8 @@ func TestOneRouteAtATime(t *testing.T) {
 		}
 	}
 	near.mislead(p, second)
-	refused := near.send(p, "second")
-	if a := refused.only(t); !errors.Is(a.Err, partitions.ErrNotReady) {
+	rejected := near.send(p, "second")
+	if a := rejected.only(t); !errors.Is(a.Err, partitions.ErrNotReady) {
 		t.Errorf("another way: %+v", a)
 	}
 	near.mislead(p, leads)
@@ -110,7 +110,7 @@ func TestGivenUpOnTheWay(t *testing.T) {
 		if here {
 			b = far
 		}
-		got := &answers[partitions.FetchAnswer]{}
+		got := &responses[partitions.FetchAnswer]{}
 		w := &routedRequest{router: b.node.router, partition: p}
 		w.endWait()
 		w.send(&fetchRequest{Fetch: partitions.Fetch{MaxBytes: 1, Until: c.in(time.Minute)}, done: got.take})
@@ -161,9 +161,9 @@ func TestNoQuorum(t *testing.T) {
 
 // TestNobodyIsDescribed tells people why nobody can be asked, without the words for programs, and knows no offsets.
 func TestNobodyIsDescribed(t *testing.T) {
-	got := &answers[partitions.Status]{}
+	got := &responses[partitions.Status]{}
 	q := &describeRequest{partition: id.Partition{Topic: 17, Number: 3}, done: got.take}
-	q.refuse(fmt.Errorf("t17/3: broker x cannot be reached: %w", partitions.ErrNotReady))
+	q.reject(fmt.Errorf("t17/3: broker x cannot be reached: %w", partitions.ErrNotReady))
 	s := got.only(t)
 	if s.Problem != "broker x cannot be reached" || s.Replica != 0 || s.LogStart != -1 || s.HighWatermark != -1 {
 		t.Errorf("it is described as %+v", s)

@@ -9,7 +9,7 @@ import (
 
 // A guard restricts where a request may go. It is called each time the request is about to be sent
 // to a broker, also to this one, and again after a redirect. If it returns an error, the request is
-// refused with that error and has had no effect. A guard runs on any goroutine and must not block.
+// rejected with that error and has had no effect. A guard runs on any goroutine and must not block.
 // A nil guard allows every broker.
 type guard = func(target id.Node) error
 

@@ -7,29 +7,30 @@ import (
 	"troupe/partitions/id"
 )
 
-// leaders knows which broker leads each partition, as told by local replicas, by other brokers and by their answers. The highest term counts. This is
-// only a hint: a broker that is asked and does not lead says so.
+// leaders caches the leader of each partition, as learned from local replicas and from other
+// brokers' broadcasts and responses. The highest term wins. It is only a hint: a broker that does
+// not lead rejects the request.
 type leaders struct {
-	mu     sync.Mutex
-	routes map[id.Partition]*route
-	most   int           // number of routes from which forget looks for outdated ones
-	news   atomic.Uint64 // rises with each new leader
+	mu        sync.Mutex
+	routes    map[id.Partition]*route
+	scanAbove int           // number of routes above which forget scans for stale ones
+	changes   atomic.Uint64 // incremented for each new leader
 }
 
-// route holds where requests for one partition go.
+// route holds the routing state of one partition.
 //
-// Invariant: seen never falls.
+// Invariant: seen never decreases.
 type route struct {
 	partition id.Partition
-	seen      atomic.Uint64 // the highest term heard of
-	node      id.Node       // the leader in that term; 0: unknown; leaders.mu guards it
+	seen      atomic.Uint64 // the highest known term
+	node      id.Node       // the leader in that term, or 0; guarded by leaders.mu
 	order     produceOrder
 	watches   watchList
 }
 
 func newLeaders() *leaders { return &leaders{routes: map[id.Partition]*route{}} }
 
-// route returns the one route of a partition.
+// route returns a partition's route, and creates it if necessary.
 func (l *leaders) route(p id.Partition) *route {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -45,7 +46,7 @@ func (l *leaders) find(p id.Partition) *route {
 	return r
 }
 
-// learn notes the leader of a partition in a term; 0: the term has no known leader.
+// learn records the leader of a partition in a term. node is 0 if the term has no known leader.
 func (l *leaders) learn(p id.Partition, term id.Term, node id.Node) {
 	l.mu.Lock()
 	r := l.find(p)
@@ -58,7 +59,7 @@ func (l *leaders) learn(p id.Partition, term id.Term, node id.Node) {
 		r.node = node
 	}
 	if r.node != 0 && r.node != before {
-		l.news.Add(1)
+		l.changes.Add(1)
 	}
 	l.mu.Unlock()
 	if term > seen {
@@ -66,8 +67,9 @@ func (l *leaders) learn(p id.Partition, term id.Term, node id.Node) {
 	}
 }
 
-// doubt forgets the leader of a partition, if it is still this node. It is called when the node did not answer as a leader does.
-func (l *leaders) doubt(p id.Partition, node id.Node) {
+// forgetLeader clears the leader of a partition if it is still node. It is called when that node
+// has not behaved as a leader.
+func (l *leaders) forgetLeader(p id.Partition, node id.Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if r := l.routes[p]; r != nil && r.node == node {
@@ -75,7 +77,7 @@ func (l *leaders) doubt(p id.Partition, node id.Node) {
 	}
 }
 
-// leader returns the known leader of a partition, and the highest term heard of; 0 for what is unknown.
+// leader returns a partition's leader and highest term. Each is 0 if it is unknown.
 func (l *leaders) leader(p id.Partition) (id.Node, id.Term) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,11 +90,12 @@ func (l *leaders) leader(p id.Partition) (id.Node, id.Term) {
 // fewRoutes is the number of routes below which forget does nothing.
 const fewRoutes = 64
 
-// forget drops the routes of deleted partitions. It has to look at all routes, so it does so only after their number has doubled since the last time.
+// forget drops the routes of deleted partitions. It must scan all routes, so it runs only after
+// their number has doubled since the last scan.
 func (l *leaders) forget(gone func(id.Partition) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.routes) <= max(l.most, fewRoutes) {
+	if len(l.routes) <= max(l.scanAbove, fewRoutes) {
 		return
 	}
 	for p, r := range l.routes { // any order
@@ -100,5 +103,5 @@ func (l *leaders) forget(gone func(id.Partition) bool) {
 			delete(l.routes, p)
 		}
 	}
-	l.most = 2 * len(l.routes)
+	l.scanAbove = 2 * len(l.routes)
 }

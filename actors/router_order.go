@@ -7,34 +7,37 @@ import (
 	"troupe/partitions/id"
 )
 
-// produceOrder keeps the produces to one partition in their order while its leader changes.
+// produceOrder keeps the produces to one partition in order while its leader changes.
 //
-// What one connection carries arrives in its order. So everything in flight goes to one broker, and another broker gets its turn when nothing is in
-// flight any more:
+// One connection delivers requests in order. So all requests in flight go to one broker, and
+// another broker is used only when none is in flight:
 //
-//	                 ┌── begin: to the same broker; to any other it is refused
+//	                 ┌── begin: to the same broker; rejected for any other
 //	                 ▼   │
 //	idle ──begin──► in flight ──the last ends──► idle
 //	  │                 ▲
 //	  └────hold──► held ┘ release: the leader is known now
 //
-// A produce is held while this broker does not know its partition yet. Nothing begins while one is held, or it would overtake that one.
+// A produce is held while this broker does not know its partition yet. No other begins meanwhile,
+// because it would overtake the held one.
 //
-// Produces to a leader on this broker go to its request queue directly, and are not counted, while nothing is in flight here.
+// While the order is idle, produces to a local leader go directly to its request queue, and are not
+// counted.
 //
-// Invariant: 0 ≤ held ≤ inFlight; those that are not held went to target.
+// Invariant: 0 ≤ held ≤ inFlight, and those that are not held went to target.
 type produceOrder struct {
-	inFlight atomic.Int32 // begun or held, and not answered; it grows under mu
+	inFlight atomic.Int32 // begun or held, and not completed; incremented under mu
 
 	mu     sync.Mutex
 	held   int32
 	target id.Node
 }
 
-// idle tells whether nothing is in flight or held.
+// idle reports whether nothing is in flight or held.
 func (o *produceOrder) idle() bool { return o.inFlight.Load() == 0 }
 
-// beginProduce counts a produce as in flight to target. False: the caller refuses it, because others are held, or unanswered by another broker.
+// beginProduce counts a produce as in flight to target. It returns false if others are held, or in
+// flight to another broker. The caller must then reject it.
 func (o *produceOrder) beginProduce(target id.Node) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -54,8 +57,9 @@ func (o *produceOrder) holdProduce() {
 	o.inFlight.Add(1)
 }
 
-// releaseProduce ends the hold on a produce, in the order of holdProduce, and counts it as in flight to target; 0: there is none. It returns false when
-// the produce goes nowhere: the caller then refuses it.
+// releaseProduce ends the hold on a produce, in the order of holdProduce, and counts it as in
+// flight to target. It returns false if target is 0 or others are in flight to another broker. The
+// caller must then reject it.
 func (o *produceOrder) releaseProduce(target id.Node) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -69,16 +73,17 @@ func (o *produceOrder) releaseProduce(target id.Node) bool {
 	return true
 }
 
-// endProduce takes note that a produce that had begun is answered.
+// endProduce records that a produce in flight has completed.
 func (o *produceOrder) endProduce() { o.inFlight.Add(-1) }
 
-// orderPlace is what one request has in a produceOrder: nothing, a hold, or a flight.
+// orderPlace is one request's state in a produceOrder: not counted, held, or in flight.
 type orderPlace struct {
-	order *produceOrder // nil: it is not counted
+	order *produceOrder // nil if it is not counted
 	held  bool
 }
 
-// begin counts the request as in flight to target. False: it is refused.
+// begin counts the request as in flight to target. It returns false if the request must be
+// rejected.
 func (p *orderPlace) begin(o *produceOrder, target id.Node) bool {
 	begun := false
 	if p.held {
@@ -99,7 +104,7 @@ func (p *orderPlace) hold(o *produceOrder) {
 	*p = orderPlace{order: o, held: true}
 }
 
-// end takes note that the request is answered, or goes nowhere.
+// end records that the request has completed, or will not be sent.
 func (p *orderPlace) end() {
 	switch {
 	case p.held:

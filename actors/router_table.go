@@ -12,16 +12,16 @@ import (
 	"troupe/partitions/sorted"
 )
 
-// routingTable is what the catalog's actor publishes. Reading it never blocks.
+// routingTable is the state that the catalog actor publishes. Reading it never blocks.
 type routingTable struct {
-	// published is never nil. Only the catalog's actor writes it.
+	// published is never nil. Only the catalog actor writes it.
 	published atomic.Pointer[routingView]
-	// fold is the newest state of the catalog that is known here: from the catalog's own replica, or from its leader where there is no replica here.
-	// It may be newer than published.state. It is nil until the catalog has opened.
-	fold atomic.Pointer[catalog.State]
-	// problem says why the catalog does not advance; nil while it does.
+	// latest is the newest catalog state known here, from the local replica or from the catalog's
+	// leader. It may be newer than published.state. It is nil until the catalog has opened.
+	latest atomic.Pointer[catalog.State]
+	// problem says why the catalog does not advance, or is nil.
 	problem atomic.Pointer[string]
-	// strays names replicas on this disk that the catalog does not know; nil: none.
+	// strays lists the replicas on this disk that the catalog does not know, or is nil.
 	strays atomic.Pointer[string]
 	// disk receives the feature level of every newer state. It may be nil.
 	disk LeveledDisk
@@ -30,7 +30,7 @@ type routingTable struct {
 // table holds the addresses of a topic's replicas here, by partition number; nil for partitions without one.
 type table = sorted.Map[id.TopicID, []*address]
 
-// routingView is an immutable routing table, and the catalog's state that it was made from.
+// routingView is an immutable routing table, with the catalog state that it was built from.
 type routingView struct {
 	state *catalog.State
 	table table
@@ -57,7 +57,8 @@ func (v *routingView) find(p id.Partition) *address {
 	return nil
 }
 
-// order returns all addresses, ordered by partition. It sorts on the first call, because most views are replaced unread while topics are created.
+// order returns all addresses, ordered by partition. It builds the list on the first call, because
+// most views are replaced unread while topics are created.
 func (v *routingView) order() []*address {
 	v.listed.Do(func() {
 		for numbered := range v.table.Values() {
@@ -77,7 +78,7 @@ type tableEdits struct {
 	edits map[id.TopicID][]*address // copies, of the topics that have changed
 }
 
-// set makes requests for a partition go to an address; nil: this broker has no replica of it.
+// set routes a partition's requests to an address. nil means that this broker has no replica of it.
 func (r *tableEdits) set(p id.Partition, a *address) {
 	numbered, copied := r.edits[p.Topic]
 	if !copied {
@@ -117,15 +118,15 @@ func (r *tableEdits) publish() table {
 	return r.table
 }
 
-// noteState stores a state of the catalog if it is newer than the known one, and returns whether it is. After a restart the catalog's replica applies
-// old entries again: those states are not newer.
+// noteState stores a catalog state if it is newer than the known one, and reports whether it was.
+// After a restart the catalog's replica replays old entries, whose states are not newer.
 func (b *routingTable) noteState(state *catalog.State) bool {
 	for {
-		last := b.fold.Load()
+		last := b.latest.Load()
 		if last != nil && last.Version >= state.Version {
 			return false
 		}
-		if b.fold.CompareAndSwap(last, state) {
+		if b.latest.CompareAndSwap(last, state) {
 			if b.disk != nil {
 				b.disk.SetFeatureLevel(state.Level)
 			}
@@ -134,7 +135,7 @@ func (b *routingTable) noteState(state *catalog.State) bool {
 	}
 }
 
-// problems returns sentences about why partitions of this broker do not serve, in the order of partitions.
+// problems returns messages about why partitions of this broker do not serve, in partition order.
 func (b *routingTable) problems() []string {
 	var all []string
 	if p := b.problem.Load(); p != nil {

@@ -10,7 +10,7 @@ import (
 
 // Watch returns a partition's bounds if it is led here, without a turn of its actor. It arranges one
 // call of o.Changed when the bounds change, the replica here starts or stops serving, or a higher
-// term becomes known. That call precedes every answer that shows the change. It may still come
+// term becomes known. That call precedes every response that shows the change. It may still come
 // shortly after cancel. Neither Watch nor cancel calls o.
 func (r *Router) Watch(p id.Partition, o partitions.Observer) (bounds partitions.Bounds, local bool, cancel func()) {
 	a := r.find(p)
@@ -115,7 +115,7 @@ func (l *watchList) waiting() (n int) {
 func (p *partition) publishBounds() {
 	var now servedBounds
 	if p.phase == phaseServing && !p.leaving() {
-		now.Bounds, now.ok = p.life.replica.ServedBounds()
+		now.Bounds, now.ok = p.current.replica.ServedBounds()
 	}
 	p.address.publish(now)
 }

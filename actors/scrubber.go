@@ -12,37 +12,38 @@ import (
 	"troupe/partitions/id"
 )
 
-// scrubber is the actor that has old segments read, one at a time over all partitions, at a capped rate: damage that nobody
-// reads is found while there is still something to make it good from. It goes round and round. A log is read whether or not
-// anybody writes to it.
+// scrubber is the actor that verifies old segments, one at a time across all partitions, at a
+// limited rate. It finds damage in data that clients do not read, while other replicas can still
+// repair it. Each round covers all logs, including idle ones.
 //
-// Invariant: at most one scrub is on its way, number turn; what answers another one is dropped.
+// Invariant: at most one scrub is in flight, and its number is turn. Results with another number
+// are dropped.
 type scrubber struct {
 	*shared
 	routing *routingTable
 	self    *actor.PID
 	cancel  func()
-	left    []*address    // of this round; the first one is being scrubbed
-	from    id.Index      // in its log
-	offset  id.Offset     // in its compacted segments, which come before the log
-	began   time.Duration // by the monotonic clock
+	left    []*address    // partitions left in this round; the first is being scrubbed
+	from    id.Index      // position in its log
+	offset  id.Offset     // position in its compacted segments, which come before the log
+	began   time.Duration // monotonic time at which the round started
 	turn    uint64
 }
 
 // Messages to the scrubber.
 type (
-	// scrubRound: it is time to look at every log again.
+	// scrubRound starts a round over all logs.
 	scrubRound struct{ unlogged }
-	// scrubStep: the next segment may be read.
+	// scrubStep signals that the next segment may be read.
 	scrubStep struct {
 		unlogged
 		turn uint64
 	}
-	// scrubbed: a partition has verified a segment.
+	// scrubbed reports that a partition has verified a segment.
 	scrubbed struct {
 		unlogged
 		turn   uint64
-		next   id.Index  // 0: there is no more, unless offset is set
+		next   id.Index  // 0 at the end of the log, unless offset is set
 		offset id.Offset // the end of the segment, if it was a compacted one
 		bytes  int64
 	}
@@ -58,13 +59,13 @@ type scrub struct {
 	offset id.Offset
 }
 
-// Receive handles the timers and what partitions answer.
+// Receive handles the timers and the partitions' results.
 func (s *scrubber) Receive(c actor.Context) {
-	defer s.rescue("scrubber", func(error) {})
+	defer s.recoverPanic("scrubber", func(error) {})
 	switch m := c.Message().(type) {
 	case *actor.Started:
 		s.self = c.Self()
-		s.cancel = s.later(s.limits.RestAfter, s.self, scrubRound{})
+		s.cancel = s.sendAfter(s.limits.RestAfter, s.self, scrubRound{})
 	case scrubRound:
 		s.began, s.left, s.from, s.offset = s.seams.Clock.Now().Elapsed, s.routing.published.Load().order(), 0, 0
 		s.next()
@@ -73,43 +74,45 @@ func (s *scrubber) Receive(c actor.Context) {
 			s.next()
 		}
 	case scrubbed:
-		s.took(m)
+		s.segmentDone(m)
 	case *actor.Stopping:
 		s.cancel()
 	}
 }
 
-// next asks for the next segment. A partition that does not answer, because it is gone or its disk hangs, is passed over.
+// next requests the next segment. A partition that does not respond in time, because it is gone or
+// its disk hangs, is skipped.
 func (s *scrubber) next() {
 	s.turn++
 	if len(s.left) == 0 {
 		passed := s.seams.Clock.Now().Elapsed - s.began
-		s.cancel = s.later(max(s.limits.ScrubEvery-passed, s.limits.RestAfter), s.self, scrubRound{})
+		s.cancel = s.sendAfter(max(s.limits.ScrubEvery-passed, s.limits.RestAfter), s.self, scrubRound{})
 		return
 	}
 	s.send(s.left[0].pid, scrub{to: s.self, turn: s.turn, from: s.from, offset: s.offset})
-	s.cancel = s.later(s.limits.ScrubPatience, s.self, scrubbed{turn: s.turn})
+	s.cancel = s.sendAfter(s.limits.ScrubPatience, s.self, scrubbed{turn: s.turn})
 }
 
-// scrubPauseLeast follows also a log that had nothing to read. Going through thousands without a pause keeps all processors busy.
-const scrubPauseLeast = time.Millisecond
+// minScrubPause applies even after a log with nothing to read. Visiting thousands of them without a
+// pause would keep all CPUs busy.
+const minScrubPause = time.Millisecond
 
-// took waits for as long as what was read may take, and goes on.
-func (s *scrubber) took(m scrubbed) {
+// segmentDone pauses in proportion to the bytes that were read, and then continues.
+func (s *scrubber) segmentDone(m scrubbed) {
 	if m.turn != s.turn {
 		return
 	}
 	s.cancel()
-	s.turn++ // the wait below is the only thing that is due
+	s.turn++ // invalidates everything but the timer below
 	if s.from, s.offset = m.next, m.offset; m.next == 0 && m.offset == 0 {
 		s.left = s.left[1:]
 	}
 	pause := time.Duration(m.bytes) * time.Second / time.Duration(s.limits.ScrubBytes)
-	s.cancel = s.later(max(pause, scrubPauseLeast), s.self, scrubStep{turn: s.turn})
+	s.cancel = s.sendAfter(max(pause, minScrubPause), s.self, scrubStep{turn: s.turn})
 }
 
-// scrub has the pool verify a segment of the living replica's log, for the scrubber. Logs that do not serve are not looked at:
-// what is wrong with them is known.
+// scrub verifies one segment on the pool for the scrubber. It skips a replica that is not running,
+// whose problem is already known.
 func (p *partition) scrub(m scrub) {
 	if !p.running() {
 		p.send(m.to, scrubbed{turn: m.turn})
@@ -134,8 +137,8 @@ func (p *partition) scrub(m scrub) {
 	})
 }
 
-// scrubbed shows what the scrubber met, as reads show what they meet. A replica alone goes on: other ranges are whole. One
-// with peers steps aside and is mended.
+// scrubbed reports the result of a scrub. As after a failed read, a sole replica keeps serving the
+// rest of its log, and one with peers steps aside to be repaired.
 func (p *partition) scrubbed(bytes int64, err error) {
 	damaged := errors.Is(err, partitions.ErrDamaged)
 	p.meter.Scrubbed(bytes, damaged)
@@ -144,7 +147,7 @@ func (p *partition) scrubbed(bytes int64, err error) {
 		if damaged {
 			what = "serving, but the scrub found damaged data: "
 		}
-		p.complain(fmt.Sprint(what, err))
+		p.reportProblem(fmt.Sprint(what, err))
 	}
 	if damaged {
 		p.stepAside(err)

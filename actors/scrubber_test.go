@@ -26,8 +26,8 @@ func scrubbing(t *testing.T) (*testWorld, *tally) {
 	return w, y
 }
 
-// asked lists what a log was asked to scrub since the last call, from its front.
-func asked(m *memory) (from []id.Index) {
+// scrubbedFrom lists what a log was asked to scrub since the last call, from its front.
+func scrubbedFrom(m *memory) (from []id.Index) {
 	from = m.scrubs
 	m.scrubs = nil
 	return from
@@ -55,15 +55,15 @@ func TestScrubber(t *testing.T) {
 	}
 	w.pass(time.Minute)
 	// Entry 2 is the empty one of the term; the last entry is in the segment that is written to.
-	if d := cmp.Diff([]id.Index{0, 3, 4, 5}, asked(busy)); d != "" {
+	if d := cmp.Diff([]id.Index{0, 3, 4, 5}, scrubbedFrom(busy)); d != "" {
 		t.Errorf("the busy log (-want +got):\n%s", d)
 	}
-	if d := cmp.Diff([]id.Index{0}, asked(idle)); d != "" {
+	if d := cmp.Diff([]id.Index{0}, scrubbedFrom(idle)); d != "" {
 		t.Errorf("the idle log (-want +got):\n%s", d)
 	}
 	w.produce(at(topic, 1), "x")
 	w.pass(time.Hour)
-	if d := cmp.Diff([]id.Index{0, 3}, asked(idle)); d != "" || !slices.Equal(asked(busy), []id.Index{0, 3, 4, 5}) {
+	if d := cmp.Diff([]id.Index{0, 3}, scrubbedFrom(idle)); d != "" || !slices.Equal(scrubbedFrom(busy), []id.Index{0, 3, 4, 5}) {
 		t.Errorf("the next round (-want +got):\n%s", d)
 	}
 	if y.scrubDamage != 0 || len(w.node.Problems()) != 0 {
@@ -84,7 +84,7 @@ func TestScrubberFindsDamage(t *testing.T) {
 	hurt.bad[3] = true // "a"
 	failing.onScrub = func() error { return errDisk }
 	w.pass(time.Minute)
-	if y.scrubDamage != 1 || len(asked(hurt)) != 4 || len(asked(failing)) != 4 {
+	if y.scrubDamage != 1 || len(scrubbedFrom(hurt)) != 4 || len(scrubbedFrom(failing)) != 4 {
 		t.Fatalf("%+v", y)
 	}
 	for n, want := range []string{"found damaged data", "cannot be read"} {
@@ -114,19 +114,19 @@ func TestScrubberOutlivesPartitions(t *testing.T) {
 		logs = append(logs, w.memory(topic, 0))
 	}
 	w.holding = true // the disk hangs
-	w.pass(w.node.shared.limits.RestAfter + 3*(w.node.shared.limits.ScrubPatience+scrubPauseLeast))
+	w.pass(w.node.shared.limits.RestAfter + 3*(w.node.shared.limits.ScrubPatience+minScrubPause))
 	w.holding = false
 	w.run()
 	for _, m := range logs {
-		if d := cmp.Diff([]id.Index{0}, asked(m)); d != "" {
+		if d := cmp.Diff([]id.Index{0}, scrubbedFrom(m)); d != "" {
 			t.Fatalf("while the disk hung each log was asked for once, in its turn (-want +got):\n%s", d)
 		}
 	}
 	all := append(logs, w.disk.replicas[catalog.FirstReplica])
-	asked(all[2])
+	scrubbedFrom(all[2])
 	w.pass(time.Hour) // what was answered late moves nobody in the next round
 	for _, m := range all {
-		if got := asked(m); got[0] != 0 || len(got) != len(m.entries) {
+		if got := scrubbedFrom(m); got[0] != 0 || len(got) != len(m.entries) {
 			t.Fatalf("asked for %v of %d entries", got, len(m.entries))
 		}
 	}
@@ -169,10 +169,10 @@ func TestScrubberPausesBetweenEmptyLogs(t *testing.T) {
 	topic := w.create("empty", 2)
 	first, second := w.memory(topic, 0), w.memory(topic, 1)
 	for i := 0; i < 60_000 && len(first.scrubs) == 0; i++ {
-		w.pass(scrubPauseLeast)
+		w.pass(minScrubPause)
 	}
 	before := len(second.scrubs)
-	w.pass(scrubPauseLeast)
+	w.pass(minScrubPause)
 	if after := len(second.scrubs); before != 0 || after != 1 {
 		t.Errorf("the second log was asked %d times together with the first, and %d after a pause; want 0 and 1", before, after)
 	}

@@ -9,28 +9,30 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 )
 
-// Seams are the places where a simulation replaces the world. Nothing else in this package reads a clock, draws a random
-// number, starts a goroutine or opens a file.
+// Seams are the dependencies that a simulation replaces. Nothing else in this package reads a
+// clock, draws a random number, starts a goroutine or opens a file.
 type Seams struct {
-	// Clock tells the time and wakes actors.
+	// Clock provides the time and timers.
 	Clock Clock
-	// Disk is where this broker's logs live.
+	// Disk stores this broker's logs.
 	Disk Disk
-	// Pool runs blocking work (writes, fsyncs, cold reads) beside the actors.
+	// Pool runs blocking work (writes, fsyncs, cold reads) outside the actors.
 	Pool Pool
-	// Stopwatch returns a reading that only grows, for measuring how long something took and nothing else: no decision may
-	// depend on it, or a simulation would not be repeatable. nil: everything takes no time.
+	// Stopwatch returns a monotonic reading for measuring latency only. No decision may depend on
+	// it, or simulations would not be repeatable. If it is nil, all durations are zero.
 	Stopwatch func() time.Duration
-	// Peers carries frames to the other brokers; nil: there are none.
+	// Peers carries frames to the other brokers. It is nil if there are none.
 	Peers Peers
-	// Dispatcher and Mailbox are given to every actor's props; nil for protoactor's dispatcher, and for the mailbox of mailbox.go.
+	// Dispatcher and Mailbox are used for every actor. The defaults are protoactor's dispatcher and
+	// the mailbox of mailbox.go.
 	Dispatcher actor.Dispatcher
 	Mailbox    actor.MailboxProducer
 }
 
 // Clock is the broker's only source of time.
 type Clock interface {
-	// Now reads both clocks. What lasts is measured with Moment.Elapsed, never with Moment.Time: somebody may set that.
+	// Now reads the wall clock and the monotonic clock. Measure durations with Moment.Elapsed,
+	// never with Moment.Time, which can jump.
 	Now() partitions.Moment
 	// After calls f once, after d, on any goroutine; f must only send a message. The returned function cancels it.
 	After(d time.Duration, f func()) (cancel func())
@@ -38,30 +40,31 @@ type Clock interface {
 
 // Pool bounds how much blocking work runs at once.
 type Pool interface {
-	// Run calls job on some goroutine, and returns at once. Jobs may be queued: those of one kind start in the order of Run,
-	// and JobQueue says how many of which kind run at once.
+	// Run schedules job on some goroutine, and returns at once. Jobs of one kind start in the order
+	// of Run. JobQueue defines how many of each kind run at once.
 	Run(kind Work, job func())
 }
 
-// Work is the kind of a job, by who waits for it.
+// Work is the kind of a job, which determines its priority.
 type Work int
 
-// The kinds, the most urgent first.
+// The kinds of jobs, most urgent first.
 const (
-	WorkWrite      Work = iota // of a partition that is open: entries, votes, checkpoints, and whatever its next write waits for
-	WorkRead                   // of records, for clients
-	WorkOpen                   // makes, opens and closes logs
-	WorkBackground             // scrubs, digests, removals: nobody waits for any of them in particular
+	WorkWrite      Work = iota // writes of an open partition: entries, votes, checkpoints, and whatever blocks its next write
+	WorkRead                   // reads of records for clients
+	WorkOpen                   // creating, opening and closing logs
+	WorkBackground             // scrubs, digests, removals and other work that is not latency-sensitive
 	WorkCompact                // steps of compaction passes, and of copies of their output
 
 	workKinds = iota
 )
 
-// Peers carries frames to other brokers: each at most once, in order while a link lasts, silently lost with it. What comes
-// from them goes to Node.Receive; Node.Reachable is told of links that begin and end.
+// Peers carries frames to other brokers: each at most once, and in order within one link. Frames
+// may be lost silently when a link ends. The implementation passes incoming frames to Node.Receive,
+// and reports links that start or end to Node.Reachable.
 type Peers interface {
-	// Send hands a frame of at most MaxFrameBytes to the link to a node, and does not block. False: certainly not sent. The
-	// frame belongs to the link from here on.
+	// Send passes a frame of at most MaxFrameBytes to the link to a node, without blocking. It
+	// returns false if the frame was definitely not sent. The link takes ownership of the frame.
 	Send(to id.Node, frame []byte) bool
 }
 
@@ -73,25 +76,28 @@ type QueuedPeers interface {
 	Queued(to id.Node) int
 }
 
-// Disk creates, opens and removes replicas' logs. Its register survives the logs: an id that was once started and whose log
-// is gone is amnesia, never a new beginning.
+// Disk creates, opens and removes replicas' logs. Its register of replicas outlives the logs, so a
+// registered replica whose log is missing counts as data loss, never as a new replica.
 type Disk interface {
-	// Create makes the durable beginning of a replica's log, and registers it. birth is a founder's; nil makes the replica
-	// registered and empty, waiting for its first snapshot. Creating what exists already is no error and changes nothing.
+	// Create durably creates a replica's log, and registers it. birth is a founder's initial
+	// checkpoint. If it is nil, the replica is empty and waits for its first snapshot. Creating an
+	// existing replica succeeds and changes nothing.
 	Create(p id.Partition, r id.Replica, birth *partitions.Checkpoint, state partitions.HardState) error
-	// Open repairs and opens a log. A damaged one opens too, read-only: see Recovered().Damage. Where there is nothing to
-	// read from, it returns an error that unwraps to partitions.ErrDamaged.
+	// Open recovers and opens a log. A damaged log opens read-only: see Recovered().Damage. If
+	// nothing can be read, the error wraps partitions.ErrDamaged.
 	Open(p id.Partition, r id.Replica) (partitions.Log, error)
-	// Registered tells whether a replica was ever created here.
+	// Registered reports whether a replica was ever created here.
 	Registered(r id.Replica) bool
-	// Replicas returns the replicas of a partition that were created here and not removed, in ascending order. A broker that
-	// starts holds the catalog by what it finds here, before it can ask anybody.
+	// Replicas returns the replicas of a partition that were created here and not removed, in
+	// ascending order. A starting broker uses it to find its catalog replica before it can reach
+	// any peer.
 	Replicas(p id.Partition) []id.Replica
 	// Held returns every replica that was created here and not removed, with its partition.
 	Held() map[id.Replica]id.Partition
-	// Remove deletes a replica's log for good and notes in the register that this was meant.
+	// Remove permanently deletes a replica's log, and records in the register that this was
+	// intended.
 	Remove(p id.Partition, r id.Replica) error
-	// Space tells how much room there is.
+	// Space measures the free space.
 	Space() (partitions.Space, error)
 }
 

@@ -51,7 +51,7 @@ type segmentChunk struct {
 	data             []byte // nil until it has arrived
 }
 
-// startDownload starts the partition's only download. It calls done once, even if the life ends.
+// startDownload starts the partition's only download. It calls done once, even if the instance ends.
 func (t *segmentTransfer) startDownload(node id.Node, segments []compaction.Segment, useReserve bool, done func(error)) {
 	d := &download{t: t, node: node, segments: segments, useReserve: useReserve, done: done, window: 1}
 	t.download = d
@@ -168,7 +168,7 @@ func (d *download) appendChunks(s *shared, files compaction.Files, chunks []*seg
 			return err
 		}
 		if s.space.spent(c.length) {
-			s.send(s.diskMonitor, crossed{})
+			s.send(s.diskMonitor, reserveReached{})
 		}
 	}
 	last := chunks[len(chunks)-1]

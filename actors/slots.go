@@ -10,36 +10,41 @@ import (
 	"troupe/partitions/id"
 )
 
-// urgency says which partition gets a free slot first.
+// urgency decides which partition gets a free slot first.
 type urgency uint8
 
 const (
 	urgentClients urgency = iota // a client's request waits for it
-	urgentPeers                  // a replica on another broker has written to it
+	urgentPeers                  // a replica on another broker has sent it a message
 	urgentNone
 	urgencies = iota
 )
 
-// slots bounds how many partitions do something at one time that costs the disk and the processors much: open, or have their
-// bytes deleted. Thousands that did so together would each take as long as all of them, and hold up those that serve.
+// slots limits how many partitions do something at once that is expensive for the disk and CPU,
+// such as opening or deleting a log. If thousands did so together, each would take as long as all
+// of them, and they would delay the partitions that serve.
 //
-// A partition waits for no other while it has a slot, a replica on another broker least of all: there others may have the slots.
+// A partition must not wait for another while it holds a slot, and especially not for a replica on
+// another broker, where other partitions may hold all slots.
 //
-// Invariants: free and the requests that have a slot are always as many as most; a request is in known from request to release.
+// Invariants: free plus the granted requests equals limit. A request is in known from request until
+// release.
 type slots struct {
 	clock Clock
 	send  func(to *actor.PID, message any)
 
 	mu    sync.Mutex
-	most  int
-	free  int // below zero while more have slots than there are now
+	limit int
+	free  int // negative after a resize below the number of granted slots
 	known map[id.Replica]*slotRequest
-	// interval is the time from one grant to the next, but for partitions that clients wait for; 0: none.
+	// interval is the min time between grants, except to partitions that clients wait for. 0
+	// disables pacing.
 	interval time.Duration
-	due      time.Duration // of the next grant, by the monotonic clock
+	due      time.Duration // monotonic time of the next grant
 	timed    bool          // a timer will call grant
-	waves    bool          // slots are given away only while all are free
-	// waiting may hold a candidate that has left, has a slot, or waits in a more urgent queue since: next passes over it.
+	waves    bool          // slots are granted only while all are free
+	// waiting may hold requests that were since released, granted or moved to a more urgent queue.
+	// grant skips them.
 	waiting [urgencies][]*slotRequest
 }
 
@@ -51,47 +56,49 @@ type slotRequest struct {
 	granted bool
 }
 
-// slotGranted tells a partition that it may open now, or have its bytes deleted: it has one of by's slots.
+// slotGranted notifies a partition that it holds one of by's slots.
 type slotGranted struct {
 	unlogged
 	by *slots
 }
 
-func newSlots(most int, clock Clock, send func(to *actor.PID, message any)) *slots {
-	return &slots{clock: clock, send: send, most: most, free: most, known: map[id.Replica]*slotRequest{}}
+func newSlots(limit int, clock Clock, send func(to *actor.PID, message any)) *slots {
+	return &slots{clock: clock, send: send, limit: limit, free: limit, known: map[id.Replica]*slotRequest{}}
 }
 
-// newWaves makes slots that are given away all at once, for what costs the disk less when it is done together.
-func newWaves(most int, clock Clock, send func(to *actor.PID, message any)) *slots {
-	p := newSlots(most, clock, send)
+// newWaves creates slots that are granted all at once, for work that costs the disk less in
+// batches.
+func newWaves(limit int, clock Clock, send func(to *actor.PID, message any)) *slots {
+	p := newSlots(limit, clock, send)
 	p.waves = true
 	return p
 }
 
-// pace spreads so many grants evenly over each second; 0: each is made as soon as a slot is free. The same number in bursts would take all
-// processors for milliseconds, and the writes that come meanwhile would wait for that long.
-func (p *slots) pace(aSecond int) {
+// pace spreads perSecond grants evenly over each second. With 0, a slot is granted as soon as it is
+// free. The same number in bursts would occupy all CPUs for milliseconds, and delay concurrent
+// writes by as much.
+func (p *slots) pace(perSecond int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.interval = 0
-	if aSecond > 0 {
-		p.interval = time.Second / time.Duration(aSecond)
+	if perSecond > 0 {
+		p.interval = time.Second / time.Duration(perSecond)
 	}
 	p.grant()
 }
 
-// resize changes how many slots there are. Those that are given away stay with their partitions.
-func (p *slots) resize(most int) {
+// resize changes the number of slots. It does not revoke granted ones.
+func (p *slots) resize(limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if most != p.most {
-		p.free += most - p.most
-		p.most = most
+	if limit != p.limit {
+		p.free += limit - p.limit
+		p.limit = limit
 		p.grant()
 	}
 }
 
-// request has a partition's actor told, by slotGranted, when it has a slot.
+// request asks for a slot. The partition's actor receives slotGranted when it has one.
 func (p *slots) request(replica id.Replica, pid *actor.PID, u urgency) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -105,7 +112,7 @@ func (p *slots) request(replica id.Replica, pid *actor.PID, u urgency) {
 	p.grant()
 }
 
-// prioritize moves a partition that waits in front of all that are less urgent.
+// prioritize moves a waiting partition ahead of all less urgent ones.
 func (p *slots) prioritize(replica id.Replica, u urgency) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -116,7 +123,7 @@ func (p *slots) prioritize(replica id.Replica, u urgency) {
 	}
 }
 
-// release gives a partition's slot back, or ends its waiting. One that has none changes nothing.
+// release returns a partition's slot, or cancels its request. It does nothing if there is neither.
 func (p *slots) release(replica id.Replica) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -131,7 +138,7 @@ func (p *slots) release(replica id.Replica) {
 	}
 }
 
-// withdraw ends the waiting of a partition, and tells whether it waited.
+// withdraw cancels a request that is not granted yet, and reports whether there was one.
 func (p *slots) withdraw(replica id.Replica) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -151,23 +158,23 @@ func (p *slots) holds(replica id.Replica) bool {
 	return c != nil && c.granted
 }
 
-// exhausted tells whether a partition waits for a slot.
+// exhausted reports whether any partition is waiting for a slot.
 func (p *slots) exhausted() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.known) > p.most-p.free
+	return len(p.known) > p.limit-p.free
 }
 
-// used tells whether a partition has a slot, or waits for one.
+// used reports whether any partition holds or awaits a slot.
 func (p *slots) used() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.known) > 0
 }
 
-// grant gives away the free slots.
+// grant assigns the free slots.
 func (p *slots) grant() {
-	if p.waves && p.free < p.most {
+	if p.waves && p.free < p.limit {
 		return
 	}
 	for u := range p.waiting {
@@ -186,8 +193,9 @@ func (p *slots) grant() {
 	}
 }
 
-// takeDue counts a grant if one is due, and otherwise has grant called when it is. Grants that were missed within the last tick are made up for: so a
-// slow disk gets larger waves, which share their fsyncs, and keeps the rate.
+// takeDue counts a grant if one is due, and otherwise schedules grant for when it is. It makes up
+// for grants that were missed within the last tick, so a slow disk gets larger waves, which share
+// their fsyncs, and keeps the rate.
 func (p *slots) takeDue() bool {
 	if p.interval == 0 {
 		return true

@@ -62,7 +62,7 @@ func TestFewOpenBesideWriters(t *testing.T) {
 	places := func(when string, want int) {
 		t.Helper()
 		w.pass(tickTime)
-		if got := w.node.shared.openings.most; got != want {
+		if got := w.node.shared.openings.limit; got != want {
 			t.Errorf("%s: %d partitions open at one time, want %d", when, got, want)
 		}
 	}
@@ -108,14 +108,14 @@ func TestAskedPartitionOpensFirst(t *testing.T) {
 	if left, of := n.Opening(); ready != 1 || left != 9 || of != 10 {
 		t.Fatalf("ready %d times with %d of %d partitions to open, want once with 9 of 10", ready, left, of)
 	}
-	answer := w.send(id.Partition{Topic: topic.ID, Number: 7}, "a")
+	resp := w.send(id.Partition{Topic: topic.ID, Number: 7}, "a")
 	w.run()
 	w.holding = false
 	w.run()
 	if len(opened) != 9 || opened[2] != 7 {
 		t.Errorf("opened in the order %v, want 7 right behind the two that had begun", opened)
 	}
-	if a := answer.only(t); a.Err != nil {
+	if a := resp.only(t); a.Err != nil {
 		t.Errorf("the record that waited: %v", a.Err)
 	}
 	if left, _ := n.Opening(); left != 0 || n.shared.openings.free != 2 {
@@ -156,7 +156,7 @@ func TestReplicasDoNotWaitForEachOthersPlaces(t *testing.T) {
 // TestStopDoesNotWaitForRemovals: partitions of a deleted topic that wait for their turn are removed by the next start.
 func TestStopDoesNotWaitForRemovals(t *testing.T) {
 	w := newWorld(t)
-	topic := w.create("many", 2*eraseAtOnce)
+	topic := w.create("many", 2*maxErasures)
 	w.disk.onRemove = func(id.Replica) error { w.holding = true; return nil }
 	deleted := 0
 	w.node.Router().DeleteTopic(topic.ID, func(error) { deleted++ })
@@ -170,13 +170,13 @@ func TestStopDoesNotWaitForRemovals(t *testing.T) {
 	if removed := len(w.disk.removed); deleted != 1 || stopped != 1 || removed == 0 || removed > 3 {
 		t.Fatalf("deleted %d times, stopped %d times, with %d replicas removed", deleted, stopped, removed)
 	}
-	most := 0
-	w.disk.onRemove = func(id.Replica) error { most = max(most, len(w.jobs)); return nil }
+	limit := 0
+	w.disk.onRemove = func(id.Replica) error { limit = max(limit, len(w.jobs)); return nil }
 	if err := w.boot(nil); err != nil {
 		t.Fatal(err)
 	}
-	if most > eraseAtOnce { // the other removals, and the catalog's write of those before
-		t.Errorf("%d jobs waited on the pool behind a removal, want at most %d", most, eraseAtOnce)
+	if limit > maxErasures { // the other removals, and the catalog's write of those before
+		t.Errorf("%d jobs waited on the pool behind a removal, want at most %d", limit, maxErasures)
 	}
 	for r, p := range w.disk.Held() {
 		if p.Topic == topic.ID {

@@ -11,95 +11,98 @@ import (
 	"troupe/partitions"
 )
 
-// storage is the child that owns the write side of a partition's log, through all its lives. Orders queue in it; one at a
-// time runs on the pool, so that an fsync holds up no actor. All writes that have queued by then become one Append and one
-// Sync: the more a disk has to do, the more each of its fsyncs carries.
+// storage is the child actor that owns the write side of a partition's log, across all instances.
+// It queues requests and runs one at a time on the pool, so that an fsync blocks no actor. All
+// writes that have queued by then become one Append and one Sync, so the busier the disk is, the
+// more each fsync covers.
 //
-// Invariants: orders run in the order they came; nothing is written to a log after a write to it failed; a log is closed
-// after every job on it has ended.
+// Invariants:
+//   - Requests run in order of arrival.
+//   - Nothing is written to a log after a write to it has failed.
+//   - A log is closed only after every job on it has ended.
 type storage struct {
 	*shared
 	spec      *replicaSpec
-	name      string // for the log
+	name      string // for log messages
 	partition *actor.PID
 	self      *actor.PID
 
-	instance uint64         // of the newest open order
-	log      partitions.Log // nil while there is none open
+	instance uint64         // of the newest openRequest
+	log      partitions.Log // nil while no log is open
 	broken   bool           // a write or checkpoint of this log failed
-	written  bool           // since idle was last asked
-	watched  bool           // idle is on its way
-	queue    []any          // orders that wait
+	written  bool           // since the last idle check
+	watched  bool           // an idle check is scheduled
+	queue    []any          // requests that have not started
 	running  bool           // a job is on the pool
 	batch    []partitions.Write
 }
 
-// done is what a job tells the child that it has ended.
+// done is the message with which a job reports its end to the storage child.
 type done struct {
 	unlogged
 	report any // for the partition
 	log    partitions.Log
 	opened bool
-	rests  bool // the opened log does, while nobody writes: one in quarantine is only read
+	rests  bool // the opened log rests when it is idle; a quarantined one does not
 	closed bool
 	broken bool
 }
 
-// Orders to a storage child. It carries them out one after the other.
+// Requests to a storage child, which runs them one at a time.
 type (
-	openOrder struct {
+	openRequest struct {
 		unlogged
-		instance uint64
-		damage   error // partition.damage
-		again    bool  // its last life failed
+		instance     uint64
+		damage       error // partition.damage
+		afterFailure bool  // the previous instance failed
 	}
-	writeOrder struct {
+	writeRequest struct {
 		unlogged
 		instance uint64
 		writes   []partitions.Write
 	}
-	saveOrder struct {
+	saveRequest struct {
 		unlogged
 		instance   uint64
 		checkpoint *partitions.Checkpoint
 	}
-	trimOrder struct {
+	trimRequest struct {
 		unlogged
 		instance uint64
 		trim     *partitions.Trim
 	}
-	restOrder struct {
+	restRequest struct {
 		unlogged
 		instance uint64
 	}
-	closeOrder struct {
+	closeRequest struct {
 		unlogged
 		instance uint64
 		discard  bool // the log is about to be removed
 	}
-	fillOrder struct {
+	fillRequest struct {
 		unlogged
 		instance uint64
 		entries  []partitions.Entry
 	}
-	removeOrder struct{ unlogged }
+	removeRequest struct{ unlogged }
 )
 
-// idle tells a storage child that it is time to look whether its log is still written to.
+// idle makes a storage child check whether its log is still being written.
 type idle struct {
 	unlogged
 	instance uint64
 }
 
-// Receive takes orders and the ends of jobs.
+// Receive handles requests and the results of jobs.
 func (s *storage) Receive(c actor.Context) {
-	defer s.rescue(s.name, func(err error) {
+	defer s.recoverPanic(s.name, func(err error) {
 		s.send(s.partition, failed{instance: s.instance, err: err})
 	})
 	switch m := c.Message().(type) {
 	case *actor.Started:
 		s.self, s.partition = c.Self(), c.Parent()
-	case openOrder, writeOrder, saveOrder, trimOrder, fillOrder, closeOrder, removeOrder:
+	case openRequest, writeRequest, saveRequest, trimRequest, fillRequest, closeRequest, removeRequest:
 		s.queue = append(s.queue, m)
 		s.next()
 	case done:
@@ -114,34 +117,34 @@ func (s *storage) Receive(c actor.Context) {
 func (s *storage) next() {
 	for !s.running && len(s.queue) > 0 {
 		switch o := s.queue[0].(type) {
-		case openOrder:
+		case openRequest:
 			s.instance, s.watched = o.instance, false
 			s.run(WorkOpen, 1, func() done { return s.open(o) })
-		case writeOrder:
+		case writeRequest:
 			s.write(o.instance)
-		case saveOrder:
+		case saveRequest:
 			s.save(o)
-		case trimOrder:
+		case trimRequest:
 			s.trim(o)
-		case restOrder:
+		case restRequest:
 			s.rest(o)
-		case fillOrder:
+		case fillRequest:
 			s.fill(o)
-		case closeOrder:
+		case closeRequest:
 			s.run(WorkOpen, 1, func() done { return s.close(o) })
-		case removeOrder:
+		case removeRequest:
 			s.run(WorkBackground, 1, s.remove)
 		}
 	}
 }
 
-// run gives the pool a job that carries out the first n orders.
+// run starts a job on the pool that carries out the first n requests.
 func (s *storage) run(kind Work, n int, job func() done) {
 	self := s.self
 	s.start(kind, n, func() { s.send(self, job()) })
 }
 
-// start is run for a job that sends done itself.
+// start is like run, for a job that sends done itself.
 func (s *storage) start(kind Work, n int, job func()) {
 	rest := copy(s.queue, s.queue[n:])
 	clear(s.queue[rest:])
@@ -169,12 +172,12 @@ func (s *storage) finish(d done) {
 	}
 }
 
-// write makes everything durable that has queued before the first other order.
+// write makes the writes at the head of the queue durable, as one group commit.
 func (s *storage) write(instance uint64) {
 	s.batch = s.batch[:0]
 	n := 0
 	for ; n < len(s.queue); n++ {
-		o, ok := s.queue[n].(writeOrder)
+		o, ok := s.queue[n].(writeRequest)
 		if !ok {
 			break
 		}
@@ -192,7 +195,7 @@ func (s *storage) write(instance uint64) {
 		return
 	}
 	s.run(WorkWrite, n, func() (d done) {
-		defer s.rescue("write", func(err error) { d = s.failure(instance, "write", err) })
+		defer s.recoverPanic("write", func(err error) { d = s.failure(instance, "write", err) })
 		if err := s.commit(log, writes); err != nil {
 			return s.failure(instance, "write", err)
 		}
@@ -200,7 +203,7 @@ func (s *storage) write(instance uint64) {
 	})
 }
 
-// persistedWrites is the end of a job that has made writes durable.
+// persistedWrites returns the result of a job that has made writes durable.
 func persistedWrites(instance uint64, writes []partitions.Write) done {
 	entries := slices.ContainsFunc(writes, func(w partitions.Write) bool { return len(w.Entries) > 0 })
 	return done{report: persisted{instance: instance, through: writes[len(writes)-1].Sequence, entries: entries}}
@@ -235,22 +238,23 @@ func (s *shared) committed(writes []partitions.Write, took time.Duration) {
 		s.compactions.written.Add(bytes)
 	}
 	if s.space.spent(bytes) {
-		s.send(s.diskMonitor, crossed{})
+		s.send(s.diskMonitor, reserveReached{})
 	}
 }
 
-// save makes a checkpoint durable. Where there is no room for it, it is tried again later: the log is as it was.
-func (s *storage) save(o saveOrder) {
+// save makes a checkpoint durable. If the disk is full, the log is unchanged and the request is
+// retried later.
+func (s *storage) save(o saveRequest) {
 	if s.log == nil || s.broken || o.instance != s.instance {
 		s.queue = slices.Delete(s.queue, 0, 1)
 		return
 	}
 	log := s.log
 	s.run(WorkWrite, 1, func() (d done) {
-		defer s.rescue("checkpoint", func(err error) { d = s.failure(o.instance, "checkpoint", err) })
+		defer s.recoverPanic("checkpoint", func(err error) { d = s.failure(o.instance, "checkpoint", err) })
 		if err := log.SaveCheckpoint(o.checkpoint); err != nil {
-			if noRoom(log, err) {
-				return done{report: postponed{instance: o.instance, order: o}}
+			if outOfSpace(log, err) {
+				return done{report: postponed{instance: o.instance, request: o}}
 			}
 			return s.failure(o.instance, "checkpoint", err)
 		}
@@ -258,26 +262,27 @@ func (s *storage) save(o saveOrder) {
 	})
 }
 
-// noRoom tells that an operation failed for want of room alone, and left the log as it was.
-func noRoom(log partitions.Log, err error) bool {
+// outOfSpace reports whether an operation failed only because the disk is full, and left the log
+// usable.
+func outOfSpace(log partitions.Log, err error) bool {
 	return errors.Is(err, partitions.ErrDiskFull) && log.Sync() == nil
 }
 
-// trim drops the front of the log. Where the log is as it was the partition goes on, and its operator is told: what cannot
-// be dropped costs room and nothing else.
-func (s *storage) trim(o trimOrder) {
+// trim drops the front of the log. If that fails and the log is still usable, the partition
+// continues and reports a problem, because a failed trim costs only disk space.
+func (s *storage) trim(o trimRequest) {
 	if s.log == nil || s.broken || o.instance != s.instance {
 		s.queue = slices.Delete(s.queue, 0, 1)
 		return
 	}
 	log := s.log
 	s.run(WorkWrite, 1, func() (d done) {
-		defer s.rescue("trim", func(err error) { d = s.failure(o.instance, "trim", err) })
+		defer s.recoverPanic("trim", func(err error) { d = s.failure(o.instance, "trim", err) })
 		base, err := o.trim.Run(log)
 		switch {
 		case err == nil:
-		case noRoom(log, err):
-			return done{report: postponed{instance: o.instance, order: o}}
+		case outOfSpace(log, err):
+			return done{report: postponed{instance: o.instance, request: o}}
 		case log.Sync() != nil:
 			return s.failure(o.instance, "trim", err) // poisoned
 		}
@@ -286,7 +291,7 @@ func (s *storage) trim(o trimOrder) {
 }
 
 // fill puts entries back into a damaged log.
-func (s *storage) fill(o fillOrder) {
+func (s *storage) fill(o fillRequest) {
 	if s.log == nil || o.instance != s.instance {
 		s.queue = slices.Delete(s.queue, 0, 1)
 		return
@@ -294,7 +299,7 @@ func (s *storage) fill(o fillOrder) {
 	log := s.log
 	s.run(WorkWrite, 1, func() (d done) {
 		report := filled{instance: o.instance, through: o.entries[len(o.entries)-1].Index}
-		defer s.rescue("fill", func(err error) {
+		defer s.recoverPanic("fill", func(err error) {
 			report.err = err
 			d = done{report: report}
 		})
@@ -303,15 +308,16 @@ func (s *storage) fill(o fillOrder) {
 	})
 }
 
-// watch sees to it that idle is asked, once, RestAfter from now.
+// watch schedules an idle check after RestAfter, unless one is scheduled.
 func (s *storage) watch() {
 	if !s.watched && s.log != nil {
 		s.watched = true
-		s.later(s.limits.RestAfter, s.self, idle{instance: s.instance})
+		s.sendAfter(s.limits.RestAfter, s.self, idle{instance: s.instance})
 	}
 }
 
-// idle has the log rest if it was not written to since the last idle, and otherwise looks again later.
+// idle rests the log if it was not written since the last check, and otherwise schedules another
+// check.
 func (s *storage) idle(m idle) {
 	if m.instance != s.instance {
 		return
@@ -322,19 +328,19 @@ func (s *storage) idle(m idle) {
 		s.watch()
 		return
 	}
-	s.queue = append(s.queue, restOrder{instance: m.instance})
+	s.queue = append(s.queue, restRequest{instance: m.instance})
 	s.next()
 }
 
-// rest lets go of a log's memory; the next write takes it again.
-func (s *storage) rest(o restOrder) {
+// rest releases a log's memory. The next write allocates it again.
+func (s *storage) rest(o restRequest) {
 	if s.log == nil || s.broken || o.instance != s.instance {
 		s.queue = slices.Delete(s.queue, 0, 1)
 		return
 	}
 	log := s.log
 	s.run(WorkBackground, 1, func() (d done) {
-		defer s.rescue("rest", func(err error) { d = s.failure(o.instance, "rest", err) })
+		defer s.recoverPanic("rest", func(err error) { d = s.failure(o.instance, "rest", err) })
 		if err := log.Rest(); err != nil {
 			return s.failure(o.instance, "rest", err)
 		}
@@ -347,12 +353,12 @@ func (s *storage) failure(instance uint64, what string, err error) done {
 	return done{broken: true, report: failed{instance: instance, err: err}}
 }
 
-func (s *storage) open(o openOrder) (d done) {
+func (s *storage) open(o openRequest) (d done) {
 	d = done{opened: true}
 	failed := func(err error) done {
 		return done{report: opened{instance: o.instance, err: fmt.Errorf("open: %w", err)}}
 	}
-	defer s.rescue("open", func(err error) {
+	defer s.recoverPanic("open", func(err error) {
 		if d.log != nil {
 			s.release(d.log.Close)
 		}
@@ -360,23 +366,23 @@ func (s *storage) open(o openOrder) (d done) {
 	})
 	log, err := s.spec.openLog(s.shared)
 	if errors.Is(err, partitions.ErrDamaged) {
-		d.report = opened{instance: o.instance, life: &life{quarantine: partitions.NewQuarantine(nil, err)}}
+		d.report = opened{instance: o.instance, current: &current{quarantine: partitions.NewQuarantine(nil, err)}}
 		return d
 	}
 	if err != nil {
 		return failed(err)
 	}
 	d.log = log
-	life, err := s.spec.start(s.shared, log, o)
+	current, err := s.spec.start(s.shared, log, o)
 	if err != nil {
 		s.release(log.Close)
 		return failed(err)
 	}
-	d.report, d.rests = opened{instance: o.instance, life: life}, life.quarantine == nil
+	d.report, d.rests = opened{instance: o.instance, current: current}, current.quarantine == nil
 	return d
 }
 
-func (s *storage) close(o closeOrder) done {
+func (s *storage) close(o closeRequest) done {
 	switch {
 	case s.log == nil:
 	case o.discard:
@@ -387,9 +393,10 @@ func (s *storage) close(o closeOrder) done {
 	return done{closed: true, report: closed{instance: o.instance}}
 }
 
-// release closes a log. An error changes nothing: what was acknowledged is durable already, and opening repairs.
+// release closes a log. An error is harmless: acknowledged writes are already durable, and the next
+// open recovers the log.
 func (s *storage) release(closeLog func() error) {
-	defer s.rescue("close", func(error) {})
+	defer s.recoverPanic("close", func(error) {})
 	if err := closeLog(); err != nil {
 		s.shared.log.Warn("cannot close log; it will be repaired when it is next opened",
 			"partition", s.title(s.spec.address.partition), "error", err)
@@ -397,6 +404,6 @@ func (s *storage) release(closeLog func() error) {
 }
 
 func (s *storage) remove() (d done) {
-	defer s.rescue("remove", func(err error) { d = done{report: removed{err: err}} })
+	defer s.recoverPanic("remove", func(err error) { d = done{report: removed{err: err}} })
 	return done{report: removed{err: s.seams.Disk.Remove(s.spec.address.partition, s.spec.address.replica)}}
 }

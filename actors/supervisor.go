@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// shared is what all actors of one broker share. It does not change once they run.
+// shared holds what all actors of one broker share. Its fields are not reassigned once they run.
 type shared struct {
 	system *actor.ActorSystem
 	seams  Seams
@@ -23,7 +23,7 @@ type shared struct {
 	meter  Meter
 	limits Limits
 	node   id.Node
-	// incarnation counts the starts of this broker's directory.
+	// incarnation counts the starts of this broker's data directory.
 	incarnation uint64
 	leaders     *leaders
 	peers       *peers
@@ -37,19 +37,19 @@ type shared struct {
 	inflate     inflater
 	excerpts    excerpts
 	diskMonitor *actor.PID
-	// openings are for partitions that open, births for those whose logs are made, removals for those whose bytes are deleted.
-	openings, births, removals *slots
-	check                      bool // call Replica.Check after every turn
-	watch                      func(*partitions.Replica)
-	newest                     *atomic.Pointer[catalog.State] // the routing table's: the newest catalog known here
+	// These slots limit how many partitions open, create and delete their logs at once.
+	openings, creations, removals *slots
+	check                         bool // call Replica.Check after every turn
+	watch                         func(*partitions.Replica)
+	newest                        *atomic.Pointer[catalog.State] // the newest catalog state known here; points into the routing table
 
 	limitsNear atomic.Pointer[[]partitions.LimitUsage] // see nearLimits
 }
 
-// supervisor is the strategy for every actor here. Actors turn their own panics into failures (see rescue) and decide
-// there what to do: protoactor's restart would lose the failing message and whatever the instance held, and counts
-// restarts on the wall clock. So what reaches a strategy is a bug outside of any handler: the actor stops, and its
-// Stopped handler answers what waits.
+// supervisor is the supervision strategy of every actor. Actors handle their own panics (see
+// recoverPanic), because protoactor's restart would lose the failing message and the actor's state,
+// and counts restarts on the wall clock. A failure that reaches the supervisor is therefore a bug
+// outside any handler: the actor stops, and its Stopped handler rejects its pending requests.
 type supervisor struct{ log *slog.Logger }
 
 // HandleFailure stops the child and reports it.
@@ -60,7 +60,8 @@ func (s *supervisor) HandleFailure(_ *actor.ActorSystem, parent actor.Supervisor
 	parent.StopChildren(child)
 }
 
-// props returns how an actor is spawned: with the seams' dispatcher and mailbox where they are set.
+// props returns the properties for spawning an actor, with the dispatcher and mailbox of Seams if
+// they are set.
 func (s *shared) props(a actor.Actor, more ...actor.PropsOption) *actor.Props {
 	options := append([]actor.PropsOption{actor.WithSupervisor(&supervisor{s.log}), actor.WithMailbox(newMailbox)}, more...)
 	if s.seams.Dispatcher != nil {
@@ -72,13 +73,14 @@ func (s *shared) props(a actor.Actor, more ...actor.PropsOption) *actor.Props {
 	return actor.PropsFromProducer(func() actor.Actor { return a }, options...)
 }
 
-// unlogged is embedded by every message between the actors of one broker: one that ends as a dead letter is no news.
+// unlogged is embedded in every message between the actors of one broker. Such messages routinely
+// become protoactor dead letters, which are not worth logging.
 type unlogged struct{}
 
 // IgnoreDeadLetterLogging keeps protoactor from logging (and from starting a timer to throttle the logging).
 func (unlogged) IgnoreDeadLetterLogging() {}
 
-// spawn starts a child under a name that nothing else has had.
+// spawn starts a child. The name must never have been used before.
 func (s *shared) spawn(c actor.Context, a actor.Actor, name string) *actor.PID {
 	pid, err := c.SpawnNamed(s.props(a), name)
 	if err != nil {
@@ -87,7 +89,7 @@ func (s *shared) spawn(c actor.Context, a actor.Actor, name string) *actor.PID {
 	return pid
 }
 
-// title is a partition's name for people, such as orders/3.
+// title returns a partition's display name, such as orders/3.
 func (s *shared) title(p id.Partition) string {
 	if s.newest == nil {
 		return p.String()
@@ -97,13 +99,13 @@ func (s *shared) title(p id.Partition) string {
 
 func (s *shared) send(to *actor.PID, message any) { s.system.Root.Send(to, message) }
 
-// later sends a message after a delay of the injected clock.
-func (s *shared) later(d time.Duration, to *actor.PID, message any) (cancel func()) {
+// sendAfter sends a message after a delay on the injected clock.
+func (s *shared) sendAfter(d time.Duration, to *actor.PID, message any) (cancel func()) {
 	return s.seams.Clock.After(d, func() { s.send(to, message) })
 }
 
-// rescue, deferred, turns a panic into a failure that the actor handles itself.
-func (s *shared) rescue(actor string, failed func(error)) {
+// recoverPanic, when deferred, logs a panic and passes it to failed as an error.
+func (s *shared) recoverPanic(actor string, failed func(error)) {
 	reason := recover()
 	if reason == nil {
 		return
@@ -113,13 +115,15 @@ func (s *shared) rescue(actor string, failed func(error)) {
 	failed(err)
 }
 
-// safely runs a completion, which is code of another room: a panic in it must not keep other requests from theirs.
+// safely runs a completion, which is another package's code. A panic in it must not keep other
+// requests from completing.
 func (s *shared) safely(complete func()) {
-	defer s.rescue("completion", func(error) {})
+	defer s.recoverPanic("completion", func(error) {})
 	complete()
 }
 
-// errPanicked marks a panic that named no broken invariant: its cause may pass, so the partition is tried again.
+// errPanicked marks a panic. Unless it also wraps a broken invariant, its cause may be transient,
+// so the partition restarts.
 var errPanicked = errors.New("actors: panic")
 
 func asError(reason any) error {
@@ -129,13 +133,14 @@ func asError(reason any) error {
 	return fmt.Errorf("%w: %v", errPanicked, reason)
 }
 
-// final tells whether a failure must not be restarted away: a broken invariant, or a log that is not for this program.
-func final(err error) bool {
+// isPermanent reports whether a failure must not be retried: a broken invariant, or a log from a
+// newer version or another place.
+func isPermanent(err error) bool {
 	var broken *partitions.InvariantError
 	return errors.As(err, &broken) || errors.Is(err, partitions.ErrNewer) || errors.Is(err, partitions.ErrMisplaced)
 }
 
-// delay returns how long to wait before attempt number n (from 1) at opening a log again: it doubles up to a bound.
+// delay returns the back-off before attempt n, counted from 1. It doubles up to RestartDelayMost.
 func (l *Limits) delay(n int) time.Duration {
 	return min(l.RestartDelay<<min(n-1, 16), l.RestartDelayMost)
 }

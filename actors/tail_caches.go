@@ -1,17 +1,19 @@
 package actors
 
-// tailCaches bounds what all replicas of a broker together keep in memory for fetches. Each has a bound of its own, which suits a few busy partitions:
-// thousands of them would keep gigabytes. Above the common bound they drop their caches in turn, so each holds at most what was written to it in one
-// round, and a busy one more than a quiet one. It belongs to the ticker.
+// tailCaches limits the total size of the tail caches of a broker's replicas. Each cache has its
+// own limit, which suits a few busy partitions, but thousands of them would hold gigabytes. Above
+// the total limit, partitions drop their caches round-robin. Each then holds at most what was
+// written to it in one round, so a busy one holds more than a quiet one. It belongs to the ticker.
 type tailCaches struct {
 	*shared
-	next int // whose turn it is, as an index into the order of addresses
+	next int // index of the next address to visit
 }
 
-// dropCache tells a partition that it is its turn.
+// dropCache asks a partition to drop its tail cache.
 type dropCache struct{ unlogged }
 
-// shrink has partitions drop their caches, which hold so many bytes in all, until the rest is within the bound.
+// shrink makes partitions drop their caches, whose total size is bytes, until the rest is within
+// the limit.
 func (c *tailCaches) shrink(all []*address, bytes int64) {
 	for range all {
 		if bytes <= c.limits.CacheBytes {

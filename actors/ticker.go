@@ -10,21 +10,22 @@ import (
 
 const tickTime = partitions.TickMillis * time.Millisecond
 
-// IsTick tells whether a message is a replica's tick. A simulation has actors fail while they handle one.
+// IsTick reports whether a message is a replica's tick. Simulations use it to inject failures into
+// ticks.
 func IsTick(message any) bool {
 	_, is := message.(tick)
 	return is
 }
 
-// ticker is the actor behind every replica's ticks: one timer for the whole broker. A partition whose replica is idle
-// costs a look at a few words.
+// ticker is the actor that ticks every replica from one timer per broker. An idle partition costs a
+// few atomic loads per tick.
 type ticker struct {
 	*shared
 	routing       *routingTable
 	status        *statusBroadcast
 	caches        tailCaches
 	cancel        func()
-	sinceRetained int // ticks since partitions were last told to look at what they keep
+	sinceRetained int // ticks since the last retain
 	sinceTended   int // ticks since the last tendQueues
 	sinceLimits   int // ticks since the last summarizeLimits
 }
@@ -34,33 +35,33 @@ type nextTick struct{ unlogged }
 
 // Receive handles the timer.
 func (t *ticker) Receive(c actor.Context) {
-	defer t.rescue("ticker", func(error) {})
+	defer t.recoverPanic("ticker", func(error) {})
 	switch c.Message().(type) {
 	case *actor.Started:
-		t.cancel = t.later(tickTime, c.Self(), nextTick{})
+		t.cancel = t.sendAfter(tickTime, c.Self(), nextTick{})
 	case nextTick:
-		t.cancel = t.later(tickTime, c.Self(), nextTick{})
+		t.cancel = t.sendAfter(tickTime, c.Self(), nextTick{})
 		t.tick()
 	case *actor.Stopping:
 		t.cancel()
 	}
 }
 
-// tick tells every replica that needs it, and every sender that something waits at.
+// tick runs the broker's periodic work, and ticks every replica and sender that needs it.
 func (t *ticker) tick() {
 	if read, withheld := t.catchUp.tick(); read > 0 || withheld > 0 {
 		t.meter.CaughtUp(read, withheld)
 	}
 	t.compactions.tick()
-	if t.catchUp.somebodyWrites() {
+	if t.catchUp.hasWrites() {
 		t.openings.resize(t.limits.OpeningsBeside)
 		t.openings.pace(t.limits.OpeningsASecond)
-		t.births.pace(t.limits.BirthsASecond)
+		t.creations.pace(t.limits.BirthsASecond)
 		t.removals.pace(t.limits.RemovalsASecond)
 	} else {
 		t.openings.resize(t.limits.Openings)
 		t.openings.pace(0)
-		t.births.pace(0)
+		t.creations.pace(0)
 		t.removals.pace(0)
 	}
 	if t.sinceRetained = (t.sinceRetained + 1) % t.limits.RetainEvery; t.sinceRetained == 0 {

@@ -9,13 +9,13 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// askTransact is the number of requests to transaction coordinators, from feature level 7 on.
-const askTransact = 28
+// reqTransact is the number of requests to transaction coordinators, from feature level 7 on.
+const reqTransact = 28
 
 // Transact sends a request to the coordinator of a transactional id. The first Init creates the
 // coordinators' topic.
 //
-// An answer's error is one of package transactions, one of a produce, or catalog.ErrLevel if the
+// A response's error is one of package transactions, one of a produce, or catalog.ErrLevel if the
 // cluster's feature level is too low.
 func (r *Router) Transact(q transactions.Request, done func(transactions.Answer)) {
 	transactionKind.send(r, q, done)
@@ -28,34 +28,34 @@ var transactionKind = coordinatorKind[transactions.Request, transactions.Answer]
 		// The state is stored in checkpoints, so the log holds only what a restart or a lagging replica
 		// needs.
 		settings: map[string]string{"max.message.bytes": "4194304", "retention.bytes": "16777216"},
-		newFold: func(l *Limits) partitions.StateMachine {
+		newStateMachine: func(l *Limits) partitions.StateMachine {
 			return transactions.NewStateMachine(l.Transactions.FirstEpoch)
 		},
 
 		featureTitle: "transactions", coordinatorTitle: "transaction coordinator", topicTitle: "transaction state topic",
 	},
-	newCoordinator: func(fold partitions.StateMachine, l Limits) coordinator[transactions.Request, transactions.Answer] {
-		return &transactionCoordinator{Coordinator: transactions.NewCoordinator(fold.(*transactions.StateMachine), l.Transactions)}
+	newCoordinator: func(machine partitions.StateMachine, l Limits) coordinator[transactions.Request, transactions.Answer] {
+		return &transactionCoordinator{Coordinator: transactions.NewCoordinator(machine.(*transactions.StateMachine), l.Transactions)}
 	},
 
-	number:        askTransact,
-	encodeRequest: transactions.EncodeRequest,
-	decodeRequest: transactions.DecodeRequest,
-	encodeAnswer:  transactions.EncodeAnswer,
-	decodeAnswer:  transactions.DecodeAnswer,
+	number:         reqTransact,
+	encodeRequest:  transactions.EncodeRequest,
+	decodeRequest:  transactions.DecodeRequest,
+	encodeResponse: transactions.EncodeAnswer,
+	decodeResponse: transactions.DecodeAnswer,
 
-	reads:              transactions.Reads,
-	writes:             isTransactionWrite,
-	ordered:            func(transactions.Request) bool { return false }, // epochs and numbers order them
-	fenced:             isTransactionWrite,
-	maxWait:            func(transactions.Request, *Limits) time.Duration { return transactions.MaxWait },
-	createsTopic:       func(req transactions.Request) bool { _, ok := req.(*transactions.Init); return ok },
-	answerWithoutTopic: answerWithoutTransactions,
+	reads:                transactions.Reads,
+	writes:               isTransactionWrite,
+	ordered:              func(transactions.Request) bool { return false }, // epochs and numbers order them
+	fenced:               isTransactionWrite,
+	maxWait:              func(transactions.Request, *Limits) time.Duration { return transactions.MaxWait },
+	createsTopic:         func(req transactions.Request) bool { _, ok := req.(*transactions.Init); return ok },
+	responseWithoutTopic: responseWithoutTransactions,
 }
 
 func isTransactionWrite(req transactions.Request) bool { return !transactions.Reads(req) }
 
-func answerWithoutTransactions(req transactions.Request) transactions.Answer {
+func responseWithoutTransactions(req transactions.Request) transactions.Answer {
 	err := partitions.ErrProducerMismatch
 	switch req.(type) {
 	case *transactions.List:
@@ -82,7 +82,7 @@ func (c *transactionCoordinator) flush(host coordinatorHost[transactions.Request
 		host.c.transactions.sendMarker(d.Partition, d.Marker, c.Marked)
 	}
 	for _, a := range out.Answers {
-		host.answer(a.Request, a.Answer)
+		host.respond(a.Request, a.Answer)
 	}
 	return len(out.Proposals)+len(out.Markers)+len(out.Answers) > 0
 }

@@ -20,23 +20,23 @@ func transactionFrames(p id.Partition) []namedFrame {
 		return frame
 	}
 	head := func(what byte) peerRequest {
-		return peerRequest{incarnation: 3, number: 0x31, what: what, level: catalog.Transactions}
+		return peerRequest{incarnation: 3, number: 0x31, kindNumber: what, level: catalog.Transactions}
 	}
 	end := &transactions.End{ID: "t", Writer: transactions.Writer{Producer: 1, Epoch: 2}, Commit: true, Stamp: 3}
 	ended := transactions.EncodeAnswer(&transactions.Ended{Writer: transactions.NoWriter, Number: 4})
 	marker := partitions.Marker{Producer: 1, Epoch: 2, Number: 3, CoordinatorTerm: 4, Commit: true}
 	return []namedFrame{
 		{"request 28", request(&coordinatorCall[transactions.Request, transactions.Answer]{kind: &transactionKind, req: end})},
-		{"answer 28", encodeCoordinated(head(askTransact), ended, partitions.ErrTransactionBusy)},
-		{"answer 28 refused", head(askTransact).refused(partitions.ErrNotReady)},
+		{"answer 28", encodeCoordinated(head(reqTransact), ended, partitions.ErrTransactionBusy)},
+		{"answer 28 refused", head(reqTransact).errorFrame(partitions.ErrNotReady)},
 		{"request 29", request(markKind.newCall(marker, nil))},
-		{"answer 29", markKind.encodeResponse(head(askMark), partitions.MarkerAnswer{})},
-		{"answer 29 refused", head(askMark).refused(partitions.ErrNotReady)},
+		{"answer 29", markKind.encodeResponse(head(reqMark), partitions.MarkerAnswer{})},
+		{"answer 29 refused", head(reqMark).errorFrame(partitions.ErrNotReady)},
 	}
 }
 
-func (b *testBroker) askTransaction(q transactions.Request) transactions.Answer {
-	got := &answers[transactions.Answer]{}
+func (b *testBroker) sendTransaction(q transactions.Request) transactions.Answer {
+	got := &responses[transactions.Answer]{}
 	b.node.Router().Transact(q, got.take)
 	b.cluster.until("answered", func() bool { return len(got.all) > 0 })
 	return got.only(b.cluster.t)
@@ -47,7 +47,7 @@ func transact[A transactions.Answer](b *testBroker, q transactions.Request) A {
 	b.cluster.t.Helper()
 	var a transactions.Answer
 	b.cluster.until("the coordinator accepted the request", func() bool {
-		a = b.askTransaction(q)
+		a = b.sendTransaction(q)
 		return a.Refused() == nil
 	})
 	return a.(A)
@@ -63,7 +63,7 @@ func (b *testBroker) writeInTransaction(w transactions.Writer, topic *catalog.To
 		c.t.Fatal(err)
 	}
 	c.until("written", func() bool {
-		got := &answers[partitions.ProduceAnswer]{}
+		got := &responses[partitions.ProduceAnswer]{}
 		c.leader(at(topic, 1)).node.Router().Produce(at(topic, 1), partitions.Produce{
 			Batch: records, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation, Transaction: transaction,
 		}, got.take)
@@ -73,13 +73,13 @@ func (b *testBroker) writeInTransaction(w transactions.Writer, topic *catalog.To
 	commit := &groups.CommitInTransaction{
 		CommitOffsets: *commitTo("g", topic, offset), Transaction: transaction, Producer: w.Producer, ProducerEpoch: w.Epoch,
 	}
-	c.until("the offset is pending", func() bool { return ask[*groups.Committed](b, commit).Err == nil })
+	c.until("the offset is pending", func() bool { return submit[*groups.Committed](b, commit).Err == nil })
 }
 
 func TestTransactionsSurviveTheirCoordinator(t *testing.T) {
 	c, topic := newGroupsCluster(t)
 	c.until("every broker knows transactions", func() bool { return c.brokers[0].level() >= catalog.Transactions })
-	if err := c.brokers[0].askTransaction(&transactions.Describe{ID: "t"}).Refused(); !errors.Is(err, transactions.ErrUnknownID) {
+	if err := c.brokers[0].sendTransaction(&transactions.Describe{ID: "t"}).Refused(); !errors.Is(err, transactions.ErrUnknownID) {
 		t.Fatalf("before the first Init: %v", err)
 	}
 	init := &transactions.Init{ID: "t", TimeoutMillis: 60_000, Writer: transactions.NoWriter}
@@ -118,11 +118,11 @@ func TestTransactionsNeedTheirLevel(t *testing.T) {
 	b := c.brokers[0]
 	c.until("the level is raised", func() bool { return b.level() == catalog.Compaction })
 	topic := c.create(b, "orders", 1, c.brokers...)
-	marked := &answers[partitions.MarkerAnswer]{}
+	marked := &responses[partitions.MarkerAnswer]{}
 	b.node.Router().Mark(at(topic, 0), partitions.Marker{Producer: 1, Number: 1}, marked.take)
 	for _, err := range []error{
-		b.askTransaction(&transactions.Init{ID: "t", TimeoutMillis: 1, Writer: transactions.NoWriter}).Refused(),
-		ask[*groups.Committed](b, &groups.CommitInTransaction{CommitOffsets: *commitTo("g", topic, 1)}).Err,
+		b.sendTransaction(&transactions.Init{ID: "t", TimeoutMillis: 1, Writer: transactions.NoWriter}).Refused(),
+		submit[*groups.Committed](b, &groups.CommitInTransaction{CommitOffsets: *commitTo("g", topic, 1)}).Err,
 		marked.only(t).Err,
 	} {
 		if !errors.Is(err, catalog.ErrLevel) {

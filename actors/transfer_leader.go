@@ -9,11 +9,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// A request to transfer leadership, and its answer, from feature level 4 on:
+// A request to transfer leadership, and its response, from feature level 4 on:
 //
 //	20 transfer   replica u64
 //	              leads u8 | term u64
-const askTransfer = 20
+const reqTransfer = 20
 
 // TransferLeader asks a partition's leader to hand over to a replica, and reports whether that
 // replica leads already. The caller repeats it until it does. See partitions.Replica.TransferTo for
@@ -23,7 +23,7 @@ const askTransfer = 20
 // within seconds.
 func (r *Router) TransferLeader(p id.Partition, to id.Replica, done func(leads bool, err error)) {
 	if r.Catalog().Level >= transferKind.level {
-		r.send(p, &transferRequest{to: to, done: func(a transferAnswer) { done(a.leads, a.err) }})
+		r.send(p, &transferRequest{to: to, done: func(a transferResponse) { done(a.leads, a.err) }})
 		return
 	}
 	r.Describe(p, func(s partitions.Status) {
@@ -36,22 +36,22 @@ func (r *Router) TransferLeader(p id.Partition, to id.Replica, done func(leads b
 }
 
 var transferKind = requestKind{
-	number: askTransfer, level: catalog.KafkaParity,
+	number: reqTransfer, level: catalog.KafkaParity,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
-		done := func(resp transferAnswer) { in.respond(in.transferred(resp)) }
+		done := func(resp transferResponse) { in.respond(in.transferred(resp)) }
 		return &transferRequest{to: id.Replica(r.u64()), done: done}, r.end("transfer")
 	},
-	encodeRefusal: func(head peerRequest, err error) []byte { return head.transferred(transferAnswer{err: err}) },
+	encodeError: func(head peerRequest, err error) []byte { return head.transferred(transferResponse{err: err}) },
 }
 
 type transferRequest struct {
 	redirectable
 	request partitions.Request
 	to      id.Replica
-	done    completion[transferAnswer]
+	done    completion[transferResponse]
 }
 
-type transferAnswer struct {
+type transferResponse struct {
 	leads bool
 	term  id.Term
 	err   error
@@ -59,17 +59,17 @@ type transferAnswer struct {
 
 func (q *transferRequest) number() partitions.Request    { return q.request }
 func (q *transferRequest) renumber(n partitions.Request) { q.request = n }
-func (q *transferRequest) refuse(err error)              { q.answer(transferAnswer{err: err}) }
-func (q *transferRequest) what() byte                    { return askTransfer }
+func (q *transferRequest) reject(err error)              { q.respond(transferResponse{err: err}) }
+func (q *transferRequest) kindNumber() byte              { return reqTransfer }
 func (q *transferRequest) size() int                     { return 8 }
 func (q *transferRequest) until() time.Duration          { return 0 }
 
-func (q *transferRequest) hand(r *partitions.Replica, _ partitions.Moment) {
+func (q *transferRequest) passTo(r *partitions.Replica, _ partitions.Moment) {
 	leads, err := r.TransferTo(q.to)
-	q.answer(transferAnswer{leads: leads, term: r.RaftStatus().Term, err: err})
+	q.respond(transferResponse{leads: leads, term: r.RaftStatus().Term, err: err})
 }
 
-func (q *transferRequest) answer(a transferAnswer) {
+func (q *transferRequest) respond(a transferResponse) {
 	if !q.routed.redirected(q, a.err) {
 		q.done.call(a)
 	}
@@ -79,20 +79,20 @@ func (q *transferRequest) appendTo(b []byte, _ time.Duration) []byte {
 	return appendNumbers(b, int64(q.to))
 }
 
-func (q peerRequest) transferred(a transferAnswer) []byte {
-	return appendNumbers(appendBool(q.answerFrame(a.err, 1+8), a.leads), int64(a.term))
+func (q peerRequest) transferred(a transferResponse) []byte {
+	return appendNumbers(appendBool(q.responseFrame(a.err, 1+8), a.leads), int64(a.term))
 }
 
-func (r *frameReader) transferred() (transferAnswer, error) {
-	return transferAnswer{err: r.error(), leads: r.bool(), term: id.Term(r.u64())}, r.end("transferred")
+func (r *frameReader) transferred() (transferResponse, error) {
+	return transferResponse{err: r.error(), leads: r.bool(), term: id.Term(r.u64())}, r.end("transferred")
 }
 
-func (q *transferRequest) readAnswer(r *frameReader, h answerContext) error {
+func (q *transferRequest) readResponse(r *frameReader, h responseContext) error {
 	a, err := r.transferred()
 	if err != nil {
 		return err
 	}
 	h.learn(a.term, a.err)
-	q.answer(a)
+	q.respond(a)
 	return nil
 }

@@ -119,7 +119,7 @@ func newWALCluster(t *testing.T, n int, limits Limits) *walCluster {
 	}
 	c.startAll()
 	c.settled("the catalog has grown", everywhere(n-1+n%2))
-	var created answers[*catalog.Topic]
+	var created responses[*catalog.Topic]
 	c.brokers[0].node.Router().CreateTopic(catalog.CreateTopic{
 		Name: "t", Partitions: 1, Placements: [][]id.Node{{id.Node(n - 2), id.Node(n - 1), id.Node(n)}},
 		Settings: map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "1000"},
@@ -156,7 +156,7 @@ func (c *walCluster) put(from, to int, value string) {
 	if value != "" {
 		padded = fmt.Appendf(nil, "%-40s", value)
 	}
-	var got answers[partitions.ProduceAnswer]
+	var got responses[partitions.ProduceAnswer]
 	c.leader(c.p).node.Router().Produce(c.p, partitions.Produce{
 		Batch: keyedBatch(c.t, c.now, from, to, padded), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation,
 	}, got.take)
@@ -193,7 +193,7 @@ func (c *walCluster) compact(brokers ...*testBroker) {
 	c.t.Helper()
 	a := partitions.CompactAnswer{Err: partitions.ErrNotReady}
 	c.until("the point is chosen", func() bool { // the catalog may be electing a leader
-		var got answers[partitions.CompactAnswer]
+		var got responses[partitions.CompactAnswer]
 		c.leader(c.p).node.Router().Compact(c.p, got.take)
 		c.until("answered", func() bool { return len(got.all) > 0 })
 		a = got.only(c.t)
@@ -209,7 +209,7 @@ func (c *walCluster) compact(brokers ...*testBroker) {
 func (c *walCluster) followers() []*testBroker {
 	leader := c.leader(c.p)
 	return slices.DeleteFunc(slices.Clone(c.brokers), func(b *testBroker) bool {
-		return b == leader || b.life == nil || b.node.router.find(c.p) == nil
+		return b == leader || b.instance == nil || b.node.router.find(c.p) == nil
 	})
 }
 
@@ -218,7 +218,7 @@ func (c *walCluster) checkLeading(b *testBroker) {
 	c.t.Helper()
 	c.until("the broker leads", func() bool {
 		if leader := c.leader(c.p); leader != b {
-			leader.node.router.find(c.p).ask(&transferRequest{to: b.node.router.find(c.p).replica, done: func(transferAnswer) {}})
+			leader.node.router.find(c.p).submit(&transferRequest{to: b.node.router.find(c.p).replica, done: func(transferResponse) {}})
 			return false
 		}
 		return true
@@ -298,7 +298,7 @@ func (c *walCluster) within(limit time.Duration, what string, so func() bool) {
 func (c *walCluster) onChunkRequest(f func(to id.Node, q *chunkRequest) bool) {
 	c.lose = func(_, to id.Node, frame []byte) bool {
 		kind, r, _ := openFrame(frame)
-		if head, _ := r.question(); kind == frameRequest && head.what == askSegmentChunk {
+		if head, _ := r.requestHead(); kind == frameRequest && head.kindNumber == reqSegmentChunk {
 			q, err := decodeChunkRequest(inbound{}, r)
 			if err != nil {
 				c.t.Fatal(err)
@@ -316,7 +316,7 @@ func (c *walCluster) assign(brokers ...*testBroker) {
 	for _, b := range brokers {
 		nodes = append(nodes, b.id)
 	}
-	var done answers[error]
+	var done responses[error]
 	brokers[0].node.Router().Assign(catalog.Assign{Partition: c.p, Nodes: nodes, If: catalog.AnyVersion, Pinned: true},
 		func(_ *catalog.Topic, err error) { done.take(err) })
 	c.until("assigned", func() bool { return len(done.all) > 0 })

@@ -11,12 +11,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// This file is the real world: everything here reads a clock, starts a goroutine or waits. A simulation uses none of it.
+// This file has the implementations that read a real clock, start goroutines or block. Simulations
+// use none of it.
 
-// RealClock is the machine's clocks.
+// RealClock implements Clock with the system's clocks.
 type RealClock struct{}
 
-// processBegan is where Moment.Elapsed is counted from.
+// processBegan is the origin of Moment.Elapsed.
 var processBegan = time.Now()
 
 // Now reads the wall clock and the monotonic clock.
@@ -53,27 +54,27 @@ func RealSeams(disk Disk, syncs int, peers Peers) (seams Seams, release func()) 
 // are alive.
 const HandOverTime = 2 * time.Second
 
-// crewEach is how many actors a crew runs at once for each processor: actors do not block, but now and then one waits for a
-// lock.
-const crewEach = 4
+// workersPerCPU is how many actors a Crew runs at once per CPU. Actors do not block, but
+// occasionally wait for a lock.
+const workersPerCPU = 4
 
-// actorTurns is how many messages an actor handles before it lets others have the processor.
+// actorTurns is how many messages an actor handles before it yields the CPU.
 const actorTurns = 300
 
-// Crew runs actors on goroutines that it keeps. Protoactor's own dispatcher starts one for every wake: its stack begins small
-// and is copied as it grows, which costs more than the tick that an idle partition woke for.
+// Crew is a protoactor dispatcher that reuses its goroutines. The default dispatcher starts one for
+// every wake-up, and growing its stack costs more than the tick that an idle partition woke for.
 type Crew struct {
-	most int
+	maxWorkers int
 
 	mu      sync.Mutex
 	queue   []func()
-	resting []chan func() // who has nothing to do; the last to rest is the first to be woken
-	hands   int
-	stopped bool // idle goroutines exit, so resting stays empty
+	idle    []chan func() // idle workers; the last to become idle is woken first
+	workers int
+	stopped bool // idle goroutines exit, so idle stays empty
 }
 
-// NewCrew makes a crew for the processors there are. Its goroutines last until Stop.
-func NewCrew() *Crew { return &Crew{most: max(2, runtime.GOMAXPROCS(0)) * crewEach} }
+// NewCrew creates a Crew that is sized for GOMAXPROCS. Its goroutines run until Stop.
+func NewCrew() *Crew { return &Crew{maxWorkers: max(2, runtime.GOMAXPROCS(0)) * workersPerCPU} }
 
 // Throughput implements protoactor's Dispatcher.
 func (c *Crew) Throughput() int { return actorTurns }
@@ -81,15 +82,15 @@ func (c *Crew) Throughput() int { return actorTurns }
 // Schedule implements protoactor's Dispatcher: run is called soon, on some goroutine.
 func (c *Crew) Schedule(run func()) {
 	c.mu.Lock()
-	switch n := len(c.resting); {
+	switch n := len(c.idle); {
 	case n > 0:
-		hand := c.resting[n-1]
-		c.resting = c.resting[:n-1]
+		worker := c.idle[n-1]
+		c.idle = c.idle[:n-1]
 		c.mu.Unlock()
-		hand <- run
+		worker <- run
 		return
-	case c.hands < c.most:
-		c.hands++
+	case c.workers < c.maxWorkers:
+		c.workers++
 		go c.work(run)
 	default:
 		c.queue = append(c.queue, run)
@@ -101,11 +102,11 @@ func (c *Crew) Schedule(run func()) {
 func (c *Crew) Stop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, hand := range c.resting {
-		close(hand)
+	for _, worker := range c.idle {
+		close(worker)
 	}
-	c.hands -= len(c.resting)
-	c.resting, c.stopped = nil, true
+	c.workers -= len(c.idle)
+	c.idle, c.stopped = nil, true
 }
 
 func (c *Crew) work(run func()) {
@@ -121,23 +122,24 @@ func (c *Crew) work(run func()) {
 			continue
 		}
 		if c.stopped {
-			c.hands--
+			c.workers--
 			c.mu.Unlock()
 			return
 		}
-		c.resting = append(c.resting, woken)
+		c.idle = append(c.idle, woken)
 		c.mu.Unlock()
 		if run = <-woken; run == nil {
 			return
 		}
-		// Go runs whoever is woken last first: this actor would take up the one request that woke it, and then another turn and another
-		// fsync for each of those that stand behind it. They get in first.
+		// Go runs the most recently woken goroutine first. This actor would then handle only the
+		// request that woke it, and need another turn and another fsync for each one that follows.
+		// Yielding lets them queue up first.
 		runtime.Gosched()
 	}
 }
 
-// Run starts the node and waits until it is ready. It returns Start's errors, what kept the node from getting ready, or
-// the context's.
+// Run starts the node and waits until it is ready. It returns the error of Start, of the startup
+// itself, or of the context.
 func (n *Node) Run(ctx context.Context) error {
 	ready := make(chan error, 1)
 	if err := n.Start(func(err error) { ready <- err }); err != nil {
@@ -151,8 +153,8 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 }
 
-// HandOver has others lead what the node leads, as far as they can, and waits until they do. It returns the context's error if
-// that takes longer.
+// HandOver calls Yield and waits until the leadership transfers are over. It returns the context's
+// error if that ends first.
 func (n *Node) HandOver(ctx context.Context) error {
 	done := make(chan struct{})
 	n.Yield(func() { close(done) })

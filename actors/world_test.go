@@ -144,12 +144,12 @@ func (w *testWorld) pass(d time.Duration) {
 	w.run()
 }
 
-// answers counts and keeps what completions were called with.
-type answers[T any] struct{ all []T }
+// responses counts and keeps what completions were called with.
+type responses[T any] struct{ all []T }
 
-func (a *answers[T]) take(v T) { a.all = append(a.all, v) }
+func (a *responses[T]) take(v T) { a.all = append(a.all, v) }
 
-func (a *answers[T]) only(t *testing.T) T {
+func (a *responses[T]) only(t *testing.T) T {
 	t.Helper()
 	if len(a.all) != 1 {
 		t.Fatalf("completed %d times, want once: %+v", len(a.all), a.all)
@@ -159,7 +159,7 @@ func (a *answers[T]) only(t *testing.T) T {
 
 func (w *testWorld) create(name id.Topic, n int32) *catalog.Topic {
 	w.t.Helper()
-	var got answers[error]
+	var got responses[error]
 	var topic *catalog.Topic
 	w.node.Router().CreateTopic(catalog.CreateTopic{Name: name, Partitions: n}, func(t *catalog.Topic, err error) {
 		topic = t
@@ -172,8 +172,8 @@ func (w *testWorld) create(name id.Topic, n int32) *catalog.Topic {
 	return topic
 }
 
-func (w *testWorld) send(p id.Partition, values ...string) *answers[partitions.ProduceAnswer] {
-	a := &answers[partitions.ProduceAnswer]{}
+func (w *testWorld) send(p id.Partition, values ...string) *responses[partitions.ProduceAnswer] {
+	a := &responses[partitions.ProduceAnswer]{}
 	q := partitions.Produce{Batch: testBatch(w.now, values...), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
 	w.node.Router().Produce(p, q, a.take)
 	return a
@@ -188,7 +188,7 @@ func (w *testWorld) produce(p id.Partition, values ...string) partitions.Produce
 
 func (w *testWorld) fetch(p id.Partition, at id.Offset) partitions.FetchAnswer {
 	w.t.Helper()
-	a := &answers[partitions.FetchAnswer]{}
+	a := &responses[partitions.FetchAnswer]{}
 	w.node.Router().Fetch(p, partitions.Fetch{Offset: at, MaxBytes: 1 << 30}, a.take)
 	w.run()
 	return a.only(w.t)
@@ -196,7 +196,7 @@ func (w *testWorld) fetch(p id.Partition, at id.Offset) partitions.FetchAnswer {
 
 func (w *testWorld) status(p id.Partition) partitions.Status {
 	w.t.Helper()
-	a := &answers[partitions.Status]{}
+	a := &responses[partitions.Status]{}
 	w.node.Router().Describe(p, a.take)
 	w.run()
 	return a.only(w.t)
