@@ -253,7 +253,8 @@ func TestAnotherEpochIsRefused(t *testing.T) {
 	if err == nil {
 		err = n.Start(func(err error) { t.Errorf("it has started, or given up: %v", err) })
 	}
-	if w.run(); err != nil || len(n.Problems()) == 0 || !strings.Contains(n.Problems()[0], "waiting for it to reach epoch 2-") {
+	w.run()
+	if err != nil || len(n.Problems()) == 0 || !strings.Contains(n.Problems()[0], "waiting for it to reach epoch 2-") {
 		t.Fatalf("%v, %v", err, n.Problems())
 	}
 }

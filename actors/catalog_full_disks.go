@@ -48,7 +48,8 @@ func (c *catalogActor) watchDisks() {
 		if !known && !full {
 			continue
 		}
-		if d = d.After(c.limits.RoundsEvery, full, c.limits.CancelAfter); d.RoomFor >= c.limits.RoomAfter {
+		d = d.After(c.limits.RoundsEvery, full, c.limits.CancelAfter)
+		if d.RoomFor >= c.limits.RoomAfter {
 			delete(disks, n)
 		} else {
 			disks[n] = d

@@ -190,7 +190,8 @@ func (c *catalogActor) proposeMoves() {
 	if len(p.steps) > 0 || !c.own.leading() || c.state.Version != c.routing.latest.Load().Version {
 		return
 	}
-	if p.steps = p.planner.Next(c.plannerInput()); len(p.steps) > 0 {
+	p.steps = p.planner.Next(c.plannerInput())
+	if len(p.steps) > 0 {
 		planProposal{p.steps[0]}.propose(c)
 	}
 }
@@ -217,7 +218,8 @@ func (o planProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
 	c.log.Info("planned", "plan", o.Why)
 	c.reconcile()
 	if p := &c.moves; len(p.steps) > 0 {
-		if p.steps = p.steps[1:]; len(p.steps) > 0 && c.own.leading() {
+		p.steps = p.steps[1:]
+		if len(p.steps) > 0 && c.own.leading() {
 			planProposal{p.steps[0]}.propose(c)
 			return
 		}

@@ -75,7 +75,8 @@ func (p *catchUpQuota) hasWrites() bool { return p.recent > 0 }
 // concurrent Spend may be charged to neither tick.
 func (p *catchUpQuota) tick() (spent, withheld int64) {
 	left := int64(math.MaxInt64)
-	if p.recent = max(p.wrote.Swap(0), p.recent-(p.recent+7)/8); p.recent > 0 {
+	p.recent = max(p.wrote.Swap(0), p.recent-(p.recent+7)/8)
+	if p.recent > 0 {
 		left = min(p.left.Load(), 0) + max(p.tickBytes, readFactor*p.recent)
 	}
 	p.left.Store(left)

@@ -74,7 +74,8 @@ func TestPaceEnds(t *testing.T) {
 	p.written(1 << 20)
 	ticks := 0
 	for p.tick(); p.Allowance() != math.MaxInt; p.tick() {
-		if ticks++; ticks > 200 {
+		ticks++
+		if ticks > 200 {
 			t.Fatal("ten seconds after the last write the pace holds")
 		}
 	}

@@ -98,7 +98,8 @@ func TestSecurityChangeIsVisibleOnCompletion(t *testing.T) {
 		router, done := c.brokers[i].node.Router(), false
 		c.until("the feature level", func() bool { return c.brokers[i].level() >= catalog.Access })
 		router.ChangeSecurity(testUser(name), func(err error) {
-			if done = true; err != nil || router.Catalog().Security.Users.At(name) == nil {
+			done = true
+			if err != nil || router.Catalog().Security.Users.At(name) == nil {
 				t.Errorf("broker %d completed with %v, and its catalog lacks the user", i, err)
 			}
 		})

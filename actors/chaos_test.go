@@ -93,7 +93,8 @@ func (c *chaos) breakDisk() {
 	}
 	left := 1 + c.IntN(3)
 	m.onSync = func() error {
-		if left--; left < 0 {
+		left--
+		if left < 0 {
 			return nil
 		}
 		if c.IntN(4) == 0 {

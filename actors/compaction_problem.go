@@ -33,7 +33,8 @@ func (v *routingView) compactionProblem() string {
 	count := 0
 	for _, a := range v.order() {
 		if waiting := a.compactionStall.Load(); waiting != nil {
-			if count++; count == 1 {
+			count++
+			if count == 1 {
 				first, reason = v.title(a), *waiting
 			}
 		}

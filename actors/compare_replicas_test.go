@@ -116,10 +116,12 @@ func TestComparisonWithoutSome(t *testing.T) {
 		t.Errorf("%s: %+v", verdicts(got), got)
 	}
 	c.brokers[1].kill()
-	if got, _ = c.brokers[0].compare(p, partitions.Compare{}); verdicts(got) != "1 uncompared 2 uncompared 3 uncompared" {
+	got, _ = c.brokers[0].compare(p, partitions.Compare{})
+	if verdicts(got) != "1 uncompared 2 uncompared 3 uncompared" {
 		t.Errorf("alone: %s", verdicts(got))
 	}
-	if got, _ = c.brokers[0].compare(id.Partition{Topic: 99}, partitions.Compare{}); got.Err == nil {
+	got, _ = c.brokers[0].compare(id.Partition{Topic: 99}, partitions.Compare{})
+	if got.Err == nil {
 		t.Error("a partition that is none is compared")
 	}
 }

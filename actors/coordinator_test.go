@@ -77,7 +77,8 @@ func (f *counterMachine) Apply(id.Offset, []byte) any {
 }
 
 func (f *counterMachine) Restore(b []byte) (err error) {
-	if f.value = 0; len(b) > 0 {
+	f.value = 0
+	if len(b) > 0 {
 		f.value, err = strconv.Atoi(string(b))
 	}
 	return err

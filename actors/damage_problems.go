@@ -53,7 +53,8 @@ func (n *Node) damageProblems() []string {
 	for _, a := range v.order() {
 		if problem := a.readProblem(); isQuarantined(problem) {
 			c := cause{problem, n.remedyFor(v.state, a)}
-			if affected[c] = append(affected[c], a); len(affected[c]) == 1 {
+			affected[c] = append(affected[c], a)
+			if len(affected[c]) == 1 {
 				causes = append(causes, c)
 			}
 		}

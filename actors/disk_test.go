@@ -109,7 +109,8 @@ func (d *memoryDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) 
 	if m == nil {
 		return nil, fmt.Errorf("replica %d: %w", r, partitions.ErrDamaged)
 	}
-	if m.open++; m.open > 1 {
+	m.open++
+	if m.open > 1 {
 		panic(fmt.Sprintf("replica %d of %v is open twice", r, p))
 	}
 	m.crash() // a new handle believes only what was synced
@@ -302,7 +303,8 @@ func (l *memoryLog) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, 
 			break
 		}
 		e := l.entries[i-l.base.Index-1]
-		if maxBytes -= len(e.Payload); maxBytes < 0 && len(out) > 0 {
+		maxBytes -= len(e.Payload)
+		if maxBytes < 0 && len(out) > 0 {
 			break
 		}
 		out = append(out, e)
@@ -331,7 +333,8 @@ func (l *memoryLog) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, 
 			}
 			break
 		}
-		if size += len(e.Payload); size > maxBytes && len(out) > 0 {
+		size += len(e.Payload)
+		if size > maxBytes && len(out) > 0 {
 			break
 		}
 		out = append(out, e.Payload)

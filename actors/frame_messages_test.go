@@ -42,7 +42,8 @@ func TestMessageFrameParts(t *testing.T) {
 		for number := range 1 + random.IntN(4) {
 			sizes := make([]int, random.IntN(4))
 			for i := range sizes {
-				if sizes[i] = sharedDataBytes - 2 + random.IntN(4); sizes[i] >= sharedDataBytes {
+				sizes[i] = sharedDataBytes - 2 + random.IntN(4)
+				if sizes[i] >= sharedDataBytes {
 					large += sizes[i]
 				}
 			}

@@ -74,7 +74,8 @@ func (r *frameReader) queueRequest(now time.Duration) (queues.Request, error) {
 			Span: r.span(), Type: queues.AckType(r.u8()), Lock: queues.Lock(r.u64()), Delay: time.Duration(r.u64()),
 		}
 		reason := r.bytes()
-		if r.short = r.short || len(reason) > maxReasonBytes; !r.short {
+		r.short = r.short || len(reason) > maxReasonBytes
+		if !r.short {
 			ack.Reason = string(reason)
 		}
 		return ack

@@ -151,7 +151,8 @@ func (r *frameReader) produce(kindNumber byte) (partitions.Produce, error) {
 		}
 	}
 	if kindNumber == reqRestore {
-		if q.Restore.Next = id.Offset(r.u64()); q.Restore.Next <= 0 {
+		q.Restore.Next = id.Offset(r.u64())
+		if q.Restore.Next <= 0 {
 			return q, r.malformed("produce")
 		}
 	}

@@ -105,7 +105,8 @@ func (c *testCluster) sync(joins []*responses[groups.Answer]) (members []string,
 		if a.Err != nil {
 			c.t.Fatalf("a join: %v", a.Err)
 		}
-		if members = append(members, a.Member); a.Leader == a.Member {
+		members = append(members, a.Member)
+		if a.Leader == a.Member {
 			leads = a
 		}
 	}

@@ -67,7 +67,8 @@ func (s *shared) inspectRuined(p id.Partition, r id.Replica) partitions.Status {
 	}
 	log, err := s.seams.Disk.Open(p, r)
 	if err != nil {
-		if status.Problem = err.Error(); !errors.Is(err, partitions.ErrDamaged) {
+		status.Problem = err.Error()
+		if !errors.Is(err, partitions.ErrDamaged) {
 			status.Role = partitions.RoleOpening // it may still be closing
 		}
 		return status

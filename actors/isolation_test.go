@@ -77,7 +77,8 @@ func (c *transactingCluster) read(b *testBroker, i partitions.Isolation) (keys [
 		got := &responses[partitions.FetchAnswer]{}
 		b.node.Router().Fetch(c.p, partitions.Fetch{Offset: at, MaxBytes: 300, Isolation: i}, got.take)
 		c.until("answered", func() bool { return len(got.all) > 0 })
-		if a = got.only(c.t); a.Err != nil || len(a.Batches) == 0 {
+		a = got.only(c.t)
+		if a.Err != nil || len(a.Batches) == 0 {
 			return keys, a
 		}
 		for _, raw := range a.Batches {

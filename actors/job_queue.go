@@ -56,7 +56,8 @@ func (q *JobQueue) Add(kind Work, job func()) {
 func (q *JobQueue) Next() (kind Work, job func()) {
 	for i := range q.lanes {
 		l := &q.lanes[i]
-		if kind = q.first(kindsOf[i], (l.begun+1)%oldestEvery == 0); kind < 0 || l.busy == l.limit {
+		kind = q.first(kindsOf[i], (l.begun+1)%oldestEvery == 0)
+		if kind < 0 || l.busy == l.limit {
 			continue
 		}
 		l.busy++

@@ -205,7 +205,8 @@ func (p *partition) open() {
 	for _, f := range p.features() {
 		f.reset()
 	}
-	if p.slots = p.openings; p.spec.create && p.spec.survivor == 0 && !p.seams.Disk.Registered(p.replica) {
+	p.slots = p.openings
+	if p.spec.create && p.spec.survivor == 0 && !p.seams.Disk.Registered(p.replica) {
 		p.slots = p.creations
 	}
 	switch {

@@ -100,7 +100,8 @@ func (c *compactionRunner) startJob() {
 			c.releaseSlot()
 		}
 	case c.slots == nil:
-		if c.slots = c.compactions.large; c.host.active().log.Size().Bytes <= smallPartitionBytes {
+		c.slots = c.compactions.large
+		if c.host.active().log.Size().Bytes <= smallPartitionBytes {
 			c.slots = c.compactions.small
 		}
 		self, _ := c.host.ref()
@@ -139,7 +140,8 @@ func (c *compactionRunner) stepJob() {
 		done, err = running.Step()
 		return err
 	}, func(err error) {
-		if c.onPool = false; !c.host.running() {
+		c.onPool = false
+		if !c.host.running() {
 			c.stop()
 			return
 		}
@@ -174,7 +176,8 @@ func (c *compactionRunner) countStep(completed bool) int64 {
 func (c *compactionRunner) jobCompleted() {
 	now := c.seams.Clock.Now()
 	if !c.job.Pass() {
-		if c.dropRetry = (compactionRetry{}); c.passRetry.failures == 0 {
+		c.dropRetry = (compactionRetry{})
+		if c.passRetry.failures == 0 {
 			c.status.Waiting = ""
 		}
 		c.endJob()
@@ -199,7 +202,8 @@ func (c *compactionRunner) abortJob(cause error) {
 	}
 	c.onPool = true
 	c.host.runJob(WorkCompact, "abort compaction", func(job) error { return running.Abort() }, func(error) {
-		if c.onPool = false; !c.host.running() {
+		c.onPool = false
+		if !c.host.running() {
 			c.stop()
 			return
 		}
@@ -231,7 +235,8 @@ func (c *compactionRunner) jobFailed(err error) {
 	var again func()
 	again = func() {
 		freeBytes, _ := c.checkCompactionSpace(c.compactionFloor())
-		if retry.blocked = freeBytes < 2*retry.freeBytes && c.seams.Clock.Now().Elapsed < retry.giveUp; retry.blocked {
+		retry.blocked = freeBytes < 2*retry.freeBytes && c.seams.Clock.Now().Elapsed < retry.giveUp
+		if retry.blocked {
 			c.host.after(c.limits.SpaceEvery, again)
 		}
 	}
@@ -265,7 +270,8 @@ func (c *compactionRunner) stop() {
 // caller can change the store. It calls then once no job is running, unless the instance ends first. A
 // later call replaces a function that is still waiting.
 func (c *compactionRunner) suspend(then func()) {
-	if c.suspended = true; c.job != nil {
+	c.suspended = true
+	if c.job != nil {
 		c.waiter = then
 		return
 	}

@@ -356,10 +356,12 @@ func TestLeaderDelaysTheTrimForAnAbsentFollower(t *testing.T) {
 	leader = c.leader(c.p)
 	c.put(0, 50, "second")
 	c.compact(leader)
-	if c.pass(10 * time.Second); trimmed() {
+	c.pass(10 * time.Second)
+	if trimmed() {
 		t.Fatal("trimmed too early")
 	}
-	if c.pass(11 * time.Second); !trimmed() {
+	c.pass(11 * time.Second)
+	if !trimmed() {
 		t.Fatal("not trimmed after TrimDelayTicks")
 	}
 }
@@ -433,13 +435,15 @@ func TestFailingPlansAreReported(t *testing.T) {
 	if err := errors.Join(os.Rename(segment, segment+".aside"), os.Mkdir(segment, 0o700)); err != nil {
 		t.Fatal(err)
 	}
-	if c.pass(10 * time.Second); !strings.Contains(c.state().Waiting, "is a directory") {
+	c.pass(10 * time.Second)
+	if !strings.Contains(c.state().Waiting, "is a directory") {
 		t.Fatalf("%+v", c.state())
 	}
 	if err := errors.Join(os.Remove(segment), os.Rename(segment+".aside", segment)); err != nil {
 		t.Fatal(err)
 	}
-	if c.wantEnd(2*time.Second, 5, "the log is readable again"); c.state().Waiting != "" {
+	c.wantEnd(2*time.Second, 5, "the log is readable again")
+	if c.state().Waiting != "" {
 		t.Errorf("%+v", c.state())
 	}
 }
@@ -489,7 +493,8 @@ func TestStuckFollowerDelaysTrimsOnlyOnce(t *testing.T) {
 	}
 	c.put(0, 200, strings.Repeat("x", 60_000)) // more than one trim drops
 	c.compact(leader)
-	if c.pass(20 * time.Second); c.local(leader).Log.Bytes > c.state().Bytes+1<<20 {
+	c.pass(20 * time.Second)
+	if c.local(leader).Log.Bytes > c.state().Bytes+1<<20 {
 		t.Errorf("after TrimDelayTicks: %+v, %+v", c.local(leader).Log, c.state())
 	}
 }
@@ -574,11 +579,13 @@ func TestTrimmingPartitionReleasesItsCompactionSlot(t *testing.T) {
 	pool.stalled = true
 	absent.start()
 	c.until("the trim has begun", func() bool { return len(pool.held) > 0 })
-	if c.pass(time.Second); !slots.used() {
+	c.pass(time.Second)
+	if !slots.used() {
 		t.Fatal("the partition has lost its place in the queue")
 	}
 	slots.resize(1)
-	if c.pass(time.Second); slots.used() {
+	c.pass(time.Second)
+	if slots.used() {
 		t.Fatal("the partition holds the slot while it trims")
 	}
 	pool.release()
@@ -600,7 +607,8 @@ func TestPullWaitsForTheRunningPass(t *testing.T) {
 	c.within(time.Minute, "trimmed", func() bool { return c.local(leader).First > c.local(b).Last+1 })
 	c.lose = nil
 	c.until("a snapshot is sent", func() bool { return c.local(leader).Counts.SnapshotsSent > 0 })
-	if c.pass(3 * time.Second); c.manifest(b).Through != 0 {
+	c.pass(3 * time.Second)
+	if c.manifest(b).Through != 0 {
 		t.Fatalf("installed %+v during a pass", c.manifest(b))
 	}
 	c.pools[b].release()

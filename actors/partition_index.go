@@ -116,7 +116,8 @@ func (p *partition) buildIndex() {
 	if p.jobs.indexing || !p.unindexed.Load() {
 		return
 	}
-	if p.checkIndex(); !p.unindexed.Load() {
+	p.checkIndex()
+	if !p.unindexed.Load() {
 		return
 	}
 	p.jobs.indexing = true
@@ -124,7 +125,8 @@ func (p *partition) buildIndex() {
 		return partitions.IndexOf(j.log).Build(indexStepBytes)
 	}, func(err error) {
 		p.jobs.indexing = false
-		if p.checkIndex(); err != nil && p.running() {
+		p.checkIndex()
+		if err != nil && p.running() {
 			p.unindexed.Store(false)
 			p.log.Warn("cannot index old segments; timestamp lookups will scan those segments instead",
 				"partition", p.title(p.partition), "error", err)

@@ -139,10 +139,12 @@ func TestIndexIsBuiltInTheBackground(t *testing.T) {
 	newest := w.now
 	w.restartUnindexed()
 	complete := func() bool { return !w.node.Router().find(w.p).unindexed.Load() }
-	if w.pass(5 * tickTime); complete() {
+	w.pass(5 * tickTime)
+	if complete() {
 		t.Error("21 MB were indexed in five ticks")
 	}
-	if w.pass(time.Second); !complete() {
+	w.pass(time.Second)
+	if !complete() {
 		t.Error("the index is incomplete")
 	}
 	w.end()

@@ -82,7 +82,8 @@ type salvageDisk interface {
 func (i *inheriting) openSurvivor() (from partitions.Log, own *partitions.Inheritance, err error) {
 	var lost []partitions.Hole
 	disk, salvages := i.disk.(salvageDisk)
-	if salvages = salvages && i.salvage != nil; salvages {
+	salvages = salvages && i.salvage != nil
+	if salvages {
 		from, lost, err = disk.Salvage(i.partition, i.survivor)
 	} else {
 		from, err = i.disk.Open(i.partition, i.survivor)
@@ -184,7 +185,8 @@ func copyEntries(i *partitions.Inheritance, from, to partitions.Log, batches [][
 			return survivorLost(err)
 		}
 		next = own[len(own)-1].Index + 1
-		if own = above(own, have.Last); len(own) == 0 {
+		own = above(own, have.Last)
+		if len(own) == 0 {
 			continue // an earlier attempt has copied them
 		}
 		if err := put(own, nil); err != nil {

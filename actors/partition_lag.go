@@ -43,7 +43,8 @@ type lagging struct {
 
 // watchFollowers is called at every tick.
 func (p *partition) watchFollowers() {
-	if p.lagging.ticks++; p.lagging.ticks%laggingEvery != 0 {
+	p.lagging.ticks++
+	if p.lagging.ticks%laggingEvery != 0 {
 		return
 	}
 	var now []lag

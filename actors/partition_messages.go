@@ -145,7 +145,8 @@ func (p *partition) tick() {
 	if p.phase != phaseSettling {
 		return
 	}
-	if p.ticks++; p.ticks == p.limits.OpeningTicks {
+	p.ticks++
+	if p.ticks == p.limits.OpeningTicks {
 		p.settle()
 		p.rejectEach(p.held, partitions.ErrNotReady)
 		p.held = nil

@@ -94,7 +94,8 @@ func (q peerRequest) activeProducers(all []partitions.ActiveProducer, err error)
 		if q.kindNumber != reqOpenProducers {
 			continue
 		}
-		if b = appendNumbers(b, int64(p.Open.Number)); p.Open.Number != 0 {
+		b = appendNumbers(b, int64(p.Open.Number))
+		if p.Open.Number != 0 {
 			b = appendNumbers(b, int64(p.Open.First), int64(p.Open.Started))
 			b = appendBytes(binary.LittleEndian.AppendUint32(b, uint32(p.Open.Epoch)), p.Open.ID)
 		}
@@ -118,7 +119,8 @@ func (r *frameReader) activeProducers(open bool) (all []partitions.ActiveProduce
 }
 
 func (r *frameReader) producerTransaction(p id.Producer) (t partitions.OpenTransaction) {
-	if t.Number = partitions.TransactionNumber(r.u64()); t.Number == 0 {
+	t.Number = partitions.TransactionNumber(r.u64())
+	if t.Number == 0 {
 		return t
 	}
 	t.Producer, t.First, t.Started = p, id.Offset(r.u64()), id.Timestamp(r.u64())

@@ -109,7 +109,8 @@ func (t *segmentTransfer) pullAttempted(u *pull, err error) {
 		t.sweepPulled(t.endPull)
 		return
 	}
-	if u.failures++; u.failures >= pullWarnAfter && t.readProblem() == "" {
+	u.failures++
+	if u.failures >= pullWarnAfter && t.readProblem() == "" {
 		t.log.Warn("cannot copy compacted segments", "partition", t.title(t.partition), "reason", err,
 			"next", "the copy is retried automatically")
 		t.setProblem(pullProblem + err.Error())

@@ -43,7 +43,8 @@ func TestReturningReplicaDoesNotResurrectDeletedKeys(t *testing.T) {
 
 	fetched := 0
 	c.onChunkRequest(func(_ id.Node, q *chunkRequest) bool {
-		if fetched++; had.Lists(q.segment) {
+		fetched++
+		if had.Lists(q.segment) {
 			t.Errorf("%s was fetched again", q.segment.Name())
 		}
 		return false
@@ -114,7 +115,8 @@ func TestPullWaitsForDiskSpaceAndSurvivesWriteErrors(t *testing.T) {
 	writes := 0
 	c.disks[away].fail = func(s wal.Step) error {
 		if s.Kind == wal.StepWrite && len(s.Bytes) == int(c.limits.PullChunkBytes) {
-			if writes++; writes == 5 {
+			writes++
+			if writes == 5 {
 				return errors.New("injected write error")
 			}
 		}

@@ -184,7 +184,8 @@ func (r *logRepair) entriesFetched(g entriesFetched) {
 		if errors.Is(g.err, partitions.ErrOffsetOutOfRange) {
 			r.trimmed++
 		}
-		if r.tries++; r.tries == len(r.host.others()) && r.trimmed == r.tries {
+		r.tries++
+		if r.tries == len(r.host.others()) && r.trimmed == r.tries {
 			r.host.reportProblem("quarantined, and no other replica still has the lost entries")
 			r.requestReplacement()
 		}
@@ -206,7 +207,8 @@ func (r *logRepair) entriesFilled(f filled) {
 		r.retryLater()
 		return
 	case len(r.holes) > 0:
-		if r.holes[0].First = f.through + 1; r.holes[0].First > r.holes[0].Last {
+		r.holes[0].First = f.through + 1
+		if r.holes[0].First > r.holes[0].Last {
 			r.holes = slices.Delete(r.holes, 0, 1)
 		}
 	}

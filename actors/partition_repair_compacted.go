@@ -149,12 +149,14 @@ func (r *logRepair) adoptFromAny(sources []id.Node, failure error) {
 
 func (r *logRepair) compactedRoundEnded(err error) {
 	c := &r.compacted
-	if c.whole = err == nil; c.whole {
+	c.whole = err == nil
+	if c.whole {
 		c.failures, r.busy = 0, false
 		r.advance()
 		return
 	}
-	if c.failures++; c.failures >= pullWarnAfter {
+	c.failures++
+	if c.failures >= pullWarnAfter {
 		r.host.reportProblem(fmt.Sprintf("quarantined, and its compacted segments cannot be repaired yet: %v; cause of the "+
 			"quarantine: %v",
 			err, r.host.active().quarantine))

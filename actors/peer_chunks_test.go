@@ -77,7 +77,8 @@ func (s *slowLinks) until(what string, done func() bool) {
 		frames, held, blocked := s.frames, s.c.held, map[[2]id.Node]bool{}
 		s.frames, s.c.held = nil, nil
 		for i, f := range frames {
-			if blocked[f.link] = blocked[f.link] || s.credit[f.link] < f.size; blocked[f.link] {
+			blocked[f.link] = blocked[f.link] || s.credit[f.link] < f.size
+			if blocked[f.link] {
 				s.frames, s.c.held = append(s.frames, f), append(s.c.held, held[i])
 				continue
 			}

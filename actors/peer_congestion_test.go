@@ -21,7 +21,8 @@ func TestLinkIsCongestedAfterBulkTraffic(t *testing.T) {
 	if pass(congestedBytes-1, 2*congestedTicks) || !pass(congestedBytes, 1) || !pass(0, congestedTicks-1) || pass(0, 1) {
 		t.Error("congestion does not follow the traffic")
 	}
-	if p.up.Store(false); pass(congestedBytes, 1) {
+	p.up.Store(false)
+	if pass(congestedBytes, 1) {
 		t.Error("a link that is down counts as congested")
 	}
 }

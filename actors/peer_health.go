@@ -143,7 +143,8 @@ func (n *Node) down() (down, of int) {
 		if known.State == catalog.Gone {
 			continue
 		}
-		if of++; !n.isUp(view, node) {
+		of++
+		if !n.isUp(view, node) {
 			down++
 		}
 	}

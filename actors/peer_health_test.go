@@ -154,7 +154,8 @@ func TestTopicsAvoidWhoHangs(t *testing.T) {
 	var topic *catalog.Topic
 	c.brokers[0].node.Router().CreateTopic(catalog.CreateTopic{Name: "orders", Partitions: 6, Settings: map[string]string{"replicas": "1"}},
 		func(created *catalog.Topic, err error) {
-			if topic = created; err != nil {
+			topic = created
+			if err != nil {
 				t.Error(err)
 			}
 		})

@@ -294,7 +294,8 @@ func (c *peerSender) sendLateReplies() {
 	waiting := c.lateReplies
 	c.lateReplies = nil
 	for _, l := range waiting {
-		if l.ticks--; !c.sendFrame(l.frame) && l.ticks > 0 {
+		l.ticks--
+		if !c.sendFrame(l.frame) && l.ticks > 0 {
 			c.lateReplies = append(c.lateReplies, l)
 		}
 	}

@@ -42,7 +42,8 @@ func (r *diskSpace) watchWrites(now time.Duration) (changed bool) {
 	for _, began := range w.began { // any order: one is enough
 		late = late || now-began > hangTime
 	}
-	if w.late++; !late {
+	w.late++
+	if !late {
 		w.late = 0
 	}
 	before := w.hangs

@@ -28,7 +28,8 @@ func newQueueCluster(t *testing.T, n int, configure func(*Options)) *testCluster
 	t.Parallel()
 	c := newStoppedCluster(t, Limits{}, slices.Repeat([]id.Level{catalog.NewestLevel}, n)...)
 	c.configure = func(_ *testBroker, o *Options) {
-		if o.Level = catalog.NewestLevel; configure != nil {
+		o.Level = catalog.NewestLevel
+		if configure != nil {
 			configure(o)
 		}
 	}
@@ -97,7 +98,8 @@ func (q *testQueue) open() {
 	q.t.Helper()
 	b := q.alive()
 	q.must(b.changeQueues(catalog.OpenQueue{Name: q.name, Topics: []id.TopicID{q.p.Topic}}))
-	if q.id = b.node.Router().Catalog().QueueID(q.name, q.p.Topic); q.id == 0 {
+	q.id = b.node.Router().Catalog().QueueID(q.name, q.p.Topic)
+	if q.id == 0 {
 		q.t.Fatal("the broker's catalog does not show the queue that it has opened")
 	}
 }
@@ -149,7 +151,8 @@ func (q *testQueue) park(b *testBroker, req queues.Request) (*responses[queues.A
 	q.t.Helper()
 	req.Until = q.in(time.Hour)
 	got, giveUp := q.send(b, req)
-	if q.pass(100 * time.Millisecond); len(got.all) != 0 {
+	q.pass(100 * time.Millisecond)
+	if len(got.all) != 0 {
 		q.t.Fatalf("the request did not wait: %+v", got.all)
 	}
 	return got, giveUp
@@ -244,7 +247,8 @@ func TestQueueWaitsEnd(t *testing.T) {
 		req := acquireRequest(10)
 		req.Until = c.in(20 * time.Second) // longer than Limits.ForwardWait
 		expired, _ := q.send(b, req)
-		if c.pass(19900 * time.Millisecond); len(expired.all) != 0 {
+		c.pass(19900 * time.Millisecond)
+		if len(expired.all) != 0 {
 			t.Fatalf("broker %d: the wait ended early: %+v", b.id, expired.all)
 		}
 		c.pass(200 * time.Millisecond)
@@ -410,7 +414,8 @@ func TestQueueRequestWaitsForTheLeadersCatalog(t *testing.T) {
 	}
 	q.open()
 	started, _ := q.send(sender, queues.Request{Op: queues.OpStart})
-	if c.run(); len(started.all) != 0 {
+	c.run()
+	if len(started.all) != 0 {
 		t.Fatalf("the leader does not know the queue, but answered %+v", started.all)
 	}
 	c.letGo()

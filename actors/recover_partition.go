@@ -155,7 +155,8 @@ type statusReceived struct {
 func (h statusReceived) begin(c *catalogActor) {
 	o := h.recovery
 	o.statuses = append(o.statuses, h.status)
-	if o.missing--; o.missing == 0 {
+	o.missing--
+	if o.missing == 0 {
 		o.decide(c)
 	}
 }

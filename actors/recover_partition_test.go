@@ -210,7 +210,8 @@ func TestHeirIsMadeInSteps(t *testing.T) {
 		b := c.brokers[2]
 		old, steps := b.disk.Replicas(p)[0], 0
 		failing := func() error {
-			if steps++; steps > failed {
+			steps++
+			if steps > failed {
 				return errDisk
 			}
 			return nil

@@ -127,7 +127,8 @@ func TestLeadersDiskFails(t *testing.T) {
 	}
 	failures := 0
 	first.disk.replicas[own].onSync = func() error {
-		if failures++; failures == 1 {
+		failures++
+		if failures == 1 {
 			return errDisk
 		}
 		return nil

@@ -71,7 +71,8 @@ func (w *routedRequest) send(q forwarded) {
 		q.reject(partitions.ErrPredecessor)
 		return
 	}
-	if q = forPeer(q); q.kindNumber() == reqTransactionalProduce && r.shared.level() < transactionalProduceKind.level {
+	q = forPeer(q)
+	if q.kindNumber() == reqTransactionalProduce && r.shared.level() < transactionalProduceKind.level {
 		q.reject(fmt.Errorf("transactions need feature level %d: %w", transactionalProduceKind.level, catalog.ErrLevel))
 		return
 	}

@@ -92,7 +92,8 @@ func (p *orderPlace) begin(o *produceOrder, target id.Node) bool {
 	} else {
 		begun = o.beginProduce(target)
 	}
-	if *p = (orderPlace{}); begun {
+	*p = (orderPlace{})
+	if begun {
 		p.order = o
 	}
 	return begun

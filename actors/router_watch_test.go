@@ -13,7 +13,8 @@ type testObserver struct {
 }
 
 func (o *testObserver) Changed() {
-	if o.calls++; o.changed != nil {
+	o.calls++
+	if o.changed != nil {
 		o.changed()
 	}
 }

@@ -104,7 +104,8 @@ func (s *scrubber) segmentDone(m scrubbed) {
 	}
 	s.cancel()
 	s.turn++ // invalidates everything but the timer below
-	if s.from, s.offset = m.next, m.offset; m.next == 0 && m.offset == 0 {
+	s.from, s.offset = m.next, m.offset
+	if m.next == 0 && m.offset == 0 {
 		s.left = s.left[1:]
 	}
 	pause := time.Duration(m.bytes) * time.Second / time.Duration(s.limits.ScrubBytes)

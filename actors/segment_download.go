@@ -67,7 +67,8 @@ func (d *download) advance() {
 		s := d.segments[0]
 		length := min(s.Size-d.position, d.t.limits.PullChunkBytes, maxChunkBytes)
 		d.chunks = append(d.chunks, &segmentChunk{segment: s, position: d.position, length: length})
-		if d.position += length; d.position == s.Size {
+		d.position += length
+		if d.position == s.Size {
 			d.segments, d.position = d.segments[1:], 0
 		}
 	}

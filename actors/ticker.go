@@ -64,7 +64,8 @@ func (t *ticker) tick() {
 		t.creations.pace(0)
 		t.removals.pace(0)
 	}
-	if t.sinceRetained = (t.sinceRetained + 1) % t.limits.RetainEvery; t.sinceRetained == 0 {
+	t.sinceRetained = (t.sinceRetained + 1) % t.limits.RetainEvery
+	if t.sinceRetained == 0 {
 		t.compareClocks()
 	}
 	t.sinceTended = (t.sinceTended + 1) % tendTicks
@@ -86,7 +87,8 @@ func (t *ticker) tick() {
 	}
 	t.caches.shrink(all, cached)
 	t.indexNext(all)
-	if t.sinceLimits = (t.sinceLimits + 1) % limitUsageTicks; t.sinceLimits == 0 {
+	t.sinceLimits = (t.sinceLimits + 1) % limitUsageTicks
+	if t.sinceLimits == 0 {
 		t.summarizeLimits(t.routing)
 	}
 	t.status.tick()

@@ -101,7 +101,8 @@ func TestTransactionsSurviveTheirCoordinator(t *testing.T) {
 		} else {
 			dead.kill()
 		}
-		if w = transact[*transactions.Ended](other, end).Writer; commit {
+		w = transact[*transactions.Ended](other, end).Writer
+		if commit {
 			committed = i
 		}
 		c.until("the marker is applied", func() bool { return unstable() == 0 })

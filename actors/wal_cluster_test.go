@@ -165,7 +165,8 @@ func (c *walCluster) put(from, to int, value string) {
 		c.t.Fatal(err)
 	}
 	for i := from; i < to; i++ {
-		if c.model[fmt.Sprintf("key-%03d", i)] = value; value == "" {
+		c.model[fmt.Sprintf("key-%03d", i)] = value
+		if value == "" {
 			delete(c.model, fmt.Sprintf("key-%03d", i))
 		}
 	}
@@ -238,7 +239,8 @@ func (c *walCluster) checkLeading(b *testBroker) {
 				c.t.Fatal(err)
 			}
 			for _, r := range records {
-				if table[string(r.Key)] = strings.TrimSpace(string(r.Value)); r.Value == nil {
+				table[string(r.Key)] = strings.TrimSpace(string(r.Value))
+				if r.Value == nil {
 					delete(table, string(r.Key))
 				}
 			}

@@ -128,7 +128,8 @@ func (c *Crew) work(run func()) {
 		}
 		c.idle = append(c.idle, woken)
 		c.mu.Unlock()
-		if run = <-woken; run == nil {
+		run = <-woken
+		if run == nil {
 			return
 		}
 		// Go runs the most recently woken goroutine first. This actor would then handle only the

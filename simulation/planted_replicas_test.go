@@ -104,15 +104,11 @@ var plantedInReplicas = []bug{
 		nodes:   "3",
 	},
 	{
-		name: "a peer gives back other entries",
-		changes: []change{{"actors/partition_repair.go", "entries, err = j.log.Entries(q.lo, min(q.hi, known+1), entriesAtOnce)", `entries, err = j.log.Entries(q.lo, min(q.hi, known+1), entriesAtOnce)
-		for i := range entries {
-			entries[i].Type = partitions.EntryEmpty
-			entries[i].Payload = nil
-		}`}},
-		found:  []string{"log-matching"},
-		nodes:  "3",
-		length: "60s",
+		name:    "a peer gives back other entries",
+		changes: []change{{"actors/partition_repair.go", "entries, err = j.log.Entries(q.lo, min(q.hi, known+1), maxEntriesBytes)", "entries, err = j.log.Entries(q.lo, min(q.hi, known+1), maxEntriesBytes)\n\t\tfor i := range entries {\n\t\t\tentries[i].Type = partitions.EntryEmpty\n\t\t\tentries[i].Payload = nil\n\t\t}"}},
+		found:   []string{"log-matching"},
+		nodes:   "3",
+		length:  "60s",
 	},
 	{
 		name:    "wal does not sync a directory in which a segment began",
@@ -123,8 +119,8 @@ var plantedInReplicas = []bug{
 	{
 		name: "an answer of a deposed leader is believed",
 		changes: []change{
-			{"actors/peer_answers.go", "q.answer(h.leaders.route(h.partition).fetched(a))", "q.answer(a)"},
-			{"actors/request_call.go", "q.answer(q.kind.rejectStale(h.leaders.route(h.partition), resp))", "q.answer(resp)"},
+			{"actors/peer_answers.go", "q.respond(h.leaders.route(h.partition).fetched(a))", "q.respond(a)"},
+			{"actors/request_call.go", "q.respond(q.kind.rejectStale(h.leaders.route(h.partition), resp))", "q.respond(resp)"},
 		},
 		found:  []string{"stale-leader"},
 		nodes:  "5",
