@@ -258,6 +258,8 @@ func TestBackupDropsSupersededRecords(t *testing.T) {
 	x.write(strings.Repeat("ab", 1000))
 	x.backUp(nil)
 	x.compact()
+	// The partition's size, which the backup compares with its own, falls only when the log is trimmed.
+	x.await(func(s *protocol.CompactionState) bool { return s.LogBytes < 100_000 })
 	p, _ := x.backUp(nil)
 	if len(p.Segments) != 1 || p.Segments[0].Records != 2 {
 		t.Errorf("the backup has %+v, want 2 records", p.Segments)
