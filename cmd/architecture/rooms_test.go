@@ -151,11 +151,12 @@ var house = []room{
 	{folder: "cmd/troupe-sim", rooms: append([]string{"simulation", "simulation/oracle", "simulation/real", "cmd/released"}, everyRoom...), doors: []string{"github.com/spf13/cobra"}},
 	{folder: "cmd/packages", doors: []string{"github.com/google/rpmpack"}, tests: []string{"cmd/released", "simulation/real"}},
 	// A module of its own, so that its doors open for nobody else.
-	{folder: "cmd/peers", rooms: []string{"cmd/troupe/bench", "simulation/real"}, tests: []string{"gateway/troupetest"},
+	{folder: "cmd/peers", rooms: []string{"cmd/internal/launch", "cmd/troupe/bench", "simulation/real"}, tests: []string{"gateway/troupetest"},
 		doors: []string{"github.com/nats-io/nats.go", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go",
 			"golang.org/x/sys/unix"}},
 	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
-	{folder: "cmd/interop", doors: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go"}},
+	{folder: "cmd/interop", rooms: []string{"cmd/internal/launch"}, doors: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go"}},
+	{folder: "cmd/internal/launch"},
 	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config"}, everyRoom...), banned: []string{"net"}},
 	{folder: "cmd/released/directories", rooms: []string{"cmd/released", "cmd/released/kafkaview"},
 		doors: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},

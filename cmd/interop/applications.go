@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"troupe/cmd/internal/launch"
 )
 
 // application is a scenario with one verdict, which is not recorded in the table.
@@ -69,14 +71,14 @@ func (a application) check(ctx context.Context, o options, sys system) error {
 
 // program is a running application. Its standard output goes to a file.
 type program struct {
-	*process
+	*launch.Process
 	stdin            io.Writer
 	outFile, logFile string
 }
 
 // startProgram starts a main class from the jars of an artifact, such as "tools" for kafka-tools.
 func (t *trial) startProgram(name, artifact, class string, args ...string) (*program, error) {
-	return t.startCommand(name, t.javaCommand(artifact+"-"+kafkaVersion, class, args...))
+	return t.startCommand(name, t.javaCommand(artifact+"-"+launch.KafkaVersion, class, args...))
 }
 
 // javaCommand returns the command for a main class from the jars in a directory of bin/interop.
@@ -97,10 +99,10 @@ func (t *trial) startCommand(name string, cmd *exec.Cmd) (*program, error) {
 	if p.stdin, err = cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
-	if p.process, err = startProcess(cmd, p.logFile); err != nil {
+	if p.Process, err = launch.Start(cmd, p.logFile); err != nil {
 		return nil, err
 	}
-	t.stops = append(t.stops, p.kill)
+	t.stops = append(t.stops, p.Kill)
 	return p, nil
 }
 
@@ -129,13 +131,13 @@ func (p *program) awaitOutput(ctx context.Context, timeout time.Duration, text s
 // await polls until condition returns nil. It fails at once if the program exits.
 func (p *program) await(ctx context.Context, timeout time.Duration, condition func(context.Context) error) error {
 	err := retry(ctx, timeout, func(ctx context.Context) error {
-		if !p.running() {
+		if !p.Running() {
 			return nil
 		}
 		return condition(ctx)
 	})
-	if err == nil && !p.running() {
-		return fmt.Errorf("the program ended with %v; see %s", p.cmd.ProcessState, p.logFile)
+	if err == nil && !p.Running() {
+		return fmt.Errorf("the program ended with %v; see %s", p.Cmd.ProcessState, p.logFile)
 	}
 	return err
 }
@@ -143,7 +145,7 @@ func (p *program) await(ctx context.Context, timeout time.Duration, condition fu
 // wait waits for the program to exit.
 func (p *program) wait(ctx context.Context, timeout time.Duration) error {
 	return retry(ctx, timeout, func(context.Context) error {
-		if p.running() {
+		if p.Running() {
 			return fmt.Errorf("the program has not exited; see %s", p.logFile)
 		}
 		return nil
@@ -155,8 +157,8 @@ func (p *program) succeed(ctx context.Context, timeout time.Duration) error {
 	if err := p.wait(ctx, timeout); err != nil {
 		return err
 	}
-	if !p.cmd.ProcessState.Success() {
-		return fmt.Errorf("the program ended with %v; see %s and %s", p.cmd.ProcessState, p.outFile, p.logFile)
+	if !p.Cmd.ProcessState.Success() {
+		return fmt.Errorf("the program ended with %v; see %s and %s", p.Cmd.ProcessState, p.outFile, p.logFile)
 	}
 	return nil
 }

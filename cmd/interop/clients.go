@@ -1,6 +1,9 @@
 package main
 
-import "path/filepath"
+import (
+	"path/filepath"
+	"slices"
+)
 
 // guarantees are what a library's default settings promise when a partition's leader changes.
 // While leaders are stable, every client is held to all of them.
@@ -95,11 +98,14 @@ func (d directories) source(name string) string { return filepath.Join(d.root, "
 
 // jvm returns the command for a main class, with flags that let six JVMs share two cores.
 func jvm(dir, class string, args ...string) []string {
-	return append([]string{
-		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xms64m", "-Xmx512m",
-		"-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
-		"-cp", dir + string(filepath.ListSeparator) + filepath.Join(dir, "*"), class,
-	}, args...)
+	classPath := dir + string(filepath.ListSeparator) + filepath.Join(dir, "*")
+	return slices.Concat([]string{"java"}, jvmOptions, []string{"-cp", classPath, class}, args)
+}
+
+// jvmOptions keep many JVMs at once small and quick to start.
+var jvmOptions = []string{
+	"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xms64m", "-Xmx512m",
+	"-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
 }
 
 func java(dirs directories, version string) []string {

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/cmd/internal/launch"
 )
 
 const (
@@ -21,15 +23,13 @@ const (
 	brokerCount = 3
 	// clusterTimeout bounds each operation on the cluster, such as a restart or an admin request.
 	clusterTimeout = 3 * time.Minute
-	// portRange is how many ports are searched for free ones.
-	portRange = 400
 )
 
 // cluster is a set of broker processes on loopback.
 type cluster struct {
 	system  system
 	layout  layout
-	brokers []*process
+	brokers []*launch.Process
 	admin   *kgo.Client
 	proxies []net.Listener
 	fetches fetchMonitor // It sees requests only if the layout is proxied.
@@ -37,7 +37,7 @@ type cluster struct {
 
 // startCluster starts a new cluster and waits until it is healthy.
 func startCluster(ctx context.Context, sys system, l layout, firstPort int) (_ *cluster, err error) {
-	c := &cluster{system: sys, layout: l, brokers: make([]*process, l.size())}
+	c := &cluster{system: sys, layout: l, brokers: make([]*launch.Process, l.size())}
 	if err := c.layout.choosePorts(firstPort); err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func startCluster(ctx context.Context, sys system, l layout, firstPort int) (_ *
 		}
 	}
 	for i := range c.brokers {
-		if err := sys.prepare(ctx, c.layout, i); err != nil {
+		if err := sys.Prepare(ctx, c.layout.brokers(), i); err != nil {
 			return nil, err
 		}
 	}
@@ -67,25 +67,17 @@ func startCluster(ctx context.Context, sys system, l layout, firstPort int) (_ *
 	return c, c.awaitHealthy(ctx)
 }
 
-// choosePorts assigns free ports from first upward. They should be below the ephemeral range, or a
-// client's connection could take the port of a stopped broker.
+// choosePorts assigns free ports from first upward.
 func (l *layout) choosePorts(first int) error {
-	n := 0
-	for port := first; port < first+portRange; port++ {
-		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err != nil {
-			continue
-		}
-		address := listener.Addr().String()
-		listener.Close()
-		if n == l.size()*portsPerBroker {
-			l.spare = address
-			return nil
-		}
-		l.addresses[n/portsPerBroker][n%portsPerBroker] = address
-		n++
+	free, err := launch.FreeAddresses(l.size()*portsPerBroker+1, first)
+	if err != nil {
+		return fmt.Errorf("%w; choose others with -port", err)
 	}
-	return fmt.Errorf("too few free ports from %d to %d; choose others with -port", first, first+portRange-1)
+	for i := range l.addresses {
+		free = free[copy(l.addresses[i][:], free):]
+	}
+	l.spare = free[0]
+	return nil
 }
 
 func (c *cluster) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
@@ -98,15 +90,15 @@ func (c *cluster) bootstrap() string { return strings.Join(c.layout.all(clientPo
 
 func (c *cluster) start(i int) (err error) {
 	logFile := filepath.Join(c.layout.dir, fmt.Sprintf("broker-%d.log", i))
-	c.brokers[i], err = startProcess(c.system.command(c.layout, i), logFile)
+	c.brokers[i], err = launch.Start(c.system.Command(c.layout.brokers(), i), logFile)
 	return err
 }
 
 // stop sends a signal to a broker and waits for it to exit.
 func (c *cluster) stop(ctx context.Context, i int, signal syscall.Signal) error {
-	c.brokers[i].signal(signal)
+	c.brokers[i].Signal(signal)
 	return retry(ctx, clusterTimeout, func(context.Context) error {
-		if c.brokers[i].running() {
+		if c.brokers[i].Running() {
 			return fmt.Errorf("broker %d is still running after signal %q", i, signal)
 		}
 		return nil
@@ -168,7 +160,7 @@ func (c *cluster) close() (err error) {
 	}
 	for i, broker := range c.brokers {
 		if broker != nil {
-			broker.kill()
+			broker.Kill()
 		}
 		err = errors.Join(err, os.RemoveAll(c.layout.dataDir(i)))
 	}
@@ -178,8 +170,8 @@ func (c *cluster) close() (err error) {
 // checkRunning returns an error if a broker has exited.
 func (c *cluster) checkRunning() error {
 	for i, broker := range c.brokers {
-		if !broker.running() {
-			return fmt.Errorf("broker %d exited: %v", i, broker.cmd.ProcessState)
+		if !broker.Running() {
+			return fmt.Errorf("broker %d exited: %v", i, broker.Cmd.ProcessState)
 		}
 	}
 	return nil

@@ -46,13 +46,13 @@ func runCompactionTester(ctx context.Context, t *trial) (string, error) {
 	}
 	// The tester creates its topics with one replica and default configs. It is paused while the
 	// runner changes both.
-	tester.signal(syscall.SIGSTOP)
+	tester.Signal(syscall.SIGSTOP)
 	if err := errors.Join(t.cluster.setConfigs(ctx, topics, quickCompaction), t.cluster.replicate(ctx, topics)); err != nil {
 		return "", err
 	}
-	tester.signal(syscall.SIGCONT)
+	tester.Signal(syscall.SIGCONT)
 	kills, killsWhileProducing := 0, 0
-	for deadline := time.Now().Add(3 * t.timeout); tester.running(); kills++ {
+	for deadline := time.Now().Add(3 * t.timeout); tester.Running(); kills++ {
 		if time.Now().After(deadline) {
 			return "", fmt.Errorf("the tester has not exited after %v; see %s", 3*t.timeout, tester.logFile)
 		}
@@ -68,8 +68,8 @@ func runCompactionTester(ctx context.Context, t *trial) (string, error) {
 		}
 	}
 	reduction, verdict := testerReduction.FindStringSubmatch(tester.output()), testerVerdict.FindString(tester.output())
-	if !tester.cmd.ProcessState.Success() || reduction == nil || verdict == "" {
-		return "", fmt.Errorf("the tester ended with %v; see %s and %s", tester.cmd.ProcessState, tester.outFile, tester.logFile)
+	if !tester.Cmd.ProcessState.Success() || reduction == nil || verdict == "" {
+		return "", fmt.Errorf("the tester ended with %v; see %s and %s", tester.Cmd.ProcessState, tester.outFile, tester.logFile)
 	}
 	summary := fmt.Sprintf("%s; %s; %d broker kills, %d of them while the tester was producing",
 		verdict, reduction[0], kills, killsWhileProducing)

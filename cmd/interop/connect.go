@@ -113,7 +113,7 @@ func (w *connectWorker) firstRun(ctx context.Context, lines int) error {
 	if err := w.request(ctx, http.MethodDelete, "/deleted", nil, nil); err != nil {
 		return err
 	}
-	w.signal(syscall.SIGTERM)
+	w.Signal(syscall.SIGTERM)
 	return w.wait(ctx, w.timeout)
 }
 

@@ -94,7 +94,7 @@ func (j *flinkJob) start(context.Context) error {
 }
 
 func (j *flinkJob) kill(context.Context) error {
-	j.current().kill()
+	j.current().Kill()
 	return nil
 }
 

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"troupe/cmd/internal/launch"
 )
 
 // idleTopic has one partition, so that a response without records has nothing else in it.
@@ -190,7 +192,7 @@ func (t *trial) troupe(ctx context.Context, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	args = append(args, "--broker", t.cluster.layout.addresses[0][nativePort])
-	return runToEnd(exec.CommandContext(ctx, t.binary, args...))
+	return launch.Run(exec.CommandContext(ctx, t.binary, args...))
 }
 
 // compact waits until a topic with the configs of quickCompaction holds only the latest record of

@@ -30,7 +30,7 @@ func (t *trial) killEachBroker(ctx context.Context) error {
 
 // killWhile kills the brokers in turn while a program runs and condition holds.
 func (t *trial) killWhile(ctx context.Context, p *program, timeout time.Duration, condition func() bool) error {
-	for deadline := time.Now().Add(timeout); p.running() && condition(); {
+	for deadline := time.Now().Add(timeout); p.Running() && condition(); {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("the program has not finished after %v; see %s", timeout, p.logFile)
 		}
@@ -49,8 +49,8 @@ func (t *trial) killUntilExit(ctx context.Context, p *program, timeout time.Dura
 	if err := t.killWhile(ctx, p, timeout, func() bool { return true }); err != nil {
 		return err
 	}
-	if !p.cmd.ProcessState.Success() {
-		return fmt.Errorf("the program ended with %v; see %s and %s", p.cmd.ProcessState, p.outFile, p.logFile)
+	if !p.Cmd.ProcessState.Success() {
+		return fmt.Errorf("the program ended with %v; see %s and %s", p.Cmd.ProcessState, p.outFile, p.logFile)
 	}
 	return nil
 }

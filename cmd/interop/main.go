@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"troupe/cmd/internal/launch"
 )
 
 // options holds the command-line flags.
@@ -120,9 +122,9 @@ func run(ctx context.Context, o options) error {
 	if o.table {
 		return updateManual(o.dirs)
 	}
-	var sys system = troupeSystem{o.binary}
+	var sys system = newTroupeSystem(o.binary)
 	if o.system == "kafka" {
-		sys = kafkaSystem{o.dirs.installed("kafka-" + kafkaVersion)}
+		sys = newKafkaSystem(o.dirs.installed("kafka-" + launch.KafkaVersion))
 	}
 	var failures []error
 	for _, sc := range o.scenarios {

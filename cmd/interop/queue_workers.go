@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"troupe/cmd/internal/launch"
 )
 
 const (
@@ -41,7 +43,7 @@ type workers struct {
 	lines     []logLine
 	written   int
 	kinds     []string // by worker
-	processes []*process
+	processes []*launch.Process
 	// pause is how long a worker takes for a line, and firstPause how long a native one takes for the first.
 	pause, firstPause time.Duration
 }
@@ -52,12 +54,12 @@ func (t *trial) newWorkers(ctx context.Context, kinds []string, configs map[stri
 	if err != nil {
 		return nil, err
 	}
-	w := &workers{trial: t, lines: lines, kinds: kinds, processes: make([]*process, len(kinds))}
+	w := &workers{trial: t, lines: lines, kinds: kinds, processes: make([]*launch.Process, len(kinds))}
 	if err := t.cluster.createTopics(ctx, []string{sourceTopic}, 1, nil); err != nil {
 		return nil, err
 	}
 	if kinds[0] == nativeWorker {
-		err = runToEnd(exec.CommandContext(ctx, t.binary, "queue", "create", queueName, "--broker", w.gateways(),
+		err = launch.Run(exec.CommandContext(ctx, t.binary, "queue", "create", queueName, "--broker", w.gateways(),
 			"--topic", sourceTopic, "--dead-letters", deadLetterTopic))
 	} else {
 		err = errors.Join(
@@ -91,7 +93,7 @@ func (w *workers) command(kind string) []string {
 	case franzWorker:
 		return append([]string{w.dirs.installed("golang"), "share-worker"}, args...)
 	case javaWorker:
-		return jvm(w.dirs.installed("java-"+kafkaVersion), "ShareWorker", args...)
+		return jvm(w.dirs.installed("java-"+launch.KafkaVersion), "ShareWorker", args...)
 	case pythonWorker:
 		return append(python("share_worker.py")(w.dirs, ""), args...)
 	default:
@@ -106,7 +108,7 @@ func (w *workers) start(i int) error {
 		return err
 	}
 	if w.processes[i] != nil {
-		w.processes[i].kill()
+		w.processes[i].Kill()
 	}
 	events, err := os.OpenFile(w.eventFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -116,10 +118,10 @@ func (w *workers) start(i int) error {
 	argv := w.command(w.kinds[i])
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stdout = events
-	if w.processes[i], err = startProcess(cmd, w.logFile(i)); err != nil {
+	if w.processes[i], err = launch.Start(cmd, w.logFile(i)); err != nil {
 		return err
 	}
-	w.stops = append(w.stops, w.processes[i].kill)
+	w.stops = append(w.stops, w.processes[i].Kill)
 	return nil
 }
 
@@ -139,8 +141,8 @@ func (w *workers) logFile(i int) string {
 // checkRunning returns an error if a worker has exited by itself.
 func (w *workers) checkRunning() error {
 	for i, p := range w.processes {
-		if p != nil && !p.running() {
-			return fmt.Errorf("a worker ended with %v; see %s", p.cmd.ProcessState, w.logFile(i))
+		if p != nil && !p.Running() {
+			return fmt.Errorf("a worker ended with %v; see %s", p.Cmd.ProcessState, w.logFile(i))
 		}
 	}
 	return nil

@@ -90,7 +90,7 @@ func (t *trial) countWithQuix(ctx context.Context, run string, lines []logLine, 
 	if err != nil {
 		return fmt.Errorf("%w; see %s", err, app.logFile)
 	}
-	app.signal(syscall.SIGTERM)
+	app.Signal(syscall.SIGTERM)
 	if err := app.succeed(ctx, t.timeout); err != nil {
 		return err
 	}

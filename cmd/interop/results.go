@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"troupe/cmd/internal/launch"
 )
 
 // results holds one system's verdicts by client title and scenario name.
@@ -16,7 +18,7 @@ type results map[string]map[string]verdict
 // resultsFile returns the file of "kafka" or "troupe". Kafka's includes its version.
 func resultsFile(dirs directories, system string) string {
 	if system == "kafka" {
-		system += "-" + kafkaVersion
+		system += "-" + launch.KafkaVersion
 	}
 	return dirs.source("results/" + system + ".json")
 }

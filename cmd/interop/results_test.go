@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"troupe/cmd/internal/launch"
 )
 
 var repository = directories{"../.."}
@@ -51,7 +53,7 @@ func TestVersionsArePinned(t *testing.T) {
 		"Quix Streams": {"clients/quix/requirements.txt", "quixstreams=="},
 	}
 	others := []client{
-		{library: "Kafka", version: kafkaVersion},
+		{library: "Kafka", version: launch.KafkaVersion},
 		{library: "Flink", version: flinkVersion},
 		{library: "Quix Streams", version: quixVersion},
 	}

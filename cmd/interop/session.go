@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"sync"
 	"time"
+
+	"troupe/cmd/internal/launch"
 )
 
 // The steady load is 10 records of 100 bytes per second and client.
@@ -52,7 +54,7 @@ func (s *session) start(ctx context.Context, argv []string, logFile string) (sto
 	}
 	events, stdout := io.Pipe()
 	cmd.Stdout = stdout
-	p, err := startProcess(cmd, logFile)
+	p, err := launch.Start(cmd, logFile)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +64,7 @@ func (s *session) start(ctx context.Context, argv []string, logFile string) (sto
 	tasks.Go(func() { s.sendSteadily(ctx) })
 	tasks.Go(func() { s.readEvents(events) })
 	tasks.Go(func() {
-		<-p.exited
+		<-p.Exited()
 		events.Close()
 		if ctx.Err() == nil {
 			s.fail(died, fmt.Sprintf("%v; see %s", cmd.ProcessState, logFile))
@@ -70,7 +72,7 @@ func (s *session) start(ctx context.Context, argv []string, logFile string) (sto
 	})
 	return func() {
 		cancel()
-		p.kill()
+		p.Kill()
 		tasks.Wait()
 	}, nil
 }

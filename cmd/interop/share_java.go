@@ -99,14 +99,14 @@ func (j *javaShareTools) expect(n int, pattern string, args ...string) func(cont
 			if err != nil {
 				return err
 			}
-			defer tool.kill()
+			defer tool.Kill()
 			if err := tool.wait(ctx, attemptTimeout); err != nil {
 				return err
 			}
 			got := len(regexp.MustCompile(pattern).FindAllString(tool.output()+tool.log(), -1))
-			if got != n || n == 0 && !tool.cmd.ProcessState.Success() {
+			if got != n || n == 0 && !tool.Cmd.ProcessState.Success() {
 				return fmt.Errorf("kafka-share-groups %s ended with %v; its output has %d matches of %q, want %d; see %s and %s",
-					strings.Join(args, " "), tool.cmd.ProcessState, got, pattern, n, tool.outFile, tool.logFile)
+					strings.Join(args, " "), tool.Cmd.ProcessState, got, pattern, n, tool.outFile, tool.logFile)
 			}
 			return nil
 		})
@@ -118,7 +118,7 @@ func (j *javaShareTools) stop(patterned bool) func(context.Context) error {
 	return func(ctx context.Context) error {
 		var output strings.Builder
 		for _, consumer := range j.consumers {
-			consumer.signal(syscall.SIGTERM)
+			consumer.Signal(syscall.SIGTERM)
 			if err := consumer.wait(ctx, j.timeout); err != nil {
 				return err
 			}

@@ -73,18 +73,18 @@ func (t *trial) disruptSmokeTest(ctx context.Context, driver *program) error {
 		return err
 	}
 	for deadline := time.Now().Add(t.timeout); !strings.Contains(driver.log(), "client.id = verifier"); {
-		if !driver.running() || time.Now().After(deadline) {
+		if !driver.Running() || time.Now().After(deadline) {
 			return fmt.Errorf("the driver has not started to verify; see %s", driver.logFile)
 		}
 		if err := sleep(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}
-	driver.signal(syscall.SIGSTOP)
+	driver.Signal(syscall.SIGSTOP)
 	if err := t.awaitSmokeTestIdle(ctx); err != nil {
 		return err
 	}
-	driver.signal(syscall.SIGCONT)
+	driver.Signal(syscall.SIGCONT)
 	return t.killUntilExit(ctx, driver, t.timeout)
 }
 

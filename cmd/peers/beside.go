@@ -22,7 +22,7 @@ func besideKafka(ctx context.Context, k *kafka, command []string, out io.Writer)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, s.stop()) }()
+	defer s.Stop()
 	for i := range command {
 		if command[i] == "KAFKA" {
 			command[i] = address

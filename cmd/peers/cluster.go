@@ -3,50 +3,44 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
+
+	"troupe/cmd/internal/launch"
 )
 
 // cluster is a set of broker processes on loopback, each with a subdirectory.
 type cluster struct {
 	directory string
+	system    launch.System
+	layout    []launch.Broker
 	seeds     []string // Kafka listeners
 	http      []string // Troupe only
 	brokers   []*server
 }
 
-// freeAddresses returns distinct unused loopback addresses, as lists of n.
-func freeAddresses(lists, n int) ([][]string, error) {
-	all, taken := make([][]string, lists), map[string]bool{}
-	for i := range all {
-		for len(all[i]) < n {
-			address, err := freeAddress()
-			if err != nil {
-				return nil, err
-			}
-			if !taken[address] {
-				all[i], taken[address] = append(all[i], address), true
-			}
-		}
+// start starts n brokers concurrently, because a broker may wait for a quorum before it listens.
+// The caller must call close, even after an error.
+func (c *cluster) start(ctx context.Context, sys launch.System, n int) error {
+	const addressesPerBroker = 5
+	free, err := launch.FreeAddresses(n*addressesPerBroker, 0)
+	if err != nil {
+		return err
 	}
-	return all, nil
-}
-
-// start starts one broker per seed, concurrently, because a broker may wait for a quorum before it
-// listens. The caller must call close, even after an error.
-func (c *cluster) start(startBroker func(i int, directory string) (*server, error)) error {
-	c.brokers = make([]*server, len(c.seeds))
+	c.system, c.layout, c.seeds, c.http, c.brokers = sys, nil, nil, nil, make([]*server, n)
+	for i := range n {
+		a := free[i*addressesPerBroker:]
+		c.layout = append(c.layout, launch.Broker{Data: c.data(i), Kafka: a[0], HTTP: a[1], Native: a[2], Peer: a[3], Gossip: a[4]})
+		c.seeds = append(c.seeds, a[0])
+	}
 	return c.each(func(i int) (err error) {
-		directory := filepath.Dir(c.data(i))
-		if err := errors.Join(os.RemoveAll(c.data(i)), os.MkdirAll(directory, 0o755)); err != nil {
+		if err := errors.Join(os.RemoveAll(c.data(i)), os.MkdirAll(filepath.Dir(c.data(i)), 0o755)); err != nil {
 			return err
 		}
-		c.brokers[i], err = startBroker(i, directory)
+		c.brokers[i], err = startBroker(ctx, sys, c.layout, i)
 		return err
 	})
 }
@@ -54,12 +48,8 @@ func (c *cluster) start(startBroker func(i int, directory string) (*server, erro
 // restart stops the brokers and starts them again on their data.
 func (c *cluster) restart(ctx context.Context) error {
 	return c.each(func(i int) (err error) {
-		old := c.brokers[i]
-		c.brokers[i] = nil
-		if err := old.stop(); err != nil {
-			return err
-		}
-		c.brokers[i], err = startServer(ctx, filepath.Dir(c.data(i)), c.seeds[i], old.command.Path, old.command.Args[1:]...)
+		c.brokers[i].Stop()
+		c.brokers[i], err = startServer(ctx, filepath.Dir(c.data(i)), c.seeds[i], c.system.Command(c.layout, i))
 		return err
 	})
 }
@@ -80,8 +70,7 @@ func (c *cluster) data(i int) string { return filepath.Join(c.directory, strconv
 func (c *cluster) close() error {
 	return c.each(func(i int) error {
 		if b := c.brokers[i]; b != nil {
-			_ = b.command.Process.Kill() // fails only if it has exited
-			_ = b.stop()                 // waits for the exit
+			b.Kill()
 		}
 		return os.RemoveAll(c.data(i))
 	})
@@ -102,39 +91,25 @@ func (c *cluster) directories() (n int) {
 
 // startTroupe starts n brokers of Troupe with the default settings.
 func (c *cluster) startTroupe(ctx context.Context, binary string, n int, profiles bool) error {
-	if _, err := os.Stat(binary); err != nil {
-		return missingf("%s not found; run `make build`", binary)
-	}
-	addresses, err := freeAddresses(5, n)
-	if err != nil {
+	if err := checkBuilt(binary); err != nil {
 		return err
 	}
-	c.seeds, c.http = addresses[0], addresses[1]
-	native, peer, gossip := addresses[2], addresses[3], addresses[4]
-	return c.start(func(i int, directory string) (*server, error) {
-		arguments := []string{"serve", "--data", c.data(i), "--kafka", c.seeds[i], "--http", c.http[i],
-			"--gateway", native[i], "--peer", peer[i], "--gossip", gossip[i]}
-		if n > 1 {
-			arguments = append(arguments, "--join", strings.Join(gossip, ","), "--bootstrap-expect", strconv.Itoa(n))
-		}
-		if profiles {
-			arguments = append(arguments, "--pprof")
-		}
-		return startServer(ctx, directory, c.seeds[i], binary, arguments...)
-	})
+	sys := launch.Troupe{Binary: binary}
+	if profiles {
+		sys.Flags = []string{"--pprof"}
+	}
+	if err := c.start(ctx, sys, n); err != nil {
+		return err
+	}
+	for _, b := range c.layout {
+		c.http = append(c.http, b.HTTP)
+	}
+	return nil
 }
 
-// clusterProperties is the server.properties of a combined broker and controller. Apart from
-// min.insync.replicas, which is a majority as in Troupe, only the last two lines change a default:
-// they make Kafka remove a deleted topic's files promptly, and not during a later measurement.
-const clusterProperties = `process.roles=broker,controller
-node.id=%d
-listeners=PLAINTEXT://%s,CONTROLLER://%s
-controller.listener.names=CONTROLLER
-controller.quorum.voters=%s
-log.dirs=%s
-min.insync.replicas=%d
-log.segment.delete.delay.ms=200
+// clusterProperties make Kafka remove a deleted topic's files promptly, and not during a later
+// measurement.
+const clusterProperties = `log.segment.delete.delay.ms=200
 log.initial.task.delay.ms=1000
 `
 
@@ -144,18 +119,5 @@ func (c *cluster) startKafka(ctx context.Context, cache string, n int, extra str
 	if err != nil {
 		return err
 	}
-	addresses, err := freeAddresses(2, n)
-	if err != nil {
-		return err
-	}
-	c.seeds = addresses[0]
-	var voters []string
-	for i, address := range addresses[1] {
-		voters = append(voters, fmt.Sprintf("%d@%s", i, address))
-	}
-	id := newClusterID()
-	return c.start(func(i int, directory string) (*server, error) {
-		return startKafka(ctx, jars, directory, c.seeds[i], id,
-			fmt.Sprintf(clusterProperties, i, c.seeds[i], addresses[1][i], strings.Join(voters, ","), c.data(i), n/2+1)+extra)
-	})
+	return c.start(ctx, launch.Kafka{ClassPath: jars, JVM: serverJVM, Properties: clusterProperties + extra}, n)
 }

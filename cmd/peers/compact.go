@@ -92,7 +92,7 @@ func measureCompaction(ctx context.Context, system framesServer, directory strin
 	s, err := frames.start(ctx, directory)
 	defer func() {
 		if s != nil {
-			err = errors.Join(err, s.stop())
+			s.Stop()
 		}
 		err = errors.Join(err, os.RemoveAll(filepath.Join(directory, "data")))
 	}()
@@ -112,7 +112,7 @@ func measureCompaction(ctx context.Context, system framesServer, directory strin
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	seen := bench.Watch()
-	row.Compaction, err = log.TimeCompaction(limited, frames.address, s.command.Process.Pid)
+	row.Compaction, err = log.TimeCompaction(limited, frames.address, s.pid())
 	row.Finished, row.Machine = err == nil, seen()
 	if err != nil && !errors.Is(limited.Err(), context.DeadlineExceeded) {
 		return row, err

@@ -2,13 +2,12 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base64"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"time"
+
+	"troupe/cmd/internal/launch"
 )
 
 // kafka is Apache Kafka from its published jars: one node, KRaft, no ZooKeeper.
@@ -19,9 +18,6 @@ type kafka struct {
 	extra   string // more lines for server.properties
 }
 
-// kafkaVersion is the release of Kafka that is measured.
-const kafkaVersion = "4.4.0"
-
 // fetchTime bounds the fetching of the jars.
 const fetchTime = 4 * time.Minute
 
@@ -30,30 +26,17 @@ const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>troupe</groupId><artifactId>peers</artifactId><version>1</version>
   <dependencies>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>` + kafkaVersion + `</version></dependency>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>` + kafkaVersion + `</version></dependency>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>` + kafkaVersion + `</version></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>` + launch.KafkaVersion + `</version></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>` + launch.KafkaVersion + `</version></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>` + launch.KafkaVersion + `</version></dependency>
   </dependencies>
 </project>
 `
 
-// properties are server.properties; the verbs are the clients' address, the controller's, and the directory.
-const properties = `process.roles=broker,controller
-node.id=0
-listeners=PLAINTEXT://%[1]s,CONTROLLER://%[2]s
-advertised.listeners=PLAINTEXT://%[1]s
-controller.quorum.voters=0@%[2]s
-controller.listener.names=CONTROLLER
-listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
-log.dirs=%[3]s
-offsets.topic.num.partitions=1
-offsets.topic.replication.factor=1
-transaction.state.log.replication.factor=1
-transaction.state.log.min.isr=1
+// properties keep a single broker's internal topics small, and let groups form at once.
+const properties = `offsets.topic.num.partitions=1
 transaction.state.log.num.partitions=1
 share.coordinator.state.topic.num.partitions=1
-share.coordinator.state.topic.replication.factor=1
-share.coordinator.state.topic.min.isr=1
 group.initial.rebalance.delay.ms=0
 `
 
@@ -73,20 +56,20 @@ func (k *kafka) start(ctx context.Context, directory string) (*server, string, e
 	if err != nil {
 		return nil, "", err
 	}
-	addresses, err := freeAddresses(1, 2)
+	addresses, err := launch.FreeAddresses(2, 0)
 	if err != nil {
 		return nil, "", err
 	}
-	address, controller := addresses[0][0], addresses[0][1]
-	text := fmt.Sprintf(properties, address, controller, filepath.Join(directory, "data")) + k.extra
+	b := launch.Broker{Data: filepath.Join(directory, "data"), Kafka: addresses[0], Peer: addresses[1]}
+	text := properties + k.extra
 	if k.durable {
 		text += "log.flush.interval.messages=1\n"
 	}
 	if k.rules {
 		text += "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n"
 	}
-	s, err := startKafka(ctx, jars, directory, address, newClusterID(), text)
-	return s, address, err
+	s, err := startBroker(ctx, launch.Kafka{ClassPath: jars, JVM: serverJVM, Properties: text}, []launch.Broker{b}, 0)
+	return s, b.Kafka, err
 }
 
 // fetch returns the class path, having Maven fill the cache if it is empty.
@@ -96,7 +79,7 @@ func (k *kafka) fetch(ctx context.Context) (string, error) {
 			return "", missingf("%s is not installed; Kafka needs Java 17 or newer and Maven", tool)
 		}
 	}
-	directory, err := filepath.Abs(filepath.Join(k.cache, "kafka-"+kafkaVersion))
+	directory, err := filepath.Abs(filepath.Join(k.cache, "kafka-"+launch.KafkaVersion))
 	if err != nil {
 		return "", err
 	}
@@ -120,24 +103,4 @@ func (k *kafka) fetch(ctx context.Context) (string, error) {
 		return "", missingf("cannot download the Kafka jars: %v", err)
 	}
 	return jars, os.Rename(wanted, complete)
-}
-
-// newClusterID returns a random Kafka cluster id.
-func newClusterID() string {
-	var id [16]byte
-	_, _ = rand.Read(id[1:]) // never fails; a first byte of 0 keeps the id from starting with a dash
-	return base64.RawURLEncoding.EncodeToString(id[:])
-}
-
-// startKafka formats the data directory named in the properties, and starts a broker.
-func startKafka(ctx context.Context, jars, directory, address, clusterID, properties string) (*server, error) {
-	config := filepath.Join(directory, "server.properties")
-	if err := os.WriteFile(config, []byte(properties), 0o644); err != nil {
-		return nil, err
-	}
-	if _, _, err := run(ctx, filepath.Join(directory, "format.log"), "java", "-XX:TieredStopAtLevel=1", "-cp", jars,
-		"kafka.tools.StorageTool", "format", "-t", clusterID, "-c", config); err != nil {
-		return nil, err
-	}
-	return startServer(ctx, directory, address, "java", append(serverJVM, "-cp", jars, "kafka.Kafka", config)...)
 }

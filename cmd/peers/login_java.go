@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"troupe/cmd/internal/launch"
 )
 
 // javaLogin is the Java client, in Kafka's own tools.
@@ -16,7 +18,7 @@ type javaLogin struct {
 	jars string // "": they cannot be had
 }
 
-func (c *javaLogin) name() string { return "Java " + kafkaVersion }
+func (c *javaLogin) name() string { return "Java " + launch.KafkaVersion }
 
 func (c *javaLogin) prepare(ctx context.Context, s *secured) (err error) {
 	c.secured = s

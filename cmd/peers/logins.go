@@ -68,7 +68,7 @@ func logins(ctx context.Context, arguments []string, out io.Writer) (err error) 
 	}
 	failed := 0
 	defer func() {
-		err = errors.Join(err, s.server.stop())
+		s.server.Stop()
 		if failed == 0 && *results == "" {
 			err = errors.Join(err, os.RemoveAll(directory))
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"troupe/cmd/internal/launch"
 	"troupe/cmd/troupe/bench"
 )
 
@@ -44,7 +46,7 @@ func (j *jetStream) measure(ctx context.Context, p plan) (got outcome, err error
 	if err != nil {
 		return got, err
 	}
-	defer func() { err = errors.Join(err, s.stop()) }()
+	defer s.Stop()
 	conn, err := nats.Connect("nats://" + address)
 	if err != nil {
 		return got, err
@@ -69,10 +71,11 @@ func (j *jetStream) start(ctx context.Context, directory string) (*server, strin
 	if _, err := os.Stat(j.binary); err != nil {
 		return nil, "", missingf("%s not found; run `make bench-peers` to install it", j.binary)
 	}
-	address, err := freeAddress()
+	free, err := launch.FreeAddresses(1, 0)
 	if err != nil {
 		return nil, "", err
 	}
+	address := free[0]
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, "", err
@@ -86,7 +89,7 @@ func (j *jetStream) start(ctx context.Context, directory string) (*server, strin
 	if err := os.WriteFile(config, []byte(text), 0o644); err != nil {
 		return nil, "", err
 	}
-	s, err := startServer(ctx, directory, address, j.binary, "-c", config)
+	s, err := startServer(ctx, directory, address, exec.Command(j.binary, "-c", config))
 	return s, address, err
 }
 

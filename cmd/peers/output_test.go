@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -83,7 +84,7 @@ func TestNatsResult(t *testing.T) {
 func TestServerThatEnds(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	_, err := startServer(ctx, t.TempDir(), "127.0.0.1:1", "false")
+	_, err := startServer(ctx, t.TempDir(), "127.0.0.1:1", exec.Command("false"))
 	if err == nil || ctx.Err() != nil || !strings.Contains(err.Error(), "server.log") {
 		t.Errorf("%v", err)
 	}

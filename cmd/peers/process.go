@@ -2,74 +2,49 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
+
+	"troupe/cmd/internal/launch"
 )
 
-// server is a process that was started here and is stopped here.
-type server struct {
-	command *exec.Cmd
-	log     *os.File
-	ended   chan error
-}
+// server is a broker process.
+type server struct{ *launch.Process }
 
-// How long a server may take to listen, and to stop after a SIGTERM.
-const (
-	startTime = 60 * time.Second
-	stopTime  = 15 * time.Second
-)
+func (s *server) pid() int { return s.Cmd.Process.Pid }
 
-// startServer runs a command, its output in a file of the directory, and waits until it listens.
-func startServer(ctx context.Context, directory, address, name string, arguments ...string) (*server, error) {
-	log, err := os.Create(filepath.Join(directory, "server.log"))
+// startTimeout is how long a server may take to listen.
+const startTimeout = 60 * time.Second
+
+// startServer runs cmd with its output in directory, and waits until it listens at address.
+func startServer(ctx context.Context, directory, address string, cmd *exec.Cmd) (*server, error) {
+	p, err := launch.Start(cmd, filepath.Join(directory, "server.log"))
 	if err != nil {
 		return nil, err
 	}
-	s := &server{command: exec.Command(name, arguments...), log: log, ended: make(chan error, 1)}
-	s.command.Stdout, s.command.Stderr = log, log
-	if err := s.command.Start(); err != nil {
-		return nil, errors.Join(err, log.Close())
-	}
-	go func() { s.ended <- s.command.Wait() }()
-	until, cancel := context.WithTimeout(ctx, startTime)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	for {
-		conn, err := new(net.Dialer).DialContext(until, "tcp", address)
-		if err == nil {
-			return s, conn.Close()
-		}
-		select {
-		case err := <-s.ended:
-			s.ended <- err
-			return nil, fmt.Errorf("%s exited before listening on %s (%v); see %s", name, address, err, log.Name())
-		case <-until.Done():
-			return nil, errors.Join(fmt.Errorf("%s is not listening on %s: %w", name, address, until.Err()), s.stop())
-		case <-time.After(50 * time.Millisecond):
-		}
+	if err := p.AwaitListening(ctx, address); err != nil {
+		p.Stop()
+		return nil, err
 	}
+	return &server{p}, nil
 }
 
-// stop ends the process, in order if it can.
-func (s *server) stop() error {
-	defer s.log.Close()
-	_ = s.command.Process.Signal(syscall.SIGTERM) // fails only if it has ended
-	select {
-	case <-s.ended:
-		return nil
-	case <-time.After(stopTime):
+// startBroker prepares and starts broker i of a cluster. Its log goes beside its data directory.
+func startBroker(ctx context.Context, sys launch.System, brokers []launch.Broker, i int) (*server, error) {
+	if err := sys.Prepare(ctx, brokers, i); err != nil {
+		return nil, err
 	}
-	err := s.command.Process.Kill()
-	<-s.ended
-	return err
+	b := brokers[i]
+	return startServer(ctx, filepath.Dir(b.Data), cmp.Or(b.Kafka, b.Native), sys.Command(brokers, i))
 }
 
 // run carries out a command to its end and returns what it printed, and what it said of problems; all of it is kept in a file, too.
@@ -96,13 +71,4 @@ func feed(ctx context.Context, in io.Reader, file, name string, arguments ...str
 func lastLine(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	return lines[len(lines)-1]
-}
-
-// freeAddress returns a port on loopback that nobody listens at.
-func freeAddress() (string, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return listener.Addr().String(), listener.Close()
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"troupe/cmd/internal/launch"
 	"troupe/cmd/peers/workload"
 )
 
@@ -66,7 +67,9 @@ func (p *sharePerf) close() error {
 }
 
 // process lets the functions that read /proc measure the JVM.
-func (p *sharePerf) process() *cluster { return &cluster{brokers: []*server{{command: p.command}}} }
+func (p *sharePerf) process() *cluster {
+	return &cluster{brokers: []*server{{&launch.Process{Cmd: p.command}}}}
+}
 
 // consume has a new share group consume at least the given number of records from the start of a
 // topic. It then checks that the brokers count exactly the consumed records as finished.

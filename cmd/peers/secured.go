@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"troupe/cmd/internal/launch"
 )
 
 // secured is a broker that asks for a login, and what its clients are told. They run in its directory, where the files are.
@@ -29,20 +31,18 @@ const (
 // start starts the broker, and makes the user ann, who may use topics whose names begin with logins.
 func (s *secured) start(ctx context.Context) error {
 	s.password = "ann and her horse"
-	free := make([]string, 4)
-	for i := range free {
-		var err error
-		if free[i], err = freeAddress(); err != nil {
-			return err
-		}
-	}
-	s.gateway, s.kafka = free[0], free[1]
-	err := errors.Join(s.make(ctx, secretFile, "secret", "new"), os.WriteFile(s.file("password"), []byte(s.password), 0o600))
+	free, err := launch.FreeAddresses(4, 0)
 	if err != nil {
 		return err
 	}
-	s.server, err = startServer(ctx, s.directory, s.gateway, s.troupe, "serve", "--data", s.file("data"), "--secret-file", s.file(secretFile),
-		"--gateway", s.gateway, "--kafka", s.kafka, "--peer", free[2], "--gossip", free[3], "--http", "")
+	s.gateway, s.kafka = free[0], free[1]
+	err = errors.Join(s.make(ctx, secretFile, "secret", "new"), os.WriteFile(s.file("password"), []byte(s.password), 0o600))
+	if err != nil {
+		return err
+	}
+	b := launch.Broker{Data: s.file("data"), Native: s.gateway, Kafka: s.kafka, Peer: free[2], Gossip: free[3]}
+	sys := launch.Troupe{Binary: s.troupe, Flags: []string{"--secret-file", s.file(secretFile)}}
+	s.server, err = startBroker(ctx, sys, []launch.Broker{b}, 0)
 	if err != nil {
 		return err
 	}
@@ -53,9 +53,9 @@ func (s *secured) start(ctx context.Context) error {
 		s.admin(ctx, "acl", "allow", "ann", "read,write", "topic:logins*", "group:*"),
 	)
 	if err != nil {
-		return errors.Join(err, s.server.stop())
+		s.server.Stop()
 	}
-	return nil
+	return err
 }
 
 // make writes what a command of Troupe's prints to a file that nobody else can read, and nowhere else: it may be secret.

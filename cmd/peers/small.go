@@ -227,12 +227,12 @@ func (c *smallContest) writeEach(ctx context.Context, topic string, partitions i
 func (c *smallContest) round(ctx context.Context, f *smallFlags, counts bool) error {
 	for i, into := range []*[]smallFigure{&c.row.Few, &c.row.Many} {
 		seen := bench.Watch()
-		before, _ := bench.LookAt(c.server.command.Process.Pid)
+		before, _ := bench.LookAt(c.server.pid())
 		got, err := c.clients.Run(ctx, c.writes[i], f.each)
 		if err != nil {
 			return err
 		}
-		after, _ := bench.LookAt(c.server.command.Process.Pid)
+		after, _ := bench.LookAt(c.server.pid())
 		if counts {
 			*into = append(*into, smallFigure{PerSecond: got.PerSecond, P50: got.Latency.P50, P99: got.Latency.P99,
 				CPU: 1e6 * (after.Seconds - before.Seconds) / float64(got.Requests), Machine: seen()})
@@ -247,7 +247,7 @@ func (c *smallContest) end() (err error) {
 		err = c.clients.Close()
 	}
 	if c.server != nil {
-		err = errors.Join(err, c.server.stop())
+		c.server.Stop()
 	}
 	return errors.Join(err, os.RemoveAll(filepath.Join(c.directory, "data")), os.RemoveAll(filepath.Join(c.directory, "jetstream")))
 }

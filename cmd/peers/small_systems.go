@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"troupe/cmd/internal/launch"
 	"troupe/cmd/troupe/bench"
 )
 
@@ -44,7 +45,7 @@ func (s *smallFrames) start(ctx context.Context, directory string) (started *ser
 	if started, s.address, err = s.of.start(ctx, directory); err != nil {
 		return started, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, startTime)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
 		if err = s.ping(ctx); err == nil {
@@ -97,20 +98,14 @@ func (o *smallOurs) row() smallRow            { return smallRow{System: ours0, S
 func (o *smallOurs) protocol() bench.Protocol { return bench.Protocols()[o.which] }
 
 func (o *smallOurs) start(ctx context.Context, directory string) (*server, string, error) {
-	address, err := freeAddress()
-	if err != nil {
-		return nil, "", err
-	}
-	listeners := [2][]string{{"--gateway", address, "--kafka", ""}, {"--gateway", "127.0.0.1:0", "--kafka", address}}
-	s, err := startTroupe(ctx, o.binary, directory, address, listeners[o.which]...)
-	return s, address, err
+	return startTroupe(ctx, o.binary, directory, o.which == 1)
 }
 
 // smallKafka is Apache Kafka.
 type smallKafka struct{ kafka }
 
 func (k *smallKafka) row() smallRow {
-	return smallRow{System: "Apache Kafka " + kafkaVersion, Settings: k.settings(), Durable: k.durable}
+	return smallRow{System: "Apache Kafka " + launch.KafkaVersion, Settings: k.settings(), Durable: k.durable}
 }
 func (k *smallKafka) protocol() bench.Protocol { return bench.Protocols()[1] }
 

@@ -13,6 +13,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"troupe/cmd/internal/launch"
 	"troupe/cmd/troupe/bench"
 )
 
@@ -95,21 +96,24 @@ func (s *txnServer) open(ctx context.Context, partitions int32, producers int) (
 
 func (s *txnServer) data() string { return filepath.Join(s.directory, "data") }
 
-func (s *txnServer) stop() (err error) {
+func (s *txnServer) stop() {
 	if s.producers != nil {
 		s.producers.close()
 	}
 	if s.process != nil {
-		err, s.process = s.process.stop(), nil
+		s.process.Stop()
+		s.process = nil
 	}
-	return err
 }
 
 // close stops the server and deletes its data.
-func (s *txnServer) close() error { return errors.Join(s.stop(), os.RemoveAll(s.data())) }
+func (s *txnServer) close() error {
+	s.stop()
+	return os.RemoveAll(s.data())
+}
 
 func (s *txnServer) usage() bench.Process {
-	p, _ := bench.LookAt(s.process.command.Process.Pid) // zero without /proc
+	p, _ := bench.LookAt(s.process.pid()) // zero without /proc
 	return p
 }
 
@@ -218,7 +222,7 @@ func writeTxnComparisons(out io.Writer, all []txnComparison) error {
 		}
 		ratios := c.ratios()
 		row("Troupe (fsync)", c.Troupe, fmt.Sprintf("%.2f (%.2f to %.2f)", middle(ratios), ratios[0], ratios[len(ratios)-1]))
-		row("Kafka "+kafkaVersion+" (no fsync)", c.Kafka, "")
+		row("Kafka "+launch.KafkaVersion+" (no fsync)", c.Kafka, "")
 	}
 	return table.Flush()
 }

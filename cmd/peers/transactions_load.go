@@ -45,7 +45,7 @@ func (p *txnProducers) connect(ctx context.Context, address string, n int) error
 			// A busy Kafka returns a retriable error if the previous transaction's markers are late. With its
 			// defaults franz-go would then pause for up to 5 s, and that would dominate Kafka's result.
 			kgo.MetadataMinAge(retryPause), kgo.RetryBackoffFn(func(int) time.Duration { return retryPause }),
-			kgo.RequestRetries(int(startTime/retryPause)))
+			kgo.RequestRetries(int(startTimeout/retryPause)))
 		if err != nil {
 			return err
 		}

@@ -60,9 +60,7 @@ func (p *txnPlan) followMemory(ctx context.Context, out io.Writer) (samples []tx
 		done += int64(len(latencies))
 		sample(fmt.Sprint(done, " transactions"))
 	}
-	if err := s.stop(); err != nil {
-		return samples, err
-	}
+	s.stop()
 	began = time.Now()
 	if s.process, err = s.frames.start(ctx, s.directory); err != nil {
 		return samples, err

@@ -3,12 +3,12 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
 
+	"troupe/cmd/internal/launch"
 	"troupe/cmd/troupe/bench"
 )
 
@@ -20,26 +20,38 @@ func (o *ours) name() string { return "troupe" }
 // always is Troupe's only setting.
 const always = "fsync before every ack (always)"
 
-// startTroupe starts a broker, on ports of its own, and waits until it listens at an address.
-func startTroupe(ctx context.Context, binary, directory, address string, listeners ...string) (*server, error) {
+func checkBuilt(binary string) error {
 	if _, err := os.Stat(binary); err != nil {
-		return nil, missingf("%s not found; run `make build`", binary)
+		return missingf("%s not found; run `make build`", binary)
 	}
-	arguments := []string{"serve", "--data", filepath.Join(directory, "data"), "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--http", ""}
-	return startServer(ctx, directory, address, binary, append(arguments, listeners...)...)
+	return nil
+}
+
+// startTroupe starts a single broker that speaks either Kafka's protocol or the native one, and
+// returns its address.
+func startTroupe(ctx context.Context, binary, directory string, kafka bool) (*server, string, error) {
+	if err := checkBuilt(binary); err != nil {
+		return nil, "", err
+	}
+	free, err := launch.FreeAddresses(3, 0)
+	if err != nil {
+		return nil, "", err
+	}
+	b := launch.Broker{Data: filepath.Join(directory, "data"), Native: free[0], Peer: free[1], Gossip: free[2]}
+	if kafka {
+		b.Kafka, b.Native = b.Native, ""
+	}
+	s, err := startBroker(ctx, launch.Troupe{Binary: binary}, []launch.Broker{b}, 0)
+	return s, free[0], err
 }
 
 func (o *ours) measure(ctx context.Context, p plan) (got outcome, err error) {
 	got = outcome{System: "Troupe", Client: "troupe bench", Settings: always, Durable: true}
-	address, err := freeAddress()
+	s, address, err := startTroupe(ctx, o.binary, p.directory, false)
 	if err != nil {
 		return got, err
 	}
-	s, err := startTroupe(ctx, o.binary, p.directory, address, "--gateway", address, "--kafka", "")
-	if err != nil {
-		return got, err
-	}
-	defer func() { err = errors.Join(err, s.stop()) }()
+	defer s.Stop()
 	ask := func(verb string, more ...string) (*bench.Result, error) {
 		arguments := append([]string{"bench", verb, "--broker", address, "--output", "json", "--fsync-dir", p.directory,
 			"--partitions", strconv.Itoa(p.partitions), "--record-bytes", strconv.Itoa(p.bytes), "--payload", "random",

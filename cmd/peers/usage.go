@@ -26,7 +26,7 @@ func cpuSeconds(stat []byte) float64 {
 }
 
 func (s *server) proc(name string) string {
-	return fmt.Sprintf("/proc/%d/%s", s.command.Process.Pid, name)
+	return fmt.Sprintf("/proc/%d/%s", s.pid(), name)
 }
 
 // cpu returns the CPU seconds that the brokers have used.

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/internal/launch"
 	"troupe/cmd/peers/results"
 	"troupe/cmd/peers/workload"
 	"troupe/cmd/troupe/bench"
@@ -86,7 +87,7 @@ func versus(ctx context.Context, arguments []string, out io.Writer) error {
 	// The client shares the CPUs with the brokers, so it trades memory for fewer collections.
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
-	report := &results.Report{Environment: bench.Observe(p.directory), KafkaVersion: kafkaVersion}
+	report := &results.Report{Environment: bench.Observe(p.directory), KafkaVersion: launch.KafkaVersion}
 	path := filepath.Join(p.directory, "kafka.json")
 	for _, brokers := range p.brokers {
 		s := &suite{versusPlan: p, size: brokers, progress: os.Stderr, began: time.Now()}

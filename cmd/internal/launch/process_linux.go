@@ -1,6 +1,6 @@
-package main
+package launch
 
 import "syscall"
 
-// childAttributes makes the kernel kill a child if the runner itself is killed.
+// childAttributes makes the kernel kill a child if this process is killed.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
