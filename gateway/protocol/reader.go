@@ -267,7 +267,8 @@ func (r *reader) list(max int, one func(i int)) {
 		r.fail("%d elements exceeds the limit of %d", n, max)
 	}
 	for i := 0; i < n && r.err == nil; i++ {
-		if one(i); r.err != nil {
+		one(i)
+		if r.err != nil {
 			r.within("[" + strconv.Itoa(i) + "]")
 		}
 	}
