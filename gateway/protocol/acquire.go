@@ -178,7 +178,7 @@ func (m *AcquireResponse) decode(r *reader) {
 		case "acks":
 			m.Acks = listOf[AckResult](r, MaxAcks)
 		case "deliveries":
-			m.Deliveries = listOf[Delivery](r, maxAnswers)
+			m.Deliveries = listOf[Delivery](r, maxResponseItems)
 		case "error":
 			m.Err = r.error()
 		default:
@@ -295,7 +295,7 @@ func (a *AckResult) decode(r *reader) {
 
 func (d *Delivery) encode(w *writer) {
 	w.fields(9)
-	w.putPlace(d.Topic, d.TopicID, d.Partition)
+	w.putPartitionKeys(d.Topic, d.TopicID, d.Partition)
 	w.putError(d.Err)
 	w.putUint("queue_id", d.QueueID)
 	w.putUint("lock", d.Lock)
@@ -322,9 +322,9 @@ func (d *Delivery) decode(r *reader) {
 			d.Acquired = listOf[AcquiredRecords](r, MaxAcquireRecords)
 		case "batches":
 			d.Batches = nil
-			r.list(maxAnswers, func(int) { d.Batches = append(d.Batches, r.bin()) })
+			r.list(maxResponseItems, func(int) { d.Batches = append(d.Batches, r.bin()) })
 		default:
-			return r.place(key, &d.Topic, &d.TopicID, &d.Partition)
+			return r.partitionKey(key, &d.Topic, &d.TopicID, &d.Partition)
 		}
 		return true
 	})

@@ -6,18 +6,18 @@ import (
 	"troupe/partitions/id"
 )
 
-// AddPartitionsRequest asks for more partitions of a topic.
+// AddPartitionsRequest increases a topic's partition count.
 type AddPartitionsRequest struct {
 	Topic      string
-	TopicID    id.TopicID // the life of the name that is meant; 0: whichever there is
-	Partitions int32      // in all, those included that there are
+	TopicID    id.TopicID // expected topic id, or 0 for any
+	Partitions int32      // the new total
 }
 
-// AddPartitionsResponse answers once the broker asked knows the partitions.
+// AddPartitionsResponse is sent once the responding broker knows the new partitions.
 type AddPartitionsResponse struct {
 	TopicID    id.TopicID
 	Partitions int32
-	Catalog    id.Offset // how far the broker that answers knows the catalog: whoever knows less may not know the partitions
+	Catalog    id.Offset // the broker's catalog offset; a broker with a lower one may not know the partitions yet
 }
 
 // API returns APIAddPartitions.

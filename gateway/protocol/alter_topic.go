@@ -2,18 +2,18 @@ package protocol
 
 import "troupe/partitions/id"
 
-// AlterTopicRequest asks for other settings of a topic. What it does not name stays as it is.
+// AlterTopicRequest changes a topic's settings. Settings that it does not name are unchanged.
 type AlterTopicRequest struct {
 	Topic    string
-	TopicID  id.TopicID        // the life of the name that is meant; 0: whichever there is
-	Settings map[string]string // name to value as people write it: "max.message.bytes" to "1MiB"
-	Unset    []string          // names that follow their defaults again
+	TopicID  id.TopicID        // expected topic id, or 0 for any
+	Settings map[string]string // values may have units, as in "max.message.bytes": "1MiB"
+	Unset    []string          // settings to reset to their defaults
 }
 
-// AlterTopicResponse answers once the broker asked follows the new settings.
+// AlterTopicResponse is sent once the responding broker has applied the new settings.
 type AlterTopicResponse struct {
 	TopicID  id.TopicID
-	Settings map[string]string // all that somebody chose for the topic, in canonical form
+	Settings map[string]string // all explicit settings of the topic, in canonical form
 	// SettingsHidden reports that an ACL denies the user the describe-configs permission on the
 	// topic. Settings then holds only the settings that the request has set.
 	SettingsHidden bool

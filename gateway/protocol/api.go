@@ -2,7 +2,7 @@ package protocol
 
 import "strconv"
 
-// API numbers a kind of request. Numbers are never used again for something else; the gaps are for APIs to come.
+// API identifies a type of request. Numbers are never reused, and the gaps are reserved.
 type API uint16
 
 // The APIs.
@@ -77,7 +77,7 @@ const (
 	APICheckRestore API = 73
 )
 
-// apis is the one table of APIs, in the order of their numbers. Each exists in versions 1 to max.
+// apis lists the APIs in numerical order. Each has the versions 1 to max.
 var apis = []struct {
 	api      API
 	name     string
@@ -206,7 +206,7 @@ func (a API) NewResponse() Message {
 	return nil
 }
 
-// Versions lists every API with its versions, as Hello tells them.
+// Versions returns every API with its versions, as reported by Hello.
 func Versions() []APIVersions {
 	list := make([]APIVersions, len(apis))
 	for i, a := range apis {

@@ -1,17 +1,17 @@
 package protocol
 
-// AuthenticateRequest is one message of a login, in the words of a SASL mechanism. The first names the mechanism, those that follow may
-// leave it out. A connection that is logged in may log in again as the same user.
+// AuthenticateRequest carries one SASL message. The first request of a login names the mechanism,
+// and later ones may omit it. A connection that is logged in may log in again as the same user.
 type AuthenticateRequest struct {
-	Mechanism string // SCRAM-SHA-256, SCRAM-SHA-512, or over TLS PLAIN
+	Mechanism string // SCRAM-SHA-256, SCRAM-SHA-512, or PLAIN (over TLS only)
 	Data      []byte
 }
 
-// AuthenticateResponse is what the mechanism answers.
+// AuthenticateResponse carries the broker's SASL message.
 type AuthenticateResponse struct {
 	Data           []byte
-	Done           bool  // the client is logged in; false: the mechanism expects another message
-	LifetimeMillis int64 // after which the client has to log in again; 0: the login does not end by itself
+	Done           bool  // whether the login is complete; if not, the mechanism expects another message
+	LifetimeMillis int64 // time until the client must log in again, or 0 if the login does not expire
 }
 
 // API returns APIAuthenticate.

@@ -7,9 +7,9 @@ func (m *ExportMetadataRequest) layout() []field {
 func (m *ExportMetadataResponse) layout() []field {
 	return []field{
 		hexField("cluster", &m.Cluster), settingsField("settings", &m.Settings),
-		listField("topics", &m.Topics, maxAnswers), listField("groups", &m.Groups, maxAnswers),
-		listField("users", &m.Users, maxSecurity), listField("rules", &m.Rules, maxSecurity),
-		listField("revocations", &m.Revocations, maxSecurity),
+		listField("topics", &m.Topics, maxResponseItems), listField("groups", &m.Groups, maxResponseItems),
+		listField("users", &m.Users, maxSecurityItems), listField("rules", &m.Rules, maxSecurityItems),
+		listField("revocations", &m.Revocations, maxSecurityItems),
 	}
 }
 

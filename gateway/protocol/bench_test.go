@@ -10,7 +10,7 @@ func benchmarkProduce(size int) *ProduceRequest {
 		Partitions: []ProducePartition{{Partition: 3, Batch: make([]byte, size), ExpectEnd: NoOffset}}}
 }
 
-// The cost of a produce's frame must not grow with its batch: nothing looks into it.
+// The cost of encoding a produce request must not grow with its batch, which is never inspected.
 func BenchmarkEncodeProduce(b *testing.B) {
 	for _, size := range []int{1 << 10, 1 << 20} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {

@@ -28,16 +28,16 @@ type CheckRestoreResponse struct {
 
 func (m *CheckRestoreRequest) layout() []field {
 	return []field{
-		listField("revocations", &m.Revocations, maxSecurity), listField("rules", &m.Rules, maxSecurity),
-		listField("users", &m.Users, maxSecurity), settingsField("settings", &m.Settings),
-		listField("topics", &m.Topics, maxAnswers), textsField("trimmed", &m.Trimmed, maxAnswers),
-		listField("groups", &m.Groups, maxAnswers), listField("commits", &m.Commits, maxAnswers),
-		listField("queues", &m.Queues, maxAnswers),
+		listField("revocations", &m.Revocations, maxSecurityItems), listField("rules", &m.Rules, maxSecurityItems),
+		listField("users", &m.Users, maxSecurityItems), settingsField("settings", &m.Settings),
+		listField("topics", &m.Topics, maxResponseItems), textsField("trimmed", &m.Trimmed, maxResponseItems),
+		listField("groups", &m.Groups, maxResponseItems), listField("commits", &m.Commits, maxResponseItems),
+		listField("queues", &m.Queues, maxResponseItems),
 	}
 }
 
 func (m *RestoredReader) layout() []field {
-	return []field{textField("name", &m.Name).required(), textsField("topics", &m.Topics, maxAnswers)}
+	return []field{textField("name", &m.Name).required(), textsField("topics", &m.Topics, maxResponseItems)}
 }
 
 func (m *CheckRestoreResponse) layout() []field {

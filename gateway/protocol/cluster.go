@@ -6,7 +6,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// DescribeClusterRequest asks how the cluster is, as the broker asked sees it.
+// DescribeClusterRequest requests the state of the cluster.
 type DescribeClusterRequest struct{}
 
 // DescribeClusterResponse describes the cluster as the responding broker sees it.
@@ -80,10 +80,10 @@ func (m *DescribeClusterResponse) layout() []field {
 		nodeField("catalog_leader", &m.CatalogLeader),
 		rangeField("level", &m.Level, 0, math.MaxUint16),
 		rangeField("next_level", &m.NextLevel, 0, math.MaxUint16),
-		textsField("behind", &m.Behind, maxAnswers),
-		textsField("notices", &m.Notices, maxAnswers),
+		textsField("behind", &m.Behind, maxResponseItems),
+		textsField("notices", &m.Notices, maxResponseItems),
 		intField("under_replicated", &m.UnderReplicated, 0),
-		listField("nodes", &m.Nodes, maxAnswers),
+		listField("nodes", &m.Nodes, maxResponseItems),
 	}
 }
 
@@ -96,7 +96,7 @@ func (m *ClusterNode) layout() []field {
 		textField("gateway", &m.Gateway),
 		textField("version", &m.Version),
 		boolField("alive", &m.Alive),
-		textsField("problems", &m.Problems, maxAnswers),
+		textsField("problems", &m.Problems, maxResponseItems),
 		textField("state", &m.State),
 		textField("rack", &m.Rack),
 		intField("replicas", &m.Replicas, 0),

@@ -2,11 +2,11 @@ package protocol
 
 // ClusterSettingsRequest reads the cluster-wide settings, after changing those that it names.
 type ClusterSettingsRequest struct {
-	Settings map[string]string // name to value, as people write it: "log.retention.ms" to "3d"
+	Settings map[string]string // values may have units, as in "log.retention.ms": "3d"
 	Unset    []string          // names of settings that return to their defaults
 }
 
-// ClusterSettingsResponse is sent once the broker follows the new settings.
+// ClusterSettingsResponse is sent once the responding broker has applied the new settings.
 type ClusterSettingsResponse struct {
 	Settings map[string]string // all that are set, in canonical form
 }

@@ -42,7 +42,7 @@ func (m *CompactRequest) decode(r *reader) { readStruct(r, m) }
 func (*CompactResponse) API() API { return APICompact }
 
 func (m *CompactResponse) layout() []field {
-	return []field{topicIDField(&m.TopicID), listField("partitions", &m.Partitions, maxAnswers)}
+	return []field{topicIDField(&m.TopicID), listField("partitions", &m.Partitions, maxResponseItems)}
 }
 
 func (m *CompactResponse) encode(w *writer) { w.put(m.layout()) }

@@ -2,14 +2,14 @@ package protocol
 
 import "troupe/partitions/id"
 
-// CompareReplicasRequest asks for the replicas of a partition to be compared with each other, one piece of their logs for each
-// request: whoever asks goes on where the answer ended, as fast as it likes.
+// CompareReplicasRequest compares one range of a partition's log across its replicas. The client
+// continues where the response ended, at its own pace.
 type CompareReplicasRequest struct {
 	Topic     string
-	TopicID   id.TopicID // the life of the name that is meant; 0: whichever there is
+	TopicID   id.TopicID // expected topic id, or 0 for any
 	Partition int32
-	From      id.Index // the entry to begin with; what not all replicas have any more is passed over
-	End       id.Index // the last entry to compare, as the first answer told it; 0: what all of them have applied now
+	From      id.Index // first entry to compare; entries that some replica has deleted are skipped
+	End       id.Index // End of the first response, or 0 for the last entry that all replicas have applied
 	// Scope is CompareScopeLog, CompareScopeCompacted or empty. An empty scope compares the log, and
 	// reports the last range of a compacted partition as uncompared.
 	Scope      string

@@ -6,14 +6,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// DefaultPartitions is how many partitions a topic gets when CreateTopic does not say.
+// DefaultPartitions is the partition count if CreateTopic does not specify one.
 const DefaultPartitions = 1
 
-// CreateTopicRequest asks for a new topic.
+// CreateTopicRequest creates a topic.
 type CreateTopicRequest struct {
 	Topic      string
 	Partitions int32
-	Settings   map[string]string // name to value as people write it: "max.message.bytes" to "1MiB"
+	Settings   map[string]string // values may have units, as in "max.message.bytes": "1MiB"
 }
 
 // CreateTopicResponse describes a new topic, which the responding broker already knows.

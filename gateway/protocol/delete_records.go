@@ -5,20 +5,20 @@ import "troupe/partitions/id"
 // EverythingSoFar as DeletePartition.Before deletes every record below the high watermark.
 const EverythingSoFar id.Offset = -1
 
-// DeleteRecordsRequest asks for the log start of several partitions to move up: what lies below is deleted.
+// DeleteRecordsRequest advances the log start offset of partitions, deleting the records below it.
 type DeleteRecordsRequest struct {
 	Partitions []DeletePartition
 }
 
-// DeletePartition asks one partition.
+// DeletePartition is the part of a DeleteRecordsRequest for one partition.
 type DeletePartition struct {
 	Topic     string
-	TopicID   id.TopicID // 0: whichever the name means
+	TopicID   id.TopicID // expected topic id, or 0 for any
 	Partition int32
-	Before    id.Offset // the new log start; EverythingSoFar
+	Before    id.Offset // the new log start offset, or EverythingSoFar
 }
 
-// DeleteRecordsResponse answers in the order of the request.
+// DeleteRecordsResponse has the results in the order of the request.
 type DeleteRecordsResponse struct {
 	Partitions []DeletedRecords
 }
@@ -58,7 +58,7 @@ func (m *DeletePartition) layout() []field {
 }
 
 func (m *DeleteRecordsResponse) layout() []field {
-	return []field{listField("partitions", &m.Partitions, maxAnswers)}
+	return []field{listField("partitions", &m.Partitions, maxResponseItems)}
 }
 
 func (m *DeleteRecordsResponse) encode(w *writer) { w.put(m.layout()) }

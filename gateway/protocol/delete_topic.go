@@ -2,13 +2,13 @@ package protocol
 
 import "troupe/partitions/id"
 
-// DeleteTopicRequest asks for a topic and all its records to be removed.
+// DeleteTopicRequest deletes a topic and all its records.
 type DeleteTopicRequest struct {
 	Topic   string
-	TopicID id.TopicID // the life of the name that is meant; 0: whichever there is
+	TopicID id.TopicID // expected topic id, or 0 for any
 }
 
-// DeleteTopicResponse answers once the broker asked has forgotten the topic.
+// DeleteTopicResponse is sent once the responding broker has applied the deletion.
 type DeleteTopicResponse struct {
 	TopicID id.TopicID
 }

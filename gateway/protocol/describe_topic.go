@@ -2,10 +2,10 @@ package protocol
 
 import "troupe/partitions/id"
 
-// DescribeTopicRequest asks for everything known about a topic, partition by partition.
+// DescribeTopicRequest requests the state of a topic and its partitions.
 type DescribeTopicRequest struct {
 	Topic   string
-	TopicID id.TopicID // 0: whichever the name means
+	TopicID id.TopicID // expected topic id, or 0 for any
 	// First and Limit select up to Limit partitions, starting at number First. A Limit of 0 means no
 	// limit. Brokers without version 7 describe all partitions.
 	First, Limit int32
@@ -105,7 +105,7 @@ func (m *DescribeTopicResponse) layout() []field {
 		timeField("created", &m.Created),
 		settingsField("settings", &m.Settings),
 		uintField("level", &m.Level),
-		listField("partitions", &m.Partitions, maxAnswers),
+		listField("partitions", &m.Partitions, maxResponseItems),
 		settingsField("inherited", &m.Inherited),
 		boolField("legacy_policy", &m.LegacyPolicy),
 		boolField("settings_hidden", &m.SettingsHidden),
@@ -137,8 +137,8 @@ func (p *DescribedPartition) layout() []field {
 		textField("problem", &p.Problem),
 		offsetField("assigned", &p.Assigned),
 		boolField("settled", &p.Settled),
-		listField("members", &p.Members, maxAnswers),
-		listField("recoveries", &p.Recoveries, maxAnswers),
+		listField("members", &p.Members, maxResponseItems),
+		listField("recoveries", &p.Recoveries, maxResponseItems),
 	}
 }
 

@@ -2,12 +2,12 @@ package protocol
 
 import "troupe/partitions/id"
 
-// DismissNodeRequest asks for a broker without replicas to leave the cluster for ever.
+// DismissNodeRequest decommissions a broker that has no replicas, removing it permanently.
 type DismissNodeRequest struct {
 	Node id.Node
 }
 
-// DismissNodeResponse answers once the catalog has it.
+// DismissNodeResponse is sent once the change is committed to the catalog.
 type DismissNodeResponse struct{}
 
 // API returns APIDismissNode.

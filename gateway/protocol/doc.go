@@ -1,17 +1,21 @@
-// Package protocol is the language that clients and brokers speak over TCP: frames of msgpack, one pair of messages for
-// each API, one table of errors. Both ends use it: gateway and gateway/client.
+// Package protocol encodes and decodes Troupe's native client protocol. The protocol sends msgpack
+// frames over TCP, and has one request and one response message per API and one table of error
+// codes. Both gateway and gateway/client use this package.
 //
-// It never touches a socket, a clock or a broker, and never decodes into a value without a schema. docs/PROTOCOL.md
-// is the reference for people who write a client in another language; a test holds it to the codec.
+// It uses no socket, clock or broker, and never decodes without a schema. docs/PROTOCOL.md is the
+// reference for clients in other languages; a test checks it against the codec.
 //
-// What holds:
-//   - No byte reaches msgpack before guard has walked the whole frame: depth, counts and the number of elements are bounded,
-//     nothing trails. So decoding can neither recurse nor allocate without bound.
-//   - Decoding copies strings, and nothing else: batches, and the keys and values of records, are slices of the frame.
-//     Whoever receives a frame must not use its memory again while a message decoded from it is in use.
+// Invariants:
+//   - guard validates the whole frame before the msgpack library sees any of it. Depth, counts and
+//     the number of elements are bounded, and there are no trailing bytes, so decoding can neither
+//     recurse nor allocate without bound.
+//   - Decoding copies only strings. Batches, and the keys and values of records, are slices of the
+//     frame, so the receiver must not reuse a frame's memory while a message decoded from it is in
+//     use.
 //   - Encoding does not copy batches: a Frame is a list of slices, ready for writev.
-//   - Unknown keys are ignored; a nil value is a missing key; a missing key has its default or is an error naming it; a
-//     wrong type is an error naming the key.
+//   - Unknown keys are ignored, and a nil value counts as a missing key. A missing key that has no
+//     default, or a value of the wrong type, causes an error that names the key.
 //
-// Start reading at frame.go, then ping.go and produce.go for the shape of every message; guard.go for safety.
+// Start with frame.go. layout.go and ping.go show how a message is declared, produce.go shows a
+// handwritten codec, and guard.go has the validation.
 package protocol

@@ -2,14 +2,15 @@ package protocol
 
 import "troupe/partitions/id"
 
-// DrainNodeRequest asks for a broker to take no more replicas, and for those it has to move to others; or, with On false, for
-// the opposite. It is answered when that is decided; DescribeCluster tells how many replicas are left.
+// DrainNodeRequest starts draining a broker, or cancels the drain if On is false. A draining broker
+// gets no new replicas, and its replicas are moved to other brokers. DescribeCluster reports how
+// many remain.
 type DrainNodeRequest struct {
 	Node id.Node
 	On   bool
 }
 
-// DrainNodeResponse answers once the catalog has it.
+// DrainNodeResponse is sent once the change is committed to the catalog.
 type DrainNodeResponse struct{}
 
 // API returns APIDrainNode.

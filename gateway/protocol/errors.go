@@ -118,7 +118,7 @@ const (
 // String returns "not done", "unknown" or "done".
 func (o Outcome) String() string { return [...]string{"not done", "unknown", "done"}[o] }
 
-// details says which keys the details of an error carry.
+// details selects the keys in an error's details.
 type details uint8
 
 const (
@@ -140,7 +140,7 @@ type ErrorKind struct {
 	details   details
 }
 
-// kinds is the one table of errors, in the order of their codes.
+// kinds lists the error codes in numerical order.
 var kinds = []ErrorKind{
 	{CodeMalformed, "MALFORMED", false, NotDone,
 		"The frame is malformed. The broker closes the connection.", detailsNone},
@@ -385,19 +385,20 @@ type Details struct {
 	MissingKey bool
 }
 
-// mostMessage is how long a message may be. It may quote what a client sent, which must not come back many times as long.
-const mostMessage = 1 << 10
+// maxMessageBytes bounds an error's message. A message may quote a client's input, which must not
+// come back amplified.
+const maxMessageBytes = 1 << 10
 
-// NewError makes an error of a code of the table, with a message that names the thing and the next step. A message above
-// 1 KiB is cut.
+// NewError returns an error with a formatted message, which should name the problem and the next
+// step. A message above 1 KiB is truncated. NewError panics if the code is unknown.
 func NewError(c Code, format string, args ...any) *Error {
 	kind, ok := c.Kind()
 	if !ok {
 		panic(fmt.Sprintf("protocol: code %d is not in the table of errors", c))
 	}
 	message := fmt.Sprintf(format, args...)
-	if len(message) > mostMessage {
-		message = strings.ToValidUTF8(message[:mostMessage], "") + "..."
+	if len(message) > maxMessageBytes {
+		message = strings.ToValidUTF8(message[:maxMessageBytes], "") + "..."
 	}
 	return &Error{Code: c, Name: kind.Name, Message: message, Retriable: kind.Retriable}
 }
@@ -416,7 +417,8 @@ func (e *Error) Is(target error) bool {
 	return false
 }
 
-// Outcome tells whether the request took effect. Of a code younger than this table nothing is known.
+// Outcome reports whether the request took effect. It is Unknown for a code that this version does
+// not know.
 func (e *Error) Outcome() Outcome {
 	if kind, ok := e.Code.Kind(); ok {
 		return kind.Outcome

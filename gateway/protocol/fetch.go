@@ -9,7 +9,7 @@ const (
 	DefaultFetchWaitMillis = 500
 )
 
-// Form says how a fetch returns records. On the wire it is a word.
+// Form selects how a fetch returns records. It is encoded as a string.
 type Form uint8
 
 // The forms.
@@ -20,36 +20,36 @@ const (
 
 var formNames = [...]string{"batch", "records"}
 
-// String returns the word.
+// String returns the name used on the wire.
 func (f Form) String() string { return formNames[f] }
 
-// FetchRequest asks for committed records of several partitions. The answer comes as soon as MinBytes are there, or any
-// partition has an error, or the wait is over.
+// FetchRequest reads committed records from partitions. The response is sent as soon as MinBytes
+// are available, a partition has an error, or the wait is over.
 type FetchRequest struct {
 	Partitions []FetchPartition
-	MinBytes   int32 // 0: do not wait
-	MaxBytes   int32 // of batches, over all partitions; one batch is returned however large
+	MinBytes   int32 // 0 returns at once
+	MaxBytes   int32 // limit on the batches of all partitions; one batch is returned however large
 	WaitMillis int32
 	Form       Form
 	Isolation  Isolation
 }
 
-// FetchPartition is where to read one partition.
+// FetchPartition is the part of a FetchRequest for one partition.
 type FetchPartition struct {
 	Topic     string
-	TopicID   id.TopicID // 0: whichever the name means
+	TopicID   id.TopicID // expected topic id, or 0 for any
 	Partition int32
 	Offset    id.Offset
-	MaxBytes  int32 // of this partition; 0: as much as the request allows
+	MaxBytes  int32 // limit for this partition, or 0 for that of the request
 }
 
-// FetchResponse answers in the order of the request.
+// FetchResponse has the results in the order of the request.
 type FetchResponse struct {
 	Partitions []FetchedPartition
 }
 
-// FetchedPartition is what one partition had. Beside DAMAGED there may be batches or records: a quarantined partition returns
-// what verifies, marked.
+// FetchedPartition is the result of a fetch for one partition. A DAMAGED error may come with
+// batches or records: a quarantined partition returns the data that passes verification.
 type FetchedPartition struct {
 	Topic     string
 	TopicID   id.TopicID
@@ -62,12 +62,13 @@ type FetchedPartition struct {
 	// marker. Without transactions, both equal HighWatermark.
 	StableOffset, LogEnd id.Offset
 	Term                 id.Term
-	// Batches are whole RecordBatch v2; the first may begin below the offset asked for. Only in FormBatch.
+	// Batches are whole RecordBatch v2, for FormBatch. The first may begin below the requested
+	// offset.
 	Batches [][]byte
-	// Records begin at the offset asked for. Only in FormRecords.
+	// Records begin at the requested offset, for FormRecords.
 	Records Records
-	// NextOffset is where to fetch on. Where nothing was returned and it lies above the offset asked for, no record is left in
-	// between: see Gap in PROTOCOL.md.
+	// NextOffset is the offset to fetch next. If it is above the requested offset and nothing was
+	// returned, there are no records in between: see Gap in PROTOCOL.md.
 	NextOffset id.Offset
 }
 
@@ -121,7 +122,7 @@ func (m *FetchRequest) decode(r *reader) {
 }
 
 func (p *FetchPartition) decode(r *reader) {
-	var place requiredPlace
+	var place requiredPartitionKeys
 	placed := false
 	r.fields(func(key string) bool {
 		switch key {
@@ -156,12 +157,12 @@ func (m *FetchResponse) encode(w *writer) {
 
 func (m *FetchResponse) decode(r *reader) {
 	*m = FetchResponse{}
-	r.field("partitions", func() { m.Partitions = listOf[FetchedPartition](r, maxAnswers) })
+	r.field("partitions", func() { m.Partitions = listOf[FetchedPartition](r, maxResponseItems) })
 }
 
 func (p *FetchedPartition) encode(w *writer) {
 	w.fields(12)
-	w.putPlace(p.Topic, p.TopicID, p.Partition)
+	w.putPartitionKeys(p.Topic, p.TopicID, p.Partition)
 	w.putError(p.Err)
 	w.putBounds(p.LogStart, p.HighWatermark, p.Term)
 	w.putEnds(p.StableOffset, p.LogEnd)
@@ -183,11 +184,11 @@ func (p *FetchedPartition) decode(r *reader) {
 			p.NextOffset = r.offset()
 		case "batches":
 			p.Batches = nil
-			r.list(maxAnswers, func(int) { p.Batches = append(p.Batches, r.bin()) })
+			r.list(maxResponseItems, func(int) { p.Batches = append(p.Batches, r.bin()) })
 		case "records":
 			p.Records = r.records()
 		default:
-			return r.place(key, &p.Topic, &p.TopicID, &p.Partition) ||
+			return r.partitionKey(key, &p.Topic, &p.TopicID, &p.Partition) ||
 				r.bounds(key, &p.LogStart, &p.HighWatermark, &p.Term) || r.readEnds(key, &p.StableOffset, &p.LogEnd)
 		}
 		return true

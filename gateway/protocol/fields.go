@@ -114,12 +114,12 @@ func textsField(key string, v *[]string, limit int) field {
 
 // numbersField is a list of partition numbers.
 func numbersField(key string, v *[]int32) field {
-	return sliceField(key, v, maxAnswers, func(w *writer, n int32) { w.int(int64(n)) }, (*reader).partition)
+	return sliceField(key, v, maxResponseItems, func(w *writer, n int32) { w.int(int64(n)) }, (*reader).partition)
 }
 
 // nodesField is a list of brokers' ids.
 func nodesField(key string, v *[]id.Node) field {
-	return sliceField(key, v, maxAnswers, (*writer).hexNode, (*reader).node)
+	return sliceField(key, v, maxResponseItems, (*writer).hexNode, (*reader).node)
 }
 
 // replicasField is a list of up to MaxReplicas replica ids.

@@ -16,22 +16,23 @@ import (
 //	request   [api: uint, version: uint, correlation: uint, body: map | nil]
 //	response  [correlation: uint, error: nil | [code, name, message, retriable, details], body: map | nil]
 
-// Sizes of frames, without the length in front.
+// Frame size limits, excluding the length prefix.
 const (
 	// HelloFrameBytes bounds every frame until Hello has succeeded.
 	HelloFrameBytes = 4 << 10
 	// DefaultFrameBytes bounds frames in both directions afterwards, unless Hello's limits say otherwise.
 	DefaultFrameBytes = 8 << 20
-	// MaxFrameBytes is the longest frame that a broker can be set to take.
+	// MaxFrameBytes is the highest frame limit that a broker can be configured with.
 	MaxFrameBytes = 1 << 30
 )
 
 const lengthBytes = 4
 
-// ErrFrameTooLarge is returned for a frame longer than the limit in force. Nothing of it has been read.
+// ErrFrameTooLarge is returned for a frame that exceeds the limit. Its payload has not been read.
 var ErrFrameTooLarge = errors.New("protocol: frame too large")
 
-// LengthError is the ErrFrameTooLarge of a frame whose length was read: both in bytes.
+// LengthError is an ErrFrameTooLarge with the frame's length (Announced) and the limit (Most), both
+// in bytes.
 type LengthError struct{ Announced, Most uint32 }
 
 // Error names both lengths.
@@ -42,7 +43,7 @@ func (e *LengthError) Error() string {
 // Unwrap returns ErrFrameTooLarge.
 func (e *LengthError) Unwrap() error { return ErrFrameTooLarge }
 
-// Frame is an encoded message with its length in front, as a list of slices to be written one after the other
+// Frame is an encoded message with its length prefix, as a list of slices to be written in order
 // (net.Buffers). Batches in it are the caller's memory, not copies.
 type Frame [][]byte
 
@@ -55,7 +56,8 @@ func (f Frame) Len() int {
 	return n
 }
 
-// Payload returns a copy of the frame without its length: what the receiver parses. It serves callers without a socket.
+// Payload returns a copy of the frame without its length prefix, which is what the receiver parses.
+// It is for callers without a socket.
 func (f Frame) Payload() []byte {
 	whole := make([]byte, 0, f.Len())
 	for _, part := range f {
@@ -64,23 +66,27 @@ func (f Frame) Payload() []byte {
 	return whole[lengthBytes:]
 }
 
-// firstRead is how much of a frame is allocated on the word of its length alone; eagerRead once that has come. The batches that clients make
-// fit into the second, and are copied once on their way into it.
+// initialAlloc is the most that is allocated on the strength of a frame's length prefix alone. Once
+// that much has arrived, the buffer grows to secondAlloc. Typical client batches fit into that, so
+// they are copied only once.
 const (
-	firstRead = 128 << 10
-	eagerRead = 1 << 20
+	initialAlloc = 128 << 10
+	secondAlloc  = 1 << 20
 )
 
-// ReadFrame reads one frame and returns its payload, in memory of its own. It returns ErrFrameTooLarge if the length is
-// above max, io.EOF if the stream ends before the frame begins, and io.ErrUnexpectedEOF if it ends within.
+// ReadFrame reads one frame and returns its payload in newly allocated memory. It returns
+// ErrFrameTooLarge if the length is above max, io.EOF if the stream ends before the frame begins,
+// and io.ErrUnexpectedEOF if it ends inside the frame.
 //
-// Memory follows what has arrived, by doubling after eagerRead: a peer that announces much and sends nothing costs firstRead.
+// The buffer grows as data arrives, doubling after 1 MiB, so a peer that announces a large frame
+// and sends nothing costs only 128 KiB.
 func ReadFrame(r io.Reader, max int) ([]byte, error) {
 	return ReadFrameWithin(r, max, func(int) error { return nil })
 }
 
-// ReadFrameWithin is ReadFrame that asks room for leave before the payload grows by so many bytes, and returns its error.
-func ReadFrameWithin(r io.Reader, max int, room func(more int) error) ([]byte, error) {
+// ReadFrameWithin is like ReadFrame, but calls reserve with the number of additional bytes before
+// each allocation. If reserve fails, ReadFrameWithin returns its error.
+func ReadFrameWithin(r io.Reader, max int, reserve func(more int) error) ([]byte, error) {
 	var length [lengthBytes]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
 		return nil, err
@@ -90,10 +96,10 @@ func ReadFrameWithin(r io.Reader, max int, room func(more int) error) ([]byte, e
 		return nil, &LengthError{Announced: announced, Most: uint32(max)}
 	}
 	n := int(announced)
-	if err := room(min(n, firstRead)); err != nil {
+	if err := reserve(min(n, initialAlloc)); err != nil {
 		return nil, err
 	}
-	payload := make([]byte, min(n, firstRead))
+	payload := make([]byte, min(n, initialAlloc))
 	for have := 0; ; {
 		if _, err := io.ReadFull(r, payload[have:]); err != nil {
 			if err == io.EOF {
@@ -106,11 +112,11 @@ func ReadFrameWithin(r io.Reader, max int, room func(more int) error) ([]byte, e
 			return payload, nil
 		}
 		next := 2 * have
-		if have < eagerRead {
-			next = eagerRead
+		if have < secondAlloc {
+			next = secondAlloc
 		}
 		next = min(n, next)
-		if err := room(next - have); err != nil {
+		if err := reserve(next - have); err != nil {
 			return nil, err
 		}
 		grown := make([]byte, next)
@@ -119,25 +125,25 @@ func ReadFrameWithin(r io.Reader, max int, room func(more int) error) ([]byte, e
 	}
 }
 
-// RequestHeader stands in front of every request.
+// RequestHeader precedes the body of every request.
 type RequestHeader struct {
 	API         API
 	Version     uint16
-	Correlation uint64 // chosen by the client; the response carries it back
+	Correlation uint64 // chosen by the client and echoed in the response
 }
 
-// ResponseHeader stands in front of every response.
+// ResponseHeader precedes the body of every response.
 type ResponseHeader struct {
 	Correlation uint64
-	Err         *Error // nil: the request was carried out, and the body is there
+	Err         *Error // nil if the request succeeded and the response has a body
 }
 
-// Body is the guarded, not yet decoded body of a message.
+// Body is the validated but not yet decoded body of a message.
 type Body []byte
 
 // Message is the body of a request or a response: one of this package's types ending in Request or Response.
 type Message interface {
-	// API tells which API the message belongs to.
+	// API returns the API that the message belongs to.
 	API() API
 	encode(*writer)
 	decode(*reader)
@@ -148,13 +154,13 @@ func EncodeRequest(correlation uint64, m Message) Frame {
 	return EncodeRequestIn(m.API().MaxVersion(), correlation, m)
 }
 
-// EncodeRequestIn encodes a request in a version that the broker speaks. Versions so far only added keys to responses, which
-// older clients skip: the same bytes serve all of them.
+// EncodeRequestIn encodes a request in a version that the broker supports. Only the header depends
+// on the version: newer versions add keys, which older peers ignore. See [MinVersion].
 func EncodeRequestIn(version uint16, correlation uint64, m Message) Frame {
 	return EncodeTracedRequest(version, correlation, m, "")
 }
 
-// EncodeTracedRequest is EncodeRequestIn for a request that belongs to a trace; "": it does not.
+// EncodeTracedRequest is like EncodeRequestIn, but adds traceparent unless it is empty.
 func EncodeTracedRequest(version uint16, correlation uint64, m Message, traceparent string) Frame {
 	w := newWriter()
 	w.array(4)
@@ -169,7 +175,7 @@ func EncodeTracedRequest(version uint16, correlation uint64, m Message, tracepar
 	return w.frame()
 }
 
-// EncodeResponse encodes the response to a request that was carried out.
+// EncodeResponse encodes the response to a successful request.
 func EncodeResponse(correlation uint64, m Message) Frame {
 	w := newWriter()
 	w.array(3)
@@ -179,7 +185,7 @@ func EncodeResponse(correlation uint64, m Message) Frame {
 	return w.frame()
 }
 
-// EncodeError encodes the response to a request that was refused.
+// EncodeError encodes an error response.
 func EncodeError(correlation uint64, e *Error) Frame {
 	w := newWriter()
 	w.array(3)
@@ -189,7 +195,8 @@ func EncodeError(correlation uint64, e *Error) Frame {
 	return w.frame()
 }
 
-// ParseRequest guards a frame's payload and reads its header. On ErrMalformed the header holds what could be read.
+// ParseRequest validates a frame's payload and reads its header. On ErrMalformed the header holds
+// what could be read.
 func ParseRequest(payload []byte) (RequestHeader, Body, error) {
 	var h RequestHeader
 	if err := guard(payload, MaxElements); err != nil {
@@ -209,7 +216,8 @@ func ParseRequest(payload []byte) (RequestHeader, Body, error) {
 	return h, Body(r.rest()), nil
 }
 
-// ParseResponse guards a frame's payload and reads its header. It returns ErrMalformed for what is no response.
+// ParseResponse validates a frame's payload and reads its header. It returns ErrMalformed if the
+// payload is not a response.
 func ParseResponse(payload []byte) (ResponseHeader, Body, error) {
 	var h ResponseHeader
 	if err := guard(payload, MaxElements); err != nil {
@@ -228,14 +236,15 @@ func ParseResponse(payload []byte) (ResponseHeader, Body, error) {
 	return h, Body(r.rest()), nil
 }
 
-// Decode reads the body into m, replacing all it held. It returns a *FieldError, which names the key. Slices in m share
-// memory with the body.
+// Decode reads the body into m, replacing its contents. An error is a *FieldError, which names the
+// key. Slices in m share memory with the body.
 func (b Body) Decode(m Message) error {
 	_, err := b.DecodeRequest(m)
 	return err
 }
 
-// DecodeRequest is Decode that returns the request's trace context, too; nil: it has none, or a malformed one.
+// DecodeRequest is like Decode, but also returns the request's trace context, or nil if that is
+// missing or malformed.
 func (b Body) DecodeRequest(m Message) (*TraceContext, error) {
 	r := newReader(b)
 	defer r.release()

@@ -16,7 +16,7 @@ func TestReadFrame(t *testing.T) {
 		}
 		return b
 	}
-	for _, n := range []int{0, 1, firstRead - 1, firstRead, firstRead + 1, 2*firstRead + 1, 5 * firstRead} {
+	for _, n := range []int{0, 1, initialAlloc - 1, initialAlloc, initialAlloc + 1, 2*initialAlloc + 1, 5 * initialAlloc} {
 		stream := framed(n)
 		got, err := ReadFrame(bytes.NewReader(append(stream, 9)), n)
 		if err != nil || !bytes.Equal(got, stream[lengthBytes:]) {
@@ -49,7 +49,7 @@ func TestAnAnnouncementAllocatesLittle(t *testing.T) {
 			}
 		}
 	}).AllocedBytesPerOp()
-	if allocated > 2*firstRead {
+	if allocated > 2*initialAlloc {
 		t.Errorf("%d bytes allocated for an announcement", allocated)
 	}
 }
@@ -62,7 +62,7 @@ func TestResponsesThatAreNone(t *testing.T) {
 	}
 }
 
-// A client understands an error whose code is younger than itself, and elements that are added later.
+// A client understands error codes and array elements that later versions add.
 func TestErrorsOfTheFuture(t *testing.T) {
 	w := newWriter()
 	w.array(3)
@@ -105,8 +105,8 @@ func TestErrorsAreComparedByCode(t *testing.T) {
 	}
 }
 
-// FuzzReadFrame reads any stream frame by frame: each is what its length says, asks for no more room than that, and never
-// for room that the bytes before it have not earned.
+// FuzzReadFrame reads any stream frame by frame. Each frame has the length in its prefix, and never
+// reserves more memory than that or than the bytes received so far justify.
 func FuzzReadFrame(f *testing.F) {
 	for _, s := range samples() {
 		f.Add(bytes.Join(s.frame(), nil), uint32(1<<20))
@@ -114,22 +114,22 @@ func FuzzReadFrame(f *testing.F) {
 	f.Add([]byte("\xff\xff\xff\xff"), uint32(8<<20))
 	f.Add(append([]byte{0, 4, 0, 0}, make([]byte, 1<<18)...), uint32(1<<20))
 	f.Fuzz(func(t *testing.T, stream []byte, limit uint32) {
-		most := int(limit)
+		maxBytes := int(limit)
 		rest := bytes.NewReader(stream)
 		for {
-			at, room := len(stream)-rest.Len(), 0
-			payload, err := ReadFrameWithin(rest, most, func(more int) error {
-				if have := len(stream) - rest.Len() - at - lengthBytes; more < 0 || room+more > max(firstRead, 2*have) {
+			at, reserve := len(stream)-rest.Len(), 0
+			payload, err := ReadFrameWithin(rest, maxBytes, func(more int) error {
+				if have := len(stream) - rest.Len() - at - lengthBytes; more < 0 || reserve+more > max(initialAlloc, 2*have) {
 					t.Fatalf("room for %d more after %d bytes", more, have)
 				}
-				room += more
+				reserve += more
 				return nil
 			})
 			if err != nil {
 				return
 			}
-			if n := int(binary.BigEndian.Uint32(stream[at:])); len(payload) != n || room != n || n > most || !bytes.Equal(payload, stream[at+lengthBytes:at+lengthBytes+n]) {
-				t.Fatalf("a frame of %d bytes, announced %d, room for %d", len(payload), n, room)
+			if n := int(binary.BigEndian.Uint32(stream[at:])); len(payload) != n || reserve != n || n > maxBytes || !bytes.Equal(payload, stream[at+lengthBytes:at+lengthBytes+n]) {
+				t.Fatalf("a frame of %d bytes, announced %d, room for %d", len(payload), n, reserve)
 			}
 		}
 	})

@@ -105,7 +105,7 @@ func (m *GroupLagRequest) decode(r *reader) { readStruct(r, m) }
 func (*GroupLagResponse) API() API { return APIGroupLag }
 
 func (m *GroupLagResponse) layout() []field {
-	return []field{listField("groups", &m.Groups, maxAnswers), errorField(&m.Err)}
+	return []field{listField("groups", &m.Groups, maxResponseItems), errorField(&m.Err)}
 }
 
 func (m *GroupLagResponse) encode(w *writer) { w.put(m.layout()) }
@@ -120,7 +120,7 @@ func (g *GroupLag) layout() []field {
 		intField("uncommitted", &g.Uncommitted, 0),
 		intField("unknown", &g.Unknown, 0),
 		intField("hidden_topics", &g.HiddenTopics, 0),
-		listField("topics", &g.Topics, maxAnswers),
+		listField("topics", &g.Topics, maxResponseItems),
 	}
 }
 
@@ -130,7 +130,7 @@ func (t *TopicLag) layout() []field {
 		intField("lag", &t.Lag, 0),
 		intField("uncommitted", &t.Uncommitted, 0),
 		intField("unknown", &t.Unknown, 0),
-		listField("partitions", &t.Partitions, maxAnswers),
+		listField("partitions", &t.Partitions, maxResponseItems),
 	}
 }
 

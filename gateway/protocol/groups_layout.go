@@ -1,6 +1,6 @@
 package protocol
 
-// How the messages of consumer groups are laid out.
+// This file has the layouts of the consumer group messages.
 
 func (m *LeavingMember) layout() []field {
 	return []field{textField("member", &m.Member), textField("instance", &m.Instance)}
@@ -27,8 +27,8 @@ func (o *GroupOffset) layout() []field {
 func (m *GroupMember) layout() []field {
 	return []field{
 		textField("member", &m.Member), textField("instance", &m.Instance), textField("client", &m.Client), textField("host", &m.Host),
-		intField("epoch", &m.Epoch, 0), textsField("topics", &m.Topics, maxAnswers), textField("pattern", &m.Pattern),
-		listField("partitions", &m.Partitions, maxAnswers),
+		intField("epoch", &m.Epoch, 0), textsField("topics", &m.Topics, maxResponseItems), textField("pattern", &m.Pattern),
+		listField("partitions", &m.Partitions, maxResponseItems),
 	}
 }
 
@@ -50,7 +50,7 @@ func (m *GroupHeartbeatRequest) layout() []field {
 		textsField("topics", &m.Topics, MaxTopics),
 		textField("pattern", &m.Pattern),
 		textField("assignor", &m.Assignor),
-		listField("reads", &m.Reads, maxAnswers),
+		listField("reads", &m.Reads, maxResponseItems),
 		intField("wait_ms", &m.WaitMillis, 0),
 	}
 }
@@ -66,7 +66,7 @@ func (m *GroupHeartbeatResponse) layout() []field {
 		textField("member", &m.Member),
 		intField("epoch", &m.Epoch, 0),
 		intField("heartbeat_ms", &m.HeartbeatMillis, 0),
-		listField("partitions", &m.Partitions, maxAnswers),
+		listField("partitions", &m.Partitions, maxResponseItems),
 	}
 }
 
@@ -91,7 +91,7 @@ func (*LeaveGroupResponse) API() API { return APILeaveGroup }
 
 func (m *LeaveGroupResponse) layout() []field {
 	return []field{
-		listField("members", &m.Members, maxAnswers),
+		listField("members", &m.Members, maxResponseItems),
 	}
 }
 
@@ -124,7 +124,7 @@ func (*CommitOffsetsResponse) API() API { return APICommitOffsets }
 
 func (m *CommitOffsetsResponse) layout() []field {
 	return []field{
-		listField("offsets", &m.Offsets, maxAnswers),
+		listField("offsets", &m.Offsets, maxResponseItems),
 	}
 }
 
@@ -150,7 +150,7 @@ func (*GroupOffsetsResponse) API() API { return APIGroupOffsets }
 
 func (m *GroupOffsetsResponse) layout() []field {
 	return []field{
-		listField("offsets", &m.Offsets, maxAnswers),
+		listField("offsets", &m.Offsets, maxResponseItems),
 	}
 }
 
@@ -178,7 +178,7 @@ func (m *DescribeGroupResponse) layout() []field {
 		textField("state", &m.State),
 		intField("epoch", &m.Epoch, 0),
 		textField("protocol", &m.Protocol),
-		listField("members", &m.Members, maxAnswers),
+		listField("members", &m.Members, maxResponseItems),
 	}
 }
 
@@ -200,7 +200,7 @@ func (*ListGroupsResponse) API() API { return APIListGroups }
 
 func (m *ListGroupsResponse) layout() []field {
 	return []field{
-		listField("groups", &m.Groups, maxAnswers),
+		listField("groups", &m.Groups, maxResponseItems),
 	}
 }
 
@@ -247,7 +247,7 @@ func (*DeleteGroupOffsetsResponse) API() API { return APIDeleteGroupOffsets }
 
 func (m *DeleteGroupOffsetsResponse) layout() []field {
 	return []field{
-		listField("offsets", &m.Offsets, maxAnswers),
+		listField("offsets", &m.Offsets, maxResponseItems),
 	}
 }
 

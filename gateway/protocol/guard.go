@@ -8,23 +8,26 @@ import (
 
 // Bounds of every frame's structure.
 const (
-	// MaxDepth is how deep arrays and maps may nest: a header of a record in a produce uses all of it.
+	// MaxDepth is how deeply arrays and maps may nest. A record header in a produce request reaches
+	// it.
 	MaxDepth = 8
 	// MaxElements is how many msgpack values one frame may hold, containers and keys included.
 	MaxElements = 1 << 20
 )
 
-// ErrMalformed is returned for a frame that is not what frame.go draws. Its sender gets an error and loses the connection.
+// ErrMalformed is returned for a frame that does not have the format shown in frame.go. A broker
+// responds with an error and closes the connection.
 var ErrMalformed = errors.New("protocol: malformed frame")
 
-// guard walks a frame's payload once, before msgpack sees it, and returns ErrMalformed unless it is exactly one msgpack
-// value, nested at most MaxDepth deep, with at most maxElements values, no extension types, and no count or length that
-// goes beyond the end.
+// guard validates a frame's payload in one pass, before msgpack sees it. It returns ErrMalformed
+// unless the payload is exactly one msgpack value, nested at most MaxDepth deep, with at most
+// maxElements values, no extension types, and no count or length that goes beyond the end.
 //
-// The codec library trusts lengths (five bytes can ask it for gigabytes) and recurses as deep as it is told. Format:
-// https://github.com/msgpack/msgpack/blob/master/spec.md
+// The msgpack library trusts lengths (five bytes can make it allocate gigabytes) and has no
+// recursion limit. Format: https://github.com/msgpack/msgpack/blob/master/spec.md
 func guard(b []byte, maxElements int) error {
-	// pending[d] counts the values still to come of the container at depth d; pending[0] is the frame's single value.
+	// pending[d] counts the values left in the container at depth d. pending[0] is the frame's
+	// single value.
 	var pending [MaxDepth + 1]int
 	pending[0] = 1
 	depth, at := 0, 0
@@ -63,15 +66,15 @@ func guard(b []byte, maxElements int) error {
 }
 
 var (
-	errCut  = fmt.Errorf("%w: truncated", ErrMalformed)
-	errCode = fmt.Errorf("%w: invalid msgpack type or extension type", ErrMalformed)
+	errTruncated = fmt.Errorf("%w: truncated", ErrMalformed)
+	errCode      = fmt.Errorf("%w: invalid msgpack type or extension type", ErrMalformed)
 )
 
-// measure returns how many bytes the first value of b takes, for a container only its head, and how many values the
-// container holds. It allocates nothing.
+// measure returns the size in bytes of the first value in b. For a container, it returns the size
+// of the header and the number of values inside. It does not allocate.
 func measure(b []byte) (size, values int, err error) {
 	if len(b) == 0 {
-		return 0, 0, errCut
+		return 0, 0, errTruncated
 	}
 	switch c := b[0]; {
 	case c <= 0x7f || c >= 0xe0: // fixint
@@ -90,7 +93,7 @@ func measure(b []byte) (size, values int, err error) {
 		}
 	}
 	if size > len(b) {
-		return 0, 0, errCut
+		return 0, 0, errTruncated
 	}
 	return size, values, nil
 }
@@ -131,11 +134,11 @@ func measureLong(b []byte) (size, values int, err error) {
 	return 0, 0, errCode
 }
 
-// count reads the big-endian count of the given width that follows the first byte. Ints have 64 bits on every platform
-// that brokers run on; on a 32-bit client a count above 2^31 turns negative and is refused here.
+// count reads the big-endian count of the given width that follows the first byte. Brokers run only
+// on 64-bit platforms. On a 32-bit client, a count above 2^31 turns negative and is rejected here.
 func count(b []byte, width int) (int, error) {
 	if len(b) < 1+width {
-		return 0, errCut
+		return 0, errTruncated
 	}
 	n := 0
 	switch width {
@@ -147,7 +150,7 @@ func count(b []byte, width int) (int, error) {
 		n = int(binary.BigEndian.Uint32(b[1:]))
 	}
 	if n < 0 || n > len(b) {
-		return 0, errCut
+		return 0, errTruncated
 	}
 	return n, nil
 }

@@ -43,7 +43,8 @@ func TestGuard(t *testing.T) {
 	}
 }
 
-// FuzzGuard holds the guard against the codec library: what the guard lets pass, the library reads to the last byte.
+// FuzzGuard checks guard against the msgpack library, which must read to the last byte whatever
+// guard accepts.
 func FuzzGuard(f *testing.F) {
 	for _, s := range samples() {
 		f.Add(s.frame().Payload())
@@ -60,8 +61,8 @@ func FuzzGuard(f *testing.F) {
 	})
 }
 
-// FuzzRequests decodes any body as each kind of message: no panic, no read beyond the end, and what was understood is
-// understood again after encoding it.
+// FuzzRequests decodes any body as each kind of request. It must not panic or read beyond the end,
+// and a decoded message must survive a round trip.
 func FuzzRequests(f *testing.F) { fuzzMessages(f, true) }
 
 // FuzzResponses is FuzzRequests for responses.

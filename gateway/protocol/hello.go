@@ -2,12 +2,13 @@ package protocol
 
 import "troupe/partitions/id"
 
-// HelloRequest opens a connection. It must be the first request; nothing else is answered before it has succeeded.
+// HelloRequest must be the first request on a connection. No other request is served until it has
+// succeeded.
 type HelloRequest struct {
 	Client string // name and version of the client, for logs
 }
 
-// HelloResponse tells where the client arrived and what is allowed there.
+// HelloResponse identifies the broker, and lists its APIs and limits.
 type HelloResponse struct {
 	Cluster id.Cluster
 	Node    id.Node
@@ -16,52 +17,52 @@ type HelloResponse struct {
 	Limits  Limits
 }
 
-// APIVersions says which versions of an API a broker speaks.
+// APIVersions is the range of versions of an API that a broker supports.
 type APIVersions struct {
 	API      API
 	Name     string
 	Min, Max uint16
 }
 
-// Limits are the bounds that a client can run into. A zero means that the broker did not tell.
+// Limits are the limits that a broker enforces. Zero means that the broker did not report one.
 type Limits struct {
-	HelloFrameBytes       int64 // of a frame until Hello has succeeded, without its length
-	FrameBytes            int64 // of one frame afterwards, either way, without its length
-	BatchBytes            int64 // of one record batch, whatever the topic allows
-	BatchRecords          int64 // in one batch
-	BatchHeaders          int64 // in one batch, over all its records
-	RecordHeaders         int64 // of one record
-	DecompressedBytes     int64 // what one batch may decompress to
-	Decompressions        int64 // at the same time, over all connections; above it they wait
-	InflightRequests      int64 // unanswered requests per connection; above it the broker stops reading
-	InflightBytes         int64 // unanswered requests' bytes, and those reserved for their responses; likewise
+	HelloFrameBytes       int64 // per frame until Hello has succeeded, excluding the length prefix
+	FrameBytes            int64 // per frame afterwards, in both directions, excluding the length prefix
+	BatchBytes            int64 // per record batch, regardless of the topic's limit
+	BatchRecords          int64 // per batch
+	BatchHeaders          int64 // per batch, over all its records
+	RecordHeaders         int64 // per record
+	DecompressedBytes     int64 // per batch
+	Decompressions        int64 // concurrent, over all connections; further ones wait
+	InflightRequests      int64 // pending requests per connection; above it the broker stops reading
+	InflightBytes         int64 // bytes of those requests and bytes reserved for their responses; likewise
 	InflightBytesInAll    int64 // over all connections; above it the broker stops reading, and fetches are throttled
-	FetchBytes            int64 // of batches in one fetch response
-	Partitions            int64 // in one Produce, Fetch or ListOffsets
-	WaitMillis            int64 // longest wait of a fetch
+	FetchBytes            int64 // batch bytes per fetch response
+	Partitions            int64 // per Produce, Fetch or ListOffsets
+	WaitMillis            int64 // maximum wait of a fetch
 	ParkedFetches         int64 // fetches per connection that wait for records; above it they are throttled
 	ParkedFetchesInAll    int64 // over all connections; likewise
-	ThrottleMillis        int64 // how long a throttled client is asked to wait
+	ThrottleMillis        int64 // how long a throttled client should wait
 	TopicNameBytes        int64
-	Topics                int64 // in the cluster, internal ones not counted
-	TopicPartitions       int64 // of one topic
-	ClusterPartitions     int64 // of all topics
+	Topics                int64 // in the cluster, excluding internal topics
+	TopicPartitions       int64 // per topic
+	ClusterPartitions     int64 // over all topics
 	Connections           int64 // open at the same time; further ones are throttled and closed
 	ConnectionsPerAddress int64 // from one IP address; likewise
-	HandshakeMillis       int64 // from the connection's beginning to Hello
-	IdleMillis            int64 // a connection without a request for so long, and none unanswered, is closed
+	HandshakeMillis       int64 // from the start of a connection to Hello
+	IdleMillis            int64 // before a connection without new or pending requests is closed
 	FrameMillis           int64 // from the first byte of a frame to its last
-	WriteMillis           int64 // for the client to take what was written
-	LingerMillis          int64 // for the client to read the last replies before the connection is closed
+	WriteMillis           int64 // for the client to accept a write
+	LingerMillis          int64 // for the client to read the last responses before the connection is closed
 }
 
-// LimitField is one of the Limits under its name on the wire.
+// LimitField is one of the Limits with its key on the wire.
 type LimitField struct {
 	Name  string
 	Value *int64
 }
 
-// Fields returns every limit with its name, in the order in which Hello tells them.
+// Fields returns every limit with its key, in the order in which Hello reports them.
 func (l *Limits) Fields() []LimitField {
 	return []LimitField{
 		{"hello_frame_bytes", &l.HelloFrameBytes},
@@ -113,7 +114,7 @@ func (m *HelloResponse) layout() []field {
 		hexField("cluster", &m.Cluster),
 		nodeField("node", &m.Node),
 		textField("version", &m.Version),
-		listField("apis", &m.APIs, maxAnswers),
+		listField("apis", &m.APIs, maxResponseItems),
 		structField("limits", &m.Limits),
 	}
 }

@@ -2,10 +2,10 @@ package protocol
 
 import "troupe/partitions/id"
 
-// InitProducerRequest asks for an id under which a producer's repeated sends are recognised.
+// InitProducerRequest requests a producer id, with which brokers detect duplicate batches.
 type InitProducerRequest struct{}
 
-// InitProducerResponse gives a producer id that nobody has had before.
+// InitProducerResponse contains a producer id that has never been issued before.
 type InitProducerResponse struct {
 	Producer id.Producer
 	Epoch    int16

@@ -2,10 +2,10 @@ package protocol
 
 import "troupe/partitions/id"
 
-// OffsetAt says which offset of a partition is asked for. On the wire it is a word.
+// OffsetAt selects which offset of a partition to look up. It is encoded as a string.
 type OffsetAt uint8
 
-// The offsets that can be asked for.
+// The offsets that can be looked up.
 const (
 	OffsetEarliest OffsetAt = iota // "earliest": the log start
 	OffsetLatest                   // "latest": the high watermark, confirmed with a quorum
@@ -14,25 +14,25 @@ const (
 
 var offsetAtNames = [...]string{"earliest", "latest", "time"}
 
-// String returns the word.
+// String returns the name used on the wire.
 func (a OffsetAt) String() string { return offsetAtNames[a] }
 
-// ListOffsetsRequest asks for one offset of each of several partitions.
+// ListOffsetsRequest looks up one offset in each of several partitions.
 type ListOffsetsRequest struct {
 	Partitions []OffsetPartition
 	Isolation  Isolation
 }
 
-// OffsetPartition asks one partition.
+// OffsetPartition is the part of a ListOffsetsRequest for one partition.
 type OffsetPartition struct {
 	Topic     string
-	TopicID   id.TopicID // 0: whichever the name means
+	TopicID   id.TopicID // expected topic id, or 0 for any
 	Partition int32
 	At        OffsetAt
 	Time      id.Timestamp // for OffsetAtTime
 }
 
-// ListOffsetsResponse answers in the order of the request.
+// ListOffsetsResponse has the results in the order of the request.
 type ListOffsetsResponse struct {
 	Partitions []ListedOffset
 }
@@ -102,7 +102,7 @@ func (r *reader) offsetAt() OffsetAt {
 }
 
 func (m *ListOffsetsResponse) layout() []field {
-	return []field{listField("partitions", &m.Partitions, maxAnswers)}
+	return []field{listField("partitions", &m.Partitions, maxResponseItems)}
 }
 
 func (m *ListOffsetsResponse) encode(w *writer) { w.put(m.layout()) }

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var update = flag.Bool("update", false, "write testdata anew; read the difference before it is committed")
+var update = flag.Bool("update", false, "rewrite testdata; review the diff before committing it")
 
 var compare = cmp.AllowUnexported(Records{})
 

@@ -2,18 +2,18 @@ package protocol
 
 import "troupe/partitions/id"
 
-// MetadataRequest asks which topics there are, and where to send requests for their partitions.
+// MetadataRequest requests the brokers, and the partitions and leaders of topics.
 type MetadataRequest struct {
-	// Topics are the names asked for; none: every topic that is not internal.
+	// Topics names the topics to describe. If it is empty, all except internal ones are described.
 	Topics []string
 }
 
-// MetadataResponse lists brokers and topics, as far as the broker asked knows.
+// MetadataResponse lists brokers and topics as the responding broker sees them.
 type MetadataResponse struct {
 	Cluster id.Cluster
-	Catalog id.Offset       // how far the broker that answers knows the catalog
-	Nodes   []MetadataNode  // ordered by node
-	Topics  []MetadataTopic // ordered by name, or as they were asked for
+	Catalog id.Offset       // the broker's catalog offset
+	Nodes   []MetadataNode  // sorted by id
+	Topics  []MetadataTopic // in the order of the request, or else sorted by name
 }
 
 // MetadataNode is one broker.
@@ -57,8 +57,8 @@ func (m *MetadataResponse) layout() []field {
 	return []field{
 		hexField("cluster", &m.Cluster),
 		offsetField("catalog", &m.Catalog),
-		listField("nodes", &m.Nodes, maxAnswers),
-		listField("topics", &m.Topics, maxAnswers),
+		listField("nodes", &m.Nodes, maxResponseItems),
+		listField("topics", &m.Topics, maxResponseItems),
 	}
 }
 
@@ -78,7 +78,7 @@ func (m *MetadataTopic) layout() []field {
 		textField("topic", &m.Topic),
 		topicIDField(&m.TopicID),
 		errorField(&m.Err),
-		listField("partitions", &m.Partitions, maxAnswers),
+		listField("partitions", &m.Partitions, maxResponseItems),
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// PROTOCOL.md is for people; these tests hold it to the codec.
+// These tests check PROTOCOL.md against the codec.
 
 const pageFile = "../../docs/PROTOCOL.md"
 
@@ -120,7 +120,7 @@ func shape(into map[string]string, at string, v any) {
 		}
 	}
 	if at == "" || strings.HasSuffix(at, "[]") || (kind == "array" && into[at] != "") {
-		return // no key of its own, or an empty array beside one whose elements told more
+		return // no key of its own, or an empty array whose type is known from another
 	}
 	into[at] = kind
 }
@@ -177,8 +177,8 @@ func lookup(v map[string]any, path string) any {
 	return lookup(v[strings.TrimSuffix(head, "[]")].([]any)[0].(map[string]any), rest)
 }
 
-// Each key of each request: of a wrong type it is refused by name; left out it is refused by name, or has the default that
-// the page says; nil is left out.
+// For each key of each request: a wrong type is rejected by name, a missing key is rejected by name
+// or has the documented default, and nil counts as missing.
 func TestPageTellsDefaults(t *testing.T) {
 	p := readPage(t)
 	for _, s := range samples() {
@@ -273,7 +273,8 @@ func TestPageTellsErrors(t *testing.T) {
 	}
 }
 
-// The page's table of keys is for those who write a client: it must be what ours does.
+// The page's table of record keys and partitions is for client authors, so it must match our
+// partitioner.
 func TestPagePartitionsOfKeys(t *testing.T) {
 	_, section, _ := strings.Cut(readPage(t).text, "\n## Partitioning\n")
 	section, _, _ = strings.Cut(section, "\n## ")

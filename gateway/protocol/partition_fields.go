@@ -2,8 +2,9 @@ package protocol
 
 import "troupe/partitions/id"
 
-// place reads a field that tells which partition a part of a frame is about. False: the field is another one.
-func (r *reader) place(key string, topic *string, topicID *id.TopicID, partition *int32) bool {
+// partitionKey reads the value of a key that identifies a partition. It returns false for other
+// keys.
+func (r *reader) partitionKey(key string, topic *string, topicID *id.TopicID, partition *int32) bool {
 	switch key {
 	case "topic":
 		*topic = r.str()
@@ -17,22 +18,22 @@ func (r *reader) place(key string, topic *string, topicID *id.TopicID, partition
 	return true
 }
 
-// requiredPlace is place for a request, where topic and partition must be there.
-type requiredPlace struct{ named, numbered bool }
+// requiredPartitionKeys is partitionKey for a request, where topic and partition are required.
+type requiredPartitionKeys struct{ named, numbered bool }
 
-func (p *requiredPlace) read(r *reader, key string, topic *string, topicID *id.TopicID, partition *int32) bool {
+func (p *requiredPartitionKeys) read(r *reader, key string, topic *string, topicID *id.TopicID, partition *int32) bool {
 	p.named = p.named || key == "topic"
 	p.numbered = p.numbered || key == "partition"
-	return r.place(key, topic, topicID, partition)
+	return r.partitionKey(key, topic, topicID, partition)
 }
 
-// need refuses the request where one of them is missing.
-func (p *requiredPlace) need(r *reader) {
+// need fails the reader if topic or partition was missing.
+func (p *requiredPartitionKeys) need(r *reader) {
 	r.need(p.named, "topic")
 	r.need(p.numbered, "partition")
 }
 
-// bounds reads a field that tells where a partition's log begins and ends for clients, and in which term. False: the field is another one.
+// bounds reads the value of log_start, high_watermark or term. It returns false for other keys.
 func (r *reader) bounds(key string, logStart, highWatermark *id.Offset, term *id.Term) bool {
 	switch key {
 	case "log_start":
@@ -47,8 +48,8 @@ func (r *reader) bounds(key string, logStart, highWatermark *id.Offset, term *id
 	return true
 }
 
-// putPlace writes the fields that place reads.
-func (w *writer) putPlace(topic string, topicID id.TopicID, partition int32) {
+// putPartitionKeys writes the keys that partitionKey reads.
+func (w *writer) putPartitionKeys(topic string, topicID id.TopicID, partition int32) {
 	w.putStr("topic", topic)
 	w.putUint("topic_id", uint64(topicID))
 	w.putInt("partition", int64(partition))

@@ -2,10 +2,10 @@ package protocol
 
 import "troupe/partitions/id"
 
-// PingRequest asks for nothing but an answer; it keeps a connection from being idle.
+// PingRequest checks that the broker responds, and keeps a connection from being idle.
 type PingRequest struct{}
 
-// PingResponse answers a PingRequest.
+// PingResponse is the response to a PingRequest.
 type PingResponse struct {
 	Now id.Timestamp // the broker's clock
 }

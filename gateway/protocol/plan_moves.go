@@ -2,7 +2,7 @@ package protocol
 
 import "troupe/partitions/id"
 
-// PlanMovesRequest asks what moves in the cluster, what will, and what is held back. Nothing is done for it.
+// PlanMovesRequest requests the running, planned and deferred reassignments. It changes nothing.
 type PlanMovesRequest struct{}
 
 // PlanMovesResponse lists partition reassignments as the responding broker sees them.
@@ -35,10 +35,10 @@ func (*PlanMovesRequest) decode(r *reader) { r.get(nil) }
 
 func (m *PlanMovesResponse) layout() []field {
 	return []field{
-		listField("moving", &m.Moving, maxAnswers),
-		listField("next", &m.Next, maxAnswers),
-		listField("held", &m.Held, maxAnswers),
-		appendField("away", &m.Away, maxAnswers, (*writer).hexNode, (*reader).node),
+		listField("moving", &m.Moving, maxResponseItems),
+		listField("next", &m.Next, maxResponseItems),
+		listField("held", &m.Held, maxResponseItems),
+		appendField("away", &m.Away, maxResponseItems, (*writer).hexNode, (*reader).node),
 	}
 }
 

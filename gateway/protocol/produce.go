@@ -12,11 +12,11 @@ const (
 	AcksLeader Acks = 1  // durable on the leader
 )
 
-// ProduceRequest appends record batches to partitions of one topic. Requests of one connection are appended in the order
-// in which they were sent, per partition.
+// ProduceRequest appends record batches to partitions of one topic. The requests of one connection
+// are appended to each partition in the order in which they were sent.
 type ProduceRequest struct {
 	Topic      string
-	TopicID    id.TopicID // 0: whichever the name means
+	TopicID    id.TopicID // expected topic id, or 0 for any
 	Acks       Acks
 	Partitions []ProducePartition
 	// TransactionalID adds the batches to that id's transaction, and opens one if necessary. It must
@@ -24,24 +24,25 @@ type ProduceRequest struct {
 	TransactionalID string
 }
 
-// ProducePartition is what one partition is to get: Batch, or Records if Batch is nil.
+// ProducePartition is the data for one partition: Batch, or Records if Batch is nil.
 type ProducePartition struct {
 	Partition int32
 	// Batch is a whole RecordBatch v2.
 	Batch []byte
 	// Records become one batch, uncompressed and without a producer id.
 	Records Records
-	// ExpectEnd appends only if the partition ends at this offset; NoOffset: wherever it ends.
+	// ExpectEnd makes the append conditional on the partition's end offset. NoOffset sets no
+	// condition.
 	ExpectEnd id.Offset
 }
 
-// ProduceResponse answers in the order of the request.
+// ProduceResponse has the results in the order of the request.
 type ProduceResponse struct {
 	TopicID    id.TopicID
 	Partitions []ProducedPartition
 }
 
-// ProducedPartition tells what became of one batch.
+// ProducedPartition is the result for one batch.
 type ProducedPartition struct {
 	Partition     int32
 	Err           *Error
@@ -144,7 +145,7 @@ func (m *ProduceResponse) decode(r *reader) {
 		case "topic_id":
 			m.TopicID = r.topicID()
 		case "partitions":
-			m.Partitions = listOf[ProducedPartition](r, maxAnswers)
+			m.Partitions = listOf[ProducedPartition](r, maxResponseItems)
 		default:
 			return false
 		}

@@ -18,14 +18,14 @@ func (m *AlterQueueRequest) layout() []field {
 
 func (q *QueueInfo) layout() []field {
 	return []field{
-		textField("queue", &q.Queue), textsField("topics", &q.Topics, maxAnswers), settingsField("settings", &q.Settings),
+		textField("queue", &q.Queue), textsField("topics", &q.Topics, maxResponseItems), settingsField("settings", &q.Settings),
 	}
 }
 
 func (*ListQueuesRequest) layout() []field { return nil }
 
 func (m *ListQueuesResponse) layout() []field {
-	return []field{listField("queues", &m.Queues, maxAnswers)}
+	return []field{listField("queues", &m.Queues, maxResponseItems)}
 }
 
 func (m *DescribeQueueRequest) layout() []field {
@@ -34,7 +34,7 @@ func (m *DescribeQueueRequest) layout() []field {
 
 func (m *DescribeQueueResponse) layout() []field {
 	return append(m.QueueInfo.layout(), settingsField("default_settings", &m.Defaults),
-		intField("members", &m.Members, -1), listField("partitions", &m.Partitions, maxAnswers))
+		intField("members", &m.Members, -1), listField("partitions", &m.Partitions, maxResponseItems))
 }
 
 func (p *QueuePartition) layout() []field {
@@ -48,7 +48,7 @@ func (p *QueuePartition) layout() []field {
 		intField("expired", &p.Expired, 0), intField("rejected", &p.Rejected, 0), intField("exhausted", &p.Exhausted, 0),
 		intField("dead_lettered", &p.DeadLettered, 0), intField("trimmed", &p.Trimmed, 0),
 		intField("redriven", &p.Redriven, 0), textField("limit", &p.Limit), textField("problem", &p.Problem),
-		listField("unfinished", &p.Unfinished, maxAnswers),
+		listField("unfinished", &p.Unfinished, maxResponseItems),
 	}
 }
 
@@ -60,12 +60,12 @@ func (m *ResetQueueRequest) layout() []field {
 	return []field{
 		queueField(&m.Queue), textField("topic", &m.Topic), numbersField("partitions", &m.Partitions),
 		wordField("to", &m.To, resetToNames).required(), intField("offset", &m.Offset, 0), intField("time", &m.Time, 0),
-		listField("unfinished", &m.Unfinished, maxAnswers), boolField("dry_run", &m.DryRun),
+		listField("unfinished", &m.Unfinished, maxResponseItems), boolField("dry_run", &m.DryRun),
 	}
 }
 
 func (m *ResetQueueResponse) layout() []field {
-	return []field{listField("partitions", &m.Partitions, maxAnswers)}
+	return []field{listField("partitions", &m.Partitions, maxResponseItems)}
 }
 
 func (p *ResetPartition) layout() []field {

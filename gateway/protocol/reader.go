@@ -12,13 +12,13 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// FieldError says what is wrong with which key of a body.
+// FieldError describes an invalid or missing key in a body.
 type FieldError struct {
 	Path   string // "partitions[2].batch"; empty for the body itself
 	Reason string
 }
 
-// Error names the key first.
+// Error returns the key's path and the reason.
 func (e *FieldError) Error() string {
 	if e.Path == "" {
 		return e.Reason
@@ -26,15 +26,15 @@ func (e *FieldError) Error() string {
 	return "key " + e.Path + ": " + e.Reason
 }
 
-// reader decodes guarded msgpack. The first error sticks: later calls return zero values and do nothing, so that decoders
-// need not look after every step. The guard has walked the bytes, so the decoder's own errors cannot happen; should one,
-// it is reported like a wrong type.
+// reader decodes msgpack that guard has validated. The first error is sticky: later calls do
+// nothing and return zero values, so decoders need not check each step. After validation the
+// msgpack decoder itself cannot fail. If it does, that is reported like a wrong type.
 type reader struct {
 	data []byte
 	src  bytes.Reader // over data; the decoder does not read ahead of what it decodes
 	dec  *msgpack.Decoder
 	err  error // nil or a *FieldError
-	// trace is what the body says besides the message; nil: nothing.
+	// trace is the body's trace context, or nil.
 	trace *TraceContext
 }
 
@@ -51,7 +51,7 @@ func newReader(guarded []byte) *reader {
 	return r
 }
 
-// release ends the use of the reader. Slices it handed out remain the frame's.
+// release returns the reader to the pool. Slices that it returned stay valid, as part of the frame.
 func (r *reader) release() {
 	r.data = nil
 	r.src.Reset(nil)
@@ -69,8 +69,8 @@ func (r *reader) fail(format string, args ...any) {
 	}
 }
 
-// within puts the name of the enclosing key or element in front of an error's path.
-func (r *reader) within(outer string) {
+// prefixPath prepends the enclosing key or index to the error's path.
+func (r *reader) prefixPath(outer string) {
 	e, ok := r.err.(*FieldError)
 	if !ok {
 		return
@@ -130,7 +130,8 @@ func (r *reader) peek() kind {
 	return kindOf(r.data[r.at()])
 }
 
-// expect checks the kind of the next value. The decoder itself would take nil for 0 and a negative number for a large one.
+// expect checks the kind of the next value. The decoder itself would accept nil as 0, and a
+// negative number as a large unsigned one.
 func (r *reader) expect(want kind) bool {
 	if r.err != nil {
 		return false
@@ -142,19 +143,19 @@ func (r *reader) expect(want kind) bool {
 	return true
 }
 
-// decoded reports an error of the decoder.
+// decoded records an error of the msgpack decoder.
 func (r *reader) decoded(err error) {
 	if err != nil {
 		r.fail("%v", err)
 	}
 }
 
-// uint reads a whole number from 0 to max.
+// uint reads an integer from 0 to max.
 func (r *reader) uint(max uint64) uint64 {
 	if !r.expect(kindInt) {
 		return 0
 	}
-	// 0xd0 to 0xd3 are the signed types, from 0xe0 on the small negative numbers.
+	// 0xd0 to 0xd3 are the signed types, and 0xe0 and above the negative fixints.
 	if c := r.data[r.at()]; (c >= 0xd0 && c <= 0xd3) || c >= 0xe0 {
 		return uint64(r.int(0, int64(min(max, math.MaxInt64))))
 	}
@@ -167,7 +168,7 @@ func (r *reader) uint(max uint64) uint64 {
 	return v
 }
 
-// int reads a whole number from min to max.
+// int reads an integer from min to max.
 func (r *reader) int(min, max int64) int64 {
 	if !r.expect(kindInt) {
 		return 0
@@ -196,7 +197,7 @@ func (r *reader) bool() bool {
 	return v
 }
 
-// str reads text and copies it.
+// str reads a string and copies it.
 func (r *reader) str() string {
 	if !r.expect(kindStr) {
 		return ""
@@ -204,7 +205,7 @@ func (r *reader) str() string {
 	return string(r.take())
 }
 
-// bin reads bytes, which remain part of the frame.
+// bin reads a byte string. The result is a slice of the frame.
 func (r *reader) bin() []byte {
 	if !r.expect(kindBin) {
 		return nil
@@ -212,7 +213,8 @@ func (r *reader) bin() []byte {
 	return r.take()
 }
 
-// text reads bytes or text or nil, for keys and values of records written by hand; the result is part of the frame.
+// text reads a bin, a str or nil, for the keys and values of a Record. The result is a slice of the
+// frame.
 func (r *reader) text() []byte {
 	if r.err != nil {
 		return nil
@@ -228,7 +230,7 @@ func (r *reader) text() []byte {
 	return nil
 }
 
-// absent passes over a nil, which stands for a missing value, and tells whether there was one.
+// absent skips the next value if it is nil, and reports whether it did.
 func (r *reader) absent() bool {
 	if r.err != nil || r.peek() != kindNil {
 		return false
@@ -237,7 +239,7 @@ func (r *reader) absent() bool {
 	return true
 }
 
-// take returns the bytes of the str or bin that comes next, as a slice of the frame that cannot grow into its neighbours.
+// take returns the bytes of the next str or bin, as a slice of the frame without spare capacity.
 func (r *reader) take() []byte {
 	n, err := r.dec.DecodeBytesLen()
 	r.decoded(err)
@@ -260,7 +262,8 @@ func (r *reader) arrayLen() int {
 	return n
 }
 
-// list reads an array, calling one for each element; one must read exactly it. More than max elements are refused.
+// list reads an array of at most max elements. It calls one for each element, which must read
+// exactly that element.
 func (r *reader) list(max int, one func(i int)) {
 	n := r.arrayLen()
 	if n > max {
@@ -269,13 +272,13 @@ func (r *reader) list(max int, one func(i int)) {
 	for i := 0; i < n && r.err == nil; i++ {
 		one(i)
 		if r.err != nil {
-			r.within("[" + strconv.Itoa(i) + "]")
+			r.prefixPath("[" + strconv.Itoa(i) + "]")
 		}
 	}
 }
 
-// listOf reads an array of values that decode themselves. It grows with what has been read: the count alone allocates
-// nothing.
+// listOf reads an array of values that have a decode method. The result grows as elements are read,
+// so a large count alone allocates nothing.
 func listOf[T any, P interface {
 	*T
 	decode(*reader)
@@ -299,8 +302,9 @@ func (r *reader) field(name string, value func()) {
 	})
 }
 
-// fields reads a map. It calls field for each key whose value is not nil. field must read exactly that value and return true, or read nothing and
-// return false; then the value is skipped. nil counts as an empty map.
+// fields reads a map, where nil counts as an empty one. It calls field for each key whose value is
+// not nil. field must either read exactly that value and return true, or read nothing and return
+// false to have the value skipped.
 func (r *reader) fields(field func(key string) bool) {
 	if r.err != nil {
 		return
@@ -325,7 +329,7 @@ func (r *reader) fields(field func(key string) bool) {
 			r.unknown(key, outermost)
 		}
 		if r.err != nil {
-			r.within(string(key))
+			r.prefixPath(string(key))
 		}
 	}
 }
@@ -333,14 +337,14 @@ func (r *reader) fields(field func(key string) bool) {
 // borrow returns b as a string without copying. The frame does not change while it is decoded. A string that is kept must be cloned.
 func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// need reports a key that has no default and is not there.
-func (r *reader) need(there bool, key string) {
-	if !there && r.err == nil {
+// need fails the reader if a required key is missing.
+func (r *reader) need(present bool, key string) {
+	if !present && r.err == nil {
 		r.err = &FieldError{Path: key, Reason: "is missing"}
 	}
 }
 
-// skip passes over one value. The decoder's own Skip copies what it passes and keeps the memory.
+// skip skips one value. The decoder's own Skip copies the bytes and retains the memory.
 func (r *reader) skip() {
 	left := 1
 	for left > 0 && r.err == nil {

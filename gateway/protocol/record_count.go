@@ -27,7 +27,7 @@ func gapsField(key string, v *id.Gaps) field {
 		readStruct(r, (*gapBody)(&g))
 		return g
 	}
-	f := sliceField(key, (*[]id.Gap)(v), maxAnswers, write, read)
+	f := sliceField(key, (*[]id.Gap)(v), maxResponseItems, write, read)
 	f.omit = func() bool { return len(*v) == 0 }
 	return f
 }

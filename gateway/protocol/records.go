@@ -6,15 +6,15 @@ import (
 	"troupe/partitions/id"
 )
 
-// Record is one record in the form that people and scripts write:
+// Record is one record in the unbatched form, which is easy to write by hand or from a script:
 //
 //	[key: bin | str | nil, value: bin | str | nil, headers: [[name: str, value: bin | str | nil], ...], timestamp: int, offset: int]
 //
-// A producer may leave out what follows the value; a fetch gives all five.
+// A producer may omit the elements after the value. A fetch returns all five.
 type Record struct {
 	Key, Value []byte // nil: none
 	Headers    []Header
-	Timestamp  id.Timestamp // NoTimestamp in a produce: when the broker receives it
+	Timestamp  id.Timestamp // in a produce, NoTimestamp means the time when the broker receives it
 	Offset     id.Offset    // ignored in a produce
 }
 
@@ -27,8 +27,8 @@ type Header struct {
 // MaxHeaders is how many headers a record in this form may have.
 const MaxHeaders = 1024
 
-// Records is a list of records in encoded form, checked: walking it makes no copies and cannot fail, and a request of many
-// tiny records costs no more memory than its frame.
+// Records is a validated list of records that is kept encoded. Iterating over it makes no copies
+// and cannot fail, and a request with many tiny records costs no more memory than its frame.
 type Records struct {
 	n   int
 	raw []byte // n records, one after the other
@@ -40,8 +40,8 @@ func (s *Records) Len() int { return s.n }
 // Bytes returns the encoded size.
 func (s *Records) Bytes() int { return len(s.raw) }
 
-// All walks the records in order. Key, Value and Headers' values share memory with the list; the slice Headers is used
-// again for the next record.
+// All returns an iterator over the records. Keys, values and header values share memory with the
+// list, and the Headers slice is reused for the next record.
 func (s *Records) All() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		r := newReader(s.raw)
@@ -62,7 +62,7 @@ type RecordsWriter struct {
 	n int
 }
 
-// NewRecordsWriter returns an empty collection.
+// NewRecordsWriter returns an empty RecordsWriter.
 func NewRecordsWriter() *RecordsWriter {
 	return &RecordsWriter{w: newBareWriter()}
 }
@@ -90,7 +90,7 @@ func (b *RecordsWriter) Len() int { return b.n }
 // Bytes returns the encoded size so far.
 func (b *RecordsWriter) Bytes() int { return b.w.buf.Len() }
 
-// Records returns the collection. Nothing may be appended afterwards.
+// Records returns the records so far. Nothing may be appended afterwards.
 func (b *RecordsWriter) Records() Records { return Records{n: b.n, raw: b.w.buf.Bytes()} }
 
 func (w *writer) putRecords(s Records) {

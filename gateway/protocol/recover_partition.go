@@ -17,7 +17,8 @@ type RecoverPartitionRequest struct {
 	DryRun bool
 }
 
-// RecoverPartitionResponse answers once the broker asked knows the decision.
+// RecoverPartitionResponse is sent once the responding broker has applied the recovery to its
+// catalog.
 type RecoverPartitionResponse struct {
 	TopicID  id.TopicID
 	Recovery Recovery
@@ -55,7 +56,7 @@ func (p *RecoveryPlan) layout() []field {
 	return []field{
 		textField("state", &p.State),
 		textField("reason", &p.Reason),
-		sliceField("unreachable", &p.Unreachable, maxAnswers, (*writer).node, (*reader).node),
+		sliceField("unreachable", &p.Unreachable, maxResponseItems, (*writer).node, (*reader).node),
 		nodeField("node", &p.Node),
 		textField("damage", &p.Damage),
 		intField("last_index", &p.LastIndex, 0),

@@ -63,7 +63,7 @@ func (*ListRevocationsRequest) decode(r *reader) { r.get(nil) }
 func (*ListRevocationsResponse) API() API { return APIListRevocations }
 
 func (m *ListRevocationsResponse) layout() []field {
-	return []field{listField("revocations", &m.Revocations, maxSecurity)}
+	return []field{listField("revocations", &m.Revocations, maxSecurityItems)}
 }
 
 func (m *ListRevocationsResponse) encode(w *writer) { w.put(m.layout()) }

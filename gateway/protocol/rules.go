@@ -1,12 +1,13 @@
 package protocol
 
-// The messages about rules of who may do what: Kafka's ACLs.
+// This file has the messages for ACLs, which the protocol calls rules.
 
-// MaxRules bounds the rules of one request.
+// MaxRules is the maximum number of ACLs in one request.
 const MaxRules = 1000
 
-// maxSecurity bounds what a response lists of users or rules: more than there can be.
-const maxSecurity = 1 << 16
+// maxSecurityItems bounds the users, ACLs or revocations in a response. It is above the cluster's
+// limits.
+const maxSecurityItems = 1 << 16
 
 // Rule is an ACL: it allows or denies an operation on a resource. A deny overrides any allow, and
 // an operation that no ACL allows is denied.
@@ -30,22 +31,24 @@ func (r *Rule) layout() []field {
 	}
 }
 
-// PutRulesRequest asks that rules hold. Those that are there already stay.
+// PutRulesRequest creates ACLs in addition to the existing ones.
 type PutRulesRequest struct{ Rules []Rule }
 
-// PutRulesResponse answers when the broker asked follows the rules; others do at once.
+// PutRulesResponse is sent once the responding broker has applied the change. The others follow
+// promptly.
 type PutRulesResponse struct{}
 
-// DeleteRulesRequest asks that rules hold no more. Those that are not there are passed over.
+// DeleteRulesRequest deletes ACLs, ignoring any that do not exist.
 type DeleteRulesRequest struct{ Rules []Rule }
 
-// DeleteRulesResponse answers when the broker asked follows the rules no more; others do at once.
+// DeleteRulesResponse is sent once the responding broker has applied the change. The others follow
+// promptly.
 type DeleteRulesResponse struct{}
 
-// ListRulesRequest asks for all rules.
+// ListRulesRequest requests all ACLs.
 type ListRulesRequest struct{}
 
-// ListRulesResponse has the rules; those about one resource stand together.
+// ListRulesResponse lists the ACLs, grouped by resource.
 type ListRulesResponse struct{ Rules []Rule }
 
 // API returns APIPutRules.
@@ -90,7 +93,7 @@ func (*ListRulesRequest) decode(r *reader) { r.get(nil) }
 func (*ListRulesResponse) API() API { return APIListRules }
 
 func (m *ListRulesResponse) layout() []field {
-	return []field{listField("rules", &m.Rules, maxSecurity)}
+	return []field{listField("rules", &m.Rules, maxSecurityItems)}
 }
 
 func (m *ListRulesResponse) encode(w *writer) { w.put(m.layout()) }

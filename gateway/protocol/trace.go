@@ -5,14 +5,14 @@ import (
 	"errors"
 )
 
-// TraceContext says where a request belongs in a trace, as W3C's traceparent does. A request of any API may bring one.
+// TraceContext is a parsed W3C traceparent. A request of any API may carry one.
 type TraceContext struct {
 	Trace  [16]byte
 	Parent [8]byte // the span that the request was made in
-	Flags  byte    // the lowest bit: the trace is being recorded
+	Flags  byte    // the lowest bit is the sampled flag
 }
 
-// traceKey is the key of a request's body that has its trace context.
+// traceKey is the key of the trace context in a request's body.
 const traceKey = "traceparent"
 
 // traceBytes is the length of a traceparent: 00-TRACE-PARENT-FLAGS, in lower-case hexadecimal digits.
@@ -20,7 +20,7 @@ const traceBytes = 2 + 1 + 32 + 1 + 16 + 1 + 2
 
 var errTraceContext = errors.New("protocol: invalid W3C traceparent")
 
-// ParseTraceContext reads a traceparent. Later versions of it may have more behind what this one has.
+// ParseTraceContext parses a traceparent. It ignores the fields that later versions may append.
 func ParseTraceContext(text string) (*TraceContext, error) {
 	if len(text) < traceBytes || len(text) > traceBytes && (text[:2] == "00" || text[traceBytes] != '-') {
 		return nil, errTraceContext
@@ -34,7 +34,7 @@ func ParseTraceContext(text string) (*TraceContext, error) {
 	}
 	var t TraceContext
 	var flags [1]byte
-	_, _ = hex.Decode(t.Trace[:], []byte(text[3:35])) // nothing but digits is left
+	_, _ = hex.Decode(t.Trace[:], []byte(text[3:35])) // the digits were validated above
 	_, _ = hex.Decode(t.Parent[:], []byte(text[36:52]))
 	_, _ = hex.Decode(flags[:], []byte(text[53:]))
 	t.Flags = flags[0]
@@ -44,21 +44,23 @@ func ParseTraceContext(text string) (*TraceContext, error) {
 	return &t, nil
 }
 
-// TraceID returns the trace's name, as tools for traces show it.
+// TraceID returns the trace id in hexadecimal, as tracing tools show it.
 func (t *TraceContext) TraceID() string { return hex.EncodeToString(t.Trace[:]) }
 
-// fewKeys is how many keys a map of msgpack can have whose first byte counts them. No request has as many.
-const fewKeys = 15
+// maxFixmapKeys is the maximum number of keys in a msgpack fixmap, whose first byte holds the
+// count. putTrace relies on every request having fewer.
+const maxFixmapKeys = 15
 
-// putTrace adds a traceparent to a body that ends the frame and begins at an offset of it.
+// putTrace appends a traceparent to the body, which starts at the given offset and ends the frame.
 func (w *writer) putTrace(body int, traceparent string) {
 	w.buf.Bytes()[body]++
 	w.str(traceKey)
 	w.str(traceparent)
 }
 
-// unknown passes over the value of a key that the message does not have. It may be the trace context of a request, which has nothing to do
-// with what is asked: one that is malformed is no reason to refuse that.
+// unknown consumes the value of a key that the message does not define. If it is the request's
+// trace context, unknown stores it. A malformed one is ignored, because it does not affect the
+// request.
 func (r *reader) unknown(key []byte, outermost bool) {
 	if !outermost || string(key) != traceKey || r.peek() != kindStr {
 		r.skip()

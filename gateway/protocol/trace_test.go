@@ -7,14 +7,14 @@ import (
 
 const sampleTrace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
-// Every request can bring a trace context, and is the same request with it.
+// Every request can carry a trace context, and is otherwise unchanged by it.
 func TestRequestsBringTraceContexts(t *testing.T) {
 	for _, s := range samples() {
 		if !s.isRequest() {
 			continue
 		}
-		if first := s.body()[0]; first < 0x80 || first >= 0x80+fewKeys {
-			t.Errorf("%s has no map of fewer than %d keys: it begins with %x", s.name, fewKeys, first)
+		if first := s.body()[0]; first < 0x80 || first >= 0x80+maxFixmapKeys {
+			t.Errorf("%s has no map of fewer than %d keys: it begins with %x", s.name, maxFixmapKeys, first)
 		}
 		_, body, err := ParseRequest(EncodeTracedRequest(1, 7, s.Message, sampleTrace).Payload())
 		if err != nil {
@@ -35,7 +35,7 @@ func TestRequestsBringTraceContexts(t *testing.T) {
 	}
 }
 
-// A context that is none is passed over, whatever it is, and so is one that is not the request's own.
+// A malformed trace context is ignored, and so is one in a nested map.
 func TestMalformedTraceContextsAreIgnored(t *testing.T) {
 	for _, text := range []string{
 		"0", "00", "00-", strings.Repeat("x", 10_000), strings.ToUpper(sampleTrace), sampleTrace[:54], sampleTrace + "0", sampleTrace + "-0",

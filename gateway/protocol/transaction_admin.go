@@ -71,7 +71,7 @@ func (m *ListTransactionsRequest) decode(r *reader) { readStruct(r, m) }
 func (*ListTransactionsResponse) API() API { return APIListTransactions }
 
 func (m *ListTransactionsResponse) layout() []field {
-	return []field{listField("transactions", &m.Transactions, maxAnswers), boolField("more", &m.More)}
+	return []field{listField("transactions", &m.Transactions, maxResponseItems), boolField("more", &m.More)}
 }
 
 func (m *ListTransactionsResponse) encode(w *writer) { w.put(m.layout()) }
@@ -97,7 +97,7 @@ func (m *DescribeTransactionRequest) decode(r *reader) { readStruct(r, m) }
 func (*DescribeTransactionResponse) API() API { return APIDescribeTransaction }
 
 func (m *DescribeTransactionResponse) layout() []field {
-	return append(m.summary(), listField("partitions", &m.Partitions, maxAnswers))
+	return append(m.summary(), listField("partitions", &m.Partitions, maxResponseItems))
 }
 
 func (m *DescribeTransactionResponse) encode(w *writer) { w.put(m.layout()) }

@@ -2,9 +2,10 @@ package protocol
 
 import "fmt"
 
-// The messages about users: who can log in with a password.
+// This file has the messages for users that log in with a password.
 
-// MaxCredentials bounds those of one request: more than there are mechanisms.
+// MaxCredentials is the maximum number of credentials in one request. It exceeds the number of
+// mechanisms.
 const MaxCredentials = 8
 
 // Secret holds sensitive bytes. It is always formatted as "(hidden)", including in JSON and logs.
@@ -34,28 +35,31 @@ func (c *Credential) layout() []field {
 	}
 }
 
-// PutUserRequest lets a user log in by mechanisms, beside those that he has. One that is not there is made.
+// PutUserRequest creates a user or updates its credentials. Credentials for other mechanisms are
+// kept.
 type PutUserRequest struct {
 	User        string
 	Credentials []Credential
 }
 
-// PutUserResponse answers when the broker asked knows it; others follow at once.
+// PutUserResponse is sent once the responding broker has applied the change. The others follow
+// promptly.
 type PutUserResponse struct{}
 
-// DeleteUserRequest deletes a user, or keeps him from logging in by some mechanisms.
+// DeleteUserRequest deletes a user, or only its credentials for some mechanisms.
 type DeleteUserRequest struct {
 	User       string
-	Mechanisms []string // none: the user whole
+	Mechanisms []string // empty deletes the user
 }
 
-// DeleteUserResponse answers when the broker asked knows it; others follow at once.
+// DeleteUserResponse is sent once the responding broker has applied the change. The others follow
+// promptly.
 type DeleteUserResponse struct{}
 
-// ListUsersRequest asks for all users.
+// ListUsersRequest requests all users.
 type ListUsersRequest struct{}
 
-// ListUsersResponse has the users by name.
+// ListUsersResponse lists the users, sorted by name.
 type ListUsersResponse struct{ Users []ListedUser }
 
 // ListedUser is a user and the user's SCRAM mechanisms.
@@ -120,7 +124,7 @@ func (*ListUsersRequest) decode(r *reader) { r.get(nil) }
 func (*ListUsersResponse) API() API { return APIListUsers }
 
 func (m *ListUsersResponse) layout() []field {
-	return []field{listField("users", &m.Users, maxSecurity)}
+	return []field{listField("users", &m.Users, maxSecurityItems)}
 }
 
 func (m *ListUsersResponse) encode(w *writer) { w.put(m.layout()) }

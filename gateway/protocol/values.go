@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// The values that several messages share, in the forms they take on the wire.
+// This file has the encodings of values that several messages share.
 
 // Bounds of lists within one message.
 const (
@@ -21,14 +21,14 @@ const (
 	MaxTopics = 4096
 	// MaxSettings is how many settings one CreateTopic may carry.
 	MaxSettings = 256
-	// maxAnswers bounds the lists of responses, which name all there is when a request names nothing.
-	maxAnswers = MaxElements
+	// maxResponseItems bounds the lists in responses, which can cover everything in the cluster.
+	maxResponseItems = MaxElements
 )
 
-// NoTimestamp stands where there is no time.
+// NoTimestamp represents a missing timestamp.
 const NoTimestamp id.Timestamp = -1
 
-// NoOffset stands where there is no offset.
+// NoOffset represents a missing offset.
 const NoOffset id.Offset = -1
 
 const (
@@ -48,8 +48,8 @@ func (r *reader) partition() int32 { return int32(r.int(0, maxInt32)) }
 // topicID reads a topic's id; 0 is none.
 func (r *reader) topicID() id.TopicID { return id.TopicID(r.uint(math.MaxUint64)) }
 
-// Nodes and clusters are 64 bits drawn at random. They travel as 16 hexadecimal digits, the way people see them, because
-// some languages have no such numbers.
+// Node and cluster ids are 64 random bits. They are encoded as 16 hexadecimal digits, the form in
+// which they are displayed, because some languages have no 64-bit integers.
 
 func (w *writer) putNode(key string, n id.Node) {
 	w.str(key)
@@ -98,7 +98,7 @@ func (r *reader) term() id.Term { return id.Term(r.uint(math.MaxUint64)) }
 // writeWord writes a value of an enumeration as its name.
 func writeWord[T fmt.Stringer](w *writer, v T) { w.str(v.String()) }
 
-// oneOf reads a word, and returns its index among names.
+// oneOf reads a string and returns its index in names.
 func (r *reader) oneOf(names []string) int {
 	word := r.str()
 	i := slices.Index(names, word)

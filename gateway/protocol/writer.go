@@ -10,44 +10,45 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// writer encodes one frame. Small values go into one buffer; a large slice is remembered by reference with the place where
-// it belongs, so that nobody copies it. Writing to memory cannot fail: the encoder's errors are not looked at.
+// writer encodes one frame. Small values go into one buffer. A large slice is kept by reference,
+// together with its position, so that it is not copied. Writing to memory cannot fail, so the
+// encoder's errors are ignored.
 type writer struct {
 	buf     bytes.Buffer
 	enc     *msgpack.Encoder
-	spliced []splice // in the order of their places
+	spliced []splice // ordered by position
 	extra   int      // bytes in spliced
 }
 
-// splice is a slice that stands between buf[:at] and buf[at:].
+// splice is a slice that belongs between buf[:at] and buf[at:].
 type splice struct {
 	at int
 	b  []byte
 }
 
-// spliceFrom is the size from which a slice is referred to instead of copied: below it another element of writev costs
-// more than the copy.
+// spliceFrom is the size from which a slice is referenced instead of copied. Below it, another
+// writev element costs more than the copy.
 const spliceFrom = 4 << 10
 
-// writers are used again, but for the memory of their frames.
+// writers pools writers, but not their buffers, which belong to the frames.
 var writers = sync.Pool{New: func() any { return newBareWriter() }}
 
-// newWriter returns a writer with room for the length.
+// newWriter returns a writer that has reserved the length prefix.
 func newWriter() *writer {
 	w := writers.Get().(*writer)
 	w.buf = *bytes.NewBuffer(make([]byte, lengthBytes, 256))
 	return w
 }
 
-// newBareWriter returns a writer of values that become part of a frame later.
+// newBareWriter returns a writer for values that become part of a frame later.
 func newBareWriter() *writer {
 	w := &writer{}
 	w.enc = msgpack.NewEncoder(&w.buf)
 	return w
 }
 
-// frame ends the use of a writer that newWriter has returned. It panics if the frame is too long for its length field: callers bound what
-// they put in.
+// frame returns the encoded frame and releases the writer, which must come from newWriter. It
+// panics if the length overflows the prefix; callers bound what they write.
 func (w *writer) frame() Frame {
 	whole := w.buf.Bytes()
 	n := len(whole) - lengthBytes + w.extra
@@ -81,7 +82,7 @@ func (w *writer) str(s string)  { _ = w.enc.EncodeString(s) }
 func (w *writer) bool(v bool)   { _ = w.enc.EncodeBool(v) }
 func (w *writer) fields(n int)  { _ = w.enc.EncodeMapLen(n) }
 
-// bin writes bytes, by reference if they are many; nil becomes msgpack's nil.
+// bin writes a byte string, by reference if it is large. A nil slice becomes msgpack's nil.
 func (w *writer) bin(b []byte) {
 	if b == nil {
 		w.nil()
@@ -100,7 +101,7 @@ func (w *writer) copied(b []byte) {
 	_ = w.enc.EncodeBytes(b)
 }
 
-// raw writes what is msgpack already.
+// raw writes bytes that are already encoded.
 func (w *writer) raw(b []byte) {
 	if len(b) < spliceFrom {
 		w.buf.Write(b)
