@@ -97,7 +97,7 @@ var planted = []bug{
 	},
 	{
 		name:    "a session that keeps an old security",
-		changes: []change{{"gateway/access/identity.go", "now != nil && now.of == s && now.user == user", "now != nil && now.user == user"}},
+		changes: []change{{"gateway/access/identity.go", "perms != nil && perms.of == s && perms.user == user", "perms != nil && perms.user == user"}},
 		found:   []string{"rights-outlive-deletion"},
 	},
 	{

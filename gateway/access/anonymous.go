@@ -6,16 +6,16 @@ import "troupe/partitions/catalog"
 var allowAll = func() *rules {
 	r := new(rules)
 	for i := range r.kinds {
-		r.kinds[i].all.allow = everyOperation
+		r.kinds[i].all.allow = allOperations
 	}
 	return r
 }()
 
 // admitAnonymous grants a client without a login everything that no rule denies to all users or
 // to catalog.Anonymous.
-func (s *standing) admitAnonymous(x *index, host string) {
+func (s *permissions) admitAnonymous(x *index, host string) {
 	s.admitted, s.anonymous = true, true
-	if matching := x.about(catalog.Anonymous, host); len(matching) > 0 {
+	if matching := x.forSubject(catalog.Anonymous, host); len(matching) > 0 {
 		s.rules = append(matching, allowAll)
 	} else {
 		s.all = true
@@ -23,10 +23,10 @@ func (s *standing) admitAnonymous(x *index, host string) {
 }
 
 // Unrestricted reports whether no rule can deny the client anything.
-func (i *Identity) Unrestricted(s *catalog.Security) bool { return i.standing(s).all }
+func (i *Identity) Unrestricted(s *catalog.Security) bool { return i.permissions(s).all }
 
 // MayOrCluster is like May, but also accepts the same right on the cluster. For a client without a
 // login it does not: its right on the cluster is implicit and must not override a deny rule.
 func (i *Identity) MayOrCluster(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) bool {
-	return i.May(s, op, of, name) || !operatorOnly(op, of, name) && !i.standing(s).anonymous && i.MayCluster(s, op)
+	return i.May(s, op, of, name) || !operatorOnly(op, of, name) && !i.permissions(s).anonymous && i.MayCluster(s, op)
 }

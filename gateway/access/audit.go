@@ -9,40 +9,42 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// auditEvery is the least time between two lines about the same: a client that does it again and again for days must not fill the disk.
-const auditEvery = time.Minute
+// auditInterval is the minimum time between two log lines for the same event, so that a client that
+// repeats it for days cannot fill the disk.
+const auditInterval = time.Minute
 
-// mostAudited bounds what is remembered of lines that were written.
-const mostAudited = 4096
+// maxAuditEvents bounds the number of distinct events that are tracked.
+const maxAuditEvents = 4096
 
-// Audit tells the log who logs in, who is refused what, and who changes what. What is told stands in the group "audit" of each line; no
-// password and no key is among it. nil tells nothing.
+// Audit logs logins, denied requests and changes. The details are in the group "audit" of each
+// line, and never include a password or a key. A nil Audit logs nothing.
 type Audit struct {
 	log *slog.Logger
 
 	mu     sync.Mutex
-	events map[event]*tally
+	events map[event]*eventCount
 }
 
-// event is what a line is about. Names that a client is free to choose are no part of it, or each would have a line of its own.
+// event is the key by which log lines are rate-limited. It excludes names that a client can choose
+// freely, or each name would get its own line.
 type event struct {
 	what, user, client string
 	operation          catalog.Operation
 	resource           catalog.ResourceType
 }
 
-// tally counts an event since the last line about it.
-type tally struct {
+// eventCount counts the occurrences of an event since it was last logged.
+type eventCount struct {
 	written time.Duration
 	times   int
 }
 
 // NewAudit returns an audit that writes to a log.
 func NewAudit(log *slog.Logger) *Audit {
-	return &Audit{log: log, events: map[event]*tally{}}
+	return &Audit{log: log, events: map[event]*eventCount{}}
 }
 
-// count writes a line about the first event of its kind, and one a minute about those that follow.
+// count logs the first occurrence of an event, and later ones at most once per auditInterval.
 func (a *Audit) count(now time.Duration, e event, level slog.Level, attributes ...any) {
 	if a == nil {
 		return
@@ -50,15 +52,15 @@ func (a *Audit) count(now time.Duration, e event, level slog.Level, attributes .
 	a.mu.Lock()
 	t := a.events[e]
 	if t == nil {
-		if len(a.events) >= mostAudited {
+		if len(a.events) >= maxAuditEvents {
 			clear(a.events)
 		}
-		t = &tally{written: now - auditEvery}
+		t = &eventCount{written: now - auditInterval}
 		a.events[e] = t
 	}
 	t.times++
 	times := t.times
-	due := now-t.written >= auditEvery
+	due := now-t.written >= auditInterval
 	if due {
 		t.written, t.times = now, 0
 	}
@@ -72,21 +74,21 @@ func (i *Identity) event(what string) event {
 	return event{what: what, user: i.User(), client: i.peer.Host}
 }
 
-// TellRefusal tells that the client was refused something.
+// TellRefusal logs that the client was denied a permission.
 func (i *Identity) TellRefusal(now time.Duration, d *Denied) {
 	e := i.event("authorization denied")
 	e.operation, e.resource = d.Operation, d.Resource
-	i.policy.Audit.count(now, e, slog.LevelWarn, "operation", d.Operation.String(), "resource", d.Resource.String(), "name", cut(d.Name))
+	i.policy.Audit.count(now, e, slog.LevelWarn, "operation", d.Operation.String(), "resource", d.Resource.String(), "name", truncate(d.Name))
 }
 
-// TellCertificate tells that the client has logged in by a certificate, if it has.
+// TellCertificate logs the client's login, if it logged in with a certificate.
 func (i *Identity) TellCertificate(now time.Duration) {
 	if i.user.Load().certified {
 		i.policy.Audit.count(now, i.event("login succeeded"), slog.LevelInfo, "mechanism", "certificate")
 	}
 }
 
-// TellMissingLogin tells that the client asked for something without a login.
+// TellMissingLogin logs that the client sent a request without logging in.
 func (i *Identity) TellMissingLogin(now time.Duration, request string) {
 	attributes := []any{"request", request}
 	if err := i.peer.Unnamed; err != nil {
@@ -95,7 +97,7 @@ func (i *Identity) TellMissingLogin(now time.Duration, request string) {
 	i.policy.Audit.count(now, i.event("unauthenticated request rejected"), slog.LevelWarn, attributes...)
 }
 
-// TellChange tells what the client has changed; attributes say more.
+// TellChange logs a change that the client has made. attributes are slog key-value pairs.
 func (i *Identity) TellChange(what string, attributes ...any) {
 	if a := i.policy.Audit; a != nil {
 		a.log.Info(what, slog.Group("audit", append([]any{"user", i.User(), "client", i.peer.Host}, attributes...)...))

@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// TestAudit: logins and refusals are told once, then counted; and no password is told.
+// Logins and denials are logged once and then counted. No password is logged.
 func TestAudit(t *testing.T) {
 	var log bytes.Buffer
 	all := ""

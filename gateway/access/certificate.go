@@ -11,20 +11,20 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// CertificateName is which part of a client's certificate names the user that it logs in.
+// CertificateName selects the part of a client certificate that is used as the user name.
 type CertificateName string
 
-// The parts. An empty CertificateName is CommonName.
+// The values of CertificateName. An empty one means CommonName.
 const (
-	CommonName        CertificateName = "cn"  // of the subject
-	DistinguishedName CertificateName = "dn"  // the subject whole, written as RFC 2253 and Kafka's brokers do: CN=ann,OU=sales,O=Example
-	AlternativeName   CertificateName = "san" // the only alternative name: a host, a mail address, an IP address or a URI
+	CommonName        CertificateName = "cn"  // the subject's common name
+	DistinguishedName CertificateName = "dn"  // the whole subject in RFC 2253 form, as in Kafka: CN=ann,OU=sales,O=Example
+	AlternativeName   CertificateName = "san" // the only subject alternative name: a host, email address, IP address or URI
 )
 
 var commonNameType = asn1.ObjectIdentifier{2, 5, 4, 3}
 
-// User returns the user that a certificate names. Its error is for the client and the log: why it names nobody. Of several names none is chosen:
-// which one comes first is up to whoever has signed.
+// User returns the user name in a certificate, or an error for the client and the log. Several
+// candidate names are an error, because their order is up to the issuer.
 func (n CertificateName) User(c *x509.Certificate) (name string, err error) {
 	var names []string
 	what := "common name"
@@ -67,7 +67,8 @@ func (n CertificateName) User(c *x509.Certificate) (name string, err error) {
 	return names[0], nil
 }
 
-// attribute is one of a subject's, and attributeSET those that stand together: encoding/asn1 goes by that ending.
+// attribute is one attribute of a subject, and attributeSET a relative distinguished name.
+// encoding/asn1 relies on the suffix SET.
 type (
 	attribute struct {
 		Type  asn1.ObjectIdentifier
@@ -76,13 +77,14 @@ type (
 	attributeSET []attribute
 )
 
-// attributeNames are those of RFC 2253. Other types are written as numbers.
+// attributeNames has the short names of RFC 2253. Other types are written as OIDs.
 var attributeNames = map[string]string{
 	"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.9": "STREET", "2.5.4.10": "O", "2.5.4.11": "OU",
 	"0.9.2342.19200300.100.1.1": "UID", "0.9.2342.19200300.100.1.25": "DC",
 }
 
-// distinguishedName writes a subject. Rules that were made for Kafka's brokers are to fit, so it escapes what Java does.
+// distinguishedName formats a subject. It escapes the same characters as Java, so that ACLs written
+// for Kafka match.
 func distinguishedName(subject []byte) (string, error) {
 	var sets []attributeSET
 	if rest, err := asn1.Unmarshal(subject, &sets); err != nil || len(rest) > 0 {

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestCertificatesNameUsers: each part names the user if it is there, and a single one.
+// Each part of a certificate yields a user name if it is present exactly once.
 func TestCertificatesNameUsers(t *testing.T) {
 	type names = []pkix.AttributeTypeAndValue
 	cn := func(name string) pkix.AttributeTypeAndValue {
@@ -22,7 +22,7 @@ func TestCertificatesNameUsers(t *testing.T) {
 		subject names
 		other   x509.Certificate
 		user    string
-		says    string // where it names nobody
+		says    string // expected error, if there is no user name
 	}{
 		{by: "", subject: names{cn("ann")}, user: "ann"},
 		{by: CommonName, subject: names{cn("ann")}, user: "ann"},
@@ -57,7 +57,8 @@ func TestCertificatesNameUsers(t *testing.T) {
 	}
 }
 
-// TestDistinguishedName holds subjects against what Java's X500Principal.getName writes, which Kafka's rules have.
+// TestDistinguishedName compares subjects with the output of Java's X500Principal.getName, which
+// Kafka's ACLs use.
 func TestDistinguishedName(t *testing.T) {
 	a := func(value any, numbers ...int) pkix.AttributeTypeAndValue {
 		return pkix.AttributeTypeAndValue{Type: numbers, Value: value}

@@ -14,7 +14,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// SaltedPassword derives from a password the secret that SCRAM proves: PBKDF2.
+// SaltedPassword derives SCRAM's salted password from a password, using PBKDF2.
 func SaltedPassword(m catalog.Mechanism, password string, salt []byte, iterations int32) []byte {
 	key, err := pbkdf2.Key(hashOf(m), password, salt, int(iterations), m.KeyBytes())
 	if err != nil {
@@ -35,8 +35,8 @@ func Keys(m catalog.Mechanism, salted []byte) (stored, server []byte) {
 	return h.Sum(nil), sum(salted, "Server Key")
 }
 
-// NewCredential makes a credential from a salted password that a client has sent. It returns catalog.ErrInvalidCredential if the length is wrong. The
-// catalog checks the rest.
+// NewCredential builds a credential from a salted password that a client has sent. It returns
+// catalog.ErrInvalidCredential if the length is wrong. The catalog validates the rest.
 func NewCredential(m catalog.Mechanism, salt, salted []byte, iterations int32) (catalog.Credential, error) {
 	c := catalog.Credential{Mechanism: m, Salt: bytes.Clone(salt), Iterations: iterations}
 	if size := m.KeyBytes(); size == 0 || len(salted) != size {
@@ -57,11 +57,11 @@ func hashOf(m catalog.Mechanism) func() hash.Hash {
 // operatorSaltBytes is the length of the operator's salts.
 const operatorSaltBytes = 16
 
-// OperatorCredentials makes the credentials of catalog.Operator: one for each of its passwords and each mechanism. The passwords are long and random,
-// so few iterations suffice. key is Policy.Key.
+// OperatorCredentials returns the credentials of catalog.Operator: one per password and mechanism.
+// The passwords are long and random, so few iterations suffice. key is Policy.Key.
 func OperatorCredentials(key []byte, passwords ...string) (all []catalog.Credential) {
 	for _, password := range passwords {
-		for _, m := range scrams {
+		for _, m := range scramMechanisms {
 			c := catalog.Credential{Mechanism: m, Salt: derive(key, "salt", m, catalog.Operator)[:operatorSaltBytes], Iterations: catalog.MinIterations}
 			c.StoredKey, c.ServerKey = Keys(m, SaltedPassword(m, password, c.Salt, c.Iterations))
 			all = append(all, c)
@@ -70,23 +70,24 @@ func OperatorCredentials(key []byte, passwords ...string) (all []catalog.Credent
 	return all
 }
 
-// like returns an existing user for a name that does not exist, always the same one. Both logins then take equally long. The choice does not follow
-// the alphabet, or asking for many names would show where other users' names lie.
-func (u users) like(name string) *catalog.User {
-	drawn := derive(u.by.policy.key(), "like", scrams[0], name)
+// similarUser maps a name to an existing user, always the same one. A login with an unknown name
+// imitates that user, so both take equally long. The choice is by a keyed hash: an alphabetical
+// neighbour would let a client locate other users' names by probing.
+func (u users) similarUser(name string) *catalog.User {
+	drawn := derive(u.identity.policy.key(), "like", scramMechanisms[0], name)
 	return u.Users.Nearest(strings.ToLower(base32.StdEncoding.EncodeToString(drawn[:10])))
 }
 
-// madeUp returns a credential for a user that does not exist. Its salt is the same each time, and its iterations are those of an existing user, so
-// neither tells that the user does not exist.
-func (u users) madeUp(name string, m catalog.Mechanism) catalog.Credential {
+// decoy returns a credential for a user that does not exist. Its salt is stable and its iteration
+// count is that of an existing user, so neither reveals that the user does not exist.
+func (u users) decoy(name string, m catalog.Mechanism) catalog.Credential {
 	c := catalog.Credential{Mechanism: m, Iterations: catalog.MinIterations}
 	salt := operatorSaltBytes
-	if other, there := u.like(name).Credential(m); there {
+	if other, ok := u.similarUser(name).Credential(m); ok {
 		c.Iterations, salt = other.Iterations, len(other.Salt)
 	}
-	c.Salt = derive(u.by.policy.key(), "salt", m, name)[:salt]
-	c.StoredKey = derive(u.by.policy.key(), "key", m, name)[:m.KeyBytes()]
+	c.Salt = derive(u.identity.policy.key(), "salt", m, name)[:salt]
+	c.StoredKey = derive(u.identity.policy.key(), "key", m, name)[:m.KeyBytes()]
 	c.ServerKey = c.StoredKey
 	return c
 }

@@ -7,54 +7,56 @@ import (
 	"time"
 )
 
-// How long the answer to a failed login is held back: twice as long after each failure from one address, up to a bound. Some clients, such as kcat,
-// give up after 5 s, and must still get the answer that the password is wrong.
+// The response to a failed login is delayed. The delay doubles with each failure from one address,
+// up to maxDelay. Some clients, such as kcat, give up after 5 s, and must still learn that the
+// password is wrong.
 const (
-	firstDelay = 100 * time.Millisecond
-	mostDelay  = 2 * time.Second
-	// forgetAfter is the time without a failure after which an address begins anew.
+	minDelay = 100 * time.Millisecond
+	maxDelay = 2 * time.Second
+	// forgetAfter is the time without a failure after which an address's count is reset.
 	forgetAfter = time.Minute
-	// mostAddresses bounds how many addresses are remembered. The one whose last failure is oldest is forgotten first.
-	mostAddresses = 4096
+	// maxAddresses bounds the number of tracked addresses. The one whose last failure is oldest is
+	// evicted first.
+	maxAddresses = 4096
 )
 
 // failures counts failed logins by address. It does not count by user, or anyone could lock a user out. The zero value is ready for use.
 type failures struct {
-	mu     sync.Mutex
-	of     map[netip.Prefix]*list.Element // of latest
-	latest list.List                      // of *failed, the newest failure first
+	mu        sync.Mutex
+	byNetwork map[netip.Prefix]*list.Element // elements of latest
+	latest    list.List                      // of *failed, the newest failure first
 }
 
-// failed is the record of one address.
-type failed struct {
+// failureRecord counts the failed logins from one address.
+type failureRecord struct {
 	from  netip.Prefix
 	times int
 	last  time.Duration
 }
 
-// delay notes a failure, and returns how long its answer is held back.
+// delay records a failure, and returns how long to delay the response.
 func (f *failures) delay(host string, now time.Duration) time.Duration {
 	from := network(host)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.of == nil {
-		f.of = map[netip.Prefix]*list.Element{}
+	if f.byNetwork == nil {
+		f.byNetwork = map[netip.Prefix]*list.Element{}
 	}
-	at := f.of[from]
+	at := f.byNetwork[from]
 	if at == nil {
-		if f.latest.Len() >= mostAddresses {
-			delete(f.of, f.latest.Remove(f.latest.Back()).(*failed).from)
+		if f.latest.Len() >= maxAddresses {
+			delete(f.byNetwork, f.latest.Remove(f.latest.Back()).(*failureRecord).from)
 		}
-		at = f.latest.PushFront(&failed{from: from})
-		f.of[from] = at
+		at = f.latest.PushFront(&failureRecord{from: from})
+		f.byNetwork[from] = at
 	}
 	f.latest.MoveToFront(at)
-	one := at.Value.(*failed)
+	one := at.Value.(*failureRecord)
 	if now-one.last > forgetAfter {
 		one.times = 0
 	}
 	one.times, one.last = min(one.times+1, 16), now
-	return min(firstDelay<<(one.times-1), mostDelay)
+	return min(minDelay<<(one.times-1), maxDelay)
 }
 
 // Network returns the address or network by which failures are counted.
@@ -65,7 +67,8 @@ func Network(host string) string {
 	return host
 }
 
-// network returns the network by which failures are counted. For IPv6 it has 64 bits, because one customer mostly has all addresses in it.
+// network returns the network by which failures are counted. For IPv6 it is a /64, because one
+// customer usually owns all of its addresses.
 func network(host string) netip.Prefix {
 	a, err := netip.ParseAddr(host)
 	if err != nil {

@@ -11,23 +11,23 @@ import (
 type Identity struct {
 	policy *Policy
 	peer   Peer
-	user   atomic.Pointer[login]    // never nil
-	newest atomic.Pointer[standing] // nil before the first question
+	user   atomic.Pointer[login]       // never nil
+	cached atomic.Pointer[permissions] // nil before the first check
 
-	conversation conversation // of the login under way; nil: there is none
-	mechanism    string       // of the login under way
+	conversation conversation // SASL exchange of the login in progress, or nil
+	mechanism    string       // of the login in progress
 	claimed      string       // the user that the client claims to be
 }
 
 // login is a user that has logged in.
 type login struct {
-	name      string    // "": nobody has logged in
-	since     id.Offset // of the catalog's User; a later user of the same name has a higher one
-	certified bool      // logged in by a certificate, which needs no User in the catalog
+	name      string    // empty if the client has not logged in
+	since     id.Offset // Since of the catalog's User; a recreated user has a higher one
+	certified bool      // logged in with a certificate, which needs no User in the catalog
 }
 
-// standing is what a connection may do by one state of the catalog.
-type standing struct {
+// permissions is what a connection may do under one version of the catalog's security state.
+type permissions struct {
 	of        *catalog.Security
 	user      *login
 	admitted  bool // the connection may send requests
@@ -37,45 +37,48 @@ type standing struct {
 	revoked   *Revoked // if set, the connection is not admitted
 }
 
-// standing returns what the connection may do by state s.
-func (i *Identity) standing(s *catalog.Security) *standing {
+// permissions returns what the connection may do under s. The result is cached.
+func (i *Identity) permissions(s *catalog.Security) *permissions {
 	user := i.user.Load()
-	if now := i.newest.Load(); now != nil && now.of == s && now.user == user {
-		return now
+	if perms := i.cached.Load(); perms != nil && perms.of == s && perms.user == user {
+		return perms
 	}
-	now := &standing{of: s, user: user, revoked: CheckRevocation(s, i.peer.Leaf)}
+	perms := &permissions{of: s, user: user, revoked: CheckRevocation(s, i.peer.Leaf)}
 	switch known := s.Users.At(user.name); {
-	case now.revoked != nil:
+	case perms.revoked != nil:
 	case user.name == "":
 		if i.policy.anonymous(s) {
-			now.admitAnonymous(i.policy.rules(s), i.peer.Host)
+			perms.admitAnonymous(i.policy.rules(s), i.peer.Host)
 		}
 	case user.name == catalog.Operator:
-		now.admitted, now.all = true, true
+		perms.admitted, perms.all = true, true
 	case user.certified || known != nil && known.Since == user.since:
-		now.admitted = true
-		now.rules = i.policy.rules(s).about(user.name, i.peer.Host)
+		perms.admitted = true
+		perms.rules = i.policy.rules(s).forSubject(user.name, i.peer.Host)
 	}
-	i.newest.Store(now)
-	return now
+	i.cached.Store(perms)
+	return perms
 }
 
-// Admitted tells whether the client may send requests beside a login: it need not log in, or has done so as a user that still exists.
-func (i *Identity) Admitted(s *catalog.Security) bool { return i.standing(s).admitted }
+// Admitted reports whether the client may send requests other than a login: it needs no login, or
+// has logged in as a user that still exists.
+func (i *Identity) Admitted(s *catalog.Security) bool { return i.permissions(s).admitted }
 
 // User returns the user that has logged in, or "".
 func (i *Identity) User() string { return i.user.Load().name }
 
-// Unnamed returns why the client's certificate names no user; nil: it does, or there is none.
+// Unnamed returns why the client's certificate yields no user name. It returns nil if it does, or
+// if there is no certificate.
 func (i *Identity) Unnamed() error { return i.peer.Unnamed }
 
-// May tells whether the client may do something to a resource. It does not look whether the resource exists. It allocates only for a new s.
+// May reports whether the client may perform an operation on a resource. It does not check that the
+// resource exists. It allocates only for a new s.
 func (i *Identity) May(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) bool {
-	now := i.standing(s)
+	perms := i.permissions(s)
 	if operatorOnly(op, of, name) {
-		return now.admitted && now.user.name == catalog.Operator
+		return perms.admitted && perms.user.name == catalog.Operator
 	}
-	return now.all || now.may(op, of, name)
+	return perms.all || perms.may(op, of, name)
 }
 
 // operatorOnly reports whether an operation is reserved for the operator, whatever the ACLs say.
@@ -89,15 +92,16 @@ func (i *Identity) MayCluster(s *catalog.Security, op catalog.Operation) bool {
 	return i.May(s, op, catalog.ResourceCluster, catalog.ClusterName)
 }
 
-// MaySome tells whether there could be a resource of a type to which the client may do something.
+// MaySome reports whether the client may perform an operation on at least one possible resource of
+// a type.
 func (i *Identity) MaySome(s *catalog.Security, op catalog.Operation, of catalog.ResourceType) bool {
-	now := i.standing(s)
-	if now.all {
+	perms := i.permissions(s)
+	if perms.all {
 		return true
 	}
-	for _, r := range now.rules {
+	for _, r := range perms.rules {
 		for name := range r.allowing(op, of) {
-			if now.may(op, of, name) {
+			if perms.may(op, of, name) {
 				return true
 			}
 		}
@@ -105,13 +109,13 @@ func (i *Identity) MaySome(s *catalog.Security, op catalog.Operation, of catalog
 	return false
 }
 
-func (s *standing) may(op catalog.Operation, of catalog.ResourceType, name string) bool {
+func (s *permissions) may(op catalog.Operation, of catalog.ResourceType, name string) bool {
 	all := s.grants(of, name)
 	return all.allow.has(op) && !all.deny.has(op)
 }
 
-// grants returns what all rules for the client say of a resource.
-func (s *standing) grants(of catalog.ResourceType, name string) (all grants) {
+// grants returns the combined grants of all the client's rules for a resource.
+func (s *permissions) grants(of catalog.ResourceType, name string) (all grants) {
 	for _, r := range s.rules {
 		all.add(r.grants(of, name))
 	}

@@ -14,37 +14,39 @@ import (
 // plain is the mechanism that sends the password itself: RFC 4616.
 const plain = "PLAIN"
 
-// scrams are the mechanisms by which a client proves that it knows the password, the stronger one first.
-var scrams = []catalog.Mechanism{catalog.ScramSHA256, catalog.ScramSHA512}
+// scramMechanisms lists the supported SCRAM mechanisms in order of preference.
+var scramMechanisms = []catalog.Mechanism{catalog.ScramSHA256, catalog.ScramSHA512}
 
-// Answer is the broker's answer to one message of a login.
+// Answer is the broker's response to one SASL message.
 type Answer struct {
 	Data []byte
-	Done bool // the client has logged in; false: it must send another message
+	Done bool // whether the login is complete; if not, the client must send another message
 }
 
-// Failure is a failed login. The connection ends with it.
+// Failure is a failed login, after which the connection is closed.
 type Failure struct {
-	Sentence string        // for the client: the cause and the next step
-	Wait     time.Duration // how long the answer is held back
+	Sentence string        // message for the client, with the cause and the next step
+	Wait     time.Duration // how long to delay the response
 }
 
-// Error returns the sentence.
+// Error returns f.Sentence.
 func (f *Failure) Error() string { return f.Sentence }
 
-// errWrong is the answer to every wrong name or password. It does not tell which of them is wrong.
-var errWrong = errors.New("invalid user name or password")
+// errBadCredentials is the error for any wrong user name or password. It does not reveal which is
+// wrong.
+var errBadCredentials = errors.New("invalid user name or password")
 
 // conversation is the broker's side of one login.
 type conversation interface {
-	// step handles a client's message. done is the user, once it has logged in.
-	step(message []byte) (answer []byte, done *login, err error)
+	// step handles a client's message. done is the user once the login has succeeded, and nil
+	// before.
+	step(message []byte) (resp []byte, done *login, err error)
 }
 
 // Mechanisms returns the mechanisms that the client may use.
 func (i *Identity) Mechanisms() []string {
 	var names []string
-	for _, m := range scrams {
+	for _, m := range scramMechanisms {
 		names = append(names, m.String())
 	}
 	if i.peer.Encrypted {
@@ -53,10 +55,10 @@ func (i *Identity) Mechanisms() []string {
 	return names
 }
 
-// Login handles one message of a login. With an empty mechanism it continues the login that has begun. The client keeps its former user until the
-// last message has succeeded. now is a monotonic time.
+// Login handles one SASL message. An empty mechanism continues the login in progress. The
+// connection keeps its previous user until the last message has succeeded. now is a monotonic time.
 func (i *Identity) Login(s *catalog.Security, now time.Duration, mechanism string, message []byte) (Answer, *Failure) {
-	answer, user, err := i.step(s, mechanism, message)
+	resp, user, err := i.step(s, mechanism, message)
 	if before := i.user.Load(); err == nil && user != nil && before.name != "" && !before.certified && before.name != user.name {
 		err = fmt.Errorf("this connection is already logged in as user %q; open a new connection for user %q",
 			before.name, user.name)
@@ -64,7 +66,7 @@ func (i *Identity) Login(s *catalog.Security, now time.Duration, mechanism strin
 	if err != nil {
 		i.conversation = nil
 		e := event{what: "login failed", client: Network(i.peer.Host)}
-		i.policy.Audit.count(now, e, slog.LevelWarn, "as", cut(i.claimed), "reason", err.Error())
+		i.policy.Audit.count(now, e, slog.LevelWarn, "as", truncate(i.claimed), "reason", err.Error())
 		return Answer{}, &Failure{Sentence: err.Error(), Wait: i.policy.logins().failures.delay(i.peer.Host, now)}
 	}
 	if user != nil {
@@ -72,7 +74,7 @@ func (i *Identity) Login(s *catalog.Security, now time.Duration, mechanism strin
 		i.user.Store(user)
 		i.policy.Audit.count(now, i.event("login succeeded"), slog.LevelInfo, "mechanism", i.mechanism)
 	}
-	return Answer{Data: answer, Done: user != nil}, nil
+	return Answer{Data: resp, Done: user != nil}, nil
 }
 
 func (i *Identity) step(s *catalog.Security, mechanism string, message []byte) ([]byte, *login, error) {
@@ -85,52 +87,53 @@ func (i *Identity) step(s *catalog.Security, mechanism string, message []byte) (
 		i.conversation, i.mechanism = begun, mechanism
 	case mechanism != "" && mechanism != i.mechanism:
 		return nil, nil, fmt.Errorf("cannot change the SASL mechanism from %s to %q during a login",
-			i.mechanism, cut(mechanism))
+			i.mechanism, truncate(mechanism))
 	}
 	return i.conversation.step(message)
 }
 
-// begin starts a login by a mechanism.
+// begin starts a login with the given mechanism.
 func (i *Identity) begin(s *catalog.Security, mechanism string) (conversation, error) {
-	for _, m := range scrams {
+	for _, m := range scramMechanisms {
 		if mechanism == m.String() {
-			return &scramLogin{users: users{i, s}, mechanism: m, ours: rand.Text()}, nil
+			return &scramLogin{users: users{i, s}, mechanism: m, serverNonce: rand.Text()}, nil
 		}
 	}
 	switch {
 	case mechanism != plain:
 		return nil, fmt.Errorf("unsupported SASL mechanism %q; use one of %s",
-			cut(mechanism), strings.Join(i.Mechanisms(), ", "))
+			truncate(mechanism), strings.Join(i.Mechanisms(), ", "))
 	case !i.peer.Encrypted:
 		return nil, fmt.Errorf("SASL/PLAIN requires TLS because it sends the password in clear text; use TLS or %v",
-			scrams[0])
+			scramMechanisms[0])
 	}
 	return plainLogin{users{i, s}}, nil
 }
 
-// mostQuoted bounds how much of a client's text an error repeats.
-const mostQuoted = 64
+// maxQuoted bounds how much of a client's input an error quotes.
+const maxQuoted = 64
 
-func cut(word string) string {
-	if len(word) > mostQuoted {
-		return word[:mostQuoted] + "..."
+func truncate(word string) string {
+	if len(word) > maxQuoted {
+		return word[:maxQuoted] + "..."
 	}
 	return word
 }
 
-// users finds credentials.
+// users looks up credentials for a login.
 type users struct {
-	by *Identity // whose login it is
+	identity *Identity // the connection that is logging in
 	*catalog.Security
 }
 
-// find returns a user's credentials for a mechanism. Only the operator has several, all with the same salt. A user that does not exist, or cannot use
-// the mechanism, gets a made-up credential that no password fits, and known is nil.
+// find returns a user's credentials for a mechanism. Only the operator has several, all with the
+// same salt. If the user does not exist or lacks the mechanism, find returns a decoy that no
+// password matches, and known is nil.
 func (u users) find(name string, m catalog.Mechanism) (all []catalog.Credential, known *login) {
-	u.by.claimed = name
-	madeUp := u.madeUp(name, m) // always, so that the answer takes equally long
-	if name == catalog.Operator && u.by.policy.Operators != nil {
-		for _, c := range u.by.policy.Operators() {
+	u.identity.claimed = name
+	madeUp := u.decoy(name, m) // always computed, so that the timing is the same
+	if name == catalog.Operator && u.identity.policy.Operators != nil {
+		for _, c := range u.identity.policy.Operators() {
 			if c.Mechanism == m {
 				all = append(all, c)
 			}
@@ -140,7 +143,7 @@ func (u users) find(name string, m catalog.Mechanism) (all []catalog.Credential,
 		}
 	}
 	user := u.Users.At(name)
-	if c, there := user.Credential(m); there {
+	if c, ok := user.Credential(m); ok {
 		return []catalog.Credential{c}, &login{name: name, since: user.Since}
 	}
 	return []catalog.Credential{madeUp}, nil

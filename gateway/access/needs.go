@@ -9,38 +9,40 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// Needs are the rights that a kind of request takes. A kind without any is refused to all clients that are held to rules.
+// Needs lists the permissions that a type of request requires. If it is empty, the request is
+// denied to every logged-in user except the operator.
 type Needs struct {
-	Anyone  bool              // every client that is admitted may send it
+	Anyone  bool              // every admitted client may send it
 	Cluster catalog.Operation // on the cluster
-	Topic   catalog.Operation // on each topic that the request names; lists leave the other topics out
+	Topic   catalog.Operation // on each topic that the request names; listings omit other topics
 	Group   catalog.Operation // likewise on groups
 	// Transaction is the permission on the transactional id that the request names.
 	Transaction catalog.Operation
-	// OrCluster accepts the same right on the cluster in place of the one on a topic or a group.
+	// OrCluster accepts the same permission on the cluster instead of on the topic or group.
 	OrCluster bool
-	// OrSomeTopic is a right that suffices in place of Cluster if it is allowed on any topic.
+	// OrSomeTopic is a permission that is accepted instead of Cluster if the client has it on any
+	// topic.
 	OrSomeTopic catalog.Operation
 }
 
-// ErrNotAuthorized: no rule allows the request, or one denies it.
+// ErrNotAuthorized means that no rule allows the request, or that one denies it.
 var ErrNotAuthorized = errors.New("access: not authorized")
 
-// Denied says what a client may not do. It does not tell whether the resource exists.
+// Denied is the error for a missing permission. It does not reveal whether the resource exists.
 type Denied struct {
-	User      string // "": the client has not logged in
+	User      string // empty if the client has not logged in
 	Operation catalog.Operation
 	Resource  catalog.ResourceType
 	Name      string
 	Gone      bool              // the user was deleted after its login
 	Forbidden bool              // a rule denies it, so no further permission helps
-	SomeTopic catalog.Operation // a right on any topic that would suffice, too; 0: none
+	SomeTopic catalog.Operation // a permission on any topic that would also suffice, or 0
 	Revoked   *Revoked          // set if the client's certificate is revoked
 }
 
-// Error names the missing right, and the command that gives it.
+// Error names the missing permission and the command that grants it.
 func (d *Denied) Error() string {
-	of, typed := fmt.Sprintf("%v %q", d.Resource, cut(d.Name)), fmt.Sprintf("%v:%s", d.Resource, cut(d.Name))
+	of, typed := fmt.Sprintf("%v %q", d.Resource, truncate(d.Name)), fmt.Sprintf("%v:%s", d.Resource, truncate(d.Name))
 	if d.Resource == catalog.ResourceCluster {
 		of, typed = "the cluster", "cluster"
 	}
@@ -57,7 +59,7 @@ func (d *Denied) Error() string {
 		return fmt.Sprintf("an ACL denies unauthenticated clients %v permission on %s; find the ACL with "+
 			"`troupe acl list` and remove it with `troupe --secret-file FILE acl remove` (if the broker generated "+
 			"its own secret, FILE is DATA_DIR/secret)", d.Operation, of)
-	case d.SomeTopic != 0: // the smaller right, which is nearly always what the client needs
+	case d.SomeTopic != 0: // the narrower permission, which is nearly always what the client needs
 		return fmt.Sprintf("user %q has no %v permission on any topic; check `troupe acl list %s`, or ask an "+
 			"administrator to run `troupe acl allow %s %v topic:NAME`",
 			d.User, d.SomeTopic, shellWord(d.User), shellWord(d.User), d.SomeTopic)
@@ -65,12 +67,12 @@ func (d *Denied) Error() string {
 		return fmt.Sprintf("an ACL denies user %q %v permission on %s; find it with `troupe acl list %s` and remove "+
 			"it with `troupe acl remove`", d.User, d.Operation, of, shellWord(d.User))
 	}
-	said := fmt.Sprintf("user %q has no %v permission on %s; ask an administrator to run `troupe acl allow %s %v %s`",
+	msg := fmt.Sprintf("user %q has no %v permission on %s; ask an administrator to run `troupe acl allow %s %v %s`",
 		d.User, d.Operation, of, shellWord(d.User), d.Operation, shellWord(typed))
 	if d.Operation == catalog.OperationDescribe && d.Resource == catalog.ResourceTopic {
-		said += " (the read and write permissions each include describe)" // a client that writes to a topic looks it up first
+		msg += " (the read and write permissions each include describe)" // a client that writes to a topic looks it up first
 	}
-	return said
+	return msg
 }
 
 // plainWord matches words that a shell does not change.
@@ -87,10 +89,11 @@ func shellWord(word string) string {
 // Unwrap returns ErrNotAuthorized.
 func (*Denied) Unwrap() error { return ErrNotAuthorized }
 
-// Check returns *Denied if the client may not send a kind of request at all. It does not look at what the request names.
+// Check returns *Denied if the client may not send a type of request at all. It does not check the
+// resources that the request names.
 func (i *Identity) Check(s *catalog.Security, n Needs) error {
 	switch {
-	case i.standing(s).all, n.Anyone, n.Cluster == 0 && (n.Topic|n.Group|n.Transaction != 0 || i.standing(s).anonymous):
+	case i.permissions(s).all, n.Anyone, n.Cluster == 0 && (n.Topic|n.Group|n.Transaction != 0 || i.permissions(s).anonymous):
 		return nil
 	case n.Cluster != 0 && i.MayCluster(s, n.Cluster), n.OrSomeTopic != 0 && i.MaySome(s, n.OrSomeTopic, catalog.ResourceTopic):
 		return nil
@@ -115,14 +118,14 @@ func (i *Identity) CheckTransaction(s *catalog.Security, n Needs, transactionalI
 	return i.check(s, n.Transaction, n.Cluster, catalog.ResourceTransactionalID, transactionalID, n.OrCluster)
 }
 
-// Require returns *Denied if the client may not do something to a resource.
+// Require returns *Denied if the client may not perform an operation on a resource.
 func (i *Identity) Require(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) error {
 	return i.check(s, op, 0, of, name, false)
 }
 
 func (i *Identity) check(s *catalog.Security, op, cluster catalog.Operation, of catalog.ResourceType, name string, orCluster bool) error {
 	if op == 0 && cluster != 0 {
-		return nil // a right on the cluster covers everything in it
+		return nil // a permission on the cluster covers everything in it
 	}
 	if i.May(s, op, of, name) || orCluster && i.MayOrCluster(s, op, of, name) {
 		return nil
@@ -131,9 +134,9 @@ func (i *Identity) check(s *catalog.Security, op, cluster catalog.Operation, of 
 }
 
 func (i *Identity) denied(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) *Denied {
-	now := i.standing(s)
+	perms := i.permissions(s)
 	return &Denied{
-		User: i.User(), Operation: op, Resource: of, Name: name, Gone: !now.admitted && i.User() != "", Forbidden: now.grants(of, name).deny.has(op),
-		Revoked: now.revoked,
+		User: i.User(), Operation: op, Resource: of, Name: name, Gone: !perms.admitted && i.User() != "", Forbidden: perms.grants(of, name).deny.has(op),
+		Revoked: perms.revoked,
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// plainLogin is a login by PLAIN: the name and the password themselves.
+// plainLogin is a SASL/PLAIN login, in which the client sends the name and the password.
 type plainLogin struct{ users }
 
 var errPlain = errors.New("malformed SASL/PLAIN message: expected a user name and a password, each preceded by a " +
@@ -25,52 +25,54 @@ func (l plainLogin) step(message []byte) ([]byte, *login, error) {
 	as, name := string(parts[0]), string(parts[1])
 	known := l.check(name, string(parts[2]))
 	if known == nil || as != "" && as != name {
-		return nil, nil, errWrong
+		return nil, nil, errBadCredentials
 	}
 	return nil, known, nil
 }
 
-// check returns the user whose password this is; nil: there is none of that name and password. It takes some milliseconds of a processor, and
-// waits until fewer others do the same than may.
+// check returns the login for a user name and password, or nil if they do not match. It takes a few
+// milliseconds of CPU, and blocks while the limit on concurrent key derivations is reached.
 func (u users) check(name, password string) *login {
 	all, known := u.find(name, u.mechanism(name))
 	var stored []byte
-	u.by.policy.logins().derivations.do(func() {
+	u.identity.policy.logins().derivations.do(func() {
 		c := all[0]
 		stored, _ = Keys(c.Mechanism, SaltedPassword(c.Mechanism, password, c.Salt, c.Iterations))
 	})
-	fits := 0
-	for _, c := range all { // the operator's have the same salt
-		fits |= subtle.ConstantTimeCompare(stored, c.StoredKey)
+	matches := 0
+	for _, c := range all { // the operator's credentials share one salt
+		matches |= subtle.ConstantTimeCompare(stored, c.StoredKey)
 	}
-	if fits == 0 {
+	if matches == 0 {
 		return nil
 	}
 	return known
 }
 
-// mechanism returns whose credential a password is held against: the best that the user has. For a name without a user it is what another user has.
+// mechanism returns the mechanism whose credential verifies a password: the user's most preferred
+// one. For an unknown name, it is that of a similar user.
 func (u users) mechanism(name string) catalog.Mechanism {
 	user := u.Users.At(name)
 	if user == nil {
-		user = u.like(name)
+		user = u.similarUser(name)
 	}
-	for _, m := range scrams {
-		if _, there := user.Credential(m); there {
+	for _, m := range scramMechanisms {
+		if _, ok := user.Credential(m); ok {
 			return m
 		}
 	}
-	return scrams[0]
+	return scramMechanisms[0]
 }
 
-// Password logs the client in by name and password, as PLAIN does: for protocols that send both in words of their own.
+// Password logs the client in with a user name and password, as PLAIN does. It is for protocols
+// that carry both in their own format.
 func (i *Identity) Password(s *catalog.Security, now time.Duration, name, password string) *Failure {
 	_, failure := i.Login(s, now, plain, []byte("\x00"+name+"\x00"+password))
 	return failure
 }
 
-// derivations bound how many keys are derived from passwords at the same time: a quarter of the processors is left to that, and one at least.
-// The zero value is ready.
+// derivations limits concurrent key derivations to a quarter of the CPUs, and at least one. The
+// zero value is ready for use.
 type derivations struct {
 	once sync.Once
 	free chan struct{}

@@ -11,40 +11,44 @@ import (
 
 // Peer is what is known of a client before its first request.
 type Peer struct {
-	Host      string // the client's address without its port, as rules name it
+	Host      string // the client's address without its port, as it appears in rules
 	Encrypted bool
-	// Certificate is the user's name from a verified client certificate; "": there is none.
+	// Certificate is the user name from a verified client certificate, or empty.
 	Certificate string
-	Unnamed     error // why a verified certificate names no user; nil: it does, or there is none
+	Unnamed     error // why a verified certificate yields no user name, or nil
 	// Leaf is the verified client certificate, or nil. If it is revoked, the client may do nothing,
 	// however it logs in.
 	Leaf *x509.Certificate
 }
 
-// Policy is what one listener demands of its clients. Its fields do not change after its first use.
+// Policy is what one listener requires of its clients. Its fields must not change after its first
+// use.
 type Policy struct {
 	// Open requires no login. Only deny rules apply to clients without one; all rules apply to
 	// clients that log in.
 	Open bool
 	// Loopback is Open until the cluster gets its first user.
 	Loopback bool
-	// Operators returns the credentials of catalog.Operator, as OperatorCredentials makes them; nil: there is no such user.
+	// Operators returns the credentials of catalog.Operator: see OperatorCredentials. If it is nil,
+	// there is no such user.
 	Operators func() []catalog.Credential
-	// Key makes the salts for users that do not exist. All brokers of a cluster have the same one, and keep it secret. nil: a random one. Then two
-	// brokers give different salts, which tells that a user does not exist.
+	// Key derives the salts of users that do not exist. All brokers of a cluster share it and keep
+	// it secret. If it is nil, a random key is used; two brokers then return different salts, which
+	// reveals that a user does not exist.
 	Key []byte
-	// CertificateName says which part of a client's certificate names the user.
+	// CertificateName selects the part of a client certificate that is the user name.
 	CertificateName CertificateName
-	Audit           *Audit // receives logins and refusals for the log; may be nil
+	Audit           *Audit // logs logins and denied requests; may be nil
 
-	// Logins is shared by listeners that check the same passwords; nil: this one has its own.
+	// Logins is shared by listeners that check the same passwords. If it is nil, the policy has its
+	// own.
 	Logins *Logins
 
 	random sync.Once // fills Key
-	own    Logins    // where Logins is nil
+	own    Logins    // used if Logins is nil
 
 	index atomic.Pointer[index]
-	build sync.Mutex // held while an index is made, because a thousand connections may need it at once
+	build sync.Mutex // held while an index is built, because a thousand connections may need it at once
 }
 
 // Logins bounds the cost of logins at several listeners together. The zero value is ready for use.
@@ -60,10 +64,11 @@ func (p *Policy) logins() *Logins {
 	return &p.own
 }
 
-// Begin returns the identity of a new connection. A certificate is a login by itself.
+// Begin returns the identity of a new connection. A client certificate counts as a login.
 func (p *Policy) Begin(peer Peer) *Identity {
 	i := &Identity{policy: p, peer: peer}
-	// A certificate never logs in as the operator, because its authority may have signed other certificates with that name.
+	// A certificate never logs in as the operator, because its CA may have signed other
+	// certificates with that name.
 	if name := peer.Certificate; name != "" && name != catalog.Operator {
 		i.user.Store(&login{name: name, certified: true})
 	} else {
@@ -90,7 +95,7 @@ func (p *Policy) anonymous(s *catalog.Security) bool {
 	return p.Open || p.Loopback && !s.RequiresLogin()
 }
 
-// rules returns the index of a state's rules.
+// rules returns the index of the rules in s, building it if necessary.
 func (p *Policy) rules(s *catalog.Security) *index {
 	if x := p.index.Load(); x != nil && x.of == s {
 		return x

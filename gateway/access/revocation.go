@@ -108,7 +108,7 @@ func (i *Identity) Revoked(s *catalog.Security) *Revoked {
 	if i.peer.Leaf == nil {
 		return nil
 	}
-	return i.standing(s).revoked
+	return i.permissions(s).revoked
 }
 
 // AuditRevoked logs that the client was rejected because its certificate is revoked.

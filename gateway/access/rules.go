@@ -12,7 +12,7 @@ import (
 // operations is a set of catalog.Operation.
 type operations uint16
 
-const everyOperation = ^operations(1) // no operation has the number 0
+const allOperations = ^operations(1) // no operation has the number 0
 
 func setOf(all ...catalog.Operation) (set operations) {
 	for _, op := range all {
@@ -23,9 +23,9 @@ func setOf(all ...catalog.Operation) (set operations) {
 
 func (o operations) has(op catalog.Operation) bool { return o&(1<<op) != 0 }
 
-// granted has the operations that a permission includes beside the one that it names.
-var granted = map[catalog.Operation]operations{
-	catalog.OperationAll:          everyOperation,
+// implied maps an allowed operation to the others that it implies.
+var implied = map[catalog.Operation]operations{
+	catalog.OperationAll:          allOperations,
 	catalog.OperationRead:         setOf(catalog.OperationDescribe),
 	catalog.OperationWrite:        setOf(catalog.OperationDescribe),
 	catalog.OperationDelete:       setOf(catalog.OperationDescribe),
@@ -41,22 +41,22 @@ func (g *grants) add(more grants) {
 	g.deny |= more.deny
 }
 
-// grantsOf returns the grants of one rule. A denial includes no other operations.
+// grantsOf returns the grants of one rule. A deny rule implies no other operations.
 func grantsOf(r *catalog.Rule) grants {
 	switch named := setOf(r.Operation); {
 	case r.Permission == catalog.PermissionAllow:
-		return grants{allow: named | granted[r.Operation]}
+		return grants{allow: named | implied[r.Operation]}
 	case r.Operation == catalog.OperationAll:
-		return grants{deny: everyOperation}
+		return grants{deny: allOperations}
 	default:
 		return grants{deny: named}
 	}
 }
 
-// everybody stands for all users and all hosts, and as a literal for all names.
-const everybody = "*"
+// wildcard matches all users, all hosts and, as a literal name, all resources.
+const wildcard = "*"
 
-// index has the rules of one Security by their subjects. A connection keeps only those that can concern it.
+// index holds the rules of one Security by subject. A connection keeps only those that apply to it.
 type index struct {
 	of       *catalog.Security
 	subjects map[subject]*rules
@@ -65,21 +65,22 @@ type index struct {
 // subject is the user and the host that a rule is for.
 type subject struct{ user, host string }
 
-// rules are those for one subject, by type of resource.
+// rules holds the rules for one subject, by resource type.
 type rules struct {
-	kinds [catalog.ResourceTransactionalID + 1]kind
+	kinds [catalog.ResourceTransactionalID + 1]typeRules
 }
 
-// kind has the rules for resources of one type.
-type kind struct {
+// typeRules holds the rules for resources of one type.
+type typeRules struct {
 	all      grants            // for every name
 	names    map[string]grants // for single names; nil if there are none
 	prefixes []prefix          // ordered by name
 }
 
-// prefix has the grants for all names with one beginning.
+// prefix holds the grants for all names that start with name.
 //
-// Invariants: grants includes those of all shorter prefixes that this one begins with. shorter is the index of the longest of these, or -1.
+// Invariants: grants includes the grants of every shorter prefix of name. shorter is the index of
+// the longest of those, or -1.
 type prefix struct {
 	name string
 	grants
@@ -104,9 +105,9 @@ func newIndex(s *catalog.Security) *index {
 	return x
 }
 
-// about returns the rules that can concern a user at a host.
-func (x *index) about(user, host string) (all []*rules) {
-	for _, of := range []subject{{user, everybody}, {user, host}, {everybody, everybody}, {everybody, host}} {
+// forSubject returns the rules that apply to a user at a host.
+func (x *index) forSubject(user, host string) (all []*rules) {
+	for _, of := range []subject{{user, wildcard}, {user, host}, {wildcard, wildcard}, {wildcard, host}} {
 		if r := x.subjects[of]; r != nil {
 			all = append(all, r)
 		}
@@ -119,7 +120,7 @@ func (r *rules) add(rule *catalog.Rule) {
 	switch {
 	case rule.Pattern == catalog.PatternPrefixed:
 		k.prefixes = append(k.prefixes, prefix{name: rule.Name, grants: g})
-	case rule.Name == everybody:
+	case rule.Name == wildcard:
 		k.all.add(g)
 	default:
 		if k.names == nil {
@@ -130,8 +131,8 @@ func (r *rules) add(rule *catalog.Rule) {
 	}
 }
 
-// nest orders the prefixes, merges equal ones, and adds to each the grants of the shorter ones.
-func (k *kind) nest() {
+// nest sorts the prefixes, merges duplicates, and adds to each the grants of its own prefixes.
+func (k *typeRules) nest() {
 	slices.SortStableFunc(k.prefixes, func(a, b prefix) int { return cmp.Compare(a.name, b.name) })
 	distinct := k.prefixes[:0]
 	for _, p := range k.prefixes {
@@ -153,14 +154,15 @@ func (k *kind) nest() {
 	}
 }
 
-// grants returns what the rules say of one resource.
+// grants returns the combined grants of the rules for one resource.
 func (r *rules) grants(of catalog.ResourceType, name string) grants {
 	k := &r.kinds[of]
 	g := k.all
 	if k.names != nil {
 		g.add(k.names[name])
 	}
-	// The last prefix that is not above the name begins with every other one that the name begins with.
+	// Find the last prefix that sorts at or before name. Every prefix of name is also a prefix of
+	// that one.
 	low, high := 0, len(k.prefixes)
 	for low < high {
 		if middle := int(uint(low+high) >> 1); k.prefixes[middle].name <= name {
@@ -178,10 +180,11 @@ func (r *rules) grants(of catalog.ResourceType, name string) grants {
 	return g
 }
 
-// noName is appended to a prefix to make a name that only rules for prefixes match. No resource has such a name.
+// noName is appended to a prefix to form a name that no literal rule matches. No resource has such
+// a name.
 const noName = "\x00"
 
-// allowing returns a matching name for each permission of an operation.
+// allowing yields one matching name for each rule that allows op.
 func (r *rules) allowing(op catalog.Operation, of catalog.ResourceType) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		k := &r.kinds[of]

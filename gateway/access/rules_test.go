@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// ann returns a user that has logged in, and is in s.
+// ann returns a logged-in user, and s with that user added.
 func ann(p *Policy, s *catalog.Security, host string) (*Identity, *catalog.Security) {
 	next := *s
 	next.Users = s.Users.With("ann", &catalog.User{Name: "ann", Since: 7})
@@ -43,7 +43,7 @@ func naive(s *catalog.Security, user, host string, op catalog.Operation, of cata
 
 func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
-// draw makes a rule of few words, so that many rules are about the same.
+// draw returns a random rule from a small vocabulary, so that many rules overlap.
 func draw(r *rand.Rand) catalog.Rule {
 	rule := catalog.Rule{
 		Resource:   pick(r, catalog.ResourceTopic, catalog.ResourceTopic, catalog.ResourceGroup, catalog.ResourceTransactionalID),
@@ -68,7 +68,7 @@ func word(r *rand.Rand) string {
 	return string(b)
 }
 
-// TestRulesDecideAsNaively compares the index with a look at each rule, for random rules.
+// TestRulesDecideAsNaively compares the index with a linear scan, for random rules.
 func TestRulesDecideAsNaively(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	p, decided := &Policy{}, [2]int{}
@@ -115,7 +115,7 @@ func TestRulesDecideAsNaively(t *testing.T) {
 	}
 }
 
-// TestUserIsGone: what a user may do ends with the user, and a later one of the same name is another.
+// A login's permissions end when the user is deleted, even if the user is recreated.
 func TestUserIsGone(t *testing.T) {
 	all := catalog.Rule{Resource: catalog.ResourceTopic, Pattern: catalog.PatternLiteral, Name: "*", Principal: "User:ann", Host: "*",
 		Operation: catalog.OperationAll, Permission: catalog.PermissionAllow}
@@ -160,7 +160,7 @@ func many() *catalog.Security {
 	return s
 }
 
-// BenchmarkMay asks for another topic each time, with 10,000 rules.
+// BenchmarkMay checks a different topic each time, with 10,000 rules.
 func BenchmarkMay(b *testing.B) {
 	i, s := ann(&Policy{}, many(), "10.0.0.1")
 	names := make([]string, 1024)
@@ -173,7 +173,7 @@ func BenchmarkMay(b *testing.B) {
 	}
 }
 
-// BenchmarkNewRules has one rule changed: the first request afterwards pays for all.
+// BenchmarkNewRules measures the first request after a rule has changed, which rebuilds the index.
 func BenchmarkNewRules(b *testing.B) {
 	i, s := ann(&Policy{}, many(), "10.0.0.1")
 	for b.Loop() {
@@ -182,7 +182,7 @@ func BenchmarkNewRules(b *testing.B) {
 	}
 }
 
-// TestMayAllocatesNothing holds it to what the benchmark says.
+// May does not allocate.
 func TestMayAllocatesNothing(t *testing.T) {
 	i, s := ann(&Policy{}, many(), "10.0.0.1")
 	if n := testing.AllocsPerRun(100, func() { i.May(s, catalog.OperationWrite, catalog.ResourceTopic, "team-4.orders") }); n != 0 {
@@ -190,7 +190,7 @@ func TestMayAllocatesNothing(t *testing.T) {
 	}
 }
 
-// TestTheWayToARight: the command that an error names can be typed as it stands, whatever the user is called.
+// The command in an error can be run as shown, whatever the user's name.
 func TestTheWayToARight(t *testing.T) {
 	for _, c := range []struct{ user, group, want string }{
 		{"ann", "billing", "`troupe acl allow ann read group:billing`"},
@@ -202,7 +202,7 @@ func TestTheWayToARight(t *testing.T) {
 	}
 }
 
-// TestWhyDenied: another permission helps neither against a denial nor a user who is gone.
+// Granting a permission helps neither against a deny rule nor for a deleted user.
 func TestWhyDenied(t *testing.T) {
 	denial := catalog.Rule{
 		Principal: "User:*", Host: "*", Permission: catalog.PermissionDeny, Operation: catalog.OperationWrite,

@@ -10,44 +10,45 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// hashes are those of the mechanisms.
+// hashes maps each mechanism to its hash function.
 var hashes = map[catalog.Mechanism]scram.HashGeneratorFcn{catalog.ScramSHA256: scram.SHA256, catalog.ScramSHA512: scram.SHA512}
 
-// errNonceTwice: librdkafka before 2.6.1 puts its part of the nonce before the whole of it. Who takes that checks no nonce.
-var errNonceTwice = errors.New("the client repeats its SCRAM nonce, which is a bug in librdkafka before 2.6.1; " +
+// errRepeatedNonce is for librdkafka before 2.6.1, which sends its own nonce again in front of the
+// combined nonce. Accepting that would defeat the nonce check.
+var errRepeatedNonce = errors.New("the client repeats its SCRAM nonce, which is a bug in librdkafka before 2.6.1; " +
 	"upgrade librdkafka, use a client certificate, or use SASL/PLAIN over TLS")
 
-// scramLogin is a login by SCRAM: RFC 5802 and 7677.
+// scramLogin is a SCRAM login (RFC 5802 and RFC 7677).
 //
-// The operator has a password for each secret of the cluster. All have the same salt, so that one question fits them all; the answer is held
-// against one after the other.
+// The operator has one password per cluster secret. They share a salt, so one challenge serves them
+// all, and the proof is checked against each in turn.
 type scramLogin struct {
 	users
-	mechanism catalog.Mechanism
-	ours      string // our part of the nonce
+	mechanism   catalog.Mechanism
+	serverNonce string // the broker's part of the nonce
 
-	known *login                      // who logs in; nil: nobody that there is
-	tries []*scram.ServerConversation // one for each credential; nil: the first message has not come
-	nonce [2]string                   // the client's part, and the whole
+	known      *login                      // the user that is logging in; nil if it does not exist
+	candidates []*scram.ServerConversation // one per credential; nil before the first message
+	nonce      [2]string                   // the client's nonce and the combined nonce
 }
 
-func (l *scramLogin) step(message []byte) (answer []byte, done *login, err error) {
-	if l.tries == nil {
-		answer, err = l.first(string(message))
-		return answer, nil, err
+func (l *scramLogin) step(message []byte) (resp []byte, done *login, err error) {
+	if l.candidates == nil {
+		resp, err = l.first(string(message))
+		return resp, nil, err
 	}
 	return l.last(string(message))
 }
 
-// first answers the client's name and nonce with the salt and a nonce of ours.
+// first handles the client's name and nonce, and responds with the salt and the combined nonce.
 func (l *scramLogin) first(message string) ([]byte, error) {
-	answer := ""
-	for all := []catalog.Credential(nil); len(l.tries) == 0 || len(l.tries) < len(all); {
+	resp := ""
+	for all := []catalog.Credential(nil); len(l.candidates) == 0 || len(l.candidates) < len(all); {
 		server, err := hashes[l.mechanism].NewServer(func(name string) (scram.StoredCredentials, error) {
 			if all == nil {
 				all, l.known = l.find(name, l.mechanism)
 			}
-			c := all[len(l.tries)]
+			c := all[len(l.candidates)]
 			return scram.StoredCredentials{
 				KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: int(c.Iterations)}, StoredKey: c.StoredKey, ServerKey: c.ServerKey,
 			}, nil
@@ -55,35 +56,35 @@ func (l *scramLogin) first(message string) ([]byte, error) {
 		if err != nil {
 			return nil, errors.New("SCRAM is not available in this broker")
 		}
-		one := server.WithNonceGenerator(func() string { return l.ours }).NewConversation()
-		// The library's errors repeat what the client sent: they are for nobody's eyes.
-		if answer, err = one.Step(message); err != nil {
+		one := server.WithNonceGenerator(func() string { return l.serverNonce }).NewConversation()
+		// The library's errors quote the client's input, so they must not be shown or logged.
+		if resp, err = one.Step(message); err != nil {
 			return nil, l.malformed("first")
 		}
-		l.tries = append(l.tries, one)
+		l.candidates = append(l.candidates, one)
 	}
-	whole, _, _ := strings.Cut(strings.TrimPrefix(answer, "r="), ",")
-	l.nonce = [2]string{strings.TrimSuffix(whole, l.ours), whole}
-	return []byte(answer), nil
+	whole, _, _ := strings.Cut(strings.TrimPrefix(resp, "r="), ",")
+	l.nonce = [2]string{strings.TrimSuffix(whole, l.serverNonce), whole}
+	return []byte(resp), nil
 }
 
-// last checks the proof that the client knows the password, and proves that the broker does.
+// last verifies the client's proof, and responds with the server signature.
 func (l *scramLogin) last(message string) ([]byte, *login, error) {
 	if fields := strings.Split(message, ","); len(fields) < 3 {
 		return nil, nil, l.malformed("last")
 	} else if l.nonce[0] != "" && fields[1] == "r="+l.nonce[0]+l.nonce[1] {
-		return nil, nil, errNonceTwice
+		return nil, nil, errRepeatedNonce
 	}
-	for _, one := range l.tries {
-		answer, err := one.Step(message)
+	for _, one := range l.candidates {
+		resp, err := one.Step(message)
 		if err != nil || !one.Valid() || l.known == nil {
 			continue
 		}
 		if as := one.AuthzID(); as == "" || as == one.Username() {
-			return []byte(answer), l.known, nil
+			return []byte(resp), l.known, nil
 		}
 	}
-	return nil, nil, errWrong
+	return nil, nil, errBadCredentials
 }
 
 func (l *scramLogin) malformed(which string) error {

@@ -11,17 +11,17 @@ import (
 	"troupe/partitions/id"
 )
 
-// credential makes what the catalog keeps of a password.
+// credential returns the catalog's credential for a password.
 func credential(m catalog.Mechanism, password string, salt []byte, iterations int32) catalog.Credential {
 	stored, server := Keys(m, SaltedPassword(m, password, salt, iterations))
 	return catalog.Credential{Mechanism: m, Salt: salt, StoredKey: stored, ServerKey: server, Iterations: iterations}
 }
 
-// with returns a security that has a user more, with a credential of his for each mechanism.
+// with returns s with one more user, which has a credential for each mechanism.
 func with(s *catalog.Security, since id.Offset, name, password string) *catalog.Security {
 	next := *s
 	u := &catalog.User{Name: name, Since: since}
-	for _, m := range scrams {
+	for _, m := range scramMechanisms {
 		u.Credentials = append(u.Credentials, credential(m, password, []byte("salt of sixteen."), 4096))
 	}
 	next.Users = s.Users.With(name, u)
@@ -30,31 +30,31 @@ func with(s *catalog.Security, since id.Offset, name, password string) *catalog.
 
 var encrypted = Peer{Host: "10.1.2.3", Encrypted: true}
 
-// converse logs in by SCRAM as a client does.
-func converse(i *Identity, s *catalog.Security, m catalog.Mechanism, name, password, as string) error {
+// scramClient logs in with SCRAM as a client does.
+func scramClient(i *Identity, s *catalog.Security, m catalog.Mechanism, name, password, as string) error {
 	client, err := hashes[m].NewClientUnprepped(name, password, as)
 	if err != nil {
 		return err
 	}
-	c, said := client.NewConversation(), ""
+	c, msg := client.NewConversation(), ""
 	for {
-		word, err := c.Step(said)
+		word, err := c.Step(msg)
 		if err != nil {
 			return err
 		}
-		answer, failure := i.Login(s, 0, m.String(), []byte(word))
+		resp, failure := i.Login(s, 0, m.String(), []byte(word))
 		if failure != nil {
 			return failure
 		}
-		said = string(answer.Data)
-		if answer.Done {
-			_, err := c.Step(said) // the broker has to prove itself, too
+		msg = string(resp.Data)
+		if resp.Done {
+			_, err := c.Step(msg) // the broker has to prove itself, too
 			return err
 		}
 	}
 }
 
-// TestVectors holds the conversations against those of the RFCs.
+// TestVectors checks the exchanges against the RFCs' test vectors.
 func TestVectors(t *testing.T) {
 	salt, err := base64.StdEncoding.DecodeString("W22ZaJ0SNY7soEsUEjb6gQ==")
 	if err != nil {
@@ -63,20 +63,20 @@ func TestVectors(t *testing.T) {
 	s := &catalog.Security{}
 	s.Users = s.Users.With("user", &catalog.User{Name: "user", Credentials: []catalog.Credential{credential(catalog.ScramSHA256, "pencil", salt, 4096)}})
 	// RFC 7677, section 3.
-	l := &scramLogin{users: users{(&Policy{}).Begin(Peer{}), s}, mechanism: catalog.ScramSHA256, ours: "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"}
-	answer, done, err := l.step([]byte("n,,n=user,r=rOprNGfwEbeRWgbNEkqO"))
-	if want := "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"; err != nil || done != nil || string(answer) != want {
-		t.Fatalf("first: %s %v %v", answer, done, err)
+	l := &scramLogin{users: users{(&Policy{}).Begin(Peer{}), s}, mechanism: catalog.ScramSHA256, serverNonce: "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"}
+	resp, done, err := l.step([]byte("n,,n=user,r=rOprNGfwEbeRWgbNEkqO"))
+	if want := "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"; err != nil || done != nil || string(resp) != want {
+		t.Fatalf("first: %s %v %v", resp, done, err)
 	}
-	answer, done, err = l.step([]byte("c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="))
-	if err != nil || done == nil || done.name != "user" || string(answer) != "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=" {
-		t.Fatalf("last: %s %v %v", answer, done, err)
+	resp, done, err = l.step([]byte("c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="))
+	if err != nil || done == nil || done.name != "user" || string(resp) != "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=" {
+		t.Fatalf("last: %s %v %v", resp, done, err)
 	}
 }
 
 func TestScramLogsIn(t *testing.T) {
 	s := with(with(&catalog.Security{}, 7, "ann", "right"), 9, "b,o=b", "other")
-	for _, m := range scrams {
+	for _, m := range scramMechanisms {
 		for _, row := range []struct {
 			name, password, as string
 			fails              bool
@@ -90,8 +90,8 @@ func TestScramLogsIn(t *testing.T) {
 			{name: "nobody", password: "right", fails: true},
 		} {
 			i := (&Policy{}).Begin(encrypted)
-			err := converse(i, s, m, row.name, row.password, row.as)
-			if row.fails != (err != nil) || row.fails && err.Error() != errWrong.Error() {
+			err := scramClient(i, s, m, row.name, row.password, row.as)
+			if row.fails != (err != nil) || row.fails && err.Error() != errBadCredentials.Error() {
 				t.Errorf("%v as %+v: %v", m, row, err)
 			}
 			if i.Admitted(s) == row.fails || i.User() == "" != row.fails {
@@ -101,23 +101,23 @@ func TestScramLogsIn(t *testing.T) {
 	}
 }
 
-// TestNobodyLearnsWhoExists compares what a wrong password and an unknown name are told: all but nonce and salt is equal, and the salt of a
-// name is the same each time.
+// TestNobodyLearnsWhoExists compares the responses to a wrong password and to an unknown name. They
+// differ only in nonce and salt, and a name's salt is stable.
 func TestNobodyLearnsWhoExists(t *testing.T) {
-	type told struct {
+	type observed struct {
 		first, salt, last string
 		wait              time.Duration
 	}
 	s, p := with(&catalog.Security{}, 7, "ann", "right"), &Policy{Key: []byte("key")}
-	ask := func(host, name string) told {
+	ask := func(host, name string) observed {
 		i := p.Begin(Peer{Host: host})
-		answer, _ := i.Login(s, 0, "SCRAM-SHA-256", []byte("n,,n="+name+",r=abc"))
-		fields := strings.Split(string(answer.Data), ",")
+		resp, _ := i.Login(s, 0, "SCRAM-SHA-256", []byte("n,,n="+name+",r=abc"))
+		fields := strings.Split(string(resp.Data), ",")
 		_, failure := i.Login(s, 0, "", []byte("c=biws,"+fields[0]+",p="+base64.StdEncoding.EncodeToString(make([]byte, 32))))
 		if failure == nil || len(fields) != 3 {
-			t.Fatalf("%s is told %q and %v", name, answer.Data, failure)
+			t.Fatalf("%s is told %q and %v", name, resp.Data, failure)
 		}
-		return told{fmt.Sprintf("%d %d %s", len(fields[0]), len(fields[1]), fields[2]), fields[1], failure.Sentence, failure.Wait}
+		return observed{fmt.Sprintf("%d %d %s", len(fields[0]), len(fields[1]), fields[2]), fields[1], failure.Sentence, failure.Wait}
 	}
 	ann, bob, again := ask("10.0.0.1", "ann"), ask("10.0.0.2", "bob"), ask("10.0.0.3", "bob")
 	if bob != again {
@@ -129,8 +129,9 @@ func TestNobodyLearnsWhoExists(t *testing.T) {
 	}
 }
 
-// TestNobodyLearnsFromTheTime compares the work that a wrong password costs with that of an unknown name: iterations of the same hash. Users who
-// have another one than their neighbours are not found by the names around them, either.
+// TestNobodyLearnsFromTheTime compares the work for a wrong password and for an unknown name:
+// iterations of the same hash. Probing nearby names does not reveal a user with a different hash
+// either.
 func TestNobodyLearnsFromTheTime(t *testing.T) {
 	work := func(s *catalog.Security, name string) string {
 		u := users{(&Policy{Key: []byte("key")}).Begin(encrypted), s}
@@ -158,7 +159,8 @@ func TestNobodyLearnsFromTheTime(t *testing.T) {
 	}
 }
 
-// BenchmarkWrongLogin tells how long the broker takes to refuse a wrong password, and an unknown name.
+// BenchmarkWrongLogin measures how long the broker takes to reject a wrong password and an unknown
+// name.
 func BenchmarkWrongLogin(b *testing.B) {
 	s, p := with(&catalog.Security{}, 7, "ann", "right"), &Policy{Key: []byte("key")}
 	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"} {
@@ -170,8 +172,8 @@ func BenchmarkWrongLogin(b *testing.B) {
 						i.Login(s, 0, mechanism, []byte("\x00"+name+"\x00wrong"))
 						continue
 					}
-					answer, _ := i.Login(s, 0, mechanism, []byte("n,,n="+name+",r=abc"))
-					nonce, _, _ := strings.Cut(string(answer.Data), ",")
+					resp, _ := i.Login(s, 0, mechanism, []byte("n,,n="+name+",r=abc"))
+					nonce, _, _ := strings.Cut(string(resp.Data), ",")
 					i.Login(s, 0, "", []byte("c=biws,"+nonce+",p="+base64.StdEncoding.EncodeToString(make([]byte, 32))))
 				}
 			})
@@ -179,45 +181,45 @@ func BenchmarkWrongLogin(b *testing.B) {
 	}
 }
 
-// TestSecondLogin: a connection stays its user's, whoever else knows a password.
+// A connection cannot log in again as a different user.
 func TestSecondLogin(t *testing.T) {
 	s := with(with(&catalog.Security{}, 7, "ann", "right"), 9, "bob", "other")
 	i := (&Policy{}).Begin(encrypted)
 	for _, step := range []struct{ name, password, says string }{
-		{"ann", "right", ""}, {"ann", "right", ""}, {"bob", "other", `already logged in as user "ann"`}, {"ann", "wrong", errWrong.Error()},
+		{"ann", "right", ""}, {"ann", "right", ""}, {"bob", "other", `already logged in as user "ann"`}, {"ann", "wrong", errBadCredentials.Error()},
 	} {
-		err := converse(i, s, catalog.ScramSHA256, step.name, step.password, "")
+		err := scramClient(i, s, catalog.ScramSHA256, step.name, step.password, "")
 		if (err == nil) != (step.says == "") || err != nil && !strings.Contains(err.Error(), step.says) || i.User() != "ann" {
 			t.Errorf("as %s: %v, and it is %q", step.name, err, i.User())
 		}
 	}
 	certified := (&Policy{}).Begin(Peer{Certificate: "host-7"})
-	if err := converse(certified, s, catalog.ScramSHA256, "ann", "right", ""); err != nil || certified.User() != "ann" {
+	if err := scramClient(certified, s, catalog.ScramSHA256, "ann", "right", ""); err != nil || certified.User() != "ann" {
 		t.Errorf("a password beside a certificate: %v, and it is %q", err, certified.User())
 	}
 }
 
-// TestOldLibrdkafka: a client that repeats its nonce is told what to upgrade to.
+// A client that repeats its nonce gets an error that names the upgrade.
 func TestOldLibrdkafka(t *testing.T) {
 	s := with(&catalog.Security{}, 7, "ann", "right")
 	i := (&Policy{}).Begin(encrypted)
-	answer, _ := i.Login(s, 0, "SCRAM-SHA-256", []byte("n,,n=ann,r=abc"))
-	whole, _, _ := strings.Cut(strings.TrimPrefix(string(answer.Data), "r="), ",")
+	resp, _ := i.Login(s, 0, "SCRAM-SHA-256", []byte("n,,n=ann,r=abc"))
+	whole, _, _ := strings.Cut(strings.TrimPrefix(string(resp.Data), "r="), ",")
 	_, failure := i.Login(s, 0, "SCRAM-SHA-256", []byte("c=biws,r=abc"+whole+",p=AAAA"))
 	if failure == nil || !strings.Contains(failure.Sentence, "2.6.1") {
 		t.Fatalf("told %v", failure)
 	}
 }
 
-// TestOperator: each secret's password fits, and the salt is that of somebody who does not exist.
+// The password of each secret works, and the salt looks like that of an unknown user.
 func TestOperator(t *testing.T) {
 	key := []byte("key")
 	p := &Policy{Key: key, Operators: func() []catalog.Credential { return OperatorCredentials(key, "new", "old") }}
 	s := &catalog.Security{}
-	for _, m := range scrams {
+	for _, m := range scramMechanisms {
 		for _, password := range []string{"new", "old", "other"} {
 			i := p.Begin(encrypted)
-			if err := converse(i, s, m, catalog.Operator, password, ""); (err != nil) != (password == "other") {
+			if err := scramClient(i, s, m, catalog.Operator, password, ""); (err != nil) != (password == "other") {
 				t.Errorf("%v with the password %s: %v", m, password, err)
 			}
 			plainly := p.Begin(encrypted)
@@ -234,7 +236,7 @@ func TestOperator(t *testing.T) {
 	}
 }
 
-// FuzzLogin: no message of a client's makes a broker panic, or lets anybody in.
+// FuzzLogin checks that no client message causes a panic or a successful login.
 func FuzzLogin(f *testing.F) {
 	f.Add("n,,n=ann,r=abc", "c=biws,r=abc,p=AAAA", 0)
 	f.Add("n,a=x,n=ann,r=", "c=,r=,p=", 4096)
@@ -248,15 +250,15 @@ func FuzzLogin(f *testing.F) {
 				continue // a key is derived for each: these are the slow ones
 			}
 			i := p.Begin(encrypted)
-			answer, failure := i.Login(s, 0, mechanism, []byte(first))
+			resp, failure := i.Login(s, 0, mechanism, []byte(first))
 			if failure != nil {
 				continue
 			}
 			i.Login(s, 0, "", []byte(last))
 			i = p.Begin(encrypted)
-			answer, failure = i.Login(s, 0, mechanism, []byte(first))
+			resp, failure = i.Login(s, 0, mechanism, []byte(first))
 			if failure == nil {
-				whole, _, _ := strings.Cut(string(answer.Data), ",")
+				whole, _, _ := strings.Cut(string(resp.Data), ",")
 				i.Login(s, 0, "", []byte("c=biws,"+whole+",p="+base64.StdEncoding.EncodeToString(make([]byte, max(0, proof%4097)))))
 			}
 			if i.Admitted(s) {
