@@ -10,13 +10,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// leading is what a leader knows beyond the applied state, from the moment it is ready until it resigns. It starts from
-// the applied state, because a ready leader has applied everything before its term, and advances only with what raft
-// accepted.
+// leading is a leader's state beyond the applied state, from when it is ready until it resigns. It
+// starts from the applied state, because a ready leader has applied all earlier terms, and advances
+// only with proposals that Raft accepted.
 //
-// Invariants: proposals are ordered by index, without gaps in their offsets, and the first begins at the high watermark;
-// next is where the last ends; bytes is the sum of theirs; producers holds the newest state of each producer that has
-// proposals.
+// Invariants: proposals are ordered by index, have consecutive offsets and start at the high
+// watermark; next is the end of the last; bytes is their total size; producers holds the latest
+// state of each producer that has proposals.
 type leading struct {
 	next      id.Offset
 	clock     id.Timestamp // of the newest entry: see entryClock
@@ -25,7 +25,7 @@ type leading struct {
 	producers map[id.Producer]*inFlight
 	spare     []*inFlight // for reuse, at most maxSpareInFlight; nothing else refers to them
 	streams   streamTable
-	undrained bool // raft was given proposals, and has not been asked since what they lead to
+	undrained bool // Raft has proposals that drain has not processed yet
 
 	lastQueued id.Index // of the newest EntryQueue that was proposed
 	lastExpiry id.Index // of the newest EntryExpiry that was proposed
@@ -41,7 +41,7 @@ type Scratch interface {
 	Put(*[]byte)
 }
 
-// proposal is a batch on its way through raft.
+// proposal is a batch that was proposed and is not applied yet.
 type proposal struct {
 	index      id.Index
 	base, next id.Offset
@@ -52,7 +52,7 @@ type proposal struct {
 	waiting    []waiter
 }
 
-// waiter is a request that a proposal answers: the one that made it, and those that sent it again meanwhile.
+// waiter is a request that waits for a proposal: the original request, or a retry of it.
 type waiter struct {
 	request   Request
 	acks      Acks
@@ -67,12 +67,13 @@ type inFlight struct {
 	batches int
 }
 
-// Produce proposes a batch. Its answer comes through an Outbox: refused at once, or when Acks is satisfied. See errors.go
-// for what each refusal means; whatever is answered ErrOutcomeUnknown was proposed.
+// Produce proposes a batch. The response comes through an Outbox: at once if the batch is rejected,
+// and otherwise when Acks is satisfied. errors.go describes the errors. ErrOutcomeUnknown means
+// that the batch was proposed.
 func (r *Replica) Produce(p Produce, now Moment) {
 	if p.Restore.Next != 0 {
 		if err := r.proposeRestored(p, now); err != nil && err != errAttached {
-			r.answer(waiter{request: p.Request}, nothing, err, nil)
+			r.respond(waiter{request: p.Request}, noProposal, err, nil)
 		}
 		return
 	}
@@ -86,14 +87,14 @@ func (r *Replica) Produce(p Produce, now Moment) {
 	switch {
 	case err == errAttached || err == errHeld:
 	case err != nil || p.Acks == AcksNone:
-		r.answer(waiter{request: p.Request}, nothing, err, nil)
+		r.respond(waiter{request: p.Request}, noProposal, err, nil)
 	}
 }
 
 // errAttached reports that a request waits for a proposal made earlier; it never leaves this package.
 var errAttached = errors.New("partitions: the batch is a retry, and the original write is still in progress")
 
-// admit checks what can be checked before anything changes.
+// admit performs the checks that need no producer state, and changes nothing.
 func (r *Replica) admit(p Produce) (batch.Header, error) {
 	if err := r.writable(p.Reserve); err != nil {
 		return batch.Header{}, err
@@ -117,7 +118,8 @@ func (r *Replica) admit(p Produce) (batch.Header, error) {
 	return h, r.transactions.checkBatch(&p, &h)
 }
 
-// writable returns nil for a leader that accepts batches. With reserve, a full disk does too.
+// writable returns nil if the replica is a leader that accepts batches. With reserve, it ignores a
+// full disk.
 func (r *Replica) writable(reserve bool) error {
 	err := r.serving()
 	if err == nil && r.full != nil && !reserve {
@@ -126,7 +128,7 @@ func (r *Replica) writable(reserve bool) error {
 	return err
 }
 
-// serving returns nil for a leader that answers clients.
+// serving returns nil if the replica is a leader that serves clients.
 func (r *Replica) serving() error {
 	switch {
 	case r.failure != nil:
@@ -140,7 +142,7 @@ func (r *Replica) serving() error {
 	return nil
 }
 
-// propose appends an admitted batch, unless it is a duplicate or not what the producer expects.
+// propose appends an admitted batch, unless it is a duplicate or fails a precondition or limit.
 func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 	if e := r.transactions.holding(&h); e != nil {
 		return r.transactions.hold(e, &p)
@@ -161,7 +163,7 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 		}
 		if v.duplicate {
 			r.counts.Duplicates++
-			return r.answerDuplicate(p, v.base)
+			return r.respondDuplicate(p, v.base)
 		}
 		if f := r.leading.producers[h.Producer]; f != nil && f.batches >= WindowBatches {
 			return fmt.Errorf("producer %d has %d batches in flight: %w", h.Producer, f.batches, ErrThrottled)
@@ -195,12 +197,12 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 	if scratch := r.options.Scratch; scratch != nil {
 		buffer := scratch.Get()
 		defer scratch.Put(buffer) // raft copies a proposal
-		data = carry(*buffer, EntryBatch, clock, p.Batch)
+		data = encodeEntry(*buffer, EntryBatch, clock, p.Batch)
 		*buffer = data
 	} else {
-		data = carry(nil, EntryBatch, clock, p.Batch)
+		data = encodeEntry(nil, EntryBatch, clock, p.Batch)
 	}
-	stored := data[carriedHeader:]
+	stored := data[entryHeaderSize:]
 	batch.Stamp(stored, r.leading.next, r.term)
 	if r.options.Settings.AppendTime && p.Restore.Next == 0 {
 		batch.StampAppendTime(stored, now.Time)
@@ -239,7 +241,7 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 	return nil
 }
 
-// producer returns what is known of a producer, proposals included; nil for an unknown one.
+// producer returns a producer's state, including its proposals, or nil if it is unknown.
 func (r *Replica) producer(p id.Producer) *ProducerState {
 	if f, ok := r.leading.producers[p]; ok {
 		return &f.state
@@ -271,8 +273,9 @@ func (r *Replica) addInFlight(p id.Producer) *inFlight {
 	return f
 }
 
-// answerDuplicate answers a batch that was sent before: at once when it is applied, else together with the first sending.
-func (r *Replica) answerDuplicate(p Produce, base id.Offset) error {
+// respondDuplicate responds to a retried batch: at once if the original is applied, and otherwise
+// together with the original.
+func (r *Replica) respondDuplicate(p Produce, base id.Offset) error {
 	w := waiter{request: p.Request, acks: p.Acks, duplicate: true}
 	at, pending := slices.BinarySearchFunc(r.leading.proposals, base, func(q proposal, base id.Offset) int {
 		return compare(q.base, base)
@@ -280,7 +283,7 @@ func (r *Replica) answerDuplicate(p Produce, base id.Offset) error {
 	if pending {
 		r.leading.proposals[at].waiting = append(r.leading.proposals[at].waiting, w)
 	} else {
-		r.answer(w, proposal{base: base, time: -1}, nil, nil)
+		r.respond(w, proposal{base: base, time: -1}, nil, nil)
 	}
 	return errAttached
 }
@@ -288,7 +291,7 @@ func (r *Replica) answerDuplicate(p Produce, base id.Offset) error {
 // awaitProducer responds to w with success once all pending proposals of a producer are applied.
 func (r *Replica) awaitProducer(p id.Producer, w waiter) {
 	if r.inFlight(p) == nil {
-		r.answer(w, nothing, nil, nil)
+		r.respond(w, noProposal, nil, nil)
 		return
 	}
 	i := len(r.leading.proposals) - 1
@@ -298,7 +301,7 @@ func (r *Replica) awaitProducer(p id.Producer, w waiter) {
 	r.leading.proposals[i].waiting = append(r.leading.proposals[i].waiting, w)
 }
 
-// acknowledgeLeader answers those who only wait for this disk, up to an index that is durable on it.
+// acknowledgeLeader responds to the AcksLeader requests up to an index that is durable locally.
 func (r *Replica) acknowledgeLeader(durable id.Index) {
 	for i := range r.leading.proposals {
 		q := &r.leading.proposals[i]
@@ -307,14 +310,14 @@ func (r *Replica) acknowledgeLeader(durable id.Index) {
 		}
 		q.waiting = slices.DeleteFunc(q.waiting, func(w waiter) bool {
 			if w.acks == AcksLeader {
-				r.answer(w, *q, nil, nil)
+				r.respond(w, *q, nil, nil)
 			}
 			return w.acks == AcksLeader
 		})
 	}
 }
 
-// settle answers the proposal that has just been applied, if it was made here.
+// settle completes the proposal that was just applied, if this replica proposed it.
 func (r *Replica) settle(index id.Index, result any) {
 	if len(r.leading.proposals) == 0 || r.leading.proposals[0].index != index {
 		return
@@ -336,15 +339,15 @@ func (r *Replica) settle(index id.Index, result any) {
 		}
 	}
 	for _, w := range q.waiting {
-		r.answer(w, q, nil, result)
+		r.respond(w, q, nil, result)
 	}
 }
 
-// nothing stands for a proposal that was not made.
-var nothing = proposal{base: -1, time: -1}
+// noProposal is the placeholder for a response without an appended batch.
+var noProposal = proposal{base: -1, time: -1}
 
-// answer puts the answer to a produce or a marker into the outbox.
-func (r *Replica) answer(w waiter, q proposal, err error, result any) {
+// respond adds the response to a produce or a marker to the outbox.
+func (r *Replica) respond(w waiter, q proposal, err error, result any) {
 	if w.marker {
 		r.outbox.Marked = append(r.outbox.Marked, MarkerAnswer{Request: w.request, Err: err})
 		return
@@ -359,18 +362,18 @@ func (r *Replica) answer(w waiter, q proposal, err error, result any) {
 	r.outbox.Produced = append(r.outbox.Produced, a)
 }
 
-// resign drops what only a leader has. Proposals may still commit under the next leader: their outcome is unknown. Everyone
-// else who waits gets err.
+// resign drops the leader's state. Proposals may still commit under the next leader, so they fail
+// with ErrOutcomeUnknown. All other pending requests fail with err.
 func (r *Replica) resign(err error) {
 	for _, q := range r.leading.proposals {
 		for _, w := range q.waiting {
-			r.answer(w, nothing, fmt.Errorf("this replica is no longer the leader of term %d: %w", r.term,
+			r.respond(w, noProposal, fmt.Errorf("this replica is no longer the leader of term %d: %w", r.term,
 				ErrOutcomeUnknown), nil)
 		}
 	}
 	r.transactions.resign(err)
 	r.queues.resign(err)
-	r.leading, r.ready, r.log.unserved = leading{}, false, false
+	r.leading, r.ready, r.log.baseMissing = leading{}, false, false
 	r.reconfiguration.proposed, r.peers.snapshots = 0, nil
 	r.abandonStarts()
 	r.compactor.resign(err)

@@ -11,10 +11,11 @@ import (
 	"troupe/partitions/queues"
 )
 
-// applied is the state of the partition as of its last applied entry: what a checkpoint holds.
+// applied is the partition's state as of its last applied entry. A checkpoint stores it.
 //
-// Invariants: logStart ≤ next; index and clock never fall; next only grows, by the records of each batch and by recorded gaps.
-// next is the high watermark: everything below it is durable on a quorum, or given up.
+// Invariants: logStart ≤ next; index and clock never decrease; next grows only by the records of
+// batches and by recorded gaps. next is the high watermark: every offset below it is durable on a
+// quorum, or in a gap.
 type applied struct {
 	index         id.Index
 	term          id.Term
@@ -22,7 +23,7 @@ type applied struct {
 	logStart      id.Offset
 	clock         id.Timestamp
 	configuration Configuration
-	nodes         []Placed  // where the members of configuration live, ordered by replica
+	nodes         []Placed  // the nodes of the members of configuration, ordered by replica
 	assignment    id.Offset // the newest Assignment.Version that a change of the configuration followed
 	producers     producers
 	compaction    CompactionState
@@ -49,7 +50,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.gaps, a.extended = c.Gaps, c.TracksGaps
 }
 
-// checkpoint copies the state; the fold's is not in it.
+// checkpoint copies the state. The result does not include the StateMachine's.
 func (a *applied) checkpoint() *Checkpoint {
 	return &Checkpoint{
 		Index: a.index, Term: a.term, Configuration: a.configuration, Nodes: a.nodes, Assignment: a.assignment,
@@ -109,17 +110,18 @@ func (a *applied) stepBatch(e Entry) (err error) {
 	return err
 }
 
-// moveStart applies a log start. What the entry asks for is bounded by what is applied, so that every replica agrees.
+// moveStart applies an EntryLogStart. The offset is capped at the applied end, on which all
+// replicas agree.
 func (a *applied) moveStart(e Entry) error {
 	if len(e.Payload) != 8 {
 		return fmt.Errorf("entry %d sets the log start offset, but has an invalid size (%d bytes): %w", e.Index, len(e.Payload), ErrDamaged)
 	}
-	asked := id.Offset(binary.LittleEndian.Uint64(e.Payload))
-	a.logStart = max(a.logStart, min(asked, a.next))
+	requested := id.Offset(binary.LittleEndian.Uint64(e.Payload))
+	a.logStart = max(a.logStart, min(requested, a.next))
 	return nil
 }
 
-// apply takes committed entries, in order, each once.
+// apply applies committed entries. Each must be passed once, in order.
 func (r *Replica) apply(entries []*pb.Entry) {
 	next, stable := r.applied.next, r.applied.stable()
 	for _, raw := range entries {
@@ -133,14 +135,14 @@ func (r *Replica) apply(entries []*pb.Entry) {
 		r.applyEntry(e)
 	}
 	if r.applied.next > next || r.applied.stable() > stable {
-		r.wake() // before anything leaves the tail: who waits at the end is served from memory
+		r.wake() // before the tail evicts, so that fetches at the end are served from memory
 	}
 	r.log.tail.evict(r.applied.index)
 	r.serveLatest()
 	r.considerCheckpoint()
 }
 
-// applyEntry advances the applied state, and then does what a running replica adds to that.
+// applyEntry advances the applied state, and then performs the side effects of a running replica.
 func (r *Replica) applyEntry(e Entry) {
 	a := &r.applied
 	base, start, nodes, configuration := a.next, a.logStart, a.nodes, a.configuration
@@ -175,55 +177,55 @@ func (r *Replica) applyEntry(e Entry) {
 
 func (r *Replica) applyBatch(e Entry, base id.Offset) {
 	var result any
-	if r.fold != nil {
-		result = r.fold.Apply(base, e.Payload)
+	if r.stateMachine != nil {
+		result = r.stateMachine.Apply(base, e.Payload)
 		if err, failed := result.(error); failed {
-			panic(err) // of a newer Troupe: nothing may be decided, told or saved without it
+			panic(err) // a newer release wrote the batch; the replica must not continue without it
 		}
 	}
 	r.checkpoint.bytes += len(e.Payload)
 	r.settle(e.Index, result)
 }
 
-// becomeReady lets a leader answer clients: the first entry of its own term is applied, so everything committed before it
-// is too, and no earlier leader can have told of a higher watermark.
+// becomeReady lets a leader serve clients once the first entry of its own term is applied. All
+// earlier entries are then applied too, so no earlier leader can have reported a higher watermark.
 func (r *Replica) becomeReady(term id.Term) {
 	if r.role != RoleLeader || term != r.term || r.ready {
 		return
 	}
 	r.ready, r.trimming.compacted.elected = true, r.peers.ticks
 	r.applied.findLargeGaps(r.options.Log) // a snapshot may have omitted them
-	r.reconfiguration.patience = preferAfterTicks
+	r.reconfiguration.transferDelay = preferAfterTicks
 	if r.full != nil {
-		r.reconfiguration.patience = fullAfterTicks
+		r.reconfiguration.transferDelay = fullAfterTicks
 	}
 	r.leading = leading{next: r.applied.next, clock: r.applied.clock, producers: map[id.Producer]*inFlight{}}
 }
 
-// checkpointing is about the newest checkpoint: at most one is on its way to the disk.
+// checkpointing tracks the latest checkpoint. At most one is being saved at a time.
 type checkpointing struct {
-	saved   id.Index  // durable
-	wanted  bool      // asked for while another was on its way
-	pending id.Index  // on its way; 0 for none
-	start   id.Offset // the log start in the last one made
-	bytes   int       // of payload applied since the last one was made
+	saved   id.Index  // index of the last durable one
+	wanted  bool      // another one is needed once none is pending
+	pending id.Index  // index of the one being saved, or 0
+	start   id.Offset // the log start in the last one created
+	bytes   int       // payload applied since the last one was created
 }
 
-// SaveCheckpoint asks for a checkpoint of the applied state, as before a clean stop. Where nothing was applied since the
-// last one, nothing follows.
+// SaveCheckpoint requests a checkpoint of the applied state, for example before a clean stop. It
+// does nothing if no entry was applied since the last one.
 func (r *Replica) SaveCheckpoint() {
 	r.checkpoint.wanted = true
 	r.considerCheckpoint()
 }
 
-// CheckpointSaved tells that the checkpoint at index is durable.
+// CheckpointSaved reports that the checkpoint at index is durable.
 func (r *Replica) CheckpointSaved(index id.Index) {
 	if index != r.checkpoint.pending {
 		panic(&InvariantError{"the saved checkpoint must have the same index as the requested checkpoint",
 			index,
 			r.checkpoint.pending})
 	}
-	r.checkpoint.saved, r.checkpoint.pending = max(index, r.checkpoint.saved), 0 // a snapshot may have come meanwhile
+	r.checkpoint.saved, r.checkpoint.pending = max(index, r.checkpoint.saved), 0 // a snapshot may have been installed meanwhile
 	r.counts.Checkpoints++
 	r.aborted.saved(index)
 	r.considerTrim()
@@ -240,36 +242,37 @@ func (r *Replica) considerCheckpoint() {
 	}
 	c.wanted, c.bytes = false, 0
 	if r.applied.index-id.Index(len(r.writes.withheld)) == c.saved {
-		return // but for an election that the disk need not know of
+		return // nothing was applied, except withheld elections
 	}
 	if len(r.writes.withheld) > 0 {
-		r.hand(Write{}, pendingWrite{}) // a checkpoint covers what is on disk
+		r.submit(Write{}, pendingWrite{}) // a checkpoint must cover only entries on disk
 	}
 	c.pending, c.start = r.applied.index, r.applied.logStart
-	made := r.applied.checkpoint()
-	made.Aborted = r.aborted
+	next := r.applied.checkpoint()
+	next.Aborted = r.aborted
 	if r.extendsCheckpoints() {
-		made.setGaps(r.applied.gaps)
-		r.applied.producers.saveTimes(made)
+		next.setGaps(r.applied.gaps)
+		r.applied.producers.saveTimes(next)
 	}
-	if r.fold != nil {
-		made.Fold = r.fold.Snapshot()
+	if r.stateMachine != nil {
+		next.Fold = r.stateMachine.Snapshot()
 	}
-	r.outbox.Checkpoint = made
+	r.outbox.Checkpoint = next
 }
 
-// What the log of a founder begins behind.
+// The index and term that precede the first entry of a founder's log.
 const (
-	birthIndex id.Index = 1
-	birthTerm  id.Term  = 1
+	initialIndex id.Index = 1
+	initialTerm  id.Term  = 1
 )
 
-// Birth is the state that every founder of a partition starts from: the first configuration, as if it had been the log's
-// first entry. A log begins behind it, so a replica that is no founder, and begins empty, always gets a snapshot.
+// Birth returns the initial state of a new partition's replicas, the founders. It holds the first
+// configuration as if that were entry 1. Logs start after it, so a replica that joins later with an
+// empty log always gets a snapshot.
 func Birth(founders []Placed) (Checkpoint, HardState) {
-	c := Checkpoint{Index: birthIndex, Term: birthTerm, Nodes: founders}
+	c := Checkpoint{Index: initialIndex, Term: initialTerm, Nodes: founders}
 	for _, f := range founders {
 		c.Configuration.Voters = append(c.Configuration.Voters, f.Replica)
 	}
-	return c, HardState{Term: birthTerm, Commit: birthIndex}
+	return c, HardState{Term: initialTerm, Commit: initialIndex}
 }

@@ -10,35 +10,36 @@ import (
 	"troupe/partitions/id"
 )
 
-// Assignment is which replicas the catalog wants a partition to have. The partition's leader brings it about, one change of
-// the configuration after the other.
+// Assignment lists the replicas that the catalog wants a partition to have. The partition's leader
+// converges on it, one configuration change at a time.
 type Assignment struct {
-	// Version is the catalog's offset of the record that wrote the assignment: of two, the later one is higher. It fences: a
-	// leader never acts on one older than what the partition's own log has followed.
+	// Version is the catalog offset of the record that wrote the assignment, so later ones are
+	// higher. It is a fence: a leader never acts on a version below the one that the partition's
+	// log has followed.
 	Version  id.Offset
 	Replicas []Placed // the first is the preferred leader; their number is odd unless the cluster is too small
 }
 
 const (
-	// caughtUpEntries is how far behind the leader a replica may be to count as caught up. It will have them within a round
-	// trip, and a vote that waits that long costs nobody anything.
+	// caughtUpEntries is the maximum lag of a replica that counts as caught up. It gets that many
+	// entries within a round trip, which is a harmless delay for a quorum.
 	caughtUpEntries = 32
-	// preferAfterTicks is how long a new leader lets a partition rest before it hands leadership to the preferred leader, and
-	// before it tries that again. When another one is preferred than before, somebody wants that now.
+	// preferAfterTicks is how long a new leader waits before it transfers leadership to the
+	// preferred leader, and between attempts. A change of the preferred leader ends the wait.
 	preferAfterTicks = 100
 )
 
-// reconfiguration is how a leader brings the configuration to what is wanted.
+// reconfiguration tracks a leader's progress toward the assignment.
 //
-// Invariant: proposed is the index of the one change that is not applied; 0 when there is none.
+// Invariant: proposed is the index of the only unapplied change, or 0.
 type reconfiguration struct {
-	want     Assignment
-	proposed id.Index
-	sealed   bool // the last change applied is a seal, or the founders are all there ever were
-	patience int  // ticks until leadership may be handed to the preferred leader
+	want          Assignment
+	proposed      id.Index
+	sealed        bool // the last applied change is a seal, or the configuration never changed
+	transferDelay int  // ticks until leadership may be transferred
 }
 
-// Assign tells what the catalog wants; an older assignment than the one known changes nothing.
+// Assign sets the catalog's assignment. It ignores one that is older than the current one.
 func (r *Replica) Assign(a Assignment) {
 	if a.Version < r.reconfiguration.want.Version || r.failure != nil {
 		return
@@ -46,44 +47,47 @@ func (r *Replica) Assign(a Assignment) {
 	before := r.reconfiguration.want.Replicas
 	r.reconfiguration.want = Assignment{Version: a.Version, Replicas: slices.Clone(a.Replicas)}
 	if len(before) > 0 && len(a.Replicas) > 0 && before[0].Replica != a.Replicas[0].Replica {
-		r.reconfiguration.patience = 0
+		r.reconfiguration.transferDelay = 0
 	}
-	r.part(before)
+	r.keepFormerMembers(before)
 	r.stepReconfiguration()
 }
 
-// Transfer hands leadership to the voter that is best fit to lead, the preferred leader before others: before a stop that
-// can wait for it. It may be called again and again until the replica leads no more; where nobody is fit nothing happens.
+// Transfer starts to transfer leadership to a voter that has caught up, if possible the preferred
+// leader. Call it before a graceful stop, repeatedly until the replica no longer leads. It does
+// nothing if no voter has caught up.
 func (r *Replica) Transfer() {
 	if r.role == RoleLeader && r.failure == nil {
-		r.handOver(r.applied.configuration.Voters)
+		r.transferLeadership(r.applied.configuration.Voters)
 	}
 }
 
-// Reached returns the version of the assignment that this leader knows to be reached for good: its configuration, as
-// committed, is what the assignment wants, and sealed. ok is false for everybody else, and while there is something to do.
+// Reached returns the assignment's version, and reports whether this replica is a leader that has
+// fully reached it: the committed configuration matches the assignment and is sealed.
 //
-// The seal matters. A voter acts on a change once it knows that it is committed, and learns so after it holds it: were the
-// old voters gone by then, and everybody restarted, the new ones would still ask them for votes. A seal is a change that
-// changes nobody. A log that holds one knows that the changes before it are committed (see committed): a majority of the new
-// voters that hold it needs the old ones no more, whatever else they forget.
+// A seal is a configuration change that changes no member. It is needed because a voter acts on a
+// change only once it knows that the change is committed, which it learns after storing it. If the
+// old voters were deleted by then and all brokers restarted, the new voters would still wait for
+// their votes. A log that holds a seal proves that the earlier changes are committed (see
+// committed). So once a majority of the new voters stores it, they no longer need the old ones,
+// even if they lose their commit index.
 func (r *Replica) Reached() (version id.Offset, ok bool) {
 	s := &r.reconfiguration
 	return s.want.Version, r.ready && r.failure == nil && len(s.want.Replicas) > 0 && r.settled() && s.sealed
 }
 
-// seal proposes the seal of a configuration, unless it has one.
+// seal proposes a seal unless the configuration has one.
 func (r *Replica) seal() {
 	if !r.reconfiguration.sealed {
 		r.reconfigure(pb.ConfChangeTransitionAuto, change(pb.ConfChangeUpdateNode, r.options.Replica))
 	}
 }
 
-// settled tells that the configuration is what is wanted, as far as this replica has applied it.
+// settled reports whether the applied configuration matches the assignment.
 func (r *Replica) settled() bool {
 	c, want := &r.applied.configuration, r.reconfiguration.want.Replicas
 	if len(want) == 0 {
-		return true // nobody has said otherwise
+		return true // no assignment is known
 	}
 	if len(c.Voters) != len(want) || len(c.Outgoing)+len(c.Learners)+len(c.LearnersNext) > 0 {
 		return false
@@ -96,13 +100,13 @@ func (r *Replica) settled() bool {
 	return true
 }
 
-// stepReconfiguration takes the next step towards what is wanted, if it can be taken now.
+// stepReconfiguration takes the next step toward the assignment, if that is possible now.
 func (r *Replica) stepReconfiguration() {
 	s := &r.reconfiguration
-	if s.patience > 0 {
-		s.patience--
+	if s.transferDelay > 0 {
+		s.transferDelay--
 	}
-	r.initiate()
+	r.campaignIfNew()
 	// Raft records a change as pending even if it then drops it because too much is uncommitted. It
 	// replaces the next attempt with an empty entry, without an error, so that one must be retried.
 	if s.proposed <= r.applied.index {
@@ -112,34 +116,36 @@ func (r *Replica) stepReconfiguration() {
 		return
 	}
 	switch {
-	case r.log.unserved && s.patience == 0:
-		r.log.unserved, s.patience = false, preferAfterTicks
-		r.passOn()
-	case r.full != nil && s.patience == 0 && r.leaveFullDisk():
-		s.patience = preferAfterTicks
+	case r.log.baseMissing && s.transferDelay == 0:
+		r.log.baseMissing, s.transferDelay = false, preferAfterTicks
+		r.transferToNext()
+	case r.full != nil && s.transferDelay == 0 && r.leaveFullDisk():
+		s.transferDelay = preferAfterTicks
 	case len(r.applied.configuration.Outgoing) > 0:
 		r.leaveJoint()
 	case r.settled():
 		r.seal()
-		r.prefer()
+		r.transferToPreferred()
 	default:
-		r.approach()
+		r.proposeNextChange()
 	}
 }
 
-// initiate has the preferred leader of a partition that was just born campaign, where everybody else would wait for an election
-// timeout: nobody has led it yet, and whoever created its topic waits. The others may not be there, so it asks for a while.
-func (r *Replica) initiate() {
+// campaignIfNew makes the preferred leader of a new partition campaign at once, so that topic
+// creation does not wait for an election timeout. The other replicas may not exist yet, so it
+// retries for a while.
+func (r *Replica) campaignIfNew() {
 	want := r.reconfiguration.want.Replicas
-	unled := r.term == birthTerm && r.log.last == birthIndex && r.leader == 0
-	if unled && r.peers.ticks < ElectionTicks && len(want) > 0 && want[0].Replica == r.options.Replica {
+	neverLed := r.term == initialTerm && r.log.last == initialIndex && r.leader == 0
+	if neverLed && r.peers.ticks < ElectionTicks && len(want) > 0 && want[0].Replica == r.options.Replica {
 		r.step(r.node.Campaign)
 	}
 }
 
-// approach proposes one change: learners come and go one by one, and once all that are wanted have caught up, one joint
-// change makes them voters and removes the others.
-func (r *Replica) approach() {
+// proposeNextChange proposes one configuration change. Learners are added and removed one at a
+// time. Once all new replicas have caught up, one joint change promotes them and removes the
+// unassigned voters.
+func (r *Replica) proposeNextChange() {
 	c, want := &r.applied.configuration, r.reconfiguration.want.Replicas
 	for _, l := range c.Learners {
 		if !wanted(want, l) {
@@ -154,10 +160,10 @@ func (r *Replica) approach() {
 		}
 	}
 	var changes []*pb.ConfChangeSingle
-	fit, able := r.fit(), 0
+	caughtUp, able := r.caughtUp(), 0
 	for _, w := range want {
-		at, _ := slices.BinarySearch(fit, w.Replica)
-		ready := at < len(fit) && fit[at] == w.Replica
+		at, _ := slices.BinarySearch(caughtUp, w.Replica)
+		ready := at < len(caughtUp) && caughtUp[at] == w.Replica
 		if ready {
 			able++
 		}
@@ -179,79 +185,81 @@ func (r *Replica) approach() {
 	r.reconfigure(pb.ConfChangeTransitionJointExplicit, changes...)
 }
 
-// leaveJoint completes a joint change. A leader that is to go hands over first: whoever follows it completes the change.
+// leaveJoint completes a joint change. A leader that is being removed transfers leadership instead,
+// and its successor completes the change.
 func (r *Replica) leaveJoint() {
 	c := &r.applied.configuration
 	if slices.Contains(c.Voters, r.options.Replica) {
 		r.reconfigure(pb.ConfChangeTransitionAuto)
 		return
 	}
-	r.handOver(c.Voters)
+	r.transferLeadership(c.Voters)
 }
 
-// prefer hands leadership to the preferred leader, if that can lead.
-func (r *Replica) prefer() {
+// transferToPreferred transfers leadership to the preferred leader, if that is able to lead.
+func (r *Replica) transferToPreferred() {
 	first := r.reconfiguration.want.Replicas[0].Replica
-	if first == r.options.Replica || r.reconfiguration.patience > 0 || !r.hasRoom(first) || r.compactor.followerBehindSettled(first) {
+	if first == r.options.Replica || r.reconfiguration.transferDelay > 0 || !r.hasFreeSpace(first) || r.compactor.followerBehindSettled(first) {
 		return
 	}
-	r.reconfiguration.patience = preferAfterTicks
-	r.handOver([]id.Replica{first})
+	r.reconfiguration.transferDelay = preferAfterTicks
+	r.transferLeadership([]id.Replica{first})
 }
 
-// passOn hands leadership to the next voter that is fit, in a circle: others may lack what this one lacks, and somebody has it.
-func (r *Replica) passOn() {
-	fit := slices.DeleteFunc(r.fit(), func(m id.Replica) bool { return !slices.Contains(r.applied.configuration.Voters, m) })
-	if i, _ := slices.BinarySearch(fit, r.options.Replica+1); len(fit) > 0 {
-		if next := fit[i%len(fit)]; next != r.options.Replica {
+// transferToNext transfers leadership to the next caught-up voter, round-robin. The next one may
+// also lack the base checkpoint, so this eventually reaches one that has it.
+func (r *Replica) transferToNext() {
+	candidates := slices.DeleteFunc(r.caughtUp(), func(m id.Replica) bool { return !slices.Contains(r.applied.configuration.Voters, m) })
+	if i, _ := slices.BinarySearch(candidates, r.options.Replica+1); len(candidates) > 0 {
+		if next := candidates[i%len(candidates)]; next != r.options.Replica {
 			r.step(func() error { r.node.TransferLeader(uint64(next)); return nil })
 		}
 	}
 }
 
-// handOver begins to hand leadership to the fittest of some voters.
-func (r *Replica) handOver(voters []id.Replica) {
+// transferLeadership starts a transfer to the best of the given voters, if any has caught up.
+func (r *Replica) transferLeadership(voters []id.Replica) {
 	if next := r.successor(voters); next != 0 {
 		r.step(func() error { r.node.TransferLeader(uint64(next)); return nil })
 	}
 }
 
-// successor returns which of some voters had best lead next; 0: none could. One whose broker has room on its disk comes before others, and the
-// preferred leader before the rest.
+// successor returns the caught-up voter that should lead next, or 0. It favors brokers with free
+// disk space, and then the order of the assignment.
 func (r *Replica) successor(voters []id.Replica) (best id.Replica) {
 	var all []id.Replica
 	for _, w := range r.reconfiguration.want.Replicas {
 		all = append(all, w.Replica)
 	}
-	fit := r.fit()
+	caughtUp := r.caughtUp()
 	for _, v := range append(all, voters...) {
-		could := v != r.options.Replica && slices.Contains(voters, v) && slices.Contains(fit, v)
-		if could && (best == 0 || !r.hasRoom(best) && r.hasRoom(v)) {
+		eligible := v != r.options.Replica && slices.Contains(voters, v) && slices.Contains(caughtUp, v)
+		if eligible && (best == 0 || !r.hasFreeSpace(best) && r.hasFreeSpace(v)) {
 			best = v
 		}
 	}
 	return best
 }
 
-// fit lists, in order, the members that are there and have caught up; a leader counts itself.
-func (r *Replica) fit() []id.Replica {
-	var fit []id.Replica
+// caughtUp lists, in order, the members that are active and have caught up, including the leader.
+func (r *Replica) caughtUp() []id.Replica {
+	var caughtUp []id.Replica
 	r.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
-		if p.IsLearner && r.sending(p) == StateBehind && r.catchUp.throttled() {
+		if p.IsLearner && r.peerState(p) == StateBehind && r.catchUp.throttled() {
 			return
 		}
 		if id.Replica(peer) == r.options.Replica || r.peers.active(id.Replica(peer)) && p.State == tracker.StateReplicate && id.Index(p.Match)+caughtUpEntries >= r.log.last {
-			fit = append(fit, id.Replica(peer))
+			caughtUp = append(caughtUp, id.Replica(peer))
 		}
 	})
-	return fit
+	return caughtUp
 }
 
 // reconfigure proposes a change of the configuration.
 func (r *Replica) reconfigure(how pb.ConfChangeTransition, changes ...*pb.ConfChangeSingle) {
 	proposal := &pb.ConfChangeV2{Transition: how.Enum(), Changes: changes, Context: r.reconfiguration.want.appendTo(nil)}
 	if r.node.ProposeConfChange(proposal) != nil {
-		return // leadership is being handed over, or too much is under way: it is tried again at the next tick
+		return // a transfer is in progress, or too much is uncommitted; the next tick retries
 	}
 	r.reconfiguration.proposed = r.nextIndex()
 	r.drain()

@@ -2,14 +2,14 @@ package partitions
 
 import "troupe/partitions/id"
 
-// CatchUpQuota bounds how much leaders read from their logs for followers that have fallen behind what is in memory. Many replicas
-// share one, from as many goroutines as they run on. What it does not allow is asked for again: when the follower answers
-// the next time, which a heartbeat sees to at the latest.
+// CatchUpQuota limits how fast leaders read from disk for followers that lag behind the tail. Many
+// replicas share one, so it must be safe for concurrent use. A denied read is retried on the
+// follower's next response, at the latest after a heartbeat.
 type CatchUpQuota interface {
-	// Allowance is how many bytes one may read now; 0: none for the moment.
+	// Allowance returns how many bytes may be read now. It may be 0.
 	Allowance() int
-	// Spend tells how many bytes were read. That may be more than was allowed: an entry is read whole. Urgent: they were read
-	// without regard to what was allowed.
+	// Spend records how many bytes were read. That may exceed the allowance, because entries are
+	// read whole. urgent is set if the read ignored the allowance.
 	Spend(bytes int, urgent bool)
 }
 
@@ -21,33 +21,33 @@ type ThrottledQuota interface {
 	Throttled() bool
 }
 
-// stallTicks is how long the log may go on without anything being applied before followers that are behind are sent what they
-// lack as fast as they take it: without one of them there is no quorum, and whoever writes waits for nothing else.
+// stallTicks is how long the applied index may stall before the quota is ignored. A stall means
+// that the quorum needs a lagging follower, and that writes are waiting for it.
 const stallTicks = 10
 
-// catchUpReads is a replica's regard for the pace.
+// catchUpReads applies a CatchUpQuota to one replica.
 type catchUpReads struct {
-	quota   CatchUpQuota // nil: none
-	applied id.Index     // at the last tick
-	still   int          // ticks for which that has not moved although the log goes on behind it
+	quota        CatchUpQuota // nil: none
+	applied      id.Index     // at the last tick
+	stalledTicks int          // ticks for which applied has not advanced although the log has more entries
 }
 
 func (p *catchUpReads) tick(applied, last id.Index) {
-	p.still++
+	p.stalledTicks++
 	if applied != p.applied || applied == last {
-		p.still = 0
+		p.stalledTicks = 0
 	}
 	p.applied = applied
 }
 
-func (p *catchUpReads) urgent() bool { return p.still >= stallTicks }
+func (p *catchUpReads) urgent() bool { return p.stalledTicks >= stallTicks }
 
 func (p *catchUpReads) throttled() bool {
 	q, ok := p.quota.(ThrottledQuota)
 	return ok && q.Throttled()
 }
 
-// allowance is how many of so many bytes may be read for a follower now.
+// allowance returns how many of the wanted bytes may be read for a follower now.
 func (p *catchUpReads) allowance(want int) int {
 	if p.quota == nil || p.urgent() {
 		return want

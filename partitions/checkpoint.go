@@ -11,7 +11,7 @@ type Checkpoint struct {
 	Index         id.Index
 	Term          id.Term
 	Configuration Configuration
-	// Nodes tells on which node each replica of Configuration lives, ordered by replica.
+	// Nodes has the node of each replica in Configuration, ordered by replica.
 	Nodes []Placed
 	// Assignment is the newest Assignment.Version that a change of the configuration followed.
 	Assignment id.Offset
@@ -21,7 +21,7 @@ type Checkpoint struct {
 	// Clock is the append time of the last entry that has one.
 	Clock     id.Timestamp
 	Producers []ProducerState // ordered by producer id
-	Fold      []byte          // the state of the partition's fold (StateMachine.Snapshot); nil for ordinary partitions
+	Fold      []byte          // StateMachine.Snapshot of an internal partition; nil for ordinary partitions
 
 	Compaction CompactionState
 	// RequiredEnd is the compacted end that a base checkpoint relies on: records below it are in
@@ -44,7 +44,7 @@ type Checkpoint struct {
 	ProducerTimes []id.Timestamp
 }
 
-// Configuration is raft's whole ConfState: who votes and who only listens. Every list is sorted.
+// Configuration is Raft's ConfState: the voters and learners. Every list is sorted.
 type Configuration struct {
 	Voters       []id.Replica
 	Outgoing     []id.Replica
@@ -53,30 +53,31 @@ type Configuration struct {
 	AutoLeave    bool
 }
 
-// votes tells whether a replica's vote counts, now or until a change under way is complete.
+// votes reports whether a replica is a voter, including an outgoing one.
 func (c *Configuration) votes(r id.Replica) bool {
 	return slices.Contains(c.Voters, r) || slices.Contains(c.Outgoing, r)
 }
 
-// holds tells whether a replica is a member in any form.
+// holds reports whether a replica is a voter or a learner.
 func (c *Configuration) holds(r id.Replica) bool {
 	return c.votes(r) || slices.Contains(c.Learners, r) || slices.Contains(c.LearnersNext, r)
 }
 
-// Placed says that a replica lives on a node.
+// Placed is a replica with the node that hosts it.
 type Placed struct {
 	Replica id.Replica
 	Node    id.Node
 }
 
-// ProducerState is what a partition remembers of an idempotent producer.
+// ProducerState is a partition's state for one idempotent producer.
 type ProducerState struct {
 	Producer id.Producer
 	Epoch    int16
 	// Last holds the newest batches, oldest first, at most 5 (Kafka's bound of batches in flight). It is empty
 	// if the epoch comes from a marker and has no batch yet.
 	Last []Appended
-	// Touched is the index of the entry that last changed this state: the least recently touched is forgotten first.
+	// Touched is the index of the entry that last changed this state. The least recently touched
+	// producer is evicted first.
 	Touched id.Index
 	// Ended is the highest number among the producer's transactions that have ended here, or 0.
 	Ended TransactionNumber

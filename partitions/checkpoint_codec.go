@@ -7,16 +7,17 @@ import (
 	"troupe/partitions/id"
 )
 
-// The layouts written and read here. Another one is ErrNewer. Version 2 is written only where there is an assignment to
-// tell: a partition whose replicas never changed keeps the layout that every Troupe reads. Version 3 is written
-// only if there are sections (checkpoint_sections.go), which need feature level 6.
+// The supported checkpoint versions. Any other is ErrNewer. Version 2 is written only if there is
+// an assignment version, so a partition whose replicas never changed keeps the format that every
+// release reads. Version 3 is written only if there are sections (checkpoint_sections.go), which
+// need feature level 6.
 const (
 	checkpointVersion         = 1
 	checkpointAssignedVersion = 2
 	checkpointSectionsVersion = 3
 )
 
-// A checkpoint, little endian, no padding; whoever stores it adds the checksum.
+// A checkpoint, little endian, no padding; the storage layer adds the checksum.
 //
 //	 0        1         9        17
 //	+---------+---------+---------+-----------+
@@ -81,7 +82,7 @@ func (c *Checkpoint) AppendTo(dst []byte) []byte {
 	return append(dst, sections...)
 }
 
-// lists names the four lists in the order of the encoding.
+// lists returns the four lists in encoding order.
 func (c *Configuration) lists() [4]*[]id.Replica {
 	return [4]*[]id.Replica{&c.Voters, &c.Outgoing, &c.Learners, &c.LearnersNext}
 }
@@ -107,8 +108,8 @@ func appendBool(dst []byte, b bool) []byte {
 	return append(dst, 0)
 }
 
-// ParseCheckpoint reads what AppendTo wrote. It shares no memory with b. It returns ErrMalformed for bytes that are no
-// checkpoint, and ErrNewer for a layout that this program does not know.
+// ParseCheckpoint decodes the output of AppendTo. The result shares no memory with b. It returns
+// ErrMalformed for invalid input, and ErrNewer for an unknown version.
 func ParseCheckpoint(b []byte) (*Checkpoint, error) {
 	d := decoder{rest: b}
 	version := d.u8()
@@ -161,7 +162,7 @@ func nilIfEmpty[T any](s []T) []T {
 	return s
 }
 
-// producerBytes is what a producer without batches takes; appendedBytes one of its batches.
+// The encoded sizes of a producer without batches, and of one batch.
 const (
 	producerBytes = 8 + 2 + 8 + 1
 	appendedBytes = 4 + 4 + 8
@@ -218,7 +219,8 @@ func (d *decoder) bool() bool {
 	return v == 1
 }
 
-// count reads how many items of at least size bytes follow. It trusts no number that the remaining bytes cannot hold.
+// count reads the length of a list whose items take at least size bytes each. It fails if the
+// remaining input cannot hold them.
 func (d *decoder) count(size int) int {
 	n := d.u32()
 	if d.short || uint64(n)*uint64(size) > uint64(len(d.rest)) {

@@ -6,44 +6,47 @@ import (
 	"troupe/partitions/id"
 )
 
-// Moment is what the two clocks of a broker show at one moment. What lasts is measured with Elapsed alone; Time only tells the time.
+// Moment is a reading of a broker's two clocks. Durations are measured only with Elapsed.
 type Moment struct {
-	// Time is what the wall clock shows. Anybody may set it, forward or back.
+	// Time is the wall clock. It may be set forward or back.
 	Time id.Timestamp
-	// Elapsed is what the monotonic clock shows: it never goes back, and means nothing to another process.
+	// Elapsed is the monotonic clock. It never decreases, and has no meaning in another process.
 	Elapsed time.Duration
 }
 
-// How far a wall clock that is set ahead takes the time of entries along.
+// Limits on how the entry time follows a wall clock that jumps ahead.
 const (
 	// JumpMost is the largest jump that is followed at once.
 	JumpMost = time.Minute
-	// JumpTrust is how long a larger one has to last until it is believed.
+	// JumpTrust is how long a larger jump must persist before it is trusted.
 	JumpTrust = 10 * time.Minute
 )
 
-// entryClock is the time that a leader gives the entries it proposes: their AppendTime. Replicas decide by these times alone what
-// has grown old, so that all decide the same.
+// entryClock provides the AppendTime of the entries that a leader proposes. Replicas expire state
+// only by these times, so they all decide alike.
 //
-// They never fall: what was old stays old. While the wall clock is behind the newest of them, entries repeat that one.
+// Entry times never decrease, so what has expired stays expired. While the wall clock is behind the
+// latest entry time, new entries repeat that time.
 //
-// A wall clock that is set ahead would make everything old at once, for good. Set right again within JumpTrust, it takes entries
-// ahead by JumpMost at most: until it is believed, their time goes on at the pace of the monotonic clock. If the jump was right, as
-// after a laptop's sleep, things grow old some minutes late, which harms nobody.
+// A wall clock that jumps ahead would expire everything at once, irreversibly. So until a large
+// jump is trusted, the entry time advances with the monotonic clock. If the clock is corrected
+// within JumpTrust, entries move ahead by at most JumpMost. If the jump was correct, as after a
+// laptop's sleep, expiry is a few minutes late, which is harmless.
 //
-// A stated limit: a replica that opens believes the wall clock as it is. How long it was closed nothing else can tell it.
-// Before records are deleted by age, their leader's broker compares it with others (Replica.Retain).
+// One limitation: a replica trusts the wall clock when it opens, because it cannot know how long it
+// was closed. So before records are deleted by age, the leader's broker compares its clock with
+// those of other brokers (see Replica.Retain).
 type entryClock struct {
-	ahead  id.Timestamp  // of the monotonic clock: the wall clock when it was last believed
-	jumped bool          // the wall clock has jumped ahead, and is not believed
-	since  time.Duration // when that was first seen, by the monotonic clock
-	// steady is the monotonic time since which the believed time has made no large jump.
+	ahead  id.Timestamp  // offset of the last trusted wall clock from the monotonic clock
+	jumped bool          // the wall clock has jumped ahead, and is not trusted yet
+	since  time.Duration // the monotonic time at which the jump was first seen
+	// steady is the monotonic time since which the trusted time has made no large jump.
 	steady time.Duration
 }
 
 func newEntryClock(now Moment) entryClock { return entryClock{ahead: now.ahead(), steady: now.Elapsed} }
 
-// read returns the time that is believed. It may lie below what it returned before.
+// read returns the trusted time. It may be lower than an earlier result.
 func (c *entryClock) read(now Moment) id.Timestamp {
 	switch ahead := now.ahead(); {
 	case ahead-c.ahead <= id.Timestamp(JumpMost.Milliseconds()):
@@ -56,8 +59,8 @@ func (c *entryClock) read(now Moment) id.Timestamp {
 	return c.ahead + now.elapsed()
 }
 
-// Believe returns the moment without the part of a jump ahead of the wall clock that is not believed yet: for whoever decides by it what has
-// grown old.
+// Believe returns now without any forward jump of the wall clock that is not trusted yet. Use it
+// for decisions about expiry.
 func (r *Replica) Believe(now Moment) Moment {
 	now.Time = min(now.Time, r.clock.read(now))
 	return now
@@ -65,5 +68,5 @@ func (r *Replica) Believe(now Moment) Moment {
 
 func (m Moment) elapsed() id.Timestamp { return id.Timestamp(m.Elapsed.Milliseconds()) }
 
-// ahead is how far the wall clock is ahead of the monotonic one.
+// ahead returns the offset of the wall clock from the monotonic clock.
 func (m Moment) ahead() id.Timestamp { return m.Time - m.elapsed() }

@@ -11,29 +11,30 @@ import (
 // ClusterView is a cluster as one broker sees it.
 type ClusterView struct {
 	Cluster id.Cluster
-	Epoch   id.Epoch // 0: its catalog never lost its majority for ever
+	Epoch   id.Epoch // 0 if the catalog was never recovered
 	Self    id.Node
 	Nodes   []NodeView // ordered by node
-	// NextLevel is the feature level above the cluster's, where some broker knows that; 0: none does. Behind are those because of whom
-	// the cluster is not there yet, as words for people; without any it follows by itself.
+	// NextLevel is the feature level above the cluster's if any broker supports it, and otherwise
+	// 0. Behind describes the brokers that block the upgrade. If there are none, the level is
+	// raised automatically.
 	NextLevel id.Level
 	Behind    []string
 }
 
-// MovePlan is what is to move in a cluster, as one broker sees it.
+// MovePlan lists a cluster's partition moves, as one broker sees them.
 type MovePlan struct {
-	Moving []Move // under way: From is where the partition was, as far as that can be told
-	Next   []Move // what the cluster does by itself, in this order
-	Held   []Move // for balance, while somebody else is away who may come back: an operator may order it
+	Moving []Move // in progress; From is the previous placement, as far as it is known
+	Next   []Move // what the cluster will do automatically, in order
+	Held   []Move // for balance; held back while an absent broker may return, unless an operator starts them
 	Away   []id.Node
 }
 
-// Move is a partition's way from some brokers to others, the preferred leader first.
+// Move is a partition's move from one list of brokers to another. The preferred leader is first.
 type Move struct {
 	Partition id.Partition
-	Assigned  id.Offset // the version of the assignment that it starts from or, under way, that it follows
+	Assigned  id.Offset // the assignment version that it starts from or, if in progress, that it follows
 	From, To  []id.Node
-	Why       string // for people
+	Why       string // a human-readable reason
 }
 
 // NodeView is one broker of a cluster.
@@ -46,10 +47,11 @@ type NodeView struct {
 	// Disconnected is set if the link to the broker has ended and no new one is up. After a crash it
 	// is set at once, while Alive stays true for a second, in case the broker reconnects.
 	Disconnected bool
-	// Problems are sentences for an operator: replicas quarantined, stopped, a disk below its reserve. They are what the broker
-	// last told of itself; that it has told nothing for long, while it seems alive, is one of them.
+	// Problems describes the broker's last reported problems for an operator, such as quarantined
+	// or stopped replicas, or a disk below its reserve. A long silence from a broker that seems
+	// alive is one too.
 	Problems []string
-	// AgeMillis is how long ago that was; -1: it never did. 0 for the broker whose view it is.
+	// AgeMillis is the age of that report, or -1 if there is none. It is 0 for the local broker.
 	AgeMillis int64
 	// Usage is what the broker last reported. It is nil if the broker is down or has reported none.
 	Usage *Usage
@@ -67,7 +69,8 @@ type Usage struct {
 	UnderReplicated int64
 }
 
-// BrokersDown says how many of a cluster's brokers are down: the first words of whatever that is the cause of. "" where none is.
+// BrokersDown returns a phrase that says how many brokers are down, or "" if none is. It is used as
+// the prefix of errors that have this cause.
 func BrokersDown(down, of int) string {
 	switch down {
 	case 0:
@@ -80,7 +83,8 @@ func BrokersDown(down, of int) string {
 
 var brokersDown = regexp.MustCompile(`([0-9]+ of [0-9]+ brokers (?:is|are) down): `)
 
-// CutBrokersDown takes the words of BrokersDown out of a text in which they are the cause of the rest; "" where they are not in it.
+// CutBrokersDown splits a text into its BrokersDown phrase and the rest. cause is "" if it has
+// none.
 func CutBrokersDown(text string) (cause, rest string) {
 	found := brokersDown.FindStringSubmatch(text)
 	if found == nil {

@@ -20,7 +20,7 @@ const maxAppendBytes = 1 << 20
 // It does not wait if a follower acts on what is committed: a change of the configuration, or the
 // commands of a StateMachine.
 func (r *Replica) onlyAdvancesCommit(m *pb.Message) bool {
-	return len(m.Entries) == 0 && !r.peers.probing && r.fold == nil && m.GetCommit() > uint64(r.log.changed)
+	return len(m.Entries) == 0 && !r.peers.probing && r.stateMachine == nil && m.GetCommit() > uint64(r.log.changed)
 }
 
 // triggersProbe reports whether raft may answer m with an empty append to find the end of the

@@ -134,7 +134,7 @@ func (c *compactor) tick(now Moment, agreed bool) {
 	}
 	settled := c.pollFollowers()
 	if c.behindSettled() {
-		c.host.handOver(slices.DeleteFunc(slices.Clone(c.applied.configuration.Voters), c.followerBehindSettled))
+		c.host.transferLeadership(slices.DeleteFunc(slices.Clone(c.applied.configuration.Voters), c.followerBehindSettled))
 	}
 	switch point := c.currentPoint(); {
 	case l.plan != nil || l.proposal != nil:

@@ -37,7 +37,7 @@ type compactionHost interface {
 	drain()
 	raiseLogStart(to id.Offset, now Moment)
 	considerTrim()
-	handOver(voters []id.Replica)
+	transferLeadership(voters []id.Replica)
 	Step(from id.Node, m Message)
 }
 

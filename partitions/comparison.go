@@ -8,11 +8,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// Compare asks for the replicas of a partition to be compared, one piece of their logs after the other.
+// Compare is a request to compare the replicas of a partition, one range of their logs at a time.
 type Compare struct {
-	From id.Index // where this piece begins; what not all replicas have any more is passed over
-	// End is the last entry to compare, as the first answer told it: what comes later is left alone. 0: what all of them have
-	// applied now.
+	From id.Index // where this range starts; entries that some replica no longer has are skipped
+	// End is the last entry to compare, taken from the first response. 0 means the last entry that
+	// all replicas have applied.
 	End        id.Index
 	Scope      CompareScope
 	FromOffset id.Offset // where the range starts, for CompareCompacted
@@ -31,16 +31,15 @@ const (
 	CompareCompacted
 )
 
-// Comparison is the answer: what one piece has shown.
+// Comparison is the result of comparing one range.
 type Comparison struct {
 	Err error
-	// From to Through were compared, of what goes up to End. Through = End: that was the last piece.
+	// Entries From to Through were compared. The comparison is complete when Through equals End.
 	From, Through, End id.Index
-	// LogStart and HighWatermark are the bounds of what all of the compared have: the highest of the one, the lowest of the
-	// other.
+	// LogStart and HighWatermark bound the records that all compared replicas have.
 	LogStart, HighWatermark id.Offset
-	Offset                  id.Offset // of the last batch of the piece; -1: it has none
-	Bytes                   int64     // of payload, as each replica has read them
+	Offset                  id.Offset // of the last batch in the range, or -1
+	Bytes                   int64     // payload that each replica has read
 	Replicas                []Compared
 	// CompactedEnd is the highest compacted end among the replicas, or 0 if none has compacted data.
 	CompactedEnd id.Offset
@@ -54,34 +53,35 @@ type Comparison struct {
 type Compared struct {
 	Placed
 	Verdict Verdict
-	// Index is the first entry that differs, Offset the base offset of the batch in it; -1: this replica has none there.
+	// Index is the first entry that differs. Offset is the base offset of its batch, or -1 if this
+	// replica has no batch there.
 	Index  id.Index
 	Offset id.Offset
 	Reason string // why it was not compared, as a sentence
 }
 
-// Verdict is what a comparison says of one replica.
+// Verdict is the result of a comparison for one replica.
 type Verdict uint8
 
-// The verdicts. Where most replicas have the same entry, one that has another differs; where there is no majority all do, and
-// it cannot be told here who is right.
+// The verdicts. A replica differs if it disagrees with the majority. Without a majority all differ,
+// because the correct content is unknown.
 const (
 	VerdictUncompared Verdict = iota
 	VerdictEqual
 	VerdictDiffers
 )
 
-// String returns the word that people and programs are shown.
+// String returns the verdict's name, as shown in output.
 func (v Verdict) String() string { return [...]string{"uncompared", "equal", "differs"}[v] }
 
-// Digest is the sum over a range of one replica's log. Replicas that hold the same entries have the same sum: it is a chain over
-// index, term, type and append time of each, and the checksum of its payload.
+// Digest is a checksum of a range of one replica's log. Equal entries give equal sums. It covers
+// each entry's index, term, type, append time and payload checksum.
 type Digest struct {
 	Err     error
 	Through id.Index  // the last entry that was added
 	Sum     uint64    // of all of them
 	Bytes   int64     // of payload
-	Offset  id.Offset // the base offset of the last batch; -1: there is none
+	Offset  id.Offset // the base offset of the last batch, or -1
 }
 
 var (
@@ -89,7 +89,7 @@ var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// Add puts the next entry into the sum.
+// Add adds the next entry to the digest.
 func (d *Digest) Add(e Entry) {
 	le := binary.LittleEndian
 	var b [29]byte
@@ -105,7 +105,8 @@ func (d *Digest) Add(e Entry) {
 	}
 }
 
-// Judge compares the digests that replicas have of one range, and tells which of them differ: those that are not as most are.
+// Judge compares the replicas' digests of one range. It reports which differ from the majority, and
+// whether all are the same.
 func Judge(digests []Digest) (differs []bool, same bool) {
 	differs, same = make([]bool, len(digests)), true
 	for i, d := range digests {

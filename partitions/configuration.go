@@ -32,7 +32,8 @@ func (a Assignment) appendTo(dst []byte) []byte {
 	return dst
 }
 
-// parseAssignment reads the context of a change. It returns ErrMalformed, or ErrNewer for a layout unknown here.
+// parseAssignment decodes the context of a configuration change. It returns ErrMalformed, or
+// ErrNewer for an unknown version.
 func parseAssignment(b []byte) (a Assignment, err error) {
 	d := decoder{rest: b}
 	if v := d.u8(); !d.short && v != contextVersion {
@@ -104,7 +105,7 @@ func (c Configuration) after(change *pb.ConfChangeV2) (Configuration, error) {
 	return configurationOf(changer.Tracker.ConfState()), nil
 }
 
-// configurationOf reads raft's form.
+// configurationOf converts a Raft ConfState.
 func configurationOf(s *pb.ConfState) Configuration {
 	ids := func(list []uint64) []id.Replica {
 		var out []id.Replica
@@ -128,15 +129,17 @@ func (c *Configuration) equal(d Configuration) bool {
 	return c.AutoLeave == d.AutoLeave
 }
 
-// committed returns the highest commit index that the log proves, and the index of the last change of the configuration above the stored commit
-// index; 0 if there is none.
+// committed returns the highest commit index that the log proves, and the index of the last
+// configuration change above the stored commit index, or 0.
 //
-// Raft proposes a change only after the one before it was applied. So a log with a change proves that all earlier changes are committed. The replica
-// must use this, because raft knows only those configurations that were applied. After a restart these reach up to the stored commit index, which may
-// be old, since it is written without an fsync. A replica with the end of a joint change in its log and an old commit index could be elected by the
-// old voters alone, while the new ones elect another leader in the same term. Or it would wait for the votes of replicas that were deleted meanwhile.
+// Raft proposes a change only after the previous one is applied, so a change in the log proves that
+// all earlier changes are committed. The replica must use this, because Raft knows only applied
+// configurations. After a restart, entries are applied up to the stored commit index, which may be
+// stale because it is written without an fsync. A replica with the end of a joint change in its log
+// and a stale commit index could be elected by the old voters alone, while the new voters elect
+// another leader in the same term. Or it could wait for votes from replicas that were deleted.
 //
-// committed reads the entries above the stored commit index, and returns the log's error if it cannot.
+// committed reads the entries above the stored commit index. Errors are the log's.
 func committed(log Log, found Recovered) (proven, changed id.Index, err error) {
 	proven = found.HardState.Commit
 	for next := found.HardState.Commit + 1; next <= found.Last; {
@@ -165,9 +168,9 @@ func (r *Replica) applyConfiguration(e Entry, before []Placed, was Configuration
 		panic(&InvariantError{"Raft's configuration must match the applied configuration", got, r.applied.configuration})
 	}
 	if r.role == RoleFollower || r.role == RoleLearner {
-		r.role = r.standing()
+		r.role = r.passiveRole()
 	}
 	r.reconfiguration.proposed, r.reconfiguration.sealed = 0, was.equal(r.applied.configuration)
 	r.counts.Reconfigurations++
-	r.part(before)
+	r.keepFormerMembers(before)
 }

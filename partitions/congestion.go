@@ -22,14 +22,14 @@ func (r *Replica) skipsTick() bool {
 		return false
 	}
 	if r.role != RoleLeader {
-		return r.leader != 0 && r.peers.silent > overdueTicks && congested(r.home(r.leader))
+		return r.leader != 0 && r.peers.silentTicks > overdueTicks && congested(r.nodeOf(r.leader))
 	}
 	voters := r.applied.configuration.Voters
 	heard, delayed := 0, 0
 	for _, v := range voters {
-		if v == r.options.Replica || r.peers.heardWithin(v, overdueTicks) {
+		if v == r.options.Replica || r.peers.seenWithin(v, overdueTicks) {
 			heard++
-		} else if congested(r.home(v)) {
+		} else if congested(r.nodeOf(v)) {
 			delayed++
 		}
 	}
@@ -37,8 +37,8 @@ func (r *Replica) skipsTick() bool {
 	return heard < majority && heard+delayed >= majority
 }
 
-// heardWithin reports whether a replica was heard within the given number of ticks.
-func (p *peers) heardWithin(r id.Replica, ticks int) bool {
-	at, found := p.heard[r]
+// seenWithin reports whether a replica was heard within the given number of ticks.
+func (p *peers) seenWithin(r id.Replica, ticks int) bool {
+	at, found := p.lastSeen[r]
 	return found && p.ticks-at <= ticks
 }

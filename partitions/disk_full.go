@@ -2,30 +2,33 @@ package partitions
 
 import "troupe/partitions/id"
 
-// fullAfterTicks is how long a leader that was elected although its disk is full waits before it hands over: by then brokers have told each other
-// whose disks are full, and it does not hand over to another one that is.
+// fullAfterTicks is how long a leader that was elected with a full disk waits before it transfers
+// leadership. By then brokers have exchanged their disk states, so it does not pick another full
+// one.
 const fullAfterTicks = 20
 
-// SetDiskFull refuses batches for a reason that unwraps to ErrDiskFull, or, with nil, takes them again. What frees the disk, a new log start and its
-// checkpoint, goes on in the reserve. A leader hands over to a replica whose broker has room, if there is one that could lead.
+// SetDiskFull makes the replica reject batches with why, which must unwrap to ErrDiskFull. nil
+// makes it accept them again. Writes that free space (a new log start and its checkpoint) use the
+// reserve. A leader transfers leadership to a caught-up replica with free space, if there is one.
 func (r *Replica) SetDiskFull(why error) {
 	if r.full == nil && why != nil {
-		r.reconfiguration.patience = 0
+		r.reconfiguration.transferDelay = 0
 	}
 	r.full = why
 }
 
-// leaveFullDisk begins to hand leadership to a replica whose broker has room; false: there is none that could lead.
+// leaveFullDisk starts a leadership transfer to a replica with free disk space, and reports whether
+// there is one.
 func (r *Replica) leaveFullDisk() bool {
 	next := r.successor(r.applied.configuration.Voters)
-	if next == 0 || !r.hasRoom(next) {
+	if next == 0 || !r.hasFreeSpace(next) {
 		return false
 	}
-	r.handOver([]id.Replica{next})
+	r.transferLeadership([]id.Replica{next})
 	return true
 }
 
-// hasRoom tells whether a replica's broker has room on its disk, as far as is known here.
-func (r *Replica) hasRoom(replica id.Replica) bool {
-	return r.options.Full == nil || !r.options.Full(r.home(replica))
+// hasFreeSpace reports whether a replica's disk is not known to be full.
+func (r *Replica) hasFreeSpace(replica id.Replica) bool {
+	return r.options.Full == nil || !r.options.Full(r.nodeOf(replica))
 }

@@ -1,50 +1,63 @@
-// Package partitions decides. It holds the pure state machines of a replica, its log as it sees it, and (in catalog) the
-// fold of topics and settings. It never reads a clock, touches a disk or a network, draws a random number, starts a
-// goroutine or takes a lock: time and messages are handed in, work and messages are handed back in an Outbox.
+// Package partitions implements a partition replica as a deterministic state machine. It never
+// reads a clock, accesses a disk or network, draws a random number, starts a goroutine or takes a
+// lock. The caller passes in time and messages, and takes work and messages out of an Outbox.
 //
-// A replica is one member of a raft group (go.etcd.io/raft), with offsets, producers and waiting requests above it. What
-// always holds:
+// A replica is one member of a Raft group (go.etcd.io/raft), plus offsets, producer state and
+// pending requests. Even a partition with one replica is a Raft group, so the replication path
+// always runs. The catalog says which replicas a partition should have, and the partition's leader
+// converges on that with learners, one joint change and a leadership transfer. No controller
+// directs it, so only the assignment's version needs fencing.
 //
-//   - At most one replica leads a term, and it answers nobody before it has applied the empty entry of its own term: by
-//     then it has applied everything that any earlier leader acknowledged.
-//   - What is answered with acks=quorum is durable on a majority of the voters; during a change of the voters, on one of the
-//     old and one of the new.
-//   - The high watermark is what is applied. It never falls, within a term or from one to the next. A follower's may trail
-//     the leader's by a heartbeat (coalesce.go).
-//   - Who votes changes by entries of the log alone, one change at a time; an assignment older than the one the log has
-//     followed changes nothing.
-//   - A vote, and that an entry is held, is told to others only after it is durable. A replica that was always its partition's only one has
-//     nobody to tell: its election reaches the disk with what is written next (writes.go).
-//   - Nobody is elected who lacks something that is applied anywhere: voters compare whole logs, those that vote no more what
-//     they have applied (removed_voter.go).
+// # Invariants
 //
-// Even a partition with one replica is a raft group: the path that replicates is the path that always runs. The catalog says which replicas
-// a partition is to have, and the partition's leader brings that about by learners, one joint change and a transfer. Nobody orders it from
-// outside, so there is nothing to fence but the version of what it was told.
+// These always hold:
+//   - A term has at most one leader. It serves no request until it has applied the empty entry of
+//     its own term, and with that everything that earlier leaders acknowledged.
+//   - A write acknowledged with acks=quorum is durable on a majority of the voters. During a joint
+//     change, that means majorities of both the old and the new voters.
+//   - The high watermark is the end of the applied records. It never decreases, within or across
+//     terms. A follower's may trail the leader's by a heartbeat (coalesce.go).
+//   - Only log entries change the voters, one change at a time. An assignment older than the one
+//     that the log has followed is ignored.
+//   - A replica sends a vote, or acknowledges an entry, only after that is durable. A replica that
+//     never had peers defers writing its election until its next write (writes.go).
+//   - An elected leader has every entry that any replica has applied. Voters compare whole logs,
+//     and removed voters compare what they have applied (removed_voter.go).
 //
-// Two clocks are handed in (clock.go), and each has its own use:
+// # Time
 //
-//   - The monotonic clock measures what lasts: how long a fetch waits. Elections, heartbeats and snapshots under way are counted in
-//     ticks, which keep its pace.
-//   - The wall clock tells the time, and may be set forward or back. A record of a topic with LogAppendTime gets it as the leader
-//     shows it: behind a clock that was set back it may be lower than the record before it, as in Kafka. Nothing relies on an order of
-//     the records' times: a search by time finds the first record that is young enough, wherever it stands.
-//   - An entry has a time of its own, by which all replicas decide alike what has grown old. It never falls, and a wall clock that jumps
-//     ahead and is set right again takes it along by a minute at most. Whoever leads next goes on from the newest in the log.
+// The caller passes in two clocks, and entries have a time derived from them (clock.go):
+//   - The monotonic clock measures durations, such as how long a fetch waits. Elections, heartbeats
+//     and snapshot timeouts count ticks, which follow that clock.
+//   - The wall clock may be set forward or back. With LogAppendTime, a record gets the leader's
+//     wall clock, so it may be older than the record before it, as in Kafka. Nothing relies on
+//     ordered timestamps: a search by time finds the first record that is new enough, wherever it
+//     is.
+//   - The entry time lets all replicas agree on what has expired. It never decreases. A wall clock
+//     that jumps ahead and is soon corrected advances it by at most a minute. A new leader
+//     continues from the latest entry time in the log.
 //
-// Transactions (transaction_*.go) add these rules:
+// # Features
 //
+// Compaction (compactor.go), queues (queue.go) and transactions (transaction_write.go) keep their
+// logic on their own types, and call the replica through small host interfaces. Transactions add
+// these rules:
 //   - A producer's batches are held until its coordinator has confirmed the transaction, in the
 //     leader's current term. An EntryBegin then precedes the first batch.
-//   - No EntryBegin follows a marker with the same or a higher number, because nothing would end it.
+//   - No EntryBegin follows a marker with the same or a higher number, because nothing would end
+//     it.
 //   - A marker ends only the transaction with its number, and may be repeated.
-//   - The stable offset never falls. Retention stops there; DeleteRecords may pass it, as in Kafka.
+//   - The stable offset never decreases. Retention stops there; DeleteRecords may pass it, as in
+//     Kafka.
 //   - A gap may hide a marker, so it aborts the open transactions.
 //
-// Queues (queue.go) keep their delivery state in the log, as entries without offsets. Package queues
-// has their rules.
+// Queues keep their delivery state in the log, as entries without offsets. Package queues has their
+// rules.
 //
-// Start reading at replica.go, then append.go, apply.go and fetch.go for a leader's day; peers.go, assignment.go and
-// configuration.go for its dealings with the others; survivor.go and inherit.go for what is left when most of them are lost;
-// log.go is what it needs from a disk, message.go what it says.
+// # Reading order
+//
+// Start with replica.go. Then read append.go, apply.go and fetch.go for the request path; peers.go,
+// assignment.go and configuration.go for replication and membership; and survivor.go and inherit.go
+// for recovery from a lost majority. log.go defines the storage interface, and message.go the
+// messages between replicas.
 package partitions

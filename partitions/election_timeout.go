@@ -1,11 +1,12 @@
 package partitions
 
-// When a replica speaks, and when it takes the leader for lost, in ticks.
+// The tick interval, and Raft's timeouts in ticks.
 const (
 	// TickMillis is the time between two ticks.
 	TickMillis = 50
-	// HeartbeatTicks lie between two heartbeats of a leader.
+	// HeartbeatTicks is the interval between a leader's heartbeats.
 	HeartbeatTicks = 3
-	// ElectionTicks without a leader make a follower campaign; raft draws between one and two times this.
+	// ElectionTicks is the minimum election timeout. Raft randomizes it between one and two times
+	// this.
 	ElectionTicks = 15
 )

@@ -68,9 +68,9 @@ func (r *Replica) firstEpochStart() id.Offset {
 	}
 }
 
-// answerEpochEnd answers OffsetEpochEnd for a term before the leader's own. Those have ended for
+// respondEpochEnd answers OffsetEpochEnd for a term before the leader's own. Those have ended for
 // good, so no quorum needs to confirm the answer.
-func (r *Replica) answerEpochEnd(l ListOffsets) {
+func (r *Replica) respondEpochEnd(l ListOffsets) {
 	terms := r.log.terms
 	next := sort.Search(len(terms), func(i int) bool { return terms[i].Term > l.Epoch })
 	end, err := r.epochStart(next)

@@ -6,21 +6,22 @@ import (
 	"troupe/partitions/id"
 )
 
-// Fetch answers with committed batches, or parks the request until there are some, its time is over, or leadership is
-// lost. What the tail does not hold goes out as a Read. Errors in the answer: ErrNotLeader, ErrNotReady, ErrThrottled,
-// ErrDamaged, or a RangeError. ReadCommitted stops at the stable offset, and returns a batch.Hole in
-// place of aborted batches. now is the monotonic clock's: see Moment.
+// Fetch responds with committed batches, or parks the request until there are some, its deadline
+// passes or leadership is lost. Batches that are not in the tail become a Read in the Outbox. The
+// response's error is ErrNotLeader, ErrNotReady, ErrThrottled, ErrDamaged or a RangeError.
+// ReadCommitted stops at the stable offset, and returns a batch.Hole in place of aborted batches.
+// now is monotonic time: see Moment.
 func (r *Replica) Fetch(f Fetch, now time.Duration) {
 	if err := r.serving(); err != nil {
-		r.answerFetch(f, nil, err)
+		r.respondFetch(f, nil, err)
 		return
 	}
 	if f.Offset < r.applied.logStart || f.Offset > r.leading.next {
-		r.answerFetch(f, nil, r.Bounds().OutOfRange(f.Offset))
+		r.respondFetch(f, nil, r.Bounds().OutOfRange(f.Offset))
 		return
 	}
 	if err := r.compactor.unsettled(f.Offset); err != nil {
-		r.answerFetch(f, nil, err)
+		r.respondFetch(f, nil, err)
 		return
 	}
 	if f.Offset < r.readEnd(f.Isolation) {
@@ -28,11 +29,11 @@ func (r *Replica) Fetch(f Fetch, now time.Duration) {
 		return
 	}
 	if f.Until <= now {
-		r.answerFetch(f, nil, nil)
+		r.respondFetch(f, nil, nil)
 		return
 	}
 	if len(r.parked) >= r.limits.ParkedFetches {
-		r.answerFetch(f, nil, ErrThrottled)
+		r.respondFetch(f, nil, ErrThrottled)
 		return
 	}
 	r.parked = append(r.parked, f)
@@ -46,12 +47,12 @@ func (r *Replica) readEnd(i Isolation) id.Offset {
 	return r.applied.stable()
 }
 
-// read answers a fetch below its readEnd.
+// read serves a fetch below its readEnd.
 func (r *Replica) read(f Fetch) {
 	until := r.readEnd(f.Isolation)
 	if batches, ok := r.cachedBatches(f, until); ok {
 		r.counts.TailFetches++
-		r.answerFetch(f, batches, nil)
+		r.respondFetch(f, batches, nil)
 		if len(batches) == 0 { // a recorded gap reaches to the end
 			r.outbox.Fetched[len(r.outbox.Fetched)-1].Skip = until
 		}
@@ -61,7 +62,8 @@ func (r *Replica) read(f Fetch) {
 	r.outbox.Reads = append(r.outbox.Reads, newRead(f, until, &r.aborted, r.fetchAnswer(f, nil, nil)))
 }
 
-// cachedBatches answers a fetch from the tail. Below the compacted end, the tail may hold records that were removed.
+// cachedBatches reads a fetch's batches from the tail. It fails below the compacted end, where the
+// tail may hold removed records.
 func (r *Replica) cachedBatches(f Fetch, until id.Offset) (batches [][]byte, ok bool) {
 	if f.Offset < r.compactor.manifest.Through {
 		return nil, false
@@ -73,7 +75,7 @@ func (r *Replica) cachedBatches(f Fetch, until id.Offset) (batches [][]byte, ok 
 	return batches, err == nil
 }
 
-func (r *Replica) answerFetch(f Fetch, batches [][]byte, err error) {
+func (r *Replica) respondFetch(f Fetch, batches [][]byte, err error) {
 	r.counts.Fetches++
 	r.outbox.Fetched = append(r.outbox.Fetched, r.fetchAnswer(f, batches, err))
 }
@@ -84,12 +86,13 @@ func (r *Replica) fetchAnswer(f Fetch, batches [][]byte, err error) FetchAnswer 
 	return a
 }
 
-// wake answers the parked fetches that the high watermark, the stable offset or the log start has passed.
+// wake serves the parked fetches that the high watermark, the stable offset or the log start has
+// passed.
 func (r *Replica) wake() {
-	r.sift(func(f Fetch) bool {
+	r.removeParked(func(f Fetch) bool {
 		switch {
 		case f.Offset < r.applied.logStart:
-			r.answerFetch(f, nil, r.Bounds().OutOfRange(f.Offset))
+			r.respondFetch(f, nil, r.Bounds().OutOfRange(f.Offset))
 		case f.Offset < r.readEnd(f.Isolation):
 			r.read(f)
 		default:
@@ -99,29 +102,29 @@ func (r *Replica) wake() {
 	})
 }
 
-// endWaits answers the parked fetches whose time is over.
+// endWaits responds to the parked fetches whose deadline has passed.
 func (r *Replica) endWaits(now time.Duration) {
-	r.sift(func(f Fetch) bool {
+	r.removeParked(func(f Fetch) bool {
 		if f.Until <= now {
-			r.answerFetch(f, nil, nil)
+			r.respondFetch(f, nil, nil)
 			return true
 		}
 		return false
 	})
 }
 
-// unpark answers every parked fetch with an error.
+// unpark fails all parked fetches.
 func (r *Replica) unpark(err error) {
-	r.sift(func(f Fetch) bool { r.answerFetch(f, nil, err); return true })
+	r.removeParked(func(f Fetch) bool { r.respondFetch(f, nil, err); return true })
 }
 
-// Cancel forgets a parked fetch. No answer follows, unless one is in an Outbox already.
+// Cancel drops a parked fetch. It gets no response, unless one is already in an Outbox.
 func (r *Replica) Cancel(q Request) {
-	r.sift(func(f Fetch) bool { return f.Request == q })
+	r.removeParked(func(f Fetch) bool { return f.Request == q })
 }
 
-// sift removes the parked fetches for which done is true, keeping the order of the rest.
-func (r *Replica) sift(done func(Fetch) bool) {
+// removeParked removes the parked fetches for which done is true, keeping the order of the rest.
+func (r *Replica) removeParked(done func(Fetch) bool) {
 	kept := r.parked[:0]
 	for _, f := range r.parked {
 		if !done(f) {

@@ -7,13 +7,14 @@ import (
 	"troupe/partitions/id"
 )
 
-// Gap is a range of offsets whose records were lost and given up by an operator (`troupe log repair`, `troupe partition
-// recover`). It is recorded in the log, in the place of each entry that was lost: that is the one way in which a partition's
-// offsets go on behind something else than a record. The offsets in it are never given to other records.
+// Gap is a range of offsets whose records were lost, and abandoned by an operator (`troupe log
+// repair`, `troupe partition recover`). A gap entry replaces each lost entry in the log. Gaps are
+// the only way in which offsets advance without records, and their offsets are never reused.
 //
 // A restore (restore.go) also records a gap for offsets that its backup has no records for.
 //
-// A gap that is not empty aborts the partition's open transactions, because it may hide their markers.
+// A gap that is not empty aborts the partition's open transactions, because it may hide their
+// markers.
 //
 // The payload of an EntryGap, little endian:
 //
@@ -22,8 +23,9 @@ import (
 //	| first | next |
 //	+-------+------+
 //
-// first is the next offset before the entry, next the one behind it. Where several entries in a row were lost, the first one
-// stands for all offsets, and the others for none (first = next), as does an entry that is known to have held no record.
+// first is the next offset before the entry, and next the one after it. If several consecutive
+// entries were lost, the first gap covers all their offsets and the others are empty (first =
+// next). So is the gap for an entry that is known to have had no records.
 type Gap struct {
 	First, Next id.Offset // First ≤ Next
 }
@@ -36,7 +38,7 @@ func (g Gap) AppendTo(dst []byte) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(g.Next))
 }
 
-// ParseGap reads the payload of an EntryGap. It returns ErrMalformed for bytes that are none.
+// ParseGap decodes the payload of an EntryGap. Errors unwrap to ErrMalformed.
 func ParseGap(b []byte) (Gap, error) {
 	if len(b) != gapBytes {
 		return Gap{}, fmt.Errorf("an entry that marks an offset gap has an invalid size (%d bytes): %w", len(b), ErrMalformed)

@@ -103,14 +103,14 @@ func (g *group) add(r id.Replica, log *memoryLog) {
 
 func (g *group) start(r id.Replica) {
 	m := g.members[r]
-	fold := func() partitions.StateMachine { return new(summing) }
+	stateMachine := func() partitions.StateMachine { return new(summing) }
 	if g.plain {
-		fold = nil
+		stateMachine = nil
 	}
 	replica, err := partitions.New(partitions.Options{
 		Partition: id.Partition{Topic: 16}, Replica: r, Node: nodeOf(r), Log: m.log,
 		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.pace, Full: func(n id.Node) bool { return g.full[n] },
-		Fold: fold, Congested: func(id.Node) bool { return g.congested },
+		Fold: stateMachine, Congested: func(id.Node) bool { return g.congested },
 		ExtendCheckpoints: func() bool { return g.extended },
 	}, moment(g.now))
 	if err != nil {
@@ -163,14 +163,14 @@ func (g *group) collect(r id.Replica) {
 		m.trim = o.Trim
 	}
 	for _, a := range o.Produced {
-		g.answer(r, a)
+		g.respond(r, a)
 	}
 	s := m.replica.Status()
-	if fold, is := m.replica.StateMachine().(*summing); is {
-		if sum, known := g.sums[fold.next]; known && sum != fold.sum {
-			g.t.Fatalf("at offset %d the fold of replica %d is %x, that of another %x", fold.next, r, fold.sum, sum)
+	if stateMachine, is := m.replica.StateMachine().(*summing); is {
+		if sum, known := g.sums[stateMachine.next]; known && sum != stateMachine.sum {
+			g.t.Fatalf("at offset %d the fold of replica %d is %x, that of another %x", stateMachine.next, r, stateMachine.sum, sum)
 		}
-		g.sums[fold.next] = fold.sum
+		g.sums[stateMachine.next] = stateMachine.sum
 	}
 	m.voters = len(s.Voters)
 	if s.Role == partitions.RoleLeader {
@@ -181,7 +181,7 @@ func (g *group) collect(r id.Replica) {
 	}
 }
 
-func (g *group) answer(leader id.Replica, a partitions.ProduceAnswer) {
+func (g *group) respond(leader id.Replica, a partitions.ProduceAnswer) {
 	value := g.asked[a.Request]
 	delete(g.asked, a.Request)
 	if a.Err != nil {

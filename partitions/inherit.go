@@ -10,25 +10,31 @@ import (
 	"troupe/partitions/id"
 )
 
-// Inheritance makes, out of what one replica has of a partition whose majority is lost for ever, the log of another replica,
-// its heir, that votes alone: the last step of a recovery that an operator asked for (catalog.Recovery).
+// Inheritance converts the log of a surviving replica into the log of a new replica, the heir,
+// which is the sole voter. It is the last step when an operator recovers a partition that has
+// permanently lost its majority (see catalog.Recovery).
 //
-// Everything the survivor holds is kept, also behind its commit index: what the lost majority acknowledged may be there, and
-// what it did not acknowledge was at most left in doubt. What only the others had is lost, and nobody can tell how much that
-// is: a gap of as many offsets as can have been given out ends the log, so that none is given twice, and the heir's terms lie
-// above all that the others can have reached, so that whoever has heard of the heir believes no late leader of theirs. A survivor
-// that is no voter by what it has applied is refused: it may lack an earlier gap, and with it those offsets.
+// All of the survivor's entries are kept, even beyond its commit index. The lost majority may have
+// acknowledged them, and if not, their outcome was at worst unknown.
 //
-// Changes of the configuration become empty entries: the heir's configuration is itself, from its first checkpoint on.
+// Entries that only the other replicas had are lost, and their number is unknown. So the log ends
+// with a gap that covers every offset they can have assigned, and no offset is reused. The heir's
+// terms are higher than any that they can have reached, so a client that has seen the heir ignores
+// a stale leader among them. A survivor that is not a voter in its applied configuration is
+// rejected, because it may lack an earlier gap and its offsets.
 //
-// An heir is unfinished until End's hard state is durable: until then its vote is for the survivor, which it never votes for
-// otherwise. One that is found unfinished continues; its source does not change any more.
+// Configuration changes become empty entries. From its first checkpoint on, the heir's
+// configuration is only itself.
+//
+// An heir is unfinished until the hard state from End is durable. Until then its stored vote is for
+// the survivor, which never happens otherwise. An unfinished copy is resumed, which is safe because
+// its source no longer changes.
 type Inheritance struct {
 	heir  Placed
 	from  Recovered
-	next  id.Offset // behind the entries taken
+	next  id.Offset // the next offset after the entries taken so far
 	clock id.Timestamp
-	last  id.Index // taken
+	last  id.Index // the last entry taken
 	// compactedEnd is that of the survivor's manifest, which the heir gets too.
 	compactedEnd id.Offset
 	// diverged is set from the first entry on that contradicts the compacted data.
@@ -41,19 +47,21 @@ type Inheritance struct {
 	recoveries, newer int
 }
 
-// What can have happened among the others that the survivor does not know of. These are stated limits.
+// Assumed limits on how far the lost replicas can have advanced without the survivor.
 const (
-	// InheritedOffsets: at ten million records a second, more than ten months of them.
+	// InheritedOffsets lasts more than ten months at ten million records per second.
 	InheritedOffsets = id.RecoveryGap
-	// InheritedTerms: with an election every second, half a year of nothing else. A batch's header has 31 bits for a term.
+	// InheritedTerms lasts half a year at one election per second. A batch header has 31 bits for
+	// the term.
 	InheritedTerms = 1 << 24
 )
 
-// Between returns how many offsets from start to below end can hold records: those that an inheritance has skipped hold none.
+// Between returns the number of offsets in [start, end), not counting those that a recovery
+// skipped.
 func Between(start, end id.Offset) int64 { return id.Between(start, end) }
 
-// Inherit begins with what a survivor's log was found to hold. It returns ErrDamaged for one that is damaged, and
-// ErrUnavailable for one that cannot stand for the partition.
+// Inherit starts an Inheritance from a survivor's recovered log. It returns ErrDamaged if the log
+// is damaged, and ErrUnavailable if it is empty.
 func Inherit(from Recovered, heir Placed) (*Inheritance, error) {
 	switch {
 	case from.Damage != nil:
@@ -82,33 +90,33 @@ func (i *Inheritance) Follows(recoveries, newer int) { i.recoveries, i.newer = r
 // Range returns the first and the last of the survivor's entries to Take.
 func (i *Inheritance) Range() (first, last id.Index) { return i.from.First, i.from.Last }
 
-// Birth is the state that the heir's log begins with.
+// Birth returns the initial state of the heir's log.
 func (i *Inheritance) Birth() (*Checkpoint, HardState) {
-	return i.own(i.from.Base), HardState{Term: i.from.HardState.Term, Vote: i.from.Replica, Commit: i.from.Base.Index}
+	return i.forHeir(i.from.Base), HardState{Term: i.from.HardState.Term, Vote: i.from.Replica, Commit: i.from.Base.Index}
 }
 
-// Unfinished tells that an heir's log was begun with that of a survivor, and not ended.
+// Unfinished reports whether an heir's log is an incomplete copy of a survivor's.
 func Unfinished(heir Recovered, survivor id.Replica) bool { return heir.HardState.Vote == survivor }
 
-// own makes a checkpoint the heir's.
-func (i *Inheritance) own(c *Checkpoint) *Checkpoint {
-	own := *c
-	own.Configuration, own.Nodes = Configuration{Voters: []id.Replica{i.heir.Replica}}, []Placed{i.heir}
-	own.RequiredEnd = max(own.RequiredEnd, i.compactedEnd)
-	return &own
+// forHeir returns a copy of a checkpoint with the heir's configuration.
+func (i *Inheritance) forHeir(c *Checkpoint) *Checkpoint {
+	forHeir := *c
+	forHeir.Configuration, forHeir.Nodes = Configuration{Voters: []id.Replica{i.heir.Replica}}, []Placed{i.heir}
+	forHeir.RequiredEnd = max(forHeir.RequiredEnd, i.compactedEnd)
+	return &forHeir
 }
 
 // Newest is the newest checkpoint that the survivor made, as the heir's. It is the base if that
 // checkpoint lists files of aborted ranges: the heir's replay writes its own.
 func (i *Inheritance) Newest() *Checkpoint {
 	if len(i.from.Newest.Aborted.Files) > 0 {
-		return i.own(i.from.Base)
+		return i.forHeir(i.from.Base)
 	}
-	return i.own(i.from.Newest)
+	return i.forHeir(i.from.Newest)
 }
 
-// Take turns the survivor's next entries into the heir's. It returns an error that unwraps to ErrDamaged where they do not
-// follow what was taken before.
+// Take converts the survivor's next entries into the heir's. The error unwraps to ErrDamaged if
+// they do not follow the entries taken before.
 func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 	own := slices.Clone(entries)
 	for k := range own {
@@ -136,10 +144,12 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 	return own, nil
 }
 
-// End is what finishes the inheritance once everything is taken: the gap, with the batches that are to follow it, and, when that
-// is durable and not before, the hard state. A hard state alone would pass for a log that is whole.
+// End finishes the inheritance after all entries are taken. It returns the final entries (the gap,
+// followed by the given batches) and the hard state. The caller must write the hard state only
+// after the entries are durable, because it marks the log as complete.
 //
-// The last entry alone is of the heir's own term: once it is durable, so is everything before it, and the term tells that.
+// Only the last entry has the heir's own term. So an entry of that term proves that all earlier
+// ones are durable.
 func (i *Inheritance) End(batches ...[]byte) (end []Entry, state HardState, err error) {
 	if i.last != i.from.Last {
 		return nil, state, fmt.Errorf("the copy of replica %d is incomplete: the original ends at entry %d, but the "+

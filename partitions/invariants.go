@@ -1,7 +1,7 @@
 package partitions
 
-// Check panics with an InvariantError if the state contradicts itself. Tests and the simulator call it after every event;
-// the cheap half of it stands in the code that changes the state.
+// Check panics with an InvariantError if the state is inconsistent. Tests and the simulator call it
+// after every event. The code that changes the state makes the cheap checks itself.
 func (r *Replica) Check() {
 	if r.failure != nil {
 		return
@@ -27,7 +27,7 @@ func (r *Replica) Check() {
 		holds(p.sequence == sequence+1, "writes must become durable in order", p.sequence, sequence+1)
 		sequence = p.sequence
 	}
-	holds(sequence == r.writes.handed, "every write must be durable or pending", sequence, r.writes.handed)
+	holds(sequence == r.writes.submitted, "every write must be durable or pending", sequence, r.writes.submitted)
 	r.log.tail.check()
 	a.producers.check(&a.transactions)
 	a.transactions.check(a.next)

@@ -7,7 +7,8 @@ type EntryType uint8
 
 // The types of entries.
 const (
-	// EntryEmpty opens a leader's term. Raft makes it; it uses no offset and its append time is 0.
+	// EntryEmpty starts a leader's term. Raft creates it. It uses no offset, and its append time is
+	// 0.
 	EntryEmpty EntryType = 1
 	// EntryConfiguration changes the voters. Its payload is raft's own encoding; it uses no offset, and its append time is 0.
 	EntryConfiguration EntryType = 2
@@ -40,21 +41,24 @@ type Entry struct {
 	Payload    []byte
 }
 
-// HardState is what a replica must remember: see the raft paper, figure 2.
+// HardState is the state that Raft must persist: see figure 2 of the Raft paper.
 type HardState struct {
 	Term   id.Term
 	Vote   id.Replica // the replica that it voted for in Term; 0: none
 	Commit id.Index   // the highest index known to be committed; it may be too low, never too high
 }
 
-// Write is one step for the disk. The log gets a replica's writes in the order in which they were made.
+// Write is one update of the log. The log receives a replica's writes in the order in which they
+// were created.
 type Write struct {
 	// Sequence counts a replica's writes from 1. Replica.Persisted takes it.
 	Sequence uint64
-	// Snapshot, if set, replaces the whole log. It becomes base and newest checkpoint. The log is then empty and continues behind Snapshot.Index,
-	// which counts as durable and committed. Entries of the same write follow it.
+	// Snapshot, if set, replaces the whole log, and becomes both the base and the newest
+	// checkpoint. The log is then empty and continues after Snapshot.Index, which counts as durable
+	// and committed. Entries of the same write follow it.
 	Snapshot *Checkpoint
-	// Entries are consecutive. If the first one's index is not above the log's last, the log is first cut there.
+	// Entries are consecutive. If the first index is not above the log's last, the log is first
+	// truncated there.
 	Entries []Entry
 	// HardState replaces the stored one if Changed is set. Its commit index may be that of entries in the same write, so it must not reach the disk
 	// before they are durable.
@@ -63,43 +67,48 @@ type Write struct {
 	Changed bool
 }
 
-// Log is one replica's memory on disk: its entries, its vote and its checkpoints. Package wal implements it on files, and package simulation on a
-// disk that forgets on purpose.
+// Log is one replica's persistent storage: its entries, vote and checkpoints. Package wal
+// implements it with files, and package simulation with a simulated disk that injects faults.
 //
-// One goroutine at a time may call Append, Sync, SaveCheckpoint and Close. Any number of others may call the reading methods meanwhile.
+// Only one goroutine at a time may call Append, Sync, SaveCheckpoint and Close. Any number of
+// others may call the reading methods concurrently.
 type Log interface {
 	// Recovered returns what Open found. It never changes.
 	Recovered() Recovered
 
-	// Append hands writes to the operating system, in order. They are durable after Sync. Only a snapshot is durable at once: if its write is
-	// interrupted at any point, the next Open finds the old log or the new one. After an error the log is poisoned: Append and Sync return
-	// ErrPoisoned until the log is closed and opened anew.
+	// Append passes writes to the operating system, in order. They are durable after Sync. Only a
+	// snapshot is durable at once, and atomically: after a crash, Open finds either the old log or
+	// the new one. After an error the log is poisoned, and Append and Sync return ErrPoisoned until
+	// it is reopened.
 	Append(writes []Write) error
 
-	// Sync makes everything appended durable: entries, hard state, and the names of new files. If only the commit index has changed, nothing must be
-	// durable, and Sync does not wait for the disk.
+	// Sync makes everything appended durable: entries, hard state, and the names of new files. A
+	// change of only the commit index need not be durable, so Sync then does not wait for the disk.
 	Sync() error
 
 	// SaveCheckpoint makes c durable as the newest checkpoint. Its index is never below the previous one's, nor above the
 	// last entry's.
 	SaveCheckpoint(c *Checkpoint) error
 
-	// FrontEnd returns the last index of those whole segments at the front of the log that hold no record at or above
-	// start, no gap that reaches above it, and no entry above below; 0 when there is none. The segment that is written to is never among them.
+	// FrontEnd returns the last index of the leading segments that have no record at or above
+	// start, no gap that extends above start, and no entry above below. It returns 0 if there are
+	// none. The active segment is never included.
 	FrontEnd(start id.Offset, below id.Index) (id.Index, error)
 
-	// DropFront makes base durable as the checkpoint that the log continues from, then removes the segments whose entries
-	// all lie at or below base.Index, oldest first. base.Index is what FrontEnd returned. Interrupted at any point, the next
-	// Open finishes it. It is called like Append; readers of what is removed get ErrOffsetOutOfRange.
+	// DropFront durably stores base as the checkpoint that the log continues from, and then removes
+	// the segments that end at or below base.Index, oldest first. base.Index is a result of
+	// FrontEnd. After a crash, the next Open completes the removal. The concurrency rule of Append
+	// applies. Readers of removed entries get ErrOffsetOutOfRange.
 	DropFront(base *Checkpoint) error
 
-	// Rest makes everything appended durable, and releases memory and file descriptors that a log needs only for writing. The next Append takes them
-	// again. All other methods work as before. It is called like Append, and fails like it.
+	// Rest makes everything appended durable, and releases the memory and file descriptors that
+	// only writing needs. The next Append acquires them again, and all other methods work as
+	// before. The concurrency rule and the errors of Append apply.
 	Rest() error
 
-	// Entries returns entries from lo to below hi, at least one and then as many as fit into maxBytes of payload;
-	// a queue entry may count with its frame. Every
-	// checksum has been verified. It returns ErrDamaged where one fails.
+	// Entries returns entries from [lo, hi): at least one, and then as many as fit in maxBytes of
+	// payload. A queue entry may count with its frame. It verifies all checksums, and returns
+	// ErrDamaged if one fails.
 	Entries(lo, hi id.Index, maxBytes int) ([]Entry, error)
 
 	// ReadBatches returns whole record batches, in order: first the one that holds offset from (or, after a gap, the next
@@ -108,45 +117,48 @@ type Log interface {
 	// batches if many queue entries lie between them.
 	ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error)
 
-	// FindTime returns the base offset and largest timestamp of the first batch above from and below until whose largest
-	// timestamp is at or after t; from itself where that batch begins below it. found is false when there is none. A batch without
-	// timestamps counts by its RetentionTime.
+	// FindTime returns the base offset and max timestamp of the first batch between from and until
+	// whose max timestamp is at least t. If that batch starts below from, the offset is from. found
+	// is false if there is none. A batch without timestamps counts by its RetentionTime.
 	FindTime(t id.Timestamp, from, until id.Offset) (at id.Offset, stamp id.Timestamp, found bool, err error)
 
-	// StartKeeping returns the highest offset at a segment boundary from which on the log's batches take at least the given
-	// number of bytes, not counting their frames, or 0 if there is none. The segment that is written to is always kept.
-	// Queue entries do not count. After ErrIndexing, the next call continues the search.
+	// StartKeeping returns the highest offset at a segment boundary after which the log's batches
+	// take at least the given number of bytes, or 0 if there is none. Frames and queue entries do
+	// not count. The active segment is always kept. After ErrIndexing, the next call continues the
+	// search.
 	StartKeeping(bytes int64) (id.Offset, error)
 
-	// Holes reads the whole log and lists, in order, the entries at or below the known commit index that are not there or do
-	// not verify. It returns ErrDamaged where more is damaged than that, and for a log that has forgotten (DamageAmnesia):
-	// what is lost there nobody can give back. It is called like a reading method and takes long.
+	// Holes reads the whole log, and lists in order the missing or corrupt entries at or below the
+	// known commit index. It returns ErrDamaged if there is other damage, and for DamageAmnesia,
+	// which no peer can repair. It is a reading method, and is slow.
 	Holes() ([]Hole, error)
 
-	// Fill puts entries back into holes, as a peer that applied them has them: from the lowest missing entry of a hole on, in
-	// order. Others are refused, as are those that contradict what is around. They are kept in memory until their segment is
-	// whole, or enough for one of their own; until then Holes still lists them. When it lists none the log is closed and
-	// opened anew, and opens whole. What is missing in the segment that is written to is refused: open the log anew first. It is
-	// called like Append.
+	// Fill restores missing entries with copies from a peer that has applied them. They must be in
+	// order, starting at a hole's first missing entry. It rejects other entries, and those that
+	// contradict their neighbors. They are buffered until they complete their segment or fill one
+	// of their own, and until then Holes still lists them. Once Holes lists none, reopen the log,
+	// and it is intact. Entries of the active segment are rejected: reopen the log first. The
+	// concurrency rule of Append applies.
 	Fill(entries []Entry) error
 
-	// Scrub verifies every checksum of a segment that is no longer written to: the first one with an entry at or above from. It
-	// returns the index that the segment behind it begins with, also beside an error, and how many bytes it read; next is 0
-	// where only the segment that is written to is left. It returns ErrDamaged where something does not verify.
+	// Scrub verifies all checksums of the first closed segment with an entry at or above from. It
+	// returns the first index of the following segment, even with an error, and the number of bytes
+	// read. next is 0 if only the active segment is left. It returns ErrDamaged if a checksum
+	// fails.
 	Scrub(from id.Index) (next id.Index, bytes int64, err error)
 
-	// Size tells how much disk the log uses.
+	// Size returns the log's disk usage.
 	Size() LogSize
 
-	// Close makes everything appended durable, notes that in the hard state, and releases the files. A poisoned log is
-	// released without either. Reads under way end first or fail with ErrClosed.
+	// Close makes everything appended durable, records that in the hard state, and releases the
+	// files. A poisoned log is only released. Concurrent reads finish first or fail with ErrClosed.
 	Close() error
 
-	// Discard is Close for a log that is about to be removed: nothing is made durable for its sake.
+	// Discard is Close for a log that is about to be removed. It makes nothing durable.
 	Discard() error
 }
 
-// LogSize is how much disk a log uses.
+// LogSize is a log's disk usage.
 type LogSize struct {
 	Bytes    int64
 	Segments int
@@ -155,9 +167,10 @@ type LogSize struct {
 // Recovered is what a log found when it was opened.
 type Recovered struct {
 	HardState HardState
-	// Replica is the id the directory was made for.
+	// Replica is the ID that the directory was created for.
 	Replica id.Replica
-	// Base is the state just before First. The log continues from there, and a peer that has nothing needs it. Newest is never older.
+	// Base is the state just before First. The log continues from it, and a peer with an empty log
+	// needs it. Newest is never older.
 	Base *Checkpoint
 	// Newest is the newest checkpoint; nil only for a replica that waits for its first snapshot: then First is 1.
 	Newest *Checkpoint
@@ -168,10 +181,10 @@ type Recovered struct {
 	Terms []TermStart
 	// Durable is the highest index known to have been durable before this opening.
 	Durable id.Index
-	// Torn counts the bytes of an unacknowledged end that was cut off; 0 when the log was clean.
+	// Torn is the size in bytes of the unacknowledged tail that was truncated, or 0.
 	Torn int64
-	// Damage is set when bytes that had been durable are not there or do not verify. Such a log refuses Append, and reads
-	// whatever still verifies.
+	// Damage is set if data that was durable is missing or corrupt. Such a log rejects Append, and
+	// serves reads of whatever still verifies.
 	Damage *Damage
 }
 
@@ -189,13 +202,14 @@ type DamageKind uint8
 
 // The kinds of damage.
 const (
-	// DamageHole: entries are bad, but the log's end, its terms and its hard state are sound.
+	// DamageHole: some entries are corrupt, but the log's end, its terms and its hard state are
+	// intact.
 	DamageHole DamageKind = 1
 	// DamageAmnesia: the end, the hard state or the register are uncertain. The replica may have forgotten a vote or an entry.
 	DamageAmnesia DamageKind = 2
 )
 
-// String returns the kind's name for people.
+// String returns the kind's name.
 func (k DamageKind) String() string {
 	if k == DamageAmnesia {
 		return "amnesia"
@@ -203,7 +217,7 @@ func (k DamageKind) String() string {
 	return "hole"
 }
 
-// Damage describes what of a log can no longer be trusted.
+// Damage describes the part of a log that cannot be trusted.
 type Damage struct {
 	Kind   DamageKind
 	File   string   // the file's name within the replica's directory

@@ -7,17 +7,17 @@ import (
 	"troupe/partitions/id"
 )
 
-// start is a DeleteRecords on its way through raft.
-type start struct {
+// pendingStart is a DeleteRecords that was proposed and is not applied yet.
+type pendingStart struct {
 	request Request
 	index   id.Index
 }
 
-// DeleteRecords proposes a new log start; its answer comes through an Outbox when that is applied, at once when nothing
-// would change. It works on a full disk: it is what frees one.
+// DeleteRecords proposes a new log start. The response comes through an Outbox when that is
+// applied, or at once if nothing would change. It works on a full disk, because it frees space.
 func (r *Replica) DeleteRecords(d DeleteRecords, now Moment) {
 	if err := r.proposeStart(d, now); err != nil || d.Before <= r.applied.logStart && d.Before != EverythingSoFar {
-		r.answerDelete(d.Request, err)
+		r.respondDelete(d.Request, err)
 	}
 }
 
@@ -47,23 +47,24 @@ func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
 	if err != nil {
 		return err
 	}
-	r.starts = append(r.starts, start{request: d.Request, index: index})
+	r.starts = append(r.starts, pendingStart{request: d.Request, index: index})
 	r.drain()
 	return nil
 }
 
-// applyStart wants a checkpoint that knows of a new log start: only then may bytes leave the disk.
+// applyStart follows an EntryLogStart. It requests a checkpoint, because segments may be removed
+// only after one has recorded the new log start.
 func (r *Replica) applyStart(e Entry, before id.Offset) {
 	if r.applied.logStart > before {
 		r.checkpoint.wanted = true
 	}
 	if len(r.starts) > 0 && r.starts[0].index == e.Index {
-		r.answerDelete(r.starts[0].request, nil)
+		r.respondDelete(r.starts[0].request, nil)
 		r.starts = r.starts[1:]
 	}
 }
 
-func (r *Replica) answerDelete(q Request, err error) {
+func (r *Replica) respondDelete(q Request, err error) {
 	r.outbox.Deleted = append(r.outbox.Deleted, DeleteAnswer{
 		Request: q, Err: err, LogStart: r.applied.logStart, HighWatermark: r.applied.next, Term: r.term,
 	})
@@ -71,7 +72,7 @@ func (r *Replica) answerDelete(q Request, err error) {
 
 func (r *Replica) abandonStarts() {
 	for _, s := range r.starts {
-		r.answerDelete(s.request, fmt.Errorf("this replica is no longer the leader of term %d: %w", r.term,
+		r.respondDelete(s.request, fmt.Errorf("this replica is no longer the leader of term %d: %w", r.term,
 			ErrOutcomeUnknown))
 	}
 	r.starts = nil

@@ -8,32 +8,33 @@ import (
 	"troupe/partitions/id"
 )
 
-// Message is what one replica of a partition tells another. It is immutable; the entries of one that was parsed share the
-// memory it was parsed from, and those of one from an Outbox the memory of the log's tail.
+// Message is a message between two replicas of a partition. It is immutable. Its entries share
+// memory with the buffer that it was parsed from or, if it came from an Outbox, with the log's
+// tail.
 type Message struct {
 	From, To id.Replica
-	// Node is where To lives, as far as From knows: 0 where it does not. It does not travel.
+	// Node is the node of To, or 0 if the sender does not know it. It is not encoded.
 	Node id.Node
 
 	raft        *pb.Message
 	mergedBytes int // of entry data, once other appends were merged into this one
 }
 
-// Kind tells messages apart for whoever moves them.
+// Kind is the type of a message.
 type Kind uint8
 
-// The kinds of messages. Their values travel: never change one.
+// The kinds of messages. Their values are sent on the wire, so never change one.
 const (
-	KindAppend         Kind = 1  // entries, or where the follower's log must meet the leader's
+	KindAppend         Kind = 1  // entries, or a probe for where the follower's log matches the leader's
 	KindAppendReply    Kind = 2  //
 	KindHeartbeat      Kind = 3  //
 	KindHeartbeatReply Kind = 4  //
-	KindPreVote        Kind = 5  // would you vote for me?
+	KindPreVote        Kind = 5  // asks whether the recipient would vote for the sender
 	KindPreVoteReply   Kind = 6  //
 	KindVote           Kind = 7  //
 	KindVoteReply      Kind = 8  //
 	KindSnapshot       Kind = 9  // a checkpoint: the leader no longer has the entries that the follower needs
-	KindTransferNow    Kind = 10 // campaign at once: the leader hands its leadership over
+	KindTransferNow    Kind = 10 // campaign at once: the leader is transferring leadership
 	kindAfterLast           = 11
 )
 
@@ -56,7 +57,7 @@ var kindToRaft = [kindAfterLast]pb.MessageType{
 	KindSnapshot: pb.MsgSnap, KindTransferNow: pb.MsgTimeoutNow,
 }
 
-// Kind tells what the message is.
+// Kind returns the message's kind.
 func (m Message) Kind() Kind {
 	for k := KindAppend; k < kindAfterLast; k++ {
 		if kindToRaft[k] == m.raft.GetType() {
@@ -66,7 +67,7 @@ func (m Message) Kind() Kind {
 	return 0
 }
 
-// Term is the sender's term.
+// Term returns the sender's term.
 func (m Message) Term() id.Term { return id.Term(m.raft.GetTerm()) }
 
 // Repeats reports whether both messages are appends of the same entries, by one leader to one follower.
@@ -75,8 +76,8 @@ func (m Message) Repeats(earlier Message) bool {
 		m.raft.GetIndex() == earlier.raft.GetIndex() && len(m.raft.Entries) == len(earlier.raft.Entries)
 }
 
-// Urgent tells that somebody waits for the message: unlike a heartbeat without a request to confirm, it must not wait for
-// others to travel with.
+// Urgent reports whether the message must be sent without waiting to be batched with others. Only
+// heartbeats and their responses can wait, unless they confirm a ReadIndex.
 func (m Message) Urgent() bool {
 	k := m.Kind()
 	return k != KindHeartbeat && k != KindHeartbeatReply || len(m.raft.GetContext()) > 0

@@ -9,10 +9,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// messageVersion is the layout written and read here. Another one is ErrNewer.
+// messageVersion is the only supported version. Any other is ErrNewer.
 const messageVersion = 1
 
-// A message between two replicas, little endian, no padding; the link below it detects damage.
+// A message between two replicas, little endian, no padding; the transport detects corruption.
 //
 //	 0         1      2       3
 //	+---------+------+-------+------+----+------+----------+-------+--------+-------------+
@@ -25,7 +25,7 @@ const messageVersion = 1
 //	| checkpoint: length u32, bytes (checkpoint_codec.go)                                 |
 //	+-------------------------------------------------------------------------------------+
 //
-// Flag 1: rejected. The entries follow index without gaps. Form 0 is data of the leader's (raft_storage.go draws it) or none,
+// Flag 1: rejected. The entries follow index without gaps. Form 0 is proposed data (see raft_storage.go) or empty, and
 // form 1 a change of the configuration. Only a snapshot has a checkpoint.
 const (
 	messageFixed = 3 + 7*8
@@ -37,7 +37,7 @@ const (
 	formConfiguration = 1
 )
 
-// Size is how many bytes AppendTo appends.
+// Size returns how many bytes AppendTo appends.
 func (m Message) Size() int {
 	n := messageFixed + 4 + len(m.raft.GetContext()) + 4 + 4 + len(m.raft.GetSnapshot().GetData())
 	for _, e := range m.raft.GetEntries() {
@@ -82,8 +82,9 @@ func appendBytes(dst, b []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(b))), b...)
 }
 
-// ParseMessage reads what AppendTo wrote. Entries share the memory of b, which nobody may change from here on. It returns
-// ErrMalformed for bytes that are no message, and ErrNewer for a layout that this program does not know.
+// ParseMessage decodes the output of AppendTo. Entries share memory with b, which must not be
+// modified afterwards. It returns ErrMalformed for invalid input, and ErrNewer for an unknown
+// version.
 func ParseMessage(b []byte) (Message, error) {
 	d := decoder{rest: b}
 	if v := d.u8(); !d.short && v != messageVersion {
@@ -156,7 +157,7 @@ func (d *decoder) entries(index uint64) []*pb.Entry {
 			d.short = true
 		}
 		e.Data = nilIfEmpty(d.take(d.count(1)))
-		if e.GetType() == pb.EntryNormal && len(e.Data) > 0 && len(e.Data) < carriedHeader {
+		if e.GetType() == pb.EntryNormal && len(e.Data) > 0 && len(e.Data) < entryHeaderSize {
 			d.short = true
 		}
 		out[i] = e
@@ -164,7 +165,7 @@ func (d *decoder) entries(index uint64) []*pb.Entry {
 	return out
 }
 
-// toRaft makes raft's snapshot of a checkpoint and its encoding.
+// toRaft returns a Raft snapshot for a checkpoint and its encoding.
 func (c *Checkpoint) toRaft(encoded []byte) *pb.Snapshot {
 	return &pb.Snapshot{Data: encoded, Metadata: &pb.SnapshotMetadata{
 		Index: new(uint64(c.Index)), Term: new(uint64(c.Term)), ConfState: c.Configuration.toRaft(),

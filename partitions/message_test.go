@@ -16,7 +16,7 @@ import (
 func sampleMessages() []Message {
 	c := &Checkpoint{Index: 40, Term: 3, Configuration: Configuration{Voters: []id.Replica{1, 2, 3}},
 		Nodes: []Placed{{1, 11}, {2, 12}, {3, 13}}, NextOffset: 90, LogStart: 10, Clock: 5}
-	data := carry(nil, EntryBatch, 77, []byte("a batch"))
+	data := encodeEntry(nil, EntryBatch, 77, []byte("a batch"))
 	entries := []*pb.Entry{
 		{Term: new(uint64(5)), Index: new(uint64(8)), Type: pb.EntryNormal.Enum(), Data: data},
 		{Term: new(uint64(6)), Index: new(uint64(9)), Type: pb.EntryNormal.Enum()},

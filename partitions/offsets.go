@@ -9,28 +9,28 @@ import (
 	"troupe/partitions/id"
 )
 
-// latest is a ListOffsets(latest) on its way: first a quorum confirms the leadership (raft's ReadIndex), then the entries
-// up to the confirmed index are applied.
+// latest is a pending request for OffsetLatest. It waits for a quorum to confirm the leadership
+// (Raft's ReadIndex), and then for the confirmed index to be applied.
 type latest struct {
 	list      ListOffsets
 	confirmed bool
-	index     id.Index // to be applied first, when confirmed
+	index     id.Index // must be applied before the response; valid once confirmed
 }
 
-// ListOffsets answers through an Outbox: at once, after a ReadIndex, or by a Search beside the replica. Errors in the
-// answer: ErrNotLeader, ErrNotReady, ErrDamaged.
+// ListOffsets responds through an Outbox: at once, after a ReadIndex, or with a Search for the
+// owner to run. The response's error is ErrNotLeader, ErrNotReady or ErrDamaged.
 func (r *Replica) ListOffsets(l ListOffsets) {
 	if err := r.serving(); err != nil {
-		r.answerOffsets(l, 0, err)
+		r.respondOffsets(l, 0, err)
 		return
 	}
 	if l.At == OffsetEpochEnd && l.Epoch < r.term {
-		r.answerEpochEnd(l)
+		r.respondEpochEnd(l)
 		return
 	}
 	switch l.At {
 	case OffsetEarliest:
-		r.answerOffsets(l, r.applied.logStart, nil)
+		r.respondOffsets(l, r.applied.logStart, nil)
 	case OffsetLatest, OffsetEpochEnd:
 		r.latest = append(r.latest, latest{list: l})
 		r.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, uint64(l.Request)))
@@ -47,7 +47,7 @@ func (r *Replica) ListOffsets(l ListOffsets) {
 	}
 }
 
-// confirm notes that a quorum still followed this leader after the request came.
+// confirm records that a quorum still followed this leader after a request arrived.
 func (r *Replica) confirm(state raft.ReadState) {
 	q := Request(binary.LittleEndian.Uint64(state.RequestCtx))
 	for i := range r.latest {
@@ -58,12 +58,12 @@ func (r *Replica) confirm(state raft.ReadState) {
 	r.serveLatest()
 }
 
-// serveLatest answers the confirmed ones whose index is applied.
+// serveLatest responds to the confirmed requests whose index is applied.
 func (r *Replica) serveLatest() {
 	kept := r.latest[:0]
 	for _, l := range r.latest {
 		if l.confirmed && l.index <= r.applied.index {
-			r.answerOffsets(l.list, r.applied.next, nil)
+			r.respondOffsets(l.list, r.applied.next, nil)
 		} else {
 			kept = append(kept, l)
 		}
@@ -73,12 +73,12 @@ func (r *Replica) serveLatest() {
 
 func (r *Replica) abandonLatest(err error) {
 	for _, l := range r.latest {
-		r.answerOffsets(l.list, 0, fmt.Errorf("while confirming leadership: %w", err))
+		r.respondOffsets(l.list, 0, fmt.Errorf("while confirming leadership: %w", err))
 	}
 	r.latest = nil
 }
 
-func (r *Replica) answerOffsets(l ListOffsets, at id.Offset, err error) {
+func (r *Replica) respondOffsets(l ListOffsets, at id.Offset, err error) {
 	a := r.offsetAnswer(l, at, err)
 	switch {
 	case err != nil:

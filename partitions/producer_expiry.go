@@ -62,7 +62,7 @@ func (r *Replica) ExpireProducers(now Moment, idle time.Duration) {
 		return
 	}
 	clock := r.entryTime(now)
-	if r.node.Propose(carry(nil, EntryExpiry, clock, ProducerExpiry{through}.AppendTo(nil))) != nil {
+	if r.node.Propose(encodeEntry(nil, EntryExpiry, clock, ProducerExpiry{through}.AppendTo(nil))) != nil {
 		return
 	}
 	r.leading.clock, r.leading.lastExpiry = clock, r.nextIndex()

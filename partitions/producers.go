@@ -10,8 +10,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// WindowBatches is how many batches of a producer a partition remembers. A producer may have that many in flight. It is Kafka's bound, which its
-// clients rely on.
+// WindowBatches is how many recent batches a partition keeps for each producer, and so how many the
+// producer may have in flight. It is Kafka's limit, which its clients rely on.
 const WindowBatches = 5
 
 // producers is the bounded table of idempotent producers. When it is full, it forgets the producer that was touched the longest ago. So replicas that
@@ -48,7 +48,7 @@ func (p *producers) find(producer id.Producer) *ProducerState {
 	return nil
 }
 
-// apply notes a batch that the log holds at index.
+// apply records the batch at index.
 func (p *producers) apply(h batch.Header, index id.Index) { p.touch(h.Producer, index).note(h) }
 
 // touch returns a producer's state for the entry at index to change. It creates one if necessary.
@@ -111,7 +111,7 @@ func (s *ProducerState) clone() ProducerState {
 	return c
 }
 
-// note takes a batch into the window; a newer epoch begins a new one.
+// note adds a batch to the window. A new epoch starts a new window.
 func (s *ProducerState) note(h batch.Header) {
 	if h.Epoch != s.Epoch {
 		s.Epoch, s.Last = h.Epoch, s.Last[:0]
@@ -130,47 +130,48 @@ func (s *ProducerState) end(epoch int16, number TransactionNumber) {
 	s.Ended = max(s.Ended, number)
 }
 
-// sequenceAnswer says whether a batch continues its producer's sequence.
-type sequenceAnswer struct {
+// sequenceResult is the outcome of a successful sequence check.
+type sequenceResult struct {
 	duplicate bool      // the partition has the batch, at base
-	base      id.Offset // where duplicate
+	base      id.Offset // valid if duplicate is set
 }
 
 // checkSequence compares a batch with the last ones of its producer. s is nil for an unknown producer. It returns ErrUnknownProducer,
 // ErrFencedProducer, ErrOutOfOrderSequence or ErrDuplicate, wrapped.
-func (s *ProducerState) checkSequence(h batch.Header) (sequenceAnswer, error) {
+func (s *ProducerState) checkSequence(h batch.Header) (sequenceResult, error) {
 	switch {
 	case s == nil && h.FirstSequence == 0:
-		return sequenceAnswer{}, nil
+		return sequenceResult{}, nil
 	case s == nil:
-		return sequenceAnswer{}, fmt.Errorf("producer %d is unknown, and its first sequence is %d instead of 0: %w",
+		return sequenceResult{}, fmt.Errorf("producer %d is unknown, and its first sequence is %d instead of 0: %w",
 			h.Producer, h.FirstSequence, ErrUnknownProducer)
 	case h.Epoch < s.Epoch:
-		return sequenceAnswer{}, fmt.Errorf("producer %d sent epoch %d, but its current epoch is %d: %w",
+		return sequenceResult{}, fmt.Errorf("producer %d sent epoch %d, but its current epoch is %d: %w",
 			h.Producer, h.Epoch, s.Epoch, ErrFencedProducer)
 	case (h.Epoch > s.Epoch || len(s.Last) == 0) && h.FirstSequence == 0:
-		return sequenceAnswer{}, nil
+		return sequenceResult{}, nil
 	case h.Epoch > s.Epoch || len(s.Last) == 0:
-		return sequenceAnswer{}, fmt.Errorf("producer %d started epoch %d with sequence %d instead of 0: %w",
+		return sequenceResult{}, fmt.Errorf("producer %d started epoch %d with sequence %d instead of 0: %w",
 			h.Producer, h.Epoch, h.FirstSequence, ErrOutOfOrderSequence)
 	}
 	for _, a := range s.Last {
 		if a.First == h.FirstSequence && a.Final == h.LastSequence() {
-			return sequenceAnswer{duplicate: true, base: a.Base}, nil
+			return sequenceResult{duplicate: true, base: a.Base}, nil
 		}
 	}
 	want := batch.NextSequence(s.Last[len(s.Last)-1].Final, 1)
 	if h.FirstSequence == want {
-		return sequenceAnswer{}, nil
+		return sequenceResult{}, nil
 	}
 	if before(h.LastSequence(), s.Last[0].First) {
-		return sequenceAnswer{}, fmt.Errorf("producer %d sequence %d: %w", h.Producer, h.FirstSequence, ErrDuplicate)
+		return sequenceResult{}, fmt.Errorf("producer %d sequence %d: %w", h.Producer, h.FirstSequence, ErrDuplicate)
 	}
-	return sequenceAnswer{}, fmt.Errorf("producer %d sent sequence %d, expected %d: %w",
+	return sequenceResult{}, fmt.Errorf("producer %d sent sequence %d, expected %d: %w",
 		h.Producer, h.FirstSequence, want, ErrOutOfOrderSequence)
 }
 
-// before tells whether a comes before b. Sequence numbers wrap around, so it is before if it lies less than half the circle behind.
+// before reports whether sequence a precedes b. Sequences wrap around, so that means by less than
+// half their range.
 func before(a, b int32) bool {
 	distance := uint32(b-a) & math.MaxInt32
 	return distance != 0 && distance < 1<<30

@@ -17,7 +17,7 @@ func (r *Replica) entryTime(now Moment) id.Timestamp { return max(r.leading.cloc
 // proposeEntry passes an entry to Raft and returns its index. Before the next proposal, the caller must
 // drain Raft or record the index where nextIndex finds it.
 func (r *Replica) proposeEntry(t EntryType, at id.Timestamp, payload []byte) (id.Index, error) {
-	if err := r.node.Propose(carry(nil, t, at, payload)); err != nil {
+	if err := r.node.Propose(encodeEntry(nil, t, at, payload)); err != nil {
 		return 0, r.dropped(err)
 	}
 	r.leading.clock = at
@@ -37,7 +37,7 @@ func (r *Replica) proposeQueueEntry(at id.Timestamp, payload []byte) error {
 func (r *Replica) proposeBegin(b *Begin, clock id.Timestamp, data []byte) error {
 	return r.node.Step(&pb.Message{
 		Type: pb.MsgProp.Enum(), From: new(uint64(r.options.Replica)),
-		Entries: []*pb.Entry{{Data: b.AppendTo(carry(nil, EntryBegin, clock, nil))}, {Data: data}},
+		Entries: []*pb.Entry{{Data: b.AppendTo(encodeEntry(nil, EntryBegin, clock, nil))}, {Data: data}},
 	})
 }
 

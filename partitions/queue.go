@@ -22,16 +22,16 @@ type QueueAnswer struct {
 
 // QueueRead is work beside the replica: Run, and then Replica.QueueReadDone.
 type QueueRead struct {
-	read    *queues.Read
-	aborted AbortedRanges // empty unless the read is for read_committed
-	refused error
+	read     *queues.Read
+	aborted  AbortedRanges // empty unless the read is for read_committed
+	rejected error
 }
 
 // Run reads batches for a queue. lend calls its argument with a decompressor. Errors are those of
 // Read.Run, or ErrNotReady.
 func (q *QueueRead) Run(log Log, lend func(func(*batch.Decompressor))) error {
-	if q.refused != nil {
-		return q.refused
+	if q.rejected != nil {
+		return q.rejected
 	}
 	err := q.read.Run(func(from id.Offset, maxBytes int) ([][]byte, error) {
 		batches, err := log.ReadBatches(from, q.read.Until, maxBytes)
@@ -248,7 +248,7 @@ func (s *queueServer) collect() {
 		s.outbox.Queued = append(s.outbox.Queued, QueueAnswer{Request(reply.Request), reply.Answer})
 	}
 	for _, read := range out.Reads {
-		job := &QueueRead{read: read, refused: s.compactor.unsettled(read.From())}
+		job := &QueueRead{read: read, rejected: s.compactor.unsettled(read.From())}
 		if read.ReadCommitted {
 			job.aborted = *s.aborted
 		}

@@ -2,8 +2,8 @@ package partitions
 
 import "time"
 
-// quietParkedMost bounds the parked fetches whose deadlines QuietTicks examines.
-const quietParkedMost = 8
+// maxQuietParked bounds the parked fetches whose deadlines QuietTicks examines.
+const maxQuietParked = 8
 
 // QuietTicks returns how many of the next ticks would only advance counters: they send no message
 // and end no wait. The owner may put them off, and deliver them before the next Step or the next tick
@@ -11,17 +11,17 @@ const quietParkedMost = 8
 //
 // A follower that hears heartbeats needs no tick of its own, and a leader one for each heartbeat.
 func (r *Replica) QuietTicks(now time.Duration) int {
-	if r.failure != nil || r.fold != nil || !r.reconfiguration.sealed || !r.settled() {
+	if r.failure != nil || r.stateMachine != nil || !r.reconfiguration.sealed || !r.settled() {
 		return 0
 	}
 	if r.role == RoleFollower && r.leader != 0 {
-		return max(0, overdueTicks-r.peers.silent)
+		return max(0, overdueTicks-r.peers.silentTicks)
 	}
-	if !r.ready || len(r.parked) > quietParkedMost || r.transactions.waiting() || len(r.peers.snapshots) > 0 {
+	if !r.ready || len(r.parked) > maxQuietParked || r.transactions.waiting() || len(r.peers.snapshots) > 0 {
 		return 0
 	}
 	if want := r.reconfiguration.want.Replicas; len(want) > 0 && want[0].Replica != r.options.Replica ||
-		r.full != nil || r.log.unserved {
+		r.full != nil || r.log.baseMissing {
 		return 0 // it may hand over its leadership
 	}
 	ticks := HeartbeatTicks - (r.peers.ticks - r.peers.lastHeartbeat)

@@ -12,36 +12,37 @@ import (
 	"troupe/partitions/id"
 )
 
-// raftStorage shows a replica's log to raft, which calls it synchronously. It answers from memory: terms are kept as runs,
-// and the tail holds whatever is not yet applied; only a replay after a restart reads the log itself.
+// raftStorage implements raft.Storage, which Raft calls synchronously. It mostly serves from
+// memory: terms are kept as runs, and the tail holds the unapplied entries. It reads the disk only
+// to replay after a restart, and for lagging followers.
 type raftStorage struct {
 	log    *raftLog
 	state  HardState
 	newest *Checkpoint
-	base   func() *Checkpoint // what the log continues from; nil where it has no beginning yet
-	// applied is the last entry that needs no replay: raft reads what lies at or below it for followers alone.
+	base   func() *Checkpoint // what the log continues from; nil if it has no base yet
+	// applied returns the last applied index. Raft reads entries at or below it only for followers.
 	applied func() id.Index
 	catchUp *catchUpReads
 }
 
-// raftLog is the log as raft sees it: everything ever handed to it, durable or not.
+// raftLog is the log as Raft sees it: every entry that was appended, whether or not it is durable.
 //
-// Invariant: first ≤ last + 1, terms are sorted by index, and tail holds every index above the applied one that was
-// handed over since the opening.
+// Invariant: first ≤ last + 1, terms are sorted by index, and tail holds every unapplied entry that
+// was appended since the log was opened.
 type raftLog struct {
 	disk        Log
 	first, last id.Index
 	base        TermStart // the entry before first
 	terms       []TermStart
 	tail        tail
-	changed     id.Index // no change of the configuration lies behind it
+	changed     id.Index // no configuration change follows this index
 	queued      id.Index // the last queue entry that was appended since the opening, or 0
-	unserved    bool     // somebody needs the state that the log continues from, which does not verify here
-	damage      error    // what made raft panic when it read
+	baseMissing bool     // a follower needs the base checkpoint, which is missing or corrupt here
+	damage      error    // the read error that may make Raft panic
 }
 
-// newRaftLog starts raft's view at the base: a peer gets the base as its snapshot and every entry behind it, because the
-// records are in the entries and in no checkpoint.
+// newRaftLog starts Raft's view at the base. A new peer gets the base as its snapshot, and then
+// every later entry, because checkpoints do not contain records.
 func newRaftLog(disk Log, found Recovered, tailBytes int) *raftLog {
 	l := &raftLog{disk: disk, first: found.First, last: found.Last, terms: slices.Clone(found.Terms)}
 	if c := found.Base; c != nil {
@@ -60,9 +61,10 @@ func (s *raftStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	return h, s.newest.Configuration.toRaft(), nil
 }
 
-// Entries implements raft.Storage. A range whose checksums fail is reported as compacted, the only error raft survives;
-// where it does not, the panic finds the reason in damage. While the pace allows nothing there are no entries for a follower:
-// raft then sends it none, and asks again when the follower answers.
+// Entries implements raft.Storage. It reports a read error as ErrCompacted, the only error that
+// Raft tolerates, and stores the cause in damage in case Raft panics anyway. While the catch-up
+// quota is exhausted it returns no entries for a lagging follower. Raft then sends none, and
+// retries on the follower's next response.
 func (s *raftStorage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	l := s.log
 	if id.Index(lo) < l.first {
@@ -71,15 +73,15 @@ func (s *raftStorage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	if id.Index(lo) >= l.tail.first {
 		return l.tail.raftEntries(id.Index(lo), id.Index(hi), maxSize), nil
 	}
-	most := int(min(maxSize, 1<<30))
+	maxBytes := int(min(maxSize, 1<<30))
 	lagging := id.Index(lo) <= s.applied()
 	if lagging {
-		most = s.catchUp.allowance(most)
-		if most == 0 {
+		maxBytes = s.catchUp.allowance(maxBytes)
+		if maxBytes == 0 {
 			return nil, nil
 		}
 	}
-	read, err := l.disk.Entries(id.Index(lo), min(id.Index(hi), l.tail.first), most)
+	read, err := l.disk.Entries(id.Index(lo), min(id.Index(hi), l.tail.first), maxBytes)
 	if err != nil {
 		l.damage = err
 		return nil, raft.ErrCompacted
@@ -107,15 +109,15 @@ func (s *raftStorage) FirstIndex() (uint64, error) { return uint64(s.log.first),
 // LastIndex implements raft.Storage.
 func (s *raftStorage) LastIndex() (uint64, error) { return uint64(s.log.last), nil }
 
-// Snapshot implements raft.Storage: it is what the log continues from. Whoever gets it gets every entry behind it too. A leader
-// that lacks it hands over to one that has it: see stepReconfiguration.
+// Snapshot implements raft.Storage. It returns the base checkpoint, and the recipient then gets all
+// later entries. A leader that lacks the base transfers leadership: see stepReconfiguration.
 func (s *raftStorage) Snapshot() (*pb.Snapshot, error) {
 	base := s.base()
-	s.log.unserved = base == nil
+	s.log.baseMissing = base == nil
 	if base == nil || s.log.damage != nil {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
-	return base.toRaft(nil), nil // post fills in the bytes, for its recipient
+	return base.toRaft(nil), nil // send fills in the data for each recipient
 }
 
 func (l *raftLog) term(i id.Index) (id.Term, error) {
@@ -139,7 +141,8 @@ func (l *raftLog) term(i id.Index) (id.Term, error) {
 	return l.terms[at].Term, nil
 }
 
-// append takes entries that raft wants stored; a first index at or below last replaces everything from there on.
+// append adds the entries that Raft wants stored. If the first index is at or below last, they
+// replace the log from there on.
 func (l *raftLog) append(entries []*pb.Entry) []Entry {
 	first := id.Index(entries[0].GetIndex())
 	if first > l.last+1 {
@@ -166,13 +169,13 @@ func (l *raftLog) append(entries []*pb.Entry) []Entry {
 	return converted
 }
 
-// reset makes the log empty: it continues behind a snapshot that replaces all of it.
+// reset empties the log, which then continues after a snapshot.
 func (l *raftLog) reset(c *Checkpoint) {
 	l.base, l.first, l.last, l.terms = TermStart{c.Index, c.Term}, c.Index+1, c.Index, nil
 	l.changed, l.tail = c.Index, newTail(l.first, l.tail.limit)
 }
 
-// rebase forgets what lies at or below base, which is no longer on disk.
+// rebase drops the entries up to base, which were removed from disk.
 func (l *raftLog) rebase(base *Checkpoint) {
 	keep := 0
 	for keep+1 < len(l.terms) && l.terms[keep+1].Index <= base.Index+1 {
@@ -193,22 +196,22 @@ func (l *raftLog) cut(from id.Index) {
 	}
 }
 
-// What raft carries as the data of an entry that is not its own:
+// The data of a Raft entry that a replica proposes:
 //
 //	+---------+----------------------+-----------------+
 //	| type u8 | append time i64 (LE) | payload         |
 //	+---------+----------------------+-----------------+
-const carriedHeader = 9
+const entryHeaderSize = 9
 
-// carry makes raft's data of a payload, copying it over what stands in into.
-func carry(into []byte, t EntryType, at id.Timestamp, payload []byte) []byte {
-	data := slices.Grow(into[:0], carriedHeader+len(payload))
+// encodeEntry returns the Raft entry data for a payload. It overwrites and reuses into.
+func encodeEntry(into []byte, t EntryType, at id.Timestamp, payload []byte) []byte {
+	data := slices.Grow(into[:0], entryHeaderSize+len(payload))
 	data = append(data, byte(t))
 	data = binary.LittleEndian.AppendUint64(data, uint64(at))
 	return append(data, payload...)
 }
 
-// fromRaft reads an entry of raft's; the payload shares its memory.
+// fromRaft converts a Raft entry. The payload shares its memory.
 func fromRaft(e *pb.Entry) Entry {
 	out := Entry{Index: id.Index(e.GetIndex()), Term: id.Term(e.GetTerm())}
 	switch data := e.GetData(); {
@@ -216,17 +219,17 @@ func fromRaft(e *pb.Entry) Entry {
 		out.Type, out.Payload = EntryConfiguration, data
 	case len(data) == 0:
 		out.Type = EntryEmpty
-	case len(data) < carriedHeader:
-		panic(&InvariantError{"an entry must include its header", len(data), carriedHeader})
+	case len(data) < entryHeaderSize:
+		panic(&InvariantError{"an entry must include its header", len(data), entryHeaderSize})
 	default:
 		out.Type = EntryType(data[0])
 		out.AppendTime = id.Timestamp(binary.LittleEndian.Uint64(data[1:]))
-		out.Payload = data[carriedHeader:]
+		out.Payload = data[entryHeaderSize:]
 	}
 	return out
 }
 
-// toRaft makes an entry of raft's from one read back.
+// toRaft converts a stored entry to a Raft entry.
 func toRaft(e Entry) *pb.Entry {
 	out := &pb.Entry{Index: new(uint64(e.Index)), Term: new(uint64(e.Term)), Type: pb.EntryNormal.Enum()}
 	switch e.Type {
@@ -234,7 +237,7 @@ func toRaft(e Entry) *pb.Entry {
 	case EntryConfiguration:
 		out.Type, out.Data = pb.EntryConfChangeV2.Enum(), e.Payload
 	default:
-		out.Data = carry(nil, e.Type, e.AppendTime, e.Payload)
+		out.Data = encodeEntry(nil, e.Type, e.AppendTime, e.Payload)
 	}
 	return out
 }
@@ -253,8 +256,8 @@ func (c Configuration) toRaft() *pb.ConfState {
 	}
 }
 
-// raftLogger makes raft's panics ours and drops the rest: the core has no place to write to, and raft's own logger ends
-// the process on Fatal.
+// raftLogger turns Raft's panics and fatal errors into InvariantErrors, and discards other output.
+// This package does no I/O, and Raft's default logger exits the process on Fatal.
 type raftLogger struct{}
 
 func (raftLogger) Debug(...any)              {}

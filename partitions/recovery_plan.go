@@ -40,13 +40,13 @@ func PlanRecovery(members, replaced []Status, from id.Node) (RecoveryPlan, error
 		}
 		return RecoveryPlan{Survivor: s}
 	}
-	if slices.ContainsFunc(able, func(s Status) bool { return s.survives() }) {
+	if slices.ContainsFunc(able, func(s Status) bool { return s.canRecover() }) {
 		s, err := Survivor(members, from)
 		switch {
 		case err == nil:
 			return plan(s), nil
 		case from == 0 || from != best.Node ||
-			slices.ContainsFunc(able, func(s Status) bool { return s.survives() && !best.exceeds(&s) }):
+			slices.ContainsFunc(able, func(s Status) bool { return s.canRecover() && !best.exceeds(&s) }):
 			return RecoveryPlan{}, err
 		}
 		return plan(best), nil

@@ -6,32 +6,37 @@ import (
 	"troupe/partitions/id"
 )
 
-// voteAfterRemoval returns a request for a vote as raft is to see it. A replica that its own configuration has removed from the voters takes
-// a candidate to lack nothing whose log ends in what is applied here, or behind that in what this log holds too. Everything else is as
-// raft wants it: one vote in a term, and durable.
+// voteAfterRemoval adjusts a vote request before Raft sees it. A replica that is no longer a voter
+// in its applied configuration treats a candidate as up to date if the candidate's last entry is in
+// this log, at or after the applied index. Raft's other rules still apply: one durable vote per
+// term.
 //
-// Raft alone can come to a standstill here. Let voters 1, 2 and 3 have become voter 1 alone; 2 and 3 have applied the end of that
-// change, and hold one entry more, from a leader 1 that lost power before it was durable at 1, with its knowledge that the change
-// is over. Then 1 asks for votes of 2 and 3, who have the longer log and refuse, and may not campaign themselves.
+// Without this, Raft can deadlock. Suppose that the voters change from 1, 2 and 3 to 1 alone.
+// Replicas 2 and 3 have applied the end of that change, and hold one more entry from leader 1.
+// Replica 1 loses power before that entry, or its knowledge that the change is complete, is
+// durable. After the restart it requests votes from 2 and 3. They reject it because their logs are
+// longer, and they may not campaign themselves.
 //
-// It is safe. Voters leave by joint changes alone (see reconfigure). The change that took this replica's vote is applied here, so it
-// is committed, and the candidate holds it: two logs that share an entry share all before it. A log that holds the end of a joint
-// change proves its beginning (see committed), so the candidate needs a majority of the new voters besides. So does whoever commits
-// an entry behind the change. Both majorities share a voter that compares whole logs; the votes of those that have left decide
-// nothing. That takes that no change lies in this log behind what is applied, by which this replica may vote again.
+// The rule is safe. Voters leave only through joint changes (see reconfigure). The change that
+// removed this replica is applied here, so it is committed. The candidate has it too, because two
+// logs that share an entry share all earlier ones. A log with the end of a joint change proves that
+// its beginning is committed (see committed), so the candidate also needs a majority of the new
+// voters. So does any leader that commits an entry after the change. These two majorities share a
+// voter that compares whole logs, so the votes of removed voters decide nothing. The argument
+// requires that this log has no unapplied change, which could make the replica a voter again.
 func (r *Replica) voteAfterRemoval(m Message) Message {
 	if k := m.Kind(); k != KindVote && k != KindPreVote {
 		return m
 	}
-	ends := id.Index(m.raft.GetIndex())
-	term, err := r.log.term(ends)
-	shared := err == nil && term == id.Term(m.raft.GetLogTerm()) && ends >= r.applied.index && ends < r.log.last
+	candidateLast := id.Index(m.raft.GetIndex())
+	term, err := r.log.term(candidateLast)
+	shared := err == nil && term == id.Term(m.raft.GetLogTerm()) && candidateLast >= r.applied.index && candidateLast < r.log.last
 	if !shared || r.applied.configuration.votes(r.options.Replica) || r.log.changed > r.applied.index {
 		return m
 	}
 	last, _ := r.log.term(r.log.last)
-	as := proto.CloneOf(m.raft)
-	as.Index, as.LogTerm = new(uint64(r.log.last)), new(uint64(last))
-	m.raft = as
+	adjusted := proto.CloneOf(m.raft)
+	adjusted.Index, adjusted.LogTerm = new(uint64(r.log.last)), new(uint64(last))
+	m.raft = adjusted
 	return m
 }

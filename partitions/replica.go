@@ -12,21 +12,23 @@ import (
 	"troupe/partitions/queues"
 )
 
-// Options make a Replica.
+// Options configure a Replica.
 type Options struct {
 	Partition id.Partition
-	Replica   id.Replica // the log must have been made for it
-	Node      id.Node    // where it lives
+	Replica   id.Replica // the log must have been created for it
+	Node      id.Node    // the node that hosts it
 	Log       Log
-	Fold      func() StateMachine // makes the partition's state machine, which has applied nothing; nil for ordinary partitions
+	Fold      func() StateMachine // creates an empty state machine for an internal partition; nil for ordinary partitions
 	Settings  Settings
 	Limits    Limits       // zero fields take their defaults
-	CatchUp   CatchUpQuota // nil: followers that are behind are sent what they lack as fast as they take it
-	// Full tells whether the disk of another broker is full, or was not long ago: its replicas are not to lead. nil: none is.
+	CatchUp   CatchUpQuota // nil: lagging followers catch up without a rate limit
+	// Full reports whether another broker's disk is full, or was recently, so that its replicas
+	// should not lead. nil: none is.
 	Full func(id.Node) bool
 	// Congested reports whether the link to another broker is busy with bulk data. nil: none is.
 	Congested func(id.Node) bool
-	// Prove has every election written before it counts: the log failed lately, and a leader that cannot write would refuse nobody.
+	// Prove makes every election wait for a successful write. It is set after the log has failed,
+	// so that a replica that cannot write does not become the leader.
 	Prove bool
 	// Scratch provides the buffers in which proposals are encoded. nil: each one is allocated.
 	Scratch Scratch
@@ -55,7 +57,7 @@ type Limits struct {
 	ComparisonHoldSeconds int
 }
 
-// DefaultLimits are what zero fields of Limits stand for.
+// DefaultLimits has the values for zero fields of Limits.
 var DefaultLimits = Limits{
 	TailBytes:        1 << 20,
 	UncommittedBytes: 64 << 20,
@@ -69,9 +71,9 @@ var DefaultLimits = Limits{
 	ComparisonHoldSeconds: 3600,
 }
 
-// Replica is one copy of a partition: raft's state machine for one group, the offsets, the producers and the waiting
-// requests above it. It decides and does nothing: what it wants done it leaves in its Outbox, to be taken after every call.
-// It belongs to one owner at a time and is not safe for concurrent use.
+// Replica is one copy of a partition: a Raft group member, with the partition's offsets, producers
+// and pending requests. It performs no I/O itself. It leaves work in its Outbox, which the owner
+// must take after every call. It is not safe for concurrent use.
 type Replica struct {
 	replicaState
 
@@ -80,11 +82,11 @@ type Replica struct {
 	role   Role
 	leader id.Replica
 
-	writes  writes  // handed out, not yet durable
-	leading leading // what only a ready leader has; zero otherwise
-	parked  []Fetch // in order of arrival; every Offset lies at or above its readEnd
-	starts  []start // log starts proposed and not applied
-	full    error   // why batches are refused while the disk is below its reserve; nil otherwise
+	writes  writes         // submitted, not yet durable
+	leading leading        // zero unless the replica is a ready leader
+	parked  []Fetch        // in order of arrival; every Offset lies at or above its readEnd
+	starts  []pendingStart // log starts proposed and not applied
+	full    error          // why batches are rejected while the disk is below its reserve; nil otherwise
 	latest  []latest
 
 	aborted         AbortedRanges
@@ -105,20 +107,20 @@ type Replica struct {
 // replicaState is the part of a Replica that its features share. A feature adds to the outbox and
 // only reads the other fields. For anything else it calls its host interface.
 type replicaState struct {
-	options Options
-	limits  Limits
-	fold    StateMachine // nil for ordinary partitions
-	log     *raftLog     // Raft's view of the log; its tail also serves fetches
-	term    id.Term
-	ready   bool    // the replica leads and has applied the empty entry of its own term
-	failure error   // set once, when the replica cannot continue; reported in Outbox.Failed
-	applied applied // the state as of the last applied entry
-	outbox  Outbox
+	options      Options
+	limits       Limits
+	stateMachine StateMachine // nil for ordinary partitions
+	log          *raftLog     // Raft's view of the log; its tail also serves fetches
+	term         id.Term
+	ready        bool    // the replica leads and has applied the empty entry of its own term
+	failure      error   // set once, when the replica cannot continue; reported in Outbox.Failed
+	applied      applied // the state as of the last applied entry
+	outbox       Outbox
 }
 
-// New builds a replica on an opened log and replays what its newest checkpoint does not cover. A replica that votes alone
-// campaigns at once. The first Outbox holds what all of that wants done. It returns an error that unwraps to ErrDamaged
-// when the log cannot be trusted, or ErrMisplaced when it was made for another replica.
+// New creates a replica on an open log, and replays the entries after its newest checkpoint. A sole
+// voter campaigns at once. The first Outbox holds the resulting work. The error unwraps to
+// ErrDamaged if the log cannot be trusted, or to ErrMisplaced if it belongs to another replica.
 func New(o Options, now Moment) (*Replica, error) {
 	found := o.Log.Recovered()
 	if found.Damage != nil {
@@ -145,15 +147,15 @@ func New(o Options, now Moment) (*Replica, error) {
 	r.queues = queueServer{replicaState: &r.replicaState, host: r, compactor: &r.compactor, aborted: &r.aborted}
 	r.transactions = transactionWriter{replicaState: &r.replicaState, host: r}
 	if o.Fold != nil {
-		r.fold = o.Fold()
+		r.stateMachine = o.Fold()
 	}
-	r.writes.state, r.writes.told = found.HardState, found.HardState.Commit
+	r.writes.state, r.writes.writtenCommit = found.HardState, found.HardState.Commit
 	if err := r.restore(found); err != nil {
 		return nil, err
 	}
 	r.log = newRaftLog(o.Log, found, r.limits.TailBytes)
 	r.log.changed = changed
-	r.role = r.standing()
+	r.role = r.passiveRole()
 	node, err := raft.NewRawNode(r.raftConfig(found))
 	if err != nil {
 		return nil, fmt.Errorf("replica %d of %v: %w", o.Replica, o.Partition, err)
@@ -161,7 +163,7 @@ func New(o Options, now Moment) (*Replica, error) {
 	r.node = node
 	r.drain()
 	if c := r.applied.configuration; r.failure == nil && len(c.Voters) == 1 && c.votes(o.Replica) && len(c.Outgoing) == 0 {
-		r.step(node.Campaign) // nobody else can
+		r.step(node.Campaign) // it is the only voter
 	}
 	if r.failure != nil {
 		return nil, fmt.Errorf("replica %d of %v: replay: %w", o.Replica, o.Partition, r.failure)
@@ -192,7 +194,7 @@ func (l Limits) orDefaults() Limits {
 	return l
 }
 
-// restore takes the applied state from the newest checkpoint.
+// restore loads the applied state from the newest checkpoint.
 func (r *Replica) restore(found Recovered) error {
 	r.applied = newApplied(r.limits.Producers)
 	if found.Base != nil {
@@ -200,7 +202,7 @@ func (r *Replica) restore(found Recovered) error {
 	}
 	c := found.Newest
 	if c == nil {
-		return nil // registered and empty: everything comes with its first snapshot
+		return nil // the log is empty, and waits for its first snapshot
 	}
 	r.applied.restore(c)
 	r.aborted = c.Aborted.clipped()
@@ -209,8 +211,8 @@ func (r *Replica) restore(found Recovered) error {
 	}
 	r.reconfiguration.sealed = c.Assignment == 0
 	r.checkpoint.saved, r.checkpoint.start = c.Index, c.LogStart
-	if r.fold != nil && c.Fold != nil {
-		if err := r.fold.Restore(c.Fold); err != nil {
+	if r.stateMachine != nil && c.Fold != nil {
+		if err := r.stateMachine.Restore(c.Fold); err != nil {
 			if !errors.Is(err, ErrNewer) {
 				err = fmt.Errorf("%w: %w", err, ErrDamaged)
 			}
@@ -238,7 +240,7 @@ func (r *Replica) raftConfig(found Recovered) *raft.Config {
 		PreVote:                   true,
 		ReadOnlyOption:            raft.ReadOnlySafe,
 		Logger:                    raftLogger{},
-		DisableProposalForwarding: true, // the leader stamps offsets: nobody else may propose
+		DisableProposalForwarding: true, // only the leader may propose, because it assigns the offsets
 		StepDownOnRemoval:         true,
 	}
 }
@@ -255,29 +257,31 @@ func (r *Replica) votesAlone() bool {
 	return len(c.Voters) == 1 && c.Voters[0] == r.options.Replica && len(c.Outgoing) == 0 && len(c.Learners) == 0
 }
 
-// standing is the role of one who neither leads nor campaigns.
-func (r *Replica) standing() Role {
+// passiveRole returns the replica's role when it neither leads nor campaigns.
+func (r *Replica) passiveRole() Role {
 	if r.applied.configuration.votes(r.options.Replica) {
 		return RoleFollower
 	}
 	return RoleLearner
 }
 
-// Tick tells that time has passed; call it every TickMillis unless the replica is Idle. It ends waits whose time is over, by the
-// monotonic clock, and counts for everything else that lasts: elections, heartbeats, snapshots under way.
+// Tick advances the replica's timers. Call it every TickMillis unless the replica is Idle. Request
+// deadlines are compared with the monotonic time now; elections, heartbeats and snapshot timeouts
+// count ticks.
 func (r *Replica) Tick(now time.Duration) {
 	if r.failure != nil {
 		return
 	}
-	// A campaign that began anew before its first vote is durable would ask a busy disk for another one, and so on without end.
+	// Restarting a campaign before its vote is durable would queue another write on a busy disk,
+	// and could repeat forever.
 	if !r.electing() && !r.skipsTick() {
 		r.step(func() error { r.node.Tick(); return nil })
 	}
 	r.peers.tick()
 	r.catchUp.tick(r.applied.index, r.log.last)
-	r.peers.silent++
+	r.peers.silentTicks++
 	if r.role == RoleLeader {
-		r.peers.silent = 0
+		r.peers.silentTicks = 0
 	}
 	r.endWaits(now)
 	r.transactions.tick(now)
@@ -290,16 +294,16 @@ func (r *Replica) Tick(now time.Duration) {
 	r.flushCommit()
 }
 
-// Idle tells that ticks would change nothing: the only replica of its partition leads it, nobody waits, everything known is
-// handed to the disk, and no other replica is wanted.
+// Idle reports whether ticks would change nothing: the replica is its partition's only member and
+// leads it, no request is waiting, no write is deferred, and the assignment is reached.
 func (r *Replica) Idle() bool {
 	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.reconfiguration.sealed &&
 		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never
 }
 
-// StateMachine is the partition's state machine as of the last applied entry; nil for ordinary partitions. It is the replica's own: whoever looks at
-// it changes nothing.
-func (r *Replica) StateMachine() StateMachine { return r.fold }
+// StateMachine returns the partition's state machine as of the last applied entry, or nil for an
+// ordinary partition. The caller must not modify it.
+func (r *Replica) StateMachine() StateMachine { return r.stateMachine }
 
 // Configure replaces the topic's settings; batches proposed from now on follow them.
 func (r *Replica) Configure(s Settings) {
@@ -312,17 +316,18 @@ func (r *Replica) Configure(s Settings) {
 	r.options.Settings = s
 }
 
-// CachedBytes is how much memory DropCache lets go of.
+// CachedBytes returns how much memory DropCache would release.
 func (r *Replica) CachedBytes() int { return r.log.tail.cached + r.queues.cachedBytes() }
 
-// DropCache lets go of the memory that only makes the next requests quicker. Fetches of what was written until now are answered from the log.
+// DropCache releases the replica's caches. Fetches of existing records are then served from the
+// log.
 func (r *Replica) DropCache() {
 	r.log.tail.dropApplied()
 	r.queues.dropCache()
 }
 
-// Rest drops the cache, because nobody has written for a while. The log has closed the segment that was written to: what was deleted in there can
-// leave now.
+// Rest drops the cache of a partition that has had no writes for a while. The log has closed its
+// active segment, so the deleted records in that segment can now be trimmed.
 func (r *Replica) Rest() {
 	r.DropCache()
 	r.log.tail.recent = r.log.tail.first
@@ -331,8 +336,8 @@ func (r *Replica) Rest() {
 	r.considerTrim()
 }
 
-// Close ends the replica: what is proposed and unanswered gets ErrOutcomeUnknown, everything else that waits
-// ErrNotReady. Take the last Outbox afterwards.
+// Close stops the replica. Pending proposals fail with ErrOutcomeUnknown, and other pending
+// requests with ErrNotReady. Take the last Outbox afterwards.
 func (r *Replica) Close() {
 	if r.failure == nil {
 		r.fail(ErrClosed)
@@ -341,7 +346,7 @@ func (r *Replica) Close() {
 	r.role = RoleStopped
 }
 
-// Outbox takes what the replica wants done since the last call. The caller owns it.
+// Outbox returns the work that has accumulated since the last call. The caller owns the result.
 func (r *Replica) Outbox() Outbox {
 	if r.leading.undrained {
 		r.leading.undrained = false
@@ -353,7 +358,7 @@ func (r *Replica) Outbox() Outbox {
 	return o
 }
 
-// step runs one call into raft and everything that follows from it.
+// step makes one call into Raft, and processes its output.
 func (r *Replica) step(f func() error) error {
 	if err := f(); err != nil {
 		return err
@@ -362,7 +367,8 @@ func (r *Replica) step(f func() error) error {
 	return nil
 }
 
-// fail ends the replica for a reason of the world's: whoever waits is told, and the owner finds it in the Outbox.
+// fail stops the replica because of an external error. It fails all pending requests, and reports
+// err in the Outbox.
 func (r *Replica) fail(err error) {
 	r.failure = err
 	r.outbox.Failed = err

@@ -8,15 +8,16 @@ import (
 	"troupe/partitions/queues"
 )
 
-// Request is the number by which an answer finds its request. The caller chooses it, and must not use it again before the answer.
+// Request matches a response to its request. The caller chooses it, and must not reuse it before
+// the response.
 type Request uint64
 
-// Acks says how durable a batch must be before its produce is answered.
+// Acks says how durable a batch must be before it is acknowledged.
 type Acks int8
 
 // The values are Kafka's.
 const (
-	// AcksNone: the batch has passed the gateway's checks. The answer has no offset.
+	// AcksNone: the batch has passed the gateway's checks. The response has no offset.
 	AcksNone Acks = 0
 	// AcksLeader: the batch is durable on the leader.
 	AcksLeader Acks = 1
@@ -27,7 +28,7 @@ const (
 // NoExpectation as Produce.ExpectEnd means that the batch may be appended at any offset.
 const NoExpectation id.Offset = -1
 
-// Produce asks for one record batch to be appended.
+// Produce is a request to append one record batch.
 type Produce struct {
 	Request Request
 	// Batch is a whole RecordBatch v2 that passed batch.Validate. The replica copies it before it returns.
@@ -56,12 +57,13 @@ type ProduceAnswer struct {
 	HighWatermark id.Offset
 	Term          id.Term
 	Duplicate     bool // an earlier attempt has appended the batch, at Base
-	Result        any  // the answer of the partition's fold; nil for ordinary partitions
-	// Taken is when the leader took the request, as Moment.Elapsed; 0 if the leader is on another broker.
+	Result        any  // the result of StateMachine.Apply; nil for ordinary partitions
+	// Taken is the Moment.Elapsed at which the leader received the request, or 0 if the leader is
+	// on another broker.
 	Taken time.Duration
 }
 
-// Fetch asks for committed batches from an offset on.
+// Fetch is a request for committed batches from an offset on.
 type Fetch struct {
 	Request  Request
 	Offset   id.Offset
@@ -71,20 +73,21 @@ type Fetch struct {
 	Isolation Isolation
 }
 
-// FetchAnswer returns batches, or an error. Both are absent when the wait ended with nothing; both are there only where
-// Verified says so.
+// FetchAnswer is the response to a Fetch. It has batches or an error. It has neither if the wait
+// timed out, and both only if Verified is set.
 type FetchAnswer struct {
 	Request Request
 	Err     error
-	// Verified tells that Err is only the mark of a quarantined replica (ErrDamaged): everything else in the answer
-	// verifies and was committed, and may be read without relying on the replica for what comes after.
+	// Verified is set if Err (ErrDamaged) only signals that the replica is quarantined. The rest of
+	// the response is intact and committed, but the replica cannot be trusted for later offsets.
 	Verified bool
-	// Batches are whole RecordBatch v2, in order; the first may begin below the offset asked for. They are immutable.
+	// Batches are whole RecordBatch v2, in order. The first may start below the requested offset.
+	// They are immutable.
 	Batches [][]byte
-	// Lease holds the memory of Batches, or is nil. It belongs to the receiver of the answer.
+	// Lease holds the memory of Batches, or is nil. It belongs to the receiver of the response.
 	Lease Lease
-	// Skip is where to go on instead, when there are no batches because a recorded gap reaches from the offset asked for up to
-	// it; 0 otherwise.
+	// Skip is the offset to continue from if there are no batches because a recorded gap extends
+	// from the requested offset to there. Otherwise it is 0.
 	Skip          id.Offset
 	LogStart      id.Offset
 	HighWatermark id.Offset
@@ -92,7 +95,7 @@ type FetchAnswer struct {
 	Term          id.Term
 }
 
-// ListOffsets asks for one offset of the partition.
+// ListOffsets is a request for one offset of the partition.
 type ListOffsets struct {
 	Request Request
 	At      OffsetAt
@@ -102,10 +105,10 @@ type ListOffsets struct {
 	Isolation Isolation
 }
 
-// OffsetAt says which offset is asked for.
+// OffsetAt selects the offset that ListOffsets returns.
 type OffsetAt uint8
 
-// The offsets that can be asked for.
+// The offsets that can be requested.
 const (
 	OffsetEarliest OffsetAt = 1 // the log start
 	OffsetLatest   OffsetAt = 2 // the high watermark, confirmed with a quorum (ReadIndex)
@@ -118,11 +121,12 @@ const (
 	OffsetAppended OffsetAt = 5
 )
 
-// OffsetAnswer answers ListOffsets. Found tells whether a search by time found a record; where it did not, Offset is the high watermark
-// (the stable offset for ReadCommitted) and Time is -1.
+// OffsetAnswer is the response to ListOffsets. If a search by time finds no record (see Found),
+// Offset is the high watermark, or the stable offset for ReadCommitted, and Time is -1.
 //
-// A leader of the first release answers with the first offset and the largest time of the batch that the record is in. Such an answer
-// is handed on as it is: who reads on from there gets a few older records first, and misses none.
+// A leader of the first release returns the base offset and max timestamp of the record's batch.
+// That response is passed on unchanged: a reader that starts there gets a few older records, and
+// misses none.
 type OffsetAnswer struct {
 	Request       Request
 	Err           error
@@ -138,20 +142,21 @@ type OffsetAnswer struct {
 	Epoch id.Term
 }
 
-// Found tells whether a search by time found a record. Other questions find none. The time asked for is never negative.
+// Found reports whether a search by time found a record. It is false for other queries. The
+// requested time is never negative.
 func (a OffsetAnswer) Found() bool { return (a.Err == nil || a.Verified) && a.Time >= 0 }
 
-// DeleteRecords asks for the log start to move up. The records below it are no longer served, and their disk is freed as
-// whole segments fall below it.
+// DeleteRecords is a request to raise the log start. Records below it are no longer served, and
+// disk space is freed as whole segments fall below it.
 type DeleteRecords struct {
-	Request Request   // 0: nobody waits for the answer
-	Before  id.Offset // the new log start, at most the high watermark; EverythingSoFar for just that
+	Request Request   // 0 if no response is expected
+	Before  id.Offset // the new log start, at most the high watermark; or EverythingSoFar
 }
 
 // EverythingSoFar as DeleteRecords.Before deletes every record below the high watermark.
 const EverythingSoFar id.Offset = -1
 
-// DeleteAnswer answers DeleteRecords, once the new log start is applied.
+// DeleteAnswer is the response to DeleteRecords. It is sent once the new log start is applied.
 type DeleteAnswer struct {
 	Request       Request
 	Err           error // a RangeError, ErrNotLeader, ErrNotReady, ErrOutcomeUnknown, ErrDamaged
@@ -160,25 +165,26 @@ type DeleteAnswer struct {
 	Term          id.Term
 }
 
-// Trim is work for whoever owns the log's write side, in order with the Writes: run Trim.Run, then tell Replica.Trimmed.
+// Trim is a request to drop the front of the log. The log's writer calls Run in order with the
+// Writes, and then Replica.Trimmed.
 type Trim struct {
 	Base  *Checkpoint // what the log continues from now
 	Start id.Offset   // the log start as of a durable checkpoint
 	End   id.Offset   // the replica's compacted end
 	Below id.Index    // at most that checkpoint's index
 
-	producers int                 // Limits.Producers: the base forgets producers exactly as the replica did
-	fold      func() StateMachine // Options.Fold: the base has a fold of its own, which has applied what the log dropped
-	extended  bool                // the base may have the sections of feature level 10
-	gaps      id.Gaps             // the replica's gaps: those in compacted segments outlive their entries
+	producers    int                 // Limits.Producers, so that the base evicts producers exactly as the replica did
+	stateMachine func() StateMachine // Options.Fold; the base has its own state machine, which applies the dropped entries
+	extended     bool                // the base may have the sections of feature level 10
+	gaps         id.Gaps             // the replica's gaps: those in compacted segments outlive their entries
 
 	compacted bool        // records below End are dropped, too
 	prepared  *Checkpoint // the new base, if Prepare has computed it
 	read      int64       // bytes of payload
 }
 
-// Read is work that the replica wants done beside it: a fetch of batches too old for its tail cache.
-// Its owner calls Run, and sends Answer with Run's error.
+// Read is a fetch of batches that are too old for the tail cache. The replica's owner calls Run
+// beside the replica, and sends Answer with Run's error.
 type Read struct {
 	From, Until id.Offset
 	MaxBytes    int
@@ -197,14 +203,14 @@ type Search struct {
 	appended appendedSearch // only for Step
 }
 
-// Outbox is everything a replica wants done. The caller runs it in any order, except that Writes keep theirs and the
-// answers of one kind keep theirs.
+// Outbox is the work that a replica leaves for its owner. It may be done in any order, except that
+// Writes, and responses of one kind, must stay in order.
 type Outbox struct {
 	Writes     []Write
 	Checkpoint *Checkpoint // to be saved after every write so far; then CheckpointSaved
 	Trim       *Trim       // to be run after every write so far; then Trimmed
-	// Messages are for the replica's peers, to be sent at once, in order, each at most once. What certainly could not be
-	// sent is told by Unreachable.
+	// Messages are for the replica's peers. Send them at once, in order and at most once. If one
+	// definitely could not be sent, call Unreachable.
 	Messages []Message
 	Produced []ProduceAnswer
 	Fetched  []FetchAnswer
@@ -226,12 +232,12 @@ type Outbox struct {
 	Polls     []Placed        // followers to ask for their compacted end; then Polled for each
 	Pull      *Pull
 
-	// Failed is set once, when the replica cannot go on: its log holds what it may not serve (ErrDamaged). Everyone who
-	// waited has been answered; only Status and Close make sense afterwards.
+	// Failed is set once, when the replica cannot continue, for example with ErrDamaged. All
+	// pending requests have been failed, and only Status and Close are useful afterwards.
 	Failed error
 }
 
-// Settings are what a topic sets for each of its partitions. They can change at any time.
+// Settings are the topic settings that apply to each partition. They can change at any time.
 type Settings struct {
 	MaxBatchBytes int  // max.message.bytes
 	AppendTime    bool // message.timestamp.type = LogAppendTime: the leader stamps each batch
@@ -257,12 +263,15 @@ type Settings struct {
 
 // StateMachine is the state machine of an internal partition: a pure function of the partition's records.
 type StateMachine interface {
-	// Apply takes one committed batch (a whole RecordBatch v2) and returns what the proposer is to be told. It must not
-	// keep the bytes, nor fail: a record that cannot be read, or whose precondition does not hold, changes nothing. Only what a newer
-	// Troupe wrote it returns as an error that unwraps to ErrNewer, having changed nothing; the replica goes no further then.
+	// Apply applies one committed batch (a whole RecordBatch v2), and returns the result for the
+	// proposer. It must not keep the bytes. An unreadable record, or one whose precondition fails,
+	// changes nothing and is not a failure. Only for a record from a newer release does it return
+	// an error, which unwraps to ErrNewer. It must then have changed nothing, and the replica
+	// stops.
 	Apply(base id.Offset, batch []byte) any
 	// Snapshot encodes the whole state; equal states have equal encodings.
 	Snapshot() []byte
-	// Restore replaces the state by an encoded one. It returns ErrNewer for one that only a newer Troupe can read.
+	// Restore replaces the state with a snapshot. It returns ErrNewer if only a newer release can
+	// read that.
 	Restore([]byte) error
 }

@@ -30,7 +30,7 @@ func (r *Replica) proposeRestored(p Produce, now Moment) error {
 	}
 	switch l := &r.leading; {
 	case p.Restore.Next <= l.next:
-		return r.answerDuplicate(p, p.ExpectEnd)
+		return r.respondDuplicate(p, p.ExpectEnd)
 	case p.ExpectEnd != l.next:
 		return &RangeError{Err: ErrOffsetMismatch, Asked: p.ExpectEnd, LogStart: r.applied.logStart, LogEnd: l.next}
 	case l.bytes > 0 && l.bytes+len(p.Batch) > r.limits.UncommittedBytes:
@@ -67,7 +67,7 @@ func checkRestored(p Produce) error {
 func (r *Replica) appendGap(p Produce, now Moment) error {
 	clock := r.entryTime(now)
 	gap := Gap{First: p.ExpectEnd, Next: p.Restore.Next}
-	if err := r.node.Propose(carry(nil, EntryGap, clock, gap.AppendTo(nil))); err != nil {
+	if err := r.node.Propose(encodeEntry(nil, EntryGap, clock, gap.AppendTo(nil))); err != nil {
 		return r.dropped(err)
 	}
 	r.leading.proposals = append(r.leading.proposals, proposal{

@@ -9,11 +9,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// Retention is how much of a partition's records is kept. The zero value keeps everything.
+// Retention limits the records that a partition keeps. The zero value keeps everything.
 //
-// The leader looks for the first offset to keep and proposes it as the log start, as DeleteRecords does: all replicas begin with the same
-// record, and their disks are freed in whole segments, later. A member that is still reading what leaves is sent the state behind it, and goes
-// on from there. Retention stops at the stable offset, so it deletes no record of an open transaction.
+// The leader finds the first offset to keep and proposes it as the log start, like DeleteRecords.
+// So all replicas start at the same record, and free whole segments later. A follower that still
+// needs the deleted entries gets a snapshot and continues from there. Retention stops at the stable
+// offset, so it deletes no record of an open transaction.
 type Retention struct {
 	// With ByAge, a record is deleted once its timestamp is more than Millis (retention.ms) in the
 	// past and min(RetentionGrace, Millis) has passed since its append. A record that stays keeps
@@ -45,64 +46,67 @@ func RetentionTime(h *batch.Header, appended id.Timestamp) id.Timestamp {
 	return h.MaxTimestamp
 }
 
-// retaining is what a replica knows of its next look at what is kept.
+// retaining determines when the next Survey is needed.
 type retaining struct {
-	looking  bool         // a Survey is on its way
-	due      id.Timestamp // the first record grows too old then, and none before; 0: not known
-	size     int64        // the log's size when a Survey last found nothing to delete by size
-	appended appendMarks
+	surveying bool         // a Survey is running
+	due       id.Timestamp // when the first record expires; 0 if unknown
+	size      int64        // the log's size when a Survey last found nothing to delete by size
+	appended  appendMarks
 }
 
-// reset forgets what was found under other settings.
-func (r *retaining) reset() { *r = retaining{looking: r.looking} }
+// reset discards results that were found under other settings.
+func (r *retaining) reset() { *r = retaining{surveying: r.surveying} }
 
-// Survey is the search for the first offset to keep. It is run beside the replica: Run, and then Replica.Surveyed, whatever Run returned.
+// Survey is a search for the first offset to keep. The owner calls Run beside the replica, and then
+// Replica.Surveyed, even if Run fails.
 type Survey struct {
-	kept        Retention
-	aged        bool         // something may have grown too old: look for the first record from oldest on
-	oldest      id.Timestamp // what is older may leave
+	retention   Retention
+	byAge       bool         // records may have expired: search for the first one at or after cutoff
+	cutoff      id.Timestamp // older records may be deleted
 	from, until id.Offset    // the log start and the stable offset
 	graced      id.Offset    // the records from here on are within their grace period
 	size        int64        // the log's size if it is to be searched by size, otherwise 0
 	term        id.Term
 
-	keep id.Offset    // found: what lies below may leave
-	due  id.Timestamp // found: when the record that was met first grows too old
+	keep id.Offset    // result: records below it may be deleted
+	due  id.Timestamp // result: when the first kept record expires
 }
 
-// Retain looks whether records may leave, for a leader; others do nothing. Call it every second or so, whether or not the replica is Idle.
+// Retain starts a Survey if records may have expired. It does nothing unless the replica leads.
+// Call it about once a second, even if the replica is Idle.
 //
-// How old a record is tells its own time, against the wall clock and against the time that entries get, whichever is less: a clock that is set
-// ahead deletes nothing until it is believed (entryClock), and one that was set back nothing at all. A clock that was wrong when the replica
-// opened only other brokers can tell: unless agreed, which says that theirs show the same, nothing leaves by its age.
+// A record's timestamp is compared with the lower of the wall clock and the trusted time (see
+// entryClock). So a clock that jumps ahead deletes nothing until it is trusted, and one that is set
+// back deletes nothing early. Only other brokers can reveal a clock that was already wrong when the
+// replica opened, so nothing is deleted by age unless agreed says that their clocks match.
 func (r *Replica) Retain(now Moment, agreed bool) {
-	kept := r.options.Settings.Retention
-	if kept == (Retention{}) || r.serving() != nil {
+	retention := r.options.Settings.Retention
+	if retention == (Retention{}) || r.serving() != nil {
 		return
 	}
-	s := Survey{kept: kept, from: r.applied.logStart, until: r.applied.next, term: r.term}
-	if kept.ByAge {
-		s.graced = r.retaining.appended.advance(now.Elapsed, s.until, kept.Grace())
+	s := Survey{retention: retention, from: r.applied.logStart, until: r.applied.next, term: r.term}
+	if retention.ByAge {
+		s.graced = r.retaining.appended.advance(now.Elapsed, s.until, retention.Grace())
 	}
 	s.until = r.applied.stable()
 	s.graced = min(s.graced, s.until)
-	if r.retaining.looking || len(r.starts) > 0 || s.from == s.until {
+	if r.retaining.surveying || len(r.starts) > 0 || s.from == s.until {
 		return
 	}
 	clock := min(now.Time, r.clock.read(now))
-	s.aged, s.oldest = agreed && s.graced > s.from && clock >= r.retaining.due, clock-id.Timestamp(kept.Millis)
-	if kept.BySize {
-		if size := r.options.Log.Size().Bytes; size > kept.Bytes && size != r.retaining.size {
+	s.byAge, s.cutoff = agreed && s.graced > s.from && clock >= r.retaining.due, clock-id.Timestamp(retention.Millis)
+	if retention.BySize {
+		if size := r.options.Log.Size().Bytes; size > retention.Bytes && size != r.retaining.size {
 			s.size = size
 		}
 	}
-	if s.aged || s.size > 0 {
-		r.retaining.looking = true
+	if s.byAge || s.size > 0 {
+		r.retaining.surveying = true
 		r.outbox.Survey = &s
 	}
 }
 
-// Run searches the log. Errors are the log's; nothing leaves then.
+// Run searches the log. Errors are the log's, and nothing is deleted after one.
 func (s *Survey) Run(log Log) error {
 	for {
 		if err := s.Step(log); !errors.Is(err, ErrIndexing) {
@@ -115,8 +119,8 @@ func (s *Survey) Run(log Log) error {
 func (s *Survey) Step(log Log) error {
 	keep, due, size := s.from, id.Timestamp(0), s.size
 	s.size = 0 // unless the search succeeds
-	if s.aged {
-		at, stamp, found, err := findTimeStep(log, s.oldest, s.from, s.graced)
+	if s.byAge {
+		at, stamp, found, err := findTimeStep(log, s.cutoff, s.from, s.graced)
 		switch {
 		case errors.Is(err, ErrIndexing):
 			s.size = size
@@ -124,13 +128,13 @@ func (s *Survey) Step(log Log) error {
 		case err != nil:
 			return err
 		case found:
-			keep, due = at, stamp+min(id.Timestamp(s.kept.Millis), math.MaxInt64/2)+1
+			keep, due = at, stamp+min(id.Timestamp(s.retention.Millis), math.MaxInt64/2)+1
 		default:
 			keep = s.graced
 		}
 	}
 	if size > 0 {
-		at, err := log.StartKeeping(s.kept.Bytes)
+		at, err := log.StartKeeping(s.retention.Bytes)
 		if errors.Is(err, ErrIndexing) {
 			s.size = size
 		}
@@ -146,16 +150,16 @@ func (s *Survey) Step(log Log) error {
 	return nil
 }
 
-// Surveyed takes what a Survey found, nothing where Run failed, and proposes the log start where something may leave. Settings that have changed meanwhile are heeded
-// with the next look.
+// Surveyed takes the result of a Survey, which is empty if Run failed, and proposes a new log start
+// if records may be deleted. If the settings have changed meanwhile, it discards the result.
 func (r *Replica) Surveyed(s *Survey, now Moment) {
-	r.retaining.looking = false
+	r.retaining.surveying = false
 	switch {
-	case s.kept != r.options.Settings.Retention || r.serving() != nil || s.term != r.term:
+	case s.retention != r.options.Settings.Retention || r.serving() != nil || s.term != r.term:
 	case s.keep > r.applied.logStart:
 		r.DeleteRecords(DeleteRecords{Before: s.keep}, now)
 	default:
-		if s.aged {
+		if s.byAge {
 			r.retaining.due = s.due
 		}
 		if s.size > 0 {

@@ -9,15 +9,17 @@ import (
 	"troupe/partitions/id"
 )
 
-// searchedBytes is the most that a batch may decompress to for a Search. What it really comes to was bounded when the batch was taken.
-const searchedBytes = 1 << 30
+// maxSearchBytes bounds the decompressed size of a batch in a Search. The real size was already
+// limited when the batch was produced.
+const maxSearchBytes = 1 << 30
 
-// Find returns the first record from From on and below Until whose time is Time or later, with that time; found is false where
-// there is none. Times may fall along the log, so the log tells the first batch with a record that young, and the records in it are looked at
-// one by one: all that young may lie below From, and then the search goes on behind that batch.
+// Find returns the offset and timestamp of the first record in [From, Until) whose timestamp is at
+// least Time. found is false if there is none. Timestamps need not be ordered, so it asks the log
+// for the first batch with such a record, and scans that batch. If all its matching records are
+// below From, the search continues after it.
 //
-// lend calls what it is given with a decompressor, before it returns. Errors are the log's, or ErrDamaged where the records of a batch
-// cannot be read.
+// lend must call its argument with a decompressor before it returns. Errors are the log's, or
+// ErrDamaged if a batch's records cannot be decoded.
 func (s *Search) Find(log Log, lend func(func(*batch.Decompressor))) (at id.Offset, stamp id.Timestamp, found bool, err error) {
 	for rest := *s; ; {
 		if at, stamp, found, err = rest.findStep(log, lend); !errors.Is(err, ErrIndexing) {
@@ -44,7 +46,7 @@ func (s *Search) findStep(log Log, lend func(func(*batch.Decompressor))) (at id.
 		}
 		batches, err := log.ReadBatches(base, s.Until, 1)
 		if errors.Is(err, ErrOffsetOutOfRange) {
-			continue // the segment was dropped meanwhile: what is left begins behind it
+			continue // the segment was dropped meanwhile; search the remaining ones
 		}
 		if err != nil {
 			return 0, 0, false, err
@@ -90,7 +92,7 @@ func (s *Search) respond(at id.Offset, stamp id.Timestamp, found bool, err error
 
 // within looks for the record in one batch.
 func (s *Search) within(b []byte, d *batch.Decompressor) (at id.Offset, stamp id.Timestamp, found bool, err error) {
-	err = d.Walk(b, searchedBytes, math.MaxInt, func(r *batch.Record) bool {
+	err = d.Walk(b, maxSearchBytes, math.MaxInt, func(r *batch.Record) bool {
 		if r.Offset >= s.From && r.Timestamp >= s.Time {
 			at, stamp, found = r.Offset, r.Timestamp, true
 		}

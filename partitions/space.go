@@ -2,39 +2,41 @@ package partitions
 
 import "fmt"
 
-// Space is how much room there is on the disk where a broker keeps its logs.
+// Space describes the disk that holds a broker's logs.
 type Space struct {
-	Directory string // for people
+	Directory string // for messages
 	Free      int64  // bytes that the broker may still write
 	Total     int64  // bytes of the whole disk
 }
 
-// Reserve is what of a disk is kept for what must go on when it is full: checkpoints, log starts, the repair of logs.
+// Reserve is the disk space that is kept free for work that must continue on a full disk:
+// checkpoints, log starts and log repairs.
 //
-// Invariant: the disk is full from the moment less than Bytes is free, until a tenth more than Bytes is: at the edge a
-// broker must not refuse and take batches by turns.
+// The disk counts as full from when less than Bytes is free until a tenth more than Bytes is free.
+// This hysteresis keeps a broker from alternately rejecting and accepting batches.
 type Reserve struct {
 	Bytes int64 // 0: DefaultReserve of the disk
 	space Space
 	full  bool
 }
 
-// DefaultReserve is 5 % of a disk, and at most 1 GiB.
+// DefaultReserve returns 5% of a disk's size, but at most 1 GiB.
 func DefaultReserve(total int64) int64 { return min(1<<30, total/20) }
 
-// Measured takes how much room there is, and tells whether the disk has become full, or has room again.
+// Measured records a measurement, and reports whether the disk has become full or stopped being
+// full.
 func (r *Reserve) Measured(s Space) (changed bool) {
-	least := r.of(s)
+	minFree := r.of(s)
 	if r.full {
-		least += least / 10
+		minFree += minFree / 10
 	}
 	before := r.full
-	r.space, r.full = s, s.Free < least
+	r.space, r.full = s, s.Free < minFree
 	return r.full != before
 }
 
-// Spent takes that bytes were written since the disk was measured, and tells whether it has become full by them: what is
-// written between two looks must not use up the reserve.
+// Spent subtracts bytes written since the last measurement, and reports whether the disk has become
+// full. It keeps writes between two measurements from using up the reserve.
 func (r *Reserve) Spent(bytes int64) (changed bool) {
 	if r.space.Total == 0 {
 		return false // not measured yet
@@ -51,14 +53,15 @@ func (r *Reserve) of(s Space) int64 {
 	return DefaultReserve(s.Total)
 }
 
-// Space returns what was measured last, and the reserve for it in bytes; zeros before the first time.
+// Space returns the last measurement and its reserve in bytes. The measurement is zero before the
+// first one.
 func (r *Reserve) Space() (s Space, reserve int64) { return r.space, r.of(r.space) }
 
-// Directory is where the disk was measured; "" before the first time.
+// Directory returns the measured directory, or "" before the first measurement.
 func (r *Reserve) Directory() string { return r.space.Directory }
 
-// Err returns nil while there is room. Otherwise its sentence, which unwraps to ErrDiskFull, names the directory, what is
-// free, the reserve and what to do.
+// Err returns nil unless the disk is full. The error unwraps to ErrDiskFull, and names the
+// directory, the free space, the reserve and the remedies.
 func (r *Reserve) Err() error {
 	if !r.full {
 		return nil
@@ -69,7 +72,7 @@ func (r *Reserve) Err() error {
 		sizeText(r.space.Free), sizeText(r.of(r.space)))
 }
 
-// sizeText writes bytes for people.
+// sizeText formats a byte count with a binary unit.
 func sizeText(n int64) string {
 	for _, unit := range []struct {
 		name string

@@ -20,13 +20,13 @@ const (
 	RoleCandidate
 	RoleLeader
 	RoleLearner
-	RoleQuarantined // its log is damaged: it answers reads that verify, and does nothing else
+	RoleQuarantined // its log is damaged; it only serves reads that verify
 	RoleStopped     // an invariant was broken, or it was closed
 )
 
 var roleNames = [...]string{"opening", "follower", "candidate", "leader", "learner", "quarantined", "stopped"}
 
-// String returns the word that status and metrics show.
+// String returns the role's name, as shown in status output and metrics.
 func (r Role) String() string { return roleNames[r] }
 
 // Status describes a replica at one moment.
@@ -37,8 +37,8 @@ type Status struct {
 	Term          id.Term
 	Node          id.Node
 	Leader        id.Replica // 0: none known
-	LeaderNode    id.Node    // where Leader lives; 0: not known
-	Ready         bool       // a leader that answers clients
+	LeaderNode    id.Node    // the node of Leader; 0 if unknown
+	Ready         bool       // a leader that serves clients
 	LogStart      id.Offset
 	HighWatermark id.Offset
 	Withheld      Withheld
@@ -57,18 +57,18 @@ type Status struct {
 	Parked      int      // fetches
 	Uncommitted int      // bytes proposed and not yet committed
 	Producers   int
-	Groups      int // of consumers, coordinated here, and their members
+	Groups      int // consumer groups coordinated here; Members counts their members
 	Members     int
 	Log         LogSize
 	Voters      []Placed
 	Learners    []Placed
 	Joint       bool     // the voters are changing: a decision needs a majority of the old and of the new ones
-	Incoming    []Placed // the new voters while Joint, and the old ones; Voters has both
+	Incoming    []Placed // while Joint, Incoming has the new voters and Outgoing the old ones; Voters has both
 	Outgoing    []Placed
 	Assignment  id.Offset    // version of the assignment that the configuration follows
 	Settled     bool         // the configuration is the wanted one, as far as this replica knows
 	Peers       []PeerStatus // a leader's view of the other members, ordered by replica
-	// Forgotten says that the replica has lost its log. It never takes part in anything again.
+	// Forgotten is set if the replica has lost its log. It never rejoins.
 	Forgotten bool
 	// Problem is a sentence for the operator when the replica does not serve; empty otherwise.
 	Problem string
@@ -83,24 +83,24 @@ type PeerStatus struct {
 	Placed
 	Learner bool
 	Match   id.Index // the last entry that it is known to hold
-	Active  bool     // heard from within the last election timeout
+	Active  bool     // it has sent a message within the last election timeout
 	State   string   // how its entries are sent: replicate, probe, snapshot, or StateBehind
 	// Next is the first offset that it is not known to hold; -1: unknown. Only Describe sets it.
 	Next id.Offset
 }
 
-// StateBehind is the state of a follower whose next entries have left the leader's memory. They are read from the log, as fast as the broker's quota
-// allows.
+// StateBehind is the state of a follower whose next entries are no longer in the leader's memory.
+// They are read from disk, within the broker's catch-up quota.
 const StateBehind = "behind"
 
 // Counts count what a replica has done since it was opened.
 type Counts struct {
 	Batches, Records, Bytes int64 // appended as leader
-	Duplicates              int64 // batches answered from the producer table
-	Fetches, TailFetches    int64 // answered in all; from the tail cache
+	Duplicates              int64 // retries recognized by the producer table
+	Fetches, TailFetches    int64 // all fetches, and those served from the tail cache
 	Checkpoints             int64
 	Elections               int64 // won
-	SnapshotsSent           int64 // whole states sent to followers whose entries are gone; the next counts those received
+	SnapshotsSent           int64 // to followers whose entries were trimmed
 	SnapshotsInstalled      int64
 	Reconfigurations        int64 // applied
 	Strays                  int64 // ignored messages: for another replica, or from another node than the sender's
@@ -112,7 +112,7 @@ type Counts struct {
 // Counts returns the running totals. It is cheaper than Status.
 func (r *Replica) Counts() Counts { return r.counts }
 
-// Since returns what was added to the totals since they were earlier.
+// Since returns the increase of the totals since earlier.
 func (c Counts) Since(earlier Counts) Counts {
 	return Counts{
 		Batches: c.Batches - earlier.Batches, Records: c.Records - earlier.Records, Bytes: c.Bytes - earlier.Bytes,
@@ -132,7 +132,7 @@ func (c Counts) Since(earlier Counts) Counts {
 func (r *Replica) Status() Status {
 	s := Status{
 		Partition: r.options.Partition, Replica: r.options.Replica, Node: r.options.Node, Role: r.role, Term: r.term, Leader: r.leader,
-		LeaderNode: r.home(r.leader), Joint: len(r.applied.configuration.Outgoing) > 0, Assignment: r.applied.assignment, Settled: r.settled(),
+		LeaderNode: r.nodeOf(r.leader), Joint: len(r.applied.configuration.Outgoing) > 0, Assignment: r.applied.assignment, Settled: r.settled(),
 		Ready: r.ready, LogStart: r.applied.logStart, HighWatermark: r.applied.next, Applied: r.applied.index,
 		First: r.log.first, Last: r.log.last, Parked: len(r.parked), Uncommitted: r.leading.bytes, Producers: r.applied.producers.order.Len(),
 		Log: r.options.Log.Size(), Counts: r.counts,
@@ -172,35 +172,37 @@ type RaftStatus struct {
 	Voters     int
 	Joint      bool
 	Sealed     bool // the voters from before the last change are no longer needed: see Reached
-	// Silent is how many ticks ago a leader of the present term was last heard. A leader hears itself. Leader alone does not tell: a replica that was
-	// removed while it was away would keep its last leader's name for ever.
+	// Silent is the number of ticks since the last message from a leader of the current term. It is
+	// 0 on a leader. Leader alone does not show that there is one: a replica that was removed while
+	// it was down keeps its last leader forever.
 	Silent  int
 	First   id.Index // of the log, or of an installed snapshot that is not on disk yet
 	Applied id.Index
 }
 
-// RaftStatus returns where the replica stands among the others. It allocates nothing.
+// RaftStatus returns the replica's Raft state. It does not allocate.
 func (r *Replica) RaftStatus() RaftStatus {
 	return RaftStatus{
-		Replica: r.options.Replica, Role: r.role, Term: r.term, Ready: r.ready, Leader: r.leader, LeaderNode: r.home(r.leader),
+		Replica: r.options.Replica, Role: r.role, Term: r.term, Ready: r.ready, Leader: r.leader, LeaderNode: r.nodeOf(r.leader),
 		Voters: len(r.applied.configuration.Voters), Joint: len(r.applied.configuration.Outgoing) > 0, Sealed: r.reconfiguration.sealed,
-		First: r.log.first, Applied: r.applied.index, Silent: r.peers.silent,
+		First: r.log.first, Applied: r.applied.index, Silent: r.peers.silentTicks,
 	}
 }
 
-// Describe is Status with the number of records that each follower lacks. That takes a read of the log for each follower that lacks more than memory
-// holds.
+// Describe is Status plus the queues and each follower's PeerStatus.Next. It reads the log for each
+// follower that lags behind the tail.
 func (r *Replica) Describe() Status {
 	s := r.Status()
 	s.Queues = r.queues.describe()
 	for i := range s.Peers {
-		s.Peers[i].Next = r.lacking(s.Peers[i])
+		s.Peers[i].Next = r.firstMissing(s.Peers[i])
 	}
 	return s
 }
 
-// lacking returns the first offset that a follower is not known to hold: the first batch after its last entry.
-func (r *Replica) lacking(p PeerStatus) id.Offset {
+// firstMissing returns the first offset that a follower is not known to have: that of the first
+// batch after its last entry.
+func (r *Replica) firstMissing(p PeerStatus) id.Offset {
 	next := p.Match + 1
 	switch known := p.Match > 0 || p.State == peerStates[tracker.StateSnapshot]; {
 	case !known:
@@ -208,7 +210,7 @@ func (r *Replica) lacking(p PeerStatus) id.Offset {
 	case next > r.log.last:
 		return r.applied.next
 	case next < r.log.first:
-		return r.applied.logStart // a snapshot comes first, then every record there is
+		return r.applied.logStart // it needs a snapshot, and then all records
 	}
 	at, found, err := firstOffset(r.log.disk, next, r.log.tail.first)
 	if err != nil {
@@ -232,16 +234,17 @@ func (r *Replica) Followers() []PeerStatus {
 	r.node.WithProgress(func(peer uint64, kind raft.ProgressType, p tracker.Progress) {
 		if replica := id.Replica(peer); replica != r.options.Replica {
 			all = append(all, PeerStatus{
-				Placed: Placed{Replica: replica, Node: r.home(replica)}, Learner: kind == raft.ProgressTypeLearner,
-				Match: id.Index(p.Match), Active: r.peers.active(replica), State: r.sending(p), Next: noOffset,
+				Placed: Placed{Replica: replica, Node: r.nodeOf(replica)}, Learner: kind == raft.ProgressTypeLearner,
+				Match: id.Index(p.Match), Active: r.peers.active(replica), State: r.peerState(p), Next: noOffset,
 			})
 		}
 	})
 	return all
 }
 
-// sending returns how a follower's entries are sent. A new leader does not know its followers yet, and does not call them behind.
-func (r *Replica) sending(p tracker.Progress) string {
+// peerState returns a follower's PeerStatus.State. A follower whose progress a new leader does not
+// know yet is not StateBehind.
+func (r *Replica) peerState(p tracker.Progress) string {
 	if next := id.Index(p.Match) + 1; p.State != tracker.StateSnapshot && next > 1 && next <= r.log.last && next < r.log.tail.recent {
 		return StateBehind
 	}

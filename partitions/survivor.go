@@ -7,35 +7,37 @@ import (
 	"troupe/partitions/id"
 )
 
-// Survivor chooses, among the replicas of a partition whose brokers are there and as these describe them, the one that the
-// partition is to go on with. From is the broker whose replica the operator has named; 0: whichever has most.
+// Survivor chooses the replica to recover a partition from. available has the status of each
+// replica whose broker is up. from is the broker that the operator has named, or 0 to choose the
+// most up-to-date replica.
 //
-// It returns ErrNotReady where asking again may help, and ErrNotRecoverable where
-//   - one of them leads, or those that are there are a majority of a configuration that one of them knows: they can elect a
-//     leader, and lose nothing. Raft acts on the configuration that is applied, so that is what counts. All that are not known to
-//     have lost their log count, damaged ones too: they may be mended.
-//   - one of them does not say how it is;
-//   - none is a voter with a whole log, or the one named is not;
-//   - another has more than the survivor would: by raft's order of logs, the one with the highest (last term, last index) holds
-//     whatever any of them holds that was acknowledged.
-func Survivor(there []Status, from id.Node) (Status, error) {
-	able, err := withoutQuorum(there)
+// It returns ErrNotReady if a retry may succeed, and ErrNotRecoverable if:
+//   - a replica leads, or the available replicas are a majority of a configuration that one of them
+//     has applied, so that they can elect a leader without loss. Raft acts on applied
+//     configurations, so only those count. Damaged replicas count too, because they may be
+//     repaired, unless they are known to have lost their log;
+//   - a replica does not report its state;
+//   - no replica, or not the named one, is a voter with an intact log;
+//   - another replica is more up to date than the chosen one. By Raft's ordering, the log with the
+//     highest (last term, last index) has every acknowledged entry that any of them has.
+func Survivor(available []Status, from id.Node) (Status, error) {
+	usable, err := withoutQuorum(available)
 	if err != nil {
 		return Status{}, err
 	}
 	var chosen *Status
-	for i := range able {
-		if s := &able[i]; s.survives() && (from == 0 && (chosen == nil || s.exceeds(chosen)) || s.Node == from) {
+	for i := range usable {
+		if s := &usable[i]; s.canRecover() && (from == 0 && (chosen == nil || s.exceeds(chosen)) || s.Node == from) {
 			chosen = s
 		}
 	}
 	if chosen == nil {
-		return Status{}, nobody(there, from)
+		return Status{}, errNoSurvivor(available, from)
 	}
-	for i := range able {
-		if s := &able[i]; s.exceeds(chosen) {
+	for i := range usable {
+		if s := &usable[i]; s.exceeds(chosen) {
 			next := "to discard the extra entries, stop the broker that has them"
-			if s.survives() {
+			if s.canRecover() {
 				next = "recover from the replica with more entries"
 			}
 			return Status{}, fmt.Errorf("replica %d on broker %v has entries up to %d (term %d), but replica %d on "+
@@ -48,9 +50,9 @@ func Survivor(there []Status, from id.Node) (Status, error) {
 
 // withoutQuorum returns the replicas that have not lost their logs. It returns an error unless they
 // all report their state and cannot elect a leader.
-func withoutQuorum(there []Status) ([]Status, error) {
-	var able []Status
-	for _, s := range there {
+func withoutQuorum(available []Status) ([]Status, error) {
+	var usable []Status
+	for _, s := range available {
 		if s.Forgotten {
 			continue
 		}
@@ -61,13 +63,13 @@ func withoutQuorum(there []Status) ([]Status, error) {
 			return nil, fmt.Errorf("the partition has a leader, on broker %v, and needs no recovery: %w",
 				s.Node, ErrNotRecoverable)
 		}
-		able = append(able, s)
+		usable = append(usable, s)
 	}
-	if elects(able) {
+	if hasQuorum(usable) {
 		return nil, fmt.Errorf("%d of the partition's replicas are available (%s); they are a majority and can "+
-			"elect a leader: %w", len(able), homes(able), ErrNotRecoverable)
+			"elect a leader: %w", len(usable), brokerList(usable), ErrNotRecoverable)
 	}
-	return able, nil
+	return usable, nil
 }
 
 // unreported returns an error if a status does not describe the replica's log.
@@ -85,28 +87,30 @@ func (s *Status) unreported() error {
 	return nil
 }
 
-// survives tells whether a replica's log can stand for the partition.
-func (s *Status) survives() bool {
+// canRecover reports whether the replica is a running voter, so that the partition can be recovered
+// from its log.
+func (s *Status) canRecover() bool {
 	return (s.Role == RoleFollower || s.Role == RoleCandidate || s.Role == RoleLeader) && slices.Contains(s.Voters, Placed{s.Replica, s.Node})
 }
 
-// exceeds tells whether a log holds more than another, as raft compares them.
+// exceeds reports whether the replica's log is more up to date than another, by Raft's ordering.
 func (s *Status) exceeds(other *Status) bool {
 	return s.LastTerm > other.LastTerm || s.LastTerm == other.LastTerm && s.Last > other.Last
 }
 
-// elects tells whether replicas are a majority of a configuration that one of them has applied; of both, while it changes.
-func elects(able []Status) bool {
+// hasQuorum reports whether the replicas are a majority of a configuration that one of them has
+// applied. A joint configuration needs both majorities.
+func hasQuorum(replicas []Status) bool {
 	majority := func(voters []Placed) bool {
 		n := 0
 		for _, v := range voters {
-			if slices.ContainsFunc(able, func(s Status) bool { return s.Replica == v.Replica }) {
+			if slices.ContainsFunc(replicas, func(s Status) bool { return s.Replica == v.Replica }) {
 				n++
 			}
 		}
 		return 2*n > len(voters)
 	}
-	return slices.ContainsFunc(able, func(s Status) bool {
+	return slices.ContainsFunc(replicas, func(s Status) bool {
 		if s.Joint {
 			return majority(s.Incoming) && majority(s.Outgoing)
 		}
@@ -114,11 +118,11 @@ func elects(able []Status) bool {
 	})
 }
 
-func nobody(there []Status, from id.Node) error {
+func errNoSurvivor(available []Status, from id.Node) error {
 	if from == 0 {
 		return fmt.Errorf("no voter with an intact log is available to recover from: %w", ErrNotRecoverable)
 	}
-	for _, s := range there {
+	for _, s := range available {
 		switch {
 		case s.Node != from:
 		case s.Forgotten || s.Role == RoleQuarantined:
@@ -129,11 +133,11 @@ func nobody(there []Status, from id.Node) error {
 		}
 	}
 	return fmt.Errorf("broker %v is down or has no replica of this partition; "+
-		"brokers with an available replica: %s: %w", from, homes(there), ErrNotRecoverable)
+		"brokers with an available replica: %s: %w", from, brokerList(available), ErrNotRecoverable)
 }
 
-// homes lists brokers for a sentence.
-func homes(all []Status) string {
+// brokerList formats the replicas' brokers for a message.
+func brokerList(all []Status) string {
 	if len(all) == 0 {
 		return "none"
 	}

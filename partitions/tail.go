@@ -8,11 +8,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// tail is the end of the log in memory: all entries that are not applied yet, and a bounded number of earlier ones for fetches that follow closely.
-// Its entries share raft's memory, and each counts with what it keeps alive.
+// tail is the end of the log in memory: all unapplied entries, and a bounded number of applied ones
+// for fetches near the end. Its entries share memory with Raft's, and each counts with the memory
+// that it retains.
 //
-// Invariants: the indices of items are consecutive from first; evicted items lie at or below the applied index; bytes is
-// the sum of their sizes; offsets rise along items.
+// Invariants: the indexes of items are consecutive from first; only applied items are evicted;
+// bytes is the total size of items; offsets increase along items.
 type tail struct {
 	first   id.Index // of items[0]; the next index when there are none
 	items   []tailItem
@@ -25,7 +26,7 @@ type tail struct {
 	recent id.Index
 }
 
-// noOffset stands for the unknown offset of entries before the first batch that the tail has seen.
+// noOffset is the unknown offset of entries before the tail's first batch.
 const noOffset id.Offset = -1
 
 // tailItem is an entry in the forms that raft and fetches need.
@@ -75,7 +76,8 @@ func (t *tail) push(e Entry, raft *pb.Entry) {
 	t.next = item.next
 }
 
-// cut drops all entries from an index on, because another leader's entries replace them. After a restart the index may lie before the tail.
+// cut drops the entries from an index on, because another leader's entries replace them. After a
+// restart the index may precede the tail.
 func (t *tail) cut(from id.Index) {
 	if from <= t.first {
 		*t = newTail(from, t.limit)
@@ -147,7 +149,7 @@ func (t *tail) raftEntries(lo, hi id.Index, maxSize uint64) []*pb.Entry {
 	return out
 }
 
-// from returns the offset of the first record at or behind an index; noOffset if the tail does not know it.
+// from returns the offset of the first record at or after an index, or noOffset if that is unknown.
 func (t *tail) from(i id.Index) id.Offset {
 	rest := t.items[min(int(i-t.first), len(t.items)):]
 	if at := sort.Search(len(rest), func(i int) bool { return rest[i].base != noOffset }); at < len(rest) {

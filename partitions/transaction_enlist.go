@@ -32,7 +32,7 @@ type enlisting struct {
 	byProducer map[id.Producer]*enlistment
 	byRequest  map[Request]*enlistment
 	bytes      int
-	answered   *enlistment // set while Enlisted proposes its batches
+	confirmed  *enlistment // set while Enlisted proposes its batches
 	// firsts has the first batch of each unknown producer that may start at any sequence, until a
 	// batch is written. After a temporary failure, a later batch must not overtake that one.
 	firsts map[id.Producer]firstBatch
@@ -132,15 +132,15 @@ func (t *transactionWriter) enlisted(a EnlistAnswer, now Moment) {
 	if errors.Is(err, ErrTransactionState) {
 		delete(all.firsts, e.Producer) // the producer does not retry that batch
 	}
-	e.number, all.answered = a.Number, e
+	e.number, all.confirmed = a.Number, e
 	for _, p := range e.held {
 		if h, _ := batch.ParseHeader(p.Batch); err != nil && e.covers(&p, &h) {
-			t.host.answer(waiter{request: p.Request}, nothing, err, nil)
+			t.host.respond(waiter{request: p.Request}, noProposal, err, nil)
 		} else {
 			t.host.Produce(p, now)
 		}
 	}
-	all.answered = nil
+	all.confirmed = nil
 }
 
 func enlistError(e *enlistment, err error) error {
@@ -174,7 +174,7 @@ func (t *enlisting) sorted() []*enlistment {
 func (t *transactionWriter) rejectHeld(e *enlistment, err error) {
 	t.enlisting.remove(e)
 	for i := range e.held {
-		t.host.answer(waiter{request: e.held[i].Request}, nothing, err, nil)
+		t.host.respond(waiter{request: e.held[i].Request}, noProposal, err, nil)
 	}
 }
 

@@ -6,7 +6,7 @@ import "fmt"
 func (t *transactionWriter) mark(m Marker, now Moment) {
 	w := waiter{request: m.Request, acks: AcksQuorum, marker: true}
 	if err := t.proposeMarker(m, w, now); err != nil {
-		t.host.answer(w, nothing, err, nil)
+		t.host.respond(w, noProposal, err, nil)
 	}
 }
 
@@ -14,7 +14,7 @@ func (t *transactionWriter) proposeMarker(m Marker, w waiter, now Moment) error 
 	if err := t.host.serving(); err != nil {
 		return err
 	}
-	if m.Producer <= 0 || m.Epoch < 0 || m.Number <= 0 || t.fold != nil {
+	if m.Producer <= 0 || m.Epoch < 0 || m.Number <= 0 || t.stateMachine != nil {
 		return fmt.Errorf("invalid marker for %v: producer %d, epoch %d, transaction %d: %w",
 			t.options.Partition, m.Producer, m.Epoch, m.Number, ErrInvalidBatch)
 	}

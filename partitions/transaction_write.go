@@ -29,7 +29,7 @@ type transactionHost interface {
 	Produce(p Produce, now Moment)
 	appendMarker(m Marker, w waiter, now Moment) (*inFlight, error)
 	awaitProducer(p id.Producer, w waiter)
-	answer(w waiter, q proposal, err error, result any)
+	respond(w waiter, q proposal, err error, result any)
 }
 
 // checkBatch checks that a batch and its request agree on being part of a transaction.
@@ -41,7 +41,7 @@ func (t *transactionWriter) checkBatch(p *Produce, h *batch.Header) error {
 		return fmt.Errorf("a batch must be transactional if and only if it has a transactional id: %w", ErrInvalidBatch)
 	case h.Transactional() && !h.Idempotent():
 		return fmt.Errorf("a transactional batch needs a producer id: %w", ErrInvalidBatch)
-	case h.Transactional() && t.fold != nil:
+	case h.Transactional() && t.stateMachine != nil:
 		return fmt.Errorf("an internal partition accepts no transactional batches: %w", ErrInvalidBatch)
 	}
 	return nil
@@ -99,7 +99,7 @@ func (t *transactionWriter) join(p *Produce, h batch.Header, now Moment) (*Begin
 		return nil, fmt.Errorf("%v has reached its limit of %d open transactions: %w: %w",
 			t.options.Partition, t.limits.OpenTransactions, ErrTooManyTransactions, ErrThrottled)
 	}
-	e := t.enlisting.answered
+	e := t.enlisting.confirmed
 	if e == nil || !e.covers(p, &h) {
 		return nil, t.enlist(p, h, now)
 	}

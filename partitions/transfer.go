@@ -14,10 +14,10 @@ func (r *Replica) TransferTo(to id.Replica) (leads bool, err error) {
 	if err := r.serving(); err != nil || to == r.options.Replica {
 		return err == nil, err
 	}
-	if !slices.Contains(r.applied.configuration.Voters, to) || !slices.Contains(r.fit(), to) || !r.hasRoom(to) {
+	if !slices.Contains(r.applied.configuration.Voters, to) || !slices.Contains(r.caughtUp(), to) || !r.hasFreeSpace(to) {
 		return false, fmt.Errorf("replica %d cannot become the leader: it must be an in-sync voter and have free "+
 			"disk space: %w", to, ErrUnavailable)
 	}
-	r.handOver([]id.Replica{to})
+	r.transferLeadership([]id.Replica{to})
 	return false, nil
 }

@@ -9,12 +9,13 @@ import (
 	"troupe/partitions/id"
 )
 
-// trimming is about the front of the log: at most one Trim is on its way.
+// trimming tracks the removal of the log's front. At most one Trim is pending.
 //
-// Invariant: base is the state just before the log's first entry, and never newer than the newest durable checkpoint.
+// Invariant: base is the state just before the log's first entry, and never newer than the newest
+// durable checkpoint.
 type trimming struct {
 	base    *Checkpoint
-	start   id.Offset // the log start that the last Trim went for
+	start   id.Offset // the log start that the last Trim targeted
 	saved   id.Index  // the newest durable checkpoint at the last Trim
 	pending bool
 	partial bool // the last Trim was limited to trimBytes
@@ -26,8 +27,9 @@ type trimming struct {
 // removes the files, so a large deletion takes many.
 const trimBytes = 32 << 20
 
-// considerTrim asks for the front of the log to be dropped, after a checkpoint with a newer log start became durable: from
-// then on a restart does not need those entries. Entries whose records are in compacted segments are dropped likewise.
+// considerTrim requests a Trim once a checkpoint with a higher log start is durable, because a
+// restart then no longer needs the entries below it. Entries whose records are in compacted
+// segments are dropped likewise.
 func (r *Replica) considerTrim() {
 	t := &r.trimming
 	if t.pending || t.base == nil || r.failure != nil || r.compactor.job != nil {
@@ -35,7 +37,7 @@ func (r *Replica) considerTrim() {
 	}
 	trim := Trim{
 		Base: t.base, Start: r.checkpoint.start, End: r.compactor.manifest.Through, Below: r.checkpoint.saved,
-		producers: r.limits.Producers, fold: r.options.Fold, extended: r.extendsCheckpoints(), gaps: r.applied.gaps,
+		producers: r.limits.Producers, stateMachine: r.options.Fold, extended: r.extendsCheckpoints(), gaps: r.applied.gaps,
 	}
 	// Segments of queue entries can become obsolete while the log start stays.
 	if r.checkpoint.start > t.start || t.compacted.extend(&trim, r, r.limits.TrimDelayTicks, r.full != nil) ||
@@ -49,7 +51,8 @@ func (r *Replica) considerTrim() {
 // hasQueueEntries reports whether the log may have queue entries.
 func (r *Replica) hasQueueEntries() bool { return r.HasQueues() || r.log.queued >= r.log.first }
 
-// checkpointQueueEntries asks for a checkpoint if nothing else keeps the log's queue entries on disk.
+// checkpointQueueEntries requests a checkpoint if nothing else keeps the log's queue entries on
+// disk.
 func (r *Replica) checkpointQueueEntries() {
 	if r.hasQueueEntries() && r.applied.next <= max(r.applied.logStart, r.compactor.manifest.Through) {
 		r.SaveCheckpoint()
@@ -83,10 +86,10 @@ func (r *Replica) slowestFollower() id.Index {
 	return slowest
 }
 
-// Trimming reports whether a Trim is on its way. No CompactionJob starts meanwhile.
+// Trimming reports whether a Trim is pending. No CompactionJob starts meanwhile.
 func (r *Replica) Trimming() bool { return r.trimming.pending }
 
-// Trimmed tells that a Trim has been run, and what it returned.
+// Trimmed takes the result of Trim.Run.
 func (r *Replica) Trimmed(base *Checkpoint) {
 	if r.failure != nil {
 		return
@@ -111,9 +114,10 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 	r.considerTrim()
 }
 
-// Run drops the front of the log as far as whole segments allow, and returns what the log continues from then: the same
-// base when there is nothing to drop. The new base is the old one plus the entries dropped, so its cost is reading them
-// once. Errors are the log's, or ErrDamaged where an entry to be dropped does not verify: it is kept.
+// Run drops whole segments from the front of the log, and returns the new base, or the old one if
+// there is nothing to drop. It computes the new base by applying the dropped entries to the old
+// one, so it reads them once. Errors are the log's, or ErrDamaged if an entry to be dropped is
+// corrupt. That entry is then kept.
 func (t *Trim) Run(log Log) (*Checkpoint, error) {
 	end, err := log.FrontEnd(t.limit(), t.Below)
 	if err != nil || end <= t.Base.Index {
@@ -134,14 +138,14 @@ func (t *Trim) Run(log Log) (*Checkpoint, error) {
 // advanceBytes is how much of the log a trim holds in memory at once.
 const advanceBytes = 1 << 20
 
-// advance returns the state after entry end, from the base.
+// advance applies the entries through end to the base, and returns the result.
 func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
-	a, fold := newApplied(t.producers), StateMachine(nil)
+	a, stateMachine := newApplied(t.producers), StateMachine(nil)
 	a.restore(t.Base)
-	if t.fold != nil {
-		fold = t.fold()
+	if t.stateMachine != nil {
+		stateMachine = t.stateMachine()
 		if t.Base.Fold != nil {
-			if err := fold.Restore(t.Base.Fold); err != nil {
+			if err := stateMachine.Restore(t.Base.Fold); err != nil {
 				return nil, fmt.Errorf("cannot restore the state from the base checkpoint at entry %d: %w", t.Base.Index, err)
 			}
 		}
@@ -157,8 +161,8 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 			if err := a.step(e); err != nil {
 				return nil, err
 			}
-			if fold != nil && e.Type == EntryBatch {
-				if err, failed := fold.Apply(at, e.Payload).(error); failed {
+			if stateMachine != nil && e.Type == EntryBatch {
+				if err, failed := stateMachine.Apply(at, e.Payload).(error); failed {
 					return nil, err
 				}
 			}
@@ -170,8 +174,8 @@ func (t *Trim) advance(log Log, end id.Index) (*Checkpoint, error) {
 		c.setGaps(t.gaps)
 		a.producers.saveTimes(c)
 	}
-	if fold != nil {
-		c.Fold = fold.Snapshot()
+	if stateMachine != nil {
+		c.Fold = stateMachine.Snapshot()
 	}
 	return c, nil
 }

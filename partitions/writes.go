@@ -9,39 +9,42 @@ import (
 	"troupe/partitions/id"
 )
 
-// writes are the steps handed to the disk and not yet durable, with what raft wants to hear once they are.
+// writes tracks the Writes that were submitted and are not durable yet, with the Raft responses
+// that wait for them.
 //
-// Invariant: pending is ordered by sequence, all above persisted and none above handed.
+// Invariant: pending is ordered by sequence, and each sequence is in (persisted, submitted].
 type writes struct {
-	handed, persisted uint64 // Write.Sequence
-	pending           []pendingWrite
-	state             HardState // as of the last hand state change raft told of
-	// told is the highest commit index that the disk was given. Above that of state it is only by what commitsAlone allows.
-	told id.Index
-	// deferred tells that only the commit index changed since the last write. Nothing waits for that, so it travels with
-	// the next write, or alone after commitDelayTicks.
+	submitted, persisted uint64 // Write.Sequence
+	pending              []pendingWrite
+	state                HardState // the latest hard state from Raft
+	// writtenCommit is the highest commit index that was submitted or withheld. It exceeds
+	// state.Commit only as commitsAlone allows.
+	writtenCommit id.Index
+	// deferred is set if only the commit index has changed since the last write. Nothing waits for
+	// that, so it is stored with the next write, or alone after commitDelayTicks.
 	deferred      bool
 	deferredTicks int
-	// withheld are the empty entries of elections that the disk has not been told of: see withhold. elected tells that there was one.
+	// withheld has the empty entries of elections that were not written yet: see withhold. elected
+	// is set if there is such an election.
 	withheld []Entry
 	elected  bool
 }
 
 type pendingWrite struct {
 	sequence  uint64
-	last      id.Index      // highest entry durable with it; 0 when it has none
-	elected   bool          // it holds another term or vote
-	responses []*pb.Message // for raft itself, and for peers who are told of nothing that a crash can take back
+	last      id.Index      // the last entry of the write, or 0
+	elected   bool          // the write changes the term or vote
+	responses []*pb.Message // for Raft itself, and for peers, which must learn nothing that a crash could undo
 }
 
-// store hands raft's append message to the disk.
+// store turns Raft's MsgStorageAppend into a Write.
 func (r *Replica) store(m *pb.Message) {
 	elected := m.Term != nil && r.noteState(m)
 	w, p := Write{}, pendingWrite{responses: m.GetResponses(), elected: elected}
 	if !raft.IsEmptySnap(m.GetSnapshot()) {
 		w.Snapshot = r.install(m.GetSnapshot())
 		if w.Snapshot == nil {
-			return // it cannot be read: the replica has failed
+			return // the snapshot is unreadable, and the replica has failed
 		}
 	}
 	if len(m.GetEntries()) > 0 {
@@ -56,10 +59,11 @@ func (r *Replica) store(m *pb.Message) {
 		r.withhold(w, p)
 		return
 	}
-	r.hand(w, p)
+	r.submit(w, p)
 }
 
-// noteState takes raft's hard state, and tells whether somebody waits for it to be durable.
+// noteState records Raft's hard state, and reports whether the term or vote has changed, which must
+// be made durable.
 func (r *Replica) noteState(m *pb.Message) (elected bool) {
 	state := HardState{Term: id.Term(m.GetTerm()), Vote: id.Replica(m.GetVote()), Commit: id.Index(m.GetCommit())}
 	if state.Commit < r.writes.state.Commit {
@@ -67,34 +71,35 @@ func (r *Replica) noteState(m *pb.Message) (elected bool) {
 	}
 	elected = state.Term != r.writes.state.Term || state.Vote != r.writes.state.Vote
 	r.writes.state = state
-	r.writes.deferred = r.writes.deferred || elected || state.Commit > r.writes.told
+	r.writes.deferred = r.writes.deferred || elected || state.Commit > r.writes.writtenCommit
 	return elected
 }
 
-// electsAlone tells that nobody else can hear of a term of this replica's: it is the only one that the partition ever had, nothing in its
-// log brings another, and the disk owes nothing. A fold may use the term for more: coordinators of groups make members' ids of it, which must
-// not be given twice.
+// electsAlone reports whether an election may be withheld: the replica is the only one that the
+// partition ever had, its log adds no other, and no write is pending. Internal partitions are
+// excluded, because their state machines may expose the term: group coordinators derive member IDs
+// from it, which must be unique.
 func (r *Replica) electsAlone() bool {
-	return !r.options.Prove && r.fold == nil && r.votesAlone() && r.applied.assignment == 0 && r.log.changed <= r.applied.index && len(r.writes.pending) == 0
+	return !r.options.Prove && r.stateMachine == nil && r.votesAlone() && r.applied.assignment == 0 && r.log.changed <= r.applied.index && len(r.writes.pending) == 0
 }
 
-// withhold keeps an election from the disk until something else is written, which takes it along: the vote, and the empty entry that
-// begins the term. So thousands of partitions that are born, or open again, are led without a write for each.
+// withhold defers writing an election (the vote and the term's empty entry) until the next write.
+// So thousands of new or reopened partitions get leaders without a write for each.
 //
-// If the broker dies before that, the next start holds the same election again, in the same term. Nothing contradicts it: whatever else
-// anybody is told in a term is durable first, and the election with it, since it stands before it in the log. There is no other replica
-// that could have voted, or could lead in that term.
+// If the broker crashes first, the next start repeats the election in the same term. That
+// contradicts nothing. Any other change in the term is durable before it is reported, and the
+// election precedes it in the log. No other replica could have voted or led in that term.
 func (r *Replica) withhold(w Write, p pendingWrite) {
 	r.writes.withheld = append(r.writes.withheld, w.Entries...)
 	r.writes.elected, r.writes.deferred = true, false
-	r.writes.told = max(r.writes.told, p.last) // committed at once, and told with the entry
+	r.writes.writtenCommit = max(r.writes.writtenCommit, p.last) // the entry commits at once, and is written with that commit index
 	for _, m := range p.responses {
 		r.deliver(m)
 	}
 }
 
-// respondAfterPending delivers responses that ask for nothing new on disk: as soon as what was handed out is durable. They
-// travel with the last write instead of costing the disk a step of their own.
+// respondAfterPending delivers responses that need no new write, once the pending writes are
+// durable. They are attached to the last pending write instead of causing another.
 func (r *Replica) respondAfterPending(responses []*pb.Message) {
 	if n := len(r.writes.pending); n > 0 {
 		last := &r.writes.pending[n-1]
@@ -106,57 +111,58 @@ func (r *Replica) respondAfterPending(responses []*pb.Message) {
 	}
 }
 
-// commitDelayTicks is how long the commit index of a replicated partition waits for a write to take
-// it along. No guarantee depends on the stored index: see committed.
+// commitDelayTicks is how long a replicated partition waits for another write to carry its commit
+// index. No guarantee depends on the stored index: see committed.
 const commitDelayTicks = 20
 
-// flushCommit hands over a commit index that no other write took along. It is called with every tick.
+// flushCommit submits a commit index that no other write has carried. It is called on every tick.
 func (r *Replica) flushCommit() {
 	if r.failure != nil || !r.writes.deferred {
 		return
 	}
 	r.writes.deferredTicks++
-	if r.writes.deferredTicks >= commitDelayTicks || r.log.changed > r.writes.told || r.fold != nil || r.votesAlone() {
-		r.hand(Write{}, pendingWrite{})
+	if r.writes.deferredTicks >= commitDelayTicks || r.log.changed > r.writes.writtenCommit || r.stateMachine != nil || r.votesAlone() {
+		r.submit(Write{}, pendingWrite{})
 	}
 }
 
-func (r *Replica) hand(w Write, p pendingWrite) {
-	r.writes.handed++
-	w.Sequence, p.sequence = r.writes.handed, r.writes.handed
-	commit := max(r.writes.state.Commit, r.writes.told)
+func (r *Replica) submit(w Write, p pendingWrite) {
+	r.writes.submitted++
+	w.Sequence, p.sequence = r.writes.submitted, r.writes.submitted
+	commit := max(r.writes.state.Commit, r.writes.writtenCommit)
 	if r.commitsAlone() {
 		commit = max(commit, p.last)
 	}
-	w.HardState, w.Changed = r.writes.state, r.writes.deferred || r.writes.elected || commit > r.writes.told
+	w.HardState, w.Changed = r.writes.state, r.writes.deferred || r.writes.elected || commit > r.writes.writtenCommit
 	w.HardState.Commit = commit
 	if len(r.writes.withheld) > 0 && w.Snapshot == nil {
 		w.Entries = append(r.writes.withheld, w.Entries...)
 	}
-	r.writes.told, r.writes.deferred, r.writes.withheld, r.writes.elected = commit, false, nil, false
+	r.writes.writtenCommit, r.writes.deferred, r.writes.withheld, r.writes.elected = commit, false, nil, false
 	r.writes.deferredTicks = 0
 	r.writes.pending = append(r.writes.pending, p)
 	r.outbox.Writes = append(r.outbox.Writes, w)
 }
 
-// commitsAlone tells that whatever this replica writes now is committed as soon as it is durable: it leads, and nobody else votes. Nor will
-// anybody by a change of the configuration that is on its way, since who is to vote is a learner before. So the write that holds an entry says that
-// it is committed, for a log keeps the hard state behind the entries, and no second write has to tell.
+// commitsAlone reports whether this replica's entries commit as soon as they are durable, because
+// it leads and is the only member. No pending change can add a voter, because a new voter must be a
+// learner first. So the write that holds an entry can also mark it committed, which saves a second
+// write. That is safe because a log stores the hard state after the entries.
 func (r *Replica) commitsAlone() bool { return r.role == RoleLeader && r.votesAlone() }
 
-// electing tells that a campaign cannot succeed yet: this replica's own vote is on its way to the disk.
+// electing reports whether the replica is a candidate whose own vote is not durable yet.
 func (r *Replica) electing() bool {
 	return r.role == RoleCandidate && slices.ContainsFunc(r.writes.pending, func(p pendingWrite) bool { return p.elected })
 }
 
-// Persisted tells that all writes up to a sequence are durable. What waited for that goes on: acknowledgements, votes, and
-// with a quorum the high watermark.
+// Persisted reports that all writes up to a sequence are durable. It releases what waited for them:
+// acknowledgements, votes and, given a quorum, the high watermark.
 func (r *Replica) Persisted(through uint64) {
 	if r.failure != nil {
 		return
 	}
-	if through > r.writes.handed || through < r.writes.persisted {
-		panic(&InvariantError{"a write that is reported as durable must have been pending", through, r.writes.handed})
+	if through > r.writes.submitted || through < r.writes.persisted {
+		panic(&InvariantError{"a write that is reported as durable must have been pending", through, r.writes.submitted})
 	}
 	r.writes.persisted = through
 	done := 0
@@ -174,11 +180,11 @@ func (r *Replica) Persisted(through uint64) {
 	r.drain()
 }
 
-// deliver hands raft a message of its own, and sends those for peers. The only errors are those of messages from peers
-// that have left.
+// deliver passes a message for this replica to Raft, and sends one for a peer. The only tolerated
+// error is for a peer that was removed.
 func (r *Replica) deliver(m *pb.Message) {
 	if to := m.GetTo(); to != uint64(r.options.Replica) {
-		r.post(m)
+		r.send(m)
 		return
 	}
 	if err := r.node.Step(m); err != nil && err != raft.ErrStepPeerNotFound {
@@ -186,8 +192,8 @@ func (r *Replica) deliver(m *pb.Message) {
 	}
 }
 
-// drain takes everything raft has to say and acts on it, until it is silent. A read of the log that failed a checksum
-// makes raft panic; that ends the replica, not the process.
+// drain processes Raft's output until there is none. If a failed read of the log makes Raft panic,
+// drain fails the replica instead of the process.
 func (r *Replica) drain() {
 	defer func() {
 		if r.log.damage == nil || r.failure != nil {
@@ -199,10 +205,10 @@ func (r *Replica) drain() {
 	for r.node.HasReady() {
 		ready := r.node.Ready()
 		if !raft.IsEmptyHardState(ready.HardState) {
-			r.enter(id.Term(ready.HardState.GetTerm()))
+			r.setTerm(id.Term(ready.HardState.GetTerm()))
 		}
 		if ready.SoftState != nil {
-			r.turn(ready.SoftState)
+			r.setRole(ready.SoftState)
 		}
 		for _, m := range ready.Messages {
 			switch m.GetType() {
@@ -214,7 +220,7 @@ func (r *Replica) drain() {
 					r.deliver(response)
 				}
 			default:
-				r.post(m)
+				r.send(m)
 			}
 			if r.failure != nil {
 				return
@@ -226,23 +232,23 @@ func (r *Replica) drain() {
 	}
 }
 
-// enter notes the term that raft is in.
-func (r *Replica) enter(term id.Term) {
+// setTerm records Raft's current term.
+func (r *Replica) setTerm(term id.Term) {
 	if term < r.term {
 		panic(&InvariantError{"the term must not decrease", term, r.term})
 	}
 	r.term = term
 }
 
-// turn takes on the role that raft has.
-func (r *Replica) turn(s *raft.SoftState) {
+// setRole adopts Raft's role and leader.
+func (r *Replica) setRole(s *raft.SoftState) {
 	r.leader = id.Replica(s.Lead)
 	role := map[raft.StateType]Role{
 		raft.StateFollower: RoleFollower, raft.StatePreCandidate: RoleCandidate,
 		raft.StateCandidate: RoleCandidate, raft.StateLeader: RoleLeader,
 	}[s.RaftState]
 	if role == RoleFollower {
-		role = r.standing()
+		role = r.passiveRole()
 	}
 	if role == r.role {
 		return

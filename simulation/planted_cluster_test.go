@@ -18,8 +18,8 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name: "followers acknowledge before they have synced",
-		changes: []change{{"partitions/writes.go", "\tr.hand(w, p)\n}\n\n// noteState",
-			"\tearly := p.responses\n\tp.responses = nil\n\tr.hand(w, p)\n\tfor _, m := range early {\n\t\tr.deliver(m)\n\t}\n}\n\n// noteState"}},
+		changes: []change{{"partitions/writes.go", "\tr.submit(w, p)\n}\n\n// noteState",
+			"\tearly := p.responses\n\tp.responses = nil\n\tr.submit(w, p)\n\tfor _, m := range early {\n\t\tr.deliver(m)\n\t}\n}\n\n// noteState"}},
 		found: []string{"ack-before-durable", "vote-forgotten", "term-forgotten", "leader-completeness", "entries-lost"},
 		nodes: "3",
 	},

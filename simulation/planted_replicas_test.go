@@ -14,8 +14,8 @@ var plantedInReplicas = []bug{
 	{
 		name: "retention deletes what is half as old",
 		changes: []change{
-			{"partitions/retention.go", "clock-id.Timestamp(kept.Millis)", "clock-id.Timestamp(kept.Millis/2)"},
-			{"partitions/retention.go", "s.until, kept.Grace())", "s.until, kept.Grace()/2)"},
+			{"partitions/retention.go", "clock-id.Timestamp(retention.Millis)", "clock-id.Timestamp(retention.Millis/2)"},
+			{"partitions/retention.go", "s.until, retention.Grace())", "s.until, retention.Grace()/2)"},
 		},
 		found: []string{"deleted-young"},
 	},
@@ -136,7 +136,7 @@ var plantedInReplicas = []bug{
 		name: "where a partition ends is answered without a quorum",
 		changes: []change{{"partitions/offsets.go", `		r.latest = append(r.latest, latest{list: l})
 		r.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, uint64(l.Request)))
-		r.drain()`, "		r.answerOffsets(l, r.applied.next, nil)\n		_ = binary.LittleEndian"}},
+		r.drain()`, "\t\tr.respondOffsets(l, r.applied.next, nil)\n\t\t_ = binary.LittleEndian"}},
 		found: []string{"watermark-fell", "not-linearizable"},
 		nodes: "5",
 	},
@@ -183,8 +183,8 @@ var plantedInReplicas = []bug{
 	}
 `},
 			{"partitions/replica.go", "	r.endWaits(now)\n", "	r.clock.since = max(r.clock.since, now)\n	r.endWaits(r.clock.since)\n"},
-			{"partitions/fetch.go", "	if f.Until <= now {\n		r.answerFetch(f, nil, nil)\n		return\n	}\n	if len",
-				"	r.clock.since = max(r.clock.since, now)\n	if f.Until <= r.clock.since {\n		r.answerFetch(f, nil, nil)\n		return\n	}\n	if len"},
+			{"partitions/fetch.go", "\tif f.Until <= now {\n\t\tr.respondFetch(f, nil, nil)\n\t\treturn\n\t}\n\tif len",
+				"\tr.clock.since = max(r.clock.since, now)\n\tif f.Until <= r.clock.since {\n\t\tr.respondFetch(f, nil, nil)\n\t\treturn\n\t}\n\tif len"},
 		},
 		found: []string{"consumer-hurried"},
 	},

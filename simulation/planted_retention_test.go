@@ -18,12 +18,12 @@ var plantedInRetention = []bug{
 	},
 	{
 		name:    "retention.bytes is a maximum",
-		changes: []change{{"partitions/retention.go", "log.StartKeeping(s.kept.Bytes)", "log.StartKeeping(s.kept.Bytes / 2)"}},
+		changes: []change{{"partitions/retention.go", "log.StartKeeping(s.retention.Bytes)", "log.StartKeeping(s.retention.Bytes / 2)"}},
 		found:   []string{"deleted-too-much", "deleted-young"},
 	},
 	{
 		name:    "records expire without a grace period",
-		changes: []change{{"partitions/retention.go", "s.until, kept.Grace())", "s.until, 0)"}},
+		changes: []change{{"partitions/retention.go", "s.until, retention.Grace())", "s.until, 0)"}},
 		found:   []string{"deleted-unread"},
 	},
 }
