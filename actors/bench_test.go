@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// realNode runs a broker as it runs in production, on logs that forget: whatever they are told is "durable" at once.
+// realNode runs a broker with the production clock and pool, on the given disk.
 func realNode(tb testing.TB, disk Disk) *Node {
 	tb.Helper()
 	n, err := NewNode(Options{
@@ -94,7 +94,7 @@ func TestRealWorld(t *testing.T) {
 	}
 }
 
-// nullDisk makes logs that keep nothing but what an empty log must say.
+// nullDisk creates logs that store nothing and report every write as durable.
 type nullDisk struct{ creations sync.Map }
 
 func (d *nullDisk) Create(_ id.Partition, r id.Replica, c *partitions.Checkpoint, s partitions.HardState) error {

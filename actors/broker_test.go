@@ -48,7 +48,7 @@ func TestProduceAndFetchAcrossACrash(t *testing.T) {
 	}
 }
 
-// What is wrong with a broker beside its partitions is told with the rest.
+// Problems of a broker outside its partitions are reported with the others.
 func TestOtherProblemsAreTold(t *testing.T) {
 	w := newWorld(t)
 	w.disk.powerLoss()

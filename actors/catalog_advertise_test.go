@@ -7,8 +7,9 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// Every broker learns from the catalog where each serves Kafka's clients, once all know the level that it can be told from. What a broker
-// is started with later counts, and its number stays.
+// Every broker learns all Kafka listeners from the catalog, once the cluster is at the feature
+// level that stores them. A restart with another listener replaces it, and the broker keeps its
+// number.
 func TestKafkaListenersAreKnown(t *testing.T) {
 	first, newest := catalog.FirstLevel, catalog.NewestLevel
 	c := newMixedCluster(t, Limits{}, newest, newest, first)

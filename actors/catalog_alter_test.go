@@ -18,7 +18,8 @@ func (w *testWorld) alter(c catalog.AlterTopic) error {
 	return a.only(w.t)
 }
 
-// A running partition follows its topic's settings at once, in its next lives, and after a restart of the broker.
+// A running partition applies its topic's new settings at once, in later instances, and after a
+// broker restart.
 func TestAlterTopic(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)

@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// sameCatalog waits until a broker shows what the first one shows.
+// sameCatalog waits until a broker has the same catalog as the first one.
 func (c *testCluster) sameCatalog(b *testBroker) {
 	c.t.Helper()
 	want := c.brokers[0].node.Router().Catalog()
@@ -198,7 +198,7 @@ func TestDecisionsWaitForTheTail(t *testing.T) {
 	}
 }
 
-// A partition's leadership moves before its broker stops, and nobody waits for an election.
+// A partition's leadership moves before its broker stops, so no client waits for an election.
 func TestStopHandsOver(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)

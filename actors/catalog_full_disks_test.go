@@ -40,7 +40,7 @@ func TestMovesThatFindNoRoom(t *testing.T) {
 	c.until("its share", func() bool { return held() > 4 })
 }
 
-// fills leaves so many MiB of the broker's disk free.
+// fills sets the free space on the broker's disk, in MiB.
 func (b *testBroker) fills(free int64) {
 	b.disk.mu.Lock()
 	defer b.disk.mu.Unlock()

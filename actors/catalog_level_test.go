@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// upgrade stops a broker and starts it with another program.
+// upgrade restarts a broker as a version that supports another feature level.
 func (b *testBroker) upgrade(program id.Level) {
 	b.kill()
 	b.program = program
@@ -83,14 +83,15 @@ func TestLevelIsHeld(t *testing.T) {
 	}
 }
 
-// planned has the catalog's actor propose a step that was decided earlier.
+// planned makes the catalog actor propose a step that was planned earlier.
 type planned struct{ planner.Step }
 
 func (p planned) begin(c *catalogActor) { planProposal(p).propose(c) }
 
 func (planned) reject(error) {}
 
-// A level that was decided on one catalog is not proposed to another: somebody may have been enlisted in between who does not know it.
+// A level that was planned on one catalog state is not applied to another, because a broker that
+// does not support it may have been enlisted in between.
 func TestLevelIsRaisedOnWhatWasSeen(t *testing.T) {
 	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.FirstLevel)
 	leader, earlier := c.brokers[0], c.brokers[1]

@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// settled waits until nobody has anything left to move, and every broker knows it.
+// settled waits until no move is left and every broker knows that.
 func (c *testCluster) settled(what string, so func(*catalog.State) bool) {
 	c.t.Helper()
 	c.until(what, func() bool {
@@ -32,7 +32,7 @@ func (c *testCluster) settled(what string, so func(*catalog.State) bool) {
 	})
 }
 
-// moving tells whether any partition is on the move.
+// moving reports whether any partition is moving.
 func moving(s *catalog.State) bool {
 	return slices.ContainsFunc(s.Partitions(), func(at id.Partition) bool {
 		a, _ := s.Assignment(at)
@@ -75,7 +75,8 @@ func TestPlansDoNotWaitForTheRound(t *testing.T) {
 	}
 }
 
-// A cluster that has become three brokers gives its catalog, and topics that nobody chose otherwise for, three replicas.
+// A cluster that has grown to three brokers gives three replicas to its catalog, and to topics
+// without an explicit replication factor.
 func TestClusterGrowsByItself(t *testing.T) {
 	c := newCluster(t, 1, Limits{})
 	topic := c.create(c.brokers[0], "early", 2, c.brokers[0])
@@ -244,7 +245,8 @@ func TestDeadBrokersReplicasAreMadeAnew(t *testing.T) {
 	})
 }
 
-// A move to a broker that dies goes back to where it was, long before that broker's own replicas would be made anew.
+// A move to a broker that fails is canceled, long before that broker's own replicas would be
+// replaced.
 func TestMoveToABrokerThatDiesIsTakenBack(t *testing.T) {
 	c := newCluster(t, 4, Limits{CancelAfter: 3 * time.Second})
 	topic := c.create(c.brokers[0], "t", 1, c.brokers[0], c.brokers[1], c.brokers[2])

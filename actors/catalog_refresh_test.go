@@ -12,8 +12,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// behind is a cluster of two whose second broker hears nothing of the catalog, nor of who leads what, until the test lets it;
-// and a partition on the first that was made meanwhile.
+// behind returns a cluster of two whose second broker receives no catalog or leader updates until
+// the test allows them, and a partition that was created on the first meanwhile.
 func behind(t *testing.T) (*testCluster, *testBroker, id.Partition) {
 	c := newCluster(t, 2, Limits{})
 	c.hold = func(_, to id.Node, frame []byte) bool {
@@ -112,7 +112,7 @@ func TestWaitingIsNotOvertaken(t *testing.T) {
 	}
 }
 
-// A partition that the catalog does not have is unknown, whoever is asked.
+// A partition that the catalog does not have is unknown on every broker.
 func TestReallyUnknown(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	topic := c.create(c.brokers[0], "orders", 1, c.brokers...)
@@ -175,7 +175,8 @@ func TestCatalogOutOfReach(t *testing.T) {
 	}
 }
 
-// Those who come while a question is under way share the next one: its answer may be older than they.
+// Refreshes that arrive while a query is in flight share the next one, because its response may
+// predate them.
 func TestRefreshesShareQuestions(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
 	b, before := c.brokers[1], c.requestCount(reqOffsets)
@@ -200,7 +201,7 @@ func TestRefreshesShareQuestions(t *testing.T) {
 	}
 }
 
-// A broker that stops, or whose catalog's actor is broken, tells everyone who waits, once.
+// A broker that stops, or whose catalog actor has failed, rejects each waiting refresh once.
 func TestRefreshOfABrokerThatStops(t *testing.T) {
 	for _, broken := range []bool{false, true} {
 		c, b, p := behind(t)

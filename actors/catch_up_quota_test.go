@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// spendAll reads, piece by piece, for as long as it is allowed.
+// spendAll spends the quota in pieces until it is used up.
 func (p *catchUpQuota) spendAll() (bytes int64) {
 	for n := p.Allowance(); n > 0; n = p.Allowance() {
 		p.Spend(n, false)
@@ -56,7 +56,7 @@ func TestPaceOwes(t *testing.T) {
 	p.written(1)
 	p.tick()
 	p.Spend(2500, false)
-	p.Spend(1<<30, true) // nobody had to wait for that
+	p.Spend(1<<30, true) // an urgent read does not wait for the quota
 	var allowed []int
 	for range 3 {
 		allowed = append(allowed, p.Allowance())

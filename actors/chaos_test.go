@@ -13,8 +13,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// chaos throws everything at a broker in an order that a seed decides: requests of all kinds, failing writes, panics,
-// deletions, time, and at the end a stop.
+// chaos subjects a broker to a seeded random sequence of requests of all kinds, failing writes,
+// panics, deletions and delays, and then stops it.
 type chaos struct {
 	*testWorld
 	*rand.Rand
@@ -27,7 +27,7 @@ func newChaos(t *testing.T, seed uint64) *chaos {
 	c := &chaos{testWorld: newWorld(t), Rand: rand.New(rand.NewPCG(seed, 1))}
 	c.topics = []*catalog.Topic{c.create("a", 2), c.create("b", 2)}
 	for range 300 {
-		c.submit()
+		c.sendRequest()
 		c.step()
 	}
 	done := c.expect()
@@ -49,7 +49,7 @@ func (c *chaos) expect() func(kind string, err error) {
 	}
 }
 
-func (c *chaos) submit() {
+func (c *chaos) sendRequest() {
 	r, p, done := c.node.Router(), at(c.topics[c.IntN(len(c.topics))], int32(c.IntN(3))), c.expect()
 	switch c.IntN(12) {
 	case 0, 1, 2, 3:
@@ -104,7 +104,7 @@ func (c *chaos) breakDisk() {
 	}
 }
 
-// step lets a little happen.
+// step advances the broker a little.
 func (c *chaos) step() {
 	for range c.IntN(6) {
 		switch n := c.IntN(10); {

@@ -11,7 +11,8 @@ import (
 
 const day = id.Timestamp(24 * time.Hour / time.Millisecond)
 
-// A fetch waits for as long as it was told, here and at another broker, whatever the wall clocks of both do before and meanwhile.
+// A fetch waits for the requested time, locally and on another broker, whatever both wall clocks do
+// before and meanwhile.
 func TestFetchesWaitWhateverTheClockSays(t *testing.T) {
 	for name, clock := range map[string]struct{ before, then, meanwhile id.Timestamp }{
 		"ahead for a moment": {day, 0, 0},
@@ -58,7 +59,7 @@ func TestSearchByAppendTimeAfterAClockJump(t *testing.T) {
 	}
 }
 
-// Who waits for what the catalog's leader knows is refused in time, though the clock is set back meanwhile.
+// A refresh times out on schedule even if the clock is set back meanwhile.
 func TestRefreshUnderAWrongClock(t *testing.T) {
 	c, b, _ := behind(t)
 	first := b.refresh()
@@ -74,7 +75,7 @@ func TestRefreshUnderAWrongClock(t *testing.T) {
 	}
 }
 
-// What another broker has told is as old as it is.
+// The age of another broker's health report does not depend on wall clocks.
 func TestHealthAgesWhateverTheClockSays(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
 	c.pass(time.Minute)

@@ -76,7 +76,7 @@ func clusterChaos(t *testing.T, r *rand.Rand) {
 	c.compare(p, sent)
 }
 
-// compare holds the answers against the log.
+// compare checks the responses against the log.
 func (c *testCluster) compare(p id.Partition, sent []*chaosSend) {
 	c.t.Helper()
 	var log []string

@@ -12,8 +12,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// testCluster runs several brokers on the test's goroutine, in one order, joined by links that lose and delay what a test
-// says.
+// testCluster runs several brokers deterministically on the test's goroutine, over links that drop
+// and delay the frames that a test chooses.
 type testCluster struct {
 	*testWorld
 	brokers []*testBroker
@@ -23,13 +23,13 @@ type testCluster struct {
 	held       []func()
 	queued     map[[2]id.Node]int // bytes in the send queues of slow links
 	delay      time.Duration
-	late       bool // gossip has not found out who is down
+	late       bool // gossip has not yet noticed which brokers are down
 	frames     int
 	limits     Limits
 	configure  func(*testBroker, *Options) // called before each start, if set
 }
 
-// testBroker is one data directory and its lives.
+// testBroker is one data directory, across restarts.
 type testBroker struct {
 	cluster  *testCluster
 	id       id.Node
@@ -45,7 +45,7 @@ type testBroker struct {
 	ready   []error
 }
 
-// testInstance is the world of one life: when it is over nothing of it runs any more.
+// testInstance is the environment of one run of a broker. Once it has ended, none of its work runs.
 type testInstance struct {
 	*testBroker
 	over bool
@@ -73,7 +73,7 @@ func (l *testInstance) Schedule(f func()) { l.cluster.Schedule(func() { l.ifAliv
 
 func (l *testInstance) Throughput() int { return 1 << 30 }
 
-// Send delivers a copy, and spoils what it was given: nobody may look at a frame after it was sent.
+// Send delivers a copy and corrupts the original, to catch any use of a frame after it was sent.
 func (l *testInstance) Send(to id.Node, frame []byte) bool {
 	c, from := l.cluster, l.id
 	if len(frame) > MaxFrameBytes {
@@ -107,7 +107,7 @@ func (l *testInstance) Send(to id.Node, frame []byte) bool {
 // Queued implements QueuedPeers.
 func (l *testInstance) Queued(to id.Node) int { return l.cluster.queued[[2]id.Node{l.id, to}] }
 
-// View implements membership.Feed: everybody knows who is up.
+// View implements membership.Feed. All brokers share one view.
 func (c *testCluster) View() *membership.View {
 	var all []membership.Member
 	for _, b := range c.brokers {
@@ -124,7 +124,7 @@ func newCluster(t *testing.T, n int, limits Limits) *testCluster {
 	return newMixedCluster(t, limits, make([]id.Level, n)...)
 }
 
-// newMixedCluster starts brokers whose programs know feature levels up to these.
+// newMixedCluster starts brokers whose versions support these feature levels.
 func newMixedCluster(t *testing.T, limits Limits, programs ...id.Level) *testCluster {
 	c := newStoppedCluster(t, limits, programs...)
 	c.startAll()
@@ -189,7 +189,7 @@ func (b *testBroker) start() {
 	}
 }
 
-// kill loses the process and what was not synced. The others' links to it end.
+// kill ends the process and discards unsynced data. The other brokers' links to it end.
 func (b *testBroker) kill() {
 	b.instance.over, b.instance = true, nil
 	b.disk.powerLoss()
@@ -207,7 +207,7 @@ func (c *testCluster) split(a, b *testBroker, apart bool) {
 	b.node.Reachable(a.id, !apart)
 }
 
-// letGo delivers what was held.
+// letGo delivers the held frames.
 func (c *testCluster) letGo() {
 	held := c.held
 	c.held, c.hold = nil, nil
@@ -217,7 +217,7 @@ func (c *testCluster) letGo() {
 	c.run()
 }
 
-// until lets time pass until something is so.
+// until advances time until a condition holds.
 func (c *testCluster) until(what string, so func() bool) {
 	c.t.Helper()
 	for range 400 {
@@ -230,7 +230,7 @@ func (c *testCluster) until(what string, so func() bool) {
 	c.t.Fatalf("after 20 seconds: not %s", what)
 }
 
-// create makes a topic on the given brokers, asking one of them, and waits until all know it.
+// create creates a topic on the given brokers through one broker, and waits until all know it.
 func (c *testCluster) create(through *testBroker, name id.Topic, n int32, on ...*testBroker) *catalog.Topic {
 	c.t.Helper()
 	var nodes []id.Node
@@ -259,7 +259,7 @@ func (c *testCluster) create(through *testBroker, name id.Topic, n int32, on ...
 	return topic
 }
 
-// leader waits until one of the living brokers leads a partition and the others have heard of it.
+// leader waits until a live broker leads a partition and the others know that.
 func (c *testCluster) leader(p id.Partition) *testBroker {
 	c.t.Helper()
 	var found *testBroker

@@ -165,7 +165,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 	c.done(c.result)
 }
 
-// exclude marks a replica as not compared.
+// markUncompared marks a replica as not compared.
 func (c *comparing) markUncompared(i int, reason string) {
 	c.result.Replicas[i].Verdict, c.result.Replicas[i].Reason = partitions.VerdictUncompared, reason
 }

@@ -13,8 +13,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// compare has the replicas of a partition compared from one broker, piece by piece until the end or a difference, and
-// returns the last answer and how many there were.
+// compare compares a partition's replicas through one broker, range by range until the end or a
+// difference. It returns the last result and the number of ranges.
 func (b *testBroker) compare(p id.Partition, q partitions.Compare) (c partitions.Comparison, pieces int) {
 	b.cluster.t.Helper()
 	for {
@@ -48,8 +48,8 @@ func verdicts(c partitions.Comparison) string {
 	return strings.TrimSpace(s)
 }
 
-// Replicas of one partition hold the same, whoever is asked; one whose log was changed behind its back is found, with the
-// batch that differs, wherever that lies.
+// The replicas of a partition compare equal through any broker. One whose log was silently changed
+// is found, with the differing batch, wherever that is.
 func TestComparisonFindsTheBatchThatDiffers(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	topic := c.create(c.brokers[0], "t", 1, c.brokers...)
@@ -102,7 +102,8 @@ func TestComparisonGoesInPieces(t *testing.T) {
 	}
 }
 
-// Who cannot be reached, is quarantined or alone is not compared, and says why; the others are.
+// A replica that is unreachable, quarantined or alone is excluded with a reason. The others are
+// compared.
 func TestComparisonWithoutSome(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	topic := c.create(c.brokers[0], "t", 2, c.brokers...)
@@ -126,8 +127,8 @@ func TestComparisonWithoutSome(t *testing.T) {
 	}
 }
 
-// falsify changes the batch at an offset of one replica's log, as damage does that no checksum shows, and returns how to undo
-// that.
+// falsify changes the batch at an offset of one replica's log, like damage that no checksum
+// detects, and returns a function that undoes that.
 func (d *memoryDisk) falsify(r id.Replica, offset id.Offset) (restore func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -115,7 +115,7 @@ type coordinatorKind[Q coordinatorMessage[A], A coordinatorResponse] struct {
 	encodeRequest func(req Q) []byte
 	decodeRequest func(b []byte) (Q, error)
 	// encodeResponse must not return an empty slice. The response's error travels separately, and is
-	// passed to decodeResponse as respErr.
+	// passed to decodeResponse as expectNotRecoverable.
 	encodeResponse func(resp A) []byte
 	decodeResponse func(req Q, b []byte, respErr error) (A, error)
 

@@ -13,8 +13,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// freeBytes sets how many MiB of the disk are free, of 1000 with a reserve of 50, and lets the broker see it.
-func (w *testWorld) freeBytes(free int64) {
+// setFreeMiB sets the free space of a 1000 MiB disk with a reserve of 50, and lets the broker
+// measure it.
+func (w *testWorld) setFreeMiB(free int64) {
 	w.t.Helper()
 	w.disk.mu.Lock()
 	w.disk.space.Free = free << 20
@@ -30,7 +31,8 @@ func (w *testWorld) createErr(name id.Topic) error {
 	return got.only(w.t)
 }
 
-// A full disk refuses what takes room, and goes on with all else, until it has room again. Nobody restarts anything.
+// A broker with a full disk rejects what needs space and serves everything else. It recovers
+// without a restart.
 func TestFullDisk(t *testing.T) {
 	w := newWorld(t)
 	topic, doomed := w.create("orders", 1), w.create("doomed", 1)
@@ -38,7 +40,7 @@ func TestFullDisk(t *testing.T) {
 	for _, v := range []string{"a", "b", "c"} {
 		w.produce(p, v)
 	}
-	w.freeBytes(49)
+	w.setFreeMiB(49)
 	for range 2 {
 		a := w.produce(p, "d")
 		if !errors.Is(a.Err, partitions.ErrDiskFull) {
@@ -61,8 +63,8 @@ func TestFullDisk(t *testing.T) {
 		if got := w.node.Problems(); len(got) != 1 || !strings.Contains(got[0], "/memory") {
 			t.Fatalf("problems %q", got)
 		}
-		w.crash() // it is full for the next life too
-		w.freeBytes(49)
+		w.crash() // it is still full after the restart
+		w.setFreeMiB(49)
 	}
 	if a := w.deleteRecords(p, 1); a.Err != nil || w.memory(topic, 0).base.NextOffset != 1 {
 		t.Fatalf("deleted: %+v, base at offset %d", a, w.memory(topic, 0).base.NextOffset)
@@ -71,17 +73,17 @@ func TestFullDisk(t *testing.T) {
 	if w.node.Router().Catalog().Topic("doomed") != nil {
 		t.Fatal("a topic cannot be deleted")
 	}
-	w.disk.spaceErr = fmt.Errorf("statfs: %w", errDisk) // nobody knows: nothing changes
-	w.freeBytes(1000)
+	w.disk.spaceErr = fmt.Errorf("statfs: %w", errDisk) // a failed measurement changes nothing
+	w.setFreeMiB(1000)
 	if a := w.produce(p, "d"); !errors.Is(a.Err, partitions.ErrDiskFull) {
 		t.Fatalf("produced: %+v", a)
 	}
 	w.disk.spaceErr = nil
-	w.freeBytes(54) // not yet a tenth above the reserve
+	w.setFreeMiB(54) // not yet a tenth above the reserve
 	if a := w.produce(p, "d"); !errors.Is(a.Err, partitions.ErrDiskFull) || !strings.Contains(a.Err.Error(), "54.0 MiB free") {
 		t.Fatalf("produced: %+v", a)
 	}
-	w.freeBytes(55)
+	w.setFreeMiB(55)
 	if a := w.produce(p, "d"); a.Err != nil || a.Base != 3 {
 		t.Fatalf("produced: %+v", a)
 	}
@@ -98,7 +100,7 @@ func TestFullDisk(t *testing.T) {
 func TestFullBetweenLooks(t *testing.T) {
 	w := newWorld(t)
 	p := id.Partition{Topic: w.create("orders", 1).ID}
-	w.freeBytes(52)
+	w.setFreeMiB(52)
 	large := strings.Repeat("x", 900_000)
 	for range 2 {
 		if a := w.produce(p, large); a.Err != nil {
@@ -109,7 +111,7 @@ func TestFullBetweenLooks(t *testing.T) {
 	if a := w.produce(p, large); !errors.Is(a.Err, partitions.ErrDiskFull) {
 		t.Fatalf("produced: %+v", a)
 	}
-	w.freeBytes(60)
+	w.setFreeMiB(60)
 	if a := w.produce(p, large); a.Err != nil {
 		t.Fatal(a.Err)
 	}

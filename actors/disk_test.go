@@ -13,7 +13,8 @@ import (
 
 var errDisk = errors.New("test: disk error")
 
-// memoryDisk keeps logs in memory, forgets at a crash what was not synced, and fails where a test says so.
+// memoryDisk keeps logs in memory, discards unsynced data in a crash, and injects the failures that
+// a test sets.
 type memoryDisk struct {
 	mu       sync.Mutex
 	replicas map[id.Replica]*memory
@@ -45,7 +46,7 @@ type memory struct {
 	onAppend, onSync, onSave          func() error
 	onRead, onDrop, onRest, onScrub   func() error
 	scrubs                            []id.Index // asked for
-	abused                            bool       // somebody wrote to it after a failure
+	abused                            bool       // it was written to after a failure
 }
 
 func newMemoryDisk() *memoryDisk {
@@ -154,7 +155,7 @@ func (m *memory) crash() {
 	m.state = m.durable
 }
 
-// begins is the index behind which the entries stand.
+// begins returns the index before the first entry.
 func (m *memory) begins() id.Index {
 	if m.base == nil {
 		return 0
@@ -182,7 +183,7 @@ func (m *memory) recovered() partitions.Recovered {
 	return f
 }
 
-// memoryLog is one opening of a memory.
+// memoryLog is an open handle to a memory.
 type memoryLog struct {
 	*memory
 	found    partitions.Recovered
@@ -395,7 +396,7 @@ func (l *memoryLog) Holes() ([]partitions.Hole, error) {
 	return holes, nil
 }
 
-// Fill mends what is bad, and the damage that the log was opened with once nothing is.
+// Fill repairs bad entries. Once none is left, it clears the damage that the log was opened with.
 func (l *memoryLog) Fill(entries []partitions.Entry) error {
 	defer l.use()()
 	for _, e := range entries {
@@ -411,7 +412,7 @@ func (l *memoryLog) Fill(entries []partitions.Entry) error {
 	return nil
 }
 
-// Scrub takes each entry for a segment of 100 bytes.
+// Scrub treats each entry as a segment of 100 bytes.
 func (l *memoryLog) Scrub(from id.Index) (next id.Index, bytes int64, err error) {
 	defer l.use()()
 	l.scrubs = append(l.scrubs, from)

@@ -192,7 +192,7 @@ func TestMessagesOfAnEarlierLifeAreDropped(t *testing.T) {
 		persisted{instance: 0, through: 99}, saved{instance: 0, index: 99}, failed{instance: 0, err: errDisk},
 		closed{instance: 0}, opened{instance: 0, err: errDisk}, reopen{instance: 0},
 		jobEnded{instance: 0, done: func(error) { t.Error("a job of an earlier life was completed") }},
-		opened{instance: 1, err: errDisk}, closed{instance: 1}, reopen{instance: 1}, // of this life, but not now
+		opened{instance: 1, err: errDisk}, closed{instance: 1}, reopen{instance: 1}, // for this instance, but in the wrong phase
 	} {
 		w.node.shared.send(a.pid, m)
 		w.run()

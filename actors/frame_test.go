@@ -23,7 +23,7 @@ import (
 
 var update = flag.Bool("update", false, "write testdata/frames.txt anew")
 
-// heartbeat is a message of a replica's: package partitions pins its bytes.
+// heartbeat is an encoded Raft message. Package partitions pins its bytes.
 const heartbeat = "010300" + "0100000000000000" + "0200000000000000" + "0600000000000000" + "0500000000000000" + "0700000000000000" +
 	"0600000000000000" + "0400000000000000" + "0a000000" + "7265616420696e646578" + "00000000" + "00000000"
 
@@ -32,8 +32,8 @@ type namedFrame struct {
 	bytes []byte
 }
 
-// messages reads the body of a frame of messages, up to one that does not parse: that one's error comes with those before
-// it. Their entries share the frame's memory.
+// messages decodes a frame of messages. If one does not parse, it returns its error and those
+// before it. Their entries share the frame's memory.
 func (r *frameReader) messages() ([]carriedMessage, error) {
 	var all []carriedMessage
 	for len(r.rest) > 0 {
@@ -51,7 +51,7 @@ func (r *frameReader) messages() ([]carriedMessage, error) {
 	return all, nil
 }
 
-// sampleFrames has a frame of every kind, and of every request and answer.
+// sampleFrames returns a frame of every kind, including every request and response.
 func sampleFrames(t testing.TB) []namedFrame {
 	b, err := hex.DecodeString(heartbeat)
 	if err != nil {
@@ -190,8 +190,8 @@ func TestFrameBytes(t *testing.T) {
 	}
 }
 
-// again reads a frame and writes what it has read.
-func again(b []byte) ([]byte, error) {
+// reencode decodes a frame and encodes it again.
+func reencode(b []byte) ([]byte, error) {
 	kind, r, err := openFrame(b)
 	if err != nil {
 		return nil, err
@@ -326,7 +326,7 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 
 func TestFramesTravelWhole(t *testing.T) {
 	for _, f := range sampleFrames(t) {
-		got, err := again(f.bytes)
+		got, err := reencode(f.bytes)
 		if err != nil || !bytes.Equal(f.bytes, got) {
 			t.Errorf("%s: %v (-sent +sent on):\n%s", f.name, err, cmp.Diff(hex.Dump(f.bytes), hex.Dump(got)))
 		}
@@ -335,13 +335,13 @@ func TestFramesTravelWhole(t *testing.T) {
 			if f.name == "answer 3 with an epoch" && cut == len(f.bytes)-8 {
 				continue // the form without an epoch
 			}
-			if got, err := again(f.bytes[:cut]); !whole && !errors.Is(err, partitions.ErrMalformed) {
+			if got, err := reencode(f.bytes[:cut]); !whole && !errors.Is(err, partitions.ErrMalformed) {
 				t.Errorf("%s cut to %d of %d bytes: %v, %x", f.name, cut, len(f.bytes), err, got)
 			}
 		}
 		newer := slices.Clone(f.bytes)
 		newer[0]++
-		if _, err := again(newer); !errors.Is(err, partitions.ErrNewer) {
+		if _, err := reencode(newer); !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("%s of another version: %v", f.name, err)
 		}
 	}
@@ -415,7 +415,7 @@ func FuzzFrame(f *testing.F) {
 		f.Add(s.bytes)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		got, err := again(b)
+		got, err := reencode(b)
 		if err == nil && !bytes.Equal(got, b) {
 			t.Fatalf("%x parses, and encodes to %x", b, got)
 		}

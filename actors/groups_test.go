@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// submit waits for the answer of a group's coordinator.
+// submit sends a request to a group's coordinator and waits for the response.
 func submit[A groups.Answer](b *testBroker, q groups.Request) A {
 	b.cluster.t.Helper()
 	got, _ := b.coordinate(q)
@@ -84,7 +84,8 @@ func join(member string) *groups.ClassicJoin {
 	}
 }
 
-// begin has members join through different brokers, new ones where they have no id, and the first assign. It returns their ids and the epoch.
+// begin makes members join through different brokers, as new members if they have no ID, and makes
+// the first assign. It returns their IDs and the epoch.
 func (c *testCluster) begin(members ...string) ([]string, int32) {
 	c.t.Helper()
 	var joins []*responses[groups.Answer]
@@ -119,8 +120,9 @@ func (c *testCluster) sync(joins []*responses[groups.Answer]) (members []string,
 	return members, leads.Epoch
 }
 
-// TestMembersFollowTheirCoordinator hands the coordinator over, as before a stop, while a member waits for others: it goes on to wait at the
-// next one, and nobody leaves the group.
+// TestMembersFollowTheirCoordinator transfers the coordinator's leadership, as before a stop, while
+// a member waits for others. The member continues to wait at the new coordinator, and none leaves
+// the group.
 func TestMembersFollowTheirCoordinator(t *testing.T) {
 	c, _ := newGroupsCluster(t)
 	members, epoch := c.begin("", "")
@@ -233,7 +235,7 @@ func of(o Observation, p id.Partition) partitions.Status {
 	return o.Partitions[i]
 }
 
-// coordinate asks a broker that is alone, and lets time pass until it is answered.
+// coordinate sends a request to a single broker, and advances time until it responds.
 func (w *testWorld) coordinate(q groups.Request) groups.Answer {
 	w.t.Helper()
 	got := &responses[groups.Answer]{}
@@ -263,11 +265,11 @@ func TestGroupsOfOneBroker(t *testing.T) {
 			t.Fatalf("after a loss of power: %+v", a)
 		}
 	}
-	w.freeBytes(49)
+	w.setFreeMiB(49)
 	if err := w.coordinate(commitTo("g", topic, 9)).Refused(); !errors.Is(err, partitions.ErrDiskFull) {
 		t.Errorf("with a full disk: %v", err)
 	}
-	w.freeBytes(900)
+	w.setFreeMiB(900)
 	first := w.coordinate(join("")).(*groups.ClassicJoined)
 	if first.Err != nil {
 		t.Fatal(first.Err)

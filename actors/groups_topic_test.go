@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// coordinate asks the coordinator of a group through a broker.
+// coordinate sends a request to a group's coordinator through a broker.
 func (b *testBroker) coordinate(q groups.Request) (*responses[groups.Answer], func()) {
 	a := &responses[groups.Answer]{}
 	return a, b.node.Router().Coordinate(q, a.take)

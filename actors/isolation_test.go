@@ -197,10 +197,10 @@ func TestIsolationFrames(t *testing.T) {
 		if got, want := hex.EncodeToString(c.new), hex.EncodeToString(c.old)+c.suffix; got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
-		if got, err := again(c.new); err != nil || !bytes.Equal(got, c.new) {
+		if got, err := reencode(c.new); err != nil || !bytes.Equal(got, c.new) {
 			t.Errorf("%s: decoded and encoded as %x: %v", name, got, err)
 		}
-		if _, err := again(append(c.new, 0)); !errors.Is(err, partitions.ErrMalformed) {
+		if _, err := reencode(append(c.new, 0)); !errors.Is(err, partitions.ErrMalformed) {
 			t.Errorf("%s with a trailing byte: %v", name, err)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// runNext runs the next job to its end; it tells whether there was one.
+// runNext runs the next job to completion, and reports whether there was one.
 func runNext(q *JobQueue) bool {
 	kind, job := q.Next()
 	if job == nil {

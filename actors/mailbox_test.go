@@ -7,23 +7,23 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 )
 
-// atOnce runs an actor on whoever posts to it.
+// atOnce runs an actor on the goroutine that posts to it.
 type atOnce struct{}
 
 func (atOnce) Schedule(run func()) { run() }
 func (atOnce) Throughput() int     { return actorTurns }
 
-// heard is an actor's side of its mailbox.
-type heard []any
+// received records the messages that a mailbox delivers.
+type received []any
 
-func (h *heard) InvokeSystemMessage(message any) { *h = append(*h, message) }
-func (h *heard) InvokeUserMessage(message any)   { *h = append(*h, message) }
-func (h *heard) EscalateFailure(reason, _ any)   { panic(reason) }
-func (h *heard) of(step func()) (since []any)    { before := len(*h); step(); return (*h)[before:] }
+func (h *received) InvokeSystemMessage(message any) { *h = append(*h, message) }
+func (h *received) InvokeUserMessage(message any)   { *h = append(*h, message) }
+func (h *received) EscalateFailure(reason, _ any)   { panic(reason) }
+func (h *received) of(step func()) (since []any)    { before := len(*h); step(); return (*h)[before:] }
 
 // An actor that is being spawned hears what is sent to it meanwhile, after it has started: each step here is one of protoactor's.
 func TestMailboxOfAnActorBeingSpawned(t *testing.T) {
-	m, h := newMailbox(), &heard{}
+	m, h := newMailbox(), &received{}
 	started := &actor.Started{}
 	for _, step := range []struct {
 		name string

@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// newerCommand is a record of the catalog that a later program wrote.
+// newerCommand returns a catalog record from a newer version.
 func newerCommand() []byte { return testBatch(1, "\x01\xff and more") }
 
 func proposeNewer(b *testBroker) {

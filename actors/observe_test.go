@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// tally is a meter that adds up.
+// tally is a Meter that keeps totals.
 type tally struct {
 	counts   partitions.Counts
 	syncs    []time.Duration
@@ -60,7 +60,7 @@ func (y *tally) Coordinated(c groups.Counts) {
 
 func (y *tally) Restarted() { y.restarts++ }
 
-// metered boots a broker with a meter, and a stopwatch that says a millisecond more each time.
+// metered boots a broker with a meter, and a stopwatch that advances a millisecond per reading.
 func metered(t *testing.T) (*testWorld, *tally) {
 	w := &testWorld{t: t, disk: newMemoryDisk(), now: 1_000_000}
 	y := &tally{}
@@ -140,7 +140,7 @@ func TestObserve(t *testing.T) {
 		t.Error(d)
 	}
 
-	giveUp = w.node.Observe(take) // nobody runs: nobody answers
+	giveUp = w.node.Observe(take) // no actor runs, so none responds
 	giveUp()
 	w.run() // what comes late is dropped
 	if len(seen) != 2 || seen[1].Silent != len(seen[0].Partitions) || len(seen[1].Partitions) != 0 {

@@ -77,7 +77,7 @@ type partition struct {
 	slots    *slots        // where this instance gets a slot to open in: openings or creations
 	phase    phase
 	instance uint64 // number of the newest instance
-	current  *current
+	current  *replicaInstance
 	jobs     jobs
 	tries    int   // attempts to open since the partition last served
 	failure  error // why it is closing, waiting or stopped

@@ -38,7 +38,7 @@ type coordination struct {
 // coordinationHost is what a coordinator needs from its partition.
 type coordinationHost interface {
 	requestHost
-	active() *current
+	active() *replicaInstance
 	running() bool
 	moment() partitions.Moment
 	track(q request)

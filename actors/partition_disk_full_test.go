@@ -13,8 +13,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// A replica whose writes find no room opens, follows, and fails with the next write, for as long as the disk is full. Its operator
-// is told once, and once that it is over.
+// While the disk is full, a replica keeps reopening, following, and failing at its next write. The
+// problem is logged once, and so is its end.
 func TestNoRoomIsToldOnce(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	p := at(c.create(c.brokers[0], "t", 1, c.brokers...), 0)
@@ -58,7 +58,7 @@ func TestNoRoomIsToldOnce(t *testing.T) {
 	}
 }
 
-// Nor does the problem of a replica that nobody writes to outlast the want of room.
+// The problem of an idle replica also ends when the disk has free space again.
 func TestRoomEndsTheProblemOfAnIdleReplica(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	p := at(c.create(c.brokers[0], "t", 1, c.brokers...), 0)

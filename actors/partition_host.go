@@ -12,7 +12,7 @@ import (
 // interface, which adds to this one or replaces it. partition implements them all.
 type featureHost interface {
 	// Reading the applied state.
-	active() *current
+	active() *replicaInstance
 	running() bool
 
 	// Working outside the current turn.
@@ -34,7 +34,7 @@ type requestHost interface {
 }
 
 // active returns the current instance. It is nil while the log is closed.
-func (p *partition) active() *current { return p.current }
+func (p *partition) active() *replicaInstance { return p.current }
 
 // ref returns the actor and the number of the current instance, for messages to the partition.
 func (p *partition) ref() (self *actor.PID, instance uint64) { return p.self, p.instance }

@@ -9,7 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// A broker tells who does not answer what it leads, long before gossip has that one down, and who is behind, until it is not.
+// A leader's broker reports an unresponsive follower long before gossip marks it down, and a
+// lagging one until it has caught up.
 func TestBrokersTellWhoIsNotLevel(t *testing.T) {
 	c := newCluster(t, 3, Limits{CatchUpBytes: 1})
 	c.create(c.brokers[0], "orders", 2, c.brokers...)
@@ -57,7 +58,8 @@ func TestBrokersTellWhoIsNotLevel(t *testing.T) {
 	}
 }
 
-// Of a broker that gossip has down nobody says that it does not answer, and nothing is said by who leads no more.
+// A follower that gossip marks down is not also reported as unresponsive, and a former leader
+// reports nothing.
 func TestWhoIsNotLevelIsToldOnce(t *testing.T) {
 	b := newRoutingTable()
 	a := &address{partition: id.Partition{Topic: 16}}

@@ -15,7 +15,7 @@ type (
 	opened struct {
 		unlogged
 		instance uint64
-		current  *current // nil if err is set
+		current  *replicaInstance // nil if err is set
 		err      error
 	}
 	persisted struct {

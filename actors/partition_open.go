@@ -28,7 +28,7 @@ type replicaSpec struct {
 
 // replicaInstance is one run of a partition's replica: everything that ends at a restart. Either
 // replica or quarantine is set.
-type current struct {
+type replicaInstance struct {
 	log        partitions.Log // nil in quarantine when there is nothing to read from
 	replica    *partitions.Replica
 	quarantine *partitions.Quarantine
@@ -70,8 +70,8 @@ func (p *replicaSpec) createLog(s *shared) error {
 }
 
 // start creates a replica for an open log, or a quarantine if the log is damaged.
-func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*current, error) {
-	l := &current{log: log}
+func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*replicaInstance, error) {
+	l := &replicaInstance{log: log}
 	if o.damage != nil {
 		l.quarantine = partitions.NewQuarantine(log, o.damage)
 		return l, nil

@@ -31,7 +31,7 @@ func TestDamageIsQuarantined(t *testing.T) {
 		}
 	}
 	w.crash()
-	w.pass(w.node.shared.limits.RestAfter) // nobody writes to it, and it cannot rest
+	w.pass(w.node.shared.limits.RestAfter) // it is idle, but cannot rest
 	check := func(at id.Offset, want ...string) {
 		t.Helper()
 		f := w.fetch(p, at)

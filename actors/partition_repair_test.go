@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// replicated makes a topic of one partition on three brokers with a few records that everybody has applied.
+// replicated creates a partition on three brokers, with a few records that all have applied.
 func replicated(t *testing.T) (*testCluster, id.Partition) {
 	t.Helper()
 	c := newCluster(t, 3, Limits{})
@@ -30,7 +30,7 @@ func replicated(t *testing.T) (*testCluster, id.Partition) {
 // memoryOf is the disk under a broker's replica of a partition.
 func (b *testBroker) memoryOf(p id.Partition) *memory { return b.disk.replicas[b.disk.Replicas(p)[0]] }
 
-// spoil makes some batches of a log unreadable, and tells which.
+// spoil makes some batches of a log unreadable, and returns their indexes.
 func (m *memory) spoil(from, to int) (bad []id.Index) {
 	n := 0
 	for _, e := range m.entries {
@@ -57,7 +57,7 @@ func (c *testCluster) mended(b *testBroker, p id.Partition, replica id.Replica) 
 	}
 }
 
-// reads brings down who else could answer one after the other, and demands everything of those who are left.
+// allThere stops and restarts each broker in turn, and checks that the others have all records.
 func (c *testCluster) allThere(p id.Partition) {
 	c.t.Helper()
 	for _, b := range c.brokers {
@@ -86,7 +86,8 @@ func TestHoleIsFilledFromPeers(t *testing.T) {
 	c.allThere(p)
 }
 
-// Two of three replicas have lost different entries, and nobody leads: they still give each other what they have.
+// Two of three replicas have lost different entries, and there is no leader. They still repair each
+// other.
 func TestHolesInAMajorityAreFilled(t *testing.T) {
 	c, p := replicated(t)
 	var replicas []id.Replica
@@ -108,8 +109,8 @@ func TestHolesInAMajorityAreFilled(t *testing.T) {
 	c.allThere(p)
 }
 
-// A leader whose reads meet damage hands over, steps aside, is mended and comes back under its own id. Whoever reads is told to come
-// again.
+// A leader whose reads find damage transfers leadership, is repaired, and returns with the same ID.
+// Readers get a retriable error.
 func TestLeaderWithDamageStepsAside(t *testing.T) {
 	c, p := replicated(t)
 	c.pass(2 * DefaultLimits.RestAfter) // from then on what was written is read from the disk

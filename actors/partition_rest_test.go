@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// A log rests when nobody has written for a while: once, and again after it was written to.
+// A log rests once after a while without writes, and again after later writes.
 func TestIdleLogRests(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)
@@ -18,7 +18,7 @@ func TestIdleLogRests(t *testing.T) {
 	m := w.memory(topic, 0)
 	after := w.node.shared.limits.RestAfter
 	w.produce(p, "a")
-	for range 5 { // as long as somebody writes
+	for range 5 { // while it is being written
 		w.pass(after / 2)
 		w.produce(p, "b")
 	}
@@ -45,7 +45,7 @@ func TestIdleLogRests(t *testing.T) {
 	if m.rests != 2 {
 		t.Fatalf("rested %d times, want twice", m.rests)
 	}
-	w.produce(p, "d") // a log that fails to rest is opened anew
+	w.produce(p, "d") // a log that fails to rest is reopened
 	m.onRest = func() error { return errDisk }
 	w.pass(2 * after)
 	m.onRest = nil

@@ -19,7 +19,7 @@ type transactionSender struct {
 
 // transactionHost is what a transactionSender needs from its partition.
 type transactionHost interface {
-	active() *current
+	active() *replicaInstance
 	resumer() func(do func())
 	moment() partitions.Moment
 }

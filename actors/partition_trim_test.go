@@ -59,7 +59,7 @@ func TestDeleteRecords(t *testing.T) {
 	}
 }
 
-// Who reads on the pool while the records are deleted is told where the log begins.
+// A read on the pool whose records are deleted meanwhile returns the log's new start.
 func TestDeletedWhileRead(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)
@@ -101,7 +101,7 @@ func TestTrimFails(t *testing.T) {
 	}
 }
 
-// A log that a failed trim has poisoned is opened anew. Nothing acknowledged is lost.
+// A log that a failed trim has poisoned is reopened. Nothing acknowledged is lost.
 func TestTrimPoisons(t *testing.T) {
 	w := newWorld(t)
 	topic := w.create("orders", 1)
@@ -127,7 +127,7 @@ func TestTrimPoisons(t *testing.T) {
 	}
 }
 
-// A topic that says how long its records are kept loses them although nobody writes or reads: the replica is idle.
+// Time-based retention deletes records even while the replica is idle.
 func TestRetentionOfAnIdleTopic(t *testing.T) {
 	w := &testWorld{t: t, disk: newMemoryDisk(), now: 1_000_000}
 	w.boot(func(o *Options) { o.Level = catalog.NewestLevel })

@@ -10,8 +10,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// keeping starts brokers that know each other's time, and makes a topic on the last of them alone that keeps its records for an hour. It
-// holds two.
+// keeping starts brokers that know each other's time, and creates a topic on only the last one,
+// with a retention of one hour and two records.
 func keeping(t *testing.T, n int) (*testCluster, *testBroker, id.Partition) {
 	var programs []id.Level
 	for range n {
@@ -33,7 +33,7 @@ func keeping(t *testing.T, n int) (*testCluster, *testBroker, id.Partition) {
 	return c, b, p
 }
 
-// restart ends a broker and starts it with a wall clock that is so far ahead.
+// restart restarts a broker with a wall clock that is skew ahead.
 func (b *testBroker) restart(skew id.Timestamp) {
 	b.kill()
 	b.skew = skew
@@ -116,7 +116,8 @@ func TestAWrongClockStaysWrongAlone(t *testing.T) {
 	}
 }
 
-// Nobody is told the time whose program does not know such a frame, nor before the cluster is at the feature level that brings it.
+// The time is not sent to a broker that does not support that frame, nor before the cluster is at
+// its feature level.
 func TestTimeIsToldFromItsLevelOn(t *testing.T) {
 	first, newest := catalog.FirstLevel, catalog.NewestLevel
 	c := newMixedCluster(t, Limits{}, newest, newest, first)

@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// kindOf tells what a frame is, and what is asked or answered in it.
+// kindOf returns a frame's kind and, for a request or response, the request's kind.
 func kindOf(frame []byte) (kind, what byte) {
 	kind, r, err := openFrame(frame)
 	if err != nil {
@@ -29,7 +29,7 @@ func kindOf(frame []byte) (kind, what byte) {
 	return kind, 0
 }
 
-// only loses or holds the frames of one kind, until so many of them have been.
+// only returns a filter that matches the first times frames of one kind.
 func only(kind, what byte, times int) func(id.Node, id.Node, []byte) bool {
 	return func(_, _ id.Node, frame []byte) bool {
 		if k, w := kindOf(frame); k == kind && w == what && times > 0 {
@@ -171,7 +171,7 @@ func TestLinkEnds(t *testing.T) {
 	}
 }
 
-// A frame that comes twice, or from an earlier life, does nothing.
+// A frame that is duplicated, or from an earlier incarnation, has no effect.
 func TestForwardsHappenOnce(t *testing.T) {
 	c, near, far, p := remote(t, Limits{})
 	var request, response []byte

@@ -52,8 +52,8 @@ func TestBrokersTellEachOtherWhatIsWrong(t *testing.T) {
 	}
 }
 
-// Who has died, or hangs, is down for the others within three seconds, whatever gossip says, and a leader without its quorum is no
-// leader for anybody.
+// A broker that has crashed or hangs counts as down within three seconds, whatever gossip says, and
+// no broker considers one without a quorum the leader.
 func TestTheDeadAreKnownSoon(t *testing.T) {
 	for name, end := range map[string]func(c *testCluster, b *testBroker){
 		"killed": func(_ *testCluster, b *testBroker) { b.kill() },
@@ -95,7 +95,7 @@ func TestTheDeadAreKnownSoon(t *testing.T) {
 	}
 }
 
-// Who is slow for a moment is not taken for dead, and brokers that have nothing to do with each other are heard all the same.
+// A briefly slow broker does not count as down, and neither do brokers that share no partition.
 func TestTheSlowAreNotDead(t *testing.T) {
 	c := newCluster(t, 4, Limits{LeadersEvery: 1000})
 	c.pass(5 * time.Second)
@@ -167,7 +167,7 @@ func TestTopicsAvoidWhoHangs(t *testing.T) {
 	}
 }
 
-// What is told is bounded, and says how much more there is.
+// A health report is bounded, and counts the problems that it omits.
 func TestHealthIsBounded(t *testing.T) {
 	var all []string
 	for n := range 100 {

@@ -51,7 +51,7 @@ func (c *peerSender) sendLargeRequest(f *forward) {
 	}
 }
 
-// rejectQueued rejects a request for which the queue of chunked frames is full.
+// rejectQueued rejects a request because the queue of chunked frames is full.
 func (c *peerSender) rejectQueued(f *forward) {
 	c.safely(func() {
 		f.request.reject(fmt.Errorf("%v: %d bytes are queued for broker %v: %w",

@@ -14,7 +14,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// stray is a message of so many bytes, more or less, to a replica that does not exist: whose broker gets it counts it.
+// stray returns a message of about size bytes to a replica that does not exist. The receiving
+// broker counts it.
 func stray(t *testing.T, size int) partitions.Message {
 	t.Helper()
 	b, err := hex.DecodeString(heartbeat)
@@ -40,7 +41,7 @@ func (b *testBroker) strays(p id.Partition) int64 {
 	return b.node.router.find(p).status(b.cluster).Counts.Strays
 }
 
-// status asks a replica of this broker, wherever the partition is led.
+// status returns the status of a local replica, wherever the partition is led.
 func (a *address) status(c *testCluster) partitions.Status {
 	got := &responses[partitions.Status]{}
 	a.submit(&describeRequest{request: a.next(), partition: a.partition, replica: a.replica, done: got.take})
@@ -48,7 +49,7 @@ func (a *address) status(c *testCluster) partitions.Status {
 	return got.only(c.t)
 }
 
-// post hands the sender a message as a partition does.
+// post passes a message to the sender, as a partition does.
 func (b *testBroker) post(to *testBroker, p id.Partition, m partitions.Message) bool {
 	sent := b.node.shared.peers.to(to.id).post(&replicaMessage{address: b.node.router.find(p), carriedMessage: carriedMessage{p, m}})
 	b.cluster.run()
@@ -236,7 +237,8 @@ func TestFreightEndsWithItsLink(t *testing.T) {
 	}
 }
 
-// An answer waits a moment for a way back: who has just come may ask before it is known how to reach it.
+// A response is retried for a while, because a new broker may send a request before its address is
+// known.
 func TestAnswerWaitsForAWayBack(t *testing.T) {
 	c := newCluster(t, 2, Limits{})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers[0]), 0)
@@ -256,7 +258,7 @@ func TestAnswerWaitsForAWayBack(t *testing.T) {
 	}
 }
 
-// bomb is a parcel that nobody can deliver.
+// bomb is a queue item whose delivery panics.
 type bomb struct{}
 
 func (bomb) weight() int64       { return 7 }

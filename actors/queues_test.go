@@ -133,10 +133,10 @@ func (q *testQueue) send(b *testBroker, req queues.Request) (*responses[queues.A
 func (q *testQueue) submit(b *testBroker, req queues.Request) queues.Answer {
 	q.t.Helper()
 	got, _ := q.send(b, req)
-	return q.respond(got)
+	return q.await(got)
 }
 
-func (q *testQueue) respond(got *responses[queues.Answer]) queues.Answer {
+func (q *testQueue) await(got *responses[queues.Answer]) queues.Answer {
 	q.t.Helper()
 	q.until("answered", func() bool { return len(got.all) > 0 })
 	return got.only(q.t)
@@ -283,7 +283,7 @@ func TestQueueLocksSurviveTheLeader(t *testing.T) {
 	q.acknowledge(b, acksOf(first, queues.AckAccept))
 	q.acknowledge(b, acksOf(q.acquire(b, 10, "2-2/1"), queues.AckAccept))
 	waiting, _ := q.park(b, acquireRequest(10))
-	q.expect(q.respond(waiting), "1-1/2")
+	q.expect(q.await(waiting), "1-1/2")
 	if held := c.now - locked; held < 20_000 || held > 20_200 {
 		t.Errorf("a lock of 20 s ended after %d ms", held)
 	}
@@ -312,7 +312,7 @@ func TestWaitingQueueRequestFollowsTheLeader(t *testing.T) {
 	q.transfer(next)
 	c.letGo()
 	next.produce(q.p, "b")
-	if a := q.expect(q.respond(waiting), "1-1/1"); !a.Acked || errors.Join(a.AckErrs...) != nil {
+	if a := q.expect(q.await(waiting), "1-1/1"); !a.Acked || errors.Join(a.AckErrs...) != nil {
 		t.Errorf("acknowledged: %v, %v", a.Acked, a.AckErrs)
 	}
 }
@@ -338,10 +338,10 @@ func TestReleaseDoesNotOvertakeAcknowledgements(t *testing.T) {
 	released, _ := q.send(sender, queues.Request{Op: queues.OpReleaseAll, Holder: holder})
 	c.run()
 	c.letGo()
-	if a := q.expect(q.respond(accepted), ""); !a.Acked || errors.Join(a.AckErrs...) != nil {
+	if a := q.expect(q.await(accepted), ""); !a.Acked || errors.Join(a.AckErrs...) != nil {
 		t.Errorf("acknowledged: %v, %v", a.Acked, a.AckErrs)
 	}
-	q.must(q.respond(released).Err)
+	q.must(q.await(released).Err)
 	q.acquire(sender, 10, "1-1/2")
 	if n := len(sender.node.router.acks.members); n != 0 {
 		t.Errorf("%d members are still registered", n)
@@ -364,7 +364,7 @@ func TestUndeliverableRecordsAreReturned(t *testing.T) {
 			c.must(leader.produce(q.p, strings.Repeat("x", size)).Err)
 			c.pass(100 * time.Millisecond)
 			clear(c.cut)
-			if a := q.respond(waiting); !errors.Is(a.Err, partitions.ErrNotReady) || !a.Acked || a.Acquired != nil {
+			if a := q.await(waiting); !errors.Is(a.Err, partitions.ErrNotReady) || !a.Acked || a.Acquired != nil {
 				t.Errorf("got %v, acknowledged %v, acquired %v", a.Err, a.Acked, a.Acquired)
 			}
 			if a := q.acquire(sender, 1, "1-1/1"); len(a.Batches) != 1 || len(a.Batches[0]) < size {
@@ -396,7 +396,7 @@ func TestLostQueueAnswerHasUnknownOutcome(t *testing.T) {
 		got[op], _ = q.send(c.brokers[0], queues.Request{Op: op, Holder: queues.Holder{Member: 1}})
 	}
 	for op, a := range got {
-		err := q.respond(a).Err
+		err := q.await(a).Err
 		if reads := op == queues.OpDescribe || op == queues.OpAwait; errors.Is(err, partitions.ErrOutcomeUnknown) == reads {
 			t.Errorf("operation %d: %v", op, err)
 		}
@@ -493,7 +493,7 @@ func TestDeletedTopicEndsQueueRequests(t *testing.T) {
 	local, _ := q.park(c.brokers[1], queues.Request{Op: queues.OpAwait, MaxRecords: 1})
 	forwarded, _ := q.park(c.brokers[0], queues.Request{Op: queues.OpAwait, MaxRecords: 1})
 	c.must(await(c, func(done func(error)) { c.brokers[0].node.Router().DeleteTopic(q.p.Topic, done) }))
-	for _, a := range []queues.Answer{q.respond(local), q.respond(forwarded)} {
+	for _, a := range []queues.Answer{q.await(local), q.await(forwarded)} {
 		if !errors.Is(a.Err, partitions.ErrUnknownTopic) {
 			t.Errorf("got %v, want %v", a.Err, partitions.ErrUnknownTopic)
 		}
@@ -650,7 +650,7 @@ func TestExpiredMemberLosesItsLocks(t *testing.T) {
 	}
 	c.pass(40 * time.Second)
 	waiting, _ := q.park(b, acquireRequest(10))
-	q.expect(q.respond(waiting), "0-0/2")
+	q.expect(q.await(waiting), "0-0/2")
 }
 
 // A leader that finds damage hands over, and the next one delivers the records from its own log.

@@ -110,7 +110,7 @@ func realTopic(tb testing.TB, n *Node, name id.Topic, placements [][]id.Node) *c
 	return topic
 }
 
-// persist sends a batch until it is acknowledged, or may have been: false.
+// persist retries a batch until it is acknowledged. It returns false if the outcome is unknown.
 func persist(tb testing.TB, n *Node, p id.Partition, bytes []byte) bool {
 	answered := make(chan partitions.ProduceAnswer, 1)
 	for {

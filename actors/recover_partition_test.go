@@ -14,7 +14,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// recover asks a broker to go on with what one replica has; from 0: whichever.
+// recover recovers a partition through a broker, from the replica on broker from, or from any if
+// that is 0.
 func (b *testBroker) recover(p id.Partition, from id.Node) error {
 	b.cluster.t.Helper()
 	var got responses[error]
@@ -23,7 +24,7 @@ func (b *testBroker) recover(p id.Partition, from id.Node) error {
 	return got.only(b.cluster.t)
 }
 
-// values lists the records of a partition as a broker reads them, over its gaps.
+// everything returns a partition's records as read through a broker, skipping gaps.
 func (b *testBroker) everything(p id.Partition) (all []string) {
 	b.cluster.t.Helper()
 	for at := id.Offset(0); ; {
@@ -48,8 +49,8 @@ func (b *testBroker) everything(p id.Partition) (all []string) {
 	}
 }
 
-// lostMajority is five brokers with a partition on the last three, of whose replicas that on broker 3 alone is left, with
-// some records; it has never seen what was written last, "lost" and "also lost".
+// lostMajority returns five brokers with a partition on the last three. Only the replica on broker
+// 3 is left. It has records, but not the last two writes, "lost" and "also lost".
 func lostMajority(t *testing.T, records ...string) (c *testCluster, p id.Partition) {
 	c = newCluster(t, 5, Limits{})
 	c.settled("a catalog of five", func(s *catalog.State) bool {
@@ -77,16 +78,16 @@ func lostMajority(t *testing.T, records ...string) (c *testCluster, p id.Partiti
 			t.Fatal(a.Err)
 		}
 	}
-	c.respErr(c.brokers[0].recover(p, survivor.id), "it is led")
+	c.expectNotRecoverable(c.brokers[0].recover(p, survivor.id), "it is led")
 	c.brokers[3].kill()
-	c.respErr(c.brokers[0].recover(p, survivor.id), "a majority is there")
+	c.expectNotRecoverable(c.brokers[0].recover(p, survivor.id), "a majority is there")
 	c.brokers[4].kill()
 	c.cut = map[[2]id.Node]bool{}
 	return c, p
 }
 
-// respErr makes sure that a recovery was.
-func (c *testCluster) respErr(err error, why string) {
+// expectNotRecoverable checks that a recovery was rejected. why is for the failure message.
+func (c *testCluster) expectNotRecoverable(err error, why string) {
 	c.t.Helper()
 	if !errors.Is(err, partitions.ErrNotRecoverable) {
 		c.t.Fatalf("recovered though %s: %v", why, err)
@@ -99,9 +100,9 @@ func TestRecoverLostMajority(t *testing.T) {
 	c, p := lostMajority(t, "a", "b")
 	before, _ := c.brokers[0].node.Router().Catalog().Assignment(p)
 	_, term := leaderOf(c.brokers[0], p)
-	c.respErr(c.brokers[1].recover(p, c.brokers[0].id), "broker 1 has none of it")
-	c.respErr(c.brokers[1].recover(p, c.brokers[4].id), "broker 5 is not there")
-	c.respErr(c.brokers[1].recover(catalog.Partition(), 0), "the catalog decides")
+	c.expectNotRecoverable(c.brokers[1].recover(p, c.brokers[0].id), "broker 1 has none of it")
+	c.expectNotRecoverable(c.brokers[1].recover(p, c.brokers[4].id), "broker 5 is not there")
+	c.expectNotRecoverable(c.brokers[1].recover(catalog.Partition(), 0), "the catalog decides")
 	if err := c.brokers[1].recover(id.Partition{Topic: 99}, 0); !errors.Is(err, partitions.ErrUnknownTopic) {
 		t.Fatal(err)
 	}
@@ -151,8 +152,8 @@ func TestRecoverLostMajority(t *testing.T) {
 	}
 }
 
-// The old majority was only cut off. It goes on among itself until it hears of the recovery; nobody who has heard of that
-// believes it, and then it is gone.
+// The old majority was only cut off. It continues until it learns of the recovery. Brokers that
+// know of the recovery ignore it, and then it is removed.
 func TestOldMajorityComesBack(t *testing.T) {
 	c, p := lostMajority(t, "a", "b")
 	if err := c.brokers[0].recover(p, 0); err != nil {
@@ -200,7 +201,8 @@ func TestOldMajorityComesBack(t *testing.T) {
 	}
 }
 
-// An heir whose making fails at any step is finished by the next life of its broker, wherever the crash left it.
+// If building an heir fails at any step, its broker finishes it after a restart, wherever the crash
+// left it.
 func TestHeirIsMadeInSteps(t *testing.T) {
 	large := func(r string) string { return strings.Repeat(r, 900<<10) } // more, together, than is copied at once
 	want := []string{large("a"), large("b"), large("c"), large("d"), large("e"), large("f")}

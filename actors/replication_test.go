@@ -12,7 +12,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// A broker without a replica of anything learns the catalog from others, and serves every request by asking whoever leads.
+// A broker without any replica learns the catalog from others, and forwards every request to the
+// leader.
 func TestEveryBrokerServes(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	topic := c.create(c.brokers[2], "orders", 2, c.brokers[1])
@@ -52,7 +53,7 @@ func TestReplicatedPartition(t *testing.T) {
 	c.pass(time.Second)
 }
 
-// Each broker describes its own replica, whoever leads, and one that it does not have as none.
+// Each broker describes its own replica, whichever leads, and reports a missing one as stopped.
 func TestDescribeHere(t *testing.T) {
 	c := newCluster(t, 3, Limits{})
 	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)

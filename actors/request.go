@@ -132,7 +132,7 @@ func (q *describeRequest) problemText(err error) string {
 	return strings.TrimSuffix(text, ": "+partitions.ErrNotReady.Error())
 }
 
-// newStateRequest asks another broker for a snapshot of the catalog.
+// stateRequest asks another broker for a snapshot of the catalog.
 type stateRequest struct {
 	redirectable
 	done resultCompletion[[]byte]

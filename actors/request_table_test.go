@@ -73,7 +73,7 @@ func TestEveryRequestKindRoundTrips(t *testing.T) {
 			if kind.level < catalog.FirstLevel || kind.level > catalog.NewestLevel {
 				t.Errorf("invalid feature level %d", kind.level)
 			}
-			if got, err := again(request); err != nil || !bytes.Equal(got, request) {
+			if got, err := reencode(request); err != nil || !bytes.Equal(got, request) {
 				t.Errorf("request: got %x, %v, want %x", got, err, request)
 			}
 			if got := relay(t, request, response); !bytes.Equal(got, response) {

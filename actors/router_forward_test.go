@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// mislead has a broker believe that another one leads a partition.
+// mislead makes a broker believe that another one leads a partition.
 func (b *testBroker) mislead(p id.Partition, other *testBroker) {
 	_, term := leaderOf(b, p)
 	b.node.shared.leaders.learn(p, term, other.id)
@@ -102,7 +102,7 @@ func TestOneRouteAtATime(t *testing.T) {
 	}
 }
 
-// Whoever gives up while a request is on its way to where it waits, does not wait.
+// A request that is canceled on its way to the leader does not wait there.
 func TestGivenUpOnTheWay(t *testing.T) {
 	for _, here := range []bool{false, true} {
 		c, near, far, p := remote(t, Limits{})
@@ -159,7 +159,8 @@ func TestNoQuorum(t *testing.T) {
 	}
 }
 
-// TestNobodyIsDescribed tells people why nobody can be asked, without the words for programs, and knows no offsets.
+// TestNobodyIsDescribed checks that the status of a partition without a reachable broker has a
+// readable reason, without sentinel text, and no offsets.
 func TestNobodyIsDescribed(t *testing.T) {
 	got := &responses[partitions.Status]{}
 	q := &describeRequest{partition: id.Partition{Topic: 17, Number: 3}, done: got.take}

@@ -26,14 +26,15 @@ func scrubbing(t *testing.T) (*testWorld, *tally) {
 	return w, y
 }
 
-// scrubbedFrom lists what a log was asked to scrub since the last call, from its front.
+// scrubbedFrom returns the indexes from which a log was scrubbed since the last call.
 func scrubbedFrom(m *memory) (from []id.Index) {
 	from = m.scrubs
 	m.scrubs = nil
 	return from
 }
 
-// TestScrubber reads every old segment of every log once a round, at its rate, whether or not anybody writes.
+// TestScrubber checks that every old segment of every log is read once per round, at the set rate,
+// with or without writes.
 func TestScrubber(t *testing.T) {
 	w, y := scrubbing(t)
 	topic := w.create("orders", 2)
@@ -124,7 +125,7 @@ func TestScrubberOutlivesPartitions(t *testing.T) {
 	}
 	all := append(logs, w.disk.replicas[catalog.FirstReplica])
 	scrubbedFrom(all[2])
-	w.pass(time.Hour) // what was answered late moves nobody in the next round
+	w.pass(time.Hour) // a late result does not affect the next round
 	for _, m := range all {
 		if got := scrubbedFrom(m); got[0] != 0 || len(got) != len(m.entries) {
 			t.Fatalf("asked for %v of %d entries", got, len(m.entries))

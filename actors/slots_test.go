@@ -10,7 +10,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// TestPlacesGoToTheMostUrgent: who is asked for overtakes, and each place is given back once.
+// TestPlacesGoToTheMostUrgent checks that a prioritized partition goes first, and that each slot is
+// released once.
 func TestPlacesGoToTheMostUrgent(t *testing.T) {
 	var given []string
 	p := newSlots(1, nil, func(to *actor.PID, _ any) { given = append(given, to.Id) })
@@ -35,7 +36,8 @@ func TestPlacesGoToTheMostUrgent(t *testing.T) {
 	}
 }
 
-// TestFewerPlaces: who has a place keeps it when there are fewer, and nobody else gets one before that many are given back.
+// TestFewerPlaces checks that shrinking revokes no slot, and that none is granted until enough are
+// released.
 func TestFewerPlaces(t *testing.T) {
 	given := 0
 	p := newSlots(3, nil, func(*actor.PID, any) { given++ })
@@ -55,8 +57,8 @@ func TestFewerPlaces(t *testing.T) {
 	}
 }
 
-// TestFewOpenBesideWriters: partitions open few at a time from the first record that a client writes until nobody has written for some
-// seconds. What brokers write to the catalog is no reason.
+// TestFewOpenBesideWriters checks that few partitions open at once from a client's first write
+// until some seconds after the last. Brokers' writes to the catalog do not count.
 func TestFewOpenBesideWriters(t *testing.T) {
 	w := newWorld(t)
 	places := func(when string, want int) {
@@ -185,7 +187,8 @@ func TestStopDoesNotWaitForRemovals(t *testing.T) {
 	}
 }
 
-// TestFewAreRemovedBesideWriters: a deleted topic gives its bytes back bit by bit while somebody writes, and at once when nobody does.
+// TestFewAreRemovedBesideWriters checks that a deleted topic's files are removed gradually while
+// producers write, and at once otherwise.
 func TestFewAreRemovedBesideWriters(t *testing.T) {
 	const partitions = 100
 	w := newWorld(t)

@@ -366,7 +366,7 @@ func (s *storage) open(o openRequest) (d done) {
 	})
 	log, err := s.spec.openLog(s.shared)
 	if errors.Is(err, partitions.ErrDamaged) {
-		d.report = opened{instance: o.instance, current: &current{quarantine: partitions.NewQuarantine(nil, err)}}
+		d.report = opened{instance: o.instance, current: &replicaInstance{quarantine: partitions.NewQuarantine(nil, err)}}
 		return d
 	}
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// testWorld runs a broker on the test's goroutine: actors, pool jobs and timers take turns in one order.
+// testWorld runs a broker deterministically on the test's goroutine: actors, pool jobs and timers
+// take turns.
 type testWorld struct {
 	t       *testing.T
 	disk    *memoryDisk
@@ -40,7 +41,7 @@ func (w *testWorld) Now() partitions.Moment {
 	return partitions.Moment{Time: w.now, Elapsed: time.Duration(w.now) * time.Millisecond}
 }
 
-// in is when a wait ends that lasts so long from now on.
+// in returns the monotonic deadline d from now.
 func (w *testWorld) in(d time.Duration) time.Duration { return w.Now().Elapsed + d }
 
 func (w *testWorld) After(d time.Duration, f func()) func() {
@@ -82,7 +83,7 @@ func (w *testWorld) boot(change func(*Options)) error {
 	return reports[0]
 }
 
-// crash loses the process and everything that was not synced, and boots again.
+// crash ends the process, discards unsynced data, and boots again.
 func (w *testWorld) crash() {
 	w.t.Helper()
 	w.disk.powerLoss()
@@ -91,13 +92,13 @@ func (w *testWorld) crash() {
 	}
 }
 
-// run lets everything happen that can without time passing.
+// run runs everything that is ready without advancing time.
 func (w *testWorld) run() {
 	for w.step() {
 	}
 }
 
-// step lets one thing happen, if there is one.
+// step runs one ready task, if there is one.
 func (w *testWorld) step() bool {
 	switch {
 	case len(w.actors) > 0:
@@ -119,7 +120,7 @@ func (w *testWorld) job() {
 	f()
 }
 
-// pass lets time pass, timer by timer.
+// pass advances time, timer by timer.
 func (w *testWorld) pass(d time.Duration) {
 	end := w.now + id.Timestamp(d.Milliseconds())
 	for {
@@ -144,7 +145,7 @@ func (w *testWorld) pass(d time.Duration) {
 	w.run()
 }
 
-// responses counts and keeps what completions were called with.
+// responses records the values that completions were called with.
 type responses[T any] struct{ all []T }
 
 func (a *responses[T]) take(v T) { a.all = append(a.all, v) }
